@@ -145,9 +145,11 @@ static void turn(sheet from, bool add, float *to, size_t row)
 }
 
 /* sums[i][] <- sum over k of b[i][k] a[k][], in so many registers a row.  Compiled once
- * for each number of them. */
+ * for each number of them.  Meanwhile the next rows are fetched, from `next` on: the
+ * processor would wait at the start of each. */
 static inline __attribute__((always_inline)) void multiply(int registers, size_t deep,
                                                            const float *const b[TALL],
+                                                           const float *next,
                                                            const float *a, float *sums)
 {
     __m512 sum[TALL][WIDE / LANES];
@@ -155,39 +157,44 @@ static inline __attribute__((always_inline)) void multiply(int registers, size_t
     for (int i = 0; i < TALL; i++)
         for (int j = 0; j < registers; j++)
             sum[i][j] = _mm512_setzero_ps();
-    for (size_t k = 0; k < deep; k++)
+    for (size_t k = 0; k < deep; k++) {
+        __builtin_prefetch(next + k * TALL, 0, 2);
         for (int i = 0; i < TALL; i++)
             for (int j = 0; j < registers; j++)
                 sum[i][j] = _mm512_fmadd_ps(_mm512_set1_ps(b[i][k]),
                                             _mm512_load_ps(a + k * WIDE + j * LANES),
                                             sum[i][j]);
+    }
     for (int i = 0; i < TALL; i++)
         for (int j = 0; j < registers; j++)
             _mm512_store_ps(sums + i * WIDE + j * LANES, sum[i][j]);
 }
 
 /* r->sums <- b r->a for at most BLOCK rows of b.  Where they are no multiple of TALL
- * the last one stands for those that are missing. */
-static void multiply_block(sheet b, size_t width, const room *r)
+ * the last one stands for those that are missing.  left: rows with those of later blocks. */
+static void multiply_block(sheet b, size_t left, size_t width, const room *r)
 {
     for (size_t i = 0; i < b.rows; i += TALL) {
         const float *row[TALL];
+        const float *next = i + 2 * TALL <= left && b.row == b.columns
+                                ? b.at + (i + TALL) * b.row
+                                : r->a;
         float *sums = r->sums + i * WIDE;
 
         for (size_t k = 0; k < TALL; k++)
             row[k] = b.at + least(i + k, b.rows - 1) * b.row;
         switch ((width + LANES - 1) / LANES) {
         case 1:
-            multiply(1, b.columns, row, r->a, sums);
+            multiply(1, b.columns, row, next, r->a, sums);
             break;
         case 2:
-            multiply(2, b.columns, row, r->a, sums);
+            multiply(2, b.columns, row, next, r->a, sums);
             break;
         case 3:
-            multiply(3, b.columns, row, r->a, sums);
+            multiply(3, b.columns, row, next, r->a, sums);
             break;
         default:
-            multiply(4, b.columns, row, r->a, sums);
+            multiply(4, b.columns, row, next, r->a, sums);
         }
     }
 }
@@ -203,8 +210,8 @@ static void multiply_panel(const tally_gemm *g, size_t first, size_t k, const ro
     for (size_t j = 0; j < g->p.columns; j += BLOCK) {
         size_t rows = least(BLOCK, g->p.columns - j);
 
-        multiply_block((sheet){g->b + j * g->row_b + k, rows, deep, g->row_b}, width,
-                       r);
+        multiply_block((sheet){g->b + j * g->row_b + k, rows, deep, g->row_b},
+                       g->p.columns - j, width, r);
         turn((sheet){r->sums, rows, width, WIDE}, g->add || k > 0,
              g->c + first * g->row_c + j, g->row_c);
     }
