@@ -4,12 +4,12 @@
 # ending, by a header included first: tally_rule_adam is tally_rule_adam_avx2 there.
 
 include(CheckCCompilerFlag)
-set(isa_sources src/num/direct.c src/num/direct_halves.c
+set(isa_sources src/num/direct.c src/num/direct_halves.c src/num/winograd.c
   src/num/bits_kernels.c src/num/bf16_loops.c src/num/stream.c src/num/finite.c src/num/basis.c
   src/rule/two_moments.c src/rule/bounds.c src/rule/signs.c src/rule/multiplicative.c
   src/rule/quasi_newton.c src/rule/dense.c src/trainer/admm/loops.c
   src/num/random_run.c src/codec/coins.c src/codec/pack.c)
-set(isa_names tally_direct_loops tally_direct_halves
+set(isa_names tally_direct_loops tally_direct_halves tally_winograd_loops
   tally_bits_kernels tally_bf16_table tally_stream_nt tally_finite_all tally_basis_clear
   tally_two_moments_apply tally_two_moments_weights_of tally_two_moments_slots
   tally_bounds_apply tally_signs_apply
@@ -46,7 +46,7 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64|amd64)$" AND CMAKE_SIZEOF_VOID
     list(APPEND isa_targets tally_${isa})
   endforeach()
   # Convolutions are products, which may be fused with their sums.
-  set_property(SOURCE src/num/direct.c src/num/direct_halves.c PROPERTY COMPILE_OPTIONS
+  set_property(SOURCE src/num/direct.c src/num/direct_halves.c src/num/winograd.c PROPERTY COMPILE_OPTIONS
     $<$<STREQUAL:$<TARGET_PROPERTY:NAME>,tally_avx2>:-mfma>)
   # Some processors with AVX-512 have products of two numbers of half the width.
   check_c_compiler_flag(-mavx512bf16 TALLY_HAS_AVX512BF16)

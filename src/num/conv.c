@@ -8,6 +8,8 @@
  * of zeros, unless no window looks out.  Weights are copied once a call, into the panels
  * that direct.h wants.
  *
+ * Windows of 3 x 3 over many channels take fewer products: num/winograd.c.
+ *
  * Threads take pictures each, and their dW are added in order. */
 
 #include "num/conv.h"
@@ -17,16 +19,25 @@
 #include "num/gemm.h"
 #include "num/isa.h"
 #include "num/team.h"
+#include "num/winograd.h"
 
 #include <string.h>
 
 enum {
     LINE = 16,              /* values of a cache line, at most */
+    VIEWS = 4,              /* of dy at a time: all that a stride of 2 has */
     WORTH_SHARING = 1 << 20 /* products: a thread takes a few microseconds to wake */
 };
 
 static const tally_direct_table *const tables[] = TALLY_EACH_ISA(&tally_direct_loops);
 static const tally_direct_table *const halves[] = TALLY_EACH_ISA(&tally_direct_halves);
+static const tally_winograd_table *const winograds[] =
+    TALLY_EACH_ISA(&tally_winograd_loops);
+
+static const tally_winograd_table *winograd(void)
+{
+    return winograds[tally_isa_best()];
+}
 
 size_t tally_conv_fan_in(const tally_conv *c)
 {
@@ -80,6 +91,10 @@ static size_t share_room(const tally_conv *c, tally_real *room, scratch *s)
     size_t panels =
         most(tally_conv_panels(&x, c->groups),
              c->out * c->x.size[0] * c->x.size[1] * round_up(channels, TALLY_PANEL));
+    /* Places that are abreast see up to a panel's worth of columns more. */
+    if (outs <= TALLY_PANEL / 2 || channels <= TALLY_PANEL / 2)
+        panels += c->x.size[0] * most(x.loops.x[1], c->out) * TALLY_PANEL * TALLY_PANEL;
+    panels = most(panels, winograd()->room(c));
     size_t bias = c->groups * round_up(outs, TALLY_PANEL);
     size_t slopes = round_up(count_weights(c) + c->out, LINE);
 
@@ -133,14 +148,22 @@ static void choose_form(const tally_conv *c, tally_conv_form form, tally_conv_vi
 {
     if (form == TALLY_CONV_PAIRED && tally_conv_pair(c, v)) return;
     v->form = form == TALLY_CONV_PLAIN ? form : TALLY_CONV_ROUNDED;
+    tally_conv_join(c, loops()->lanes, v);
+}
+
+/* Of `count` pictures of n values, the one after picture i. */
+static tally_ahead after(const tally_real *pictures, size_t n, size_t i, size_t count)
+{
+    return (tally_ahead){pictures, (i + 1) * n, i + 1 < count ? (i + 2) * n : 0};
 }
 
 /* One group of one picture, without the lines that are zeros. */
-static void see(const tally_conv_view *v, const tally_real *x, const tally_real *w,
-                const tally_real *bias, tally_real *y)
+static void see(const tally_conv_view *v, tally_ahead ahead[2], const tally_real *x,
+                const tally_real *w, const tally_real *bias, tally_real *y)
 {
     tally_direct d = v->loops;
 
+    d.ahead = ahead;
     for (size_t i = 0; i < v->loops.places[0]; i += d.places[0]) {
         tally_span runs;
 
@@ -152,23 +175,16 @@ static void see(const tally_conv_view *v, const tally_real *x, const tally_real 
     }
 }
 
-/* bias: in panels, or NULL.  out: values of a picture that is written. */
-static void convolve(const tally_conv *c, const tally_conv_view *v, size_t count,
-                     const scratch *s, const tally_real *x, const tally_real *w,
-                     const tally_real *bias, size_t out, tally_real *y)
+/* One picture, which x is the frame of.  w, and bias unless it is NULL: in panels. */
+static void convolve(const tally_conv *c, const tally_conv_view *v,
+                     tally_ahead ahead[2], const tally_real *x, const tally_real *w,
+                     const tally_real *bias, tally_real *y)
 {
-    size_t in = v->in[0] * v->in[1] * v->channels, outs = v->loops.outs;
-    size_t panels = tally_conv_panels(v, 1);
+    size_t outs = v->loops.outs, panels = tally_conv_panels(v, 1);
 
-    tally_conv_pack(c, v, w, s->panels);
-    for (size_t i = 0; i < count; i++) {
-        const tally_real *seen = tally_conv_show(v, x + i * in, s->picture);
-
-        for (size_t g = 0; g < c->groups; g++)
-            see(v, seen + g * v->reads, s->panels + g * panels,
-                bias ? bias + g * round_up(outs, TALLY_PANEL) : NULL,
-                y + i * out + v->y + g * outs);
-    }
+    for (size_t g = 0; g < c->groups; g++)
+        see(v, ahead, x + v->x + g * v->reads, w + g * panels,
+            bias ? bias + g * round_up(outs, TALLY_PANEL) : NULL, y + v->y + g * outs);
 }
 
 static void find_y(const tally_conv *c, size_t count, const scratch *s,
@@ -182,23 +198,54 @@ static void find_y(const tally_conv *c, size_t count, const scratch *s,
     tally_conv_open_frame(&v, s->picture);
     memset(s->bias, 0, c->groups * panels * sizeof *s->bias);
     for (size_t o = 0; o < c->out && bias; o++)
-        s->bias[o / outs * panels + o % outs] = bias[o];
-    convolve(c, &v, count, s, x, w, bias ? s->bias : NULL, count_out(c), y);
+        for (size_t i = 0; i < v.abreast; i++)
+            s->bias[o / outs * panels + i * outs + o % outs] = bias[o];
+    tally_conv_pack(c, &v, w, s->panels);
+    for (size_t i = 0, in = count_in(c), out = count_out(c); i < count; i++) {
+        tally_ahead ahead[] = {after(x, in, i, count), after(y, out, i, count)};
+
+        convolve(c, &v, ahead, tally_conv_show(&v, x + i * in, s->picture), s->panels,
+                 bias ? s->bias : NULL, y + i * out);
+    }
+}
+
+/* Pixels that are a stride apart have one view of dy.  Some views at a time, from number
+ * `first` on, so that a picture is read and written once for all; returns how many. */
+static size_t view_dy(const tally_conv *c, tally_conv_form form, size_t first,
+                      tally_conv_view v[VIEWS])
+{
+    size_t kinds[2], n = 0;
+
+    for (int i = 0; i < 2; i++)
+        kinds[i] = c->x.stride[i] < c->x.in[i] ? c->x.stride[i] : c->x.in[i];
+    for (size_t k = first; k < kinds[0] * kinds[1] && n < VIEWS; k++, n++) {
+        v[n] = tally_conv_view_dy(c, (size_t[]){k / kinds[1], k % kinds[1]});
+        choose_form(c, form, &v[n]);
+    }
+    return n;
 }
 
 static void find_dx(const tally_conv *c, size_t count, const scratch *s,
                     const tally_real *w, const tally_real *dy, tally_real *dx)
 {
-    size_t at[2];
+    const size_t in = count_in(c), out = count_out(c);
+    tally_real *panels[VIEWS + 1] = {s->panels};
+    tally_conv_view v[VIEWS];
 
-    for (at[0] = 0; at[0] < c->x.stride[0] && at[0] < c->x.in[0]; at[0]++)
-        for (at[1] = 0; at[1] < c->x.stride[1] && at[1] < c->x.in[1]; at[1]++) {
-            tally_conv_view v = tally_conv_view_dy(c, at);
-
-            choose_form(c, s->form, &v);
-            if (at[0] + at[1] == 0) tally_conv_open_frame(&v, s->picture);
-            convolve(c, &v, count, s, dy, w, NULL, count_in(c), dx);
+    for (size_t first = 0, n; (n = view_dy(c, s->form, first, v)) > 0; first += n) {
+        tally_conv_open_frame(v, s->picture);
+        for (size_t k = 0; k < n; k++) {
+            tally_conv_pack(c, &v[k], w, panels[k]);
+            panels[k + 1] = panels[k] + tally_conv_panels(&v[k], c->groups);
         }
+        for (size_t i = 0; i < count; i++) {
+            const tally_real *seen = tally_conv_show(v, dy + i * out, s->picture);
+            tally_ahead ahead[] = {after(dy, out, i, count), after(dx, in, i, count)};
+
+            for (size_t k = 0; k < n; k++)
+                convolve(c, &v[k], ahead, seen, panels[k], NULL, dx + i * in);
+        }
+    }
 }
 
 /* The slopes of one picture: x in its frame, and dy. */
@@ -237,14 +284,19 @@ static void find_dw(const tally_conv *c, size_t count, const scratch *s,
 {
     tally_conv_view v = tally_conv_view_x(c);
     bool paired = s->form == TALLY_CONV_PAIRED && sizeof(tally_real) == sizeof(float);
+    tally_ahead ahead[2];
 
+    v.loops.ahead = ahead;
     if (s->form != TALLY_CONV_PLAIN) v.form = TALLY_CONV_ROUNDED;
+    if (!paired) tally_conv_join(c, loops()->lanes, &v);
     tally_conv_open_frame(&v, s->picture);
     memset(s->panels, 0, tally_conv_panels(&v, c->groups) * sizeof *s->panels);
     for (size_t i = 0; i < count; i++) {
         const tally_real *seen = tally_conv_show(&v, x + i * count_in(c), s->picture);
         const tally_real *due = dy + i * count_out(c);
 
+        ahead[0] = after(x, count_in(c), i, count);
+        ahead[1] = after(dy, count_out(c), i, count);
         if (v.form == TALLY_CONV_ROUNDED)
             due = tally_bf16_rounded(due, count_out(c), s->dy);
         if (paired)
@@ -296,10 +348,19 @@ static void do_part(void *context, size_t p)
     size_t count = j->all.count * (p + 1) / j->parts - first;
     size_t in = first * count_in(c), out = first * count_out(c);
     scratch s = scratch_of(j, p);
+    tally_real *dw = p > 0 ? s.slopes : j->dw;
 
-    if (j->y) find_y(c, count, &s, j->x + in, j->w, j->bias, j->y + out);
-    if (j->dx) find_dx(c, count, &s, j->w, j->dy + out, j->dx + in);
-    if (j->dw) find_dw(c, count, &s, j->x + in, j->dy + out, p > 0 ? s.slopes : j->dw);
+    if (s.form == TALLY_CONV_PLAIN && winograd()->room(c) > 0) {
+        tally_conv_batch b = {count, s.panels, s.form};
+
+        if (j->y) winograd()->forward(c, b, j->x + in, j->w, j->bias, j->y + out);
+        if (j->dx) winograd()->data(c, b, j->w, j->dy + out, j->dx + in);
+        if (j->dw) winograd()->weights(c, b, j->x + in, j->dy + out, dw);
+    } else {
+        if (j->y) find_y(c, count, &s, j->x + in, j->w, j->bias, j->y + out);
+        if (j->dx) find_dx(c, count, &s, j->w, j->dy + out, j->dx + in);
+        if (j->dw) find_dw(c, count, &s, j->x + in, j->dy + out, dw);
+    }
     if (j->dbias)
         find_dbias(c, count, j->dy + out,
                    p > 0 ? s.slopes + count_weights(c) : j->dbias);

@@ -90,6 +90,7 @@ static void count_values(const tally_conv *c, size_t outs, size_t width,
     d->runs[1] = joined ? 1 : v->taps[1].count;
     d->outs = outs / c->groups;
     d->panel = d->runs[0] * d->runs[1] * d->length * TALLY_PANEL;
+    v->abreast = 1;
     v->move = d->x[0];
     v->reach = d->run[0];
     d->x[0] *= line;
@@ -169,6 +170,25 @@ bool tally_conv_pair(const tally_conv *c, tally_conv_view *v)
     return true;
 }
 
+void tally_conv_join(const tally_conv *c, size_t lanes, tally_conv_view *v)
+{
+    tally_direct *d = &v->loops;
+    size_t n = lanes / d->outs;
+
+    if (c->groups > 1 || d->runs[1] != 1 || d->y[1] != d->outs || d->x[1] >= d->length)
+        return;
+    while (n > 1 && d->places[1] % n > 0)
+        n--;
+    if (n < 2) return;
+    v->abreast = n;
+    d->length += (n - 1) * d->x[1];
+    d->panel = d->runs[0] * d->length * TALLY_PANEL;
+    d->places[1] /= n;
+    d->x[1] *= n;
+    d->y[1] *= n;
+    d->outs *= n;
+}
+
 size_t tally_conv_framed(const tally_conv_view *v)
 {
     return v->frame[0] * v->frame[1] * v->channels;
@@ -191,7 +211,7 @@ const tally_real *tally_conv_show(const tally_conv_view *v, const tally_real *x,
     size_t line = v->in[1] * v->channels;
     void *all = frame;
 
-    if (!has_frame(v)) return x + v->x;
+    if (!has_frame(v)) return x;
     for (size_t i = 0; i < v->in[0]; i++) {
         size_t to = ((v->at[0] + i) * v->frame[1] + v->at[1]) * v->channels;
 
@@ -202,7 +222,7 @@ const tally_real *tally_conv_show(const tally_conv_view *v, const tally_real *x,
         else
             loops()->halve(x + i * line, line, (uint16_t *)all + to);
     }
-    return frame + v->x;
+    return frame;
 }
 
 /* ---- weights ---- */
@@ -212,14 +232,17 @@ size_t tally_conv_panels(const tally_conv_view *v, size_t groups)
     return groups * ((v->loops.outs + TALLY_PANEL - 1) / TALLY_PANEL) * v->loops.panel;
 }
 
-/* copy(from, to, weight, place) for each weight and its place in the panels. */
+/* copy(from, to, weight, place) for each weight and its place in the panels, for one of the
+ * places that are abreast. */
 static inline void each_weight(const tally_conv *c, const tally_conv_view *v,
-                               const tally_real *from, tally_real *to,
+                               size_t which, const tally_real *from, tally_real *to,
                                void (*copy)(const tally_real *from, tally_real *to,
                                             size_t weight, size_t place))
 {
     const tally_conv_taps *down = &v->taps[0], *across = &v->taps[1];
-    size_t groups = c->groups, outs = v->loops.outs, place = 0;
+    size_t groups = c->groups, outs = v->loops.outs / v->abreast;
+    size_t apart = v->loops.x[1] / v->abreast * TALLY_PANEL,
+           place = which * (apart + outs);
     size_t group = c->out / groups * tally_conv_fan_in(c);
 
     for (size_t g = 0; g < groups; g++)
@@ -232,6 +255,7 @@ static inline void each_weight(const tally_conv *c, const tally_conv_view *v,
                 for (size_t r = 0; r < v->reads; r++, place += TALLY_PANEL)
                     for (size_t k = o; k < outs && k < o + TALLY_PANEL; k++)
                         copy(from, to, tap + r * v->read + k * v->write, place + k - o);
+                if ((i + 1) % across->count == 0) place += (v->abreast - 1) * apart;
             }
 }
 
@@ -244,7 +268,7 @@ static inline void put_in(const tally_real *w, tally_real *panels, size_t weight
 static inline void take_out(const tally_real *panels, tally_real *w, size_t weight,
                             size_t place)
 {
-    w[weight] = panels[place];
+    w[weight] += panels[place];
 }
 
 /* Lines of a panel in pairs, each over the first of the two. */
@@ -268,7 +292,8 @@ void tally_conv_pack(const tally_conv *c, const tally_conv_view *v, const tally_
     size_t values = tally_conv_panels(v, c->groups) * (paired ? 2 : 1);
 
     memset(panels, 0, values * sizeof *panels);
-    each_weight(c, v, w, panels, put_in);
+    for (size_t i = 0; i < v->abreast; i++)
+        each_weight(c, v, i, w, panels, put_in);
     if (v->form != TALLY_CONV_PLAIN) tally_bf16_rounded(panels, values, panels);
     if (paired) join_pairs(panels, values);
 }
@@ -276,5 +301,7 @@ void tally_conv_pack(const tally_conv *c, const tally_conv_view *v, const tally_
 void tally_conv_unpack(const tally_conv *c, const tally_conv_view *v,
                        const tally_real *panels, tally_real *w)
 {
-    each_weight(c, v, panels, w, take_out);
+    memset(w, 0, c->out * tally_conv_fan_in(c) * sizeof *w);
+    for (size_t i = 0; i < v->abreast; i++)
+        each_weight(c, v, i, panels, w, take_out);
 }

@@ -22,6 +22,7 @@ typedef struct tally_conv_view {
     tally_direct loops; /* of one group */
     tally_conv_taps taps[2];
     size_t reads, read, write; /* weights of one tap: how many are read; steps in w */
+    size_t abreast;            /* neighbouring places that the loops take as one */
 } tally_conv_view;
 
 /* How y sees x; and how the pixels first[], first[] + stride, ... of x see dy, in the
@@ -32,12 +33,16 @@ tally_conv_view tally_conv_view_dy(const tally_conv *c, const size_t first[2]);
 /* From now on v sees pairs, and its loops count words; false: channels have no pairs. */
 bool tally_conv_pair(const tally_conv *c, tally_conv_view *v);
 
+/* Where outputs fill no more than half of a register of `lanes` values, v takes neighbouring
+ * places as one from now on, with a wider window and the outputs of all.  Not of pairs. */
+void tally_conv_join(const tally_conv *c, size_t lanes, tally_conv_view *v);
+
 /* Empties the frame, which has room for framed values; without one pictures are seen where
  * they are. */
 size_t tally_conv_framed(const tally_conv_view *v);
 void tally_conv_open_frame(const tally_conv_view *v, tally_real *frame);
 
-/* The picture at x as v sees it, from where its first place reads. */
+/* The picture at x as v sees it: in its frame. */
 const tally_real *tally_conv_show(const tally_conv_view *v, const tally_real *x,
                                   tally_real *frame);
 

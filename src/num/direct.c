@@ -4,16 +4,20 @@
 
 static void sum(const tally_direct *d, const tally_real *dy, tally_real *dbias)
 {
-    for (size_t o = 0; o < d->outs; o += TALLY_LANES)
+    for (size_t o = 0; o < d->outs; o += TALLY_LANES) {
+        tally_lanes all = tally_lanes_load(dbias + o, d->outs - o);
+
         for (size_t i = 0; i < d->places[0]; i++) {
             tally_lanes line = {0};
 
             for (size_t j = 0; j < d->places[1]; j++)
                 line +=
                     tally_lanes_load(dy + i * d->y[0] + j * d->y[1] + o, d->outs - o);
-            line += tally_lanes_load(dbias + o, d->outs - o);
-            tally_lanes_store(line, dbias + o, d->outs - o);
+            all += line;
         }
+        tally_lanes_store(all, dbias + o, d->outs - o);
+    }
 }
 
-const tally_direct_table tally_direct_loops = {convolve, weigh, sum};
+const tally_direct_table tally_direct_loops = {
+    .convolve = convolve, .weigh = weigh, .sum = sum, .lanes = TALLY_LANES};

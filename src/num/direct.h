@@ -9,7 +9,7 @@
 #ifndef TALLY_NUM_DIRECT_H
 #define TALLY_NUM_DIRECT_H
 
-#include "tally/layout.h"
+#include "num/ahead.h"
 
 /* Outputs whose weights lie together: a panel is runs × length × TALLY_PANEL, and what
  * the last has too many of is 0. */
@@ -23,6 +23,7 @@ typedef struct tally_direct {
     size_t run[2]; /* values from run to run */
     size_t panel;  /* weights from panel to panel */
     size_t outs;
+    tally_ahead *ahead; /* two, which convolve and weigh fetch of */
 } tally_direct;
 
 typedef struct tally_direct_table {
@@ -36,6 +37,7 @@ typedef struct tally_direct_table {
     void (*sum)(const tally_direct *d, const tally_real *dy, tally_real *dbias);
     /* Of halves alone: words of v[i] and v[i + step], which is 0 from n on. */
     void (*pair)(const tally_real *v, size_t n, size_t step, tally_real *to);
+    size_t lanes; /* values of a register */
 } tally_direct_table;
 
 /* The same on words of two bf16 numbers (num/bf16.h), the first in the lower half, whose

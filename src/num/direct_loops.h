@@ -1,13 +1,10 @@
 /* direct_loops.h — the loops of direct.h: a few places, or a few weights, at a time.
  *
- * A register holds neighbouring outputs, and TILE places, or weights, times a panel of
- * outputs are as many sums as there are registers for.  One value of x goes into all
- * outputs of a panel, so that each product has a register of its own, and no patch of
+ * A register holds neighbouring outputs, and a tile of places, or weights, times a panel of
+ * outputs or two are as many sums as there are registers for.  One value of x goes into all
+ * outputs of a tile, so that each product has a register of its own, and no patch of
  * x is ever copied: Georganas et al., Anatomy of High-Performance Deep Learning
  * Convolutions on SIMD Architectures, 2018, arXiv:1808.05567, section II.
- *
- * Products are fused with their sums where the processor can, so bits depend on it, as
- * those of libraries do.
  *
  * direct.c has them for tally_real; with TALLY_HALVES, direct_halves.c has them for words of
  * two numbers of half the width. */
@@ -16,54 +13,32 @@
 #define TALLY_NUM_DIRECT_LOOPS_H
 
 #include "num/direct.h"
-#include "num/lanes.h"
-
-#define INLINE static inline __attribute__((always_inline))
+#include "num/fused.h"
 
 enum {
     WIDE = TALLY_PANEL / TALLY_LANES, /* registers of a panel */
-    /* AVX-512 has 32 registers, others 16 */
-    TILE = WIDE == 1   ? 12
-           : WIDE == 2 ? 6
-           : WIDE == 4 ? 3
-                       : 1,
-    NARROW_TILE = WIDE == 1 ? 12 : 8, /* where outputs fill no more than a register */
-    /* Weights at a time; each wants a pointer that moves, of which there are 16. */
-    WEIGHTS = WIDE == 1 ? 8 : TILE,
-    NARROW_WEIGHTS = 8,
-    TILE_MOST = 12
+    /* AVX-512 has 32 registers, others 16.  With one panel each product wants a load. */
+    PANELS = WIDE == 1 ? 2 : 1,
+    WIDE_MOST = PANELS * WIDE,
+    OUTS_MOST = PANELS * TALLY_PANEL,
+    /* Places at a time; each wants a pointer that moves, of which there are 16. */
+    NARROW_TILE = 8, /* where outputs fill no more than a register */
+    TILE = WIDE == 1 ? NARROW_TILE : 12 / WIDE + (WIDE > 12),
+    NEIGHBOURS = 12, /* weights of one run, which share a pointer */
+    LINE_TILE = 14,  /* places of one line, likewise */
+    TILE_MOST = 14,
+    STRETCH = 8,          /* values of a run between two moves of the pointers */
+    FETCHED = 3,          /* lines of the cache, for each line of runs or of places */
+    NEAR_BYTES = 20 << 10 /* what stays in the first cache */
 };
 
-static size_t least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
-INLINE tally_lanes repeat(tally_real v)
-{
-    return v - (tally_lanes){0};
-}
-
-INLINE tally_lanes load(const tally_real *v)
-{
-    return tally_lanes_load(v, TALLY_LANES);
-}
-
-/* a b + c, rounded once where the processor can. */
-INLINE tally_lanes multiply_add(tally_lanes a, tally_lanes b, tally_lanes c)
-{
-#if defined(__AVX512F__) && defined(TALLY_DOUBLE)
-    return (tally_lanes)_mm512_fmadd_pd((__m512d)a, (__m512d)b, (__m512d)c);
-#elif defined(__AVX512F__)
-    return (tally_lanes)_mm512_fmadd_ps((__m512)a, (__m512)b, (__m512)c);
-#elif defined(__FMA__) && defined(TALLY_DOUBLE)
-    return (tally_lanes)_mm256_fmadd_pd((__m256d)a, (__m256d)b, (__m256d)c);
-#elif defined(__FMA__)
-    return (tally_lanes)_mm256_fmadd_ps((__m256)a, (__m256)b, (__m256)c);
-#else
-    return a * b + c;
-#endif
-}
+/* The sums that registers hold: of `count` places or weights, `wide` registers each, with
+ * `outs` outputs.  Loops are compiled once for each that is used. */
+typedef struct tile {
+    size_t count, wide, outs;
+    size_t
+        apart; /* values between what they see, by one pointer; 0: each has its own */
+} tile;
 
 #ifndef TALLY_HALVES
 #    define fuse multiply_add
@@ -91,7 +66,23 @@ INLINE tally_lanes fuse(tally_lanes a, tally_lanes b, tally_lanes c)
 }
 #endif
 
-/* Register o of a panel of `outs` outputs. */
+/* Register o of `outs` outputs.  With AVX-512 a mask costs less than asking for one. */
+#if defined(__AVX512F__) && !defined(TALLY_DOUBLE)
+INLINE __mmask16 mask_of(size_t outs)
+{
+    return (__mmask16)((1u << least(outs, TALLY_LANES)) - 1);
+}
+
+INLINE tally_lanes load_some(const tally_real *v, size_t o, size_t outs)
+{
+    return (tally_lanes)_mm512_maskz_loadu_ps(mask_of(outs), v + o * TALLY_LANES);
+}
+
+INLINE void store_some(tally_lanes l, tally_real *v, size_t o, size_t outs)
+{
+    _mm512_mask_storeu_ps(v + o * TALLY_LANES, mask_of(outs), (__m512)l);
+}
+#else
 INLINE tally_lanes load_some(const tally_real *v, size_t o, size_t outs)
 {
     size_t first = o * TALLY_LANES;
@@ -105,43 +96,106 @@ INLINE void store_some(tally_lanes l, tally_real *v, size_t o, size_t outs)
 
     if (first < outs) tally_lanes_store(l, v + first, outs - first);
 }
+#endif
 
-/* The values that each of `tile` sees at k go into all outputs. */
-INLINE void add_products(size_t tile, size_t wide, const tally_real *const *seen,
-                         size_t k, const tally_lanes *by, tally_lanes sum[][WIDE])
+/* The same pointer, in a register of its own: a compiler would give many one index, with
+ * which Intel's processors take a load and its product as two instructions. */
+INLINE const tally_real *pinned(const tally_real *p)
 {
-    for (size_t t = 0; t < tile; t++) {
-        tally_lanes v = repeat(seen[t][k]);
+    __asm__("" : "+r"(p));
+    return p;
+}
 
-        for (size_t o = 0; o < wide; o++)
+/* Where register o of a weight lies. */
+INLINE size_t in_panels(const tally_direct *d, size_t o)
+{
+    return o / WIDE * d->panel + o % WIDE * TALLY_LANES;
+}
+
+/* The values that each of a tile sees at k go into all outputs. */
+INLINE void add_products(tile s, const tally_real *const *seen, size_t k,
+                         const tally_lanes *by, tally_lanes sum[][WIDE_MOST])
+{
+    const tally_real *first = s.apart ? pinned(seen[0] + k) : NULL;
+
+    UNROLLED
+    for (size_t t = 0; t < s.count; t++) {
+        tally_lanes v = repeat(s.apart ? first[t * s.apart] : seen[t][k]);
+
+        for (size_t o = 0; o < s.wide; o++)
             sum[t][o] = fuse(v, by[o], sum[t][o]);
     }
 }
 
-/* What the places see of one run, `at` values after their starts. */
-INLINE void add_run(const tally_direct *d, size_t tile, size_t wide,
-                    const tally_real *const *seen, size_t at, const tally_real *w,
-                    tally_lanes sum[][WIDE])
-{
-    for (size_t k = 0; k < d->length; k++, w += TALLY_PANEL) {
-        tally_lanes by[WIDE];
+/* ---- outputs ---- */
 
-        for (size_t o = 0; o < wide; o++)
-            by[o] = load(w + o * TALLY_LANES);
-        add_products(tile, wide, seen, at + k, by, sum);
+INLINE void add_weight(const tally_direct *d, tile s, const tally_real *const *seen,
+                       size_t k, const tally_real *w, tally_lanes sum[][WIDE_MOST])
+{
+    tally_lanes by[WIDE_MOST];
+
+    for (size_t o = 0; o < s.wide; o++)
+        by[o] = load(w + in_panels(d, o));
+    add_products(s, seen, k, by, sum);
+}
+
+/* What the places see of one run, `at` values after their starts, from which `seen` is
+ * *moved values away. */
+INLINE void add_run(const tally_direct *d, tile s, const tally_real **seen,
+                    size_t *moved, size_t at, const tally_real *w,
+                    tally_lanes sum[][WIDE_MOST])
+{
+    size_t end = at + d->length;
+
+    for (; !s.apart && at + STRETCH <= end; at += STRETCH) {
+        UNROLLED
+        for (size_t t = 0; t < s.count; t++)
+            seen[t] = pinned(seen[t] + (ptrdiff_t)(at - *moved));
+        *moved = at;
+        UNROLLED
+        for (size_t k = 0; k < STRETCH; k++, w += TALLY_PANEL)
+            add_weight(d, s, seen, k, w, sum);
+    }
+    for (; at < end; at++, w += TALLY_PANEL)
+        add_weight(d, s, seen, at - *moved, w, sum);
+}
+
+INLINE void sum_up(const tally_direct *d, tile s, const tally_real **seen,
+                   const tally_real *w, const tally_real *bias,
+                   tally_lanes sum[][WIDE_MOST])
+{
+    size_t moved = 0;
+
+    UNROLLED
+    for (size_t t = 0; t < s.count; t++)
+        for (size_t o = 0; o < s.wide; o++)
+            sum[t][o] = bias ? load(bias + o * TALLY_LANES) : (tally_lanes){0};
+    for (size_t i = 0; i < d->runs[0]; i++) {
+        if (d->length >= STRETCH) tally_ahead_fetch(d->ahead, FETCHED * s.wide);
+        for (size_t j = 0; j < d->runs[1]; j++, w += d->length * TALLY_PANEL)
+            add_run(d, s, seen, &moved, i * d->run[0] + j * d->run[1], w, sum);
     }
 }
 
-/* The next `tile` places from *at on, which moves past them; behind the last it is taken
+/* The next `count` places from *at on, which moves past them; behind the last it is taken
  * again, and computed again. */
-INLINE void take_places(const tally_direct *d, size_t tile, size_t at[2],
+INLINE void take_places(const tally_direct *d, size_t count, size_t at[2],
                         const tally_real *x, tally_real *y, const tally_real **seen,
                         tally_real **to)
 {
     const tally_real *from = x + at[0] * d->x[0] + at[1] * d->x[1];
     tally_real *place = y + at[0] * d->y[0] + at[1] * d->y[1];
 
-    for (size_t t = 0; t < tile; t++) {
+    if (at[1] + count <= d->places[1]) { /* all of one line */
+        for (size_t t = 0; t < count; t++) {
+            seen[t] = from + t * d->x[1];
+            to[t] = place + t * d->y[1];
+        }
+        at[1] += count;
+        if (at[1] == d->places[1]) at[0]++, at[1] = 0;
+        return;
+    }
+    for (size_t t = 0; t < count; t++) {
         seen[t] = from;
         to[t] = place;
         if (++at[1] < d->places[1]) {
@@ -158,64 +212,156 @@ INLINE void take_places(const tally_direct *d, size_t tile, size_t at[2],
     }
 }
 
-/* All places, `tile` at a time, for one panel of `outs` outputs. */
-INLINE void convolve_panel(const tally_direct *d, size_t tile, size_t wide, size_t outs,
-                           const tally_real *x, const tally_real *w,
-                           const tally_real *bias, tally_real *y)
+/* The next places, for the panels at w. */
+INLINE void convolve_tile(const tally_direct *d, tile s, size_t at[2],
+                          const tally_real *x, const tally_real *w,
+                          const tally_real *bias, tally_real *y)
 {
     const tally_real *seen[TILE_MOST];
     tally_real *to[TILE_MOST];
-    size_t at[2] = {0, 0};
+    tally_lanes sum[TILE_MOST][WIDE_MOST];
 
-    for (size_t p = 0; p < d->places[0] * d->places[1]; p += tile) {
-        tally_lanes sum[TILE_MOST][WIDE];
-        const tally_real *v = w;
+    take_places(d, s.count, at, x, y, seen, to);
+    sum_up(d, s, seen, w, bias, sum);
+    UNROLLED
+    for (size_t t = 0; t < s.count; t++)
+        for (size_t o = 0; o < s.wide; o++)
+            store_some(sum[t][o], to[t], o, s.outs);
+}
 
-        take_places(d, tile, at, x, y, seen, to);
-        for (size_t t = 0; t < tile; t++)
-            for (size_t o = 0; o < wide; o++)
-                sum[t][o] = bias ? load(bias + o * TALLY_LANES) : (tally_lanes){0};
-        for (size_t i = 0; i < d->runs[0]; i++)
-            for (size_t j = 0; j < d->runs[1]; j++, v += d->length * TALLY_PANEL)
-                add_run(d, tile, wide, seen, i * d->run[0] + j * d->run[1], v, sum);
-        for (size_t t = 0; t < tile; t++)
-            for (size_t o = 0; o < wide; o++)
-                store_some(sum[t][o], to[t], o, outs);
-    }
+/* All places.  Some tiles are one short, so that the last is full: 49 are 7 times 7. */
+INLINE void convolve_places(const tally_direct *d, tile s, const tally_real *x,
+                            const tally_real *w, const tally_real *bias, tally_real *y)
+{
+    size_t places = d->places[0] * d->places[1], at[2] = {0, 0};
+    size_t tiles = (places + s.count - 1) / s.count, spare = tiles * s.count - places;
+
+    for (size_t i = 0; i < tiles; i++)
+        if (i < spare && s.count > 4)
+            convolve_tile(d, (tile){s.count - 1, s.wide, s.outs}, at, x, w, bias, y);
+        else
+            convolve_tile(d, s, at, x, w, bias, y);
+}
+
+/* All places, where a line has a tile at least; its last one reaches back. */
+INLINE void convolve_lines(const tally_direct *d, tile s, const tally_real *x,
+                           const tally_real *w, const tally_real *bias, tally_real *y)
+{
+    for (size_t i = 0; i < d->places[0]; i++)
+        for (size_t j = 0; j < d->places[1]; j += s.count) {
+            size_t first = least(j, d->places[1] - s.count), step = d->y[1];
+            const tally_real *seen = x + i * d->x[0] + first * s.apart;
+            tally_real *to = y + i * d->y[0] + first * step;
+            tally_lanes sum[TILE_MOST][WIDE_MOST];
+
+            sum_up(d, s, &seen, w, bias, sum);
+            UNROLLED
+            for (size_t t = 0; t < s.count; t++)
+                store_some(sum[t][0], to + t * step, 0, s.outs);
+        }
+}
+
+/* One register of outputs.  Grey and coloured pixels make runs too short for a pointer of
+ * each place to pay. */
+static void convolve_narrow(const tally_direct *d, size_t outs, const tally_real *x,
+                            const tally_real *w, const tally_real *bias, tally_real *y)
+{
+    size_t apart = d->places[1] >= LINE_TILE ? d->x[1] : 0;
+
+    if (apart == 1)
+        convolve_lines(d, (tile){LINE_TILE, 1, outs, 1}, x, w, bias, y);
+    else if (apart == 2)
+        convolve_lines(d, (tile){LINE_TILE, 1, outs, 2}, x, w, bias, y);
+    else if (apart == 3)
+        convolve_lines(d, (tile){LINE_TILE, 1, outs, 3}, x, w, bias, y);
+    else
+        convolve_places(d, (tile){NARROW_TILE, 1, outs}, x, w, bias, y);
+}
+
+/* How many outputs, from `first` on, are taken together. */
+static size_t outs_from(const tally_direct *d, size_t first)
+{
+    size_t left = d->outs - first;
+
+    return left >= OUTS_MOST ? OUTS_MOST : least(left, TALLY_PANEL);
 }
 
 static void convolve(const tally_direct *d, const tally_real *x, const tally_real *w,
                      const tally_real *bias, tally_real *y)
 {
-    for (size_t first = 0; first < d->outs; first += TALLY_PANEL) {
-        size_t outs = least(d->outs - first, TALLY_PANEL);
+    for (size_t first = 0, outs; first < d->outs; first += outs) {
+        const tally_real *v = w + first / TALLY_PANEL * d->panel;
+        const tally_real *b = bias ? bias + first : NULL;
 
-        if (outs == TALLY_PANEL)
-            convolve_panel(d, TILE, WIDE, TALLY_PANEL, x, w, bias, y + first);
-        else if (outs <= TALLY_LANES)
-            convolve_panel(d, NARROW_TILE, 1, outs, x, w, bias, y + first);
+        outs = outs_from(d, first);
+        if (outs == OUTS_MOST)
+            convolve_places(d, (tile){TILE, WIDE_MOST, OUTS_MOST}, x, v, b, y + first);
+        else if (WIDE == 1 || outs <= TALLY_LANES)
+            convolve_narrow(d, outs, x, v, b, y + first);
         else
-            convolve_panel(d, TILE, WIDE, outs, x, w, bias, y + first);
-        w += d->panel;
-        if (bias) bias += TALLY_PANEL;
+            convolve_places(d, (tile){TILE, WIDE, outs}, x, v, b, y + first);
     }
 }
 
-INLINE void add_panel(const tally_lanes *v, size_t wide, tally_real *to)
+/* ---- slopes of weights ---- */
+
+/* Adds those of a tile of weights to dw, where the first lies; of the `fresh` ones alone. */
+INLINE void weigh_tile(const tally_direct *d, tile s, const tally_real *const *seen,
+                       const tally_real *dy, tally_span fresh, tally_real *dw)
 {
-    for (size_t o = 0; o < wide; o++) {
-        tally_lanes sum = load(to + o * TALLY_LANES) + v[o];
+    tally_lanes sum[TILE_MOST][WIDE_MOST];
 
-        memcpy(to + o * TALLY_LANES, &sum, sizeof sum);
+    UNROLLED
+    for (size_t t = 0; t < s.count; t++)
+        for (size_t o = 0; o < s.wide; o++)
+            sum[t][o] = (tally_lanes){0};
+    for (size_t i = 0; i < d->places[0]; i++) {
+        const tally_real *due = dy + i * d->y[0];
+        size_t start = i * d->x[0], end = start + d->places[1] * d->x[1];
+
+        if (d->length >= STRETCH) tally_ahead_fetch(d->ahead, FETCHED);
+        for (size_t j = start; j < end; j += d->x[1], due += d->y[1]) {
+            tally_lanes by[WIDE_MOST];
+
+            for (size_t o = 0; o < s.wide; o++)
+                by[o] = load_some(due, o, s.outs);
+            add_products(s, seen, j, by, sum);
+        }
+    }
+    UNROLLED
+    for (size_t t = 0; t < s.count; t++)
+        for (size_t o = 0; o < s.wide; o++) {
+            if (t < fresh.first || t >= fresh.first + fresh.count) continue;
+            tally_real *to = dw + t * TALLY_PANEL + in_panels(d, o);
+
+            store(load(to) + sum[t][o], to);
+        }
+}
+
+/* Tiles of neighbours in a run, which is no shorter; the last reaches back. */
+INLINE void weigh_runs(const tally_direct *d, tile s, const tally_real *x,
+                       const tally_real *dy, tally_real *dw)
+{
+    for (size_t r = 0; r < d->runs[0] * d->runs[1]; r++) {
+        const tally_real *run =
+            x + r / d->runs[1] * d->run[0] + r % d->runs[1] * d->run[1];
+
+        for (size_t k = 0; k < d->length; k += s.count) {
+            size_t first = least(k, d->length - s.count);
+            const tally_real *seen = run + first;
+
+            weigh_tile(d, s, &seen, dy, (tally_span){k - first, s.count},
+                       dw + (r * d->length + first) * TALLY_PANEL);
+        }
     }
 }
 
-/* What the next `tile` weights see of x, from *at on: a line of runs, a run and a value in
+/* What the next `count` weights see of x, from *at on: a line of runs, a run and a value in
  * it.  Behind the last it is taken again. */
-INLINE void take_weights(const tally_direct *d, size_t tile, size_t at[3],
+INLINE void take_weights(const tally_direct *d, size_t count, size_t at[3],
                          const tally_real *x, const tally_real **seen)
 {
-    for (size_t t = 0; t < tile; t++) {
+    for (size_t t = 0; t < count; t++) {
         seen[t] = x + at[0] * d->run[0] + at[1] * d->run[1] + at[2];
         if (at[2] + 1 < d->length) {
             at[2]++;
@@ -229,48 +375,61 @@ INLINE void take_weights(const tally_direct *d, size_t tile, size_t at[3],
     }
 }
 
-/* The slopes of all weights, `tile` at a time, for one panel. */
-INLINE void weigh_panel(const tally_direct *d, size_t tile, size_t wide, size_t outs,
-                        const tally_real *x, const tally_real *dy, tally_real *dw)
+/* Tiles of weights from any runs. */
+INLINE void weigh_across(const tally_direct *d, tile s, const tally_real *x,
+                         const tally_real *dy, tally_real *dw)
 {
     size_t weights = d->runs[0] * d->runs[1] * d->length, at[3] = {0, 0, 0};
 
-    for (size_t first = 0; first < weights; first += tile) {
+    for (size_t first = 0; first < weights; first += s.count) {
         const tally_real *seen[TILE_MOST];
-        tally_lanes sum[TILE_MOST][WIDE] = {{{0}}};
-        size_t n = least(tile, weights - first);
 
-        take_weights(d, tile, at, x, seen);
-        for (size_t i = 0; i < d->places[0]; i++) {
-            const tally_real *due = dy + i * d->y[0];
-            size_t start = i * d->x[0], end = start + d->places[1] * d->x[1];
-
-            for (size_t j = start; j < end; j += d->x[1], due += d->y[1]) {
-                tally_lanes by[WIDE];
-
-                for (size_t o = 0; o < wide; o++)
-                    by[o] = load_some(due, o, outs);
-                add_products(tile, wide, seen, j, by, sum);
-            }
-        }
-        for (size_t t = 0; t < tile; t++)
-            if (t < n) add_panel(sum[t], wide, dw + (first + t) * TALLY_PANEL);
+        take_weights(d, s.count, at, x, seen);
+        weigh_tile(d, s, seen, dy, (tally_span){0, weights - first},
+                   dw + first * TALLY_PANEL);
     }
 }
 
+/* By neighbours, unless more than a fifth of them would be computed twice. */
+INLINE void weigh_weights(const tally_direct *d, tile s, const tally_real *x,
+                          const tally_real *dy, tally_real *dw)
+{
+    size_t twice = (NEIGHBOURS - d->length % NEIGHBOURS) % NEIGHBOURS;
+
+    if (WIDE == 1 && d->length >= NEIGHBOURS && 5 * twice <= d->length)
+        weigh_runs(d, (tile){NEIGHBOURS, s.wide, s.outs, 1}, x, dy, dw);
+    else
+        weigh_across(d, s, x, dy, dw);
+}
+
+static void weigh_lines(const tally_direct *d, const tally_real *x,
+                        const tally_real *dy, tally_real *dw)
+{
+    for (size_t first = 0, outs; first < d->outs; first += outs) {
+        tally_real *to = dw + first / TALLY_PANEL * d->panel;
+
+        outs = outs_from(d, first);
+        if (outs == OUTS_MOST)
+            weigh_weights(d, (tile){TILE, WIDE_MOST, OUTS_MOST}, x, dy + first, to);
+        else if (WIDE == 1 || outs <= TALLY_LANES)
+            weigh_weights(d, (tile){NARROW_TILE, 1, outs}, x, dy + first, to);
+        else
+            weigh_weights(d, (tile){TILE, WIDE, outs}, x, dy + first, to);
+    }
+}
+
+/* Each tile reads all places: as many lines of them at a time as stay near. */
 static void weigh(const tally_direct *d, const tally_real *x, const tally_real *dy,
                   tally_real *dw)
 {
-    for (size_t first = 0; first < d->outs; first += TALLY_PANEL) {
-        size_t outs = least(d->outs - first, TALLY_PANEL);
+    size_t each = least(d->x[1], OUTS_MOST) + least(d->y[1], OUTS_MOST);
+    size_t parts = 1 + d->places[0] * d->places[1] * each * sizeof *x / NEAR_BYTES;
+    size_t lines = (d->places[0] + parts - 1) / parts;
+    tally_direct part = *d;
 
-        if (outs == TALLY_PANEL)
-            weigh_panel(d, WEIGHTS, WIDE, TALLY_PANEL, x, dy + first, dw);
-        else if (outs <= TALLY_LANES)
-            weigh_panel(d, NARROW_WEIGHTS, 1, outs, x, dy + first, dw);
-        else
-            weigh_panel(d, WEIGHTS, WIDE, outs, x, dy + first, dw);
-        dw += d->panel;
+    for (size_t i = 0; i < d->places[0]; i += lines) {
+        part.places[0] = least(lines, d->places[0] - i);
+        weigh_lines(&part, x + i * d->x[0], dy + i * d->y[0], dw);
     }
 }
 

@@ -2,6 +2,8 @@
 
 #include "num/bf16.h"
 #include "num/gemm.h"
+#include "num/isa.h"
+#include "num/winograd.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 
@@ -202,6 +204,78 @@ Test(conv, takes_strides_beside_its_window_and_dilation)
             3, 1
     },
         2);
+}
+
+static size_t draw(uint64_t *seed, size_t least, size_t most)
+{
+    *seed = *seed * 6364136223846793005u + 1442695040888963407u;
+    return least + (*seed >> 33) % (most - least + 1);
+}
+
+/* Few channels, whose places are taken abreast, and many, which fill several panels. */
+Test(conv, takes_any_shape)
+{
+    static const size_t widths[] = {1, 1, 2, 3, 6, 8, 16, 35};
+    uint64_t seed = 1;
+
+    for (int trial = 0; trial < 200; trial++) {
+        tally_conv c = {.groups = 1 + (trial % 8 == 0)};
+
+        c.x.channels = c.groups * widths[draw(&seed, 0, 7)];
+        c.out = c.groups * widths[draw(&seed, 0, 7)];
+        for (int i = 0; i < 2; i++) {
+            c.x.size[i] = draw(&seed, 1, 5);
+            c.x.stride[i] = draw(&seed, 1, trial % 2 ? 3 : 1);
+            c.x.dilation[i] = draw(&seed, 1, trial % 5 ? 1 : 2);
+            c.x.pad[i] = draw(&seed, 0, 2);
+            c.x.in[i] = c.x.size[i] * c.x.dilation[i] + draw(&seed, 0, i ? 30 : 3);
+        }
+        check(c, 2);
+    }
+}
+
+/* Transforms magnify rounding some tens of times; it still grows with the root of the terms. */
+static void check_tiles(const tally_winograd_table *loops, const example *e)
+{
+    const tally_conv *c = &e->c;
+    tally_conv_batch b = {e->count, new_result(loops->room(c))};
+    tally_real *y = new_result(e->out), *dx = new_result(e->in),
+               *dw = new_result(e->weights);
+    const double unit = 100 * REAL_EPSILON;
+
+    cr_assert(loops->room(c) > 0);
+    loops->forward(c, b, e->x, e->w, e->bias, y);
+    expect_near("y", y, e->y, e->out, unit * sqrt(9.0 * (double)c->x.channels));
+    loops->data(c, b, e->w, e->dy, dx);
+    expect_near("dx", dx, e->dx, e->in, unit * sqrt(9.0 * (double)c->out));
+    loops->weights(c, b, e->x, e->dy, dw);
+    expect_near("dw", dw, e->dw, e->weights,
+                unit * sqrt((double)e->out / (double)c->out));
+    free(y);
+    free(dx);
+    free(dw);
+    free(b.room);
+}
+
+Test(conv, by_minimal_filtering_is_the_same_on_every_instruction_set)
+{
+    static const tally_winograd_table *const tables[] =
+        TALLY_EACH_ISA(&tally_winograd_loops);
+    const tally_conv shapes[] = {
+        {{SQUARE(7), 32, SQUARE(3), SQUARE(1), SQUARE(1), SQUARE(1)}, 48, 1},
+        {{{10, 13}, 16, SQUARE(3), SQUARE(1), {0, 2}, SQUARE(1)},     16, 1}
+    };
+    const size_t counts[] = {0, 1, 7};
+
+    for (size_t i = 0; i < 6; i++) {
+        example e = open_example(shapes[i % 2], counts[i / 2]);
+
+        for (int isa = 0; isa <= (int)tally_isa_best(); isa++)
+            check_tiles(tables[isa], &e);
+        close_example(&e);
+    }
+    tally_gemm_threads(3);
+    check(shapes[0], 7);
 }
 
 Test(conv, takes_wide_pictures)
