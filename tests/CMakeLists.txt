@@ -366,7 +366,7 @@ if(TARGET test_pictures)
   set(photos photos)
 endif()
 foreach(name same-bits hosted lost resume kept model-file metrics trace report bad-input kill server hosts ledger nodes slurm
-    growth tune bench binding doctor ssh faults graph admm policy tasks simgrid tables text transformer pictures moving
+    growth tune bench binding doctor ssh faults graph admm players policy tasks simgrid tables text transformer pictures moving
     ${photos})
   set(arguments $<$<STREQUAL:${name},kill>:${kills}>)
   add_test(NAME program_${name}

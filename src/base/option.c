@@ -185,17 +185,34 @@ tally_status tally_options_set(const char *who, const tally_about *about, void *
     return TALLY_FAIL(OPTION, "%s has no option %s", who, name);
 }
 
+/* "key=(a,b)" has the value a,b: its last bracket, or NULL where the pair is not such. */
+static char *find_bracket(char *pair)
+{
+    char *at = pair + strcspn(pair, "=,");
+    const char *comma = strchr(at, ',');
+
+    if (at[0] != '=' || at[1] != '(' || !comma) return NULL;
+    for (int depth = 0; *++at;) {
+        depth += (*at == '(') - (*at == ')');
+        if (depth == 0) return comma < at && (!at[1] || at[1] == ',') ? at : NULL;
+    }
+    return NULL;
+}
+
 /* "beta=0.9,eps=1e-8": each pair in turn. */
 static tally_status set_pairs(const char *who, const tally_about *about, void *options,
                               char *pairs)
 {
     for (char *pair = pairs, *next; pair; pair = next) {
-        next = strchr(pair, ',');
+        char *bracket = find_bracket(pair);
+
+        next = strchr(bracket ? bracket : pair, ',');
         if (next) *next++ = '\0';
         char *value = strchr(pair, '=');
         if (!value || value == pair)
             return TALLY_FAIL(OPTION, "%s: \"%s\" is not key=value", who, pair);
         *value++ = '\0';
+        if (bracket) *bracket = *value++ = '\0';
         TALLY_TRY(tally_options_set(who, about, options, pair, value));
     }
     return TALLY_OK;
@@ -307,9 +324,13 @@ tally_status tally_options_print(const tally_about *about, const void *options,
     text[0] = '\0';
     for (const tally_option *o = about->options; fits && o && o->name; o++) {
         if (is_unset(o, options)) continue;
-        fits =
-            tally_text_append(text, most, &used, "%s%s=", used ? "," : "", o->name) &&
-            print(o, options, text, most, &used);
+        const void *p = (const char *)options + o->offset;
+        bool nested = o->kind == TALLY_TEXT && strchr(*(char *const *)p, ',');
+
+        fits = tally_text_append(text, most, &used, "%s%s=%s", used ? "," : "", o->name,
+                                 nested ? "(" : "") &&
+               print(o, options, text, most, &used) &&
+               (!nested || tally_text_append(text, most, &used, ")"));
     }
     if (!fits)
         return TALLY_FAIL(MEMORY, "options of %s do not fit in %zu bytes", about->name,

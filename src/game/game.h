@@ -6,6 +6,9 @@
 #include "tally/game.h"
 #include "tally/objective.h"
 
+/* The range of an option that is the model of the player of its name. */
+#define GAME_MODEL "a model"
+
 #define GAME(name) extern const tally_game_ops tally_game_##name;
 #include "game/list.def"
 #undef GAME

@@ -29,9 +29,10 @@ enum { MINIMAX, WASSERSTEIN };
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, gan, latent, "16", "[1, 1e6]",
                  "values of noise that a sample is made of"),
-    TALLY_OPTION(TEXT, gan, discriminator, "mlp:hidden=128x128", NULL,
-                 "a model, with one option; file:path=net.txt is any net"),
-    TALLY_OPTION(TEXT, gan, generator, "mlp:hidden=128x128", NULL, "likewise"),
+    TALLY_OPTION(TEXT, gan, discriminator, "mlp:hidden=128x128", GAME_MODEL,
+                 "who judges; or the first --model"),
+    TALLY_OPTION(TEXT, gan, generator, "mlp:hidden=128x128", GAME_MODEL,
+                 "who makes samples; or the second --model"),
     TALLY_OPTION(CHOICE, gan, loss, "minimax", "minimax|wasserstein",
                  "log probabilities, or the difference of two means"),
     TALLY_END,

@@ -103,9 +103,12 @@ tally_status tally_choices_check_game(const tally_run *run)
     const char *name = run->trainer->about.name;
 
     if (strcmp(name, "game") != 0) return refuse("game", o->game, "trainer game", name);
-    if (!(run->source.label_bytes[TALLY_TRAIN] >
-          0)) /* texts bring a model of their own */
-        TALLY_TRY(refuse("model", o->model, "trainer lockstep", name));
+    if (!run->sourceless && !tally_config_is_default("model", o->model))
+        return TALLY_FAIL(
+            OPTION,
+            "model %s is of no player: give --model once for each, or say "
+            "whose it is, as in --model generator=mlp",
+            o->model);
     TALLY_TRY(refuse("loss", o->loss, "trainer lockstep", name));
     TALLY_TRY(refuse("compute", o->compute, "trainer lockstep", name));
     TALLY_TRY(refuse("augment", o->augment, "trainer lockstep", name));

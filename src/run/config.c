@@ -5,8 +5,8 @@
  *     options    the member's defaults, then the pairs of that spec, then the keys
  *                ("rule.beta2") whose origin is not lower than the spec's
  *
- * Keys are checked when the member is known, that is at the end.  A value with a comma
- * cannot be written in a spec and is refused. */
+ * Keys are checked when the member is known, that is at the end.  One whose value has a
+ * comma is refused. */
 
 #include "run/config.h"
 
@@ -18,6 +18,7 @@
 #include "data/text.h"
 #include "model/model.h"
 #include "run/elsewhere.h"
+#include "run/players.h"
 #include "run/precedence.h"
 
 #include <stdio.h>
@@ -233,6 +234,7 @@ static tally_status check(const char *field, const char *value)
     if (strchr(field, '.')) return check_key(field, value);
     if (strcmp(field, "strategy") == 0)
         return tally_family_find(&tally_strategy_family, value, &row);
+    if (strcmp(field, "model") == 0) value = tally_players_model(value);
     if (tally_settings_family(field))
         return check_spec(tally_settings_family(field), value);
     if (tally_config_knows(field, &nearest)) return check_plain(field, value);
@@ -379,6 +381,7 @@ tally_status tally_config_resolve(tally_run *run)
 
     TALLY_TRY(settings_open(run));
     settings *s = run->config;
+    TALLY_TRY(tally_players_assign(s));
     TALLY_TRY(tally_options_open(who, &tally_config_about, NULL, &fresh));
     tally_status status = resolve(s, fresh);
     if (status) {

@@ -156,7 +156,7 @@ static bool exchanges(const settings *s)
            (!trainer || strncmp(trainer->value, "lockstep", 8) == 0);
 }
 
-static bool plays(const settings *s)
+bool tally_settings_play(const settings *s)
 {
     const setting *trainer = tally_settings_winner(s, "trainer");
 
@@ -176,6 +176,8 @@ static const char *usual(const settings *s, const tally_option *o,
     const char *value = NULL, *name = outer ? "rule" : o->name;
     size_t at = 0;
 
+    if (tally_settings_play(s) && strcmp(name, "model") == 0)
+        return o->initial; /* players have their own */
     while (chain[at] && strcmp(chain[at], name) != 0)
         at++;
     for (size_t i = 0; chain[at] && i < at && !value; i++) {
@@ -188,7 +190,8 @@ static const char *usual(const settings *s, const tally_option *o,
     if (chain[at] && !value &&
         (strcmp(name, "exchange") != 0 || (!apart && exchanges(s))))
         value = outer ? NULL : brought(s, "estimator", name, room);
-    if (chain[at] && !value && plays(s)) value = brought(s, "game", name, room);
+    if (chain[at] && !value && tally_settings_play(s))
+        value = brought(s, "game", name, room);
     if ((chain[at] || strcmp(name, "validate") == 0) && !value && !outer)
         value = brought(s, "trainer", name, room);
     return value ? value : o->initial;

@@ -29,6 +29,9 @@ const char *tally_settings_flag(const char *name);
 /* The setting of that name which wins, or NULL. */
 const setting *tally_settings_winner(const settings *s, const char *name);
 
+/* Whether the trainer is game. */
+bool tally_settings_play(const settings *s);
+
 /* spec <- that of a family, before its keys; *from: the origin below which keys are
  * void. */
 tally_status tally_settings_spec(const settings *s, const tally_option *o,

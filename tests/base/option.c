@@ -135,3 +135,25 @@ Test(option, an_empty_list_is_none)
     cr_assert(strstr(printed, "hidden=none") != NULL, "%s", printed);
     tally_options_close(&about, opened);
 }
+
+Test(option, brackets_hold_commas_and_are_else_part_of_a_text)
+{
+    const char *const cases[][2] = {
+        {"dir=(a:b=1,c=(2,3)),keep=7", "a:b=1,c=(2,3)"},
+        {"dir=(old),keep=7",           "(old)"        },
+        {"dir=(old,keep=7",            "(old"         },
+        {"keep=7,dir=(1) of (2)",      "(1) of (2)"   }
+    };
+    char printed[256];
+    void *opened;
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        for (int again = 0; again < 2; again++) {
+            expect_ok(tally_options_open("sample", &about,
+                                         again ? printed : cases[i][0], &opened));
+            cr_assert_str_eq(((sample *)opened)->dir, cases[i][1]);
+            cr_assert(eq(u64, ((sample *)opened)->keep, 7));
+            expect_ok(tally_options_print(&about, opened, printed, sizeof printed));
+            tally_options_close(&about, opened);
+        }
+}
