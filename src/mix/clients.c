@@ -36,6 +36,11 @@ static uint64_t rows_of(const mix_clients *c, uint64_t client)
     return c->sampler && c->sampler->shards ? c->sampler->shards->count[client] : 1;
 }
 
+double mix_clients_part(const mix_clients *c, uint64_t client)
+{
+    return (double)rows_of(c, client) / c->all_rows;
+}
+
 /* K_m of a client whose turn begins `before` steps into a round of `length`. */
 static uint64_t work_of(const mix_clients *c, uint64_t client, uint64_t before,
                         uint64_t length)
@@ -104,6 +109,8 @@ double mix_clients_share(mix_clients *c, uint64_t round, uint64_t length,
 
 tally_status mix_clients_open(mix_clients *c)
 {
+    for (uint64_t client = 0; client < c->count; client++)
+        c->all_rows += (double)rows_of(c, client);
     c->roster = calloc(turns(c), sizeof *c->roster);
     return c->roster ? TALLY_OK
                      : TALLY_FAIL(MEMORY, "no memory for the turns of %llu clients",

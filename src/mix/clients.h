@@ -20,6 +20,7 @@ typedef struct mix_clients {
     double rows, work;
     int64_t now;     /* whose turn it is on this rank; -1: nobody's */
     int64_t *roster; /* owned: whom this rank works for, turn by turn; -1: nobody */
+    double all_rows; /* of all clients */
 } mix_clients;
 
 /* All but the last five members are set.  Local, as are the others. */
@@ -36,5 +37,8 @@ int64_t mix_clients_turn(mix_clients *c, uint64_t step);
  * even: as if all had taken as many steps. */
 double mix_clients_share(mix_clients *c, uint64_t round, uint64_t length,
                          int64_t client, bool even);
+
+/* What a client has of the rows of all, also of those who rest. */
+double mix_clients_part(const mix_clients *c, uint64_t client);
 
 #endif

@@ -12,7 +12,7 @@
  *     K_m   `every`; with passes, fewer where those see all of its rows so often
  *
  *     scaffold   c_m' = c_m - c + (x - w_m) / (rates of the steps, added up)
- *                c <- c + sum over m of (c_m' - c_m) / n
+ *                c = sum over all clients of c_m, each by its share of all rows
  *
  * McMahan et al. 2016, arXiv:1602.05629 (FedAvg); Li et al. 2018, arXiv:1812.06127
  * (FedProx); Karimireddy et al. 2019, arXiv:1910.06378, Algorithm 1, option II
@@ -67,7 +67,7 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-enum { COMMON, CONTROL, OWN, ROUNDS, TRAVELLED, BANKED, CHANGE };
+enum { COMMON, CONTROL, OWN, ROUNDS, TRAVELLED, BANKED };
 
 static const tally_slot slots[] = {
     {"common",    TALLY_SHARED,  TALLY_EACH_WEIGHT},
@@ -77,7 +77,6 @@ static const tally_slot slots[] = {
     {"travelled", TALLY_PRIVATE, TALLY_ONCE       }, /* rates of this round's steps */
     {"banked",    TALLY_PRIVATE,
      TALLY_OWN_LENGTH                             }, /* of hosted clients, and their share */
-    {"change",    TALLY_PRIVATE, TALLY_OWN_LENGTH }, /* of c, by hosted clients */
     TALLY_END
 };
 
@@ -86,8 +85,6 @@ typedef struct parts {
     mix_clients clients;
     mix_fresh fresh;         /* of the rule, for hosted clients */
     const tally_real *start; /* of the round under way; NULL: not looked up yet */
-    tally_real *change;      /* of c, so far */
-    tally_real *own_change;  /* owned: where that lies, unless it is state */
     tally_sum sum;
 } parts;
 
@@ -167,26 +164,31 @@ static void note_controls(tally_mix *m, const tally_real *w)
     const parts *p = m->inner;
     tally_real *own = own_control(m);
 
-    for (size_t i = 0; *travelled > 0 && i < m->layout->length; i++) {
-        tally_real step = (p->start[i] - w[i]) / (tally_real)*travelled - c[i];
-
-        own[i] += step;
-        p->change[i] += step / (tally_real)p->clients.count;
-    }
+    for (size_t i = 0; *travelled > 0 && i < m->layout->length; i++)
+        own[i] += (p->start[i] - w[i]) / (tally_real)*travelled - c[i];
     *travelled = 0;
 }
 
+/* Clients count in c as they do in x: else rounds come to rest at the optimum of another
+ * loss, in which one of few rows counts as much as any. */
 static tally_status move_controls(tally_mix *m)
 {
+    const tally_real *own = m->state.at[OWN];
+    const size_t n = m->layout->length;
     tally_real *c = m->state.at[CONTROL];
     parts *p = m->inner;
+    const mix_clients *all = &p->clients;
 
-    TALLY_TRY(tally_sum_start(&p->sum, p->change, m->layout->length));
-    TALLY_TRY(tally_sum_wait(&p->sum));
-    for (size_t i = 0; i < m->layout->length; i++)
-        c[i] += p->change[i];
-    memset(p->change, 0, m->layout->length * sizeof *p->change);
-    return TALLY_OK;
+    memset(c, 0, n * sizeof *c);
+    for (uint64_t k = 0; k < (all->hosted ? all->count : 1); k++, own += n) {
+        tally_real part =
+            (tally_real)mix_clients_part(all, all->hosted ? k : (uint64_t)all->rank);
+
+        for (size_t i = 0; i < n; i++)
+            c[i] += part * own[i];
+    }
+    TALLY_TRY(tally_sum_start(&p->sum, c, n));
+    return tally_sum_wait(&p->sum);
 }
 
 /* v <- what came of this rank's steps, which counts `share` of all. */
@@ -261,13 +263,6 @@ static tally_status open_controls(tally_mix *m, parts *p)
     TALLY_TRY(tally_state_resize(&m->state, CONTROL, length));
     TALLY_TRY(tally_state_resize(
         &m->state, OWN, p->clients.hosted ? length * p->clients.count : length));
-    if (p->clients.hosted) {
-        TALLY_TRY(tally_state_resize(&m->state, CHANGE, length));
-        p->change = m->state.at[CHANGE];
-    } else {
-        p->change = p->own_change = calloc(length, sizeof *p->change);
-        if (!p->change) return TALLY_FAIL(MEMORY, "no memory for %zu controls", length);
-    }
     return tally_sum_open(&p->sum, m->comm, TALLY_MIX, 0, TALLY_SUM_AUTO, length);
 }
 
@@ -332,7 +327,6 @@ static void close(tally_mix *m)
 
     if (!p) return;
     if (p->sum.task.comm) tally_sum_close(&p->sum);
-    free(p->own_change);
     free(p->rounds.v);
     mix_clients_close(&p->clients);
     mix_fresh_close(&p->fresh);

@@ -13,17 +13,20 @@
  *                                arXiv:2311.08105
  *     adam and its kin           FedOpt, Reddi et al. 2020, arXiv:2003.00295
  *
- * With delay=1 the messages of a round travel during the next one.  Rank r then stands
- * at x - d_r, d_r its own last round, of which x knows nothing yet:
+ * With delay=1 the messages of a round travel during the next one, so x is a round old when
+ * a rank hears it.  The rank is pulled by how far from it it was then, at `ended`:
  *
  *     d_r <- start_r - w_r;  x <- x moved by the a of the round before
- *     start_r <- w_r <- x - d_r - e_r / s_r;  send s_r d_r
+ *     start_r <- w_r <- w_r + pull (x - n e_r - ended_r);  send s_r d_r
  *
  * e_r is what a codec has left out of the messages so far: a rank keeps what the others have
- * still to hear.
+ * still to hear.  After Wang, Liang, Joshi, Overlap Local-SGD, 2020, arXiv:2002.09539.  To go
+ * on from x - d_r instead would take back what local steps have mended already: along steep
+ * directions ranks would swing around each other, round by round, and never come to rest.
  * The last step of a run ends a round, without delay: ranks part with the same weights.
  *
- * State: x, that of the outer rule, with delay=1 start and what has come meanwhile. */
+ * State: x, that of the outer rule, with delay=1 start, the last pull, and what has come
+ * meanwhile. */
 
 #include "tally/collective.h"
 
@@ -36,7 +39,7 @@
 
 typedef struct outer {
     uint64_t every, start, growth;
-    double rate;
+    double rate, pull;
     int state;
     uint64_t delay;
 } outer;
@@ -55,10 +58,13 @@ static const tally_option options[] = {
                  "what becomes of the inner rule's momentum after a round"),
     TALLY_OPTION(COUNT, outer, delay, "0", "[0, 1]",
                  "rounds by which what is agreed on comes late, so that nobody waits"),
+    TALLY_OPTION(
+        REAL, outer, pull, "0.5", "(0, 1)",
+        "with delay, the share of its distance from the others that a rank gives up"),
     TALLY_END,
 };
 
-enum { COMMON, START, AGREED, ROUNDS, ALL, MINE, HEARD };
+enum { COMMON, START, AGREED, ROUNDS, ALL, MINE, HEARD, PULLED };
 
 static const tally_slot slots[] = {
     {"common", TALLY_SHARED,  TALLY_EACH_WEIGHT},
@@ -68,6 +74,8 @@ static const tally_slot slots[] = {
     {"all",    TALLY_SHARED,  TALLY_ONCE       }, /* samples since then */
     {"mine",   TALLY_PRIVATE, TALLY_ONCE       },
     {"heard",  TALLY_SHARED,  TALLY_ONCE       }, /* 1: `agreed` is still to be applied */
+    {"pulled", TALLY_PRIVATE,
+     TALLY_OWN_LENGTH                          }, /* start less where the round before ended */
     TALLY_END
 };
 
@@ -156,19 +164,23 @@ static tally_status settle_state(tally_mix *m)
 
 /* ---- a round ends ---- */
 
-/* Rank r goes on from x less its own last round. */
+/* x is as old as the end of the round before, and is compared with that. */
 static tally_status end_late(tally_mix *m, tally_real *w)
 {
     mix_rounds *r = &((parts *)m->inner)->rounds;
     const tally_real ranks = (tally_real)m->comm->size, *unsent, *x;
-    tally_real *start = m->state.at[START];
+    const tally_real pull = (tally_real)((const outer *)m->options)->pull;
+    tally_real *start = m->state.at[START], *pulled = m->state.at[PULLED];
 
     TALLY_TRY(move(m));
     TALLY_TRY(mix_rounds_place(r, &x));
     unsent = mix_rounds_unsent(r);
     for (size_t i = 0; i < m->layout->length; i++) {
+        tally_real ended = start[i] - pulled[i];
+
         r->v[i] = start[i] - w[i];
-        start[i] = w[i] = x[i] - r->v[i] - (unsent ? ranks * unsent[i] : 0);
+        pulled[i] = pull * (x[i] - (unsent ? ranks * unsent[i] : 0) - ended);
+        start[i] = w[i] += pulled[i];
     }
     return send(m);
 }
@@ -188,7 +200,9 @@ static tally_status end_now(tally_mix *m, tally_real *w)
     TALLY_TRY(move(m));
     TALLY_TRY(mix_rounds_place(r, &x));
     memcpy(w, x, m->layout->length * sizeof *w);
-    if (o->delay) memcpy(m->state.at[START], x, m->layout->length * sizeof *w);
+    if (!o->delay) return TALLY_OK;
+    memcpy(m->state.at[START], x, m->layout->length * sizeof *w);
+    memset(m->state.at[PULLED], 0, m->layout->length * sizeof *w);
     return TALLY_OK;
 }
 
@@ -222,6 +236,7 @@ static tally_status open(tally_mix *m)
     if (!p) return TALLY_FAIL(MEMORY, "no memory for the rounds of a mix");
     if (o->delay) {
         TALLY_TRY(tally_state_resize(&m->state, START, length));
+        TALLY_TRY(tally_state_resize(&m->state, PULLED, length));
         TALLY_TRY(tally_state_resize(&m->state, AGREED, length));
         memcpy(m->state.at[START], inner->w, length * sizeof *inner->w);
     }

@@ -173,14 +173,22 @@ static bool is_of_trainer(const char *name)
     return strncmp(name, "trainer.", 8) == 0;
 }
 
+/* State that release 0.4.0 did not write, and which begins at 0; and such that it wrote, and
+ * which follows from the rest. */
+static const char added[] = "mix.pulled", retired[] = "mix.change";
+
 tally_status tally_arrays_match(const tally_arrays *a, const char *path,
                                 const tally_safetensors *file)
 {
-    for (size_t i = 0; i < a->count; i++)
-        TALLY_TRY(
-            match_one(&a->at[i], path, tally_safetensors_find(file, a->at[i].name)));
+    for (size_t i = 0; i < a->count; i++) {
+        const tally_array *found = tally_safetensors_find(file, a->at[i].name);
+
+        if (found || strcmp(a->at[i].name, added) != 0)
+            TALLY_TRY(match_one(&a->at[i], path, found));
+    }
     for (size_t i = 0; i < file->count; i++)
-        if (!has(a, file->arrays[i].name) && !is_of_trainer(file->arrays[i].name))
+        if (!has(a, file->arrays[i].name) && !is_of_trainer(file->arrays[i].name) &&
+            strcmp(file->arrays[i].name, retired) != 0)
             return TALLY_FAIL(MISMATCH, "%s holds %s, which this run does not have",
                               path, file->arrays[i].name);
     return TALLY_OK;
@@ -188,8 +196,10 @@ tally_status tally_arrays_match(const tally_arrays *a, const char *path,
 
 void tally_arrays_fill(const tally_arrays *a, const tally_safetensors *file)
 {
-    for (size_t i = 0; i < a->count; i++)
-        if (a->at[i].bytes)
-            memcpy(a->to[i], tally_safetensors_find(file, a->at[i].name)->data,
-                   a->at[i].bytes);
+    for (size_t i = 0; i < a->count; i++) {
+        const tally_array *found = tally_safetensors_find(file, a->at[i].name);
+
+        if (found && a->at[i].bytes && a->to[i])
+            memcpy(a->to[i], found->data, a->at[i].bytes);
+    }
 }

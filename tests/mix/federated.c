@@ -109,3 +109,15 @@ Test(federated, clients_need_no_ranks)
     expect_fail(tally_launch("sim:ranks=2", train, &hosted), OPTION,
                 "scaffold remembers a vector of each client");
 }
+
+/* With one step a round and all at work the corrections add up to nothing, as long as
+ * clients count in them as they do in the mean. */
+Test(federated, scaffold_counts_clients_by_their_rows)
+{
+    census plain = {"federated:share=1,every=1", "30", 0},
+           corrected = {"federated:share=1,every=1,method=scaffold", "30", 0};
+
+    expect_ok(tally_launch("sim:ranks=8", train, &plain));
+    expect_ok(tally_launch("sim:ranks=8", train, &corrected));
+    cr_assert(lt(dbl, fabs(plain.loss - corrected.loss), 1e-5));
+}

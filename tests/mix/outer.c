@@ -1,5 +1,6 @@
 /* outer.c — local steps and an outer rule, held against the dullest code. */
 
+#include "mix/bowls.h"
 #include "support/arrays.h"
 #include "support/errand.h"
 #include "support/expect.h"
@@ -142,28 +143,42 @@ Test(outer, hears_a_round_late)
     errand e = {.rows = 12,
                 .settings = "rule=sgd rate=0.5 batch=2 steps=9 "
                             "mix=outer:every=3,delay=1"};
-    double x[N], own[2][N] = {{0}}, sent[2][N], w[N];
+    double x[N], w[2][N], ended[2][N], start[N], sent[N];
 
     expect_ok(errand_run(&e, "sim:ranks=2"));
     for (size_t i = 0; i < N; i++)
-        x[i] = (double)e.rank[0].call[0].at[i];
+        x[i] = w[0][i] = w[1][i] = ended[0][i] = ended[1][i] =
+            (double)e.rank[0].call[0].at[i];
     for (uint64_t round = 0; round < 3; round++) {
-        memcpy(sent, own, sizeof own);
+        memset(sent, 0, sizeof sent);
         for (int r = 0; r < 2; r++) {
-            for (size_t i = 0; i < N; i++)
-                w[i] = x[i] - sent[r][i];
-            step_alone(&e, r, 3 * round, 3, 0.5, w);
-            for (size_t i = 0; i < N; i++)
-                own[r][i] = x[i] - sent[r][i] - w[i];
+            memcpy(start, w[r], sizeof start);
+            step_alone(&e, r, 3 * round, 3, 0.5, w[r]);
+            for (size_t i = 0; i < N; i++) {
+                double pulled = 0.5 * (x[i] - ended[r][i]);
+
+                sent[i] += (start[i] - w[r][i]) / 2;
+                ended[r][i] = w[r][i];
+                w[r][i] += pulled;
+            }
         }
         for (size_t i = 0; i < N; i++)
-            x[i] -= (sent[0][i] + sent[1][i]) / 2;
+            x[i] -= sent[i];
     }
-    for (size_t i = 0; i < N; i++) /* the last step waits for all */
-        x[i] -= (own[0][i] + own[1][i]) / 2;
     for (int r = 0; r < 2; r++)
         expect_weights(&e, r, x);
     errand_close(&e);
+}
+
+/* A round is long enough for each rank to reach the bottom of its own bowl. */
+Test(outer, late_ranks_come_to_rest_in_steep_bowls)
+{
+    bowls_fill();
+    bowls_run("outer:every=100,delay=1", 2000, 0.3);
+    for (int r = 0; r < BOWLS_RANKS; r++)
+        for (int i = 0; i < BOWLS_LENGTH; i++)
+            cr_assert(
+                epsilon_eq(dbl, bowls_seen[1900][r][i], bowls_seen[1800][r][i], 1e-2));
 }
 
 /* A vote about differences: each weight moves by the outer rate, once a round. */

@@ -18,4 +18,13 @@ for folder in "$(dirname "$0")"/kept/*/; do
     near "$(field test_loss <"$work/out")" "$at_40" || fail "format $format goes on to $(field test_loss <"$work/out"), expected $at_40"
     grep -q '"format": "tally run 2"' "$work/$format/manifest.json" || fail "format $format was not renewed"
 done
+
+# Release 0.4.0 kept other state of these two mixes.  They were stopped inside a round, and go on.
+for mix in late:2 scaffold:1; do
+    name=${mix%:*}
+    cp -r "$(dirname "$0")/kept-mixes/$name" "$work/$name"
+    before=$("$TALLY" eval --checkpoint "$work/$name" --json | field loss)
+    after=$("$TALLY" train --resume "$work/$name" --comm "sim:ranks=${mix#*:}" --steps 200 --quiet --json | field test_loss)
+    awk -v a="$after" -v b="$before" 'BEGIN { exit !(a != "" && a < 0.8 * b) }' || fail "$name goes on from $before to $after"
+done
 finish
