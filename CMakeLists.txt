@@ -82,7 +82,7 @@ set(sources
   src/rule/rule.c src/rule/decay.c
   src/schedule/schedule.c src/clip/clip.c
   src/comm/comm.c src/comm/launch.c src/comm/launcher.c src/comm/settings.c src/comm/mailbox.c src/comm/baton.c src/comm/group.c
-  src/comm/house.c src/comm/hosting.c src/comm/wire.c src/comm/vault.c src/comm/lifeline.c src/comm/survivors.c src/comm/guarded.c
+  src/comm/house.c src/comm/pool.c src/comm/hosting.c src/comm/wire.c src/comm/vault.c src/comm/lifeline.c src/comm/survivors.c src/comm/guarded.c
   src/comm/task.c src/comm/ring.c src/comm/halving.c src/comm/tree.c src/comm/shm.c src/comm/in_place.c
   src/comm/choice.c src/comm/sum.c src/comm/gather.c src/comm/sharded.c src/comm/in_order.c
   src/comm/alltoall.c src/comm/blocking.c src/comm/clock.c src/comm/progress.c src/comm/nodes.c
@@ -94,7 +94,7 @@ set(sources
   src/mix/mix.c src/mix/clients.c src/mix/fresh.c src/mix/rounds.c src/trainer/together.c src/mix/gossip/graph.c src/mix/gossip/post.c
   src/mix/gossip/dpsgd.c src/mix/gossip/push_sum.c src/mix/gossip/tracking.c
   src/mix/gossip/diffusion.c src/mix/gossip/choco.c
-  src/learner/learner.c src/learner/oracle.c src/rule/wolfe.c
+  src/learner/learner.c src/learner/household.c src/learner/oracle.c src/rule/wolfe.c
   src/trainer/trainer.c src/trainer/plan.c src/trainer/report.c src/trainer/census.c
   src/trainer/agreement.c src/trainer/batch.c src/trainer/timing.c src/trainer/pace.c src/trainer/straggler.c src/trainer/nap.c
   src/trainer/admm/blocks.c src/trainer/admm/check.c
@@ -129,7 +129,7 @@ set(sources
   src/trainer/game/cgd.c src/trainer/game/acgd.c src/trainer/game/pcgd.c
   src/tune/search.c src/tune/range.c src/tune/process.c src/tune/effects.c
   src/run/options.c src/run/config.c src/run/precedence.c src/run/players.c src/run/elsewhere.c src/run/config_json.c src/run/strategy.c
-  src/run/families.c src/run/run.c src/run/minimise.c src/run/identity.c src/run/binding.c src/run/observe.c src/run/replicas.c
+  src/run/families.c src/run/run.c src/run/minimise.c src/run/footprint.c src/run/identity.c src/run/binding.c src/run/observe.c src/run/replicas.c
   src/run/timeline.c src/run/chrome.c src/run/manifest.c src/run/meaning.c src/run/remarks.c src/run/rows.c src/run/answers.c src/run/author.c src/run/best.c src/run/verdict.c src/run/signals.c
   src/run/metrics.c src/run/safetensors.c src/run/safetensors_write.c
   src/run/torch.c src/run/tensor_names.c src/run/pairing.c src/run/foreign.c

@@ -261,7 +261,7 @@ endif()
 tally_test(shards shards/conformance.c)
 tally_test(mix mix/mix.c mix/conformance.c mix/outer.c mix/gossip.c
   mix/bowls.c mix/federated.c run/example.c)
-tally_test(learner learner/learner.c learner/oracle.c)
+tally_test(learner learner/learner.c learner/household.c learner/oracle.c)
 
 # ---- trainer ----
 tally_test(meta trainer/meta.c trainer/meta/golden.c trainer/meta/tasks.c trainer/meta/trial.c

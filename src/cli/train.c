@@ -16,6 +16,7 @@
 #include "run/answers.h"
 #include "run/config.h"
 #include "run/description.h"
+#include "run/footprint.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -112,6 +113,7 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
     if (j->dry && c->rank == 0) print_options(j);
     if (j->dry) return TALLY_OK;
     TALLY_TRY(tally_config_take(run, j->options, NULL));
+    tally_footprint_allow(run);
     run->resume = j->resume;
     run->observer = cli_progress_observer(p);
     TALLY_TRY(tally_run_open(run, c));

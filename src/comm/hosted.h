@@ -49,6 +49,7 @@ struct tally_house {
     bool failed; /* a rank failed alone: the others here end too */
     char reason[TALLY_SENTENCE_MOST];
     const struct tally_hosting *terms;
+    struct tally_pooled *pool; /* pool.c */
 };
 
 /* What the processes run. */

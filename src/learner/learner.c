@@ -15,6 +15,7 @@
 #include "tally/exchange.h"
 
 #include "base/clock.h"
+#include "learner/household.h"
 #include "learner/peers.h"
 
 #include <stdlib.h>
@@ -40,6 +41,7 @@ tally_status tally_learner_open(tally_learner *l, tally_objective *f, const char
 
 void tally_learner_close(tally_learner *l)
 {
+    learner_household_leave(l);
     tally_attack_close(l->attack);
     tally_clip_close(l->clip);
     tally_rule_close(l->rule);
@@ -186,6 +188,7 @@ static tally_status clip_then_apply(tally_learner *l, const tally_step *t, tally
 tally_status tally_learner_apply(tally_learner *l, const tally_step *t, tally_span s,
                                  tally_view agreed)
 {
+    if (learner_household_lodges(l)) return TALLY_OK;
     if (clips(l, TALLY_CLIP_AGREED)) return clip_then_apply(l, t, s, agreed);
     return move(l, t, s, agreed);
 }

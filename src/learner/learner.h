@@ -41,6 +41,7 @@ typedef struct tally_learner {
     /* The ranks that hold the same weights, and answer what a rule asks together; NULL:
      * this one alone.  Set by its trainer before prepare. */
     tally_comm *comm;
+    tally_comm *household; /* whose ranks here have w in common; NULL: it is its own */
     learner_oracle oracle;
     const tally_prox *prox; /* borrowed, set before prepare; NULL: as one without ops */
     uint64_t

@@ -45,6 +45,7 @@ tally_status tally_arrays_of_weights(tally_arrays *a, const tally_checkpoint *wh
 {
     TALLY_TRY(make_room(a, what->layout->count + (what->kept ? what->kept->count : 0)));
     add_tensors(a, what->layout, what->w);
+    if (what->lent) memset(a->to, 0, a->count * sizeof *a->to);
     if (what->kept) add_tensors(a, what->kept, what->buffers);
     return TALLY_OK;
 }
@@ -82,6 +83,7 @@ static tally_status add_slot(tally_arrays *a, const tally_part *part, size_t k)
     a->to[a->count] = part->state->at[k];
     a->at[a->count] = (tally_array){
         own->name, dtype, 1, &own->length, a->to[a->count], part->state->bytes[k]};
+    if (part->lent && slot->sharing == TALLY_SHARED) a->to[a->count] = NULL;
     a->count++;
     return TALLY_OK;
 }

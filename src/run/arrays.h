@@ -9,8 +9,8 @@
 /* Arrays that lie in the memory of a run. */
 typedef struct tally_arrays {
     size_t count;
-    tally_array *at;              /* owned; names and shapes are borrowed or in `own` */
-    void **to;                    /* owned: where each array's values live */
+    tally_array *at; /* owned; names and shapes are borrowed or in `own` */
+    void **to;       /* owned: where to fill each; NULL: another rank does */
     struct tally_array_name *own; /* owned */
 } tally_arrays;
 

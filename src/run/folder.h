@@ -25,6 +25,7 @@
 typedef struct tally_part {
     const char *name;
     tally_state *state;
+    bool lent; /* load: another rank fills its shared slots */
 } tally_part;
 
 /* What a checkpoint holds, and where load puts it. */
@@ -39,6 +40,7 @@ typedef struct tally_checkpoint {
     tally_real *buffers;
     const tally_part *parts;
     size_t part_count;
+    bool lent; /* load: another rank fills w */
 } tally_checkpoint;
 
 typedef struct tally_folder tally_folder;

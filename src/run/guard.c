@@ -55,7 +55,7 @@ static const unsigned char *read_arrays(const tally_arrays *a,
                                         const unsigned char *from)
 {
     for (size_t i = 0; i < a->count; from += a->at[i++].bytes)
-        if (a->at[i].bytes) memcpy(a->to[i], from, a->at[i].bytes);
+        if (a->at[i].bytes && a->to[i]) memcpy(a->to[i], from, a->at[i].bytes);
     return from;
 }
 

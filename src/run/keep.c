@@ -8,6 +8,7 @@
 
 #include "base/status.h"
 #include "comm/trace.h"
+#include "learner/household.h"
 #include "learner/learner.h"
 #include "mix/mix.h"
 #include "run/best.h"
@@ -90,8 +91,10 @@ static double step_samples(const tally_run *run)
 
 tally_checkpoint tally_keep_describe(tally_run *run, tally_part parts[TALLY_KEEP_PARTS])
 {
+    bool lent = learner_household_lodges(run->learner);
+
     parts[0] = (tally_part){"run", &run->state};
-    parts[1] = (tally_part){"rule", &run->rule.state};
+    parts[1] = (tally_part){"rule", &run->rule.state, lent};
     parts[2] = (tally_part){"exchange", &run->exchange.state};
     parts[3] = (tally_part){"trainer", &run->trainer_state};
     parts[4] = (tally_part){"aggregate", &run->exchange.aggregator.state};
@@ -106,6 +109,7 @@ tally_checkpoint tally_keep_describe(tally_run *run, tally_part parts[TALLY_KEEP
                               .data_hash = run->f->source ? run->f->source->hash : 0,
                               .layout = &run->f->layout,
                               .w = run->w,
+                              .lent = lent,
                               .kept = &run->f->kept,
                               .buffers = run->f->buffers,
                               .parts = parts,

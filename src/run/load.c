@@ -14,6 +14,7 @@
  * Nothing of the run changes before all ranks know that all of it will. */
 
 #include "base/text.h"
+#include "comm/pool.h"
 #include "run/arrays.h"
 #include "run/checkpoint.h"
 #include "run/description.h"
@@ -29,6 +30,7 @@ typedef struct loaded_file {
     char path[TALLY_PATH_MOST];
     char *bytes; /* owned; NULL: not there, and not needed */
     tally_safetensors tensors;
+    const tally_comm *pool; /* whose ranks in one process hold it once; NULL: none */
 } loaded_file;
 
 typedef struct loaded {
@@ -39,7 +41,7 @@ typedef struct loaded {
 static void close_file(loaded_file *file)
 {
     tally_safetensors_close(&file->tensors);
-    free(file->bytes);
+    tally_pool_leave(file->pool, file->bytes);
     file->bytes = NULL;
 }
 
@@ -75,6 +77,9 @@ static tally_status read_file(loaded_file *file, const char *folder,
                           "%s is not what was written: its checksum does not "
                           "hold",
                           file->path);
+    void *bytes = file->bytes;
+    TALLY_TRY(tally_pool_join(file->pool, listed->stamp.xxh3, &bytes));
+    file->bytes = bytes;
     TALLY_TRY(tally_safetensors_parse(&file->tensors, file->path, file->bytes, n));
     return TALLY_OK;
 }
@@ -95,15 +100,17 @@ static tally_status read_checkpoint(loaded *l, const char *folder, int rank)
     return TALLY_OK;
 }
 
-/* rank -1: the weights alone. */
-static tally_status read_step(loaded **l, const char *out, uint64_t step, int rank)
+/* c NULL: the weights alone. */
+static tally_status read_step(loaded **l, const char *out, uint64_t step,
+                              const tally_comm *c)
 {
     char folder[TALLY_PATH_MOST];
 
     *l = calloc(1, sizeof **l);
     if (!*l) return TALLY_FAIL(MEMORY, "no memory for reading a checkpoint");
     TALLY_TRY(tally_checkpoint_path(folder, out, step, ""));
-    TALLY_TRY(read_checkpoint(*l, folder, rank));
+    (*l)->weights.pool = (*l)->state.pool = c;
+    TALLY_TRY(read_checkpoint(*l, folder, c ? c->rank : -1));
     if ((*l)->manifest.step != step)
         return TALLY_FAIL(CORRUPT, "%s holds step %" PRIu64, folder,
                           (*l)->manifest.step);
@@ -327,7 +334,7 @@ static tally_status find_whole(tally_folder *f, const uint64_t *steps, size_t co
                                loaded **l, reasons *r)
 {
     for (size_t i = 0; i < count; i++) {
-        tally_status status = read_step(l, f->path, steps[i], f->comm->rank);
+        tally_status status = read_step(l, f->path, steps[i], f->comm);
 
         status = check_same(f->comm, status, *l);
         if (!status) return TALLY_OK;
@@ -393,7 +400,7 @@ static tally_status read_newest(loaded **l, const char *path, reasons *r)
                             path);
     for (size_t i = 0; i < count; i++) {
         close_loaded(*l);
-        status = read_step(l, path, steps[i], -1);
+        status = read_step(l, path, steps[i], NULL);
         if (status != TALLY_CORRUPT) break;
         add_reason(r);
     }

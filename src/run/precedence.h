@@ -17,6 +17,7 @@ typedef struct settings {
     size_t count, room;
     tally_origin origin; /* of the settings to come */
     char *where;         /* owned */
+    bool shares;         /* run/footprint.h allows it */
 } settings;
 
 /* The family of that name which a tally_config has a field for, or NULL. */

@@ -20,6 +20,7 @@
 #include "run/choices.h"
 #include "run/config.h"
 #include "run/folder.h"
+#include "run/footprint.h"
 #include "run/foreign.h"
 #include "run/guard.h"
 #include "run/identity.h"
@@ -65,30 +66,6 @@ static bool has(const tally_run *run, tally_trait trait)
 }
 
 /* ---- what a rank does alone ---- */
-
-/* Before the run takes what each weight needs: itself, its gradient, and what the rule
- * remembers of it. */
-static tally_status check_memory(const tally_run *run)
-{
-    const char *spec = run->options->rule;
-    size_t length = run->f->layout.length,
-           vectors = has(run, TALLY_STEPS_BY_RULE) ? 2 : 1, remembered = 0;
-    const tally_about *rule;
-    char name[64];
-
-    snprintf(name, sizeof name, "%.*s", (int)strcspn(spec, ":"), spec);
-    TALLY_TRY(tally_family_find(&tally_rule_family, name, &rule));
-    for (const tally_slot *slot = rule->slots; slot && slot->name; slot++)
-        remembered += slot->extent == TALLY_EACH_WEIGHT;
-    char more[160] = "";
-    if (remembered)
-        snprintf(more, sizeof more, " and %zu vector%s of rule %s", remembered,
-                 tally_text_plural(remembered), name);
-    return tally_memory_check(
-        (double)(vectors + remembered) * (double)length * sizeof(tally_real),
-        "the %.1f million weights of the model, with their gradient%s,",
-        1e-6 * (double)length, more);
-}
 
 static tally_status count_steps(tally_run *run)
 {
@@ -213,13 +190,14 @@ static tally_status open_alone(tally_run *run, const tally_meaning *earlier)
 
     TALLY_TRY(tally_run_minimise(run, earlier));
     TALLY_TRY(count_steps(run));
-    TALLY_TRY(check_memory(run));
+    TALLY_TRY(tally_footprint_check(run));
     TALLY_TRY(open_learner(run));
     TALLY_TRY(open_schedule(run));
     TALLY_TRY(open_plan(run));
     TALLY_TRY(tally_state_open(&run->state, slots, &run->f->layout));
     if (o->start && !run->resume) TALLY_TRY(read_start(run));
     TALLY_TRY(tally_rule_start(&run->rule, run->w));
+    TALLY_TRY(tally_footprint_share(run));
     TALLY_TRY(tally_probes_open(run));
     return run->trainer->open ? run->trainer->open(run) : TALLY_OK;
 }

@@ -29,6 +29,7 @@
 
 #include "base/status.h"
 #include "comm/trace.h"
+#include "learner/household.h"
 #include "learner/learner.h"
 #include "learner/peers.h"
 #include "mix/mix.h"
@@ -215,7 +216,7 @@ static tally_status apply(loop *l)
             TALLY_TRY(tally_learner_apply(l->learner, &l->t, s, agreed));
         }
     }
-    return TALLY_OK;
+    return learner_household_meet(l->learner);
 }
 
 /* ---- one step ---- */

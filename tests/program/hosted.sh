@@ -24,6 +24,14 @@ whole=$("$TALLY" train $run $topk | field final_weights_xxh3)
 half=$(ranks "${processes##* }" train --resume "$work/run" --steps 60 --quiet --json | field final_weights_xxh3)
 [ -n "$half" ] && [ "$half" = "$whole" ] || fail "whole $whole, resumed on other processes $half"
 
+# One rank moves the weights and the shared state for all of its process, whatever the rule.
+for options in "--rule adam --clip norm" "--rule nesterov:form=convex --prox soft" "--rule nadam" \
+    "--rule madam" "--rule muon" "--estimator svrg" "--mix outer"; do
+    simulated=$("$TALLY" train $run $options --comm sim:ranks=5 | field final_weights_xxh3)
+    hash=$("$TALLY" train $run $options --ranks 5 | field final_weights_xxh3)
+    [ -n "$hash" ] && [ "$hash" = "$simulated" ] || fail "$options: sim $simulated, hosted $hash"
+done
+
 expect 2 "comm sim has 3" "$TALLY" train $run --ranks 12 --comm sim:ranks=3
 [ -z "$MPIEXEC" ] || expect 2 "2 ranks cannot be shared out over 3 processes" ranks 3 train $run --ranks 2
 finish

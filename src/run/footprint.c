@@ -1,0 +1,67 @@
+/* footprint.c — the memory that the weights of a run take: whether there is as much, and
+ * whether ranks of one process can have them once (learner/household.c). */
+
+#include "run/footprint.h"
+
+#include "base/memory.h"
+#include "base/text.h"
+#include "comm/pool.h"
+#include "learner/household.h"
+#include "run/keep.h"
+#include "run/precedence.h"
+#include "trainer/trainer.h"
+
+#include <stdio.h>
+#include <string.h>
+
+void tally_footprint_allow(tally_run *run)
+{
+    ((settings *)run->config)->shares = true;
+}
+
+/* How many ranks have this one's weights.  One of them must be able to move them for all: a
+ * rule that takes all at once may want every rank's help, and a repair writes on each. */
+static size_t count_sharers(const tally_run *run, const tally_rule_ops *rule)
+{
+    bool shares = ((const settings *)run->config)->shares &&
+                  run->trainer == &tally_trainer_lockstep &&
+                  strcmp(run->options->mix, "none") == 0 && !rule->whole &&
+                  !tally_keep_repairs(run);
+
+    return shares ? tally_pool_ranks(run->comm).count : 1;
+}
+
+tally_status tally_footprint_check(const tally_run *run)
+{
+    const char *spec = run->options->rule;
+    size_t length = run->f->layout.length, remembered = 0;
+    const tally_about *rule;
+    char name[64], more[160] = "";
+
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(spec, ":"), spec);
+    TALLY_TRY(tally_family_find(&tally_rule_family, name, &rule));
+    double part = 1 / (double)count_sharers(run, (const void *)rule);
+    double vectors = part + tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE);
+
+    for (const tally_slot *slot = rule->slots; slot && slot->name; slot++) {
+        if (slot->extent != TALLY_EACH_WEIGHT) continue;
+        remembered++;
+        vectors += slot->sharing == TALLY_SHARED ? part : 1;
+    }
+    if (remembered)
+        snprintf(more, sizeof more, " and %zu vector%s of rule %s", remembered,
+                 tally_text_plural(remembered), name);
+    return tally_memory_check(
+        vectors * (double)length * sizeof(tally_real),
+        "the %.1f million weights of the model, with their gradient%s,",
+        1e-6 * (double)length, more);
+}
+
+tally_status tally_footprint_share(tally_run *run)
+{
+    if (count_sharers(run, run->rule.ops) == 1) return TALLY_OK;
+    tally_status status = learner_household_join(run->learner, run->comm);
+
+    run->w = run->learner->w;
+    return status;
+}

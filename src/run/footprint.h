@@ -1,0 +1,19 @@
+/* footprint.h — the memory that the weights of a run take. */
+
+#ifndef TALLY_RUN_FOOTPRINT_H
+#define TALLY_RUN_FOOTPRINT_H
+
+#include "tally/run.h"
+
+/* For a program that never writes run->w and has no members of its own: ranks of one process
+ * may have weights in common.  After an option is set, before open. */
+void tally_footprint_allow(tally_run *run);
+
+/* Before the run takes what each weight needs: itself, its gradient, and what the rule
+ * remembers of it.  Returns TALLY_MEMORY.  Local. */
+tally_status tally_footprint_check(const tally_run *run);
+
+/* Once the first weights are there: they become those of the process where they can.  Local. */
+tally_status tally_footprint_share(tally_run *run);
+
+#endif
