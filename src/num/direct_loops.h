@@ -147,7 +147,8 @@ INLINE void add_run(const tally_direct *d, tile s, const tally_real **seen,
 {
     size_t end = at + d->length;
 
-    for (; !s.apart && at + STRETCH <= end; at += STRETCH) {
+    /* Written out, a stretch takes more than 16 registers. */
+    for (; WIDE == 1 && !s.apart && at + STRETCH <= end; at += STRETCH) {
         UNROLLED
         for (size_t t = 0; t < s.count; t++)
             seen[t] = pinned(seen[t] + (ptrdiff_t)(at - *moved));
@@ -175,6 +176,23 @@ INLINE void sum_up(const tally_direct *d, tile s, const tally_real **seen,
         for (size_t j = 0; j < d->runs[1]; j++, w += d->length * TALLY_PANEL)
             add_run(d, s, seen, &moved, i * d->run[0] + j * d->run[1], w, sum);
     }
+}
+
+/* Each place's sums go where `to` says.  Without masks a part of a register is stored from
+ * memory: from a copy, or the compiler would have the sums there all the while. */
+INLINE void store_tile(tile s, tally_lanes sum[][WIDE_MOST], tally_real *const *to)
+{
+    tally_lanes copy[TILE_MOST][WIDE_MOST];
+
+    UNROLLED
+    for (size_t t = 0; t < s.count; t++)
+        for (size_t o = 0; o < s.wide; o++)
+            copy[t][o] = sum[t][o];
+    if (WIDE > 1 && s.outs < s.wide * TALLY_LANES) __asm__("" : "+m"(copy));
+    UNROLLED
+    for (size_t t = 0; t < s.count; t++)
+        for (size_t o = 0; o < s.wide; o++)
+            store_some(copy[t][o], to[t], o, s.outs);
 }
 
 /* The next `count` places from *at on, which moves past them; behind the last it is taken
@@ -223,10 +241,7 @@ INLINE void convolve_tile(const tally_direct *d, tile s, size_t at[2],
 
     take_places(d, s.count, at, x, y, seen, to);
     sum_up(d, s, seen, w, bias, sum);
-    UNROLLED
-    for (size_t t = 0; t < s.count; t++)
-        for (size_t o = 0; o < s.wide; o++)
-            store_some(sum[t][o], to[t], o, s.outs);
+    store_tile(s, sum, to);
 }
 
 /* All places.  Some tiles are one short, so that the last is full: 49 are 7 times 7. */
@@ -251,13 +266,14 @@ INLINE void convolve_lines(const tally_direct *d, tile s, const tally_real *x,
         for (size_t j = 0; j < d->places[1]; j += s.count) {
             size_t first = least(j, d->places[1] - s.count), step = d->y[1];
             const tally_real *seen = x + i * d->x[0] + first * s.apart;
-            tally_real *to = y + i * d->y[0] + first * step;
+            tally_real *to[TILE_MOST];
             tally_lanes sum[TILE_MOST][WIDE_MOST];
 
             sum_up(d, s, &seen, w, bias, sum);
             UNROLLED
             for (size_t t = 0; t < s.count; t++)
-                store_some(sum[t][0], to + t * step, 0, s.outs);
+                to[t] = y + i * d->y[0] + (first + t) * step;
+            store_tile(s, sum, to);
         }
 }
 
