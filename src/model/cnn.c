@@ -59,6 +59,7 @@ const tally_model_ops tally_model_cnn = {
               .brief = "convolutions and poolings in turn, then dense layers",
               .paper = "LeCun et al. 1998",
               .options = options,
-              .options_size = sizeof(cnn)},
+              .options_size = sizeof(cnn),
+              .brings = "momentum.rate=0.01 nesterov.rate=0.01"},
     .build = build,
 };

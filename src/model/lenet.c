@@ -59,6 +59,7 @@ const tally_model_ops tally_model_lenet = {
               .brief = "LeNet-5: two convolutions, three dense layers",
               .paper = "LeCun et al. 1998",
               .options = options,
-              .options_size = sizeof(lenet)},
+              .options_size = sizeof(lenet),
+              .brings = "momentum.rate=0.01 nesterov.rate=0.01"},
     .build = build,
 };

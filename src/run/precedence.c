@@ -5,6 +5,7 @@
  *                         the member that the strategy names adds to its pairs
  *     other members       what they bring (tally_about), where nobody says; the estimator,
  *                         a game and the trainer last, for rules and exchanges know better
+ *     the model           a rate for the rule that is chosen: "momentum.rate=0.01"
  *     the default */
 
 #include "run/precedence.h"
@@ -111,12 +112,10 @@ tally_status tally_settings_spec(const settings *s, const tally_option *o,
     return TALLY_OK;
 }
 
-/* What the member that is chosen of a family brings for an option, in room, or NULL. */
-static const char *brought(const settings *s, const char *family, const char *name,
-                           char room[TALLY_BROUGHT_MOST])
+/* The member that is chosen of a family; NULL: there is none of that name. */
+static const tally_about *member_of(const settings *s, const char *family)
 {
     const tally_option *o = tally_config_about.options;
-    size_t length = strlen(name);
     const tally_about *about;
     char spec[TALLY_SPEC_MOST];
     tally_origin from;
@@ -125,7 +124,18 @@ static const char *brought(const settings *s, const char *family, const char *na
         o++;
     if (tally_settings_spec(s, o, spec, &from)) return NULL;
     spec[strcspn(spec, ":")] = '\0';
-    if (tally_family_find(tally_settings_family(family), spec, &about)) return NULL;
+    return tally_family_find(tally_settings_family(family), spec, &about) ? NULL
+                                                                          : about;
+}
+
+/* What that member brings for an option, in room, or NULL. */
+static const char *brought(const settings *s, const char *family, const char *name,
+                           char room[TALLY_BROUGHT_MOST])
+{
+    const tally_about *about = member_of(s, family);
+    size_t length = strlen(name);
+
+    if (!about) return NULL;
     for (const char *at = about->brings; at && *at; at += strspn(at, " ")) {
         size_t word = strcspn(at, " ");
 
@@ -137,6 +147,17 @@ static const char *brought(const settings *s, const char *family, const char *na
         at += word;
     }
     return NULL;
+}
+
+/* The rate that the model brings for the rule that is chosen, in room, or NULL. */
+static const char *rate_of_model(const settings *s, char room[TALLY_BROUGHT_MOST])
+{
+    const tally_about *rule = member_of(s, "rule");
+    char name[TALLY_BROUGHT_MOST];
+
+    if (!rule) return NULL;
+    snprintf(name, sizeof name, "%s.rate", rule->name);
+    return brought(s, "model", name, room);
 }
 
 /* Whether ranks tell each other of their weights alone: the rule that steps by what they
@@ -194,6 +215,7 @@ static const char *usual(const settings *s, const tally_option *o,
         value = brought(s, "game", name, room);
     if ((chain[at] || strcmp(name, "validate") == 0) && !value && !outer)
         value = brought(s, "trainer", name, room);
+    if (!value && strcmp(name, "rate") == 0) value = rate_of_model(s, room);
     return value ? value : o->initial;
 }
 

@@ -245,6 +245,26 @@ Test(config, a_text_is_enough_to_learn_from)
     tally_config_close(&run);
 }
 
+Test(config, a_model_brings_a_rate_for_the_rules_that_it_names)
+{
+    tally_run run = {0};
+
+    expect_ok(tally_run_set(&run, "model", "cnn"));
+    expect_ok(tally_config_resolve(&run));
+    cr_assert(eq(dbl, run.options->rate, 0.01));
+    expect_ok(tally_run_set(&run, "rule", "sgd"));
+    expect_ok(tally_config_resolve(&run));
+    cr_assert(eq(dbl, run.options->rate, 0.1));
+    expect_ok(tally_run_set(&run, "rule", "adam"));
+    expect_ok(tally_config_resolve(&run));
+    cr_assert(eq(dbl, run.options->rate, 0.001));
+    expect_ok(tally_run_set(&run, "rule", "momentum"));
+    set_from(&run, TALLY_FROM_MANIFEST, "rate", "0.1");
+    expect_ok(tally_config_resolve(&run));
+    cr_assert(eq(dbl, run.options->rate, 0.1));
+    tally_config_close(&run);
+}
+
 Test(config, a_strategy_beats_choices_of_lower_origins)
 {
     tally_run run = {0};
