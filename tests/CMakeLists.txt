@@ -166,7 +166,8 @@ endif()
 # ---- comm ----
 tally_test(comm comm/comm.c comm/launcher.c comm/settings.c comm/self.c comm/sim.c comm/sum.c
   comm/choice.c comm/sharded.c comm/alltoall.c comm/task.c comm/nodes.c
-  comm/slice.c comm/vault.c comm/trail.c comm/trace.c comm/survey.c comm/datagram.c)
+  comm/slice.c comm/vault.c comm/trail.c comm/trace.c comm/survey.c comm/datagram.c
+  comm/lifeline.c)
 tally_test(comm_conformance comm/conformance.c comm/cases.c)
 add_executable(mpi_cases mpi/main.c comm/cases.c)
 tally_test_warnings(mpi_cases)

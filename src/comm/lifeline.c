@@ -18,6 +18,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <math.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -125,13 +126,19 @@ static void listen_for(tally_lifeline *l, double since)
     if (before != l->me && time - l->heard > l->patience) lose(l, before);
 }
 
+/* Signs go by the clock: one for each that is heard would race round and round. */
 static void *watch(void *context)
 {
     tally_lifeline *l = context;
-    int count = 2 + l->size, pause = (int)(200 * l->patience) + 1;
+    int count = 2 + l->size;
 
-    for (double since = now();; since = now()) {
-        tell(l, neighbour_of(l, 1));
+    for (double since = now(), due = since;; since = now()) {
+        if (since >= due) {
+            tell(l, neighbour_of(l, 1));
+            due = since + fmin(l->patience / 5, 3600);
+        }
+        int pause = (int)(1000 * (due - since)) + 1;
+
         if (poll(l->watched, (nfds_t)count, pause) < 0 && errno != EINTR) return NULL;
         if (l->watched[0].revents) return NULL;
         if (l->watched[1].revents) hear(l);
