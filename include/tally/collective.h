@@ -45,9 +45,14 @@ typedef struct tally_sum {
     tally_sum_algorithm algorithm;
     tally_real *v;
     size_t n, most;
-    tally_real *scratch;   /* owned */
-    size_t scratch_each;   /* values of it that one move has */
-    struct tally_shm *shm; /* the comm's; NULL by messages */
+    tally_real *scratch; /* owned */
+    size_t scratch_each; /* values of it that one move has */
+
+    union {
+        struct tally_shm *shm;               /* the comm's; NULL by messages */
+        struct tally_house_ring *house_ring; /* owned: where ranks share processes */
+    };
+
     int tag, depth;
     int phase, started; /* moves [phase, started) are under way; -1: none was yet */
     tally_request requests[2 * TALLY_SUM_DEPTH];

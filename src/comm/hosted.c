@@ -5,8 +5,8 @@
  *
  * Which process has which ranks is nowhere to be seen from above: sums, votes and all
  * else are taken in an order that depends on how many ranks there are and on nothing
- * else, so weights are the same on any number of processes.  That is why ranks share no
- * memory here and ask no library to add.
+ * else, so weights are the same on any number of processes.  That is why ranks have no
+ * windows here and ask no library to add.
  *
  * Ranks are threads.  At most as many compute at a time as the process has cores; who
  * waits gives its core away.  One of those who wait looks after the comm below: without

@@ -38,7 +38,7 @@ typedef struct tally_resident { /* a rank of this process */
 struct tally_house {
     pthread_mutex_t lock;
     uint64_t asked, given; /* cores, so far: as many ranks compute at a time */
-    int awake, called;     /* how many do; how many are about to */
+    int awake, called;     /* how many do, or wait for a core; are about to */
     bool polled, naps; /* a rank that waits looks after the comm below; now and then */
     double glanced;    /* when a rank that computes looked at the comm below */
     tally_survivors *all; /* borrowed: the processes */
@@ -69,6 +69,9 @@ typedef struct tally_hosted_seat { /* a comm as one rank sees it */
     int context;
     int *members; /* owned: the rank in the job of each rank of the comm */
 } tally_hosted_seat;
+
+/* This process, when c is the comm of all hosted ranks; else NULL. */
+tally_house *tally_house_under(const tally_comm *c);
 
 /* Which process has a rank, as the comm below counts them. */
 int tally_house_of(const tally_house *h, int rank);

@@ -11,6 +11,14 @@
 
 enum { VAIN_LOOKS = 100 };
 
+tally_house *tally_house_under(const tally_comm *c)
+{
+    if (!c || c->ops != &tally_comm_hosted) return NULL;
+    const tally_hosted_seat *s = c->inner;
+
+    return s->context == 0 ? s->me->house : NULL;
+}
+
 int tally_house_of(const tally_house *h, int rank)
 {
     return h->all->alive[tally_survivors_place(h->all, rank)];
@@ -20,10 +28,10 @@ void tally_house_wake(tally_resident *me)
 {
     tally_house *h = me->house;
 
+    h->awake++; /* already: who gives it a core is not to spin beside it */
     me->turn = ++h->asked;
     while (me->turn > h->given)
         pthread_cond_wait(&me->bell, &h->lock);
-    h->awake++;
 }
 
 void tally_house_rest(tally_house *h)

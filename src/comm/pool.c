@@ -14,18 +14,10 @@ typedef struct tally_pooled {
     int users;
 } tally_pooled;
 
-static tally_house *house_of(const tally_comm *c)
-{
-    if (!c || c->ops != &tally_comm_hosted) return NULL;
-    const tally_hosted_seat *s = c->inner;
-
-    return s->context == 0 ? s->me->house : NULL;
-}
-
 tally_span tally_pool_ranks(const tally_comm *c)
 {
     const tally_span alone = {(size_t)c->rank, 1};
-    const tally_house *h = house_of(c);
+    const tally_house *h = tally_house_under(c);
 
     return h ? (tally_span){(size_t)h->first, (size_t)h->count} : alone;
 }
@@ -44,7 +36,7 @@ static tally_pooled *find_or_add(tally_house *h, uint64_t key, void *block)
 
 tally_status tally_pool_join(const tally_comm *c, uint64_t key, void **block)
 {
-    tally_house *h = house_of(c);
+    tally_house *h = tally_house_under(c);
 
     if (!h) return TALLY_OK;
     pthread_mutex_lock(&h->lock);
@@ -74,7 +66,7 @@ static bool let_go(tally_house *h, const void *block)
 
 void tally_pool_leave(const tally_comm *c, void *block)
 {
-    tally_house *h = house_of(c);
+    tally_house *h = tally_house_under(c);
     bool used = false;
 
     if (h) {

@@ -10,9 +10,10 @@
  *
  * ring.c, halving.c, tree.c and hier.c say what the moves are.  `native` hands v to the
  * comm's own all-reduce, `shm` to the machine of shm.c; choice.c says which one it is.
- */
+ * Ranks that share processes go round the ring by house_ring.c. */
 
 #include "comm/comm.h"
+#include "comm/house_ring.h"
 #include "comm/move.h"
 #include "comm/shm.h"
 
@@ -208,7 +209,8 @@ tally_status tally_sum_open(tally_sum *s, tally_comm *c, tally_channel channel,
     s->requests[0].tag = s->tag;
     s->shm = shm;
     if (crowded || algorithm == TALLY_SUM_HIER) TALLY_TRY(tally_comm_explore(c));
-    TALLY_TRY(open_scratch(s));
+    bool housed = algorithm == TALLY_SUM_RING && tally_house_ring_pays(c);
+    TALLY_TRY(housed ? tally_house_ring_open(s) : open_scratch(s));
     return tally_task_open(&s->task);
 }
 
@@ -236,7 +238,10 @@ void tally_sum_close(tally_sum *s)
 {
     tally_task_drop(&s->task);
     bool under_way = s->task.comm && !s->task.done;
-    tally_shm_close(s->shm, under_way);
+    if (s->algorithm == TALLY_SUM_RING)
+        tally_house_ring_close(s);
+    else
+        tally_shm_close(s->shm, under_way);
     free(s->scratch);
     *s = (tally_sum){0};
 }

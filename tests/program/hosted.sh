@@ -17,6 +17,20 @@ for options in "--exchange ordered" "--exchange allreduce" "--strategy vote" \
     done
 done
 
+# A process goes round the ring for all its ranks: with long blocks and empty ones, one rank
+# in some processes, and more in others than messages may be under way.
+for options in "4 --model mlp:hidden=1024" "41 --model mlp:hidden=1024" "24 --data sinusoids --model mlp:hidden=2"; do
+    ring="$run --steps 3 --exchange allreduce:algorithm=ring ${options#* }"
+    "$TALLY" train $ring --comm "sim:ranks=${options%% *}" >"$work/sim"
+    for n in ${processes% 4}; do
+        ranks "$n" train $ring --ranks "${options%% *}" >"$work/hosted"
+        for key in final_weights_xxh3 bytes_sent_per_rank_per_step; do
+            wanted=$(field $key <"$work/sim")
+            [ "$(field $key <"$work/hosted")" = "${wanted:-none}" ] || fail "$key of a ring of $options on $n"
+        done
+    done
+done
+
 # Errors of each rank's own are part of what goes on.
 topk="--exchange gather --codec topk --ranks 12"
 whole=$("$TALLY" train $run $topk | field final_weights_xxh3)
