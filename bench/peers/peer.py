@@ -26,6 +26,7 @@ def words():
     p = argparse.ArgumentParser()
     p.add_argument("--mnist", required=True, help="folder of the four IDX files")
     p.add_argument("--hidden", type=int, default=512)
+    p.add_argument("--resnet", type=int, default=0, help="of PyTorch: a net of this depth instead")
     p.add_argument("--rule", choices=["momentum", "adam"], default="momentum")
     p.add_argument("--rate", type=float, default=0.1)
     p.add_argument("--batch", type=int, default=128, help="rows per rank")

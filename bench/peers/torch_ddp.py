@@ -9,6 +9,7 @@ import torch
 import torch.distributed as dist
 from torch.distributed.algorithms.ddp_comm_hooks import default_hooks, powerSGD_hook
 
+import nets
 import peer
 
 ONE_BUCKET = 1 << 20  # MiB: over gloo the messages of PowerSGD's buckets mix, and it aborts (PyTorch 1.13)
@@ -18,11 +19,11 @@ def distributed(net, a):
     """The net in DDP with what the hook needs; PowerSGD from the third step on, as early as it may."""
     if a.hook == "powersgd":
         dist._DEFAULT_FIRST_BUCKET_BYTES = ONE_BUCKET << 20
-        model = torch.nn.parallel.DistributedDataParallel(net, bucket_cap_mb=ONE_BUCKET)
+        model = torch.nn.parallel.DistributedDataParallel(net, bucket_cap_mb=ONE_BUCKET, broadcast_buffers=False)
         state = powerSGD_hook.PowerSGDState(None, matrix_approximation_rank=a.hook_rank, start_powerSGD_iter=2)
         model.register_comm_hook(state, powerSGD_hook.powerSGD_hook)
         return model
-    model = torch.nn.parallel.DistributedDataParallel(net)
+    model = torch.nn.parallel.DistributedDataParallel(net, broadcast_buffers=False)
     if a.hook == "fp16":
         model.register_comm_hook(None, default_hooks.fp16_compress_hook)
     return model
@@ -34,6 +35,9 @@ class Net:
         self.size = size
         self.net = torch.nn.Sequential(torch.nn.Linear(784, h), torch.nn.ReLU(), torch.nn.Linear(h, h),
                                        torch.nn.ReLU(), torch.nn.Linear(h, 10))
+        if a.resnet:
+            self.net = torch.nn.Sequential(torch.nn.Unflatten(1, (1, 28, 28)), nets.resnet(a.resnet)(torch))
+            self.net.to(memory_format=torch.channels_last)
         self.model = distributed(self.net, a) if size > 1 else self.net
         if a.rule == "adam":
             self.rule = torch.optim.Adam(self.model.parameters(), lr=a.rate)
