@@ -83,7 +83,7 @@ set(sources
   src/schedule/schedule.c src/clip/clip.c
   src/comm/comm.c src/comm/launch.c src/comm/launcher.c src/comm/settings.c src/comm/mailbox.c src/comm/baton.c src/comm/group.c
   src/comm/house.c src/comm/house_ring.c src/comm/pool.c src/comm/hosting.c src/comm/wire.c src/comm/vault.c src/comm/lifeline.c src/comm/survivors.c src/comm/guarded.c
-  src/comm/task.c src/comm/ring.c src/comm/halving.c src/comm/tree.c src/comm/shm.c src/comm/in_place.c
+  src/comm/task.c src/comm/move.c src/comm/ring.c src/comm/halving.c src/comm/tree.c src/comm/shm.c src/comm/in_place.c
   src/comm/choice.c src/comm/sum.c src/comm/gather.c src/comm/sharded.c src/comm/in_order.c
   src/comm/alltoall.c src/comm/blocking.c src/comm/clock.c src/comm/progress.c src/comm/nodes.c
   src/comm/hier.c src/comm/slice.c src/comm/trail.c src/comm/trace.c src/comm/mismatch.c src/comm/survey.c

@@ -44,6 +44,13 @@ static tally_house *house_of(const tally_comm *c)
     return seat_of(c)->me->house;
 }
 
+tally_house *tally_house_under(const tally_comm *c)
+{
+    bool whole = c && c->ops == &tally_comm_hosted && seat_of(c)->context == 0;
+
+    return whole ? house_of(c) : NULL;
+}
+
 static tally_status fail_if_ended(const tally_house *h)
 {
     return h->failed ? TALLY_FAIL(ABORTED, "%s", h->reason) : TALLY_OK;

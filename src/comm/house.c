@@ -11,14 +11,6 @@
 
 enum { VAIN_LOOKS = 100 };
 
-tally_house *tally_house_under(const tally_comm *c)
-{
-    if (!c || c->ops != &tally_comm_hosted) return NULL;
-    const tally_hosted_seat *s = c->inner;
-
-    return s->context == 0 ? s->me->house : NULL;
-}
-
 int tally_house_of(const tally_house *h, int rank)
 {
     return h->all->alive[tally_survivors_place(h->all, rank)];

@@ -7,7 +7,7 @@
 #ifndef TALLY_COMM_MOVE_H
 #define TALLY_COMM_MOVE_H
 
-#include "tally/layout.h"
+#include "tally/collective.h"
 
 #include "comm/nodes.h"
 
@@ -26,6 +26,10 @@ bool tally_halving_move(int rank, int size, size_t n, int phase, tally_move *m);
 bool tally_tree_move(int rank, int size, size_t n, int phase, tally_move *m);
 bool tally_hier_move(const tally_nodes *t, int rank, size_t n, int phase,
                      tally_move *m);
+
+/* That of c's rank, by one of these; by the ring for an algorithm that has no moves. */
+bool tally_move_of(tally_sum_algorithm algorithm, const tally_comm *c, size_t n,
+                   int phase, tally_move *m);
 
 /* How many moves may be under way at most.  By halving and in a tree: one. */
 int tally_ring_depth(int size, size_t n);

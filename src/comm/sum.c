@@ -20,18 +20,6 @@
 #include <assert.h>
 #include <stdlib.h>
 
-static bool move_of(tally_sum_algorithm algorithm, const tally_comm *c, size_t n,
-                    int phase, tally_move *m)
-{
-    if (algorithm == TALLY_SUM_HALVING)
-        return tally_halving_move(c->rank, c->size, n, phase, m);
-    if (algorithm == TALLY_SUM_TREE)
-        return tally_tree_move(c->rank, c->size, n, phase, m);
-    if (algorithm == TALLY_SUM_HIER)
-        return tally_hier_move(c->topology, c->rank, n, phase, m);
-    return tally_ring_move(c->rank, c->size, n, phase, m);
-}
-
 static int depth_of(tally_sum_algorithm algorithm, const tally_comm *c, size_t n)
 {
     int depth = algorithm == TALLY_SUM_RING   ? tally_ring_depth(c->size, n)
@@ -75,7 +63,7 @@ static tally_status start_moves(tally_sum *s)
     tally_move m;
 
     while (s->started - s->phase < s->depth &&
-           move_of(s->algorithm, s->task.comm, s->n, s->started, &m) &&
+           tally_move_of(s->algorithm, s->task.comm, s->n, s->started, &m) &&
            s->started - s->phase <= m.ahead)
         TALLY_TRY(start_move(s, s->started++, &m));
     return TALLY_OK;
@@ -91,7 +79,7 @@ static void finish_move(tally_sum *s)
 {
     tally_move m;
 
-    move_of(s->algorithm, s->task.comm, s->n, s->phase, &m);
+    tally_move_of(s->algorithm, s->task.comm, s->n, s->phase, &m);
     if (m.add)
         add(s->v + m.receive.first, scratch_of(s, s->phase, m.receive.count),
             m.receive.count);
@@ -244,50 +232,4 @@ void tally_sum_close(tally_sum *s)
         tally_shm_close(s->shm, under_way);
     free(s->scratch);
     *s = (tally_sum){0};
-}
-
-static void tell_of(const tally_comm *c, tally_sum_algorithm algorithm, int rank,
-                    size_t n, tally_teller tell, void *context)
-{
-    tally_comm there = {.rank = rank, .size = c->size, .topology = c->topology};
-    tally_move m;
-
-    assert(algorithm != TALLY_SUM_AUTO && (algorithm != TALLY_SUM_HIER || c->topology));
-    for (int phase = 0; move_of(algorithm, &there, n, phase, &m); phase++)
-        if (m.send.count)
-            tell(context, m.to, m.send, m.send.count * sizeof(tally_real));
-}
-
-void tally_sum_tell(const tally_comm *c, tally_sum_algorithm algorithm, size_t n,
-                    tally_teller tell, void *context)
-{
-    tell_of(c, algorithm, c->rank, n, tell, context);
-}
-
-static void add_bytes(void *context, int to, tally_span about, uint64_t bytes)
-{
-    (void)to, (void)about;
-    *(uint64_t *)context += bytes;
-}
-
-uint64_t tally_sum_bytes(const tally_comm *c, tally_sum_algorithm algorithm, int rank,
-                         size_t n)
-{
-    uint64_t sum = 0;
-
-    tell_of(c, algorithm, rank, n, add_bytes, &sum);
-    return sum;
-}
-
-/* A ring's messages all go to one rank, and come from one. */
-void tally_count_modelled(tally_comm *c, int tag, size_t n)
-{
-    tally_traffic *traffic = &c->traffic[tag / TALLY_TAG(1, 0)];
-    uint64_t bytes = tally_sum_bytes(c, TALLY_SUM_RING, c->rank, n);
-    uint64_t messages = 2 * ((uint64_t)c->size - 1);
-
-    tally_count_written(c, (c->rank + 1) % c->size, tag, bytes);
-    tally_count_read(c, (c->rank + c->size - 1) % c->size, tag, bytes);
-    traffic->messages_sent += messages - 1; /* one each is counted */
-    traffic->messages_received += messages - 1;
 }
