@@ -406,13 +406,18 @@ INLINE void weigh_across(const tally_direct *d, tile s, const tally_real *x,
     }
 }
 
-/* By neighbours, unless more than a fifth of them would be computed twice. */
+/* Unless more than a fifth of a run would be computed twice. */
+INLINE bool suits_neighbours(size_t length)
+{
+    size_t twice = (NEIGHBOURS - length % NEIGHBOURS) % NEIGHBOURS;
+
+    return length >= NEIGHBOURS && 5 * twice <= length;
+}
+
 INLINE void weigh_weights(const tally_direct *d, tile s, const tally_real *x,
                           const tally_real *dy, tally_real *dw)
 {
-    size_t twice = (NEIGHBOURS - d->length % NEIGHBOURS) % NEIGHBOURS;
-
-    if (WIDE == 1 && d->length >= NEIGHBOURS && 5 * twice <= d->length)
+    if (WIDE == 1 && suits_neighbours(d->length))
         weigh_runs(d, (tile){NEIGHBOURS, s.wide, s.outs, 1}, x, dy, dw);
     else
         weigh_across(d, s, x, dy, dw);

@@ -270,7 +270,7 @@ Test(conv, by_minimal_filtering_is_the_same_on_every_instruction_set)
     for (size_t i = 0; i < 6; i++) {
         example e = open_example(shapes[i % 2], counts[i / 2]);
 
-        for (int isa = 0; isa <= (int)tally_isa_best(); isa++)
+        for (int isa = 0; isa < TALLY_ISAS && isa <= (int)tally_isa_best(); isa++)
             check_tiles(tables[isa], &e);
         close_example(&e);
     }
