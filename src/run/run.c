@@ -9,7 +9,6 @@
 #include "adversary/adversary.h"
 #include "base/memory.h"
 #include "base/status.h"
-#include "base/text.h"
 #include "comm/comm.h"
 #include "comm/watch.h"
 #include "learner/learner.h"
