@@ -97,6 +97,20 @@ kill -USR1 "$(process mpirun 1)"
 wait $!
 [ $? -eq 75 ] || fail "a run that was stopped and went on: exit $?, $(tail -c 300 "$work/err")"
 
+# The process of another host is killed: the others take its ranks over.
+guarded="--data digits --model mlp:hidden=24 --batch 8 --steps 150 --threads 1 --json --exchange gather --codec topk"
+whole=$("$TALLY" train $guarded --quiet --comm sim:ranks=6 | field final_weights_xxh3)
+rm -f "$work/err"
+timeout 100 "$cluster" mpirun --enable-recovery -n 3 "$TALLY" train $guarded --ranks 6 --guard 10 \
+    --trainer.nap 5e-3 >"$work/out" 2>"$work/err" &
+for _ in $(seq 200); do grep -qs "^model" "$work/err" && break; sleep 0.05; done
+sleep 0.3
+kill -9 "$(process tally 3)"
+wait $!
+grep -q "2 of 3 processes are left" "$work/err" || fail "nothing said of host 3: $(<"$work/err")"
+[ -n "$whole" ] && [ "$(field final_weights_xxh3 <"$work/out")" = "$whole" ] ||
+    fail "other weights without the process of host 3: $(tail -n 5 "$work/err")"
+
 # Hosts for one command end with it, and its code is theirs.
 CLUSTER=w$$ "$cluster" with 2 none -n 2 "$TALLY" train $wide --steps 1 >"$work/out" || fail "with 2 hosts: exit $?"
 [ "$(field hosts <"$work/out")" = 2 ] || fail "with 2 hosts: $(cat "$work/out")"
