@@ -61,6 +61,8 @@ struct tally_exchange {
     /* Likewise: every vector will be written where `room` says, and what is agreed will
      * be read part by part (tally_exchange_part). */
     bool in_place;
+    /* Likewise: of the ranks that share a process, only the first reads what is agreed. */
+    bool for_first;
 
     const tally_exchange_ops *ops;
     void *options;              /* owned */
@@ -87,7 +89,7 @@ struct tally_exchange {
 extern TALLY_API const tally_family tally_exchange_family;
 TALLY_API tally_status tally_register_exchange(const tally_exchange_ops *ops);
 
-/* spec: "vote:tie=coin".  x: zeroed, but for codec, aggregate, in_place and tamper. The
+/* spec: "vote:tie=coin".  x: zeroed, but for codec, aggregate, the two flags and tamper. The
  * plan must tile [0, layout->length); every span but the last ends on a multiple of 64.
  * Collective. */
 TALLY_API tally_status tally_exchange_open(tally_exchange *x, const char *spec,

@@ -35,6 +35,8 @@ typedef struct tally_house_ring {
     tally_house *house;
     int left, right; /* first ranks of the processes beside this one */
     int messages;    /* each way; none where one process has all ranks */
+    bool lasts;      /* the scratch is the wire's, which may lose a process */
+    bool spares;     /* the first rank alone gets the sum */
     progress at;
     tally_real *vectors[]; /* of this process's ranks, under the lock */
 } ring;
@@ -93,10 +95,13 @@ static int hops_of(const tally_sum *s, int stage)
     return stage + 1 - s->house_ring->house->count;
 }
 
-/* The vector in which it comes, and from which it leaves: a whole sum goes to its place. */
+/* The vector in which it comes, and from which it leaves: a whole sum goes to its place,
+ * unless the wire would copy it on its way there. */
 static tally_real *carrier_of(const tally_sum *s, int stage)
 {
-    return hops_of(s, stage) < s->task.comm->size ? s->scratch : s->v;
+    bool whole = hops_of(s, stage) >= s->task.comm->size;
+
+    return whole && !s->house_ring->lasts ? s->v : s->scratch;
 }
 
 static void add(tally_real *restrict sum, const tally_real *restrict v, size_t n)
@@ -114,13 +119,15 @@ static void pass_chunk(const tally_sum *s, int stage, size_t first, size_t n)
     tally_real *sum = r->messages ? carrier_of(s, stage) + first : s->scratch;
 
     for (int hop = hops > 0 ? hops : 0; hop < end; hop++) {
-        tally_real *v = r->vectors[(hop - hops) % count] + first;
+        int place = (hop - hops) % count;
+        tally_real *v = r->vectors[place] + first;
 
         if (hop == 0)
             memcpy(sum, v, n * sizeof *v);
         else if (hop < size)
             add(sum, v, n);
-        if (hop >= size - 1 && v != sum) memcpy(v, sum, n * sizeof *v);
+        if (hop >= size - 1 && v != sum && (place == 0 || !r->spares))
+            memcpy(v, sum, n * sizeof *v);
     }
 }
 
@@ -296,6 +303,27 @@ bool tally_house_ring_pays(const tally_comm *c)
     return h && h->all->count < c->size;
 }
 
+static tally_status no_memory(const tally_sum *s)
+{
+    return TALLY_FAIL(MEMORY, "no memory to sum %zu values over %d ranks", s->most,
+                      s->task.comm->size);
+}
+
+static tally_status open_scratch(tally_sum *s, ring *r)
+{
+    tally_house *h = r->house;
+
+    r->lasts = r->messages > 0 && h->wire.guarded;
+    if (r->lasts) {
+        pthread_mutex_lock(&h->lock);
+        s->scratch = tally_wire_take_room(&h->wire, s->most * sizeof *s->scratch);
+        pthread_mutex_unlock(&h->lock);
+    } else {
+        s->scratch = tally_allocate(r->messages ? s->most : CHUNK, sizeof *s->scratch);
+    }
+    return s->scratch ? TALLY_OK : no_memory(s);
+}
+
 tally_status tally_house_ring_open(tally_sum *s)
 {
     const tally_comm *c = s->task.comm;
@@ -306,20 +334,30 @@ tally_status tally_house_ring_open(tally_sum *s)
         calloc(1, sizeof *r + (leads ? (size_t)h->count : 0) * sizeof *r->vectors);
 
     s->house_ring = r;
-    if (leads) s->scratch = tally_allocate(alone ? CHUNK : s->most, sizeof *s->scratch);
-    if (!r || (leads && !s->scratch))
-        return TALLY_FAIL(MEMORY, "no memory to sum %zu values over %d ranks", s->most,
-                          c->size);
+    if (!r) return no_memory(s);
     r->house = h;
     r->left = tally_survivors_first(all, (all->me + all->count - 1) % all->count);
     r->right = (h->first + h->count) % c->size;
     r->messages = alone ? 0 : 2 * (c->size - 1);
     s->task.advance = leads ? lead : lend;
     s->task.in_order = false;
-    return TALLY_OK;
+    return leads ? open_scratch(s, r) : TALLY_OK;
+}
+
+void tally_house_ring_spare(tally_sum *s)
+{
+    if (s->algorithm == TALLY_SUM_RING && s->house_ring) s->house_ring->spares = true;
 }
 
 void tally_house_ring_close(tally_sum *s)
 {
-    free(s->house_ring);
+    ring *r = s->house_ring;
+
+    if (r && r->lasts && s->scratch) {
+        pthread_mutex_lock(&r->house->lock);
+        tally_wire_give_back(&r->house->wire, s->scratch);
+        pthread_mutex_unlock(&r->house->lock);
+        s->scratch = NULL;
+    }
+    free(r);
 }

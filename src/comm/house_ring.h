@@ -12,4 +12,8 @@ bool tally_house_ring_pays(const tally_comm *c);
 tally_status tally_house_ring_open(tally_sum *s);
 void tally_house_ring_close(tally_sum *s);
 
+/* Of the ranks of a process only the first will read what comes of s, which is open: where s
+ * goes this way, the vectors of the others stay as they are. */
+void tally_house_ring_spare(tally_sum *s);
+
 #endif

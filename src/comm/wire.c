@@ -24,8 +24,8 @@ enum { ADDRESS_TAG = 0, TICKETS = 16000, LABEL = sizeof(tally_address) };
 struct tally_parcel {
     tally_request r;
     tally_parcel *next;
-    tally_letter *letter; /* whose fate it decides; NULL: nobody's */
-    bool is_receive;
+    tally_letter *letter;    /* whose fate it decides; NULL: nobody's */
+    bool is_receive, copies; /* its bytes pass through `room` */
     int process, tag;
     void *data;
     size_t size;
@@ -65,13 +65,28 @@ static tally_status no_memory(void)
     return TALLY_FAIL(MEMORY, "no memory for a message to another process");
 }
 
+static bool lies_in(const tally_parcel *p, const void *data)
+{
+    return (uintptr_t)data - (uintptr_t)p->room < p->room_size;
+}
+
+static bool lasts(const tally_wire *w, const void *data)
+{
+    const tally_parcel *p = w->lasting;
+
+    while (p && !lies_in(p, data))
+        p = p->next;
+    return p != NULL;
+}
+
 /* NULL: no memory. */
 static tally_parcel *ask(tally_wire *w, int process, int tag, void *data, size_t size)
 {
-    bool copies = w->guarded && tag != ADDRESS_TAG;
+    bool copies = w->guarded && tag != ADDRESS_TAG && !lasts(w, data);
     tally_parcel *p = take(copies ? &w->roomy : &w->spare);
 
     if (!p) return NULL;
+    p->copies = copies;
     p->process = process;
     p->tag = tag;
     p->data = data;
@@ -114,8 +129,8 @@ tally_status tally_wire_send(tally_wire *w, int process, tally_address to,
     to.ticket = w->ticket = w->ticket % TICKETS + 1;
     TALLY_TRY(send_address(w, process, &to, NULL, 0));
     tally_parcel *p = ask(w, process, to.ticket, (void *)(uintptr_t)data, to.bytes);
-    if (!p || (w->guarded && !make_room(p))) return no_memory();
-    *copied = w->guarded;
+    if (!p || (p->copies && !make_room(p))) return no_memory();
+    *copied = p->copies;
     if (*copied)
         p->data = memcpy(p->room, data, to.bytes);
     else
@@ -128,7 +143,7 @@ tally_status tally_wire_fetch(tally_wire *w, int process, int ticket, void *to,
 {
     tally_parcel *p = ask(w, process, ticket, to, bytes);
 
-    if (!p || (w->guarded && !make_room(p))) return no_memory();
+    if (!p || (p->copies && !make_room(p))) return no_memory();
     p->is_receive = true;
     p->letter = letter;
     return TALLY_OK;
@@ -173,7 +188,7 @@ static tally_status begin(tally_wire *w, tally_parcel *p)
     p->next = w->under_way;
     w->under_way = p;
     if (p->is_receive)
-        return receive(w, p->process, p->tag, w->guarded ? p->room : p->data, p->size,
+        return receive(w, p->process, p->tag, p->copies ? p->room : p->data, p->size,
                        &p->r);
     TALLY_TRY(send(w, p->process, p->tag, p->data, p->size, &p->r));
     if (!p->letter) TALLY_TRY(w->below->ops->test(w->below, &p->r, &done, &note));
@@ -250,7 +265,7 @@ static tally_status hand_out(tally_wire *w, tally_parcel *done, bool came, int p
 
     for (tally_parcel *next; done; done = next) {
         next = done->next;
-        if (done->letter && done->is_receive && w->guarded)
+        if (done->letter && done->is_receive && done->copies)
             memcpy(done->data, done->room, done->size);
         if (done->letter) w->settle(w->context, done->letter);
         put_back(w, done);
@@ -339,6 +354,48 @@ void tally_wire_forget(tally_wire *w, const tally_letter *letter)
     pthread_mutex_unlock(&w->turn);
 }
 
+/* ---- rooms that outlast their ranks ---- */
+
+void *tally_wire_take_room(tally_wire *w, size_t bytes)
+{
+    tally_parcel *p = calloc(1, sizeof *p);
+    void *room = p ? tally_allocate(bytes, 1) : NULL;
+
+    if (!room) {
+        free(p);
+        return NULL;
+    }
+    p->room = room;
+    p->room_size = bytes;
+    p->next = w->lasting;
+    w->lasting = p;
+    return room;
+}
+
+static bool is_used(const tally_parcel *room, const tally_parcel *by)
+{
+    while (by && !lies_in(room, by->data))
+        by = by->next;
+    return by != NULL;
+}
+
+/* One that a message may still use is set adrift with the wire's end. */
+void tally_wire_give_back(tally_wire *w, void *room)
+{
+    take_turn(w, true);
+    tally_parcel **at = &w->lasting;
+
+    while ((*at)->room != room)
+        at = &(*at)->next;
+    tally_parcel *p = *at;
+    if (!is_used(p, w->under_way) && !is_used(p, w->asked)) {
+        *at = p->next;
+        free(p->room);
+        free(p);
+    }
+    pthread_mutex_unlock(&w->turn);
+}
+
 /* ---- start and end ---- */
 
 tally_status tally_wire_open(tally_wire *w, tally_comm *below, bool alone)
@@ -382,6 +439,7 @@ void tally_wire_close(tally_wire *w)
         set_adrift(&w->under_way);
         set_adrift(&w->coming);
     }
+    set_adrift(&w->lasting);
     free_all(w->under_way);
     free_all(w->asked);
     free_all(w->spare);

@@ -30,6 +30,7 @@ typedef struct tally_wire {
         *lock; /* borrowed: the caller holds it in all calls but open, close */
     tally_parcel *asked, *last;  /* what is to be sent or fetched, oldest first */
     tally_parcel *spare, *roomy; /* those that have room for long bytes */
+    tally_parcel *lasting;       /* whose rooms ranks have asked for */
     int ticket;                  /* the last one */
     /* Processes may be lost: long messages are copied too, for nobody knows when one to or
      * from a lost process is done with its memory; and those of each epoch, which ends with
@@ -67,6 +68,11 @@ tally_status tally_wire_send(tally_wire *w, int process, tally_address to,
 /* Fetches the bytes of a long message; `letter` is settled when they are there. */
 tally_status tally_wire_fetch(tally_wire *w, int process, int ticket, void *to,
                               size_t bytes, tally_letter *letter);
+
+/* Memory that stays as long as a message may use it, so that a guarded wire copies none from
+ * it or to it; NULL: there is none.  Whoever gives it back has forgotten its letters. */
+void *tally_wire_take_room(tally_wire *w, size_t bytes);
+void tally_wire_give_back(tally_wire *w, void *room);
 
 /* Nobody wants to know of that letter any more, and its memory may go. */
 void tally_wire_forget(tally_wire *w, const tally_letter *letter);

@@ -16,6 +16,7 @@
  * number of ranks and the plan, that of `hier` on who shares a node; `shm` adds in rank
  * order, and `ordered` is the exchange that does so everywhere. */
 
+#include "comm/house_ring.h"
 #include "comm/in_place.h"
 #include "exchange/exchange.h"
 
@@ -66,6 +67,7 @@ static tally_status open_spans(tally_exchange *x, sums *s)
 
         TALLY_TRY(tally_sum_open(&s->spans[k], x->comm, x->channel, (int)k,
                                  algorithm_of(x, count), count));
+        if (x->for_first) tally_house_ring_spare(&s->spans[k]);
         tally_sum_algorithm algorithm = s->spans[k].algorithm;
         if (algorithm == TALLY_SUM_NATIVE || algorithm == TALLY_SUM_SHM)
             x->certainty = TALLY_MODELLED;

@@ -49,6 +49,7 @@ tally_status tally_exchange_open(tally_exchange *x, const char *spec, tally_comm
     *x = (tally_exchange){.codec = x->codec ? x->codec : "fp32",
                           .aggregate = x->aggregate ? x->aggregate : "mean",
                           .in_place = x->in_place,
+                          .for_first = x->for_first,
                           .tamper = x->tamper,
                           .tamper_context = x->tamper_context,
                           .comm = comm,

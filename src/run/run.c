@@ -309,6 +309,7 @@ static tally_status open_exchange(tally_run *run)
     x->aggregate = o->aggregate;
     TALLY_TRY(open_mix(run));
     x->in_place = reads_by_parts(run);
+    x->for_first = run->learner->household != NULL;
     if (a->ops && a->ops->tamper && a->lies) {
         x->tamper = tamper;
         x->tamper_context = &run->attack;

@@ -33,5 +33,10 @@ lose 0.3 2 ""
 lose 0.4 0 "--out $work/run --checkpoint-every 5"
 lose 0.2 "0 1" ""
 
+# Long blocks of a ring are under way, which the wire does not copy.
+run="$run --exchange allreduce --codec fp32 --model mlp:hidden=1024"
+whole=$("$TALLY" train $run --guard 0 --trainer.nap 0 --quiet --comm sim:ranks=6 | field final_weights_xxh3)
+lose 0.3 1 ""
+
 expect 2 "leave --guard out" "$TALLY" train $run --comm sim:ranks=6
 finish
