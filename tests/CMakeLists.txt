@@ -422,7 +422,7 @@ set_tests_properties(docs_adding PROPERTIES LABELS slow TIMEOUT 600)
 
 add_test(NAME docs_pages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/pages
   ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
-set_tests_properties(docs_pages PROPERTIES LABELS unit TIMEOUT 600)
+set_tests_properties(docs_pages PROPERTIES LABELS slow TIMEOUT 600)
 
 if(MPI_C_FOUND AND NOT TALLY_SANITIZE)
   add_test(NAME docs_readme COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/readme
