@@ -158,7 +158,7 @@ def takes_many_tensors():
         optimizer.zero_grad()
         (torch.stack(list(model)).sum() * (RANK + 1)).backward()
         optimizer.step()
-    assert abs(float(model[77][0]) - (1 - (SIZE + 1) / 2)) < 1e-6, "10,000 tensors"
+    assert abs(model[77][0].item() - (1 - (SIZE + 1) / 2)) < 1e-6, "10,000 tensors"
 
 
 def goes_on_from_a_checkpoint():

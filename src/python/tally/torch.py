@@ -321,7 +321,7 @@ class _Distributed(torch.optim.Optimizer):
             with torch.enable_grad():
                 loss = given()
             self._gradients.agree()
-            mean = np.array([float(loss) * self._gradients.comm.share])
+            mean = np.array([float(loss.detach()) * self._gradients.comm.share])
             return loss.detach().new_tensor(self._gradients.comm.all_reduce(mean)[0])
 
         return super().step(agreed_closure)  # type: ignore[arg-type]
@@ -408,15 +408,17 @@ def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: torch.nn.Modul
 
 
 def _keep_scheduler(optimizer: Any) -> None:
-    """One that was made before has put a step of its own on the optimizer, which counts."""
+    """A learning-rate scheduler that was created earlier has wrapped the optimizer's step, to see
+    that it is called: PyTorch 1 counts the calls, PyTorch 2 sets a flag."""
     if "step" not in vars(optimizer):
         return
 
     def step(*arguments: Any, **more: Any) -> Any:
-        optimizer._step_count += 1
+        optimizer._step_count = getattr(optimizer, "_step_count", 0) + 1
+        optimizer._opt_called = True
         return type(optimizer).step(optimizer, *arguments, **more)
 
-    step._with_counter = True  # type: ignore[attr-defined]
+    step._with_counter = step._wrapped_by_lr_sched = True  # type: ignore[attr-defined]
     optimizer.step = step
 
 
