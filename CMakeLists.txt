@@ -24,6 +24,7 @@ set(TALLY_SANITIZE "" CACHE STRING "sanitizers, such as address;undefined")
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON) # tests/style/check-lint reads them
 
 include(GNUInstallDirs)
+include(cmake/ccache.cmake)
 include(cmake/family.cmake)
 include(cmake/warnings.cmake)
 
@@ -188,6 +189,9 @@ foreach(target ${object_targets})
     -fno-semantic-interposition)
   set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE ON)
 endforeach()
+foreach(target ${unused_isa_targets})
+  target_compile_options(${target} PRIVATE -O0 -g0 -fno-sanitize=all)
+endforeach()
 target_include_directories(tally_static INTERFACE src)
 if(isa_targets)
   target_compile_definitions(tally_objects PRIVATE TALLY_X86)
@@ -228,11 +232,10 @@ if(TALLY_TESTS)
     message(STATUS "No tests: Criterion was not found; install libcriterion-dev")
   endif()
 endif()
-add_subdirectory(bench)
-if(TALLY_FUZZ)
-  enable_testing()
-  add_subdirectory(tests/fuzz)
+if(TALLY_FUZZ AND NOT TARGET tests_fuzz)
+  message(FATAL_ERROR "TALLY_FUZZ needs TALLY_TESTS and Criterion: install libcriterion-dev")
 endif()
+add_subdirectory(bench)
 
 message(STATUS "Tally ${PROJECT_VERSION}: ${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}, "
   "MPI ${MPI_C_VERSION}, OpenBLAS ${TALLY_NEEDS_openblas_VERSION}, "

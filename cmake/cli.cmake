@@ -60,6 +60,3 @@ endforeach()
 target_link_libraries(tally_cli PRIVATE tally_cli_objects)
 target_link_options(tally_cli PRIVATE LINKER:--build-id=sha1) # src/base/build.c reads it
 set_target_properties(tally_cli PROPERTIES OUTPUT_NAME tally)
-
-# What depends on the MPI that it is built with: all that the preset mpich builds.  Tests add theirs.
-add_custom_target(mpi_programs DEPENDS tally_cli)

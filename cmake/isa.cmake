@@ -29,8 +29,10 @@ foreach(folder graph/op precision rule model/layer model/loss codec)
   endforeach()
 endforeach()
 
+# Data races are the same on every instruction set: ThreadSanitizer gets the portable code alone.
 set(isa_targets)
-if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64|amd64)$" AND CMAKE_SIZEOF_VOID_P EQUAL 8)
+if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64|amd64)$" AND CMAKE_SIZEOF_VOID_P EQUAL 8
+    AND NOT TALLY_SANITIZE MATCHES thread)
   set(avx2 -mavx2 -mpopcnt)
   set(avx512 ${avx2} -mavx512f -mavx512bw -mavx512dq -mavx512vl
     -mprefer-vector-width=512)
@@ -56,5 +58,14 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64|amd64)$" AND CMAKE_SIZEOF_VOID
       -Dtally_direct_halves=tally_direct_halves_bf16)
     list(APPEND isa_targets tally_avx512bf16)
     set_property(SOURCE src/num/conv.c PROPERTY COMPILE_DEFINITIONS TALLY_BF16_LOOPS)
+  endif()
+
+  # A sanitized build runs where it was made: kernels that this processor lacks need only compile.
+  if(EXISTS /proc/cpuinfo)
+    file(STRINGS /proc/cpuinfo host_has_avx512 REGEX avx512vl LIMIT_COUNT 1)
+  endif()
+  if(TALLY_SANITIZE AND NOT host_has_avx512)
+    set(unused_isa_targets ${isa_targets})
+    list(FILTER unused_isa_targets INCLUDE REGEX avx512)
   endif()
 endif()

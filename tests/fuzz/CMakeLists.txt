@@ -5,8 +5,14 @@ if(NOT CMAKE_C_COMPILER_ID STREQUAL Clang)
   message(FATAL_ERROR "TALLY_FUZZ needs clang: cmake --preset clang")
 endif()
 
-# The library itself must be instrumented, or the fuzzer is blind.
-target_compile_options(tally_objects PRIVATE -fsanitize=fuzzer-no-link)
+# The readers themselves must be instrumented, or the fuzzer is blind.  The rest is not: the same build
+# runs all tests under the sanitizers.
+set(readers ${sources})
+list(FILTER readers INCLUDE REGEX "^src/(base|codec|data|model|run)/")
+list(FILTER readers EXCLUDE REGEX "^src/model/(layer|loss)/")
+list(TRANSFORM readers PREPEND ${PROJECT_SOURCE_DIR}/)
+set_property(SOURCE ${readers} TARGET_DIRECTORY tally_objects APPEND PROPERTY COMPILE_OPTIONS
+  -fsanitize=fuzzer-no-link)
 
 # tally_fuzz(idx idx.c [SEEDS dir]): the program fuzz_idx, seeds from seeds/idx or dir.
 function(tally_fuzz name source)
@@ -23,10 +29,9 @@ function(tally_fuzz name source)
   target_include_directories(fuzz_${name} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}
     ${PROJECT_SOURCE_DIR}/src)
   target_link_libraries(fuzz_${name} PRIVATE tally_static ${needs})
-  add_test(NAME fuzz_${name} COMMAND fuzz_${name} -max_total_time=10 -max_len=4096
-    -rss_limit_mb=1024 -verbosity=0 -print_final_stats=1
-    -artifact_prefix=${CMAKE_CURRENT_BINARY_DIR}/${name}- ${corpus} ${fuzz_SEEDS})
-  set_tests_properties(fuzz_${name} PROPERTIES LABELS fuzz TIMEOUT 60)
+  tally_check(fuzz_${name} FOLDER fuzz NEEDS fuzz_${name} SLOTS 2
+    COMMAND fuzz_${name} -max_total_time=10 -max_len=4096 -rss_limit_mb=1024 -verbosity=0
+      -print_final_stats=1 -artifact_prefix=${CMAKE_CURRENT_BINARY_DIR}/${name}- ${corpus} ${fuzz_SEEDS})
 endfunction()
 
 tally_fuzz(idx idx.c)

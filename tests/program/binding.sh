@@ -4,7 +4,7 @@
 . "$(dirname "$0")/lib.sh"
 
 cores=$(nproc)
-[ "$cores" -ge 2 ] || exit 77
+[ "$cores" -ge 2 ] || skip "needs two cores"
 
 # warns COUNT "LAUNCHER AND FLAGS" OPTIONS...: so many lines of warning.
 warns() {

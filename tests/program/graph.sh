@@ -4,10 +4,7 @@
 . "$(dirname "$0")/lib.sh"
 
 graphs=$(dirname "$0")/../../../shared/data/graph
-if [ ! -r "$graphs/cora.npz" ]; then
-    echo "skipped: there is no $graphs/cora.npz"
-    exit 77
-fi
+[ -r "$graphs/cora.npz" ] || skip "there is no $graphs/cora.npz"
 cora="graph:file=$graphs/cora.npz,split=$graphs/cora_split.npz,features=row"
 short="--rule adam --rate 1e-3 --batch 70 --epochs 15 --exchange ordered --threads 1 --quiet --json"
 

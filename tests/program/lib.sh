@@ -11,6 +11,12 @@ fail() {
     failures=$((failures + 1))
 }
 
+# skip REASON: what is missing, and how to get it; launch/test shows the line.
+skip() {
+    echo "SKIPPED: $*"
+    exit $((failures > 0 ? 1 : 77))
+}
+
 finish() {
     [ "$failures" -eq 0 ] || exit 1
 }

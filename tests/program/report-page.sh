@@ -7,8 +7,7 @@
 here=$(cd "$(dirname "$0")" && pwd)
 cd "$work" || exit 1
 if ! python3 -c "import sys; sys.path.insert(0, '$here'); import browser; sys.exit(not browser.find())"; then
-    echo "there is no chromium here: the page was not looked at"
-    exit 77
+    skip "needs chromium: launch/setup --test"
 fi
 make_runs
 crowd=()
@@ -28,7 +27,7 @@ report sums "${crowd[@]}" -o crowd.html
 skipped=0
 "$here/get-axe" axe.js 2>err || {
     skipped=77
-    echo "$(cat err): the page was not checked by axe-core"
+    echo "SKIPPED: $(cat err): the page was not checked by axe-core"
     : >axe.js
 }
 python3 "$here/report-page.py" axe.js one.html many.html evil.html crowd.html || fail "the pages"

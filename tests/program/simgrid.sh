@@ -3,13 +3,8 @@
 # and longer where they share links; and they train to the same bits.
 . "$(dirname "$0")/lib.sh"
 
-[[ $TALLY_HAS_SIMGRID == 1 ]] || {
-    echo "SKIPPED: no SimGrid in this build (libsimgrid-dev, an MPI, no sanitizer)"
-    exit 77
-}
+[[ $TALLY_HAS_SIMGRID == 1 ]] || skip "no SimGrid in this build (libsimgrid-dev, an MPI, no sanitizer)"
 simgrid=$(dirname "$0")/../../launch/simgrid
-cmake --build "$(dirname "$TALLY")" --target tally_simgrid >"$work/out" 2>&1 ||
-    fail "tally_simgrid does not build: $(tail -n 20 "$work/out")"
 
 # on_simgrid OPTIONS ARGUMENTS...
 on_simgrid() {

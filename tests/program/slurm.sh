@@ -8,11 +8,6 @@ top=$(cd "$(dirname "$0")/../.." && pwd)
 slurm=$top/launch/slurm
 export SLURM_PLACE=/tmp/tally-slurm-$$
 
-skip() {
-    echo "SKIPPED: $*"
-    exit 77
-}
-
 [[ $MPIEXEC == *mpirun* || $MPIEXEC == *mpiexec* ]] && mpirun --version 2>/dev/null | grep -q "Open MPI" ||
     skip "srun --mpi=pmix starts Open MPI's programs"
 why=$("$slurm" can 2>&1) || skip "$why"

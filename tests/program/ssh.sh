@@ -8,11 +8,6 @@ top=$(cd "$(dirname "$0")/../.." && pwd)
 cluster=$top/launch/cluster
 export CLUSTER=s$$ CLUSTER_OWNER=$$ CLUSTER_SSH=yes
 
-skip() {
-    echo "SKIPPED: $*"
-    exit 77
-}
-
 [[ $MPIEXEC == *mpirun* || $MPIEXEC == *mpiexec* ]] || skip "there is no mpirun"
 mpirun --version 2>/dev/null | grep -q "Open MPI" || skip "launch/cluster knows Open MPI's mpirun"
 why=$("$cluster" can 2>&1) || skip "$why"

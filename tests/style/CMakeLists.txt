@@ -1,11 +1,9 @@
-# Scripts that read the source: run by hand, or as `ctest -L style`.
+# Scripts that read the source: run by hand, or as `launch/test style`.
 foreach(check format layers circles headers names exported)
-  add_test(NAME style_${check} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-${check})
-  set_tests_properties(style_${check} PROPERTIES LABELS style TIMEOUT 60
-    SKIP_RETURN_CODE 77 ENVIRONMENT "CC=${CMAKE_C_COMPILER}")
+  tally_check(style_${check} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-${check}
+    ENVIRONMENT CC=${CMAKE_C_COMPILER})
 endforeach()
 
 # Looks at what is new with other programs' eyes; at first that takes a second a file.
-add_test(NAME style_lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-lint ${PROJECT_BINARY_DIR})
-set_tests_properties(style_lint PROPERTIES LABELS style TIMEOUT 600 PROCESSORS 2
-  SKIP_RETURN_CODE 77)
+tally_check(style_lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-lint ${PROJECT_BINARY_DIR}
+  SECONDS 200 PROPERTIES TIMEOUT 1200)

@@ -1,0 +1,14 @@
+# ccache.cmake — with TALLY_CCACHE, as in the presets, builds share the objects that are the same in
+# them: nompi and mpich compile only the files that depend on MPI.
+
+option(TALLY_CCACHE "compile through ccache, where it is installed" OFF)
+if(NOT TALLY_CCACHE OR CMAKE_C_COMPILER_LAUNCHER)
+  return()
+endif()
+find_program(CCACHE ccache)
+mark_as_advanced(CCACHE)
+if(CCACHE)
+  # Relative paths make the build folder irrelevant; depend mode saves a preprocessor run on a miss.
+  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
+    CCACHE_DEPEND=1 ${CCACHE})
+endif()

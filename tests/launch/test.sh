@@ -1,0 +1,51 @@
+#!/usr/bin/env bash
+# test.sh SOURCE — launch/test, on a project of five tests: what it counts, shows and returns.
+# shellcheck source=tests/program/lib.sh
+. "$(dirname "$0")/../program/lib.sh"
+source=${1:?say where the source is}
+
+mkdir -p "$work/launch" "$work/tests/"{good,bad,absent,python}
+cp "$source/launch/test" "$work/launch"
+cp "$source"/tests/python/environment{,.yml} "$work/tests/python"
+ln -s /bin/true "$work/launch/setup"
+cd "$work" || exit 1
+cat >CMakePresets.json <<'END'
+{"version": 6, "configurePresets": [{"name": "release", "generator": "Ninja", "binaryDir": "build/release"}]}
+END
+cat >CMakeLists.txt <<END
+cmake_minimum_required(VERSION 3.25)
+project(Small NONE)
+enable_testing()
+include($source/tests/support/testing.cmake)
+add_custom_target(broken COMMAND sh -c "echo a compiler error; false" VERBATIM)
+tally_check(first FOLDER good COMMAND true)
+tally_check(second FOLDER good COMMAND true)
+tally_check(flaky FOLDER bad COMMAND sh -c "echo the reason && ! mkdir $work/tried")
+tally_check(torch COMMAND $work/tests/python/environment python)
+tally_check(unbuilt FOLDER absent NEEDS broken COMMAND true)
+END
+unset CI TALLY_PYTHON
+export XDG_CACHE_HOME=$work/cache
+
+# prints CODE NAMES PATTERN...: launch/test NAMES exits with CODE, and a line matches each pattern.
+prints() {
+    local code=$1 names=$2 got pattern
+    shift 2
+    # shellcheck disable=SC2086
+    launch/test $names >out 2>&1
+    got=$?
+    [ "$got" -eq "$code" ] || fail "$names: exit $got, expected $code: $(cat out)"
+    for pattern; do grep -q -- "$pattern" out || fail "$names: no \"$pattern\" in: $(cat out)"; done
+}
+
+prints 0 tests/good/ "^== good: building" "^good: 1/2 .* passed" "^good: 2/2 .* passed" "^2 passed, 0 failed$"
+prints 0 second "^1 passed, 0 failed$"
+prints 1 "bad good" "^the reason$" "^2 passed, 1 failed$" # it would pass a second time
+prints 1 "absent good" "^a compiler error$" "^2 passed, 1 failed$"
+prints 0 python "^torch: SKIPPED: .*launch/setup --test.*TALLY_PYTHON" "^0 passed, 0 failed, 1 skipped$"
+CI=true prints 1 python "^torch: SKIPPED" "^0 passed, 1 failed$"
+TALLY_PYTHON=/bin/true prints 0 python "^1 passed, 0 failed$"
+TALLY_PYTHON=$work/none prints 1 python "TALLY_PYTHON=.* is not an executable"
+prints 2 nonesuch "there is no step, folder or test nonesuch"
+prints 2 --quikc "is not an option"
+finish

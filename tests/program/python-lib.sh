@@ -1,0 +1,25 @@
+# python-lib.sh — what the tests with Python share.  Sourced after lib.sh.
+# shellcheck shell=bash disable=SC2154
+
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+export PYTHONDONTWRITEBYTECODE=1 OMP_NUM_THREADS=1 HF_HUB_OFFLINE=1 GLOO_SOCKET_IFNAME=lo
+
+# use_pytorch_2: sets $python to the interpreter of tests/python/environment, or skips the test.
+use_pytorch_2() {
+    python=$("$root/tests/python/environment" python) || exit
+    "$python" -c 'import importlib.metadata as m, sys; sys.exit(m.version("torch").startswith("1."))' || {
+        echo "FAIL: $python does not have PyTorch 2" >&2
+        exit 1
+    }
+}
+
+# use_package: `import tally` finds the package of the sources and the library of the build.
+use_package() { export TALLY_LIBRARY=$LIBRARY PYTHONPATH=$root/src/python; }
+
+# program RANKS NAME ARGUMENTS: tests/python/NAME.py under mpirun; its output is in $work/out.
+program() {
+    local n=$1 name=$2
+    shift 2
+    MEETING=$work/meeting.$n timeout 300 $MPIEXEC -n "$n" "$python" "$root/tests/python/$name.py" "$@" \
+        >"$work/out" 2>&1
+}

@@ -1,0 +1,176 @@
+# testing.cmake — how a test is declared: docs/testing.md.
+#
+# Every test runs in the release build.  IN names the other steps of launch/test in which its result can
+# differ: double, sanitize, tsan, nompi, mpich.  Its ctest labels are these steps and the folders of tests/
+# that its files are in, and the target tests_LABEL builds what the tests of a label need; needs_NAME
+# does so for one test.
+
+set(tests_dir ${PROJECT_SOURCE_DIR}/tests)
+
+# tally_folders(out FILE...): the folders of tests/ that hold these files; fixtures do not count.
+function(tally_folders out)
+  set(folders)
+  foreach(file ${ARGN})
+    string(REPLACE "${tests_dir}/" "" file "${file}")
+    if(file MATCHES "^([a-z]+)/" AND IS_DIRECTORY ${tests_dir}/${CMAKE_MATCH_1})
+      set(folder ${CMAKE_MATCH_1})
+      if(NOT folder STREQUAL support)
+        list(APPEND folders ${folder})
+      endif()
+    endif()
+  endforeach()
+  set(${out} ${folders} PARENT_SCOPE)
+endfunction()
+
+# tally_check(NAME COMMAND words... [NEEDS targets...] [IN steps...] [FOLDER folder] [SLOTS n]
+#             [SECONDS s] [ENVIRONMENT NAME=VALUE...] [PROPERTIES of ctest...])
+#
+# SLOTS: ctest has two for each core, since most tests of processes mainly wait; the default is one.
+# SECONDS: about how long a long test takes, so that it starts early.  Exit code 77 means skipped.
+function(tally_check name)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "FOLDER;SLOTS;SECONDS"
+    "COMMAND;NEEDS;IN;ENVIRONMENT;PROPERTIES")
+  set(files ${arg_COMMAND})
+  foreach(target ${arg_NEEDS})
+    get_target_property(sources ${target} SOURCES)
+    list(APPEND files ${sources})
+  endforeach()
+  tally_folders(folders ${files})
+  set(labels ${arg_FOLDER} ${folders} ${arg_IN})
+  if(NOT labels MATCHES "^(style|fuzz)$")
+    list(APPEND labels release)
+  endif()
+  list(REMOVE_DUPLICATES labels)
+  list(TRANSFORM labels PREPEND tests_ OUTPUT_VARIABLE targets)
+  foreach(target ${targets} needs_${name})
+    if(NOT TARGET ${target})
+      add_custom_target(${target})
+    endif()
+    if(arg_NEEDS)
+      add_dependencies(${target} ${arg_NEEDS})
+    endif()
+  endforeach()
+
+  add_test(NAME ${name} COMMAND ${arg_COMMAND})
+  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 600 SKIP_RETURN_CODE 77
+    ENVIRONMENT "OPENBLAS_NUM_THREADS=1;${arg_ENVIRONMENT}" ${arg_PROPERTIES})
+  if(arg_SLOTS)
+    set_tests_properties(${name} PROPERTIES PROCESSORS ${arg_SLOTS})
+  endif()
+  if(arg_SECONDS)
+    set_tests_properties(${name} PROPERTIES COST ${arg_SECONDS})
+  endif()
+endfunction()
+
+# ---- programs of tests ----
+
+# Criterion's own macros convert and cast; all other warnings stay on.  What is measured is the
+# library, so tests are compiled with little optimization, which takes a third less time.
+function(tally_test_options target)
+  tally_warnings(${target})
+  target_compile_options(${target} PRIVATE -O1 -g1 -Wno-conversion -Wno-sign-conversion
+    -Wno-cast-qual -Wno-double-promotion -Wno-missing-prototypes
+    -Wno-write-strings $<$<C_COMPILER_ID:GNU>:-Wno-discarded-qualifiers>
+    $<$<C_COMPILER_ID:Clang>:-Wno-incompatible-pointer-types-discards-qualifiers>
+    $<$<C_COMPILER_ID:Clang>:-Wno-missing-variable-declarations>
+    $<$<C_COMPILER_ID:Clang>:-Wno-gnu-zero-variadic-macro-arguments>)
+endfunction()
+
+# What sanitizers need to know of Criterion, and of MPI.
+set(sanitizers TSAN_OPTIONS=ignore_noninstrumented_modules=1
+  LSAN_OPTIONS=print_suppressions=0:suppressions=${tests_dir}/support)
+set(unit_environment ${sanitizers}/lsan.supp)
+set(mpi_environment OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
+  OMPI_MCA_mpi_yield_when_idle=1 ${sanitizers}/lsan-mpi.supp)
+
+# tally_unit_run(NAME target [FILTER pattern] [ENVIRONMENT ...] arguments of tally_check...)
+#
+# One test at a time: with more, Criterion 2.4 starts a worker while another of its threads waits for
+# any child, and its runner has crashed there.  ctest runs several programs at a time instead.
+function(tally_unit_run name target)
+  cmake_parse_arguments(PARSE_ARGV 2 arg "" "FILTER" "")
+  if(TALLY_SANITIZE MATCHES thread) # Criterion wants addresses that it keeps (Criterion issue 274)
+    return()
+  endif()
+  set(filter)
+  if(arg_FILTER)
+    set(filter --filter ${arg_FILTER})
+  endif()
+  tally_check(${name} COMMAND ${target} --verbose=0 -j1 ${filter} NEEDS ${target}
+    ENVIRONMENT ${unit_environment} ${arg_UNPARSED_ARGUMENTS})
+endfunction()
+
+# tally_test(rule rule/sgd.c ... [IN steps...] [SECONDS s]): the Criterion program test_rule, run by
+# ctest as `rule`, also under the sanitizers.
+function(tally_test name)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "SECONDS" "IN")
+  add_executable(test_${name} ${arg_UNPARSED_ARGUMENTS} $<TARGET_OBJECTS:test_hooks>)
+  tally_test_options(test_${name})
+  target_link_libraries(test_${name} PRIVATE test_support)
+  tally_unit_run(${name} test_${name} IN sanitize ${arg_IN} SECONDS ${arg_SECONDS})
+endfunction()
+
+# ---- programs under mpirun ----
+
+# The flags are Open MPI's; the preset mpich has others, and fewer ranks, since those of MPICH spin.
+set(TALLY_MPIEXEC_FLAGS --oversubscribe --bind-to none --timeout 300 CACHE STRING
+  "flags of mpiexec in tests")
+set(TALLY_MPI_RANKS_MOST 8 CACHE STRING "tests of more ranks are left out")
+
+# Under sanitizers the plugins of MPI must stay mapped: see support/stay.c.
+function(tally_mpi_program target)
+  get_target_property(stays ${target} TALLY_STAYS)
+  if(TALLY_SANITIZE AND NOT stays)
+    target_sources(${target} PRIVATE ${tests_dir}/support/stay.c)
+    set_target_properties(${target} PROPERTIES TALLY_STAYS ON)
+  endif()
+endfunction()
+
+# tally_mpi_test(name RANKS 1 2 4 COMMAND target arguments... [IN steps...] [SAYS pattern] [FAILS]):
+# the program under mpirun, run by ctest as name_1, name_2, ...; nothing without MPI.  MPICH runs
+# every number of ranks that it can, the steps of IN only the largest up to 4.  With SAYS, the output
+# decides instead of the exit code.
+function(tally_mpi_test name)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "FAILS" "SAYS" "RANKS;COMMAND;IN")
+  if(NOT MPI_C_FOUND)
+    return()
+  endif()
+  list(POP_FRONT arg_COMMAND target)
+  tally_mpi_program(${target})
+  set(few ${arg_RANKS})
+  list(FILTER few INCLUDE REGEX "^[1-4]$")
+  list(POP_BACK few chosen)
+  foreach(ranks ${arg_RANKS})
+    if(ranks GREATER TALLY_MPI_RANKS_MOST)
+      continue()
+    endif()
+    set(steps mpich)
+    if(ranks EQUAL chosen)
+      list(APPEND steps ${arg_IN})
+    endif()
+    tally_check(${name}_${ranks} NEEDS ${target} IN ${steps} ENVIRONMENT ${mpi_environment}
+      COMMAND ${MPIEXEC_EXECUTABLE} ${TALLY_MPIEXEC_FLAGS} ${MPIEXEC_NUMPROC_FLAG} ${ranks}
+        $<TARGET_FILE:${target}> ${arg_COMMAND}
+      PROPERTIES WILL_FAIL ${arg_FAILS})
+    if(arg_SAYS)
+      set_tests_properties(${name}_${ranks} PROPERTIES PASS_REGULAR_EXPRESSION "${arg_SAYS}")
+    endif()
+  endforeach()
+endfunction()
+
+# ---- scripts that use the program ----
+
+set(program_environment ${mpi_environment} TALLY=$<TARGET_FILE:tally_cli>)
+if(MPI_C_FOUND)
+  list(JOIN TALLY_MPIEXEC_FLAGS " " flags)
+  list(APPEND program_environment "MPIEXEC=${MPIEXEC_EXECUTABLE} ${flags}")
+  tally_mpi_program(tally_cli)
+else()
+  list(APPEND program_environment "MPIEXEC=")
+endif()
+
+# tally_program_test(resume arguments of tally_check...): program/resume.sh, run as program_resume.
+function(tally_program_test name)
+  tally_check(program_${name} COMMAND ${tests_dir}/program/${name}.sh NEEDS tally_cli
+    ENVIRONMENT ${program_environment} ${ARGN})
+endfunction()
