@@ -18,12 +18,14 @@
 
 typedef struct transformer {
     uint64_t layers, heads, width, block;
-    int positions;
+    int positions, form;
     bool tied;
     double deviation, dropout;
 } transformer;
 
 enum { LEARNED, ROTARY };
+
+enum { ERF, TANH };
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, transformer, layers, "4", "[1, 1000]",
@@ -45,6 +47,8 @@ static const tally_option options[] = {
         REAL, transformer, dropout, "0", "[0, 1)",
         "share of the values that are 0 while training, of the embedding and of "
         "what each block adds"),
+    TALLY_OPTION(CHOICE, transformer, form, "erf", "erf|tanh",
+                 "gelu: as defined, or the tanh approximation that GPT-2 uses"),
     TALLY_END,
 };
 
@@ -80,9 +84,11 @@ static tally_status add_linear(const transformer *o, tally_net *net, double last
 
     TALLY_TRY(tally_branch_open(&around, net));
     TALLY_TRY(tally_net_add(net, "layer_norm"));
-    snprintf(spec, sizeof spec, "linear:out=%llu,gelu=true,deviation=%.17g",
-             4 * (unsigned long long)o->width, o->deviation);
+    snprintf(spec, sizeof spec, "linear:out=%llu,gelu=%s,deviation=%.17g",
+             4 * (unsigned long long)o->width, o->form == ERF ? "true" : "false",
+             o->deviation);
     TALLY_TRY(tally_net_add(net, spec));
+    if (o->form == TANH) TALLY_TRY(tally_net_add(net, "gelu:form=tanh"));
     snprintf(spec, sizeof spec, "linear:out=%llu,deviation=%.17g",
              (unsigned long long)o->width, last);
     TALLY_TRY(tally_net_add(net, spec));
