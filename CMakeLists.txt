@@ -133,7 +133,8 @@ set(sources
   src/run/families.c src/run/run.c src/run/minimise.c src/run/footprint.c src/run/identity.c src/run/binding.c src/run/observe.c src/run/replicas.c
   src/run/timeline.c src/run/chrome.c src/run/manifest.c src/run/meaning.c src/run/remarks.c src/run/rows.c src/run/answers.c src/run/author.c src/run/best.c src/run/verdict.c src/run/signals.c
   src/run/metrics.c src/run/safetensors.c src/run/safetensors_write.c
-  src/run/torch.c src/run/tensor_names.c src/run/pairing.c src/run/foreign.c
+  src/run/torch.c src/run/torch_order.c src/run/tensor_names.c src/run/weight_files.c src/run/state_dict.c
+  src/run/gpt2_weights.c src/run/pairing.c src/run/pairing_order.c src/run/pairing_report.c src/run/foreign.c
   src/run/arrays.c src/run/sealed.c src/run/keep.c src/run/guard.c src/run/rescue.c src/run/description.c src/run/checkpoint.c src/run/lock.c src/run/folder.c src/run/save.c src/run/load.c
   src/run/sync.c src/run/sync_state.c src/run/version.c src/run/stall.c src/run/choices.c src/run/probes.c src/run/findings.c src/comm/reduce.c)
 foreach(family game adversary data shards data/augment graph/op precision model penalty estimator prox schedule probe clip comm aggregate exchange mix attack

@@ -234,7 +234,7 @@ tally_test(tune tune/range.c tune/conformance.c)
 # ---- run ----
 tally_test(run base/file.c run/safetensors.c run/description.c run/checkpoint.c run/folder.c
   run/save.c run/load.c run/kill.c run/apart.c run/metrics.c run/run.c run/build.c
-  run/accumulate.c run/signals.c run/binding.c run/keep.c run/sync.c run/foreign.c IN double)
+  run/accumulate.c run/signals.c run/binding.c run/keep.c run/sync.c run/foreign.c run/pairing.c IN double)
 tally_test(run_config run/config.c run/strategy.c IN nompi)
 tally_test(families run/families.c IN nompi)
 

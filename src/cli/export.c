@@ -101,6 +101,11 @@ static tally_status write_file(const job *j, export_saved *s)
     bool torch = !j->names || strcmp(j->names, "torch") == 0;
     TALLY_TRY(ends_in(j->out, ".onnx") ? export_model(s, j->out)
                                        : export_weights(s, j->out, torch));
+    if (strncmp(s->run.options->compute, "float", 5) != 0)
+        cli_say(
+            stderr, "tally: warning: ",
+            "this run rounds its matrix multiplications (--compute); other programs "
+            "compute with the exported weights in 32 bits, as --compute float does");
     if (!j->quiet)
         fprintf(stderr, "%zu weights of step %llu\n", s->model.layout.length,
                 (unsigned long long)s->what.step);

@@ -5,6 +5,7 @@
 #include "run/checkpoint.h"
 #include "run/safetensors.h"
 #include "run/sealed.h"
+#include "run/weight_files.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -157,7 +158,9 @@ tally_status tally_description_find(json_t **description, const char *path)
     bool there;
 
     *description = NULL;
-    if (tally_description_is_inside(path)) return read_metadata(description, path);
+    if (tally_description_is_inside(path))
+        return tally_weight_files_is_index(path) ? TALLY_OK
+                                                 : read_metadata(description, path);
     TALLY_TRY(tally_path(weights, "%s/%s", path, tally_weights_name));
     TALLY_TRY(tally_file_look(weights, &there, NULL));
     if (there) {

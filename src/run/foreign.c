@@ -1,104 +1,141 @@
-/* foreign.c — weights from a plain file of the format safetensors, whoever wrote it.
+/* foreign.c — weights from safetensors files, whoever wrote them.
  *
- *     file -> named arrays -> pairs with the tensors of the net (pairing.c) -> values,
- *     from 16, 32 or 64 bits, in the order that they have here (torch.c)
+ *     files (weight_files.c) -> floating-point tensors (state_dict.c, gpt2_weights.c)
+ *       -> pairs with the tensors of the model (pairing.c)
+ *       -> values in Tally's order (torch_order.c)
  *
- * Files of Tally's own, which say so, have their values in that order already. */
+ * The metadata say which order the file has: Tally's own, that of an export by release
+ * de9f6b6, or else PyTorch's. */
 
 #include "run/foreign.h"
 
-#include "base/memory.h"
 #include "run/description.h"
+#include "run/gpt2_weights.h"
 #include "run/pairing.h"
+#include "run/weight_files.h"
 
-#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- numbers ---- */
+typedef struct import {
+    const char *path;
+    const tally_safetensors *header; /* whose metadata count */
+    tally_torch_model model;
+    tally_state_dict file;
+    tally_pairing pairing;
+    const char *warning; /* besides the pairing's note; NULL: none */
+} import;
 
-static double from_f16(const unsigned char *p)
+/* ---- the order of values ---- */
+
+static bool is_permuted(const tally_torch_tensor *t)
 {
-    unsigned bits = p[0] | (unsigned)p[1] << 8, fraction = bits & 0x3ff;
-    int exponent = (int)(bits >> 10 & 0x1f);
-    double x = exponent ? ldexp(0x400 + fraction, exponent - 25) : ldexp(fraction, -24);
-
-    if (exponent == 0x1f) x = fraction ? (double)NAN : (double)INFINITY;
-    return bits >> 15 ? -x : x;
+    return t->rows.channels > 0 || t->columns.channels > 0;
 }
 
-static double from_bf16(const unsigned char *p)
+/* A run folder's names without its metadata leave the order open. */
+static tally_status check_names(const import *in)
 {
-    uint32_t bits = (uint32_t)p[0] << 16 | (uint32_t)p[1] << 24;
-    float x;
+    const char *own = NULL;
+    bool permuted = false;
 
-    memcpy(&x, &bits, sizeof x);
-    return (double)x;
-}
+    for (size_t i = 0; i < in->model.count; i++) {
+        const tally_torch_tensor *t = &in->model.tensors[i];
+        const tally_state_tensor *from = in->pairing.of[i];
 
-static double from_f32(const unsigned char *p)
-{
-    float x;
-
-    memcpy(&x, p, sizeof x);
-    return (double)x;
-}
-
-static double from_f64(const unsigned char *p)
-{
-    double x;
-
-    memcpy(&x, p, sizeof x);
-    return x;
-}
-
-static void fill(const tally_torch_tensor *t, const tally_array *a, bool own)
-{
-    static const struct {
-        const char *dtype;
-        size_t size;
-        double (*read)(const unsigned char *p);
-    } kinds[] = {
-        {"F16",  2, from_f16 },
-        {"BF16", 2, from_bf16},
-        {"F32",  4, from_f32 },
-        {"F64",  8, from_f64 },
-    };
-
-    size_t k = 0;
-
-    while (strcmp(kinds[k].dtype, a->dtype) != 0)
-        k++;
-    for (size_t i = 0; i < t->own->span.count; i++) {
-        const unsigned char *p = (const unsigned char *)a->data + i * kinds[k].size;
-
-        t->at[own ? i : tally_torch_place(t, i)] = (tally_real)kinds[k].read(p);
+        permuted = permuted || is_permuted(t);
+        if (from && strcmp(from->name, t->name) != 0 &&
+            strcmp(from->name, t->own->name) == 0)
+            own = from->name;
     }
+    if (!own || !permuted) return TALLY_OK;
+    return TALLY_FAIL(
+        MISMATCH,
+        "%s has the names of a run folder, such as %s, but does not say how "
+        "images are flattened: set the metadata key \"format\" to \"tally\" "
+        "or \"pt\"",
+        in->path, own);
 }
 
-/* ---- a file ---- */
-
-static tally_status pair(const char *path, const tally_safetensors *file,
-                         const tally_objective *net, tally_checkpoint *what, char *why,
-                         size_t most)
+/* The version of the permutation in a file of tally export; 1: it names none. */
+static json_int_t exported_order(const char *description)
 {
-    const char *format = tally_safetensors_metadata(file, "format"),
-               *step = tally_safetensors_metadata(file, "step");
-    bool own = format && strcmp(format, "tally") == 0;
-    tally_torch_tensor *t;
-    tally_pairing p = {0};
-    size_t count;
+    json_t *json = json_loads(description, 0, NULL);
+    const json_t *order = json_object_get(json, TALLY_TORCH_ORDER_KEY);
+    json_int_t version = order ? json_integer_value(order) : 1;
 
-    TALLY_TRY(tally_torch_list(what, net, &t, &count));
-    tally_status status = tally_pairing_find(&p, path, file, t, count);
-    for (size_t i = 0; !status && i < count; i++)
-        if (p.of[i]) fill(&t[i], p.of[i], own);
-    if (!status && step) what->step = strtoull(step, NULL, 10);
-    if (!status && p.note[0]) snprintf(why, most, "%s: %s", path, p.note);
-    tally_pairing_close(&p);
-    free(t);
-    return status;
+    json_decref(json);
+    return version;
+}
+
+static tally_status find_order(import *in)
+{
+    const char *format = tally_safetensors_metadata(in->header, "format"),
+               *description =
+                   tally_safetensors_metadata(in->header, TALLY_DESCRIPTION_INSIDE);
+    json_int_t version = description ? exported_order(description) : TALLY_TORCH_ORDER;
+
+    if (format && strcmp(format, "tally") == 0) return TALLY_OK;
+    if (version == 1) {
+        tally_torch_permute_legacy(&in->model);
+        return TALLY_OK;
+    }
+    if (version != TALLY_TORCH_ORDER)
+        return TALLY_FAIL(
+            FORMAT, "%s has \"%s\": %lld, of a newer Tally; this one reads up to %d",
+            in->path, TALLY_TORCH_ORDER_KEY, (long long)version, TALLY_TORCH_ORDER);
+    TALLY_TRY(tally_torch_permute(&in->model));
+    return format ? TALLY_OK : check_names(in);
+}
+
+/* ---- all tensors ---- */
+
+static void fill(const tally_torch_tensor *t, const tally_state_tensor *from)
+{
+    if (!from && tally_pairing_is_counter(t)) return;
+    for (size_t i = 0; i < t->own->span.count; i++)
+        t->at[tally_torch_index(t, i)] =
+            from ? (tally_real)tally_state_value(from, i) : 0;
+}
+
+static tally_status match(import *in, const tally_array *arrays, size_t count)
+{
+    TALLY_TRY(tally_state_dict_open(&in->file, in->path, arrays, count));
+    bool hugging_face = tally_gpt2_rename(&in->file, &in->model);
+
+    TALLY_TRY(tally_pairing_find(&in->pairing, in->path, &in->file, &in->model));
+    if (hugging_face) TALLY_TRY(tally_gpt2_check(in->path, &in->model, &in->warning));
+    return find_order(in);
+}
+
+static void write_warning(const import *in, char *why, size_t most)
+{
+    const char *note = in->pairing.note;
+
+    if (in->warning || note[0])
+        snprintf(why, most, "%s: %s%s%s", in->path, in->warning ? in->warning : "",
+                 in->warning && note[0] ? "; " : "", note);
+}
+
+static tally_status take(import *in, const tally_array *arrays, size_t count,
+                         const tally_objective *net, tally_checkpoint *what)
+{
+    const char *step = tally_safetensors_metadata(in->header, "step");
+
+    TALLY_TRY(tally_torch_open(&in->model, what, net));
+    TALLY_TRY(match(in, arrays, count));
+    for (size_t i = 0; i < in->model.count; i++)
+        fill(&in->model.tensors[i], in->pairing.of[i]);
+    if (step) what->step = strtoull(step, NULL, 10);
+    return TALLY_OK;
+}
+
+static void close_import(import *in)
+{
+    tally_pairing_close(&in->pairing);
+    tally_state_dict_close(&in->file);
+    tally_torch_close(&in->model);
 }
 
 tally_status tally_foreign_take(const char *path, const void *bytes, size_t n,
@@ -106,38 +143,39 @@ tally_status tally_foreign_take(const char *path, const void *bytes, size_t n,
                                 char *why, size_t most)
 {
     tally_safetensors file;
+import in = {.path = path, .header = & file };
     tally_status status = tally_safetensors_parse(&file, path, bytes, n);
 
     if (most) why[0] = '\0';
-    if (!status) status = pair(path, &file, net, what, why, most);
+    if (!status) status = take(&in, file.arrays, file.count, net, what);
+    if (!status) write_warning(&in, why, most);
+    close_import(&in);
     tally_safetensors_close(&file);
     return status;
-}
-
-static tally_status read_file(const char *path, char **bytes, size_t *n)
-{
-    uint64_t length = 0;
-    bool there;
-
-    TALLY_TRY(tally_file_look(path, &there, &length));
-    TALLY_TRY(tally_memory_check((double)length, "the weights in %s", path));
-    return tally_file_read(path, (size_t)length, bytes, n);
 }
 
 tally_status tally_weights_read(const char *path, const tally_objective *net,
                                 tally_checkpoint *what, char *why, size_t most)
 {
-    char *bytes = NULL, left[512] = "";
-    size_t n = 0;
-
     if (!tally_description_is_inside(path)) {
+        char left[512] = "";
+
         TALLY_TRY(tally_folder_weights(path, what, left, sizeof left));
         snprintf(why, most, "%s%s", left[0] ? "newer checkpoints left aside: " : "",
                  left);
         return TALLY_OK;
     }
-    TALLY_TRY(read_file(path, &bytes, &n));
-    tally_status status = tally_foreign_take(path, bytes, n, net, what, why, most);
-    free(bytes);
+    tally_weight_files all;
+import in = {.path = path };
+    tally_status status = tally_weight_files_read(&all, path);
+
+    if (most) why[0] = '\0';
+    if (!status) {
+        in.header = &all.files[0].tensors;
+        status = take(&in, all.arrays, all.count, net, what);
+    }
+    if (!status) write_warning(&in, why, most);
+    close_import(&in);
+    tally_weight_files_close(&all);
     return status;
 }

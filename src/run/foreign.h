@@ -7,8 +7,8 @@
 
 #include "run/folder.h"
 
-/* The weights and buffers of what <- those below path: a run folder, a checkpoint, or one
- * file.  net: the objective that has the layers.  why[0..most): what a person should know,
+/* The weights and buffers of what <- those below path: a run folder, a checkpoint, one file,
+ * or an index of shards.  net: the objective that has the layers.  why[0..most): what a person should know,
  * a sentence; "": nothing.  TALLY_MISMATCH names what does not fit.  Local. */
 tally_status tally_weights_read(const char *path, const tally_objective *net,
                                 tally_checkpoint *what, char *why, size_t most);

@@ -89,6 +89,12 @@ static tally_status find_header(const char *path, const unsigned char *bytes, si
                           "safetensors.torch.save_file does",
                           path);
     memcpy(&total, bytes, sizeof total);
+    if (total > header_most && bytes[0] == '{' && memchr(bytes, 0, 8) == NULL)
+        return TALLY_FAIL(
+            FORMAT,
+            "%s is JSON text; expected a safetensors file, or an index of "
+            "shards whose name ends in .index.json",
+            path);
     if (total > header_most)
         return TALLY_FAIL(FORMAT, "%s: a header of %llu bytes is longer than %zu", path,
                           (unsigned long long)total, header_most);

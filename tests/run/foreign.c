@@ -137,7 +137,8 @@ Test(foreign, names_without_modules_go_one_by_one)
     open_net(&n, "mlp:hidden=3");
     expect_ok(take(&n, fill(a, 4), 4, why));
     expect_values(&n, (size_t[]){0, 1, 2, 3});
-    cr_assert(strstr(why, "W1, b1, W2, b2") != NULL, "%s", why);
+    cr_assert(strstr(why, "W1 for dense1.weight, b1 for dense1.bias, W2 for") != NULL,
+              "%s", why);
     close_net(&n);
 }
 

@@ -1,29 +1,23 @@
 /* layers.c — each layer of a net as nodes of ONNX.
  *
- * Weights have the order that PyTorch has, which is that of ONNX (run/torch.c), so that most
- * layers are one node.  What acts only while training is none. */
+ * Images are transposed before they are flattened, so that every vector and every weight has
+ * the order that it has in Tally.  Layers that act only in training have no node. */
 
 #include "cli/export/layers.h"
 
+#include "model/layer/option.h"
 #include "model/layer/sliding.h"
 #include "model/net.h"
 
-#include <assert.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 /* ---- options and tensors ---- */
 
 static const void *find(const export_layer *e, const char *name)
 {
-    const tally_option *o = e->l->ops->about.options;
-
-    while (o && o->name && strcmp(o->name, name) != 0)
-        o++;
-    assert(o && o->name);
-    return (const char *)e->l->options + o->offset;
+    return tally_layer_option(e->l, name);
 }
 
 uint64_t export_count(const export_layer *e, const char *name)
@@ -45,8 +39,9 @@ static size_t place_of(const export_layer *e, size_t i)
 {
     const tally_layer *l = e->l;
 
-    return i < l->tensors ? l->first_tensor + i
-                          : e->tensors->weights + l->first_buffer + i - l->tensors;
+    return i < l->tensors
+               ? l->first_tensor + i
+               : e->tensors->model.weights + l->first_buffer + i - l->tensors;
 }
 
 static float *copy(const export_layer *e, const tally_torch_tensor *t)
@@ -55,13 +50,13 @@ static float *copy(const export_layer *e, const tally_torch_tensor *t)
 
     e->g->constants.failed |= !v;
     for (size_t i = 0; v && i < t->own->span.count; i++)
-        v[i] = (float)t->at[tally_torch_place(t, i)];
+        v[i] = (float)t->at[i];
     return v;
 }
 
 float *export_values(const export_layer *e, size_t i, size_t *count)
 {
-    const tally_torch_tensor *t = &e->tensors->at[place_of(e, i)];
+    const tally_torch_tensor *t = &e->tensors->model.tensors[place_of(e, i)];
 
     *count = t->own->span.count;
     return copy(e, t);
@@ -69,7 +64,7 @@ float *export_values(const export_layer *e, size_t i, size_t *count)
 
 static onnx_value write_tensor(const export_layer *e, size_t place)
 {
-    const tally_torch_tensor *t = &e->tensors->at[place];
+    const tally_torch_tensor *t = &e->tensors->model.tensors[place];
     onnx_value v;
 
     snprintf(v.name, sizeof v.name, "%s", t->name);
@@ -108,11 +103,17 @@ onnx_value export_together(const export_layer *e, onnx_value x)
     return onnx_permute(e->g, x, 4, (int64_t[]){0, 3, 1, 2});
 }
 
-/* A vector a row, pictures channel by channel. */
+onnx_value export_flat(onnx_graph *g, onnx_value x, const tally_shape *s)
+{
+    if (s->count == 2) return x;
+    if (s->count == 4 && s->size[3] > 1 && s->size[1] * s->size[2] > 1)
+        x = onnx_permute(g, x, 4, (int64_t[]){0, 2, 3, 1});
+    return onnx_reshape(g, x, 2, (int64_t[]){-1, (int64_t)tally_shape_values(s)});
+}
+
 static onnx_value flatten(const export_layer *e)
 {
-    if (e->l->from.count == 2) return e->x;
-    return onnx_reshape(e->g, e->x, 2, (int64_t[]){-1, (int64_t)e->l->in});
+    return export_flat(e->g, e->x, &e->l->from);
 }
 
 /* ---- products ---- */
@@ -362,16 +363,8 @@ static const struct {
 
 tally_status export_layer_write(const export_layer *e, onnx_value *y)
 {
-    const tally_torch_tensor *first = &e->tensors->at[e->l->first_tensor];
-    bool is_group = strcmp(e->l->ops->about.name, "group_norm") == 0;
-
-    if (is_group && first->picture[2])
-        return TALLY_FAIL(UNSUPPORTED,
-                          "layer %s: groups of a flattened picture are others in ONNX; "
-                          "put it before flatten",
-                          e->l->name);
     for (size_t i = 0; i < sizeof writers / sizeof *writers; i++) {
-        if (strcmp(writers[i].kind, e->l->ops->about.name) != 0) continue;
+        if (!tally_layer_is(e->l, writers[i].kind)) continue;
         *y = writers[i].write(e);
         return TALLY_OK;
     }

@@ -1,7 +1,7 @@
 /* layers.h — each layer of a net as nodes of ONNX.
  *
  * Between layers a picture is rows × channels × height × width, as ONNX has it; of a text
- * each place is a row of its own; all else is a vector a row. */
+ * each place is a row of its own; all else is a vector a row, in Tally's order. */
 
 #ifndef TALLY_CLI_EXPORT_LAYERS_H
 #define TALLY_CLI_EXPORT_LAYERS_H
@@ -13,9 +13,8 @@
 
 /* The tensors of a net, and which of them the graph has already. */
 typedef struct export_tensors {
-    tally_torch_tensor *at; /* owned, as is `written` */
-    size_t count, weights;  /* buffers come behind the weights */
-    bool *written;
+    tally_torch_model model; /* for their names */
+    bool *written;           /* owned */
 } export_tensors;
 
 typedef struct export_layer {
@@ -43,12 +42,15 @@ bool export_flag(const export_layer *e, const char *name);
 /* Tensor i of the layer, then its buffers, as a constant. */
 onnx_value export_tensor(const export_layer *e, size_t i);
 
-/* Its values in PyTorch's order; owned by the caller; NULL: the graph has no memory. */
+/* Its values; owned by the caller; NULL: the graph has no memory. */
 float *export_values(const export_layer *e, size_t i, size_t *count);
 
 /* A picture or text as rows of its places, channels innermost, and back. */
 onnx_value export_places(const export_layer *e, onnx_value x);
 onnx_value export_together(const export_layer *e, onnx_value x);
+
+/* x, of shape s, as one vector a row in Tally's order: channels innermost. */
+onnx_value export_flat(onnx_graph *g, onnx_value x, const tally_shape *s);
 
 /* x W^T + b, of tensors i and i + 1; has_bias: whether there is a b. */
 onnx_value export_affine(const export_layer *e, onnx_value x, size_t i, bool has_bias);

@@ -13,32 +13,50 @@
 #include "model/net.h"
 #include "run/description.h"
 
+#include <float.h>
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
 /* ---- what comes in ---- */
 
-/* x <- x less these, times those. */
-typedef struct scaling {
-    float *from, *by; /* in one piece, owned */
-    size_t count;
-} scaling;
+/* An input x becomes (x - from) / by. */
+typedef struct unit {
+    double from, by;
+} unit;
 
-static tally_status open_scaling(scaling *s, size_t count)
+static bool fits_float(double x)
 {
-    float *room = calloc(2 * count + 1, sizeof *room);
-
-    *s = (scaling){room, room + (room ? count : 0), count};
-    return room ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %zu features", count);
+    return fabs(x) <= (double)FLT_MAX;
 }
 
-/* Takes s. */
-static onnx_value scale(onnx_graph *g, onnx_value x, scaling *s)
+/* x <- (x - from) factor + rest.  `rest` makes up for the rounding of `from` to 32 bits, which
+ * is large beside the deviation of a column such as a year. */
+static tally_status scale(onnx_graph *g, const unit *units, size_t count, onnx_value *x)
 {
-    x = onnx_binary(g, "Sub", x, onnx_constant(g, NULL, 1, &s->count, s->from));
-    x = onnx_binary(g, "Mul", x, onnx_constant(g, NULL, 1, &s->count, s->by));
-    free(s->from);
-    return x;
+    for (size_t i = 0; i < count; i++)
+        if (!fits_float(units[i].from) || !fits_float(units[i].by) ||
+            !fits_float(1 / units[i].by))
+            return TALLY_FAIL(
+                UNSUPPORTED,
+                "input %zu is scaled as (x - %g) / %g, beyond the range of "
+                "the 32-bit floats in an ONNX file",
+                i + 1, units[i].from, units[i].by);
+
+    float *from = calloc(3 * count + 1, sizeof *from);
+    if (!from) return TALLY_FAIL(MEMORY, "no memory for %zu features", count);
+    float *factor = from + count, *rest = factor + count;
+
+    for (size_t i = 0; i < count; i++) {
+        from[i] = (float)units[i].from;
+        factor[i] = (float)(1 / units[i].by);
+        rest[i] = (float)(((double)from[i] - units[i].from) / units[i].by);
+    }
+    *x = onnx_binary(g, "Sub", *x, onnx_constant(g, NULL, 1, &count, from));
+    *x = onnx_binary(g, "Mul", *x, onnx_constant(g, NULL, 1, &count, factor));
+    *x = onnx_binary(g, "Add", *x, onnx_constant(g, NULL, 1, &count, rest));
+    free(from);
+    return TALLY_OK;
 }
 
 /* A number or a list of numbers, one a feature. */
@@ -54,18 +72,18 @@ static tally_status read_numbers(const export_saved *s, onnx_graph *g, onnx_valu
     const json_t *from = json_object_get(s->schema, "from"),
                  *by = json_object_get(s->schema, "by"),
                  *mean = json_object_get(s->schema, "mean");
-    scaling how = {0};
+    size_t count = s->source.features;
 
     if (!by) return TALLY_OK;
-    TALLY_TRY(open_scaling(&how, s->source.features));
-    for (size_t i = 0; i < how.count; i++) {
-        double unit = number_at(by, i, 1);
-
-        how.from[i] = (float)(number_at(from, i, 0) + unit * number_at(mean, i, 0));
-        how.by[i] = (float)(1 / unit);
+    unit *units = calloc(count + 1, sizeof *units);
+    if (!units) return TALLY_FAIL(MEMORY, "no memory for %zu features", count);
+    for (size_t i = 0; i < count; i++) {
+        units[i].by = number_at(by, i, 1);
+        units[i].from = number_at(from, i, 0) + units[i].by * number_at(mean, i, 0);
     }
-    *x = scale(g, *x, &how);
-    return TALLY_OK;
+    tally_status status = scale(g, units, count, x);
+    free(units);
+    return status;
 }
 
 /* ---- columns ---- */
@@ -121,19 +139,21 @@ static onnx_value spread(const export_saved *s, onnx_graph *g, onnx_value x)
 static tally_status read_columns(const export_saved *s, onnx_graph *g, onnx_value *x)
 {
     size_t columns = count_columns(&s->table), at = 0;
-    scaling how = {0};
+    unit *units = calloc(columns + 1, sizeof *units);
+    bool has_words = false;
 
-    TALLY_TRY(open_scaling(&how, columns));
+    if (!units) return TALLY_FAIL(MEMORY, "no memory for %zu columns", columns);
     for (size_t i = 0; i < s->table.count; i++) {
         const tally_column *c = &s->table.column[i];
 
         if (c->kind == TALLY_IGNORED) continue;
-        how.from[at] = c->kind == TALLY_NUMBER ? (float)c->from : 0;
-        how.by[at++] = c->kind == TALLY_NUMBER ? (float)(1 / c->by) : 1;
+        units[at++] = c->kind == TALLY_NUMBER ? (unit){c->from, c->by} : (unit){0, 1};
+        has_words |= c->kind == TALLY_CATEGORY;
     }
-    *x = scale(g, *x, &how);
-    if (columns < s->source.features) *x = spread(s, g, *x);
-    return TALLY_OK;
+    tally_status status = scale(g, units, columns, x);
+    free(units);
+    if (!status && has_words) *x = spread(s, g, *x);
+    return status;
 }
 
 /* Pictures come as channels × height × width, and are laid flat to be scaled. */
@@ -167,11 +187,11 @@ static tally_status write_layers(const export_saved *s, onnx_graph *g, onnx_valu
 {
     size_t count;
     const tally_layer *l = tally_net_layers(&s->model, &count);
-    export_tensors t = {.weights = s->model.layout.count};
+    export_tensors t = {0};
     onnx_value *y = calloc(count + 1, sizeof *y);
-    tally_status status = tally_torch_list(&s->what, &s->model, &t.at, &t.count);
+    tally_status status = tally_torch_open(&t.model, &s->what, &s->model);
 
-    t.written = calloc(t.count + 1, sizeof *t.written);
+    t.written = calloc(t.model.count + 1, sizeof *t.written);
     if (!status && (!y || !t.written))
         status = TALLY_FAIL(MEMORY, "no memory for %zu layers", count);
     if (y) y[0] = *x;
@@ -181,9 +201,9 @@ static tally_status write_layers(const export_saved *s, onnx_graph *g, onnx_valu
             &(export_layer){g, &l[i], &t, y[l[i].reads[0]], y[l[i].reads[1]]},
             &y[i + 1]);
     }
-    if (!status && y) *x = y[count];
+    if (!status && y) *x = export_flat(g, y[count], &l[count - 1].to);
     free(t.written);
-    free(t.at);
+    tally_torch_close(&t.model);
     free(y);
     return status;
 }
@@ -245,8 +265,29 @@ static tally_status write_file(const export_saved *s, onnx_graph *g, const char 
     return status;
 }
 
+/* The file would take other inputs, or give other outputs, than the run. */
+static tally_status check_units(const export_saved *s)
+{
+    const tally_column *target = &s->table.target;
+
+    if (!s->schema && strcmp(s->source.ops->about.name, "libsvm") == 0)
+        return TALLY_FAIL(
+            UNSUPPORTED,
+            "the run does not record how its %zu features were scaled, so "
+            "an ONNX file cannot scale them: train with scale=none",
+            s->source.features);
+    if (!fits_float(target->from) || !fits_float(target->by))
+        return TALLY_FAIL(
+            UNSUPPORTED,
+            "column %s is beyond the range of the 32-bit floats in an ONNX "
+            "file",
+            target->name);
+    return TALLY_OK;
+}
+
 tally_status export_model(const export_saved *s, const char *path)
 {
+    TALLY_TRY(check_units(s));
     size_t count;
     const tally_layer *l = tally_net_layers(&s->model, &count);
     onnx_graph g = {.who = "input"};

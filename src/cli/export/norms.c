@@ -7,6 +7,7 @@
  * came to ONNX later than set 11. */
 
 #include "cli/export/layers.h"
+#include "model/layer/option.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -67,21 +68,11 @@ onnx_value export_layer_norm(const export_layer *e)
     return export_together(e, scale(e, x));
 }
 
-/* 0: the most up to 8 that the channels allow. */
-static size_t count_groups(const export_layer *e, size_t channels)
-{
-    size_t groups = (size_t)export_count(e, "groups");
-
-    for (size_t most = 8; groups == 0; most--)
-        if (channels % most == 0) groups = most;
-    return groups;
-}
-
 /* Channels come before places, so that a group lies in one piece. */
 onnx_value export_group_norm(const export_layer *e)
 {
     const tally_shape *s = &e->l->from;
-    size_t channels = s->size[s->count - 1], groups = count_groups(e, channels);
+    size_t channels = s->size[s->count - 1], groups = tally_group_norm_groups(e->l);
     int64_t places = (int64_t)(e->l->in / channels), c = (int64_t)channels;
     onnx_graph *g = e->g;
     onnx_value x = e->x;

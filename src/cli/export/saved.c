@@ -74,11 +74,24 @@ static void read_pictures(export_saved *s)
     }
 }
 
+/* Runs of the first release have no schema; their data, read as it was then, may have one. */
+static tally_status open_data(export_saved *s)
+{
+    TALLY_TRY(tally_source_open_as(&s->source, s->run.options->data, ""));
+    if (!s->source.schema || !*s->source.schema) return TALLY_OK;
+    s->schema = json_loads(s->source.schema, 0, NULL);
+    if (!s->schema) return TALLY_FAIL(MEMORY, "no memory for a schema");
+    tally_source_close(&s->source);
+    s->source = (tally_source){.ops = &sizes};
+    return TALLY_OK;
+}
+
 static tally_status read_sizes(export_saved *s)
 {
+    if (!s->schema) TALLY_TRY(open_data(s));
+    if (!s->schema) return TALLY_OK;
     if (json_object_get(s->schema, "columns")) return read_table(s);
     if (json_object_get(s->schema, "tokens")) return read_text(s);
-    if (!s->schema) return tally_source_open(&s->source, s->run.options->data);
     if (json_object_get(s->schema, "picture")) {
         read_pictures(s);
     } else {

@@ -33,8 +33,9 @@ tally_status export_describe(const export_saved *s, char **text)
 
         if (value) json_object_set(few, needed[i], value);
     }
-    json_t *json = json_pack("{s:O, s:o}", "format",
-                             json_object_get(s->description, "format"), "options", few);
+    json_t *json = json_pack("{s:O, s:o, s:i}", "format",
+                             json_object_get(s->description, "format"), "options", few,
+                             TALLY_TORCH_ORDER_KEY, TALLY_TORCH_ORDER);
     json_t *held_out = json_object_get(s->description, "held_out");
 
     if (held_out) json_object_set(json, "held_out", held_out);
@@ -47,8 +48,8 @@ tally_status export_describe(const export_saved *s, char **text)
 /* ---- tensors ---- */
 
 typedef struct tensors {
-    tally_torch_tensor *as; /* owned, as is all below */
-    tally_array *array;
+    tally_torch_model model;
+    tally_array *array; /* owned, as is `turned` */
     tally_real *turned; /* values in another order */
     size_t count;
 } tensors;
@@ -66,7 +67,7 @@ static tally_array take_own(const tally_torch_tensor *t)
 static tally_array turn(const tally_torch_tensor *t, tally_real *to)
 {
     for (size_t i = 0; i < t->own->span.count; i++)
-        to[i] = t->at[tally_torch_place(t, i)];
+        to[i] = t->at[tally_torch_index(t, i)];
     return (tally_array){t->name,
                          TALLY_REAL_DTYPE,
                          t->dimensions,
@@ -79,20 +80,19 @@ static tally_status gather(const export_saved *s, bool torch, tensors *t)
 {
     size_t used = 0, all = s->model.layout.length + s->model.kept.length;
 
-    TALLY_TRY(tally_torch_list(&s->what, &s->model, &t->as, &t->count));
-    t->array = calloc(t->count + 1, sizeof *t->array);
+    TALLY_TRY(tally_torch_open(&t->model, &s->what, &s->model));
+    if (torch) TALLY_TRY(tally_torch_permute(&t->model));
+    t->array = calloc(t->model.count + 1, sizeof *t->array);
     t->turned = tally_allocate(all, sizeof *t->turned);
     if (!t->array || !t->turned)
-        return TALLY_FAIL(MEMORY, "no memory for %zu tensors", t->count);
-    size_t arrays = 0;
-    for (size_t i = 0; i < t->count; i++) {
-        const tally_torch_tensor *as = &t->as[i];
+        return TALLY_FAIL(MEMORY, "no memory for %zu tensors", t->model.count);
+    for (size_t i = 0; i < t->model.count; i++) {
+        const tally_torch_tensor *as = &t->model.tensors[i];
 
         if (torch && strcmp(as->name, "loss_scale") == 0) continue; /* no module's */
-        t->array[arrays++] = torch ? turn(as, t->turned + used) : take_own(as);
+        t->array[t->count++] = torch ? turn(as, t->turned + used) : take_own(as);
         used += as->own->span.count;
     }
-    t->count = arrays;
     return TALLY_OK;
 }
 
@@ -139,7 +139,7 @@ tally_status export_weights(const export_saved *s, const char *path, bool torch)
 
     if (!status) status = gather(s, torch, &t);
     if (!status) status = write_file(s, path, torch, description, &t);
-    free(t.as);
+    tally_torch_close(&t.model);
     free(t.array);
     free(t.turned);
     free(description);

@@ -10,6 +10,7 @@
 
 #include "graph/op/op.h"
 #include "model/layer/norm.h"
+#include "model/layer/option.h"
 
 typedef struct group_norm {
     uint64_t groups;
@@ -25,19 +26,9 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static size_t count_groups(const tally_layer *l)
-{
-    const group_norm *o = l->options;
-    size_t groups = o->groups ? (size_t)o->groups : 8;
-
-    while (!o->groups && tally_norm_channels(l) % groups > 0)
-        groups--;
-    return groups;
-}
-
 static tally_status shape(tally_layer *l, tally_layout *layout)
 {
-    size_t channels = tally_norm_channels(l), groups = count_groups(l);
+    size_t channels = tally_norm_channels(l), groups = tally_group_norm_groups(l);
 
     if (channels % groups > 0)
         return TALLY_FAIL(MISMATCH,
@@ -50,7 +41,7 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
                           tally_node *const *w)
 {
     const group_norm *o = l->options;
-    const tally_group_norm_options how = {o->epsilon, count_groups(l)};
+    const tally_group_norm_options how = {o->epsilon, tally_group_norm_groups(l)};
 
     return tally_apply(g, &tally_op_group_norm, &how, 3,
                        (tally_node *[]){x[0], w[0], w[1]});
