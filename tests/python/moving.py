@@ -1,70 +1,30 @@
-"""moving.py TALLY FOLDER — the same weights and rows give the same in Tally and elsewhere:
+"""moving.py TALLY FOLDER — Tally's built-in models are the same function elsewhere, within 1e-5.
 
-    from PyTorch, to PyTorch    the loss, to 1e-5
-    ONNX, by OpenCV             what `tally predict` says, to 1e-4, for every kind of layer
+    from PyTorch, to PyTorch    the loss; also of nanoGPT's and Hugging Face's GPT-2
+    ONNX Runtime                the output of `tally predict`, for every kind of layer
 
-Started by tests/program/moving.sh.  The format safetensors is read and written here by itself.
+Started by tests/program/moving.sh.  interchange.py does the same for random models.
 """
 
-import csv
 import gzip
 import json
 import os
 import re
 import struct
-import subprocess
-import sys
 from collections import OrderedDict
 
-import cv2
 import numpy as np
 import torch
 import torch.nn.functional as F
+from PIL import Image
+from safetensors.torch import load_file, save_file
 from torch import nn
 
-TALLY, WORK = sys.argv[1:3]
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from judges import (ROOT, cross_entropy, evaluate, expect_close, expect_refusal, metadata, onnx_output, predict,
+                    report, tally, train)
+
 LENGTH, WIDTH = 12, 16
 torch.manual_seed(4)
-torch.set_num_threads(1)
-
-
-def tally(*words):
-    done = subprocess.run([TALLY, *map(str, words)], capture_output=True, text=True, cwd=WORK, check=False)
-    assert done.returncode == 0, f"{words}: {done.stderr}"
-    return done
-
-
-# ---- safetensors ----
-
-DTYPES = {"F32": np.float32, "F64": np.float64, "I64": np.int64}
-
-
-def write(path, state):
-    """As PyTorch's own writer: in the order of the names."""
-    header, data = {}, b""
-    for name in sorted(state):
-        v = state[name].numpy()
-        kind = next(k for k, d in DTYPES.items() if v.dtype == d)
-        header[name] = {"dtype": kind, "shape": v.shape, "data_offsets": [len(data), len(data) + v.nbytes]}
-        data += v.tobytes()
-    text = json.dumps(header).encode()
-    with open(path, "wb") as file:
-        file.write(struct.pack("<Q", len(text)) + text + data)
-
-
-def read(path):
-    with open(path, "rb") as file:
-        text = file.read(struct.unpack("<Q", file.read(8))[0])
-        data = file.read()
-    header = json.loads(text)
-    metadata = header.pop("__metadata__", {})
-    state = {}
-    for name, entry in header.items():
-        first, end = entry["data_offsets"]
-        v = np.frombuffer(data[first:end], DTYPES[entry["dtype"]]).reshape(entry["shape"])
-        state[name] = torch.from_numpy(v.copy())
-    return state, metadata
 
 
 # ---- rows ----
@@ -82,7 +42,7 @@ def digits(split):
 
 def text():
     """Rows of the test text, and the byte behind each."""
-    with open(f"{WORK}/test.txt", "rb") as file:
+    with open("test.txt", "rb") as file:
         v = torch.tensor(list(file.read()))
     rows = (len(v) - 1) // LENGTH
     return v[:rows * LENGTH].view(rows, LENGTH), v[1:rows * LENGTH + 1].view(rows, LENGTH)
@@ -168,23 +128,7 @@ def disturb(model):
 
 
 def loss(model, x, y):
-    model.eval()
-    with torch.no_grad():
-        z = model(x)
-    return F.cross_entropy(z.reshape(-1, z.shape[-1]), y.reshape(-1)).item()
-
-
-WORST = {"losses in PyTorch and Tally": 0, "answers by ONNX and Tally": 0}
-
-
-def expect_near(way, apart, most, sentence):
-    WORST[way] = max(WORST[way], apart)
-    assert apart <= most, sentence
-
-
-def expect(got, wanted, what):
-    expect_near("losses in PyTorch and Tally", abs(got - wanted), 1e-5 * max(1, abs(wanted)),
-                f"{what}: {got} in Tally, {wanted} in PyTorch")
+    return cross_entropy(model.eval()(x), y)
 
 
 TEXT = f"text:file=train.txt,test=test.txt,tokens=bytes,length={LENGTH}"
@@ -205,40 +149,87 @@ def rows_of(data):
     return (x - pixels.mean()) / pixels.std(unbiased=False), y
 
 
-def evaluate(path, data, spec):
-    return json.loads(tally("eval", "--checkpoint", path, "--data", data, "--model", spec, "--json").stdout)["loss"]
-
-
 # ---- from PyTorch ----
 
+def expect_import(state, name, wanted, what):
+    _, data, spec = MODELS[name]
+    save_file(state, "in.safetensors")
+    expect_close("PyTorch", wanted, evaluate("in.safetensors", "--data", data, "--model", spec), what)
+
+
 def check_from_torch(name):
-    make, data, spec = MODELS[name]
+    make, data, _ = MODELS[name]
     model = make()
     disturb(model)
     wanted, state = loss(model, *rows_of(data)), model.state_dict()
-    write(f"{WORK}/{name}.safetensors", state)
-    expect(evaluate(f"{name}.safetensors", data, spec), wanted, f"{name} by names")
-    write(f"{WORK}/other.safetensors", {f"net.{i}.{k.rpartition('.')[2]}": v for i, k, v in numbered(state)})
-    expect(evaluate("other.safetensors", data, spec), wanted, f"{name} by order and shape")
+    expect_import(state, name, wanted, f"{name} by names")
+    expect_import({f"net.{i}.{k.rpartition('.')[2]}": v for i, k, v in numbered(state)}, name, wanted,
+                  f"{name} by order and shape")
 
 
-def check_gpt():
-    """Names of a GPT of today, whose order is not that of its layers, and its head once more."""
-    make, data, spec = MODELS["transformer"]
-    model = make()
+def check_torchvision_names():
+    """Here words, too, say which of two modules of one shape comes first."""
+    model, parts = ResNet(), ["{}1"]
+    disturb(model)
+    for i in 1, 2, 3:
+        parts += [f"layer{i}.0.{{0}}1", f"layer{i}.0.{{0}}2"] + [f"layer{i}.0.downsample.{{1}}"] * (i > 1)
+    names = {"dense1": "fc"}
+    for i, part in enumerate(parts, 1):
+        names |= {f"conv{i}": part.format("conv", 0), f"batch_norm{i}": part.format("bn", 1)}
+    state = {re.sub(r"^\w+", lambda m: names[m[0]], k): v for k, v in model.state_dict().items()}
+    expect_import(state, "resnet", loss(model, *rows_of("digits")), "torchvision's names")
+
+
+def check_nanogpt(bias):
+    """Its names are not in the order of its layers, its head is a copy, and by default it has no biases."""
+    model = Transformer()
     disturb(model)
     parts = {"layer_norm1": "h.0.ln_1", "layer_norm2": "h.0.ln_2", "layer_norm3": "h.1.ln_1", "layer_norm4": "h.1.ln_2",
              "layer_norm5": "ln_f", "embedding1.places": "wpe", "embedding1": "wte"}
     for i in 0, 1:
         parts |= {f"attention{i + 1}.in_proj": f"h.{i}.attn.c_attn", f"attention{i + 1}.out_proj": f"h.{i}.attn.c_proj",
                   f"linear{2 * i + 1}": f"h.{i}.mlp.c_fc", f"linear{2 * i + 2}": f"h.{i}.mlp.c_proj"}
-    state = {}
+    state = {"transformer.h.0.attn.bias": torch.ones(1, 1, LENGTH, LENGTH).tril()}
     for name, v in model.state_dict().items():
         module, end = re.fullmatch(r"(.*)[._](weight|bias)", name).groups()
-        state[f"transformer.{parts[module]}.{end}"] = v
-    state["lm_head.weight"] = state["transformer.wte.weight"]
-    write(f"{WORK}/gpt.safetensors", state)
-    expect(evaluate("gpt.safetensors", data, spec), loss(model, *rows_of(data)), "a GPT")
+        if bias or end == "weight":
+            state[f"transformer.{parts[module]}.{end}"] = v
+        else:
+            v.zero_()
+    wanted = loss(model, *text())
+    state["lm_head.weight"] = state["transformer.wte.weight"].clone()
+    expect_import(state, "transformer", wanted, "nanoGPT")
+    del state["transformer.wte.weight"]
+    expect_import({f"_orig_mod.{k}": v for k, v in state.items()}, "transformer", wanted, "nanoGPT by save_model")
+    state["transformer.wte.weight"] = state["lm_head.weight"] + 1
+    save_file(state, "in.safetensors")
+    expect_refusal(("eval", "--checkpoint", "in.safetensors", "--data", TEXT, "--model", MODELS["transformer"][2]),
+                   "left over: lm_head.weight")
+
+
+def check_hugging_face():
+    """Transposed matrices, the tanh approximation of GELU, and shards."""
+    os.environ["HF_HUB_OFFLINE"] = "1"
+    from transformers import GPT2Config, GPT2LMHeadModel, logging
+
+    logging.set_verbosity_error()
+    logging.disable_progress_bar()
+    model = GPT2LMHeadModel(GPT2Config(vocab_size=256, n_positions=LENGTH, n_embd=WIDTH, n_layer=2, n_head=2,
+                                       initializer_range=.3)).eval()
+    disturb(model)
+    model.save_pretrained("whole")
+    model.save_pretrained("shards", max_shard_size="20KB")
+    x, y = text()
+    wanted, spec = cross_entropy(model(x).logits, y), MODELS["transformer"][2]
+    for path in "whole/model.safetensors", "shards/model.safetensors.index.json":
+        expect_close("PyTorch", wanted, evaluate(path, "--data", TEXT, "--model", f"{spec},form=tanh"), path)
+    train("runs/tuned", TEXT, f"{spec},form=tanh", "--start", "shards/model.safetensors.index.json", steps=1)
+    check_onnx("runs/tuned", TEXT)
+    words = "eval", "--checkpoint", "whole/model.safetensors", "--data", TEXT, "--model"
+    expect_refusal((*words, spec), "activation_function gelu_new", "form=tanh")
+    expect_refusal((*words, spec.replace("heads=2", "heads=4") + ",form=tanh"), "n_head 2")
+    os.remove("whole/config.json")
+    assert "form=tanh" in tally(*words, spec).stderr
 
 
 def numbered(state):
@@ -252,18 +243,18 @@ def numbered(state):
 def check_to_torch(name):
     make, data, spec = MODELS[name]
     folder = f"runs/{name}"
-    tally("train", "--data", data, "--model", spec, "--steps", 12, "--batch", 16, "--out", folder, "--quiet")
+    train(folder, data, spec)
     tally("export", folder, "-o", "model.safetensors", "--names", "torch")
-    state, metadata = read(f"{WORK}/model.safetensors")
     model = make()
-    model.load_state_dict(state)
-    wanted = json.loads(tally("eval", "--checkpoint", folder, "--json").stdout)["loss"]
-    expect(wanted, loss(model, *rows_of(data)), f"{name} in PyTorch")
+    model.load_state_dict(load_file("model.safetensors"))
+    wanted = evaluate(folder)
+    expect_close("PyTorch", loss(model, *rows_of(data)), wanted, name)
     if data == "digits":
-        schema, pixels = json.loads(metadata["schema"]), digits("train")[0]
+        facts = metadata("model.safetensors")
+        schema, pixels = json.loads(facts["schema"]), digits("train")[0]
         assert abs(schema["from"] - pixels.mean().item()) < 1e-4, "the metadata lack the scaling"
-        assert json.loads(metadata["classes"]) == list(range(10)), "the metadata lack the classes"
-    again = json.loads(tally("eval", "--checkpoint", "model.safetensors", "--json").stdout)["loss"]
+        assert json.loads(facts["classes"]) == list(range(10)), "the metadata lack the classes"
+    again = evaluate("model.safetensors")
     assert abs(again - wanted) < 1e-6, f"{name}: {again} by the file alone, {wanted} by the run"
 
 
@@ -322,111 +313,112 @@ def kinds_of_layers():
     return set(re.findall(r"^  (\w+) ", tally("info", "layer").stdout, flags=re.M))
 
 
-def ask(path, x):
-    net = cv2.dnn.readNetFromONNX(f"{WORK}/{path}")
-    net.setInput(np.ascontiguousarray(x, np.float32))
-    return net.forward()
-
-
-def predict(run, *words):
-    """Probabilities, or numbers."""
-    tally("predict", run, *words, "--probabilities", "-o", "answers.csv")
-    with open(f"{WORK}/answers.csv", encoding="utf-8") as file:
-        rows = list(csv.reader(file))
-    first = next(i for i, name in enumerate(rows[0]) if name.startswith(("p_", "predicted_number")))
-    return np.array([row[first:] for row in rows[1:]], float)
-
-
-def expect_answers(got, wanted, what):
-    assert got.shape == wanted.shape, f"{what}: {got.shape} by ONNX, {wanted.shape} by Tally"
-    worst = float(abs(got - wanted).max())
-    expect_near("answers by ONNX and Tally", worst, 1e-4, f"{what}: {worst} apart")
+def check_onnx(run, data):
+    if data == "digits":
+        expect_close("ONNX Runtime", onnx_output(run, pixels=digits("test")[0]), predict(run, "--data", data), run)
+        return
+    x, y = text()
+    p = onnx_output(run, tokens=x)
+    assert p.shape == (*x.shape, 256), p.shape
+    expect_close("ONNX Runtime", cross_entropy(torch.tensor(p).double().log(), y), evaluate(run), run)
 
 
 def check_layers():
     """Every kind of layer, after some steps of training."""
     for name, net in NETS.items():
-        with open(f"{WORK}/{name}.net", "w", encoding="utf-8") as file:
+        with open(f"{name}.net", "w", encoding="utf-8") as file:
             file.write(net)
         data = TEXT if name == "texts" else "digits"
-        tally("train", "--data", data, "--model", f"file:path={name}.net", "--steps", 12, "--batch", 16, "--rate", .01,
-              "--out", f"runs/{name}", "--quiet", *(("--estimator", "zeroth") if name == "steps" else ()))
-        tally("export", f"runs/{name}", "-o", "model.onnx")
-        if data == "digits":
-            expect_answers(ask("model.onnx", digits("test")[0]), predict(f"runs/{name}", "--data", "digits"), name)
-        else:
-            check_text(f"runs/{name}")
+        train(f"runs/{name}", data, f"file:path={name}.net", "--rate", .01,
+              *(("--estimator", "zeroth") if name == "steps" else ()))
+        check_onnx(f"runs/{name}", data)
     used = set(re.findall(r"^\s*(\w+)", "\n".join(NETS.values()), flags=re.M))
     missing = kinds_of_layers() - used - {"branch"}  # which shortcut makes
     assert not missing, f"no net here has {missing}"
-
-
-def check_text(run):
-    x, y = text()
-    p = ask("model.onnx", x)
-    assert p.shape == (*x.shape, 256), p.shape
-    got = -np.log(np.take_along_axis(p, y.numpy()[..., None], 2)).mean()
-    wanted = json.loads(tally("eval", "--checkpoint", run, "--json").stdout)["loss"]
-    assert abs(got - wanted) < 1e-4 * wanted, f"{run}: {got} by ONNX, {wanted} by Tally"
 
 
 def check_table():
     """Numbers and words, for a class and for a number."""
     random, islands = np.random.default_rng(3), ["Biscoe", "Dream", "Torgersen"]
     bill, year, island = random.normal(44, 5, 90), random.integers(2007, 2010, 90), random.integers(0, 3, 90)
-    with open(f"{WORK}/birds.csv", "w", encoding="utf-8") as file:
+    with open("birds.csv", "w", encoding="utf-8") as file:
         print("bill,island,year,species,number", file=file)
         for b, y, i in zip(bill, year, island):
             print(f"{b:.3f},{islands[i]},{y},{'big' if b + 3 * i > 47 else 'small'},{2000 + 7 * b:.3f}", file=file)
     for data, name in ("label=species,ignore=number", "class"), ("target=number,ignore=species", "number"):
-        tally("train", "--data", f"csv:train=birds.csv,{data}", "--model", "mlp:hidden=8", "--steps", 40, "--out",
-              f"runs/{name}", "--quiet")
-        tally("export", f"runs/{name}", "-o", "model.onnx")
-        columns = np.stack([np.round(bill, 3), island, year], 1)
-        wanted = predict(f"runs/{name}", "birds.csv")
-        tally("export", f"runs/{name}", "-o", "tuned.safetensors")
-        write(f"{WORK}/tuned.safetensors", read(f"{WORK}/tuned.safetensors")[0])  # without metadata
-        expect_answers(predict("tuned.safetensors", "birds.csv", "--like", f"runs/{name}"), wanted, "the same weights")
-        got = ask("model.onnx", columns)
-        expect_answers(got / abs(wanted).max(), wanted / abs(wanted).max(), f"a table with a {name}")
+        run = f"runs/{name}"
+        train(run, f"csv:train=birds.csv,{data}", "mlp:hidden=8", steps=40)
+        wanted = predict(run, "birds.csv")
+        tally("export", run, "-o", "model.safetensors")
+        save_file(load_file("model.safetensors"), "bare.safetensors")  # without metadata
+        assert np.array_equal(predict("bare.safetensors", "birds.csv", "--like", run), wanted)
+        got = onnx_output(run, columns=np.stack([np.round(bill, 3), island, year], 1))
+        expect_close("ONNX Runtime", got, wanted, f"a table with a {name}")
 
 
 def check_colours():
     """Pictures of three channels, red first."""
     random = np.random.default_rng(5)
     for name in "blue", "red":
-        os.makedirs(f"{WORK}/colours/{name}")
+        os.makedirs(f"colours/{name}")
     pixels, files = random.integers(0, 160, (40, 3, 8, 8)), []
     for i, x in enumerate(pixels):
         x[2 * (i % 2 == 0)] += 90
         files.append(f"colours/{'red' if i % 2 else 'blue'}/{i:02}.png")
-        cv2.imwrite(f"{WORK}/{files[-1]}", x.transpose(1, 2, 0)[..., ::-1])
+        Image.fromarray(x.transpose(1, 2, 0).astype(np.uint8)).save(files[-1])
     for name, model in ("dots", "mlp:hidden=8"), ("colours", "cnn:channels=6,size=3,hidden=8"):
-        tally("train", "--data", "pictures:dir=colours,size=8,cache=cache", "--model", model, "--steps", 12, "--out", f"runs/{name}",
-              "--quiet")
-        tally("export", f"runs/{name}", "-o", "model.onnx")
-        expect_answers(ask("model.onnx", pixels), predict(f"runs/{name}", *files), name)
+        run = f"runs/{name}"
+        train(run, "pictures:dir=colours,size=8,cache=cache", model)
+        expect_close("ONNX Runtime", onnx_output(run, pixels=pixels), predict(run, *files), name)
+
+
+def check_limits_of_onnx():
+    """A run of the first release, which has no schema; and what 32-bit floats do not reproduce."""
+    check_onnx(f"{ROOT}/tests/program/kept/1", "digits")
+    train("runs/bf16", "digits", "softmax", "--compute", "bf16", steps=1)
+    assert "--compute float" in " ".join(tally("export", "runs/bf16", "-o", "model.onnx").stderr.split())
+    with open("tiny.csv", "w", encoding="utf-8") as file:
+        file.write("x,z,y\n" + "".join(f"{i % 5}e-45,{i % 3}.5,{i % 2}\n" for i in range(20)))
+    train("runs/tiny", "csv:train=tiny.csv,label=y", "softmax", steps=1)
+    expect_refusal(("export", "runs/tiny", "-o", "refused.onnx"), "input 1", "32-bit floats")
+    with open("wide.txt", "w", encoding="utf-8") as file:
+        file.write("0 1:2\n1 70000:3\n")
+    train("runs/wide", "libsvm:train=wide.txt,scale=unit", "softmax", steps=1)
+    expect_refusal(("export", "runs/wide", "-o", "refused.onnx"), "scale=none")
+
+
+def check_earlier_export():
+    """Release de9f6b6 wrote both files of one run, the one for PyTorch with a wrong permutation."""
+    old, own = (f"{ROOT}/tests/python/exports/de9f6b6-{names}.safetensors" for names in ("torch", "tally"))
+    assert evaluate(old) == evaluate(own)
+    assert abs(evaluate(old) - 0.8313106) < 1e-5, "the loss is not that of the run"
+    for source, path in (old, "a.safetensors"), (own, "b.safetensors"):
+        tally("export", source, "-o", path)
+    before, a, b = map(load_file, (old, "a.safetensors", "b.safetensors"))
+    assert all(torch.equal(a[name], b[name]) for name in before)
+    assert not all(torch.equal(a[name], before[name]) for name in before)
+    assert evaluate("a.safetensors") == evaluate(own)
 
 
 def main():
     line = "What follows a letter is another one, and now and then a blank. "
     for name, count in ("train.txt", 40), ("test.txt", 12):
-        with open(f"{WORK}/{name}", "w", encoding="utf-8") as file:
+        with open(name, "w", encoding="utf-8") as file:
             file.write("".join(line[i % 7:] for i in range(count)))
     for name in MODELS:
         check_from_torch(name)
         check_to_torch(name)
-        if name != "transformer":
-            tally("export", f"runs/{name}", "-o", "model.onnx")
-            expect_answers(ask("model.onnx", digits("test")[0]), predict(f"runs/{name}", "--data", "digits"), name)
-    check_gpt()
-    tally("export", "runs/transformer", "-o", "model.onnx")
-    check_text("runs/transformer")
+        check_onnx(f"runs/{name}", MODELS[name][1])
+    check_torchvision_names()
+    check_nanogpt(bias=True)
+    check_nanogpt(bias=False)
+    check_hugging_face()
     check_layers()
     check_table()
     check_colours()
-    for way, apart in WORST.items():
-        print(f"{way}: at most {apart:.1g} apart")
+    check_limits_of_onnx()
+    check_earlier_export()
+    report()
 
 
 if __name__ == "__main__":
