@@ -279,6 +279,7 @@ tally_program_test(simgrid NEEDS ${simgrid} ENVIRONMENT TALLY_HAS_SIMGRID=$<TARG
 
 # ---- Python, with PyTorch 2 and ONNX Runtime as references ----
 tally_program_test(moving FOLDER python IN sanitize SECONDS 50)
+tally_program_test(interchange FOLDER python SECONDS 50)
 
 # Python loads the shared library, which a sanitizer would want to be first.
 if(MPI_C_FOUND AND BUILD_SHARED_LIBS AND NOT TALLY_SANITIZE AND NOT TALLY_COVERAGE)
