@@ -72,7 +72,7 @@ set(sources
   src/data/graph_split.c src/data/propagate.c src/data/graph_cache.c
   src/graph/graph.c src/graph/leaf.c src/graph/shape.c src/graph/notation.c
   src/graph/derive.c src/graph/plan.c src/graph/run.c
-  src/model/objective.c src/model/net.c src/model/samples.c src/model/scaling.c src/model/layers.c src/model/kernel.c src/model/model.c src/model/layer/layer.c
+  src/model/objective.c src/model/buffers.c src/model/net.c src/model/samples.c src/model/scaling.c src/model/layers.c src/model/kernel.c src/model/model.c src/model/layer/layer.c
   src/model/layer/init.c src/model/layer/norm.c src/model/loss/loss.c
   src/model/lines.c src/model/branch.c src/model/layer/sliding.c src/learner/peers.c
   src/model/reader.c
@@ -95,7 +95,7 @@ set(sources
   src/mix/mix.c src/mix/clients.c src/mix/fresh.c src/mix/rounds.c src/trainer/together.c src/mix/gossip/graph.c src/mix/gossip/post.c
   src/mix/gossip/dpsgd.c src/mix/gossip/push_sum.c src/mix/gossip/tracking.c
   src/mix/gossip/diffusion.c src/mix/gossip/choco.c
-  src/learner/learner.c src/learner/household.c src/learner/oracle.c src/rule/wolfe.c
+  src/learner/learner.c src/learner/household.c src/learner/oracle.c src/learner/rank_buffers.c src/rule/wolfe.c
   src/trainer/trainer.c src/trainer/plan.c src/trainer/report.c src/trainer/census.c
   src/trainer/agreement.c src/trainer/batch.c src/trainer/timing.c src/trainer/pace.c src/trainer/straggler.c src/trainer/nap.c
   src/trainer/admm/blocks.c src/trainer/admm/check.c
@@ -122,7 +122,7 @@ set(sources
   src/trainer/server/snapshot.c
   src/trainer/server/worker.c src/trainer/server/gradient.c src/trainer/server/workroom.c
   src/trainer/server/near.c src/trainer/server/coding.c
-  src/trainer/server/local.c src/trainer/server/recall.c src/trainer/server/tale.c
+  src/trainer/server/buffers.c src/trainer/server/local.c src/trainer/server/recall.c src/trainer/server/tale.c
   src/trainer/server/arrivals.c src/trainer/server/staleness.c src/trainer/server/compensate.c
   src/adversary/adversary.c src/model/oppose.c
   src/game/game.c src/game/play.c src/trainer/game/competitive.c src/trainer/game/samples.c

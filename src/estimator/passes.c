@@ -2,6 +2,8 @@
 
 #include "estimator/passes.h"
 
+#include "model/buffers.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -31,12 +33,13 @@ tally_status estimator_share_open(estimator_share *own, const tally_estimator *e
     if (!own->rows) return TALLY_FAIL(MEMORY, "no memory for %zu rows", own->count);
     tally_sampler_rows(p, TALLY_TRAIN, e->rank, 0, own->count, own->rows);
     qsort(own->rows, own->count, sizeof *own->rows, by_row);
-    return TALLY_OK;
+    return tally_buffers_allocate(e->of, &own->buffers);
 }
 
 void estimator_share_close(estimator_share *own)
 {
     free(own->rows);
+    free(own->buffers);
     *own = (estimator_share){0};
 }
 
@@ -58,12 +61,15 @@ double estimator_stretch(const tally_estimator *e, uint64_t step, uint64_t epoch
 
 /* ---- passes ---- */
 
-tally_status estimator_look(const tally_estimator *e, const tally_real *at,
-                            tally_samples s, tally_real *g)
+tally_status estimator_look(const tally_estimator *e, estimator_share *own,
+                            const tally_real *at, tally_samples s, tally_real *g)
 {
     tally_score unused = {0};
 
-    return e->of->ops->gradient(e->of, at, s, g, (tally_listener){0}, &unused);
+    tally_buffers_save(e->of, own->buffers);
+    TALLY_TRY(e->of->ops->gradient(e->of, at, s, g, (tally_listener){0}, &unused));
+    tally_buffers_restore(e->of, own->buffers);
+    return TALLY_OK;
 }
 
 /* One gradient under way; [0, low) still lacks what is known. */

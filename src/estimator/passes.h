@@ -9,8 +9,9 @@
 typedef struct estimator_share {
     uint64_t *rows; /* owned, ascending */
     size_t count;
-    size_t most;   /* that any rank has */
-    double weight; /* 1 / training rows of all ranks */
+    size_t most;         /* that any rank has */
+    double weight;       /* 1 / training rows of all ranks */
+    tally_real *buffers; /* owned: those of the objective, during estimator_look */
 } estimator_share;
 
 /* Returns TALLY_UNSUPPORTED without data. */
@@ -23,9 +24,9 @@ tally_samples estimator_share_samples(const estimator_share *own, tally_samples 
 /* The number of the stretch of `epochs` epochs that step is in, from 1. */
 double estimator_stretch(const tally_estimator *e, uint64_t step, uint64_t epochs);
 
-/* g <- grad f(at; s), and nobody hears of it. */
-tally_status estimator_look(const tally_estimator *e, const tally_real *at,
-                            tally_samples s, tally_real *g);
+/* g <- grad f(at; s), without a trace in scores or buffers. */
+tally_status estimator_look(const tally_estimator *e, estimator_share *own,
+                            const tally_real *at, tally_samples s, tally_real *g);
 
 /* The last pass of an estimate: g <- grad f(at; s) + known.  Each span is told to l when
  * it is final, and copied to `kept` before, since whoever hears of it may write there.

@@ -65,7 +65,7 @@ static tally_status estimate(tally_estimator *e, const tally_real *at, tally_sam
         return estimator_last_pass(e, at, estimator_share_samples(&x->own, s), NULL,
                                    kept, g, l, score);
     }
-    TALLY_TRY(estimator_look(e, e->state.at[BEFORE], s, x->known));
+    TALLY_TRY(estimator_look(e, &x->own, e->state.at[BEFORE], s, x->known));
     for (size_t i = 0; i < e->of->layout.length; i++)
         x->known[i] = kept[i] - x->known[i];
     return estimator_last_pass(e, at, s, x->known, kept, g, l, score);

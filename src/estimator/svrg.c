@@ -66,19 +66,21 @@ static tally_status take_snapshot(tally_estimator *e, const tally_real *at,
     if (*taken >= stretch) return TALLY_OK;
     *taken = stretch;
     memcpy(e->state.at[SNAPSHOT], at, length * sizeof *at);
-    TALLY_TRY(estimator_look(e, at, estimator_share_samples(&x->own, s), mean));
+    TALLY_TRY(
+        estimator_look(e, &x->own, at, estimator_share_samples(&x->own, s), mean));
     return s.peers ? s.peers->add(s.peers->context, mean, length) : TALLY_OK;
 }
 
 static tally_status gradient(tally_estimator *e, const tally_real *at, tally_samples s,
                              tally_real *g, tally_listener l, tally_score *score)
 {
-    tally_real *known = ((inner *)e->inner)->known;
+    inner *x = e->inner;
+    tally_real *known = x->known;
     const tally_real *mean = e->state.at[MEAN],
                      share = (tally_real)((double)s.count * s.weight);
 
     TALLY_TRY(take_snapshot(e, at, s));
-    TALLY_TRY(estimator_look(e, e->state.at[SNAPSHOT], s, known));
+    TALLY_TRY(estimator_look(e, &x->own, e->state.at[SNAPSHOT], s, known));
     for (size_t i = 0; i < e->of->layout.length; i++)
         known[i] = share * mean[i] - known[i];
     return estimator_last_pass(e, at, s, known, NULL, g, l, score);

@@ -34,6 +34,7 @@ tally_status tally_learner_open(tally_learner *l, tally_objective *f, const char
     l->f = f;
     TALLY_TRY(tally_rule_open(l->rule, rule, layout));
     TALLY_TRY(tally_clip_open(l->clip, clip));
+    TALLY_TRY(rank_buffers_open(&l->buffers, f));
     l->w = tally_allocate(layout->length, sizeof *l->w);
     if (!l->w) return TALLY_FAIL(MEMORY, "no memory for %zu weights", layout->length);
     return f->ops->init ? f->ops->init(f, seed, l->w) : TALLY_OK;
@@ -49,6 +50,7 @@ void tally_learner_close(tally_learner *l)
     free(l->room);
     free(l->mean);
     learner_oracle_close(&l->oracle);
+    rank_buffers_close(&l->buffers);
     *l = (tally_learner){0};
 }
 
@@ -211,25 +213,12 @@ static tally_status average(tally_comm *c, tally_real *v, size_t n)
     return status;
 }
 
-/* v <- the mean of v over the ranks of c, summed in double: where all hold the same, as
- * after synchronised batch norm, nothing changes. */
-static tally_status average_buffers(tally_comm *c, tally_real *v, size_t n)
+static tally_status average_buffers(tally_learner *l, tally_comm *c)
 {
-    double some[512];
-    const size_t most = sizeof some / sizeof *some;
-    tally_status status = TALLY_OK;
     learner_peers peers;
 
     learner_peers_open(&peers, c);
-    for (size_t first = 0; first < n && c->size > 1 && !status; first += most) {
-        size_t count = n - first < most ? n - first : most;
-
-        for (size_t i = 0; i < count; i++)
-            some[i] = (double)v[first + i];
-        status = peers.all.sum(&peers, some, count);
-        for (size_t i = 0; i < count && !status; i++)
-            v[first + i] = (tally_real)(some[i] / c->size);
-    }
+    tally_status status = rank_buffers_average(&l->buffers, &peers, 1);
     learner_peers_close(&peers);
     return status;
 }
@@ -240,7 +229,7 @@ tally_status tally_learner_snapshot(tally_learner *l, tally_comm *c, bool differ
     size_t length = l->f->layout.length;
 
     *w = l->w;
-    TALLY_TRY(average_buffers(c, l->f->buffers, l->f->kept.length));
+    TALLY_TRY(average_buffers(l, c));
     if (!different) return TALLY_OK;
     if (!l->mean) l->mean = tally_allocate(length, sizeof *l->mean);
     TALLY_TRY(tally_agree(c, l->mean ? TALLY_OK

@@ -18,6 +18,7 @@
 #include "tally/schedule.h"
 
 #include "learner/oracle.h"
+#include "learner/rank_buffers.h"
 
 typedef struct tally_learner {
     /* Set before open: where they are.  The attack is open by then, for it may twist the
@@ -43,6 +44,7 @@ typedef struct tally_learner {
     tally_comm *comm;
     tally_comm *household; /* whose ranks here have w in common; NULL: it is its own */
     learner_oracle oracle;
+    rank_buffers buffers;
     const tally_prox *prox; /* borrowed, set before prepare; NULL: as one without ops */
     uint64_t
         told; /* bit i: slot i of the rule, one number, was not 0 when last told of */
@@ -88,8 +90,8 @@ tally_status tally_learner_apply(tally_learner *l, const tally_step *t, tally_sp
                                  tally_view agreed);
 
 /* *w <- the weights that are to be evaluated, saved and kept: l->w, or where ranks hold
- * `different` ones their mean, in memory of l.  The objective's buffers become the mean
- * of those of all ranks.  Collective over c. */
+ * `different` ones their mean, in memory of l.  l->buffers.mean <- the buffers that go
+ * with them.  Nothing changes that training reads.  Collective over c. */
 tally_status tally_learner_snapshot(tally_learner *l, tally_comm *c, bool different,
                                     tally_real **w);
 

@@ -15,6 +15,7 @@
 #include "learner/oracle.h"
 
 #include "comm/in_order.h"
+#include "model/buffers.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -52,13 +53,10 @@ void learner_oracle_hear(learner_oracle *o, tally_samples s, const tally_score *
 
 static tally_status make_room(learner_oracle *o)
 {
-    size_t kept = o->f->kept.length, length = o->f->layout.length;
+    size_t length = o->f->layout.length;
 
     if (o->open) return TALLY_OK;
-    if (kept) {
-        o->buffers = tally_allocate(kept, sizeof *o->buffers);
-        if (!o->buffers) return TALLY_FAIL(MEMORY, "no memory for %zu buffers", kept);
-    }
+    TALLY_TRY(tally_buffers_allocate(o->f, &o->buffers));
     if (o->comm)
         TALLY_TRY(tally_sharded_open(&o->sum, o->comm, TALLY_CONTROL, SUM_NUMBER,
                                      sizeof(tally_real), sizeof(tally_real), length,
@@ -90,14 +88,13 @@ static tally_status slope(void *context, const tally_real *at, tally_real *g,
 {
     learner_oracle *o = context;
     tally_objective *f = o->f;
-    size_t kept = f->kept.length * sizeof *f->buffers;
     tally_score score = {0};
 
     if (!at) return mean_of(o, &o->score, loss);
     TALLY_TRY(make_room(o));
-    if (kept) memcpy(o->buffers, f->buffers, kept);
+    tally_buffers_save(f, o->buffers);
     TALLY_TRY(f->ops->gradient(f, at, o->s, g, (tally_listener){0}, &score));
-    if (kept) memcpy(f->buffers, o->buffers, kept);
+    tally_buffers_restore(f, o->buffers);
     TALLY_TRY(add_up(o, g));
     return mean_of(o, &score, loss);
 }

@@ -20,6 +20,9 @@
  * nobody says: the state of another rule waits for the rank's next round, and is of weights
  * long gone by then.
  *
+ * Running statistics are averaged by p_m when a round ends: those of a rank that has not
+ * worked for some rounds belong to old weights.
+ *
  * A client is a rank; or, with clients=1000, ranks work for one after the other, and then a
  * client's weights are there as long as it works.
  *
@@ -86,6 +89,7 @@ typedef struct parts {
     mix_fresh fresh;         /* of the rule, for hosted clients */
     const tally_real *start; /* of the round under way; NULL: not looked up yet */
     tally_sum sum;
+    learner_peers peers; /* for the buffers */
 } parts;
 
 /* ---- who works, and how much ---- */
@@ -227,6 +231,15 @@ static double bank(tally_mix *m, double share, bool ends, tally_real *w)
     return all;
 }
 
+static tally_status merge_buffers(tally_mix *m, double share)
+{
+    rank_buffers *buffers = &m->terms.learner->buffers;
+
+    TALLY_TRY(rank_buffers_average(buffers, &((parts *)m->inner)->peers, share));
+    rank_buffers_adopt(buffers);
+    return TALLY_OK;
+}
+
 static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
 {
     const federated *o = m->options;
@@ -246,7 +259,7 @@ static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
     TALLY_TRY(mix_rounds_place(&p->rounds, &p->start));
     memcpy(w, p->start, m->layout->length * sizeof *w);
     *(double *)m->state.at[TRAVELLED] = 0;
-    return TALLY_OK;
+    return merge_buffers(m, share);
 }
 
 static uint64_t count_rounds(const tally_mix *m)
@@ -317,6 +330,7 @@ static tally_status open(tally_mix *m)
     }
     TALLY_TRY(mix_rounds_open(&p->rounds, m, m->state.at[COMMON], v,
                               m->state.at[ROUNDS], o->rate));
+    learner_peers_open(&p->peers, m->comm);
     TALLY_TRY(open_clients(m, p));
     return o->method == SCAFFOLD ? open_controls(m, p) : TALLY_OK;
 }
@@ -328,6 +342,7 @@ static void close(tally_mix *m)
     if (!p) return;
     if (p->sum.task.comm) tally_sum_close(&p->sum);
     free(p->rounds.v);
+    learner_peers_close(&p->peers);
     mix_clients_close(&p->clients);
     mix_fresh_close(&p->fresh);
     mix_rounds_close(&p->rounds, m);

@@ -25,7 +25,7 @@ tally_status net_scaling_open(net_scaling *s, tally_loss_scale (*scale)(const vo
     if (!scale) return TALLY_OK;
     s->how = scale(options);
     s->first = kept->length;
-    TALLY_TRY(tally_layout_add(kept, "loss_scale", TALLY_BIAS, 1,
+    TALLY_TRY(tally_layout_add(kept, SCALING_TENSOR, TALLY_BIAS, 1,
                                (const size_t[]){SCALING_VALUES}));
     s->before = tally_allocate(kept->length, sizeof *s->before);
     if (!s->before)

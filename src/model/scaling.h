@@ -9,6 +9,9 @@
 /* In the objective's buffers, so that a run which resumes goes on with them. */
 enum { SCALING_SCALE, SCALING_IN_RANGE, SCALING_VALUES };
 
+/* Their tensor, the last of the buffers. */
+#define SCALING_TENSOR "loss_scale"
+
 typedef struct net_scaling {
     tally_loss_scale how; /* interval 0: nothing is scaled */
     size_t first;         /* of its values, in the buffers */

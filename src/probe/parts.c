@@ -2,10 +2,10 @@
 
 #include "probe/parts.h"
 
+#include "model/buffers.h"
 #include "probe/surface.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 size_t probe_parts(const tally_surface *s, size_t each)
 {
@@ -34,15 +34,15 @@ tally_status probe_parts_visit(tally_surface *s, size_t each,
                                void (*see)(void *context, const tally_real *g),
                                void *context)
 {
-    size_t kept = s->f->kept.length * sizeof *s->f->buffers;
-    tally_real *g = tally_allocate(s->f->layout.length, sizeof *g);
-    void *buffers = malloc(kept + 1);
-    tally_status status = TALLY_OK;
+    tally_real *g = tally_allocate(s->f->layout.length, sizeof *g), *buffers = NULL;
+    tally_status status = g ? tally_buffers_allocate(s->f, &buffers)
+                            : TALLY_FAIL(MEMORY, "no memory for a gradient");
 
-    if (!g || !buffers) status = TALLY_FAIL(MEMORY, "no memory for a gradient");
-    if (buffers && kept) memcpy(buffers, s->f->buffers, kept);
-    if (!status) status = visit(s, each, g, see, context);
-    if (buffers && kept) memcpy(s->f->buffers, buffers, kept);
+    if (!status) {
+        tally_buffers_save(s->f, buffers);
+        status = visit(s, each, g, see, context);
+        tally_buffers_restore(s->f, buffers);
+    }
     free(buffers);
     free(g);
     return tally_agree(s->comm, status);

@@ -88,7 +88,12 @@ static tally_status add_slot(tally_arrays *a, const tally_part *part, size_t k)
     return TALLY_OK;
 }
 
-typedef enum whose { SHARED = 1, OWN = 2 } whose; /* may be added up */
+typedef enum whose {
+    SHARED = 1,
+    REQUIRED = 2,
+    OPTIONAL = 4,
+    OWN = REQUIRED | OPTIONAL
+} whose;
 
 static tally_status add_state(tally_arrays *a, const tally_part *parts, size_t count,
                               unsigned wanted)
@@ -102,9 +107,11 @@ static tally_status add_state(tally_arrays *a, const tally_part *parts, size_t c
         const tally_state *state = parts[i].state;
 
         for (size_t k = 0; k < state->count; k++) {
-            whose of = state->slots[k].sharing == TALLY_SHARED ? SHARED : OWN;
+            whose of = state->slots[k].sharing == TALLY_SHARED ? SHARED
+                       : parts[i].optional                     ? OPTIONAL
+                                                               : REQUIRED;
 
-            if (!(wanted & of) || (of == OWN && state->bytes[k] == 0)) continue;
+            if (!(wanted & of) || (of != SHARED && state->bytes[k] == 0)) continue;
             TALLY_TRY(add_slot(a, &parts[i], k));
         }
     }
@@ -115,6 +122,12 @@ tally_status tally_arrays_of_state(tally_arrays *a, const tally_part *parts,
                                    size_t count, bool own)
 {
     return add_state(a, parts, count, own ? OWN : SHARED);
+}
+
+tally_status tally_arrays_of_rank(tally_arrays *a, const tally_checkpoint *what,
+                                  bool optional)
+{
+    return add_state(a, what->parts, what->part_count, optional ? OPTIONAL : REQUIRED);
 }
 
 tally_status tally_arrays_of_all_state(tally_arrays *a, const tally_part *parts,

@@ -22,7 +22,11 @@ tally_status tally_arrays_of_weights(tally_arrays *a, const tally_checkpoint *wh
 tally_status tally_arrays_of_state(tally_arrays *a, const tally_part *parts,
                                    size_t count, bool own);
 
-/* Both together. */
+/* This rank's own slots, of the optional parts or of the others. */
+tally_status tally_arrays_of_rank(tally_arrays *a, const tally_checkpoint *what,
+                                  bool optional);
+
+/* Shared and own together. */
 tally_status tally_arrays_of_all_state(tally_arrays *a, const tally_part *parts,
                                        size_t count);
 

@@ -45,6 +45,11 @@ void tally_rank_name(char *to, size_t most, int rank)
     snprintf(to, most, "rank-%05d.safetensors", rank);
 }
 
+void tally_buffers_name(char *to, size_t most, int rank)
+{
+    snprintf(to, most, "buffers-%05d.safetensors", rank);
+}
+
 tally_status tally_checkpoint_path(char *to, const char *out, uint64_t step,
                                    const char *end)
 {

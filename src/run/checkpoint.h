@@ -46,6 +46,9 @@ extern const char *const tally_weights_name, *const tally_state_name;
 /* "rank-00003.safetensors" */
 void tally_rank_name(char *to, size_t most, int rank);
 
+/* "buffers-00003.safetensors", for the optional parts. */
+void tally_buffers_name(char *to, size_t most, int rank);
+
 /* OUT/checkpoints/step-000000001234 followed by `end`. */
 tally_status tally_checkpoint_path(char *to, const char *out, uint64_t step,
                                    const char *end);

@@ -7,6 +7,7 @@
  *         weights.safetensors      the layout's tensors by name
  *         state.safetensors        shared slots, "rule.m"
  *         rank-00003.safetensors   private and sharded slots of rank 3
+ *         buffers-00003.safetensors  its optional slots: buffers that are not the mean
  *         manifest.json            step, ranks, hashes of layout and data, a copy of
  *                                  the run's manifest, and the checksum (XXH3) of each
  *                                  file and of itself
@@ -26,6 +27,9 @@ typedef struct tally_part {
     const char *name;
     tally_state *state;
     bool lent; /* load: another rank fills its shared slots */
+    /* Its slots are private, in a file of their own, and left as they are by a load that
+     * finds none or has another number of ranks. */
+    bool optional;
 } tally_part;
 
 /* What a checkpoint holds, and where load puts it. */

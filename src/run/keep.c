@@ -24,6 +24,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+enum { BUFFERS_PART = 10 };
+
 static void say(const tally_run *run, const char *format, ...) TALLY_PRINTF(2, 3);
 
 static void say(const tally_run *run, const char *format, ...)
@@ -83,6 +85,21 @@ static tally_status check_weights(tally_run *run, const tally_real *w)
     return tally_agree(run->crew, tally_replicas_check(run, tally_keep_repairs(run)));
 }
 
+/* The training loss does not show it when a running statistic has overflowed. */
+static tally_status check_buffers(const tally_run *run, const tally_real *buffers)
+{
+    const tally_layout *kept = &run->f->kept;
+    tally_status status = TALLY_OK;
+
+    if (kept->length == 0) return TALLY_OK;
+    uint32_t bad = first_bad_tensor(kept, buffers);
+    if (bad)
+        status = TALLY_FAIL(
+            DIVERGED, "after step %llu buffer %s holds a value that is not finite",
+            (unsigned long long)run->step, kept->tensors[bad - 1].name);
+    return tally_agree(run->crew, status);
+}
+
 /* What a step counts in: another value would give the same step other rows. */
 static double step_samples(const tally_run *run)
 {
@@ -103,7 +120,9 @@ tally_checkpoint tally_keep_describe(tally_run *run, tally_part parts[TALLY_KEEP
     parts[7] = (tally_part){"outer", &run->mix.outer.state};
     parts[8] = (tally_part){"own", &run->mix.own};
     parts[9] = (tally_part){"estimator", &run->estimator.state};
-    if (run->probes) parts[10] = (tally_part){"probe", &run->probes->state};
+    parts[BUFFERS_PART] =
+        (tally_part){"buffers", &run->learner->buffers.state, .optional = true};
+    if (run->probes) parts[11] = (tally_part){"probe", &run->probes->state};
     return (tally_checkpoint){.step = run->step,
                               .ranks = (uint64_t)run->crew->size,
                               .data_hash = run->f->source ? run->f->source->hash : 0,
@@ -147,6 +166,7 @@ tally_status tally_keep_collect(tally_run *run, tally_part parts[TALLY_KEEP_PART
     TALLY_TRY(tally_mix_pause(&run->mix));
     *samples = step_samples(run);
     *validate = (double)run->options->validate;
+    what->buffers = run->learner->buffers.mean;
     return tally_keep_snapshot(run, &what->w);
 }
 
@@ -154,12 +174,15 @@ static tally_status write_checkpoint(tally_run *run)
 {
     tally_part parts[TALLY_KEEP_PARTS];
     tally_checkpoint what;
+    tally_state none = {0};
 
     TALLY_TRY(tally_keep_collect(run, parts, &what));
     TALLY_TRY(check_weights(run, what.w));
+    TALLY_TRY(check_buffers(run, what.buffers));
     TALLY_TRY(tell_distance(run, what.w));
     TALLY_TRY(tally_agree(run->crew, tally_metrics_flush(run->metrics)));
     if (!run->folder) return TALLY_OK;
+    if (!rank_buffers_differ(&run->learner->buffers)) parts[BUFFERS_PART].state = &none;
     tally_status status = tally_folder_save(run->folder, &what, run->options->keep);
     if (status && tally_error_agreed()) TALLY_TRY(tally_rescue(run, &what));
     return status;

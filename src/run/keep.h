@@ -10,7 +10,7 @@
 /* Of run->state, which every checkpoint holds. */
 enum { LOSS_SUM, COUNT, STEP_SAMPLES, VALIDATE };
 
-enum { TALLY_KEEP_PARTS = 11 };
+enum { TALLY_KEEP_PARTS = 12 };
 
 /* What a checkpoint of this run holds, and where: parts belong to the caller.  Local. */
 tally_checkpoint tally_keep_describe(tally_run *run,
@@ -31,8 +31,8 @@ tally_status tally_keep_resume(tally_run *run);
  * Collective over the holders. */
 tally_status tally_keep_check(tally_run *run);
 
-/* The weights as everyone is to read them; see tally/mix.h.  Collective over the
- * holders. */
+/* The weights as everyone is to read them; see tally/mix.h.  The buffers that go with
+ * them are run->learner->buffers.mean.  Collective over the holders. */
 tally_status tally_keep_snapshot(tally_run *run, tally_real **w);
 
 /* Whether replicas that differ are to be made equal again. */

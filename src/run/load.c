@@ -35,7 +35,7 @@ typedef struct loaded_file {
 
 typedef struct loaded {
     tally_manifest manifest;
-    loaded_file weights, state, own;
+    loaded_file weights, state, own, buffers;
 } loaded;
 
 static void close_file(loaded_file *file)
@@ -52,6 +52,7 @@ static void close_loaded(loaded *l)
     close_file(&l->weights);
     close_file(&l->state);
     close_file(&l->own);
+    close_file(&l->buffers);
     free(l);
 }
 
@@ -85,18 +86,22 @@ static tally_status read_file(loaded_file *file, const char *folder,
 }
 
 /* What this rank needs of a checkpoint folder, checked.  A rank that the checkpoint
- * does not know has nothing of its own there. */
-static tally_status read_checkpoint(loaded *l, const char *folder, int rank)
+ * does not know has nothing of its own there.  c NULL: the weights alone. */
+static tally_status read_checkpoint(loaded *l, const char *folder, const tally_comm *c)
 {
     char name[32];
 
     TALLY_TRY(tally_manifest_read(&l->manifest, folder));
     TALLY_TRY(read_file(&l->weights, folder, &l->manifest, tally_weights_name));
-    if (rank < 0) return TALLY_OK;
+    if (!c) return TALLY_OK;
     TALLY_TRY(read_file(&l->state, folder, &l->manifest, tally_state_name));
-    tally_rank_name(name, sizeof name, rank);
+    tally_rank_name(name, sizeof name, c->rank);
     if (tally_manifest_find(&l->manifest, name))
         TALLY_TRY(read_file(&l->own, folder, &l->manifest, name));
+    tally_buffers_name(name, sizeof name, c->rank);
+    if (l->manifest.ranks == (uint64_t)c->size &&
+        tally_manifest_find(&l->manifest, name))
+        TALLY_TRY(read_file(&l->buffers, folder, &l->manifest, name));
     return TALLY_OK;
 }
 
@@ -110,7 +115,7 @@ static tally_status read_step(loaded **l, const char *out, uint64_t step,
     if (!*l) return TALLY_FAIL(MEMORY, "no memory for reading a checkpoint");
     TALLY_TRY(tally_checkpoint_path(folder, out, step, ""));
     (*l)->weights.pool = (*l)->state.pool = c;
-    TALLY_TRY(read_checkpoint(*l, folder, c ? c->rank : -1));
+    TALLY_TRY(read_checkpoint(*l, folder, c));
     if ((*l)->manifest.step != step)
         return TALLY_FAIL(CORRUPT, "%s holds step %" PRIu64, folder,
                           (*l)->manifest.step);
@@ -189,7 +194,7 @@ static tally_status match_own(const loaded *l, const tally_arrays *own, int rank
 
 /* The arrays of a run, and whether a checkpoint fits them. */
 typedef struct target {
-    tally_arrays weights, state, own;
+    tally_arrays weights, state, own, buffers;
 } target;
 
 static void close_target(target *t)
@@ -197,6 +202,7 @@ static void close_target(target *t)
     tally_arrays_close(&t->weights);
     tally_arrays_close(&t->state);
     tally_arrays_close(&t->own);
+    tally_arrays_close(&t->buffers);
 }
 
 static tally_status match(target *t, const loaded *l, const tally_checkpoint *what,
@@ -207,7 +213,8 @@ static tally_status match(target *t, const loaded *l, const tally_checkpoint *wh
     TALLY_TRY(match_run(l, f));
     TALLY_TRY(tally_arrays_of_weights(&t->weights, what));
     TALLY_TRY(tally_arrays_of_state(&t->state, what->parts, what->part_count, false));
-    TALLY_TRY(tally_arrays_of_state(&t->own, what->parts, what->part_count, true));
+    TALLY_TRY(tally_arrays_of_rank(&t->own, what, false));
+    TALLY_TRY(tally_arrays_of_rank(&t->buffers, what, true));
     TALLY_TRY(match_weights(l, what->layout, &t->weights));
     if (what->data_hash && l->manifest.data_hash &&
         what->data_hash != l->manifest.data_hash)
@@ -219,7 +226,8 @@ static tally_status match(target *t, const loaded *l, const tally_checkpoint *wh
     TALLY_TRY(match_ranks(l, what->keeps_ranks, &t->own, c->size));
     TALLY_TRY(tally_arrays_match(&t->state, l->state.path, &l->state.tensors));
     TALLY_TRY(match_own(l, &t->own, c->rank));
-    return TALLY_OK;
+    if (!l->buffers.bytes) return TALLY_OK;
+    return tally_arrays_match(&t->buffers, l->buffers.path, &l->buffers.tensors);
 }
 
 static void fill(const target *t, const loaded *l, tally_checkpoint *what)
@@ -227,6 +235,7 @@ static void fill(const target *t, const loaded *l, tally_checkpoint *what)
     tally_arrays_fill(&t->weights, &l->weights.tensors);
     tally_arrays_fill(&t->state, &l->state.tensors);
     tally_arrays_fill(&t->own, &l->own.tensors);
+    tally_arrays_fill(&t->buffers, &l->buffers.tensors); /* over those of `weights` */
     what->step = l->manifest.step;
     what->ranks = l->manifest.ranks;
 }
@@ -422,7 +431,7 @@ tally_status tally_folder_weights(const char *path, tally_checkpoint *what, char
     tally_status status;
     if (there) {
         l = calloc(1, sizeof *l);
-        status = l ? read_checkpoint(l, path, -1)
+        status = l ? read_checkpoint(l, path, NULL)
                    : TALLY_FAIL(MEMORY, "no memory for reading a checkpoint");
     } else {
         status = read_newest(&l, path, &r);

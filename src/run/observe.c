@@ -11,6 +11,7 @@
 #include "comm/trace.h"
 #include "comm/watch.h"
 #include "learner/learner.h"
+#include "model/buffers.h"
 #include "run/best.h"
 #include "run/folder.h"
 #include "run/guard.h"
@@ -75,7 +76,11 @@ static tally_status score_split(tally_run *run, tally_split split, tally_score *
 
     *score = (tally_score){0};
     if (!status) status = tally_keep_snapshot(run, &w);
-    if (!status && run->f->source) status = score_share(run, w, split, &mine);
+    if (!status && run->f->source) {
+        rank_buffers_swap(&run->learner->buffers);
+        status = score_share(run, w, split, &mine);
+        rank_buffers_swap(&run->learner->buffers);
+    }
     status = tally_agree(run->crew, status);
     if (!status) status = tally_gather_all(run->crew, &mine, sizeof mine, all);
     for (int r = 0; !status && r < run->crew->size; r++) {
@@ -435,14 +440,16 @@ static tally_status evaluate_once(tally_run *run, tally_split split, const char 
     return status;
 }
 
-/* Ranks that held different weights end with what was evaluated and saved. */
+/* Ranks that held different weights or buffers end with what was evaluated and saved. */
 static tally_status settle(tally_run *run)
 {
     tally_real *w;
 
-    if (!tally_mix_differs(&run->mix, run->step)) return TALLY_OK;
+    if (!tally_mix_differs(&run->mix, run->step) && !run->f->kept.length)
+        return TALLY_OK;
     TALLY_TRY(tally_keep_snapshot(run, &w));
-    memcpy(run->w, w, run->f->layout.length * sizeof *w);
+    if (w != run->w) memcpy(run->w, w, run->f->layout.length * sizeof *w);
+    tally_buffers_restore(run->f, run->learner->buffers.mean);
     return TALLY_OK;
 }
 

@@ -7,6 +7,7 @@
 
 #include "comm/trace.h"
 #include "data/augment/augment.h"
+#include "learner/learner.h"
 #include "probe/surface.h"
 #include "run/findings.h"
 #include "run/keep.h"
@@ -171,7 +172,9 @@ static tally_status measure(tally_run *run, size_t i, double rate)
 
     TALLY_TRY(tally_keep_snapshot(run, &w));
     at.w = w;
+    rank_buffers_swap(&run->learner->buffers);
     tally_status status = tally_probes_measure(run, i, at, &finding);
+    rank_buffers_swap(&run->learner->buffers);
     if (!status)
         status = tally_agree(
             run->crew,

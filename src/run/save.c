@@ -1,7 +1,7 @@
 /* save.c — a checkpoint is either whole, or not there.
  *
  *     keepers      make checkpoints/step-X.partial                          agree
- *     every rank   its own state to rank-R.safetensors (when it has any)
+ *     every rank   its own state to rank-R and buffers-R.safetensors (if it has any)
  *     keepers      weights.safetensors, state.safetensors                   agree
  *     all          gather the checksums of all files
  *     keepers      manifest.json, fsync of the folder                       agree
@@ -37,7 +37,7 @@
 /* What a rank has written: gathered, so that every keeper can list the files of all. */
 typedef struct written {
     tally_stamp weights, state; /* of a keeper, else zero */
-    tally_stamp own;            /* bytes 0: it has no file */
+    tally_stamp own, buffers;   /* bytes 0: it has no such file */
 } written;
 
 typedef struct saving {
@@ -96,22 +96,23 @@ static tally_status write_state(saving *s)
     return status;
 }
 
-static tally_status write_own(saving *s)
+static tally_status write_own(saving *s, bool optional, tally_stamp *stamp)
 {
     tally_arrays a;
     char name[32];
-    tally_status status =
-        tally_arrays_of_state(&a, s->what->parts, s->what->part_count, true);
+    tally_status status = tally_arrays_of_rank(&a, s->what, optional);
 
-    tally_rank_name(name, sizeof name, s->folder->comm->rank);
-    if (!status && a.count) status = write_arrays(s, name, &a, &s->mine.own);
+    (optional ? tally_buffers_name : tally_rank_name)(name, sizeof name,
+                                                      s->folder->comm->rank);
+    if (!status && a.count) status = write_arrays(s, name, &a, stamp);
     tally_arrays_close(&a);
     return status;
 }
 
 static tally_status write_files(saving *s)
 {
-    TALLY_TRY(write_own(s));
+    TALLY_TRY(write_own(s, false, &s->mine.own));
+    TALLY_TRY(write_own(s, true, &s->mine.buffers));
     if (!tally_folder_is_keeper(s->folder)) return TALLY_OK;
     TALLY_TRY(write_weights(s));
     TALLY_TRY(write_state(s));
@@ -159,6 +160,8 @@ static void fill_manifest(const saving *s, tally_manifest *m)
     for (int r = 0; r < size; r++) {
         tally_rank_name(name, sizeof name, r);
         if (s->all[r].own.bytes) list_file(m, name, s->all[r].own);
+        tally_buffers_name(name, sizeof name, r);
+        if (s->all[r].buffers.bytes) list_file(m, name, s->all[r].buffers);
     }
 }
 
@@ -166,7 +169,7 @@ static tally_status print_manifest(const saving *s, char **text)
 {
     tally_manifest m = {0};
 
-    m.files = calloc((size_t)s->folder->comm->size + 2, sizeof *m.files);
+    m.files = calloc(2 * (size_t)s->folder->comm->size + 2, sizeof *m.files);
     if (!m.files) return TALLY_FAIL(MEMORY, "no memory for the list of a checkpoint");
     fill_manifest(s, &m);
     tally_status status = tally_manifest_print(&m, text);

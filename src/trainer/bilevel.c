@@ -11,6 +11,7 @@
  * Work of a gradient of u: see the files of bilevel/.  Sent for it: as much as a gradient for
  * each product with the Hessian, which is that of the samples of all ranks. */
 
+#include "model/buffers.h"
 #include "trainer/bilevel/problem.h"
 #include "trainer/trainer.h"
 
@@ -55,8 +56,9 @@ typedef struct training {
     bilevel_method *method;
     const bilevel *o; /* borrowed, as is run */
     tally_run *run;
-    uint64_t *rows; /* owned: held-out ones of a step */
-    double *all;    /* owned: a gradient of u, summed over ranks */
+    uint64_t *rows;      /* owned: held-out ones of a step */
+    double *all;         /* owned: a gradient of u, summed over ranks */
+    tally_real *buffers; /* owned: a copy, which keeps held-out rows out of them */
     tally_status (*after)(tally_run *run, const tally_score *score, double rate,
                           bool stop);
 } training;
@@ -93,7 +95,9 @@ static tally_status follow_back(training *t, tally_real *by)
     size_t n = t->problem.classes;
     double square = 0;
 
+    tally_buffers_save(t->problem.f, t->buffers);
     TALLY_TRY(t->method(&t->problem, by));
+    tally_buffers_restore(t->problem.f, t->buffers);
     for (size_t i = 0; i < n; i++)
         t->all[i] = (double)by[i];
     if (peers) TALLY_TRY(peers->sum(peers->context, t->all, n));
@@ -161,6 +165,7 @@ static void close_training(tally_objective *f)
     bilevel_close(&t->problem);
     free(t->rows);
     free(t->all);
+    free(t->buffers);
     free(t);
 }
 
@@ -250,6 +255,7 @@ static tally_status open(tally_run *run)
     t->rows = tally_allocate(run->sampler.batch, sizeof *t->rows);
     t->all = calloc(t->problem.classes, sizeof *t->all);
     if (!t->rows || !t->all) return TALLY_FAIL(MEMORY, "no memory for held-out rows");
+    TALLY_TRY(tally_buffers_allocate(&run->net, &t->buffers));
     return tally_trainer_lockstep.open(run);
 }
 

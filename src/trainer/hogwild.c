@@ -35,6 +35,7 @@
 #include "base/stop.h"
 #include "comm/trace.h"
 #include "learner/learner.h"
+#include "model/buffers.h"
 #include "trainer/batch.h"
 #include "trainer/nap.h"
 #include "trainer/report.h"
@@ -128,8 +129,11 @@ static void add_step(worker *h)
 static void move_buffers(worker *h)
 {
     const tally_objective *f = h->run->f;
+    size_t statistics = tally_buffers_statistics(f);
 
-    for (size_t i = 0; i < f->kept.length; i++) {
+    for (size_t i = statistics; i < f->kept.length; i++) /* the loss scale */
+        __atomic_store(&h->buffers[i], &f->buffers[i], __ATOMIC_RELAXED);
+    for (size_t i = 0; i < statistics; i++) {
         tally_real b;
 
         __atomic_load(&h->buffers[i], &b, __ATOMIC_RELAXED);
@@ -252,7 +256,9 @@ static tally_status take_ticket(worker *h, uint64_t ticket)
     read_shared(h, h->v);
     memcpy(h->u, h->v, run->f->layout.length * sizeof *h->u);
     TALLY_TRY(compute(h, ticket, t, &score));
-    if (!tally_all_finite(h->g, run->f->layout.length)) return refuse(h);
+    if (!tally_all_finite(h->g, run->f->layout.length) ||
+        !tally_all_finite(run->f->buffers, run->f->kept.length))
+        return refuse(h);
     TALLY_TRY(move(h, t));
     __atomic_store_n(&h->state->in_vain, 0, __ATOMIC_RELAXED);
     add_score(&h->sums[rank], &score);
@@ -467,7 +473,7 @@ static tally_status open_window(worker *h)
     h->buffers = h->shared + length;
     if (c->rank == 0) {
         memcpy(h->shared, run->w, length * sizeof *h->shared);
-        if (kept) memcpy(h->buffers, run->f->buffers, kept * sizeof *h->buffers);
+        tally_buffers_save(run->f, h->buffers);
         h->state->next = h->state->done = run->step * (uint64_t)run->workers;
     }
     return tally_barrier(c);

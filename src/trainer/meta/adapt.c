@@ -6,6 +6,8 @@
 
 #include "trainer/meta/adapt.h"
 
+#include "model/buffers.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,7 +20,7 @@ tally_status meta_adapter_open(meta_adapter *a)
                   : tally_allocate(points * length + 1, sizeof *a->path);
     a->v = tally_allocate(length + 1, sizeof *a->v);
     a->product = tally_allocate(length + 1, sizeof *a->product);
-    if (a->path && a->v && a->product) return TALLY_OK;
+    if (a->path && a->v && a->product) return tally_buffers_allocate(a->f, &a->buffers);
     return TALLY_FAIL(MEMORY, "no memory for %zu steps of %zu weights", a->steps,
                       length);
 }
@@ -28,6 +30,7 @@ void meta_adapter_close(meta_adapter *a)
     free(a->path);
     free(a->v);
     free(a->product);
+    free(a->buffers);
 }
 
 tally_status meta_step(meta_adapter *a, size_t k, tally_samples s, tally_score *score)
@@ -48,6 +51,7 @@ tally_status meta_judge(meta_adapter *a, const tally_real *w, const meta_task *t
     size_t length = a->f->layout.length;
 
     memcpy(a->path, w, length * sizeof *w);
+    tally_buffers_save(a->f, a->buffers);
     for (size_t k = 0; k <= a->steps; k++) {
         tally_score after = {0}, ignored = {0};
 
@@ -59,5 +63,6 @@ tally_status meta_judge(meta_adapter *a, const tally_real *w, const meta_task *t
         score->correct += after.correct;
         score->count += after.count;
     }
+    tally_buffers_restore(a->f, a->buffers);
     return TALLY_OK;
 }

@@ -30,6 +30,7 @@ const char *tally_store_find_fault(const tally_store *s, const tally_client *p)
         return "is of rows that there are not";
     if (push->version > s->version) return "is of weights that there are not yet";
     if (!p->finite) return "holds values that are not finite";
+    if (!tally_store_buffers_are_finite(s, p)) return "has buffers that are not finite";
     if (!isfinite(push->score.loss_sum)) return "has a loss that is not finite";
     if (push->score.count > rows_most(s) || push->score.correct > push->score.count)
         return "has a score of more rows than it was given";

@@ -12,7 +12,7 @@ tally_status tally_store_take_push(tally_store *s, tally_client *p)
     const char *fault = tally_store_find_fault(s, p);
 
     TALLY_TRY(tally_arrivals_note(&s->arrivals, TALLY_PUSHED, (int)(p - s->clients)));
-    for (int k = 0; k < 2; k++) /* long done: it was answered */
+    for (int k = 0; k < SENDS; k++) /* long done: it was answered */
         TALLY_TRY(tally_wait(s->run->comm, &p->sends[k], NULL));
     p->presence = PARKED;
     p->ready = false;

@@ -29,10 +29,6 @@ static tally_status expect_push(tally_store *s, tally_client *p)
     p->garbled = false;
     for (size_t k = 0; k < p->piece_count; k++)
         TALLY_TRY(expect_piece(s, p, k));
-    if (p->kept)
-        TALLY_TRY(tally_irecv(s->run->comm, p->rank,
-                              TALLY_TAG(TALLY_EXCHANGE, TAG_KEPT), p->kept,
-                              s->run->f->kept.length * sizeof *p->kept, &p->kept_in));
     TALLY_TRY(tally_irecv(s->run->comm, p->rank, TALLY_TAG(TALLY_EXCHANGE, TAG_PUSH),
                           &p->push, sizeof p->push, &p->note));
     return p->reply.remember ? tally_recall_expect(s, p) : TALLY_OK;
@@ -104,8 +100,8 @@ static tally_status send_weights(tally_store *s, tally_client *p)
         tally_near_tell();
         tally_count_written(s->run->comm, p->rank, tag, bytes);
     } else {
-        TALLY_TRY(
-            tally_isend(s->run->comm, p->rank, tag, message, bytes, &p->sends[0]));
+        TALLY_TRY(tally_isend(s->run->comm, p->rank, tag, message, bytes,
+                              &p->sends[SEND_WEIGHTS]));
     }
     p->knows = true;
     s->tale->bytes_replied += bytes;
@@ -122,9 +118,10 @@ static tally_status send_reply(tally_store *s, tally_client *p, bool end)
                              .lost = (uint32_t)s->tale->lost};
     bool pulls = p->push.pulls || !p->knows;
     if (!end) TALLY_TRY(expect_push(s, p));
+    if (!end) TALLY_TRY(tally_store_exchange_buffers(s, p));
     if (!end && pulls) TALLY_TRY(send_weights(s, p));
     TALLY_TRY(tally_isend(s->run->comm, p->rank, TALLY_TAG(TALLY_EXCHANGE, TAG_REPLY),
-                          &p->reply, sizeof p->reply, &p->sends[1]));
+                          &p->reply, sizeof p->reply, &p->sends[SEND_NOTE]));
     p->presence = end ? GONE : WORKING;
     p->heard = tally_store_now(s);
     return TALLY_OK;

@@ -45,6 +45,7 @@ size_t tally_store_watch(tally_store *s, tally_request **list)
         tally_client *p = &s->clients[m];
         tally_request *next = p->arrived < p->piece_count ? &p->pieces[p->arrived]
                               : p->left_due               ? &p->left_in
+                              : p->buffers_due            ? &p->buffers_in
                                                           : &p->note;
 
         if (next->active) {
@@ -72,20 +73,6 @@ static tally_status expect_beat(tally_store *s, tally_client *p)
 }
 
 /* What request `which` brought, into the state of the server. */
-/* The running statistics move towards those of a push, which left before its note, by
- * the share that one worker has in the work. */
-static tally_status take_kept(tally_store *s, tally_client *p)
-{
-    const tally_run *run = s->run;
-    tally_real *mean = run->f->buffers;
-
-    if (!p->kept) return TALLY_OK;
-    TALLY_TRY(tally_wait(run->comm, &p->kept_in, NULL));
-    for (size_t i = 0; i < run->f->kept.length; i++)
-        mean[i] += (p->kept[i] - mean[i]) / (tally_real)run->workers;
-    return TALLY_OK;
-}
-
 static tally_status handle(tally_store *s, size_t which, const tally_note *what)
 {
     size_t whose = s->wire->whose[which];
@@ -103,12 +90,15 @@ static tally_status handle(tally_store *s, size_t which, const tally_note *what)
         tally_recall_take(s, p, what->bytes);
         return TALLY_OK;
     }
+    if (p->buffers_due) {
+        tally_store_take_buffers(s, p, what->bytes);
+        return TALLY_OK;
+    }
     if (!p->reply.remember) p->left_good = false;
     if (what->bytes != sizeof p->push) {
         p->complete = false;
         p->push = (tally_push){.pulls = 1}; /* nothing that it says is to be trusted */
     }
-    TALLY_TRY(take_kept(s, p));
     if (p->near) tally_store_look_at_all(s, p);
     p->ready = true;
     return s->arrivals.replays ? tally_store_replay(s) : tally_store_take_push(s, p);
@@ -209,14 +199,14 @@ static tally_status say_the_end(tally_store *s)
         tally_client *p = &s->clients[m];
         bool done;
 
-        for (int k = 0; k < 2 && p->presence != LOST; k++)
+        for (int k = 0; k < SENDS && p->presence != LOST; k++)
             TALLY_TRY(tally_wait(s->run->comm, &p->sends[k], NULL));
-        TALLY_TRY(tally_test(s->run->comm, &p->sends[1], &done, NULL));
+        TALLY_TRY(tally_test(s->run->comm, &p->sends[SEND_NOTE], &done, NULL));
         if (p->presence != LOST || !done) continue;
         p->reply = (tally_reply){.end = 1, .lost = (uint32_t)s->tale->lost};
         TALLY_TRY(tally_isend(s->run->comm, p->rank,
                               TALLY_TAG(TALLY_EXCHANGE, TAG_REPLY), &p->reply,
-                              sizeof p->reply, &p->sends[1]));
+                              sizeof p->reply, &p->sends[SEND_NOTE]));
     }
     for (int r = 1; r < s->servers; r++)
         TALLY_TRY(tally_wait(s->run->comm, &s->wire->step_out[r], NULL));

@@ -135,9 +135,20 @@ void tally_recall_take(tally_store *s, tally_client *p, size_t bytes);
 bool tally_recall_asks_at_the_end(const tally_store *s);
 tally_status tally_recall_collect(tally_store *s);
 
+/* ---- buffers.c ---- */
+
+/* With a reply: sends p the buffers, and posts the receive for those of its next push;
+ * has `bytes` of them. */
+tally_status tally_store_exchange_buffers(tally_store *s, tally_client *p);
+void tally_store_take_buffers(tally_store *s, tally_client *p, size_t bytes);
+bool tally_store_buffers_are_finite(const tally_store *s, const tally_client *p);
+
+/* The objective's buffers <- those of server 0.  Collective over the holders. */
+tally_status tally_store_publish_buffers(tally_store *s);
+
 /* ---- snapshot.c ---- */
 
-/* For run->snapshot: run->w and the rule's state on all holders, as they are now. */
+/* For run->snapshot: run->w, the buffers and the rule's state on all holders, as they are now. */
 tally_status tally_store_snapshot(tally_run *run);
 
 #endif

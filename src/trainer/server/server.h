@@ -38,7 +38,8 @@ enum { /* numbers of the channels exchange and control */
        TAG_WEIGHTS,
        TAG_REPLY,
        TAG_MEMORY,
-       TAG_KEPT,
+       TAG_BUFFERS_PUSHED, /* two tags: a rank may be both ends */
+       TAG_BUFFERS_REPLIED,
        TAG_BEAT = 100,
        TAG_STEP,
        TAG_LOSS
@@ -49,13 +50,6 @@ enum { BEATS_PER_PATIENCE = 4 };
 
 /* Gradients refused in a row, for each worker, by which a run has diverged. */
 enum { REFUSALS_MOST = 8 };
-
-/* Whether pushes bring the model's running statistics: to ranks that only serve, which
- * take no gradient themselves. */
-static inline bool tally_server_hears_kept(const tally_run *run)
-{
-    return run->f->kept.length > 0 && run->holders < run->comm->size;
-}
 
 /* Follows the pieces of a push. */
 typedef struct tally_push {
@@ -123,6 +117,9 @@ typedef enum tally_presence {
     GONE     /* it was told that all is done */
 } tally_presence;
 
+/* The messages of a reply. */
+enum { SEND_WEIGHTS, SEND_NOTE, SEND_BUFFERS, SENDS };
+
 /* A worker as a server sees it. */
 struct tally_client {
     int rank; /* of the comm */
@@ -153,10 +150,11 @@ struct tally_client {
     tally_request left_in;
     bool left_due, left_good; /* it is on its way; it is that after its last push */
     bool ready;               /* a whole push waits for its turn in a replay */
-    tally_real
-        *kept; /* owned: the running statistics of its model; NULL: none travel */
-    tally_request kept_in;
-    tally_request note, sends[2], beat_in, beat_out;
+    tally_real *buffers_pushed, *buffers_sent; /* in the store's `buffers` */
+    tally_request buffers_in;
+    bool buffers_due;   /* those of its push are on their way */
+    bool keeps_buffers; /* the next reply leaves it its own */
+    tally_request note, sends[SENDS], beat_in, beat_out;
     double heard; /* when it spoke last */
     tally_worker_tale *tale;
 };
@@ -177,6 +175,10 @@ struct tally_store {
     tally_real *live; /* owned: the weights, at their places; only the slice counts */
     tally_real *room; /* owned: as long */
     uint64_t version; /* updates of the slice so far */
+    /* Owned: the model's buffers, then room for those of parts and clients; NULL when
+     * there are none, and on other servers than 0. */
+    tally_real *buffers, *part_buffers;
+    bool *part_has_buffers; /* owned */
     tally_tickets tickets;
     tally_arrivals arrivals;
     tally_client *clients; /* owned: one per worker */
@@ -254,6 +256,17 @@ int tally_store_present(const tally_store *s);
 /* p was silent for too long; p speaks again. */
 void tally_store_lose(tally_store *s, tally_client *p);
 void tally_store_welcome(tally_store *s, tally_client *p);
+
+/* ---- the model's buffers: buffers.c ---- */
+
+tally_status tally_store_open_buffers(tally_store *s);
+void tally_store_close_buffers(tally_store *s);
+
+/* Takes in those of a push that counts: alone; or as a part of a step, whose parts are
+ * averaged when it is done. */
+void tally_store_move_buffers(tally_store *s, tally_client *p);
+void tally_store_gather_buffers(tally_store *s, const tally_client *p, size_t part);
+void tally_store_average_buffers(tally_store *s);
 
 /* ---- its messages: serve.c ---- */
 

@@ -151,6 +151,7 @@ void tally_store_count(tally_store *s, tally_client *p)
     const tally_score *score = &p->push.score;
 
     count_staleness(s, p, s->version++ - p->push.version);
+    tally_store_move_buffers(s, p);
     tally_tickets_settle(&s->tickets, p->push.ticket);
     uint64_t ended = tally_store_step(s) - first;
     uint64_t n = ended < 1 ? 1 : ended < SCORES_KEPT / 2 ? ended : SCORES_KEPT / 2;
@@ -246,6 +247,7 @@ static tally_status finish_step(tally_store *s)
         if (s->has[k]) add_score(score, &s->part_score[k]);
     TALLY_TRY(
         move(s, t, add_parts(s, (tally_real)s->count / (tally_real)s->have), NULL));
+    tally_store_average_buffers(s);
     s->version++;
     for (int k = 0; k < s->count; k++) {
         tally_tickets_settle(&s->tickets, step * parts_of(s) + (uint64_t)k);
@@ -286,6 +288,7 @@ tally_status tally_store_gather(tally_store *s, tally_client *p)
         return TALLY_OK;
     }
     count_staleness(s, p, s->version - p->push.version);
+    tally_store_gather_buffers(s, p, p->push.ticket % parts_of(s));
     return keep(s, p);
 }
 
@@ -399,8 +402,6 @@ static tally_status open_client(tally_store *s, int m)
     p->pieces = calloc(s->piece_count + 1, sizeof *p->pieces);
     if (s->consistency->need)
         s->part[m] = tally_allocate(s->slice.count + 1, sizeof **s->part);
-    if (tally_server_hears_kept(s->run))
-        p->kept = tally_allocate(s->run->f->kept.length, sizeof *p->kept);
     if (!p->inbox || !p->sent || !p->pieces || (s->consistency->need && !s->part[m]))
         return TALLY_FAIL(MEMORY, "no memory for the gradients of %d workers",
                           s->count);
@@ -456,7 +457,7 @@ tally_status tally_store_open(tally_store *s, tally_run *run, const tally_near *
     memcpy(s->live, run->w, length * sizeof *s->live);
     for (int m = 0; m < s->count; m++)
         TALLY_TRY(open_client(s, m));
-    return TALLY_OK;
+    return tally_store_open_buffers(s);
 }
 
 void tally_store_close(tally_store *s)
@@ -467,9 +468,9 @@ void tally_store_close(tally_store *s)
             free(s->clients[m].sent);
         }
         free(s->clients[m].pieces);
-        free(s->clients[m].kept);
         if (s->part) free(s->part[m]);
     }
+    tally_store_close_buffers(s);
     tally_tickets_close(&s->tickets);
     tally_arrivals_close(&s->arrivals);
     free(s->clients);

@@ -87,11 +87,11 @@ static void hang_up_on(tally_comm *c, tally_client *p)
     for (size_t k = 0; p->pieces && k < p->piece_count; k++)
         tally_abandon(c, &p->pieces[k]);
     tally_abandon(c, &p->note);
-    tally_abandon(c, &p->kept_in);
+    tally_abandon(c, &p->buffers_in);
     tally_abandon(c, &p->left_in);
     tally_abandon(c, &p->beat_in);
     tally_abandon(c, &p->beat_out);
-    for (int k = 0; k < 2; k++)
+    for (int k = 0; k < SENDS; k++)
         tally_abandon(c, &p->sends[k]);
 }
 

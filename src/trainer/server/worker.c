@@ -16,6 +16,7 @@
 
 #include "comm/comm.h"
 #include "comm/trace.h"
+#include "model/buffers.h"
 
 #include <string.h>
 
@@ -29,6 +30,12 @@ static double now(const worker *w)
 static double patience(const worker *w)
 {
     return w->run->options->patience;
+}
+
+/* Of the buffers that travel to and from server s. */
+static size_t buffer_bytes(const worker *w, int s)
+{
+    return s == 0 ? w->run->f->kept.length * sizeof *w->buffers : 0;
 }
 
 /* ---- waiting for replies ---- */
@@ -46,6 +53,9 @@ static tally_status expect_reply(worker *w, int s, bool pulls)
     void *to = c->message ? (void *)c->message : w->w + c->slice.first;
 
     c->pulled = pulls;
+    if (buffer_bytes(w, s))
+        TALLY_TRY(tally_irecv(comm, s, TALLY_TAG(TALLY_EXCHANGE, TAG_BUFFERS_REPLIED),
+                              w->buffers_replied, buffer_bytes(w, s), &c->buffers_in));
     if (pulls && !c->near)
         TALLY_TRY(tally_irecv(comm, s, TALLY_TAG(TALLY_EXCHANGE, TAG_WEIGHTS), to,
                               tally_coding_reply_most(&w->coding, c->slice.count),
@@ -79,13 +89,18 @@ static bool is_told_the_end(const worker *w)
     return !w->server[0].note.active && w->server[0].reply.end;
 }
 
+static bool is_awaited(const server *c)
+{
+    return c->note.active || c->weights.active || c->buffers_in.active;
+}
+
 static bool has_all(const worker *w)
 {
     for (int s = 0; s < w->servers; s++) {
         const server *c = &w->server[s];
         bool gone = is_told_the_end(w) && now(w) - c->heard > patience(w);
 
-        if (!gone && (c->note.active || c->weights.active)) return false;
+        if (!gone && is_awaited(c)) return false;
     }
     return true;
 }
@@ -98,7 +113,9 @@ static tally_status take(worker *w, int which)
 
     c->heard = now(w);
     if (which % KINDS == BEAT) return expect_beat(w, s);
-    if (which % KINDS == NOTE && c->reply.end) tally_abandon(w->run->comm, &c->weights);
+    if (which % KINDS != NOTE || !c->reply.end) return TALLY_OK;
+    tally_abandon(w->run->comm, &c->weights);
+    tally_abandon(w->run->comm, &c->buffers_in);
     return TALLY_OK;
 }
 
@@ -110,7 +127,7 @@ static tally_status look_for_silence(const worker *w)
         const server *c = &w->server[s];
         double silent = now(w) - c->heard, most = PATIENCE_WITH_SERVERS * patience(w);
 
-        if (silent < most || (!c->note.active && !c->weights.active)) continue;
+        if (silent < most || !is_awaited(c)) continue;
         return TALLY_FAIL(NETWORK,
                           "server rank %d has been silent for %.3g s: it is gone, and "
                           "the run ends; go on from its last checkpoint with --resume",
@@ -160,13 +177,14 @@ static tally_status wait_for_replies(worker *w)
         TALLY_TRY(tally_wait(w->run->comm, &w->sends[k], NULL));
     for (int s = 0; s < w->servers; s++) {
         TALLY_TRY(tally_wait(w->run->comm, &w->server[s].pushed, NULL));
-        TALLY_TRY(tally_wait(w->run->comm, &w->server[s].kept, NULL));
+        TALLY_TRY(tally_wait(w->run->comm, &w->server[s].buffers_out, NULL));
         TALLY_TRY(tally_wait(w->run->comm, &w->server[s].told, NULL));
         if (w->server[s].near && w->server[s].pulled)
             tally_count_read(w->run->comm, s, TALLY_TAG(TALLY_EXCHANGE, TAG_WEIGHTS),
                              w->server[s].slice.count * sizeof *w->w);
         TALLY_TRY(read_weights(w, &w->server[s]));
     }
+    memcpy(w->buffers, w->buffers_replied, w->server[0].buffers_in.bytes);
     w->ticket = w->server[0].reply.ticket;
     return TALLY_OK;
 }
@@ -213,7 +231,9 @@ static tally_status push(worker *w)
     tally_score score = {0};
     bool pulls = pulls_next(w);
 
+    tally_buffers_restore(w->run->f, w->buffers);
     TALLY_TRY(tally_worker_compute(w, &score));
+    tally_buffers_save(w->run->f, w->buffers);
     tally_trace_do(w->run->comm, "push");
     tally_near_tell();
     for (int s = 0; s < w->servers; s++) {
@@ -230,11 +250,10 @@ static tally_status push(worker *w)
                                .waiting = w->waiting};
         TALLY_TRY(tell_memory(w, s));
         TALLY_TRY(expect_reply(w, s, pulls));
-        if (tally_server_hears_kept(w->run))
-            TALLY_TRY(tally_isend(w->run->comm, s, TALLY_TAG(TALLY_EXCHANGE, TAG_KEPT),
-                                  w->run->f->buffers,
-                                  w->run->f->kept.length * sizeof *w->run->f->buffers,
-                                  &c->kept));
+        if (buffer_bytes(w, s))
+            TALLY_TRY(tally_isend(w->run->comm, s,
+                                  TALLY_TAG(TALLY_EXCHANGE, TAG_BUFFERS_PUSHED),
+                                  w->buffers, buffer_bytes(w, s), &c->buffers_out));
         TALLY_TRY(tally_isend(w->run->comm, s, TALLY_TAG(TALLY_EXCHANGE, TAG_PUSH),
                               &c->push, sizeof c->push, &c->pushed));
     }

@@ -19,7 +19,8 @@ typedef struct server {
     bool pulled;            /* weights come with the reply */
     tally_reply reply;
     tally_push push;
-    tally_request weights, note, pushed, kept, told, beat_in, beat_out;
+    tally_request weights, note, pushed, told, beat_in, beat_out;
+    tally_request buffers_in, buffers_out; /* with server 0 alone */
     double heard;
 } server;
 
@@ -40,7 +41,10 @@ typedef struct worker {
     tally_request **list;      /* owned: what it waits for, its own server's last */
     tally_real *w, *g;         /* the weights it works at, and the gradient there */
     tally_real *own_w, *own_g; /* owned: room for those; NULL: elsewhere */
-    uint64_t *rows;            /* owned */
+    /* Owned: its buffers between gradients, when a server on this rank may use those of
+     * the objective; and room for those of a reply. */
+    tally_real *buffers, *buffers_replied;
+    uint64_t *rows; /* owned */
     tally_step t;
     const tally_local_ops *steps; /* NULL: a push is one gradient */
     tally_local local;
@@ -51,7 +55,7 @@ typedef struct worker {
 } worker;
 
 /* What a worker waits for of each server, in its list. */
-enum { NOTE, WEIGHTS, BEAT, KINDS };
+enum { NOTE, WEIGHTS, BUFFERS, BEAT, KINDS };
 
 tally_status tally_worker_open(worker *w);
 void tally_worker_hang_up(worker *w);

@@ -1,5 +1,6 @@
 /* workroom.c — room for a worker's gradient and messages, and letting go of them. */
 
+#include "model/buffers.h"
 #include "trainer/server/worker.h"
 
 #include <stdlib.h>
@@ -26,6 +27,7 @@ static void list_requests(worker *w)
 
         at[NOTE] = &w->server[s].note;
         at[WEIGHTS] = &w->server[s].weights;
+        at[BUFFERS] = &w->server[s].buffers_in;
         at[BEAT] = &w->server[s].beat_in;
     }
 }
@@ -109,6 +111,8 @@ tally_status tally_worker_open(worker *w)
     cut_into_pieces(w, slices);
     list_requests(w);
     free(slices);
+    TALLY_TRY(tally_buffers_allocate(run->f, &w->buffers));
+    TALLY_TRY(tally_buffers_allocate(run->f, &w->buffers_replied));
     w->learner = *run->learner;
     w->learner.w = w->w;
     w->steps = tally_consistency_of(run)->local;
@@ -126,7 +130,8 @@ void tally_worker_hang_up(worker *w)
         tally_abandon(comm, &c->weights);
         tally_abandon(comm, &c->note);
         tally_abandon(comm, &c->pushed);
-        tally_abandon(comm, &c->kept);
+        tally_abandon(comm, &c->buffers_in);
+        tally_abandon(comm, &c->buffers_out);
         tally_abandon(comm, &c->told);
         tally_abandon(comm, &c->beat_in);
         tally_abandon(comm, &c->beat_out);
@@ -146,5 +151,7 @@ void tally_worker_close(worker *w)
     free(w->list);
     free(w->own_w);
     free(w->own_g);
+    free(w->buffers);
+    free(w->buffers_replied);
     free(w->rows);
 }
