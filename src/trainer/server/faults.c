@@ -6,9 +6,14 @@
 #include <math.h>
 #include <stdio.h>
 
-static uint64_t rows_most(const tally_store *s)
+/* A score counts labels, and a row of text has one per token. */
+static uint64_t labels_most(const tally_store *s)
 {
-    return (s->run->f->source ? s->run->sampler.batch : 1) * s->tickets.turn;
+    const tally_source *source = s->run->f->source;
+
+    if (!source) return s->tickets.turn;
+    return s->run->sampler.batch * (source->labels ? source->labels : 1) *
+           s->tickets.turn;
 }
 
 static bool is_time(double seconds)
@@ -32,7 +37,7 @@ const char *tally_store_find_fault(const tally_store *s, const tally_client *p)
     if (!p->finite) return "holds values that are not finite";
     if (!tally_store_buffers_are_finite(s, p)) return "has buffers that are not finite";
     if (!isfinite(push->score.loss_sum)) return "has a loss that is not finite";
-    if (push->score.count > rows_most(s) || push->score.correct > push->score.count)
+    if (push->score.count > labels_most(s) || push->score.correct > push->score.count)
         return "has a score of more rows than it was given";
     if (!is_time(push->computing) || !is_time(push->starved) || !is_time(push->waiting))
         return "has times that cannot be";
