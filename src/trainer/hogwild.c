@@ -69,6 +69,7 @@ typedef struct state {
     _Alignas(64) uint64_t next;    /* ticket */
     _Alignas(64) uint64_t done;    /* tickets, in no order */
     _Alignas(64) uint64_t in_vain; /* gradients that were not finite, in a row */
+    _Alignas(64) uint64_t refused; /* of this session */
     _Alignas(64) uint32_t stop;
 } state;
 
@@ -95,6 +96,7 @@ typedef struct worker {
     tally_real *v, *u, *g; /* owned */
     uint64_t *rows;        /* owned */
     uint64_t steps;        /* gradients of this rank */
+    uint64_t first;        /* run->step when this session began */
     double begun;          /* tally_now at the first */
     tally_score reported;  /* of all ranks, so far */
     summary mine, *others; /* others: owned, on rank 0 */
@@ -233,6 +235,7 @@ static tally_status refuse(worker *h)
     uint64_t most = REFUSALS_MOST * (uint64_t)h->run->comm->size;
 
     h->mine.worker.refused++;
+    __atomic_fetch_add(&h->state->refused, 1, __ATOMIC_RELAXED);
     __atomic_fetch_add(&h->state->done, 1, __ATOMIC_RELEASE);
     if (__atomic_add_fetch(&h->state->in_vain, 1, __ATOMIC_RELAXED) < most)
         return TALLY_OK;
@@ -306,6 +309,18 @@ static tally_status observe(worker *h, const tally_score *score, double rate, bo
     return tally_fail(status, __FILE__, __LINE__, __func__, "%s", error.sentence);
 }
 
+/* Before the last step is saved, or a resume would find a finished run. */
+static tally_status check_updates(const worker *h)
+{
+    const tally_run *run = h->run;
+    uint64_t refused = __atomic_load_n(&h->state->refused, __ATOMIC_RELAXED);
+
+    if (refused < (run->steps - h->first) * (uint64_t)run->workers) return TALLY_OK;
+    return TALLY_FAIL(DIVERGED,
+                      "no update was applied: none of %llu gradients was finite",
+                      (unsigned long long)refused);
+}
+
 /* Each step that is done: as many gradients as there are ranks, whosever they are. */
 static tally_status report(worker *h)
 {
@@ -317,6 +332,7 @@ static tally_status report(worker *h)
         tally_score score = take_score(h, due - run->step);
         double rate = tally_schedule_rate(&run->schedule, run->step++);
 
+        TALLY_TRY(check_updates(h));
         TALLY_TRY(observe(h, &score, rate, false));
     }
     return TALLY_OK;
@@ -398,7 +414,7 @@ static void add_to_tale(tally_tale *tale, int rank, const summary *f)
         tale->staleness[i] += f->staleness[i];
 }
 
-static tally_status sum_up(worker *h, uint64_t first)
+static tally_status sum_up(worker *h)
 {
     tally_run *run = h->run;
     tally_result *result = &run->result;
@@ -410,8 +426,8 @@ static tally_status sum_up(worker *h, uint64_t first)
     if (run->step < run->steps) TALLY_TRY(observe(h, &(tally_score){0}, 0, true));
     TALLY_TRY(snapshot(run));
     result->seconds = tally_now(run->comm) - h->begun;
-    if (run->step > first)
-        result->step_median_seconds = result->seconds / (double)(run->step - first);
+    if (run->step > h->first)
+        result->step_median_seconds = result->seconds / (double)(run->step - h->first);
     return tally_tale_tell(run);
 }
 
@@ -499,14 +515,13 @@ static void close(worker *h)
 
 static tally_status take_part(worker *h)
 {
-    uint64_t first = h->run->step;
-
+    h->first = h->run->step;
     h->begun = tally_now(h->run->comm);
     TALLY_TRY(expect_summaries(h));
     TALLY_TRY(work(h));
     TALLY_TRY(send_summary(h));
     tally_trace_do(h->run->comm, "finish");
-    return sum_up(h, first);
+    return sum_up(h);
 }
 
 static tally_status train(tally_run *run)

@@ -53,6 +53,7 @@ tally_status tally_store_refuse(tally_store *s, tally_client *p, const char *fau
              (unsigned long long)p->clock, p->rank, fault);
     if (p->tale->refused++ < 3) tally_store_warn(s, sentence);
     s->tale->refused++;
+    s->fault = fault;
     if (++s->in_vain >= most)
         return TALLY_FAIL(
             DIVERGED,
@@ -66,4 +67,14 @@ tally_status tally_store_refuse(tally_store *s, tally_client *p, const char *fau
     if (s->consistency->need) return tally_store_gather_nothing(s, p);
     tally_tickets_settle(&s->tickets, p->push.ticket);
     return TALLY_OK;
+}
+
+tally_status tally_store_check_updates(const tally_store *s)
+{
+    if (s->tale->pushes > 0 || !s->fault || s->run->step < s->run->steps)
+        return TALLY_OK;
+    return TALLY_FAIL(
+        DIVERGED,
+        "no update was applied: server %d refused all %llu pushes; the last one %s",
+        s->index, (unsigned long long)s->tale->refused, s->fault);
 }

@@ -110,6 +110,10 @@ const char *tally_store_find_fault(const tally_store *s, const tally_client *p);
  * go as this one did.  Gathered gradients count it as zero. */
 tally_status tally_store_refuse(tally_store *s, tally_client *p, const char *fault);
 
+/* Fails at the last step if every push was refused: before that step is saved, or a
+ * resume would find a finished run. */
+tally_status tally_store_check_updates(const tally_store *s);
+
 /* ---- replay.c ---- */
 
 /* All of a recording that may happen now: a push must have come in first. */

@@ -191,8 +191,9 @@ struct tally_store {
     tally_score *part_score;         /* owned: by part */
     tally_tale *tale;                /* borrowed: of run->result */
     uint64_t in_vain;                /* pushes refused in a row */
-    uint64_t first_step;             /* of this session */
-    double begun, idle, beaten;      /* beaten: the last heartbeat */
+    const char *fault;          /* of the last push that was refused; NULL: none was */
+    uint64_t first_step;        /* of this session */
+    double begun, idle, beaten; /* beaten: the last heartbeat */
     bool stopping, reporting;
     bool changed; /* since the last answer: workers that wait may be free to start */
     struct tally_wire *wire; /* owned: serve.c's */
