@@ -15,6 +15,7 @@
 #include "run/choices.h"
 #include "run/config.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -131,21 +132,38 @@ static tally_status check_slopes(const tally_run *run)
     return TALLY_OK;
 }
 
+/* Before the estimator is opened: one that remembers rows takes its share of them by rank,
+ * which only makes sense where every rank computes every step. */
+static tally_status check_estimator(const tally_run *run)
+{
+    const tally_config *o = run->options;
+    const tally_about *about;
+    char name[TALLY_NAME_MOST];
+
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(o->estimator, ":"), o->estimator);
+    TALLY_TRY(tally_family_find(&tally_estimator_family, name, &about));
+    const tally_estimator_ops *ops = (const void *)about;
+    bool together = ops->traits & TALLY_REMEMBERS;
+
+    if (!ops->gradient ||
+        tally_trainer_has(run->trainer, together ? TALLY_LEARNS : TALLY_STEPS_BY_RULE))
+        return TALLY_OK;
+    return TALLY_FAIL(OPTION, "estimator %s is for trainer lockstep%s, not %s", name,
+                      together ? "" : " or server", o->trainer);
+}
+
 static tally_status open_estimator(tally_run *run)
 {
     const tally_config *o = run->options;
     tally_estimator *e = &run->estimator;
 
+    TALLY_TRY(check_estimator(run));
     e->sampler = run->f->source ? &run->sampler : NULL;
     e->rank = run->comm->rank;
     e->seed = o->seed;
     TALLY_TRY(tally_estimator_open(e, o->estimator, run->f));
     TALLY_TRY(check_slopes(run));
     if (!e->ops->gradient) return TALLY_OK;
-    bool together = e->traits & TALLY_REMEMBERS;
-    if (!tally_trainer_has(run->trainer, together ? TALLY_LEARNS : TALLY_STEPS_BY_RULE))
-        return TALLY_FAIL(OPTION, "estimator %s is for trainer lockstep%s, not %s",
-                          e->ops->about.name, together ? "" : " or server", o->trainer);
     if (run->comm->size > 1) run->sampler.owned = e->traits & TALLY_OWNS_ROWS;
     tally_estimate(&run->estimated, e);
     run->f = &run->estimated;
