@@ -24,14 +24,33 @@ static json_t *count(uint64_t n)
     return json_integer((json_int_t)n);
 }
 
-/* The same weights have the same hash, whatever run they come from. */
-static json_t *weights_hash(const tally_run *run)
+static json_t *hexadecimal(XXH64_hash_t hash)
 {
     char hex[17];
-    XXH64_hash_t hash = XXH3_64bits(run->w, run->net.layout.length * sizeof *run->w);
 
     snprintf(hex, sizeof hex, "%016llx", (unsigned long long)hash);
     return json_string(hex);
+}
+
+/* The same weights have the same hash, whatever run they come from. */
+static json_t *weights_hash(const tally_run *run)
+{
+    return hexadecimal(XXH3_64bits(run->w, run->net.layout.length * sizeof *run->w));
+}
+
+/* Of the weights followed by the buffers; NULL without memory. */
+static json_t *model_hash(const tally_run *run)
+{
+    const tally_objective *f = &run->net;
+    XXH3_state_t *state = XXH3_createState();
+
+    if (!state) return NULL;
+    XXH3_64bits_reset(state);
+    XXH3_64bits_update(state, run->w, f->layout.length * sizeof *run->w);
+    XXH3_64bits_update(state, f->buffers, f->kept.length * sizeof *f->buffers);
+    XXH64_hash_t hash = XXH3_64bits_digest(state);
+    XXH3_freeState(state);
+    return hexadecimal(hash);
 }
 
 static int put_bits(json_t *json, const tally_run *run)
@@ -181,6 +200,7 @@ static int put_facts(json_t *json, const tally_run *run, const cli_facts *facts)
     bad |= json_object_set_new(json, "parameters", count(run->net.layout.length));
     bad |= json_object_set_new(json, "precision", json_string(TALLY_REAL_DTYPE));
     bad |= json_object_set_new(json, "final_weights_xxh3", weights_hash(run));
+    bad |= json_object_set_new(json, "final_model_xxh3", model_hash(run));
     return bad;
 }
 
