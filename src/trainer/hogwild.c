@@ -97,6 +97,7 @@ typedef struct worker {
     uint64_t *rows;        /* owned */
     uint64_t steps;        /* gradients of this rank */
     uint64_t first;        /* run->step when this session began */
+    uint64_t end;          /* of the tickets */
     double begun;          /* tally_now at the first */
     tally_score reported;  /* of all ranks, so far */
     summary mine, *others; /* others: owned, on rank 0 */
@@ -328,7 +329,8 @@ static tally_status report(worker *h)
     uint64_t done = __atomic_load_n(&h->state->done, __ATOMIC_ACQUIRE);
 
     if (run->comm->rank != 0) return TALLY_OK;
-    for (uint64_t due = done / (uint64_t)run->workers; run->step < due;) {
+    for (uint64_t due = done / (uint64_t)run->workers;
+         run->step < due && run->step < run->steps;) {
         tally_score score = take_score(h, due - run->step);
         double rate = tally_schedule_rate(&run->schedule, run->step++);
 
@@ -340,21 +342,25 @@ static tally_status report(worker *h)
 
 /* ---- the loop ---- */
 
+/* By --early-stop, which only rank 0 knows of. */
+static bool ended_early(const worker *h)
+{
+    return h->run->steps * (uint64_t)h->run->workers < h->end;
+}
+
 static bool is_stopped(worker *h)
 {
-    if (tally_stop_requested() || h->run->enough)
+    if (tally_stop_requested() || h->run->enough || ended_early(h))
         __atomic_store_n(&h->state->stop, 1, __ATOMIC_RELAXED);
     return __atomic_load_n(&h->state->stop, __ATOMIC_RELAXED) != 0;
 }
 
 static tally_status work(worker *h)
 {
-    uint64_t end = h->run->steps * (uint64_t)h->run->workers;
-
     while (!is_stopped(h)) {
         uint64_t ticket = __atomic_fetch_add(&h->state->next, 1, __ATOMIC_RELAXED);
 
-        if (ticket >= end) return TALLY_OK;
+        if (ticket >= h->end) return TALLY_OK;
         TALLY_TRY(take_ticket(h, ticket));
         TALLY_TRY(report(h));
     }
@@ -424,7 +430,7 @@ static tally_status sum_up(worker *h)
     for (int r = 1; r < run->comm->size; r++)
         add_to_tale(result->tale, r, &h->others[r - 1]);
     if (run->step < run->steps) TALLY_TRY(observe(h, &(tally_score){0}, 0, true));
-    TALLY_TRY(snapshot(run));
+    if (!ended_early(h)) TALLY_TRY(snapshot(run)); /* else: what was evaluated */
     result->seconds = tally_now(run->comm) - h->begun;
     if (run->step > h->first)
         result->step_median_seconds = result->seconds / (double)(run->step - h->first);
@@ -516,6 +522,7 @@ static void close(worker *h)
 static tally_status take_part(worker *h)
 {
     h->first = h->run->step;
+    h->end = h->run->steps * (uint64_t)h->run->workers;
     h->begun = tally_now(h->run->comm);
     TALLY_TRY(expect_summaries(h));
     TALLY_TRY(work(h));

@@ -134,7 +134,8 @@ bool tally_recall_asks_at_the_end(const tally_store *s)
     const tally_run *run = s->run;
     bool apart = run->holders + run->workers <= run->comm->size;
 
-    return s->stopping && apart && is_wanted(run) && tally_coding_remembers(&s->coding);
+    return s->stopping && !tally_store_ended_early(s) && apart && is_wanted(run) &&
+           tally_coding_remembers(&s->coding);
 }
 
 /* Whoever does not say it in time is taken to have forgotten. */

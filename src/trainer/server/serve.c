@@ -13,6 +13,8 @@
 #include "trainer/server/serve.h"
 
 #include "comm/trace.h"
+#include "learner/learner.h"
+#include "model/buffers.h"
 
 static const size_t STEP = SIZE_MAX, LOSS = SIZE_MAX - 1;
 
@@ -24,7 +26,9 @@ tally_status tally_store_tick(tally_store *s, bool steps)
     if (!steps || s->reporting) return TALLY_OK;
     tally_store_heed_stop(s);
     TALLY_TRY(tally_store_answer(s));
-    return tally_store_report(s);
+    TALLY_TRY(tally_store_report(s));
+    tally_store_heed_stop(s);
+    return tally_store_answer(s);
 }
 
 /* ---- waiting ---- */
@@ -33,7 +37,7 @@ tally_status tally_store_tick(tally_store *s, bool steps)
 static bool is_full(const tally_store *s)
 {
     return tally_store_step(s) - s->run->step >= SCORES_KEPT - 1 &&
-           tally_store_coordinates(s);
+           tally_store_coordinates(s) && !tally_store_ended_early(s);
 }
 
 size_t tally_store_watch(tally_store *s, tally_request **list)
@@ -146,7 +150,7 @@ static bool is_over(const tally_store *s)
     for (int m = 0; m < s->count; m++)
         if (s->clients[m].presence != GONE && s->clients[m].presence != LOST)
             return false;
-    return tally_store_all_settled(s) && s->run->step == s->run->steps;
+    return s->run->step == s->run->steps;
 }
 
 tally_status tally_store_serve(tally_store *s)
@@ -221,7 +225,11 @@ tally_status tally_store_finish(tally_store *s)
     TALLY_TRY(tally_store_tell_the_end(s));
     TALLY_TRY(say_the_end(s));
     TALLY_TRY(tally_arrivals_finish(&s->arrivals));
-    TALLY_TRY(tally_store_snapshot(run));
+    /* An early stop ends with what was evaluated, without the pushes that came since. */
+    if (tally_store_ended_early(s))
+        tally_buffers_restore(run->f, run->learner->buffers.mean);
+    else
+        TALLY_TRY(tally_store_snapshot(run));
     if (s->tale->lost) run->comm->ragged = true;
     TALLY_TRY(tally_store_sum_up(s, seconds));
     return TALLY_OK;

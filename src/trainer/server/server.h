@@ -208,6 +208,9 @@ bool tally_store_coordinates(const tally_store *s);
 bool tally_store_all_settled(const tally_store *s);
 bool tally_store_anyone_works(const tally_store *s);
 
+/* Whether --early-stop has ended the run before its last ticket. */
+bool tally_store_ended_early(const tally_store *s);
+
 /* The step whose tickets are dealt now, from 0. */
 uint64_t tally_store_step(const tally_store *s);
 

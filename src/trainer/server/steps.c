@@ -77,14 +77,14 @@ void tally_store_heed_stop(tally_store *s)
     bool told = tally_store_coordinates(s) ? tally_stop_requested() || s->run->enough
                                            : s->wire->step_due && s->wire->step.stop;
 
-    if (!told || s->stopping) return;
+    if (!(told || tally_store_ended_early(s)) || s->stopping) return;
     s->stopping = s->changed = true;
 }
 
 /* Of server 0: each step that is done, in turn. */
 static tally_status report_steps(tally_store *s)
 {
-    while (s->run->step < tally_store_step(s))
+    while (s->run->step < tally_store_step(s) && s->run->step < s->run->steps)
         TALLY_TRY(report_step(s, false));
     if (!s->stopping || tally_store_anyone_works(s) || s->run->step >= s->run->steps)
         return TALLY_OK;

@@ -78,6 +78,11 @@ bool tally_store_all_settled(const tally_store *s)
     return s->tickets.settled == s->tickets.end;
 }
 
+bool tally_store_ended_early(const tally_store *s)
+{
+    return s->run->steps * parts_of(s) < s->tickets.end;
+}
+
 bool tally_store_anyone_works(const tally_store *s)
 {
     for (int m = 0; m < s->count; m++)
