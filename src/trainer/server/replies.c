@@ -127,11 +127,24 @@ static tally_status send_reply(tally_store *s, tally_client *p, bool end)
     return TALLY_OK;
 }
 
+/* A server goes on serving while it evaluates or waits for server 0.  Where gradients are
+ * gathered it must not pass a step that it has yet to save: that checkpoint would hold
+ * the weights of a later one. */
+static bool waits_for_checkpoint(const tally_store *s)
+{
+    const tally_run *run = s->run;
+    uint64_t step = tally_store_step(s), every = run->options->checkpoint_every;
+
+    return s->consistency->need && run->folder && step > run->step &&
+           step % (every ? every : run->steps_per_epoch) == 0;
+}
+
 static bool may_start(tally_store *s, tally_client *p)
 {
     bool over = tally_store_all_settled(s) || s->stopping;
 
     if (over && !tally_store_coordinates(s)) return true;
+    if (waits_for_checkpoint(s)) return false;
     return s->consistency->may_start(s, p) && tally_store_deal(s, p);
 }
 

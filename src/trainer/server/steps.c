@@ -19,6 +19,7 @@ static tally_status observe(tally_store *s, const tally_score *score, double rat
     TALLY_TRY(tally_store_check_updates(s));
     run->spent.steps = tally_store_now(s) - s->begun;
     s->reporting = true;
+    s->changed = true; /* workers may be waiting for this step to be saved */
     tally_status status = run->after_step(run, score, rate, stop);
     s->reporting = false;
     if (!status || status == TALLY_STOPPED || run->crew == run->comm) return status;
