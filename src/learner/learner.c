@@ -218,7 +218,8 @@ static tally_status average_buffers(tally_learner *l, tally_comm *c)
     learner_peers peers;
 
     learner_peers_open(&peers, c);
-    tally_status status = rank_buffers_average(&l->buffers, &peers, 1);
+    tally_status status = rank_buffers_average(
+        &l->buffers, &peers, l->buffers.weight ? *l->buffers.weight : 0);
     learner_peers_close(&peers);
     return status;
 }

@@ -34,34 +34,37 @@ void rank_buffers_close(rank_buffers *b)
     *b = (rank_buffers){0};
 }
 
-/* mean[s] holds the values of rank 0.  The weight travels behind the differences. */
-static tally_status average_chunk(rank_buffers *b, learner_peers *peers, double weight,
+/* mean[s] holds the values of rank 0.  The shares of all ranks add up to 1. */
+static tally_status average_chunk(rank_buffers *b, learner_peers *peers, double share,
                                   tally_span s)
 {
     const tally_real *own = b->f->buffers + s.first;
     tally_real *mean = b->mean + s.first;
-    double sum[CHUNK + 1];
+    double sum[CHUNK];
 
     for (size_t i = 0; i < s.count; i++)
-        sum[i] = weight * ((double)own[i] - (double)mean[i]);
-    sum[s.count] = weight;
-    TALLY_TRY(peers->all.sum(peers, sum, s.count + 1));
-    for (size_t i = 0; sum[s.count] > 0 && i < s.count; i++)
-        mean[i] = (tally_real)((double)mean[i] + sum[i] / sum[s.count]);
+        sum[i] = share * ((double)own[i] - (double)mean[i]);
+    TALLY_TRY(peers->all.sum(peers, sum, s.count));
+    for (size_t i = 0; i < s.count; i++)
+        mean[i] = (tally_real)((double)mean[i] + sum[i]);
     return TALLY_OK;
 }
 
 tally_status rank_buffers_average(rank_buffers *b, learner_peers *peers, double weight)
 {
     size_t count = tally_buffers_statistics(b->f);
+    double total = weight;
 
     tally_buffers_save(b->f, b->mean);
     if (b->bytes == 0 || peers->comm->size == 1) return TALLY_OK;
     TALLY_TRY(tally_broadcast(peers->comm, 0, b->mean, b->bytes));
+    TALLY_TRY(peers->all.sum(peers, &total, 1));
+    double share = total > 0 ? weight / total : 1.0 / peers->comm->size;
+
     for (size_t first = 0; first < count; first += CHUNK) {
         tally_span s = {first, count - first < CHUNK ? count - first : CHUNK};
 
-        TALLY_TRY(average_chunk(b, peers, weight, s));
+        TALLY_TRY(average_chunk(b, peers, share, s));
     }
     return TALLY_OK;
 }

@@ -14,6 +14,8 @@
 typedef struct rank_buffers {
     tally_objective *f; /* borrowed */
     tally_real *mean;   /* owned: as of the last rank_buffers_average */
+    /* Borrowed, set by a mix: what this rank counts in a snapshot.  NULL is 0. */
+    const double *weight;
     /* f->buffers as one private slot, for checkpoints; it points at the next two. */
     tally_state state;
     void *at;
@@ -25,8 +27,8 @@ tally_status rank_buffers_open(rank_buffers *b, tally_objective *f);
 void rank_buffers_close(rank_buffers *b);
 
 /* b->mean <- the statistics of the peers, averaged by `weight` (at least 0), and the loss
- * scale of their rank 0.  Values that all ranks agree on keep their bits; without any
- * weight all are those of rank 0.  Collective over the peers. */
+ * scale of their rank 0.  Values that all ranks agree on keep their bits; where all
+ * weights are 0, ranks count equally.  Collective over the peers. */
 tally_status rank_buffers_average(rank_buffers *b, learner_peers *peers, double weight);
 
 /* This rank's statistics <- b->mean.  Its loss scale stays.  Local. */

@@ -107,6 +107,20 @@ double mix_clients_share(mix_clients *c, uint64_t round, uint64_t length,
     return rows / c->rows * (even ? c->work / c->rows / (double)steps : 1);
 }
 
+/* The factor that all shares of a round have in common. */
+static double scale_of(mix_clients *c, uint64_t round, uint64_t length, bool even)
+{
+    call_up(c, round, length);
+    return c->rows > 0 ? (even ? c->work / c->rows : 1) / c->rows : 0;
+}
+
+double mix_clients_growth(mix_clients *c, uint64_t round, uint64_t length, bool even)
+{
+    double whole = scale_of(c, round, mix_clients_round(c), even);
+
+    return whole > 0 ? scale_of(c, round, length, even) / whole : 0;
+}
+
 tally_status mix_clients_open(mix_clients *c)
 {
     for (uint64_t client = 0; client < c->count; client++)

@@ -38,6 +38,10 @@ int64_t mix_clients_turn(mix_clients *c, uint64_t step);
 double mix_clients_share(mix_clients *c, uint64_t round, uint64_t length,
                          int64_t client, bool even);
 
+/* By how much the shares of clients that have finished grow when a round is cut to `length`
+ * steps, and later clients do not work. */
+double mix_clients_growth(mix_clients *c, uint64_t round, uint64_t length, bool even);
+
 /* What a client has of the rows of all, also of those who rest. */
 double mix_clients_part(const mix_clients *c, uint64_t client);
 

@@ -26,6 +26,9 @@
  * A client is a rank; or, with clients=1000, ranks work for one after the other, and then a
  * client's weights are there as long as it works.
  *
+ * A run that ends within a round has as its result what the round would give if it ended
+ * there.  The state stays within the round, so that a resumed run completes it.
+ *
  * State: x and that of the outer rule; scaffold's c, and c_m on each rank; what came of the
  * clients of the round so far. */
 
@@ -70,16 +73,29 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-enum { COMMON, CONTROL, OWN, ROUNDS, TRAVELLED, BANKED };
+enum {
+    COMMON,
+    CONTROL,
+    OWN,
+    ROUNDS,
+    TRAVELLED,
+    BANKED,
+    FINAL,
+    FINAL_STEP,
+    FINAL_SHARE
+};
 
 static const tally_slot slots[] = {
-    {"common",    TALLY_SHARED,  TALLY_EACH_WEIGHT},
-    {"control",   TALLY_SHARED,  TALLY_OWN_LENGTH }, /* c */
-    {"own",       TALLY_PRIVATE, TALLY_OWN_LENGTH }, /* c_m */
-    {"rounds",    TALLY_SHARED,  TALLY_ONCE       },
-    {"travelled", TALLY_PRIVATE, TALLY_ONCE       }, /* rates of this round's steps */
-    {"banked",    TALLY_PRIVATE,
-     TALLY_OWN_LENGTH                             }, /* of hosted clients, and their share */
+    {"common",      TALLY_SHARED,  TALLY_EACH_WEIGHT},
+    {"control",     TALLY_SHARED,  TALLY_OWN_LENGTH }, /* c */
+    {"own",         TALLY_PRIVATE, TALLY_OWN_LENGTH }, /* c_m */
+    {"rounds",      TALLY_SHARED,  TALLY_ONCE       },
+    {"travelled",   TALLY_PRIVATE, TALLY_ONCE       }, /* rates of this round's steps */
+    {"banked",      TALLY_PRIVATE,
+     TALLY_OWN_LENGTH                               }, /* of hosted clients, and their share */
+    {"final",       TALLY_SHARED,  TALLY_EACH_WEIGHT}, /* of a run that ends in a round */
+    {"final_step",  TALLY_SHARED,  TALLY_ONCE       },
+    {"final_share", TALLY_PRIVATE, TALLY_ONCE       }, /* in it; else 0 */
     TALLY_END
 };
 
@@ -89,6 +105,7 @@ typedef struct parts {
     mix_fresh fresh;         /* of the rule, for hosted clients */
     const tally_real *start; /* of the round under way; NULL: not looked up yet */
     tally_sum sum;
+    bool previewed;      /* the exchange was used once more than `rounds` says */
     learner_peers peers; /* for the buffers */
 } parts;
 
@@ -99,22 +116,22 @@ static bool rests(const tally_mix *m, uint64_t step)
     return mix_clients_turn(&((parts *)m->inner)->clients, step) < 0;
 }
 
-static bool meets(const tally_mix *m, uint64_t step)
-{
-    const parts *p = m->inner;
-
-    return step % mix_clients_round(&p->clients) == 0 || step == m->terms.steps;
-}
-
 static bool differs(const tally_mix *m, uint64_t step)
 {
-    return step > 0 && !meets(m, step);
+    return step % mix_clients_round(&((const parts *)m->inner)->clients) != 0;
 }
 
-/* Between rounds: where the round began. */
+static bool meets(const tally_mix *m, uint64_t step)
+{
+    return !differs(m, step) || step == m->terms.steps;
+}
+
+/* Within a round: where the round began, or the result of a run that has ended. */
 static tally_real *common(const tally_mix *m)
 {
-    return m->state.at[COMMON];
+    uint64_t final_step = (uint64_t) * (const double *)m->state.at[FINAL_STEP];
+
+    return m->state.at[final_step == m->terms.steps ? FINAL : COMMON];
 }
 
 static uint64_t owners(const void *o)
@@ -195,19 +212,17 @@ static tally_status move_controls(tally_mix *m)
     return tally_sum_wait(&p->sum);
 }
 
-/* v <- what came of this rank's steps, which counts `share` of all. */
-static double collect(tally_mix *m, uint64_t step, const tally_real *w)
+/* v <- what came of this rank's steps, which counts `share` of all in a round of `length`. */
+static double collect(tally_mix *m, uint64_t step, uint64_t length, const tally_real *w)
 {
     parts *p = m->inner;
-    uint64_t whole = mix_clients_round(&p->clients), round = (step - 1) / whole,
-             left = m->terms.steps - round * whole;
+    uint64_t whole = mix_clients_round(&p->clients), round = (step - 1) / whole;
     int64_t client = p->clients.roster[(step - 1) % whole / p->clients.every];
     bool even = ((const federated *)m->options)->method == FEDNOVA;
 
     for (size_t i = 0; i < m->layout->length; i++)
         p->rounds.v[i] = p->start[i] - w[i];
-    return mix_clients_share(&p->clients, round, left < whole ? left : whole, client,
-                             even);
+    return mix_clients_share(&p->clients, round, length, client, even);
 }
 
 /* The same of hosted clients: banked <- banked + share v, until the round ends.  The next
@@ -240,31 +255,102 @@ static tally_status merge_buffers(tally_mix *m, double share)
     return TALLY_OK;
 }
 
-static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
+/* x <- x moved by the v of all ranks;  w <- where the next round begins. */
+static tally_status move_common(tally_mix *m, double share, tally_real *w)
 {
-    const federated *o = m->options;
     parts *p = m->inner;
-    bool ends = meets(m, step);
 
-    if (!ends && step % o->every) return TALLY_OK;
-    TALLY_TRY(find_start(m));
-    if (o->method == SCAFFOLD) note_controls(m, w);
-    double share = collect(m, step, w);
-    if (p->clients.hosted) share = bank(m, share, ends, w);
-    if (!ends) return TALLY_OK;
-    if (o->method == SCAFFOLD) TALLY_TRY(move_controls(m));
     TALLY_TRY(mix_rounds_send(&p->rounds, share));
     TALLY_TRY(mix_rounds_hear(&p->rounds));
     TALLY_TRY(mix_rounds_move(&p->rounds));
     TALLY_TRY(mix_rounds_place(&p->rounds, &p->start));
     memcpy(w, p->start, m->layout->length * sizeof *w);
+    return TALLY_OK;
+}
+
+/* ---- a run ends within a round ---- */
+
+static tally_status cut_round(tally_mix *m, uint64_t step, tally_real *w)
+{
+    parts *p = m->inner;
+    const size_t n = m->layout->length;
+    uint64_t whole = mix_clients_round(&p->clients), length = step % whole;
+    bool even = ((const federated *)m->options)->method == FEDNOVA;
+
+    TALLY_TRY(find_start(m));
+    double share = collect(m, step, length, w);
+    if (p->clients.hosted) {
+        double growth = mix_clients_growth(&p->clients, step / whole, length, even);
+        tally_real *banked = m->state.at[BANKED];
+
+        for (size_t i = 0; i <= n; i++)
+            banked[i] *= (tally_real)growth;
+        share = bank(m, share, true, w);
+    }
+    TALLY_TRY(move_common(m, share, w));
+    memcpy(m->state.at[FINAL], w, n * sizeof *w);
+    *(double *)m->state.at[FINAL_STEP] = (double)step;
+    *(double *)m->state.at[FINAL_SHARE] = share;
+    p->previewed = true;
+    return TALLY_OK;
+}
+
+static tally_state one_slot(const tally_mix *m, size_t slot)
+{
+    return (tally_state){slots + slot, 1, m->state.at + slot, m->state.bytes + slot};
+}
+
+/* Cuts the round for its result, then restores all that training continues from. */
+static tally_status preview(tally_mix *m, uint64_t step, tally_real *w)
+{
+    const tally_learner *l = m->terms.learner;
+    const tally_exchange *x = m->terms.exchange;
+    const tally_state states[] = {
+        one_slot(m, COMMON), one_slot(m, ROUNDS), one_slot(m, BANKED), m->own,
+        m->outer.state,      l->rule->state,      l->attack->state,    x->state,
+        x->aggregator.state};
+    mix_fresh copies[sizeof states / sizeof *states] = {{0}};
+    const size_t count = sizeof states / sizeof *states;
+    tally_status status = TALLY_OK;
+
+    for (size_t i = 0; i < count && !status; i++)
+        status = mix_fresh_open(&copies[i], &states[i]);
+    status = tally_agree(m->comm, status);
+    if (!status) status = cut_round(m, step, w);
+    for (size_t i = 0; i < count; i++) {
+        mix_fresh_restore(&copies[i], &states[i]);
+        mix_fresh_close(&copies[i]);
+    }
+    ((parts *)m->inner)->start = NULL;
+    return status;
+}
+
+/* ---- after each step ---- */
+
+static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
+{
+    const federated *o = m->options;
+    parts *p = m->inner;
+    bool ends = !differs(m, step);
+
+    *(double *)m->state.at[FINAL_STEP] = *(double *)m->state.at[FINAL_SHARE] = 0;
+    if (!ends && step == m->terms.steps) TALLY_TRY(preview(m, step, w));
+    if (step % o->every) return TALLY_OK;
+    TALLY_TRY(find_start(m));
+    if (o->method == SCAFFOLD) note_controls(m, w);
+    double share = collect(m, step, mix_clients_round(&p->clients), w);
+    if (p->clients.hosted) share = bank(m, share, ends, w);
+    if (!ends) return TALLY_OK;
+    if (o->method == SCAFFOLD) TALLY_TRY(move_controls(m));
+    TALLY_TRY(move_common(m, share, w));
     *(double *)m->state.at[TRAVELLED] = 0;
     return merge_buffers(m, share);
 }
 
 static uint64_t count_rounds(const tally_mix *m)
 {
-    return (uint64_t) * (const double *)m->state.at[ROUNDS];
+    return (uint64_t) * (const double *)m->state.at[ROUNDS] +
+           ((const parts *)m->inner)->previewed;
 }
 
 /* ---- open and close ---- */
@@ -331,6 +417,7 @@ static tally_status open(tally_mix *m)
     TALLY_TRY(mix_rounds_open(&p->rounds, m, m->state.at[COMMON], v,
                               m->state.at[ROUNDS], o->rate));
     learner_peers_open(&p->peers, m->comm);
+    m->terms.learner->buffers.weight = m->state.at[FINAL_SHARE];
     TALLY_TRY(open_clients(m, p));
     return o->method == SCAFFOLD ? open_controls(m, p) : TALLY_OK;
 }

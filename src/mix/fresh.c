@@ -12,7 +12,7 @@ tally_status mix_fresh_open(mix_fresh *f, const tally_state *s)
         void *copy = malloc(s->bytes[f->count] + 1);
 
         if (!copy) break;
-        memcpy(copy, s->at[f->count], s->bytes[f->count]);
+        if (s->bytes[f->count]) memcpy(copy, s->at[f->count], s->bytes[f->count]);
         f->at[f->count] = copy;
     }
     return f->at && f->count == s->count
@@ -31,5 +31,5 @@ void mix_fresh_close(mix_fresh *f)
 void mix_fresh_restore(const mix_fresh *f, const tally_state *s)
 {
     for (size_t k = 0; k < f->count; k++)
-        memcpy(s->at[k], f->at[k], s->bytes[k]);
+        if (s->bytes[k]) memcpy(s->at[k], f->at[k], s->bytes[k]);
 }

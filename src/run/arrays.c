@@ -188,9 +188,19 @@ static bool is_of_trainer(const char *name)
     return strncmp(name, "trainer.", 8) == 0;
 }
 
-/* State that release 0.4.0 did not write, and which begins at 0; and such that it wrote, and
- * which follows from the rest. */
-static const char added[] = "mix.pulled", retired[] = "mix.change";
+/* State that earlier releases did not write, and which begins at 0. */
+static bool is_added(const char *name)
+{
+    static const char *const added[] = {"mix.pulled", "mix.final", "mix.final_step",
+                                        "mix.final_share"};
+
+    for (size_t i = 0; i < sizeof added / sizeof *added; i++)
+        if (strcmp(name, added[i]) == 0) return true;
+    return false;
+}
+
+/* State that release 0.4.0 wrote, and which follows from the rest. */
+static const char retired[] = "mix.change";
 
 tally_status tally_arrays_match(const tally_arrays *a, const char *path,
                                 const tally_safetensors *file)
@@ -198,7 +208,7 @@ tally_status tally_arrays_match(const tally_arrays *a, const char *path,
     for (size_t i = 0; i < a->count; i++) {
         const tally_array *found = tally_safetensors_find(file, a->at[i].name);
 
-        if (found || strcmp(a->at[i].name, added) != 0)
+        if (found || !is_added(a->at[i].name))
             TALLY_TRY(match_one(&a->at[i], path, found));
     }
     for (size_t i = 0; i < file->count; i++)
