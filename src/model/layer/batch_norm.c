@@ -8,7 +8,7 @@
  * Reducing Internal Covariate Shift, 2015, arXiv:1502.03167, algorithms 1 and 2.  With
  * `sync` m and v are those of the rows of all ranks, so that any number of ranks trains
  * as one would; without, each rank's own, and no message travels.  M and V are buffers:
- * ranks average them, no rule moves them.  Training is the operation
+ * their mean over ranks is evaluated, no rule moves them.  Training is the operation
  * graph/op/batch_norm.c. */
 
 #include "graph/op/op.h"
