@@ -190,7 +190,8 @@ tally_test(policy environment/conformance.c trainer/policy.c trainer/policy/tria
 tally_test(server trainer/server.c trainer/nap.c trainer/server/conformance.c trainer/server/async.c
   trainer/server/ssp.c trainer/server/bsp.c trainer/server/backup.c
   trainer/server/tickets.c trainer/server/slices.c trainer/server/arrivals.c trainer/server/lost.c
-  trainer/server/coding.c trainer/server/easgd.c trainer/hogwild.c trainer/server/hostile.c IN double)
+  trainer/server/coding.c trainer/server/easgd.c trainer/hogwild.c trainer/server/hostile.c
+  trainer/models.c trainer/buffers.c trainer/endings.c trainer/session.c IN double SECONDS 30)
 
 # Calls from objects of the program and libtally.a go to the functions that count them.
 add_executable(allocations trainer/allocations.c)

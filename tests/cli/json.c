@@ -56,3 +56,32 @@ Test(json, a_result_names_its_weights_and_options)
     json_decref(two);
     tally_config_close(&run);
 }
+
+static bool hashes_agree(const json_t *a, const json_t *b, const char *key)
+{
+    return json_equal(json_object_get(a, key), json_object_get(b, key));
+}
+
+Test(json, the_hash_of_the_model_covers_its_buffers)
+{
+    tally_real w[3] = {1, 2, 3}, buffers[2] = {0, 1};
+    tally_run run = {.w = w, .net = {.layout = {.length = 3}}};
+    cli_facts facts = {.ranks = 1, .hosts = 1, .threads = 1};
+    json_t *none, *one, *two;
+
+    expect_ok(tally_config_resolve(&run));
+    expect_ok(cli_json_result(&run, &facts, &none));
+    run.net.kept.length = 2;
+    run.net.buffers = buffers;
+    expect_ok(cli_json_result(&run, &facts, &one));
+    buffers[1] = 2;
+    expect_ok(cli_json_result(&run, &facts, &two));
+    cr_assert(json_equal(json_object_get(none, "final_model_xxh3"),
+                         json_object_get(none, "final_weights_xxh3")));
+    cr_assert(hashes_agree(none, two, "final_weights_xxh3"));
+    cr_assert(not(hashes_agree(one, two, "final_model_xxh3")));
+    json_decref(none);
+    json_decref(one);
+    json_decref(two);
+    tally_config_close(&run);
+}
