@@ -11,6 +11,7 @@
 #include <mpi.h>
 
 #include <ctype.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -53,6 +54,17 @@ const char *tally_library_threads(void)
            : level == MPI_THREAD_SERIALIZED ? "serialized"
            : level == MPI_THREAD_FUNNELED   ? "funneled"
                                             : "single";
+}
+
+int tally_library_max_tag(void)
+{
+    int started, ended, found = 0, *bound;
+
+    MPI_Initialized(&started);
+    MPI_Finalized(&ended);
+    if (!started || ended) return INT_MAX;
+    MPI_Comm_get_attr(MPI_COMM_WORLD, MPI_TAG_UB, &bound, &found);
+    return found ? *bound : 32767; /* the least that the standard allows */
 }
 
 /* The word for a value of an enumeration; false when it has none. */

@@ -19,6 +19,9 @@ tally_launcher tally_library_kind(void);
 /* "serialized": the thread level that MPI has granted; "" when it has not started. */
 const char *tally_library_threads(void);
 
+/* MPI_TAG_UB, the largest message tag; INT_MAX when MPI does not run. */
+int tally_library_max_tag(void);
+
 /* The value that a setting of the library has in this process, from wherever (Open
  * MPI: MCA parameters such as "mpi_yield_when_idle", by MPI_T).  False, and "", when it
  * has no setting of that name, or MPI does not run. */

@@ -2,6 +2,7 @@
 
 #include "comm/library.h"
 
+#include <limits.h>
 #include <stdio.h>
 
 void tally_library_describe(char *text, size_t most)
@@ -17,6 +18,11 @@ tally_launcher tally_library_kind(void)
 const char *tally_library_threads(void)
 {
     return "";
+}
+
+int tally_library_max_tag(void)
+{
+    return INT_MAX;
 }
 
 bool tally_library_setting(const char *name, char *value, size_t most)

@@ -398,6 +398,17 @@ void tally_wire_give_back(tally_wire *w, void *room)
 
 /* ---- start and end ---- */
 
+tally_status tally_wire_check_tags(int epoch, int max_tag)
+{
+    int needed = tally_wire_tag(epoch + 1, 0) - 1;
+
+    if (needed <= max_tag) return TALLY_OK;
+    return TALLY_FAIL(UNSUPPORTED,
+                      "--guard needs message tags up to %d to continue without %d of "
+                      "its processes, and this MPI has MPI_TAG_UB = %d",
+                      needed, epoch, max_tag);
+}
+
 tally_status tally_wire_open(tally_wire *w, tally_comm *below, bool alone)
 {
     pthread_mutex_init(&w->turn, NULL);

@@ -60,6 +60,10 @@ static inline int tally_wire_tag(int epoch, int number)
     return epoch * 2 * TALLY_WIRE_FREE + number;
 }
 
+/* TALLY_UNSUPPORTED if the tags of that epoch exceed max_tag.  Tags of earlier epochs
+ * cannot be used again: their messages may still arrive. */
+tally_status tally_wire_check_tags(int epoch, int max_tag);
+
 /* Short messages are copied; `letter` is settled when a long one has left.  *copied: no
  * letter is needed.  It leaves with the next tally_wire_begin. */
 tally_status tally_wire_send(tally_wire *w, int process, tally_address to,
