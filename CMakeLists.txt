@@ -29,7 +29,7 @@ include(cmake/family.cmake)
 include(cmake/warnings.cmake)
 
 set(modules openblas lapacke hwloc sleef jansson libxxhash inih zlib libdeflate
-  libzip icu-uc)
+  libzip icu-uc libsodium)
 set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON) # who links a static Tally::tally links them too
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(TALLY_NEEDS REQUIRED IMPORTED_TARGET GLOBAL ${modules})
@@ -89,6 +89,7 @@ set(sources
   src/comm/alltoall.c src/comm/blocking.c src/comm/clock.c src/comm/progress.c src/comm/nodes.c
   src/comm/hier.c src/comm/slice.c src/comm/trail.c src/comm/trace.c src/comm/mismatch.c src/comm/survey.c
   src/comm/watch.c src/comm/datagram.c src/comm/alarm.c
+  src/comm/udp.c src/comm/reachability.c src/comm/process.c src/comm/membership.c
   src/codec/codec.c src/codec/sparse.c src/codec/chosen.c src/codec/memory.c
   src/aggregate/aggregate.c src/aggregate/rows.c
   src/exchange/exchange.c src/exchange/ledger.c src/exchange/vote_terms.c src/attack/attack.c

@@ -218,6 +218,9 @@ static tally_status examine(job *j, doctor *d)
         return tally_agree(c, TALLY_FAIL(OPTION, "comm sim: tally doctor looks at real "
                                                  "ranks, and simulated ones have no "
                                                  "machines"));
+    c->limit = TIMEOUT; /* until there is a watchdog */
+    if (c->size > 1) TALLY_TRY(doctor_probe_udp(d));
+    c->limit = 0;
     TALLY_TRY(tally_watch_open(c, &terms));
     TALLY_TRY(cli_places_gather(c, &d->places));
     TALLY_TRY(gather_bindings(d));

@@ -36,7 +36,7 @@ static bool speaks(uint64_t rank)
     if (rank == 0) return true;
     if (tally_launcher_kind(getenv) != TALLY_OPEN_MPI) return false;
     nanosleep(&pause, NULL);
-    return true;
+    return !tally_error_agreed();
 }
 
 void cli_failure_print(cli_failure *f)

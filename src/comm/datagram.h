@@ -1,30 +1,63 @@
-/* datagram.h — UDP between the threads of ranks, over IPv4 or IPv6, whichever there is.
- */
+/* datagram.h — authenticated UDP datagrams between the processes of a job.
+ *
+ * They serve the threads that must not depend on MPI: the failure detector and the stall
+ * diagnosis.  Datagrams may be lost.  One thread at a time uses a channel. */
 
 #ifndef TALLY_COMM_DATAGRAM_H
 #define TALLY_COMM_DATAGRAM_H
 
-#include <netinet/in.h>
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tally/comm.h"
 
-enum { TALLY_EAR_ADDRESSES = 6 };
+#include "comm/udp.h"
 
-/* Where a rank hears; ranks send each other theirs. */
-typedef struct tally_ear {
-    /* IPv4 as ::ffff:a.b.c.d, and first; all zeros after the last. */
-    struct in6_addr address[TALLY_EAR_ADDRESSES];
-    uint16_t port; /* 0: it hears nothing */
-} tally_ear;
+enum {
+    TALLY_DATAGRAM_PAYLOAD = 1184, /* bytes at most: fits the smallest MTU of IPv6 */
+    TALLY_DATAGRAM_KEY = 32
+};
 
-/* Fills in this process's addresses, loopback left out, and a port that the system
- * chooses; its socket, which does not block, or -1. */
-int tally_ear_open(tally_ear *mine);
+typedef struct tally_endpoint {
+    char host_name[64];
+    int32_t host; /* as in tally_comm */
+    uint32_t port;
+} tally_endpoint;
 
-/* Sends n bytes to each address of an ear; near: to this very host as well, without
- * leaving it.  What cannot be sent is lost, as it may be on its way. */
-void tally_ear_tell(int socket, const tally_ear *to, bool near, const void *p,
-                    size_t n);
+typedef struct tally_datagrams {
+    int me, size;
+    tally_udp socket;
+    tally_port_range range;
+    tally_endpoint *peers;      /* owned: one per process */
+    struct in6_addr *addresses; /* owned: `stride` per process; unused ones are zero */
+    size_t stride;
+    unsigned char key[TALLY_DATAGRAM_KEY];
+    uint64_t sent;    /* the counter of the last datagram that this process sent */
+    uint64_t *newest; /* owned: the highest counter accepted from each process */
+} tally_datagrams;
+
+/* Opens a channel between the ranks of c, with a new key.  Each rank binds one port of
+ * the range in TALLY_UDP_PORTS; a rank without the variable takes the range of the lowest
+ * rank that has it.  Returns TALLY_OPTION for a bad or exhausted range and TALLY_NETWORK
+ * if there is no socket.  Close it after a failure too.  Collective. */
+tally_status tally_datagrams_open(tally_datagrams **d, tally_comm *c);
+
+/* The local part of open: a new key, no socket, and zeroed peers without addresses. */
+tally_status tally_datagrams_create(tally_datagrams **d, int me, int size);
+void tally_datagrams_close(tally_datagrams *d); /* NULL is fine */
+
+void tally_datagrams_send(tally_datagrams *d, int to, const void *payload,
+                          size_t bytes);
+
+/* The same from another socket than the channel's. */
+void tally_datagrams_send_from(tally_datagrams *d, const tally_udp *socket, int to,
+                               const void *payload, size_t bytes);
+
+typedef struct tally_datagram {
+    int from;
+    size_t bytes;
+    unsigned char payload[TALLY_DATAGRAM_PAYLOAD];
+} tally_datagram;
+
+/* Takes the next datagram that is authentic, addressed to this process and newer than
+ * all earlier ones from its sender.  Does not block; false if there is none yet. */
+bool tally_datagrams_receive(tally_datagrams *d, tally_datagram *datagram);
 
 #endif

@@ -1,61 +1,44 @@
-/* lifeline.c — a thread that knows which processes of a job are still there.
+/* lifeline.c — the failure detector: a thread that knows which processes of a job remain.
  *
- *     on this machine    the kernel tells of each end, by a file descriptor (pidfd)
- *     elsewhere          each process says in a datagram that it is there, five times in
- *                        `patience`, to the next one that is left; and whom it has lost
+ * It runs the protocol of membership.c on two sources of events:
  *
- * What one has found out all others hear, so that they come to the same survivors.  A
- * process that was given up, because it was stopped or cut off for too long, is ended, or
- * hears it and ends itself: its ranks live elsewhere by then. */
+ *     datagrams    heartbeats and votes of the other processes
+ *     the kernel   the end of the nearest earlier process on the same machine (a pidfd)
+ *
+ * The processes of a machine thus watch each other in a ring, and the thread polls three
+ * descriptors whatever the size of the job.  Without pidfds (Linux before 5.3, seccomp) it
+ * looks at /proc each time that it wakes up. */
 
 #include "comm/lifeline.h"
 
 #include "tally/collective.h"
 
+#include "base/status.h"
 #include "base/thread.h"
 #include "comm/datagram.h"
-#include "num/topology.h"
+#include "comm/membership.h"
+#include "comm/reachability.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <math.h>
 #include <poll.h>
-#include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
-#include <sys/stat.h>
-#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { TOLD = 16 /* lost processes in a datagram, the last ones */ };
-
-typedef struct relative { /* what a process tells of itself at the start */
-    tally_ear ear;
-    int32_t pid;
-    uint64_t machine; /* where pid is a number */
-    uint64_t nonce;   /* process 0's is everyone's */
-} relative;
-
-typedef struct sign {
-    uint64_t nonce;
-    int32_t from, count;
-    int32_t lost[TOLD];
-} sign;
+enum { SHUTDOWN, SOCKET, PIDFD, DESCRIPTORS };
 
 struct tally_lifeline {
-    int me, size;
-    double patience;
-    void (*lost)(void *context, int process);
-    void *context;
-    relative *all; /* owned */
-    bool *gone;    /* owned */
-    sign mine;
-    struct pollfd *watched; /* owned: a bell, a socket, then each process; -1: none */
-    int bell;               /* the other end of the first */
-    double heard;           /* when the one before me was heard last */
-    int before;             /* who that was */
+    tally_lifeline_terms terms;
+    tally_datagrams *channel;     /* owned */
+    tally_process *processes;     /* owned */
+    tally_membership *membership; /* owned */
+    int watched, pidfd;           /* watched: this process itself if no other is left */
+    int shutdown[2];              /* a pipe: closing its second end stops the thread */
+    bool running;
     pthread_t thread;
 };
 
@@ -67,164 +50,216 @@ static double now(void)
     return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
 }
 
-/* The nearest process that is left, in steps of 1 or -1; this one when it is alone. */
-static int neighbour_of(const tally_lifeline *l, int step)
+static bool is_visible(const tally_lifeline *l, int process)
 {
-    int p = l->me;
+    return tally_process_is_visible(&l->processes[l->channel->me],
+                                    &l->processes[process]);
+}
 
+static bool shares_host(const tally_lifeline *l, int process)
+{
+    return l->channel->peers[process].host == l->channel->peers[l->channel->me].host;
+}
+
+/* ---- what the protocol calls ---- */
+
+static void send_message(void *context, int to, const void *message, size_t bytes)
+{
+    const tally_lifeline *l = context;
+
+    tally_datagrams_send(l->channel, to, message, bytes);
+}
+
+static bool kill_process(void *context, int process, bool same_host_only)
+{
+    const tally_lifeline *l = context;
+
+    return is_visible(l, process) && (!same_host_only || shares_host(l, process)) &&
+           tally_process_kill(&l->processes[process]);
+}
+
+static void report_loss(void *context, int process)
+{
+    const tally_lifeline *l = context;
+
+    l->terms.lost(l->terms.context, process);
+}
+
+static void report_stop(void *context, tally_status status, const char *message)
+{
+    const tally_lifeline *l = context;
+
+    l->terms.stop(l->terms.context, status, message);
+}
+
+static const tally_membership_ops membership_ops = {send_message, kill_process,
+                                                    report_loss, report_stop};
+
+/* ---- the thread ---- */
+
+/* Moves back in the ring to the next member on this machine. */
+static void watch_next(tally_lifeline *l)
+{
+    int me = l->channel->me, size = l->channel->size;
+
+    if (l->pidfd >= 0) close(l->pidfd);
     do
-        p = (p + step + l->size) % l->size;
-    while (p != l->me && l->gone[p]);
-    return p;
+        l->watched = (l->watched + size - 1) % size;
+    while (l->watched != me && (!is_visible(l, l->watched) ||
+                                tally_membership_is_lost(l->membership, l->watched)));
+    l->pidfd = l->watched == me ? -1 : tally_process_watch(&l->processes[l->watched]);
 }
 
-static void tell(const tally_lifeline *l, int to)
+static bool has_ended(const tally_lifeline *l)
 {
-    if (to == l->me) return;
-    tally_ear_tell(l->watched[1].fd, &l->all[to].ear,
-                   l->all[to].machine == l->all[l->me].machine, &l->mine,
-                   sizeof l->mine);
+    return tally_process_look(&l->processes[l->watched]) == TALLY_PROCESS_ENDED;
 }
 
-static void lose(tally_lifeline *l, int process)
+/* ended: the watched process is known to have ended. */
+static void check_machine(tally_lifeline *l, bool ended)
 {
-    if (process == l->me) _exit(TALLY_ABORTED); /* others have its ranks */
-    if (process < 0 || process >= l->size || l->gone[process]) return;
-    int *fd = &l->watched[2 + process].fd;
-    l->gone[process] = true;
-    l->mine.lost[l->mine.count++ % TOLD] = process;
-    if (*fd >= 0) {
-        syscall(SYS_pidfd_send_signal, *fd, SIGKILL, NULL, 0); /* one that is stopped */
-        close(*fd);
-    }
-    *fd = -1;
-    for (int p = 0; p < l->size; p++)
-        if (!l->gone[p]) tell(l, p);
-    l->lost(l->context, process);
-}
-
-static void hear(tally_lifeline *l)
-{
-    sign s;
-
-    while (recv(l->watched[1].fd, &s, sizeof s, 0) == (ssize_t)sizeof s) {
-        if (s.nonce != l->mine.nonce) continue;
-        if (s.from == neighbour_of(l, -1)) l->heard = now();
-        for (int i = 0; i < s.count && i < TOLD; i++)
-            lose(l, s.lost[i]);
+    while (l->watched != l->channel->me) {
+        if (ended) tally_membership_confirm_death(l->membership, l->watched);
+        if (!ended && !tally_membership_is_lost(l->membership, l->watched)) return;
+        watch_next(l);
+        ended = l->watched != l->channel->me && has_ended(l);
     }
 }
 
-/* Who was asleep itself has not listened. */
-static void listen_for(tally_lifeline *l, double since)
+static void receive_messages(tally_lifeline *l)
 {
-    int before = neighbour_of(l, -1);
-    double time = now();
+    tally_datagram d;
 
-    if (before != l->before || time - since > l->patience / 2) l->heard = time;
-    l->before = before;
-    if (before != l->me && time - l->heard > l->patience) lose(l, before);
+    while (tally_datagrams_receive(l->channel, &d))
+        tally_membership_receive(l->membership, d.from, d.payload, d.bytes, now());
 }
 
-/* Signs go by the clock: one for each that is heard would race round and round. */
-static void *watch(void *context)
+/* Returns 0 or an errno. */
+static int wait_until(const tally_lifeline *l, double due, struct pollfd *events)
+{
+    int milliseconds = (int)ceil(1000 * fmin(fmax(due - now(), 0), 3600));
+
+    events[SHUTDOWN] = (struct pollfd){.fd = l->shutdown[0], .events = POLLIN};
+    events[SOCKET] = (struct pollfd){.fd = l->channel->socket.fd, .events = POLLIN};
+    events[PIDFD] = (struct pollfd){.fd = l->pidfd, .events = POLLIN};
+    if (poll(events, DESCRIPTORS, milliseconds) < 0 && errno != EINTR) return errno;
+    for (int k = 0; k < DESCRIPTORS; k++)
+        if (events[k].revents & POLLNVAL) return EBADF;
+    return 0;
+}
+
+static void *detect(void *context)
 {
     tally_lifeline *l = context;
-    int count = 2 + l->size;
+    struct pollfd events[DESCRIPTORS];
+    char message[128];
+    int error = 0;
 
-    for (double since = now(), due = since;; since = now()) {
-        if (since >= due) {
-            tell(l, neighbour_of(l, 1));
-            due = since + fmin(l->patience / 5, 3600);
-        }
-        int pause = (int)(1000 * (due - since)) + 1;
-
-        if (poll(l->watched, (nfds_t)count, pause) < 0 && errno != EINTR) return NULL;
-        if (l->watched[0].revents) return NULL;
-        if (l->watched[1].revents) hear(l);
-        for (int p = 0; p < l->size; p++)
-            if (l->watched[2 + p].fd >= 0 && l->watched[2 + p].revents) lose(l, p);
-        listen_for(l, since);
+    watch_next(l);
+    for (bool ended = has_ended(l); !error;) {
+        check_machine(l, ended);
+        double due = tally_membership_tick(l->membership, now());
+        if (isinf(due)) return NULL; /* the protocol has stopped this process */
+        error = wait_until(l, due, events);
+        if (events[SHUTDOWN].revents & POLLHUP) return NULL;
+        if (!error) receive_messages(l);
+        ended = l->pidfd >= 0 ? events[PIDFD].revents != 0 : has_ended(l);
     }
+    snprintf(message, sizeof message, "the failure detector has failed: poll: %s",
+             strerror(error));
+    report_stop(l, TALLY_NETWORK, message);
+    return NULL;
 }
 
-static void introduce(tally_lifeline *l, relative *mine)
-{
-    struct stat space;
-    tally_place place;
+/* ---- start and end ---- */
 
-    l->watched[1] = (struct pollfd){.fd = tally_ear_open(&mine->ear), .events = POLLIN};
-    mine->pid = (int32_t)getpid();
-    tally_topology_place(&place);
-    if (stat("/proc/self/ns/pid", &space) == 0)
-        mine->machine = place.machine ^ (uint64_t)space.st_ino;
-    if (getrandom(&mine->nonce, sizeof mine->nonce, GRND_NONBLOCK) < 0)
-        mine->nonce = (uint64_t)(1e9 * now());
+/* Two hosts may be namespaces of one kernel, or clones of a virtual machine that only
+ * have the same boot id.  A clone's process would seem to have ended. */
+static void forget_clones(tally_lifeline *l)
+{
+    for (int p = 0; p < l->channel->size; p++)
+        if (is_visible(l, p) && !shares_host(l, p) &&
+            tally_process_look(&l->processes[p]) == TALLY_PROCESS_ENDED)
+            l->processes[p].space = 0;
 }
 
-static tally_status start(tally_lifeline *l)
+tally_status tally_lifeline_start(tally_lifeline **made, tally_datagrams *channel,
+                                  tally_process *processes,
+                                  const tally_lifeline_terms *terms)
 {
-    int bell[2];
+    tally_lifeline *l = *made = calloc(1, sizeof *l);
 
-    if (pipe2(bell, O_CLOEXEC | O_NONBLOCK) != 0)
-        return TALLY_FAIL(MEMORY, "no pipe to watch processes: %s", strerror(errno));
-    l->watched[0] = (struct pollfd){.fd = bell[0], .events = POLLIN};
-    l->bell = bell[1];
-    for (int p = 0; p < l->size; p++)
-        if (p != l->me && l->all[p].machine == l->all[l->me].machine)
-            l->watched[2 + p] = (struct pollfd){
-                .fd = (int)syscall(SYS_pidfd_open, l->all[p].pid, 0), .events = POLLIN};
-    l->before = l->me; /* whoever it is has not been heard yet */
-    l->mine = (sign){.nonce = l->all[0].nonce, .from = l->me};
-    int code = tally_thread_start(&l->thread, NULL, watch, l);
-    if (!code) return TALLY_OK;
-    close(l->bell);
-    l->bell = -1;
-    return TALLY_FAIL(MEMORY, "no thread to watch processes: %s", strerror(code));
-}
-
-tally_status tally_lifeline_open(tally_lifeline **made, tally_comm *c, double patience,
-                                 void (*lost)(void *context, int process),
-                                 void *context)
-{
-    tally_lifeline *l = calloc(1, sizeof *l);
-    size_t size = (size_t)c->size;
-    relative mine = {.pid = 0};
-
-    *made = l;
-    if (l) {
-        *l = (tally_lifeline){.me = c->rank,
-                              .size = c->size,
-                              .patience = patience,
-                              .lost = lost,
-                              .context = context,
-                              .bell = -1,
-                              .all = calloc(size, sizeof *l->all),
-                              .gone = calloc(size, sizeof *l->gone),
-                              .watched = calloc(size + 2, sizeof *l->watched)};
-        for (size_t i = 0; l->watched && i < size + 2; i++)
-            l->watched[i].fd = -1;
+    if (!l) {
+        tally_datagrams_close(channel);
+        free(processes);
+        return TALLY_FAIL(MEMORY, "no memory for the failure detector");
     }
-    bool fits = l && l->all && l->gone && l->watched;
+    *l = (tally_lifeline){
+        .terms = *terms,
+        .channel = channel,
+        .processes = processes,
+        .watched = channel->me,
+        .pidfd = -1,
+        .shutdown = {-1, -1}
+    };
+    forget_clones(l);
+    const tally_membership_terms protocol = {channel->me, channel->size, terms->timeout,
+                                             &membership_ops, l};
+    TALLY_TRY(tally_membership_open(&l->membership, &protocol, now()));
+    int error = pipe2(l->shutdown, O_CLOEXEC) != 0
+                    ? errno
+                    : tally_thread_start(&l->thread, NULL, detect, l);
+    if (error)
+        return TALLY_FAIL(MEMORY, "cannot start the failure detector: %s",
+                          strerror(error));
+    l->running = true;
+    return TALLY_OK;
+}
+
+static tally_status check_paths(tally_datagrams *channel, tally_comm *c)
+{
+    char message[TALLY_SENTENCE_MOST];
+    tally_status status = tally_reachability_check(channel, c);
+
+    if (status != TALLY_NETWORK || !tally_error_agreed()) return status;
+    snprintf(message, sizeof message,
+             "%.400s, and --guard needs them for its heartbeats: allow a range of UDP "
+             "ports in the firewall and set " TALLY_UDP_PORTS "=FIRST-LAST, or leave "
+             "--guard out",
+             tally_error_sentence());
+    return tally_error_adopt(status, message);
+}
+
+tally_status tally_lifeline_open(tally_lifeline **l, tally_comm *c,
+                                 const tally_lifeline_terms *terms)
+{
+    const tally_process self = tally_process_self();
+    tally_process *processes = calloc((size_t)c->size, sizeof *processes);
+    tally_datagrams *channel = NULL;
     tally_status status = tally_agree(
-        c, fits ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %d processes", c->size));
-    if (status || !fits) return status;
-    introduce(l, &mine);
-    TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, l->all));
-    return tally_agree(c, start(l));
+        c, processes ? TALLY_OK
+                     : TALLY_FAIL(MEMORY, "no memory for %d processes", c->size));
+
+    *l = NULL;
+    if (!status) status = tally_datagrams_open(&channel, c);
+    if (!status) status = check_paths(channel, c);
+    if (!status) status = tally_gather_all(c, &self, sizeof self, processes);
+    if (!status && processes)
+        return tally_agree(c, tally_lifeline_start(l, channel, processes, terms));
+    tally_datagrams_close(channel);
+    free(processes);
+    return status;
 }
 
 void tally_lifeline_close(tally_lifeline *l)
 {
     if (!l) return;
-    if (l->bell >= 0) {
-        close(l->bell);
-        pthread_join(l->thread, NULL);
-    }
-    for (int i = 0; l->watched && i < l->size + 2; i++)
-        if (l->watched[i].fd >= 0) close(l->watched[i].fd);
-    free(l->watched);
-    free(l->gone);
-    free(l->all);
+    if (l->shutdown[1] >= 0) close(l->shutdown[1]);
+    if (l->running) pthread_join(l->thread, NULL);
+    if (l->shutdown[0] >= 0) close(l->shutdown[0]);
+    if (l->pidfd >= 0) close(l->pidfd);
+    tally_membership_close(l->membership);
+    tally_datagrams_close(l->channel);
+    free(l->processes);
     free(l);
 }

@@ -14,12 +14,15 @@
 
 #include "comm/survivors.h"
 
+#include "comm/library.h"
 #include "comm/wire.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 enum {
     RANKS_MOST = 4096,
@@ -30,6 +33,7 @@ enum {
 static const double grace = 0.2; /* seconds for the last words of one that is gone */
 
 typedef struct report {
+    uint8_t alive[RANKS_MOST / 8]; /* the processes that its sender is meeting */
     uint64_t steps[TALLY_VAULT_STEPS];
     uint8_t has[TALLY_VAULT_STEPS][RANKS_MOST / 8]; /* deposits of ranks */
 } report;
@@ -49,6 +53,8 @@ int tally_survivors_place(const tally_survivors *s, int rank)
 static void write_report(const tally_survivors *s, report *r)
 {
     memset(r, 0, sizeof *r);
+    for (int p = 0; p < s->count; p++)
+        r->alive[s->alive[p] / 8] |= (uint8_t)(1 << s->alive[p] % 8);
     tally_vault_steps(&s->vault, r->steps);
     for (int k = 0; k < TALLY_VAULT_STEPS; k++)
         for (int rank = 0; rank < s->ranks && r->steps[k]; rank++)
@@ -244,6 +250,24 @@ static void *take_for_good(size_t size)
     return fresh + 1;
 }
 
+static bool have_same_members(const tally_survivors *s, const report *all)
+{
+    for (int p = 0; p < s->count; p++)
+        if (memcmp(all[p].alive, all[s->me].alive, sizeof all->alive) != 0)
+            return false;
+    return true;
+}
+
+/* Another process knows of as many losses but of other ones, which the failure detector
+ * is about to report here too. */
+static void await_loss(tally_survivors *s)
+{
+    static const struct timespec pause = {.tv_nsec = 1000000};
+
+    while (count_losses(s) == s->epoch)
+        nanosleep(&pause, NULL);
+}
+
 static tally_status meet(tally_survivors *s, bool again, bool *broken)
 {
     size_t count = (size_t)s->count;
@@ -252,6 +276,10 @@ static tally_status meet(tally_survivors *s, bool again, bool *broken)
 
     if (!all || !r) return TALLY_FAIL(MEMORY, "no memory for %d processes", s->count);
     TALLY_TRY(exchange_reports(s, &all[count], all, r, broken));
+    if (!*broken && !have_same_members(s, all)) {
+        await_loss(s);
+        *broken = true;
+    }
     if (*broken) return TALLY_OK;
     s->step = again ? choose_step(s, all) : 0;
     return again ? move_deposits(s, all, broken) : TALLY_OK;
@@ -267,6 +295,7 @@ tally_status tally_survivors_meet(tally_survivors *s, bool *again)
         broken = false;
         count_the_living(s);
         *again = s->epoch != before;
+        TALLY_TRY(tally_wire_check_tags(s->epoch, s->max_tag));
         TALLY_TRY(meet(s, *again, &broken));
     }
     if (*again) tally_vault_keep_only(&s->vault, s->step);
@@ -284,6 +313,17 @@ static void lose(void *context, int process)
     if (s->losses++ == s->epoch) s->since = tally_now(s->below);
     if (s->end) s->end(s->context, process);
     pthread_mutex_unlock(&s->lock);
+}
+
+/* Nothing is flushed or closed: the run folder may belong to other processes by now.
+ * launch/run recognizes the message. */
+static void stop(void *context, tally_status status, const char *message)
+{
+    const tally_survivors *s = context;
+
+    dprintf(STDERR_FILENO, "tally: process %d ends (--guard): %s\n", s->below->rank,
+            message);
+    _exit((int)status);
 }
 
 void tally_survivors_watch(tally_survivors *s, void (*end)(void *context, int process),
@@ -312,7 +352,14 @@ tally_status tally_survivors_open(tally_survivors *s, tally_comm *below, int ran
                    : TALLY_FAIL(MEMORY, "no memory for %d processes", below->size)));
     count_the_living(s);
     if (!guarded || below->size == 1) return TALLY_OK;
-    return tally_lifeline_open(&s->lifeline, below, patience, lose, s);
+    if (ranks > RANKS_MOST)
+        return tally_agree(
+            below,
+            TALLY_FAIL(OPTION, "--guard supports %d ranks, not %d", RANKS_MOST, ranks));
+    s->max_tag = tally_library_max_tag();
+    TALLY_TRY(tally_agree(below, tally_wire_check_tags(1, s->max_tag)));
+    const tally_lifeline_terms terms = {patience, lose, stop, s};
+    return tally_lifeline_open(&s->lifeline, below, &terms);
 }
 
 void tally_survivors_close(tally_survivors *s)

@@ -14,6 +14,7 @@ typedef struct tally_survivors {
     int *alive;        /* owned: processes that are left, ascending */
     int count, me;     /* how many; where this one is among them */
     int epoch;         /* losses that they have agreed on */
+    int max_tag;       /* that the comm below accepts */
     int told;          /* of which people have heard */
     uint64_t reached;  /* the last step that was done here */
     uint64_t step;     /* of the vault, from which ranks go on; 0: none */

@@ -11,8 +11,8 @@
  * Answers travel as datagrams (UDP, datagram.c) between threads: MPI may be the very
  * thing that hangs, lets one thread in at a time, and a rank that computes looks at it
  * seldom.  A rank whose process is stopped, dead, or cut off does not answer, which
- * says it.  Each datagram carries a number that the ranks drew together, so that
- * nobody else can ask or end a run.  Where no datagram passes a rank tells of itself.
+ * says it.  Datagrams are authenticated, so that nobody else can ask or end a run.
+ * Where no datagram passes a rank tells of itself.
  *
  * In between nothing is sent.  A step costs a rank a few locks that are free. */
 
@@ -26,10 +26,10 @@
 #include "base/thread.h"
 #include "comm/comm.h"
 #include "comm/datagram.h"
+#include "comm/process.h"
 #include "comm/progress.h"
 #include "comm/survey.h"
 #include "comm/trail.h"
-#include "num/topology.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -39,9 +39,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
-#include <sys/socket.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 enum {
@@ -63,18 +60,17 @@ typedef enum purpose { NOTHING, WARN, LEAVE, REPORT, LAST, END } purpose;
 typedef enum kind { ALARM, TAKEN, ASK, ANSWER, EXIT } kind;
 
 typedef struct neighbour { /* what a rank tells of itself at the start */
-    tally_ear ear;
-    int32_t pid;
-    uint64_t process_space, nonce; /* where pid is a number; rank 0's is everyone's */
+    tally_process process;
     char host[TALLY_HOST_NAME];
 } neighbour;
 
 typedef struct packet {
-    uint64_t nonce;
     uint32_t kind, purpose, survey;
-    int32_t from;
+    int32_t from;  /* filled in by the receiver */
     tally_row row; /* of an answer; others end before it */
 } packet;
+
+_Static_assert(sizeof(packet) <= TALLY_DATAGRAM_PAYLOAD, "an answer is one datagram");
 
 struct tally_watch {
     const tally_hooks *hooks; /* first: comm.h */
@@ -87,9 +83,9 @@ struct tally_watch {
 
     pthread_t thread;
     bool has_thread;
-    int socket, bell[2]; /* -1: none; a byte wakes the thread */
+    tally_datagrams *channel; /* owned; NULL: the system gives no socket */
+    int bell[2];              /* -1: none; a byte wakes the thread */
     atomic_bool leaving, asked, dying, has_spoken;
-    uint64_t nonce;
     neighbour *peers; /* owned */
 
     /* The thread's own. */
@@ -256,27 +252,26 @@ static void fill_row(tally_watch *w, tally_row *row)
 
 /* ---- datagrams ---- */
 
-/* What is lost is asked for again.  On its own host a rank is reached without leaving
- * it. */
+/* What is lost is asked for again. */
 static void post(tally_watch *w, int to, kind k, purpose why)
 {
-    const neighbour *p = &w->peers[to];
-
-    w->out.nonce = w->nonce;
     w->out.kind = k;
     w->out.purpose = why;
-    w->out.from = w->rank;
-    tally_ear_tell(w->socket, &p->ear, strcmp(p->host, w->peers[w->rank].host) == 0,
-                   &w->out, k == ANSWER ? sizeof w->out : offsetof(packet, row));
+    if (w->channel)
+        tally_datagrams_send(w->channel, to, &w->out,
+                             k == ANSWER ? sizeof w->out : offsetof(packet, row));
 }
 
 static bool receive(tally_watch *w)
 {
-    ssize_t bytes = recv(w->socket, &w->in, sizeof w->in, 0);
+    tally_datagram d;
 
-    return bytes >= (ssize_t)offsetof(packet, row) && w->in.nonce == w->nonce &&
-           w->in.from >= 0 && w->in.from < w->size &&
-           (w->in.kind != ANSWER || bytes == (ssize_t)sizeof w->in);
+    if (!tally_datagrams_receive(w->channel, &d) || d.bytes < offsetof(packet, row) ||
+        d.bytes > sizeof w->in)
+        return false;
+    memcpy(&w->in, d.payload, d.bytes);
+    w->in.from = d.from;
+    return w->in.kind != ANSWER || d.bytes == sizeof w->in;
 }
 
 static bool is_leaving(const tally_watch *w)
@@ -294,8 +289,8 @@ static bool must_hurry(const tally_watch *w)
 static bool await_packet(tally_watch *w, int milliseconds)
 {
     struct pollfd on[2] = {
-        {.fd = w->bell[0], .events = POLLIN},
-        {.fd = w->socket,  .events = POLLIN}
+        {.fd = w->bell[0],                              .events = POLLIN},
+        {.fd = w->channel ? w->channel->socket.fd : -1, .events = POLLIN}
     };
     char bytes[64];
 
@@ -373,28 +368,15 @@ static int take_answer(tally_watch *w, uint32_t survey)
     return more;
 }
 
-/* The state letter of a process of this machine; 0: there is none. */
-static char state_of(int32_t pid)
-{
-    char path[64], line[512], *after = NULL;
-
-    snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
-    FILE *file = fopen(path, "r");
-    if (!file) return 0;
-    if (fgets(line, sizeof line, file)) after = strrchr(line, ')');
-    fclose(file);
-    return after && after[1] ? after[2] : 0;
-}
-
 static tally_fate look_for(const tally_watch *w, int r)
 {
-    const neighbour *mine = &w->peers[w->rank], *theirs = &w->peers[r];
+    const tally_process *theirs = &w->peers[r].process;
 
-    if (!mine->process_space || theirs->process_space != mine->process_space)
+    if (!tally_process_is_visible(&w->peers[w->rank].process, theirs))
         return TALLY_UNKNOWN;
-    char state = state_of(theirs->pid);
-    if (state == 'T' || state == 't') return TALLY_STOPPED_SHORT;
-    return state == 0 || state == 'Z' || state == 'X' ? TALLY_GONE : TALLY_UNKNOWN;
+    tally_process_state state = tally_process_look(theirs);
+    if (state == TALLY_PROCESS_STOPPED) return TALLY_STOPPED_SHORT;
+    return state == TALLY_PROCESS_ENDED ? TALLY_GONE : TALLY_UNKNOWN;
 }
 
 /* Whether more may be learnt by waiting: of this machine's processes that do not answer
@@ -616,21 +598,16 @@ static void *watch(void *context)
 
 /* ---- start and end ---- */
 
-/* Without a socket this rank answers nobody, and is told of as silent. */
-static void introduce(tally_watch *w, neighbour *mine)
+/* A run does not depend on its diagnosis: without sockets each rank reports by itself. */
+static tally_status open_channel(tally_comm *c, tally_watch *w)
 {
-    struct stat space;
-    tally_place place;
+    tally_status status = tally_datagrams_open(&w->channel, c);
 
-    gethostname(mine->host, sizeof mine->host - 1);
-    mine->pid = (int32_t)getpid();
-    /* The first space of processes has the same number on every machine. */
-    tally_topology_place(&place);
-    if (stat("/proc/self/ns/pid", &space) == 0)
-        mine->process_space = place.machine ^ (uint64_t)space.st_ino;
-    if (getrandom(&mine->nonce, sizeof mine->nonce, GRND_NONBLOCK) < 0)
-        mine->nonce = (uint64_t)(1e9 * tally_trail_now());
-    w->socket = tally_ear_open(&mine->ear);
+    if (status != TALLY_NETWORK || !tally_error_agreed()) return status;
+    tally_datagrams_close(w->channel);
+    w->channel = NULL;
+    tally_error_clear();
+    return TALLY_OK;
 }
 
 /* Ranks that share a process say by themselves for whom they wait. */
@@ -642,21 +619,20 @@ static bool has_thread(const tally_comm *c)
 
 static tally_status meet(tally_comm *c, tally_watch *w)
 {
-    neighbour mine = {.pid = 0};
+    neighbour mine = {.process = tally_process_self()};
     tally_status status = TALLY_OK;
 
-    introduce(w, &mine);
+    gethostname(mine.host, sizeof mine.host - 1);
     w->peers = calloc((size_t)c->size, sizeof *w->peers);
     if (!w->peers) status = TALLY_FAIL(MEMORY, "no memory for %d ranks", c->size);
     status = tally_agree(c, status);
     if (!status) status = tally_gather_all(c, &mine, sizeof mine, w->peers);
-    if (!status) w->nonce = w->peers[0].nonce;
-    return status;
+    return status ? status : open_channel(c, w);
 }
 
 static void let_go(tally_watch *w)
 {
-    if (w->socket >= 0) close(w->socket);
+    tally_datagrams_close(w->channel);
     for (int k = 0; k < 2; k++)
         if (w->bell[k] >= 0) close(w->bell[k]);
     tally_trail_close(&w->trail);
@@ -703,7 +679,7 @@ tally_status tally_watch_open(tally_comm *c, const tally_watch_terms *terms)
     w->size = c->size;
     w->patience = c->patience;
     w->terms = *terms;
-    w->socket = w->bell[0] = w->bell[1] = -1;
+    w->bell[0] = w->bell[1] = -1;
     tally_trail_open(&w->trail);
     tally_status status = has_thread(c) ? start(c, w) : TALLY_OK;
     if (status) {

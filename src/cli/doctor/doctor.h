@@ -10,6 +10,7 @@
 
 #include "cli/places.h"
 #include "comm/nodes.h"
+#include "comm/udp.h"
 #include "run/binding.h"
 
 typedef enum doctor_level {
@@ -43,10 +44,19 @@ struct doctor {
     const char *folder; /* where a run would keep its files; NULL: nobody asks */
     cli_place *places;  /* owned: one a rank, as are bindings */
     tally_binding *bindings;
+
+    struct {
+        tally_port_range range;
+        char failure[512]; /* "": datagrams pass */
+    } udp;
+
     cli_table findings; /* rank 0's */
     const doctor_check *check;
     int count[DOCTOR_LEVELS]; /* of findings; rank 0's */
 };
+
+/* Fills in d->udp.  Call it before the watchdog is opened.  Collective. */
+tally_status doctor_probe_udp(doctor *d);
 
 /* A finding, in printf form, and what mends it: a command, an option; NULL when all is
  * well.  For judges. */
