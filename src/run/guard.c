@@ -10,13 +10,19 @@
 #include "run/guard.h"
 
 #include "base/file.h"
+#include "base/status.h"
 #include "comm/guarded.h"
 #include "run/arrays.h"
+#include "run/folder.h"
 #include "run/keep.h"
+#include "run/metrics.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
+
+enum { ATTEMPTS_PER_SECOND = 10 }; /* to lock the run folder after a loss */
 
 typedef struct head { /* what of a run is in no state */
     uint64_t step, steps, best_step;
@@ -33,6 +39,56 @@ void tally_guard_resume(tally_run *run)
     if (tally_path(path, "%s/manifest.json", out) == TALLY_OK &&
         tally_file_exists(path))
         run->resume = out;
+}
+
+/* A lost process that is only cut off or stopped may still write while it holds the lock.
+ * All ranks count attempts instead of reading clocks, so that they give up together. */
+static tally_status await_folder(tally_run *run, const char *path)
+{
+    static const struct timespec pause = {.tv_nsec = 1000000000 / ATTEMPTS_PER_SECOND};
+    double timeout = run->options->timeout;
+    char message[TALLY_SENTENCE_MOST];
+
+    snprintf(message, sizeof message, "a lost process still holds the lock of %.800s",
+             path);
+    for (uint64_t attempt = 0;; attempt++) {
+        tally_status status = tally_folder_open(&run->folder, run->crew, path, true);
+
+        if (status != TALLY_BUSY || !tally_error_agreed()) return status;
+        if (timeout > 0 && (double)attempt >= timeout * ATTEMPTS_PER_SECOND) break;
+        tally_error_clear();
+        if (attempt == ATTEMPTS_PER_SECOND) tally_keep_alarm(run, message, "waiting");
+        nanosleep(&pause, NULL);
+    }
+    return tally_agree(run->crew,
+                       TALLY_FAIL(BUSY,
+                                  "%s after %g s (--timeout): end that process, then "
+                                  "continue with --resume",
+                                  message, timeout));
+}
+
+/* Without file locks nothing shows that the lost process has ended.  A copy in the place
+ * of the metrics leaves it with a file that is no longer in the folder. */
+static tally_status detach_metrics(const char *folder)
+{
+    char path[TALLY_PATH_MOST], *text;
+    size_t bytes;
+
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", folder));
+    if (!tally_file_exists(path)) return TALLY_OK;
+    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &text, &bytes));
+    tally_status status = tally_file_replace(path, text, bytes);
+    free(text);
+    return status;
+}
+
+tally_status tally_guard_open_folder(tally_run *run, const char *path)
+{
+    if (!run->resume || !tally_guarded_again(run->comm))
+        return tally_folder_open(&run->folder, run->crew, path, run->resume != NULL);
+    TALLY_TRY(await_folder(run, path));
+    bool unlocked = run->comm->rank == 0 && tally_folder_is_unlocked(run->folder);
+    return tally_agree(run->crew, unlocked ? detach_metrics(path) : TALLY_OK);
 }
 
 static size_t size_of(const tally_arrays *a)
@@ -128,6 +184,8 @@ tally_status tally_guard_keep(tally_run *run, bool first)
     bool due = first || run->step % every < (run->joined ? run->joined : 1);
     if (!due || run->step == run->steps || tally_guarded_alone(run->comm))
         return TALLY_OK;
+    /* Steps up to a snapshot are not repeated, so their metrics must outlive this process. */
+    TALLY_TRY(tally_metrics_flush(run->metrics));
     TALLY_TRY(tally_keep_collect(run, parts, &what));
     if (tally_guarded_leads(run->comm)) TALLY_TRY(keep_common(run, &what));
     return keep_own(run, &what);

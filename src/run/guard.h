@@ -8,6 +8,10 @@
 /* After a loss: a run that has a folder goes on in it.  Before anything is opened. */
 void tally_guard_resume(tally_run *run);
 
+/* Opens run->folder.  After a loss it waits, for --timeout seconds at most, until the lost
+ * process has released the folder's lock.  Collective. */
+tally_status tally_guard_open_folder(tally_run *run, const char *path);
+
 /* Every so many steps (--guard), and before the first one: keeps what a checkpoint would
  * hold.  Collective. */
 tally_status tally_guard_keep(tally_run *run, bool first);

@@ -7,6 +7,7 @@
 #include "run/keep.h"
 
 #include "base/status.h"
+#include "comm/guarded.h"
 #include "comm/trace.h"
 #include "learner/household.h"
 #include "learner/learner.h"
@@ -34,6 +35,8 @@ static void say(const tally_run *run, const char *format, ...)
     va_list arguments;
 
     if (!run->observer.said || run->comm->rank != 0) return;
+    /* After a loss a snapshot may be newer than the checkpoint: guard.c reports the step. */
+    if (tally_guarded_again(run->comm)) return;
     va_start(arguments, format);
     vsnprintf(sentence, sizeof sentence, format, arguments);
     va_end(arguments);

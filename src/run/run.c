@@ -331,7 +331,7 @@ static tally_status open_folder(tally_run *run, const char *path)
     char metrics[4096];
 
     snprintf(metrics, sizeof metrics, "%s/metrics.jsonl", path);
-    TALLY_TRY(tally_folder_open(&run->folder, run->crew, path, run->resume != NULL));
+    TALLY_TRY(tally_guard_open_folder(run, path));
     tally_tell_of_missing_locks(run, path);
     if (run->resume) TALLY_TRY(tally_keep_resume(run));
     TALLY_TRY(tally_guard_recall(run));
