@@ -245,11 +245,19 @@ static tally_status host(tally_comm *below, void *context)
     return met ? met : status;
 }
 
-/* Open MPI lets a receiver read its sender's memory, and ends all when that is gone. */
+/* Open MPI ends all processes when a receiver reads the memory of a sender that is gone,
+ * and version 5 also when a TCP connection breaks.  Each version ignores the settings of
+ * the other. */
+static void survive_in_open_mpi(void)
+{
+    tally_setting_default("btl_vader_single_copy_mechanism", "none"); /* 4 */
+    tally_setting_exclude("smsc", "cma,knem,xpmem");                  /* 5 */
+    tally_setting_default("mpi_ft_enable", "1");                      /* 5 */
+}
+
 tally_status tally_hosted_run(tally_hosting *terms)
 {
-    if (terms->options->guard)
-        tally_setting_default("btl_vader_single_copy_mechanism", "none");
+    if (terms->options->guard) survive_in_open_mpi();
     return tally_launch("auto", host, terms);
 }
 

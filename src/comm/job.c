@@ -123,7 +123,8 @@ static tally_status check_level(int level)
 }
 
 /* Started so that a rank's death does not end the others: one may die at any time, also
- * after its last word, and MPI_Finalize would wait for it. */
+ * after its last word, and MPI_Finalize would wait for it.  Open MPI 5 does not set the
+ * variable; under mpirun --with-ft ulfm its MPI_Finalize does not wait for the dead. */
 static bool may_lose_ranks(void)
 {
     const char *recovers = getenv("OMPI_MCA_orte_enable_recovery");
@@ -145,7 +146,7 @@ static tally_status meet(tally_comm *c, MPI_Comm all, mpi_seat *s)
 static tally_status enter(const mpi_options *options, bool ours, tally_body body,
                           void *context, bool *alone)
 {
-    mpi_seat s = {.comm = MPI_COMM_NULL, .node = MPI_COMM_NULL};
+    mpi_seat s = {.comm = MPI_COMM_NULL, .node = MPI_COMM_NULL, .hides_failures = ours};
     tally_comm c = {.ops = &tally_comm_mpi, .options = options};
     double most = ours ? options->start : 0;
     tally_alarm *a;

@@ -17,6 +17,10 @@
 #include "comm/library.h"
 #include "comm/smpi.h"
 
+#ifdef OPEN_MPI
+#    include <mpi-ext.h>
+#endif
+
 #include <limits.h>
 #include <math.h>
 #include <sched.h>
@@ -99,6 +103,41 @@ static void put(tally_request *r, MPI_Request request)
 {
     memcpy(r->room, &request, sizeof request);
 }
+
+/* ---- failed processes ---- */
+
+/* Open MPI 5 survives a broken connection only with its fault tolerance (ULFM) on, and
+ * then fails the requests that involve a dead process.  Tally's failure detectors decide
+ * who is lost, so such a request stays pending, as under Open MPI 4: a receive that
+ * nothing matches takes its place.  Returns whether `code` was such a failure. */
+#ifdef OMPI_HAVE_MPI_EXT_FTMPI
+static bool keep_pending(const tally_comm *c, int code, MPI_Request *request)
+{
+    enum { UNUSED_TAG = 32767 };
+
+    const seat *s = c->inner;
+    int kind = MPI_SUCCESS, count;
+
+    if (code == MPI_SUCCESS || !s->hides_failures) return false;
+    MPI_Error_class(code, &kind);
+    if (kind != MPIX_ERR_PROC_FAILED && kind != MPIX_ERR_PROC_FAILED_PENDING)
+        return false;
+    /* Until then each receive from any source fails again. */
+    MPIX_Comm_ack_failed(s->comm, c->size, &count);
+    if (kind == MPIX_ERR_PROC_FAILED_PENDING) return true;
+    if (*request != MPI_REQUEST_NULL) MPI_Request_free(request);
+    return MPI_Irecv(NULL, 0, MPI_BYTE, c->rank, UNUSED_TAG, s->comm, request) ==
+           MPI_SUCCESS;
+}
+#else
+static bool keep_pending(const tally_comm *c, int code, MPI_Request *request)
+{
+    (void)c;
+    (void)code;
+    (void)request;
+    return false;
+}
+#endif
 
 /* ---- messages ---- */
 
@@ -194,8 +233,11 @@ static tally_status test(tally_comm *c, tally_request *r, bool *done, tally_note
     int flag = 0;
     int code = MPI_Test(&request, &flag, &status);
 
-    (void)c;
     *done = flag || code != MPI_SUCCESS;
+    if (keep_pending(c, code, &request)) {
+        put(r, request);
+        *done = false;
+    }
     if (!*done) return TALLY_OK;
     return finish(r, request, code, &status, note);
 }
@@ -257,6 +299,10 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
     for (unsigned rounds = 0;; rounds++) {
         int code = look(c, n, waits, &index, &idle, &status);
 
+        if (index != MPI_UNDEFINED && keep_pending(c, code, &tested[index])) {
+            put(r[index], tested[index]);
+            continue;
+        }
         if (index != MPI_UNDEFINED)
             return finish(r[*which = index], tested[index], code, &status, note);
         if (code != MPI_SUCCESS) return mpi_failed(code, "waiting for messages");
@@ -383,7 +429,9 @@ static tally_status split(tally_comm *c, int color, int key, tally_comm **sub)
         free(s);
         return TALLY_FAIL(MEMORY, "no memory for a comm");
     }
-    *s = (seat){.comm = MPI_COMM_NULL, .node = MPI_COMM_NULL};
+    *s = (seat){.comm = MPI_COMM_NULL,
+                .node = MPI_COMM_NULL,
+                .hides_failures = ((const seat *)c->inner)->hides_failures};
     *made = (tally_comm){.ops = c->ops, .options = c->options};
     int code = MPI_Comm_split(comm_of(c), color, key, &s->comm);
     if (code != MPI_SUCCESS)

@@ -25,6 +25,7 @@ typedef struct mpi_seat {
                                    ranks */
     MPI_Request *tested; /* owned: what a wait tests together */
     size_t tested_room;
+    bool hides_failures; /* a message to or from a dead process stays pending */
 } mpi_seat;
 
 tally_status mpi_failed(int code, const char *what);
