@@ -86,7 +86,7 @@ endif()
 tally_test(comm comm/comm.c comm/launcher.c comm/settings.c comm/self.c comm/sim.c comm/sum.c
   comm/choice.c comm/sharded.c comm/alltoall.c comm/task.c comm/nodes.c
   comm/slice.c comm/vault.c comm/trail.c comm/trace.c comm/survey.c comm/datagram.c
-  comm/lifeline.c IN double nompi)
+  comm/lifeline.c comm/membership.c IN double nompi)
 tally_test(comm_conformance comm/conformance.c comm/cases.c IN double)
 add_executable(mpi_cases mpi/main.c comm/cases.c)
 tally_test_options(mpi_cases)
@@ -266,7 +266,7 @@ tally_program_test(doctor IN nompi)
 foreach(name bench report-page learns admm tune growth)
   tally_program_test(${name} SECONDS 50)
 endforeach()
-foreach(name hosts ledger nodes slurm ssh faults)
+foreach(name hosts partition ledger nodes slurm ssh faults)
   tally_program_test(${name} SECONDS 40 NEEDS mpi_cases)
 endforeach()
 if(TARGET test_pictures)

@@ -69,6 +69,8 @@ ranks=$((cores < 2 ? 1 : 2))
 MPIEXEC=$launcher examine 0 "$top/launch/run" -n $ranks "$TALLY" doctor --json
 grep -q "\"ranks\":$ranks,.*\"wrong\":0," "$work/out" || fail "a good launch: $(cat "$work/out")"
 
+TALLY_UDP_PORTS=9-8 expect 2 "TALLY_UDP_PORTS=9-8 is not a port range" ranks 2 doctor
+
 # Another MPI's launcher: lonely copies, of which one speaks.
 other=$([ "$mpi" = MPICH ] && echo mpirun.openmpi || echo mpiexec.mpich)
 if command -v "$other" >/dev/null; then

@@ -2,6 +2,7 @@
 # Faults that are planted: each is named in one sentence, with the ranks concerned, and
 # the run ends.  bench/planted-faults has those that take longer.
 . "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/guard-lib.sh"
 
 run="train --data digits --model mlp:hidden=8 --batch 32 --steps 20 --threads 1 --quiet"
 launcher=${MPIEXEC%% *}
@@ -36,17 +37,14 @@ as_two "$work/copy" 2>"$work/err" || fail "a copy is another program: $(<"$work/
 
 # ---- ranks that stop, vanish or never come ----
 
-# begin: three ranks that would train for ever.
+# begin OPTIONS...: three ranks that would train for ever.
 begin() {
+    rm -f "$work/err"
     mark
     timeout 60 $MPIEXEC -n 3 "$TALLY" ${run/--steps 20 --threads 1 --quiet/} --threads 1 --steps 100000000 \
-        --patience 0.3 --timeout 1.5 >"$work/out" 2>"$work/err" &
+        --patience 0.3 "$@" >"$work/out" 2>"$work/err" &
     job=$!
-    for ((i = 0; i < 200; i++)); do
-        ! grep -q "^epoch" "$work/err" || break # signals have handlers by then
-        sleep 0.05
-    done
-    sleep 0.3
+    await logged "^epoch" # signals have handlers by then
 }
 
 # ends CODE WORDS...: the run has ended by itself, and has said all of them.
@@ -61,14 +59,14 @@ ends() {
     done
 }
 
-begin
+begin --timeout 3
 kill -STOP "$(rank_process 1)"
 kill -USR1 "$(rank_process 2)" # would end it, if rank 1 answered
 ends 6 "^tally: rank 1 does not answer (stopped); .*, step [0-9].*\"$" "warning: rank 1 does not answer (stopped)" "in \".*\"; the run ends" "    1 .*no answer: stopped" "    2 .*waits"
 
 begin
 kill -USR2 "$(rank_process 2)"
-sleep 1
+await logged "    2 .*, step "
 kill -USR1 "$(rank_process 0)"
 ends 75 "    0 .*, step " "    1 .*, step " "    2 .*, step "
 
@@ -85,16 +83,10 @@ END
 mark
 timeout 60 $MPIEXEC -n 2 bash "$work/late" "$TALLY" $run 2>"$work/err" &
 job=$!
-for ((i = 0; i < 200; i++)); do
-    first=$(rank_process 0)
-    [ -n "$first" ] && catches "$first" 12 && break
-    sleep 0.05
-done
+can_report() { first=$(rank_process 0) && catches "$first" 12; }
+await can_report
 kill -USR2 "$first"
-for ((i = 0; i < 100; i++)); do
-    ! grep -q "rank 0 on .* sets up its run" "$work/err" || break
-    sleep 0.05
-done
+await logged "rank 0 on .* sets up its run"
 touch "$work/late.go"
 ends 0 "rank 0 on .* sets up its run"
 
@@ -103,12 +95,8 @@ awk 'BEGIN { for (i = 0; i < 800000; i++) print i % 2 ",0.5,0.25,0.125,0.5,0.25,
 mark
 timeout 60 $MPIEXEC -n 2 "$TALLY" $run --data "csv:train=$work/rows.csv,label=1,header=false" --timeout 2 2>"$work/err" &
 job=$!
-has_read() { awk '/^rchar/ { exit !($2 > 1e7) }' "/proc/$1/io"; }
-for ((i = 0; i < 500; i++)); do
-    reader=$(rank_process 0)
-    [ -n "$reader" ] && has_read "$reader" && break
-    sleep 0.01
-done
+has_read() { reader=${reader:-$(rank_process 0)} && awk '/^rchar/ { exit !($2 > 1e7) }' "/proc/$reader/io"; }
+await has_read
 kill -STOP "$reader"
 ends 6 "rank 1: heard nothing from rank 0 for 2 s"
 

@@ -2,9 +2,10 @@
 # Between hosts: every announced byte crosses the links, and nothing else to speak of; the
 # weights are those of one host.  Where namespaces cannot be made it is skipped (77).
 . "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/guard-lib.sh"
 
 cluster=$(dirname "$0")/../../launch/cluster
-export CLUSTER=t$$ CLUSTER_OWNER=$$
+export CLUSTER=${CLUSTER:-t$$} CLUSTER_OWNER=$$
 
 skip() {
     echo "SKIPPED: $*"
@@ -14,17 +15,13 @@ skip() {
 [[ $MPIEXEC == *mpirun* || $MPIEXEC == *mpiexec* ]] || skip "there is no mpirun"
 mpirun --version 2>/dev/null | grep -q "Open MPI" || skip "launch/cluster knows Open MPI's mpirun"
 why=$("$cluster" can 2>&1) || skip "$why"
+"$cluster" up 4 || exit 1
 trap '"$cluster" down; rm -rf "$work"' EXIT
-"$cluster" up 4 || fail "no cluster"
 
 # A cluster ends with its owner, who may be killed.
 (CLUSTER=k$$ bash -c 'CLUSTER_OWNER=$$ "$1" up 1 && kill -9 $$' _ "$cluster") 2>/dev/null
-for ((i = 0; i < 100; i++)); do
-    ip netns list | grep -q "^k$$-" || break
-    sleep 0.1
-done
+await test ! -e "/tmp/cluster-k$$"
 ! ip netns list | grep "^k$$-" || fail "a cluster is left though its owner was killed"
-[ ! -e "/tmp/cluster-k$$" ] || fail "a cluster's folder is left though its owner was killed"
 "$cluster" bytes >/dev/null || fail "another one went with it"
 CLUSTER=k$$ CLUSTER_OWNER=nobody "$cluster" up 1 2>"$work/err" && fail "a cluster that nobody owns"
 grep -q "CLUSTER_OWNER=nobody is no process" "$work/err" || fail "of its owner: $(<"$work/err")"
@@ -80,36 +77,28 @@ process() {
 }
 
 # A rank that is stopped is told of while it lasts, by the one that waits for it.
-"$cluster" mpirun -n 4 "$TALLY" train ${wide/--quiet/} --steps 1000000 --patience 0.2 \
+rm -f "$work/err"
+timeout 100 "$cluster" mpirun -n 4 "$TALLY" train ${wide/--quiet/} --steps 1000000 --patience 0.2 \
     --exchange allreduce:algorithm=ring >"$work/out" 2>"$work/err" &
-for ((i = 0; i < 100; i++)); do
-    sleep 0.1
-    stopped=$(process tally 3)
-    [ -z "$stopped" ] || break
-done
-sleep 1
+await logged "^epoch"
+stopped=$(process tally 3)
 kill -STOP "$stopped"
-sleep 1
-grep -q "rank 2 on $CLUSTER-3 does not answer" "$work/err" || fail "nobody tells of rank 2: $(<"$work/err")"
+await logged "rank 2 on $CLUSTER-3 does not answer"
 kill -CONT "$stopped"
-sleep 0.3
-kill -USR1 "$(process mpirun 1)"
+kill -USR1 "$(process tally 1)"
 wait $!
-[ $? -eq 75 ] || fail "a run that was stopped and went on: exit $?, $(tail -c 300 "$work/err")"
+code=$?
+[ $code -eq 75 ] || fail "a run that was stopped and went on: exit $code, $(tail -c 300 "$work/err")"
 
 # The process of another host is killed: the others take its ranks over.
-guarded="--data digits --model mlp:hidden=24 --batch 8 --steps 150 --threads 1 --json --exchange gather --codec topk"
-whole=$("$TALLY" train $guarded --quiet --comm sim:ranks=6 | field final_weights_xxh3)
 rm -f "$work/err"
-timeout 100 "$cluster" mpirun --enable-recovery -n 3 "$TALLY" train $guarded --ranks 6 --guard 10 \
-    --trainer.nap 5e-3 >"$work/out" 2>"$work/err" &
-for _ in $(seq 200); do grep -qs "^model" "$work/err" && break; sleep 0.05; done
-sleep 0.3
+timeout 100 "$cluster" mpirun $recovery -n 3 "$TALLY" train $training $endless >"$work/out" 2>"$work/err" &
+await has_trained 25
 kill -9 "$(process tally 3)"
+await logged "2 of 3 processes are left"
+kill -USR1 "$(process tally 1)"
 wait $!
-grep -q "2 of 3 processes are left" "$work/err" || fail "nothing said of host 3: $(<"$work/err")"
-[ -n "$whole" ] && [ "$(field final_weights_xxh3 <"$work/out")" = "$whole" ] ||
-    fail "other weights without the process of host 3: $(tail -n 5 "$work/err")"
+check_run "without the process of host 3"
 
 # Hosts for one command end with it, and its code is theirs.
 CLUSTER=w$$ "$cluster" with 2 none -n 2 "$TALLY" train $wide --steps 1 >"$work/out" || fail "with 2 hosts: exit $?"
@@ -128,5 +117,6 @@ timeout 60 "$cluster" mpirun -n 3 "$TALLY" doctor --out "$work/runs" >"$work/out
 [ $? -eq 8 ] || fail "a slow link: $(cat "$work/out" "$work/err")"
 grep -q "^wrong  *links .*; so do all links of $CLUSTER-3" "$work/out" || fail "a slow link: $(cat "$work/out")"
 grep -A 1 "^wrong  *links" "$work/out" | grep -q -- "-> leave $CLUSTER-3 out" || fail "its fix: $(cat "$work/out")"
+grep -q "^ok  *udp " "$work/out" || fail "datagrams between hosts: $(cat "$work/out")"
 grep -q "^ok  *folder .*shared by all hosts" "$work/out" || fail "a folder of all hosts: $(cat "$work/out")"
 finish

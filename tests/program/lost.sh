@@ -2,41 +2,55 @@
 # Processes that are killed: the others take over their ranks, and end with the weights of the
 # undisturbed run.
 . "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/guard-lib.sh"
 
 case $MPIEXEC in
 *mpiexec.mpich* | "") exit 77 ;; # which end all ranks with one
 esac
 
-run="--data digits --model mlp:hidden=24 --batch 8 --steps 150 --seed 3 --threads 1 --json --guard 10"
-run="$run --exchange gather --codec topk --trainer.nap 5e-3"
-whole=$("$TALLY" train $run --guard 0 --quiet --comm sim:ranks=6 | field final_weights_xxh3)
-
-lose() { # SECONDS "PROCESSES" OPTIONS
-    local pids=() launcher hash
-    rm -f "$work/err"
+start() { # OPTIONS...
+    rm -rf "$work/err" "$work/run"
     mark
-    timeout 100 $MPIEXEC --enable-recovery -n 3 "$TALLY" train $run --ranks 6 $3 \
-        >"$work/out" 2>"$work/err" </dev/null &
+    MPIEXEC=${MPIEXEC%% *} timeout 100 "$TALLY" launch -n 3 --oversubscribe --bind-to none \
+        train $training "$@" >"$work/out" 2>"$work/err" </dev/null &
     launcher=$!
-    for _ in $(seq 200); do grep -qs "^model" "$work/err" && break; sleep 0.05; done
-    sleep "$1"
-    for p in $2; do pids+=("$(rank_process "$p")"); done
-    kill -9 "${pids[@]}" || fail "no process $2 to kill: $(tail -n 3 "$work/err")"
-    wait "$launcher"
-    hash=$(field final_weights_xxh3 <"$work/out")
-    [ -n "$whole" ] && [ "$hash" = "$whole" ] ||
-        fail "without process $2: $hash, expected $whole: $(tail -n 5 "$work/err")"
-    grep -q "processes are left" "$work/err" || fail "nothing said of process $2: $(cat "$work/err")"
 }
 
-lose 0.3 2 ""
-lose 0.4 0 "--out $work/run --checkpoint-every 5"
-lose 0.2 "0 1" ""
+# lose SIGNAL "PROCESSES" SURVIVOR OPTIONS...
+lose() {
+    local pids=() what="SIG$1 to process $2" p
+    start $endless "${@:4}"
+    await has_trained 25
+    for p in $2; do pids+=("$(rank_process "$p")"); done
+    kill "-$1" "${pids[@]}" || fail "no process $2: $(tail -n 3 "$work/err")"
+    await logged "$((3 - ${#pids[@]})) of 3 processes are left"
+    kill -USR1 "$(rank_process "$3")"
+    wait "$launcher"
+    local code=$?
+    [ "$code" = 75 ] || fail "$what: exit $code, expected 75: $(tail -n 5 "$work/err")"
+    check_run "$what"
+    ! grep -E "starting from step|resumed from" "$work/err" || fail "$what: two steps are reported"
+}
 
-# Long blocks of a ring are under way, which the wire does not copy.
-run="$run --exchange allreduce --codec fp32 --model mlp:hidden=1024"
-whole=$("$TALLY" train $run --guard 0 --trainer.nap 0 --quiet --comm sim:ranks=6 | field final_weights_xxh3)
-lose 0.3 1 ""
+lose KILL 0 1
+! logged "from step 0" || fail "the snapshot was not used: $(<"$work/err")"
+lose KILL 0 2 --checkpoint-every 5
+lose KILL "0 1" 2 # confirmed deaths need no quorum
+lose STOP 0 1 --patience 1
 
-expect 2 "leave --guard out" "$TALLY" train $run --comm sim:ranks=6
+# To the end, without a run folder, with long blocks of a ring under way, which the wire does not
+# copy.  The naps leave at least a second for the kill.
+training+=" --exchange allreduce --codec fp32 --model mlp:hidden=1024 --steps 130 --json"
+whole=$("$TALLY" train $training --quiet --comm sim:ranks=6 | field final_weights_xxh3)
+start --ranks 6 --guard 10 --trainer.nap 1e-2
+await logged "^model"
+victim=$(rank_process 1)
+await logged "^epoch"
+kill -KILL "$victim"
+wait "$launcher" || fail "without process 1: exit $?: $(tail -n 5 "$work/err")"
+logged "2 of 3 processes are left" || fail "nothing said of process 1: $(<"$work/err")"
+[ -n "$whole" ] && [ "$(field final_weights_xxh3 <"$work/out")" = "$whole" ] ||
+    fail "other weights without process 1: $(tail -n 5 "$work/err")"
+
+expect 2 "leave --guard out" "$TALLY" train $training --guard 10 --comm sim:ranks=6
 finish
