@@ -42,7 +42,7 @@ static void run_each(shapes *k, const int *sizes, size_t size_count,
 
 static void run_all(const char *spec)
 {
-    static const int sizes[] = {1, 2, 3, 5, 8, 13};
+    static const int few[] = {1, 2, 3, 5}, many[] = {8, 13};
     static const shape at[] = {
         {1,    0   },
         {7,    0   },
@@ -53,9 +53,11 @@ static void run_all(const char *spec)
         {1000, 128 },
         {4096, 1024}
     };
+    size_t count = sizeof at / sizeof *at;
 
-    run_each(&(shapes){spec, at, sizeof at / sizeof *at}, sizes,
-             sizeof sizes / sizeof *sizes, "false");
+    /* The reference costs ranks^2 x length, so many ranks do without the longest. */
+    run_each(&(shapes){spec, at, count}, few, sizeof few / sizeof *few, "false");
+    run_each(&(shapes){spec, at, count - 1}, many, sizeof many / sizeof *many, "false");
 }
 
 /* Who waits for whom depends on ranks and spans, not on lengths. */

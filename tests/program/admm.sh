@@ -47,7 +47,7 @@ for _ in $(seq 600); do
     sleep 0.02
 done
 kill -9 "$(pgrep -f "^[^ ]*tally train.*$work/killed" | tail -n 1)" 2>/dev/null
-wait $job 2>/dev/null
+reap $job "train.*$work/killed"
 grep -q final_weights "$work/out" && fail "the run was over before it was killed"
 same "whole and killed" "$whole" "$(hash_of 2 train --resume "$work/killed" --quiet --json)"
 expect 8 "resume with 2" ranks 3 train --resume "$work/killed"

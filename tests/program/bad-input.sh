@@ -35,7 +35,7 @@ expect 9 "holds a run" ranks 2 train --quiet --out "$work/run"
 expect 3 "$work/none" ranks 2 train --resume "$work/none"
 "$TALLY" train --data digits --epochs 100000 --quiet --out "$work/busy" 2>/dev/null &
 pid=$!
-for _ in $(seq 100); do [ -f "$work/busy/manifest.json" ] && break; sleep 0.1; done
+await test -f "$work/busy/manifest.json"
 expect 9 "$work/busy" ranks 2 train --resume "$work/busy" --quiet
 kill -9 $pid
 wait $pid 2>/dev/null

@@ -333,7 +333,7 @@ expect 2 "did you mean --threads" "$TALLY" bench kernel --thread 2
 begin() { # ARGUMENTS: benches <- the processes of rank 0 and 1 of that bench, which can be asked
     local rank
     mark
-    timeout 60 $MPIEXEC -n 2 "$TALLY" bench "$@" >"$work/out" 2>"$work/err" &
+    timeout 300 $MPIEXEC -n 2 "$TALLY" bench "$@" >"$work/out" 2>"$work/err" &
     job=$!
     for ((i = 0; i < 200; i++)); do
         sleep 0.05

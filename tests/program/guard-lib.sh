@@ -4,15 +4,6 @@
 # afterwards and compares its checkpoint with that of as many undisturbed steps.
 # shellcheck shell=bash disable=SC2154,SC2034
 
-# await COMMAND...: until the command succeeds; fails the test after a minute.
-await() {
-    local deadline=$((SECONDS + 60))
-    until "$@"; do
-        ((SECONDS < deadline)) || { fail "never happened: $*: $(tail -n 5 "$work"/err*)"; return 1; }
-        sleep 0.02
-    done
-}
-
 # logged WORDS: a process has written them to its standard error.
 logged() { grep -qs -- "$1" "$work"/err*; }
 

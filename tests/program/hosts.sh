@@ -7,11 +7,6 @@
 cluster=$(dirname "$0")/../../launch/cluster
 export CLUSTER=${CLUSTER:-t$$} CLUSTER_OWNER=$$
 
-skip() {
-    echo "SKIPPED: $*"
-    exit 77
-}
-
 [[ $MPIEXEC == *mpirun* || $MPIEXEC == *mpiexec* ]] || skip "there is no mpirun"
 mpirun --version 2>/dev/null | grep -q "Open MPI" || skip "launch/cluster knows Open MPI's mpirun"
 why=$("$cluster" can 2>&1) || skip "$why"

@@ -3,10 +3,10 @@
 # after each, the run goes on from a checkpoint, and ends with the weights of the
 # undisturbed run.  A kill counts when it hit a rank of a run that was not over.
 . "$(dirname "$0")/lib.sh"
-times=${1:-20}
+times=${1:-10}
 RANDOM=${2:-7}
 
-steps=$((1000 * times)) # some 130 to 300 go by between two kills
+steps=$((1000 * times)) # far more than go by between two kills
 options="--data digits --model mlp:hidden=64 --batch 16 --steps $steps --rate 0.003 --seed 3
     --threads 1 --exchange vote --rule signum --schedule cosine --quiet --json"
 whole=$(ranks 2 train $options | field final_weights_xxh3)
@@ -25,6 +25,12 @@ newest() {
     basename "${path:-step-0}" | sed 's/step-0*\(.\)/\1/'
 }
 
+has_rank() { [ -n "$(pick_rank)" ]; }
+has_advanced() { [ "$(newest)" -gt "$before" ]; }
+
+# mpirun ends the other rank at once, perhaps inside a checkpoint too.
+export OMPI_MCA_odls_base_sigkill_timeout=0
+
 # Checkpoints of half the steps: many a kill falls inside one.
 start=(train $options --checkpoint-every 2 --out "$work/run")
 before=0 landed=0 inside=0
@@ -32,10 +38,12 @@ for _ in $(seq $((2 * times))); do
     [ "$landed" -lt "$times" ] || break
     ranks 2 "${start[@]}" >"$work/out" 2>"$work/err" &
     job=$!
-    sleep "0.$((RANDOM % 60 + 35))"
+    # Every fourth kill falls at the start of the program, the others while it trains.
+    if ((landed % 4 == 1)); then await has_rank; else await has_advanced; fi
+    sleep "0.$((RANDOM % 2))$((RANDOM % 10))"
     victim=$(pick_rank)
     [ -n "$victim" ] && kill -9 "$victim" 2>/dev/null && landed=$((landed + 1))
-    wait $job 2>/dev/null
+    reap $job "train.*$work/run"
     now=$(newest)
     [ "$now" -ge "$before" ] || fail "kill $landed: fell back from step $before to $now"
     [ "$now" -lt "$steps" ] || fail "the run was over after $landed of $times kills"

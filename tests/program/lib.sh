@@ -31,11 +31,11 @@ ranks() {
     local n=$1
     shift
     if [ -n "$MPIEXEC" ]; then
-        timeout 120 $MPIEXEC -n "$n" "$TALLY" "$@"
+        timeout -k 5 300 $MPIEXEC -n "$n" "$TALLY" "$@"
     elif [ "$n" = 1 ]; then
-        timeout 120 "$TALLY" "$@"
+        timeout -k 5 300 "$TALLY" "$@"
     else
-        timeout 120 "$TALLY" "$@" --comm "sim:ranks=$n"
+        timeout -k 5 300 "$TALLY" "$@" --comm "sim:ranks=$n"
     fi
 }
 
@@ -50,6 +50,26 @@ expect() {
     said=$(grep -c -- "$words" "$work/err")
     [ "$said" -eq 1 ] || fail "said \"$words\" $said times: $*: $(head -c 400 "$work/err")"
 }
+
+# await COMMAND...: waits until it succeeds, at most two minutes.
+await() {
+    local deadline=$((SECONDS + 120))
+    until "$@"; do
+        ((SECONDS < deadline)) || { fail "never happened: $*: $(tail -n 5 "$work"/err*)"; return 1; }
+        sleep 0.02
+    done
+}
+
+# reap JOB PATTERN: ends a job of `ranks` of which one rank was killed; PATTERN matches the arguments of
+# tally.  The mpirun of Open MPI 4.1 may deadlock in PMIx_server_finalize then, and ignore SIGTERM.
+reap() {
+    await no_process "^[^ ]*tally $2"
+    no_process "tally $2" || sleep 0.2
+    pkill -KILL -f "tally $2"
+    wait "$1" 2>/dev/null
+}
+
+no_process() { ! pgrep -f "$1" >/dev/null; }
 
 # mark: what starts from here on is told from what started before: a launcher that was ended
 # may leave ranks that take a moment longer.

@@ -7,11 +7,6 @@
 cluster=$(cd "$(dirname "$0")/../../launch" && pwd)/cluster
 export CLUSTER=${CLUSTER:-p$$} CLUSTER_OWNER=$$
 
-skip() {
-    echo "SKIPPED: $*"
-    exit 77
-}
-
 [[ -n $MPIEXEC && $MPIEXEC != *mpich* ]] || skip "launch/cluster needs Open MPI"
 why=$("$cluster" can 2>&1) || skip "$why"
 "$cluster" up 3 || exit 1

@@ -110,8 +110,8 @@ start() { # COMMAND...: in the background, until it trains
     rm -rf "$work/run"
     "$@" "$TALLY" train --data digits --epochs 100000 --out "$work/run" --quiet >"$work/out" 2>"$work/err" &
     pid=$!
-    for _ in $(seq 100); do [ -f "$work/run/manifest.json" ] && break; sleep 0.1; done
-    sleep 0.3
+    await test -f "$work/run/manifest.json"
+    await catches $pid 15
 }
 
 for signal in TERM HUP; do
