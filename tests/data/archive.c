@@ -30,7 +30,7 @@ static void store(const char *descr, double value, uint8_t *to)
     static const uint16_t halves[] = {0,      0x3c00, 0x4000, 0x4200, 0x4400,
                                       0x4500, 0x4600, 0x4700, 0x4800};
     size_t size = (size_t)(descr[2] - '0');
-    int64_t whole = (int64_t)value;
+    int64_t whole = value > -0x1p63 && value < 0x1p63 ? (int64_t)value : 0;
     float single = (float)value;
     uint8_t bytes[8];
 

@@ -26,7 +26,8 @@ Test(digits, hold_what_they_should)
         for (int k = 0; k < 64; k++)
             sum += (double)x[k];
     }
-    cr_assert(eq(int[10], counts, (int *)by_digit));
+    for (int digit = 0; digit < 10; digit++)
+        cr_assert(eq(int, counts[digit], by_digit[digit]));
     cr_assert(eq(u64, (uint64_t)sum, 449372));
     tally_source_close(&s);
 }

@@ -58,14 +58,17 @@ typedef struct tally_affine_room {
     size_t values;
 } tally_affine_room;
 
+/* Before the call has its workspace, or if it needs none, only `values` is set. */
 static inline tally_affine_room tally_affine_cut(const tally_call *c)
 {
     size_t out = c->x[1]->shape.size[0], in = c->x[1]->shape.size[1];
     size_t rows = tally_affine_rows(in, out), line = 16;
-    tally_real *w = c->room, *x = w + (out * in + line - 1) / line * line;
-    tally_real *dz = x + rows * in, *factor = dz + rows * out;
+    size_t x = (out * in + line - 1) / line * line, dz = x + rows * in;
+    size_t factor = dz + rows * out, values = factor + rows * out;
+    tally_real *w = c->room;
 
-    return (tally_affine_room){w, x, dz, factor, (size_t)(factor - w) + rows * out};
+    if (!w) return (tally_affine_room){.values = values};
+    return (tally_affine_room){w, w + x, w + dz, w + factor, values};
 }
 
 #endif
