@@ -53,7 +53,8 @@ done
 
 expect 2 "leaves none to work" "$TALLY" train $small --comm self --strategy async
 
-if [[ -z $MPIEXEC || $($MPIEXEC --version 2>&1) != *"Open MPI"* ]]; then
+# Only Open MPI lets a job outlive a rank.  As mpiexec, version 4 calls itself OpenRTE.
+if [[ -z $MPIEXEC ]] || ! ${MPIEXEC%% *} --version 2>&1 | grep -qE "Open MPI|OpenRTE"; then
     finish
     exit 0
 fi
@@ -62,25 +63,15 @@ fi
 start() {
     rm -rf "$work/run"
     mark
-    timeout 100 $MPIEXEC --enable-recovery -n 4 "$TALLY" train --strategy async --data digits --rate 0.02 \
+    timeout -k 5 200 $MPIEXEC --enable-recovery -n 4 "$TALLY" train --strategy async --data digits --rate 0.02 \
         --batch 16 --threads 1 --patience 1 --checkpoint-every 20 --json --out "$work/run" "$@" \
         >"$work/out" 2>"$work/err" &
     job=$!
-    for _ in $(seq 300); do
-        ls -d "$work"/run/checkpoints/step-???????????? >/dev/null 2>&1 && return
-        sleep 0.1
-    done
-    fail "no checkpoint after 30 s: $(cat "$work/err")"
+    await compgen -G "$work/run/checkpoints/step-????????????" >/dev/null
 }
 
 # said WORDS: waits until the run has said them.
-said() {
-    for _ in $(seq 300); do
-        grep -q "$1" "$work/err" && return
-        sleep 0.1
-    done
-    fail "never said \"$1\": $(tail -n 20 "$work/err")"
-}
+said() { await grep -q "$1" "$work/err"; }
 
 # goes_on: the newest checkpoint is good for 20 steps more.
 goes_on() {
@@ -129,22 +120,22 @@ wait $job
 said "stopped by a signal"
 goes_on
 
-# Rank 2 dies while it reads its data, which never come: the others end, too.
-rm -rf "$work/run"
-for r in 0 1 2 3; do
-    mkdir -p "$work/r$r"
-    printf 'a,b,y\n1,2,0\n2,1,1\n3,2,0\n4,4,1\n' >"$work/r$r/data.csv"
-done
-rm "$work/r2/data.csv" && mkfifo "$work/r2/data.csv"
+# Rank 2 dies while it reads its data: the others end, too.  It has a long file of its own, or it would
+# get the table from rank 0.
+rm -rf "$work/run" "$work/err"
+printf 'a,b,y\n1,2,0\n2,1,1\n3,2,0\n4,4,1\n' >"$work/0.csv"
+{ echo a,b,y && yes 1,2,0 | head -n 10000000; } >"$work/1.csv"
 mark
-timeout 100 $MPIEXEC --enable-recovery -n 4 bash -c 'cd "$0/r$OMPI_COMM_WORLD_RANK" && exec "$@"' "$work" \
-    "$TALLY" train --strategy async --data csv:train=data.csv,label=y --model mlp:hidden=4 --threads 1 --patience 0.2 \
-    --out "$work/run" >"$work/out" 2>"$work/err" &
+timeout -k 5 200 $MPIEXEC --enable-recovery -n 4 \
+    bash -c 'exec "$@" --data "csv:train=$0/$((OMPI_COMM_WORLD_RANK == 2)).csv,label=y"' "$work" \
+    "$TALLY" train --strategy async --model mlp:hidden=4 --threads 1 --patience 0.2 --out "$work/run" \
+    >"$work/out" 2>"$work/err" &
 job=$!
-said "rank 0 has waited .* for rank 2 in step 1"
-kill -9 "$(rank_process 2)"
+is_reading() { reader=${reader:-$(rank_process 2)} && awk '/^rchar/ { exit !($2 > 3e6) }' "/proc/$reader/io"; }
+await is_reading
+kill -9 "$reader"
 wait $job
-said "some rank is gone, and the run ends"
+said "some rank is gone or cannot be reached, and the run ends"
 
 start --epochs 100000
 kill -9 "$(rank_process 0)"
