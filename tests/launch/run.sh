@@ -66,6 +66,20 @@ MPIEXEC=$work/open "$run" -n 2 2>&1 | grep -q "^tally launch: no program is give
     echo "FAIL: called by tally, launch/run does not go by the name tally launch" >&2
     failures=$((failures + 1))
 }
+
+# Options keep their values, also where a value is the name of a program or the option is in no list.
+for words in "--prtemca plm_base_verbose 0" "--pmixmca a true" "--with-ft true" "--output tag" "--display=map" \
+    "--runtime-options a,b" "--tag-output" "--new-option value" "--new-flag --output tag" "-outfile-pattern out.%r" \
+    "-genv A=1" "-genv A true" "-hosts localhost"; do
+    # shellcheck disable=SC2086
+    makes open "$words $work/tally train --data d" "" -n 1 $words train --data d
+done
+makes open "--new-flag /on/another/host -n 3" "" -n 1 --new-flag /on/another/host -n 3
+makes open "-n 1 *--new-flag true train" "$work/tally" --np=1 --new-flag true train
+makes open "--map-by=node" "--bind-to" -n 1 --map-by=node train
+makes hydra "-hosts a,b" "-bind-to" -n 1 -hosts a,b train
+makes open "-n 1" "--map-by" -n 1 --prtemca rmaps_default_mapping_policy package train
+PRTE_MCA_rmaps_default_mapping_policy=package makes open "-n 1" "--bind-to" -n 1 train
 unset TALLY_PROGRAM
 
 # What the user has set for Open MPI wins, by a variable or in a parameter file.
