@@ -59,7 +59,7 @@ set(sources
   src/data/images.c src/data/picture_schema.c src/data/embedded.c
   src/data/decimal.c src/data/labels.c src/data/table.c src/data/libsvm_parse.c
   src/data/stream.c src/data/records.c src/data/words.c src/data/form.c src/data/schema.c
-  src/data/frame.c src/data/pages.c src/data/matrix.c src/data/csv_columns.c src/data/csv_note.c src/data/alike.c
+  src/data/frame.c src/data/pages.c src/data/matrix.c src/data/csv_columns.c src/data/csv_note.c src/data/names.c src/data/alike.c
   src/data/sparse_schema.c src/data/characters.c src/data/alphabet.c src/data/map.c src/data/heap.c
   src/data/bpe.c src/data/bpe_learn.c src/data/tokens.c src/data/encode.c src/data/gpt2.c src/data/corpus.c
   src/data/picture/resample.c src/data/picture/exif.c src/data/picture/picture.c

@@ -68,19 +68,11 @@ static tally_status refuse_name(const tally_text_form *f, const char *file,
 static tally_status find_column(const tally_text_form *f, const char *file,
                                 const char *name, size_t *found)
 {
-    char want[TALLY_WORD_MOST], key[TALLY_WORD_MOST];
-    size_t same = 0, similar = 0;
+    tally_column_matches m = tally_column_names_find(&f->index, name);
+    size_t same = m.same, similar = f->notation.exact ? 0 : m.similar;
     uint64_t number;
 
-    snprintf(key, sizeof key, "%s", name);
-    tally_word_fold(key, want);
-    for (size_t k = 0; f->name && k < f->columns; k++) {
-        tally_word_fold(f->name[k], key);
-        bool is = strcmp(f->name[k], name) == 0, like = strcmp(key, want) == 0;
-        if (is || (like && !same && !f->notation.exact)) *found = k;
-        same += is;
-        similar += like && !f->notation.exact;
-    }
+    if (same || similar) *found = m.column;
     if (same > 1 || (!same && similar > 1))
         return TALLY_FAIL(FORMAT, "%s: %zu columns are named %s", file,
                           same ? same : similar, name);

@@ -285,15 +285,14 @@ static tally_status skip_heads(tally_csv_reader *r)
     return TALLY_OK;
 }
 
-enum { NAMES_MOST = 100 };
-
 /* Numbers are left out: a row may have them too. */
-static void add_name(tally_text_form_wishes *w, const char *names[NAMES_MOST],
-                     const char *name)
+static void add_name(tally_text_form_wishes *w,
+                     const char *names[TALLY_FORM_NAMES_MOST], const char *name)
 {
     double number;
 
-    if (name && *name && w->name_count < NAMES_MOST && !tally_text_real(name, &number))
+    if (name && *name && w->name_count < TALLY_FORM_NAMES_MOST &&
+        !tally_text_real(name, &number))
         names[w->name_count++] = name;
 }
 
@@ -301,7 +300,7 @@ static void add_name(tally_text_form_wishes *w, const char *names[NAMES_MOST],
 static tally_status find_form(tally_csv_reader *r, const tally_csv *o)
 {
     const tally_schema *schema = r->schema;
-    const char *names[NAMES_MOST];
+    const char *names[TALLY_FORM_NAMES_MOST];
     tally_text_form_wishes wishes = {
         .separator = o->separator,
         .header = o->header,

@@ -239,22 +239,22 @@ static tally_status read_name(const tally_cell *c, const grid *g, size_t i, size
 }
 
 /* How many of the names we look for are in a record, in any letter case. */
-static size_t matches(const grid *g, size_t i, const tally_text_form_wishes *w)
+static size_t matches(const grid *g, size_t i, const tally_text_form_wishes *w,
+                      char (*wanted)[TALLY_WORD_MOST])
 {
-    char name[TALLY_WORD_MOST], key[TALLY_WORD_MOST], want[TALLY_WORD_MOST];
+    char name[TALLY_WORD_MOST], key[TALLY_WORD_MOST];
+    bool foreign, seen[TALLY_FORM_NAMES_MOST] = {0};
     size_t count = 0;
-    bool foreign;
 
-    for (size_t n = 0; n < w->name_count; n++) {
-        tally_word_fold(w->names[n], want);
-        for (size_t k = 0; k < width(g, i); k++) {
-            if (cell_of(g, i, k)->n >= TALLY_WORD_MOST ||
-                read_name(cell_of(g, i, k), g, i, k, "", false, name, &foreign))
-                continue;
-            tally_word_fold(name, key);
-            if (strcmp(key, want) != 0) continue;
+    for (size_t k = 0; k < width(g, i) && count < w->name_count; k++) {
+        if (cell_of(g, i, k)->n >= TALLY_WORD_MOST ||
+            read_name(cell_of(g, i, k), g, i, k, "", false, name, &foreign))
+            continue;
+        tally_word_fold(name, key);
+        for (size_t n = 0; n < w->name_count; n++) {
+            if (seen[n] || *key != *wanted[n] || strcmp(key, wanted[n]) != 0) continue;
+            seen[n] = true;
             count++;
-            break;
         }
     }
     return count;
@@ -263,10 +263,13 @@ static size_t matches(const grid *g, size_t i, const tally_text_form_wishes *w)
 /* The record with most of the names; g->count: none has any. */
 static size_t find_named(const grid *g, const tally_text_form_wishes *w)
 {
+    char wanted[TALLY_FORM_NAMES_MOST][TALLY_WORD_MOST];
     size_t best = 0, found = g->count;
 
-    for (size_t i = 0; i < g->count && i < HEADS; i++) {
-        size_t here = w->name_count ? matches(g, i, w) : 0;
+    for (size_t n = 0; n < w->name_count; n++)
+        tally_word_fold(w->names[n], wanted[n]);
+    for (size_t i = 0; i < g->count && i < HEADS && best < w->name_count; i++) {
+        size_t here = matches(g, i, w, wanted);
 
         if (here > best) {
             best = here;
@@ -276,22 +279,41 @@ static size_t find_named(const grid *g, const tally_text_form_wishes *w)
     return found;
 }
 
+static int compare_cells(const void *first, const void *second)
+{
+    const tally_cell *a = first, *b = second;
+
+    return a->n != b->n ? (a->n < b->n ? -1 : 1) : memcmp(a->at, b->at, a->n);
+}
+
+/* *distinct <- whether no two cells of record i are the same. */
+static tally_status is_distinct(const grid *g, size_t i, bool *distinct)
+{
+    size_t n = width(g, i);
+    tally_cell *sorted = malloc((n + 1) * sizeof *sorted);
+
+    if (!sorted) return TALLY_FAIL(MEMORY, "no memory for %zu cells", n);
+    memcpy(sorted, cell_of(g, i, 0), n * sizeof *sorted);
+    qsort(sorted, n, sizeof *sorted, compare_cells);
+    *distinct = true;
+    for (size_t k = 1; k < n && *distinct; k++)
+        *distinct = compare_cells(&sorted[k - 1], &sorted[k]) != 0;
+    free(sorted);
+    return TALLY_OK;
+}
+
 /* Columns of words alone do not tell: names differ from each other, and from what is
  * below them. */
-static bool is_apart(const tally_text_form *f, const grid *g, size_t i)
+static tally_status is_apart(const tally_text_form *f, const grid *g, size_t i,
+                             bool *apart)
 {
-    for (size_t k = 0; k < f->columns; k++)
-        if (f->number[k]) return false;
-    for (size_t k = 0; k < width(g, i); k++) {
-        const tally_cell *c = cell_of(g, i, k);
-
-        for (size_t r = i; r < g->count; r++)
-            for (size_t q = r == i ? k + 1 : 0; q < width(g, r); q++)
-                if ((r == i || q == k) && cell_of(g, r, q)->n == c->n &&
-                    memcmp(cell_of(g, r, q)->at, c->at, c->n) == 0)
-                    return false;
-    }
-    return g->count > i + 2;
+    *apart = g->count > i + 2;
+    for (size_t k = 0; k < f->columns && *apart; k++)
+        *apart = !f->number[k];
+    for (size_t r = i + 1; r < g->count && *apart; r++)
+        for (size_t k = 0; k < width(g, i) && k < width(g, r) && *apart; k++)
+            *apart = compare_cells(cell_of(g, r, k), cell_of(g, i, k)) != 0;
+    return *apart ? is_distinct(g, i, apart) : TALLY_OK;
 }
 
 /* f->name <- those of record i; one less than columns leaves the first without. */
@@ -319,7 +341,7 @@ static tally_status take_names(tally_text_form *f, const grid *g, size_t i,
         if (!(f->name[k] = strdup(name)))
             return TALLY_FAIL(MEMORY, "no memory for the name of a column");
     }
-    return TALLY_OK;
+    return tally_column_names_open(&f->index, f->name, f->columns);
 }
 
 /* The first record of the table, names included. */
@@ -340,7 +362,8 @@ static tally_status find_names(tally_text_form *f, const grid *g, const tally_st
     bool has = w->header == TALLY_HEADER_TRUE;
 
     if (w->header == TALLY_HEADER_AUTO) {
-        has = named < g->count || has_words(f, g, top) || is_apart(f, g, top);
+        has = named < g->count || has_words(f, g, top);
+        if (!has) TALLY_TRY(is_apart(f, g, top, &has));
         if (named < g->count) i = named;
     }
     f->above = f->first = i;
@@ -414,6 +437,7 @@ tally_status tally_text_form_numbers(tally_text_form *f, size_t columns)
 
 void tally_text_form_close(tally_text_form *f)
 {
+    tally_column_names_close(&f->index);
     for (size_t k = 0; f->name && k < f->columns; k++)
         free(f->name[k]);
     free(f->name);

@@ -3,6 +3,7 @@
 #ifndef TALLY_DATA_FORM_H
 #define TALLY_DATA_FORM_H
 
+#include "data/names.h"
 #include "data/words.h"
 
 /* The words of options: auto first, where the text decides. */
@@ -11,6 +12,8 @@
 #define TALLY_POINTS     "auto|point|comma"
 
 enum { TALLY_HEADER_AUTO, TALLY_HEADER_TRUE, TALLY_HEADER_FALSE };
+
+enum { TALLY_FORM_NAMES_MOST = 100 }; /* that are looked for */
 
 /* What was asked for, as indices into those words. */
 typedef struct tally_text_form_wishes {
@@ -35,7 +38,8 @@ typedef struct tally_text_form {
     bool foreign;        /* a name was no UTF-8 */
     size_t label;        /* the column with the labels when nobody names it, from 1; 0:
                             it must be named */
-    const char *label_name; /* borrowed; another name for it; NULL: none */
+    const char *label_name;   /* borrowed; another name for it; NULL: none */
+    tally_column_names index; /* of name; owned */
 } tally_text_form;
 
 /* Looks at the first window of s.  Where the text leaves it open, TALLY_FORMAT with the
