@@ -1,6 +1,7 @@
 /* memory.c — how much memory there is, and whether something fits.
  *
  *     machine      /proc/meminfo: MemTotal, MemAvailable
+ *     process      ulimit -v and -d
  *     cgroup v2    memory.max, memory.current
  *     cgroup v1    memory.limit_in_bytes, memory.usage_in_bytes
  *
@@ -19,6 +20,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 
 enum { PATH = 8300 }; /* a folder of a cgroup, and a name */
 
@@ -116,18 +118,34 @@ void tally_memory_share(int ranks)
     atomic_store(&sharers, ranks > 1 ? ranks : 1);
 }
 
+/* The lower of the limits on this process's address space and data; *flag: of ulimit. */
+static double process_limit(char *flag)
+{
+    struct rlimit space = {RLIM_INFINITY, RLIM_INFINITY}, data = space;
+
+    getrlimit(RLIMIT_AS, &space);
+    getrlimit(RLIMIT_DATA, &data);
+    *flag = space.rlim_cur <= data.rlim_cur ? 'v' : 'd';
+    return (double)(*flag == 'v' ? space.rlim_cur : data.rlim_cur);
+}
+
 tally_status tally_memory_check(double bytes, const char *what, ...)
 {
     int ranks = atomic_load(&sharers);
     double limit = (double)tally_memory_limit(), left = (double)tally_memory_left();
     bool fits = bytes * ranks <= limit;
-    char subject[256], each[64] = "";
+    char subject[256], each[64] = "", flag;
+    double allowed = process_limit(&flag);
     va_list arguments;
 
-    if (fits && bytes <= left) return TALLY_OK;
+    if (fits && bytes <= left && bytes <= allowed) return TALLY_OK;
     va_start(arguments, what);
     vsnprintf(subject, sizeof subject, what, arguments);
     va_end(arguments);
+    if (bytes > allowed)
+        return TALLY_FAIL(MEMORY,
+                          "%s take %.3g GB; ulimit -%c allows this process %.3g",
+                          subject, 1e-9 * bytes, flag, 1e-9 * allowed);
     if (ranks > 1) snprintf(each, sizeof each, " on each of %d ranks", ranks);
     return TALLY_FAIL(
         MEMORY, "%s take %.3g GB%s; this machine or its cgroup has %.3g%s", subject,

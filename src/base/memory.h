@@ -25,8 +25,8 @@ uint64_t tally_memory_left_below(const char *root);
 void tally_memory_share(int ranks);
 
 /* TALLY_MEMORY when so many bytes on each of those ranks are more than the limit, or on
- * this one more than is left.  what: begins the sentence, in printf form: "activations
- * of 32 rows" take .... */
+ * this one more than is left or than ulimit allows.  what: begins the sentence, in printf
+ * form: "activations of 32 rows" take .... */
 tally_status tally_memory_check(double bytes, const char *what, ...) TALLY_PRINTF(2, 3);
 
 #endif

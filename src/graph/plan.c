@@ -373,9 +373,13 @@ static tally_status add_steps(const draft *d, tally_graph_plan *plan)
     }
     add_moves(d, plan);
     plan->aside = calloc(aside + 1, sizeof *plan->aside);
+    if (!plan->aside)
+        return TALLY_FAIL(MEMORY,
+                          "no memory for the gradient of a layer: %zu values, %.3g GB",
+                          aside, 1e-9 * (double)aside * sizeof *plan->aside);
     plan->room = calloc(room + 64, 1);
-    if (!plan->aside || !plan->room)
-        return TALLY_FAIL(MEMORY, "no memory for a step of %zu bytes", room);
+    if (!plan->room)
+        return TALLY_FAIL(MEMORY, "no memory for a workspace of %zu bytes", room + 64);
     uintptr_t past = (uintptr_t)plan->room % 64;
 
     for (size_t i = 0; i < plan->step_count; i++)
@@ -434,7 +438,8 @@ static tally_status allocate(draft *d, tally_graph_plan *plan)
     plan->block = tally_allocate(values, sizeof(tally_real));
     if (!plan->steps || !plan->arrays || !plan->outside || !plan->lists ||
         !plan->targets || !plan->block)
-        return TALLY_FAIL(MEMORY, "no memory for activations of %zu rows", d->rows);
+        return TALLY_FAIL(MEMORY, "no memory for activations of %zu rows: %.3g GB",
+                          d->rows, 1e-9 * (double)values * sizeof(tally_real));
     return TALLY_OK;
 }
 
