@@ -17,7 +17,7 @@
  * and 25.  Rows are not weighted and never repeated within an epoch.
  *
  * With shards a rank takes its own rows alone, in an order that is new each time that it
- * has seen them all. */
+ * has seen them all; anew, a batch of them in an order that is new in each step. */
 
 #include "tally/source.h"
 
@@ -87,7 +87,7 @@ static tally_span own_rows(const tally_sampler *p, uint64_t step, size_t owner)
 {
     uint64_t count = p->shards->count[owner],
              rounds = (count + p->batch - 1) / p->batch;
-    uint64_t first = count ? step % rounds * p->batch : 0;
+    uint64_t first = count && !p->anew ? step % rounds * p->batch : 0;
 
     return (tally_span){first, count - first < p->batch ? count - first : p->batch};
 }
@@ -195,10 +195,13 @@ static size_t take_own_rows(const tally_sampler *p, tally_shards_turn t, uint64_
     uint64_t count = h->count[t.owner];
     tally_span mine = own_rows(p, t.step, t.owner);
     uint64_t time = count ? t.step / ((count + p->batch - 1) / p->batch) : 0;
+    tally_purpose purpose = p->anew ? TALLY_FOR_DRAWS : TALLY_FOR_ORDER;
 
+    if (p->anew) time = t.step * h->ranks + t.owner;
     for (size_t i = 0; i < mine.count; i++)
-        rows[i] = row_of(p, its[tally_random_permute(p->seed, TALLY_FOR_ORDER, time,
-                                                     count, mine.first + i)]);
+        rows[i] = row_of(
+            p,
+            its[tally_random_permute(p->seed, purpose, time, count, mine.first + i)]);
     return mine.count;
 }
 
