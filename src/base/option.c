@@ -3,7 +3,7 @@
  * The one place that knows how a value of each kind is written, read and bounded.  An
  * error sentence reads "rule adam: beta2=1.5 is not in [0, 1)". */
 
-#include "tally/option.h"
+#include "base/option.h"
 
 #include "base/text.h"
 
@@ -104,7 +104,11 @@ static tally_status set_text(const char *who, const tally_option *o, char **to,
     if (!*value)
         return TALLY_FAIL(OPTION, "%s: %s is empty: give it a value, or leave it out",
                           who, o->name);
-    char *copy = strdup(value);
+    size_t n = strlen(value);
+    bool spec = o->range && strcmp(o->range, TALLY_RANGE_MODEL) == 0;
+    char *copy = spec && n > 2 && value[0] == '(' && value[n - 1] == ')'
+                     ? strndup(value + 1, n - 2)
+                     : strdup(value);
     if (!copy) return TALLY_FAIL(MEMORY, "%s: no memory for %s", who, o->name);
     free(*to);
     *to = copy;
@@ -313,6 +317,23 @@ tally_status tally_option_print(const tally_option *option, const void *options,
         return TALLY_FAIL(MEMORY, "option %s does not fit in %zu bytes", option->name,
                           most);
     return TALLY_OK;
+}
+
+const char *tally_options_get(const tally_about *about, const void *options,
+                              const char *name, char text[TALLY_OPTION_TEXT_MOST])
+{
+    size_t used = 0;
+
+    text[0] = '\0';
+    for (const tally_option *o = about->options; o && o->name; o++) {
+        if (strcmp(o->name, name) != 0 || is_unset(o, options)) continue;
+        if (o->kind == TALLY_TEXT)
+            snprintf(text, TALLY_OPTION_TEXT_MOST, "%s",
+                     *(char *const *)(const void *)((const char *)options + o->offset));
+        else
+            print(o, options, text, TALLY_OPTION_TEXT_MOST, &used);
+    }
+    return text;
 }
 
 tally_status tally_options_print(const tally_about *about, const void *options,

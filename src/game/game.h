@@ -6,8 +6,10 @@
 #include "tally/game.h"
 #include "tally/objective.h"
 
+#include "base/option.h"
+
 /* The range of an option that is the model of the player of its name. */
-#define GAME_MODEL "a model"
+#define GAME_MODEL TALLY_RANGE_MODEL
 
 #define GAME(name) extern const tally_game_ops tally_game_##name;
 #include "game/list.def"

@@ -178,7 +178,7 @@ static tally_status check_key(const char *name, const char *value)
 
     snprintf(prefix, sizeof prefix, "%.*s", (int)strcspn(name, "."), name);
     if (tally_settings_family(prefix)) {
-        if (strchr(value, ','))
+        if (strchr(value, ',') && !(strcmp(prefix, "game") == 0 && *value == '('))
             return TALLY_FAIL(OPTION, "%s=%s has a comma, which a value cannot have",
                               name, value);
         return TALLY_OK;
@@ -225,6 +225,18 @@ bool tally_config_knows(const char *name, const char **nearest)
     return false;
 }
 
+/* The model of a player, with or without brackets. */
+static tally_status check_player(const char *spec)
+{
+    char inner[TALLY_SPEC_MOST];
+    size_t n = strlen(spec);
+
+    if (n < 3 || spec[0] != '(' || spec[n - 1] != ')')
+        return check_member(&tally_model_family, spec);
+    snprintf(inner, sizeof inner, "%.*s", (int)(n - 2), spec + 1);
+    return check_member(&tally_model_family, inner);
+}
+
 static tally_status check(const char *field, const char *value)
 {
     const char *nearest = NULL;
@@ -234,7 +246,8 @@ static tally_status check(const char *field, const char *value)
     if (strchr(field, '.')) return check_key(field, value);
     if (strcmp(field, "strategy") == 0)
         return tally_family_find(&tally_strategy_family, value, &row);
-    if (strcmp(field, "model") == 0) value = tally_players_model(value);
+    if (strcmp(field, "model") == 0 && tally_players_model(value) != value)
+        return check_player(tally_players_model(value));
     if (tally_settings_family(field))
         return check_spec(tally_settings_family(field), value);
     if (tally_config_knows(field, &nearest)) return check_plain(field, value);

@@ -1,0 +1,19 @@
+/* option.h — what the library knows of option tables beyond tally/option.h. */
+
+#ifndef TALLY_BASE_OPTION_H
+#define TALLY_BASE_OPTION_H
+
+#include "tally/option.h"
+
+/* The range of a text option that holds the spec of a model.  Brackets around its value
+ * are never part of it; around any other text they are, unless they protect a comma. */
+#define TALLY_RANGE_MODEL "a model"
+
+enum { TALLY_OPTION_TEXT_MOST = 128 };
+
+/* text <- the value of option `name` as a user would type it, cut to fit; "" when it is
+ * not set or the member has no such option.  Returns text.  Local. */
+const char *tally_options_get(const tally_about *about, const void *options,
+                              const char *name, char text[TALLY_OPTION_TEXT_MOST]);
+
+#endif
