@@ -7,7 +7,8 @@
  * arXiv:2010.15116; Wang et al., 2022, arXiv:2105.09837, section III: 10 layers of 100
  * or 500 neurons.  The hops are in the data (--data graph): from there it is an MLP,
  * with the tensors of one, so weights go from one to the other.  `layers` counts weight
- * matrices. */
+ * matrices.  Backpropagation through ten layers needs He initialization; trainer admm
+ * keeps the uniform one. */
 
 #include "model/layer/init.h"
 #include "model/mlp.h"
@@ -23,7 +24,7 @@ static const tally_option options[] = {
                  "width of every hidden layer"),
     TALLY_OPTION(COUNT, gamlp, layers, "10", "[1, 33]",
                  "weight matrices; relu between them"),
-    TALLY_OPTION(CHOICE, gamlp, init, "uniform", TALLY_INIT_WORDS,
+    TALLY_OPTION(CHOICE, gamlp, init, "he", TALLY_INIT_WORDS,
                  "how the first weights are drawn; he suits many relu layers"),
     TALLY_END,
 };
@@ -47,6 +48,7 @@ const tally_model_ops tally_model_gamlp = {
               .brief = "a graph-augmented MLP: dense layers of one width, relu between",
               .paper = "arXiv:2105.09837",
               .options = options,
-              .options_size = sizeof(gamlp)},
+              .options_size = sizeof(gamlp),
+              .brings = "momentum.rate=0.01 nesterov.rate=0.01"},
     .build = build,
 };

@@ -302,6 +302,29 @@ static tally_status set_keys(const settings *s, const tally_option *o,
     return TALLY_OK;
 }
 
+/* Opens a model with the defaults that the trainer brings, under the pairs of its spec. */
+static tally_status open_model(const settings *s, const char *spec,
+                               const tally_about **about, void **opened)
+{
+    const char *pairs = strchr(spec, ':');
+    char joined[2 * TALLY_SPEC_MOST], room[TALLY_BROUGHT_MOST];
+    size_t used = 0, count = 0;
+
+    tally_text_append(joined, sizeof joined, &used, "%.*s", (int)strcspn(spec, ":"),
+                      spec);
+    TALLY_TRY(tally_family_find(&tally_model_family, joined, about));
+    for (const tally_option *o = (*about)->options; o && o->name; o++) {
+        const char *value = tally_settings_model_key(s, (*about)->name, o->name, room);
+
+        if (value)
+            tally_text_append(joined, sizeof joined, &used, "%c%s=%s",
+                              count++ ? ',' : ':', o->name, value);
+    }
+    if (pairs && pairs[1])
+        tally_text_append(joined, sizeof joined, &used, ",%s", pairs + 1);
+    return tally_family_open(&tally_model_family, count ? joined : spec, about, opened);
+}
+
 /* "adam" and "beta2=0.9" -> "adam:beta1=0.9,beta2=0.9,...", behind what text has. */
 static tally_status resolve_member(const settings *s, const tally_option *o,
                                    tally_origin from, const char *spec, char *text,
@@ -313,7 +336,9 @@ static tally_status resolve_member(const settings *s, const tally_option *o,
     tally_status status;
     size_t used = strlen(text);
 
-    if (!is_word(family, spec))
+    if (family == &tally_model_family)
+        TALLY_TRY(open_model(s, spec, &about, &opened));
+    else if (!is_word(family, spec))
         TALLY_TRY(tally_family_open(family, spec, &about, &opened));
     status = set_keys(s, o, from, about, opened);
     if (!status &&

@@ -6,9 +6,12 @@
  *     other members       what they bring (tally_about), where nobody says; the estimator,
  *                         a game and the trainer last, for rules and exchanges know better
  *     the model           a rate for the rule that is chosen: "momentum.rate=0.01"
+ *     the trainer         a key of the model that is chosen: "gamlp.init=uniform"
  *     the default */
 
 #include "run/precedence.h"
+
+#include "trainer/trainer.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -149,13 +152,25 @@ static const char *brought(const settings *s, const char *family, const char *na
     return NULL;
 }
 
+const char *tally_settings_model_key(const settings *s, const char *model,
+                                     const char *key, char room[TALLY_BROUGHT_MOST])
+{
+    char name[TALLY_BROUGHT_MOST];
+
+    snprintf(name, sizeof name, "%s.%s", model, key);
+    return brought(s, "trainer", name, room);
+}
+
 /* The rate that the model brings for the rule that is chosen, in room, or NULL. */
 static const char *rate_of_model(const settings *s, char room[TALLY_BROUGHT_MOST])
 {
     const tally_about *rule = member_of(s, "rule");
+    const tally_about *trainer = member_of(s, "trainer");
     char name[TALLY_BROUGHT_MOST];
 
-    if (!rule) return NULL;
+    if (!rule || !trainer ||
+        !tally_trainer_spec_has(trainer->name, TALLY_STEPS_BY_RULE))
+        return NULL;
     snprintf(name, sizeof name, "%s.rate", rule->name);
     return brought(s, "model", name, room);
 }

@@ -44,4 +44,8 @@ enum { TALLY_BROUGHT_MOST = 128 }; /* bytes of a value that a member brings */
 const char *tally_settings_value(const settings *s, const tally_option *o,
                                  char room[TALLY_BROUGHT_MOST]);
 
+/* The default that the trainer brings for a key of that model, in room, or NULL. */
+const char *tally_settings_model_key(const settings *s, const char *model,
+                                     const char *key, char room[TALLY_BROUGHT_MOST]);
+
 #endif

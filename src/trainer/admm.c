@@ -383,7 +383,8 @@ const tally_trainer_ops tally_trainer_admm = {
               .brief = "layers alternate without a gradient, on many ranks at once",
               .paper = "Wang et al. 2021, arXiv:2105.09837",
               .options = options,
-              .options_size = sizeof(admm_options)},
+              .options_size = sizeof(admm_options),
+              .brings = "gamlp.init=uniform"},
     .traits = TALLY_KEEPS_RANKS, /* each has its layers and rows */
     .open = open,
     .train = train,

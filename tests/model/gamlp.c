@@ -19,10 +19,10 @@ static void check_same(const char *gamlp, const char *mlp)
 
 Test(gamlp, is_the_mlp_of_as_many_weight_matrices)
 {
-    check_same("gamlp:hidden=5,layers=4", "mlp:hidden=5x5x5");
+    check_same("gamlp:hidden=5,layers=4,init=uniform", "mlp:hidden=5x5x5");
     check_same("gamlp:hidden=5,layers=2,init=he", "mlp:hidden=5,init=he");
-    check_same("gamlp:layers=1", "mlp:hidden=none");
-    check_same("gamlp", "mlp:hidden=100x100x100x100x100x100x100x100x100");
+    check_same("gamlp:layers=1", "mlp:hidden=none,init=he");
+    check_same("gamlp", "mlp:hidden=100x100x100x100x100x100x100x100x100,init=he");
 }
 
 Test(gamlp, too_many_layers_are_refused)
