@@ -130,7 +130,7 @@ set(sources
   src/trainer/game/gda.c src/trainer/game/extragradient.c src/trainer/game/optimistic.c
   src/trainer/game/cgd.c src/trainer/game/acgd.c src/trainer/game/pcgd.c
   src/tune/search.c src/tune/range.c src/tune/process.c src/tune/effects.c
-  src/run/options.c src/run/config.c src/run/precedence.c src/run/players.c src/run/elsewhere.c src/run/config_json.c src/run/strategy.c
+  src/run/options.c src/run/config.c src/run/precedence.c src/run/players.c src/run/heads.c src/run/elsewhere.c src/run/config_json.c src/run/strategy.c
   src/run/families.c src/run/run.c src/run/minimise.c src/run/footprint.c src/run/identity.c src/run/binding.c src/run/observe.c src/run/replicas.c
   src/run/timeline.c src/run/chrome.c src/run/manifest.c src/run/meaning.c src/run/remarks.c src/run/rows.c src/run/answers.c src/run/author.c src/run/best.c src/run/verdict.c src/run/signals.c
   src/run/metrics.c src/run/safetensors.c src/run/safetensors_write.c

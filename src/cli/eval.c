@@ -53,25 +53,6 @@ static bool inherits(const char *name)
            strcmp(name, "trainer") == 0 || strcmp(name, "game") == 0;
 }
 
-/* A trainer that makes something else of the data scores that; of others it does not
- * matter who owned the loop. */
-static tally_status leave_trainer(tally_run *run)
-{
-    const char *spec = run->options->trainer;
-    const tally_about *about;
-    char name[64];
-
-    snprintf(name, sizeof name, "%.*s", (int)strcspn(spec, ":"), spec);
-    TALLY_TRY(tally_family_find(&tally_trainer_family, name, &about));
-    const tally_trainer_ops *ops = (const void *)about;
-    if (ops->objective && (!ops->roles || strcmp(name, "game") == 0)) return TALLY_OK;
-    if (strcmp(name, "policy") == 0)
-        return TALLY_FAIL(OPTION, "this run has learned by acting, not from data that "
-                                  "could be scored: tally play RUN shows how it acts");
-    TALLY_TRY(tally_run_set(run, "trainer", "lockstep"));
-    return tally_config_resolve(run);
-}
-
 static tally_status read_manifest(job *j, tally_run *run)
 {
     json_t *description;
@@ -127,7 +108,7 @@ static tally_status resolve(job *j, tally_run *run)
     TALLY_TRY(read_split(j));
     TALLY_TRY(read_manifest(j, run));
     TALLY_TRY(tally_config_resolve(run));
-    TALLY_TRY(leave_trainer(run));
+    TALLY_TRY(cli_weights_leave_trainer(run));
     TALLY_TRY(leave_training_file(j, run));
     j->options = tally_config_json(run);
     if (!j->options) return TALLY_FAIL(OPTION, "%s", tally_error_sentence());

@@ -16,6 +16,7 @@
 #include "run/config.h"
 #include "run/description.h"
 #include "run/folder.h"
+#include "run/heads.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -131,7 +132,8 @@ typedef struct work {
     tally_run run; /* its options alone */
     predict_rows rows;
     tally_objective model;
-    tally_real *w, *z;
+    tally_output_heads heads;
+    tally_real *w, *z, *p; /* p: of one row's classes, where heads are tasks */
     predict_writer writer;
     size_t from[PREDICT_ROWS], count; /* of the rows at hand, in the writer */
 } work;
@@ -158,6 +160,7 @@ static tally_status open_rows(const job *j, work *k)
 
     json_decref(description);
     if (!status) status = tally_config_resolve(&k->run);
+    if (!status) status = tally_output_heads_check(k->run.options->trainer);
     if (!status)
         status = predict_rows_open(&k->rows,
                                    &(predict_asked){.file = j->files[0],
@@ -174,14 +177,23 @@ static tally_status open_rows(const job *j, work *k)
 
 static tally_status open_model(const job *j, work *k)
 {
-    const tally_source *s = &k->rows.source;
+    const tally_source *s = &k->heads.source;
 
     assert(k->run.options);
     const tally_config *o = k->run.options;
 
+    TALLY_TRY(tally_output_heads_find(&k->heads, o->trainer, &k->rows.source));
+    if (k->heads.kind == TALLY_HEADS_EPISODES)
+        return TALLY_FAIL(
+            OPTION,
+            "%s holds initial weights for tasks of %zu classes, which mean "
+            "nothing before a task is learned: tally eval scores them, and "
+            "tally train --start learns a task from them",
+            j->run, k->heads.classes);
     TALLY_TRY(tally_answers_open(&k->model, o->compute, o->model, s, PREDICT_ROWS));
     k->z = tally_allocate(PREDICT_ROWS * s->classes, sizeof *k->z);
-    if (!k->z) return TALLY_FAIL(MEMORY, "no memory for the model");
+    k->p = tally_allocate(k->rows.source.classes, sizeof *k->p);
+    if (!k->z || !k->p) return TALLY_FAIL(MEMORY, "no memory for the model");
     char why[512];
 
     TALLY_TRY(tally_answers_weights(&k->model, j->run, &k->w, why, sizeof why));
@@ -216,13 +228,18 @@ static tally_status answer_rows(work *k)
         .split = k->rows.split, .rows = rows, .count = k->count, .weight = 1};
     if (k->count) TALLY_TRY(tally_answers_ask(&k->model, k->w, s, k->z, NULL));
     for (size_t i = 0; i < k->count; i++) {
-        tally_real *z = k->z + i * classes;
+        tally_real *z = k->z + i * k->heads.source.classes;
         size_t best = 0;
 
-        if (target->kind == TALLY_CATEGORY)
+        if (k->heads.kind == TALLY_HEADS_TASKS) {
+            best = tally_output_heads_decode(&k->heads, k->run.options->loss, z,
+                                             classes, k->p);
+            z = k->p;
+        } else if (target->kind == TALLY_CATEGORY) {
             best = tally_answers_weigh(k->run.options->loss, z, classes);
-        else
+        } else {
             z[0] = (tally_real)((double)z[0] * target->by + target->from);
+        }
         TALLY_TRY(predict_writer_row(&k->writer, k->from[i], best, z));
     }
     predict_writer_forget(&k->writer);
@@ -277,6 +294,7 @@ static void release(work *k)
     tally_config_close(&k->run);
     free(k->w);
     free(k->z);
+    free(k->p);
     free(k);
 }
 

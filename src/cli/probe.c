@@ -18,6 +18,7 @@
 #include "run/config.h"
 #include "run/description.h"
 #include "run/findings.h"
+#include "run/heads.h"
 #include "run/probes.h"
 
 #include <math.h>
@@ -49,6 +50,7 @@ static bool takes(const char *name)
 /* Where the run was, and what it measured itself, binds nobody. */
 static bool inherits(const char *name)
 {
+    if (strcmp(name, "trainer") == 0) return true;
     return takes(name) && strcmp(name, "comm") != 0 && strcmp(name, "threads") != 0 &&
            strcmp(name, "probe") != 0;
 }
@@ -62,6 +64,8 @@ static tally_status resolve(job *j, tally_run *run)
     json_decref(description);
     TALLY_TRY(status);
     TALLY_TRY(tally_config_resolve(run));
+    TALLY_TRY(tally_output_heads_check(run->options->trainer));
+    TALLY_TRY(cli_weights_leave_trainer(run));
     if (strcmp(run->options->probe, "none") == 0)
         return TALLY_FAIL(OPTION,
                           "say what to measure, such as tally probe %s --probe "

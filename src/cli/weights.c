@@ -3,7 +3,28 @@
 #include "cli/weights.h"
 
 #include "cli/words.h"
+#include "run/config.h"
 #include "run/foreign.h"
+
+#include <stdio.h>
+#include <string.h>
+
+tally_status cli_weights_leave_trainer(tally_run *run)
+{
+    const char *spec = run->options->trainer;
+    const tally_about *about;
+    char name[64];
+
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(spec, ":"), spec);
+    TALLY_TRY(tally_family_find(&tally_trainer_family, name, &about));
+    const tally_trainer_ops *ops = (const void *)about;
+    if (ops->objective && (!ops->roles || strcmp(name, "game") == 0)) return TALLY_OK;
+    if (strcmp(name, "policy") == 0)
+        return TALLY_FAIL(OPTION, "this run has learned by acting, not from data that "
+                                  "could be scored: tally play RUN shows how it acts");
+    TALLY_TRY(tally_run_set(run, "trainer", "lockstep"));
+    return tally_config_resolve(run);
+}
 
 /* Rank 0's checkpoint is that of all: the run may go on meanwhile and keep another, and
  * the disks of two nodes may hold different ones. */

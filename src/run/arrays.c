@@ -188,19 +188,33 @@ static bool is_of_trainer(const char *name)
     return strncmp(name, "trainer.", 8) == 0;
 }
 
-/* State that earlier releases did not write, and which begins at 0. */
-static bool is_added(const char *name)
+bool tally_arrays_of_trainer(const tally_array *at, size_t count)
 {
-    static const char *const added[] = {"mix.pulled", "mix.final", "mix.final_step",
-                                        "mix.final_share"};
-
-    for (size_t i = 0; i < sizeof added / sizeof *added; i++)
-        if (strcmp(name, added[i]) == 0) return true;
+    for (size_t i = 0; i < count; i++)
+        if (is_of_trainer(at[i].name)) return true;
     return false;
 }
 
-/* State that release 0.4.0 wrote, and which follows from the rest. */
-static const char retired[] = "mix.change";
+/* What only training needs, and a model computes the same without. */
+static bool is_of_training(const char *name)
+{
+    return is_of_trainer(name) || strcmp(name, "loss_scale") == 0;
+}
+
+/* State that earlier releases did not write begins at 0. */
+static bool may_lack(const tally_arrays *a, const char *name)
+{
+    return strcmp(name, "mix.pulled") == 0 || strcmp(name, "mix.gradients") == 0 ||
+           strncmp(name, "mix.final", 9) == 0 ||
+           (a->model_only && is_of_training(name));
+}
+
+/* State that release 0.4.0 wrote as mix.change follows from the rest. */
+static bool may_skip(const tally_arrays *a, const char *name)
+{
+    return strcmp(name, "mix.change") == 0 || is_of_trainer(name) ||
+           (a->model_only && is_of_training(name));
+}
 
 tally_status tally_arrays_match(const tally_arrays *a, const char *path,
                                 const tally_safetensors *file)
@@ -208,12 +222,11 @@ tally_status tally_arrays_match(const tally_arrays *a, const char *path,
     for (size_t i = 0; i < a->count; i++) {
         const tally_array *found = tally_safetensors_find(file, a->at[i].name);
 
-        if (found || !is_added(a->at[i].name))
+        if (found || !may_lack(a, a->at[i].name))
             TALLY_TRY(match_one(&a->at[i], path, found));
     }
     for (size_t i = 0; i < file->count; i++)
-        if (!has(a, file->arrays[i].name) && !is_of_trainer(file->arrays[i].name) &&
-            strcmp(file->arrays[i].name, retired) != 0)
+        if (!has(a, file->arrays[i].name) && !may_skip(a, file->arrays[i].name))
             return TALLY_FAIL(MISMATCH, "%s holds %s, which this run does not have",
                               path, file->arrays[i].name);
     return TALLY_OK;

@@ -12,6 +12,9 @@ typedef struct tally_arrays {
     tally_array *at; /* owned; names and shapes are borrowed or in `own` */
     void **to;       /* owned: where to fill each; NULL: another rank does */
     struct tally_array_name *own; /* owned */
+    bool
+        model_only; /* no run resumes from them: a loss scale and a trainer's tensors are
+                        optional on both sides */
 } tally_arrays;
 
 /* The tensors of the weights, and of the buffers if there are any. */
@@ -39,5 +42,8 @@ tally_status tally_arrays_match(const tally_arrays *a, const char *path,
 
 /* Copies the values of a file that matches. */
 void tally_arrays_fill(const tally_arrays *a, const tally_safetensors *file);
+
+/* Whether one of at[0..count) is a tensor that a trainer learns beside the model. */
+bool tally_arrays_of_trainer(const tally_array *at, size_t count);
 
 #endif

@@ -133,7 +133,9 @@ static tally_status match_weights(const loaded *l, const tally_layout *layout,
                           "build of the other precision",
                           l->weights.path, l->manifest.real, TALLY_REAL_DTYPE);
     TALLY_TRY(tally_arrays_match(a, l->weights.path, &l->weights.tensors));
-    if (l->weights.tensors.count > a->count) return TALLY_OK; /* a trainer's, too */
+    if (tally_arrays_of_trainer(l->weights.tensors.arrays, l->weights.tensors.count) !=
+        tally_arrays_of_trainer(a->at, a->count))
+        return TALLY_OK; /* the hashes are of different layouts */
     if (l->manifest.layout_hash != tally_layout_hash(layout))
         return TALLY_FAIL(
             MISMATCH,
@@ -386,6 +388,7 @@ static tally_status take_weights(const loaded *l, tally_checkpoint *what)
     tally_arrays a;
     tally_status status = tally_arrays_of_weights(&a, what);
 
+    a.model_only = true;
     if (!status) status = match_weights(l, what->layout, &a);
     if (!status) {
         tally_arrays_fill(&a, &l->weights.tensors);

@@ -118,7 +118,8 @@ static tally_status check_slopes(const tally_run *run)
     const tally_layer *l =
         run->f == &run->net ? tally_net_layers(run->f, &count) : NULL;
 
-    if (!tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE) ||
+    if (run->like || /* it is scored, not trained */
+        !tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE) ||
         run->estimator.traits & TALLY_TAKES_NO_SLOPE)
         return TALLY_OK;
     for (size_t i = 0; i < count; i++)

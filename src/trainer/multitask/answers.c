@@ -7,6 +7,11 @@
 
 #include "trainer/multitask/combine.h"
 
+int32_t multitask_answer(multitask_questions what, int32_t class, size_t k)
+{
+    return what == MULTITASK_BITS ? class >> k & 1 : class == (int32_t)k;
+}
+
 static tally_status fetch(const tally_source *s, tally_split split,
                           const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
 {
@@ -18,8 +23,7 @@ static tally_status fetch(const tally_source *s, tally_split split,
         int32_t class = label[i];
 
         for (size_t k = s->labels; k-- > 0;)
-            label[i * s->labels + k] =
-                a->what == MULTITASK_BITS ? class >> k & 1 : class == (int32_t)k;
+            label[i * s->labels + k] = multitask_answer(a->what, class, k);
     }
     return TALLY_OK;
 }

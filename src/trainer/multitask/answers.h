@@ -16,6 +16,9 @@ typedef struct multitask_answers {
     tally_source samples; /* rows of `of`, with a label for each question */
 } multitask_answers;
 
+/* The answer of a class to question k: 0 or 1. */
+int32_t multitask_answer(multitask_questions what, int32_t class, size_t k);
+
 /* Data that has several labels a row stays as it is: each is a question.  a must stay where
  * it is.  Local. */
 tally_status multitask_answers_open(multitask_answers *a, const tally_source *of,
