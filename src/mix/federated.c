@@ -12,6 +12,8 @@
  *     K_m   `every`; with passes, fewer where those see all of its rows so often
  *
  *     scaffold   c_m' = c_m - c + (x - w_m) / (rates of the steps, added up)
+ *                which under plain SGD is the mean of the client's gradients, weighted by
+ *                those rates; under any other rule, or a prox, that mean is added up instead
  *                c = sum over all clients of c_m, each by its share of all rows
  *
  * McMahan et al. 2016, arXiv:1602.05629 (FedAvg); Li et al. 2018, arXiv:1812.06127
@@ -80,6 +82,7 @@ enum {
     ROUNDS,
     TRAVELLED,
     BANKED,
+    GRADIENTS,
     FINAL,
     FINAL_STEP,
     FINAL_SHARE
@@ -93,6 +96,7 @@ static const tally_slot slots[] = {
     {"travelled",   TALLY_PRIVATE, TALLY_ONCE       }, /* rates of this round's steps */
     {"banked",      TALLY_PRIVATE,
      TALLY_OWN_LENGTH                               }, /* of hosted clients, and their share */
+    {"gradients",   TALLY_PRIVATE, TALLY_OWN_LENGTH }, /* sum of rate g, and of rate */
     {"final",       TALLY_SHARED,  TALLY_EACH_WEIGHT}, /* of a run that ends in a round */
     {"final_step",  TALLY_SHARED,  TALLY_ONCE       },
     {"final_share", TALLY_PRIVATE, TALLY_ONCE       }, /* in it; else 0 */
@@ -157,6 +161,23 @@ static tally_status find_start(tally_mix *m)
     return p->start ? TALLY_OK : mix_rounds_place(&p->rounds, &p->start);
 }
 
+/* The sum of a client's gradients; NULL where its displacement gives that. */
+static tally_real *gradient_sum(const tally_mix *m)
+{
+    return m->state.bytes[GRADIENTS] ? m->state.at[GRADIENTS] : NULL;
+}
+
+static void add_gradient(tally_mix *m, tally_real rate, const tally_real *g)
+{
+    const size_t n = m->layout->length;
+    tally_real *sum = gradient_sum(m);
+
+    if (!sum) return;
+    for (size_t i = 0; i < n; i++)
+        sum[i] += rate * g[i];
+    sum[n] += rate;
+}
+
 static tally_status steer(tally_mix *m, const tally_step *t, tally_real *w,
                           tally_real *g)
 {
@@ -168,6 +189,7 @@ static tally_status steer(tally_mix *m, const tally_step *t, tally_real *w,
 
     TALLY_TRY(find_start(m));
     *travelled += t->rate;
+    add_gradient(m, (tally_real)t->rate, g);
     for (size_t i = 0; o->method == FEDPROX && i < m->layout->length; i++)
         g[i] += pull * (w[i] - p->start[i]);
     for (size_t i = 0; o->method == SCAFFOLD && i < m->layout->length; i++)
@@ -183,10 +205,14 @@ static void note_controls(tally_mix *m, const tally_real *w)
     const tally_real *c = m->state.at[CONTROL];
     double *travelled = m->state.at[TRAVELLED];
     const parts *p = m->inner;
-    tally_real *own = own_control(m);
+    const size_t n = m->layout->length;
+    tally_real *own = own_control(m), *sum = gradient_sum(m);
 
-    for (size_t i = 0; *travelled > 0 && i < m->layout->length; i++)
+    for (size_t i = 0; !sum && *travelled > 0 && i < n; i++)
         own[i] += (p->start[i] - w[i]) / (tally_real)*travelled - c[i];
+    for (size_t i = 0; sum && sum[n] > 0 && i < n; i++)
+        own[i] = sum[i] / sum[n];
+    if (sum) memset(sum, 0, (n + 1) * sizeof *sum);
     *travelled = 0;
 }
 
@@ -357,8 +383,11 @@ static uint64_t count_rounds(const tally_mix *m)
 
 static tally_status open_controls(tally_mix *m, parts *p)
 {
+    const tally_learner *l = m->terms.learner;
     size_t length = m->layout->length;
 
+    if (strcmp(l->rule->ops->about.name, "sgd") != 0 || (l->prox && l->prox->ops))
+        TALLY_TRY(tally_state_resize(&m->state, GRADIENTS, length + 1));
     TALLY_TRY(tally_state_resize(&m->state, CONTROL, length));
     TALLY_TRY(tally_state_resize(
         &m->state, OWN, p->clients.hosted ? length * p->clients.count : length));

@@ -2,9 +2,11 @@
 
 #include "mix/mix.h"
 
+#include "base/option.h"
 #include "learner/learner.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 static const tally_about *const members[] = {
 #define MIX(name) &tally_mix_##name.about,
@@ -55,6 +57,19 @@ static tally_status own_weights(tally_mix *m)
     return TALLY_OK;
 }
 
+/* The weights of the step before, where the rule's momentum is the difference to them
+ * (heavy ball); else NULL. */
+static tally_real *previous_weights(const tally_mix *m)
+{
+    char form[TALLY_OPTION_TEXT_MOST];
+
+    if (!m->ops->apart) return NULL;
+    const tally_rule *r = m->terms.learner->rule;
+    if (strcmp(r->ops->about.name, "momentum") != 0) return NULL;
+    tally_options_get(&r->ops->about, r->options, "form", form);
+    return strcmp(form, "heavyball") == 0 ? r->state.at[0] : NULL;
+}
+
 tally_status tally_mix_open_in(tally_mix *m, const char *spec,
                                const tally_mix_terms *terms)
 {
@@ -67,7 +82,11 @@ tally_status tally_mix_open_in(tally_mix *m, const char *spec,
     if (m->ops->apart && !terms->learner)
         return TALLY_FAIL(OPTION, "mix %s is for the weights of a run", about->name);
     if (m->ops->apart) TALLY_TRY(own_weights(m));
-    return m->ops->open ? m->ops->open(m) : TALLY_OK;
+    if (m->ops->open) TALLY_TRY(m->ops->open(m));
+    tally_real *previous = previous_weights(m); /* a rank may rest in step 1 */
+    if (previous)
+        memcpy(previous, terms->learner->w, m->layout->length * sizeof *previous);
+    return TALLY_OK;
 }
 
 tally_status tally_mix_open(tally_mix *m, const char *spec, tally_comm *comm,
@@ -97,9 +116,20 @@ bool tally_mix_apart(const tally_mix *m)
     return m->ops && m->ops->apart;
 }
 
+/* How far a mix moves the weights is no momentum.  So previous weights move along: during
+ * the mix they are an offset from w, which can be averaged or reset like any momentum. */
 tally_status tally_mix_weights(tally_mix *m, uint64_t step, tally_real *w)
 {
-    return m->ops->mix ? m->ops->mix(m, step, w) : TALLY_OK;
+    if (!m->ops->mix) return TALLY_OK;
+    tally_real *previous = previous_weights(m);
+    const size_t n = previous ? m->layout->length : 0;
+
+    for (size_t i = 0; i < n; i++)
+        previous[i] -= w[i];
+    tally_status status = m->ops->mix(m, step, w);
+    for (size_t i = 0; i < n; i++)
+        previous[i] += w[i];
+    return status;
 }
 
 bool tally_mix_differs(const tally_mix *m, uint64_t step)

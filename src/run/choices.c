@@ -115,6 +115,17 @@ tally_status tally_choices_check_game(const tally_run *run)
     return refuse("estimator", o->estimator, "trainer lockstep", name);
 }
 
+/* Heavy ball takes all that the weights moved since its last step for its momentum. */
+static tally_status check_momentum(const tally_run *run)
+{
+    if (run->trainer != &tally_trainer_hogwild || run->comm->size == 1 ||
+        !strstr(run->options->rule, "form=heavyball"))
+        return TALLY_OK;
+    return TALLY_FAIL(OPTION,
+                      "with trainer hogwild, momentum:form=heavyball would repeat "
+                      "the steps of all other ranks: take form=velocity");
+}
+
 static tally_status check_ranks(const tally_run *run)
 {
     unsigned long long wanted = run->options->ranks;
@@ -155,6 +166,7 @@ tally_status tally_choices_check(const tally_run *run)
 
     TALLY_TRY(check_ranks(run));
     TALLY_TRY(check_guard(run));
+    TALLY_TRY(check_momentum(run));
     if (!steps) {
         const char *reader = "trainer lockstep or server";
 
