@@ -8,13 +8,14 @@
  * else is told: so it travels with the rest, and trainers, rules and bounds need not
  * know of it. */
 
-#include "tally/penalty.h"
+#include "penalty/penalty.h"
 
 #include <stdlib.h>
 
 typedef struct penalised {
     tally_objective *of;    /* borrowed */
     const tally_penalty *p; /* borrowed */
+    bool whole;             /* each rank adds all of the slope */
 } penalised;
 
 /* One gradient under way; [0, low) still lacks the penalty. */
@@ -62,7 +63,7 @@ static tally_status gradient(tally_objective *f, const tally_real *w, tally_samp
     passage at = {.x = x,
                   .w = w,
                   .g = g,
-                  .share = s.weight * (double)s.count,
+                  .share = x->whole ? 1 : s.weight * (double)s.count,
                   .low = f->layout.length,
                   .listener = l};
 
@@ -118,7 +119,7 @@ tally_status tally_penalise(tally_objective *f, tally_objective *of,
     penalised *x = malloc(sizeof *x);
 
     if (!x) return TALLY_FAIL(MEMORY, "no memory for a penalty");
-    *x = (penalised){of, p};
+    *x = (penalised){.of = of, .p = p};
     *f = (tally_objective){.ops = &ops,
                            .layout = of->layout,
                            .source = of->source,
@@ -127,4 +128,9 @@ tally_status tally_penalise(tally_objective *f, tally_objective *of,
                            .kept = of->kept,
                            .buffers = of->buffers};
     return TALLY_OK;
+}
+
+void tally_penalise_whole(tally_objective *f)
+{
+    ((penalised *)f->inner)->whole = true;
 }

@@ -9,4 +9,8 @@
 #include "penalty/list.def"
 #undef PENALTY
 
+/* f, made by tally_penalise, adds the whole slope of its penalty on every rank instead of
+ * the rank's share: for gradients that are not summed over ranks. */
+void tally_penalise_whole(tally_objective *f);
+
 #endif

@@ -28,9 +28,21 @@ static tally_status refuse(const char *option, const char *spec, const char *rea
 static tally_status check_agreement(const tally_run *run)
 {
     const tally_estimator *e = &run->estimator;
+    const tally_attack_ops *a = run->attack.ops;
 
-    if (!run->exchange.ops->keeps || run->comm->size == 1 || e->traits & TALLY_AGREES)
-        return TALLY_OK;
+    if (!run->exchange.ops->keeps || run->comm->size == 1) return TALLY_OK;
+    if (a && a->lie)
+        return TALLY_FAIL(
+            OPTION,
+            "attack %s changes the gradient that a rank sends, and exchange "
+            "none sends nothing: take --exchange allreduce or gather",
+            a->about.name);
+    if (tally_mix_apart(&run->mix))
+        return TALLY_FAIL(OPTION,
+                          "mix %s averages weights by the exchange, and exchange none "
+                          "sends nothing: leave --exchange out",
+                          run->mix.ops->about.name);
+    if (e->traits & TALLY_AGREES) return TALLY_OK;
     return TALLY_FAIL(
         OPTION,
         "exchange none leaves each rank with its own gradient: it is for "

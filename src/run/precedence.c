@@ -184,6 +184,17 @@ static bool mixes(const settings *s)
     return mix && strcmp(mix->value, "none") != 0;
 }
 
+/* Whether an attack changes what some ranks send: an estimator cannot then do without
+ * an exchange. */
+static bool lies(const settings *s)
+{
+    const setting *attack = tally_settings_winner(s, "attack");
+
+    if (!attack || strcmp(attack->value, "none") == 0) return false;
+    const tally_attack_ops *ops = (const void *)member_of(s, "attack");
+    return ops && (ops->lie || ops->tamper);
+}
+
 static bool exchanges(const settings *s)
 {
     const setting *trainer = tally_settings_winner(s, "trainer");
@@ -224,7 +235,7 @@ static const char *usual(const settings *s, const tally_option *o,
     }
     if (!value && apart && !outer) value = brought(s, "mix", name, room);
     if (chain[at] && !value &&
-        (strcmp(name, "exchange") != 0 || (!apart && exchanges(s))))
+        (strcmp(name, "exchange") != 0 || (!apart && exchanges(s) && !lies(s))))
         value = outer ? NULL : brought(s, "estimator", name, room);
     if (chain[at] && !value && tally_settings_play(s))
         value = brought(s, "game", name, room);

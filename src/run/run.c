@@ -15,6 +15,7 @@
 #include "mix/mix.h"
 #include "num/gemm.h"
 #include "num/isa.h"
+#include "penalty/penalty.h"
 #include "run/binding.h"
 #include "run/choices.h"
 #include "run/config.h"
@@ -322,6 +323,7 @@ static tally_status open_exchange(tally_run *run)
                           a->ops->about.name, x->ops->about.name);
     TALLY_TRY(tally_choices_check(run));
     run->estimator.agrees = x->ops->keeps;
+    if (x->ops->keeps && run->penalty.ops) tally_penalise_whole(&run->penalised);
     return tally_attack_prepare(&run->attack, &run->f->layout, o->seed);
 }
 

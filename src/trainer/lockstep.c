@@ -173,9 +173,10 @@ static tally_status gradient(loop *l, tally_score *score)
     double rest;
 
     l->joined = trainer_batch_joined(run, run->step, &rest);
-    l->t = (tally_step){.number = number_of(run),
-                        .rate = tally_schedule_rate(&run->schedule, run->step) * rest,
-                        .share = (double)s.count * s.weight};
+    l->t =
+        (tally_step){.number = number_of(run),
+                     .rate = tally_schedule_rate(&run->schedule, run->step) * rest,
+                     .share = run->estimator.agrees ? 1 : (double)s.count * s.weight};
     run->exchange.rate = l->t.rate;
     l->next = run->plan_count;
     l->count = s.count;
