@@ -137,7 +137,7 @@ set(sources
   src/run/torch.c src/run/torch_order.c src/run/tensor_names.c src/run/weight_files.c src/run/state_dict.c
   src/run/gpt2_weights.c src/run/pairing.c src/run/pairing_order.c src/run/pairing_report.c src/run/foreign.c
   src/run/arrays.c src/run/sealed.c src/run/keep.c src/run/guard.c src/run/rescue.c src/run/description.c src/run/checkpoint.c src/run/lock.c src/run/folder.c src/run/save.c src/run/load.c
-  src/run/sync.c src/run/sync_state.c src/run/version.c src/run/stall.c src/run/choices.c src/run/probes.c src/run/findings.c src/comm/reduce.c)
+  src/run/sync.c src/run/sync_state.c src/run/version.c src/run/stall.c src/run/choices.c src/run/unused.c src/run/probes.c src/run/findings.c src/comm/reduce.c)
 foreach(family game adversary data shards data/augment graph/op precision model penalty estimator prox schedule probe clip comm aggregate exchange mix attack
     trainer environment trainer/server tune)
   tally_family(sources src/${family})

@@ -188,6 +188,9 @@ tally_status tally_choices_check(const tally_run *run)
         TALLY_TRY(refuse("compute", o->compute, reader, name));
     }
     if (!learns) TALLY_TRY(refuse("mix", o->mix, "trainer lockstep", name));
+    if (!learns && o->groups)
+        return TALLY_FAIL(OPTION, "groups=%llu is for mix outer, not trainer %s",
+                          (unsigned long long)o->groups, name);
     if (!learns) TALLY_TRY(refuse("shards", o->shards, "trainer lockstep", name));
     if (!run->mix.outer.ops)
         TALLY_TRY(refuse("outer", o->outer, "mix outer",

@@ -6,13 +6,10 @@
 #include "base/text.h"
 #include "comm/library.h"
 #include "num/topology.h"
-#include "run/config.h"
 #include "run/folder.h"
 #include "trainer/trainer.h"
 
-#include <jansson.h>
 #include <stdio.h>
-#include <string.h>
 
 void tally_tell_of_the_data(const tally_run *run)
 {
@@ -54,35 +51,6 @@ void tally_tell_of_shared_cores(const tally_run *run)
              "processor time and of --trainer.nap, which a late rank sleeps through",
              a->ops->about.name, c->node_size, cores, tally_text_plural(cores));
     run->observer.said(run->observer.context, sentence);
-}
-
-/* Steps without a rule read nothing of this.  No mistake: who compares strategies gives
- * all of them what some of them read. */
-tally_status tally_tell_of_the_unread(const tally_run *run)
-{
-    static const char *const names[] = {
-        "rule", "rate",  "rate_scaling", "rate_reference", "schedule", "warmup",
-        "clip", "batch", "accumulate",   "epochs",         "bucket",   "census",
-        NULL};
-    char sentence[256] = "";
-    size_t used = 0;
-    tally_run other = {0}; /* of whom nothing was asked */
-
-    if (tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE) || !run->observer.said ||
-        run->comm->rank != 0)
-        return TALLY_OK;
-    TALLY_TRY(tally_config_resolve(&other));
-    json_t *ours = tally_config_json(run), *initial = tally_config_json(&other);
-    for (const char *const *name = names; *name; name++)
-        if (!(run->sourceless && strcmp(*name, "epochs") == 0) &&
-            !json_equal(json_object_get(ours, *name), json_object_get(initial, *name)))
-            tally_text_append(sentence, sizeof sentence, &used, "%s--%s",
-                              used ? ", " : "not read by this trainer: ", *name);
-    json_decref(ours);
-    json_decref(initial);
-    tally_config_close(&other);
-    if (used) run->observer.said(run->observer.context, sentence);
-    return TALLY_OK;
 }
 
 /* What was asked for works, but slower. */

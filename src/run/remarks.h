@@ -16,9 +16,6 @@ void tally_tell_of_lost_checkpoints(const tally_run *run);
 /* An attack makes ranks late that share processors with others. */
 void tally_tell_of_shared_cores(const tally_run *run);
 
-/* Options that this trainer does not read. */
-tally_status tally_tell_of_the_unread(const tally_run *run);
-
 /* Shared memory was too small: it works, but slower. */
 void tally_tell_of_cramped_memory(const tally_run *run);
 

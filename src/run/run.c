@@ -35,6 +35,7 @@
 #include "run/rows.h"
 #include "run/stall.h"
 #include "run/timeline.h"
+#include "run/unused.h"
 #include "shards/shards.h"
 #include "trainer/batch.h"
 #include "trainer/plan.h"
@@ -407,10 +408,10 @@ tally_status tally_run_open(tally_run *run, tally_comm *comm)
     tally_tell_of_the_data(run);
     tally_tell_of_lost_checkpoints(run);
     tally_tell_of_shared_cores(run);
-    TALLY_TRY(tally_agree(comm, tally_tell_of_the_unread(run)));
     TALLY_TRY(tally_timeline_open(run));
     if (has(run, TALLY_LEARNS)) TALLY_TRY(open_shards(run));
     TALLY_TRY(tally_agree(comm, open_exchange(run)));
+    TALLY_TRY(tally_agree(comm, tally_unused_warn(run)));
     tally_tell_of_cramped_memory(run);
     TALLY_TRY(tally_agree(comm, open_crew(run)));
     return open_kept(run);
