@@ -11,6 +11,7 @@
 
 #include "run/precedence.h"
 
+#include "trainer/server/server.h"
 #include "trainer/trainer.h"
 
 #include <stdio.h>
@@ -210,6 +211,50 @@ bool tally_settings_play(const settings *s)
     return trainer && strncmp(trainer->value, "game", 4) == 0;
 }
 
+/* The consistency that counts, which its options may decide (ssp:bound=0 is bsp); NULL
+ * when they are wrong. */
+static const tally_consistency_ops *consistency_of(const settings *s)
+{
+    const tally_consistency_ops *c = (const void *)member_of(s, "consistency");
+    const setting *spec = tally_settings_winner(s, "consistency");
+    const tally_about *about;
+    void *options;
+
+    if (!c || !c->becomes || !spec) return c;
+    if (tally_family_open(&tally_consistency_family, spec->value, &about, &options))
+        return NULL;
+    for (const tally_option *o = about->options; c && o->name; o++) {
+        char name[TALLY_BROUGHT_MOST];
+
+        snprintf(name, sizeof name, "consistency.%s", o->name);
+        const setting *key = tally_settings_winner(s, name);
+        if (key && tally_options_set(name, about, options, o->name, key->value))
+            c = NULL;
+    }
+    if (c) c = c->becomes(options);
+    tally_options_close(about, options);
+    return c;
+}
+
+/* Stale gradients act like momentum, and with the default momentum and learning rate on top
+ * a run diverges.  Whoever sets the rate or a key of the rule has chosen for momentum, and a
+ * model that brings a lower rate for it has, too. */
+static bool prefers_sgd(const settings *s)
+{
+    const tally_about *trainer = member_of(s, "trainer");
+    const tally_consistency_ops *c = consistency_of(s);
+    char room[TALLY_BROUGHT_MOST];
+
+    if (!trainer || !tally_trainer_spec_has(trainer->name, TALLY_LOSES_RANKS) || !c ||
+        c->need || c == &tally_consistency_easgd)
+        return false;
+    for (size_t i = 0; i < s->count; i++)
+        if (strcmp(s->at[i].name, "rate") == 0 ||
+            strncmp(s->at[i].name, "rule.", 5) == 0)
+            return false;
+    return !brought(s, "model", "momentum.rate", room);
+}
+
 /* The value of an option that nobody sets.  Members bring what stands after them: */
 static const char *usual(const settings *s, const tally_option *o,
                          char room[TALLY_BROUGHT_MOST])
@@ -241,6 +286,7 @@ static const char *usual(const settings *s, const tally_option *o,
         value = brought(s, "game", name, room);
     if ((chain[at] || strcmp(name, "validate") == 0) && !value && !outer)
         value = brought(s, "trainer", name, room);
+    if (!value && !outer && strcmp(name, "rule") == 0 && prefers_sgd(s)) value = "sgd";
     if (!value && strcmp(name, "rate") == 0) value = rate_of_model(s, room);
     return value ? value : o->initial;
 }

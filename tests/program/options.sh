@@ -70,7 +70,14 @@ done
 # ---- defaults that depend on the trainer ----
 
 holds "a > b" "$(train --model gamlp --epochs 5 | field test_accuracy)" 0.8 "gamlp at its defaults"
+for trainer in server "server --consistency ssp" "server --consistency downpour" hogwild; do
+    # shellcheck disable=SC2086
+    holds "a > b" "$(train --model mlp:hidden=32 --comm sim:ranks=4,node=0 --trainer $trainer | field test_accuracy)" 0.8 \
+        "trainer $trainer at its defaults"
+done
 resolves() { "$TALLY" train --dry-run "${@:2}" | grep -qxF "$1" || fail "${*:2} does not resolve to $1"; }
+resolves "rule = momentum:form=buffer,beta=0.9,damp=0,l2=0,decay=0" --trainer server --consistency ssp:bound=0
+resolves "rule = momentum:form=buffer,beta=0.5,damp=0,l2=0,decay=0" --trainer server --rule.beta 0.5
 resolves "model = gamlp:hidden=100,layers=10,init=uniform" --model gamlp --strategy dladmm
 resolves "model = gamlp:hidden=100,layers=3,init=he" --model gamlp:init=he,layers=3 --trainer admm
 
