@@ -8,6 +8,7 @@
 
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* Layers without tensors first, between and last. */
 static tally_status build_sandwich(const void *options, tally_net *net, size_t features,
@@ -245,6 +246,8 @@ static void check_model_products(const char *spec)
 {
     network n;
 
+    /* Through ten layers with He initialization, one difference crosses many kinks. */
+    if (strcmp(spec, "gamlp") == 0) spec = "gamlp:init=uniform";
     network_open(&n, spec, "cross_entropy", SAMPLES, SAMPLES);
     size_t length = n.f.layout.length;
     tally_real *v = random_reals(13, length), *product = random_reals(14, length);
