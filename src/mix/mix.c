@@ -85,7 +85,7 @@ tally_status tally_mix_open_in(tally_mix *m, const char *spec,
     if (m->ops->open) TALLY_TRY(m->ops->open(m));
     tally_real *previous = previous_weights(m); /* a rank may rest in step 1 */
     if (previous)
-        memcpy(previous, terms->learner->w, m->layout->length * sizeof *previous);
+        memcpy(previous, m->terms.learner->w, m->layout->length * sizeof *previous);
     return TALLY_OK;
 }
 
