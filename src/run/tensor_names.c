@@ -30,20 +30,21 @@ tally_tensor_role tally_tensor_role_of(const char *name)
         const char *end;
         tally_tensor_role role;
     } known[] = {
-        {"mean",       TALLY_ROLE_MEAN     },
-        {"var",        TALLY_ROLE_VARIANCE },
-        {"variance",   TALLY_ROLE_VARIANCE },
-        {"std",        TALLY_ROLE_DEVIATION},
-        {"deviation",  TALLY_ROLE_DEVIATION},
-        {"bias",       TALLY_ROLE_BIAS     },
-        {"beta",       TALLY_ROLE_BIAS     },
-        {"weight",     TALLY_ROLE_WEIGHT   },
-        {"kernel",     TALLY_ROLE_WEIGHT   },
-        {"gamma",      TALLY_ROLE_WEIGHT   },
-        {"weight_v",   TALLY_ROLE_DIRECTION},
-        {"weight_g",   TALLY_ROLE_LENGTH   },
-        {"batches",    TALLY_ROLE_COUNTER  },
-        {"loss_scale", TALLY_ROLE_COUNTER  },
+        {"trainer.log_variance", TALLY_ROLE_COUNTER  }, /* no part of the model */
+        {"mean",                 TALLY_ROLE_MEAN     },
+        {"var",                  TALLY_ROLE_VARIANCE },
+        {"variance",             TALLY_ROLE_VARIANCE },
+        {"std",                  TALLY_ROLE_DEVIATION},
+        {"deviation",            TALLY_ROLE_DEVIATION},
+        {"bias",                 TALLY_ROLE_BIAS     },
+        {"beta",                 TALLY_ROLE_BIAS     },
+        {"weight",               TALLY_ROLE_WEIGHT   },
+        {"kernel",               TALLY_ROLE_WEIGHT   },
+        {"gamma",                TALLY_ROLE_WEIGHT   },
+        {"weight_v",             TALLY_ROLE_DIRECTION},
+        {"weight_g",             TALLY_ROLE_LENGTH   },
+        {"batches",              TALLY_ROLE_COUNTER  },
+        {"loss_scale",           TALLY_ROLE_COUNTER  },
     };
 
     size_t n = strlen(name);

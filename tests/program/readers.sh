@@ -87,6 +87,9 @@ for tasks in bits each,combine=uncertainty; do
         --trainer "multitask:tasks=$tasks" --steps 100
     evaluates run $exact
     probes
+    works export run -o model.onnx
+    works export run -o model.safetensors
+    evaluates model.safetensors $exact
     works predict run corners.csv
     [ "$(awk -F, 'NR > 1 && $3 == $4' out | wc -l)" = 16 ] || fail "$kind: wrong classes: $(head -n 5 out)"
     works report run --format markdown -o report.md
@@ -95,11 +98,15 @@ done
 train "${mlp[@]}" --trainer meta:shots=2,queries=2,test_tasks=4 --precision fp16
 evaluates run 0.01
 probes
+works export run -o model.onnx
+works export run -o model.safetensors
+evaluates model.safetensors 0.01
 expect 2 "tally eval scores them" "$TALLY" predict run --data digits
 
 train --trainer game --game gan:generator=mlp:hidden=4,discriminator=mlp:hidden=4 --data ring
 works eval --checkpoint run --threads 1
 expect 2 "holds players" "$TALLY" predict run --data ring
+expect 2 "holds players" "$TALLY" export run -o model.onnx
 kind=policy
 works train --trainer policy --steps 1 --threads 1 --quiet --out acts
 expect 2 "tally play" "$TALLY" probe acts --probe noise

@@ -233,7 +233,8 @@ static onnx_value predict(const export_saved *s, onnx_graph *g, onnx_value x)
 
 static void write_output(const export_saved *s, onnx_graph *g, onnx_value x)
 {
-    const size_t shape[] = {s->source.labels, s->source.classes};
+    const size_t shape[] = {s->heads.count > 1 ? s->heads.count : s->source.labels,
+                            s->heads.classes};
     bool text = shape[0] > 1;
 
     g->who = "output";

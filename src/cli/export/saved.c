@@ -112,7 +112,8 @@ static tally_status read_description(export_saved *s, const char *path)
     s->schema = json_incref(json_object_get(s->description, "schema"));
     json_object_del(s->description, "schema");
     TALLY_TRY(tally_config_read(&s->run, path, s->description, NULL));
-    return tally_config_resolve(&s->run);
+    TALLY_TRY(tally_config_resolve(&s->run));
+    return tally_output_heads_check(s->run.options->trainer);
 }
 
 tally_status export_saved_open(export_saved *s, const char *path, char *why,
@@ -124,7 +125,8 @@ tally_status export_saved_open(export_saved *s, const char *path, char *why,
     const tally_config *o = s->run.options;
     tally_objective *f = &s->model;
 
-    TALLY_TRY(tally_answers_open(f, o->compute, o->model, &s->source, 1));
+    TALLY_TRY(tally_output_heads_find(&s->heads, o->trainer, &s->source));
+    TALLY_TRY(tally_answers_open(f, o->compute, o->model, &s->heads.source, 1));
     tally_real *w = tally_allocate(f->layout.length, sizeof *w);
     if (!w) return TALLY_FAIL(MEMORY, "no memory for the model");
     s->what = (tally_checkpoint){

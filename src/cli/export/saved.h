@@ -7,6 +7,7 @@
 
 #include "data/schema.h"
 #include "run/folder.h"
+#include "run/heads.h"
 
 #include <jansson.h>
 
@@ -26,10 +27,11 @@ typedef struct export_saved {
     json_t *classes;     /* their names; NULL: a number is predicted, or a token */
     export_samples samples;
     tally_schema table;
-    tally_run run;         /* its options alone */
-    tally_source source;   /* its sizes alone */
-    tally_objective model; /* opened on them */
-    tally_checkpoint what; /* the weights, and the step that they are of */
+    tally_run run;            /* its options alone */
+    tally_source source;      /* its sizes alone */
+    tally_output_heads heads; /* what the outputs of the model stand for */
+    tally_objective model;    /* opened on them */
+    tally_checkpoint what;    /* the weights, and the step that they are of */
 } export_saved;
 
 /* s <- what is below path, as tally_weights_read has it; why too.  s is zeroed before, stays

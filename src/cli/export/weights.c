@@ -33,6 +33,8 @@ tally_status export_describe(const export_saved *s, char **text)
 
         if (value) json_object_set(few, needed[i], value);
     }
+    if (s->heads.kind != TALLY_HEADS_PLAIN) /* it decides the size of the output */
+        json_object_set(few, "trainer", json_object_get(options, "trainer"));
     json_t *json = json_pack("{s:O, s:o, s:i}", "format",
                              json_object_get(s->description, "format"), "options", few,
                              TALLY_TORCH_ORDER_KEY, TALLY_TORCH_ORDER);
