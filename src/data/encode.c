@@ -151,6 +151,7 @@ tally_status tally_tokens_encode(const tally_tokens *t, const char *name,
     known k = {0};
     tally_joining j = {0};
 
+    if (passage.n == 0) return TALLY_OK; /* passage.at may be NULL then */
     if (t->kind == TALLY_BY_CHARACTERS) return encode_characters(t, name, passage, to);
     if (t->kind == TALLY_BY_BYTES) {
         encode_bytes(t, passage, to);
