@@ -131,7 +131,7 @@ timeout -k 5 200 $MPIEXEC --enable-recovery -n 4 \
     "$TALLY" train --strategy async --model mlp:hidden=4 --threads 1 --patience 0.2 --out "$work/run" \
     >"$work/out" 2>"$work/err" &
 job=$!
-is_reading() { reader=${reader:-$(rank_process 2)} && awk '/^rchar/ { exit !($2 > 3e6) }' "/proc/$reader/io"; }
+is_reading() { reader=${reader:-$(rank_process 2)} && readlink /proc/"$reader"/fd/* | grep -q '/1.csv$'; }
 await is_reading
 kill -9 "$reader"
 wait $job
