@@ -323,6 +323,14 @@ def check_onnx(run, data):
     expect_close("ONNX Runtime", cross_entropy(torch.tensor(p).double().log(), y), evaluate(run), run)
 
 
+def check_multitask():
+    """A head for each class says whether the image shows it; a class needs the answers of all heads."""
+    train("runs/tasks", "digits", "mlp:hidden=8", "--trainer", "multitask:tasks=each")
+    heads = onnx_output("runs/tasks", pixels=digits("test")[0]).astype(float)
+    odds = heads[:, :, 1] / heads[:, :, 0]
+    expect_close("ONNX Runtime", odds / odds.sum(1, keepdims=True), predict("runs/tasks", "--data", "digits"), "multitask")
+
+
 def check_layers():
     """Every kind of layer, after some steps of training."""
     for name, net in NETS.items():
@@ -413,6 +421,7 @@ def main():
     check_nanogpt(bias=True)
     check_nanogpt(bias=False)
     check_hugging_face()
+    check_multitask()
     check_layers()
     check_table()
     check_colours()
