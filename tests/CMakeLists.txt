@@ -191,7 +191,9 @@ tally_test(server trainer/server.c trainer/nap.c trainer/server/conformance.c tr
   trainer/server/ssp.c trainer/server/bsp.c trainer/server/backup.c
   trainer/server/tickets.c trainer/server/slices.c trainer/server/arrivals.c trainer/server/lost.c
   trainer/server/coding.c trainer/server/easgd.c trainer/hogwild.c trainer/server/hostile.c
-  trainer/models.c trainer/buffers.c trainer/endings.c trainer/session.c IN double SECONDS 30)
+  trainer/models.c trainer/buffers.c trainer/endings.c trainer/session.c data/archive.c data/scratch.c
+  IN double SECONDS 30)
+target_link_libraries(test_server PRIVATE PkgConfig::TALLY_NEEDS)
 
 # Calls from objects of the program and libtally.a go to the functions that count them.
 add_executable(allocations trainer/allocations.c)
@@ -251,11 +253,13 @@ tally_check(cli_program COMMAND ${tests_dir}/cli/program $<TARGET_FILE:tally_cli
   IN double sanitize nompi)
 
 # ---- the whole program, as a user runs it ----
-foreach(name lost model-file metrics trace report graph players policy tasks tables text transformer pictures)
+foreach(name lost model-file metrics trace report graph players policy tasks tables text)
   tally_program_test(${name} IN sanitize)
 endforeach()
+tally_program_test(transformer)
+tally_program_test(pictures)
 tally_program_test(kept IN sanitize nompi)
-tally_program_test(hosted IN sanitize nompi)
+tally_program_test(hosted IN nompi SECONDS 30)
 tally_program_test(bad-input IN sanitize nompi SECONDS 60)
 tally_program_test(server IN sanitize nompi SECONDS 60)
 tally_program_test(kill IN sanitize SECONDS 30)

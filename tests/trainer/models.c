@@ -3,6 +3,8 @@
  * All three lists are those of the families: a new model fails here until it has a row in
  * `recipes`, and a new strategy or consistency is tested without a change. */
 
+#include "data/archive.h"
+#include "data/scratch.h"
 #include "num/random.h"
 #include "run/example.h"
 #include "support/errand.h"
@@ -15,7 +17,7 @@
 
 enum { STEPS = 40, RANKS = 3, CLASSES = 3, SIDE = 12 };
 
-typedef enum data_kind { VECTORS, IMAGES, TEXT } data_kind;
+typedef enum data_kind { VECTORS, GRAPH, IMAGES, TEXT } data_kind;
 
 /* A tiny form of a model. */
 typedef struct recipe {
@@ -28,7 +30,7 @@ typedef struct recipe {
 static const recipe recipes[] = {
     {"softmax",                                                    0.05,  VECTORS, false},
     {"mlp:hidden=12x12",                                           0.05,  VECTORS, true },
-    {"gamlp:hidden=12,layers=3,init=he",                           0.02,  VECTORS, true },
+    {"gamlp:hidden=12,layers=3,init=he",                           0.02,  GRAPH,   true },
     {"lenet:init=he",                                              0.005, IMAGES,  false},
     {"cnn:channels=4,size=3,hidden=12",                            0.02,  IMAGES,  false},
     {"resnet:depth=8",                                             0.02,  IMAGES,  false},
@@ -79,10 +81,48 @@ static void write_text(const char *folder)
     cr_assert(eq(int, fclose(text), 0));
 }
 
+/* A ring whose thirds are the classes.  Each node has a feature of its class, and noise. */
+static void write_graph(void)
+{
+    enum { NODES = 300, ENTRIES = 2 * NODES, NOISY = 5 };
+
+    double ones[ENTRIES], neighbors[ENTRIES], features[ENTRIES], values[ENTRIES];
+    double starts[NODES + 1] = {0}, labels[NODES];
+
+    for (size_t i = 0; i < NODES; i++) {
+        size_t label = i * CLASSES / NODES, before = (i + NODES - 1) % NODES;
+        size_t after = (i + 1) % NODES;
+
+        ones[2 * i] = ones[2 * i + 1] = values[2 * i + 1] = 1;
+        values[2 * i] = 2;
+        neighbors[2 * i] = (double)(before < after ? before : after);
+        neighbors[2 * i + 1] = (double)(before < after ? after : before);
+        features[2 * i] = labels[i] = (double)label;
+        features[2 * i + 1] =
+            (double)(CLASSES + tally_random(1, TALLY_FOR_TESTS, i, 0) % NOISY);
+        starts[i + 1] = (double)(2 * i + 2);
+    }
+    const array arrays[] = {
+        {"adj_data",     "<f4", ENTRIES,   ones                                    },
+        {"adj_indices",  "<i4", ENTRIES,   neighbors                               },
+        {"adj_indptr",   "<i4", NODES + 1, starts                                  },
+        {"adj_shape",    "<i8", 2,         (const double[]){NODES, NODES}          },
+        {"attr_data",    "<f4", ENTRIES,   values                                  },
+        {"attr_indices", "<i4", ENTRIES,   features                                },
+        {"attr_indptr",  "<i4", NODES + 1, starts                                  },
+        {"attr_shape",   "<i8", 2,         (const double[]){NODES, CLASSES + NOISY}},
+        {"labels",       "<i8", NODES,     labels                                  },
+    };
+    archive_write("graph.npz", arrays, sizeof arrays / sizeof *arrays, 0);
+}
+
 static void describe_data(char *to, size_t size, data_kind kind, const char *folder)
 {
     if (kind == IMAGES)
         snprintf(to, size, "data=idx:dir=%s batch=2", folder);
+    else if (kind == GRAPH)
+        snprintf(to, size, "data=graph:file=%s,hops=2,per_class=70,validate=30,test=60",
+                 scratch_path("graph.npz"));
     else if (kind == TEXT)
         snprintf(to, size, "data=text:file=%s/text.txt batch=2", folder);
     else
@@ -217,7 +257,8 @@ static void try_model(const char *model, const char *folder)
         try_consistency(&t, about);
 }
 
-Test(models, learn_and_resume_by_every_strategy_and_consistency)
+Test(models, learn_and_resume_by_every_strategy_and_consistency, .init = scratch_open,
+     .fini = scratch_close)
 {
     const char *folder = example_directory();
     const tally_about *model;
@@ -225,6 +266,7 @@ Test(models, learn_and_resume_by_every_strategy_and_consistency)
     write_images(folder, "train", 240);
     write_images(folder, "t10k", 30);
     write_text(folder);
+    write_graph();
     for (size_t i = 0; (model = tally_family_at(&tally_model_family, i)); i++)
         try_model(model->name, folder);
     example_remove(folder);
