@@ -32,7 +32,7 @@ prints() {
     local code=$1 names=$2 got pattern
     shift 2
     # shellcheck disable=SC2086
-    launch/test $names >out 2>&1
+    bash launch/test $names >out 2>&1
     got=$?
     [ "$got" -eq "$code" ] || fail "$names: exit $got, expected $code: $(cat out)"
     for pattern; do grep -q -- "$pattern" out || fail "$names: no \"$pattern\" in: $(cat out)"; done

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Every codec, exchange, rule and strategy learns as it comes: ten epochs of digits, nothing set but its name.
+# Optimizers and strategies, whose default learning rates are meant for the default model, train that one.
 . "$(dirname "$0")/lib.sh"
 
 # learns OPTIONS...: 85 % of the test rows.
@@ -13,8 +14,9 @@ learns() {
 
 members() { "$TALLY" info "$1" | sed -n 's/^  \([a-z0-9_]*\) .*/\1/p'; }
 
-for codec in $(members codec); do learns --comm self --exchange gather --codec "$codec"; done
-for exchange in $(members exchange); do learns --comm self --exchange "$exchange"; done
+narrow=mlp:hidden=128x128
+for codec in $(members codec); do learns --comm self --exchange gather --codec "$codec" --model $narrow; done
+for exchange in $(members exchange); do learns --comm self --exchange "$exchange" --model $narrow; done
 for rule in $(members rule); do
     case $rule in
     bfgs | sr1) learns --comm self --rule "$rule" --model softmax ;; # for few weights
@@ -25,7 +27,7 @@ done
 for prox in $(members prox); do
     case $prox in
     nonneg | simplex) learns --comm self --prox "$prox" --model softmax ;; # deep nets want both signs
-    *) learns --comm self --prox "$prox" ;;
+    *) learns --comm self --prox "$prox" --model $narrow ;;
     esac
 done
 
