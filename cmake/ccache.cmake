@@ -8,7 +8,7 @@ endif()
 find_program(CCACHE ccache)
 mark_as_advanced(CCACHE)
 if(CCACHE)
-  # Relative paths make the build folder irrelevant; depend mode saves a preprocessor run on a miss.
+  # Neither the build folder nor the locale is part of the key; depend mode saves a preprocessor run on a miss.
   set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
-    CCACHE_DEPEND=1 ${CCACHE})
+    CCACHE_SLOPPINESS=locale CCACHE_DEPEND=1 ${CCACHE})
 endif()
