@@ -276,6 +276,8 @@ endforeach()
 foreach(name hosts partition ledger nodes slurm ssh faults)
   tally_program_test(${name} SECONDS 40 NEEDS mpi_cases)
 endforeach()
+# Its jobs missed their time limit beside other tests.
+set_tests_properties(program_slurm PROPERTIES RUN_SERIAL ON)
 if(TARGET test_pictures)
   tally_program_test(photos IN sanitize)
 endif()
