@@ -11,10 +11,10 @@
  *
  *     bench_bits [ROUNDS [COORDINATES]]       15 and 25600000 if not said */
 
-#include "num/bits.h"
+#include "kernels/bits/bits.h"
 
-#include "num/isa.h"
-#include "rule/rule.h"
+#include "kernels/machine/isa.h"
+#include "optim/optimizer/rule.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,7 +5,7 @@
  *         round so many bare products, then the probes trace and largest of as many, by
  *         the processor's time.  A ratio is of two turns of a round. */
 
-#include "run/probes.h"
+#include "run/metrics/probes.h"
 
 #include "tally/tally.h"
 

@@ -1,14 +1,14 @@
-# isa.cmake — files with hot loops, compiled once for each instruction set: see num/isa.h.
+# isa.cmake — files with hot loops, compiled once for each instruction set: see kernels/machine/isa.h.
 #
 # tally_objects has the portable code.  In the others each exported name gets the set's
 # ending, by a header included first: tally_rule_adam is tally_rule_adam_avx2 there.
 
 include(CheckCCompilerFlag)
-set(isa_sources src/num/direct.c src/num/direct_halves.c src/num/winograd.c
-  src/num/bits_kernels.c src/num/bf16_loops.c src/num/stream.c src/num/finite.c src/num/basis.c
-  src/rule/two_moments.c src/rule/bounds.c src/rule/signs.c src/rule/multiplicative.c
-  src/rule/quasi_newton.c src/rule/dense.c src/trainer/admm/loops.c
-  src/num/random_run.c src/codec/coins.c src/codec/pack.c)
+set(isa_sources src/kernels/conv/direct.c src/kernels/conv/direct_bf16.c src/kernels/conv/winograd.c
+  src/kernels/bits/bits_kernels.c src/kernels/gemm/bf16_loops.c src/kernels/gemm/streaming.c src/kernels/vector/finite.c src/kernels/linalg/orthogonalize.c
+  src/optim/optimizer/two_moments.c src/optim/optimizer/bounds.c src/optim/optimizer/signs.c src/optim/optimizer/multiplicative.c
+  src/optim/optimizer/quasi_newton.c src/optim/optimizer/dense.c src/train/admm/loops.c
+  src/kernels/random/random_run.c src/parallel/codec/coins.c src/parallel/codec/pack.c)
 set(isa_names tally_direct_loops tally_direct_halves tally_winograd_loops
   tally_bits_kernels tally_bf16_table tally_stream_nt tally_finite_all tally_basis_clear
   tally_two_moments_apply tally_two_moments_weights_of tally_two_moments_slots
@@ -17,8 +17,9 @@ set(isa_names tally_direct_loops tally_direct_halves tally_winograd_loops
   tally_dense_open tally_dense_scale tally_dense_times tally_dense_row tally_dense_direct
   tally_multiplicative_start tally_multiplicative_walk tally_multiplicative_scale admm_loops_table
   tally_random_run tally_codec_coins tally_pack_codes tally_unpack_codes tally_code_beyond)
-foreach(folder graph/op precision rule model/layer model/loss codec)
-  get_filename_component(family ${folder} NAME)
+set(families op precision rule layer loss codec)
+set(folders graph/op model/precision optim/optimizer model/layer model/loss parallel/codec)
+foreach(family folder IN ZIP_LISTS families folders)
   set(members)
   tally_family(members src/${folder})
   list(APPEND isa_sources ${members} src/${folder}/members.c)
@@ -48,16 +49,16 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64|amd64)$" AND CMAKE_SIZEOF_VOID
     list(APPEND isa_targets tally_${isa})
   endforeach()
   # Convolutions are products, which may be fused with their sums.
-  set_property(SOURCE src/num/direct.c src/num/direct_halves.c src/num/winograd.c PROPERTY COMPILE_OPTIONS
+  set_property(SOURCE src/kernels/conv/direct.c src/kernels/conv/direct_bf16.c src/kernels/conv/winograd.c PROPERTY COMPILE_OPTIONS
     $<$<STREQUAL:$<TARGET_PROPERTY:NAME>,tally_avx2>:-mfma>)
   # Some processors with AVX-512 have products of two numbers of half the width.
   check_c_compiler_flag(-mavx512bf16 TALLY_HAS_AVX512BF16)
   if(TALLY_HAS_AVX512BF16)
-    add_library(tally_avx512bf16 OBJECT src/num/direct_halves.c)
+    add_library(tally_avx512bf16 OBJECT src/kernels/conv/direct_bf16.c)
     target_compile_options(tally_avx512bf16 PRIVATE ${avx512} -mavx512bf16
       -Dtally_direct_halves=tally_direct_halves_bf16)
     list(APPEND isa_targets tally_avx512bf16)
-    set_property(SOURCE src/num/conv.c PROPERTY COMPILE_DEFINITIONS TALLY_BF16_LOOPS)
+    set_property(SOURCE src/kernels/conv/conv.c PROPERTY COMPILE_DEFINITIONS TALLY_BF16_LOOPS)
   endif()
 
   # A sanitized build runs where it was made: kernels that this processor lacks need only compile.

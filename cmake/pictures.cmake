@@ -1,17 +1,17 @@
 # pictures.cmake — libpng and libjpeg-turbo, which decode files for the data source `pictures`:
 # found, or done without.  Debian: libpng-dev and libjpeg62-turbo-dev.
 
-set(picture_sources)
+set(unused_decoders)
 foreach(format png jpeg)
   pkg_check_modules(TALLY_${format} QUIET lib${format})
   if(TALLY_${format}_FOUND)
     list(APPEND modules lib${format}) # of who links a static libtally
     list(APPEND needs ${TALLY_${format}_LINK_LIBRARIES})
-    list(APPEND picture_sources src/data/picture/${format}.c)
-    set_source_files_properties(src/data/picture/${format}.c PROPERTIES
+    list(APPEND unused_decoders src/data/image/decode/no_${format}.c)
+    set_source_files_properties(src/data/image/decode/${format}.c PROPERTIES
       INCLUDE_DIRECTORIES "${TALLY_${format}_INCLUDE_DIRS}")
   else()
     message(STATUS "No ${format} files: lib${format} was not found")
-    list(APPEND picture_sources src/data/picture/no_${format}.c)
+    list(APPEND unused_decoders src/data/image/decode/${format}.c)
   endif()
 endforeach()

@@ -1,5 +1,5 @@
 # simgrid.cmake — tally_simgrid: the program on SimGrid's SMPI in place of an MPI, which
-# launch/simgrid runs on the clock of a simulated network (src/comm/smpi.h).  Debian:
+# launch/simgrid runs on the clock of a simulated network (src/comm/transport/mpi/smpi.h).  Debian:
 # libsimgrid-dev.  Built when asked for:
 #
 #     cmake --build --preset release --target tally_simgrid
@@ -13,9 +13,9 @@ endif()
 
 # SMPI loads it once for each rank: a shared object with a main.  All but what calls MPI is
 # that of the program.
-add_library(tally_simgrid MODULE EXCLUDE_FROM_ALL src/cli/main.c src/comm/mpi.c
-  src/comm/job.c
-  src/comm/no_library.c
+add_library(tally_simgrid MODULE EXCLUDE_FROM_ALL src/cli/main.c src/comm/transport/mpi/mpi.c
+  src/comm/transport/mpi/job.c
+  src/comm/transport/mpi/no_library.c
   $<TARGET_OBJECTS:tally_cli_objects>)
 tally_warnings(tally_simgrid)
 add_dependencies(tally_simgrid tally_static)

@@ -19,23 +19,23 @@ target_link_libraries(test_hooks PRIVATE PkgConfig::CRITERION)
 
 # ---- base and num ----
 tally_test(base base/printable.c base/memory.c base/status.c base/option.c base/text.c base/layout.c base/family.c)
-tally_test(num num/isa.c num/random.c num/bits.c num/team.c num/gemm.c num/bf16.c num/topology.c num/quota.c
-  num/sliding.c num/conv.c num/direct.c num/decay.c num/symmetric.c num/linear.c IN double)
+tally_test(num kernels/machine/isa.c kernels/random/random.c kernels/bits/bits.c kernels/machine/team.c kernels/gemm/gemm.c kernels/gemm/bf16.c kernels/machine/topology.c kernels/machine/quota.c
+  kernels/conv/im2col.c kernels/conv/conv.c kernels/conv/direct.c kernels/vector/exp_negative.c kernels/linalg/symmetric.c kernels/linalg/solver.c IN double)
 
 # ---- data ----
-tally_test(data data/source.c data/sampler.c data/file.c data/idx_parse.c data/images.c
-  data/embedded.c data/digits.c data/mnist1k.c data/synthetic.c data/idx.c data/decimal.c
-  data/labels.c data/libsvm.c data/csv.c data/conformance.c data/scratch.c
-  data/archive.c data/npy.c data/npz.c data/matrix.c data/graph.c
-  data/text.c data/tokens.c data/common.c data/augment/conformance.c IN double)
+tally_test(data data/source.c data/sampler.c data/io/file.c data/image/idx_parse.c data/image/images.c
+  data/image/embedded.c data/image/digits.c data/image/mnist1k.c data/synthetic/synthetic.c data/image/idx.c data/io/decimal.c
+  data/tabular/labels.c data/tabular/libsvm.c data/tabular/csv/csv.c data/conformance.c data/scratch.c
+  data/io/archive.c data/io/npy.c data/io/npz.c data/tabular/matrix.c data/graph/graph.c
+  data/text/text.c data/text/tokens.c data/shared_source.c data/augment/conformance.c IN double)
 target_link_libraries(test_data PRIVATE PkgConfig::TALLY_NEEDS)
 if(TALLY_png_FOUND AND TALLY_jpeg_FOUND)
-  tally_test(pictures data/pictures.c data/picture/picture.c data/picture/cifar.c data/painter.c data/scratch.c IN double)
+  tally_test(pictures data/image/pictures.c data/image/decode/decode.c data/image/cifar.c data/image/painter.c data/scratch.c IN double)
   target_link_libraries(test_pictures PRIVATE PkgConfig::TALLY_NEEDS
     ${TALLY_png_LINK_LIBRARIES} ${TALLY_jpeg_LINK_LIBRARIES})
 endif()
 tally_check(data_sums FOLDER data COMMAND sha256sum --check --quiet --strict SHA256SUMS
-  PROPERTIES WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/src/data/embedded)
+  PROPERTIES WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/src/data/image/embedded)
 tally_check(get_data COMMAND ${tests_dir}/data/get-data.sh ${PROJECT_SOURCE_DIR}/launch/get-data)
 
 # ---- graph ----
@@ -43,8 +43,8 @@ tally_test(graph graph/numbers.c graph/derive.c graph/plan.c graph/trial.c graph
   graph/op/mask.c graph/op/attend.c IN double)
 
 # ---- model ----
-tally_test(model model/scaling.c model/model.c model/objective.c model/net.c model/hessian.c model/mlp.c model/gamlp.c model/conformance.c
-  model/lines.c model/pictures.c model/transformer.c model/reader.c model/samples.c
+tally_test(model model/loss_scaling.c model/model.c model/objective.c model/net.c model/hessian.c model/arch/mlp.c model/arch/gamlp.c model/arch/conformance.c
+  model/arch/layer_file.c model/arch/images.c model/arch/transformer.c model/kv_cache.c model/samples.c
   model/layer/golden.c model/layer/conformance.c model/layer/layer.c model/layer/shares.c model/layer/lone.c model/layer/init.c
   model/layer/dense.c model/layer/relu.c model/layer/leaky_relu.c model/layer/tanh.c
   model/layer/sigmoid.c model/layer/gelu.c model/layer/silu.c model/layer/softplus.c
@@ -54,19 +54,19 @@ tally_test(model model/scaling.c model/model.c model/objective.c model/net.c mod
   model/loss/squared.c IN double)
 
 # ---- precision ----
-tally_test(precision precision/conformance.c precision/numbers.c precision/lns.c precision/own.c IN double)
+tally_test(precision model/precision/conformance.c model/precision/numbers.c model/precision/lns.c model/precision/own.c IN double)
 
 # ---- penalty, rule, schedule, clip, prox ----
-tally_test(penalty penalty/penalty.c penalty/conformance.c IN double)
-tally_test(prox prox/conformance.c prox/golden.c prox/own.c IN double)
-tally_test(estimator estimator/conformance.c estimator/finite_sum.c estimator/slopes.c
-  estimator/activity.c estimator/local.c estimator/own.c IN double)
-tally_test(rule rule/rule.c rule/decay.c rule/signum.c rule/onebit_adam.c rule/golden.c
-  rule/conformance.c rule/rmsprop.c rule/one_weight.c rule/amsgrad.c rule/bounds.c
-  rule/rprop.c rule/int_madam.c rule/moments.c rule/proportion.c rule/lion.c rule/asked.c
-  rule/quasi_newton.c rule/wolfe.c rule/third_order.c rule/muon.c IN double)
-tally_test(schedule schedule/schedule.c schedule/conformance.c IN double)
-tally_test(clip clip/clip.c clip/conformance.c IN double)
+tally_test(penalty optim/penalty/penalty.c optim/penalty/conformance.c IN double)
+tally_test(prox optim/prox/conformance.c optim/prox/golden.c optim/prox/own.c IN double)
+tally_test(estimator optim/estimator/conformance.c optim/estimator/finite_sum.c optim/estimator/slopes.c
+  optim/estimator/activity.c optim/estimator/local.c optim/estimator/own.c IN double)
+tally_test(rule optim/optimizer/rule.c optim/optimizer/decay.c optim/optimizer/signum.c optim/optimizer/onebit_adam.c optim/optimizer/golden.c
+  optim/optimizer/conformance.c optim/optimizer/rmsprop.c optim/optimizer/one_weight.c optim/optimizer/amsgrad.c optim/optimizer/bounds.c
+  optim/optimizer/rprop.c optim/optimizer/int_madam.c optim/optimizer/moments.c optim/optimizer/proportion.c optim/optimizer/lion.c optim/optimizer/asked.c
+  optim/optimizer/quasi_newton.c optim/optimizer/wolfe.c optim/optimizer/third_order.c optim/optimizer/muon.c IN double)
+tally_test(schedule optim/schedule/schedule.c optim/schedule/conformance.c IN double)
+tally_test(clip optim/clip/clip.c optim/clip/conformance.c IN double)
 
 # The same on less than the best instruction set, goldens and naive references included.
 foreach(name num model rule)
@@ -83,10 +83,10 @@ if(openblas_openmp)
 endif()
 
 # ---- comm ----
-tally_test(comm comm/comm.c comm/launcher.c comm/settings.c comm/self.c comm/sim.c comm/sum.c
-  comm/choice.c comm/sharded.c comm/alltoall.c comm/task.c comm/nodes.c
-  comm/slice.c comm/vault.c comm/trail.c comm/trace.c comm/survey.c comm/datagram.c
-  comm/lifeline.c comm/membership.c IN double nompi)
+tally_test(comm comm/comm.c comm/transport/mpi/launcher.c comm/transport/mpi/settings.c comm/transport/self.c comm/transport/sim/sim.c comm/collective/sum.c
+  comm/collective/choice.c comm/collective/sharded.c comm/collective/alltoall.c comm/task.c comm/nodes.c
+  comm/transport/mpi/slice.c comm/recovery/snapshot_store.c comm/monitor/trail.c comm/monitor/trace.c comm/monitor/survey.c comm/monitor/datagram.c
+  comm/recovery/failure_detector.c comm/recovery/membership.c IN double nompi)
 tally_test(comm_conformance comm/conformance.c comm/cases.c IN double)
 add_executable(mpi_cases mpi/main.c comm/cases.c)
 tally_test_options(mpi_cases)
@@ -150,22 +150,22 @@ if(MPI_C_FOUND)
 endif()
 
 # ---- codec ----
-tally_test(codec codec/conformance.c codec/specs.c codec/codec.c codec/reference.c codec/pack.c
-  codec/fp32.c codec/bf16.c
-  codec/grid.c codec/sign.c codec/pass.c codec/fp16.c codec/two_mean.c codec/two_bit.c codec/ternary.c
-  codec/qsgd.c codec/natural.c codec/topk.c codec/threshold.c codec/randk.c IN double)
+tally_test(codec parallel/codec/conformance.c parallel/codec/specs.c parallel/codec/codec.c parallel/codec/reference.c parallel/codec/pack.c
+  parallel/codec/fp32.c parallel/codec/bf16.c
+  parallel/codec/grid.c parallel/codec/sign.c parallel/codec/pass.c parallel/codec/fp16.c parallel/codec/two_mean.c parallel/codec/two_bit.c parallel/codec/ternary.c
+  parallel/codec/qsgd.c parallel/codec/natural.c parallel/codec/topk.c parallel/codec/threshold.c parallel/codec/randk.c IN double)
 
 # ---- aggregate ----
-tally_test(aggregate aggregate/conformance.c aggregate/aggregate.c IN double)
+tally_test(aggregate parallel/aggregate/conformance.c parallel/aggregate/aggregate.c IN double)
 
 # ---- attack ----
-tally_test(attack attack/attack.c attack/conformance.c IN double)
+tally_test(attack parallel/attack/attack.c parallel/attack/conformance.c IN double)
 
 # ---- exchange ----
-tally_test(exchange exchange/conformance.c exchange/exchange.c exchange/vote.c
-  exchange/gather.c exchange/powersgd.c exchange/ledger.c exchange/cases.c IN double)
+tally_test(exchange parallel/exchange/conformance.c parallel/exchange/exchange.c parallel/exchange/vote.c
+  parallel/exchange/gather.c parallel/exchange/powersgd.c parallel/exchange/ledger.c parallel/exchange/cases.c IN double)
 if(MPI_C_FOUND)
-  add_executable(mpi_exchange mpi/exchange.c exchange/cases.c)
+  add_executable(mpi_exchange mpi/exchange.c parallel/exchange/cases.c)
   tally_test_options(mpi_exchange)
   target_link_libraries(mpi_exchange PRIVATE tally_static m)
   target_include_directories(mpi_exchange PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
@@ -173,30 +173,30 @@ if(MPI_C_FOUND)
 endif()
 
 # ---- shards, mix and learner ----
-tally_test(shards shards/conformance.c)
-tally_test(mix mix/mix.c mix/conformance.c mix/outer.c mix/gossip.c
-  mix/bowls.c mix/federated.c IN double)
-tally_test(learner learner/learner.c learner/household.c learner/oracle.c IN double)
+tally_test(shards parallel/partition/conformance.c)
+tally_test(mix train/local/mix.c train/local/conformance.c train/local/outer.c train/local/gossip.c
+  train/local/bowls.c train/local/federated.c IN double)
+tally_test(learner train/learner/learner.c train/learner/shared_weights.c train/learner/oracle.c IN double)
 
 # ---- trainer ----
-tally_test(meta trainer/meta.c trainer/meta/golden.c trainer/meta/tasks.c trainer/meta/trial.c
-  trainer/multitask.c trainer/bilevel.c IN double)
-tally_test(trainer trainer/batch.c trainer/plan.c trainer/report.c trainer/census.c trainer/straggler.c trainer/lockstep.c trainer/trainer.c IN double)
-tally_test(game trainer/game.c adversary/conformance.c game/conformance.c game/gan.c IN double)
-tally_test(admm trainer/admm.c trainer/admm/golden.c trainer/admm/blocks.c
-  trainer/admm/loops.c trainer/admm/small.c IN double)
-tally_test(policy environment/conformance.c trainer/policy.c trainer/policy/trial.c trainer/policy/action.c
-  trainer/policy/games.c trainer/policy/mixed.c trainer/policy/quadrature.c IN double)
-tally_test(server trainer/server.c trainer/nap.c trainer/server/conformance.c trainer/server/async.c
-  trainer/server/ssp.c trainer/server/bsp.c trainer/server/backup.c
-  trainer/server/tickets.c trainer/server/slices.c trainer/server/arrivals.c trainer/server/lost.c
-  trainer/server/coding.c trainer/server/easgd.c trainer/hogwild.c trainer/server/hostile.c
-  trainer/models.c trainer/buffers.c trainer/endings.c trainer/session.c data/archive.c data/scratch.c
+tally_test(meta train/task/meta/meta.c train/task/meta/golden.c train/task/meta/tasks.c train/task/meta/trial.c
+  train/task/multitask/multitask.c train/task/bilevel/bilevel.c IN double)
+tally_test(trainer train/batch.c parallel/buckets/plan.c train/synchronous/report.c train/synchronous/census.c train/synchronous/straggler.c train/synchronous/lockstep.c train/trainer.c IN double)
+tally_test(game train/task/games/solver/game.c model/adversarial/conformance.c train/task/games/conformance.c train/task/games/gan.c IN double)
+tally_test(admm train/admm/admm.c train/admm/golden.c train/admm/blocks.c
+  train/admm/loops.c train/admm/small.c IN double)
+tally_test(policy train/task/rl/environment/conformance.c train/task/rl/policy.c train/task/rl/trial.c train/task/rl/action.c
+  train/task/rl/games.c train/task/rl/mixed_derivatives.c train/task/rl/quadrature.c IN double)
+tally_test(server train/server/server.c train/nap.c train/server/consistency/conformance.c train/server/consistency/async.c
+  train/server/consistency/ssp.c train/server/consistency/bsp.c train/server/consistency/backup.c
+  train/server/tickets.c train/server/slices.c train/server/arrivals.c train/server/lost.c
+  train/server/coding.c train/server/consistency/easgd.c train/hogwild/hogwild.c train/server/hostile.c
+  train/server/models.c train/server/buffers.c train/server/endings.c train/server/session.c data/io/archive.c data/scratch.c
   IN double SECONDS 30)
 target_link_libraries(test_server PRIVATE PkgConfig::TALLY_NEEDS)
 
 # Calls from objects of the program and libtally.a go to the functions that count them.
-add_executable(allocations trainer/allocations.c)
+add_executable(allocations train/allocations.c)
 tally_warnings(allocations)
 target_link_libraries(allocations PRIVATE tally_static)
 target_link_options(allocations PRIVATE LINKER:--wrap=malloc,--wrap=calloc
@@ -232,22 +232,22 @@ tally_allocations_test(dladmm_sim sim:ranks=3 1 ${layers} trainer=admm:method=dl
 tally_allocations_test(mdlam_sim sim:ranks=3 1 ${layers} trainer=admm:method=mdlam IN tsan)
 
 # ---- tune ----
-tally_test(tune tune/range.c tune/conformance.c)
+tally_test(tune optim/search/range.c optim/search/conformance.c)
 
 # ---- run ----
-tally_test(run base/file.c run/safetensors.c run/description.c run/checkpoint.c run/folder.c
-  run/save.c run/load.c run/kill.c run/apart.c run/metrics.c run/run.c run/build.c
-  run/accumulate.c run/signals.c run/binding.c run/keep.c run/sync.c run/foreign.c run/pairing.c IN double)
-tally_test(run_config run/config.c run/strategy.c IN nompi)
+tally_test(run base/file.c run/weights/safetensors.c run/checkpoint/description.c run/checkpoint/checkpoint.c run/checkpoint/folder.c
+  run/checkpoint/save.c run/checkpoint/load.c run/checkpoint/kill.c run/apart.c run/metrics/metrics.c run/run.c run/build.c
+  run/accumulate.c run/signals.c run/health/binding.c run/checkpoint/policy.c run/sync.c run/weights/import.c run/weights/match_tensors.c IN double)
+tally_test(run_config run/config/config.c run/config/strategy.c IN nompi)
 tally_test(families run/families.c IN nompi)
 
 # ---- probe ----
-tally_test(probe probe/golden.c probe/bowls.c probe/samples.c probe/regret.c probe/conformance.c IN double)
+tally_test(probe train/probe/golden.c train/probe/bowls.c train/probe/samples.c train/probe/regret.c train/probe/conformance.c IN double)
 
 # ---- cli ----
-tally_test(cli cli/arguments.c cli/help.c cli/json.c cli/progress.c cli/sizes.c cli/table.c
-  cli/bench/machine.c cli/bench/values.c cli/bench/exchange.c cli/bench/links.c cli/bench/cost.c cli/bench/step.c cli/bench/goodput.c cli/bench/ranking.c cli/report/text.c
-  cli/doctor/conformance.c cli/report/metrics.c cli/report/options.c cli/report/sheet.c IN double)
+tally_test(cli tools/console/arguments.c tools/console/help.c tools/console/json.c tools/console/progress.c tools/console/sizes.c tools/console/table.c
+  tools/bench/kernel/machine.c tools/bench/values.c tools/bench/exchange.c tools/bench/links.c tools/bench/predict/cost.c tools/bench/predict/step.c tools/bench/predict/goodput.c tools/bench/ranking.c tools/report/text.c
+  tools/doctor/conformance.c tools/report/metrics.c tools/report/options.c tools/report/sheet.c IN double)
 target_link_libraries(test_cli PRIVATE tally_cli_objects)
 tally_check(cli_program COMMAND ${tests_dir}/cli/program $<TARGET_FILE:tally_cli> NEEDS tally_cli
   IN double sanitize nompi)

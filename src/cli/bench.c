@@ -6,10 +6,10 @@
  *     tally bench train       where the time of a step goes, by strategy: train.c
  *     tally bench predict     steps on more ranks and other networks: predict.c */
 
-#include "cli/bench/bench.h"
+#include "tools/bench/bench.h"
 
 #include "base/text.h"
-#include "cli/command.h"
+#include "tools/console/command.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -7,20 +7,20 @@
  * process that was to be rank 0 looks at its own machine, and the others keep silent.
  */
 
-#include "cli/doctor/doctor.h"
+#include "tools/doctor/doctor.h"
 
 #include "tally/collective.h"
 
 #include "base/printable.h"
 #include "base/status.h"
 #include "base/text.h"
-#include "cli/arguments.h"
-#include "cli/command.h"
-#include "cli/help.h"
-#include "cli/json.h"
 #include "comm/comm.h"
+#include "comm/monitor/watch.h"
 #include "comm/nodes.h"
-#include "comm/watch.h"
+#include "tools/console/arguments.h"
+#include "tools/console/command.h"
+#include "tools/console/help.h"
+#include "tools/console/json.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -30,7 +30,7 @@
 
 static const doctor_check *const checks[] = {
 #define CHECK(name) &tally_check_##name,
-#include "cli/doctor/list.def"
+#include "tools/doctor/list.def"
 #undef CHECK
 };
 

@@ -4,16 +4,16 @@
  * the weights from its newest good checkpoint, or from the one checkpoint that
  * --checkpoint names.  Any number of ranks share the rows. */
 
-#include "adversary/adversary.h"
-#include "cli/arguments.h"
-#include "cli/command.h"
-#include "cli/help.h"
-#include "cli/json.h"
-#include "cli/verdict.h"
-#include "cli/weights.h"
-#include "run/answers.h"
-#include "run/config.h"
-#include "run/description.h"
+#include "model/adversarial/adversary.h"
+#include "run/checkpoint/description.h"
+#include "run/config/config.h"
+#include "run/predictions.h"
+#include "tools/console/arguments.h"
+#include "tools/console/command.h"
+#include "tools/console/evaluation.h"
+#include "tools/console/help.h"
+#include "tools/console/json.h"
+#include "tools/console/weights.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -6,12 +6,12 @@
  * It needs nothing but the folder, but for data without a schema.  Under a launcher rank 0
  * does it alone. */
 
-#include "cli/arguments.h"
-#include "cli/command.h"
-#include "cli/export/model.h"
-#include "cli/export/weights.h"
-#include "cli/words.h"
-#include "run/answers.h"
+#include "run/predictions.h"
+#include "tools/console/arguments.h"
+#include "tools/console/command.h"
+#include "tools/console/words.h"
+#include "tools/export/model.h"
+#include "tools/export/weights.h"
 
 #include <stdio.h>
 #include <stdlib.h>

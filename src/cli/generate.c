@@ -5,14 +5,15 @@
  * all when it is not.  Who reads no further, as head, ends it.  Under a launcher rank 0
  * does it alone. */
 
+#include "run/generate.h"
+
 #include "base/printable.h"
-#include "cli/command.h"
-#include "cli/help.h"
-#include "cli/words.h"
-#include "data/characters.h"
-#include "num/gemm.h"
-#include "run/answers.h"
-#include "run/author.h"
+#include "data/text/characters.h"
+#include "kernels/gemm/gemm.h"
+#include "run/predictions.h"
+#include "tools/console/command.h"
+#include "tools/console/help.h"
+#include "tools/console/words.h"
 
 #include <errno.h>
 #include <signal.h>

@@ -10,13 +10,13 @@
 
 #include "tally/tally.h"
 
-#include "cli/command.h"
-#include "cli/layers.h"
-#include "cli/markdown.h"
-#include "cli/words.h"
-#include "num/gemm.h"
-#include "num/isa.h"
-#include "num/topology.h"
+#include "kernels/gemm/gemm.h"
+#include "kernels/machine/isa.h"
+#include "kernels/machine/topology.h"
+#include "tools/console/command.h"
+#include "tools/console/layers.h"
+#include "tools/console/markdown.h"
+#include "tools/console/words.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -6,7 +6,7 @@
 #include "tally/tally.h"
 
 #include "base/text.h"
-#include "cli/command.h"
+#include "tools/console/command.h"
 
 #include <fcntl.h>
 #include <signal.h>

@@ -3,14 +3,14 @@
  * The players and their environment come from the run folder.  On a terminal each picture
  * takes the place of the one before; elsewhere they follow each other without a pause. */
 
-#include "cli/arguments.h"
-#include "cli/command.h"
-#include "cli/help.h"
-#include "cli/words.h"
-#include "run/config.h"
-#include "run/description.h"
-#include "run/foreign.h"
-#include "trainer/policy/policy.h"
+#include "run/checkpoint/description.h"
+#include "run/config/config.h"
+#include "run/weights/import.h"
+#include "tools/console/arguments.h"
+#include "tools/console/command.h"
+#include "tools/console/help.h"
+#include "tools/console/words.h"
+#include "train/task/rl/policy.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -7,16 +7,16 @@
  * not depend on the size of the file.  Under a launcher rank 0 does it alone. */
 
 #include "base/text.h"
-#include "cli/arguments.h"
-#include "cli/command.h"
-#include "cli/predict/rows.h"
-#include "cli/predict/writer.h"
-#include "cli/words.h"
-#include "run/answers.h"
-#include "run/config.h"
-#include "run/description.h"
-#include "run/folder.h"
-#include "run/heads.h"
+#include "run/checkpoint/description.h"
+#include "run/checkpoint/folder.h"
+#include "run/config/config.h"
+#include "run/outputs.h"
+#include "run/predictions.h"
+#include "tools/console/arguments.h"
+#include "tools/console/command.h"
+#include "tools/console/words.h"
+#include "tools/predict/rows.h"
+#include "tools/predict/writer.h"
 
 #include <assert.h>
 #include <stdio.h>

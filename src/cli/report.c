@@ -12,10 +12,10 @@
 
 #include "base/file.h"
 #include "base/status.h"
-#include "cli/command.h"
-#include "cli/report/events.h"
-#include "cli/report/page.h"
-#include "cli/report/plot.h"
+#include "tools/console/command.h"
+#include "tools/report/events.h"
+#include "tools/report/page.h"
+#include "tools/report/plot.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
  */
 
 #include "base/file.h"
-#include "cli/command.h"
+#include "tools/console/command.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -6,17 +6,17 @@
  * A mistake in the words is carried to the ranks and agreed on there, so that a job of
  * many ranks says it once. */
 
-#include "cli/arguments.h"
-#include "cli/command.h"
-#include "cli/help.h"
-#include "cli/json.h"
-#include "cli/progress.h"
-#include "cli/verdict.h"
-#include "comm/launcher.h"
-#include "run/answers.h"
-#include "run/config.h"
-#include "run/description.h"
+#include "comm/transport/mpi/launcher.h"
+#include "run/checkpoint/description.h"
+#include "run/config/config.h"
 #include "run/footprint.h"
+#include "run/predictions.h"
+#include "tools/console/arguments.h"
+#include "tools/console/command.h"
+#include "tools/console/evaluation.h"
+#include "tools/console/help.h"
+#include "tools/console/json.h"
+#include "tools/console/progress.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,19 +6,19 @@
  *
  * Ranks need nothing but each other: no database, no server. */
 
-#include "cli/tune/tune.h"
+#include "tools/tune/tune.h"
 
 #include "base/file.h"
 #include "base/status.h"
 #include "base/text.h"
-#include "cli/arguments.h"
-#include "cli/command.h"
-#include "cli/help.h"
-#include "cli/json.h"
-#include "cli/words.h"
-#include "run/config.h"
-#include "run/lock.h"
-#include "run/precedence.h"
+#include "run/checkpoint/lock.h"
+#include "run/config/config.h"
+#include "run/config/precedence.h"
+#include "tools/console/arguments.h"
+#include "tools/console/command.h"
+#include "tools/console/help.h"
+#include "tools/console/json.h"
+#include "tools/console/words.h"
 
 #include <math.h>
 #include <stdlib.h>

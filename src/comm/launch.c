@@ -1,8 +1,8 @@
 /* launch.c — the family of comms, and the start of one: a body for each rank. */
 
 #include "comm/comm.h"
-#include "comm/launcher.h"
 #include "comm/nodes.h"
+#include "comm/transport/mpi/launcher.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -19,8 +19,8 @@
  * collectives, grown as they open, so that starting them allocates nothing. */
 
 #include "comm/comm.h"
+#include "comm/monitor/trace.h"
 #include "comm/progress.h"
-#include "comm/trace.h"
 
 #include <assert.h>
 #include <math.h>

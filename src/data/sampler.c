@@ -8,7 +8,7 @@
  *     anew          step k: positions [0, G) of Q(k; .)
  *     owned         the same inside block r of the rows, which is rank r's for good
  *
- * P and Q are keyed permutations (num/random.h), so any rank can tell the rows of any
+ * P and Q are keyed permutations (kernels/random/random.h), so any rank can tell the rows of any
  * step of any rank: no table, no state, no message.  The positions of a step depend on
  * G alone, not on how many ranks share them.
  *
@@ -22,7 +22,7 @@
 #include "tally/source.h"
 
 #include "data/shards.h"
-#include "num/random.h"
+#include "kernels/random/random.h"
 
 #include <assert.h>
 

@@ -4,8 +4,8 @@
 #ifndef TALLY_DATA_SCHEMA_H
 #define TALLY_DATA_SCHEMA_H
 
-#include "data/labels.h"
-#include "data/words.h"
+#include "data/tabular/csv/cells.h"
+#include "data/tabular/labels.h"
 
 typedef enum tally_column_kind {
     TALLY_IGNORED,

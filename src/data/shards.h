@@ -1,4 +1,4 @@
-/* shards.h — which training rows are a rank's own.  Who made them: shards/shards.h. */
+/* shards.h — which training rows are a rank's own.  Who made them: parallel/partition/shards.h. */
 
 #ifndef TALLY_DATA_SHARDS_H
 #define TALLY_DATA_SHARDS_H

@@ -2,7 +2,7 @@
 
 #include "model/buffers.h"
 
-#include "model/scaling.h"
+#include "model/loss_scaling.h"
 
 #include <string.h>
 

@@ -6,7 +6,7 @@
 
 #include "base/text.h"
 #include "graph/graph.h"
-#include "model/activity.h"
+#include "model/activity_perturbation.h"
 #include "model/net.h"
 
 #include <assert.h>

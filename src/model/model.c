@@ -7,7 +7,7 @@
 static const tally_about *const members[] = {
 
 #define MODEL(name) &tally_model_##name.about,
-#include "model/list.def"
+#include "model/arch/list.def"
 #undef MODEL
     NULL,
 };

@@ -6,7 +6,7 @@
 #include "tally/model.h"
 
 #define MODEL(name) extern const tally_model_ops tally_model_##name;
-#include "model/list.def"
+#include "model/arch/list.def"
 #undef MODEL
 
 /* text <- the spec of the same model, with what its files say in their place, where that

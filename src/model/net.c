@@ -15,10 +15,10 @@
 #include "model/net.h"
 
 #include "base/memory.h"
-#include "model/detour.h"
-#include "model/oppose.h"
+#include "model/adversarial/adversarial_training.h"
+#include "model/forward_gradient.h"
+#include "model/loss_scaling.h"
 #include "model/samples.h"
-#include "model/scaling.h"
 
 #include <limits.h>
 #include <stdlib.h>

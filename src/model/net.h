@@ -6,8 +6,8 @@
 #include "tally/model.h"
 #include "tally/precision.h"
 
-#include "adversary/adversary.h"
 #include "data/augment/augment.h"
+#include "model/adversarial/adversary.h"
 #include "model/layer/layer.h"
 #include "model/loss/loss.h"
 

@@ -8,10 +8,10 @@
 #include "tally/probe.h"
 #include "tally/run.h"
 
-#include "adversary/adversary.h"
 #include "data/augment/augment.h"
-#include "shards/shards.h"
-#include "tune/search.h"
+#include "model/adversarial/adversary.h"
+#include "optim/search/search.h"
+#include "parallel/partition/shards.h"
 
 const tally_family *const tally_families[] = {
     &tally_comm_family,        &tally_source_family,

@@ -1,15 +1,15 @@
 /* footprint.c — the memory that the weights of a run take: whether there is as much, and
- * whether ranks of one process can have them once (learner/household.c). */
+ * whether ranks of one process can have them once (train/learner/shared_weights.c). */
 
 #include "run/footprint.h"
 
 #include "base/memory.h"
 #include "base/text.h"
-#include "comm/pool.h"
-#include "learner/household.h"
-#include "run/keep.h"
-#include "run/precedence.h"
-#include "trainer/trainer.h"
+#include "comm/transport/virtual/pool.h"
+#include "run/checkpoint/policy.h"
+#include "run/config/precedence.h"
+#include "train/learner/shared_weights.h"
+#include "train/trainer.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -4,7 +4,7 @@
  *                               once a step; a second one of its kind ends the process,
  *                               as all do before.  Under nohup SIGHUP is ignored
  *     SIGUSR2                   the thread beside the ranks tells what each of them
- *                               does (comm/watch.c), any number of times; before there
+ *                               does (comm/monitor/watch.c), any number of times; before there
  *                               is one the handler says so, and it answers later
  *     SIGUSR1                   both, from the program's start: Slurm warns with it.  A
  *                               run that ends at once has nothing to tell
@@ -18,7 +18,7 @@
 #include "tally/run.h"
 
 #include "base/stop.h"
-#include "comm/launcher.h"
+#include "comm/transport/mpi/launcher.h"
 
 #include <errno.h>
 #include <signal.h>

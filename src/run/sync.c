@@ -11,16 +11,16 @@
 #include "run/sync.h"
 
 #include "comm/comm.h"
-#include "comm/watch.h"
-#include "run/config.h"
-#include "run/folder.h"
-#include "run/identity.h"
-#include "run/manifest.h"
-#include "run/metrics.h"
+#include "comm/monitor/watch.h"
+#include "parallel/buckets/plan.h"
+#include "run/checkpoint/folder.h"
+#include "run/checkpoint/manifest.h"
+#include "run/config/config.h"
+#include "run/health/identity.h"
+#include "run/health/stall.h"
+#include "run/metrics/metrics.h"
+#include "run/metrics/timeline.h"
 #include "run/observe.h"
-#include "run/stall.h"
-#include "run/timeline.h"
-#include "trainer/plan.h"
 
 #include <math.h>
 #include <stdio.h>

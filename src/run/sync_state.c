@@ -3,7 +3,7 @@
  * The bytes are a safetensors file: "exchange.memory" and the like, with what must be the
  * same when they are read in its metadata. */
 
-#include "run/arrays.h"
+#include "run/checkpoint/arrays.h"
 #include "run/sync.h"
 
 #include <inttypes.h>

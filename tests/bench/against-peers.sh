@@ -23,8 +23,8 @@ says() {
 }
 
 for part in images-idx3 labels-idx1; do
-    ln -s "$source/src/data/embedded/mnist1k-train-$part-ubyte.gz" "$work/train-$part-ubyte.gz"
-    ln -s "$source/src/data/embedded/mnist1k-test-$part-ubyte.gz" "$work/t10k-$part-ubyte.gz"
+    ln -s "$source/src/data/image/embedded/mnist1k-train-$part-ubyte.gz" "$work/train-$part-ubyte.gz"
+    ln -s "$source/src/data/image/embedded/mnist1k-test-$part-ubyte.gz" "$work/t10k-$part-ubyte.gz"
 done
 
 says 0 "784-8-8-10 momentum x1 " --mnist "$work" --peers --ranks 1 -- steps start

@@ -25,8 +25,8 @@ says() {
 }
 
 for part in images-idx3 labels-idx1; do
-    ln -s "$source/src/data/embedded/mnist1k-train-$part-ubyte.gz" "$work/train-$part-ubyte.gz"
-    ln -s "$source/src/data/embedded/mnist1k-test-$part-ubyte.gz" "$work/t10k-$part-ubyte.gz"
+    ln -s "$source/src/data/image/embedded/mnist1k-train-$part-ubyte.gz" "$work/train-$part-ubyte.gz"
+    ln -s "$source/src/data/image/embedded/mnist1k-test-$part-ubyte.gz" "$work/t10k-$part-ubyte.gz"
 done
 says 1 "holds no MNIST" --mnist "$work/none"
 says 1 "there is no program" --mnist "$work" --tally "$work/none"

@@ -4,10 +4,10 @@
 
 #include "tally/collective.h"
 
+#include "comm/collective/in_place.h"
+#include "comm/collective/sharded_bytes.h"
 #include "comm/comm.h"
-#include "comm/in_place.h"
-#include "comm/sharded_bytes.h"
-#include "num/random.h"
+#include "kernels/random/random.h"
 
 #include <float.h>
 #include <math.h>

@@ -4,7 +4,7 @@
 
 #include "tally/comm.h"
 
-#include "comm/move.h"
+#include "comm/collective/move.h"
 #include "support/expect.h"
 
 #include <string.h>

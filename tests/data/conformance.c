@@ -1,6 +1,6 @@
 /* What every source promises, for each that can be opened without arguments. */
 
-#include "data/archive.h"
+#include "data/io/archive.h"
 #include "data/scratch.h"
 #include "data/source.h"
 #include "support/expect.h"

@@ -1,7 +1,7 @@
 /* adding-an-exchange.c — the exchange of docs/adding-an-exchange.md is in the family,
  * keeps the promises of all exchanges, and agrees on medians. */
 
-#include "exchange/cases.h"
+#include "parallel/exchange/cases.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -8,8 +8,8 @@ endif()
 # The readers themselves must be instrumented, or the fuzzer is blind.  The rest is not: the same build
 # runs all tests under the sanitizers.
 set(readers ${sources})
-list(FILTER readers INCLUDE REGEX "^src/(base|codec|data|model|run)/")
-list(FILTER readers EXCLUDE REGEX "^src/model/(layer|loss)/")
+list(FILTER readers INCLUDE REGEX "^src/(base|parallel/codec|data|model|run)/")
+list(FILTER readers EXCLUDE REGEX "^src/model/(layer|loss|precision)/")
 list(TRANSFORM readers PREPEND ${PROJECT_SOURCE_DIR}/)
 set_property(SOURCE ${readers} TARGET_DIRECTORY tally_objects APPEND PROPERTY COMPILE_OPTIONS
   -fsanitize=fuzzer-no-link)
@@ -35,7 +35,7 @@ function(tally_fuzz name source)
 endfunction()
 
 tally_fuzz(idx idx.c)
-tally_fuzz(gzip gzip.c SEEDS ${PROJECT_SOURCE_DIR}/src/data/embedded)
+tally_fuzz(gzip gzip.c SEEDS ${PROJECT_SOURCE_DIR}/src/data/image/embedded)
 tally_fuzz(safetensors safetensors.c)
 tally_fuzz(foreign foreign.c)
 tally_fuzz(libsvm libsvm.c)

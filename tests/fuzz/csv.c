@@ -3,7 +3,7 @@
  * Byte 0 chooses the options.  What opens must keep the promises of a source, and its
  * schema must be the same after a round through JSON. */
 
-#include "data/csv_parse.h"
+#include "data/tabular/csv/csv_parse.h"
 #include "fuzz.h"
 
 #include <assert.h>

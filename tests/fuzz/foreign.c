@@ -1,10 +1,9 @@
 /* foreign.c — whatever a file of weights holds, a net takes all of it or stays as it is. */
 
-#include "run/foreign.h"
-
 #include "tally/model.h"
 
 #include "fuzz.h"
+#include "run/weights/import.h"
 
 #include <math.h>
 #include <stdlib.h>

@@ -3,8 +3,8 @@
  * Of each key in turn: a byte for the type, a byte for how many values, the values; a
  * type of 0 leaves the key out.  The archive around them is fuzzed by itself. */
 
-#include "data/graph_parse.h"
-#include "data/propagate.h"
+#include "data/graph/graph_parse.h"
+#include "data/graph/propagate.h"
 #include "fuzz.h"
 
 #include <assert.h>

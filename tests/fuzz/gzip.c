@@ -1,7 +1,7 @@
 /* gzip.c — any bytes as a file: unpacked or refused, never more than deflate's ratio
  * allows. */
 
-#include "data/file.h"
+#include "data/io/file.h"
 #include "fuzz.h"
 
 #include <assert.h>

@@ -3,7 +3,7 @@
  * Byte 0 says where the input is cut in two, in units of 4: images, then labels.  What
  * opens must keep the promises of a source. */
 
-#include "data/images.h"
+#include "data/image/images.h"
 #include "data/source.h"
 #include "fuzz.h"
 

@@ -3,8 +3,8 @@
  *
  * Byte 0 chooses the options.  What opens must keep the promises of a source. */
 
-#include "data/libsvm_parse.h"
 #include "data/source.h"
+#include "data/tabular/libsvm_parse.h"
 #include "fuzz.h"
 #include "table.h"
 

@@ -1,8 +1,7 @@
 /* lines.c — any bytes as a model file: what is read is specs without blanks. */
 
-#include "model/lines.h"
-
 #include "fuzz.h"
+#include "model/arch/layer_file.h"
 
 #include <assert.h>
 #include <string.h>

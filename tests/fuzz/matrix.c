@@ -3,11 +3,11 @@
  *
  * Byte 0 chooses the part. */
 
-#include "data/matrix.h"
+#include "data/tabular/matrix.h"
 
 #include "tally/layout.h"
 
-#include "data/words.h"
+#include "data/tabular/csv/cells.h"
 #include "fuzz.h"
 
 #include <assert.h>

@@ -1,7 +1,7 @@
 /* npz.c — any bytes as one array, and as an archive of them: what is read stays inside.
  */
 
-#include "data/npz.h"
+#include "data/io/npz.h"
 
 #include "fuzz.h"
 

@@ -3,7 +3,7 @@
 #ifndef TEST_FUZZ_TABLE_H
 #define TEST_FUZZ_TABLE_H
 
-#include "data/table.h"
+#include "data/tabular/table.h"
 
 #include <assert.h>
 #include <math.h>

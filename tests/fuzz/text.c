@@ -3,8 +3,8 @@
  *
  * Byte 0 chooses; vocab.json and merges.txt stand on either side of the first byte 00. */
 
-#include "data/gpt2.h"
-#include "data/tokens.h"
+#include "data/text/gpt2.h"
+#include "data/text/tokens.h"
 #include "fuzz.h"
 
 #include <assert.h>

@@ -1,6 +1,6 @@
-/* exchange.c — every exchange of tests/exchange/cases.c under mpirun. */
+/* exchange.c — every exchange of tests/parallel/exchange/cases.c under mpirun. */
 
-#include "exchange/cases.h"
+#include "parallel/exchange/cases.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -19,8 +19,8 @@
 
 #include "base/status.h"
 #include "comm/cases.h"
+#include "comm/monitor/watch.h"
 #include "comm/progress.h"
-#include "comm/watch.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -9,7 +9,7 @@ export XDG_CACHE_HOME=$work/cache
 
 mkdir idx
 for part in images-idx3 labels-idx1; do
-    ln -s "$top/src/data/embedded/mnist1k-train-$part-ubyte.gz" "idx/train-$part-ubyte.gz"
+    ln -s "$top/src/data/image/embedded/mnist1k-train-$part-ubyte.gz" "idx/train-$part-ubyte.gz"
 done
 "$top/bench/idx-to-png" idx photos --rows 800 || fail "write pictures"
 mkdir photos/empty "photos/class 3/löwe"

@@ -33,7 +33,7 @@ printf 'kind,colour\na,red\n' >"$work/later.csv"
 expect 4 "there is no column size" "$TALLY" predict "$work/run" "$work/later.csv"
 
 # Pictures: the images alone, or a source with labels that count for nothing.
-data=$(dirname "${BASH_SOURCE[0]}")/../../src/data/embedded
+data=$(dirname "${BASH_SOURCE[0]}")/../../src/data/image/embedded
 "$TALLY" train --data digits --model softmax --epochs 3 --quiet --out "$work/digits" || fail "train on pictures"
 "$TALLY" predict "$work/digits" "$data/digits8x8-test-images-idx3-ubyte.gz" >"$work/images" 2>"$work/err" || fail "$(cat "$work/err")"
 "$TALLY" predict "$work/digits" --data digits --quiet >"$work/out" || fail "predict a source"

@@ -33,7 +33,7 @@ def digits(split):
     """Pictures as they are, and what they show."""
     arrays = []
     for kind in "images-idx3", "labels-idx1":
-        with gzip.open(f"{ROOT}/src/data/embedded/digits8x8-{split}-{kind}-ubyte.gz") as file:
+        with gzip.open(f"{ROOT}/src/data/image/embedded/digits8x8-{split}-{kind}-ubyte.gz") as file:
             magic = file.read(4)
             shape = struct.unpack(f">{magic[3]}I", file.read(4 * magic[3]))
             arrays.append(torch.from_numpy(np.frombuffer(file.read(), np.uint8).reshape(shape).copy()))

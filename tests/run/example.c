@@ -2,7 +2,7 @@
 
 #include "run/example.h"
 
-#include "run/checkpoint.h"
+#include "run/checkpoint/checkpoint.h"
 #include "support/expect.h"
 
 #include <dirent.h>

@@ -3,7 +3,7 @@
 #ifndef TEST_RUN_EXAMPLE_H
 #define TEST_RUN_EXAMPLE_H
 
-#include "run/folder.h"
+#include "run/checkpoint/folder.h"
 
 /* Two dense layers; a rule with a slot of each extent, and an exchange whose slots are
  * private and sharded, or shared. */

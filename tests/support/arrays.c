@@ -2,7 +2,7 @@
 
 #include "support/arrays.h"
 
-#include "num/random.h"
+#include "kernels/random/random.h"
 #include "support/expect.h"
 #include "support/golden.h"
 

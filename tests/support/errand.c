@@ -2,7 +2,7 @@
 
 #include "support/errand.h"
 
-#include "num/random.h"
+#include "kernels/random/random.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -100,7 +100,7 @@ function(tally_unit_run name target)
     ENVIRONMENT ${unit_environment} ${arg_UNPARSED_ARGUMENTS})
 endfunction()
 
-# tally_test(rule rule/sgd.c ... [IN steps...] [SECONDS s]): the Criterion program test_rule, run by
+# tally_test(rule optim/optimizer/sgd.c ... [IN steps...] [SECONDS s]): the Criterion program test_rule, run by
 # ctest as `rule`, also under the sanitizers.
 function(tally_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "SECONDS" "IN")

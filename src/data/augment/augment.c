@@ -11,7 +11,7 @@
 #include "data/augment/augment.h"
 
 #include "data/shards.h"
-#include "num/random.h"
+#include "kernels/random/random.h"
 
 #include <ctype.h>
 #include <stdio.h>

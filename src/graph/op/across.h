@@ -6,7 +6,7 @@
 #define TALLY_GRAPH_OP_ACROSS_H
 
 #include "graph/op/op.h"
-#include "num/lanes.h"
+#include "kernels/vector/lanes.h"
 
 #include <math.h>
 

@@ -10,8 +10,8 @@
 #include "graph/op/affine.h"
 
 #include "graph/graph.h"
-#include "num/bell.h"
-#include "num/gemm.h"
+#include "kernels/gemm/gemm.h"
+#include "kernels/vector/normal_cdf.h"
 
 #include <string.h>
 

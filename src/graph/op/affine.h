@@ -5,7 +5,7 @@
 
 #include "graph/graph.h"
 #include "graph/op/op.h"
-#include "num/bf16.h"
+#include "kernels/gemm/bf16.h"
 
 typedef struct tally_affine_options {
     size_t bends; /* 1: gelu follows */

@@ -7,7 +7,7 @@
  * with gelu its slope.  Results: dx, dw, db. */
 
 #include "graph/op/affine.h"
-#include "num/gemm.h"
+#include "kernels/gemm/gemm.h"
 
 #include <string.h>
 

@@ -13,7 +13,7 @@
  * and head. */
 
 #include "graph/op/heads.h"
-#include "num/decay.h"
+#include "kernels/vector/exp_negative.h"
 
 #include <math.h>
 

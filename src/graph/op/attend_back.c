@@ -8,7 +8,7 @@
  * Operands: that of attend, its results y and l, and dy. */
 
 #include "graph/op/heads.h"
-#include "num/decay.h"
+#include "kernels/vector/exp_negative.h"
 
 #include <math.h>
 

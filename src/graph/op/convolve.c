@@ -9,7 +9,7 @@
  *
  * x: rows × height × width × channels.  w: out × channels / groups × size[0] × size[1].
  * y: rows × down × across × out.  A bias may follow x and w; dw is followed by its
- * derivative.  The products are those of num/conv.c. */
+ * derivative.  The products are those of kernels/conv/conv.c. */
 
 #include "graph/op/op.h"
 

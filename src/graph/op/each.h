@@ -7,7 +7,7 @@
 
 #include "tally/graph.h"
 
-#include "num/lanes.h"
+#include "kernels/vector/lanes.h"
 
 #define TALLY_INLINE static inline __attribute__((always_inline))
 

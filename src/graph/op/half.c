@@ -1,11 +1,11 @@
-/* half.c — x as what products of half the width read (num/bf16.h).
+/* half.c — x as what products of half the width read (kernels/gemm/bf16.h).
  *
  * Made by the constructors of products, in graphs that compute in them, and read by those
  * products alone: its values are no tally_real.  Rounding has no slope of use, so the
  * derivative is that of y = x. */
 
 #include "graph/op/op.h"
-#include "num/bf16.h"
+#include "kernels/gemm/bf16.h"
 
 static tally_status run(const tally_call *c)
 {

@@ -7,8 +7,8 @@
  * way back, which is this operation once more.  A draw of 64 bits makes two coins. */
 
 #include "graph/op/op.h"
-#include "num/lanes.h"
-#include "num/random.h"
+#include "kernels/random/random.h"
+#include "kernels/vector/lanes.h"
 
 #include <math.h>
 

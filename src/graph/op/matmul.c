@@ -6,7 +6,7 @@
 
 #include "graph/graph.h"
 #include "graph/op/op.h"
-#include "num/bf16.h"
+#include "kernels/gemm/bf16.h"
 
 /* Sizes of op(a): rows × inner, and of op(b): inner × columns. */
 static tally_product product_of(tally_turned turned, const tally_shape *a,

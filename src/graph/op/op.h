@@ -6,8 +6,8 @@
 
 #include "tally/graph.h"
 
-#include "num/conv.h"
-#include "num/isa.h"
+#include "kernels/conv/conv.h"
+#include "kernels/machine/isa.h"
 
 #define OP(name) extern const tally_operation tally_op_##name;
 #include "graph/op/list.def"

@@ -4,7 +4,7 @@
 #define TALLY_GRAPH_OP_POOL_H
 
 #include "graph/op/each.h"
-#include "num/sliding.h"
+#include "kernels/conv/im2col.h"
 
 /* What one place sees: count[0] × count[1] taps, which start at value x of the pictures
  * and lie step[] apart; its own values start at y.  Of a loose one a whole register may be

@@ -8,9 +8,9 @@
  * 2010 (init=glorot).
  * d = out (in + 1); 2 batch in out operations for each of the three products. */
 
+#include "kernels/gemm/gemm.h"
 #include "model/layer/init.h"
 #include "model/layer/layer.h"
-#include "num/gemm.h"
 
 #include <math.h>
 #include <stdio.h>

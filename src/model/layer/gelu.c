@@ -9,8 +9,8 @@
  * erf is the definition, tanh the approximation that BERT and GPT-2 were trained with.
  * No weights. */
 
+#include "kernels/vector/lanes.h"
 #include "model/layer/layer.h"
-#include "num/lanes.h"
 
 typedef struct gelu {
     int form;

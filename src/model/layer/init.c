@@ -5,7 +5,7 @@
 
 #include "model/layer/init.h"
 
-#include "num/random.h"
+#include "kernels/random/random.h"
 
 #include <math.h>
 #include <string.h>

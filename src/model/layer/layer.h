@@ -5,7 +5,7 @@
 
 #include "tally/model.h"
 
-#include "num/isa.h"
+#include "kernels/machine/isa.h"
 
 #define LAYER(name) extern const tally_layer_ops tally_layer_##name;
 #define ACTIVATION  LAYER

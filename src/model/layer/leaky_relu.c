@@ -5,8 +5,8 @@
  * Maas, Hannun and Ng, Rectifier Nonlinearities Improve Neural Network Acoustic Models,
  * 2013, equation 2.  No weights; the slope is not learnt. */
 
+#include "kernels/vector/lanes.h"
 #include "model/layer/layer.h"
-#include "num/lanes.h"
 
 typedef struct leaky_relu {
     double slope;

@@ -5,8 +5,8 @@
  * Nair and Hinton, Rectified Linear Units Improve Restricted Boltzmann Machines, 2010.
  * No weights.  A NaN passes through, so that divergence stays visible. */
 
+#include "kernels/vector/lanes.h"
 #include "model/layer/layer.h"
-#include "num/lanes.h"
 
 static void forward(const tally_layer *l, const tally_real *w, const tally_real *x,
                     size_t batch, tally_real *y)

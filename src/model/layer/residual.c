@@ -3,7 +3,7 @@
  *     y = x + x'                                        x': the output of layer `from`
  *
  * He et al., Deep Residual Learning for Image Recognition, 2015, arXiv:1512.03385.
- * No weights.  Model files write it as a block: src/model/file.c. */
+ * No weights.  Model files write it as a block: src/model/arch/file.c. */
 
 #include "graph/graph.h"
 #include "model/layer/layer.h"

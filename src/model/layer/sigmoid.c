@@ -5,8 +5,8 @@
  * Rumelhart, Hinton and Williams, Learning representations by back-propagating errors,
  * 1986.  No weights.  Where e^-x overflows, y is 0, as it should be. */
 
+#include "kernels/vector/lanes.h"
 #include "model/layer/layer.h"
-#include "num/lanes.h"
 
 static void forward(const tally_layer *l, const tally_real *w, const tally_real *x,
                     size_t batch, tally_real *y)

@@ -6,8 +6,8 @@
  * Approximation in Reinforcement Learning, 2017, arXiv:1702.03118, equations 4 and 5.
  * No weights. */
 
+#include "kernels/vector/lanes.h"
 #include "model/layer/layer.h"
-#include "num/lanes.h"
 
 static void forward(const tally_layer *l, const tally_real *w, const tally_real *x,
                     size_t batch, tally_real *y)

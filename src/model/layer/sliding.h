@@ -3,8 +3,8 @@
 #ifndef TALLY_MODEL_LAYER_SLIDING_H
 #define TALLY_MODEL_LAYER_SLIDING_H
 
+#include "kernels/conv/im2col.h"
 #include "model/layer/layer.h"
-#include "num/sliding.h"
 
 /* Lists of one size, for both axes, or of two: height x width.  dilation is NULL for a
  * pooling layer, whose window must see some of the picture wherever it stands. */

@@ -6,8 +6,8 @@
  * Knowledge for Better Option Pricing, 2000.  Computed as max(x, 0) + ln(1 + e^-|x|),
  * which neither overflows nor cancels.  No weights. */
 
+#include "kernels/vector/lanes.h"
 #include "model/layer/layer.h"
-#include "num/lanes.h"
 
 static void forward(const tally_layer *l, const tally_real *w, const tally_real *x,
                     size_t batch, tally_real *y)

@@ -6,8 +6,8 @@
  * It has no slope to go along: for trainer admm, which solves for x, and for estimator
  * zeroth, which looks at losses alone. */
 
+#include "kernels/vector/lanes.h"
 #include "model/layer/layer.h"
-#include "num/lanes.h"
 
 #include <string.h>
 

@@ -4,8 +4,8 @@
  *
  * LeCun et al., Efficient BackProp, 1998, section 4.4.  No weights. */
 
+#include "kernels/vector/lanes.h"
 #include "model/layer/layer.h"
-#include "num/lanes.h"
 
 static void forward(const tally_layer *l, const tally_real *w, const tally_real *x,
                     size_t batch, tally_real *y)

@@ -16,8 +16,8 @@
  * arXiv:1512.00567, section 7; Pereyra et al., Regularizing Neural Networks by
  * Penalizing Confident Output Distributions, 2017, arXiv:1701.06548, section 3. */
 
+#include "kernels/vector/lanes.h"
 #include "model/loss/loss.h"
-#include "num/lanes.h"
 
 #include <assert.h>
 #include <math.h>

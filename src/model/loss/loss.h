@@ -5,7 +5,7 @@
 
 #include "tally/model.h"
 
-#include "num/isa.h"
+#include "kernels/machine/isa.h"
 
 #define LOSS(name) extern const tally_loss_ops tally_loss_##name;
 #include "model/loss/list.def"

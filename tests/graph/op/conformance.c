@@ -5,7 +5,7 @@
 #include "graph/op/affine.h"
 #include "graph/op/op.h"
 #include "graph/trial.h"
-#include "num/isa.h"
+#include "kernels/machine/isa.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 
@@ -224,7 +224,7 @@ static const trial trials[] = {
 
 enum { TRIALS = sizeof trials / sizeof *trials };
 
-/* But half, whose values products alone can read: see precision/conformance.c. */
+/* But half, whose values products alone can read: see model/precision/conformance.c. */
 Test(op, each_has_a_trial)
 {
     for (size_t i = 0; tally_op_members[i]; i++) {

@@ -1,8 +1,8 @@
 /* What every loss promises, registered ones included. */
 
+#include "kernels/machine/isa.h"
+#include "kernels/random/random.h"
 #include "model/loss/loss.h"
-#include "num/isa.h"
-#include "num/random.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "support/slope.h"

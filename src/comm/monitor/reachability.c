@@ -1,0 +1,124 @@
+/* reachability.c — tests that datagrams pass between the processes of a job.
+ *
+ *     each round    every process gets a probe from one process of each host
+ *                   barrier, receive, agree on whether any probe is missing
+ *
+ * The barrier means that a slow process cannot be mistaken for a blocked path.  Probes
+ * leave from a temporary port: a stateful firewall would let two probes between the same
+ * ports pass as request and reply, and drop datagrams later when it has forgotten them. */
+
+#include "comm/monitor/reachability.h"
+
+#include "tally/collective.h"
+
+#include "base/status.h"
+#include "comm/nodes.h"
+
+#include <poll.h>
+#include <stdlib.h>
+
+enum { ROUNDS = 20, SLICES = 4, SLICE_MS = 25 };
+
+typedef struct probe {
+    tally_datagrams *channel;
+    tally_udp sender;
+    tally_nodes *hosts; /* owned */
+    bool *heard;        /* owned: per host */
+    int missing;        /* hosts not heard yet */
+} probe;
+
+/* The process of a host that sends to process `to`.  The hosts' processes share the work. */
+static int sender_for(const tally_nodes *hosts, int host, int to)
+{
+    int place = (hosts->place[to] + 1) % tally_nodes_width(hosts, host);
+
+    return tally_nodes_rank(hosts, host, place);
+}
+
+static void receive_probes(probe *p)
+{
+    tally_datagram datagram;
+
+    while (tally_datagrams_receive(p->channel, &datagram)) {
+        bool *heard = &p->heard[p->hosts->node[datagram.from]];
+
+        p->missing -= !*heard;
+        *heard = true;
+    }
+}
+
+/* Each sender starts at another receiver and empties its own socket as it goes, so that
+ * thousands of hosts do not overflow one receive buffer. */
+static void send_probes(probe *p)
+{
+    tally_datagrams *d = p->channel;
+
+    for (int k = 0; k < d->size; k++) {
+        int to = (d->me + k) % d->size;
+
+        if (sender_for(p->hosts, p->hosts->node[d->me], to) != d->me) continue;
+        tally_datagrams_send_from(d, &p->sender, to, "", 0);
+        receive_probes(p);
+    }
+}
+
+static tally_status await_probes(probe *p)
+{
+    const tally_datagrams *d = p->channel;
+    struct pollfd socket = {.fd = d->socket.fd, .events = POLLIN};
+    int host = 0;
+
+    receive_probes(p);
+    /* Each wake-up counts as a slice, so that stray datagrams cannot prolong the round. */
+    for (int slice = 0; p->missing > 0 && slice < SLICES; slice++) {
+        poll(&socket, 1, SLICE_MS);
+        receive_probes(p);
+    }
+    if (p->missing == 0) return TALLY_OK;
+    while (p->heard[host])
+        host++;
+    return TALLY_FAIL(NETWORK,
+                      "UDP datagrams from host %s do not reach port %u of host %s",
+                      d->peers[tally_nodes_rank(p->hosts, host, 0)].host_name,
+                      (unsigned)d->socket.port, d->peers[d->me].host_name);
+}
+
+static tally_status open_probe(probe *p)
+{
+    const tally_datagrams *d = p->channel;
+    int *host = calloc((size_t)d->size, sizeof *host);
+
+    if (!host) return TALLY_FAIL(MEMORY, "no memory for %d processes", d->size);
+    for (int r = 0; r < d->size; r++)
+        host[r] = d->peers[r].host;
+    tally_status status = tally_nodes_open(&p->hosts, host, d->size);
+    free(host);
+    TALLY_TRY(status);
+    p->missing = p->hosts->count;
+    p->heard = calloc((size_t)p->hosts->count, sizeof *p->heard);
+    if (!p->heard) return TALLY_FAIL(MEMORY, "no memory for %d hosts", p->missing);
+    return tally_udp_open(&p->sender, (tally_port_range){0, 0}, p->hosts->count == 1);
+}
+
+static tally_status run_rounds(probe *p, tally_comm *c)
+{
+    for (int round = 1;; round++) {
+        send_probes(p);
+        TALLY_TRY(tally_barrier(c));
+        tally_status status = tally_agree(c, await_probes(p));
+        if (!status || !tally_error_agreed() || round == ROUNDS) return status;
+        tally_error_clear();
+    }
+}
+
+tally_status tally_reachability_check(tally_datagrams *d, tally_comm *c)
+{
+    probe p = {.channel = d, .sender = {.fd = -1}};
+    tally_status opened = open_probe(&p), status = tally_agree(c, opened);
+
+    if (!status && p.heard) status = run_rounds(&p, c);
+    tally_udp_close(&p.sender);
+    tally_nodes_close(p.hosts);
+    free(p.heard);
+    return status;
+}

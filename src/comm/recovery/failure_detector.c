@@ -1,0 +1,265 @@
+/* failure_detector.c — the failure detector: a thread that knows which processes of a job remain.
+ *
+ * It runs the protocol of membership.c on two sources of events:
+ *
+ *     datagrams    heartbeats and votes of the other processes
+ *     the kernel   the end of the nearest earlier process on the same machine (a pidfd)
+ *
+ * The processes of a machine thus watch each other in a ring, and the thread polls three
+ * descriptors whatever the size of the job.  Without pidfds (Linux before 5.3, seccomp) it
+ * looks at /proc each time that it wakes up. */
+
+#include "comm/recovery/failure_detector.h"
+
+#include "tally/collective.h"
+
+#include "base/status.h"
+#include "base/thread.h"
+#include "comm/monitor/datagram.h"
+#include "comm/monitor/reachability.h"
+#include "comm/recovery/membership.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <math.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { SHUTDOWN, SOCKET, PIDFD, DESCRIPTORS };
+
+struct tally_lifeline {
+    tally_lifeline_terms terms;
+    tally_datagrams *channel;     /* owned */
+    tally_process *processes;     /* owned */
+    tally_membership *membership; /* owned */
+    int watched, pidfd;           /* watched: this process itself if no other is left */
+    int shutdown[2];              /* a pipe: closing its second end stops the thread */
+    bool running;
+    pthread_t thread;
+};
+
+static double now(void)
+{
+    struct timespec t;
+
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
+}
+
+static bool is_visible(const tally_lifeline *l, int process)
+{
+    return tally_process_is_visible(&l->processes[l->channel->me],
+                                    &l->processes[process]);
+}
+
+static bool shares_host(const tally_lifeline *l, int process)
+{
+    return l->channel->peers[process].host == l->channel->peers[l->channel->me].host;
+}
+
+/* ---- what the protocol calls ---- */
+
+static void send_message(void *context, int to, const void *message, size_t bytes)
+{
+    const tally_lifeline *l = context;
+
+    tally_datagrams_send(l->channel, to, message, bytes);
+}
+
+static bool kill_process(void *context, int process, bool same_host_only)
+{
+    const tally_lifeline *l = context;
+
+    return is_visible(l, process) && (!same_host_only || shares_host(l, process)) &&
+           tally_process_kill(&l->processes[process]);
+}
+
+static void report_loss(void *context, int process)
+{
+    const tally_lifeline *l = context;
+
+    l->terms.lost(l->terms.context, process);
+}
+
+static void report_stop(void *context, tally_status status, const char *message)
+{
+    const tally_lifeline *l = context;
+
+    l->terms.stop(l->terms.context, status, message);
+}
+
+static const tally_membership_ops membership_ops = {send_message, kill_process,
+                                                    report_loss, report_stop};
+
+/* ---- the thread ---- */
+
+/* Moves back in the ring to the next member on this machine. */
+static void watch_next(tally_lifeline *l)
+{
+    int me = l->channel->me, size = l->channel->size;
+
+    if (l->pidfd >= 0) close(l->pidfd);
+    do
+        l->watched = (l->watched + size - 1) % size;
+    while (l->watched != me && (!is_visible(l, l->watched) ||
+                                tally_membership_is_lost(l->membership, l->watched)));
+    l->pidfd = l->watched == me ? -1 : tally_process_watch(&l->processes[l->watched]);
+}
+
+static bool has_ended(const tally_lifeline *l)
+{
+    return tally_process_look(&l->processes[l->watched]) == TALLY_PROCESS_ENDED;
+}
+
+/* ended: the watched process is known to have ended. */
+static void check_machine(tally_lifeline *l, bool ended)
+{
+    while (l->watched != l->channel->me) {
+        if (ended) tally_membership_confirm_death(l->membership, l->watched);
+        if (!ended && !tally_membership_is_lost(l->membership, l->watched)) return;
+        watch_next(l);
+        ended = l->watched != l->channel->me && has_ended(l);
+    }
+}
+
+static void receive_messages(tally_lifeline *l)
+{
+    tally_datagram d;
+
+    while (tally_datagrams_receive(l->channel, &d))
+        tally_membership_receive(l->membership, d.from, d.payload, d.bytes, now());
+}
+
+/* Returns 0 or an errno. */
+static int wait_until(const tally_lifeline *l, double due, struct pollfd *events)
+{
+    int milliseconds = (int)ceil(1000 * fmin(fmax(due - now(), 0), 3600));
+
+    events[SHUTDOWN] = (struct pollfd){.fd = l->shutdown[0], .events = POLLIN};
+    events[SOCKET] = (struct pollfd){.fd = l->channel->socket.fd, .events = POLLIN};
+    events[PIDFD] = (struct pollfd){.fd = l->pidfd, .events = POLLIN};
+    if (poll(events, DESCRIPTORS, milliseconds) < 0 && errno != EINTR) return errno;
+    for (int k = 0; k < DESCRIPTORS; k++)
+        if (events[k].revents & POLLNVAL) return EBADF;
+    return 0;
+}
+
+static void *detect(void *context)
+{
+    tally_lifeline *l = context;
+    struct pollfd events[DESCRIPTORS];
+    char message[128];
+    int error = 0;
+
+    watch_next(l);
+    for (bool ended = has_ended(l); !error;) {
+        check_machine(l, ended);
+        double due = tally_membership_tick(l->membership, now());
+        if (isinf(due)) return NULL; /* the protocol has stopped this process */
+        error = wait_until(l, due, events);
+        if (events[SHUTDOWN].revents & POLLHUP) return NULL;
+        if (!error) receive_messages(l);
+        ended = l->pidfd >= 0 ? events[PIDFD].revents != 0 : has_ended(l);
+    }
+    snprintf(message, sizeof message, "the failure detector has failed: poll: %s",
+             strerror(error));
+    report_stop(l, TALLY_NETWORK, message);
+    return NULL;
+}
+
+/* ---- start and end ---- */
+
+/* Two hosts may be namespaces of one kernel, or clones of a virtual machine that only
+ * have the same boot id.  A clone's process would seem to have ended. */
+static void forget_clones(tally_lifeline *l)
+{
+    for (int p = 0; p < l->channel->size; p++)
+        if (is_visible(l, p) && !shares_host(l, p) &&
+            tally_process_look(&l->processes[p]) == TALLY_PROCESS_ENDED)
+            l->processes[p].space = 0;
+}
+
+tally_status tally_lifeline_start(tally_lifeline **made, tally_datagrams *channel,
+                                  tally_process *processes,
+                                  const tally_lifeline_terms *terms)
+{
+    tally_lifeline *l = *made = calloc(1, sizeof *l);
+
+    if (!l) {
+        tally_datagrams_close(channel);
+        free(processes);
+        return TALLY_FAIL(MEMORY, "no memory for the failure detector");
+    }
+    *l = (tally_lifeline){
+        .terms = *terms,
+        .channel = channel,
+        .processes = processes,
+        .watched = channel->me,
+        .pidfd = -1,
+        .shutdown = {-1, -1}
+    };
+    forget_clones(l);
+    const tally_membership_terms protocol = {channel->me, channel->size, terms->timeout,
+                                             &membership_ops, l};
+    TALLY_TRY(tally_membership_open(&l->membership, &protocol, now()));
+    int error = pipe2(l->shutdown, O_CLOEXEC) != 0
+                    ? errno
+                    : tally_thread_start(&l->thread, NULL, detect, l);
+    if (error)
+        return TALLY_FAIL(MEMORY, "cannot start the failure detector: %s",
+                          strerror(error));
+    l->running = true;
+    return TALLY_OK;
+}
+
+static tally_status check_paths(tally_datagrams *channel, tally_comm *c)
+{
+    char message[TALLY_SENTENCE_MOST];
+    tally_status status = tally_reachability_check(channel, c);
+
+    if (status != TALLY_NETWORK || !tally_error_agreed()) return status;
+    snprintf(message, sizeof message,
+             "%.400s, and --guard needs them for its heartbeats: allow a range of UDP "
+             "ports in the firewall and set " TALLY_UDP_PORTS "=FIRST-LAST, or leave "
+             "--guard out",
+             tally_error_sentence());
+    return tally_error_adopt(status, message);
+}
+
+tally_status tally_lifeline_open(tally_lifeline **l, tally_comm *c,
+                                 const tally_lifeline_terms *terms)
+{
+    const tally_process self = tally_process_self();
+    tally_process *processes = calloc((size_t)c->size, sizeof *processes);
+    tally_datagrams *channel = NULL;
+    tally_status status = tally_agree(
+        c, processes ? TALLY_OK
+                     : TALLY_FAIL(MEMORY, "no memory for %d processes", c->size));
+
+    *l = NULL;
+    if (!status) status = tally_datagrams_open(&channel, c);
+    if (!status) status = check_paths(channel, c);
+    if (!status) status = tally_gather_all(c, &self, sizeof self, processes);
+    if (!status && processes)
+        return tally_agree(c, tally_lifeline_start(l, channel, processes, terms));
+    tally_datagrams_close(channel);
+    free(processes);
+    return status;
+}
+
+void tally_lifeline_close(tally_lifeline *l)
+{
+    if (!l) return;
+    if (l->shutdown[1] >= 0) close(l->shutdown[1]);
+    if (l->running) pthread_join(l->thread, NULL);
+    if (l->shutdown[0] >= 0) close(l->shutdown[0]);
+    if (l->pidfd >= 0) close(l->pidfd);
+    tally_membership_close(l->membership);
+    tally_datagrams_close(l->channel);
+    free(l->processes);
+    free(l);
+}

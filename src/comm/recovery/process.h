@@ -1,0 +1,38 @@
+/* process.h — observes and kills other processes of a job that run on the same kernel. */
+
+#ifndef TALLY_COMM_RECOVERY_PROCESS_H
+#define TALLY_COMM_RECOVERY_PROCESS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+typedef struct tally_process {
+    uint64_t
+        space; /* the machine and PID namespace in which pid is valid; 0: unknown */
+    uint64_t
+        started; /* in clock ticks since boot: tells it from a later one with its pid */
+    int64_t pid;
+} tally_process;
+
+typedef enum tally_process_state {
+    TALLY_PROCESS_UNKNOWN,
+    TALLY_PROCESS_RUNNING,
+    TALLY_PROCESS_STOPPED,
+    TALLY_PROCESS_ENDED
+} tally_process_state;
+
+tally_process tally_process_self(void);
+
+/* Whether `self` may call the functions below on `other`. */
+bool tally_process_is_visible(const tally_process *self, const tally_process *other);
+
+tally_process_state tally_process_look(const tally_process *p);
+
+/* A descriptor that becomes readable when the process ends, or -1 if the system gives
+ * none.  Look at the process afterwards: it may have ended before. */
+int tally_process_watch(const tally_process *p);
+
+/* Sends SIGKILL.  True if the process will not run again. */
+bool tally_process_kill(const tally_process *p);
+
+#endif

@@ -1,0 +1,136 @@
+/* settings.c — what the user has set for Open MPI, and what Tally sets otherwise.
+ *
+ *     parameter files    NAME = VALUE            mpirun --am, mca-params.conf
+ *     tuning files       -mca NAME VALUE ...     mpirun --tune
+ *
+ * A variable beats every file, so a default of ours is set only when no file has the
+ * name.  MPI could say where a value is from, but only once it has started. */
+
+#include "comm/transport/mpi/settings.h"
+
+#include <link.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { PATH = 4096 };
+
+typedef struct search {
+    const char *name;
+    char *value; /* of `most` bytes */
+    size_t most;
+} search;
+
+/* The word behind the name, on a line that has it: the rest of the line, but for the
+ * next option of a tuning file. */
+static bool read_line(const search *s, char *line)
+{
+    static const char blanks[] = " \t=\n";
+    size_t length = strlen(s->name);
+
+    line[strcspn(line, "#")] = '\0';
+    for (char *word = line + strspn(line, blanks); *word;
+         word += strspn(word, blanks)) {
+        size_t n = strcspn(word, blanks);
+
+        if (n == length && strncmp(word, s->name, n) == 0) {
+            word += n + strspn(word + n, blanks);
+            snprintf(s->value, s->most, "%.*s", (int)strcspn(word, " \t\n"), word);
+            return true;
+        }
+        word += n;
+    }
+    return false;
+}
+
+static bool read_file(const search *s, const char *path)
+{
+    char line[PATH];
+    bool found = false;
+    FILE *file = fopen(path, "re");
+
+    while (file && !found && fgets(line, sizeof line, file))
+        found = read_line(s, line);
+    if (file) fclose(file);
+    return found;
+}
+
+/* Paths as Open MPI lists them: "a,b", older ones "a:b"; the first that has it counts. */
+static bool read_files(const search *s, const char *list)
+{
+    char path[PATH];
+
+    while (list && *list) {
+        size_t n = strcspn(list, ",:");
+
+        snprintf(path, sizeof path, "%.*s", (int)n, list);
+        if (read_file(s, path)) return true;
+        list += n + (list[n] != '\0');
+    }
+    return false;
+}
+
+/* PREFIX/lib/libmpi.so.40 -> PREFIX/etc/openmpi-mca-params.conf */
+static int look_beside(struct dl_phdr_info *library, size_t size, void *to)
+{
+    const char *name = library->dlpi_name, *file = strrchr(name, '/');
+
+    (void)size;
+    if (!file || strncmp(file, "/libmpi.so", 10) != 0) return 0;
+    snprintf(to, PATH, "%.*s/../etc/openmpi-mca-params.conf", (int)(file - name), name);
+    return 1;
+}
+
+/* The user's, then the system's: Open MPI's own folder, Debian's, Fedora's. */
+static bool read_usual_files(const search *s)
+{
+    const char *home = getenv("HOME");
+    char path[PATH];
+
+    snprintf(path, sizeof path, "%s/.openmpi/mca-params.conf", home ? home : "");
+    if (read_file(s, path)) return true;
+    return (dl_iterate_phdr(look_beside, path) && read_file(s, path)) ||
+           read_file(s, "/etc/openmpi/openmpi-mca-params.conf") ||
+           read_file(s, "/etc/openmpi-x86_64/openmpi-mca-params.conf");
+}
+
+bool tally_setting_read(const char *name, char *value, size_t most)
+{
+    const search s = {name, value, most};
+    char variable[128];
+
+    value[0] = '\0';
+    snprintf(variable, sizeof variable, "OMPI_MCA_%s", name);
+    const char *set = getenv(variable);
+    if (set) snprintf(value, most, "%s", set);
+    if (set || read_files(&s, getenv("OMPI_MCA_mca_base_param_file_prefix")) ||
+        read_files(&s, getenv("OMPI_MCA_mca_base_envar_file_prefix")))
+        return true;
+    const char *files = getenv("OMPI_MCA_mca_base_param_files");
+    return files ? read_files(&s, files) : read_usual_files(&s);
+}
+
+static void set(const char *name, const char *value)
+{
+    char variable[128];
+
+    snprintf(variable, sizeof variable, "OMPI_MCA_%s", name);
+    setenv(variable, value, 0);
+}
+
+void tally_setting_default(const char *name, const char *value)
+{
+    char chosen[PATH];
+
+    if (!tally_setting_read(name, chosen, sizeof chosen)) set(name, value);
+}
+
+void tally_setting_exclude(const char *kind, const char *components)
+{
+    char chosen[PATH], all[PATH + 64];
+
+    if (tally_setting_read(kind, chosen, sizeof chosen) && chosen[0] != '^') return;
+    snprintf(all, sizeof all, "%s%s%s", chosen[0] ? chosen : "^", chosen[0] ? "," : "",
+             components);
+    set(kind, all);
+}

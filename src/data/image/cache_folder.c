@@ -1,0 +1,115 @@
+/* cache_folder.c — the folder in which decoded pictures are kept.
+ *
+ * It is the user's own, not that of the pictures, which may be read-only or another's.
+ * Hosts that share a home share it, others have one each.  Whatever has not been opened
+ * for 60 days is removed, and after a day what a killed process left unfinished: all of it
+ * can be made again. */
+
+#include "data/image/cache_folder.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <time.h>
+#include <unistd.h>
+
+static const double day = 24 * 60 * 60, kept_days = 60;
+
+/* In a folder for all, nobody else may have put it there. */
+static bool is_own(const char *folder)
+{
+    struct stat facts;
+
+    return (mkdir(folder, 0700) == 0 || errno == EEXIST) &&
+           lstat(folder, &facts) == 0 && S_ISDIR(facts.st_mode) &&
+           facts.st_uid == geteuid() && (facts.st_mode & (S_IWGRP | S_IWOTH)) == 0;
+}
+
+/* folder <- root/name, made if need be; whether it can be written. */
+static bool suits(char folder[TALLY_PATH_MOST], const char *root, const char *name)
+{
+    bool good =
+        root && *root == '/' && tally_path(folder, "%s/%s", root, name) == TALLY_OK &&
+        tally_directory_make(folder) == TALLY_OK && access(folder, W_OK | X_OK) == 0;
+
+    tally_error_clear();
+    return good;
+}
+
+static tally_status choose(char folder[TALLY_PATH_MOST])
+{
+    const char *temporary = getenv("TMPDIR");
+
+    if (suits(folder, getenv("XDG_CACHE_HOME"), "tally/pictures") ||
+        suits(folder, getenv("HOME"), ".cache/tally/pictures"))
+        return TALLY_OK;
+    TALLY_TRY(tally_path(folder, "%s/tally-%ld", temporary ? temporary : "/tmp",
+                         (long)geteuid()));
+    if (is_own(folder)) return TALLY_OK;
+    return TALLY_FAIL(FILE,
+                      "there is no place for decoded pictures, neither in ~/.cache nor "
+                      "in %s: cache=DIR says where",
+                      folder);
+}
+
+/* What has the name of a block, and is older than it may be. */
+static bool is_stale(const char *path, const char *name)
+{
+    static const char ending[] = ".pictures";
+    const size_t digits = 16, length = digits + sizeof ending - 1;
+    struct stat facts;
+
+    if (strspn(name, "0123456789abcdef") != digits ||
+        strncmp(name + digits, ending, sizeof ending - 1) != 0 ||
+        stat(path, &facts) != 0 || !S_ISREG(facts.st_mode))
+        return false;
+    bool whole = name[length] == '\0';
+    return difftime(time(NULL), facts.st_mtim.tv_sec) > (whole ? kept_days : 1) * day;
+}
+
+tally_status tally_picture_place_check(const char *folder, size_t pictures,
+                                       size_t bytes)
+{
+    double needs = (double)pictures * (double)bytes;
+    struct statvfs disk;
+
+    if (statvfs(folder, &disk) != 0) return TALLY_OK; /* writing will tell */
+    double has = (double)disk.f_bavail * (double)disk.f_frsize;
+    if (needs < has) return TALLY_OK;
+    return TALLY_FAIL(
+        FILE,
+        "%zu decoded pictures take %.1f GB, and %s has %.1f GB left; "
+        "cache=DIR says where else they may be kept, and size=N makes them "
+        "smaller",
+        pictures, 1e-9 * needs, folder, 1e-9 * has);
+}
+
+void tally_picture_place_use(int file, const struct stat *facts)
+{
+    if (difftime(time(NULL), facts->st_mtim.tv_sec) > day) futimens(file, NULL);
+}
+
+void tally_picture_place_sweep(const char *folder)
+{
+    DIR *directory = opendir(folder);
+    char path[TALLY_PATH_MOST];
+    const struct dirent *entry;
+
+    while (directory && (entry = readdir(directory)))
+        if (snprintf(path, sizeof path, "%s/%s", folder, entry->d_name) <
+                (int)sizeof path &&
+            is_stale(path, entry->d_name))
+            unlink(path);
+    if (directory) closedir(directory);
+}
+
+tally_status tally_picture_place(char folder[TALLY_PATH_MOST], const char *asked)
+{
+    if (!asked) return choose(folder);
+    TALLY_TRY(tally_path(folder, "%s", asked));
+    return tally_directory_make(folder);
+}

@@ -1,0 +1,186 @@
+/* cifar.c — CIFAR-10 and CIFAR-100, as their binary files have them.
+ *
+ *     CIFAR-10     data_batch_1.bin ... data_batch_5.bin, test_batch.bin
+ *                  record = class, 3 x 32 x 32 pixels         batches.meta.txt
+ *     CIFAR-100    train.bin, test.bin
+ *                  record = coarse class, class, pixels       fine_label_names.txt
+ *
+ * Krizhevsky, Learning Multiple Layers of Features from Tiny Images, 2009.  The pixels are
+ * planes already, so that they are read where the files are mapped. */
+
+#include "data/image/cifar.h"
+
+#include "base/file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { PIXELS = 3 * 32 * 32, TEXT_MOST = 1 << 16 };
+
+typedef struct kind {
+    const char *file[TALLY_CIFAR_FILES]; /* the last one tests */
+    const char *names, *coarse_names;
+    size_t labels; /* bytes of them in a record; the last one is the class */
+    size_t classes, coarse_classes;
+} kind;
+
+static const kind ten = {
+    .file = {"data_batch_1.bin", "data_batch_2.bin", "data_batch_3.bin",
+             "data_batch_4.bin", "data_batch_5.bin", "test_batch.bin"},
+    .names = "batches.meta.txt",
+    .labels = 1,
+    .classes = 10,
+};
+static const kind hundred = {
+    .file = {[0] = "train.bin", [TALLY_CIFAR_FILES - 1] = "test.bin"},
+    .names = "fine_label_names.txt",
+    .coarse_names = "coarse_label_names.txt",
+    .labels = 2,
+    .classes = 100,
+    .coarse_classes = 20,
+};
+
+/* Whether folder has the file; path <- where. */
+static bool has(const char *folder, const char *name, char path[TALLY_PATH_MOST])
+{
+    return name && tally_path(path, "%s/%s", folder, name) == TALLY_OK &&
+           tally_file_exists(path);
+}
+
+bool tally_cifar_is_in(const char *folder)
+{
+    char path[TALLY_PATH_MOST];
+
+    return has(folder, ten.file[0], path) || has(folder, hundred.file[0], path);
+}
+
+tally_status tally_cifar_check(const char *folder)
+{
+    char path[TALLY_PATH_MOST];
+
+    if (!has(folder, "data_batch_1", path) && !has(folder, "file.txt~", path))
+        return TALLY_OK;
+    return TALLY_FAIL(
+        FORMAT,
+        "%s is of CIFAR's version for Python, expected the binary one, which "
+        "is beside it on the same page",
+        path);
+}
+
+/* ---- classes ---- */
+
+/* The lines of a file of names into schema. */
+static tally_status read_names(const char *path, size_t classes,
+                               tally_picture_schema *schema)
+{
+    char *text, *rest = NULL;
+    size_t n;
+
+    TALLY_TRY(tally_file_read(path, TEXT_MOST, &text, &n));
+    schema->name = calloc(classes, sizeof *schema->name);
+    for (char *line = strtok_r(text, "\r\n", &rest);
+         line && schema->name && schema->classes < classes;
+         line = strtok_r(NULL, "\r\n", &rest))
+        if ((schema->name[schema->classes] = strdup(line))) schema->classes++;
+    free(text);
+    if (schema->classes == classes) return TALLY_OK;
+    return TALLY_FAIL(FORMAT, "%s has the names of %zu classes, expected %zu", path,
+                      schema->classes, classes);
+}
+
+/* Files without names beside them count their classes. */
+static tally_status name_classes(const kind *k, const char *folder, bool coarse,
+                                 tally_picture_schema *schema)
+{
+    size_t classes = coarse ? k->coarse_classes : k->classes;
+    char path[TALLY_PATH_MOST];
+
+    if (classes == 0)
+        return TALLY_FAIL(OPTION,
+                          "data pictures: coarse is for CIFAR-100, and %s has "
+                          "CIFAR-10",
+                          folder);
+    if (schema->classes && schema->classes != classes)
+        return TALLY_FAIL(FORMAT, "%s has %zu classes, and the model knows %zu", folder,
+                          classes, schema->classes);
+    if (schema->classes) return TALLY_OK;
+    if (has(folder, coarse ? k->coarse_names : k->names, path))
+        return read_names(path, classes, schema);
+    schema->classes = classes;
+    return TALLY_OK;
+}
+
+/* ---- records ---- */
+
+static tally_status map(tally_cifar *c, size_t i, const char *path, size_t record)
+{
+    int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    struct stat facts = {0};
+
+    if (file < 0) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
+    bool good = fstat(file, &facts) == 0 && S_ISREG(facts.st_mode) &&
+                facts.st_size > 0 && (size_t)facts.st_size % record == 0;
+    void *at = good ? mmap(NULL, (size_t)facts.st_size, PROT_READ, MAP_SHARED, file, 0)
+                    : MAP_FAILED;
+    int why = errno;
+    close(file);
+    if (!good)
+        return TALLY_FAIL(FORMAT,
+                          "%s has %lld bytes, expected records of %zu: is it whole?",
+                          path, (long long)facts.st_size, record);
+    if (at == MAP_FAILED)
+        return TALLY_FAIL(FILE, "cannot map %s: %s", path, strerror(why));
+    c->file[i].at = at;
+    c->file[i].bytes = (size_t)facts.st_size;
+    return TALLY_OK;
+}
+
+static tally_status add_records(const tally_cifar *c, size_t i, const char *path,
+                                const kind *k, bool coarse, size_t classes,
+                                tally_picture_sets *s)
+{
+    const size_t record = k->labels + PIXELS;
+    const tally_split set = i + 1 == TALLY_CIFAR_FILES ? TALLY_TEST : TALLY_TRAIN;
+
+    for (size_t at = 0; at < c->file[i].bytes; at += record) {
+        const uint8_t *from = c->file[i].at + at, *pixels = from + k->labels;
+        uint8_t label = from[coarse ? 0 : k->labels - 1];
+
+        if (label >= classes)
+            return TALLY_FAIL(FORMAT,
+                              "%s: byte %zu: the class is %u, expected less than "
+                              "%zu",
+                              path, at, label, classes);
+        tally_picture_facts facts = tally_picture_measure(pixels, PIXELS);
+        TALLY_TRY(tally_picture_sets_add(s, set, pixels, label, &facts));
+    }
+    return TALLY_OK;
+}
+
+tally_status tally_cifar_open(tally_cifar *c, tally_picture_sets *s, const char *folder,
+                              bool coarse, tally_picture_schema *schema)
+{
+    char path[TALLY_PATH_MOST];
+    const kind *k = has(folder, ten.file[0], path) ? &ten : &hundred;
+
+    TALLY_TRY(name_classes(k, folder, coarse, schema));
+    for (size_t i = 0; i < TALLY_CIFAR_FILES; i++) {
+        if (!has(folder, k->file[i], path)) continue;
+        TALLY_TRY(map(c, i, path, k->labels + PIXELS));
+        TALLY_TRY(add_records(c, i, path, k, coarse, schema->classes, s));
+    }
+    return TALLY_OK;
+}
+
+void tally_cifar_close(tally_cifar *c)
+{
+    for (size_t i = 0; i < TALLY_CIFAR_FILES; i++)
+        if (c->file[i].at) munmap(c->file[i].at, c->file[i].bytes);
+    *c = (tally_cifar){0};
+}

@@ -1,0 +1,120 @@
+/* decode.c — a file with a picture, as bytes of one form.
+ *
+ * What a file is its first bytes say, not its name: a PNG may well be called .jpg.  Of a
+ * file that is no picture, such as a film, no more than those is read. */
+
+#include "data/image/decode/decode.h"
+
+#include "data/image/decode/formats.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { FIRST = 8, END_MARK = 2 };
+
+static const uint64_t bytes_most = 1 << 30;
+
+static const uint8_t png[FIRST] = {0x89, 'P', 'N', 'G', '\r', '\n', 0x1a, '\n'},
+                     jpeg[] = {0xff, 0xd8, 0xff}, jpeg_end[END_MARK] = {0xff, 0xd9};
+
+/* Up to n bytes; *got: fewer where the file ends. */
+static tally_status read_some(int file, const char *path, uint8_t *to, size_t n,
+                              size_t *got)
+{
+    *got = 0;
+    while (*got < n) {
+        ssize_t done = read(file, to + *got, n - *got);
+
+        if (done < 0 && errno == EINTR) continue;
+        if (done < 0)
+            return TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
+        if (done == 0) break;
+        *got += (size_t)done;
+    }
+    return TALLY_OK;
+}
+
+static tally_status reserve(tally_picture_reader *r, size_t n)
+{
+    if (n <= r->room) return TALLY_OK;
+    uint8_t *grown = realloc(r->bytes, n);
+    if (!grown) return TALLY_FAIL(MEMORY, "no memory for a picture of %zu bytes", n);
+    r->bytes = grown;
+    r->room = n;
+    return TALLY_OK;
+}
+
+static bool is_picture(const uint8_t first[FIRST])
+{
+    return memcmp(first, png, sizeof png) == 0 || memcmp(first, jpeg, sizeof jpeg) == 0;
+}
+
+/* The whole file, *n bytes, unless its first ones are of neither kind. */
+static tally_status read_file(tally_picture_reader *r, int file, const char *path,
+                              size_t *n, bool *foreign)
+{
+    struct stat facts;
+    size_t rest;
+
+    TALLY_TRY(reserve(r, FIRST));
+    TALLY_TRY(read_some(file, path, r->bytes, FIRST, n));
+    *foreign = *n < FIRST || !is_picture(r->bytes);
+    if (*foreign) return TALLY_FAIL(FORMAT, "it is neither PNG nor JPEG");
+    if (fstat(file, &facts) != 0)
+        return TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
+    if ((uint64_t)facts.st_size > bytes_most)
+        return TALLY_FAIL(FORMAT, "it has more than %d MB", (int)(bytes_most >> 20));
+    size_t size = (size_t)facts.st_size > FIRST ? (size_t)facts.st_size : FIRST;
+    TALLY_TRY(reserve(r, size + END_MARK));
+    TALLY_TRY(read_some(file, path, r->bytes + FIRST, size - FIRST, &rest));
+    *n += rest;
+    return TALLY_OK;
+}
+
+tally_status tally_picture_read(tally_picture_reader *r, const char *path,
+                                uint8_t *pixels, bool *foreign)
+{
+    /* Not blocking, so that a FIFO in place of a file is found out, not waited for. */
+    int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    size_t n = 0;
+
+    *foreign = false;
+    if (file < 0) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
+    tally_status status = read_file(r, file, path, &n, foreign);
+    close(file);
+    TALLY_TRY(status);
+    if (r->bytes[0] == png[0]) {
+        TALLY_TRY(tally_png_read(r->bytes, n, &r->to));
+    } else {
+        memcpy(r->bytes + n, jpeg_end, END_MARK);
+        TALLY_TRY(tally_jpeg_read(r->bytes, n + END_MARK, &r->to));
+    }
+    tally_resample_end(&r->to, pixels);
+    return TALLY_OK;
+}
+
+bool tally_picture_is_in(const char *path)
+{
+    int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    uint8_t first[FIRST];
+    size_t n = 0;
+
+    if (file < 0) return false;
+    bool good = read_some(file, path, first, FIRST, &n) == TALLY_OK && n == FIRST &&
+                is_picture(first);
+    close(file);
+    tally_error_clear();
+    return good;
+}
+
+void tally_picture_close(tally_picture_reader *r)
+{
+    tally_resample_close(&r->to);
+    free(r->bytes);
+    r->bytes = NULL;
+    r->room = 0;
+}

@@ -1,0 +1,29 @@
+/* decode.h — a file with a picture, as bytes of one form. */
+
+#ifndef TALLY_DATA_IMAGE_DECODE_DECODE_H
+#define TALLY_DATA_IMAGE_DECODE_DECODE_H
+
+#include "data/image/decode/resample.h"
+
+/* Zeroed but for to.form, it is ready; it keeps its memory from file to file. */
+typedef struct tally_picture_reader {
+    tally_resample to;
+    uint8_t *bytes; /* owned; of the file */
+    size_t room;
+} tally_picture_reader;
+
+/* pixels[0 .. channels × height × width) <- the picture in the file: planes, upright.
+ *
+ * Returns TALLY_FORMAT where there is none to be had: *foreign: the file is neither PNG
+ * nor JPEG; else it is damaged.  The sentence follows the file's name.  All else that
+ * keeps it from being read, such as a disk, is no fault of the file: TALLY_FILE and the
+ * like, with its name. */
+tally_status tally_picture_read(tally_picture_reader *r, const char *path,
+                                uint8_t *pixels, bool *foreign);
+
+/* Whether a file begins as PNG or JPEG do. */
+bool tally_picture_is_in(const char *path);
+
+void tally_picture_close(tally_picture_reader *r);
+
+#endif

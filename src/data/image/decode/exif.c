@@ -1,0 +1,44 @@
+/* exif.c — which side of a picture is up.
+ *
+ *     TIFF = ("II" | "MM") 42 offset ...      lowest byte first, or highest
+ *     at offset: count, then entries of 12 bytes: tag, type, count, value
+ *
+ * Cameras store what the sensor saw and write beside it how they were held: tag 0x0112 of
+ * the first directory (CIPA DC-008, Exif 2.32, 4.6.4). */
+
+#include "data/image/decode/formats.h"
+
+#include <string.h>
+
+enum { TIFF_HEADER = 8, ENTRY = 12, ORIENTATION = 0x0112, SHORT = 3 };
+
+static uint32_t number(const uint8_t *at, size_t bytes, bool low_first)
+{
+    uint32_t n = 0;
+
+    for (size_t i = 0; i < bytes; i++)
+        n = n << 8 | at[low_first ? bytes - 1 - i : i];
+    return n;
+}
+
+int tally_exif_orientation(const uint8_t *tiff, size_t n)
+{
+    if (n < TIFF_HEADER || (memcmp(tiff, "II", 2) != 0 && memcmp(tiff, "MM", 2) != 0))
+        return 1;
+    bool low_first = *tiff == 'I';
+    size_t at = number(tiff + 4, 4, low_first);
+    if (at > n - 2) return 1;
+    size_t entries = number(tiff + at, 2, low_first);
+
+    at += 2;
+    for (size_t i = 0; i < entries && n - at >= ENTRY; i++, at += ENTRY) {
+        const uint8_t *entry = tiff + at;
+
+        if (number(entry, 2, low_first) != ORIENTATION ||
+            number(entry + 2, 2, low_first) != SHORT)
+            continue;
+        uint32_t is = number(entry + 8, 2, low_first);
+        return is >= 1 && is <= 8 ? (int)is : 1;
+    }
+    return 1;
+}

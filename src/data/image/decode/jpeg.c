@@ -1,0 +1,143 @@
+/* jpeg.c — JPEG files by libjpeg-turbo.
+ *
+ * The decoder itself makes a large picture smaller (8, 4 or 2 times, in the frequencies),
+ * as long as twice the size that is wanted remains.  libjpeg fills up what is missing of a
+ * file with grey and only warns; here such warnings say that the picture is damaged.  A
+ * file that lacks nothing but its end mark is whole. */
+
+#include "data/image/decode/formats.h"
+
+#include <setjmp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+/* These two need what stands above them, in this order. */
+/* clang-format off */
+#include <jpeglib.h>
+#include <jerror.h>
+
+/* clang-format on */
+
+typedef struct reader {
+    struct jpeg_decompress_struct jpeg;
+    struct jpeg_error_mgr errors;
+    jmp_buf back;
+    char why[JMSG_LENGTH_MAX];
+    tally_resample *to;
+    tally_status status;
+} reader;
+
+/* ---- what is wrong ---- */
+
+static void leave(j_common_ptr jpeg)
+{
+    reader *r = jpeg->client_data;
+
+    r->errors.format_message(jpeg, r->why);
+    longjmp(r->back, 1);
+}
+
+static bool is_damage(int code)
+{
+    return code == JWRN_HIT_MARKER || code == JWRN_HUFF_BAD_CODE ||
+           code == JWRN_JPEG_EOF || code == JWRN_MUST_RESYNC ||
+           code == JWRN_ARITH_BAD_CODE || code == JWRN_NOT_SEQUENTIAL;
+}
+
+static void hear(j_common_ptr jpeg, int level)
+{
+    if (level < 0 && is_damage(jpeg->err->msg_code)) leave(jpeg);
+}
+
+/* ---- what comes before the pixels ---- */
+
+static int orientation_of(const struct jpeg_decompress_struct *jpeg)
+{
+    static const char exif[6] = "Exif\0";
+
+    for (const struct jpeg_marker_struct *m = jpeg->marker_list; m; m = m->next)
+        if (m->data_length > sizeof exif && memcmp(m->data, exif, sizeof exif) == 0)
+            return tally_exif_orientation(m->data + sizeof exif,
+                                          m->data_length - sizeof exif);
+    return 1;
+}
+
+/* Four inks are made red, green and blue here; all else the library converts. */
+static void choose_output(struct jpeg_decompress_struct *jpeg,
+                          const tally_picture_form *form)
+{
+    size_t most = form->shape[1] > form->shape[2] ? form->shape[1] : form->shape[2],
+           least = jpeg->image_height < jpeg->image_width ? jpeg->image_height
+                                                          : jpeg->image_width;
+
+    jpeg->out_color_space = jpeg->num_components == 4 ? JCS_CMYK : JCS_RGB;
+    while (jpeg->scale_denom < 8 && least / (2 * jpeg->scale_denom) >= 2 * most)
+        jpeg->scale_denom *= 2;
+}
+
+/* Adobe's programs, which are those that write inks, write what is left of white. */
+static void mix_inks(uint8_t *row, size_t width, bool adobe)
+{
+    uint8_t *rgb = row;
+
+    for (const uint8_t *ink = row; width--; ink += 4, rgb += 3) {
+        unsigned black = adobe ? ink[3] : 255U - ink[3];
+
+        for (size_t c = 0; c < 3; c++)
+            rgb[c] = (uint8_t)((adobe ? ink[c] : 255U - ink[c]) * black / 255);
+    }
+}
+
+/* ---- the picture ---- */
+
+static void decode(reader *r, const uint8_t *bytes, size_t n)
+{
+    struct jpeg_decompress_struct *jpeg = &r->jpeg;
+
+    jpeg_create_decompress(jpeg);
+    jpeg_save_markers(jpeg, JPEG_APP0 + 1, 0xffff);
+    jpeg_mem_src(jpeg, bytes, n);
+    jpeg_read_header(jpeg, TRUE);
+    jpeg->scale_num = jpeg->scale_denom = 1;
+    choose_output(jpeg, &r->to->form);
+    jpeg_calc_output_dimensions(jpeg);
+    r->status = tally_resample_begin(r->to, jpeg->output_height, jpeg->output_width,
+                                     orientation_of(jpeg));
+    if (r->status) return;
+    jpeg_start_decompress(jpeg);
+    JSAMPARRAY row = jpeg->mem->alloc_sarray(
+        (j_common_ptr)jpeg, JPOOL_IMAGE,
+        jpeg->output_width * (JDIMENSION)jpeg->output_components, 1);
+
+    while (jpeg->output_scanline < jpeg->output_height) {
+        jpeg_read_scanlines(jpeg, row, 1);
+        if (jpeg->out_color_space == JCS_CMYK)
+            mix_inks(*row, jpeg->output_width, jpeg->saw_Adobe_marker);
+        tally_resample_row(r->to, *row);
+    }
+}
+
+static bool succeeds(reader *r, const uint8_t *bytes, size_t n)
+{
+    if (setjmp(r->back)) return false;
+    decode(r, bytes, n);
+    return true;
+}
+
+tally_status tally_jpeg_read(const uint8_t *bytes, size_t n, tally_resample *to)
+{
+    reader *r = calloc(1, sizeof *r);
+
+    if (!r) return TALLY_FAIL(MEMORY, "no memory for a picture");
+    r->to = to;
+    r->jpeg.err = jpeg_std_error(&r->errors);
+    r->jpeg.client_data = r;
+    r->errors.error_exit = leave;
+    r->errors.emit_message = hear;
+    bool good = succeeds(r, bytes, n);
+    tally_status status =
+        good ? r->status : TALLY_FAIL(FORMAT, "it is damaged: %s", r->why);
+    jpeg_destroy_decompress(&r->jpeg);
+    free(r);
+    return status;
+}

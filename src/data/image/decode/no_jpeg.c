@@ -1,0 +1,13 @@
+/* no_jpeg.c — in the place of jpeg.c, where libjpeg was not found. */
+
+#include "data/image/decode/formats.h"
+
+tally_status tally_jpeg_read(const uint8_t *bytes, size_t n, tally_resample *to)
+{
+    (void)bytes;
+    (void)n;
+    (void)to;
+    return TALLY_FAIL(UNSUPPORTED,
+                      "it is a JPEG, and this Tally was built without "
+                      "libjpeg: install libjpeg62-turbo-dev and build again");
+}

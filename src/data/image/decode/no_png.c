@@ -1,0 +1,12 @@
+/* no_png.c — in the place of png.c, where libpng was not found. */
+
+#include "data/image/decode/formats.h"
+
+tally_status tally_png_read(const uint8_t *bytes, size_t n, tally_resample *to)
+{
+    (void)bytes;
+    (void)n;
+    (void)to;
+    return TALLY_FAIL(UNSUPPORTED, "it is a PNG, and this Tally was built without "
+                                   "libpng: install libpng-dev and build again");
+}

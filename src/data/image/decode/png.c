@@ -1,0 +1,151 @@
+/* png.c — PNG files by libpng.
+ *
+ * Grey, palettes and 16 bits become red, green and blue of 8 bits.  What is transparent
+ * lies on white, as on a page.  A file whose pixels are all there is whole, whatever
+ * follows them.
+ *
+ * Memory: a row; of an interlaced picture all rows. */
+
+#include "data/image/decode/formats.h"
+
+#include <png.h>
+#include <setjmp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct reader {
+    png_structp png;
+    png_infop info;
+    jmp_buf back;
+    char why[128];
+    const uint8_t *bytes;
+    size_t left; /* of them */
+    uint8_t *rows;
+    tally_resample *to;
+    tally_status status;
+} reader;
+
+static void leave(png_structp png, png_const_charp why)
+{
+    reader *r = png_get_error_ptr(png);
+
+    snprintf(r->why, sizeof r->why, "%s", why);
+    longjmp(r->back, 1);
+}
+
+static void ignore(png_structp png, png_const_charp why)
+{
+    (void)png;
+    (void)why;
+}
+
+static void give(png_structp png, png_bytep to, size_t n)
+{
+    reader *r = png_get_io_ptr(png);
+
+    if (n > r->left) png_error(png, "the file ends early");
+    memcpy(to, r->bytes, n);
+    r->bytes += n;
+    r->left -= n;
+}
+
+/* A chunk of it may stand behind the pixels: length, name, data and checksum each. */
+static int orientation_of(const uint8_t *png, size_t n)
+{
+    enum { SIGNATURE = 8, AROUND = 12 };
+
+    for (size_t at = SIGNATURE; n > AROUND && at < n - AROUND;) {
+        size_t length = (size_t)png[at] << 24 | (size_t)png[at + 1] << 16 |
+                        (size_t)png[at + 2] << 8 | png[at + 3];
+
+        if (length > n - AROUND - at) break;
+        if (memcmp(png + at + 4, "eXIf", 4) == 0)
+            return tally_exif_orientation(png + at + 8, length);
+        at += AROUND + length;
+    }
+    return 1;
+}
+
+/* Red, green, blue and how much of it covers the page, to three bytes a pixel. */
+static void lay_on_white(uint8_t *row, size_t width)
+{
+    uint8_t *rgb = row;
+
+    for (const uint8_t *from = row; width--; from += 4, rgb += 3) {
+        unsigned cover = from[3];
+
+        for (size_t c = 0; c < 3; c++)
+            rgb[c] = (uint8_t)((from[c] * cover + 255 * (255 - cover) + 127) / 255);
+    }
+}
+
+static void read_rows(reader *r, size_t height, size_t width, int passes)
+{
+    const size_t stride = 4 * width;
+
+    r->rows = calloc(passes > 1 ? height : 1, stride);
+    if (!r->rows) {
+        r->status = TALLY_FAIL(MEMORY, "no memory for a picture");
+        return;
+    }
+    for (int pass = 1; pass < passes; pass++)
+        for (size_t y = 0; y < height; y++)
+            png_read_row(r->png, r->rows + y * stride, NULL);
+    for (size_t y = 0; y < height; y++) {
+        uint8_t *row = r->rows + (passes > 1 ? y * stride : 0);
+
+        png_read_row(r->png, row, NULL);
+        lay_on_white(row, width);
+        tally_resample_row(r->to, row);
+    }
+}
+
+static void decode(reader *r)
+{
+    png_structp png = r->png;
+    const int orientation = orientation_of(r->bytes, r->left);
+
+    png_set_read_fn(png, r, give);
+    png_read_info(png, r->info);
+    size_t height = png_get_image_height(png, r->info),
+           width = png_get_image_width(png, r->info);
+    r->status = tally_resample_begin(r->to, height, width, orientation);
+    if (r->status) return;
+    png_set_expand(png);
+    png_set_scale_16(png);
+    png_set_gray_to_rgb(png);
+    png_set_add_alpha(png, 0xff, PNG_FILLER_AFTER);
+    int passes = png_set_interlace_handling(png);
+    png_read_update_info(png, r->info);
+    read_rows(r, height, width, passes);
+}
+
+static bool succeeds(reader *r)
+{
+    if (setjmp(r->back)) return false;
+    decode(r);
+    return true;
+}
+
+tally_status tally_png_read(const uint8_t *bytes, size_t n, tally_resample *to)
+{
+    reader *r = calloc(1, sizeof *r);
+
+    if (!r) return TALLY_FAIL(MEMORY, "no memory for a picture");
+    r->to = to;
+    r->bytes = bytes;
+    r->left = n;
+    r->png = png_create_read_struct(PNG_LIBPNG_VER_STRING, r, leave, ignore);
+    r->info = r->png ? png_create_info_struct(r->png) : NULL;
+    tally_status status = TALLY_OK;
+    if (!r->info)
+        status = TALLY_FAIL(MEMORY, "no memory for a picture");
+    else
+        status =
+            succeeds(r) ? r->status : TALLY_FAIL(FORMAT, "it is damaged: %s", r->why);
+    png_destroy_read_struct(&r->png, &r->info, NULL);
+    free(r->rows);
+    free(r);
+    return status;
+}

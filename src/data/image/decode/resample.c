@@ -1,0 +1,190 @@
+/* resample.c — a picture of any size as one of another size, row by row.
+ *
+ *     y[i] = sum_k w(k) x[k] / sum_k w(k),   w(k) = max(0, 1 - |k + 1/2 - c| / r)
+ *     c = from + (i + 1/2) s,   r = max(1, s),   s = old size / new size
+ *
+ * A triangle as wide as what it stands for: linear interpolation where a picture grows,
+ * an average where it shrinks, and the same bytes where it does neither (Wolberg, Digital
+ * Image Warping, 1990, chapter 5).  First along each row, then down.
+ *
+ * Memory: the new picture and one row, whatever the size of the old one. */
+
+#include "data/image/decode/resample.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const double pixels_most = 0x1p28; /* nobody's camera has as many */
+
+size_t tally_picture_bytes(const tally_picture_form *form)
+{
+    return form->shape[0] * form->shape[1] * form->shape[2];
+}
+
+/* The array at `at`, with room for n at least; NULL without memory: it is freed then. */
+static void *grow(void *at, size_t *room, size_t n, size_t size)
+{
+    if (n <= *room) return at;
+    void *grown = realloc(at, n * size);
+    if (!grown) free(at);
+    *room = grown ? n : 0;
+    return grown;
+}
+
+static bool reserve_taps(tally_taps *t)
+{
+    const size_t n = t->places;
+
+    t->first = grow(t->first, &t->first_room, n, sizeof *t->first);
+    t->count = grow(t->count, &t->count_room, n, sizeof *t->count);
+    t->weight = grow(t->weight, &t->weight_room, n * t->most, sizeof *t->weight);
+    return t->first && t->count && t->weight;
+}
+
+/* Place i of t: the triangle around c, inside of [0, size). */
+static void aim(tally_taps *t, size_t i, size_t size, double c, double r)
+{
+    float *weight = t->weight + i * t->most;
+    size_t end = (size_t)fmin(ceil(c + r), (double)size);
+    double sum = 0;
+
+    t->first[i] = (size_t)fmax(floor(c - r), 0);
+    t->count[i] = 0;
+    for (size_t k = t->first[i]; k < end; k++) {
+        double w = 1 - fabs((double)k + 0.5 - c) / r;
+
+        if (w <= 0 && t->count[i] == 0) t->first[i]++;
+        if (w <= 0) continue;
+        weight[t->count[i]++] = (float)w;
+        sum += w;
+    }
+    for (size_t k = 0; k < t->count[i]; k++)
+        weight[k] = (float)((double)weight[k] / sum);
+}
+
+/* `places` from the middle `share` of a side. */
+static tally_status aim_all(tally_taps *t, size_t size, size_t places, double share)
+{
+    double s = share * (double)size / (double)places, r = fmax(1, s),
+           from = (1 - share) / 2 * (double)size;
+
+    t->places = places;
+    t->most = (size_t)ceil(2 * r) + 2;
+    if (!reserve_taps(t)) return TALLY_FAIL(MEMORY, "no memory for a picture");
+    for (size_t i = 0; i < places; i++)
+        aim(t, i, size, from + ((double)i + 0.5) * s, r);
+    return TALLY_OK;
+}
+
+/* From 5 on rows are columns. */
+static bool lies(const tally_resample *r)
+{
+    return r->orientation >= 5;
+}
+
+tally_status tally_resample_begin(tally_resample *r, size_t height, size_t width,
+                                  int orientation)
+{
+    if (height == 0 || width == 0 || (double)height * (double)width > pixels_most)
+        return TALLY_FAIL(FORMAT, "it has %zu x %zu pixels, expected 1 to %.0f million",
+                          width, height, pixels_most / 1e6);
+    r->orientation = orientation >= 1 && orientation <= 8 ? orientation : 1;
+    r->row = r->low = 0;
+    size_t down = r->form.shape[lies(r) ? 2 : 1],
+           across = r->form.shape[lies(r) ? 1 : 2];
+    double tall = (double)height / (double)down, wide = (double)width / (double)across,
+           less = r->form.stretch ? 0 : fmin(tall, wide);
+
+    TALLY_TRY(aim_all(&r->down, height, down, less > 0 ? less / tall : 1));
+    TALLY_TRY(aim_all(&r->across, width, across, less > 0 ? less / wide : 1));
+    const size_t line = 3 * across, sum = line * down;
+    r->line = grow(r->line, &r->line_room, line, sizeof *r->line);
+    r->sum = grow(r->sum, &r->sum_room, sum, sizeof *r->sum);
+    if (!r->line || !r->sum) return TALLY_FAIL(MEMORY, "no memory for a picture");
+    memset(r->sum, 0, sum * sizeof *r->sum);
+    return TALLY_OK;
+}
+
+static void shrink_row(const tally_taps *t, const uint8_t *rgb, float *line)
+{
+    for (size_t i = 0; i < t->places; i++, line += 3) {
+        const uint8_t *from = rgb + 3 * t->first[i];
+        const float *weight = t->weight + i * t->most;
+        float red = 0, green = 0, blue = 0;
+
+        for (size_t k = 0; k < t->count[i]; k++, from += 3) {
+            red += weight[k] * (float)from[0];
+            green += weight[k] * (float)from[1];
+            blue += weight[k] * (float)from[2];
+        }
+        line[0] = red;
+        line[1] = green;
+        line[2] = blue;
+    }
+}
+
+void tally_resample_row(tally_resample *r, const uint8_t *rgb)
+{
+    const tally_taps *t = &r->down;
+    const size_t row = r->row++, values = 3 * r->across.places;
+
+    while (r->low < t->places && t->first[r->low] + t->count[r->low] <= row)
+        r->low++;
+    if (r->low == t->places || t->first[r->low] > row) return;
+    shrink_row(&r->across, rgb, r->line);
+    for (size_t i = r->low; i < t->places && t->first[i] <= row; i++) {
+        const float weight = t->weight[i * t->most + row - t->first[i]];
+        float *sum = r->sum + i * values;
+
+        for (size_t k = 0; k < values; k++)
+            sum[k] += weight * r->line[k];
+    }
+}
+
+/* Where row y and column x of the upright picture are stored: what the eight values of
+ * Orientation say of the first row and the first column (Exif 2.32, 4.6.4). */
+static const float *find(const tally_resample *r, size_t y, size_t x)
+{
+    const int o = r->orientation;
+    size_t a = o == 3 || o == 4 || o == 7 || o == 8 ? r->form.shape[1] - 1 - y : y,
+           b = o == 2 || o == 3 || o == 6 || o == 7 ? r->form.shape[2] - 1 - x : x;
+
+    return r->sum + 3 * (lies(r) ? b * r->across.places + a : a * r->across.places + b);
+}
+
+static uint8_t byte_of(float x)
+{
+    return (uint8_t)(x < 255 ? x + 0.5F : 255);
+}
+
+void tally_resample_end(const tally_resample *r, uint8_t *pixels)
+{
+    const size_t height = r->form.shape[1], width = r->form.shape[2],
+                 plane = height * width;
+
+    for (size_t i = 0; i < plane; i++) {
+        const float *rgb = find(r, i / width, i % width);
+
+        if (r->form.shape[0] == 1) /* ITU-R BT.601 */
+            pixels[i] = byte_of(0.299F * rgb[0] + 0.587F * rgb[1] + 0.114F * rgb[2]);
+        for (size_t c = 0; c < 3 && r->form.shape[0] == 3; c++)
+            pixels[c * plane + i] = byte_of(rgb[c]);
+    }
+}
+
+static void close_taps(tally_taps *t)
+{
+    free(t->first);
+    free(t->count);
+    free(t->weight);
+}
+
+void tally_resample_close(tally_resample *r)
+{
+    close_taps(&r->across);
+    close_taps(&r->down);
+    free(r->line);
+    free(r->sum);
+    *r = (tally_resample){.form = r->form};
+}

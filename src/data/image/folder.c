@@ -1,0 +1,220 @@
+/* folder.c — the files of a folder that has a folder a class.
+ *
+ *     photos/cat/1.jpg  photos/dog/a/2.png         classes cat and dog
+ *     photos/train/cat/1.jpg  photos/test/cat/...  the same in two sets; val: a third
+ *
+ * Whatever lies below a class's folder belongs to it.  Folders whose names begin with a
+ * dot are passed over: programs keep copies there.  Links are followed, once around.
+ * Paths are sorted by their bytes, so that every rank has the same order. */
+
+#include "data/image/folder.h"
+
+#include "data/tabular/csv/cells.h"
+
+#include <errno.h>
+#include <fts.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <xxhash.h>
+
+/* ---- classes ---- */
+
+/* *class <- that of a folder; macOS spells an umlaut as two characters, others as one. */
+static tally_status take_class(tally_picture_list *l, const char *folder,
+                               int32_t *class)
+{
+    char name[TALLY_WORD_MOST], cell[TALLY_WORD_MOST + 16] = "";
+    bool foreign;
+
+    snprintf(cell, TALLY_WORD_MOST, "%s", folder);
+    TALLY_TRY(tally_word_read(&(tally_cell){.at = cell, .n = (uint32_t)strlen(cell)},
+                              (tally_place){folder, "letter", 1, 1}, false, name,
+                              &foreign));
+    for (size_t i = l->classes; i-- > 0;)
+        if (strcmp(l->class[i], name) == 0) {
+            *class = (int32_t)i;
+            return TALLY_OK;
+        }
+    char **grown = realloc(l->class, (l->classes + 1) * sizeof *grown);
+    if (grown) l->class = grown;
+    if (!grown || !(grown[l->classes] = strdup(name)))
+        return TALLY_FAIL(MEMORY, "no memory for %zu classes", l->classes + 1);
+    *class = (int32_t)l->classes++;
+    return TALLY_OK;
+}
+
+typedef struct place {
+    char *name;
+    int32_t was;
+} place;
+
+static int compare_places(const void *a, const void *b)
+{
+    return strcmp(((const place *)a)->name, ((const place *)b)->name);
+}
+
+/* They came in the order of folders, set by set. */
+static tally_status sort_classes(tally_picture_list *l)
+{
+    place *sorted = calloc(l->classes + 1, sizeof *sorted);
+    int32_t *is = calloc(l->classes + 1, sizeof *is);
+
+    for (size_t i = 0; sorted && i < l->classes; i++)
+        sorted[i] = (place){l->class[i], (int32_t)i};
+    if (sorted) qsort(sorted, l->classes, sizeof *sorted, compare_places);
+    for (size_t i = 0; sorted && is && i < l->classes; i++) {
+        l->class[i] = sorted[i].name;
+        is[sorted[i].was] = (int32_t)i;
+    }
+    for (size_t i = 0; sorted && is && i < l->count; i++)
+        if (l->file[i].class != TALLY_NO_CLASS) l->file[i].class = is[l->file[i].class];
+    bool good = sorted && is;
+    free(sorted);
+    free(is);
+    return good ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for classes");
+}
+
+/* ---- files ---- */
+
+static tally_status add_file(tally_picture_list *l, const FTSENT *entry, int32_t class,
+                             tally_split set)
+{
+    const char *name = entry->fts_path + strlen(l->root) + 1;
+    size_t n = strlen(name) + 1;
+
+    if (l->used + n > UINT32_MAX)
+        return TALLY_FAIL(UNSUPPORTED, "%s has more than 4 GB of names", l->root);
+    if (l->used + n > l->room) {
+        size_t room = 2 * (l->used + n) + 4096;
+        char *grown = realloc(l->names, room);
+
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for the names of files");
+        l->names = grown;
+        l->room = room;
+    }
+    if (l->count == l->file_room) {
+        size_t room = 2 * l->count + 256;
+        tally_picture_file *grown = realloc(l->file, room * sizeof *grown);
+
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu files", room);
+        l->file = grown;
+        l->file_room = room;
+    }
+    const struct stat *facts = entry->fts_statp;
+    const int64_t written[] = {facts->st_size, facts->st_mtim.tv_sec,
+                               facts->st_mtim.tv_nsec, facts->st_ctim.tv_sec,
+                               facts->st_ctim.tv_nsec};
+    l->file[l->count++] =
+        (tally_picture_file){.name = (uint32_t)l->used,
+                             .kilobytes = (uint32_t)(facts->st_size >> 10),
+                             .stamp = XXH3_64bits(written, sizeof written),
+                             .class = class,
+                             .set = set};
+    memcpy(l->names + l->used, name, n);
+    l->used += n;
+    return TALLY_OK;
+}
+
+static tally_status take_entry(tally_picture_list *l, FTS *tree, FTSENT *entry,
+                               tally_split set, int32_t *class)
+{
+    switch (entry->fts_info) {
+    case FTS_D:
+        if (entry->fts_level > 0 && entry->fts_name[0] == '.')
+            fts_set(tree, entry, FTS_SKIP);
+        else if (entry->fts_level == 1)
+            return take_class(l, entry->fts_name, class);
+        return TALLY_OK;
+    case FTS_F:
+        return add_file(l, entry, entry->fts_level == 1 ? TALLY_NO_CLASS : *class, set);
+    case FTS_DNR:
+    case FTS_ERR:
+    case FTS_NS:
+        return TALLY_FAIL(FILE, "cannot read %s: %s", entry->fts_path,
+                          strerror(entry->fts_errno));
+    default: /* a folder's end, a link to nowhere or in a circle, a socket */
+        return TALLY_OK;
+    }
+}
+
+static int compare_names(const FTSENT **a, const FTSENT **b)
+{
+    return strcmp((*a)->fts_name, (*b)->fts_name);
+}
+
+static tally_status read_set(tally_picture_list *l, const char *folder, tally_split set)
+{
+    char *path = strdup(folder), *const roots[] = {path, NULL};
+    FTS *tree = path ? fts_open(roots, FTS_LOGICAL | FTS_NOCHDIR, compare_names) : NULL;
+    tally_status status =
+        tree ? TALLY_OK
+             : TALLY_FAIL(FILE, "cannot read %s: %s", folder, strerror(errno));
+    int32_t class = TALLY_NO_CLASS;
+    FTSENT *entry;
+
+    while (!status && (entry = fts_read(tree)))
+        status = take_entry(l, tree, entry, set, &class);
+    if (tree) fts_close(tree);
+    free(path);
+    return status;
+}
+
+/* ---- sets ---- */
+
+/* path <- root/name; whether it is a folder. */
+static bool find_folder(const char *root, const char *name, char path[4096])
+{
+    struct stat facts;
+
+    return snprintf(path, 4096, "%s/%s", root, name) < 4096 &&
+           stat(path, &facts) == 0 && S_ISDIR(facts.st_mode);
+}
+
+/* Sets have folders when there is one to train with and one to test with; where one is
+ * for both validation and test, it is the test. */
+static tally_status read_sets(tally_picture_list *l)
+{
+    static const char *const checks[] = {"val", "valid", "validation", NULL};
+    char train[4096], test[4096], check[4096];
+    bool tests = find_folder(l->root, "test", test), validates = false;
+
+    for (const char *const *name = checks; *name && !validates; name++)
+        validates = find_folder(l->root, *name, check);
+    if (!find_folder(l->root, "train", train) || (!tests && !validates))
+        return read_set(l, l->root, TALLY_TRAIN);
+    l->has_set[TALLY_TRAIN] = l->has_set[TALLY_TEST] = true;
+    l->has_set[TALLY_VALIDATE] = tests && validates;
+    TALLY_TRY(read_set(l, train, TALLY_TRAIN));
+    if (validates) TALLY_TRY(read_set(l, check, tests ? TALLY_VALIDATE : TALLY_TEST));
+    return tests ? read_set(l, test, TALLY_TEST) : TALLY_OK;
+}
+
+tally_status tally_picture_list_read(tally_picture_list *l, const char *root)
+{
+    size_t n = strlen(root);
+
+    *l = (tally_picture_list){.root = strdup(root)};
+    if (!l->root) return TALLY_FAIL(MEMORY, "no memory for a folder's name");
+    while (n > 1 && l->root[n - 1] == '/')
+        l->root[--n] = '\0';
+    TALLY_TRY(read_sets(l));
+    return sort_classes(l);
+}
+
+const char *tally_picture_list_name(const tally_picture_list *l, size_t i)
+{
+    return l->names + l->file[i].name;
+}
+
+void tally_picture_list_close(tally_picture_list *l)
+{
+    for (size_t i = 0; i < l->classes; i++)
+        free(l->class[i]);
+    free(l->class);
+    free(l->names);
+    free(l->file);
+    free(l->root);
+    *l = (tally_picture_list){0};
+}

@@ -1,0 +1,157 @@
+/* image_schema.c — how pictures are scaled and how many classes they have, as JSON
+ * and back.
+ *
+ *     {"picture": [1, 28, 28], "classes": [0, 1, ...], "from": 33.3, "by": 78.6,
+ *      "white": 255, "mean": [0, 0.01, ...]}
+ *     {"picture": [3, 32, 32], "classes": ["cat", "dog"], "fit": "crop", ...}
+ */
+
+#include "data/image/image_schema.h"
+
+#include <jansson.h>
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* n S2 <= 255^2 n^2 leaves 64 bits behind from n = 2^24 pixels on. */
+__extension__ typedef unsigned __int128 wide;
+
+static const char *const fits[] = {
+    [TALLY_FIT_CROP] = "crop", [TALLY_FIT_STRETCH] = "stretch"};
+
+static size_t pixels_of(const tally_picture_schema *schema)
+{
+    return schema->shape[0] * schema->shape[1] * schema->shape[2];
+}
+
+char *tally_picture_schema_print(const tally_picture_schema *schema)
+{
+    json_t *shape = json_array(), *classes = json_array();
+
+    for (int i = 0; i < 3; i++)
+        json_array_append_new(shape, json_integer((json_int_t)schema->shape[i]));
+    for (size_t i = 0; i < schema->classes; i++)
+        json_array_append_new(classes, schema->name ? json_string(schema->name[i])
+                                                    : json_integer((json_int_t)i));
+    json_t *json =
+        json_pack("{s:o, s:o, s:f, s:f, s:f}", "picture", shape, "classes", classes,
+                  "from", schema->from, "by", schema->by, "white", schema->white);
+    if (json && schema->mean) {
+        json_t *mean = json_array();
+
+        for (size_t k = 0; k < pixels_of(schema); k++)
+            json_array_append_new(mean, json_real((double)schema->mean[k]));
+        json_object_set_new(json, "mean", mean);
+    }
+    if (json && schema->fit != TALLY_FIT_UNKNOWN)
+        json_object_set_new(json, "fit", json_string(fits[schema->fit]));
+    char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
+    json_decref(json);
+    return text;
+}
+
+static tally_status read_mean(tally_picture_schema *schema, const json_t *mean)
+{
+    size_t pixels = pixels_of(schema);
+
+    if (!mean) return TALLY_OK;
+    if (json_array_size(mean) != pixels)
+        return TALLY_FAIL(FORMAT, "schema: a mean of %zu pixels for pictures of %zu",
+                          json_array_size(mean), pixels);
+    schema->mean = tally_allocate(pixels, sizeof *schema->mean);
+    if (!schema->mean) return TALLY_FAIL(MEMORY, "no memory for the mean picture");
+    for (size_t k = 0; k < pixels; k++)
+        schema->mean[k] = (tally_real)json_number_value(json_array_get(mean, k));
+    return TALLY_OK;
+}
+
+/* Numbers count up; words are what they are. */
+static tally_status read_classes(tally_picture_schema *schema, const json_t *classes)
+{
+    schema->classes = json_array_size(classes);
+    if (!json_is_string(json_array_get(classes, 0))) return TALLY_OK;
+    schema->name = calloc(schema->classes, sizeof *schema->name);
+    for (size_t i = 0; schema->name && i < schema->classes; i++) {
+        const char *name = json_string_value(json_array_get(classes, i));
+
+        if (!(schema->name[i] = strdup(name ? name : "")))
+            return TALLY_FAIL(MEMORY, "no memory for the name of a class");
+    }
+    return schema->name ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for classes");
+}
+
+static tally_status read(tally_picture_schema *schema, const json_t *json)
+{
+    const json_t *shape = json_object_get(json, "picture");
+
+    if (!shape) return TALLY_OK;
+    for (size_t i = 0; i < 3; i++) {
+        json_int_t n = json_integer_value(json_array_get(shape, i));
+
+        if (n < 1 || n > INT32_MAX)
+            return TALLY_FAIL(FORMAT, "schema: a picture has no channels, height and "
+                                      "width");
+        schema->shape[i] = (size_t)n;
+    }
+    schema->from = json_number_value(json_object_get(json, "from"));
+    schema->by = json_number_value(json_object_get(json, "by"));
+    schema->white = json_number_value(json_object_get(json, "white"));
+    if (!(schema->by > 0))
+        return TALLY_FAIL(FORMAT,
+                          "schema: pictures are divided by %g, expected more "
+                          "than 0",
+                          schema->by);
+    TALLY_TRY(read_mean(schema, json_object_get(json, "mean")));
+    const char *fit = json_string_value(json_object_get(json, "fit"));
+    for (int i = 0; fit && i < TALLY_FIT_UNKNOWN; i++)
+        if (strcmp(fit, fits[i]) == 0) schema->fit = i;
+    return read_classes(schema, json_object_get(json, "classes"));
+}
+
+tally_status tally_picture_schema_parse(tally_picture_schema *schema, const char *text)
+{
+    json_error_t error;
+
+    *schema = (tally_picture_schema){.fit = TALLY_FIT_UNKNOWN};
+    if (!text || !*text) return TALLY_OK;
+    json_t *json = json_loads(text, 0, &error);
+    if (!json) return TALLY_FAIL(FORMAT, "schema: %s", error.text);
+    tally_status status = read(schema, json);
+    json_decref(json);
+    return status;
+}
+
+/*     mean = S1 / n,  deviation^2 = (n S2 - S1^2) / n^2, its numerator exact */
+void tally_picture_schema_standard(tally_picture_schema *schema, size_t n, uint64_t sum,
+                                   uint64_t squares)
+{
+    wide spread = (wide)n * squares - (wide)sum * sum;
+
+    schema->from = (double)sum / (double)n;
+    schema->by = sqrt((double)spread) / (double)n;
+}
+
+void tally_picture_schema_values(const tally_picture_schema *schema,
+                                 tally_real value[256])
+{
+    for (int i = 0; i < 256; i++)
+        value[i] = (tally_real)((i - schema->from) / schema->by);
+}
+
+void tally_picture_convert(const tally_real value[256], const tally_real *mean,
+                           const uint8_t *pixels, size_t n, tally_real *x)
+{
+    for (size_t k = 0; k < n; k++)
+        x[k] = value[pixels[k]];
+    for (size_t k = 0; mean && k < n; k++)
+        x[k] -= mean[k];
+}
+
+void tally_picture_schema_close(tally_picture_schema *schema)
+{
+    for (size_t i = 0; schema->name && i < schema->classes; i++)
+        free(schema->name[i]);
+    free(schema->name);
+    free(schema->mean);
+    *schema = (tally_picture_schema){0};
+}

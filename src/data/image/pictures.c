@@ -1,0 +1,223 @@
+/* pictures.c — PNG and JPEG files, a folder for each class; or CIFAR's binary files.
+ *
+ *     pictures:dir=photos,size=32     photos/cat/1.jpg, photos/dog/2.png, ...
+ *     pictures:dir=cifar-10-batches-bin
+ *
+ * Each becomes bytes of one form, planes of `size`, which are kept on disk and mapped
+ * (picture/cache.c).  The ranks of a machine read the same pages, so that a process has
+ * memory of its own for a place and a class of each picture alone.  A batch is converted
+ * through a table of 256 values, as in images.c. */
+
+#include "data/image/cifar.h"
+#include "data/image/images.h"
+#include "data/image/splits.h"
+#include "data/source.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+typedef struct options_of {
+    char *dir, *cache;
+    tally_sizes size;
+    int fit, colour, scale;
+    double test;
+    bool coarse;
+} options_of;
+
+static const tally_option options[] = {
+    TALLY_OPTION(TEXT, options_of, dir, NULL, NULL,
+                 "a folder with a folder for each class; required"),
+    TALLY_OPTION(SIZES, options_of, size, "32", "[1, 4096]",
+                 "pixels of a side, or height x width, that each picture gets"),
+    TALLY_OPTION(CHOICE, options_of, fit, "crop", TALLY_PICTURE_FITS,
+                 "where the sides differ: the middle of a picture, or all of it"),
+    TALLY_OPTION(CHOICE, options_of, colour, "rgb", "grey|rgb",
+                 "channels: one or three"),
+    TALLY_OPTION(REAL, options_of, test, "0.1", "[0, 1)",
+                 "share of each class that tests, where dir has no train and test"),
+    TALLY_OPTION(FLAG, options_of, coarse, "false", NULL,
+                 "the 20 classes of CIFAR-100 instead of its 100"),
+    TALLY_OPTION(TEXT, options_of, cache, NULL, NULL,
+                 "folder for decoded pictures, when not ~/.cache/tally/pictures"),
+    TALLY_OPTION(
+        CHOICE, options_of, scale, "standard", "standard|unit|none",
+        "standard: (x - mean) / deviation of all training pixels; unit: x / 255"),
+    TALLY_END,
+};
+
+typedef struct pictures {
+    tally_picture_cache cache; /* one of these two has the pixels */
+    tally_cifar cifar;
+    tally_picture_sets sets;
+    tally_picture_schema schema;
+    tally_real value[256]; /* of each byte, scaled */
+} pictures;
+
+/* ---- what is wanted ---- */
+
+static tally_status check_options(const options_of *o)
+{
+    struct stat facts;
+
+    if (!o->dir)
+        return TALLY_FAIL(OPTION, "data pictures: dir is required, a folder with a "
+                                  "folder for each class, such as pictures:dir=photos");
+    if (stat(o->dir, &facts) != 0)
+        return TALLY_FAIL(FILE, "data pictures: cannot read dir=%s: %s", o->dir,
+                          strerror(errno));
+    if (!S_ISDIR(facts.st_mode))
+        return TALLY_FAIL(FILE, "data pictures: dir=%s is not a folder", o->dir);
+    if (o->size.count != 1 && o->size.count != 2)
+        return TALLY_FAIL(OPTION,
+                          "data pictures: size has %zu numbers, expected one, or "
+                          "height x width such as 24x32",
+                          o->size.count);
+    return TALLY_OK;
+}
+
+/* Pictures that a model has not seen come to it as those did that it has. */
+static tally_picture_form choose_form(const options_of *o,
+                                      const tally_picture_schema *schema)
+{
+    tally_picture_form form = {
+        .shape = {o->colour ? 3 : 1, o->size.at[0], o->size.at[o->size.count - 1]},
+        .stretch = o->fit == TALLY_FIT_STRETCH
+    };
+
+    if (schema->classes) memcpy(form.shape, schema->shape, sizeof form.shape);
+    if (schema->fit != TALLY_FIT_UNKNOWN)
+        form.stretch = schema->fit == TALLY_FIT_STRETCH;
+    return form;
+}
+
+/* ---- opening ---- */
+
+static tally_status open_folder(tally_source *s, const tally_picture_form *form)
+{
+    const options_of *o = s->options;
+    pictures *p = s->inner;
+    tally_picture_list list;
+    tally_status status = tally_picture_list_read(&list, o->dir);
+
+    if (!status) status = tally_picture_cache_open(&p->cache, o->cache, &list, form);
+    if (!status)
+        status = tally_picture_sets_fill(&p->sets, &list, &p->cache, o->test,
+                                         &p->schema, s->unlabelled);
+    if (!status)
+        tally_picture_sets_note(&p->sets, &list, &p->cache, &p->schema, s->note,
+                                sizeof s->note);
+    tally_picture_list_close(&list);
+    return status;
+}
+
+static tally_status open_cifar(tally_source *s, const tally_picture_form *form)
+{
+    static const size_t shape[] = {3, 32, 32};
+    const options_of *o = s->options;
+    pictures *p = s->inner;
+
+    if (memcmp(form->shape, shape, sizeof shape) != 0)
+        return TALLY_FAIL(OPTION,
+                          "%s has the pictures of CIFAR, which are 3x32x32, not "
+                          "%zux%zux%zu",
+                          o->dir, form->shape[0], form->shape[1], form->shape[2]);
+    return tally_cifar_open(&p->cifar, &p->sets, o->dir, o->coarse, &p->schema);
+}
+
+static tally_status learn_scale(pictures *p, const options_of *o, size_t features)
+{
+    tally_picture_schema *to = &p->schema;
+    const tally_picture_rows *train = &p->sets.of[TALLY_TRAIN];
+
+    to->from = 0;
+    to->by = o->scale == TALLY_SCALE_UNIT ? 255 : 1;
+    if (o->scale == TALLY_SCALE_STANDARD)
+        tally_picture_schema_standard(to, train->count * features, p->sets.sum,
+                                      p->sets.squares);
+    if (to->by > 0) return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION,
+        "scale=standard divides by the deviation of the pixels of %s, which "
+        "are all the same; expected scale=unit or scale=none",
+        o->dir);
+}
+
+static tally_status open(tally_source *s)
+{
+    const options_of *o = s->options;
+    pictures *p = calloc(1, sizeof *p);
+
+    s->inner = p;
+    if (!p) return TALLY_FAIL(MEMORY, "no memory for pictures");
+    TALLY_TRY(check_options(o));
+    TALLY_TRY(tally_cifar_check(o->dir));
+    TALLY_TRY(tally_picture_schema_parse(&p->schema, s->schema));
+    const bool known = p->schema.classes > 0;
+    tally_picture_form form = choose_form(o, &p->schema);
+    TALLY_TRY(tally_cifar_is_in(o->dir) ? open_cifar(s, &form) : open_folder(s, &form));
+    s->features = tally_picture_bytes(&form);
+    if (!known) TALLY_TRY(learn_scale(p, o, s->features));
+    tally_picture_schema_values(&p->schema, p->value);
+    memcpy(s->shape, form.shape, sizeof s->shape);
+    memcpy(p->schema.shape, form.shape, sizeof form.shape);
+    if (!known) p->schema.fit = o->fit;
+    p->schema.white = 255;
+    s->classes = p->schema.classes;
+    s->train_count = p->sets.of[TALLY_TRAIN].count;
+    s->validate_count = p->sets.of[TALLY_VALIDATE].count;
+    s->test_count = p->sets.of[TALLY_TEST].count;
+    s->hash = p->sets.hash;
+    free(s->schema);
+    s->schema = tally_picture_schema_print(&p->schema);
+    return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for classes");
+}
+
+/* ---- rows ---- */
+
+static tally_status fetch(const tally_source *s, tally_split split,
+                          const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
+{
+    const pictures *p = s->inner;
+
+    if (split == TALLY_VALIDATE && !s->validate_count) split = TALLY_TRAIN;
+    const tally_picture_rows *of = &p->sets.of[split];
+    for (size_t i = 0; i < n; i++, x += s->features) {
+        if (rows[i] >= of->count)
+            return TALLY_FAIL(OPTION,
+                              "data pictures: there is no row %llu, expected less than "
+                              "%zu",
+                              (unsigned long long)rows[i], of->count);
+        tally_picture_convert(p->value, p->schema.mean, of->pixels[rows[i]],
+                              s->features, x);
+        label[i] = of->label[rows[i]];
+    }
+    return TALLY_OK;
+}
+
+static void close(tally_source *s)
+{
+    pictures *p = s->inner;
+
+    if (!p) return;
+    tally_picture_sets_close(&p->sets);
+    tally_picture_cache_close(&p->cache);
+    tally_cifar_close(&p->cifar);
+    tally_picture_schema_close(&p->schema);
+    free(p);
+    s->inner = NULL;
+}
+
+const tally_source_ops tally_source_pictures = {
+    .about = {.name = "pictures",
+              .brief =
+                  "PNG and JPEG files, a folder for each class; or CIFAR-10 and -100", .paper = "",
+              .options = options,
+              .options_size = sizeof(options_of),
+              .brings = "model=resnet:depth=8"},
+    .open = open,
+    .fetch = fetch,
+    .close = close,
+};

@@ -1,0 +1,223 @@
+/* splits.c — pictures with their classes: those that train, validate and test.
+ *
+ *     a picture tests when  hash(its pixels) < bound of its class,  bound = share 2^64
+ *
+ * So copies of a picture are on one side, whatever they are called, and a picture stays on
+ * its side when others come.  The bound of a small class moves until there is at least one
+ * on either side. */
+
+#include "data/image/splits.h"
+
+#include "base/text.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+enum { TELLING = 5 /* pictures of a class, one of which tests in any case */ };
+
+static tally_status reserve(tally_picture_rows *r)
+{
+    if (r->count < r->room) return TALLY_OK;
+    size_t room = r->room + r->room / 2 + 256;
+    const uint8_t **pixels = realloc(r->pixels, room * sizeof *pixels);
+    if (pixels) r->pixels = pixels;
+    int32_t *label = pixels ? realloc(r->label, room * sizeof *label) : NULL;
+    if (!label) return TALLY_FAIL(MEMORY, "no memory for %zu pictures", room);
+    r->label = label;
+    r->room = room;
+    return TALLY_OK;
+}
+
+tally_status tally_picture_sets_add(tally_picture_sets *s, tally_split set,
+                                    const uint8_t *pixels, int32_t label,
+                                    const tally_picture_facts *facts)
+{
+    tally_picture_rows *r = &s->of[set];
+    const uint64_t is[] = {facts->hash, (uint64_t)label, (uint64_t)set};
+
+    TALLY_TRY(reserve(r));
+    r->pixels[r->count] = pixels;
+    r->label[r->count++] = label;
+    s->hash = XXH3_64bits_withSeed(is, sizeof is, s->hash);
+    if (set != TALLY_TRAIN) return TALLY_OK;
+    s->sum += facts->sum;
+    s->squares += facts->squares;
+    return TALLY_OK;
+}
+
+void tally_picture_sets_close(tally_picture_sets *s)
+{
+    for (int i = 0; i < 3; i++) {
+        free(s->of[i].pixels);
+        free(s->of[i].label);
+    }
+    *s = (tally_picture_sets){0};
+}
+
+/* ---- classes ---- */
+
+typedef struct class
+{
+    size_t count[3];
+    uint64_t lowest, highest; /* hash of a training picture */
+    uint64_t bound;
+    int32_t label;
+} class;
+
+typedef struct division {
+    const tally_picture_list *l;
+    const tally_picture_cache *c;
+    class *of; /* owned; as those of the list, and one for what lies beside them */
+} division;
+
+static void count(const division *d)
+{
+    for (size_t i = 0; i <= d->l->classes; i++)
+        d->of[i].lowest = UINT64_MAX;
+    for (size_t i = 0; i < d->c->count; i++) {
+        const tally_picture_block *b = &d->c->block[i];
+
+        for (size_t k = 0; k < b->count; k++) {
+            const tally_picture_file *f = &d->l->file[b->first + k];
+            class *is =
+                &d->of[f->class == TALLY_NO_CLASS ? d->l->classes : (size_t)f->class];
+            uint64_t hash = b->facts[k].hash;
+
+            if (b->facts[k].state != TALLY_PICTURE_GOOD) continue;
+            is->count[f->set]++;
+            if (f->set != TALLY_TRAIN) continue;
+            if (hash < is->lowest) is->lowest = hash;
+            if (hash > is->highest) is->highest = hash;
+        }
+    }
+}
+
+static void bound(const division *d, double share)
+{
+    for (size_t i = 0; i < d->l->classes && share > 0; i++) {
+        class *is = &d->of[i];
+
+        is->bound = share < 1 ? (uint64_t)ldexp(share, 64) : UINT64_MAX;
+        if (is->count[TALLY_TRAIN] >= TELLING && is->bound <= is->lowest)
+            is->bound = is->lowest + 1;
+        if (share < 1 && is->bound > is->highest) is->bound = is->highest;
+    }
+}
+
+/* The class of that name, or of that number where they have no names. */
+static int32_t find_class(const tally_picture_schema *schema, const char *name)
+{
+    uint64_t number;
+
+    for (size_t k = 0; k < schema->classes && schema->name; k++)
+        if (strcmp(schema->name[k], name) == 0) return (int32_t)k;
+    bool counts = !schema->name && tally_text_count(name, &number);
+    return counts && number < schema->classes ? (int32_t)number : TALLY_NO_CLASS;
+}
+
+/* Those of an earlier run. */
+static tally_status find_classes(const division *d, const tally_picture_schema *schema)
+{
+    for (size_t i = 0; i < d->l->classes; i++) {
+        class *is = &d->of[i];
+
+        is->label = find_class(schema, d->l->class[i]);
+        if (is->label == TALLY_NO_CLASS &&
+            is->count[TALLY_TRAIN] + is->count[TALLY_VALIDATE] + is->count[TALLY_TEST])
+            return TALLY_FAIL(
+                FORMAT,
+                "%s has pictures of the class %s, which the model does not "
+                "know",
+                d->l->root, d->l->class[i]);
+    }
+    return TALLY_OK;
+}
+
+static tally_status refuse_classes(const division *d,
+                                   const tally_picture_schema *schema)
+{
+    const char *root = d->l->root;
+
+    if (d->of[d->l->classes].count[TALLY_TRAIN])
+        return TALLY_FAIL(
+            FORMAT,
+            "%s has its pictures side by side, expected a folder for each "
+            "class, such as %s/cat and %s/dog",
+            root, root, root);
+    if (schema->classes == 1)
+        return TALLY_FAIL(FORMAT,
+                          "%s has pictures in one folder alone, %s, expected one for "
+                          "each class; are they in %s/%s?",
+                          root, schema->name[0], root, schema->name[0]);
+    return TALLY_FAIL(FORMAT,
+                      "%s has no PNG or JPEG, expected a folder of them for each class",
+                      root);
+}
+
+/* Folders with something to learn from. */
+static tally_status name_classes(const division *d, tally_picture_schema *schema)
+{
+    schema->name = calloc(d->l->classes + 1, sizeof *schema->name);
+    if (!schema->name) return TALLY_FAIL(MEMORY, "no memory for classes");
+    for (size_t i = 0; i < d->l->classes; i++) {
+        class *is = &d->of[i];
+
+        if (!is->count[TALLY_TRAIN] &&
+            (is->count[TALLY_VALIDATE] || is->count[TALLY_TEST]))
+            return TALLY_FAIL(FORMAT,
+                              "%s has pictures of the class %s to be tested with, and "
+                              "none to learn from",
+                              d->l->root, d->l->class[i]);
+        if (!is->count[TALLY_TRAIN]) continue;
+        is->label = (int32_t)schema->classes;
+        schema->name[schema->classes] = strdup(d->l->class[i]);
+        if (!schema->name[schema->classes++])
+            return TALLY_FAIL(MEMORY, "no memory for classes");
+    }
+    return schema->classes < 2 ? refuse_classes(d, schema) : TALLY_OK;
+}
+
+/* ---- rows ---- */
+
+static tally_status add_all(tally_picture_sets *s, const division *d, bool unlabelled)
+{
+    const size_t n = tally_picture_bytes(&d->c->form);
+
+    for (size_t i = 0; i < d->c->count; i++) {
+        const tally_picture_block *b = &d->c->block[i];
+
+        for (size_t k = 0; k < b->count; k++) {
+            const tally_picture_file *f = &d->l->file[b->first + k];
+            const class *is = f->class == TALLY_NO_CLASS ? NULL : &d->of[f->class];
+            tally_split set = f->set;
+
+            if (b->facts[k].state != TALLY_PICTURE_GOOD || (!is && !unlabelled))
+                continue;
+            if (is && !d->l->has_set[TALLY_TEST] && b->facts[k].hash < is->bound)
+                set = TALLY_TEST;
+            TALLY_TRY(tally_picture_sets_add(s, set, b->at + k * n,
+                                             unlabelled ? 0 : is->label, &b->facts[k]));
+        }
+    }
+    return TALLY_OK;
+}
+
+tally_status tally_picture_sets_fill(tally_picture_sets *s, const tally_picture_list *l,
+                                     const tally_picture_cache *c, double share,
+                                     tally_picture_schema *schema, bool unlabelled)
+{
+    division d = {.l = l, .c = c, .of = calloc(l->classes + 1, sizeof *d.of)};
+    tally_status status = TALLY_OK;
+
+    if (!d.of) return TALLY_FAIL(MEMORY, "no memory for %zu classes", l->classes);
+    count(&d);
+    if (!unlabelled) {
+        bound(&d, share);
+        status = schema->classes ? find_classes(&d, schema) : name_classes(&d, schema);
+    }
+    if (!status) status = add_all(s, &d, unlabelled);
+    free(d.of);
+    return status;
+}

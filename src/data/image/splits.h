@@ -1,0 +1,44 @@
+/* splits.h — pictures with their classes: those that train, validate and test. */
+
+#ifndef TALLY_DATA_IMAGE_SPLITS_H
+#define TALLY_DATA_IMAGE_SPLITS_H
+
+#include "data/image/cache.h"
+#include "data/image/image_schema.h"
+
+typedef struct tally_picture_rows {
+    const uint8_t **pixels; /* owned; each borrowed from where it is mapped */
+    int32_t *label;         /* owned */
+    size_t count, room;
+} tally_picture_rows;
+
+typedef struct tally_picture_sets {
+    tally_picture_rows of[3];
+    uint64_t sum, squares; /* of the training pixels */
+    uint64_t hash;         /* of all */
+} tally_picture_sets;
+
+tally_status tally_picture_sets_add(tally_picture_sets *s, tally_split set,
+                                    const uint8_t *pixels, int32_t label,
+                                    const tally_picture_facts *facts);
+
+/* All good pictures of a folder.
+ *
+ * share       of each class that tests, where the folder has no sets of its own
+ * schema      its classes, when it has any; else it gets those that have pictures
+ * unlabelled  nobody asks for classes: none is refused, and all pictures stay together
+ *
+ * Returns TALLY_FORMAT where the folders are no classes, or TALLY_MEMORY. */
+tally_status tally_picture_sets_fill(tally_picture_sets *s, const tally_picture_list *l,
+                                     const tally_picture_cache *c, double share,
+                                     tally_picture_schema *schema, bool unlabelled);
+
+/* What was understood of the folder, and which files were left out, in a sentence. */
+void tally_picture_sets_note(const tally_picture_sets *s, const tally_picture_list *l,
+                             const tally_picture_cache *c,
+                             const tally_picture_schema *schema, char *text,
+                             size_t most);
+
+void tally_picture_sets_close(tally_picture_sets *s);
+
+#endif

@@ -1,0 +1,120 @@
+/* summary.c — what was understood of a folder of pictures, in a sentence:
+ *
+ *     940 pictures of 3 classes, cat dog löwe: 846 train, 94 test; left out: dog/7.jpg (it
+ *     is damaged: ...), 2 files that are neither PNG nor JPEG: .DS_Store dog/notes.txt;
+ *     bird has no pictures
+ *
+ * Lists are cut where there is more to say than room. */
+
+#include "base/printable.h"
+#include "base/text.h"
+#include "data/image/splits.h"
+
+#include <string.h>
+
+enum { LISTED = 8, DAMAGED = 4 };
+
+typedef struct text {
+    char *at;
+    size_t most, used;
+} text;
+
+#define ADD(t, ...) tally_text_append((t)->at, (t)->most, &(t)->used, __VA_ARGS__)
+
+static void add_classes(text *t, const tally_picture_schema *schema)
+{
+    ADD(t, " of %zu classes", schema->classes);
+    for (size_t i = 0; schema->name && i < schema->classes; i++) {
+        if (i == LISTED) ADD(t, " ...");
+        if (i < LISTED) ADD(t, "%s %.40s", i ? "" : ",", schema->name[i]);
+    }
+}
+
+static size_t count_files(const tally_picture_cache *c, tally_picture_state state)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < c->count; i++)
+        for (size_t k = 0; k < c->block[i].count; k++)
+            n += c->block[i].facts[k].state == (uint32_t)state;
+    return n;
+}
+
+/* The first of them; those that are damaged with the reason. */
+static void add_files(text *t, const tally_picture_list *l,
+                      const tally_picture_cache *c, tally_picture_state state,
+                      size_t most)
+{
+    size_t left = most;
+
+    for (size_t i = 0; i < c->count && left; i++) {
+        const tally_picture_block *b = &c->block[i];
+
+        for (size_t k = 0; k < b->count && left; k++) {
+            const char *name = tally_picture_list_name(l, b->first + k);
+
+            if (b->facts[k].state != (uint32_t)state) continue;
+            if (state == TALLY_PICTURE_DAMAGED)
+                ADD(t, "%s%.80s (%.60s)", left < most ? ", " : " ", name,
+                    b->text + b->facts[k].why);
+            else
+                ADD(t, " %.80s", name);
+            left--;
+        }
+    }
+}
+
+static void add_left_out(text *t, const tally_picture_list *l,
+                         const tally_picture_cache *c)
+{
+    size_t damaged = count_files(c, TALLY_PICTURE_DAMAGED),
+           foreign = count_files(c, TALLY_PICTURE_FOREIGN);
+
+    if (damaged) {
+        ADD(t, "; left out:");
+        add_files(t, l, c, TALLY_PICTURE_DAMAGED, DAMAGED);
+        if (damaged > DAMAGED) ADD(t, " and %zu more", damaged - DAMAGED);
+    }
+    if (foreign) {
+        ADD(t, "; %zu file%s neither PNG nor JPEG:", foreign,
+            foreign == 1 ? " is" : "s are");
+        add_files(t, l, c, TALLY_PICTURE_FOREIGN, LISTED);
+        if (foreign > LISTED) ADD(t, " ...");
+    }
+}
+
+/* Folders that are no class, since nothing in them can be learned from. */
+static void add_empty(text *t, const tally_picture_list *l,
+                      const tally_picture_schema *schema)
+{
+    size_t found = 0;
+
+    for (size_t i = 0; i < l->classes && schema->name; i++) {
+        bool is_class = false;
+
+        for (size_t k = 0; k < schema->classes; k++)
+            is_class |= strcmp(schema->name[k], l->class[i]) == 0;
+        if (is_class || found++ >= LISTED) continue;
+        ADD(t, "%s%.40s", found == 1 ? "; no pictures in " : ", ", l->class[i]);
+    }
+}
+
+void tally_picture_sets_note(const tally_picture_sets *s, const tally_picture_list *l,
+                             const tally_picture_cache *c,
+                             const tally_picture_schema *schema, char *to, size_t most)
+{
+    text t = {to, most, 0};
+    size_t trains = s->of[TALLY_TRAIN].count, validates = s->of[TALLY_VALIDATE].count,
+           tests = s->of[TALLY_TEST].count;
+
+    *to = '\0';
+    ADD(&t, "%zu pictures", trains + validates + tests);
+    add_classes(&t, schema);
+    ADD(&t, ": %zu train", trains);
+    if (validates) ADD(&t, ", %zu validate", validates);
+    ADD(&t, ", %zu test", tests);
+    add_left_out(&t, l, c);
+    add_empty(&t, l, schema);
+    ADD(&t, "; decoded in %s", c->folder);
+    tally_printable_make(to);
+}

@@ -1,0 +1,87 @@
+/* shared_array.c — an array that other processes of the machine can read where it lies.
+ *
+ * It is a file without a name (memfd_create), which grows as an array does: pages move, not
+ * bytes.  Others open it as /proc/PID/fd/N, so that neither /dev/shm nor its size matter.
+ * Its number in the file system tells whether that is still the same file. */
+
+#include "data/io/shared_array.h"
+
+#include "base/text.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static void *map(const tally_pages *p, size_t bytes)
+{
+    void *at =
+        p->at ? mremap(p->at, p->bytes, bytes, MREMAP_MAYMOVE)
+              : mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, p->file - 1, 0);
+
+    return at == MAP_FAILED ? NULL : at;
+}
+
+bool tally_pages_grow(tally_pages *p, size_t bytes)
+{
+    if (!p->file) p->file = memfd_create("tally", MFD_CLOEXEC) + 1;
+    if (!p->file || ftruncate(p->file - 1, (off_t)bytes) != 0) return false;
+    void *at = map(p, bytes);
+    if (!at) return false;
+    p->at = at;
+    p->bytes = bytes;
+    return true;
+}
+
+json_t *tally_pages_lend(const tally_pages *p)
+{
+    struct stat file;
+
+    if (!p->file || fstat(p->file - 1, &file) != 0) return NULL;
+    return json_pack("{s:I, s:i, s:I, s:I}", "process", (json_int_t)getpid(), "file",
+                     p->file - 1, "number", (json_int_t)file.st_ino, "bytes",
+                     (json_int_t)p->bytes);
+}
+
+static tally_status look(int file, const json_t *loan, const char *path)
+{
+    json_int_t number = json_integer_value(json_object_get(loan, "number"));
+    json_int_t bytes = json_integer_value(json_object_get(loan, "bytes"));
+    struct stat is;
+
+    if (fstat(file, &is) != 0)
+        return TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
+    if ((json_int_t)is.st_ino != number || bytes <= 0 || (json_int_t)is.st_size < bytes)
+        return TALLY_FAIL(FILE, "%s is not what another rank of this machine has lent",
+                          path);
+    return TALLY_OK;
+}
+
+tally_status tally_pages_borrow(tally_pages *p, const json_t *loan)
+{
+    char path[64];
+
+    snprintf(path, sizeof path, "/proc/%lld/fd/%lld",
+             (long long)json_integer_value(json_object_get(loan, "process")),
+             (long long)json_integer_value(json_object_get(loan, "file")));
+    int file = open(path, O_RDONLY | O_CLOEXEC);
+    if (file < 0) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
+    tally_status status = look(file, loan, path);
+    size_t bytes = (size_t)json_integer_value(json_object_get(loan, "bytes"));
+    void *at = status ? MAP_FAILED : mmap(NULL, bytes, PROT_READ, MAP_SHARED, file, 0);
+    if (!status && at == MAP_FAILED)
+        status = TALLY_FAIL(FILE, "cannot map %s: %s", path, strerror(errno));
+    close(file);
+    if (!status) *p = (tally_pages){.at = at, .bytes = bytes};
+    return status;
+}
+
+void tally_pages_close(tally_pages *p)
+{
+    if (p->at) munmap(p->at, p->bytes);
+    if (p->file) close(p->file - 1);
+    *p = (tally_pages){0};
+}

@@ -1,0 +1,30 @@
+/* shared_array.h — an array that other processes of the machine can read where it lies. */
+
+#ifndef TALLY_DATA_IO_SHARED_ARRAY_H
+#define TALLY_DATA_IO_SHARED_ARRAY_H
+
+#include "tally/status.h"
+
+#include <jansson.h>
+
+/* All owned. */
+typedef struct tally_pages {
+    void *at;
+    size_t bytes;
+    int file; /* the memory as a file, + 1; 0: there is none */
+} tally_pages;
+
+/* Makes it that large and keeps what it holds; false without memory, or on a system that
+ * has no such files: nothing has changed then. */
+bool tally_pages_grow(tally_pages *p, size_t bytes);
+
+/* Where another process finds it while it is open here; NULL without memory. */
+json_t *tally_pages_lend(const tally_pages *p);
+
+/* p <- those of another process, to be read.  TALLY_FILE where they cannot be reached, as
+ * from another container. */
+tally_status tally_pages_borrow(tally_pages *p, const json_t *loan);
+
+void tally_pages_close(tally_pages *p);
+
+#endif

@@ -1,0 +1,360 @@
+/* stream.c — a text file of any size, seen through a window that moves over it.
+ *
+ *     file or memory -> [gzip -> bytes] -> [another encoding -> UTF-8] -> window
+ *
+ * A window holds a block and what the block before it left over, so reading takes the
+ * same memory whatever the size of the file.  gzip by RFC 1952, members one after the
+ * other included, since pigz and bgzip write them. */
+
+#define ZLIB_CONST
+#include "data/io/stream.h"
+
+#include "base/memory.h"
+#include "data/io/file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <iconv.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include <xxhash.h>
+#include <zlib.h>
+
+/* RAW bytes become a BLOCK of UTF-8 at most. */
+enum { BLOCK = 1 << 20, RAW = BLOCK / 4, PACKED = 1 << 17, LOOKED_AT = 512 };
+
+typedef struct source {
+    int file; /* -1: memory */
+    const uint8_t *memory;
+    size_t left;
+    bool packed, drained; /* gzip; nothing is left to unpack */
+    z_stream unpacker;
+    uint8_t in[PACKED]; /* of the unpacker */
+    uint8_t *raw;       /* owned; bytes that wait for the converter */
+    size_t raw_used;
+    bool raw_ended;
+    iconv_t converter; /* (iconv_t)-1: none */
+    size_t room;       /* of the window */
+    uint64_t total;    /* bytes read of the file, for sentences */
+    XXH3_state_t *hash;
+} source;
+
+/* ---- bytes ---- */
+
+static tally_status read_file(const tally_stream *s, source *r, uint8_t *to,
+                              size_t most, size_t *got)
+{
+    ssize_t n;
+
+    if (r->file < 0) {
+        *got = r->left < most ? r->left : most;
+        memcpy(to, r->memory, *got);
+        r->memory += *got;
+        r->left -= *got;
+        return TALLY_OK;
+    }
+    do
+        n = read(r->file, to, most);
+    while (n < 0 && errno == EINTR);
+    if (n < 0)
+        return TALLY_FAIL(FILE, "cannot read %s at byte %llu: %s", s->name,
+                          (unsigned long long)r->total, strerror(errno));
+    *got = (size_t)n;
+    r->total += *got;
+    return TALLY_OK;
+}
+
+/* A member has ended: another one, or nothing, may follow. */
+static tally_status next_member(const tally_stream *s, source *r)
+{
+    size_t got = 0;
+
+    if (r->unpacker.avail_in == 0) {
+        TALLY_TRY(read_file(s, r, r->in, sizeof r->in, &got));
+        r->unpacker.next_in = r->in;
+        r->unpacker.avail_in = (uInt)got;
+    }
+    r->drained = r->unpacker.avail_in == 0;
+    if (r->drained) return TALLY_OK;
+    if (*r->unpacker.next_in != 0x1f)
+        return TALLY_FAIL(FORMAT, "%s: garbage follows its gzip member", s->name);
+    inflateReset(&r->unpacker);
+    return TALLY_OK;
+}
+
+static tally_status unpack(const tally_stream *s, source *r, uint8_t *to, size_t most,
+                           size_t *got)
+{
+    z_stream *z = &r->unpacker;
+
+    z->next_out = to;
+    z->avail_out = (uInt)most;
+    while (z->avail_out > 0 && !r->drained) {
+        size_t in = 0;
+
+        if (z->avail_in == 0) {
+            TALLY_TRY(read_file(s, r, r->in, sizeof r->in, &in));
+            z->next_in = r->in;
+            z->avail_in = (uInt)in;
+            if (in == 0)
+                return TALLY_FAIL(FORMAT, "%s: the file ends inside its gzip member",
+                                  s->name);
+        }
+        int code = inflate(z, Z_NO_FLUSH);
+        if (code == Z_STREAM_END)
+            TALLY_TRY(next_member(s, r));
+        else if (code != Z_OK && code != Z_BUF_ERROR)
+            return TALLY_FAIL(FORMAT, "%s: gzip breaks off: %s", s->name,
+                              z->msg ? z->msg : "no deflate data");
+    }
+    *got = most - z->avail_out;
+    return TALLY_OK;
+}
+
+static tally_status read_bytes(const tally_stream *s, source *r, uint8_t *to,
+                               size_t most, size_t *got)
+{
+    return r->packed ? unpack(s, r, to, most, got) : read_file(s, r, to, most, got);
+}
+
+/* ---- encodings ---- */
+
+static tally_status convert(tally_stream *s, source *r, size_t *got)
+{
+    char *in = (char *)r->raw, *out = s->at + s->used;
+    size_t in_left, out_left = r->room - s->used - TALLY_STREAM_ZEROS,
+                    before = out_left, more = 0;
+
+    if (!r->raw_ended && r->raw_used < RAW) {
+        TALLY_TRY(read_bytes(s, r, r->raw + r->raw_used, RAW - r->raw_used, &more));
+        r->raw_ended = more == 0;
+    }
+    in_left = r->raw_used += more;
+    errno = 0;
+    if (iconv(r->converter, &in, &in_left, &out, &out_left) == (size_t)-1 &&
+        (errno == EILSEQ || (errno == EINVAL && r->raw_ended)))
+        return TALLY_FAIL(FORMAT,
+                          "%s: byte %02x is no text in %s; encoding=NAME says which it "
+                          "is",
+                          s->name, (unsigned)(uint8_t)*in, s->from);
+    memmove(r->raw, in, in_left);
+    r->raw_used = in_left;
+    *got = before - out_left;
+    s->ended = r->raw_ended && in_left == 0;
+    return TALLY_OK;
+}
+
+/* What a text without a name for its encoding is, by its mark or by its zeros: every
+ * other byte of plain text in UTF-16 is one. */
+static const char *guess(const uint8_t *b, size_t n)
+{
+    size_t zeros[2] = {0};
+
+    if (n >= 4 && memcmp(b, "\xff\xfe\0\0", 4) == 0) return "UTF-32";
+    if (n >= 4 && memcmp(b, "\0\0\xfe\xff", 4) == 0) return "UTF-32";
+    if (n >= 2 && (memcmp(b, "\xff\xfe", 2) == 0 || memcmp(b, "\xfe\xff", 2) == 0))
+        return "UTF-16";
+    if (n > LOOKED_AT) n = LOOKED_AT;
+    for (size_t i = 0; i < n; i++)
+        zeros[i % 2] += b[i] == 0;
+    if (zeros[1] > n / 4 && zeros[0] == 0) return "UTF-16LE";
+    return zeros[0] > n / 4 && zeros[1] == 0 ? "UTF-16BE" : NULL;
+}
+
+/* The first window was read as bytes; they become the converter's. */
+static tally_status open_converter(tally_stream *s, source *r, const char *encoding)
+{
+    size_t got = 0;
+
+    r->converter = iconv_open("UTF-8", encoding);
+    if (r->converter == (iconv_t)-1)
+        return TALLY_FAIL(OPTION,
+                          "encoding=%s is not known; expected a name such as "
+                          "windows-1252, that `iconv -l` lists",
+                          encoding);
+    s->from = encoding;
+    r->raw = malloc(r->room);
+    if (!r->raw) return TALLY_FAIL(MEMORY, "%s: no memory to convert it", s->name);
+    memcpy(r->raw, s->at, s->used);
+    r->raw_used = s->used;
+    r->raw_ended = s->ended;
+    s->used = 0;
+    s->ended = false;
+    TALLY_TRY(convert(s, r, &got));
+    s->used = got;
+    memset(s->at + s->used, 0, TALLY_STREAM_ZEROS);
+    return TALLY_OK;
+}
+
+/* ---- the window ---- */
+
+static tally_status fill(tally_stream *s, source *r)
+{
+    size_t got = 0;
+
+    if (r->room - s->used < BLOCK + TALLY_STREAM_ZEROS) {
+        char *grown = realloc(s->at, s->used + 2 * BLOCK);
+
+        if (!grown)
+            return TALLY_FAIL(MEMORY, "%s: no memory for a window of %zu bytes",
+                              s->name, s->used + 2 * BLOCK);
+        s->at = grown;
+        r->room = s->used + 2 * BLOCK;
+    }
+    if (r->converter != (iconv_t)-1) {
+        TALLY_TRY(convert(s, r, &got));
+    } else {
+        TALLY_TRY(read_bytes(s, r, (uint8_t *)s->at + s->used, BLOCK, &got));
+        s->ended = got == 0;
+    }
+    s->used += got;
+    memset(s->at + s->used, 0, TALLY_STREAM_ZEROS);
+    return TALLY_OK;
+}
+
+tally_status tally_stream_move(tally_stream *s, size_t done)
+{
+    source *r = s->inner;
+
+    if (r->hash) XXH3_64bits_update(r->hash, s->at, done);
+    if (done) memmove(s->at, s->at + done, s->used - done + TALLY_STREAM_ZEROS);
+    s->used -= done;
+    return s->ended ? TALLY_OK : fill(s, r);
+}
+
+/* What a file of unknown size may still take is judged each time it has doubled. */
+tally_status tally_stream_whole(tally_stream *s)
+{
+    double judged = (double)s->size;
+
+    TALLY_TRY(tally_memory_check(judged, "the bytes of %s", s->name));
+    while (!s->ended) {
+        if ((double)s->used > judged) {
+            judged = 2 * (double)s->used;
+            TALLY_TRY(tally_memory_check((double)s->used, "more bytes of %s", s->name));
+        }
+        TALLY_TRY(tally_stream_move(s, 0));
+    }
+    return TALLY_OK;
+}
+
+void tally_stream_seed(tally_stream *s, uint64_t seed)
+{
+    source *r = s->inner;
+
+    if (r->hash) return;
+    r->hash = XXH3_createState();
+    if (r->hash) XXH3_64bits_reset_withSeed(r->hash, seed);
+}
+
+uint64_t tally_stream_hash(tally_stream *s)
+{
+    source *r = s->inner;
+
+    if (!r->hash) return 0;
+    XXH3_64bits_update(r->hash, s->at, s->used);
+    return XXH3_64bits_digest(r->hash);
+}
+
+/* ---- open and close ---- */
+
+static tally_status open_unpacker(tally_stream *s, source *r)
+{
+    const uint8_t *b = (const uint8_t *)s->at;
+
+    if (s->used < 2 || b[0] != 0x1f || b[1] != 0x8b) return TALLY_OK;
+    if (inflateInit2(&r->unpacker, 16 + MAX_WBITS) != Z_OK)
+        return TALLY_FAIL(MEMORY, "%s: no memory to unpack it", s->name);
+    r->packed = true;
+    memcpy(r->in, s->at, s->used);
+    r->unpacker.next_in = r->in;
+    r->unpacker.avail_in = (uInt)s->used;
+    s->used = 0;
+    return fill(s, r);
+}
+
+static bool is_binary(const tally_stream *s)
+{
+    return s->used >= 6 &&
+           (memcmp(s->at, "\x93NUMPY", 6) == 0 || memcmp(s->at, "PK\x03\x04", 4) == 0);
+}
+
+/* The first window: what is there decides how the rest is read. */
+static tally_status begin(tally_stream *s, source *r, const char *encoding)
+{
+    size_t got = 0;
+
+    s->at = malloc(2 * BLOCK);
+    if (!s->at) return TALLY_FAIL(MEMORY, "%s: no memory for a window", s->name);
+    r->room = 2 * BLOCK;
+    /* A pipe gives little at a time; this much tells what it is. */
+    do {
+        TALLY_TRY(read_file(s, r, (uint8_t *)s->at + s->used, PACKED - s->used, &got));
+        s->used += got;
+    } while (got > 0 && s->used < PACKED);
+    memset(s->at + s->used, 0, TALLY_STREAM_ZEROS);
+    if (s->used == 0)
+        return TALLY_FAIL(FORMAT, "%s is empty, expected data from byte 0", s->name);
+    TALLY_TRY(open_unpacker(s, r));
+    s->binary = is_binary(s);
+    if (!encoding) encoding = guess((const uint8_t *)s->at, s->used);
+    if (encoding && !s->binary) TALLY_TRY(open_converter(s, r, encoding));
+    if (s->used >= 3 && memcmp(s->at, "\xef\xbb\xbf", 3) == 0) s->skip = 3;
+    return s->ended ? TALLY_OK : fill(s, r);
+}
+
+static tally_status allocate(tally_stream *s, const char *name)
+{
+    source *r = calloc(1, sizeof *r);
+
+    *s = (tally_stream){.name = strdup(name), .inner = r};
+    if (!r || !s->name) return TALLY_FAIL(MEMORY, "%s: no memory to read it", name);
+    r->file = -1;
+    r->converter = (iconv_t)-1;
+    return TALLY_OK;
+}
+
+tally_status tally_stream_open(tally_stream *s, const char *path, const char *encoding)
+{
+    bool standard = strcmp(path, "-") == 0;
+
+    TALLY_TRY(allocate(s, standard ? "standard input" : path));
+    source *r = s->inner;
+    r->file =
+        standard ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (r->file < 0)
+        return TALLY_FAIL(FILE, "cannot open %s: %s", s->name, strerror(errno));
+    if (!standard) TALLY_TRY(tally_data_file_check(path, r->file, &s->size));
+    TALLY_TRY(begin(s, r, encoding));
+    if (r->packed || s->from) s->size = 0;
+    return TALLY_OK;
+}
+
+tally_status tally_stream_over(tally_stream *s, const char *name, const uint8_t *bytes,
+                               size_t count, const char *encoding)
+{
+    TALLY_TRY(allocate(s, name));
+    source *r = s->inner;
+    r->memory = bytes;
+    r->left = count;
+    TALLY_TRY(begin(s, r, encoding));
+    return TALLY_OK;
+}
+
+void tally_stream_close(tally_stream *s)
+{
+    source *r = s->inner;
+
+    if (r) {
+        if (r->file >= 0) close(r->file);
+        if (r->packed) inflateEnd(&r->unpacker);
+        if (r->converter != (iconv_t)-1) iconv_close(r->converter);
+        XXH3_freeState(r->hash);
+        free(r->raw);
+    }
+    free(r);
+    free(s->name);
+    free(s->at);
+    *s = (tally_stream){0};
+}

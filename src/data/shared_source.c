@@ -1,0 +1,53 @@
+/* shared_source.c — one open source for simulated ranks, which are threads of one process.
+ *
+ * Rows are only read, so that a thousand ranks need them once.  Each user has a source of
+ * its own whose table is that of the member but for `close`.  Only one simulated rank runs
+ * at a time: nothing is locked. */
+
+#include "data/shared_source.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct tally_common {
+    tally_source_ops ops; /* of the users; first, so that it leads here */
+    tally_common *self;
+    tally_source source;
+    size_t users;
+};
+
+static void leave(tally_source *s)
+{
+    tally_common *c = ((const tally_common *)(const void *)s->ops)->self;
+
+    s->ops = NULL; /* nothing else of it is this user's */
+    if (--c->users) return;
+    tally_source_close(&c->source);
+    free(c);
+}
+
+tally_common *tally_common_make(tally_source *s)
+{
+    tally_common *c = malloc(sizeof *c);
+
+    if (!c) return NULL;
+    *c = (tally_common){.ops = *s->ops, .self = c, .source = *s};
+    c->ops.close = leave;
+    if (tally_common_join(c, s) == TALLY_OK) return c;
+    *s = c->source;
+    free(c);
+    return NULL;
+}
+
+tally_status tally_common_join(tally_common *c, tally_source *s)
+{
+    *s = c->source;
+    s->schema = c->source.schema ? strdup(c->source.schema) : NULL;
+    if (c->source.schema && !s->schema) {
+        *s = (tally_source){0};
+        return TALLY_FAIL(MEMORY, "no memory for what the data means");
+    }
+    s->ops = &c->ops;
+    c->users++;
+    return TALLY_OK;
+}

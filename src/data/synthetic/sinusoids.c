@@ -1,0 +1,87 @@
+/* sinusoids.c — samples of sine waves: each task has a wave of its own.
+ *
+ *     y = a sin(x - p),   a ~ U[.1, 5),  p ~ U[0, pi)  of the task,   x ~ U[-5, 5)
+ *
+ * Finn, Abbeel and Levine, Model-Agnostic Meta-Learning for Fast Adaptation of Deep
+ * Networks, 2017, arXiv:1703.03400, section 5.1.
+ *
+ * Row r is of task r / per_task.  Who learns from all rows alike finds little: the mean
+ * over all waves.  Who learns a wave from ten samples does better (docs/meta.md).
+ *
+ * Every value is a function of (seed, task, row): nothing is stored.  What is predicted is
+ * y itself, not parts of its deviation, so that a loss is the mean squared error. */
+
+#include "data/source.h"
+#include "kernels/random/random.h"
+
+#include <math.h>
+#include <xxhash.h>
+
+typedef struct sinusoids {
+    uint64_t per_task, tasks, test_tasks, seed;
+} sinusoids;
+
+static const tally_option options[] = {
+    TALLY_OPTION(COUNT, sinusoids, per_task, "20", "[1, 1e6]",
+                 "samples of each task, next to each other"),
+    TALLY_OPTION(COUNT, sinusoids, tasks, "50000", "[1, 1e9]", "to train on"),
+    TALLY_OPTION(COUNT, sinusoids, test_tasks, "1000", "[0, 1e9]", "to test on"),
+    TALLY_OPTION(COUNT, sinusoids, seed, "1", NULL,
+                 "of the data; the run has another for all else"),
+    TALLY_END,
+};
+
+/* Indices of a task's random numbers; its samples follow. */
+enum { AMPLITUDE, PHASE, SAMPLES };
+
+static tally_status open(tally_source *s)
+{
+    const sinusoids *o = s->options;
+    const uint64_t facts[] = {o->per_task, o->tasks, o->test_tasks, o->seed};
+
+    s->features = s->classes = 1;
+    s->train_count = (size_t)(o->tasks * o->per_task);
+    s->test_count = (size_t)(o->test_tasks * o->per_task);
+    s->hash = XXH3_64bits(facts, sizeof facts);
+    return TALLY_OK;
+}
+
+static double draw(const sinusoids *o, uint64_t task, uint64_t index, double from,
+                   double to)
+{
+    return from + (to - from) *
+                      tally_random_uniform(o->seed, TALLY_FOR_SYNTHETIC, task, index);
+}
+
+static tally_status fetch(const tally_source *s, tally_split split,
+                          const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
+{
+    const sinusoids *o = s->options;
+    size_t count = split == TALLY_TEST ? s->test_count : s->train_count;
+
+    for (size_t i = 0; i < n; i++) {
+        if (rows[i] >= count)
+            return TALLY_FAIL(OPTION,
+                              "data sinusoids: there is no row %llu, expected less "
+                              "than %zu",
+                              (unsigned long long)rows[i], count);
+        uint64_t task = rows[i] / o->per_task * 2 + (split == TALLY_TEST);
+        double a = draw(o, task, AMPLITUDE, 0.1, 5),
+               p = draw(o, task, PHASE, 0, 3.14159265358979323846);
+
+        x[i] = (tally_real)draw(o, task, SAMPLES + rows[i] % o->per_task, -5, 5);
+        label[i] = (int32_t)lrint(a * sin((double)x[i] - p) / TALLY_TARGET_UNIT);
+    }
+    return TALLY_OK;
+}
+
+const tally_source_ops tally_source_sinusoids = {
+    .about = {.name = "sinusoids",
+              .brief = "sine waves, a few samples of each",
+              .paper = "arXiv:1703.03400",
+              .options = options,
+              .options_size = sizeof(sinusoids),
+              .brings = "model=mlp:hidden=40x40,activation=tanh rule=adam"},
+    .open = open,
+    .fetch = fetch,
+};

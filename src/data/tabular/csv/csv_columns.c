@@ -1,0 +1,253 @@
+/* csv_columns.c — what the columns of a delimited text are, and where they go.
+ *
+ *     asked for in `ignore`          left out
+ *     without a value                left out
+ *     1, 2, 3, ... under no name, or one such as id; words in front under no name
+ *                                    left out: they number or name the rows
+ *     mostly numbers                 a number, unless it is asked for in `words`
+ *     else                           words */
+
+#include "data/tabular/csv/csv_columns.h"
+
+#include "base/text.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+enum { COUNTED_LEAST = 8 }; /* rows in order that are no chance */
+
+/* Whether a list "id+name" has a column, by its name or its number from 1. */
+static bool lists(const char *list, const tally_text_form *f, size_t k)
+{
+    char item[TALLY_WORD_MOST];
+    uint64_t number;
+
+    while (list && *list) {
+        size_t length = strcspn(list, "+");
+
+        snprintf(item, sizeof item, "%.*s", (int)length, list);
+        if (f->name && strcasecmp(f->name[k], item) == 0) return true;
+        if (tally_text_count(item, &number) && number == k + 1) return true;
+        list += length + (list[length] == '+');
+    }
+    return false;
+}
+
+/* ---- names ---- */
+
+/* Says which names there are, to whoever asked for another. */
+static tally_status refuse_name(const tally_text_form *f, const char *file,
+                                const char *name)
+{
+    const char *nearest = NULL;
+    char list[400] = "";
+    size_t used = 0;
+
+    if (!f->name)
+        return TALLY_FAIL(OPTION,
+                          "%s: there is no column %s: no line names the columns, so "
+                          "numbers from 1 to %zu do",
+                          file, name, f->columns);
+    for (size_t k = 0; k < f->columns; k++)
+        tally_text_nearer(name, f->name[k], &nearest);
+    for (size_t k = 0; k < f->columns; k++)
+        if (!tally_text_append(list, sizeof list, &used, "%s%s", k ? ", " : "",
+                               f->name[k]))
+            break;
+    if (nearest)
+        return TALLY_FAIL(OPTION, "%s: there is no column %s; did you mean %s?", file,
+                          name, nearest);
+    return TALLY_FAIL(OPTION, "%s: there is no column %s; there are %s", file, name,
+                      list);
+}
+
+/* *found <- the column of that name, in any letter case when just one fits; else the
+ * one of that number, from 1. */
+static tally_status find_column(const tally_text_form *f, const char *file,
+                                const char *name, size_t *found)
+{
+    tally_column_matches m = tally_column_names_find(&f->index, name);
+    size_t same = m.same, similar = f->notation.exact ? 0 : m.similar;
+    uint64_t number;
+
+    if (same || similar) *found = m.column;
+    if (same > 1 || (!same && similar > 1))
+        return TALLY_FAIL(FORMAT, "%s: %zu columns are named %s", file,
+                          same ? same : similar, name);
+    if (same || similar) return TALLY_OK;
+    if (!tally_text_count(name, &number)) return refuse_name(f, file, name);
+    if (number < 1 || number > f->columns)
+        return TALLY_FAIL(OPTION, "%s: label=%s is no column, expected 1 to %zu", file,
+                          name, f->columns);
+    *found = (size_t)number - 1;
+    return TALLY_OK;
+}
+
+/* ---- of a training file ---- */
+
+/* Names under which programs write the number of a row. */
+static bool is_name_of_numbers(const char *name)
+{
+    static const char *const names[] = {"",           "x",        "#",      "no",
+                                        "nr",         "row",      "index",  "number",
+                                        "unnamed: 0", "rownames", "row_id", NULL};
+    size_t n = strlen(name);
+
+    for (const char *const *known = names; *known; known++)
+        if (strcasecmp(*known, name) == 0) return true;
+    if (strcmp(name, "X") == 0) return true; /* R, of a column without a name */
+    return n >= 2 && strcasecmp(name + n - 2, "id") == 0;
+}
+
+/* Why a column is no feature; NULL: it is one. */
+static const char *reason(const tally_csv *o, const tally_text_form *f, size_t k)
+{
+    if (lists(o->ignore, f, k)) return "as asked";
+    if (f->notation.exact) return NULL;
+    if (f->empty[k]) return "no values";
+    if (f->counts[k] &&
+        (f->name ? is_name_of_numbers(f->name[k]) : k == 0 && f->seen >= COUNTED_LEAST))
+        return "it numbers the rows";
+    if (k == 0 && f->name && !*f->name[0] && !f->number[0]) return "it names the rows";
+    return NULL;
+}
+
+static tally_status describe_column(tally_column *c, const tally_csv *o,
+                                    const tally_text_form *f, size_t k)
+{
+    const char *why = reason(o, f, k);
+    bool number = f->notation.exact || (f->number[k] && !lists(o->words, f, k));
+
+    c->kind = why ? TALLY_IGNORED : number ? TALLY_NUMBER : TALLY_CATEGORY;
+    c->by = 1;
+    c->words =
+        (tally_labels){.most = (size_t)o->words_most + 1, .words = true, .reals = true};
+    if (why) snprintf(c->why, sizeof c->why, "%s", why);
+    c->name = strdup(f->name ? f->name[k] : "");
+    return c->name ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a column's name");
+}
+
+static tally_status describe_label(tally_schema *schema, const tally_csv *o)
+{
+    tally_column *c = &schema->target, *own = &schema->column[schema->label];
+
+    c->kind = o->target ? TALLY_NUMBER : TALLY_CATEGORY;
+    c->by = 1;
+    c->words = (tally_labels){.most = (size_t)o->classes_most, .words = true};
+    own->kind = TALLY_IGNORED;
+    snprintf(own->why, sizeof own->why, "%s", "it is the label");
+    c->name = strdup(own->name);
+    return c->name ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a column's name");
+}
+
+/* A name in a list that no column has is a slip. */
+static tally_status check_list(const char *list, const tally_text_form *f,
+                               const char *file)
+{
+    char item[TALLY_WORD_MOST];
+    size_t found;
+
+    while (list && *list) {
+        size_t length = strcspn(list, "+");
+
+        snprintf(item, sizeof item, "%.*s", (int)length, list);
+        TALLY_TRY(find_column(f, file, item, &found));
+        list += length + (list[length] == '+');
+    }
+    return TALLY_OK;
+}
+
+static tally_status find_label(const tally_text_form *f, const tally_csv *o,
+                               const char *file, size_t *found)
+{
+    const char *label = o->target ? o->target : o->label;
+
+    *found = f->label - 1;
+    if (f->label && (!label || (f->label_name && strcmp(label, f->label_name) == 0)))
+        return TALLY_OK;
+    if (label) return find_column(f, file, label, found);
+    return TALLY_FAIL(OPTION,
+                      "data csv: label is required: the name of the column with "
+                      "the classes, or its number from 1; target=NAME predicts "
+                      "a number");
+}
+
+tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,
+                                const tally_text_form *form, const char *file)
+{
+    TALLY_TRY(find_label(form, o, file, &schema->label));
+    TALLY_TRY(check_list(o->ignore, form, file));
+    TALLY_TRY(check_list(o->words, form, file));
+    schema->column = calloc(form->columns + 1, sizeof *schema->column);
+    if (!schema->column)
+        return TALLY_FAIL(MEMORY, "no memory for %zu columns", form->columns);
+    schema->named = form->name != NULL;
+    schema->fills = o->fill;
+    while (schema->count < form->columns) {
+        tally_column *c = &schema->column[schema->count++];
+
+        TALLY_TRY(describe_column(c, o, form, schema->count - 1));
+    }
+    return describe_label(schema, o);
+}
+
+/* ---- of any file ---- */
+
+static tally_status match_name(const tally_text_form *f, const tally_column *c,
+                               const char *file, size_t *cell)
+{
+    tally_status status = find_column(f, file, c->name, cell);
+
+    if (status != TALLY_OPTION) return status;
+    return TALLY_FAIL(FORMAT, "%s; the model was trained with it",
+                      tally_error_sentence());
+}
+
+/* Without names a file has the columns of training, or all but the label's. */
+static tally_status match_position(const tally_text_form *f, const tally_schema *schema,
+                                   size_t column, const char *file, size_t *cell)
+{
+    bool bare = f->columns + 1 == schema->count;
+
+    if (f->columns != schema->count && !bare)
+        return TALLY_FAIL(FORMAT,
+                          "%s has %zu columns, expected %zu as in the training file",
+                          file, f->columns, schema->count);
+    *cell = column - (bare && column > schema->label);
+    return TALLY_OK;
+}
+
+static tally_status match_label(const tally_text_form *f, const tally_schema *schema,
+                                const char *file, size_t *cell)
+{
+    if (schema->named && f->name) return match_name(f, &schema->target, file, cell);
+    *cell = schema->label;
+    if (f->columns == schema->count) return TALLY_OK;
+    return TALLY_FAIL(FORMAT,
+                      "%s has %zu columns, expected %zu as in the training file", file,
+                      f->columns, schema->count);
+}
+
+tally_status tally_csv_match(tally_csv_slot *slot, size_t *count,
+                             const tally_text_form *form, const tally_schema *schema,
+                             const tally_frame *f, bool labelled, const char *file)
+{
+    *count = 0;
+    for (size_t i = 0; i < schema->count; i++) {
+        const tally_column *c = &schema->column[i];
+        size_t cell = 0;
+
+        if (c->kind == TALLY_IGNORED) continue;
+        if (schema->named && form->name && *c->name)
+            TALLY_TRY(match_name(form, c, file, &cell));
+        else
+            TALLY_TRY(match_position(form, schema, i, file, &cell));
+        slot[(*count)++] = (tally_csv_slot){cell, f->place[i], i};
+    }
+    if (!labelled) return TALLY_OK;
+    tally_csv_slot *last = &slot[(*count)++];
+    *last = (tally_csv_slot){0, f->width - 1, schema->count};
+    return match_label(form, schema, file, &last->cell);
+}

@@ -1,0 +1,448 @@
+/* dialect.c — how a delimited text is written, as its beginning tells.
+ *
+ *     separator   the one that cuts most records into the same number of cells
+ *     names       the record that has a name we look for; else the first, when it has
+ *                 words where the columns below have numbers
+ *     above it    titles and notes, of another number of cells; "sep=;"
+ *     below it    units: words where the columns have numbers
+ *     point       a comma when there are numbers with commas and none with points
+ *
+ * R's write.table leaves out the name of the first column, which then numbers the rows.
+ *
+ * It looks at the first window of the stream, at most RECORDS records of it. */
+
+#include "data/tabular/csv/dialect.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { RECORDS = 1000, CELLS = 1 << 18, HEADS = 40 };
+
+static const char point_of[] = {'.', '.', ','}; /* by the index in TALLY_POINTS */
+static const char separators[] = {'\0', ',', ';', '\t', ' ', '|'};
+
+/* The first records that say something, by one separator. */
+typedef struct grid {
+    size_t count;
+    size_t first[RECORDS + 1]; /* of a record, among the cells */
+    size_t line[RECORDS];
+    tally_cell *cell;   /* owned */
+    size_t room, bytes; /* bytes: where the next record starts */
+} grid;
+
+static size_t width(const grid *g, size_t i)
+{
+    return g->first[i + 1] - g->first[i];
+}
+
+static const tally_cell *cell_of(const grid *g, size_t row, size_t column)
+{
+    return &g->cell[g->first[row] + column];
+}
+
+static tally_status append(grid *g, const tally_records *r)
+{
+    size_t used = g->first[g->count];
+
+    if (r->count == 0) return TALLY_OK;
+    if (used + r->count > g->room) {
+        size_t room = 2 * (used + r->count);
+        tally_cell *grown = realloc(g->cell, room * sizeof *grown);
+
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu cells", room);
+        g->cell = grown;
+        g->room = room;
+    }
+    memcpy(g->cell + used, r->cell, r->count * sizeof *r->cell);
+    g->line[g->count++] = r->line;
+    g->first[g->count] = used + r->count;
+    return TALLY_OK;
+}
+
+static tally_status cut(grid *g, const tally_stream *s, char separator, bool exact)
+{
+    tally_records r = {
+        .name = s->name, .separator = separator, .exact = exact, .next_line = 1};
+    const char *p = s->at + s->skip, *end = s->at + s->used, *next;
+    tally_status status = TALLY_OK;
+
+    g->count = g->first[0] = 0;
+    while (!status && p < end && g->count < RECORDS && g->first[g->count] < CELLS) {
+        status = tally_records_split(&r, p, end, s->ended, &next);
+        if (status || !next) break;
+        if (exact || !tally_records_is_blank(&r)) status = append(g, &r);
+        p = next;
+        g->bytes = (size_t)(p - s->at);
+    }
+    tally_records_close(&r);
+    return status;
+}
+
+/* ---- the separator ---- */
+
+/* *fields <- the commonest number of cells above one; returns the share of records,
+ * from the first such one on, that have it. */
+static double agreement(const grid *g, size_t *fields)
+{
+    size_t best = 0, first = g->count;
+
+    *fields = 1;
+    for (size_t i = 0; i < g->count && i < HEADS; i++) {
+        size_t same = 0;
+
+        for (size_t k = i; k < g->count; k++)
+            same += width(g, k) == width(g, i);
+        if (width(g, i) < 2 || same <= best) continue;
+        best = same;
+        first = i;
+        *fields = width(g, i);
+    }
+    return best ? (double)best / (double)(g->count - first) : 0;
+}
+
+/* Blanks are in texts too: they separate where nothing else does. */
+static char choose_separator(grid *g, const tally_stream *s, bool exact)
+{
+    static const char candidates[] = {'\t', ';', '|', ',', ' '};
+    double best = 0;
+    char chosen = ',';
+
+    for (size_t i = 0; i < sizeof candidates; i++) {
+        size_t fields;
+
+        if (candidates[i] == ' ' && best >= 0.5) break;
+        if (cut(g, s, candidates[i], exact)) continue; /* a quote at odds with it */
+        double share = agreement(g, &fields);
+        if (share > best + 1e-9) {
+            best = share;
+            chosen = candidates[i];
+        }
+    }
+    return chosen;
+}
+
+/* ---- the point ---- */
+
+/* [+-] digits MARK digits; *open: three digits follow, so the mark may set thousands
+ * apart. */
+static bool has_mark(const tally_cell *c, char mark, bool *open)
+{
+    const char *p = c->at, *end = c->at + c->n;
+
+    p += p < end && (*p == '-' || *p == '+');
+    const char *first = p;
+    while (p < end && isdigit((unsigned char)*p))
+        p++;
+    if (p == first || p == end || *p != mark) return false;
+    const char *after = p + 1;
+    *open = p - first <= 3 && end - after == 3;
+    for (p = after; p < end && isdigit((unsigned char)*p); p++)
+        ;
+    return p == end && p > after;
+}
+
+/* Numbers with one mark, and an example. */
+typedef struct marked {
+    size_t sure, open, line;
+    const tally_cell *example;
+} marked;
+
+static marked count_marks(const grid *g, char mark)
+{
+    marked m = {0};
+
+    for (size_t i = 0; i < g->count; i++) {
+        for (size_t k = 0; k < width(g, i); k++) {
+            bool open;
+
+            if (!has_mark(cell_of(g, i, k), mark, &open)) continue;
+            m.sure += !open;
+            m.open += open;
+            m.example = cell_of(g, i, k);
+            m.line = g->line[i];
+        }
+    }
+    return m;
+}
+
+/* In a file of semicolons the comma is the point: that is why there are semicolons. */
+static tally_status find_point(tally_text_form *f, const grid *g, const tally_stream *s)
+{
+    marked commas = count_marks(g, ','), points = count_marks(g, '.');
+
+    f->notation.point = '.';
+    if (f->separator == ',' || !commas.example || (!commas.sure && points.sure))
+        return TALLY_OK;
+    f->notation.point = ',';
+    if (!points.sure && (commas.sure || (!points.open && f->separator == ';')))
+        return TALLY_OK;
+    return TALLY_FAIL(FORMAT,
+                      "%s: line %zu: the comma in %.*s may begin decimals or set "
+                      "thousands apart; point=comma or point=point says which",
+                      s->name, commas.line, (int)commas.example->n, commas.example->at);
+}
+
+/* ---- the columns ---- */
+
+/* Of a column below the record `first`. */
+static void judge_column(tally_text_form *f, const grid *g, size_t first, size_t k)
+{
+    size_t numbers = 0, words = 0, steps = 0, rows = 0;
+    double value = 0, before = 0, start = 0;
+
+    for (size_t i = first; i < g->count; i++) {
+        if (width(g, i) <= k || width(g, i) + 1 < f->columns) continue;
+        const tally_cell *c = cell_of(g, i, k);
+        if (tally_cell_is_missing(c, &f->notation)) continue;
+        bool is = tally_cell_number(c, &f->notation, &value);
+        numbers += is;
+        words += !is;
+        if (rows++ == 0)
+            start = value;
+        else
+            steps += is && value - before >= 1 && value - before <= 1;
+        before = value;
+    }
+    f->number[k] = numbers > 0 && numbers >= words;
+    f->empty[k] = rows == 0;
+    f->counts[k] = words == 0 && rows > 1 && steps == rows - 1 && start >= 0 &&
+                   start <= 1 && (start <= 0 || start >= 1);
+}
+
+/* Whether a record has words over more than half of the columns of numbers. */
+static bool has_words(const tally_text_form *f, const grid *g, size_t i)
+{
+    size_t words = 0, of = 0;
+    double value;
+
+    for (size_t k = 0; k < f->columns && k < width(g, i); k++) {
+        const tally_cell *c = cell_of(g, i, k);
+
+        if (!f->number[k]) continue;
+        of++;
+        words += c->n > 0 && !tally_cell_number(c, &f->notation, &value) &&
+                 !tally_cell_is_missing(c, &f->notation);
+    }
+    return 2 * words > of;
+}
+
+/* ---- the names ---- */
+
+static tally_status read_name(const tally_cell *c, const grid *g, size_t i, size_t k,
+                              const char *file, bool exact, char name[TALLY_WORD_MOST],
+                              bool *foreign)
+{
+    tally_place place = {file, "field", g->line[i], k + 1};
+
+    return tally_word_read(c, place, exact, name, foreign);
+}
+
+/* How many of the names we look for are in a record, in any letter case. */
+static size_t matches(const grid *g, size_t i, const tally_text_form_wishes *w,
+                      char (*wanted)[TALLY_WORD_MOST])
+{
+    char name[TALLY_WORD_MOST], key[TALLY_WORD_MOST];
+    bool foreign, seen[TALLY_FORM_NAMES_MOST] = {0};
+    size_t count = 0;
+
+    for (size_t k = 0; k < width(g, i) && count < w->name_count; k++) {
+        if (cell_of(g, i, k)->n >= TALLY_WORD_MOST ||
+            read_name(cell_of(g, i, k), g, i, k, "", false, name, &foreign))
+            continue;
+        tally_word_fold(name, key);
+        for (size_t n = 0; n < w->name_count; n++) {
+            if (seen[n] || *key != *wanted[n] || strcmp(key, wanted[n]) != 0) continue;
+            seen[n] = true;
+            count++;
+        }
+    }
+    return count;
+}
+
+/* The record with most of the names; g->count: none has any. */
+static size_t find_named(const grid *g, const tally_text_form_wishes *w)
+{
+    char wanted[TALLY_FORM_NAMES_MOST][TALLY_WORD_MOST];
+    size_t best = 0, found = g->count;
+
+    for (size_t n = 0; n < w->name_count; n++)
+        tally_word_fold(w->names[n], wanted[n]);
+    for (size_t i = 0; i < g->count && i < HEADS && best < w->name_count; i++) {
+        size_t here = matches(g, i, w, wanted);
+
+        if (here > best) {
+            best = here;
+            found = i;
+        }
+    }
+    return found;
+}
+
+static int compare_cells(const void *first, const void *second)
+{
+    const tally_cell *a = first, *b = second;
+
+    return a->n != b->n ? (a->n < b->n ? -1 : 1) : memcmp(a->at, b->at, a->n);
+}
+
+/* *distinct <- whether no two cells of record i are the same. */
+static tally_status is_distinct(const grid *g, size_t i, bool *distinct)
+{
+    size_t n = width(g, i);
+    tally_cell *sorted = malloc((n + 1) * sizeof *sorted);
+
+    if (!sorted) return TALLY_FAIL(MEMORY, "no memory for %zu cells", n);
+    memcpy(sorted, cell_of(g, i, 0), n * sizeof *sorted);
+    qsort(sorted, n, sizeof *sorted, compare_cells);
+    *distinct = true;
+    for (size_t k = 1; k < n && *distinct; k++)
+        *distinct = compare_cells(&sorted[k - 1], &sorted[k]) != 0;
+    free(sorted);
+    return TALLY_OK;
+}
+
+/* Columns of words alone do not tell: names differ from each other, and from what is
+ * below them. */
+static tally_status is_apart(const tally_text_form *f, const grid *g, size_t i,
+                             bool *apart)
+{
+    *apart = g->count > i + 2;
+    for (size_t k = 0; k < f->columns && *apart; k++)
+        *apart = !f->number[k];
+    for (size_t r = i + 1; r < g->count && *apart; r++)
+        for (size_t k = 0; k < width(g, i) && k < width(g, r) && *apart; k++)
+            *apart = compare_cells(cell_of(g, r, k), cell_of(g, i, k)) != 0;
+    return *apart ? is_distinct(g, i, apart) : TALLY_OK;
+}
+
+/* f->name <- those of record i; one less than columns leaves the first without. */
+static tally_status take_names(tally_text_form *f, const grid *g, size_t i,
+                               const char *file)
+{
+    bool bare_end = f->empty[f->columns - 1]; /* a separator ends each row */
+    size_t shift = width(g, i) + 1 == f->columns && !bare_end;
+
+    f->name = calloc(f->columns, sizeof *f->name);
+    if (!f->name) return TALLY_FAIL(MEMORY, "no memory for %zu names", f->columns);
+    for (size_t k = 0; k < f->columns; k++) {
+        char name[TALLY_WORD_MOST] = "";
+
+        if (k >= shift && k - shift < width(g, i)) {
+            tally_cell c = *cell_of(g, i, k - shift);
+
+            if (k == shift && i == 0 && c.n > 1 && c.at[0] == '#') {
+                c.at++; /* numpy.savetxt writes names as a comment */
+                c.n--;
+            }
+            TALLY_TRY(
+                read_name(&c, g, i, k, file, f->notation.exact, name, &f->foreign));
+        }
+        if (!(f->name[k] = strdup(name)))
+            return TALLY_FAIL(MEMORY, "no memory for the name of a column");
+    }
+    return tally_column_names_open(&f->index, f->name, f->columns);
+}
+
+/* The first record of the table, names included. */
+static size_t find_table(const tally_text_form *f, const grid *g)
+{
+    size_t i = 0;
+
+    while (i + 1 < g->count && width(g, i) != f->columns)
+        i++;
+    if (i > 0 && width(g, i - 1) + 1 == f->columns && has_words(f, g, i - 1)) i--;
+    return i;
+}
+
+static tally_status find_names(tally_text_form *f, const grid *g, const tally_stream *s,
+                               const tally_text_form_wishes *w)
+{
+    size_t top = find_table(f, g), named = find_named(g, w), i = top;
+    bool has = w->header == TALLY_HEADER_TRUE;
+
+    if (w->header == TALLY_HEADER_AUTO) {
+        has = named < g->count || has_words(f, g, top);
+        if (!has) TALLY_TRY(is_apart(f, g, top, &has));
+        if (named < g->count) i = named;
+    }
+    f->above = f->first = i;
+    if (!has) return TALLY_OK;
+    TALLY_TRY(take_names(f, g, i, s->name));
+    for (i++; i + 1 < g->count && w->header == TALLY_HEADER_AUTO && has_words(f, g, i);
+         i++)
+        f->below++;
+    f->first = i;
+    return TALLY_OK;
+}
+
+/* ---- all of it ---- */
+
+static tally_status allocate(tally_text_form *f)
+{
+    f->number = calloc(f->columns, sizeof *f->number);
+    f->counts = calloc(f->columns, sizeof *f->counts);
+    f->empty = calloc(f->columns, sizeof *f->empty);
+    if (!f->number || !f->counts || !f->empty)
+        return TALLY_FAIL(MEMORY, "no memory for %zu columns", f->columns);
+    return TALLY_OK;
+}
+
+static tally_status find(tally_text_form *f, grid *g, const tally_stream *s,
+                         const tally_text_form_wishes *w)
+{
+    bool exact = w->notation.exact;
+
+    f->separator = separators[w->separator];
+    if (!f->separator) f->separator = choose_separator(g, s, exact);
+    TALLY_TRY(cut(g, s, f->separator, exact));
+    if (g->count == 0) return TALLY_FAIL(FORMAT, "%s holds no rows", s->name);
+    agreement(g, &f->columns);
+    if (exact) f->columns = width(g, 0);
+    f->notation = w->notation;
+    f->notation.point = point_of[w->point];
+    if (w->point == 0 && !exact) TALLY_TRY(find_point(f, g, s));
+    TALLY_TRY(allocate(f));
+    for (size_t k = 0; k < f->columns; k++)
+        judge_column(f, g, g->count > 1, k);
+    TALLY_TRY(find_names(f, g, s, w));
+    for (size_t k = 0; k < f->columns; k++)
+        judge_column(f, g, f->first, k);
+    f->seen = g->count - f->first;
+    f->bytes = g->bytes;
+    return TALLY_OK;
+}
+
+tally_status tally_text_form_find(tally_text_form *f, const tally_stream *s,
+                                  const tally_text_form_wishes *wishes)
+{
+    grid *g = calloc(1, sizeof *g);
+
+    *f = (tally_text_form){0};
+    if (!g) return TALLY_FAIL(MEMORY, "%s: no memory to look at it", s->name);
+    tally_status status = find(f, g, s, wishes);
+    free(g->cell);
+    free(g);
+    return status;
+}
+
+tally_status tally_text_form_numbers(tally_text_form *f, size_t columns)
+{
+    *f = (tally_text_form){
+        .separator = ',', .notation = {.point = '.'}, .columns = columns};
+    TALLY_TRY(allocate(f));
+    memset(f->number, true, columns * sizeof *f->number);
+    return TALLY_OK;
+}
+
+void tally_text_form_close(tally_text_form *f)
+{
+    tally_column_names_close(&f->index);
+    for (size_t k = 0; f->name && k < f->columns; k++)
+        free(f->name[k]);
+    free(f->name);
+    free(f->number);
+    free(f->counts);
+    free(f->empty);
+    *f = (tally_text_form){0};
+}

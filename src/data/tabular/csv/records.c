@@ -1,0 +1,209 @@
+/* records.c — the records of a delimited text, as cells.
+ *
+ *     record = cell {separator cell} (CR LF | LF | CR)
+ *     cell   = [blanks] (plain | quote {any but a quote | quote quote} quote) [blanks]
+ *
+ * Shafranovich, Common Format and MIME Type for Comma-Separated Values (CSV) Files,
+ * 2005, RFC 4180, section 2, and what people's files have besides: blanks around cells,
+ * any line end, a quote inside a plain cell (5" nails), any separator.
+ *
+ * Words of eight bytes are taken as little-endian, as they are wherever Debian runs but
+ * for s390x. */
+
+#if __BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__
+#    error "records.c and words.c look at eight bytes at a time, lowest first"
+#endif
+
+#include "data/tabular/csv/records.h"
+
+#include "data/io/decimal.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static tally_place place_of(const tally_records *r)
+{
+    return (tally_place){r->name, "field", r->line, r->count + 1};
+}
+
+/* When there is no room yet, or the cell is too long. */
+static tally_status add_slowly(tally_records *r, const char *at, size_t n, bool doubled)
+{
+    if (n > TALLY_CELL_MOST)
+        return tally_refuse(place_of(r),
+                            "the field has more than %d characters; is a quote never "
+                            "closed?",
+                            TALLY_CELL_MOST);
+    if (r->count >= TALLY_CELLS_MOST)
+        return TALLY_FAIL(FORMAT, "%s: line %zu has more than %d columns", r->name,
+                          r->line, TALLY_CELLS_MOST);
+    size_t room = 2 * r->room + 64;
+    tally_cell *grown = realloc(r->cell, room * sizeof *grown);
+    if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu cells", room);
+    r->cell = grown;
+    r->room = room;
+    r->cell[r->count++] = (tally_cell){at, (uint32_t)n, doubled};
+    return TALLY_OK;
+}
+
+static inline tally_status add(tally_records *r, const char *at, size_t n, bool doubled)
+{
+    if (n > TALLY_CELL_MOST || r->count == r->room)
+        return add_slowly(r, at, n, doubled);
+    r->cell[r->count++] = (tally_cell){at, (uint32_t)n, doubled};
+    return TALLY_OK;
+}
+
+static bool is_blank(const tally_records *r, char c)
+{
+    return (c == ' ' || c == '\t') && c != r->separator;
+}
+
+static const char *skip_blanks(const tally_records *r, const char *p)
+{
+    if (r->exact) return p;
+    while (is_blank(r, *p) || (r->separator == ' ' && (*p == ' ' || *p == '\t')))
+        p++;
+    return p;
+}
+
+static const uint64_t ones = UINT64_C(0x0101010101010101),
+                      tops = UINT64_C(0x8080808080808080);
+
+/* The top bit of each byte that is below 14 or the separator, as line ends are; those
+ * above the lowest one set may be wrong. */
+static uint64_t find_ends(const char *p, uint64_t separators)
+{
+    uint64_t v, other;
+
+    memcpy(&v, p, sizeof v);
+    other = v ^ separators;
+    return (((v - 14 * ones) & ~v) | ((other - ones) & ~other)) & tops;
+}
+
+/* The end of a plain cell: eight bytes at a time, so that its length costs no branch.
+ */
+static const char *skip_plain(const tally_records *r, const char *p, const char *end)
+{
+    const uint64_t separators = (unsigned char)r->separator * ones;
+
+    for (;;) {
+        uint64_t ends = find_ends(p, separators);
+
+        if (!ends) {
+            p += 8;
+            continue;
+        }
+        p += __builtin_ctzll(ends) / 8;
+        if (p >= end) return end;
+        if (*p == r->separator || *p == '\n' || *p == '\r' ||
+            (*p == '\t' && r->separator == ' '))
+            return p;
+        p++; /* a tab or the like inside the cell */
+    }
+}
+
+static tally_status take_plain(tally_records *r, const char **p, const char *end)
+{
+    const char *first = *p, *last = *p = skip_plain(r, first, end);
+
+    while (!r->exact && last > first && (is_blank(r, last[-1]) || last[-1] == '\0'))
+        last--;
+    return add(r, first, (size_t)(last - first), false);
+}
+
+/* *p stands on the quote; NULL: the window ends inside. */
+static tally_status take_quoted(tally_records *r, const char **p, const char *end,
+                                bool ended)
+{
+    const char *first = *p + 1, *last = first;
+    bool doubled = false;
+
+    while ((last = memchr(last, '"', (size_t)(end - last))) && last[1] == '"') {
+        doubled = true;
+        last += 2;
+    }
+    if (!last || (last + 1 == end && !ended)) {
+        if (end - first > TALLY_CELL_MOST) return add(r, first, SIZE_MAX, false);
+        if (ended)
+            return tally_refuse(place_of(r), "the quote that opens it is never closed");
+        *p = NULL;
+        return TALLY_OK;
+    }
+    for (const char *c = first; c < last; c++)
+        r->next_line += *c == '\n';
+    *p = skip_blanks(r, last + 1);
+    if (*p < end && **p != r->separator && **p != '\n' && **p != '\r' &&
+        !(r->separator == ' ' && last[1] != **p))
+        return tally_refuse(place_of(r), "text after the closing quote");
+    return add(r, first, (size_t)(last - first), doubled);
+}
+
+/* Past a line end at p; NULL: a CR ends the window, and an LF may follow. */
+static const char *skip_line_end(const char *p, const char *end, bool last)
+{
+    if (*p == '\n') return p + 1;
+    if (p + 1 == end && !last) return NULL;
+    return p + (p[1] == '\n' ? 2 : 1);
+}
+
+tally_status tally_records_split(tally_records *r, const char *p, const char *end,
+                                 bool last, const char **next)
+{
+    r->count = 0;
+    r->line = r->next_line;
+    *next = NULL;
+    for (;;) {
+        p = skip_blanks(r, p);
+        if (r->separator == ' ' && r->count && (*p == '\n' || *p == '\r' || p == end))
+            ; /* blanks at the end of a line */
+        else if (*p == '"')
+            TALLY_TRY(take_quoted(r, &p, end, last));
+        else
+            TALLY_TRY(take_plain(r, &p, end));
+        if (!p || (p == end && !last)) {
+            r->next_line = r->line;
+            return TALLY_OK;
+        }
+        if (p == end || *p == '\n' || *p == '\r') break;
+        if (r->separator != ' ') p++;
+    }
+    *next = p == end ? p : skip_line_end(p, end, last);
+    r->next_line = *next ? r->next_line + 1 : r->line;
+    return TALLY_OK;
+}
+
+tally_status tally_records_next(tally_records *r, tally_stream *s, size_t *at,
+                                bool *found)
+{
+    const char *next;
+
+    for (;;) {
+        *found = *at < s->used || !s->ended;
+        if (!*found) return TALLY_OK;
+        TALLY_TRY(
+            tally_records_split(r, s->at + *at, s->at + s->used, s->ended, &next));
+        if (next) break;
+        TALLY_TRY(tally_stream_move(s, *at));
+        *at = 0;
+    }
+    *at = (size_t)(next - s->at);
+    return TALLY_OK;
+}
+
+bool tally_records_is_blank(const tally_records *r)
+{
+    const tally_cell *c = r->cell;
+
+    if (c->n >= 3 && memcmp(c->at, "```", 3) == 0) return true;
+    if (r->line == 1 && c->n >= 4 && memcmp(c->at, "sep=", 4) == 0) return true;
+    for (size_t i = 0; i < r->count; i++)
+        if (r->cell[i].n > 0) return false;
+    return true;
+}
+
+void tally_records_close(tally_records *r)
+{
+    free(r->cell);
+    *r = (tally_records){0};
+}

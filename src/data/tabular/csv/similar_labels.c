@@ -1,0 +1,71 @@
+/* similar_labels.c — classes that differ in letter case, width or a last mark alone.
+ *
+ *     8 rows say currant, 1 says Currant     a slip: it would be a class of its own
+ *     90 rows say a, 80 say A                letters to be told apart */
+
+#include "data/tabular/csv/similar_labels.h"
+
+#include "base/text.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { RARE = 4 }; /* times as many rows have the other one */
+
+static size_t rows_of(const tally_frame *f, int32_t class)
+{
+    const int32_t *order = f->order[f->width - 1];
+    size_t count = 0;
+
+    for (size_t r = 0; r < f->count; r++) {
+        tally_real kept = f->cell[(r + 1) * f->width - 1];
+
+        count += kept >= 0 && order[(size_t)kept] == class;
+    }
+    return count;
+}
+
+/* Class `from` is class `to` from now on, and those behind it move up. */
+static void merge(tally_labels *l, const tally_frame *f, size_t words, size_t from,
+                  size_t to)
+{
+    int32_t *order = f->order[f->width - 1];
+    size_t last = l->count - 1;
+
+    free(l->at[from].text);
+    memmove(l->at + from, l->at + from + 1, (last - from) * sizeof *l->at);
+    for (size_t i = 0; i < words; i++) {
+        if ((size_t)order[i] == from) order[i] = (int32_t)to;
+        order[i] -= (size_t)order[i] > from;
+    }
+    l->count = last;
+    for (size_t i = from; i < last; i++)
+        l->at[i].id = (int32_t)i;
+}
+
+tally_status tally_alike_settle(tally_labels *classes, const tally_frame *f, int alike,
+                                const char *file)
+{
+    char rare[TALLY_WORD_MOST], common[TALLY_WORD_MOST];
+    size_t pair[2], words = classes->count;
+
+    while (alike != TALLY_ALIKE_APART && tally_labels_alike(classes, pair)) {
+        size_t one = rows_of(f, (int32_t)pair[0]), other = rows_of(f, (int32_t)pair[1]);
+        size_t few = one < other ? 0 : 1;
+
+        if (alike == TALLY_ALIKE_ONE) {
+            merge(classes, f, words, pair[few], pair[1 - few]);
+            continue;
+        }
+        if (RARE * (one < other ? one : other) > (one < other ? other : one)) break;
+        tally_labels_name(classes, pair[few], rare);
+        tally_labels_name(classes, pair[1 - few], common);
+        return TALLY_FAIL(
+            FORMAT,
+            "%s: label %s, of %zu row%s, looks like %s, of %zu; alike=one "
+            "takes them for one class, alike=apart for two",
+            file, rare, few ? other : one, tally_text_plural(few ? other : one), common,
+            few ? one : other);
+    }
+    return TALLY_OK;
+}

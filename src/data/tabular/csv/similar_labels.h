@@ -1,0 +1,18 @@
+/* similar_labels.h — classes that differ in letter case, width or a last mark alone. */
+
+#ifndef TALLY_DATA_TABULAR_CSV_SIMILAR_LABELS_H
+#define TALLY_DATA_TABULAR_CSV_SIMILAR_LABELS_H
+
+#include "data/tabular/frame.h"
+
+/* The words of the option `alike`. */
+#define TALLY_ALIKES "auto|one|apart"
+
+enum { TALLY_ALIKE_AUTO, TALLY_ALIKE_ONE, TALLY_ALIKE_APART };
+
+/* Makes them one, under the commoner spelling, or leaves them as they are.  auto: where
+ * one is rare beside the other it is a slip, and TALLY_FORMAT names both. */
+tally_status tally_alike_settle(tally_labels *classes, const tally_frame *f, int alike,
+                                const char *file);
+
+#endif

@@ -1,0 +1,322 @@
+/* frame.c — rows of a table as numbers in memory, and as samples.
+ *
+ *     none        x
+ *     standard    (x - mean) / deviation       of each column by itself, over the
+ *     unit        x / largest |x|              training rows
+ *     word k      0 ... 0 1 0 ... 0            one feature for each word of the column
+ *
+ * A column that is the same in all rows is divided by 1.  A number to be predicted is
+ * always standardised.
+ *
+ * Memory: one tally_real for each cell, and no other copy: rows are scaled as they are
+ * fetched.  The array grows by realloc, which moves pages, not bytes. */
+
+#include "data/tabular/frame.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+
+enum { HUGE = 1 << 21 };
+
+tally_status tally_frame_open(tally_frame *f, const tally_schema *schema)
+{
+    *f = (tally_frame){.place_count = schema->count, .lends = f->lends};
+    f->place = malloc((schema->count + 1) * sizeof *f->place);
+    f->base = malloc((schema->count + 1) * sizeof *f->base);
+    f->order = calloc(schema->count + 1, sizeof *f->order);
+    if (!f->place || !f->base || !f->order)
+        return TALLY_FAIL(MEMORY, "no memory for %zu columns", schema->count);
+    for (size_t c = 0; c < schema->count; c++)
+        f->place[c] = schema->column[c].kind == TALLY_IGNORED ? 0 : f->width++;
+    f->width++; /* the label */
+    for (size_t i = 0; i < f->width; i++)
+        f->base[i] = (double)NAN;
+    return TALLY_OK;
+}
+
+/* Its cells with room for so many bytes; NULL: as they were. */
+static tally_real *resize(tally_frame *f, size_t bytes)
+{
+    if (f->lends && tally_pages_grow(&f->pages, bytes)) return f->pages.at;
+    if (f->pages.at) return NULL;
+    f->lends = false;
+    return realloc(f->cell, bytes);
+}
+
+/* Pages of 2 MiB: there are a thousand times fewer of them to ask for. */
+static bool grow(tally_frame *f, size_t room)
+{
+    size_t most = SIZE_MAX / sizeof *f->cell / f->width;
+    tally_real *grown = room > most ? NULL : resize(f, room * f->width * sizeof *grown);
+    uintptr_t page = (uintptr_t)grown & ~(uintptr_t)4095;
+
+    if (!grown) return false;
+    f->cell = grown;
+    f->room = room;
+    if (room * f->width * sizeof *grown >= HUGE)
+        madvise((void *)(page + 4096), room * f->width * sizeof *grown - 4096,
+                MADV_HUGEPAGE);
+    return true;
+}
+
+void tally_frame_expect(tally_frame *f, size_t rows)
+{
+    if (rows > f->room) grow(f, rows);
+}
+
+tally_status tally_frame_room(tally_frame *f, tally_real **row)
+{
+    size_t more = f->room + f->room / 2 + 256;
+
+    if (f->count == f->room && !grow(f, more))
+        return TALLY_FAIL(MEMORY, "no memory for %zu rows of %zu values", more,
+                          f->width);
+    *row = f->cell + f->count * f->width;
+    return TALLY_OK;
+}
+
+void tally_frame_renumber(tally_frame *f, size_t i, int32_t *order)
+{
+    f->order[i] = order;
+}
+
+/* The number of the word that a row keeps in place i. */
+static int32_t word_at(const tally_frame *f, size_t i, tally_real kept)
+{
+    int32_t word = (int32_t)kept;
+
+    return f->order[i] && word >= 0 ? f->order[i][word] : word;
+}
+
+/* ---- missing values ---- */
+
+static bool is_whole(const tally_frame *f, const tally_schema *schema,
+                     const tally_real *row)
+{
+    if (isnan(row[f->width - 1])) return false;
+    for (size_t c = 0; c < schema->count && !schema->fills; c++)
+        if (schema->column[c].kind != TALLY_IGNORED && isnan(row[f->place[c]]))
+            return false;
+    return true;
+}
+
+void tally_frame_leave_out(tally_frame *f, const tally_schema *schema)
+{
+    size_t kept = 0;
+
+    for (size_t r = 0; r < f->count; r++) {
+        tally_real *row = f->cell + r * f->width;
+
+        if (!is_whole(f, schema, row)) continue;
+        if (kept < r) memcpy(f->cell + kept * f->width, row, f->width * sizeof *row);
+        kept++;
+    }
+    f->count = kept;
+}
+
+/* ---- scaling ---- */
+
+/* Of each place in a row. */
+typedef struct measures {
+    double *sum, *squares, *least, *most, *count;
+} measures;
+
+/* A NAN is no more than anything, and itself not equal to itself: no branch is needed,
+ * and a row is a few vectors. */
+static void add_row(const measures *m, const tally_real *row, size_t n)
+{
+    double *restrict sum = m->sum, *restrict least = m->least, *restrict most = m->most,
+                     *restrict count = m->count;
+
+    for (size_t i = 0; i < n; i++) {
+        double x = (double)row[i];
+        bool is = !isnan(x);
+
+        sum[i] += is ? x : 0;
+        count[i] += is ? 1 : 0;
+        least[i] = x < least[i] ? x : least[i];
+        most[i] = x > most[i] ? x : most[i];
+    }
+}
+
+static void add_squares(const measures *m, const tally_real *row, size_t n)
+{
+    double *restrict squares = m->squares;
+    const double *restrict mean = m->sum;
+
+    for (size_t i = 0; i < n; i++) {
+        double away = (double)row[i] - mean[i];
+
+        squares[i] += isnan(away) ? 0 : away * away;
+    }
+}
+
+/* Sums first, then the squares of distances from the mean: their difference would
+ * cancel. */
+static void measure_all(const tally_frame *f, const measures *m)
+{
+    const size_t n = f->width;
+
+    for (size_t i = 0; i < n; i++) {
+        m->least[i] = (double)INFINITY;
+        m->most[i] = -(double)INFINITY;
+    }
+    for (size_t r = 0; r < f->count; r++)
+        add_row(m, f->cell + r * n, n);
+    for (size_t i = 0; i < n; i++)
+        m->sum[i] /= m->count[i] > 0 ? m->count[i] : 1;
+    for (size_t r = 0; r < f->count; r++)
+        add_squares(m, f->cell + r * n, n);
+}
+
+/* Of the column at place i. */
+static tally_status choose(tally_column *c, const measures *m, size_t i, double base,
+                           int scale)
+{
+    bool constant = !(m->least[i] < m->most[i]);
+    double largest = fmax(fabs(base + m->least[i]), fabs(base + m->most[i]));
+
+    c->empty = base + m->sum[i];
+    c->from = 0;
+    c->by = 1;
+    if (scale == TALLY_TABLE_UNIT && largest > 0) c->by = largest;
+    if (scale == TALLY_TABLE_STANDARD) {
+        c->from = constant ? base + m->least[i] : c->empty;
+        if (!constant) c->by = sqrt(m->squares[i] / m->count[i]);
+    }
+    /* Below 2^-500 the squares of distances are not exact any more, or 0. */
+    if (isfinite(c->from) && isfinite(c->empty) && isfinite(c->by) && c->by > 0x1p-500)
+        return TALLY_OK;
+    return TALLY_FAIL(OPTION,
+                      "column %s is too large or too small to be scaled; expected "
+                      "scale=none, or ignore=%s",
+                      c->name, c->name);
+}
+
+tally_status tally_frame_measure(const tally_frame *f, tally_schema *schema, int scale)
+{
+    const size_t n = f->width;
+    double *all = calloc(n, 5 * sizeof *all);
+    const measures m = {all, all + n, all + 2 * n, all + 3 * n, all + 4 * n};
+    tally_status status = TALLY_OK;
+
+    if (!all) return TALLY_FAIL(MEMORY, "no memory to scale %zu columns", n);
+    measure_all(f, &m);
+    for (size_t c = 0; c < schema->count && !status; c++) {
+        size_t i = f->place[c];
+
+        if (schema->column[c].kind == TALLY_NUMBER)
+            status = choose(&schema->column[c], &m, i, f->base[i], scale);
+    }
+    if (!status && schema->target.kind == TALLY_NUMBER)
+        status =
+            choose(&schema->target, &m, n - 1, f->base[n - 1], TALLY_TABLE_STANDARD);
+    free(all);
+    return status;
+}
+
+/* ---- samples ---- */
+
+static int32_t label_of(const tally_frame *f, const tally_column *c, tally_real kept)
+{
+    size_t i = f->width - 1;
+
+    if (isnan(kept)) return 0;
+    if (c->kind == TALLY_CATEGORY) return word_at(f, i, kept);
+    double units = ((double)kept + f->base[i] - c->from) / c->by / TALLY_TARGET_UNIT;
+    return (int32_t)lrint(fmax(fmin(units, INT32_MAX), INT32_MIN));
+}
+
+void tally_frame_sample(const tally_frame *f, const tally_schema *schema, size_t i,
+                        tally_real *x, int32_t *label)
+{
+    const tally_real *row = f->cell + i * f->width;
+
+    for (size_t k = 0; k < schema->count; k++) {
+        const tally_column *c = &schema->column[k];
+        tally_real kept = row[f->place[k]];
+
+        if (c->kind == TALLY_IGNORED) continue;
+        if (c->kind == TALLY_CATEGORY) {
+            memset(x, 0, c->words.count * sizeof *x);
+            if (kept >= 0) x[word_at(f, f->place[k], kept)] = 1;
+            x += c->words.count;
+        } else {
+            double value = isnan(kept) ? c->empty : (double)kept + f->base[f->place[k]];
+
+            *x++ = (tally_real)((value - c->from) / c->by);
+        }
+    }
+    *label = label_of(f, &schema->target, row[f->width - 1]);
+}
+
+/* ---- rows that lie in another process ---- */
+
+static void settle_words(tally_frame *f)
+{
+    for (size_t r = 0; r < f->count; r++)
+        for (size_t i = 0; i < f->width; i++) {
+            tally_real *at = &f->cell[r * f->width + i];
+
+            if (f->order[i] && *at >= 0) *at = (tally_real)f->order[i][(int32_t)*at];
+        }
+    for (size_t i = 0; i < f->width; i++) {
+        free(f->order[i]);
+        f->order[i] = NULL;
+    }
+}
+
+json_t *tally_frame_lend(tally_frame *f)
+{
+    json_t *pages = tally_pages_lend(&f->pages), *place, *base;
+
+    if (!pages) return NULL;
+    settle_words(f);
+    place = json_array();
+    base = json_array();
+    for (size_t c = 0; c < f->place_count; c++)
+        json_array_append_new(place, json_integer((json_int_t)f->place[c]));
+    for (size_t i = 0; i < f->width; i++) /* NAN: no row has a value */
+        json_array_append_new(base, json_real(isnan(f->base[i]) ? 0 : f->base[i]));
+    return json_pack("{s:o, s:I, s:o, s:o}", "pages", pages, "rows",
+                     (json_int_t)f->count, "place", place, "base", base);
+}
+
+tally_status tally_frame_borrow(tally_frame *f, const json_t *loan)
+{
+    const json_t *place = json_object_get(loan, "place");
+    const json_t *base = json_object_get(loan, "base");
+
+    *f = (tally_frame){.count =
+                           (size_t)json_integer_value(json_object_get(loan, "rows")),
+                       .width = json_array_size(base),
+                       .place_count = json_array_size(place)};
+    TALLY_TRY(tally_pages_borrow(&f->pages, json_object_get(loan, "pages")));
+    f->cell = f->pages.at;
+    if (f->width == 0 || f->count > f->pages.bytes / sizeof *f->cell / f->width)
+        return TALLY_FAIL(FORMAT, "rows that another rank has lent are cut short");
+    f->place = malloc((f->place_count + 1) * sizeof *f->place);
+    f->base = malloc(f->width * sizeof *f->base);
+    f->order = calloc(f->place_count + 1, sizeof *f->order);
+    if (!f->place || !f->base || !f->order)
+        return TALLY_FAIL(MEMORY, "no memory for %zu columns", f->place_count);
+    for (size_t c = 0; c < f->place_count; c++)
+        f->place[c] = (size_t)json_integer_value(json_array_get(place, c));
+    for (size_t i = 0; i < f->width; i++)
+        f->base[i] = json_real_value(json_array_get(base, i));
+    return TALLY_OK;
+}
+
+void tally_frame_close(tally_frame *f)
+{
+    for (size_t i = 0; f->order && i <= f->place_count; i++)
+        free(f->order[i]);
+    free(f->order);
+    if (!f->pages.at) free(f->cell);
+    tally_pages_close(&f->pages);
+    free(f->base);
+    free(f->place);
+    *f = (tally_frame){0};
+}

@@ -1,0 +1,242 @@
+/* matrix.c — a table in arrays of NumPy: features, and labels where they are.
+ *
+ *     one array, .npy                  a column a feature; the last has the labels,
+ *                                      unless another one is named
+ *     an archive, .npz, with x and y   or X and y, data and target, features and
+ *                                      labels, arr_0 and arr_1, in any letter case
+ *     x_train, y_train, x_test, ...    the same in two kinds
+ *
+ * What numpy.save, savez and savez_compressed write.  A sample of several dimensions is
+ * laid flat, the last dimension first.  Memory: the file, and what an archive unpacks to,
+ * until the rows have been taken. */
+
+#include "data/tabular/matrix.h"
+
+#include "base/text.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+/* Room for a number and what tally_cell_number looks at behind it. */
+enum { TEXT = 32 + TALLY_STREAM_ZEROS };
+
+/* ---- which arrays ---- */
+
+static const struct pair {
+    const char *x, *y;
+} pairs[] = {
+    {"x",        "y"     },
+    {"data",     "target"},
+    {"features", "labels"},
+    {"arr_0",    "arr_1" },
+};
+
+enum { PAIRS = sizeof pairs / sizeof *pairs };
+
+/* The key "x_train" in any letter case; NULL: the archive has none. */
+static const char *find_key(const tally_npz *z, const char *stem, const char *ending)
+{
+    size_t n = strlen(stem);
+
+    for (size_t i = 0; i < z->count; i++) {
+        const char *key = z->members[i].key;
+
+        if (strncasecmp(key, stem, n) == 0 && strcasecmp(key + n, ending) == 0)
+            return key;
+    }
+    return NULL;
+}
+
+/* The keys of a part; x: NULL: it has none. */
+static struct pair find_pair(const tally_npz *z, tally_matrix_part part)
+{
+    static const char *const endings[][3] = {
+        [TALLY_PART_TRAIN] = {"",      "_train", NULL    },
+        [TALLY_PART_TEST] = {"",      "_test",  "_train"},
+        [TALLY_PART_OTHER] = {"_test", NULL,     NULL    }
+    };
+
+    for (size_t e = 0; e < 3 && endings[part][e]; e++) {
+        for (size_t i = 0; i < PAIRS; i++) {
+            const char *x = find_key(z, pairs[i].x, endings[part][e]);
+
+            if (x) return (struct pair){x, find_key(z, pairs[i].y, endings[part][e])};
+        }
+    }
+    return (struct pair){0};
+}
+
+static tally_status refuse_keys(const tally_npz *z)
+{
+    char list[200] = "";
+    size_t used = 0;
+
+    for (size_t i = 0; i < z->count; i++)
+        if (!tally_text_append(list, sizeof list, &used, "%s%s", i ? ", " : "",
+                               z->members[i].key))
+            break;
+    return TALLY_FAIL(FORMAT,
+                      "%s has the arrays %s; expected x and y, data and target or "
+                      "features and labels, of all rows or with _train and _test",
+                      z->name, list);
+}
+
+static tally_status find_arrays(tally_matrix *a, tally_matrix_part part)
+{
+    const tally_npz *z = &a->archive;
+    struct pair keys = find_pair(z, part);
+    bool found;
+
+    a->is_whole = z->count == 1 && !keys.x;
+    if (a->is_whole) return tally_npz_find(z, z->members[0].key, &a->x, &found);
+    if (!keys.x) return refuse_keys(z);
+    TALLY_TRY(tally_npz_find(z, keys.x, &a->x, &found));
+    if (keys.y) TALLY_TRY(tally_npz_find(z, keys.y, &a->y, &found));
+    a->key = keys.y;
+    a->has_other = part == TALLY_PART_TRAIN && find_pair(z, TALLY_PART_OTHER).x;
+    return TALLY_OK;
+}
+
+/* ---- their shape ---- */
+
+/* Value (i, j, k, ...) of a sample is j, k, ... places from its first one. */
+static void place_columns(tally_matrix *a)
+{
+    const tally_npy *x = &a->x;
+
+    a->step = x->column_major ? 1 : a->features;
+    for (size_t c = 0; c < a->features; c++) {
+        size_t left = c, beside = a->features;
+
+        a->place[c] = x->column_major ? 0 : c;
+        for (size_t k = 1, apart = a->rows; x->column_major && k < x->dimensions; k++) {
+            beside /= x->shape[k];
+            a->place[c] += left / beside * apart;
+            left %= beside;
+            apart *= x->shape[k];
+        }
+    }
+}
+
+static tally_status check_labels(const tally_matrix *a)
+{
+    const tally_npy *y = &a->y;
+    size_t rows = y->dimensions ? y->shape[0] : 0;
+
+    if (y->dimensions == 0 || y->count != rows)
+        return TALLY_FAIL(FORMAT,
+                          "%s has %zu values for %zu rows, expected a label each",
+                          y->name, y->count, rows);
+    if (rows == a->rows) return TALLY_OK;
+    return TALLY_FAIL(FORMAT, "%s has %zu labels, and there are %zu rows in %s",
+                      y->name, rows, a->rows, a->x.name);
+}
+
+static tally_status measure(tally_matrix *a)
+{
+    const tally_npy *x = &a->x;
+
+    if (x->dimensions == 0)
+        return TALLY_FAIL(FORMAT, "%s is one number, expected rows and columns",
+                          x->name);
+    a->rows = x->shape[0];
+    a->features = x->count ? x->count / a->rows : 0;
+    a->columns = a->features + (a->y.values != NULL);
+    if (x->count == 0) return TALLY_FAIL(FORMAT, "%s holds no rows", x->name);
+    if (a->columns > TALLY_CELLS_MOST)
+        return TALLY_FAIL(FORMAT, "%s has more than %d columns", x->name,
+                          TALLY_CELLS_MOST);
+    if (a->y.values) TALLY_TRY(check_labels(a));
+    a->label = a->y.values || a->is_whole ? a->columns : 0;
+    a->place = malloc(a->columns * sizeof *a->place);
+    a->text = calloc(a->columns, TEXT);
+    if (!a->place || !a->text)
+        return TALLY_FAIL(MEMORY, "no memory for %zu columns", a->columns);
+    place_columns(a);
+    return TALLY_OK;
+}
+
+/* ---- the file ---- */
+
+static bool is_workbook(const tally_stream *s)
+{
+    static const char first[] = "[Content_Types].xml";
+
+    return s->used > 30 + sizeof first && memcmp(s->at + 30, first, strlen(first)) == 0;
+}
+
+tally_status tally_matrix_open(tally_matrix *a, tally_stream *s, tally_matrix_part part)
+{
+    *a = (tally_matrix){0};
+    if (is_workbook(s))
+        return TALLY_FAIL(FORMAT, "%s is a workbook of Excel; save it as CSV there",
+                          s->name);
+    TALLY_TRY(tally_stream_whole(s));
+    const uint8_t *bytes = (const uint8_t *)s->at;
+    a->is_whole = *s->at != 'P';
+    if (a->is_whole) {
+        TALLY_TRY(tally_npy_parse(&a->x, s->name, bytes, s->used));
+    } else {
+        TALLY_TRY(tally_npz_unpack(&a->archive, s->name, bytes, s->used));
+        TALLY_TRY(find_arrays(a, part));
+    }
+    return measure(a);
+}
+
+void tally_matrix_close(tally_matrix *a)
+{
+    tally_npz_close(&a->archive);
+    free(a->place);
+    free(a->text);
+    *a = (tally_matrix){0};
+}
+
+/* ---- values ---- */
+
+static const tally_npy *array_of(const tally_matrix *a, size_t row, size_t column,
+                                 size_t *i)
+{
+    *i = column < a->features ? row * a->step + a->place[column] : row;
+    return column < a->features ? &a->x : &a->y;
+}
+
+double tally_matrix_value(const tally_matrix *a, size_t row, size_t column)
+{
+    size_t i;
+    const tally_npy *from = array_of(a, row, column, &i);
+
+    return tally_npy_real(from, i);
+}
+
+/* As short as it can be read again: 0.1, also where it was a float. */
+static int print_real(char *text, double value, bool single)
+{
+    int n = 0;
+
+    for (int digits = single ? 6 : 15; digits <= 17; digits++) {
+        n = snprintf(text, TEXT, "%.*g", digits, value);
+        double again = strtod(text, NULL);
+        if (isnan(value) ||
+            !(single ? (float)again < (float)value || (float)again > (float)value
+                     : again < value || again > value))
+            break;
+    }
+    return n;
+}
+
+void tally_matrix_cell(tally_matrix *a, size_t row, size_t column, tally_cell *cell)
+{
+    char *text = a->text + column * TEXT;
+    int64_t whole;
+    size_t i;
+    const tally_npy *from = array_of(a, row, column, &i);
+
+    memset(text, 0, TEXT);
+    int n = from->kind != 'f' && tally_npy_integer(from, i, &whole) == TALLY_OK
+                ? snprintf(text, TEXT, "%lld", (long long)whole)
+                : print_real(text, tally_npy_real(from, i), from->size < 8);
+    *cell = (tally_cell){.at = text, .n = (uint32_t)n};
+}

@@ -1,0 +1,279 @@
+/* bpe_learn.c — which pairs of tokens stand together most often in a text.
+ *
+ *     count every pair of neighbours, within the pieces of the text
+ *     again and again: the most frequent pair (a, b) becomes the token c wherever it is,
+ *         x a b y  ->  x c y,   and the pairs around it are counted anew
+ *
+ * Sennrich, Haddow and Birch, 2016, arXiv:1508.07909, algorithm 1.  Of pairs that are as
+ * frequent the one with the smaller tokens goes first.
+ *
+ * Only distinct pieces are kept, each with how often it is there; their bytes lie in one
+ * row of places.  A pair knows its places by a list through them, so that a step costs as
+ * much as there are places to change.  32 bytes a place. */
+
+#include "data/text/bpe.h"
+#include "data/text/characters.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+static const uint32_t nowhere = UINT32_MAX;
+
+typedef struct place {
+    uint32_t token; /* nowhere: it is part of the one before it */
+    uint32_t left, right;
+    uint32_t before, after; /* of the same pair, which begins here */
+    uint32_t pair;          /* nowhere: nothing follows in the piece */
+    uint64_t weight;        /* how often the piece is in the text */
+} place;
+
+typedef struct pair {
+    uint64_t count;
+    uint32_t first; /* of its places */
+} pair;
+
+typedef struct learning {
+    place *at; /* owned, as is all below */
+    size_t count, room;
+    tally_map keys; /* of pairs: left << 32 | right */
+    pair *pairs;
+    size_t pair_room;
+    tally_heap turns; /* first: 2^64 - 1 - count, second: the key */
+    uint32_t *sorted; /* places of the pair at hand */
+    size_t sorted_room;
+} learning;
+
+/* ---- distinct pieces ---- */
+
+typedef struct piece {
+    const char *at;
+    size_t n;
+    uint64_t count;
+} piece;
+
+typedef struct pieces {
+    tally_map hashes;
+    piece *at; /* owned */
+    size_t room, bytes;
+} pieces;
+
+/* Two pieces of one hash, which nobody will see, take neighbouring numbers. */
+static tally_status count_piece(pieces *p, const char *at, size_t n)
+{
+    uint64_t hash = XXH3_64bits(at, n);
+    size_t known = p->hashes.count, i;
+
+    for (;; hash++) {
+        TALLY_TRY(tally_map_take(&p->hashes, hash, &i));
+        if (i == known || (p->at[i].n == n && memcmp(p->at[i].at, at, n) == 0)) break;
+    }
+    if (i == p->room) {
+        size_t room = p->room ? 2 * p->room : 4096;
+        piece *grown = realloc(p->at, room * sizeof *grown);
+
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu words", room);
+        p->at = grown;
+        p->room = room;
+    }
+    if (i == known) {
+        p->at[i] = (piece){at, n, 0};
+        p->bytes += n;
+    }
+    p->at[i].count++;
+    return TALLY_OK;
+}
+
+/* ---- places and their pairs ---- */
+
+static tally_status find_pair(learning *l, uint64_t key, uint32_t *found)
+{
+    size_t known = l->keys.count, i;
+
+    TALLY_TRY(tally_map_take(&l->keys, key, &i));
+    if (i == l->pair_room) {
+        size_t room = l->pair_room ? 2 * l->pair_room : 4096;
+        pair *grown = realloc(l->pairs, room * sizeof *grown);
+
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu pairs", room);
+        l->pairs = grown;
+        l->pair_room = room;
+    }
+    if (i == known) l->pairs[i] = (pair){0, nowhere};
+    *found = (uint32_t)i;
+    return TALLY_OK;
+}
+
+/* The pair that begins at i counts. */
+static tally_status enter(learning *l, uint32_t i)
+{
+    place *p = &l->at[i];
+
+    p->pair = nowhere;
+    if (p->right == nowhere) return TALLY_OK;
+    uint64_t key = (uint64_t)p->token << 32 | l->at[p->right].token;
+    TALLY_TRY(find_pair(l, key, &p->pair));
+    pair *of = &l->pairs[p->pair];
+    p->before = nowhere;
+    p->after = of->first;
+    if (of->first != nowhere) l->at[of->first].before = i;
+    of->first = i;
+    of->count += p->weight;
+    return TALLY_OK;
+}
+
+/* It does not count any more. */
+static void leave(learning *l, uint32_t i)
+{
+    place *p = &l->at[i];
+
+    if (p->pair == nowhere) return;
+    pair *of = &l->pairs[p->pair];
+    if (p->before == nowhere)
+        of->first = p->after;
+    else
+        l->at[p->before].after = p->after;
+    if (p->after != nowhere) l->at[p->after].before = p->before;
+    of->count -= p->weight;
+    p->pair = nowhere;
+}
+
+static tally_status take_turn(learning *l, uint32_t i)
+{
+    const pair *of = &l->pairs[i];
+
+    if (of->count < 2) return TALLY_OK;
+    return tally_heap_add(&l->turns,
+                          (tally_heap_entry){UINT64_MAX - of->count, l->keys.key[i]});
+}
+
+static tally_status lay_out(learning *l, const tally_bpe *b, const pieces *p)
+{
+    l->at = p->bytes < nowhere ? malloc((p->bytes + 1) * sizeof *l->at) : NULL;
+    if (!l->at)
+        return TALLY_FAIL(MEMORY, "no memory to learn tokens from %zu different words",
+                          p->hashes.count);
+    for (size_t k = 0; k < p->hashes.count; k++) {
+        const piece *of = &p->at[k];
+
+        for (size_t i = 0; i < of->n; i++, l->count++) {
+            uint32_t here = (uint32_t)l->count;
+
+            l->at[here] = (place){.token = b->byte[(unsigned char)of->at[i]],
+                                  .left = i ? here - 1 : nowhere,
+                                  .right = i + 1 < of->n ? here + 1 : nowhere,
+                                  .weight = of->count};
+        }
+    }
+    for (uint32_t i = 0; i < l->count; i++)
+        TALLY_TRY(enter(l, i));
+    for (uint32_t i = 0; i < l->keys.count; i++)
+        TALLY_TRY(take_turn(l, i));
+    return TALLY_OK;
+}
+
+/* ---- a step ---- */
+
+static int compare(const void *a, const void *b)
+{
+    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+
+    return (x > y) - (x < y);
+}
+
+/* l->sorted <- the places of a pair, from left to right: a run of one token is joined
+ * so. */
+static tally_status sort_places(learning *l, uint32_t of, size_t *count)
+{
+    *count = 0;
+    for (uint32_t i = l->pairs[of].first; i != nowhere; i = l->at[i].after) {
+        if (*count == l->sorted_room) {
+            size_t room = l->sorted_room ? 2 * l->sorted_room : 4096;
+            uint32_t *grown = realloc(l->sorted, room * sizeof *grown);
+
+            if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu places", room);
+            l->sorted = grown;
+            l->sorted_room = room;
+        }
+        l->sorted[(*count)++] = i;
+    }
+    if (*count) qsort(l->sorted, *count, sizeof *l->sorted, compare);
+    return TALLY_OK;
+}
+
+/* x a b y -> x c y, a being at i. */
+static tally_status join(learning *l, uint32_t i, uint32_t token)
+{
+    place *a = &l->at[i], *b = &l->at[a->right];
+
+    if (a->left != nowhere) leave(l, a->left);
+    leave(l, i);
+    leave(l, a->right);
+    a->token = token;
+    b->token = nowhere;
+    a->right = b->right;
+    if (a->right != nowhere) l->at[a->right].left = i;
+    if (a->left != nowhere) TALLY_TRY(enter(l, a->left));
+    return enter(l, i);
+}
+
+static tally_status join_all(learning *l, uint32_t of, uint32_t token)
+{
+    uint32_t known = (uint32_t)l->keys.count;
+    size_t count;
+
+    TALLY_TRY(sort_places(l, of, &count));
+    for (size_t k = 0; k < count; k++)
+        if (l->at[l->sorted[k]].pair == of) TALLY_TRY(join(l, l->sorted[k], token));
+    for (uint32_t i = known; i < l->keys.count; i++) /* no other has become more */
+        TALLY_TRY(take_turn(l, i));
+    return TALLY_OK;
+}
+
+static tally_status learn(learning *l, tally_bpe *b, size_t tokens)
+{
+    tally_heap_entry turn;
+
+    while (256 + b->pairs.count < tokens && tally_heap_take(&l->turns, &turn)) {
+        uint32_t of = (uint32_t)tally_map_find(&l->keys, turn.second),
+                 token = (uint32_t)(256 + b->pairs.count);
+
+        if (l->pairs[of].count != UINT64_MAX - turn.first) {
+            TALLY_TRY(take_turn(l, of)); /* it has become less since */
+            continue;
+        }
+        TALLY_TRY(tally_bpe_add(b, (uint32_t)(turn.second >> 32), (uint32_t)turn.second,
+                                token));
+        TALLY_TRY(join_all(l, of, token));
+    }
+    return TALLY_OK;
+}
+
+static tally_status count_pieces(pieces *p, const char *text, size_t n)
+{
+    for (const char *end = text + n; text < end;) {
+        size_t length = tally_piece_next(text, end);
+
+        TALLY_TRY(count_piece(p, text, length));
+        text += length;
+    }
+    return TALLY_OK;
+}
+
+tally_status tally_bpe_learn(tally_bpe *b, const char *text, size_t n, size_t tokens)
+{
+    learning l = {0};
+    pieces p = {0};
+    tally_status status = count_pieces(&p, text, n);
+
+    if (!status) status = lay_out(&l, b, &p);
+    tally_map_close(&p.hashes);
+    free(p.at);
+    if (!status) status = learn(&l, b, tokens);
+    free(l.at);
+    free(l.pairs);
+    free(l.sorted);
+    tally_map_close(&l.keys);
+    tally_heap_close(&l.turns);
+    return status;
+}

@@ -1,0 +1,93 @@
+/* characters.c — the characters of a text in UTF-8, and the pieces that GPT-2 cuts it into.
+ *
+ *     's|'t|'re|'ve|'m|'ll|'d| ?\p{L}+| ?\p{N}+| ?[^\s\p{L}\p{N}]+|\s+(?!\S)|\s+
+ *
+ * Radford et al., Language Models are Unsupervised Multitask Learners, 2019, as their
+ * encoder.py has it.  What is a letter, a number or a blank is Unicode's word, by ICU.  No
+ * piece ends inside a character. */
+
+#include "data/text/characters.h"
+
+#include <stdbool.h>
+#include <string.h>
+#include <unicode/uchar.h>
+
+size_t tally_character_long(const char *p, const char *end, uint32_t *code)
+{
+    const unsigned char *b = (const unsigned char *)p;
+    uint32_t c = *b;
+    size_t n = c < 0xc2 || c > 0xf4 ? 0 : 2 + (size_t)(c >= 0xe0) + (c >= 0xf0);
+
+    *code = TALLY_BROKEN + c;
+    if (n == 0 || n > (size_t)(end - p)) return 1;
+    c &= 0x7fu >> n;
+    for (size_t i = 1; i < n; i++) {
+        if ((b[i] & 0xc0) != 0x80) return 1;
+        c = c << 6 | (b[i] & 0x3f);
+    }
+    bool too_long = (n == 3 && c < 0x800) || (n == 4 && c < 0x10000);
+    if (too_long || (c >= 0xd800 && c < 0xe000) || c > 0x10ffff) return 1;
+    *code = c;
+    return n;
+}
+
+/* ---- pieces ---- */
+
+typedef enum kind { BLANK, LETTER, NUMBER, MARK } kind;
+
+static kind kind_of(uint32_t c)
+{
+    if (c < 0x80) {
+        if ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') return LETTER;
+        if (c >= '0' && c <= '9') return NUMBER;
+        return c == ' ' || (c >= '\t' && c <= '\r') ? BLANK : MARK;
+    }
+    if (c >= TALLY_BROKEN) return MARK;
+    uint32_t category = U_MASK(u_charType((UChar32)c));
+    if (category & U_GC_L_MASK) return LETTER;
+    if (category & U_GC_N_MASK) return NUMBER;
+    return u_isUWhiteSpace((UChar32)c) ? BLANK : MARK;
+}
+
+/* The end of the characters of that kind; *last: where the last of them begins. */
+static const char *skip(const char *p, const char *end, kind k, const char **last)
+{
+    uint32_t code;
+
+    while (p < end) {
+        size_t n = tally_character_next(p, end, &code);
+
+        if (kind_of(code) != k) break;
+        *last = p;
+        p += n;
+    }
+    return p;
+}
+
+/* Bytes of an ending such as 's or 're; 0: there is none. */
+static size_t ending(const char *p, const char *end)
+{
+    static const char *const endings[] = {"'s", "'t", "'re", "'ve", "'m", "'ll", "'d"};
+
+    for (size_t i = 0; *p == '\'' && i < sizeof endings / sizeof *endings; i++) {
+        size_t n = strlen(endings[i]);
+
+        if (n <= (size_t)(end - p) && memcmp(p, endings[i], n) == 0) return n;
+    }
+    return 0;
+}
+
+size_t tally_piece_next(const char *p, const char *end)
+{
+    const char *word = p + (*p == ' ' && p + 1 < end), *last = p;
+    size_t n = ending(p, end);
+    uint32_t code;
+
+    if (n) return n;
+    tally_character_next(word, end, &code);
+    kind k = kind_of(code);
+    if (k != BLANK) return (size_t)(skip(word, end, k, &last) - p);
+    /* Blanks leave the last one to what follows them. */
+    const char *stop = skip(p, end, BLANK, &last);
+    return (size_t)((stop < end && last > p ? last : stop) - p);
+}

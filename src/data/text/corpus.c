@@ -1,0 +1,234 @@
+/* corpus.c — the tokens of a text, in three parts.
+ *
+ *     file -> plain UTF-8, lines that end in \n -> | train | validate | a tenth: test |
+ *
+ * Tokens take 1, 2 or 4 bytes, and lie once a machine.  Parts are encoded apart: no token
+ * reaches from one into the next, and pairs of tokens are learned from the first alone. */
+
+#include "data/text/corpus.h"
+
+#include "tally/source.h"
+
+#include "data/io/stream.h"
+#include "data/text/characters.h"
+#include "data/text/gpt2.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { VOCABULARY = 1024 }; /* where nobody says */
+
+/* ---- files ---- */
+
+/* \r\n and \r become \n; returns how many bytes are left. */
+static size_t settle_lines(char *text, size_t n)
+{
+    char *to = memchr(text, '\r', n), before = '\0';
+
+    if (!to) return n;
+    for (const char *p = to, *end = text + n; p < end; p++) {
+        char c = *p;
+        bool second = c == '\n' && before == '\r';
+
+        before = c;
+        if (c == '\r') c = '\n';
+        if (!second) *to++ = c;
+    }
+    return (size_t)(to - text);
+}
+
+static tally_status read_file(tally_stream *s, const char *path, const char *encoding,
+                              tally_passage *text)
+{
+    TALLY_TRY(tally_stream_open(s, path, encoding));
+    if (s->binary)
+        return TALLY_FAIL(FORMAT, "%s is an archive or an array, expected a text",
+                          path);
+    TALLY_TRY(tally_stream_whole(s));
+    char *at = s->at + s->skip;
+    *text = (tally_passage){at, settle_lines(at, s->used - s->skip)};
+    return TALLY_OK;
+}
+
+/* at, or where the character begins that it is in. */
+static size_t settle(tally_passage text, size_t at)
+{
+    size_t first = at;
+
+    while (first > 0 && at < text.n && at - first < 3 &&
+           (text.at[first] & 0xc0) == 0x80)
+        first--;
+    return first;
+}
+
+/* What is trained on, validated and tested, by split. */
+static void divide(const tally_text *o, tally_passage text, tally_passage other,
+                   tally_passage part[3])
+{
+    size_t test =
+               o->test ? text.n : settle(text, text.n / 10 * 9 + text.n % 10 * 9 / 10),
+           held_out = (size_t)(o->validate * (double)text.n),
+           train = settle(text, test - (held_out < test ? held_out : test));
+
+    part[TALLY_TRAIN] = (tally_passage){text.at, train};
+    part[TALLY_VALIDATE] = (tally_passage){text.at + train, test - train};
+    part[TALLY_TEST] = o->test ? other : (tally_passage){text.at + test, text.n - test};
+}
+
+static size_t count_broken(tally_passage text)
+{
+    const char *p = text.at, *end = p + text.n;
+    size_t count = 0;
+    uint32_t code;
+
+    while (p < end) {
+        p += tally_character_next(p, end, &code);
+        count += code >= TALLY_BROKEN;
+    }
+    return count;
+}
+
+/* ---- tokens ---- */
+
+static tally_status find_tokens(tally_corpus *c, const tally_text *o,
+                                const char *schema, const tally_passage part[3])
+{
+    if (schema && *schema) return tally_tokens_parse(&c->tokens, schema);
+    if (o->bpe) return tally_gpt2_read(&c->tokens, o->bpe);
+    return tally_tokens_learn(&c->tokens, (tally_token_kind)o->tokens,
+                              o->vocabulary ? (size_t)o->vocabulary : VOCABULARY, part,
+                              3);
+}
+
+static size_t width_of(const tally_tokens *t)
+{
+    return t->count <= 1 << 8 ? 1 : t->count <= 1 << 16 ? 2 : 4;
+}
+
+static void take(void *context, const uint32_t *token, size_t n)
+{
+    tally_corpus *c = context;
+    uint8_t *bytes = c->at;
+    uint16_t *pairs = c->at;
+    uint32_t *words = c->at;
+
+    for (size_t i = 0; i < n && c->width == 1; i++)
+        bytes[c->used + i] = (uint8_t)token[i];
+    for (size_t i = 0; i < n && c->width == 2; i++)
+        pairs[c->used + i] = (uint16_t)token[i];
+    if (c->width == 4) memcpy(words + c->used, token, n * sizeof *token);
+    c->used += n;
+}
+
+uint32_t tally_corpus_token(const tally_corpus *c, size_t i)
+{
+    if (c->width == 1) return ((const uint8_t *)c->at)[i];
+    if (c->width == 2) return ((const uint16_t *)c->at)[i];
+    return ((const uint32_t *)c->at)[i];
+}
+
+/* Room for a token a byte: what is not used costs nothing. */
+static tally_status make_room(tally_corpus *c, bool lends)
+{
+    c->width = width_of(&c->tokens);
+    if (lends && tally_pages_grow(&c->pages, c->bytes * c->width))
+        c->at = c->pages.at;
+    else
+        c->at = malloc(c->bytes * c->width);
+    return c->at ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %zu tokens", c->bytes);
+}
+
+static tally_status encode(tally_corpus *c, const tally_text *o, bool lends,
+                           const tally_passage part[3])
+{
+    for (size_t i = 0; i < 3; i++)
+        c->bytes += part[i].n;
+    TALLY_TRY(make_room(c, lends));
+    for (size_t i = 0; i < 3; i++) {
+        const char *name = i == TALLY_TEST && o->test ? o->test : o->file;
+
+        c->part[i].first = c->used;
+        TALLY_TRY(tally_tokens_encode(&c->tokens, name, part[i],
+                                      (tally_token_taker){take, c}));
+        c->part[i].count = c->used - c->part[i].first;
+        c->broken += count_broken(part[i]);
+    }
+    if (c->pages.at && tally_pages_grow(&c->pages, c->used * c->width))
+        c->at = c->pages.at;
+    return TALLY_OK;
+}
+
+static tally_status read(tally_corpus *c, const tally_text *o, const char *schema,
+                         bool lends, tally_stream from[2])
+{
+    bool same = o->test && strcmp(o->file, o->test) == 0;
+    tally_passage text = {0}, other = {0}, part[3];
+
+    TALLY_TRY(read_file(&from[0], o->file, o->encoding, &text));
+    if (o->test && !same) TALLY_TRY(read_file(&from[1], o->test, o->encoding, &other));
+    divide(o, text, same ? text : other, part);
+    TALLY_TRY(find_tokens(c, o, schema, part));
+    return encode(c, o, lends, part);
+}
+
+tally_status tally_corpus_read(tally_corpus *c, const tally_text *o, const char *schema,
+                               bool lends)
+{
+    tally_stream from[2] = {0};
+    tally_status status = read(c, o, schema, lends, from);
+
+    tally_stream_close(&from[0]);
+    tally_stream_close(&from[1]);
+    return status;
+}
+
+void tally_corpus_close(tally_corpus *c)
+{
+    tally_tokens_close(&c->tokens);
+    if (!c->pages.at) free(c->at);
+    tally_pages_close(&c->pages);
+    *c = (tally_corpus){0};
+}
+
+/* ---- once a machine ---- */
+
+char *tally_corpus_lend(const tally_corpus *c)
+{
+    json_t *pages = tally_pages_lend(&c->pages);
+
+    if (!pages) return NULL;
+    json_t *loan = json_pack("{s:o, s:[I, I, I]}", "pages", pages, "parts",
+                             (json_int_t)c->part[0].count, (json_int_t)c->part[1].count,
+                             (json_int_t)c->part[2].count);
+    char *text = loan ? json_dumps(loan, JSON_COMPACT) : NULL;
+
+    json_decref(loan);
+    return text;
+}
+
+static tally_status borrow(tally_corpus *c, const json_t *loan)
+{
+    const json_t *parts = json_object_get(loan, "parts");
+
+    TALLY_TRY(tally_pages_borrow(&c->pages, json_object_get(loan, "pages")));
+    c->at = c->pages.at;
+    c->width = width_of(&c->tokens);
+    for (size_t i = 0; i < 3; i++) {
+        json_int_t count = json_integer_value(json_array_get(parts, i));
+
+        c->part[i] = (tally_span){c->used, (size_t)count};
+        c->used += (size_t)count;
+    }
+    if (c->used * c->width != c->pages.bytes)
+        return TALLY_FAIL(FORMAT, "another rank of this machine has lent another text");
+    return TALLY_OK;
+}
+
+tally_status tally_corpus_borrow(tally_corpus *c, const char *schema, const char *loan)
+{
+    TALLY_TRY(tally_tokens_parse(&c->tokens, schema));
+    json_t *json = json_loads(loan, 0, NULL);
+    tally_status status = borrow(c, json);
+    json_decref(json);
+    return status;
+}

@@ -1,0 +1,166 @@
+/* encode.c — a passage of text as tokens.
+ *
+ * By pairs, each piece is joined once, however often it is there: what became of it is
+ * kept beside its hash, until there are too many. */
+
+#include "data/text/characters.h"
+#include "data/text/tokens.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+enum { CHUNK = 4096, KNOWN_MOST = 1 << 20 }; /* tokens at a time; pieces kept */
+
+static tally_status refuse_character(const tally_tokens *t, const char *name,
+                                     const char *at, size_t n, uint32_t code)
+{
+    char shown[16];
+
+    if (code < 0x20 || code >= TALLY_BROKEN)
+        snprintf(shown, sizeof shown, "byte %02x", (unsigned)(unsigned char)*at);
+    else
+        snprintf(shown, sizeof shown, "\"%.*s\"", (int)n, at);
+    return TALLY_FAIL(
+        FORMAT,
+        "%s: %s is none of the %zu characters that training had; models with "
+        "tokens=bytes or bpe know all",
+        name, shown, t->count);
+}
+
+static tally_status encode_characters(const tally_tokens *t, const char *name,
+                                      tally_passage passage, tally_token_taker to)
+{
+    const char *p = passage.at, *end = p + passage.n;
+    uint32_t chunk[CHUNK], code;
+    size_t used = 0;
+
+    while (p < end) {
+        size_t n = tally_character_next(p, end, &code);
+
+        if (!t->number[code]) return refuse_character(t, name, p, n, code);
+        chunk[used++] = t->number[code] - 1;
+        p += n;
+        if (used < CHUNK && p < end) continue;
+        to.take(to.context, chunk, used);
+        used = 0;
+    }
+    return TALLY_OK;
+}
+
+static void encode_bytes(const tally_tokens *t, tally_passage passage,
+                         tally_token_taker to)
+{
+    uint32_t chunk[CHUNK];
+
+    for (size_t i = 0; i < passage.n; i += CHUNK) {
+        size_t n = passage.n - i < CHUNK ? passage.n - i : CHUNK;
+
+        for (size_t k = 0; k < n; k++)
+            chunk[k] = t->bpe.byte[(unsigned char)passage.at[i + k]];
+        to.take(to.context, chunk, n);
+    }
+}
+
+/* ---- by pairs ---- */
+
+typedef struct piece {
+    const char *at;
+    size_t n;
+    size_t first, count; /* its tokens */
+} piece;
+
+typedef struct known {
+    tally_map hashes;
+    piece *at; /* owned */
+    size_t room;
+    uint32_t *token; /* owned; of all pieces */
+    size_t used, token_room;
+} known;
+
+/* *found <- the place of a piece; *fresh: it has no tokens yet. */
+static tally_status find(known *k, const char *at, size_t n, size_t *found, bool *fresh)
+{
+    size_t before = k->hashes.count;
+
+    for (uint64_t hash = XXH3_64bits(at, n);; hash++) {
+        TALLY_TRY(tally_map_take(&k->hashes, hash, found));
+        *fresh = *found == before;
+        if (*fresh) break;
+        if (k->at[*found].n == n && memcmp(k->at[*found].at, at, n) == 0)
+            return TALLY_OK;
+    }
+    if (*found < k->room) return TALLY_OK;
+    size_t room = k->room ? 2 * k->room : 4096;
+    piece *grown = realloc(k->at, room * sizeof *grown);
+    if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu words", room);
+    k->at = grown;
+    k->room = room;
+    return TALLY_OK;
+}
+
+static tally_status keep(known *k, piece *p, const tally_joining *j)
+{
+    if (j->count > k->token_room - k->used) {
+        size_t room = 2 * (k->used + j->count) + CHUNK;
+        uint32_t *grown = realloc(k->token, room * sizeof *grown);
+
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu tokens", room);
+        k->token = grown;
+        k->token_room = room;
+    }
+    memcpy(k->token + k->used, j->token, j->count * sizeof *k->token);
+    p->first = k->used;
+    p->count = j->count;
+    k->used += j->count;
+    return TALLY_OK;
+}
+
+static void forget(known *k)
+{
+    tally_map_close(&k->hashes);
+    k->used = 0;
+}
+
+static tally_status encode_pairs(const tally_tokens *t, tally_passage passage,
+                                 tally_token_taker to, known *k, tally_joining *j)
+{
+    const char *p = passage.at, *end = p + passage.n;
+
+    while (p < end) {
+        size_t n = tally_piece_next(p, end), at;
+        bool fresh = false;
+
+        TALLY_TRY(find(k, p, n, &at, &fresh));
+        if (fresh) {
+            k->at[at] = (piece){.at = p, .n = n};
+            TALLY_TRY(tally_bpe_join(&t->bpe, p, n, j));
+            TALLY_TRY(keep(k, &k->at[at], j));
+        }
+        to.take(to.context, k->token + k->at[at].first, k->at[at].count);
+        if (k->hashes.count == KNOWN_MOST) forget(k);
+        p += n;
+    }
+    return TALLY_OK;
+}
+
+tally_status tally_tokens_encode(const tally_tokens *t, const char *name,
+                                 tally_passage passage, tally_token_taker to)
+{
+    known k = {0};
+    tally_joining j = {0};
+
+    if (passage.n == 0) return TALLY_OK; /* passage.at may be NULL then */
+    if (t->kind == TALLY_BY_CHARACTERS) return encode_characters(t, name, passage, to);
+    if (t->kind == TALLY_BY_BYTES) {
+        encode_bytes(t, passage, to);
+        return TALLY_OK;
+    }
+    tally_status status = encode_pairs(t, passage, to, &k, &j);
+    tally_map_close(&k.hashes);
+    free(k.at);
+    free(k.token);
+    tally_joining_close(&j);
+    return status;
+}

@@ -1,0 +1,62 @@
+/* hash_map.c — numbers of 64 bits, and which came first, second, ...
+ *
+ * A table of places, at most half full; a key whose slot is taken looks in the next one
+ * (Knuth, The Art of Computer Programming 3, 6.4, algorithm L). */
+
+#include "data/text/hash_map.h"
+
+#include <stdlib.h>
+
+/* The slot that has the key, or where it belongs. */
+static size_t look(const tally_map *m, uint64_t key)
+{
+    uint64_t mixed = key * UINT64_C(0x9e3779b97f4a7c15);
+    size_t i = (size_t)(mixed ^ mixed >> 32) & (m->slots - 1);
+
+    while (m->slot[i] && m->key[m->slot[i] - 1] != key)
+        i = (i + 1) & (m->slots - 1);
+    return i;
+}
+
+size_t tally_map_find(const tally_map *m, uint64_t key)
+{
+    uint32_t place = m->slots ? m->slot[look(m, key)] : 0;
+
+    return place ? place - 1 : m->count;
+}
+
+static tally_status grow(tally_map *m)
+{
+    size_t room = m->room ? 2 * m->room : 512;
+    uint64_t *key = room < UINT32_MAX / 2 ? realloc(m->key, room * sizeof *key) : NULL;
+    uint32_t *slot = key ? calloc(2 * room, sizeof *slot) : NULL;
+
+    if (key) m->key = key;
+    if (!slot) return TALLY_FAIL(MEMORY, "no memory for a table of %zu words", room);
+    free(m->slot);
+    m->slot = slot;
+    m->room = room;
+    m->slots = 2 * room;
+    for (size_t i = 0; i < m->count; i++)
+        m->slot[look(m, m->key[i])] = (uint32_t)i + 1;
+    return TALLY_OK;
+}
+
+tally_status tally_map_take(tally_map *m, uint64_t key, size_t *at)
+{
+    if (m->count == m->room) TALLY_TRY(grow(m));
+    size_t i = look(m, key);
+    if (!m->slot[i]) {
+        m->key[m->count++] = key;
+        m->slot[i] = (uint32_t)m->count;
+    }
+    *at = m->slot[i] - 1;
+    return TALLY_OK;
+}
+
+void tally_map_close(tally_map *m)
+{
+    free(m->key);
+    free(m->slot);
+    *m = (tally_map){0};
+}

@@ -1,0 +1,56 @@
+/* heap.c — what comes first of many, while more are added.
+ *
+ *     at[i] before at[2 i + 1] and at[2 i + 2]
+ *
+ * Williams, Algorithm 232: Heapsort, 1964. */
+
+#include "data/text/heap.h"
+
+#include <stdlib.h>
+
+static bool precedes(tally_heap_entry a, tally_heap_entry b)
+{
+    return a.first != b.first ? a.first < b.first : a.second < b.second;
+}
+
+tally_status tally_heap_add(tally_heap *h, tally_heap_entry turn)
+{
+    size_t i = h->count;
+
+    if (h->count == h->room) {
+        size_t room = h->room ? 2 * h->room : 64;
+        tally_heap_entry *grown = realloc(h->at, room * sizeof *grown);
+
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for a heap of %zu", room);
+        h->at = grown;
+        h->room = room;
+    }
+    for (; i > 0 && precedes(turn, h->at[(i - 1) / 2]); i = (i - 1) / 2)
+        h->at[i] = h->at[(i - 1) / 2];
+    h->at[i] = turn;
+    h->count++;
+    return TALLY_OK;
+}
+
+bool tally_heap_take(tally_heap *h, tally_heap_entry *turn)
+{
+    size_t i = 0;
+
+    if (h->count == 0) return false;
+    *turn = h->at[0];
+    tally_heap_entry last = h->at[--h->count];
+    for (size_t child = 1; child < h->count; child = 2 * i + 1) {
+        child += child + 1 < h->count && precedes(h->at[child + 1], h->at[child]);
+        if (!precedes(h->at[child], last)) break;
+        h->at[i] = h->at[child];
+        i = child;
+    }
+    h->at[i] = last;
+    return true;
+}
+
+void tally_heap_close(tally_heap *h)
+{
+    free(h->at);
+    *h = (tally_heap){0};
+}

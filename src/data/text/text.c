@@ -1,0 +1,273 @@
+/* text.c — a text whose next tokens are to be told.
+ *
+ *     row i     tokens [i stride, i stride + length)      labels: each one's successor
+ *
+ * stride = length: an epoch tells each token once.  stride = 1: a row begins at every
+ * token, and the steps of a run draw from all of them, as nanoGPT does.  No row reaches
+ * from the training part into what validates or tests. */
+
+#include "data/text/text.h"
+
+#include "base/text.h"
+#include "data/source.h"
+#include "data/text/corpus.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+enum { LENGTH = 64 }; /* where nobody says */
+
+static const tally_option options[] = {
+    TALLY_OPTION(TEXT, tally_text, file, NULL, NULL, "the text; required"),
+    TALLY_OPTION(TEXT, tally_text, test, NULL, NULL,
+                 "another one for the test; not set: the last tenth of file"),
+    TALLY_OPTION(REAL, tally_text, validate, "0", "[0, 0.5]",
+                 "share of file, before that tenth, that is held out for validation"),
+    TALLY_OPTION(CHOICE, tally_text, tokens, "chars", TALLY_TOKENS,
+                 "what a token is; bpe: bytes, and what often stands together"),
+    TALLY_OPTION(COUNT, tally_text, vocabulary, "0", "[0, 1000000]",
+                 "tokens of bpe, the 256 bytes among them; 0: 1024"),
+    TALLY_OPTION(TEXT, tally_text, bpe, NULL, NULL,
+                 "a folder with the vocab.json and merges.txt of GPT-2, for tokens"),
+    TALLY_OPTION(COUNT, tally_text, length, "0", "[0, 1000000]",
+                 "tokens of a row; 0: as many as the model reads, or 64"),
+    TALLY_OPTION(COUNT, tally_text, stride, "0", "[0, 1000000]",
+                 "tokens from one training row to the next; 0: length; 1: rows begin "
+                 "anywhere"),
+    TALLY_OPTION(TEXT, tally_text, encoding, NULL, NULL,
+                 "of the text, such as windows-1252; not set: UTF-8, or what it shows"),
+    TALLY_END,
+};
+
+typedef struct text {
+    tally_corpus corpus;
+    size_t stride[3]; /* from one row of a part to the next */
+} text;
+
+static size_t length_of(const tally_text *o)
+{
+    return o->length ? (size_t)o->length : LENGTH;
+}
+
+static size_t rows_in(const tally_source *s, tally_split split)
+{
+    const text *t = s->inner;
+    size_t n = t->corpus.part[split].count;
+
+    return n > s->features ? (n - s->features - 1) / t->stride[split] + 1 : 0;
+}
+
+static void count_rows(tally_source *s)
+{
+    const tally_text *o = s->options;
+    text *t = s->inner;
+
+    s->features = s->labels = length_of(o);
+    s->classes = t->corpus.tokens.count;
+    for (int i = 0; i < 3; i++)
+        t->stride[i] = i == TALLY_TRAIN && o->stride ? (size_t)o->stride : s->features;
+    s->train_count = rows_in(s, TALLY_TRAIN);
+    s->validate_count = rows_in(s, TALLY_VALIDATE);
+    s->test_count = rows_in(s, TALLY_TEST);
+    s->overlaps = t->stride[TALLY_TRAIN] < s->features;
+}
+
+/* Of the labels of all rows of a part. */
+static double count_label_bytes(const tally_source *s, tally_split split)
+{
+    const text *t = s->inner;
+    const tally_corpus *c = &t->corpus;
+    size_t rows = rows_in(s, split), first = c->part[split].first + 1,
+           n = rows ? (rows - 1) * t->stride[split] + s->features : 0, bytes = 0;
+
+    for (size_t i = 0; i < n; i++)
+        bytes += tally_token_text(&c->tokens, tally_corpus_token(c, first + i)).n;
+    return n ? (double)bytes / (double)n : 0;
+}
+
+static void measure(tally_source *s)
+{
+    count_rows(s);
+    for (int i = 0; i < 3; i++)
+        s->label_bytes[i] = count_label_bytes(s, (tally_split)i);
+    if (!s->validate_count)
+        s->label_bytes[TALLY_VALIDATE] = s->label_bytes[TALLY_TRAIN];
+}
+
+static tally_status check_rows(const tally_source *s)
+{
+    const tally_text *o = s->options;
+    const text *t = s->inner;
+
+    const struct {
+        bool lacks;
+        const char *file, *what;
+    } parts[] = {
+        {!s->train_count,                       o->file, "training"  },
+        {o->validate > 0 && !s->validate_count, o->file, "validation"},
+        {o->test && !s->test_count,             o->test, "the test"  },
+    };
+
+    for (int i = 0; i < 3; i++)
+        if (parts[i].lacks)
+            return TALLY_FAIL(
+                FORMAT,
+                "%s has %zu tokens for %s, expected more than the %zu of a "
+                "row; length=N makes rows shorter",
+                parts[i].file, t->corpus.part[i].count, parts[i].what, s->features);
+    return TALLY_OK;
+}
+
+static tally_status check_options(const tally_text *o)
+{
+    if (!o->file)
+        return TALLY_FAIL(OPTION,
+                          "data text: file is required, such as text:file=FILE");
+    if (o->vocabulary && (o->tokens != TALLY_BY_PAIRS || o->bpe))
+        return TALLY_FAIL(OPTION, "data text: vocabulary is for tokens=bpe");
+    if (o->vocabulary && o->vocabulary < 256)
+        return TALLY_FAIL(
+            OPTION, "data text: vocabulary=%" PRIu64 " has no room for the 256 bytes",
+            o->vocabulary);
+    return TALLY_OK;
+}
+
+static void note(tally_source *s)
+{
+    const tally_corpus *c = &((const text *)s->inner)->corpus;
+    int used =
+        snprintf(s->note, sizeof s->note,
+                 "%zu tokens of %.3g bytes, %zu different ones; rows of %zu", c->used,
+                 (double)c->bytes / (double)c->used, s->classes, s->features);
+
+    if (c->broken)
+        snprintf(
+            s->note + used, sizeof s->note - (size_t)used,
+            "; %zu bytes are no UTF-8 and stay what they are, unless encoding says "
+            "what they mean, such as windows-1252",
+            c->broken);
+}
+
+static tally_status open(tally_source *s)
+{
+    text *t = calloc(1, sizeof *t);
+
+    s->inner = t;
+    if (!t) return TALLY_FAIL(MEMORY, "no memory for a text");
+    const tally_corpus *c = &t->corpus;
+    TALLY_TRY(check_options(s->options));
+    TALLY_TRY(tally_corpus_read(&t->corpus, s->options, s->schema, s->lends));
+    measure(s);
+    TALLY_TRY(check_rows(s));
+    note(s);
+    s->hash = XXH3_64bits_withSeed(c->at, c->used * c->width, s->train_count);
+    free(s->schema);
+    s->schema = tally_tokens_print(&c->tokens);
+    return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the vocabulary");
+}
+
+/* Where a row begins; TALLY_OPTION: there is no such row. */
+static tally_status find_row(const tally_source *s, tally_split split, uint64_t row,
+                             size_t *first)
+{
+    const text *t = s->inner;
+
+    if (split == TALLY_VALIDATE && !s->validate_count) split = TALLY_TRAIN;
+    if (row >= rows_in(s, split))
+        return TALLY_FAIL(
+            OPTION, "data text: there is no row %" PRIu64 ", expected less than %zu",
+            row, rows_in(s, split));
+    *first = t->corpus.part[split].first + (size_t)row * t->stride[split];
+    return TALLY_OK;
+}
+
+static tally_status fetch(const tally_source *s, tally_split split,
+                          const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
+{
+    const tally_corpus *c = &((const text *)s->inner)->corpus;
+    size_t first = 0;
+
+    for (size_t i = 0; i < n; i++, x += s->features, label += s->features) {
+        TALLY_TRY(find_row(s, split, rows[i], &first));
+        for (size_t k = 0; k < s->features; k++) {
+            x[k] = (tally_real)tally_corpus_token(c, first + k);
+            label[k] = (int32_t)tally_corpus_token(c, first + k + 1);
+        }
+    }
+    return TALLY_OK;
+}
+
+static void close(tally_source *s)
+{
+    text *t = s->inner;
+
+    if (t) tally_corpus_close(&t->corpus);
+    free(t);
+    s->inner = NULL;
+}
+
+/* ---- once a machine ---- */
+
+static char *lend(const tally_source *s)
+{
+    return tally_corpus_lend(&((const text *)s->inner)->corpus);
+}
+
+static tally_status borrow(tally_source *s, const char *loan)
+{
+    text *t = calloc(1, sizeof *t);
+
+    s->inner = t;
+    if (!t) return TALLY_FAIL(MEMORY, "no memory for a text");
+    TALLY_TRY(tally_corpus_borrow(&t->corpus, s->schema, loan));
+    measure(s);
+    return TALLY_OK;
+}
+
+const tally_source_ops tally_source_text = {
+    .about = {.name = "text",
+              .brief = "a text whose next characters, bytes or words are to be told",
+              .paper = "",
+              .options = options,
+              .options_size = sizeof(tally_text),
+              .brings = "model=transformer"},
+    .open = open,
+    .fetch = fetch,
+    .close = close,
+    .lend = lend,
+    .borrow = borrow,
+};
+
+tally_status tally_text_length(const char *data, size_t *length)
+{
+    const tally_about *about;
+    void *opened;
+
+    TALLY_TRY(tally_family_open(&tally_source_family, data, &about, &opened));
+    bool is_text = about == &tally_source_text.about;
+    if (is_text) *length = length_of(opened);
+    tally_options_close(about, opened);
+    return is_text ? TALLY_OK : TALLY_FAIL(OPTION, "data %.300s is no text", data);
+}
+
+tally_status tally_text_fit(const char *data, size_t length, char *fit, size_t most)
+{
+    const tally_about *about;
+    tally_text *o;
+    void *opened;
+    size_t used = 0;
+
+    if (!tally_text_append(fit, most, &used, "%s", data))
+        return TALLY_FAIL(MEMORY, "data %.300s is too long", data);
+    if (length == 0 || strncmp(data, "text:", 5) != 0) return TALLY_OK;
+    TALLY_TRY(tally_family_open(&tally_source_family, data, &about, &opened));
+    o = opened;
+    used = sizeof "text:" - 1;
+    if (o->length == 0) o->length = length;
+    tally_status status = tally_options_print(about, o, fit + used, most - used);
+    tally_options_close(about, opened);
+    return status;
+}

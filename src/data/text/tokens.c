@@ -1,0 +1,317 @@
+/* tokens.c — a text as numbers, and back: the vocabulary of a model of texts.
+ *
+ *     chars   {"tokens": "chars", "vocabulary": ["\n", " ", "!", 233]}
+ *     bytes   {"tokens": "bytes"}
+ *     bpe     {"tokens": "bpe", "vocabulary": ["!", "\"", ...], "pairs": [72, 101, 256]}
+ *
+ * A number among characters is a byte that is no UTF-8, or 0.  Tokens of pairs are in the
+ * letters of alphabet.c; three numbers are a pair: left, right, and what they become. */
+
+#include "data/text/tokens.h"
+
+#include "data/text/alphabet.h"
+#include "data/text/characters.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static const char *const kinds[] = {"chars", "bytes", "bpe"};
+
+tally_status tally_tokens_add(tally_tokens *t, const char *bytes, size_t n)
+{
+    size_t used = t->count ? t->end[t->count - 1] : 0;
+
+    if (t->count == t->room) {
+        size_t room = t->room ? 2 * t->room : 512;
+        size_t *grown = realloc(t->end, room * sizeof *grown);
+
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu tokens", room);
+        t->end = grown;
+        t->room = room;
+    }
+    if (n > t->text_room - used) {
+        size_t room = 2 * (used + n) + 1024;
+        char *grown = realloc(t->text, room);
+
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu bytes", room);
+        t->text = grown;
+        t->text_room = room;
+    }
+    memcpy(t->text + used, bytes, n);
+    t->end[t->count++] = used + n;
+    return TALLY_OK;
+}
+
+tally_passage tally_token_text(const tally_tokens *t, uint32_t token)
+{
+    size_t first = token ? t->end[token - 1] : 0;
+
+    return (tally_passage){t->text + first, t->end[token] - first};
+}
+
+/* ---- to learn ---- */
+
+/* bytes <- a character as it stands in a text; returns its length. */
+static size_t spell(uint32_t c, char bytes[4])
+{
+    size_t n = c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
+
+    if (c >= TALLY_BROKEN || n == 1) {
+        bytes[0] = (char)(c >= TALLY_BROKEN ? c - TALLY_BROKEN : c);
+        return 1;
+    }
+    for (size_t i = n; i-- > 1; c >>= 6)
+        bytes[i] = (char)(0x80 | (c & 0x3f));
+    bytes[0] = (char)(0xf00 >> n | c);
+    return n;
+}
+
+static tally_status add_character(tally_tokens *t, uint32_t code)
+{
+    char bytes[4];
+
+    t->number[code] = (uint32_t)t->count + 1;
+    return tally_tokens_add(t, bytes, spell(code, bytes));
+}
+
+static tally_status open_numbers(tally_tokens *t)
+{
+    t->number = calloc(TALLY_CHARACTERS, sizeof *t->number);
+    return t->number ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for characters");
+}
+
+static tally_status learn_characters(tally_tokens *t, const tally_passage *passages,
+                                     size_t count)
+{
+    uint32_t code;
+
+    TALLY_TRY(open_numbers(t));
+    for (size_t i = 0; i < count; i++) {
+        const char *p = passages[i].at, *end = p + passages[i].n;
+
+        for (; p < end; t->number[code] = 1)
+            p += tally_character_next(p, end, &code);
+    }
+    for (code = 0; code < TALLY_CHARACTERS; code++)
+        if (t->number[code]) TALLY_TRY(add_character(t, code));
+    return TALLY_OK;
+}
+
+static tally_status add_bytes(tally_tokens *t)
+{
+    for (size_t i = 0; i < 256; i++) {
+        char byte = (char)(t->kind == TALLY_BY_PAIRS ? tally_alphabet_byte(i) : i);
+
+        t->bpe.byte[(unsigned char)byte] = (uint32_t)i;
+        TALLY_TRY(tally_tokens_add(t, &byte, 1));
+    }
+    return TALLY_OK;
+}
+
+/* Adds what a pair becomes. */
+static tally_status add_joined(tally_tokens *t, uint32_t left, uint32_t right)
+{
+    tally_passage a = tally_token_text(t, left), b = tally_token_text(t, right);
+    char *both = malloc(a.n + b.n);
+
+    if (!both) return TALLY_FAIL(MEMORY, "no memory for a token");
+    memcpy(both, a.at, a.n);
+    memcpy(both + a.n, b.at, b.n);
+    tally_status status = tally_tokens_add(t, both, a.n + b.n);
+    free(both);
+    return status;
+}
+
+tally_status tally_tokens_learn(tally_tokens *t, tally_token_kind kind, size_t most,
+                                const tally_passage *passages, size_t count)
+{
+    *t = (tally_tokens){.kind = kind};
+    if (kind == TALLY_BY_CHARACTERS) return learn_characters(t, passages, count);
+    TALLY_TRY(add_bytes(t));
+    if (kind == TALLY_BY_BYTES) return TALLY_OK;
+    TALLY_TRY(tally_bpe_learn(&t->bpe, passages[0].at, passages[0].n, most));
+    for (size_t i = 0; i < t->bpe.pairs.count; i++) {
+        uint64_t pair = t->bpe.pairs.key[i];
+
+        TALLY_TRY(add_joined(t, (uint32_t)(pair >> 32), (uint32_t)pair));
+    }
+    return TALLY_OK;
+}
+
+/* ---- to JSON ---- */
+
+static json_t *word_to_json(const tally_tokens *t, uint32_t token, char *room)
+{
+    tally_passage text = tally_token_text(t, token);
+    uint32_t code;
+
+    if (t->kind == TALLY_BY_PAIRS)
+        return json_stringn(room, tally_alphabet_write(text.at, text.n, room));
+    tally_character_next(text.at, text.at + text.n, &code);
+    if (code == 0 || code >= TALLY_BROKEN)
+        return json_integer((unsigned char)text.at[0]);
+    return json_stringn(text.at, text.n);
+}
+
+static json_t *words_to_json(const tally_tokens *t)
+{
+    char *room = malloc(2 * t->text_room + 1);
+    json_t *words = room ? json_array() : NULL;
+
+    for (uint32_t i = 0; words && i < t->count; i++)
+        json_array_append_new(words, word_to_json(t, i, room));
+    free(room);
+    return words;
+}
+
+static json_t *pairs_to_json(const tally_bpe *b)
+{
+    json_t *pairs = json_array();
+
+    for (size_t i = 0; i < b->pairs.count; i++) {
+        json_array_append_new(pairs, json_integer((json_int_t)(b->pairs.key[i] >> 32)));
+        json_array_append_new(pairs, json_integer((uint32_t)b->pairs.key[i]));
+        json_array_append_new(pairs, json_integer(b->joined[i]));
+    }
+    return pairs;
+}
+
+char *tally_tokens_print(const tally_tokens *t)
+{
+    json_t *json = json_pack("{s:s}", "tokens", kinds[t->kind]);
+    int bad = 0;
+
+    if (t->kind != TALLY_BY_BYTES)
+        bad |= json_object_set_new(json, "vocabulary", words_to_json(t));
+    if (t->kind == TALLY_BY_PAIRS)
+        bad |= json_object_set_new(json, "pairs", pairs_to_json(&t->bpe));
+    char *text = bad ? NULL : json_dumps(json, JSON_COMPACT);
+    json_decref(json);
+    return text;
+}
+
+/* ---- and back ---- */
+
+static tally_status read_character(tally_tokens *t, const json_t *word)
+{
+    json_int_t byte = json_integer_value(word);
+    size_t n = json_string_length(word);
+    uint32_t code = byte ? TALLY_BROKEN + (uint32_t)byte : 0;
+
+    if (json_is_string(word) && n > 0) {
+        const char *text = json_string_value(word);
+
+        if (tally_character_next(text, text + n, &code) != n) code = TALLY_CHARACTERS;
+    } else if (!json_is_integer(word) || byte < 0 || byte > 255) {
+        code = TALLY_CHARACTERS;
+    }
+    if (code >= TALLY_CHARACTERS || t->number[code])
+        return TALLY_FAIL(FORMAT, "schema: token %zu is no character of its own",
+                          t->count);
+    return add_character(t, code);
+}
+
+static tally_status read_word(tally_tokens *t, const json_t *word)
+{
+    size_t n = json_string_length(word);
+    char *bytes = n ? malloc(n) : NULL;
+
+    if (n == 0) return TALLY_FAIL(FORMAT, "schema: token %zu is no text", t->count);
+    if (!bytes) return TALLY_FAIL(MEMORY, "no memory for a token");
+    n = tally_alphabet_read(json_string_value(word), n, bytes);
+    if (n == 1) t->bpe.byte[(unsigned char)*bytes] = (uint32_t)t->count;
+    tally_status status = tally_tokens_add(t, bytes, n);
+    free(bytes);
+    return status;
+}
+
+static bool has_all_bytes(const tally_tokens *t)
+{
+    for (size_t i = 0; i < 256; i++) {
+        tally_passage text = tally_token_text(t, t->bpe.byte[i]);
+
+        if (text.n != 1 || (unsigned char)*text.at != i) return false;
+    }
+    return true;
+}
+
+/* Whether joined is what stands there when right follows left. */
+static bool is_joined(const tally_tokens *t, const json_int_t of[3])
+{
+    for (int i = 0; i < 3; i++)
+        if (of[i] < 0 || of[i] >= (json_int_t)t->count) return false;
+    tally_passage left = tally_token_text(t, (uint32_t)of[0]),
+                  right = tally_token_text(t, (uint32_t)of[1]),
+                  both = tally_token_text(t, (uint32_t)of[2]);
+
+    return both.n == left.n + right.n && memcmp(both.at, left.at, left.n) == 0 &&
+           memcmp(both.at + left.n, right.at, right.n) == 0;
+}
+
+static tally_status read_pairs(tally_tokens *t, const json_t *pairs)
+{
+    if (t->count == 0 || !has_all_bytes(t))
+        return TALLY_FAIL(FORMAT, "schema: a byte has no token of its own");
+    for (size_t i = 0; i < json_array_size(pairs); i += 3) {
+        json_int_t of[3];
+
+        for (size_t k = 0; k < 3; k++) {
+            const json_t *number = json_array_get(pairs, i + k);
+
+            of[k] = json_is_integer(number) ? json_integer_value(number) : -1;
+        }
+        if (!is_joined(t, of))
+            return TALLY_FAIL(FORMAT, "schema: pair %zu does not become its token",
+                              i / 3);
+        TALLY_TRY(
+            tally_bpe_add(&t->bpe, (uint32_t)of[0], (uint32_t)of[1], (uint32_t)of[2]));
+    }
+    return TALLY_OK;
+}
+
+static tally_status read_kind(tally_tokens *t, const char *name)
+{
+    for (size_t i = 0; name && i < sizeof kinds / sizeof *kinds; i++) {
+        if (strcmp(name, kinds[i]) != 0) continue;
+        t->kind = (tally_token_kind)i;
+        return TALLY_OK;
+    }
+    return TALLY_FAIL(FORMAT, "schema: this is none of a text");
+}
+
+static tally_status read(tally_tokens *t, const json_t *json)
+{
+    const json_t *words = json_object_get(json, "vocabulary");
+
+    TALLY_TRY(read_kind(t, json_string_value(json_object_get(json, "tokens"))));
+    if (t->kind == TALLY_BY_BYTES) return add_bytes(t);
+    if (t->kind == TALLY_BY_CHARACTERS) TALLY_TRY(open_numbers(t));
+    for (size_t i = 0; i < json_array_size(words); i++) {
+        const json_t *word = json_array_get(words, i);
+
+        TALLY_TRY(t->kind == TALLY_BY_PAIRS ? read_word(t, word)
+                                            : read_character(t, word));
+    }
+    if (t->count == 0) return TALLY_FAIL(FORMAT, "schema: there is no token");
+    if (t->kind == TALLY_BY_CHARACTERS) return TALLY_OK;
+    return read_pairs(t, json_object_get(json, "pairs"));
+}
+
+tally_status tally_tokens_parse(tally_tokens *t, const char *text)
+{
+    json_t *json = json_loads(text, 0, NULL);
+
+    *t = (tally_tokens){0};
+    tally_status status = read(t, json);
+    json_decref(json);
+    return status;
+}
+
+void tally_tokens_close(tally_tokens *t)
+{
+    free(t->text);
+    free(t->end);
+    free(t->number);
+    tally_bpe_close(&t->bpe);
+    *t = (tally_tokens){0};
+}

@@ -1,0 +1,412 @@
+/* conv.c — convolutions, and their derivatives, as direct sums.
+ *
+ *     y[i] = sum over k of w[k] x[i + k],  dw[k] = sum over i of dy[i] x[i + k]
+ *     dx[j] = sum over k of w[k] dy[j - k]
+ *
+ * The sums are those of kernels/conv/direct.h, of one picture at a time, which stays in the
+ * cache.  What a window sees beyond a picture is there: the picture is copied into a frame
+ * of zeros, unless no window looks out.  Weights are copied once a call, into the panels
+ * that direct.h wants.
+ *
+ * Windows of 3 x 3 over many channels take fewer products: kernels/conv/winograd.c.
+ *
+ * Threads take pictures each, and their dW are added in order. */
+
+#include "kernels/conv/conv.h"
+
+#include "kernels/conv/conv_view.h"
+#include "kernels/conv/winograd.h"
+#include "kernels/gemm/bf16.h"
+#include "kernels/gemm/gemm.h"
+#include "kernels/machine/isa.h"
+#include "kernels/machine/team.h"
+
+#include <string.h>
+
+enum {
+    LINE = 16,              /* values of a cache line, at most */
+    VIEWS = 4,              /* of dy at a time: all that a stride of 2 has */
+    WORTH_SHARING = 1 << 20 /* products: a thread takes a few microseconds to wake */
+};
+
+static const tally_direct_table *const tables[] = TALLY_EACH_ISA(&tally_direct_loops);
+static const tally_direct_table *const halves[] = TALLY_EACH_ISA(&tally_direct_halves);
+static const tally_winograd_table *const winograds[] =
+    TALLY_EACH_ISA(&tally_winograd_loops);
+
+static const tally_winograd_table *winograd(void)
+{
+    return winograds[tally_isa_best()];
+}
+
+size_t tally_conv_fan_in(const tally_conv *c)
+{
+    return c->x.channels / c->groups * c->x.size[0] * c->x.size[1];
+}
+
+/* Values of one picture. */
+static size_t count_in(const tally_conv *c)
+{
+    return c->x.in[0] * c->x.in[1] * c->x.channels;
+}
+
+static size_t count_out(const tally_conv *c)
+{
+    return tally_sliding_out(&c->x, 0) * tally_sliding_out(&c->x, 1) * c->out;
+}
+
+static size_t count_weights(const tally_conv *c)
+{
+    return c->out * tally_conv_fan_in(c);
+}
+
+/* ---- scratch ---- */
+
+/* Of one thread: a framed picture, and the same in words; panels, the bias in panels, slopes
+ * to be added, and a rounded picture of dy. */
+typedef struct scratch {
+    tally_real *picture, *words, *panels, *bias, *slopes, *dy;
+    tally_conv_form form;
+} scratch;
+
+static size_t most(size_t a, size_t b)
+{
+    return a > b ? a : b;
+}
+
+static size_t round_up(size_t n, size_t to)
+{
+    return (n + to - 1) / to * to;
+}
+
+/* Returns the values of a thread's scratch.  The panels of dx have no more weights than
+ * all taps have, whose outputs are channels. */
+static size_t share_room(const tally_conv *c, tally_real *room, scratch *s)
+{
+    tally_conv_view x = tally_conv_view_x(c);
+    tally_conv_view dy = tally_conv_view_dy(c, (size_t[]){0, 0});
+    size_t picture =
+        round_up(most(tally_conv_framed(&x), tally_conv_framed(&dy)), LINE);
+    size_t outs = c->out / c->groups, channels = c->x.channels / c->groups;
+    size_t panels =
+        most(tally_conv_panels(&x, c->groups),
+             c->out * c->x.size[0] * c->x.size[1] * round_up(channels, TALLY_PANEL));
+    /* Places that are abreast see up to a panel's worth of columns more. */
+    if (outs <= TALLY_PANEL / 2 || channels <= TALLY_PANEL / 2)
+        panels += c->x.size[0] * most(x.loops.x[1], c->out) * TALLY_PANEL * TALLY_PANEL;
+    panels = most(panels, winograd()->room(c));
+    size_t bias = c->groups * round_up(outs, TALLY_PANEL);
+    size_t slopes = round_up(count_weights(c) + c->out, LINE);
+
+    if (s) {
+        s->picture = room;
+        s->words = s->picture + picture;
+        s->panels = s->words + picture;
+        s->bias = s->panels + panels;
+        s->slopes = s->bias + bias;
+        s->dy = s->slopes + slopes;
+    }
+    return 2 * picture + panels + bias + slopes + round_up(count_out(c), LINE);
+}
+
+size_t tally_conv_room(const tally_conv *c)
+{
+    return tally_gemm_thread_count() * share_room(c, NULL, NULL);
+}
+
+/* ---- one picture after the other, on one thread ---- */
+
+static const tally_direct_table *loops(void)
+{
+    return tables[tally_isa_best()];
+}
+
+static bool multiplies_pairs(void)
+{
+#ifdef TALLY_BF16_LOOPS
+    return __builtin_cpu_supports("avx512bf16");
+#else
+    return false;
+#endif
+}
+
+tally_conv_form tally_conv_halves(void)
+{
+    return multiplies_pairs() ? TALLY_CONV_PAIRED : TALLY_CONV_ROUNDED;
+}
+
+static const tally_direct_table *loops_of(tally_conv_form form)
+{
+    if (form != TALLY_CONV_PAIRED) return loops();
+#ifdef TALLY_BF16_LOOPS
+    if (multiplies_pairs()) return &tally_direct_halves_bf16;
+#endif
+    return halves[tally_isa_best()];
+}
+
+static void choose_form(const tally_conv *c, tally_conv_form form, tally_conv_view *v)
+{
+    if (form == TALLY_CONV_PAIRED && tally_conv_pair(c, v)) return;
+    v->form = form == TALLY_CONV_PLAIN ? form : TALLY_CONV_ROUNDED;
+    tally_conv_join(c, loops()->lanes, v);
+}
+
+/* Of `count` pictures of n values, the one after picture i. */
+static tally_ahead after(const tally_real *pictures, size_t n, size_t i, size_t count)
+{
+    return (tally_ahead){pictures, (i + 1) * n, i + 1 < count ? (i + 2) * n : 0};
+}
+
+/* One group of one picture, without the lines that are zeros. */
+static void see(const tally_conv_view *v, tally_ahead ahead[2], const tally_real *x,
+                const tally_real *w, const tally_real *bias, tally_real *y)
+{
+    tally_direct d = v->loops;
+
+    d.ahead = ahead;
+    for (size_t i = 0; i < v->loops.places[0]; i += d.places[0]) {
+        tally_span runs;
+
+        d.places[0] = tally_conv_alike(v, i, &runs);
+        d.runs[0] = runs.count;
+        loops_of(v->form)->convolve(&d, x + i * d.x[0] + runs.first * d.run[0],
+                                    w + runs.first * d.runs[1] * d.length * TALLY_PANEL,
+                                    bias, y + i * d.y[0]);
+    }
+}
+
+/* One picture, which x is the frame of.  w, and bias unless it is NULL: in panels. */
+static void convolve(const tally_conv *c, const tally_conv_view *v,
+                     tally_ahead ahead[2], const tally_real *x, const tally_real *w,
+                     const tally_real *bias, tally_real *y)
+{
+    size_t outs = v->loops.outs, panels = tally_conv_panels(v, 1);
+
+    for (size_t g = 0; g < c->groups; g++)
+        see(v, ahead, x + v->x + g * v->reads, w + g * panels,
+            bias ? bias + g * round_up(outs, TALLY_PANEL) : NULL, y + v->y + g * outs);
+}
+
+static void find_y(const tally_conv *c, size_t count, const scratch *s,
+                   const tally_real *x, const tally_real *w, const tally_real *bias,
+                   tally_real *y)
+{
+    tally_conv_view v = tally_conv_view_x(c);
+    size_t outs = v.loops.outs, panels = round_up(outs, TALLY_PANEL);
+
+    choose_form(c, s->form, &v);
+    tally_conv_open_frame(&v, s->picture);
+    memset(s->bias, 0, c->groups * panels * sizeof *s->bias);
+    for (size_t o = 0; o < c->out && bias; o++)
+        for (size_t i = 0; i < v.abreast; i++)
+            s->bias[o / outs * panels + i * outs + o % outs] = bias[o];
+    tally_conv_pack(c, &v, w, s->panels);
+    for (size_t i = 0, in = count_in(c), out = count_out(c); i < count; i++) {
+        tally_ahead ahead[] = {after(x, in, i, count), after(y, out, i, count)};
+
+        convolve(c, &v, ahead, tally_conv_show(&v, x + i * in, s->picture), s->panels,
+                 bias ? s->bias : NULL, y + i * out);
+    }
+}
+
+/* Pixels that are a stride apart have one view of dy.  Some views at a time, from number
+ * `first` on, so that a picture is read and written once for all; returns how many. */
+static size_t view_dy(const tally_conv *c, tally_conv_form form, size_t first,
+                      tally_conv_view v[VIEWS])
+{
+    size_t kinds[2], n = 0;
+
+    for (int i = 0; i < 2; i++)
+        kinds[i] = c->x.stride[i] < c->x.in[i] ? c->x.stride[i] : c->x.in[i];
+    for (size_t k = first; k < kinds[0] * kinds[1] && n < VIEWS; k++, n++) {
+        v[n] = tally_conv_view_dy(c, (size_t[]){k / kinds[1], k % kinds[1]});
+        choose_form(c, form, &v[n]);
+    }
+    return n;
+}
+
+static void find_dx(const tally_conv *c, size_t count, const scratch *s,
+                    const tally_real *w, const tally_real *dy, tally_real *dx)
+{
+    const size_t in = count_in(c), out = count_out(c);
+    tally_real *panels[VIEWS + 1] = {s->panels};
+    tally_conv_view v[VIEWS];
+
+    for (size_t first = 0, n; (n = view_dy(c, s->form, first, v)) > 0; first += n) {
+        tally_conv_open_frame(v, s->picture);
+        for (size_t k = 0; k < n; k++) {
+            tally_conv_pack(c, &v[k], w, panels[k]);
+            panels[k + 1] = panels[k] + tally_conv_panels(&v[k], c->groups);
+        }
+        for (size_t i = 0; i < count; i++) {
+            const tally_real *seen = tally_conv_show(v, dy + i * out, s->picture);
+            tally_ahead ahead[] = {after(dy, out, i, count), after(dx, in, i, count)};
+
+            for (size_t k = 0; k < n; k++)
+                convolve(c, &v[k], ahead, seen, panels[k], NULL, dx + i * in);
+        }
+    }
+}
+
+/* The slopes of one picture: x in its frame, and dy. */
+static void weigh(const tally_conv *c, const tally_conv_view *v, tally_conv_form form,
+                  const tally_real *x, const tally_real *dy, tally_real *dw)
+{
+    size_t panels = tally_conv_panels(v, 1);
+
+    for (size_t g = 0; g < c->groups; g++)
+        loops_of(form)->weigh(&v->loops, x + g * v->reads, dy + g * v->loops.outs,
+                              dw + g * panels);
+}
+
+/* The same of two places at a time: each value of x has a word with that which the next
+ * place sees there, and dy one for each two places of a line. */
+static void weigh_pairs(const tally_conv *c, const tally_conv_view *v, const scratch *s,
+                        const tally_real *x)
+{
+    const tally_direct_table *l = loops_of(TALLY_CONV_PAIRED);
+    tally_conv_view w = *v;
+    size_t line = v->loops.places[1] * c->out, pair = 2 * c->out;
+    tally_real *to = s->dy;
+
+    for (size_t i = 0; i < v->loops.places[0]; i++)
+        for (size_t j = 0; j < line; j += pair, to += c->out)
+            l->pair(s->dy + i * line + j, line - j < pair ? c->out : pair, c->out, to);
+    l->pair(x, tally_conv_framed(v), v->loops.x[1], s->words);
+    w.loops.places[1] = (v->loops.places[1] + 1) / 2;
+    w.loops.x[1] *= 2;
+    w.loops.y[0] = w.loops.places[1] * c->out;
+    weigh(c, &w, TALLY_CONV_PAIRED, s->words, s->dy, s->panels);
+}
+
+static void find_dw(const tally_conv *c, size_t count, const scratch *s,
+                    const tally_real *x, const tally_real *dy, tally_real *dw)
+{
+    tally_conv_view v = tally_conv_view_x(c);
+    bool paired = s->form == TALLY_CONV_PAIRED && sizeof(tally_real) == sizeof(float);
+    tally_ahead ahead[2];
+
+    v.loops.ahead = ahead;
+    if (s->form != TALLY_CONV_PLAIN) v.form = TALLY_CONV_ROUNDED;
+    if (!paired) tally_conv_join(c, loops()->lanes, &v);
+    tally_conv_open_frame(&v, s->picture);
+    memset(s->panels, 0, tally_conv_panels(&v, c->groups) * sizeof *s->panels);
+    for (size_t i = 0; i < count; i++) {
+        const tally_real *seen = tally_conv_show(&v, x + i * count_in(c), s->picture);
+        const tally_real *due = dy + i * count_out(c);
+
+        ahead[0] = after(x, count_in(c), i, count);
+        ahead[1] = after(dy, count_out(c), i, count);
+        if (v.form == TALLY_CONV_ROUNDED)
+            due = tally_bf16_rounded(due, count_out(c), s->dy);
+        if (paired)
+            weigh_pairs(c, &v, s, seen);
+        else
+            weigh(c, &v, v.form, seen, due, s->panels);
+    }
+    tally_conv_unpack(c, &v, s->panels, dw);
+}
+
+static void find_dbias(const tally_conv *c, size_t count, const tally_real *dy,
+                       tally_real *dbias)
+{
+    tally_conv_view v = tally_conv_view_x(c);
+
+    v.loops.outs = c->out; /* of all groups */
+    memset(dbias, 0, c->out * sizeof *dbias);
+    for (size_t i = 0; i < count; i++)
+        loops()->sum(&v.loops, dy + i * count_out(c), dbias);
+}
+
+/* ---- by all threads ---- */
+
+/* Arrays that the part at hand has nothing to do with are NULL. */
+typedef struct job {
+    const tally_conv *c;
+    tally_conv_batch all;
+    const tally_real *x, *w, *bias, *dy;
+    tally_real *y, *dx, *dw, *dbias;
+    size_t parts;
+} job;
+
+static scratch scratch_of(const job *j, size_t p)
+{
+    scratch s;
+    size_t each = share_room(j->c, NULL, NULL);
+
+    share_room(j->c, j->all.room + p * each, &s);
+    s.form = j->all.form;
+    return s;
+}
+
+/* The first part leaves its slopes in their place, the others in their scratch. */
+static void do_part(void *context, size_t p)
+{
+    const job *j = context;
+    const tally_conv *c = j->c;
+    size_t first = j->all.count * p / j->parts;
+    size_t count = j->all.count * (p + 1) / j->parts - first;
+    size_t in = first * count_in(c), out = first * count_out(c);
+    scratch s = scratch_of(j, p);
+    tally_real *dw = p > 0 ? s.slopes : j->dw;
+
+    if (s.form == TALLY_CONV_PLAIN && winograd()->room(c) > 0) {
+        tally_conv_batch b = {count, s.panels, s.form};
+
+        if (j->y) winograd()->forward(c, b, j->x + in, j->w, j->bias, j->y + out);
+        if (j->dx) winograd()->data(c, b, j->w, j->dy + out, j->dx + in);
+        if (j->dw) winograd()->weights(c, b, j->x + in, j->dy + out, dw);
+    } else {
+        if (j->y) find_y(c, count, &s, j->x + in, j->w, j->bias, j->y + out);
+        if (j->dx) find_dx(c, count, &s, j->w, j->dy + out, j->dx + in);
+        if (j->dw) find_dw(c, count, &s, j->x + in, j->dy + out, dw);
+    }
+    if (j->dbias)
+        find_dbias(c, count, j->dy + out,
+                   p > 0 ? s.slopes + count_weights(c) : j->dbias);
+}
+
+static void share_out(job *j)
+{
+    double terms = (double)j->all.count * (double)count_out(j->c) *
+                   (double)tally_conv_fan_in(j->c);
+    size_t threads = terms < WORTH_SHARING ? 1 : tally_gemm_thread_count();
+
+    j->parts = threads < j->all.count ? threads : 1;
+    if (j->parts > 1)
+        tally_team_share(j->parts, do_part, j);
+    else
+        do_part(j, 0);
+}
+
+void tally_conv_forward(const tally_conv *c, tally_conv_batch b, const tally_real *x,
+                        const tally_real *w, const tally_real *bias, tally_real *y)
+{
+    share_out(&(job){.c = c, .all = b, .x = x, .w = w, .bias = bias, .y = y});
+}
+
+void tally_conv_data(const tally_conv *c, tally_conv_batch b, const tally_real *w,
+                     const tally_real *dy, tally_real *dx)
+{
+    share_out(&(job){.c = c, .all = b, .w = w, .dy = dy, .dx = dx});
+}
+
+static void add(const tally_real *restrict v, size_t n, tally_real *restrict sum)
+{
+    for (size_t i = 0; i < n; i++)
+        sum[i] += v[i];
+}
+
+void tally_conv_weights(const tally_conv *c, tally_conv_batch b, const tally_real *x,
+                        const tally_real *dy, tally_real *dw, tally_real *dbias)
+{
+    job j = {.c = c, .all = b, .x = x, .dy = dy, .dw = dw, .dbias = dbias};
+
+    share_out(&j);
+    for (size_t p = 1; p < j.parts; p++) {
+        scratch s = scratch_of(&j, p);
+
+        if (dw) add(s.slopes, count_weights(c), dw);
+        if (dbias) add(s.slopes + count_weights(c), c->out, dbias);
+    }
+}

@@ -1,0 +1,307 @@
+/* conv_view.c — who sees what in a convolution.
+ *
+ *     y[i] = sum over k of w[k] x[i stride + k dilation - pad]
+ *     dx[j] = sum over k of w[k] dy[(j + pad - k dilation) / stride]  where that is whole
+ *
+ * Dumoulin and Visin, A guide to convolution arithmetic for deep learning, 2016,
+ * arXiv:1603.07285.  Pixels that are a multiple of the stride apart see dy through the
+ * same taps, so that dx is one convolution of dy for each of the first pixels. */
+
+#include "kernels/conv/conv_view.h"
+
+#include "kernels/gemm/bf16.h"
+#include "kernels/machine/isa.h"
+
+#include <string.h>
+
+static const tally_bf16_loops *const tables[] = TALLY_EACH_ISA(&tally_bf16_table);
+
+static const tally_bf16_loops *loops(void)
+{
+    return tables[tally_isa_best()];
+}
+
+/* ---- along one axis ---- */
+
+static void see_x(const tally_conv *c, int i, tally_conv_view *v)
+{
+    const tally_sliding *s = &c->x;
+
+    v->in[i] = s->in[i];
+    v->at[i] = s->pad[i];
+    v->frame[i] = s->in[i] + 2 * s->pad[i];
+    v->taps[i] = (tally_conv_taps){s->size[i], 0, 1};
+    v->loops.places[i] = tally_sliding_out(s, i);
+    v->loops.x[i] = s->stride[i];
+    v->loops.y[i] = 1;
+    v->loops.run[i] = s->dilation[i];
+}
+
+/* Pixel j sees dy at (j + pad) / stride at the latest, and through the last tap so many
+ * earlier. */
+static void frame_dy(const tally_sliding *s, int i, tally_conv_view *v)
+{
+    size_t back = (s->size[i] - 1) * s->dilation[i] / s->stride[i];
+    size_t least = s->pad[i] / s->stride[i];
+    size_t end = (s->in[i] - 1 + s->pad[i]) / s->stride[i] + 1;
+
+    v->in[i] = tally_sliding_out(s, i);
+    v->at[i] = back > least ? back - least : 0;
+    v->frame[i] = v->at[i] + (end > v->in[i] ? end : v->in[i]);
+}
+
+/* The taps k for which j + pad - k dilation is a multiple of the stride, the last first:
+ * it sees the first line.  Returns what that is for pixel `first`. */
+static size_t see_dy(const tally_conv *c, int i, size_t first, tally_conv_view *v)
+{
+    size_t stride = c->x.stride[i], dilation = c->x.dilation[i], size = c->x.size[i];
+    size_t place = first + c->x.pad[i], tap = 0, next = 1;
+
+    frame_dy(&c->x, i, v);
+    v->loops.places[i] = (c->x.in[i] - first + stride - 1) / stride;
+    v->loops.x[i] = 1;
+    v->loops.y[i] = stride;
+    while (tap < size && tap * dilation % stride != place % stride)
+        tap++;
+    if (tap == size) return 0; /* it sees nothing */
+    while (next * dilation % stride != 0)
+        next++;
+    size_t count = (size - tap + next - 1) / next, last = tap + (count - 1) * next;
+
+    v->taps[i] = (tally_conv_taps){count, last, -next};
+    v->loops.run[i] = next * dilation / stride;
+    return v->at[i] + place / stride - last * dilation / stride;
+}
+
+/* ---- both ---- */
+
+/* From lines and columns to values: of `channels` each in the frame, of `outs` in what is
+ * written, whose lines have `width` places. */
+static void count_values(const tally_conv *c, size_t outs, size_t width,
+                         tally_conv_view *v)
+{
+    tally_direct *d = &v->loops;
+    size_t line = v->frame[1] * v->channels;
+    bool joined = c->groups == 1 && d->run[1] == 1; /* neighbours are one run */
+
+    v->reads = v->channels / c->groups;
+    d->length = joined ? v->taps[1].count * v->reads : v->reads;
+    d->runs[0] = v->taps[0].count;
+    d->runs[1] = joined ? 1 : v->taps[1].count;
+    d->outs = outs / c->groups;
+    d->panel = d->runs[0] * d->runs[1] * d->length * TALLY_PANEL;
+    v->abreast = 1;
+    v->move = d->x[0];
+    v->reach = d->run[0];
+    d->x[0] *= line;
+    d->run[0] *= line;
+    d->x[1] *= v->channels;
+    d->run[1] *= v->channels;
+    d->y[0] *= width * outs;
+    d->y[1] *= outs;
+}
+
+tally_conv_view tally_conv_view_x(const tally_conv *c)
+{
+    tally_conv_view v = {.channels = c->x.channels};
+
+    for (int i = 0; i < 2; i++)
+        see_x(c, i, &v);
+    count_values(c, c->out, v.loops.places[1], &v);
+    v.read = c->x.size[0] * c->x.size[1];
+    v.write = tally_conv_fan_in(c);
+    return v;
+}
+
+tally_conv_view tally_conv_view_dy(const tally_conv *c, const size_t first[2])
+{
+    tally_conv_view v = {.channels = c->out};
+    size_t start[2];
+
+    for (int i = 0; i < 2; i++)
+        start[i] = see_dy(c, i, first[i], &v);
+    v.top = start[0];
+    v.x = (start[0] * v.frame[1] + start[1]) * v.channels;
+    v.y = (first[0] * c->x.in[1] + first[1]) * c->x.channels;
+    count_values(c, c->x.channels, c->x.in[1], &v);
+    v.read = tally_conv_fan_in(c);
+    v.write = c->x.size[0] * c->x.size[1];
+    return v;
+}
+
+size_t tally_conv_alike(const tally_conv_view *v, size_t line, tally_span *runs)
+{
+    size_t all = v->loops.runs[0], top = v->top + line * v->move;
+    size_t begin = v->at[0], end = begin + v->in[0];
+
+    *runs = (tally_span){0, all};
+    if (all == 0) return v->loops.places[0] - line;
+    size_t last = top + (all - 1) * v->reach;
+
+    if (top >= begin && last < end) { /* and so do those down to the last line */
+        size_t more = (end - 1 - last) / v->move, left = v->loops.places[0] - line;
+
+        return more + 1 < left ? more + 1 : left;
+    }
+    if (top < begin) runs->first = (begin - top + v->reach - 1) / v->reach;
+    size_t past = top < end ? (end - top + v->reach - 1) / v->reach : 0;
+
+    if (past > all) past = all;
+    runs->count = past > runs->first ? past - runs->first : 0;
+    return 1;
+}
+
+/* ---- pictures ---- */
+
+bool tally_conv_pair(const tally_conv *c, tally_conv_view *v)
+{
+    tally_direct *d = &v->loops;
+
+    if (c->groups > 1 || v->channels % 2 > 0 || sizeof(tally_real) > sizeof(float))
+        return false;
+    v->form = TALLY_CONV_PAIRED;
+    v->x /= 2;
+    d->length /= 2;
+    d->panel /= 2;
+    for (int i = 0; i < 2; i++) {
+        d->x[i] /= 2;
+        d->run[i] /= 2;
+    }
+    return true;
+}
+
+void tally_conv_join(const tally_conv *c, size_t lanes, tally_conv_view *v)
+{
+    tally_direct *d = &v->loops;
+    size_t n = lanes / d->outs;
+
+    if (c->groups > 1 || d->runs[1] != 1 || d->y[1] != d->outs || d->x[1] >= d->length)
+        return;
+    while (n > 1 && d->places[1] % n > 0)
+        n--;
+    if (n < 2) return;
+    v->abreast = n;
+    d->length += (n - 1) * d->x[1];
+    d->panel = d->runs[0] * d->length * TALLY_PANEL;
+    d->places[1] /= n;
+    d->x[1] *= n;
+    d->y[1] *= n;
+    d->outs *= n;
+}
+
+size_t tally_conv_framed(const tally_conv_view *v)
+{
+    return v->frame[0] * v->frame[1] * v->channels;
+}
+
+static bool has_frame(const tally_conv_view *v)
+{
+    return v->form != TALLY_CONV_PLAIN || v->frame[0] != v->in[0] ||
+           v->frame[1] != v->in[1];
+}
+
+void tally_conv_open_frame(const tally_conv_view *v, tally_real *frame)
+{
+    if (has_frame(v)) memset(frame, 0, tally_conv_framed(v) * sizeof *frame);
+}
+
+const tally_real *tally_conv_show(const tally_conv_view *v, const tally_real *x,
+                                  tally_real *frame)
+{
+    size_t line = v->in[1] * v->channels;
+    void *all = frame;
+
+    if (!has_frame(v)) return x;
+    for (size_t i = 0; i < v->in[0]; i++) {
+        size_t to = ((v->at[0] + i) * v->frame[1] + v->at[1]) * v->channels;
+
+        if (v->form == TALLY_CONV_PLAIN)
+            memcpy(frame + to, x + i * line, line * sizeof *x);
+        else if (v->form == TALLY_CONV_ROUNDED)
+            tally_bf16_rounded(x + i * line, line, frame + to);
+        else
+            loops()->halve(x + i * line, line, (uint16_t *)all + to);
+    }
+    return frame;
+}
+
+/* ---- weights ---- */
+
+size_t tally_conv_panels(const tally_conv_view *v, size_t groups)
+{
+    return groups * ((v->loops.outs + TALLY_PANEL - 1) / TALLY_PANEL) * v->loops.panel;
+}
+
+/* copy(from, to, weight, place) for each weight and its place in the panels, for one of the
+ * places that are abreast. */
+static inline void each_weight(const tally_conv *c, const tally_conv_view *v,
+                               size_t which, const tally_real *from, tally_real *to,
+                               void (*copy)(const tally_real *from, tally_real *to,
+                                            size_t weight, size_t place))
+{
+    const tally_conv_taps *down = &v->taps[0], *across = &v->taps[1];
+    size_t groups = c->groups, outs = v->loops.outs / v->abreast;
+    size_t apart = v->loops.x[1] / v->abreast * TALLY_PANEL,
+           place = which * (apart + outs);
+    size_t group = c->out / groups * tally_conv_fan_in(c);
+
+    for (size_t g = 0; g < groups; g++)
+        for (size_t o = 0; o < outs; o += TALLY_PANEL)
+            for (size_t i = 0; i < down->count * across->count; i++) {
+                size_t line = down->first + i / across->count * down->next;
+                size_t column = across->first + i % across->count * across->next;
+                size_t tap = g * group + line * c->x.size[1] + column;
+
+                for (size_t r = 0; r < v->reads; r++, place += TALLY_PANEL)
+                    for (size_t k = o; k < outs && k < o + TALLY_PANEL; k++)
+                        copy(from, to, tap + r * v->read + k * v->write, place + k - o);
+                if ((i + 1) % across->count == 0) place += (v->abreast - 1) * apart;
+            }
+}
+
+static inline void put_in(const tally_real *w, tally_real *panels, size_t weight,
+                          size_t place)
+{
+    panels[place] = w[weight];
+}
+
+static inline void take_out(const tally_real *panels, tally_real *w, size_t weight,
+                            size_t place)
+{
+    w[weight] += panels[place];
+}
+
+/* Lines of a panel in pairs, each over the first of the two. */
+static void join_pairs(tally_real *panels, size_t values)
+{
+    for (size_t i = 0; i < values / 2; i++) {
+        size_t from = i / TALLY_PANEL * 2 * TALLY_PANEL + i % TALLY_PANEL;
+        uint32_t lower, upper;
+
+        memcpy(&lower, panels + from, sizeof lower);
+        memcpy(&upper, panels + from + TALLY_PANEL, sizeof upper);
+        upper = (upper & 0xffff0000) | lower >> 16;
+        memcpy(panels + i, &upper, sizeof upper);
+    }
+}
+
+void tally_conv_pack(const tally_conv *c, const tally_conv_view *v, const tally_real *w,
+                     tally_real *panels)
+{
+    bool paired = v->form == TALLY_CONV_PAIRED;
+    size_t values = tally_conv_panels(v, c->groups) * (paired ? 2 : 1);
+
+    memset(panels, 0, values * sizeof *panels);
+    for (size_t i = 0; i < v->abreast; i++)
+        each_weight(c, v, i, w, panels, put_in);
+    if (v->form != TALLY_CONV_PLAIN) tally_bf16_rounded(panels, values, panels);
+    if (paired) join_pairs(panels, values);
+}
+
+void tally_conv_unpack(const tally_conv *c, const tally_conv_view *v,
+                       const tally_real *panels, tally_real *w)
+{
+    memset(w, 0, c->out * tally_conv_fan_in(c) * sizeof *w);
+    for (size_t i = 0; i < v->abreast; i++)
+        each_weight(c, v, i, panels, w, take_out);
+}

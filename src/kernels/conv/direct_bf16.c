@@ -1,0 +1,25 @@
+/* direct_bf16.c — the loops of direct_loops.h on words of two numbers of half the width.
+ *
+ *     y[i][o] = bias[o] + sum over k of x[i][2k] w[2k][o] + x[i][2k + 1] w[2k + 1][o]
+ *
+ * Processors with AVX512_BF16 have one instruction for both products; others take a word
+ * apart first. */
+
+#define TALLY_HALVES
+
+#include "kernels/conv/direct_loops.h"
+
+static void pair(const tally_real *v, size_t n, size_t step, tally_real *to)
+{
+    for (size_t i = 0; i < n; i += TALLY_LANES) {
+        tally_lanes_mask a = (tally_lanes_mask)tally_lanes_load(v + i, n - i), b = {0};
+
+        if (i + step < n)
+            b = (tally_lanes_mask)tally_lanes_load(v + i + step, n - i - step);
+        a = (a >> 16 & 0xffff) | (b & -65536);
+        tally_lanes_store((tally_lanes)a, to + i, n - i);
+    }
+}
+
+const tally_direct_table tally_direct_halves = {
+    .convolve = convolve, .weigh = weigh, .pair = pair};

@@ -1,0 +1,457 @@
+/* direct_loops.h — the loops of direct.h: a few places, or a few weights, at a time.
+ *
+ * A register holds neighbouring outputs, and a tile of places, or weights, times a panel of
+ * outputs or two are as many sums as there are registers for.  One value of x goes into all
+ * outputs of a tile, so that each product has a register of its own, and no patch of
+ * x is ever copied: Georganas et al., Anatomy of High-Performance Deep Learning
+ * Convolutions on SIMD Architectures, 2018, arXiv:1808.05567, section II.
+ *
+ * direct.c has them for tally_real; with TALLY_HALVES, direct_halves.c has them for words of
+ * two numbers of half the width. */
+
+#ifndef TALLY_KERNELS_CONV_DIRECT_LOOPS_H
+#define TALLY_KERNELS_CONV_DIRECT_LOOPS_H
+
+#include "kernels/conv/direct.h"
+#include "kernels/vector/fma.h"
+
+enum {
+    WIDE = TALLY_PANEL / TALLY_LANES, /* registers of a panel */
+    /* AVX-512 has 32 registers, others 16.  With one panel each product wants a load. */
+    PANELS = WIDE == 1 ? 2 : 1,
+    WIDE_MOST = PANELS * WIDE,
+    OUTS_MOST = PANELS * TALLY_PANEL,
+    /* Places at a time; each wants a pointer that moves, of which there are 16. */
+    NARROW_TILE = 8, /* where outputs fill no more than a register */
+    TILE = WIDE == 1 ? NARROW_TILE : 12 / WIDE + (WIDE > 12),
+    NEIGHBOURS = 12, /* weights of one run, which share a pointer */
+    LINE_TILE = 14,  /* places of one line, likewise */
+    TILE_MOST = 14,
+    STRETCH = 8,          /* values of a run between two moves of the pointers */
+    FETCHED = 3,          /* lines of the cache, for each line of runs or of places */
+    NEAR_BYTES = 20 << 10 /* what stays in the first cache */
+};
+
+/* The sums that registers hold: of `count` places or weights, `wide` registers each, with
+ * `outs` outputs.  Loops are compiled once for each that is used. */
+typedef struct tile {
+    size_t count, wide, outs;
+    size_t
+        apart; /* values between what they see, by one pointer; 0: each has its own */
+} tile;
+
+#ifndef TALLY_HALVES
+#    define fuse multiply_add
+#elif defined(__AVX512BF16__)
+/* Both products of each word, and c. */
+INLINE tally_lanes fuse(tally_lanes a, tally_lanes b, tally_lanes c)
+{
+    return (tally_lanes)_mm512_dpbf16_ps((__m512)c, (__m512bh)a, (__m512bh)b);
+}
+#else
+INLINE tally_lanes lower(tally_lanes a)
+{
+    return (tally_lanes)((tally_lanes_mask)a << 16);
+}
+
+INLINE tally_lanes upper(tally_lanes a)
+{
+    return (tally_lanes)((tally_lanes_mask)a & -65536);
+}
+
+/* Both products of each word, and c. */
+INLINE tally_lanes fuse(tally_lanes a, tally_lanes b, tally_lanes c)
+{
+    return multiply_add(upper(a), upper(b), multiply_add(lower(a), lower(b), c));
+}
+#endif
+
+/* Register o of `outs` outputs.  With AVX-512 a mask costs less than asking for one. */
+#if defined(__AVX512F__) && !defined(TALLY_DOUBLE)
+INLINE __mmask16 mask_of(size_t outs)
+{
+    return (__mmask16)((1u << least(outs, TALLY_LANES)) - 1);
+}
+
+INLINE tally_lanes load_some(const tally_real *v, size_t o, size_t outs)
+{
+    return (tally_lanes)_mm512_maskz_loadu_ps(mask_of(outs), v + o * TALLY_LANES);
+}
+
+INLINE void store_some(tally_lanes l, tally_real *v, size_t o, size_t outs)
+{
+    _mm512_mask_storeu_ps(v + o * TALLY_LANES, mask_of(outs), (__m512)l);
+}
+#else
+INLINE tally_lanes load_some(const tally_real *v, size_t o, size_t outs)
+{
+    size_t first = o * TALLY_LANES;
+
+    return first < outs ? tally_lanes_load(v + first, outs - first) : (tally_lanes){0};
+}
+
+INLINE void store_some(tally_lanes l, tally_real *v, size_t o, size_t outs)
+{
+    size_t first = o * TALLY_LANES;
+
+    if (first < outs) tally_lanes_store(l, v + first, outs - first);
+}
+#endif
+
+/* The same pointer, in a register of its own: a compiler would give many one index, with
+ * which Intel's processors take a load and its product as two instructions. */
+INLINE const tally_real *pinned(const tally_real *p)
+{
+    __asm__("" : "+r"(p));
+    return p;
+}
+
+/* Where register o of a weight lies. */
+INLINE size_t in_panels(const tally_direct *d, size_t o)
+{
+    return o / WIDE * d->panel + o % WIDE * TALLY_LANES;
+}
+
+/* The values that each of a tile sees at k go into all outputs. */
+INLINE void add_products(tile s, const tally_real *const *seen, size_t k,
+                         const tally_lanes *by, tally_lanes sum[][WIDE_MOST])
+{
+    const tally_real *first = s.apart ? pinned(seen[0] + k) : NULL;
+
+    UNROLLED
+    for (size_t t = 0; t < s.count; t++) {
+        tally_lanes v = repeat(s.apart ? first[t * s.apart] : seen[t][k]);
+
+        for (size_t o = 0; o < s.wide; o++)
+            sum[t][o] = fuse(v, by[o], sum[t][o]);
+    }
+}
+
+/* ---- outputs ---- */
+
+INLINE void add_weight(const tally_direct *d, tile s, const tally_real *const *seen,
+                       size_t k, const tally_real *w, tally_lanes sum[][WIDE_MOST])
+{
+    tally_lanes by[WIDE_MOST];
+
+    for (size_t o = 0; o < s.wide; o++)
+        by[o] = load(w + in_panels(d, o));
+    add_products(s, seen, k, by, sum);
+}
+
+/* What the places see of one run, `at` values after their starts, from which `seen` is
+ * *moved values away. */
+INLINE void add_run(const tally_direct *d, tile s, const tally_real **seen,
+                    size_t *moved, size_t at, const tally_real *w,
+                    tally_lanes sum[][WIDE_MOST])
+{
+    size_t end = at + d->length;
+
+    /* Written out, a stretch takes more than 16 registers. */
+    for (; WIDE == 1 && !s.apart && at + STRETCH <= end; at += STRETCH) {
+        UNROLLED
+        for (size_t t = 0; t < s.count; t++)
+            seen[t] = pinned(seen[t] + (ptrdiff_t)(at - *moved));
+        *moved = at;
+        UNROLLED
+        for (size_t k = 0; k < STRETCH; k++, w += TALLY_PANEL)
+            add_weight(d, s, seen, k, w, sum);
+    }
+    for (; at < end; at++, w += TALLY_PANEL)
+        add_weight(d, s, seen, at - *moved, w, sum);
+}
+
+INLINE void sum_up(const tally_direct *d, tile s, const tally_real **seen,
+                   const tally_real *w, const tally_real *bias,
+                   tally_lanes sum[][WIDE_MOST])
+{
+    size_t moved = 0;
+
+    UNROLLED
+    for (size_t t = 0; t < s.count; t++)
+        for (size_t o = 0; o < s.wide; o++)
+            sum[t][o] = bias ? load(bias + o * TALLY_LANES) : (tally_lanes){0};
+    for (size_t i = 0; i < d->runs[0]; i++) {
+        if (d->length >= STRETCH) tally_ahead_fetch(d->ahead, FETCHED * s.wide);
+        for (size_t j = 0; j < d->runs[1]; j++, w += d->length * TALLY_PANEL)
+            add_run(d, s, seen, &moved, i * d->run[0] + j * d->run[1], w, sum);
+    }
+}
+
+/* Each place's sums go where `to` says.  Without masks a part of a register is stored from
+ * memory: from a copy, or the compiler would have the sums there all the while. */
+INLINE void store_tile(tile s, tally_lanes sum[][WIDE_MOST], tally_real *const *to)
+{
+    tally_lanes copy[TILE_MOST][WIDE_MOST];
+
+    UNROLLED
+    for (size_t t = 0; t < s.count; t++)
+        for (size_t o = 0; o < s.wide; o++)
+            copy[t][o] = sum[t][o];
+    if (WIDE > 1 && s.outs < s.wide * TALLY_LANES) __asm__("" : "+m"(copy));
+    UNROLLED
+    for (size_t t = 0; t < s.count; t++)
+        for (size_t o = 0; o < s.wide; o++)
+            store_some(copy[t][o], to[t], o, s.outs);
+}
+
+/* The next `count` places from *at on, which moves past them; behind the last it is taken
+ * again, and computed again. */
+INLINE void take_places(const tally_direct *d, size_t count, size_t at[2],
+                        const tally_real *x, tally_real *y, const tally_real **seen,
+                        tally_real **to)
+{
+    const tally_real *from = x + at[0] * d->x[0] + at[1] * d->x[1];
+    tally_real *place = y + at[0] * d->y[0] + at[1] * d->y[1];
+
+    if (at[1] + count <= d->places[1]) { /* all of one line */
+        for (size_t t = 0; t < count; t++) {
+            seen[t] = from + t * d->x[1];
+            to[t] = place + t * d->y[1];
+        }
+        at[1] += count;
+        if (at[1] == d->places[1]) at[0]++, at[1] = 0;
+        return;
+    }
+    for (size_t t = 0; t < count; t++) {
+        seen[t] = from;
+        to[t] = place;
+        if (++at[1] < d->places[1]) {
+            from += d->x[1];
+            place += d->y[1];
+        } else if (at[0] + 1 < d->places[0]) {
+            at[1] = 0;
+            at[0]++;
+            from = x + at[0] * d->x[0];
+            place = y + at[0] * d->y[0];
+        } else {
+            at[1]--;
+        }
+    }
+}
+
+/* The next places, for the panels at w. */
+INLINE void convolve_tile(const tally_direct *d, tile s, size_t at[2],
+                          const tally_real *x, const tally_real *w,
+                          const tally_real *bias, tally_real *y)
+{
+    const tally_real *seen[TILE_MOST];
+    tally_real *to[TILE_MOST];
+    tally_lanes sum[TILE_MOST][WIDE_MOST];
+
+    take_places(d, s.count, at, x, y, seen, to);
+    sum_up(d, s, seen, w, bias, sum);
+    store_tile(s, sum, to);
+}
+
+/* All places.  Some tiles are one short, so that the last is full: 49 are 7 times 7. */
+INLINE void convolve_places(const tally_direct *d, tile s, const tally_real *x,
+                            const tally_real *w, const tally_real *bias, tally_real *y)
+{
+    size_t places = d->places[0] * d->places[1], at[2] = {0, 0};
+    size_t tiles = (places + s.count - 1) / s.count, spare = tiles * s.count - places;
+
+    for (size_t i = 0; i < tiles; i++)
+        if (i < spare && s.count > 4)
+            convolve_tile(d, (tile){s.count - 1, s.wide, s.outs}, at, x, w, bias, y);
+        else
+            convolve_tile(d, s, at, x, w, bias, y);
+}
+
+/* All places, where a line has a tile at least; its last one reaches back. */
+INLINE void convolve_lines(const tally_direct *d, tile s, const tally_real *x,
+                           const tally_real *w, const tally_real *bias, tally_real *y)
+{
+    for (size_t i = 0; i < d->places[0]; i++)
+        for (size_t j = 0; j < d->places[1]; j += s.count) {
+            size_t first = least(j, d->places[1] - s.count), step = d->y[1];
+            const tally_real *seen = x + i * d->x[0] + first * s.apart;
+            tally_real *to[TILE_MOST];
+            tally_lanes sum[TILE_MOST][WIDE_MOST];
+
+            sum_up(d, s, &seen, w, bias, sum);
+            UNROLLED
+            for (size_t t = 0; t < s.count; t++)
+                to[t] = y + i * d->y[0] + (first + t) * step;
+            store_tile(s, sum, to);
+        }
+}
+
+/* One register of outputs.  Grey and coloured pixels make runs too short for a pointer of
+ * each place to pay. */
+static void convolve_narrow(const tally_direct *d, size_t outs, const tally_real *x,
+                            const tally_real *w, const tally_real *bias, tally_real *y)
+{
+    size_t apart = d->places[1] >= LINE_TILE ? d->x[1] : 0;
+
+    if (apart == 1)
+        convolve_lines(d, (tile){LINE_TILE, 1, outs, 1}, x, w, bias, y);
+    else if (apart == 2)
+        convolve_lines(d, (tile){LINE_TILE, 1, outs, 2}, x, w, bias, y);
+    else if (apart == 3)
+        convolve_lines(d, (tile){LINE_TILE, 1, outs, 3}, x, w, bias, y);
+    else
+        convolve_places(d, (tile){NARROW_TILE, 1, outs}, x, w, bias, y);
+}
+
+/* How many outputs, from `first` on, are taken together. */
+static size_t outs_from(const tally_direct *d, size_t first)
+{
+    size_t left = d->outs - first;
+
+    return left >= OUTS_MOST ? OUTS_MOST : least(left, TALLY_PANEL);
+}
+
+static void convolve(const tally_direct *d, const tally_real *x, const tally_real *w,
+                     const tally_real *bias, tally_real *y)
+{
+    for (size_t first = 0, outs; first < d->outs; first += outs) {
+        const tally_real *v = w + first / TALLY_PANEL * d->panel;
+        const tally_real *b = bias ? bias + first : NULL;
+
+        outs = outs_from(d, first);
+        if (outs == OUTS_MOST)
+            convolve_places(d, (tile){TILE, WIDE_MOST, OUTS_MOST}, x, v, b, y + first);
+        else if (WIDE == 1 || outs <= TALLY_LANES)
+            convolve_narrow(d, outs, x, v, b, y + first);
+        else
+            convolve_places(d, (tile){TILE, WIDE, outs}, x, v, b, y + first);
+    }
+}
+
+/* ---- slopes of weights ---- */
+
+/* Adds those of a tile of weights to dw, where the first lies; of the `fresh` ones alone. */
+INLINE void weigh_tile(const tally_direct *d, tile s, const tally_real *const *seen,
+                       const tally_real *dy, tally_span fresh, tally_real *dw)
+{
+    tally_lanes sum[TILE_MOST][WIDE_MOST];
+
+    UNROLLED
+    for (size_t t = 0; t < s.count; t++)
+        for (size_t o = 0; o < s.wide; o++)
+            sum[t][o] = (tally_lanes){0};
+    for (size_t i = 0; i < d->places[0]; i++) {
+        const tally_real *due = dy + i * d->y[0];
+        size_t start = i * d->x[0], end = start + d->places[1] * d->x[1];
+
+        if (d->length >= STRETCH) tally_ahead_fetch(d->ahead, FETCHED);
+        for (size_t j = start; j < end; j += d->x[1], due += d->y[1]) {
+            tally_lanes by[WIDE_MOST];
+
+            for (size_t o = 0; o < s.wide; o++)
+                by[o] = load_some(due, o, s.outs);
+            add_products(s, seen, j, by, sum);
+        }
+    }
+    UNROLLED
+    for (size_t t = 0; t < s.count; t++)
+        for (size_t o = 0; o < s.wide; o++) {
+            if (t < fresh.first || t >= fresh.first + fresh.count) continue;
+            tally_real *to = dw + t * TALLY_PANEL + in_panels(d, o);
+
+            store(load(to) + sum[t][o], to);
+        }
+}
+
+/* Tiles of neighbours in a run, which is no shorter; the last reaches back. */
+INLINE void weigh_runs(const tally_direct *d, tile s, const tally_real *x,
+                       const tally_real *dy, tally_real *dw)
+{
+    for (size_t r = 0; r < d->runs[0] * d->runs[1]; r++) {
+        const tally_real *run =
+            x + r / d->runs[1] * d->run[0] + r % d->runs[1] * d->run[1];
+
+        for (size_t k = 0; k < d->length; k += s.count) {
+            size_t first = least(k, d->length - s.count);
+            const tally_real *seen = run + first;
+
+            weigh_tile(d, s, &seen, dy, (tally_span){k - first, s.count},
+                       dw + (r * d->length + first) * TALLY_PANEL);
+        }
+    }
+}
+
+/* What the next `count` weights see of x, from *at on: a line of runs, a run and a value in
+ * it.  Behind the last it is taken again. */
+INLINE void take_weights(const tally_direct *d, size_t count, size_t at[3],
+                         const tally_real *x, const tally_real **seen)
+{
+    for (size_t t = 0; t < count; t++) {
+        seen[t] = x + at[0] * d->run[0] + at[1] * d->run[1] + at[2];
+        if (at[2] + 1 < d->length) {
+            at[2]++;
+        } else if (at[1] + 1 < d->runs[1]) {
+            at[2] = 0;
+            at[1]++;
+        } else if (at[0] + 1 < d->runs[0]) {
+            at[2] = at[1] = 0;
+            at[0]++;
+        }
+    }
+}
+
+/* Tiles of weights from any runs. */
+INLINE void weigh_across(const tally_direct *d, tile s, const tally_real *x,
+                         const tally_real *dy, tally_real *dw)
+{
+    size_t weights = d->runs[0] * d->runs[1] * d->length, at[3] = {0, 0, 0};
+
+    for (size_t first = 0; first < weights; first += s.count) {
+        const tally_real *seen[TILE_MOST];
+
+        take_weights(d, s.count, at, x, seen);
+        weigh_tile(d, s, seen, dy, (tally_span){0, weights - first},
+                   dw + first * TALLY_PANEL);
+    }
+}
+
+/* Unless more than a fifth of a run would be computed twice. */
+INLINE bool suits_neighbours(size_t length)
+{
+    size_t twice = (NEIGHBOURS - length % NEIGHBOURS) % NEIGHBOURS;
+
+    return length >= NEIGHBOURS && 5 * twice <= length;
+}
+
+INLINE void weigh_weights(const tally_direct *d, tile s, const tally_real *x,
+                          const tally_real *dy, tally_real *dw)
+{
+    if (WIDE == 1 && suits_neighbours(d->length))
+        weigh_runs(d, (tile){NEIGHBOURS, s.wide, s.outs, 1}, x, dy, dw);
+    else
+        weigh_across(d, s, x, dy, dw);
+}
+
+static void weigh_lines(const tally_direct *d, const tally_real *x,
+                        const tally_real *dy, tally_real *dw)
+{
+    for (size_t first = 0, outs; first < d->outs; first += outs) {
+        tally_real *to = dw + first / TALLY_PANEL * d->panel;
+
+        outs = outs_from(d, first);
+        if (outs == OUTS_MOST)
+            weigh_weights(d, (tile){TILE, WIDE_MOST, OUTS_MOST}, x, dy + first, to);
+        else if (WIDE == 1 || outs <= TALLY_LANES)
+            weigh_weights(d, (tile){NARROW_TILE, 1, outs}, x, dy + first, to);
+        else
+            weigh_weights(d, (tile){TILE, WIDE, outs}, x, dy + first, to);
+    }
+}
+
+/* Each tile reads all places: as many lines of them at a time as stay near. */
+static void weigh(const tally_direct *d, const tally_real *x, const tally_real *dy,
+                  tally_real *dw)
+{
+    size_t each = least(d->x[1], OUTS_MOST) + least(d->y[1], OUTS_MOST);
+    size_t parts = 1 + d->places[0] * d->places[1] * each * sizeof *x / NEAR_BYTES;
+    size_t lines = (d->places[0] + parts - 1) / parts;
+    tally_direct part = *d;
+
+    for (size_t i = 0; i < d->places[0]; i += lines) {
+        part.places[0] = least(lines, d->places[0] - i);
+        weigh_lines(&part, x + i * d->x[0], dy + i * d->y[0], dw);
+    }
+}
+
+#endif

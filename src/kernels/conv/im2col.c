@@ -1,0 +1,120 @@
+/* im2col.c — patches of pictures as rows of a matrix, and back.
+ *
+ *     p[place][k][c] = x[place stride + k dilation - pad][c]
+ *
+ * Chellapilla, Puri and Simard, High Performance Convolutional Neural Networks for
+ * Document Processing, 2006.  Taps that stand next to each other are copied at once. */
+
+#include "kernels/conv/im2col.h"
+
+#include <assert.h>
+#include <string.h>
+
+size_t tally_sliding_out(const tally_sliding *s, int axis)
+{
+    size_t reach = s->dilation[axis] * (s->size[axis] - 1) + 1;
+    size_t padded = s->in[axis] + 2 * s->pad[axis];
+
+    return padded < reach ? 0 : (padded - reach) / s->stride[axis] + 1;
+}
+
+/* A line of the window's taps at one place: `beyond` of them see nothing, `count` see x
+ * from `at` on, and `after` see nothing again. */
+typedef struct seen {
+    size_t beyond, count, after;
+    size_t at;
+} seen;
+
+/* What output line `line` sees: place by place, tap line by tap line. */
+typedef struct gaze {
+    const tally_sliding *s;
+    tally_span down;
+    size_t top; /* the row of pictures, counted over all, that tap line 0 sees */
+} gaze;
+
+static gaze look_along(const tally_sliding *s, size_t line, size_t height)
+{
+    size_t top;
+
+    assert(height > 0); /* it has lines */
+    tally_span down = tally_sliding_taps(s, 0, line % height, &top);
+
+    return (gaze){s, down, line / height * s->in[0] + top};
+}
+
+static seen look(const gaze *g, tally_span across, size_t left, size_t k)
+{
+    const tally_sliding *s = g->s;
+    size_t y = g->top + k * s->dilation[0], x = left + across.first * s->dilation[1];
+
+    if (k - g->down.first >= g->down.count || across.count == 0)
+        return (seen){s->size[1], 0, 0, 0};
+    return (seen){across.first, across.count, s->size[1] - across.first - across.count,
+                  (y * s->in[1] + x) * s->channels};
+}
+
+static tally_real *fill(tally_real value, size_t n, tally_real *p)
+{
+    for (size_t i = 0; i < n; i++)
+        p[i] = value;
+    return p + n;
+}
+
+/* `count` runs of n values that start `step` apart. */
+static tally_real *copy(const tally_real *x, size_t count, size_t n, size_t step,
+                        tally_real *p)
+{
+    if (n == step) {
+        n *= count;
+        count = 1;
+    }
+    for (size_t k = 0; k < count; k++)
+        memcpy(p + k * n, x + k * step, n * sizeof *p);
+    return p + count * n;
+}
+
+void tally_patches(const tally_sliding *s, tally_span lines, tally_span channels,
+                   tally_real beyond, const tally_real *x, tally_real *p)
+{
+    size_t height = tally_sliding_out(s, 0), width = tally_sliding_out(s, 1), left;
+    size_t n = channels.count, step = s->dilation[1] * s->channels;
+
+    for (size_t i = 0; i < lines.count * width; i++) {
+        gaze g = look_along(s, lines.first + i / width, height);
+        tally_span across = tally_sliding_taps(s, 1, i % width, &left);
+
+        for (size_t k = 0; k < s->size[0]; k++) {
+            seen v = look(&g, across, left, k);
+
+            p = fill(beyond, v.beyond * n, p);
+            p = copy(x + v.at + channels.first, v.count, n, step, p);
+            p = fill(beyond, v.after * n, p);
+        }
+    }
+}
+
+static void add(const tally_real *restrict p, size_t n, tally_real *restrict x)
+{
+    for (size_t i = 0; i < n; i++)
+        x[i] += p[i];
+}
+
+void tally_patches_fold(const tally_sliding *s, tally_span lines, tally_span channels,
+                        const tally_real *p, tally_real *x)
+{
+    size_t height = tally_sliding_out(s, 0), width = tally_sliding_out(s, 1), left;
+    size_t n = channels.count, step = s->dilation[1] * s->channels;
+
+    for (size_t i = 0; i < lines.count * width; i++) {
+        gaze g = look_along(s, lines.first + i / width, height);
+        tally_span across = tally_sliding_taps(s, 1, i % width, &left);
+
+        for (size_t k = 0; k < s->size[0]; k++, p += s->size[1] * n) {
+            seen v = look(&g, across, left, k);
+            tally_real *to = x + v.at + channels.first;
+
+            for (size_t j = 0; j < v.count; j++)
+                add(p + (v.beyond + j) * n, n, to + j * step);
+        }
+    }
+}

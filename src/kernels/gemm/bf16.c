@@ -1,0 +1,51 @@
+/* bf16.c — numbers of half the width where the processor multiplies them, else rounded
+ * ones of the full width. */
+
+#include "kernels/gemm/bf16.h"
+
+#include "kernels/gemm/onednn.h"
+#include "kernels/machine/isa.h"
+
+static const tally_bf16_loops *const tables[] = TALLY_EACH_ISA(&tally_bf16_table);
+
+bool tally_bf16_pays(void)
+{
+    return tally_onednn_halves();
+}
+
+size_t tally_bf16_size(void)
+{
+    return tally_bf16_pays() ? sizeof(uint16_t) : sizeof(tally_real);
+}
+
+void tally_bf16_round(const tally_real *x, size_t n, void *to)
+{
+    const tally_bf16_loops *loops = tables[tally_isa_used()];
+
+    if (tally_bf16_pays())
+        loops->halve(x, n, to);
+    else
+        loops->round(x, n, to);
+}
+
+const tally_real *tally_bf16_rounded(const tally_real *x, size_t n, tally_real *to)
+{
+    tables[tally_isa_used()]->round(x, n, to);
+    return to;
+}
+
+void tally_bf16_gemm(tally_turn turn, tally_product p, const void *a, const void *b,
+                     bool add, tally_real *c)
+{
+    tally_gemm g = tally_gemm_of(turn, p, NULL, NULL, c);
+
+    g.add = add;
+    if (tally_bf16_pays()) {
+        g.half_a = a;
+        g.half_b = b;
+    } else {
+        g.a = a;
+        g.b = b;
+    }
+    tally_gemm_share(&g);
+}

@@ -1,0 +1,27 @@
+/* onednn.h — products by oneDNN; a build without it, or in double, has none of them.
+ *
+ * Any thread may call, and does all the work itself. */
+
+#ifndef TALLY_NUM_ONEDNN_H
+#define TALLY_NUM_ONEDNN_H
+
+#include "kernels/gemm/gemm.h"
+
+/* Whether it computes here at all. */
+bool tally_onednn_there(void);
+
+/* Whether its products are the better ones on this processor, whatever their shape. */
+bool tally_onednn_pays(void);
+
+/* Whether it has fast products of bf16 numbers (kernels/gemm/bf16.h) here. */
+bool tally_onednn_halves(void);
+
+/* Both compute g->c, or return false and leave it as it was: there is no oneDNN, or no
+ * memory. */
+bool tally_onednn_sgemm(const tally_gemm *g);
+bool tally_onednn_matmul(const tally_gemm *g);
+
+/* "2.6.3", the version at run time; "" without oneDNN. */
+void tally_onednn_version(char *text, size_t most);
+
+#endif

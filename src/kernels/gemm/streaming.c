@@ -1,0 +1,240 @@
+/* streaming.c — products by weights that are read where they lie.
+ *
+ *     c = a b^T:  c[i][j] = sum over k of a[i][k] b[j][k]
+ *
+ * A layer's b are its weights, and with few rows in a each of them goes into few
+ * products: then the copy in panels that libraries make of both factors first shows.
+ * Here 64 rows of a are copied alone, turned, so that a register holds one column of 16
+ * of them.  A weight is fetched from its place and multiplied with four such registers;
+ * six rows of b at a time make 24 sums, which never leave the registers.
+ *
+ * A value of c is one sum in the order of k, whatever else is computed with it: its
+ * bits depend neither on the number of rows nor on that of threads.
+ *
+ * State: half a MiB for each thread that multiplies at the same time, until the process
+ * ends. */
+
+#include "kernels/gemm/streaming.h"
+
+#if defined(__AVX512F__) && !defined(TALLY_DOUBLE)
+
+#    include <immintrin.h>
+#    include <stdatomic.h>
+#    include <stdlib.h>
+
+enum {
+    LANES = 16,  /* floats of a register */
+    WIDE = 64,   /* rows of a at a time */
+    TALL = 6,    /* rows of b whose sums the registers hold */
+    BLOCK = 48,  /* rows of b until their sums go to c */
+    DEEP = 2048, /* columns of both at a time */
+};
+
+/* Where one thread multiplies. */
+typedef struct room {
+    struct room *next;
+    atomic_bool busy;
+    float *a;    /* owned: DEEP × WIDE */
+    float *sums; /* behind it: BLOCK × WIDE */
+} room;
+
+static _Atomic(room *) rooms;
+
+static room *make_room(void)
+{
+    room *r = calloc(1, sizeof *r);
+
+    if (!r) return NULL;
+    r->a = tally_allocate((DEEP + BLOCK) * WIDE, sizeof *r->a);
+    if (!r->a) {
+        free(r);
+        return NULL;
+    }
+    r->sums = r->a + DEEP * WIDE;
+    atomic_init(&r->busy, true);
+    r->next = atomic_load(&rooms);
+    while (!atomic_compare_exchange_weak(&rooms, &r->next, r))
+        continue;
+    return r;
+}
+
+/* Held by the caller, who clears `busy`; NULL when memory runs out. */
+static room *take_room(void)
+{
+    for (room *r = atomic_load(&rooms); r; r = r->next) {
+        bool idle = false;
+
+        if (atomic_compare_exchange_strong(&r->busy, &idle, true)) return r;
+    }
+    return make_room();
+}
+
+static size_t least(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
+static __mmask16 first_lanes(size_t count)
+{
+    return (__mmask16)((1u << least(count, LANES)) - 1);
+}
+
+/* v[i] lane j <- v[j] lane i: pairs of rows, then of pairs, then whole quarters. */
+static inline void turn_square(__m512 v[LANES])
+{
+    __m512 t[LANES];
+
+    for (int i = 0; i < LANES; i += 2) {
+        t[i] = _mm512_unpacklo_ps(v[i], v[i + 1]);
+        t[i + 1] = _mm512_unpackhi_ps(v[i], v[i + 1]);
+    }
+    for (int i = 0; i < LANES; i += 4)
+        for (int k = 0; k < 2; k++) {
+            __m512d low = _mm512_castps_pd(t[i + k]);
+            __m512d high = _mm512_castps_pd(t[i + k + 2]);
+
+            v[i + 2 * k] = _mm512_castpd_ps(_mm512_unpacklo_pd(low, high));
+            v[i + 2 * k + 1] = _mm512_castpd_ps(_mm512_unpackhi_pd(low, high));
+        }
+    for (int i = 0; i < 4; i++) {
+        __m512 even = _mm512_shuffle_f32x4(v[i], v[i + 4], 0x88);
+        __m512 odd = _mm512_shuffle_f32x4(v[i], v[i + 4], 0xdd);
+        __m512 even2 = _mm512_shuffle_f32x4(v[i + 8], v[i + 12], 0x88);
+        __m512 odd2 = _mm512_shuffle_f32x4(v[i + 8], v[i + 12], 0xdd);
+
+        t[i] = _mm512_shuffle_f32x4(even, even2, 0x88);
+        t[i + 4] = _mm512_shuffle_f32x4(odd, odd2, 0x88);
+        t[i + 8] = _mm512_shuffle_f32x4(even, even2, 0xdd);
+        t[i + 12] = _mm512_shuffle_f32x4(odd, odd2, 0xdd);
+    }
+    for (int i = 0; i < LANES; i++)
+        v[i] = t[i];
+}
+
+/* rows × columns floats, each row `row` after the one before. */
+typedef struct sheet {
+    const float *at;
+    size_t rows, columns, row;
+} sheet;
+
+/* to <- from turned (+ to when add); a row of `to` has `row` floats. */
+static void turn(sheet from, bool add, float *to, size_t row)
+{
+    __m512 v[LANES];
+
+    for (size_t i = 0; i < from.rows; i += LANES)
+        for (size_t j = 0; j < from.columns; j += LANES) {
+            size_t rows = least(LANES, from.rows - i);
+            size_t columns = least(LANES, from.columns - j);
+
+            for (size_t k = 0; k < LANES; k++)
+                v[k] = k < rows
+                           ? _mm512_maskz_loadu_ps(first_lanes(columns),
+                                                   from.at + (i + k) * from.row + j)
+                           : _mm512_setzero_ps();
+            turn_square(v);
+            for (size_t k = 0; k < columns; k++) {
+                float *at = to + (j + k) * row + i;
+
+                if (add)
+                    v[k] = _mm512_add_ps(v[k],
+                                         _mm512_maskz_loadu_ps(first_lanes(rows), at));
+                _mm512_mask_storeu_ps(at, first_lanes(rows), v[k]);
+            }
+        }
+}
+
+/* sums[i][] <- sum over k of b[i][k] a[k][], in so many registers a row.  Compiled once
+ * for each number of them.  Meanwhile the next rows are fetched, from `next` on: the
+ * processor would wait at the start of each. */
+static inline __attribute__((always_inline)) void multiply(int registers, size_t deep,
+                                                           const float *const b[TALL],
+                                                           const float *next,
+                                                           const float *a, float *sums)
+{
+    __m512 sum[TALL][WIDE / LANES];
+
+    for (int i = 0; i < TALL; i++)
+        for (int j = 0; j < registers; j++)
+            sum[i][j] = _mm512_setzero_ps();
+    for (size_t k = 0; k < deep; k++) {
+        __builtin_prefetch(next + k * TALL, 0, 2);
+        for (int i = 0; i < TALL; i++)
+            for (int j = 0; j < registers; j++)
+                sum[i][j] = _mm512_fmadd_ps(_mm512_set1_ps(b[i][k]),
+                                            _mm512_load_ps(a + k * WIDE + j * LANES),
+                                            sum[i][j]);
+    }
+    for (int i = 0; i < TALL; i++)
+        for (int j = 0; j < registers; j++)
+            _mm512_store_ps(sums + i * WIDE + j * LANES, sum[i][j]);
+}
+
+/* r->sums <- b r->a for at most BLOCK rows of b.  Where they are no multiple of TALL
+ * the last one stands for those that are missing.  left: rows with those of later blocks. */
+static void multiply_block(sheet b, size_t left, size_t width, const room *r)
+{
+    for (size_t i = 0; i < b.rows; i += TALL) {
+        const float *row[TALL];
+        const float *next = i + 2 * TALL <= left && b.row == b.columns
+                                ? b.at + (i + TALL) * b.row
+                                : r->a;
+        float *sums = r->sums + i * WIDE;
+
+        for (size_t k = 0; k < TALL; k++)
+            row[k] = b.at + least(i + k, b.rows - 1) * b.row;
+        switch ((width + LANES - 1) / LANES) {
+        case 1:
+            multiply(1, b.columns, row, next, r->a, sums);
+            break;
+        case 2:
+            multiply(2, b.columns, row, next, r->a, sums);
+            break;
+        case 3:
+            multiply(3, b.columns, row, next, r->a, sums);
+            break;
+        default:
+            multiply(4, b.columns, row, next, r->a, sums);
+        }
+    }
+}
+
+/* What columns [k, k + deep) of a and b add to c, for WIDE rows of a from `first` on.
+ */
+static void multiply_panel(const tally_gemm *g, size_t first, size_t k, const room *r)
+{
+    size_t width = least(WIDE, g->p.rows - first), deep = least(DEEP, g->p.inner - k);
+
+    turn((sheet){g->a + first * g->row_a + k, width, deep, g->row_a}, false, r->a,
+         WIDE);
+    for (size_t j = 0; j < g->p.columns; j += BLOCK) {
+        size_t rows = least(BLOCK, g->p.columns - j);
+
+        multiply_block((sheet){g->b + j * g->row_b + k, rows, deep, g->row_b},
+                       g->p.columns - j, width, r);
+        turn((sheet){r->sums, rows, width, WIDE}, g->add || k > 0,
+             g->c + first * g->row_c + j, g->row_c);
+    }
+}
+
+bool tally_stream_nt(const tally_gemm *g)
+{
+    room *r = g->turn == TALLY_NT && g->p.inner > 0 ? take_room() : NULL;
+
+    if (!r) return false;
+    for (size_t k = 0; k < g->p.inner; k += DEEP)
+        for (size_t first = 0; first < g->p.rows; first += WIDE)
+            multiply_panel(g, first, k, r);
+    atomic_store(&r->busy, false);
+    return true;
+}
+
+#else
+
+bool tally_stream_nt(const tally_gemm *g)
+{
+    (void)g;
+    return false;
+}
+
+#endif

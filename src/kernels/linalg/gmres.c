@@ -1,0 +1,126 @@
+/* gmres.c — generalised minimal residuals: A x = b for any A that has an inverse.
+ *
+ *     v_0 = (b - A x) / |b - A x|
+ *     A V_k = V_k+1 H_k             an orthonormal basis, one product each (Arnoldi)
+ *     x <- x + V_k y,  y = argmin | |r| e_0 - H_k y |
+ *
+ * Saad and Schultz, GMRES: A Generalized Minimal Residual Algorithm for Solving
+ * Nonsymmetric Linear Systems, 1986.  H_k is turned into a triangle as it grows, so the
+ * residual is known after each product.  Directions are made orthogonal twice, all at once:
+ * Giraud, Langou, Rozloznik, van den Eshof, Rounding error analysis of the classical
+ * Gram-Schmidt orthogonalization process, 2005.  basis + 1 vectors; when they are full it
+ * starts again from x. */
+
+#include "kernels/linalg/solver.h"
+
+#include <assert.h>
+#include <math.h>
+
+typedef struct arnoldi {
+    tally_real *v;                                    /* basis + 1 vectors */
+    size_t count;                                     /* columns of h */
+    double h[TALLY_GMRES_MOST][TALLY_GMRES_MOST + 1]; /* by columns, turned */
+    double cosine[TALLY_GMRES_MOST], sine[TALLY_GMRES_MOST];
+    double rest[TALLY_GMRES_MOST + 1]; /* |r| e_0, turned; its last: the residual */
+} arnoldi;
+
+static void scale(size_t n, double length, tally_real *v)
+{
+    const double factor = length > 0 ? 1 / length : 0; /* no float where v is small */
+
+    for (size_t i = 0; i < n; i++)
+        v[i] = (tally_real)(factor * (double)v[i]);
+}
+
+/* What is left of a vector when all but rounding is gone. */
+static const double nothing = sizeof(tally_real) == sizeof(double) ? 1e-14 : 1e-6;
+
+/* v_k+1 <- A v_k less what v_0 ... v_k say of it, of length 1; 0 when they say all. */
+static tally_status grow(tally_linear *l, arnoldi *a, size_t k)
+{
+    tally_real *next = a->v + (k + 1) * l->n;
+    double part[TALLY_GMRES_MOST], *h = a->h[k], length, whole;
+
+    TALLY_TRY(l->product(l->context, a->v + k * l->n, next));
+    l->products++;
+    TALLY_TRY(tally_linear_dots(l, next, 1, next, &whole));
+    for (size_t i = 0; i <= k; i++)
+        h[i] = 0;
+    for (int twice = 0; twice < 2; twice++) {
+        TALLY_TRY(tally_linear_dots(l, a->v, k + 1, next, part));
+        for (size_t i = 0; i <= k; i++) {
+            tally_linear_add(l->n, -part[i], a->v + i * l->n, next);
+            h[i] += part[i];
+        }
+    }
+    TALLY_TRY(tally_linear_dots(l, next, 1, next, &length));
+    h[k + 1] = length > nothing * nothing * whole ? sqrt(length) : 0;
+    scale(l->n, h[k + 1], next);
+    return TALLY_OK;
+}
+
+/* Turns column k as those before it, and then its last value into 0. */
+static void turn(arnoldi *a, size_t k)
+{
+    double *h = a->h[k];
+
+    for (size_t i = 0; i < k; i++) {
+        double above = h[i];
+
+        h[i] = a->cosine[i] * above + a->sine[i] * h[i + 1];
+        h[i + 1] = a->cosine[i] * h[i + 1] - a->sine[i] * above;
+    }
+    double length = hypot(h[k], h[k + 1]);
+
+    a->cosine[k] = length > 0 ? h[k] / length : 1;
+    a->sine[k] = length > 0 ? h[k + 1] / length : 0;
+    h[k] = length;
+    a->rest[k + 1] = -a->sine[k] * a->rest[k];
+    a->rest[k] *= a->cosine[k];
+}
+
+/* x <- x + V y; a column without a length of its own says nothing. */
+static void move(const tally_linear *l, const arnoldi *a, tally_real *x)
+{
+    double y[TALLY_GMRES_MOST];
+
+    for (size_t k = a->count; k-- > 0;) {
+        y[k] = a->rest[k];
+        for (size_t j = k + 1; j < a->count; j++)
+            y[k] -= a->h[j][k] * y[j];
+        y[k] = a->h[k][k] > 0 ? y[k] / a->h[k][k] : 0;
+    }
+    for (size_t k = 0; k < a->count; k++)
+        tally_linear_add(l->n, y[k], a->v + k * l->n, x);
+}
+
+tally_status tally_gmres(tally_linear *l, const tally_real *b, tally_real *x,
+                         size_t basis, tally_real *room)
+{
+    arnoldi a = {.v = room};
+    double rr, bb, left;
+
+    assert(basis > 0 && basis <= TALLY_GMRES_MOST);
+    TALLY_TRY(tally_linear_begin(l, b, x, a.v, &rr, &bb));
+    const double goal = l->tolerance * sqrt(bb);
+
+    for (left = sqrt(rr); left > goal && l->products < l->most;) {
+        scale(l->n, left, a.v);
+        a.rest[0] = left;
+        for (a.count = 0; left > goal && a.count < basis && l->products < l->most;) {
+            TALLY_TRY(grow(l, &a, a.count));
+            turn(&a, a.count++);
+            left = fabs(a.rest[a.count]);
+        }
+        move(l, &a, x);
+        if (!(left > goal) || l->products >= l->most) break;
+        TALLY_TRY(l->product(l->context, x, a.v));
+        l->products++;
+        for (size_t i = 0; i < l->n; i++)
+            a.v[i] = b[i] - a.v[i];
+        TALLY_TRY(tally_linear_dots(l, a.v, 1, a.v, &rr));
+        left = sqrt(rr);
+    }
+    l->residual = bb > 0 ? left / sqrt(bb) : left;
+    return TALLY_OK;
+}

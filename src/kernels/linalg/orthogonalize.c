@@ -1,0 +1,36 @@
+/* orthogonalize.c — what a vector has in common with others is taken out of it.
+ *
+ * Classical Gram and Schmidt, a stripe of v at a time, which stays in the nearest cache
+ * while the others stream past: twice, for no share is known before the end of v. */
+
+#include "kernels/linalg/orthogonalize.h"
+
+#include "kernels/vector/dot.h"
+
+#include <math.h>
+
+enum { STRIPE = 2048 };
+
+/* to <- to - part from */
+static void take(size_t n, tally_real part, const tally_real *restrict from,
+                 tally_real *restrict to)
+{
+    for (size_t i = 0; i < n; i++)
+        to[i] -= part * from[i];
+}
+
+void tally_basis_clear(const tally_real *q, size_t count, size_t n, double least,
+                       tally_real *v, double *share)
+{
+    for (size_t j = 0; j < count; j++)
+        share[j] = 0;
+    for (size_t i = 0; i < n; i += STRIPE)
+        for (size_t j = 0; j < count; j++)
+            share[j] +=
+                tally_dot(q + j * n + i, v + i, n - i < STRIPE ? n - i : STRIPE);
+    for (size_t i = 0; i < n; i += STRIPE)
+        for (size_t j = 0; j < count; j++)
+            if (!(fabs(share[j]) < least))
+                take(n - i < STRIPE ? n - i : STRIPE, (tally_real)share[j],
+                     q + j * n + i, v + i);
+}

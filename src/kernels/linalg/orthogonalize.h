@@ -1,0 +1,19 @@
+/* orthogonalize.h — vectors that are kept at right angles to each other. */
+
+#ifndef TALLY_KERNELS_LINALG_ORTHOGONALIZE_H
+#define TALLY_KERNELS_LINALG_ORTHOGONALIZE_H
+
+#include "tally/layout.h"
+
+/* v <- v - sum over j of <q_j, v> q_j, without shares that `least` is above: those that
+ * rounding would lose.
+ *
+ * q      count vectors of length 1 and n values each, one after the other
+ * share  room for count numbers */
+typedef void tally_basis(const tally_real *q, size_t count, size_t n, double least,
+                         tally_real *v, double *share);
+
+/* One for each instruction set: see kernels/machine/isa.h. */
+tally_basis tally_basis_clear, tally_basis_clear_avx2, tally_basis_clear_avx512;
+
+#endif

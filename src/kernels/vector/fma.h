@@ -1,0 +1,56 @@
+/* fma.h — what the inner loops of products are made of.
+ *
+ * Products are fused with their sums where the processor can, so bits depend on it, as
+ * those of libraries do. */
+
+#ifndef TALLY_KERNELS_VECTOR_FMA_H
+#define TALLY_KERNELS_VECTOR_FMA_H
+
+#include "kernels/vector/lanes.h"
+
+#define INLINE static inline __attribute__((always_inline))
+
+/* Before a loop over registers: in a loop that stays they would be memory. */
+#ifdef __clang__
+#    define UNROLLED
+#else
+#    define UNROLLED _Pragma("GCC unroll 16")
+#endif
+
+INLINE size_t least(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
+INLINE tally_lanes repeat(tally_real v)
+{
+    return v - (tally_lanes){0};
+}
+
+INLINE tally_lanes load(const tally_real *v)
+{
+    return tally_lanes_load(v, TALLY_LANES);
+}
+
+INLINE void store(tally_lanes l, tally_real *v)
+{
+    memcpy(v, &l, sizeof l);
+}
+
+/* a b + c, rounded once where the processor can. */
+INLINE tally_lanes multiply_add(tally_lanes a, tally_lanes b, tally_lanes c)
+{
+#if defined(__AVX512F__) && defined(TALLY_DOUBLE)
+    return (tally_lanes)_mm512_fmadd_pd((__m512d)a, (__m512d)b, (__m512d)c);
+#elif defined(__AVX512F__)
+    return (tally_lanes)_mm512_fmadd_ps((__m512)a, (__m512)b, (__m512)c);
+#elif defined(__FMA__) && defined(TALLY_DOUBLE)
+    return (tally_lanes)_mm256_fmadd_pd((__m256d)a, (__m256d)b, (__m256d)c);
+#elif defined(__FMA__)
+    return (tally_lanes)_mm256_fmadd_ps((__m256)a, (__m256)b, (__m256)c);
+#else
+    return a * b + c;
+#endif
+}
+
+#endif

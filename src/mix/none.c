@@ -1,7 +1,0 @@
-/* none.c — weights stay as the step left them: the same on all ranks. */
-
-#include "mix/mix.h"
-
-const tally_mix_ops tally_mix_none = {
-    .about = {.name = "none", .brief = "nothing: all ranks hold the same", .paper = ""},
-};

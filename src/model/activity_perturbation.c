@@ -1,0 +1,51 @@
+/* activity_perturbation.c — slopes along noise on what layers make: derivatives without a backward
+ * pass.
+ *
+ *     y = layer(x, w),  the rest reads y + h u,  c = dloss/dh at h = 0       of each row
+ *     dw <- sum over rows of c <u, dy/dw>
+ *
+ * Ren, Kornblith, Liao and Hinton, Scaling Forward Gradient With Local Losses, 2022,
+ * arXiv:2210.03310: activity perturbation.  The mean over u is the gradient when u has
+ * mean 0 and covariance I; the noise grows with the outputs of a layer, not with its
+ * weights. */
+
+#include "model/activity_perturbation.h"
+
+#include <stdlib.h>
+
+tally_node *tally_activity_move(tally_graph *g, net_activity *a, tally_node *y,
+                                tally_node *u)
+{
+    *a = (net_activity){y, u, tally_times(g, u, 0)};
+    return tally_add(g, y, a->zero);
+}
+
+tally_node *tally_activity_slope(tally_graph *g, tally_node *each, size_t count,
+                                 const net_activity *a)
+{
+    tally_node **at = calloc(2 * count + 1, sizeof(tally_node *)), **u = at + count;
+    tally_node *slope = each;
+    size_t moved = 0;
+
+    if (!at)
+        return tally_graph_refuse(g, TALLY_MEMORY, "no memory for %zu layers", count);
+    for (size_t i = 0; i < count; i++) {
+        if (!a[i].y) continue;
+        at[moved] = a[i].zero;
+        u[moved++] = a[i].u;
+    }
+    tally_tangent(g, 1, &each, moved, at, u, &slope);
+    free(at);
+    return slope;
+}
+
+void tally_activity_gradient(tally_graph *g, const net_activity *a, tally_node *slope,
+                             size_t count, tally_node *const *w, tally_node **dw)
+{
+    tally_shape row = {.count = a->y->shape.count, .set = 1};
+
+    for (size_t i = 0; i < row.count; i++)
+        row.size[i] = 1;
+    tally_gradient(g, a->y, tally_mul(g, tally_reshape(g, slope, row), a->u), count, w,
+                   dw);
+}

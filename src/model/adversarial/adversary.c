@@ -1,0 +1,123 @@
+/* adversary.c — the family of adversaries, and the ball that they stay in.
+ *
+ *     x <- clip(x + way sign(d loss / d x)),   |x_i - clean_i| <= eps,  black <= x_i <= white
+ */
+
+#include "model/adversarial/adversary.h"
+
+#include "data/image/image_schema.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const tally_about *const members[] = {
+#define ADVERSARY(name) &tally_adversary_##name.about,
+#include "model/adversarial/list.def"
+#undef ADVERSARY
+    NULL};
+
+const tally_family tally_adversary_family = {
+    .name = "adversary",
+    .flag = "--adversary",
+    .brief = "who moves samples against the model; none: nobody",
+    .members = members,
+};
+
+/* What black and white are to the model. */
+static tally_status bound(tally_adversary *a, const tally_source *s)
+{
+    tally_picture_schema schema;
+    tally_status status = tally_picture_schema_parse(&schema, s->schema);
+    size_t pixels = schema.shape[0] * schema.shape[1] * schema.shape[2];
+    double white = schema.white > 0 ? schema.white : 255;
+
+    a->unit = 1;
+    if (!status && pixels == a->features && schema.by > 0) {
+        a->unit = white / schema.by;
+        a->least = tally_allocate(a->features, sizeof *a->least);
+        a->greatest = tally_allocate(a->features, sizeof *a->greatest);
+        if (!a->least || !a->greatest)
+            status =
+                TALLY_FAIL(MEMORY, "no memory for the bounds of %zu pixels", pixels);
+    }
+    for (size_t i = 0; a->least && a->greatest && !status && i < a->features; i++) {
+        double mean = schema.mean ? (double)schema.mean[i] : 0;
+
+        a->least[i] = (tally_real)(-schema.from / schema.by - mean);
+        a->greatest[i] = (tally_real)(a->unit - schema.from / schema.by - mean);
+    }
+    tally_picture_schema_close(&schema);
+    return status;
+}
+
+static tally_status open_member(tally_adversary *a, const char *spec,
+                                const tally_source *s)
+{
+    const tally_about *about;
+    size_t most = a->features > SIZE_MAX / 64 / a->most ? 0 : a->most * a->features;
+
+    TALLY_TRY(tally_family_open(&tally_adversary_family, spec, &about, &a->options));
+    a->ops = (const tally_adversary_ops *)(const void *)about;
+    if (most) a->clean = tally_allocate(2 * most, sizeof *a->clean);
+    if (!a->clean)
+        return TALLY_FAIL(MEMORY, "no memory for adversary %s: %zu samples",
+                          about->name, a->most);
+    a->slope = a->clean + most;
+    return bound(a, s);
+}
+
+tally_status tally_adversary_open(tally_adversary *a, const char *spec,
+                                  const tally_source *s, size_t most)
+{
+    *a = (tally_adversary){.most = most, .features = s->features};
+    if (strcmp(spec, "none") == 0) return TALLY_OK;
+    if (s->label_bytes[TALLY_TRAIN] > 0)
+        return TALLY_FAIL(
+            OPTION,
+            "adversary %s moves numbers, and the samples are texts: leave it "
+            "out",
+            spec);
+    tally_status status = open_member(a, spec, s);
+
+    if (status) tally_adversary_close(a);
+    return status;
+}
+
+void tally_adversary_close(tally_adversary *a)
+{
+    if (a->ops) tally_options_close(&a->ops->about, a->options);
+    free(a->clean);
+    free(a->least);
+    free(a->greatest);
+    *a = (tally_adversary){0};
+}
+
+tally_status tally_adversary_move(tally_adversary *a, const tally_victim *victim)
+{
+    a->victim = victim;
+    a->x = victim->x;
+    memcpy(a->clean, a->x, victim->count * a->features * sizeof *a->x);
+    return a->ops->move(a, victim->count);
+}
+
+tally_status tally_adversary_climb(tally_adversary *a, size_t count, double way,
+                                   double eps)
+{
+    const tally_real step = (tally_real)(way * a->unit),
+                     most = (tally_real)(eps * a->unit);
+
+    TALLY_TRY(a->victim->ask(a->victim->context, a->x, a->slope));
+    for (size_t i = 0; i < count * a->features; i++) {
+        const size_t k = i % a->features;
+        tally_real least = a->clean[i] - most, greatest = a->clean[i] + most,
+                   to = a->x[i];
+
+        if (a->least && least < a->least[k]) least = a->least[k];
+        if (a->greatest && greatest > a->greatest[k]) greatest = a->greatest[k];
+        if (a->slope[i] > 0) to += step;
+        if (a->slope[i] < 0) to -= step;
+        a->x[i] = to < least ? least : to > greatest ? greatest : to;
+    }
+    return TALLY_OK;
+}

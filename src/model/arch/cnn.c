@@ -1,0 +1,65 @@
+/* cnn.c — convolutions and poolings in turn, then dense layers.
+ *
+ *     {conv size x size, relu, max_pool 2 x 2}  dense hidden, relu  dense classes
+ *
+ * LeCun et al., Gradient-Based Learning Applied to Document Recognition, 1998, with
+ * relu and the largest value where they had tanh and the mean.  On pictures of 28 x 28
+ * the default has 80,202 weights. */
+
+#include "model/arch/mlp.h"
+#include "model/layer/init.h"
+#include "model/model.h"
+
+#include <stdio.h>
+
+typedef struct cnn {
+    tally_sizes channels, hidden;
+    uint64_t size;
+    int init;
+    double dropout;
+} cnn;
+
+static const tally_option options[] = {
+    TALLY_OPTION(SIZES, cnn, channels, "16x32", "[1, 2147483647]",
+                 "outputs of the convolutions, each followed by relu and max_pool"),
+    TALLY_OPTION(COUNT, cnn, size, "5", "[1, 65535]",
+                 "height and width of their windows"),
+    TALLY_OPTION(SIZES, cnn, hidden, "128", "[1, 2147483647]",
+                 "widths of the hidden dense layers, or none"),
+    TALLY_OPTION(CHOICE, cnn, init, "uniform", TALLY_INIT_WORDS,
+                 "how the first weights are drawn"),
+    TALLY_OPTION(REAL, cnn, dropout, "0", "[0, 1)", TALLY_MLP_DROPOUT),
+    TALLY_END,
+};
+
+static tally_status build(const void *chosen, tally_net *net, size_t features,
+                          size_t classes)
+{
+    const cnn *o = chosen;
+    char spec[128];
+    size_t length;
+    const char *init = tally_option_word(TALLY_INIT_WORDS, o->init, &length);
+
+    (void)features;
+    for (size_t i = 0; i < o->channels.count; i++) {
+        snprintf(spec, sizeof spec, "conv:out=%llu,size=%llu,init=%.*s",
+                 (unsigned long long)o->channels.at[i], (unsigned long long)o->size,
+                 (int)length, init);
+        TALLY_TRY(tally_net_add(net, spec));
+        TALLY_TRY(tally_net_add(net, "relu"));
+        TALLY_TRY(tally_net_add(net, "max_pool"));
+    }
+    tally_mlp_between between = {"relu", o->dropout};
+    TALLY_TRY(tally_mlp_build(net, &o->hidden, between, o->init, classes));
+    return TALLY_OK;
+}
+
+const tally_model_ops tally_model_cnn = {
+    .about = {.name = "cnn",
+              .brief = "convolutions and poolings in turn, then dense layers",
+              .paper = "LeCun et al. 1998",
+              .options = options,
+              .options_size = sizeof(cnn),
+              .brings = "momentum.rate=0.01 nesterov.rate=0.01"},
+    .build = build,
+};

@@ -1,0 +1,200 @@
+/* file.c — a net of a person's own, from a text file with one layer a line.
+ *
+ *     conv out=16 size=3          a layer, with its options
+ *     residual                    from here to `end` what comes in is added
+ *       conv out=16 size=3 pad=1
+ *     shortcut                    after these layers, which may be left out
+ *       conv out=16 size=1
+ *     end
+ *     dense                       the last line: without `out`, one for each class
+ *
+ * lines.c reads what any editor writes.  A mistake gets file and line.  The lines may
+ * also stand in the option `lines`, where `;` ends each: so a run holds its net. */
+
+#include "base/file.h"
+
+#include "base/status.h"
+#include "model/arch/layer_file.h"
+#include "model/branch.h"
+#include "model/model.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { BYTES_MOST = 1 << 20, DEPTH_MOST = 16 };
+
+typedef struct file {
+    char *path, *lines; /* the path counts where there are both */
+} file;
+
+static const tally_option options[] = {
+    TALLY_OPTION(TEXT, file, path, NULL, NULL,
+                 "the text file: one layer a line, such as conv out=16 size=3"),
+    TALLY_OPTION(TEXT, file, lines, NULL, NULL,
+                 "without a path the layers themselves: conv out=16 size=3;relu;dense"),
+    TALLY_END,
+};
+
+/* Residuals that have not ended, and the lines where they began. */
+typedef struct open_branches {
+    tally_branch at[DEPTH_MOST];
+    size_t line[DEPTH_MOST];
+    size_t count;
+} open_branches;
+
+static tally_status open_branch(open_branches *open, tally_net *net, size_t line)
+{
+    if (open->count == DEPTH_MOST)
+        return TALLY_FAIL(FORMAT, "more than %d residuals stand in each other",
+                          DEPTH_MOST);
+    TALLY_TRY(tally_branch_open(&open->at[open->count], net));
+    open->line[open->count++] = line;
+    return TALLY_OK;
+}
+
+/* "shortcut" or "end". */
+static tally_status go_on(open_branches *open, tally_net *net, const char *word)
+{
+    tally_branch *b = open->count > 0 ? &open->at[open->count - 1] : NULL;
+
+    if (!b) return TALLY_FAIL(FORMAT, "%s without a residual before it", word);
+    if (strcmp(word, "shortcut") == 0) {
+        if (b->main[0]) return TALLY_FAIL(FORMAT, "a second shortcut of one residual");
+        return tally_branch_turn(b, net);
+    }
+    open->count--;
+    return tally_branch_close(b, net);
+}
+
+/* The last line may leave the number of outputs to the data. */
+static tally_status add_line(open_branches *open, tally_net *net, const tally_line *l,
+                             bool last, size_t classes)
+{
+    char spec[64];
+
+    if (strcmp(l->spec, "residual") == 0) return open_branch(open, net, l->number);
+    if (strcmp(l->spec, "shortcut") == 0 || strcmp(l->spec, "end") == 0)
+        return go_on(open, net, l->spec);
+    snprintf(spec, sizeof spec, "dense:out=%zu", classes);
+    return tally_net_add(net, last && strcmp(l->spec, "dense") == 0 ? spec : l->spec);
+}
+
+static tally_status at_line(tally_status status, const char *path, size_t line)
+{
+    if (!status) return TALLY_OK;
+    return tally_fail(status, __FILE__, __LINE__, __func__, "%s:%zu: %s", path, line,
+                      tally_error_sentence());
+}
+
+static tally_status add_lines(const char *path, const tally_lines *l, tally_net *net,
+                              size_t classes)
+{
+    open_branches open = {.count = 0};
+
+    for (size_t i = 0; i < l->count; i++)
+        TALLY_TRY(at_line(add_line(&open, net, &l->at[i], i + 1 == l->count, classes),
+                          path, l->at[i].number));
+    if (open.count > 0)
+        return TALLY_FAIL(FORMAT, "%s:%zu: the residual that begins here has no end",
+                          path, open.line[open.count - 1]);
+    return TALLY_OK;
+}
+
+/* The text of the option, as a file would have it. */
+static tally_status split(const char *text, char **bytes, size_t *n)
+{
+    char *copy = strdup(text);
+
+    if (!copy) return TALLY_FAIL(MEMORY, "no memory for the lines of a model");
+    for (char *p = strchr(copy, ';'); p; p = strchr(p, ';'))
+        *p = '\n';
+    *bytes = copy;
+    *n = strlen(copy);
+    return TALLY_OK;
+}
+
+/* *name: what mistakes are told of.  lines must be closed, also after a failure. */
+static tally_status read_net(const file *o, tally_lines *lines, const char **name)
+{
+    char *bytes = NULL;
+    size_t n = 0;
+
+    *lines = (tally_lines){0};
+    *name = o->path ? o->path : "lines";
+    if (!o->path && !o->lines)
+        return TALLY_FAIL(OPTION, "model file needs path=FILE, a text with one layer a "
+                                  "line, or lines=LAYER;LAYER;...");
+    if (o->path)
+        TALLY_TRY(tally_file_read(o->path, BYTES_MOST, &bytes, &n));
+    else
+        TALLY_TRY(split(o->lines, &bytes, &n));
+    tally_status status = tally_lines_read(lines, *name, (const uint8_t *)bytes, n);
+    free(bytes);
+    return status;
+}
+
+static tally_status build(const void *chosen, tally_net *net, size_t features,
+                          size_t classes)
+{
+    const char *name;
+    tally_lines lines;
+
+    (void)features;
+    tally_status status = read_net(chosen, &lines, &name);
+    if (!status) status = add_lines(name, &lines, net, classes);
+    tally_lines_close(&lines);
+    return status;
+}
+
+/* "conv:out=16,size=3" and "relu" -> "conv out=16 size=3;relu"; no value of an option
+ * has a comma. */
+static tally_status join(const tally_lines *l, const char *name, char **text)
+{
+    size_t length = 1;
+
+    for (size_t i = 0; i < l->count; i++) {
+        length += strlen(l->at[i].spec) + 1;
+        if (strchr(l->at[i].spec, ';'))
+            return TALLY_FAIL(FORMAT, "%s:%zu: %s has a ;, which ends a layer", name,
+                              l->at[i].number, l->at[i].spec);
+    }
+    char *to = *text = malloc(length);
+    if (!to) return TALLY_FAIL(MEMORY, "no memory for the lines of %s", name);
+    for (size_t i = 0; i < l->count; i++) {
+        if (i > 0) *to++ = ';';
+        for (const char *p = l->at[i].spec; *p; p++)
+            *to++ = (char)(*p == ':' || *p == ',' ? ' ' : *p);
+    }
+    *to = '\0';
+    return TALLY_OK;
+}
+
+static tally_status hold(void *chosen)
+{
+    file *o = chosen;
+    const char *name;
+    char *text = NULL;
+    tally_lines lines;
+
+    if (!o->path) return TALLY_OK;
+    tally_status status = read_net(o, &lines, &name);
+    if (!status) status = join(&lines, name, &text);
+    tally_lines_close(&lines);
+    TALLY_TRY(status);
+    free(o->path);
+    free(o->lines);
+    o->path = NULL;
+    o->lines = text;
+    return TALLY_OK;
+}
+
+const tally_model_ops tally_model_file = {
+    .about = {.name = "file",
+              .brief = "a net of your own, from a text file with one layer a line",
+              .paper = "",
+              .options = options,
+              .options_size = sizeof(file)},
+    .build = build,
+    .hold = hold,
+};

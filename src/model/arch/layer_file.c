@@ -1,0 +1,141 @@
+/* layer_file.c — the text of a net, whatever editor wrote it, as specs of layers.
+ *
+ *     line = kind {key = value} [# anything]
+ *
+ * What no layer needs to know of is dealt with here, in two steps: bytes become plain
+ * characters, and each line the spec that tally_net_add takes.  Whether there is such a
+ * layer is that function's question. */
+
+#include "model/arch/layer_file.h"
+
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- bytes to characters ---- */
+
+/* Where UTF-16 has the low byte of a character: 0 or 1; -1: it is not UTF-16.  Without
+ * a mark it shows by the first letter, whose other byte is 0. */
+static int find_low_byte(const uint8_t *b, size_t n)
+{
+    if (n < 2) return -1;
+    if ((b[0] == 0xff && b[1] == 0xfe) || (b[0] && !b[1])) return 0;
+    if ((b[0] == 0xfe && b[1] == 0xff) || (!b[0] && b[1])) return 1;
+    return -1;
+}
+
+/* What is not in ASCII, a comment most likely, becomes question marks. */
+static size_t decode_wide(const uint8_t *b, size_t n, int low, char *to)
+{
+    size_t used = 0;
+
+    for (size_t i = 0; i + 1 < n; i += 2) {
+        unsigned c = b[i + (size_t)low] | (unsigned)b[i + 1 - (size_t)low] << 8;
+
+        if (c == 0xfeff) continue; /* the mark */
+        to[used] = '?';
+        if (c < 0x80) to[used] = (char)c;
+        used++;
+    }
+    return used;
+}
+
+static size_t decode(const uint8_t *b, size_t n, char *to)
+{
+    int low = find_low_byte(b, n);
+    size_t mark = n >= 3 && memcmp(b, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+
+    if (low >= 0) return decode_wide(b, n, low, to);
+    memcpy(to, b + mark, n - mark);
+    return n - mark;
+}
+
+/* ---- a line to a spec ---- */
+
+static bool is_gap(char c)
+{
+    return c == ' ' || c == '\t' || c == ',' || c == ':' || c == '\v' || c == '\f';
+}
+
+static char lower(char c)
+{
+    if (c < 'A' || c > 'Z') return c;
+    return (char)(c - 'A' + 'a');
+}
+
+/* Writes the words of [p, end) and a NUL, no further than end.  Words are parted by the
+ * marks of a spec, those around an equals sign by nothing. */
+static void write_spec(const char *p, const char *end, char *spec)
+{
+    char *to = spec, mark = ':';
+
+    while (p < end) {
+        bool joins = to == spec || *p == '=' || to[-1] == '=';
+
+        if (is_gap(*p)) {
+            p++;
+            continue;
+        }
+        if (!joins) {
+            *to++ = mark;
+            mark = ',';
+        }
+        while (p < end && !is_gap(*p))
+            *to++ = lower(*p++);
+    }
+    *to = '\0';
+}
+
+static tally_status add_line(tally_lines *l, size_t *room, size_t number,
+                             const char *spec)
+{
+    if (l->count == *room) {
+        size_t more = 2 * *room + 32;
+        tally_line *grown = realloc(l->at, more * sizeof *grown);
+
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu layers", more);
+        l->at = grown;
+        *room = more;
+    }
+    l->at[l->count++] = (tally_line){number, spec};
+    return TALLY_OK;
+}
+
+/* Specs are written over the lines that they come from, which are never shorter. */
+static tally_status cut(tally_lines *l, char *end)
+{
+    size_t number = 1, room = 0;
+
+    for (char *p = l->text, *next; p < end; p = next, number++) {
+        char *stop = p + strcspn(p, "\r\n");
+        char *comment = memchr(p, '#', (size_t)(stop - p));
+
+        next = stop + (stop[0] == '\r' && stop[1] == '\n' ? 2 : 1);
+        write_spec(p, comment ? comment : stop, p);
+        if (*p) TALLY_TRY(add_line(l, &room, number, p));
+    }
+    return TALLY_OK;
+}
+
+tally_status tally_lines_read(tally_lines *l, const char *name, const uint8_t *bytes,
+                              size_t n)
+{
+    *l = (tally_lines){.text = malloc(n + 1)};
+    if (!l->text) return TALLY_FAIL(MEMORY, "%s: no memory for %zu bytes", name, n);
+    size_t length = decode(bytes, n, l->text);
+
+    l->text[length] = '\0';
+    if (strlen(l->text) < length)
+        return TALLY_FAIL(FORMAT, "%s is no text: it holds bytes 00", name);
+    TALLY_TRY(cut(l, l->text + length));
+    if (l->count == 0)
+        return TALLY_FAIL(FORMAT, "%s names no layer, expected one a line", name);
+    return TALLY_OK;
+}
+
+void tally_lines_close(tally_lines *l)
+{
+    free(l->at);
+    free(l->text);
+    *l = (tally_lines){0};
+}

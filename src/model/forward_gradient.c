@@ -1,0 +1,179 @@
+/* forward_gradient.c — gradients of a network for which no pass goes back through all of it.
+ *
+ *     h[b] = block[b](h[b-1]),  z = h[B]
+ *     L[B] = loss(z, label),  L[b] = loss(R[b] h[b] / sqrt(length of h[b]), label)
+ *     dw <- dL[b]/dw                             for the weights w of block b
+ *     dw <- sum over rows of c <u, dy/dw>        forward: c is how L[b] follows y + u
+ *
+ * Ren et al. 2022, arXiv:2210.03310 (blocks, patches, groups); R fixed and random, so that
+ * nothing but the model is trained: Mostafa, Ramesh and Cauwenberghs, Deep supervised
+ * learning using local errors, 2017, arXiv:1711.06756.  No slope crosses the border of a
+ * block.  A net whose only loss is its own is one block. */
+
+#include "model/forward_gradient.h"
+
+#include "kernels/random/random.h"
+#include "model/activity_perturbation.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+typedef struct work {
+    tally_graph *g;
+    const tally_detour *how;
+    const tally_net *net;
+    const net_weights *w;
+    const tally_loss *loss;
+    tally_node *target, **dw;
+    net_heads *heads;
+} work;
+
+/* ---- losses of each row: rows × 1 ---- */
+
+/* z: any number of places of each row × classes; their mean. */
+static tally_node *lose(const work *k, tally_node *z)
+{
+    size_t places = z->shape.size[0];
+    tally_node *each = tally_loss_rows(k->g, k->loss, z, k->target);
+
+    each = tally_reshape(k->g, each, tally_rows_of(1, &places));
+    return tally_times(k->g, tally_sum_over(k->g, each, TALLY_LAST),
+                       1 / (double)places);
+}
+
+/* R x / sqrt(length): classes that fixed random numbers see in x, places × features. */
+static tally_node *judge(const work *k, tally_node *x, size_t classes)
+{
+    size_t features = x->shape.size[1];
+    tally_node *r = tally_input(k->g, NET_HEADS, k->heads->length,
+                                tally_shape_of(2, (size_t[]){classes, features}));
+
+    k->heads->length += classes * features;
+    return tally_times(k->g, tally_matmul_nt(k->g, x, r), 1 / sqrt((double)features));
+}
+
+/* Of the output h of a block. */
+static tally_node *lose_here(const work *k, tally_node *h, size_t classes)
+{
+    const size_t last = h->shape.count - 1, deep = h->shape.size[last];
+    size_t parts = k->how->losses == TALLY_LOSSES_GROUP ? k->how->groups : 1;
+    size_t places = k->target->shape.size[0];
+    tally_node *sum = NULL;
+
+    if (k->how->losses == TALLY_LOSSES_PATCH)
+        places = tally_shape_values(&h->shape) / deep;
+    if (parts > deep) parts = deep;
+    for (size_t i = 0; i < parts; i++) {
+        tally_span s = tally_shard(deep, (int)i, (int)parts);
+        tally_node *x = parts > 1 ? tally_slice(k->g, h, last, s.first, s.count) : h;
+        size_t features = tally_shape_values(&x->shape) / places;
+        tally_shape rows = tally_rows_of(1, &features);
+
+        rows.size[0] = places;
+        tally_node *each = lose(k, judge(k, tally_reshape(k->g, x, rows), classes));
+        sum = sum ? tally_add(k->g, sum, each) : each;
+    }
+    return tally_times(k->g, sum, 1 / (double)parts);
+}
+
+/* ---- gradients of one block ---- */
+
+/* Weights [first, end) of those that the graph reads; all are of one block. */
+typedef struct block {
+    size_t first, end;
+} block;
+
+static void go_back(const work *k, tally_node *each, block b)
+{
+    tally_node *loss = tally_sum_over(k->g, each, TALLY_ALL);
+
+    tally_gradient(k->g, tally_mul(k->g, tally_weight(k->g), loss), NULL,
+                   b.end - b.first, k->w->node + b.first, k->dw + b.first);
+}
+
+static void go_forward(const work *k, tally_node *each, block b)
+{
+    const size_t *layer = k->w->layer;
+    const net_activity *a = k->w->moved + layer[b.first];
+    size_t count = layer[b.end - 1] + 1 - layer[b.first];
+    tally_node *slope =
+        tally_mul(k->g, tally_weight(k->g), tally_activity_slope(k->g, each, count, a));
+
+    for (size_t i = b.first, next; i < b.end; i = next) {
+        for (next = i; next < b.end && layer[next] == layer[i];)
+            next++;
+        tally_activity_gradient(k->g, &k->w->moved[layer[i]], slope, next - i,
+                                k->w->node + i, k->dw + i);
+    }
+}
+
+/* ---- all of them ---- */
+
+static bool has_matrix(const tally_layer *l)
+{
+    for (size_t i = 0; i < l->tensors; i++)
+        if (l->layout->tensors[l->first_tensor + i].kind == TALLY_WEIGHT) return true;
+    return false;
+}
+
+/* Where the block begins that ends before layer `end`. */
+static size_t begin_of(const work *k, size_t end)
+{
+    size_t first = end;
+
+    if (k->how->losses == TALLY_LOSSES_NONE) return 0;
+    while (first > 0 && !has_matrix(&k->net->layers[--first])) {
+    }
+    for (size_t i = 0; i < first; i++)
+        if (has_matrix(&k->net->layers[i])) return first;
+    return 0; /* what comes before the first matrix belongs to it */
+}
+
+static void derive(const work *k, tally_node *z)
+{
+    size_t classes = z->shape.size[1], left = k->w->count;
+
+    for (size_t end = k->net->count, first; end > 0 && left > 0; end = first) {
+        block b = {left, left};
+        tally_node *each =
+            end == k->net->count ? lose(k, z) : lose_here(k, k->w->y[end], classes);
+
+        first = begin_of(k, end);
+        while (b.first > 0 && k->w->layer[b.first - 1] >= first)
+            b.first--;
+        left = b.first;
+        if (b.first < b.end) (k->how->forward ? go_forward : go_back)(k, each, b);
+    }
+    for (size_t i = k->w->count; i-- > 0;)
+        tally_output(k->g, k->dw[i], 0, k->w->offset[i]);
+}
+
+void tally_detour_nodes(tally_graph *g, const tally_detour *how, const tally_net *net,
+                        const net_weights *w, const tally_loss *loss, tally_node *z,
+                        tally_node *target, net_heads *heads)
+{
+    work k = {g, how, net, w, loss, target, NULL, heads};
+
+    k.dw = calloc(w->count + 1, sizeof(tally_node *));
+    if (k.dw)
+        derive(&k, z);
+    else
+        tally_graph_refuse(g, TALLY_MEMORY, "no memory for %zu tensors", w->count);
+    free(k.dw);
+}
+
+tally_status tally_heads_draw(net_heads *heads, uint64_t seed)
+{
+    heads->at = tally_allocate(heads->length, sizeof *heads->at);
+    if (!heads->at)
+        return TALLY_FAIL(MEMORY, "no memory for local losses of %zu numbers",
+                          heads->length);
+    for (size_t i = 0; i < heads->length; i += 2) {
+        double pair[2];
+
+        tally_random_normal(seed, TALLY_FOR_HEADS, 0, i / 2, pair);
+        for (size_t k = 0; k < 2 && i + k < heads->length; k++)
+            heads->at[i + k] = (tally_real)pair[k];
+    }
+    return TALLY_OK;
+}

@@ -1,0 +1,90 @@
+/* loss_scaling.c — gradients that small numbers can hold: those of a loss that is S times as large.
+ *
+ *     g <- d(S loss)/dw / S,   where products read numbers of a narrow range
+ *     in range on all ranks:   after `interval` of them in a row S <- 2 S
+ *     else                     S <- S / 2 on all ranks, and the same samples once more
+ *
+ * Micikevicius et al., Mixed Precision Training, 2017, arXiv:1710.03740, section 3.2.
+ * They skip the step; here no samples are lost, and the rule never sees what was out of
+ * range.  Ranks agree by one number for each gradient, as batch norm does by its moments.
+ * State: S and a count.  Costs a copy of the running means. */
+
+#include "model/loss_scaling.h"
+
+#include "kernels/machine/isa.h"
+#include "kernels/vector/finite.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static tally_finite *const finite[] = TALLY_EACH_ISA(tally_finite_all);
+
+tally_status net_scaling_open(net_scaling *s, tally_loss_scale (*scale)(const void *),
+                              const void *options, tally_layout *kept)
+{
+    if (!scale) return TALLY_OK;
+    s->how = scale(options);
+    s->first = kept->length;
+    TALLY_TRY(tally_layout_add(kept, SCALING_TENSOR, TALLY_BIAS, 1,
+                               (const size_t[]){SCALING_VALUES}));
+    s->before = tally_allocate(kept->length, sizeof *s->before);
+    if (!s->before)
+        return TALLY_FAIL(MEMORY, "no memory for %zu running values", kept->length);
+    return TALLY_OK;
+}
+
+void net_scaling_close(net_scaling *s)
+{
+    free(s->before);
+    *s = (net_scaling){0};
+}
+
+void net_scaling_reset(const net_scaling *s, tally_real *buffers)
+{
+    if (!s->before) return;
+    buffers[s->first + SCALING_SCALE] = (tally_real)s->how.first;
+    buffers[s->first + SCALING_IN_RANGE] = 0;
+}
+
+bool net_scaling_next(tally_loss_scale how, bool in_range,
+                      tally_real now[SCALING_VALUES])
+{
+    tally_real *scale = &now[SCALING_SCALE], *count = &now[SCALING_IN_RANGE];
+
+    *count = in_range ? *count + 1 : 0;
+    if (!in_range) {
+        *scale /= 2;
+    } else if ((double)*count >= (double)how.interval) {
+        if ((double)*scale < 0x1p100) *scale *= 2; /* gradients may all be 0 */
+        *count = 0;
+    }
+    return (double)*scale >= how.least;
+}
+
+double net_scaling_begin(const net_scaling *s, const tally_objective *f)
+{
+    memcpy(s->before, f->buffers, f->kept.length * sizeof *s->before);
+    return (double)f->buffers[s->first + SCALING_SCALE];
+}
+
+tally_status net_scaling_end(net_scaling *s, tally_objective *f,
+                             const tally_peers *peers, tally_real *g, bool *again)
+{
+    const size_t length = f->layout.length;
+    tally_real *now = f->buffers + s->first;
+    const tally_real back = 1 / now[SCALING_SCALE];
+    double beyond = !finite[tally_isa_used()](g, length);
+
+    if (peers) TALLY_TRY(peers->sum(peers->context, &beyond, 1));
+    *again = beyond > 0;
+    if (*again) memcpy(f->buffers, s->before, f->kept.length * sizeof *s->before);
+    if (!net_scaling_next(s->how, !*again, now))
+        return TALLY_FAIL(DIVERGED,
+                          "gradients are beyond the range of half precision at the "
+                          "least loss scale, %g, too; try --precision bf16, a lower "
+                          "--rate, or --clip norm",
+                          s->how.least);
+    for (size_t i = 0; i < length; i++)
+        g[i] *= back;
+    return TALLY_OK;
+}

@@ -1,0 +1,10 @@
+/* float.c — products of the numbers that weights are: tally_real. */
+
+#include "model/precision/precision.h"
+
+const tally_precision_ops tally_precision_float = {
+    .about = {.name = "float",
+              .brief = "products of the numbers that weights are",
+              .paper = ""},
+    .compute = TALLY_COMPUTE_FLOAT,
+};

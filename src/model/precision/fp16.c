@@ -1,0 +1,57 @@
+/* fp16.c — half precision: 11 bits of a value, within a narrow range.
+ *
+ *     y = fp16(x) fp16(W)^T,   dW = fp16(S dy)^T fp16(x) / S,   dx = fp16(S dy) fp16(W) / S
+ *
+ * Values below 6e-8 are 0 and those above 65504 infinite, so a loss is taken S times, and
+ * S follows what the gradients can bear: see model/loss_scaling.c.  Micikevicius et al., Mixed
+ * Precision Training, 2017, arXiv:1710.03740. */
+
+#include "model/precision/narrow.h"
+#include "model/precision/precision.h"
+
+typedef struct fp16 {
+    double scale, least;
+    uint64_t interval;
+} fp16;
+
+static const tally_option options[] = {
+    TALLY_OPTION(REAL, fp16, scale, "65536", "[1, 1e30]",
+                 "what a loss is first taken times"),
+    TALLY_OPTION(REAL, fp16, least, "1", "(0, 1e30]",
+                 "the least scale: gradients that are out of range at it end the run"),
+    TALLY_OPTION(COUNT, fp16, interval, "2000", "[1, 16777216]",
+                 "gradients in range before the scale doubles"),
+    TALLY_END,
+};
+
+static void round_each(const void *context, const tally_real *x, size_t n,
+                       tally_real *to)
+{
+    const precision_format half = {10, -14, 65504};
+    const tally_real most = (tally_real)half.most;
+
+    (void)context;
+    for (size_t i = 0; i < n; i++) {
+        tally_real size = precision_narrow((tally_real)fabs((double)x[i]), half);
+
+        size = size <= most ? size : (tally_real)INFINITY;
+        to[i] = x[i] < 0 ? -size : size;
+    }
+}
+
+static tally_loss_scale loss_scale(const void *context)
+{
+    const fp16 *o = context;
+
+    return (tally_loss_scale){o->scale, o->least, o->interval};
+}
+
+const tally_precision_ops tally_precision_fp16 = {
+    .about = {.name = "fp16",
+              .brief = "products of half precision, with a loss scale that adapts",
+              .paper = "arXiv:1710.03740",
+              .options = options,
+              .options_size = sizeof(fp16)},
+    .round = round_each,
+    .loss_scale = loss_scale,
+};

@@ -1,0 +1,49 @@
+/* lns.c — powers of a root of two, whose products are sums of exponents.
+ *
+ *     y_i = sign(x_i) s 2^(-k_i / factor),   k_i = round(factor log2(s / |x_i|)) in [0, 2^(bits - 1))
+ *
+ * s: max |x|; 0 stays 0.  Zhao, Dai, Venkatesan, Liu, Khailany, Dally and Anandkumar,
+ * Low-Precision Training in Logarithmic Number System using Multiplicative Weight Update,
+ * 2021, arXiv:2106.13914, section 3. */
+
+#include "model/precision/narrow.h"
+#include "model/precision/precision.h"
+
+typedef struct lns {
+    uint64_t bits, factor;
+} lns;
+
+static const tally_option options[] = {
+    TALLY_OPTION(COUNT, lns, bits, "8", "[2, 16]", "of a number, its sign among them"),
+    TALLY_OPTION(COUNT, lns, factor, "8", "[1, 4096]",
+                 "numbers from one to its double"),
+    TALLY_END,
+};
+
+static void round_each(const void *context, const tally_real *x, size_t n,
+                       tally_real *to)
+{
+    const lns *o = context;
+    const tally_real scale = precision_largest(x, n), factor = (tally_real)o->factor;
+    const tally_real last = (tally_real)((1 << (o->bits - 1)) - 1);
+
+    for (size_t i = 0; i < n; i += TALLY_LANES) {
+        tally_lanes v = tally_lanes_load(x + i, n - i), size = tally_lanes_abs(v);
+        const tally_lanes none = {0};
+        tally_lanes k = PRECISION_ROUND(TALLY_SLEEF(log2, u10, scale / size) * factor);
+
+        k = tally_lanes_choose(k < last, k, last + none);
+        size = TALLY_SLEEF(exp2, u10, k / -factor) * scale;
+        size = tally_lanes_choose(v != 0, size, none);
+        tally_lanes_store(tally_lanes_choose(v < 0, -size, size), to + i, n - i);
+    }
+}
+
+const tally_precision_ops tally_precision_lns = {
+    .about = {.name = "lns",
+              .brief = "products of powers of a root of two",
+              .paper = "arXiv:2106.13914",
+              .options = options,
+              .options_size = sizeof(lns)},
+    .round = round_each,
+};

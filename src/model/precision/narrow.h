@@ -1,0 +1,76 @@
+/* narrow.h — what the files of studied numbers share: sizes, and short floats.
+ *
+ * Values are taken apart as the bits of a tally_real, so that loops have no branch. */
+
+#ifndef TALLY_MODEL_PRECISION_NARROW_H
+#define TALLY_MODEL_PRECISION_NARROW_H
+
+#include "kernels/vector/lanes.h"
+
+#include <math.h>
+
+#ifdef TALLY_DOUBLE
+enum { PRECISION_DIGITS = 52 };
+
+#    define PRECISION_WHOLE 0x1.8p52
+#else
+enum { PRECISION_DIGITS = 23 };
+
+#    define PRECISION_WHOLE 0x1.8p23f
+#endif
+
+/* The whole number next to x, a value or lanes of them, ties to even: the last bit of the
+ * sum stands for 1.  Sizes are below half of the constant. */
+#define PRECISION_ROUND(x) ((x) + PRECISION_WHOLE - PRECISION_WHOLE)
+
+static const tally_lane_bits precision_size = /* all but the sign */
+    (tally_lane_bits)(~(uint64_t)0 >> (65 - 8 * sizeof(tally_real)));
+
+/* The largest |x|: NaN or infinite where one is. */
+static inline tally_real precision_largest(const tally_real *x, size_t n)
+{
+    tally_lane_bits u, most = 0; /* are in the order of the sizes that they stand for */
+    tally_real largest;
+
+    for (size_t i = 0; i < n; i++) {
+        memcpy(&u, x + i, sizeof u);
+        u &= precision_size;
+        most = u > most ? u : most;
+    }
+    memcpy(&largest, &most, sizeof largest);
+    return largest;
+}
+
+/* A format of floats: `digits` bits after the first, exponents from `least` on, and no
+ * finite value above `most`. */
+typedef struct precision_format {
+    int digits, least;
+    double most;
+} precision_format;
+
+/* The power of two that has |x| in [2^e, 2^(e + 1)). */
+static inline tally_real precision_power(tally_real x)
+{
+    tally_lane_bits u;
+
+    memcpy(&u, &x, sizeof u);
+    u &= precision_size & -((tally_lane_bits)1 << PRECISION_DIGITS);
+    memcpy(&x, &u, sizeof x);
+    return x;
+}
+
+/* x to the nearest of the format, ties to even, though above f.most as well:
+ *
+ *     q <- 2^(max(e, least) - digits),   y <- q round(x / q)
+ *
+ * What is infinite becomes NaN. */
+static inline tally_real precision_narrow(tally_real x, precision_format f)
+{
+    const tally_real least = (tally_real)ldexp(1, f.least);
+    const tally_real up = (tally_real)ldexp((double)PRECISION_WHOLE, -f.digits);
+    tally_real power = precision_power(x), c = (power > least ? power : least) * up;
+
+    return (x + c) - c; /* whose last bit stands for q */
+}
+
+#endif

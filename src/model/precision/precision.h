@@ -1,0 +1,17 @@
+/* precision.h — the tables of the built-in precisions, one a file. */
+
+#ifndef TALLY_MODEL_PRECISION_PRECISION_H
+#define TALLY_MODEL_PRECISION_PRECISION_H
+
+#include "tally/precision.h"
+
+#include "kernels/machine/isa.h"
+
+#define PRECISION(name) extern const tally_precision_ops tally_precision_##name;
+#include "model/precision/list.def"
+#undef PRECISION
+
+extern tally_members tally_precision_members, tally_precision_members_avx2,
+    tally_precision_members_avx512;
+
+#endif

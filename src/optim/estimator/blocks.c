@@ -1,0 +1,26 @@
+/* blocks.c — estimates that a network makes itself, block by block of its layers. */
+
+#include "optim/estimator/blocks.h"
+
+tally_status estimator_blocks_open(tally_estimator *e, const tally_detour *how)
+{
+    if (!tally_is_net(e->of))
+        return TALLY_FAIL(UNSUPPORTED,
+                          "estimator %s looks into the layers of a network, and "
+                          "objective %s is none",
+                          e->ops->about.name, e->of->ops->name);
+    if (how->forward && e->of->kept.length > 0)
+        return TALLY_FAIL(UNSUPPORTED,
+                          "estimator %s asks each row how its loss follows, and the "
+                          "model has %s, by which rows move each other: choose a model "
+                          "without, or estimator local",
+                          e->ops->about.name, e->of->kept.tensors[0].name);
+    return tally_net_plan_detour(e->of, how);
+}
+
+tally_status estimator_blocks_gradient(tally_estimator *e, const tally_real *at,
+                                       tally_samples s, tally_real *g, tally_listener l,
+                                       tally_score *score)
+{
+    return tally_net_detour(e->of, at, s, g, l, score);
+}

@@ -1,0 +1,89 @@
+/* directions.c — gradients from a few slopes, along directions that all ranks know.
+ *
+ * Signs have covariance I, as normal deviates do, with less noise in their products
+ * (Spall, Multivariate Stochastic Approximation Using a Simultaneous Perturbation Gradient
+ * Approximation, 1992), and 64 of them are one random number. */
+
+#include "optim/estimator/directions.h"
+
+#include "kernels/random/random.h"
+#include "optim/estimator/passes.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+tally_status estimator_directions_open(estimator_directions *d,
+                                       const tally_estimator *e, uint64_t count)
+{
+    size_t length = e->of->layout.length;
+
+    *d = (estimator_directions){.count = (size_t)count};
+    if (e->of->kept.length > 0)
+        return TALLY_FAIL(UNSUPPORTED,
+                          "estimator %s takes no gradient, and %s moves by gradients "
+                          "alone: choose a model without",
+                          e->ops->about.name, e->of->kept.tensors[0].name);
+    d->slope = tally_allocate(d->count, sizeof *d->slope);
+    d->u = tally_allocate(length, sizeof *d->u);
+    d->room = tally_allocate(length, sizeof *d->room);
+    if (d->slope && d->u && d->room) return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory for a direction of %zu weights", length);
+}
+
+void estimator_directions_close(estimator_directions *d)
+{
+    free(d->slope);
+    free(d->u);
+    free(d->room);
+    *d = (estimator_directions){0};
+}
+
+/* u[i] <- 1 or -1 by a coin of its own. */
+static void draw_signs(uint64_t seed, uint64_t step, size_t number, size_t n,
+                       tally_real *u)
+{
+    uint64_t coins[64], first = (uint64_t)number << 40;
+    const size_t most = 64 * sizeof coins / sizeof *coins;
+
+    for (size_t i = 0; i < n; i += most, first += 64) {
+        size_t here = n - i < most ? n - i : most;
+
+        tally_random_run(seed, TALLY_FOR_DIRECTIONS, step, first, (here + 63) / 64,
+                         coins);
+        for (size_t k = 0; k < here; k++)
+            u[i + k] = (tally_real)(1 - 2 * (int)(coins[k / 64] >> k % 64 & 1));
+    }
+}
+
+static void draw(const tally_estimator *e, const estimator_directions *d, uint64_t step,
+                 size_t number)
+{
+    if (e->direct)
+        e->direct(e->context, step, number, d->u);
+    else
+        draw_signs(e->seed, step, number, e->of->layout.length, d->u);
+}
+
+tally_status estimator_directions_follow(tally_estimator *e, estimator_directions *d,
+                                         estimator_slope *slope, const tally_real *at,
+                                         tally_samples s, tally_real *g,
+                                         tally_listener l)
+{
+    size_t length = e->of->layout.length;
+
+    for (size_t j = 0; j < d->count; j++) {
+        draw(e, d, s.step, j);
+        TALLY_TRY(slope(e, at, s, &d->slope[j]));
+    }
+    if (e->agrees && s.peers)
+        TALLY_TRY(s.peers->sum(s.peers->context, d->slope, d->count));
+    memset(g, 0, length * sizeof *g);
+    for (size_t j = 0; j < d->count; j++) {
+        tally_real c = (tally_real)(d->slope[j] / (double)d->count);
+
+        if (d->count > 1) draw(e, d, s.step, j);
+        for (size_t i = 0; i < length; i++)
+            g[i] += c * d->u[i];
+    }
+    return estimator_announce(e, l);
+}

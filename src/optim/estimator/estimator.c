@@ -1,0 +1,131 @@
+/* estimator.c — the family of estimators, and an objective whose gradient is estimated.
+ *
+ * Its layout, buffers and all but the gradient are those of the objective inside. */
+
+#include "optim/estimator/estimator.h"
+
+static const tally_about *const members[] = {
+#define ESTIMATOR(name) &tally_estimator_##name.about,
+#include "optim/estimator/list.def"
+#undef ESTIMATOR
+    NULL};
+
+const tally_family tally_estimator_family = {
+    .name = "estimator",
+    .flag = "--estimator",
+    .brief = "how a gradient is obtained",
+    .members = members,
+};
+
+tally_status tally_register_estimator(const tally_estimator_ops *ops)
+{
+    if (!ops->gradient)
+        return TALLY_FAIL(OPTION, "estimator %s has no gradient", ops->about.name);
+    return tally_family_register(&tally_estimator_family, &ops->about);
+}
+
+tally_status tally_estimator_open(tally_estimator *e, const char *spec,
+                                  tally_objective *of)
+{
+    const tally_about *about;
+
+    *e = (tally_estimator){.sampler = e->sampler,
+                           .rank = e->rank,
+                           .seed = e->seed,
+                           .direct = e->direct,
+                           .context = e->context,
+                           .agrees = e->agrees,
+                           .of = of};
+    TALLY_TRY(tally_family_open(&tally_estimator_family, spec, &about, &e->options));
+    e->ops = (const tally_estimator_ops *)about;
+    e->traits = e->ops->traits;
+    TALLY_TRY(tally_state_open(&e->state, about->slots, &of->layout));
+    return e->ops->open ? e->ops->open(e) : TALLY_OK;
+}
+
+void tally_estimator_close(tally_estimator *e)
+{
+    if (!e->ops) return;
+    if (e->ops->close) e->ops->close(e);
+    tally_state_close(&e->state);
+    tally_options_close(&e->ops->about, e->options);
+    *e = (tally_estimator){0};
+}
+
+/* ---- the objective ---- */
+
+static tally_objective *inside(const tally_objective *f)
+{
+    return ((const tally_estimator *)f->inner)->of;
+}
+
+static tally_status init(tally_objective *f, uint64_t seed, tally_real *w)
+{
+    tally_objective *of = inside(f);
+
+    return of->ops->init ? of->ops->init(of, seed, w) : TALLY_OK;
+}
+
+static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
+                             tally_real *g, tally_listener l, tally_score *score)
+{
+    tally_estimator *e = f->inner;
+
+    if (!e->ops->gradient) return e->of->ops->gradient(e->of, w, s, g, l, score);
+    return e->ops->gradient(e, w, s, g, l, score);
+}
+
+static tally_status fetch(tally_objective *f, tally_samples s)
+{
+    tally_objective *of = inside(f);
+
+    return of->ops->fetch ? of->ops->fetch(of, s) : TALLY_OK;
+}
+
+static tally_status value(tally_objective *f, const tally_real *w, tally_samples s,
+                          tally_score *score)
+{
+    return inside(f)->ops->value(inside(f), w, s, score);
+}
+
+static tally_cost cost(const tally_objective *f, tally_samples s)
+{
+    const tally_objective *of = inside(f);
+
+    return of->ops->cost ? of->ops->cost(of, s) : (tally_cost){0};
+}
+
+static tally_status along(tally_objective *f, const tally_real *w, tally_samples s,
+                          const tally_real *v, tally_real *product, double *slope)
+{
+    return product ? tally_hessian_product(inside(f), w, s, v, product)
+                   : tally_slope_along(inside(f), w, s, v, slope);
+}
+
+static void forget(tally_objective *f)
+{
+    f->layout = f->kept = (tally_layout){0}; /* borrowed, as is buffers */
+    f->buffers = NULL;
+}
+
+static const tally_objective_ops ops = {
+    .name = "estimated",
+    .init = init,
+    .gradient = gradient,
+    .fetch = fetch,
+    .value = value,
+    .cost = cost,
+    .close = forget,
+    .along = along,
+};
+
+void tally_estimate(tally_objective *f, tally_estimator *e)
+{
+    *f = (tally_objective){.ops = &ops,
+                           .layout = e->of->layout,
+                           .source = e->of->source,
+                           .classifies = e->of->classifies,
+                           .inner = e,
+                           .kept = e->of->kept,
+                           .buffers = e->of->buffers};
+}

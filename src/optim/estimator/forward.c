@@ -1,0 +1,114 @@
+/* forward.c — a gradient from slopes that forward passes find.
+ *
+ *     of=activity    dw <- sum over rows of c <u, dy/dw>,  c the slope of a row's loss as
+ *                    the outputs y of all layers move along u         (model/activity_perturbation.c)
+ *     of=weight      g <- mean over directions u of <grad f(w), u> u
+ *     of=direction   g <- <grad f(w), v> v / |v|^2,  v the gradient of local losses
+ *
+ * Ren et al. 2022, arXiv:2210.03310; Baydin, Pearlmutter, Syme, Wood and Torr, Gradients
+ * without Backpropagation, 2022, arXiv:2202.08587; Silver, Goyal, Danihelka, Hessel and van
+ * Hasselt, Learning by Directional Gradient Descent, 2022, whose v is a truncated gradient,
+ * too.  u are signs.  The first two are unbiased: the noise of weight grows with the number
+ * of weights, that of activity with the outputs of a layer.  The third is exact along v and
+ * blind beside it.
+ *
+ * State: none.  Slopes are exact, not differences. */
+
+#include "optim/estimator/blocks.h"
+#include "optim/estimator/directions.h"
+#include "optim/estimator/estimator.h"
+#include "optim/estimator/passes.h"
+
+#include <stdlib.h>
+
+typedef struct forward {
+    int of, losses;
+    uint64_t groups, directions;
+} forward;
+
+enum { ACTIVITY, WEIGHT, DIRECTION };
+
+static const tally_option options[] = {
+    TALLY_OPTION(CHOICE, forward, of, "activity", "activity|weight|direction",
+                 "what is moved to see how the loss follows: what layers make, the "
+                 "weights, or the weights along what local losses say"),
+    TALLY_OPTION(CHOICE, forward, losses, "model", "model|block|patch|group",
+                 "of=activity: the model's alone, or local ones as of estimator local"),
+    TALLY_OPTION(COUNT, forward, groups, "8", "[1, 65536]", "losses=group: how many"),
+    TALLY_OPTION(COUNT, forward, directions, "1", "[1, 65536]",
+                 "of=weight: along which slopes are taken, each step"),
+    TALLY_END,
+};
+
+static tally_status open(tally_estimator *e)
+{
+    const forward *o = e->options;
+    tally_detour how = {.losses = o->of == ACTIVITY ? (tally_losses)o->losses
+                                                    : TALLY_LOSSES_BLOCK,
+                        .groups = (size_t)o->groups,
+                        .forward = o->of == ACTIVITY,
+                        .seed = e->seed};
+    estimator_directions *d = e->inner = calloc(1, sizeof *d);
+
+    if (!d) return TALLY_FAIL(MEMORY, "no memory for estimator forward");
+    if (o->of != WEIGHT) e->traits &= ~(unsigned)TALLY_AGREES;
+    if (o->of != WEIGHT) TALLY_TRY(estimator_blocks_open(e, &how));
+    return o->of == ACTIVITY ? TALLY_OK
+                             : estimator_directions_open(d, e, o->directions);
+}
+
+static tally_status slope(tally_estimator *e, const tally_real *at, tally_samples s,
+                          double *slope)
+{
+    const estimator_directions *d = e->inner;
+
+    return tally_slope_along(e->of, at, s, d->u, slope);
+}
+
+/* v is of this rank's samples, as is what comes of it. */
+static tally_status project(tally_estimator *e, const tally_real *at, tally_samples s,
+                            tally_real *g, tally_listener l, tally_score *score)
+{
+    const estimator_directions *d = e->inner;
+    double c, square = 0;
+
+    TALLY_TRY(estimator_blocks_gradient(e, at, s, d->u, (tally_listener){0}, score));
+    TALLY_TRY(slope(e, at, s, &c));
+    for (size_t i = 0; i < e->of->layout.length; i++)
+        square += (double)d->u[i] * (double)d->u[i];
+    tally_real factor = square > 0 ? (tally_real)(c / square) : 0;
+    for (size_t i = 0; i < e->of->layout.length; i++)
+        g[i] = factor * d->u[i];
+    return estimator_announce(e, l);
+}
+
+static tally_status gradient(tally_estimator *e, const tally_real *at, tally_samples s,
+                             tally_real *g, tally_listener l, tally_score *score)
+{
+    const forward *o = e->options;
+
+    if (o->of == ACTIVITY) return estimator_blocks_gradient(e, at, s, g, l, score);
+    if (o->of == DIRECTION) return project(e, at, s, g, l, score);
+    TALLY_TRY(e->of->ops->value(e->of, at, s, score));
+    return estimator_directions_follow(e, e->inner, slope, at, s, g, l);
+}
+
+static void close(tally_estimator *e)
+{
+    if (!e->inner) return;
+    estimator_directions_close(e->inner);
+    free(e->inner);
+}
+
+const tally_estimator_ops tally_estimator_forward = {
+    .about = {.name = "forward",
+              .brief = "from slopes that forward passes find, without a backward one",
+              .paper = "arXiv:2210.03310",
+              .options = options,
+              .options_size = sizeof(forward),
+              .brings = "rule=adam rate=0.001"},
+    .traits = TALLY_AGREES,
+    .open = open,
+    .gradient = gradient,
+    .close = close,
+};

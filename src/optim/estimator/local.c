@@ -1,0 +1,48 @@
+/* local.c — each block of layers learns by a loss of its own.
+ *
+ *     g <- dL_b/dw for the weights w of block b        model/forward_gradient.c has the losses
+ *
+ * Ren, Kornblith, Liao and Hinton, Scaling Forward Gradient With Local Losses, 2022,
+ * arXiv:2210.03310; what judges a block is fixed: Mostafa et al. 2017, arXiv:1711.06756.
+ * No slope crosses a block, so a layer need not wait for those above it.
+ *
+ * State: none. */
+
+#include "optim/estimator/blocks.h"
+#include "optim/estimator/estimator.h"
+
+typedef struct local {
+    int loss;
+    uint64_t groups;
+} local;
+
+static const tally_option options[] = {
+    TALLY_OPTION(
+        CHOICE, local, loss, "block", "block|patch|group",
+        "of a block's whole output, of each place of a picture, or of each group "
+        "of features"),
+    TALLY_OPTION(COUNT, local, groups, "8", "[1, 65536]",
+                 "loss=group: how many, of as many features or channels each"),
+    TALLY_END,
+};
+
+static tally_status open(tally_estimator *e)
+{
+    const local *o = e->options;
+
+    return estimator_blocks_open(
+        e, &(tally_detour){.losses = TALLY_LOSSES_BLOCK + (tally_losses)o->loss,
+                           .groups = (size_t)o->groups,
+                           .seed = e->seed});
+}
+
+const tally_estimator_ops tally_estimator_local = {
+    .about = {.name = "local",
+              .brief = "each block of layers has a loss of its own",
+              .paper = "arXiv:2210.03310",
+              .options = options,
+              .options_size = sizeof(local),
+              .brings = "rate=0.01"},
+    .open = open,
+    .gradient = estimator_blocks_gradient,
+};

@@ -1,0 +1,118 @@
+/* passes.c — passes over samples, for estimators that build on earlier gradients. */
+
+#include "optim/estimator/passes.h"
+
+#include "model/buffers.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- the rows of a rank ---- */
+
+static int by_row(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+
+    return x < y ? -1 : x > y;
+}
+
+tally_status estimator_share_open(estimator_share *own, const tally_estimator *e)
+{
+    const tally_sampler *p = e->sampler;
+
+    *own = (estimator_share){0};
+    if (!p)
+        return TALLY_FAIL(UNSUPPORTED,
+                          "estimator %s looks back at rows of data, and the objective "
+                          "has none",
+                          e->ops->about.name);
+    own->count = (size_t)tally_sampler_share(p, TALLY_TRAIN, e->rank);
+    own->most = (size_t)tally_sampler_share(p, TALLY_TRAIN, 0);
+    own->weight = 1 / (double)p->train_count;
+    own->rows = tally_allocate(own->count, sizeof *own->rows);
+    if (!own->rows) return TALLY_FAIL(MEMORY, "no memory for %zu rows", own->count);
+    tally_sampler_rows(p, TALLY_TRAIN, e->rank, 0, own->count, own->rows);
+    qsort(own->rows, own->count, sizeof *own->rows, by_row);
+    return tally_buffers_allocate(e->of, &own->buffers);
+}
+
+void estimator_share_close(estimator_share *own)
+{
+    free(own->rows);
+    free(own->buffers);
+    *own = (estimator_share){0};
+}
+
+tally_samples estimator_share_samples(const estimator_share *own, tally_samples s)
+{
+    s.rows = own->rows;
+    s.count = own->count;
+    s.weight = own->weight;
+    s.most = own->most;
+    return s;
+}
+
+double estimator_stretch(const tally_estimator *e, uint64_t step, uint64_t epochs)
+{
+    uint64_t stretch = step / tally_sampler_steps(e->sampler) / epochs;
+
+    return (double)stretch + 1;
+}
+
+/* ---- passes ---- */
+
+tally_status estimator_look(const tally_estimator *e, estimator_share *own,
+                            const tally_real *at, tally_samples s, tally_real *g)
+{
+    tally_score unused = {0};
+
+    tally_buffers_save(e->of, own->buffers);
+    TALLY_TRY(e->of->ops->gradient(e->of, at, s, g, (tally_listener){0}, &unused));
+    tally_buffers_restore(e->of, own->buffers);
+    return TALLY_OK;
+}
+
+/* One gradient under way; [0, low) still lacks what is known. */
+typedef struct passage {
+    const tally_real *known;
+    tally_real *kept, *g;
+    size_t low;
+    tally_listener listener;
+} passage;
+
+static void finish_down_to(passage *p, size_t first)
+{
+    for (size_t i = first; p->known && i < p->low; i++)
+        p->g[i] += p->known[i];
+    if (p->kept && first < p->low)
+        memcpy(p->kept + first, p->g + first, (p->low - first) * sizeof *p->g);
+    if (first < p->low) p->low = first;
+}
+
+static tally_status ready(void *context, tally_span s)
+{
+    passage *p = context;
+
+    finish_down_to(p, s.first);
+    return p->listener.ready ? p->listener.ready(p->listener.context, s) : TALLY_OK;
+}
+
+/* What the objective did not tell of is finished at the end. */
+tally_status estimator_last_pass(const tally_estimator *e, const tally_real *at,
+                                 tally_samples s, const tally_real *known,
+                                 tally_real *kept, tally_real *g, tally_listener l,
+                                 tally_score *score)
+{
+    passage p = {known, kept, g, e->of->layout.length, l};
+
+    TALLY_TRY(
+        e->of->ops->gradient(e->of, at, s, g, (tally_listener){ready, &p}, score));
+    finish_down_to(&p, 0);
+    return TALLY_OK;
+}
+
+tally_status estimator_announce(const tally_estimator *e, tally_listener l)
+{
+    return l.ready ? l.ready(l.context, (tally_span){0, e->of->layout.length})
+                   : TALLY_OK;
+}

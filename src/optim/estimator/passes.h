@@ -1,0 +1,42 @@
+/* passes.h — passes over samples, for estimators that build on earlier gradients. */
+
+#ifndef TALLY_OPTIM_ESTIMATOR_PASSES_H
+#define TALLY_OPTIM_ESTIMATOR_PASSES_H
+
+#include "tally/estimator.h"
+
+/* The training rows that a rank looks after: those of all ranks are the training set. */
+typedef struct estimator_share {
+    uint64_t *rows; /* owned, ascending */
+    size_t count;
+    size_t most;         /* that any rank has */
+    double weight;       /* 1 / training rows of all ranks */
+    tally_real *buffers; /* owned: those of the objective, during estimator_look */
+} estimator_share;
+
+/* Returns TALLY_UNSUPPORTED without data. */
+tally_status estimator_share_open(estimator_share *own, const tally_estimator *e);
+void estimator_share_close(estimator_share *own);
+
+/* The share as samples of the step of s. */
+tally_samples estimator_share_samples(const estimator_share *own, tally_samples s);
+
+/* The number of the stretch of `epochs` epochs that step is in, from 1. */
+double estimator_stretch(const tally_estimator *e, uint64_t step, uint64_t epochs);
+
+/* g <- grad f(at; s), without a trace in scores or buffers. */
+tally_status estimator_look(const tally_estimator *e, estimator_share *own,
+                            const tally_real *at, tally_samples s, tally_real *g);
+
+/* The last pass of an estimate: g <- grad f(at; s) + known.  Each span is told to l when
+ * it is final, and copied to `kept` before, since whoever hears of it may write there.
+ * known and kept may be the same vector, or NULL. */
+tally_status estimator_last_pass(const tally_estimator *e, const tally_real *at,
+                                 tally_samples s, const tally_real *known,
+                                 tally_real *kept, tally_real *g, tally_listener l,
+                                 tally_score *score);
+
+/* Tells l that all of a gradient is final. */
+tally_status estimator_announce(const tally_estimator *e, tally_listener l);
+
+#endif

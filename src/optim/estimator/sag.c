@@ -1,0 +1,37 @@
+/* sag.c — the mean of what each row said when it last came.
+ *
+ *     table[i] <- grad f_i(w)      for the rows i of a batch
+ *     g <- mean of the table
+ *
+ * Schmidt, Le Roux and Bach, Minimizing Finite Sums with the Stochastic Average Gradient,
+ * 2013, arXiv:1309.2388; the table begins with the gradients at the first weights.
+ * Biased towards the past, and less noisy than SAGA.
+ *
+ * State: a vector a row (table.c).  One gradient of each row of a batch. */
+
+#include "optim/estimator/estimator.h"
+#include "optim/estimator/passes.h"
+#include "optim/estimator/table.h"
+
+static tally_status gradient(tally_estimator *e, const tally_real *at, tally_samples s,
+                             tally_real *g, tally_listener l, tally_score *score)
+{
+    estimator_change c;
+
+    TALLY_TRY(estimator_table_renew(e, at, s, &c, score));
+    for (size_t i = 0; i < e->of->layout.length; i++)
+        g[i] = c.mean[i] += c.one * c.sum[i];
+    return estimator_announce(e, l);
+}
+
+const tally_estimator_ops tally_estimator_sag = {
+    .about = {.name = "sag",
+              .brief = "the mean of what each row said last",
+              .paper = "arXiv:1309.2388",
+              .slots = estimator_table_slots,
+              .brings = "rule=sgd rate=0.05"},
+    .traits = TALLY_REMEMBERS | TALLY_OWNS_ROWS,
+    .open = estimator_table_open,
+    .gradient = gradient,
+    .close = estimator_table_close,
+};

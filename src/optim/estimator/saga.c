@@ -1,0 +1,39 @@
+/* saga.c — the noise of a row, taken away by what the row said when it last came.
+ *
+ *     g <- mean over the batch of (grad f_i(w) - table[i]) + mean of the table
+ *     table[i] <- grad f_i(w)
+ *
+ * Defazio, Bach and Lacoste-Julien, SAGA, 2014, arXiv:1407.0202; the table begins
+ * with the gradients at the first weights.  Unbiased, and its noise goes to 0 as w comes
+ * to rest: a constant rate reaches the optimum of a strongly convex F.
+ *
+ * State: a vector a row (table.c).  One gradient of each row of a batch. */
+
+#include "optim/estimator/estimator.h"
+#include "optim/estimator/passes.h"
+#include "optim/estimator/table.h"
+
+static tally_status gradient(tally_estimator *e, const tally_real *at, tally_samples s,
+                             tally_real *g, tally_listener l, tally_score *score)
+{
+    estimator_change c;
+
+    TALLY_TRY(estimator_table_renew(e, at, s, &c, score));
+    for (size_t i = 0; i < e->of->layout.length; i++) {
+        g[i] = c.part * c.sum[i] + c.mean[i];
+        c.mean[i] += c.one * c.sum[i];
+    }
+    return estimator_announce(e, l);
+}
+
+const tally_estimator_ops tally_estimator_saga = {
+    .about = {.name = "saga",
+              .brief = "of each row, less what it said last, plus the mean of what all "
+                       "said last", .paper = "arXiv:1407.0202",
+              .slots = estimator_table_slots,
+              .brings = "rule=sgd rate=0.05"},
+    .traits = TALLY_REMEMBERS | TALLY_OWNS_ROWS,
+    .open = estimator_table_open,
+    .gradient = gradient,
+    .close = estimator_table_close,
+};

@@ -1,0 +1,104 @@
+/* sarah.c — a gradient of all rows, carried along by what each batch says of a step.
+ *
+ *     now and then   g <- grad F(w)                             of all rows
+ *     each step      g <- grad f(w; batch) - grad f(w'; batch) + g'
+ *
+ * where w' and g' are those of the step before.  Nguyen, Liu, Scheinberg and Takac, SARAH,
+ * 2017, arXiv:1703.00102, with the last iterate.  Biased within a stretch,
+ * less noisy than SVRG.
+ *
+ * State: 2 vectors; each rank carries its own part of g, and the parts add up.  Two
+ * gradients a step and, every `every` epochs, one of each row instead. */
+
+#include "optim/estimator/estimator.h"
+#include "optim/estimator/passes.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct sarah {
+    uint64_t every;
+} sarah;
+
+static const tally_option options[] = {
+    TALLY_OPTION(COUNT, sarah, every, "1", "[1, 1e9]",
+                 "epochs between gradients of all rows"),
+    TALLY_END,
+};
+
+enum { BEFORE, ESTIMATE, STRETCH };
+
+static const tally_slot slots[] = {
+    {"before",   TALLY_SHARED,  TALLY_EACH_WEIGHT},
+    {"estimate", TALLY_PRIVATE, TALLY_EACH_WEIGHT},
+    {"stretch",  TALLY_SHARED,  TALLY_ONCE       },
+    TALLY_END
+};
+
+typedef struct inner {
+    estimator_share own;
+    tally_real *known; /* owned: g' - grad f(w'; batch) */
+} inner;
+
+static tally_status open(tally_estimator *e)
+{
+    inner *x = e->inner = calloc(1, sizeof *x);
+
+    if (!x) return TALLY_FAIL(MEMORY, "no memory for estimator sarah");
+    TALLY_TRY(estimator_share_open(&x->own, e));
+    x->known = tally_allocate(e->of->layout.length, sizeof *x->known);
+    if (x->known) return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory for %zu weights", e->of->layout.length);
+}
+
+static tally_status estimate(tally_estimator *e, const tally_real *at, tally_samples s,
+                             tally_real *g, tally_listener l, tally_score *score)
+{
+    const sarah *o = e->options;
+    inner *x = e->inner;
+    double stretch = estimator_stretch(e, s.step, o->every),
+           *begun = e->state.at[STRETCH];
+    tally_real *kept = e->state.at[ESTIMATE];
+
+    if (*begun < stretch) {
+        *begun = stretch;
+        return estimator_last_pass(e, at, estimator_share_samples(&x->own, s), NULL,
+                                   kept, g, l, score);
+    }
+    TALLY_TRY(estimator_look(e, &x->own, e->state.at[BEFORE], s, x->known));
+    for (size_t i = 0; i < e->of->layout.length; i++)
+        x->known[i] = kept[i] - x->known[i];
+    return estimator_last_pass(e, at, s, x->known, kept, g, l, score);
+}
+
+static tally_status gradient(tally_estimator *e, const tally_real *at, tally_samples s,
+                             tally_real *g, tally_listener l, tally_score *score)
+{
+    TALLY_TRY(estimate(e, at, s, g, l, score));
+    memcpy(e->state.at[BEFORE], at, e->of->layout.length * sizeof *at);
+    return TALLY_OK;
+}
+
+static void close(tally_estimator *e)
+{
+    inner *x = e->inner;
+
+    if (!x) return;
+    estimator_share_close(&x->own);
+    free(x->known);
+    free(x);
+}
+
+const tally_estimator_ops tally_estimator_sarah = {
+    .about = {.name = "sarah",
+              .brief =
+                  "that of all rows, carried along by what samples say of each step", .paper = "arXiv:1703.00102",
+              .options = options,
+              .options_size = sizeof(sarah),
+              .slots = slots,
+              .brings = "rule=sgd rate=0.05"},
+    .traits = TALLY_REMEMBERS,
+    .open = open,
+    .gradient = gradient,
+    .close = close,
+};

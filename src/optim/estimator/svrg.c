@@ -1,0 +1,112 @@
+/* svrg.c — the noise of a batch, taken away by what it was at a snapshot.
+ *
+ *     now and then   s <- w,  m <- grad F(s)                    of all rows
+ *     each step      g <- grad f(w; batch) - grad f(s; batch) + m
+ *
+ * Johnson and Zhang, Accelerating Stochastic Gradient Descent using Predictive Variance
+ * Reduction, 2013, with the last iterate as the snapshot.  g is unbiased, and its noise
+ * goes to 0 with w - s: a constant rate reaches the optimum of a strongly convex F.
+ *
+ * State: 2 vectors.  Two gradients a step and, every `every` epochs, one of each row;
+ * then m travels as a gradient does.  A rank adds its share of m, so that the ranks'
+ * gradients add up as always. */
+
+#include "optim/estimator/estimator.h"
+#include "optim/estimator/passes.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct svrg {
+    uint64_t every;
+} svrg;
+
+static const tally_option options[] = {
+    TALLY_OPTION(COUNT, svrg, every, "2", "[1, 1e9]",
+                 "epochs between snapshots, each a gradient of all rows"),
+    TALLY_END,
+};
+
+enum { SNAPSHOT, MEAN, STRETCH };
+
+static const tally_slot slots[] = {
+    {"snapshot", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    {"mean",     TALLY_SHARED, TALLY_EACH_WEIGHT},
+    {"stretch",  TALLY_SHARED, TALLY_ONCE       },
+    TALLY_END
+};
+
+typedef struct inner {
+    estimator_share own;
+    tally_real *known; /* owned: m's share - grad f(s; batch) */
+} inner;
+
+static tally_status open(tally_estimator *e)
+{
+    inner *x = e->inner = calloc(1, sizeof *x);
+
+    if (!x) return TALLY_FAIL(MEMORY, "no memory for estimator svrg");
+    TALLY_TRY(estimator_share_open(&x->own, e));
+    x->known = tally_allocate(e->of->layout.length, sizeof *x->known);
+    if (x->known) return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory for %zu weights", e->of->layout.length);
+}
+
+/* Where a stretch of epochs begins. */
+static tally_status take_snapshot(tally_estimator *e, const tally_real *at,
+                                  tally_samples s)
+{
+    const svrg *o = e->options;
+    inner *x = e->inner;
+    double stretch = estimator_stretch(e, s.step, o->every),
+           *taken = e->state.at[STRETCH];
+    size_t length = e->of->layout.length;
+    tally_real *mean = e->state.at[MEAN];
+
+    if (*taken >= stretch) return TALLY_OK;
+    *taken = stretch;
+    memcpy(e->state.at[SNAPSHOT], at, length * sizeof *at);
+    TALLY_TRY(
+        estimator_look(e, &x->own, at, estimator_share_samples(&x->own, s), mean));
+    return s.peers ? s.peers->add(s.peers->context, mean, length) : TALLY_OK;
+}
+
+static tally_status gradient(tally_estimator *e, const tally_real *at, tally_samples s,
+                             tally_real *g, tally_listener l, tally_score *score)
+{
+    inner *x = e->inner;
+    tally_real *known = x->known;
+    const tally_real *mean = e->state.at[MEAN],
+                     share = (tally_real)((double)s.count * s.weight);
+
+    TALLY_TRY(take_snapshot(e, at, s));
+    TALLY_TRY(estimator_look(e, &x->own, e->state.at[SNAPSHOT], s, known));
+    for (size_t i = 0; i < e->of->layout.length; i++)
+        known[i] = share * mean[i] - known[i];
+    return estimator_last_pass(e, at, s, known, NULL, g, l, score);
+}
+
+static void close(tally_estimator *e)
+{
+    inner *x = e->inner;
+
+    if (!x) return;
+    estimator_share_close(&x->own);
+    free(x->known);
+    free(x);
+}
+
+const tally_estimator_ops tally_estimator_svrg = {
+    .about = {.name = "svrg",
+              .brief =
+                  "of the samples, less what they said at a snapshot, plus what all "
+                  "said there", .paper = "Johnson and Zhang 2013",
+              .options = options,
+              .options_size = sizeof(svrg),
+              .slots = slots,
+              .brings = "rule=sgd rate=0.05"},
+    .traits = TALLY_REMEMBERS,
+    .open = open,
+    .gradient = gradient,
+    .close = close,
+};

@@ -1,0 +1,158 @@
+/* table.c — the last gradient of each row, for estimators that replace them one by one.
+ *
+ *     table[i] <- grad f(at; row i)        for the rows i of a step
+ *
+ * A rank keeps those of its own rows, which come to no other one, and their sum / n: the
+ * ranks' parts add up, and nothing travels.  State: a vector a row. */
+
+#include "optim/estimator/table.h"
+
+#include "optim/estimator/passes.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { TABLE, MEAN, FILLED };
+
+const tally_slot estimator_table_slots[] = {
+    {"table",  TALLY_PRIVATE, TALLY_OWN_LENGTH },
+    {"mean",   TALLY_PRIVATE, TALLY_EACH_WEIGHT},
+    {"filled", TALLY_SHARED,  TALLY_ONCE       },
+    TALLY_END
+};
+
+typedef struct inner {
+    estimator_share own;
+    tally_real *fresh, *sum; /* owned: of one row; of the changes of a step */
+} inner;
+
+static tally_status take_room(tally_estimator *e, inner *x)
+{
+    size_t length = e->of->layout.length, rows = x->own.count;
+    const char *name = e->ops->about.name;
+
+    x->fresh = tally_allocate(length, sizeof *x->fresh);
+    x->sum = tally_allocate(length, sizeof *x->sum);
+    if (!x->fresh || !x->sum)
+        return TALLY_FAIL(MEMORY, "no memory for %zu weights", length);
+    if (rows <= SIZE_MAX / 64 / length &&
+        !tally_state_resize(&e->state, TABLE, rows * length))
+        return TALLY_OK;
+    return TALLY_FAIL(MEMORY,
+                      "estimator %s keeps a gradient of %zu weights for each of %zu "
+                      "rows, %.3g GB, and there is no such memory: more ranks have "
+                      "fewer rows each, and estimator svrg needs two vectors",
+                      name, length, rows,
+                      1e-9 * (double)rows * (double)length * (double)sizeof *x->sum);
+}
+
+tally_status estimator_table_open(tally_estimator *e)
+{
+    inner *x = e->inner = calloc(1, sizeof *x);
+
+    if (!x) return TALLY_FAIL(MEMORY, "no memory for a table of gradients");
+    if (e->of->kept.length > 0)
+        return TALLY_FAIL(
+            UNSUPPORTED,
+            "estimator %s asks row by row, and the model has %s, which is "
+            "of a batch: choose a model without, or estimator svrg",
+            e->ops->about.name, e->of->kept.tensors[0].name);
+    TALLY_TRY(estimator_share_open(&x->own, e));
+    return take_room(e, x);
+}
+
+void estimator_table_close(tally_estimator *e)
+{
+    inner *x = e->inner;
+
+    if (!x) return;
+    estimator_share_close(&x->own);
+    free(x->fresh);
+    free(x->sum);
+    free(x);
+}
+
+static tally_real *find(tally_estimator *e, uint64_t row)
+{
+    const estimator_share *own = &((inner *)e->inner)->own;
+    size_t low = 0, high = own->count;
+
+    while (high - low > 1) {
+        size_t middle = low + (high - low) / 2;
+
+        if (own->rows[middle] <= row)
+            low = middle;
+        else
+            high = middle;
+    }
+    assert(own->count > 0 && own->rows[low] == row);
+    return (tally_real *)e->state.at[TABLE] + low * e->of->layout.length;
+}
+
+/* sum <- sum + grad f(at; row) - table[row];  table[row] <- grad f(at; row) */
+static tally_status renew(tally_estimator *e, const tally_real *at, tally_samples row,
+                          tally_score *score)
+{
+    inner *x = e->inner;
+    const tally_real *restrict fresh = x->fresh;
+    tally_real *restrict old = find(e, *row.rows), *restrict sum = x->sum;
+
+    TALLY_TRY(
+        e->of->ops->gradient(e->of, at, row, x->fresh, (tally_listener){0}, score));
+    for (size_t i = 0; i < e->of->layout.length; i++) {
+        sum[i] += fresh[i] - old[i];
+        old[i] = fresh[i];
+    }
+    return TALLY_OK;
+}
+
+/* Each row by itself, so ranks need not take as many. */
+static tally_status renew_all(tally_estimator *e, const tally_real *at, tally_samples s,
+                              tally_score *score)
+{
+    tally_samples row = s;
+
+    row.count = row.most = 1;
+    row.weight = 1;
+    row.peers = NULL;
+    memset(((inner *)e->inner)->sum, 0, e->of->layout.length * sizeof(tally_real));
+    for (size_t i = 0; i < s.count; i++) {
+        row.rows = s.rows + i;
+        TALLY_TRY(renew(e, at, row, score));
+    }
+    return TALLY_OK;
+}
+
+static tally_status fill(tally_estimator *e, const tally_real *at, tally_samples s)
+{
+    inner *x = e->inner;
+    double *filled = e->state.at[FILLED];
+    tally_real *mean = e->state.at[MEAN];
+    tally_score unused = {0};
+
+    if (*filled > 0) return TALLY_OK;
+    *filled = 1;
+    TALLY_TRY(renew_all(e, at, estimator_share_samples(&x->own, s), &unused));
+    for (size_t i = 0; i < e->of->layout.length; i++)
+        mean[i] = (tally_real)x->own.weight * x->sum[i];
+    return TALLY_OK;
+}
+
+tally_status estimator_table_renew(tally_estimator *e, const tally_real *at,
+                                   tally_samples s, estimator_change *change,
+                                   tally_score *score)
+{
+    const inner *x = e->inner;
+    double own = (double)x->own.count * x->own.weight;
+
+    TALLY_TRY(fill(e, at, s));
+    TALLY_TRY(renew_all(e, at, s, score));
+    *change = (estimator_change){
+        .sum = x->sum,
+        .mean = e->state.at[MEAN],
+        .one = (tally_real)x->own.weight,
+        .part = s.count ? (tally_real)(own / (double)s.count) : 0,
+    };
+    return TALLY_OK;
+}

@@ -1,0 +1,126 @@
+/* zeroth.c — a gradient from values of the loss alone.
+ *
+ *     g <- mean over directions u of (f(w + h u) - f(w - h u)) / 2h  u      central
+ *                                    (f(w + h u) - f(w)) / h  u             forward
+ *
+ * Nesterov and Spokoiny, Random Gradient-Free Minimization of Convex Functions, 2017; with
+ * signs for u, as by default, Spall 1992.  Its noise grows with the number of weights, so
+ * rates are small.  Ranks draw the same directions: by exchange none each sends 8 bytes a
+ * direction, whatever the size of the model.
+ *
+ * State: none, but room for 2 vectors.  Two values for each direction. */
+
+#include "optim/estimator/directions.h"
+#include "optim/estimator/estimator.h"
+
+#include <stdlib.h>
+
+typedef struct zeroth {
+    uint64_t directions;
+    double distance;
+    int difference;
+} zeroth;
+
+enum { CENTRAL, FORWARD };
+
+static const tally_option options[] = {
+    TALLY_OPTION(COUNT, zeroth, directions, "1", "[1, 65536]",
+                 "along which the loss is looked at, each step"),
+    TALLY_OPTION(REAL, zeroth, distance, "1e-3", "(0, inf)",
+                 "to where it is looked at, in weights"),
+    TALLY_OPTION(CHOICE, zeroth, difference, "central", "central|forward",
+                 "on both sides, or on one and where the weights are"),
+    TALLY_END,
+};
+
+typedef struct inner {
+    estimator_directions d;
+    tally_score seen; /* of the step under way: where the weights are, or around them */
+} inner;
+
+static tally_status open(tally_estimator *e)
+{
+    const zeroth *o = e->options;
+    inner *x = e->inner = calloc(1, sizeof *x);
+
+    if (!x) return TALLY_FAIL(MEMORY, "no memory for estimator zeroth");
+    return estimator_directions_open(&x->d, e, o->directions);
+}
+
+/* *there <- the loss at `at` + far u */
+static tally_status look(tally_estimator *e, const tally_real *at, tally_samples s,
+                         double far, tally_score *there)
+{
+    const estimator_directions *d = &((inner *)e->inner)->d;
+
+    for (size_t i = 0; i < e->of->layout.length; i++)
+        d->room[i] = at[i] + (tally_real)far * d->u[i];
+    *there = (tally_score){0};
+    return e->of->ops->value(e->of, d->room, s, there);
+}
+
+/* What is seen on both sides stands for what is between them. */
+static tally_status look_around(tally_estimator *e, const tally_real *at,
+                                tally_samples s, double *slope)
+{
+    inner *x = e->inner;
+    double h = ((const zeroth *)e->options)->distance;
+    tally_score ahead, behind;
+
+    TALLY_TRY(look(e, at, s, h, &ahead));
+    TALLY_TRY(look(e, at, s, -h, &behind));
+    *slope = s.weight * (ahead.loss_sum - behind.loss_sum) / (2 * h);
+    x->seen.loss_sum += (ahead.loss_sum + behind.loss_sum) / (2 * (double)x->d.count);
+    x->seen.correct = ahead.correct;
+    x->seen.count = ahead.count;
+    return TALLY_OK;
+}
+
+static tally_status look_ahead(tally_estimator *e, const tally_real *at,
+                               tally_samples s, double *slope)
+{
+    double h = ((const zeroth *)e->options)->distance;
+    tally_score ahead;
+
+    TALLY_TRY(look(e, at, s, h, &ahead));
+    *slope = s.weight * (ahead.loss_sum - ((inner *)e->inner)->seen.loss_sum) / h;
+    return TALLY_OK;
+}
+
+static tally_status gradient(tally_estimator *e, const tally_real *at, tally_samples s,
+                             tally_real *g, tally_listener l, tally_score *score)
+{
+    inner *x = e->inner;
+    bool central = ((const zeroth *)e->options)->difference == CENTRAL;
+
+    x->seen = (tally_score){0};
+    if (!central) TALLY_TRY(e->of->ops->value(e->of, at, s, &x->seen));
+    TALLY_TRY(estimator_directions_follow(e, &x->d, central ? look_around : look_ahead,
+                                          at, s, g, l));
+    score->loss_sum += x->seen.loss_sum;
+    score->correct += x->seen.correct;
+    score->count += x->seen.count;
+    return TALLY_OK;
+}
+
+static void close(tally_estimator *e)
+{
+    inner *x = e->inner;
+
+    if (!x) return;
+    estimator_directions_close(&x->d);
+    free(x);
+}
+
+const tally_estimator_ops tally_estimator_zeroth = {
+    .about = {.name = "zeroth",
+              .brief = "from values of the loss alone, along random directions",
+              .paper = "Nesterov and Spokoiny 2017",
+              .options = options,
+              .options_size = sizeof(zeroth),
+              .brings = "exchange=none rule=adam rate=0.003"},
+    .traits = TALLY_AGREES | TALLY_TAKES_NO_SLOPE,
+    .open = open,
+    .gradient = gradient,
+    .close = close,
+};

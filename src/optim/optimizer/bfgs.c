@@ -1,0 +1,62 @@
+/* bfgs.c — Newton's direction by an inverse Hessian that steps teach.
+ *
+ *     H <- (I - s y' / <s, y>) H (I - y s' / <s, y>) + s s' / <s, y>
+ *     w <- w - t H g,  t by a line search: quasi_newton.c
+ *
+ * Broyden, Fletcher, Goldfarb and Shanno, 1970; Nocedal and Wright, Numerical
+ * Optimization, 2006, equations 6.17 and 6.20 (H begins as <s, y> / <y, y>).  A pair
+ * counts when <s, y> > 1e-10.
+ * State: H, the number of weights squared; for small models. */
+
+#include "kernels/vector/dot.h"
+#include "optim/optimizer/dense.h"
+#include "optim/optimizer/rule.h"
+
+#include <stddef.h>
+
+static const tally_option options[] = {TALLY_QUASI_NEWTON_OPTIONS, TALLY_END};
+
+static void learn(tally_rule *r, const tally_real *restrict s,
+                  const tally_real *restrict y, tally_real *restrict hy)
+{
+    size_t n = r->layout->length;
+    double *pairs = r->state.at[0], sy = tally_dot(s, y, n);
+
+    if (!(sy > 1e-10)) return;
+    if (*pairs < 1) tally_dense_scale(r, sy / tally_dot(y, y, n));
+    tally_dense_times(r, 1, y, hy);
+    const tally_real cross = (tally_real)(1 / sy);
+    const tally_real own = (tally_real)((1 + tally_dot(y, hy, n) / sy) / sy);
+
+    for (size_t i = 0; i < n; i++) {
+        tally_real *restrict h = tally_dense_row(r, i);
+        const tally_real of_s = own * s[i] - cross * hy[i], of_hy = cross * s[i];
+
+        for (size_t j = 0; j < n; j++)
+            h[j] += of_s * s[j] - of_hy * hy[j];
+    }
+    *pairs += 1;
+}
+
+static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
+                          tally_real *w, tally_view agreed)
+{
+    (void)s;
+    return tally_quasi_newton_apply(r, t, &(tally_curvature){tally_dense_direct, learn},
+                                    agreed.values, w);
+}
+
+const tally_rule_ops tally_rule_bfgs = {
+    .about = {.name = "bfgs",
+              .brief = "Newton's direction by a matrix that steps teach: small models",
+              .paper = "Nocedal and Wright 2006",
+              .options = options,
+              .options_size = sizeof(tally_quasi_newton),
+              .slots = tally_dense_slots,
+              .brings = "rate=1"},
+    .whole = true,
+    .asks = true,
+    .open = tally_dense_open,
+    .apply = apply,
+    .close = tally_quasi_newton_close,
+};

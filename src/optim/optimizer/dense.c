@@ -1,0 +1,58 @@
+/* dense.c — an inverse Hessian with all its entries, for bfgs and sr1. */
+
+#include "optim/optimizer/dense.h"
+
+#include "kernels/vector/dot.h"
+
+#include <string.h>
+
+enum { H = 1, LENGTH_MOST = 20000 };
+
+const tally_slot tally_dense_slots[] = {
+    TALLY_QUASI_NEWTON_SLOT, {"h", TALLY_SHARED, TALLY_OWN_LENGTH},
+     TALLY_END
+};
+
+tally_status tally_dense_open(tally_rule *r)
+{
+    size_t n = r->layout->length;
+
+    if (n > LENGTH_MOST)
+        return TALLY_FAIL(OPTION,
+                          "rule %s keeps a number for each pair of weights, and there "
+                          "are %zu weights: take lbfgs, or a model of at most %d",
+                          r->ops->about.name, n, LENGTH_MOST);
+    TALLY_TRY(tally_state_resize(&r->state, H, n * n));
+    return tally_quasi_newton_open(r);
+}
+
+tally_real *tally_dense_row(const tally_rule *r, size_t i)
+{
+    return (tally_real *)r->state.at[H] + i * r->layout->length;
+}
+
+void tally_dense_scale(tally_rule *r, double factor)
+{
+    memset(r->state.at[H], 0, r->state.bytes[H]);
+    for (size_t i = 0; i < r->layout->length; i++)
+        tally_dense_row(r, i)[i] = (tally_real)factor;
+}
+
+void tally_dense_times(const tally_rule *r, double sign, const tally_real *v,
+                       tally_real *to)
+{
+    size_t n = r->layout->length;
+
+    for (size_t i = 0; i < n; i++)
+        to[i] = (tally_real)(sign * tally_dot(tally_dense_row(r, i), v, n));
+}
+
+void tally_dense_direct(tally_rule *r, const tally_real *g, tally_real *d)
+{
+    if (*(const double *)r->state.at[0] > 0) {
+        tally_dense_times(r, -1, g, d);
+        return;
+    }
+    for (size_t i = 0; i < r->layout->length; i++)
+        d[i] = -g[i];
+}

@@ -1,0 +1,120 @@
+/* lamb.c — Adam whose steps are as long as each tensor can bear.
+ *
+ *     m, v  as in two_moments.c
+ *     u     <- m^ / (sqrt(v^) + epsilon) + decay w
+ *     w     <- w - rate ||w|| / ||u|| u                 norms of each tensor
+ *
+ * You, Li, Reddi, Hseu, Kumar, Bhojanapalli, Song, Demmel, Keutzer and Hsieh, Large Batch
+ * Optimization for Deep Learning: Training BERT in 76 minutes, 2019, arXiv:1904.00962,
+ * Algorithm 2 with phi(z) = z.  Where nothing decays (biases, gains), and where w or u is
+ * 0, the ratio is 1, as in the authors' code.
+ * State: 2 vectors.  Whole: norms are of whole tensors.  u is computed twice, for its
+ * norm and for the step, which is cheaper than to keep it. */
+
+#include "kernels/vector/dot.h"
+#include "optim/optimizer/rule.h"
+#include "optim/optimizer/two_moments.h"
+
+#include <stddef.h>
+#include <tgmath.h>
+
+static const tally_option options[] = {
+    TALLY_OPTION(REAL, tally_two_moments, beta1, "0.9", "[0, 1)",
+                 "share of the old mean kept"),
+    TALLY_OPTION(REAL, tally_two_moments, beta2, "0.999", "[0, 1)",
+                 "share of the old mean square kept"),
+    TALLY_OPTION(REAL, tally_two_moments, epsilon, "1e-6", "(0, inf)",
+                 "added to the root mean square"),
+    TALLY_OPTION(REAL, tally_two_moments, decay, "0.01", "[0, inf)",
+                 "weight decay, in the step"),
+    TALLY_END};
+
+enum { BLOCK = 256 };
+
+/* The part of a tensor at hand: all start at its first weight. */
+typedef struct part {
+    size_t n;
+    const tally_real *m, *v, *w;
+    tally_real decay;
+} part;
+
+static void direction(const part *p, const tally_two_moments_weights *a,
+                      tally_real *restrict u)
+{
+    const tally_real *restrict m = p->m, *restrict v = p->v, *restrict w = p->w;
+
+    for (size_t i = 0; i < p->n; i++)
+        u[i] = a->step * m[i] / (sqrt(v[i]) * a->root + a->epsilon) + p->decay * w[i];
+}
+
+static void gather(size_t n, const tally_two_moments_weights *a,
+                   const tally_real *restrict g, tally_real *restrict m,
+                   tally_real *restrict v)
+{
+    for (size_t i = 0; i < n; i++) {
+        m[i] = a->beta1 * m[i] + a->rest1 * g[i];
+        v[i] = a->beta2 * v[i] + a->rest2 * g[i] * g[i];
+    }
+}
+
+/* The n-th block of a tensor. */
+static part part_of(const tally_rule *r, const tally_tensor *x, size_t n,
+                    const tally_real *w)
+{
+    const tally_two_moments *o = r->options;
+    size_t first = x->span.first + n * BLOCK, left = x->span.count - n * BLOCK;
+
+    return (part){.n = left < BLOCK ? left : BLOCK,
+                  .m = (const tally_real *)r->state.at[0] + first,
+                  .v = (const tally_real *)r->state.at[1] + first,
+                  .w = w + first,
+                  .decay = x->decays ? (tally_real)o->decay : 0};
+}
+
+static void move(const tally_rule *r, const tally_two_moments_weights *a,
+                 const tally_tensor *x, double rate, tally_real *w)
+{
+    size_t blocks = (x->span.count + BLOCK - 1) / BLOCK;
+    double of_w = 0, of_u = 0;
+    tally_real u[BLOCK];
+
+    for (size_t n = 0; n < blocks && x->decays; n++) {
+        part p = part_of(r, x, n, w);
+
+        direction(&p, a, u);
+        of_w += tally_dot(p.w, p.w, p.n);
+        of_u += tally_dot(u, u, p.n);
+    }
+    if (of_w > 0 && of_u > 0) rate *= sqrt(of_w / of_u);
+    for (size_t n = 0; n < blocks; n++) {
+        part p = part_of(r, x, n, w);
+
+        direction(&p, a, u);
+        for (size_t i = 0; i < p.n; i++)
+            w[x->span.first + n * BLOCK + i] -= (tally_real)rate * u[i];
+    }
+}
+
+static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
+                          tally_real *w, tally_view agreed)
+{
+    const tally_step unit = {.number = t->number, .rate = 1};
+    tally_two_moments_weights a = tally_two_moments_weights_of(r->options, &unit);
+
+    gather(s.count, &a, agreed.values, r->state.at[0], r->state.at[1]);
+    for (size_t k = 0; k < r->layout->count; k++)
+        move(r, &a, &r->layout->tensors[k], t->rate, w);
+    return TALLY_OK;
+}
+
+const tally_rule_ops tally_rule_lamb = {
+    .about = {.name = "lamb",
+              .brief = "Adam whose steps are in proportion to each tensor",
+              .paper = "arXiv:1904.00962",
+              .options = options,
+              .options_size = sizeof(tally_two_moments),
+              .slots = tally_two_moments_slots,
+              .brings = "rate=0.01"},
+    .whole = true,
+    .apply = apply,
+};

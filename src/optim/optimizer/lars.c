@@ -1,0 +1,79 @@
+/* lars.c — momentum whose rate is each tensor's own: what its weights can bear.
+ *
+ *     local <- trust ||w|| / (||g|| + decay ||w||)       of each tensor
+ *     m     <- beta m + rate local (g + decay w)
+ *     w     <- w - m
+ *
+ * You, Gitman and Ginsburg, Large Batch Training of Convolutional Networks, 2017,
+ * arXiv:1708.03888, Algorithm 1.  Norms keep step and weights in proportion, whatever the
+ * batch.  Where nothing decays (biases, gains), and where w or g is 0, local is 1 times
+ * `free`: the authors' code, too, leaves those tensors out.
+ * State: 1 vector.  Whole: norms are of whole tensors. */
+
+#include "kernels/vector/dot.h"
+#include "optim/optimizer/rule.h"
+
+#include <math.h>
+#include <stddef.h>
+
+typedef struct lars {
+    double beta, trust, decay, free;
+} lars;
+
+static const tally_option options[] = {
+    TALLY_OPTION(REAL, lars, beta, "0.9", "[0, 1)", "share of the old steps kept"),
+    TALLY_OPTION(REAL, lars, trust, "0.001", "(0, inf)",
+                 "length of a step at rate 1, as a share of a tensor's"),
+    TALLY_OPTION(REAL, lars, decay, "0.0001", "[0, inf)", "weight decay, in the step"),
+    TALLY_OPTION(REAL, lars, free, "0.01", "[0, inf)",
+                 "of the rate, for tensors without decay"),
+    TALLY_END};
+
+static double local_rate(const lars *o, const tally_tensor *x, const tally_real *g,
+                         const tally_real *w)
+{
+    double of_w = sqrt(tally_dot(w, w, x->span.count));
+    double of_g = sqrt(tally_dot(g, g, x->span.count)) + o->decay * of_w;
+
+    return x->decays && of_w > 0 && of_g > 0 ? o->trust * of_w / of_g : o->free;
+}
+
+static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
+                          tally_real *w, tally_view agreed)
+{
+    const lars *o = r->options;
+    const tally_real beta = (tally_real)o->beta;
+
+    (void)s;
+    for (size_t k = 0; k < r->layout->count; k++) {
+        const tally_tensor *x = &r->layout->tensors[k];
+        const tally_real *restrict g = agreed.values + x->span.first;
+        tally_real *restrict m = (tally_real *)r->state.at[0] + x->span.first;
+        tally_real *restrict to = w + x->span.first;
+        tally_real rate = (tally_real)(t->rate * local_rate(o, x, g, to));
+        tally_real decay = x->decays ? (tally_real)o->decay : 0;
+
+        for (size_t i = 0; i < x->span.count; i++) {
+            m[i] = beta * m[i] + rate * (g[i] + decay * to[i]);
+            to[i] -= m[i];
+        }
+    }
+    return TALLY_OK;
+}
+
+static const tally_slot slots[] = {
+    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    TALLY_END
+};
+
+const tally_rule_ops tally_rule_lars = {
+    .about = {.name = "lars",
+              .brief = "momentum whose steps are in proportion to each tensor",
+              .paper = "arXiv:1708.03888",
+              .options = options,
+              .options_size = sizeof(lars),
+              .slots = slots,
+              .brings = "rate=10"},
+    .whole = true,
+    .apply = apply,
+};

@@ -1,0 +1,69 @@
+/* lion.c — the sign of a momentum that the newest gradient weighs on more.
+ *
+ *     w <- w - rate (sign(beta1 m + (1 - beta1) g) + decay w)
+ *     m <- beta2 m + (1 - beta2) g
+ *
+ * Chen et al., Symbolic Discovery of Optimization Algorithms, 2023, arXiv:2302.06675,
+ * Algorithm 2.  All weights move equally far: a third of Adam's rate or less suits it.
+ * State: 1 vector.  Elementwise. */
+
+#include "optim/optimizer/decay.h"
+#include "optim/optimizer/rule.h"
+#include "optim/optimizer/signs.h"
+
+#include <stddef.h>
+
+typedef struct lion {
+    double beta1, beta2, decay;
+} lion;
+
+static const tally_option options[] = {
+    TALLY_OPTION(REAL, lion, beta1, "0.9", "[0, 1)", "share of momentum in the step"),
+    TALLY_OPTION(REAL, lion, beta2, "0.99", "[0, 1)", "share of old momentum kept"),
+    TALLY_OPTION(REAL, lion, decay, "0", "[0, inf)", "decoupled weight decay"),
+    TALLY_END};
+
+typedef struct weights {
+    tally_real old1, new1, old2, new2, rate;
+} weights;
+
+static void move(const tally_stretch *p, weights a, const tally_real *restrict g,
+                 tally_real *restrict m, tally_real *restrict w)
+{
+    for (size_t i = p->first; i < p->end; i++) {
+        tally_real sign = tally_sign(a.old1 * m[i] + a.new1 * g[i]);
+
+        w[i] -= p->shrink * w[i] + a.rate * sign;
+        m[i] = a.old2 * m[i] + a.new2 * g[i];
+    }
+}
+
+static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
+                          tally_real *w, tally_view agreed)
+{
+    const lion *o = r->options;
+    tally_stretches all = tally_stretches_of(r->layout, s, 0, t->rate * o->decay);
+    weights a = {(tally_real)o->beta1, (tally_real)(1 - o->beta1), (tally_real)o->beta2,
+                 (tally_real)(1 - o->beta2), (tally_real)t->rate};
+    tally_stretch p;
+
+    while (tally_stretches_next(&all, &p))
+        move(&p, a, agreed.values, r->state.at[0], w);
+    return TALLY_OK;
+}
+
+static const tally_slot slots[] = {
+    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    TALLY_END
+};
+
+const tally_rule_ops tally_rule_lion = {
+    .about = {.name = "lion",
+              .brief = "the sign of momentum and the newest gradient",
+              .paper = "arXiv:2302.06675",
+              .options = options,
+              .options_size = sizeof(lion),
+              .slots = slots,
+              .brings = "rate=0.0003"},
+    .apply = apply,
+};

@@ -1,0 +1,138 @@
+/* moments.c — a step by a mean of gradients over a mean of their squares, to be put
+ * together by whoever uses it.
+ *
+ *     g <- g + l2 w
+ *     m <- beta1 m + (1 - beta1) g        mean=sum: beta1 m + g
+ *     v <- beta2 v + (1 - beta2) g^2      square=sum: v + g^2
+ *     u <- v                              greatest: max(u, v)
+ *     w <- w - rate decay w - rate m' / (u'^power + epsilon)
+ *
+ * m' and u' are m / (1 - beta1^t) and u / (1 - beta2^t) where corrected, and only of
+ * means.  It is a frame for adaptive rules, not a rule of a paper:
+ *
+ *     adam       moments
+ *     amsgrad    moments:greatest=true
+ *     rmsprop    moments:beta1=0,beta2=0.99,corrected=false
+ *     adagrad    moments:beta1=0,square=sum,epsilon=1e-10
+ *     momentum   moments:mean=sum,power=0,epsilon=1e-30
+ *     padam      moments:greatest=true,power=0.125
+ *
+ * Chen, Zhou, Tang, Yang, Cao and Gu, Closing the Generalization Gap of Adaptive Gradient
+ * Methods in Training Deep Neural Networks, 2018, arXiv:1806.06763, is padam.
+ * State: 3 vectors, of which u is touched when greatest.  Elementwise. */
+
+#include "optim/optimizer/decay.h"
+#include "optim/optimizer/rule.h"
+
+#include <stddef.h>
+#include <tgmath.h>
+
+typedef enum kind { EMA, SUM } kind;
+
+typedef struct moments {
+    double beta1, beta2;
+    int mean, square;
+    bool greatest, corrected;
+    double power, epsilon, l2, decay;
+} moments;
+
+static const tally_option options[] = {
+    TALLY_OPTION(REAL, moments, beta1, "0.9", "[0, 1)",
+                 "share of the old gradients kept; 0: the newest alone"),
+    TALLY_OPTION(REAL, moments, beta2, "0.999", "[0, 1)",
+                 "share of the old squares kept"),
+    TALLY_OPTION(CHOICE, moments, mean, "ema", "ema|sum",
+                 "of gradients: a running mean, or a sum that beta1 fades"),
+    TALLY_OPTION(CHOICE, moments, square, "ema", "ema|sum",
+                 "of squares: a running mean, or the sum of all"),
+    TALLY_OPTION(FLAG, moments, greatest, "false", NULL,
+                 "over the greatest mean square so far"),
+    TALLY_OPTION(FLAG, moments, corrected, "true", NULL,
+                 "running means forget that they began at 0"),
+    TALLY_OPTION(REAL, moments, power, "0.5", "[0, 1]",
+                 "of the squares: 0.5 is a root, 0 leaves them out"),
+    TALLY_OPTION(REAL, moments, epsilon, "1e-8", "(0, inf)",
+                 "added to that power of the squares"),
+    TALLY_OPTION(REAL, moments, l2, "0", "[0, inf)",
+                 "L2 penalty, added to the gradient"),
+    TALLY_OPTION(REAL, moments, decay, "0", "[0, inf)", "decoupled weight decay"),
+    TALLY_END};
+
+/* scale: what the correction of u does to its power. */
+typedef struct weights {
+    tally_real keep1, gain1, keep2, gain2, step, scale, power, epsilon;
+    bool greatest, root;
+} weights;
+
+static weights weights_of(const moments *o, const tally_step *t)
+{
+    double number = (double)t->number, first = 1, second = 1;
+
+    if (o->corrected && o->mean == EMA) first = 1 - pow(o->beta1, number);
+    if (o->corrected && o->square == EMA) second = 1 - pow(o->beta2, number);
+    return (weights){
+        .keep1 = (tally_real)o->beta1,
+        .gain1 = o->mean == SUM ? 1 : (tally_real)(1 - o->beta1),
+        .keep2 = o->square == SUM ? 1 : (tally_real)o->beta2,
+        .gain2 = o->square == SUM ? 1 : (tally_real)(1 - o->beta2),
+        .step = (tally_real)(t->rate / first),
+        .scale = (tally_real)(1 / pow(second, o->power)),
+        .power = (tally_real)o->power,
+        .epsilon = (tally_real)o->epsilon,
+        .greatest = o->greatest,
+        .root = o->power > 0.5 - 1e-9 && o->power < 0.5 + 1e-9,
+    };
+}
+
+/* The conditions do not depend on i: the compiler makes a loop for each case. */
+static void move(const tally_stretch *p, weights a, const tally_real *restrict g,
+                 tally_real *const *mvu, tally_real *restrict w)
+{
+    tally_real *restrict m = mvu[0], *restrict v = mvu[1], *restrict u = mvu[2];
+
+    for (size_t i = p->first; i < p->end; i++) {
+        tally_real slope = g[i] + p->l2 * w[i];
+
+        m[i] = a.keep1 * m[i] + a.gain1 * slope;
+        v[i] = a.keep2 * v[i] + a.gain2 * slope * slope;
+        tally_real square = v[i];
+        if (a.greatest) {
+            u[i] = u[i] > square ? u[i] : square;
+            square = u[i];
+        }
+        tally_real size = a.root ? sqrt(square) : pow(square, a.power);
+        w[i] -= p->shrink * w[i] + a.step * m[i] / (size * a.scale + a.epsilon);
+    }
+}
+
+static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
+                          tally_real *w, tally_view agreed)
+{
+    const moments *o = r->options;
+    tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
+    tally_real *const mvu[] = {r->state.at[0], r->state.at[1], r->state.at[2]};
+    weights a = weights_of(o, t);
+    tally_stretch p;
+
+    while (tally_stretches_next(&all, &p))
+        move(&p, a, agreed.values, mvu, w);
+    return TALLY_OK;
+}
+
+static const tally_slot slots[] = {
+    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    {"v", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    {"u", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    TALLY_END
+};
+
+const tally_rule_ops tally_rule_moments = {
+    .about = {.name = "moments",
+              .brief = "gradients over their squares, with every part an option",
+              .paper = "",
+              .options = options,
+              .options_size = sizeof(moments),
+              .slots = slots,
+              .brings = "rate=0.001"},
+    .apply = apply,
+};

@@ -1,0 +1,54 @@
+/* multiplicative.h — what Madam and its relatives share: they multiply weights. */
+
+#ifndef TALLY_OPTIM_OPTIMIZER_MULTIPLICATIVE_H
+#define TALLY_OPTIM_OPTIMIZER_MULTIPLICATIVE_H
+
+#include "tally/rule.h"
+
+/* The first members of their options. */
+typedef struct tally_multiplicative {
+    double beta, clip;
+    double bound; /* of a weight, in first root mean squares of its tensor */
+    double zeros;
+} tally_multiplicative;
+
+#define TALLY_MULTIPLICATIVE_OPTIONS                                                   \
+    TALLY_OPTION(REAL, tally_multiplicative, beta, "0.999", "[0, 1)",                  \
+                 "share of the old mean square kept"),                                 \
+        TALLY_OPTION(REAL, tally_multiplicative, clip, "10", "(0, inf)",               \
+                     "the greatest gradient, in root mean squares"),                   \
+        TALLY_OPTION(REAL, tally_multiplicative, bound, "3", "(0, inf)",               \
+                     "the greatest weight, in first root mean squares of its tensor"), \
+        TALLY_OPTION(REAL, tally_multiplicative, zeros, "0.1", "(0, inf)",             \
+                     "size of weights that would start at 0, where they would stay")
+
+/* Slots 0 and 1: "v", and "most" for each tensor. */
+#define TALLY_MULTIPLICATIVE_SLOTS                                                     \
+    {"v", TALLY_SHARED, TALLY_EACH_WEIGHT},                                            \
+    {                                                                                  \
+        "most", TALLY_SHARED, TALLY_EACH_TENSOR                                        \
+    }
+
+/* Gives zeros a size, with signs in turn, and fills "most". */
+tally_status tally_multiplicative_start(tally_rule *r, tally_real *w);
+
+enum { TALLY_MULTIPLICATIVE_BLOCK = 256 };
+
+/* Some weights of one tensor, which may grow to `most`. */
+typedef struct tally_multiplicative_piece {
+    size_t first, count; /* count <= TALLY_MULTIPLICATIVE_BLOCK */
+    tally_real most;
+    tally_real h[TALLY_MULTIPLICATIVE_BLOCK]; /* their normalised gradients */
+} tally_multiplicative_piece;
+
+/* Moves v by g and calls `move` for each piece of s. */
+void tally_multiplicative_walk(tally_rule *r, const tally_step *t, tally_span s,
+                               const tally_real *g, tally_real *w,
+                               void (*move)(tally_rule *r, const tally_step *t,
+                                            tally_multiplicative_piece *p,
+                                            tally_real *w));
+
+/* w <- w exp(-sign(w) p->h), within p->most: for what h was scaled to. */
+void tally_multiplicative_scale(const tally_multiplicative_piece *p, tally_real *w);
+
+#endif

@@ -1,0 +1,125 @@
+/* quasi_newton.c — what lbfgs, bfgs and sr1 share: a direction, a line search, a pair.
+ *
+ *     d <- -H g                        H: what is known of the inverse Hessian
+ *     t <- rate, or where the strong Wolfe conditions hold (wolfe.c)
+ *     s <- t d,  w <- w + s
+ *     y <- grad f(w) - g               H learns from (s, y)
+ *
+ * Nocedal and Wright, Numerical Optimization, 2006, algorithm 6.1.  Both gradients of a
+ * pair, and all losses of a search, are of the step's own samples: else y would hold what
+ * batches differ in.  While nothing is known the first try is min(1, 1 / |g|_1) times the
+ * rate, as in PyTorch.  All that is known is dropped when a direction hardly descends, as
+ * some of sr1 do, which then gives way to -g, and when no place along it is lower.
+ *
+ * Each look costs a gradient of the step's samples and its exchange. */
+
+#include "optim/optimizer/quasi_newton.h"
+
+#include "kernels/vector/dot.h"
+#include "optim/optimizer/wolfe.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* One step; vectors in r->inner. */
+typedef struct walk {
+    const tally_oracle *oracle;
+    size_t length;
+    const tally_real *from;        /* w before the step */
+    tally_real *d, *to, *g, *room; /* `to` and g: of the last look, at t */
+    double t;
+} walk;
+
+tally_status tally_quasi_newton_open(tally_rule *r)
+{
+    r->inner = tally_allocate(r->layout->length, 4 * sizeof(tally_real));
+    if (r->inner) return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory for the steps of rule %s", r->ops->about.name);
+}
+
+void tally_quasi_newton_close(tally_rule *r)
+{
+    free(r->inner);
+}
+
+static tally_status look(void *context, double t, double *f, double *slope)
+{
+    walk *x = context;
+
+    for (size_t i = 0; i < x->length; i++)
+        x->to[i] = x->from[i] + (tally_real)t * x->d[i];
+    TALLY_TRY(x->oracle->slope(x->oracle->context, x->to, x->g, f));
+    x->t = t;
+    *slope = tally_dot(x->g, x->d, x->length);
+    return TALLY_OK;
+}
+
+/* The sum and the greatest of absolute values. */
+static void measure(const tally_real *v, size_t n, double *sum, double *most)
+{
+    *sum = *most = 0;
+    for (size_t i = 0; i < n; i++) {
+        double size = fabs((double)v[i]);
+
+        *sum += size;
+        *most = size > *most ? size : *most;
+    }
+}
+
+/* The slope along d, which becomes -g, and nothing known, where it hardly descends. */
+static double look_downhill(walk *x, const tally_real *g, double *pairs)
+{
+    size_t n = x->length;
+    double slope = tally_dot(g, x->d, n), square = tally_dot(g, g, n);
+
+    if (slope < -1e-4 * sqrt(square * tally_dot(x->d, x->d, n))) return slope;
+    *pairs = 0;
+    for (size_t i = 0; i < n; i++)
+        x->d[i] = -g[i];
+    return -square;
+}
+
+static tally_status search(const tally_rule *r, walk *x, double first, double slope)
+{
+    const tally_quasi_newton *o = r->options;
+    const tally_line line = {look, x};
+    tally_foothold at = {.slope = slope};
+    double sum, reach;
+
+    if (o->search == TALLY_SEARCH_NONE) return look(x, first, &at.f, &at.slope);
+    measure(x->d, x->length, &sum, &reach);
+    TALLY_TRY(x->oracle->slope(x->oracle->context, NULL, NULL, &at.f));
+    TALLY_TRY(tally_wolfe(&line, first, reach, &at));
+    if (at.t < x->t || at.t > x->t) return look(x, at.t, &at.f, &at.slope);
+    return TALLY_OK;
+}
+
+tally_status tally_quasi_newton_apply(tally_rule *r, const tally_step *t,
+                                      const tally_curvature *known, const tally_real *g,
+                                      tally_real *w)
+{
+    size_t n = r->layout->length;
+    tally_real *room = r->inner;
+    walk x = {t->oracle, n, w, room, room + n, room + 2 * n, room + 3 * n, 0};
+    double *pairs = r->state.at[0], first = t->rate, sum, most;
+
+    measure(g, n, &sum, &most);
+    if (!(sum > 0) || !(t->rate > 0)) return TALLY_OK;
+    if (*pairs < 1) first *= fmin(1, 1 / sum);
+    known->direct(r, g, x.d);
+    double slope = look_downhill(&x, g, pairs);
+    if (slope > -1e-14) return TALLY_OK; /* nothing to gain, as in PyTorch */
+    TALLY_TRY(search(r, &x, first, slope));
+    if (!(x.t > 0)) {
+        *pairs = 0;
+        return TALLY_OK;
+    }
+    memcpy(w, x.to, n * sizeof *w);
+    for (size_t i = 0; i < n; i++) {
+        x.d[i] *= (tally_real)x.t;
+        x.g[i] -= g[i];
+    }
+    known->learn(r, x.d, x.g, x.room);
+    return TALLY_OK;
+}

@@ -1,0 +1,139 @@
+/* swats.c — Adam that turns into momentum when it knows the rate for it.
+ *
+ *     p   <- Adam's step;  w <- w + p
+ *     c   <- <p, p> / -<p, g>           the rate at which SGD would go as far along p
+ *     l   <- beta2 l + (1 - beta2) c
+ *     when c is within `close` of l / (1 - beta2^t), t > 1, that rate is L; from then on
+ *     m <- beta1 m + g,  w <- w - (1 - beta1) L m
+ *
+ * Keskar and Socher, Improving Generalization Performance by Switching from Adam to SGD,
+ * 2017, arXiv:1712.07628, Algorithm 1.  Departures: L must be above 0, and it is kept as
+ * a multiple of the rate at the switch, so that a schedule goes on to act.
+ * State: 2 vectors and 2 numbers, of which "sgd" is 0 before the switch.  Whole: its
+ * products are of all weights. */
+
+#include "kernels/vector/dot.h"
+#include "optim/optimizer/rule.h"
+
+#include <stddef.h>
+#include <string.h>
+#include <tgmath.h>
+
+typedef struct swats {
+    double beta1, beta2, epsilon, close;
+} swats;
+
+static const tally_option options[] = {
+    TALLY_OPTION(REAL, swats, beta1, "0.9", "[0, 1)", "share of the old mean kept"),
+    TALLY_OPTION(REAL, swats, beta2, "0.999", "[0, 1)",
+                 "share of the old mean square kept"),
+    TALLY_OPTION(REAL, swats, epsilon, "1e-9", "(0, inf)",
+                 "added to the root before its correction"),
+    TALLY_OPTION(REAL, swats, close, "1e-9", "(0, inf)",
+                 "how near a rate for SGD is to its mean when the rule turns to it"),
+    TALLY_END};
+
+enum { MEAN, SQUARE, RATE, SGD, BLOCK = 256 };
+
+static const tally_slot slots[] = {
+    {"m",    TALLY_SHARED, TALLY_EACH_WEIGHT},
+    {"v",    TALLY_SHARED, TALLY_EACH_WEIGHT},
+    {"rate", TALLY_SHARED, TALLY_ONCE       },
+    {"sgd",  TALLY_SHARED, TALLY_ONCE       },
+    TALLY_END
+};
+
+typedef struct weights {
+    tally_real keep1, rest1, keep2, rest2, step, epsilon;
+} weights;
+
+/* p <- the step of n weights, all of them from the same index on. */
+static void step_of(size_t n, weights a, const tally_real *restrict g,
+                    tally_real *restrict m, tally_real *restrict v,
+                    tally_real *restrict p)
+{
+    for (size_t i = 0; i < n; i++) {
+        m[i] = a.keep1 * m[i] + a.rest1 * g[i];
+        v[i] = a.keep2 * v[i] + a.rest2 * g[i] * g[i];
+        p[i] = -a.step * m[i] / (sqrt(v[i]) + a.epsilon);
+    }
+}
+
+/* Returns the rate at which SGD would go as far; 0 when p says nothing about it. */
+static double move_as_adam(tally_rule *r, const tally_step *t, const tally_real *g,
+                           tally_real *w)
+{
+    const swats *o = r->options;
+    tally_real *m = r->state.at[MEAN], *v = r->state.at[SQUARE], p[BLOCK];
+    double number = (double)t->number, size = 0, slope = 0;
+    double root = sqrt(1 - pow(o->beta2, number));
+    const weights a = {(tally_real)o->beta1,
+                       (tally_real)(1 - o->beta1),
+                       (tally_real)o->beta2,
+                       (tally_real)(1 - o->beta2),
+                       (tally_real)(t->rate * root / (1 - pow(o->beta1, number))),
+                       (tally_real)o->epsilon};
+
+    for (size_t first = 0; first < r->layout->length; first += BLOCK) {
+        size_t left = r->layout->length - first, n = left < BLOCK ? left : BLOCK;
+
+        step_of(n, a, g + first, m + first, v + first, p);
+        size += tally_dot(p, p, n);
+        slope += tally_dot(p, g + first, n);
+        for (size_t i = 0; i < n; i++)
+            w[first + i] += p[i];
+    }
+    return slope < 0 || slope > 0 ? -size / slope : 0;
+}
+
+static void consider_switch(tally_rule *r, const tally_step *t, double rate)
+{
+    const swats *o = r->options;
+    double *mean = r->state.at[RATE], *sgd = r->state.at[SGD];
+
+    *mean = o->beta2 * *mean + (1 - o->beta2) * rate;
+    double corrected = *mean / (1 - pow(o->beta2, (double)t->number));
+    if (t->number < 2 || fabs(corrected - rate) >= o->close || corrected <= 0) return;
+    *sgd = corrected / t->rate;
+    memset(r->state.at[MEAN], 0, r->state.bytes[MEAN]);
+}
+
+static void move_as_sgd(tally_rule *r, const tally_step *t,
+                        const tally_real *restrict g, tally_real *restrict w)
+{
+    const swats *o = r->options;
+    const double times = *(const double *)r->state.at[SGD];
+    const tally_real beta = (tally_real)o->beta1;
+    const tally_real step = (tally_real)((1 - o->beta1) * times * t->rate);
+    tally_real *restrict m = r->state.at[MEAN];
+
+    for (size_t i = 0; i < r->layout->length; i++) {
+        m[i] = beta * m[i] + g[i];
+        w[i] -= step * m[i];
+    }
+}
+
+static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
+                          tally_real *w, tally_view agreed)
+{
+    (void)s;
+    if (*(const double *)r->state.at[SGD] > 0) {
+        move_as_sgd(r, t, agreed.values, w);
+        return TALLY_OK;
+    }
+    double rate = move_as_adam(r, t, agreed.values, w);
+    if (t->rate > 0 && (rate < 0 || rate > 0)) consider_switch(r, t, rate);
+    return TALLY_OK;
+}
+
+const tally_rule_ops tally_rule_swats = {
+    .about = {.name = "swats",
+              .brief = "Adam first, then momentum at the rate that Adam found",
+              .paper = "arXiv:1712.07628",
+              .options = options,
+              .options_size = sizeof(swats),
+              .slots = slots,
+              .brings = "rate=0.001"},
+    .whole = true,
+    .apply = apply,
+};

@@ -1,0 +1,227 @@
+/* third_order.c — gradient descent that leaves saddles, also those without curvature.
+ *
+ *     |g| > still    w <- w - rate g
+ *     else           a way out u of length 1, then the longest of reach, reach / 2, ...
+ *                    at which the loss is lower
+ *
+ * A way out is sought from `draws` random directions.  Each is first freed of what curves
+ * up, by u <- u - H u / c with c the greatest curvature met.  If the loss curves down
+ * along it, that is the way.  If it does not curve, the third derivative decides,
+ *
+ *     T(u, u, .) = (H(w + h u) u - H(w - h u) u) / 2h
+ *     u <- 2 |T(u, u, .)| u - T(u, u, .), made as long as before
+ *
+ * and the way is the one along which T(u, u, u) is most negative.
+ *
+ * Anandkumar and Ge, Efficient Approaches for Escaping Higher Order Saddle Points in
+ * Non-convex Optimization, 2016, arXiv:1602.05908: algorithm 2 in its parts.  Departures:
+ * plain descent in the place of cubic Newton steps while there is a gradient; the subspace
+ * where the Hessian vanishes is reached by products with it, never written out.
+ * State: none. */
+
+#include "kernels/random/random.h"
+#include "kernels/vector/dot.h"
+#include "optim/optimizer/rule.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct third_order {
+    double still, reach;
+    uint64_t draws, rounds;
+} third_order;
+
+static const tally_option options[] = {
+    TALLY_OPTION(REAL, third_order, still, "1e-4", "(0, inf)",
+                 "norm of a gradient below which a way out is sought"),
+    TALLY_OPTION(REAL, third_order, reach, "1", "(0, inf)",
+                 "length of the first step tried along it"),
+    TALLY_OPTION(COUNT, third_order, draws, "4", "[1, 1000]",
+                 "random directions to begin from"),
+    TALLY_OPTION(COUNT, third_order, rounds, "20", "[1, 1000]",
+                 "products with the Hessian that refine each, at most"),
+    TALLY_END};
+
+/* r->inner: vectors as long as the weights. */
+typedef struct room {
+    tally_real *u, *product, *other, *at, *best;
+} room;
+
+static tally_status open(tally_rule *r)
+{
+    size_t n = r->layout->length;
+    tally_real *all = tally_allocate(n, 5 * sizeof *all);
+    room *x = r->inner = calloc(1, sizeof *x);
+
+    if (!x || !all) {
+        free(all);
+        return TALLY_FAIL(MEMORY, "no memory for rule third_order");
+    }
+    *x = (room){all, all + n, all + 2 * n, all + 3 * n, all + 4 * n};
+    return TALLY_OK;
+}
+
+static void close(tally_rule *r)
+{
+    room *x = r->inner;
+
+    if (x) free(x->u);
+    free(x);
+}
+
+/* One search for a way out. */
+typedef struct search {
+    const third_order *o;
+    const tally_oracle *oracle;
+    const room *room;
+    const tally_real *w;
+    size_t n;
+} search;
+
+/* v <- v / |v|; false when v is 0 or not finite. */
+static bool normalise(tally_real *v, size_t n)
+{
+    double norm = sqrt(tally_dot(v, v, n));
+
+    if (!(norm > 0) || !isfinite(norm)) return false;
+    for (size_t i = 0; i < n; i++)
+        v[i] = (tally_real)((double)v[i] / norm);
+    return true;
+}
+
+static void draw(const search *x, uint64_t step, uint64_t k)
+{
+    tally_real *u = x->room->u;
+    double pair[2];
+
+    for (size_t i = 0; i < x->n; i++) {
+        if (i % 2 == 0) tally_random_normal(step, TALLY_FOR_ESCAPE, k, i / 2, pair);
+        u[i] = (tally_real)pair[i % 2];
+    }
+    normalise(u, x->n);
+}
+
+/* Frees u of what curves up.  *curve <- <u, H u>, 0 where that is no more than noise. */
+static tally_status flatten(const search *x, double *curve)
+{
+    tally_real *u = x->room->u, *hu = x->room->product;
+    double greatest = 0;
+
+    for (uint64_t k = 0; k < x->o->rounds; k++) {
+        TALLY_TRY(x->oracle->curve(x->oracle->context, x->w, u, hu));
+        greatest = fmax(greatest, sqrt(tally_dot(hu, hu, x->n)));
+        *curve = tally_dot(u, hu, x->n);
+        if (!(greatest > x->o->still)) break;
+        for (size_t i = 0; i < x->n; i++)
+            u[i] -= (tally_real)((double)hu[i] / greatest);
+        if (!normalise(u, x->n)) break;
+    }
+    if (fabs(*curve) <= x->o->still) *curve = 0;
+    return TALLY_OK;
+}
+
+/* product <- T(u, u, .); *third <- T(u, u, u) */
+static tally_status differentiate(const search *x, double *third)
+{
+    const double h = 1e-2 * x->o->reach;
+    tally_real *u = x->room->u, *up = x->room->product, *down = x->room->other;
+
+    for (int side = 1; side >= -1; side -= 2) {
+        for (size_t i = 0; i < x->n; i++)
+            x->room->at[i] = x->w[i] + (tally_real)(side * h) * u[i];
+        TALLY_TRY(
+            x->oracle->curve(x->oracle->context, x->room->at, u, side > 0 ? up : down));
+    }
+    for (size_t i = 0; i < x->n; i++)
+        up[i] = (tally_real)(((double)up[i] - (double)down[i]) / (2 * h));
+    *third = tally_dot(u, up, x->n);
+    return TALLY_OK;
+}
+
+/* Turns u to where the third derivative falls fastest. */
+static tally_status descend_third(const search *x, double *third)
+{
+    tally_real *u = x->room->u, *slope = x->room->product;
+
+    for (uint64_t k = 0; k < x->o->rounds; k++) {
+        TALLY_TRY(differentiate(x, third));
+        const tally_real keep = (tally_real)(2 * sqrt(tally_dot(slope, slope, x->n)));
+
+        for (size_t i = 0; i < x->n; i++)
+            u[i] = keep * u[i] - slope[i];
+        if (!normalise(u, x->n)) break;
+    }
+    return TALLY_OK;
+}
+
+/* room->best <- the way out that falls fastest; *fall <- how fast, below 0. */
+static tally_status find_way(const search *x, uint64_t step, double *fall)
+{
+    bool curved = false;
+
+    *fall = 0;
+    for (uint64_t k = 0; k < x->o->draws; k++) {
+        double rate = 0;
+
+        draw(x, step, k);
+        TALLY_TRY(flatten(x, &rate));
+        bool curves = rate < 0;
+        if (!curves && curved) continue;
+        if (!curves) TALLY_TRY(descend_third(x, &rate));
+        if (curves == curved && rate >= *fall) continue;
+        curved = curves;
+        *fall = rate;
+        memcpy(x->room->best, x->room->u, x->n * sizeof *x->room->u);
+    }
+    return TALLY_OK;
+}
+
+/* w <- w + t best for the longest t that lowers the loss, to either side. */
+static tally_status leave(const search *x, tally_real *w)
+{
+    double now, there;
+
+    TALLY_TRY(x->oracle->slope(x->oracle->context, NULL, NULL, &now));
+    for (int halved = 0; halved < 20; halved++)
+        for (int side = 1; side >= -1; side -= 2) {
+            double t = ldexp(x->o->reach, -halved);
+
+            for (size_t i = 0; i < x->n; i++)
+                x->room->at[i] = w[i] + (tally_real)(side * t) * x->room->best[i];
+            TALLY_TRY(x->oracle->slope(x->oracle->context, x->room->at, x->room->other,
+                                       &there));
+            if (!(there < now)) continue;
+            memcpy(w, x->room->at, x->n * sizeof *w);
+            return TALLY_OK;
+        }
+    return TALLY_OK;
+}
+
+static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
+                          tally_real *w, tally_view agreed)
+{
+    const third_order *o = r->options;
+    const search x = {o, t->oracle, r->inner, w, s.count};
+    const tally_real rate = (tally_real)t->rate;
+    double norm = sqrt(tally_dot(agreed.values, agreed.values, s.count)), fall = 0;
+
+    for (size_t i = 0; i < s.count; i++)
+        w[i] -= rate * agreed.values[i];
+    if (norm > o->still || !(t->rate > 0)) return TALLY_OK;
+    TALLY_TRY(find_way(&x, t->number, &fall));
+    return fall < 0 ? leave(&x, w) : TALLY_OK;
+}
+
+const tally_rule_ops tally_rule_third_order = {
+    .about = {.name = "third_order",
+              .brief = "gradient descent that leaves saddles, also flat ones",
+              .paper = "arXiv:1602.05908",
+              .options = options,
+              .options_size = sizeof(third_order)},
+    .whole = true,
+    .asks = true,
+    .open = open,
+    .apply = apply,
+    .close = close,
+};

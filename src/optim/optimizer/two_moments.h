@@ -1,0 +1,30 @@
+/* two_moments.h — the arithmetic that adam and its relatives share. */
+
+#ifndef TALLY_OPTIM_OPTIMIZER_TWO_MOMENTS_H
+#define TALLY_OPTIM_OPTIMIZER_TWO_MOMENTS_H
+
+#include "tally/rule.h"
+
+typedef struct tally_two_moments {
+    double beta1, beta2, epsilon;
+    double l2;    /* coupled: added to the gradient */
+    double decay; /* decoupled: beside the step */
+} tally_two_moments;
+
+/* Slots "m" and "v", for the table of a rule. */
+extern const tally_slot tally_two_moments_slots[];
+
+/* What a step multiplies by.  step: the rate with the correction of m; root: 1 /
+ * sqrt(1 - beta2^t). */
+typedef struct tally_two_moments_weights {
+    tally_real beta1, rest1, beta2, rest2, epsilon, step, root;
+} tally_two_moments_weights;
+
+tally_two_moments_weights tally_two_moments_weights_of(const tally_two_moments *o,
+                                                       const tally_step *t);
+
+/* apply of adam and adamw; their options are a tally_two_moments. */
+tally_status tally_two_moments_apply(tally_rule *r, const tally_step *t, tally_span s,
+                                     tally_real *w, tally_view agreed);
+
+#endif

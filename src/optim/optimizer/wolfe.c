@@ -1,0 +1,113 @@
+/* wolfe.c — how far to go along a direction: the strong Wolfe conditions.
+ *
+ *     f(t) <= f(0) + 1e-4 t f'(0)      low enough
+ *     |f'(t)| <= 0.9 |f'(0)|           flat enough
+ *
+ * Nocedal and Wright, Numerical Optimization, 2006, algorithms 3.5 (go on until a minimum
+ * lies between two places) and 3.6 (close in on it), with the cubic of equation 3.59.
+ * Steps are held to what PyTorch's L-BFGS allows, so that paths can be compared. */
+
+#include "optim/optimizer/wolfe.h"
+
+#include <math.h>
+#include <stdbool.h>
+
+enum { LOOKS_MOST = 25 }; /* beyond the first */
+
+typedef struct search {
+    const tally_line *line;
+    tally_foothold start;
+    int looks;
+} search;
+
+static tally_status look(search *x, double t, tally_foothold *at)
+{
+    at->t = t;
+    x->looks++;
+    return x->line->look(x->line->context, t, &at->f, &at->slope);
+}
+
+/* So is what is not finite. */
+static bool is_high(const search *x, const tally_foothold *at)
+{
+    return !(at->f <= x->start.f + 1e-4 * at->t * x->start.slope);
+}
+
+static bool is_flat(const search *x, const tally_foothold *at)
+{
+    return fabs(at->slope) <= -0.9 * x->start.slope;
+}
+
+/* Where the cubic with these values and slopes is lowest, within bounds; their middle
+ * when it is so nowhere. */
+static double lowest(const tally_foothold *a, const tally_foothold *b, double least,
+                     double most)
+{
+    const tally_foothold *left = a->t <= b->t ? a : b, *right = a->t <= b->t ? b : a;
+    double d1 =
+        left->slope + right->slope - 3 * (left->f - right->f) / (left->t - right->t);
+    double d2 = sqrt(d1 * d1 - left->slope * right->slope);
+    double t = right->t - (right->t - left->t) * (right->slope + d2 - d1) /
+                              (right->slope - left->slope + 2 * d2);
+
+    if (isnan(t)) return (least + most) / 2;
+    return fmin(fmax(t, least), most);
+}
+
+/* Goes on until a minimum lies between *low, which is low enough, and *high; true in
+ * *done: *low will do. */
+static tally_status enclose(search *x, double first, tally_foothold *low,
+                            tally_foothold *high, bool *done)
+{
+    tally_foothold at;
+
+    *low = x->start;
+    TALLY_TRY(look(x, first, &at));
+    while (x->looks <= LOOKS_MOST) {
+        *high = at;
+        if (is_high(x, &at) || (x->looks > 2 && at.f >= low->f)) return TALLY_OK;
+        *high = *low;
+        *low = at;
+        *done = is_flat(x, &at);
+        if (*done || at.slope >= 0) return TALLY_OK;
+        double t = lowest(high, low, at.t + 0.01 * (at.t - high->t), 10 * at.t);
+
+        TALLY_TRY(look(x, t, &at));
+    }
+    return TALLY_OK;
+}
+
+/* Between both, and not twice in a row within a tenth of an end. */
+static double next_trial(const tally_foothold *low, const tally_foothold *high,
+                         bool *close)
+{
+    double least = fmin(low->t, high->t), most = fmax(low->t, high->t);
+    double rim = 0.1 * (most - least), t = lowest(low, high, least, most);
+    bool again = *close || t >= most || t <= least;
+
+    *close = fmin(most - t, t - least) < rim;
+    if (!*close || !again) return t;
+    *close = false;
+    return most - t < t - least ? most - rim : least + rim;
+}
+
+tally_status tally_wolfe(const tally_line *line, double first, double reach,
+                         tally_foothold *at)
+{
+    search x = {.line = line, .start = *at};
+    tally_foothold high = *at, next;
+    bool done = false, close = false;
+
+    TALLY_TRY(enclose(&x, first, at, &high, &done));
+    while (!done && x.looks <= LOOKS_MOST && fabs(high.t - at->t) * reach >= 1e-9) {
+        TALLY_TRY(look(&x, next_trial(at, &high, &close), &next));
+        if (is_high(&x, &next) || next.f >= at->f) {
+            high = next;
+            continue;
+        }
+        done = is_flat(&x, &next);
+        if (next.slope * (high.t - at->t) >= 0) high = *at;
+        *at = next;
+    }
+    return TALLY_OK;
+}

@@ -1,0 +1,41 @@
+/* group.c — whole groups of weights become 0 together: neurons, or inputs.
+ *
+ *     P(w) = strength times the sum of the groups' norms
+ *     w_G <- max(1 - rate strength / ||w_G||, 0) w_G
+ *
+ * Yuan and Lin, Model Selection and Estimation in Regression with Grouped Variables, 2006. */
+
+#include "optim/prox/prox.h"
+
+#include <stddef.h>
+
+typedef struct group {
+    int of; /* first */
+    double strength;
+} group;
+
+static const tally_option options[] = {TALLY_PROX_OF(group, "column"),
+                                       TALLY_OPTION(REAL, group, strength, "1e-4",
+                                                    "[0, inf)",
+                                                    "what a sum of norms costs"),
+                                       TALLY_END};
+
+static void shorten(const void *opened, double rate, size_t count, size_t stride,
+                    tally_real *w)
+{
+    const group *o = opened;
+    double norm = tally_prox_norm(count, stride, w), less = rate * o->strength;
+    const tally_real keep = (tally_real)(norm > less ? 1 - less / norm : 0);
+
+    for (size_t i = 0; i < count; i++)
+        w[i * stride] *= keep;
+}
+
+const tally_prox_ops tally_prox_group = {
+    .about = {.name = "group",
+              .brief = "whole neurons or inputs become 0",
+              .paper = "Yuan and Lin 2006",
+              .options = options,
+              .options_size = sizeof(group)},
+    .group = shorten,
+};

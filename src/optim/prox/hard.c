@@ -1,0 +1,38 @@
+/* hard.c — small weights become exactly 0, the others stay: the prox of a count.
+ *
+ *     P(w) = strength times the number of weights that are not 0
+ *     w_i <- w_i where w_i^2 > 2 rate strength, else 0
+ *
+ * Blumensath and Davies, Iterative Thresholding for Sparse Approximations, 2008.  P is not
+ * convex: what comes of it depends on where weights begin. */
+
+#include "optim/prox/prox.h"
+
+#include <stddef.h>
+
+typedef struct hard {
+    double strength;
+} hard;
+
+static const tally_option options[] = {
+    TALLY_OPTION(REAL, hard, strength, "1e-5", "[0, inf)",
+                 "what a weight that is not 0 costs"),
+    TALLY_END};
+
+static void each(const void *opened, double rate, size_t count, tally_real *w)
+{
+    const hard *o = opened;
+    const tally_real bar = (tally_real)(2 * rate * o->strength);
+
+    for (size_t i = 0; i < count; i++)
+        w[i] = w[i] * w[i] > bar ? w[i] : 0;
+}
+
+const tally_prox_ops tally_prox_hard = {
+    .about = {.name = "hard",
+              .brief = "small weights are cut, the others stay as they are",
+              .paper = "Blumensath and Davies 2008",
+              .options = options,
+              .options_size = sizeof(hard)},
+    .each = each,
+};

@@ -1,0 +1,25 @@
+/* nonneg.c — weights below 0 become 0.
+ *
+ *     w_i <- max(w_i, 0)
+ *
+ * The nearest point without negative weights, as in Lee and Seung, Learning the Parts of
+ * Objects by Non-negative Matrix Factorization, 1999.  Biases stay free. */
+
+#include "optim/prox/prox.h"
+
+#include <stddef.h>
+
+static void each(const void *options, double rate, size_t count, tally_real *w)
+{
+    (void)options;
+    (void)rate;
+    for (size_t i = 0; i < count; i++)
+        w[i] = w[i] < 0 ? 0 : w[i];
+}
+
+const tally_prox_ops tally_prox_nonneg = {
+    .about = {.name = "nonneg",
+              .brief = "no weight is below 0",
+              .paper = "Lee and Seung 1999"},
+    .each = each,
+};

@@ -1,0 +1,20 @@
+/* prox.h — the tables of the built-in proximal steps, one a file. */
+
+#ifndef TALLY_OPTIM_PROX_PROX_H
+#define TALLY_OPTIM_PROX_PROX_H
+
+#include "tally/prox.h"
+
+#define PROX(name) extern const tally_prox_ops tally_prox_##name;
+#include "optim/prox/list.def"
+#undef PROX
+
+/* What the options of a group begin with. */
+#define TALLY_PROX_OF(type, initial)                                                   \
+    TALLY_OPTION(CHOICE, type, of, initial, "row|column|tensor",                       \
+                 "what belongs together: weights of one output, of one input, or all")
+
+/* The norm of a group. */
+double tally_prox_norm(size_t count, size_t stride, const tally_real *w);
+
+#endif

@@ -1,0 +1,43 @@
+/* soft.c — small weights become exactly 0, the others come nearer: the prox of L1.
+ *
+ *     P(w) = strength sum_i |w_i|
+ *     w_i <- sign(w_i) max(|w_i| - rate strength, 0)
+ *
+ * Tibshirani, Regression Shrinkage and Selection via the Lasso, 1996; with gradient
+ * descent, `--rule sgd`, it is ISTA, with `--rule nesterov:form=convex` FISTA: Beck and
+ * Teboulle, A Fast Iterative Shrinkage-Thresholding Algorithm for Linear Inverse Problems,
+ * 2009. */
+
+#include "optim/prox/prox.h"
+
+#include <stddef.h>
+
+typedef struct soft {
+    double strength;
+} soft;
+
+static const tally_option options[] = {
+    TALLY_OPTION(REAL, soft, strength, "1e-4", "[0, inf)",
+                 "what a sum of absolute values costs"),
+    TALLY_END};
+
+static void each(const void *opened, double rate, size_t count, tally_real *w)
+{
+    const soft *o = opened;
+    const tally_real near = (tally_real)(rate * o->strength);
+
+    for (size_t i = 0; i < count; i++) {
+        tally_real above = w[i] > near ? w[i] - near : 0;
+
+        w[i] = w[i] < -near ? w[i] + near : above;
+    }
+}
+
+const tally_prox_ops tally_prox_soft = {
+    .about = {.name = "soft",
+              .brief = "L1 penalty by its closed form: exact zeros",
+              .paper = "Beck and Teboulle 2009",
+              .options = options,
+              .options_size = sizeof(soft)},
+    .each = each,
+};

@@ -1,0 +1,121 @@
+/* effects.c — first-order effects by the model that search gaussian has.
+ *
+ *     share_d = Var_{x_d}( E[ m(x) | x_d ] ) / Var( m(x) )
+ *
+ * with m the mean of the process and x uniform over the cube (Sobol 1993; Hutter et al. 2014
+ * do the same with a forest).  What the shares leave is what ranges do together. */
+
+#include "optim/search/effects.h"
+
+#include "kernels/random/random.h"
+#include "optim/search/gp.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+enum { OTHERS = 256, ENDED_LEAST = 6 };
+
+static double mean_of(const double *v, size_t n)
+{
+    double sum = 0;
+
+    for (size_t i = 0; i < n; i++)
+        sum += v[i];
+    return sum / (double)n;
+}
+
+static double variance_of(const double *v, size_t n)
+{
+    double mean = mean_of(v, n), sum = 0;
+
+    for (size_t i = 0; i < n; i++)
+        sum += (v[i] - mean) * (v[i] - mean);
+    return sum / (double)n;
+}
+
+static double place_of(const tally_range *r, size_t i)
+{
+    double place = (double)i / (TALLY_EFFECT_PLACES - 1);
+
+    if (!r->count) return place;
+    return (fmin(floor(place * r->count), r->count - 1) + 0.5) / r->count;
+}
+
+/* x <- a point of the cube. */
+static void draw(const tally_search *s, size_t i, double *x)
+{
+    for (size_t d = 0; d < s->range_count; d++) {
+        double u = tally_random_uniform(s->seed, TALLY_FOR_TRIALS, UINT64_MAX - i, d);
+        int words = s->ranges[d].count;
+
+        x[d] = words ? (floor(u * words) + 0.5) / words : u;
+    }
+}
+
+/* loss <- means of m at the places of range d, over the rest of the cube. */
+static void find_one(const tally_search *s, const tally_process *p, size_t d,
+                     double loss[TALLY_EFFECT_PLACES])
+{
+    double x[TALLY_RANGES_MOST], at[OTHERS];
+
+    for (size_t i = 0; i < TALLY_EFFECT_PLACES; i++) {
+        for (size_t k = 0; k < OTHERS; k++) {
+            draw(s, k, x);
+            x[d] = place_of(&s->ranges[d], i);
+            at[k] = tally_process_at(p, x, NULL);
+        }
+        loss[i] = mean_of(at, OTHERS);
+    }
+}
+
+static double whole_variance(const tally_search *s, const tally_process *p)
+{
+    double x[TALLY_RANGES_MOST], at[4 * OTHERS];
+
+    for (size_t k = 0; k < 4 * OTHERS; k++) {
+        draw(s, k, x);
+        at[k] = tally_process_at(p, x, NULL);
+    }
+    return variance_of(at, 4 * OTHERS);
+}
+
+static tally_status find(const tally_search *s, tally_process *p, tally_effect *effects,
+                         const double *x, double *y, size_t n)
+{
+    tally_loss_view view = tally_loss_view_take(y, n);
+
+    TALLY_TRY(tally_process_learn(p, x, y, n));
+    double whole = whole_variance(s, p);
+    for (size_t d = 0; d < s->range_count; d++) {
+        tally_effect *e = &effects[d];
+
+        find_one(s, p, d, e->loss);
+        e->share =
+            whole > 0 ? fmin(variance_of(e->loss, TALLY_EFFECT_PLACES) / whole, 1) : 0;
+        for (size_t i = 0; i < TALLY_EFFECT_PLACES; i++)
+            e->loss[i] = tally_loss_view_back(view, e->loss[i]);
+    }
+    return TALLY_OK;
+}
+
+tally_status tally_effects_find(const tally_search *s, tally_effect *effects,
+                                bool *known)
+{
+    double *x = calloc(s->count * s->range_count, sizeof *x),
+           *y = calloc(s->count, sizeof *y);
+    tally_process p = {.dims = s->range_count};
+    tally_status status = TALLY_OK;
+
+    for (size_t d = 0; d < s->range_count; d++)
+        p.words[d] = s->ranges[d].count > 0;
+    size_t n = x && y ? tally_search_seen(s, x, y) : 0;
+    *known = n >= ENDED_LEAST && variance_of(y, n) > 0;
+    if (!x || !y)
+        status = TALLY_FAIL(MEMORY, "no memory for the losses of %zu trials", s->count);
+    else if (*known)
+        status = find(s, &p, effects, x, y, n);
+    tally_process_close(&p);
+    free(x);
+    free(y);
+    return status;
+}

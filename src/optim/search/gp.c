@@ -1,0 +1,192 @@
+/* gp.c — a Gaussian process of some hundred places. */
+
+#include "optim/search/gp.h"
+
+#include "kernels/linalg/symmetric.h"
+
+#include <assert.h>
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const double least_noise = 1e-6, most_noise = 1;
+static const double least_length = 0.02, most_length = 20;
+
+static double kernel(const tally_process *p, const double *x, const double *y)
+{
+    double sum = 0;
+
+    for (size_t d = 0; d < p->dims; d++) {
+        double apart = p->words[d] ? x[d] != y[d] : x[d] - y[d];
+
+        sum += apart * apart / (p->length[d] * p->length[d]);
+    }
+    double a = sqrt(5 * sum);
+    return (1 + a + a * a / 3) * exp(-a);
+}
+
+static void free_room(tally_process *p)
+{
+    free(p->x);
+    free(p->y);
+    free(p->factor);
+    free(p->solved);
+    free(p->scratch);
+    p->x = p->y = p->factor = p->solved = p->scratch = NULL;
+    p->room = 0;
+}
+
+static tally_status make_room(tally_process *p, size_t n)
+{
+    assert(n > 0 && p->dims > 0);
+    if (n <= p->room) return TALLY_OK;
+    free_room(p);
+    p->x = calloc(n * p->dims, sizeof *p->x);
+    p->y = calloc(n, sizeof *p->y);
+    p->factor = calloc(n * n, sizeof *p->factor);
+    p->solved = calloc(n, sizeof *p->solved);
+    p->scratch = calloc(n, sizeof *p->scratch);
+    if (!p->x || !p->y || !p->factor || !p->solved || !p->scratch)
+        return TALLY_FAIL(MEMORY, "no memory for a Gaussian process of %zu trials", n);
+    p->room = n;
+    return TALLY_OK;
+}
+
+/* ---- what is known ---- */
+
+/* factor <- L of K = L L'. */
+static tally_status factorise(tally_process *p)
+{
+    size_t n = p->count;
+    bool definite;
+
+    for (size_t i = 0; i < n; i++) {
+        for (size_t j = 0; j < i; j++)
+            p->factor[i * n + j] = kernel(p, p->x + i * p->dims, p->x + j * p->dims);
+        p->factor[i * n + i] = 1 + p->noise;
+    }
+    TALLY_TRY(tally_cholesky(n, p->factor, &definite));
+    return definite ? TALLY_OK
+                    : TALLY_FAIL(DIVERGED, "trials are too much alike for a model");
+}
+
+static tally_status solve(tally_process *p)
+{
+    double square = 0;
+
+    TALLY_TRY(factorise(p));
+    for (size_t i = 0; i < p->count; i++)
+        p->solved[i] = p->y[i] - p->mean;
+    tally_solve_lower(p->count, p->factor, false, p->solved);
+    for (size_t i = 0; i < p->count; i++)
+        square += p->solved[i] * p->solved[i];
+    p->scale = sqrt(fmax(square / (double)p->count, 1e-300));
+    tally_solve_lower(p->count, p->factor, true, p->solved);
+    return TALLY_OK;
+}
+
+tally_status tally_process_take(tally_process *p, const double *x, const double *y,
+                                size_t n)
+{
+    TALLY_TRY(make_room(p, n));
+    p->count = n;
+    p->mean = 0;
+    memcpy(p->x, x, n * p->dims * sizeof *x);
+    memcpy(p->y, y, n * sizeof *y);
+    for (size_t i = 0; i < n; i++)
+        p->mean += y[i] / (double)n;
+    return solve(p);
+}
+
+double tally_process_at(const tally_process *p, const double *x, double *deviation)
+{
+    double mean = p->mean, left = 1, *k = p->scratch;
+
+    for (size_t i = 0; i < p->count; i++) {
+        k[i] = kernel(p, x, p->x + i * p->dims);
+        mean += k[i] * p->solved[i];
+    }
+    if (!deviation) return mean;
+    tally_solve_lower(p->count, p->factor, false, k);
+    for (size_t i = 0; i < p->count; i++)
+        left -= k[i] * k[i];
+    *deviation = p->scale * sqrt(fmax(left, 0));
+    return mean;
+}
+
+/* ---- lengths and noise ---- */
+
+static double far_from(double x, double usual, double spread)
+{
+    double far = log(x / usual) / spread;
+
+    return far * far / 2;
+}
+
+/* - log p(y | lengths, noise) p(lengths, noise), but for a constant, with the scale that
+ * makes it least. */
+static double unlikeliness(tally_process *p)
+{
+    double sum = far_from(p->noise, 1e-3, 3);
+
+    if (solve(p)) {
+        tally_error_clear();
+        return (double)INFINITY;
+    }
+    sum += (double)p->count * log(p->scale);
+    for (size_t i = 0; i < p->count; i++)
+        sum += log(p->factor[i * p->count + i]);
+    for (size_t d = 0; d < p->dims; d++)
+        sum += far_from(p->length[d], 0.5, 1);
+    return sum;
+}
+
+/* Whether *at is better by that factor; it stays so then. */
+static bool try_factor(tally_process *p, double *at, double factor, double least,
+                       double most, double *best)
+{
+    double before = *at;
+
+    *at = fmin(fmax(before * factor, least), most);
+    double now = *at != before ? unlikeliness(p) : (double)INFINITY;
+    if (now < *best) {
+        *best = now;
+        return true;
+    }
+    *at = before;
+    return false;
+}
+
+static void improve(tally_process *p, double factor, double *best)
+{
+    for (size_t d = 0; d <= p->dims; d++) {
+        bool noise = d == p->dims;
+        double *at = noise ? &p->noise : &p->length[d];
+        double by = noise ? factor * factor : factor;
+        double least = noise ? least_noise : least_length,
+               most = noise ? most_noise : most_length;
+
+        if (!try_factor(p, at, by, least, most, best))
+            try_factor(p, at, 1 / by, least, most, best);
+    }
+}
+
+tally_status tally_process_learn(tally_process *p, const double *x, const double *y,
+                                 size_t n)
+{
+    static const double factors[] = {2.7, 2.7, 1.6, 1.6, 1.25};
+
+    p->noise = 1e-3;
+    for (size_t d = 0; d < p->dims; d++)
+        p->length[d] = 0.5;
+    TALLY_TRY(tally_process_take(p, x, y, n));
+    double best = unlikeliness(p);
+    for (size_t i = 0; i < sizeof factors / sizeof *factors; i++)
+        improve(p, factors[i], &best);
+    return solve(p);
+}
+
+void tally_process_close(tally_process *p)
+{
+    free_room(p);
+}

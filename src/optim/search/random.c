@@ -1,0 +1,20 @@
+/* random.c — each trial by chance, whatever came of the others.
+ *
+ * Bergstra and Bengio, Random Search for Hyper-Parameter Optimization, 2012.  Trial i is the
+ * same on any number of ranks. */
+
+#include "optim/search/search.h"
+
+static tally_status propose(tally_search *s, size_t i)
+{
+    tally_search_draw(s, i, s->trials[i].at);
+    return TALLY_OK;
+}
+
+const tally_search_ops tally_search_random = {
+    .about = {.name = "random",
+              .brief = "each trial by chance",
+              .paper = "Bergstra and Bengio 2012, Random Search for Hyper-Parameter "
+                       "Optimization"},
+    .propose = propose,
+};

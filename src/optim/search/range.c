@@ -1,0 +1,145 @@
+/* range.c — values of an option, as places in [0, 1) and as text. */
+
+#include "optim/search/range.h"
+
+#include "tally/option.h"
+
+#include "base/text.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+static const double many_powers = 100; /* between whose ends logarithms are searched */
+
+/* ---- reading ---- */
+
+static tally_status read_words(tally_range *r, const char *text)
+{
+    size_t length;
+
+    snprintf(r->words, sizeof r->words, "%s", text);
+    while (tally_option_word(text, r->count, &length)) {
+        if (length == 0 || length >= TALLY_CHOSEN_MOST)
+            return TALLY_FAIL(OPTION, "%s=%s: a word is empty or too long", r->name,
+                              text);
+        r->count++;
+    }
+    if (r->count > 1 && strlen(text) < sizeof r->words) return TALLY_OK;
+    return TALLY_FAIL(OPTION,
+                      "%s=%s varies nothing: say %s=LOW..HIGH, or words such as "
+                      "rule=adam|sgd",
+                      r->name, text, r->name);
+}
+
+static bool read_number(const char *text, size_t length, bool whole, double *number)
+{
+    char word[TALLY_CHOSEN_MOST];
+    uint64_t count;
+
+    snprintf(word, sizeof word, "%.*s", (int)length, text);
+    if (!whole) return tally_text_real(word, number) && isfinite(*number);
+    if (!tally_text_count(word, &count) || count >= (uint64_t)1 << 53) return false;
+    *number = (double)count;
+    return true;
+}
+
+static tally_status read_ends(tally_range *r, const char *text, const char *dots)
+{
+    if (!read_number(text, (size_t)(dots - text), r->whole, &r->low) ||
+        !read_number(dots + 2, strlen(dots + 2), r->whole, &r->high))
+        return TALLY_FAIL(OPTION, "%s=%s is no range of %s, such as %s", r->name, text,
+                          r->whole ? "whole numbers" : "numbers",
+                          r->whole ? "batch=32..512" : "rate=1e-4..1");
+    if (!(r->low < r->high))
+        return TALLY_FAIL(OPTION, "%s=%s: the second end must be above the first",
+                          r->name, text);
+    r->by_logarithm = r->low > 0 && r->high / r->low > many_powers;
+    return TALLY_OK;
+}
+
+tally_status tally_range_read(tally_range *r, const char *text, bool whole)
+{
+    size_t length = strcspn(text, "=");
+
+    *r = (tally_range){.whole = whole};
+    if (length == 0 || text[length] == '\0' || length >= sizeof r->name)
+        return TALLY_FAIL(OPTION, "vary %s: say an option and its range, such as %s",
+                          text, "rate=1e-4..1");
+    if (strlen(text) >= sizeof r->text)
+        return TALLY_FAIL(OPTION, "vary %.40s...: the range is too long", text);
+    memcpy(r->name, text, length);
+    snprintf(r->text, sizeof r->text, "%s", text);
+    text += length + 1;
+    const char *dots = strstr(text, "..");
+    return dots && !strchr(text, '|') ? read_ends(r, text, dots) : read_words(r, text);
+}
+
+/* ---- places and values ---- */
+
+/* Three digits of what is searched by its logarithm; of others a thousandth of the range. */
+static void print_real(const tally_range *r, double x, char text[TALLY_CHOSEN_MOST])
+{
+    int digits = (int)ceil(3 - log10(r->high - r->low));
+    double read = 0;
+
+    if (r->by_logarithm)
+        snprintf(text, TALLY_CHOSEN_MOST, "%.3g", x);
+    else
+        snprintf(text, TALLY_CHOSEN_MOST, "%.*f", digits < 0 ? 0 : digits, x);
+    if (strchr(text, '.') && !strchr(text, 'e')) {
+        size_t n = strlen(text);
+
+        while (text[n - 1] == '0')
+            n--;
+        text[text[n - 1] == '.' ? n - 1 : n] = '\0';
+    }
+    tally_text_real(text, &read);
+    if (read < r->low || read > r->high) /* rounded beyond an end */
+        snprintf(text, TALLY_CHOSEN_MOST, "%.15g", read < r->low ? r->low : r->high);
+}
+
+void tally_range_print(const tally_range *r, double place, char text[TALLY_CHOSEN_MOST])
+{
+    double x;
+
+    place = fmin(fmax(place, 0), 1);
+    if (r->count) {
+        size_t length;
+        int i = (int)fmin(place * r->count, r->count - 1);
+        const char *word = tally_option_word(r->words, i, &length);
+
+        snprintf(text, TALLY_CHOSEN_MOST, "%.*s", (int)length, word);
+        return;
+    }
+    if (r->by_logarithm)
+        x = r->low * pow(r->high / r->low, place);
+    else
+        x = r->low + place * (r->high - r->low + r->whole);
+    if (!r->whole) {
+        print_real(r, x, text);
+        return;
+    }
+    x = r->by_logarithm ? round(x) : floor(x);
+    snprintf(text, TALLY_CHOSEN_MOST, "%.0f", fmin(x, r->high));
+}
+
+bool tally_range_find(const tally_range *r, const char *text, double *place)
+{
+    double x;
+    size_t length;
+
+    for (int i = 0; i < r->count; i++) {
+        const char *word = tally_option_word(r->words, i, &length);
+
+        *place = (i + 0.5) / r->count;
+        if (strlen(text) == length && strncmp(text, word, length) == 0) return true;
+    }
+    if (r->count || !tally_text_real(text, &x) || x < r->low || x > r->high)
+        return false;
+    if (r->by_logarithm)
+        *place = log(x / r->low) / log(r->high / r->low);
+    else
+        *place = (x - r->low + 0.5 * r->whole) / (r->high - r->low + r->whole);
+    return true;
+}

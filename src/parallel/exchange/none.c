@@ -1,0 +1,54 @@
+/* none.c — nothing travels: each rank moves by what it says itself.
+ *
+ *     agreed <- v of this rank
+ *
+ * For ranks that say the same already, because their estimator agrees by a few numbers
+ * (estimator zeroth).  Sent: nothing. */
+
+#include "parallel/exchange/exchange.h"
+
+#include <stdlib.h>
+
+static tally_status open(tally_exchange *x)
+{
+    x->inner = calloc(x->plan_count, sizeof(tally_view));
+    if (x->inner) return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory for %zu views", x->plan_count);
+}
+
+static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view v)
+{
+    (void)step;
+    ((tally_view *)x->inner)[k] = v;
+    return TALLY_OK;
+}
+
+static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
+{
+    *agreed = ((const tally_view *)x->inner)[k];
+    return TALLY_OK;
+}
+
+static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill)
+{
+    (void)x, (void)k, (void)step, (void)bill;
+}
+
+static void close(tally_exchange *x)
+{
+    free(x->inner);
+}
+
+const tally_exchange_ops tally_exchange_none = {
+    .about = {.name = "none",
+              .brief = "nothing: for estimators that agree by a few numbers",
+              .paper = ""},
+    .bytes = "0; the estimator's own numbers are not counted",
+    .form = TALLY_NUMBERS,
+    .open = open,
+    .start = start,
+    .finish = finish,
+    .wire = wire,
+    .close = close,
+    .keeps = true,
+};

@@ -1,0 +1,164 @@
+/* best.c — the checkpoint that does best on held-out rows, and an early end.
+ *
+ *     OUT/best              that checkpoint: links to its files, so it takes no room until
+ *                           checkpoints/ drops it
+ *     OUT/best/score.json   {"step": 1234, "validate_loss": 0.25}
+ *
+ * Best is the lowest loss.  The new one is made beside the old one and takes its place;
+ * a kill in between leaves one of them, or the checkpoints alone. */
+
+#include "run/checkpoint/best.h"
+
+#include "tally/collective.h"
+
+#include "run/checkpoint/checkpoint.h"
+
+#include <dirent.h>
+#include <jansson.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+typedef struct record {
+    double loss;
+    uint64_t step; /* 0: there is none */
+} record;
+
+/* ---- the copy ---- */
+
+/* A link, or a copy where the file system has none. */
+static tally_status take_file(const char *from, const char *to)
+{
+    static const size_t most = SIZE_MAX / 2;
+    char *bytes;
+    size_t n;
+
+    if (link(from, to) == 0) return TALLY_OK;
+    TALLY_TRY(tally_file_read(from, most, &bytes, &n));
+    tally_status status = tally_file_replace(to, bytes, n);
+    free(bytes);
+    return status;
+}
+
+static tally_status take_files(const char *from, const char *to)
+{
+    char source[TALLY_PATH_MOST], copy[TALLY_PATH_MOST];
+    DIR *directory = opendir(from);
+    const struct dirent *entry;
+    tally_status status = TALLY_OK;
+
+    if (!directory) return TALLY_FAIL(FILE, "cannot list %s", from);
+    while (!status && (entry = readdir(directory))) {
+        if (entry->d_name[0] == '.') continue;
+        status = tally_path(source, "%s/%s", from, entry->d_name);
+        if (!status) status = tally_path(copy, "%s/%s", to, entry->d_name);
+        if (!status) status = take_file(source, copy);
+    }
+    closedir(directory);
+    return status;
+}
+
+static tally_status write_score(const char *folder, record best)
+{
+    char path[TALLY_PATH_MOST], text[128];
+    int n = snprintf(text, sizeof text, "{\"step\": %llu, \"validate_loss\": %.17g}\n",
+                     (unsigned long long)best.step, best.loss);
+
+    TALLY_TRY(tally_path(path, "%s/score.json", folder));
+    return tally_file_replace(path, text, (size_t)n);
+}
+
+static tally_status keep(const char *out, record best)
+{
+    char from[TALLY_PATH_MOST], fresh[TALLY_PATH_MOST], old[TALLY_PATH_MOST],
+        to[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_checkpoint_path(from, out, best.step, ""));
+    TALLY_TRY(tally_path(to, "%s/best", out));
+    TALLY_TRY(tally_path(fresh, "%s/best.new", out));
+    TALLY_TRY(tally_path(old, "%s/best.old", out));
+    tally_directory_remove(fresh);
+    tally_directory_remove(old);
+    TALLY_TRY(tally_directory_make(fresh));
+    TALLY_TRY(take_files(from, fresh));
+    TALLY_TRY(write_score(fresh, best));
+    bool had = rename(to, old) == 0;
+    if (rename(fresh, to) != 0) {
+        if (had) rename(old, to);
+        return TALLY_FAIL(FILE, "cannot rename %s to %s", fresh, to);
+    }
+    tally_directory_remove(old);
+    return TALLY_OK;
+}
+
+/* ---- the verdict ---- */
+
+static void say_end(const tally_run *run)
+{
+    char sentence[256];
+
+    if (!run->observer.said || run->comm->rank != 0) return;
+    snprintf(sentence, sizeof sentence,
+             "stopped early: %llu epochs without a lower validation loss than %.4g, of "
+             "step %llu%s",
+             (unsigned long long)run->options->early_stop, run->best_loss,
+             (unsigned long long)run->best_step,
+             run->folder ? "; that checkpoint is in best/" : "");
+    run->observer.said(run->observer.context, sentence);
+}
+
+tally_status tally_best_judge(tally_run *run, bool saved)
+{
+    double loss = run->result.validate_loss;
+    uint64_t patience = run->options->early_stop * run->steps_per_epoch;
+
+    if (isfinite(loss) && (run->best_step == 0 || loss < run->best_loss)) {
+        record best = {loss, run->step};
+
+        run->best_loss = loss;
+        run->best_step = run->step;
+        if (!saved || !run->folder) return TALLY_OK;
+        /* Of another folder that stands there by now the next save will tell. */
+        bool keeper = tally_folder_is_keeper(run->folder) &&
+                      tally_folder_check_lock(run->folder) == TALLY_OK;
+        return tally_agree(
+            run->crew, keeper ? keep(tally_folder_path(run->folder), best) : TALLY_OK);
+    }
+    if (patience == 0 || run->step >= run->steps ||
+        run->step - run->best_step < patience)
+        return TALLY_OK;
+    run->steps = run->step;
+    say_end(run);
+    return TALLY_OK;
+}
+
+static record read_score(const char *out)
+{
+    char path[TALLY_PATH_MOST], *text;
+    record best = {0};
+    size_t n;
+
+    if (tally_path(path, "%s/best/score.json", out) || !tally_file_exists(path) ||
+        tally_file_read(path, 4096, &text, &n))
+        return best;
+    json_t *json = json_loadb(text, n, 0, NULL);
+    best.step = (uint64_t)json_integer_value(json_object_get(json, "step"));
+    best.loss = json_number_value(json_object_get(json, "validate_loss"));
+    json_decref(json);
+    free(text);
+    return best;
+}
+
+tally_status tally_best_resume(tally_run *run)
+{
+    record best = {0};
+
+    if (run->crew->rank == 0) best = read_score(tally_folder_path(run->folder));
+    TALLY_TRY(tally_broadcast(run->crew, 0, &best, sizeof best));
+    if (best.step > run->step) return TALLY_OK; /* of a future that was left */
+    run->best_loss = best.loss;
+    run->best_step = best.step;
+    return TALLY_OK;
+}

@@ -1,0 +1,195 @@
+/* description.c — what a run folder says of its run, as it is read. */
+
+#include "run/checkpoint/description.h"
+
+#include "run/checkpoint/checkpoint.h"
+#include "run/checkpoint/sealed.h"
+#include "run/weights/safetensors.h"
+#include "run/weights/weight_files.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+static const size_t description_most = (size_t)64 << 20;
+
+static const char name_of_format[] = "tally run ";
+
+/* "tally run 2" -> 2; 0: it says nothing like that. */
+static unsigned long format_of(const json_t *json)
+{
+    const char *format = json_string_value(json_object_get(json, "format"));
+    size_t length = sizeof name_of_format - 1;
+
+    if (!format || strncmp(format, name_of_format, length) != 0) return 0;
+    return strtoul(format + length, NULL, 10);
+}
+
+/* Whether a text without a valid seal had one, as far as what is left of it tells.
+ * Format 1 has none, so nobody can say whether a readable one is what was written. */
+static bool was_sealed(const char *text)
+{
+    return strstr(text, "\n  \"manifest\": \"") ||
+           (strstr(text, name_of_format) && !strstr(text, "\"tally run 1\""));
+}
+
+static tally_status check_newer(const json_t *json, const char *path)
+{
+    if (format_of(json) <= TALLY_RUN_FORMAT) return TALLY_OK;
+    return TALLY_FAIL(FORMAT,
+                      "%s: \"format\" is %s, of a newer Tally; this one reads up to "
+                      "\"%s%d\"",
+                      path, json_string_value(json_object_get(json, "format")),
+                      name_of_format, TALLY_RUN_FORMAT);
+}
+
+static tally_status check(const json_t *json, const char *path, const char *text,
+                          size_t n)
+{
+    const char *said = json_string_value(json_object_get(json, "format"));
+
+    TALLY_TRY(check_newer(json, path));
+    if (!tally_sealed_holds(text, n) && was_sealed(text))
+        return TALLY_FAIL(CORRUPT,
+                          "%s is not what was written: its checksum does not hold; "
+                          "bring it back, or remove it to take the copy in the newest "
+                          "checkpoint",
+                          path);
+    if (format_of(json) == 0)
+        return TALLY_FAIL(FORMAT, "%s: \"format\" is %s, not \"%s%d\"", path,
+                          said ? said : "missing", name_of_format, TALLY_RUN_FORMAT);
+    if (!json_is_object(json_object_get(json, "options")))
+        return TALLY_FAIL(FORMAT, "%s: \"options\" is not an object", path);
+    return TALLY_OK;
+}
+
+tally_status tally_description_parse(json_t **description, const char *path,
+                                     const char *text, size_t n)
+{
+    json_error_t error = {.line = 0};
+    json_t *json = json_loadb(text, n, JSON_REJECT_DUPLICATES, &error);
+    tally_status status = json || was_sealed(text)
+                              ? check(json, path, text, n)
+                              : TALLY_FAIL(FORMAT, "%s:%d: this is not JSON: %s", path,
+                                           error.line, error.text);
+
+    *description = status ? NULL : json;
+    if (status)
+        json_decref(json);
+    else
+        json_object_del(json, "manifest"); /* the seal: of the text alone */
+    return status;
+}
+
+/* ---- where it is ---- */
+
+static tally_status read_own(json_t **description, const char *path)
+{
+    char *text;
+    size_t n;
+
+    TALLY_TRY(tally_file_read(path, description_most, &text, &n));
+    tally_status status = tally_description_parse(description, path, text, n);
+    free(text);
+    return status;
+}
+
+/* The copy in a checkpoint; none (NULL) in those of format 1's time. */
+static tally_status read_copy(json_t **description, const char *checkpoint)
+{
+    tally_manifest m = {0};
+    tally_status status = tally_manifest_read(&m, checkpoint);
+
+    *description = NULL;
+    if (!status) status = check_newer(m.run, checkpoint);
+    if (!status) *description = json_incref(m.run);
+    tally_manifest_close(&m);
+    return status;
+}
+
+/* The newest one whose manifest can be read speaks for all. */
+static tally_status read_newest_copy(json_t **description, const char *out)
+{
+    char path[TALLY_PATH_MOST];
+    uint64_t *steps;
+    size_t count;
+    tally_status status = tally_checkpoint_list(out, &steps, &count);
+    bool read = false;
+
+    for (size_t i = 0; !status && i < count && !read; i++) {
+        status = tally_checkpoint_path(path, out, steps[i], "");
+        read = !status && read_copy(description, path) == TALLY_OK;
+    }
+    free(steps);
+    return status;
+}
+
+bool tally_description_is_inside(const char *path)
+{
+    struct stat facts;
+
+    return stat(path, &facts) == 0 && !S_ISDIR(facts.st_mode);
+}
+
+static tally_status read_metadata(json_t **description, const char *path)
+{
+    tally_safetensors file;
+    char *bytes;
+    size_t n;
+
+    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &bytes, &n));
+    tally_status status = tally_safetensors_parse(&file, path, bytes, n);
+    const char *text =
+        status ? NULL : tally_safetensors_metadata(&file, TALLY_DESCRIPTION_INSIDE);
+
+    if (text) status = tally_description_parse(description, path, text, strlen(text));
+    const char *schema = status ? NULL : tally_safetensors_metadata(&file, "schema");
+    if (*description && schema)
+        json_object_set_new(*description, "schema", json_loads(schema, 0, NULL));
+    tally_safetensors_close(&file);
+    free(bytes);
+    return status;
+}
+
+tally_status tally_description_find(json_t **description, const char *path)
+{
+    char own[TALLY_PATH_MOST], weights[TALLY_PATH_MOST];
+    bool there;
+
+    *description = NULL;
+    if (tally_description_is_inside(path))
+        return tally_weight_files_is_index(path) ? TALLY_OK
+                                                 : read_metadata(description, path);
+    TALLY_TRY(tally_path(weights, "%s/%s", path, tally_weights_name));
+    TALLY_TRY(tally_file_look(weights, &there, NULL));
+    if (there) {
+        TALLY_TRY(read_copy(description, path));
+        if (*description) return TALLY_OK;
+    }
+    TALLY_TRY(tally_path(own, "%s%s/manifest.json", path, there ? "/../.." : ""));
+    TALLY_TRY(tally_file_look(own, &there, NULL));
+    return there ? read_own(description, own) : read_newest_copy(description, path);
+}
+
+tally_status tally_description_read(json_t **description, const char *path)
+{
+    TALLY_TRY(tally_description_find(description, path));
+    if (*description) return TALLY_OK;
+    if (tally_description_is_inside(path))
+        return TALLY_FAIL(FILE,
+                          "%s has weights alone, and does not say for which model and "
+                          "data: --like RUN names a run that does",
+                          path);
+    return TALLY_FAIL(FILE,
+                      "%s holds no run: there is no manifest.json; name a folder that "
+                      "tally train --out has made",
+                      path);
+}
+
+uint64_t tally_description_run(const json_t *description)
+{
+    const char *text = json_string_value(json_object_get(description, "run"));
+
+    return text ? strtoull(text, NULL, 16) : 0;
+}

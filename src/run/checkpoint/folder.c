@@ -1,0 +1,303 @@
+/* folder.c — opening a run folder: who keeps it, who may use it, what must go first.
+ *
+ *     every rank   creates OUT/.seen-<nonce>-<rank>          the nonce is rank 0's
+ *     all          agree
+ *     every rank   its keeper is the lowest rank whose file it sees
+ *     all          agree, then each removes its own file
+ *     keepers      lock OUT/lock, look what is there, remove *.partial
+ *
+ * Nothing asks which file system a path is on: what a rank sees is what counts. */
+
+#include "run/checkpoint/checkpoint.h"
+#include "run/checkpoint/description.h"
+#include "run/checkpoint/sealed.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+/* Without resume the folder is made; with it, it must be there. */
+static tally_status prepare(const char *path, bool resume)
+{
+    char inside[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_path(inside, "%s/checkpoints", path));
+    if (resume && !tally_file_exists(path))
+        return TALLY_FAIL(FILE, "cannot resume %s: there is no such folder", path);
+    TALLY_TRY(tally_directory_make(inside));
+    return TALLY_OK;
+}
+
+/* ---- keepers ---- */
+
+static tally_status seen_path(char *to, const tally_folder *f, uint64_t nonce, int rank)
+{
+    return tally_path(to, "%s/.seen-%016" PRIx64 "-%05d", f->path, nonce, rank);
+}
+
+static tally_status show(const tally_folder *f, uint64_t nonce)
+{
+    char path[TALLY_PATH_MOST];
+
+    TALLY_TRY(seen_path(path, f, nonce, f->comm->rank));
+    int descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    if (descriptor < 0)
+        return TALLY_FAIL(FILE, "cannot create %s: %s", path, strerror(errno));
+    close(descriptor);
+    return TALLY_OK;
+}
+
+static void hide(const tally_folder *f, uint64_t nonce)
+{
+    char path[TALLY_PATH_MOST];
+
+    if (seen_path(path, f, nonce, f->comm->rank) == TALLY_OK) unlink(path);
+}
+
+static tally_status look(tally_folder *f, uint64_t nonce)
+{
+    char path[TALLY_PATH_MOST];
+
+    for (f->keeper = 0; f->keeper < f->comm->rank; f->keeper++) {
+        TALLY_TRY(seen_path(path, f, nonce, f->keeper));
+        if (tally_file_exists(path)) break;
+    }
+    return TALLY_OK;
+}
+
+static tally_status elect(tally_folder *f)
+{
+    uint64_t nonce = 0;
+
+    if (f->comm->rank == 0 && getrandom(&nonce, sizeof nonce, 0) != sizeof nonce)
+        nonce = (uint64_t)getpid();
+    TALLY_TRY(tally_broadcast(f->comm, 0, &nonce, sizeof nonce));
+    f->run = nonce;
+    tally_status status = tally_agree(f->comm, show(f, nonce));
+    if (!status) status = tally_agree(f->comm, look(f, nonce));
+    hide(f, nonce);
+    TALLY_TRY(status);
+    return TALLY_OK;
+}
+
+/* ---- what a keeper does ---- */
+
+tally_status tally_folder_check_lock(const tally_folder *f)
+{
+    return tally_lock_check(&f->lock, f->path);
+}
+
+bool tally_folder_is_unlocked(const tally_folder *folder)
+{
+    return folder->lock.weak;
+}
+
+tally_status tally_folder_check(const tally_folder *folder)
+{
+    bool keeper = tally_folder_is_keeper(folder);
+
+    return tally_agree(folder->comm,
+                       keeper ? tally_folder_check_lock(folder) : TALLY_OK);
+}
+
+static tally_status check_content(const tally_folder *f, bool resume)
+{
+    char path[TALLY_PATH_MOST];
+    uint64_t *steps;
+    size_t count;
+    bool holds, counted;
+
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", f->path));
+    TALLY_TRY(tally_file_look(path, &counted, NULL));
+    TALLY_TRY(tally_path(path, "%s/manifest.json", f->path));
+    TALLY_TRY(tally_file_look(path, &holds, NULL));
+    tally_status status = tally_checkpoint_list(f->path, &steps, &count);
+    free(steps);
+    TALLY_TRY(status);
+    holds = holds || count > 0 || (counted && !resume);
+    if (resume && !holds)
+        return TALLY_FAIL(FILE,
+                          "cannot resume %s: it holds no run (no manifest.json, no "
+                          "checkpoint)",
+                          f->path);
+    if (!resume && holds)
+        return TALLY_FAIL(BUSY,
+                          "%s holds a run already: go on with --resume %s, or choose "
+                          "another --out",
+                          f->path, f->path);
+    return TALLY_OK;
+}
+
+static bool ends_in(const char *name, const char *end)
+{
+    size_t length = strlen(name), n = strlen(end);
+
+    return length >= n && strcmp(name + length - n, end) == 0;
+}
+
+/* Removes OUT/checkpoints/step-*.partial: saves and prunings that a kill cut short. */
+static tally_status remove_partial(const tally_folder *f)
+{
+    tally_status status = TALLY_OK;
+    char above[TALLY_PATH_MOST], path[TALLY_PATH_MOST];
+    struct dirent *entry;
+
+    TALLY_TRY(tally_path(above, "%s/checkpoints", f->path));
+    DIR *directory = opendir(above);
+    if (!directory)
+        return TALLY_FAIL(FILE, "cannot list %s: %s", above, strerror(errno));
+    while (!status && (entry = readdir(directory))) {
+        if (strncmp(entry->d_name, "step-", 5) != 0) continue;
+        if (!ends_in(entry->d_name, ".partial")) continue;
+        status = tally_path(path, "%s/%s", above, entry->d_name);
+        if (!status && !tally_directory_remove(path))
+            status =
+                TALLY_FAIL(FILE, "cannot remove %s, left by an interrupted save", path);
+    }
+    closedir(directory);
+    return status;
+}
+
+/* Removes OUT/.seen-*: ranks that a kill cut short while they looked for each other. */
+static void remove_seen(const tally_folder *f)
+{
+    DIR *directory = opendir(f->path);
+    struct dirent *entry;
+
+    while (directory && (entry = readdir(directory)))
+        if (strncmp(entry->d_name, ".seen-", 6) == 0)
+            unlinkat(dirfd(directory), entry->d_name, 0);
+    if (directory) closedir(directory);
+}
+
+static tally_status take(tally_folder *f, bool resume)
+{
+    TALLY_TRY(tally_lock_take(&f->lock, f->path));
+    TALLY_TRY(check_content(f, resume));
+    TALLY_TRY(tally_lock_claim(&f->lock, f->path, f->run));
+    TALLY_TRY(remove_partial(f));
+    remove_seen(f);
+    return TALLY_OK;
+}
+
+/* ---- open and close ---- */
+
+/* Which run it is, by rank 0's manifest; one that does not say becomes a new one. */
+static tally_status recall_run(tally_folder *f)
+{
+    json_t *description = NULL;
+    tally_status status =
+        f->comm->rank == 0 ? tally_description_find(&description, f->path) : TALLY_OK;
+    uint64_t run = tally_description_run(description);
+
+    json_decref(description);
+    TALLY_TRY(tally_agree(f->comm, status));
+    TALLY_TRY(tally_broadcast(f->comm, 0, &run, sizeof run));
+    if (run) f->run = run;
+    return TALLY_OK;
+}
+
+static tally_status set_up(tally_folder *f, bool resume)
+{
+    TALLY_TRY(tally_agree(f->comm, prepare(f->path, resume)));
+    TALLY_TRY(elect(f));
+    TALLY_TRY(
+        tally_agree(f->comm, tally_folder_is_keeper(f) ? take(f, resume) : TALLY_OK));
+    return resume ? recall_run(f) : TALLY_OK;
+}
+
+static tally_status allocate(tally_folder **folder, tally_comm *c, const char *path)
+{
+    *folder = calloc(1, sizeof **folder);
+    if (!*folder) return TALLY_FAIL(MEMORY, "no memory for the run folder %s", path);
+    (*folder)->comm = c;
+    (*folder)->lock = TALLY_LOCK_NONE;
+    TALLY_TRY(tally_path((*folder)->path, "%s", path));
+    return TALLY_OK;
+}
+
+tally_status tally_folder_open(tally_folder **folder, tally_comm *c, const char *path,
+                               bool resume)
+{
+    tally_status status = tally_agree(c, allocate(folder, c, path));
+
+    if (!status) status = set_up(*folder, resume);
+    if (status) {
+        tally_folder_close(*folder);
+        *folder = NULL;
+    }
+    return status;
+}
+
+void tally_folder_close(tally_folder *folder)
+{
+    if (!folder) return;
+    tally_lock_release(&folder->lock);
+    json_decref(folder->description);
+    free(folder);
+}
+
+const char *tally_folder_path(const tally_folder *folder)
+{
+    return folder->path;
+}
+
+/* ---- the run's own manifest ---- */
+
+/* Rank 0's words, on all ranks: another machine would describe itself otherwise. */
+static tally_status share_text(tally_comm *c, const char *text, char **shared)
+{
+    uint64_t n = text ? strlen(text) : 0;
+
+    TALLY_TRY(tally_broadcast(c, 0, &n, sizeof n));
+    *shared = calloc(n + 1, 1);
+    TALLY_TRY(tally_agree(
+        c, *shared ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the manifest")));
+    if (c->rank == 0) memcpy(*shared, text, n);
+    return tally_broadcast(c, 0, *shared, n);
+}
+
+static tally_status take_description(tally_folder *f, const char *text)
+{
+    json_error_t error;
+    char run[17];
+
+    snprintf(run, sizeof run, "%016" PRIx64, f->run);
+    json_decref(f->description);
+    f->description = json_loads(text, JSON_REJECT_DUPLICATES, &error);
+    if (f->description && json_object_set_new(f->description, "run", json_string(run)))
+        return TALLY_FAIL(MEMORY, "no memory for the manifest of %s", f->path);
+    if (f->description) return TALLY_OK;
+    return TALLY_FAIL(FORMAT, "the manifest of %s is not JSON: line %d: %s", f->path,
+                      error.line, error.text);
+}
+
+static tally_status write_description(const tally_folder *f)
+{
+    char path[TALLY_PATH_MOST], *text;
+
+    TALLY_TRY(tally_path(path, "%s/manifest.json", f->path));
+    TALLY_TRY(tally_sealed_print(f->description, &text));
+    tally_status status = tally_file_replace(path, text, strlen(text));
+    free(text);
+    return status;
+}
+
+tally_status tally_folder_describe(tally_folder *folder, const char *text)
+{
+    char *shared = NULL;
+    tally_status status = share_text(folder->comm, text, &shared);
+
+    if (!status) status = tally_agree(folder->comm, take_description(folder, shared));
+    free(shared);
+    TALLY_TRY(status);
+    return tally_agree(folder->comm, tally_folder_is_keeper(folder)
+                                         ? write_description(folder)
+                                         : TALLY_OK);
+}

@@ -1,0 +1,236 @@
+/* guard.c — a run in the memory of its processes, which goes on when one of them is lost.
+ *
+ *     every --guard steps    what a checkpoint would hold, as plain bytes: weights and shared
+ *                            state once a process, a rank's own also with a neighbour
+ *     after a loss           all ranks open the run again, and copy them back
+ *
+ * The bytes never leave the memory of equal programs with equal options, so they are the
+ * arrays one after the other, without names.  comm/recovery/snapshots.h has them between. */
+
+#include "run/checkpoint/guard.h"
+
+#include "base/file.h"
+#include "base/status.h"
+#include "comm/recovery/snapshots.h"
+#include "run/checkpoint/arrays.h"
+#include "run/checkpoint/folder.h"
+#include "run/checkpoint/policy.h"
+#include "run/metrics/metrics.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+enum { ATTEMPTS_PER_SECOND = 10 }; /* to lock the run folder after a loss */
+
+typedef struct head { /* what of a run is in no state */
+    uint64_t step, steps, best_step;
+    double best_loss;
+} head;
+
+void tally_guard_resume(tally_run *run)
+{
+    char path[TALLY_PATH_MOST];
+    const char *out = run->options->out;
+
+    if (!tally_guarded_again(run->comm) || run->resume || !out) return;
+    /* It may have been lost before it had begun. */
+    if (tally_path(path, "%s/manifest.json", out) == TALLY_OK &&
+        tally_file_exists(path))
+        run->resume = out;
+}
+
+/* A lost process that is only cut off or stopped may still write while it holds the lock.
+ * All ranks count attempts instead of reading clocks, so that they give up together. */
+static tally_status await_folder(tally_run *run, const char *path)
+{
+    static const struct timespec pause = {.tv_nsec = 1000000000 / ATTEMPTS_PER_SECOND};
+    double timeout = run->options->timeout;
+    char message[TALLY_SENTENCE_MOST];
+
+    snprintf(message, sizeof message, "a lost process still holds the lock of %.800s",
+             path);
+    for (uint64_t attempt = 0;; attempt++) {
+        tally_status status = tally_folder_open(&run->folder, run->crew, path, true);
+
+        if (status != TALLY_BUSY || !tally_error_agreed()) return status;
+        if (timeout > 0 && (double)attempt >= timeout * ATTEMPTS_PER_SECOND) break;
+        tally_error_clear();
+        if (attempt == ATTEMPTS_PER_SECOND) tally_keep_alarm(run, message, "waiting");
+        nanosleep(&pause, NULL);
+    }
+    return tally_agree(run->crew,
+                       TALLY_FAIL(BUSY,
+                                  "%s after %g s (--timeout): end that process, then "
+                                  "continue with --resume",
+                                  message, timeout));
+}
+
+/* Without file locks nothing shows that the lost process has ended.  A copy in the place
+ * of the metrics leaves it with a file that is no longer in the folder. */
+static tally_status detach_metrics(const char *folder)
+{
+    char path[TALLY_PATH_MOST], *text;
+    size_t bytes;
+
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", folder));
+    if (!tally_file_exists(path)) return TALLY_OK;
+    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &text, &bytes));
+    tally_status status = tally_file_replace(path, text, bytes);
+    free(text);
+    return status;
+}
+
+tally_status tally_guard_open_folder(tally_run *run, const char *path)
+{
+    if (!run->resume || !tally_guarded_again(run->comm))
+        return tally_folder_open(&run->folder, run->crew, path, run->resume != NULL);
+    TALLY_TRY(await_folder(run, path));
+    bool unlocked = run->comm->rank == 0 && tally_folder_is_unlocked(run->folder);
+    return tally_agree(run->crew, unlocked ? detach_metrics(path) : TALLY_OK);
+}
+
+static size_t size_of(const tally_arrays *a)
+{
+    size_t size = 0;
+
+    for (size_t i = 0; i < a->count; i++)
+        size += a->at[i].bytes;
+    return size;
+}
+
+static unsigned char *write_arrays(const tally_arrays *a, unsigned char *to)
+{
+    for (size_t i = 0; i < a->count; to += a->at[i++].bytes)
+        if (a->at[i].bytes) memcpy(to, a->at[i].data, a->at[i].bytes);
+    return to;
+}
+
+static const unsigned char *read_arrays(const tally_arrays *a,
+                                        const unsigned char *from)
+{
+    for (size_t i = 0; i < a->count; from += a->at[i++].bytes)
+        if (a->at[i].bytes && a->to[i]) memcpy(a->to[i], from, a->at[i].bytes);
+    return from;
+}
+
+static tally_status keep_common(const tally_run *run, const tally_checkpoint *what)
+{
+    head h = {run->step, run->steps, run->best_step, run->best_loss};
+    tally_arrays weights = {0}, state = {0};
+    tally_status status = tally_arrays_of_weights(&weights, what);
+
+    if (!status)
+        status = tally_arrays_of_state(&state, what->parts, what->part_count, false);
+    size_t size = sizeof h + size_of(&weights) + size_of(&state);
+    unsigned char *bytes = status ? NULL : malloc(size);
+    if (bytes) {
+        memcpy(bytes, &h, sizeof h);
+        write_arrays(&state, write_arrays(&weights, bytes + sizeof h));
+        status = tally_guarded_keep_common(run->comm, run->step + 1, bytes, size);
+    } else if (!status) {
+        status =
+            TALLY_FAIL(MEMORY, "no memory for a copy of %zu bytes (--guard)", size);
+    }
+    tally_arrays_close(&weights);
+    tally_arrays_close(&state);
+    return status;
+}
+
+static tally_status keep_own(const tally_run *run, const tally_checkpoint *what)
+{
+    tally_arrays own = {0};
+    tally_status status =
+        tally_arrays_of_state(&own, what->parts, what->part_count, true);
+    size_t size = size_of(&own);
+    unsigned char *bytes = status ? NULL : malloc(size + 1);
+
+    if (bytes) {
+        write_arrays(&own, bytes);
+        status = tally_guarded_keep_own(run->comm, run->step + 1, bytes, size);
+    }
+    tally_arrays_close(&own);
+    return status;
+}
+
+/* The first step after a loss tells what it cost. */
+static void count_step(const tally_run *run)
+{
+    unsigned long long step = run->step;
+    char sentence[256];
+    tally_toll toll;
+
+    if (!tally_guarded_leads(run->comm) ||
+        !tally_guarded_step(run->comm, run->step, &toll) || run->comm->rank != 0 ||
+        !run->observer.said)
+        return;
+    snprintf(
+        sentence, sizeof sentence,
+        "%d of %d processes are left and have all ranks: they go on from step %llu, of "
+        "%llu, %.2f s after the loss",
+        toll.left, toll.of, step - 1, (unsigned long long)toll.reached, toll.seconds);
+    run->observer.said(run->observer.context, sentence);
+}
+
+tally_status tally_guard_keep(tally_run *run, bool first)
+{
+    tally_part parts[TALLY_KEEP_PARTS];
+    uint64_t every = run->options->guard;
+    tally_checkpoint what;
+
+    if (!every || !tally_guarded(run->comm)) return TALLY_OK;
+    if (!first) count_step(run);
+    bool due = first || run->step % every < (run->joined ? run->joined : 1);
+    if (!due || run->step == run->steps || tally_guarded_alone(run->comm))
+        return TALLY_OK;
+    /* Steps up to a snapshot are not repeated, so their metrics must outlive this process. */
+    TALLY_TRY(tally_metrics_flush(run->metrics));
+    TALLY_TRY(tally_keep_collect(run, parts, &what));
+    if (tally_guarded_leads(run->comm)) TALLY_TRY(keep_common(run, &what));
+    return keep_own(run, &what);
+}
+
+static tally_status recall(tally_run *run, const tally_deposit *common,
+                           const tally_deposit *own, const head *h)
+{
+    tally_part parts[TALLY_KEEP_PARTS];
+    tally_checkpoint what = tally_keep_describe(run, parts);
+    const unsigned char *bytes = common->bytes;
+    tally_arrays weights = {0}, shared = {0}, mine = {0};
+    tally_status status = tally_arrays_of_weights(&weights, &what);
+
+    if (!status)
+        status = tally_arrays_of_state(&shared, what.parts, what.part_count, false);
+    if (!status)
+        status = tally_arrays_of_state(&mine, what.parts, what.part_count, true);
+    if (!status && (own->size != size_of(&mine) ||
+                    common->size != sizeof *h + size_of(&weights) + size_of(&shared)))
+        status = TALLY_FAIL(MISMATCH, "what was kept of step %llu is not of this run",
+                            (unsigned long long)h->step);
+    if (!status) {
+        read_arrays(&shared, read_arrays(&weights, bytes + sizeof *h));
+        read_arrays(&mine, own->bytes);
+        run->step = h->step;
+        run->steps = h->steps;
+        run->best_step = h->best_step;
+        run->best_loss = h->best_loss;
+    }
+    tally_arrays_close(&weights);
+    tally_arrays_close(&shared);
+    tally_arrays_close(&mine);
+    return status;
+}
+
+tally_status tally_guard_recall(tally_run *run)
+{
+    if (!tally_guarded_again(run->comm)) return TALLY_OK;
+    const tally_deposit *common = tally_guarded_common(run->comm),
+                        *own = tally_guarded_own(run->comm);
+    head h;
+
+    if (!common || !own) return TALLY_OK; /* both copies are lost, or there was none */
+    memcpy(&h, common->bytes, sizeof h);
+    return tally_agree(run->comm,
+                       h.step < run->step ? TALLY_OK : recall(run, common, own, &h));
+}

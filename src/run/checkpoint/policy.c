@@ -1,0 +1,315 @@
+/* policy.c — what a run keeps: its checkpoints, when they are written and read.
+ *
+ *     save      weights compared and finite, metrics flushed, the checkpoint, its line
+ *     resume    the newest whole checkpoint, and whether it is a place in this run
+ *     end       the folder is still where the run was told to leave it */
+
+#include "run/checkpoint/policy.h"
+
+#include "base/status.h"
+#include "comm/monitor/trace.h"
+#include "comm/recovery/snapshots.h"
+#include "run/checkpoint/best.h"
+#include "run/checkpoint/checkpoint.h"
+#include "run/checkpoint/rescue.h"
+#include "run/health/replicas.h"
+#include "run/metrics/metrics.h"
+#include "run/metrics/probes.h"
+#include "train/learner/learner.h"
+#include "train/learner/shared_weights.h"
+#include "train/local/mix.h"
+#include "train/synchronous/agreement.h"
+#include "train/synchronous/report.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { BUFFERS_PART = 10 };
+
+static void say(const tally_run *run, const char *format, ...) TALLY_PRINTF(2, 3);
+
+static void say(const tally_run *run, const char *format, ...)
+{
+    char sentence[1024];
+    va_list arguments;
+
+    if (!run->observer.said || run->comm->rank != 0) return;
+    /* After a loss a snapshot may be newer than the checkpoint: guard.c reports the step. */
+    if (tally_guarded_again(run->comm)) return;
+    va_start(arguments, format);
+    vsnprintf(sentence, sizeof sentence, format, arguments);
+    va_end(arguments);
+    run->observer.said(run->observer.context, sentence);
+}
+
+void tally_keep_alarm(const tally_run *run, const char *what, const char *why)
+{
+    void (*tell)(void *, const char *) =
+        run->observer.alarmed ? run->observer.alarmed : run->observer.warned;
+    char sentence[1024];
+
+    if (!tell || run->comm->rank != 0) return;
+    snprintf(sentence, sizeof sentence, "%s: %s", what, why);
+    tell(run->observer.context, sentence);
+}
+
+tally_status tally_keep_snapshot(tally_run *run, tally_real **w)
+{
+    bool differs = tally_mix_differs(&run->mix, run->step);
+    tally_real *common = differs ? tally_mix_common(&run->mix) : NULL;
+
+    if (run->snapshot) TALLY_TRY(run->snapshot(run));
+    TALLY_TRY(tally_learner_snapshot(run->learner, run->crew, differs && !common, w));
+    if (common) *w = common;
+    return TALLY_OK;
+}
+
+bool tally_keep_repairs(const tally_run *run)
+{
+    return run->options->resync == 1;
+}
+
+/* Replicas that drifted apart, or weights that are not finite, are never written. */
+static tally_status check_weights(tally_run *run, const tally_real *w)
+{
+    uint32_t bad = first_bad_tensor(&run->f->layout, w);
+    tally_status status = TALLY_OK;
+    char codec[256];
+
+    if (bad) {
+        trainer_suspect_codec(run, codec, sizeof codec);
+        status = TALLY_FAIL(
+            DIVERGED, "after step %llu %s holds a weight that is not finite%s",
+            (unsigned long long)run->step, run->f->layout.tensors[bad - 1].name, codec);
+    }
+    TALLY_TRY(tally_agree(run->crew, status));
+    if (tally_mix_differs(&run->mix, run->step)) return TALLY_OK;
+    return tally_agree(run->crew, tally_replicas_check(run, tally_keep_repairs(run)));
+}
+
+/* The training loss does not show it when a running statistic has overflowed. */
+static tally_status check_buffers(const tally_run *run, const tally_real *buffers)
+{
+    const tally_layout *kept = &run->f->kept;
+    tally_status status = TALLY_OK;
+
+    if (kept->length == 0) return TALLY_OK;
+    uint32_t bad = first_bad_tensor(kept, buffers);
+    if (bad)
+        status = TALLY_FAIL(
+            DIVERGED, "after step %llu buffer %s holds a value that is not finite",
+            (unsigned long long)run->step, kept->tensors[bad - 1].name);
+    return tally_agree(run->crew, status);
+}
+
+/* What a step counts in: another value would give the same step other rows. */
+static double step_samples(const tally_run *run)
+{
+    return (double)run->sampler.batch * (double)run->workers;
+}
+
+tally_checkpoint tally_keep_describe(tally_run *run, tally_part parts[TALLY_KEEP_PARTS])
+{
+    bool lent = learner_household_lodges(run->learner);
+
+    parts[0] = (tally_part){"run", &run->state};
+    parts[1] = (tally_part){"rule", &run->rule.state, lent};
+    parts[2] = (tally_part){"exchange", &run->exchange.state};
+    parts[3] = (tally_part){"trainer", &run->trainer_state};
+    parts[4] = (tally_part){"aggregate", &run->exchange.aggregator.state};
+    parts[5] = (tally_part){"attack", &run->attack.state};
+    parts[6] = (tally_part){"mix", &run->mix.state};
+    parts[7] = (tally_part){"outer", &run->mix.outer.state};
+    parts[8] = (tally_part){"own", &run->mix.own};
+    parts[9] = (tally_part){"estimator", &run->estimator.state};
+    parts[BUFFERS_PART] =
+        (tally_part){"buffers", &run->learner->buffers.state, .optional = true};
+    if (run->probes) parts[11] = (tally_part){"probe", &run->probes->state};
+    return (tally_checkpoint){.step = run->step,
+                              .ranks = (uint64_t)run->crew->size,
+                              .data_hash = run->f->source ? run->f->source->hash : 0,
+                              .layout = &run->f->layout,
+                              .w = run->w,
+                              .lent = lent,
+                              .kept = &run->f->kept,
+                              .buffers = run->f->buffers,
+                              .parts = parts,
+                              .part_count = run->probes ? TALLY_KEEP_PARTS
+                                                        : TALLY_KEEP_PARTS - 1};
+}
+
+/* The mean square of how far ranks' weights are from their mean. */
+static tally_status tell_distance(tally_run *run, const tally_real *mean)
+{
+    double mine = 0, sum = 0;
+    double *all;
+
+    if (!tally_mix_differs(&run->mix, run->step)) return TALLY_OK;
+    for (size_t i = 0; i < run->f->layout.length; i++)
+        mine += ((double)run->w[i] - (double)mean[i]) *
+                ((double)run->w[i] - (double)mean[i]);
+    all = calloc((size_t)run->crew->size, sizeof *all);
+    tally_status status = tally_agree(
+        run->crew, all ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for distances"));
+    if (!status) status = tally_gather_all(run->crew, &mine, sizeof mine, all);
+    for (int r = 0; all && r < run->crew->size; r++)
+        sum += all[r];
+    free(all);
+    TALLY_TRY(status);
+    return run->metric(run, "mix/distance", sum / run->crew->size);
+}
+
+tally_status tally_keep_collect(tally_run *run, tally_part parts[TALLY_KEEP_PARTS],
+                                tally_checkpoint *what)
+{
+    double *samples = run->state.at[STEP_SAMPLES], *validate = run->state.at[VALIDATE];
+
+    *what = tally_keep_describe(run, parts);
+    TALLY_TRY(tally_mix_pause(&run->mix));
+    *samples = step_samples(run);
+    *validate = (double)run->options->validate;
+    what->buffers = run->learner->buffers.mean;
+    return tally_keep_snapshot(run, &what->w);
+}
+
+static tally_status write_checkpoint(tally_run *run)
+{
+    tally_part parts[TALLY_KEEP_PARTS];
+    tally_checkpoint what;
+    tally_state none = {0};
+
+    TALLY_TRY(tally_keep_collect(run, parts, &what));
+    TALLY_TRY(check_weights(run, what.w));
+    TALLY_TRY(check_buffers(run, what.buffers));
+    TALLY_TRY(tell_distance(run, what.w));
+    TALLY_TRY(tally_agree(run->crew, tally_metrics_flush(run->metrics)));
+    if (!run->folder) return TALLY_OK;
+    if (!rank_buffers_differ(&run->learner->buffers)) parts[BUFFERS_PART].state = &none;
+    tally_status status = tally_folder_save(run->folder, &what, run->options->keep);
+    if (status && tally_error_agreed()) TALLY_TRY(tally_rescue(run, &what));
+    return status;
+}
+
+tally_status tally_keep_save(tally_run *run)
+{
+    const char *what = run->folder ? "checkpoint" : "check weights";
+    double begin = tally_trace_enter(run->comm);
+    double start = tally_now(run->comm);
+    tally_status status = write_checkpoint(run);
+
+    tally_trace_leave(run->comm, what, begin);
+    if (status || !run->folder) return status;
+    /* Behind the checkpoint: who finds the line knows that there was one. */
+    TALLY_TRY(run->metric(run, "checkpoint/seconds", tally_now(run->comm) - start));
+    return tally_metrics_flush(run->metrics);
+}
+
+/* A checkpoint's step is a place among the rows only for the same samples a step and
+ * the same rows held out. */
+static tally_status check_position(const tally_run *run)
+{
+    const tally_config *o = run->options;
+    double samples = *(const double *)run->state.at[STEP_SAMPLES];
+    double validate = *(const double *)run->state.at[VALIDATE];
+    double ours = step_samples(run), held_out = (double)o->validate;
+
+    if (!run->f->source) return TALLY_OK;
+    if (samples < ours || samples > ours)
+        return TALLY_FAIL(MISMATCH,
+                          "a step of the checkpoint has %.0f samples, one of this run "
+                          "%.0f: resume with batch x accumulate x ranks = %.0f",
+                          samples, ours, samples);
+    if (validate < held_out || validate > held_out)
+        return TALLY_FAIL(
+            MISMATCH,
+            "the checkpoint was trained with %.0f rows held out, this run "
+            "holds out %.0f: resume with --validate %.0f",
+            validate, held_out, validate);
+    return TALLY_OK;
+}
+
+/* A checkpoint that metrics tell of is there, whole or not: without it, the steps after
+ * the one before would be cut from the metrics, as if there had been none. */
+static tally_status check_told(const tally_run *run, uint64_t loaded)
+{
+    const char *out = tally_folder_path(run->folder);
+    char metrics[TALLY_PATH_MOST], checkpoint[TALLY_PATH_MOST];
+    uint64_t told;
+    bool there;
+
+    if (run->comm->rank != 0) return TALLY_OK;
+    TALLY_TRY(tally_path(metrics, "%s/metrics.jsonl", out));
+    TALLY_TRY(tally_metrics_saved(metrics, &told));
+    if (told <= loaded) return TALLY_OK;
+    TALLY_TRY(tally_checkpoint_path(checkpoint, out, told, ""));
+    TALLY_TRY(tally_file_look(checkpoint, &there, NULL));
+    if (there) return TALLY_OK;
+    return TALLY_FAIL(FILE,
+                      "%s is missing, and %s tells of it: bring it back, or move the "
+                      "metrics away to go on from step %llu",
+                      checkpoint, metrics, (unsigned long long)loaded);
+}
+
+/* Whoever adds epochs to a finished schedule expects it to go on gently. */
+static tally_status tell_of_a_jump(const tally_run *run)
+{
+    const tally_config *o = run->options;
+    double now = tally_schedule_rate(&run->schedule, run->step), before;
+    tally_schedule was;
+
+    if (run->step == 0 || run->step >= run->steps || run->planned == run->steps ||
+        run->step > run->planned)
+        return TALLY_OK;
+    TALLY_TRY(tally_schedule_open(&was, o->schedule, run->schedule.rate, o->warmup,
+                                  run->planned));
+    before = tally_schedule_rate(&was, run->step - 1);
+    tally_schedule_close(&was);
+    if (!(now > 2 * before) || !run->observer.warned || run->comm->rank != 0)
+        return TALLY_OK;
+    char sentence[512];
+    snprintf(
+        sentence, sizeof sentence,
+        "the schedule now ends at step %llu, not %llu: the rate goes up again, from "
+        "%.3g to %.3g, %.3g times as much; --schedule constant --rate %.3g goes on "
+        "as it ended",
+        (unsigned long long)run->steps, (unsigned long long)run->planned, before, now,
+        now / before, before);
+    run->observer.warned(run->observer.context, sentence);
+    return TALLY_OK;
+}
+
+tally_status tally_keep_resume(tally_run *run)
+{
+    tally_part parts[TALLY_KEEP_PARTS];
+    tally_checkpoint what = tally_keep_describe(run, parts);
+    uint64_t skipped = 0;
+    char why[512] = "";
+
+    what.keeps_ranks = tally_trainer_has(run->trainer, TALLY_KEEPS_RANKS);
+    TALLY_TRY(tally_folder_load(run->folder, &what, &skipped, why, sizeof why));
+    TALLY_TRY(tally_agree(run->crew, check_told(run, what.ranks ? what.step : 0)));
+    if (what.ranks == 0) { /* it ended before its first one */
+        say(run, "%s holds no checkpoint yet: starting from step 0",
+            tally_folder_path(run->folder));
+        return TALLY_OK;
+    }
+    TALLY_TRY(tally_agree(run->crew, check_position(run)));
+    run->step = what.step;
+    if (skipped) tally_keep_alarm(run, "newer checkpoints left aside", why);
+    say(run, "resumed from step %llu of %llu%s", (unsigned long long)run->step,
+        (unsigned long long)run->steps,
+        run->step < run->steps ? ""
+                               : ": nothing is left to do; raise --epochs or --steps");
+    TALLY_TRY(tally_best_resume(run));
+    return tally_agree(run->crew, tell_of_a_jump(run));
+}
+
+/* A run that ends well has left what it kept where it was told to. */
+tally_status tally_keep_check(tally_run *run)
+{
+    tally_part parts[TALLY_KEEP_PARTS];
+    tally_checkpoint what = tally_keep_describe(run, parts);
+
+    return run->folder ? tally_rescue(run, &what) : TALLY_OK;
+}

@@ -1,0 +1,74 @@
+/* rescue.c — the last state of a run whose folder is no longer there.
+ *
+ * A folder that was moved, deleted or replaced is not written to again: what stands
+ * there may be another run's.  Manifest, metrics and one checkpoint go into a new
+ * folder beside it, OUT.rescued (or OUT.rescued-2, ...), which can be resumed. */
+
+#include "run/checkpoint/rescue.h"
+
+#include "base/file.h"
+#include "base/status.h"
+#include "run/checkpoint/manifest.h"
+#include "run/metrics/metrics.h"
+
+#include <stdio.h>
+
+enum { FOLDERS_MOST = 100 };
+
+/* The first name that is free on all file systems. */
+static tally_status open_beside(tally_run *run, const char *lost)
+{
+    tally_folder *fresh = NULL;
+    tally_status status = TALLY_BUSY;
+    char path[TALLY_PATH_MOST], number[16] = "";
+
+    for (int i = 2; status == TALLY_BUSY && i < FOLDERS_MOST; i++) {
+        TALLY_TRY(tally_path(path, "%s.rescued%s", lost, number));
+        status = tally_folder_open(&fresh, run->crew, path, false);
+        snprintf(number, sizeof number, "-%d", i);
+    }
+    TALLY_TRY(status);
+    tally_folder_close(run->folder);
+    run->folder = fresh;
+    return TALLY_OK;
+}
+
+static tally_status save_beside(tally_run *run, const tally_checkpoint *what)
+{
+    char lost[TALLY_PATH_MOST], path[TALLY_PATH_MOST];
+    tally_status status = TALLY_OK;
+
+    TALLY_TRY(tally_path(lost, "%s", tally_folder_path(run->folder)));
+    TALLY_TRY(open_beside(run, lost));
+    TALLY_TRY(tally_manifest_write(run));
+    TALLY_TRY(tally_folder_save(run->folder, what, 1));
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", tally_folder_path(run->folder)));
+    if (run->metrics) status = tally_metrics_move(run->metrics, path);
+    return tally_agree(run->crew, status);
+}
+
+tally_status tally_rescue(tally_run *run, const tally_checkpoint *what)
+{
+    tally_error before, lost;
+    char sentence[TALLY_SENTENCE_MOST];
+
+    tally_error_save(&before);
+    tally_status status = tally_folder_check(run->folder);
+    tally_error_save(&lost);
+    if (!status) {
+        tally_error_restore(&before);
+        return TALLY_OK;
+    }
+    if (!tally_error_agreed()) return status; /* a rank is gone */
+    status = save_beside(run, what);
+    if (status)
+        snprintf(sentence, sizeof sentence,
+                 "%.400s; the state of step %llu could not be saved beside it: %.400s",
+                 lost.sentence, (unsigned long long)what->step, tally_error_sentence());
+    else
+        snprintf(sentence, sizeof sentence,
+                 "%.400s; the state of step %llu is saved: go on with --resume %.400s",
+                 lost.sentence, (unsigned long long)what->step,
+                 tally_folder_path(run->folder));
+    return tally_error_adopt(TALLY_FAIL(FILE, "%s", sentence), sentence);
+}

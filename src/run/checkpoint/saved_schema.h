@@ -1,0 +1,25 @@
+/* saved_schema.h — what the data of an earlier run meant, for one that builds on it. */
+
+#ifndef TALLY_RUN_CHECKPOINT_SAVED_SCHEMA_H
+#define TALLY_RUN_CHECKPOINT_SAVED_SCHEMA_H
+
+#include "tally/run.h"
+
+#include <jansson.h>
+
+typedef struct tally_meaning {
+    bool found;     /* there is an earlier run */
+    char *schema;   /* owned; of its data, as tally_source_open_as takes it; or NULL */
+    uint64_t apart; /* the seed by which its rows were held out */
+    uint64_t epochs, steps; /* that it was to take, as its options say */
+} tally_meaning;
+
+/* m <- that of the run which goes on, gives the first weights, or is scored.  Returns
+ * what reading its description returns.  Local. */
+tally_status tally_meaning_find(tally_meaning *m, const tally_run *run);
+void tally_meaning_close(tally_meaning *m);
+
+/* Adds what this run's data means to its description. */
+tally_status tally_meaning_write(const tally_run *run, json_t *description);
+
+#endif

@@ -1,0 +1,24 @@
+/* sealed.h — JSON whose last key is a checksum (XXH3-64) of all bytes before it.
+ *
+ *     {
+ *       "format": 1,
+ *       "manifest": "0123456789abcdef"
+ *     }
+ */
+
+#ifndef TALLY_RUN_CHECKPOINT_SEALED_H
+#define TALLY_RUN_CHECKPOINT_SEALED_H
+
+#include "tally/status.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+/* The text of an object that has keys, with its seal; owned by the caller. */
+tally_status tally_sealed_print(const json_t *json, char **text);
+
+/* Whether text[0..n) ends in the seal of what is before it. */
+bool tally_sealed_holds(const char *text, size_t n);
+
+#endif

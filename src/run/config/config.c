@@ -1,0 +1,454 @@
+/* config.c — settings by name, from several origins, resolved to one set of options.
+ *
+ *     settings   (origin, name, value) in the order they came; each checked as it comes
+ *     member     of a family, and the rate: precedence.c says whose word counts
+ *     options    the member's defaults, then the pairs of that spec, then the keys
+ *                ("rule.beta2") whose origin is not lower than the spec's
+ *
+ * Keys are checked when the member is known, that is at the end.  One whose value has a
+ * comma is refused. */
+
+#include "run/config/config.h"
+
+#include "tally/probe.h"
+
+#include "base/text.h"
+#include "data/augment/augment.h"
+#include "data/text/text.h"
+#include "model/adversarial/adversary.h"
+#include "model/model.h"
+#include "run/config/aliases.h"
+#include "run/config/players.h"
+#include "run/config/precedence.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { NAME_MOST = 64 };
+
+static const char who[] = "tally train"; /* begins sentences on plain options */
+
+/* run->config becomes a settings. */
+static tally_status settings_open(tally_run *run)
+{
+    settings *fresh;
+
+    if (run->config) return TALLY_OK;
+    fresh = calloc(1, sizeof *fresh);
+    if (fresh) fresh->where = strdup("");
+    if (!fresh || !fresh->where) {
+        free(fresh);
+        return TALLY_FAIL(MEMORY, "%s: no memory for options", who);
+    }
+    fresh->origin = TALLY_FROM_COMMAND;
+    run->config = fresh;
+    return TALLY_OK;
+}
+
+static tally_status settings_add(settings *s, const char *name, const char *value)
+{
+    setting fresh = {s->origin, strdup(s->where), strdup(name), strdup(value)};
+
+    if (s->count == s->room) {
+        size_t room = s->room ? 2 * s->room : 16;
+        setting *grown = realloc(s->at, room * sizeof *grown);
+
+        if (grown) {
+            s->at = grown;
+            s->room = room;
+        }
+    }
+    if (s->count == s->room || !fresh.where || !fresh.name || !fresh.value) {
+        free(fresh.where);
+        free(fresh.name);
+        free(fresh.value);
+        return TALLY_FAIL(MEMORY, "%s: no memory for option %s", who, name);
+    }
+    s->at[s->count++] = fresh;
+    return TALLY_OK;
+}
+
+tally_status tally_config_from(tally_run *run, tally_origin origin, const char *where)
+{
+    TALLY_TRY(settings_open(run));
+    settings *s = run->config;
+    char *copy = strdup(where ? where : "");
+    if (!copy) return TALLY_FAIL(MEMORY, "%s: no memory for options", who);
+    free(s->where);
+    s->where = copy;
+    s->origin = origin;
+    return TALLY_OK;
+}
+
+void tally_config_close(tally_run *run)
+{
+    settings *s = run->config;
+
+    if (!s) return;
+    for (size_t i = 0; i < s->count; i++) {
+        free(s->at[i].where);
+        free(s->at[i].name);
+        free(s->at[i].value);
+    }
+    free(s->at);
+    free(s->where);
+    tally_options_close(&tally_config_about, s->resolved);
+    free(s);
+    run->config = NULL;
+    run->options = NULL;
+}
+
+/* Begins the sentence of a failure with the place of the setting that caused it. */
+static tally_status at_place(const char *where, tally_status status)
+{
+    if (status == TALLY_OK || !where[0]) return status;
+    return tally_fail(status, __FILE__, __LINE__, __func__, "%s: %s", where,
+                      tally_error_sentence());
+}
+
+/* Of these there may be several at once, joined by +. */
+static bool adds_up(const tally_family *family)
+{
+    return family == &tally_augment_family || family == &tally_probe_family;
+}
+
+/* Specs that name no member: the comm that the launcher decides, no penalty, no
+ * clipping. */
+static bool is_word(const tally_family *family, const char *spec)
+{
+    return (family == &tally_comm_family && strcmp(spec, "auto") == 0) ||
+           ((family == &tally_penalty_family || family == &tally_prox_family ||
+             family == &tally_clip_family || family == &tally_attack_family ||
+             adds_up(family) || family == &tally_adversary_family) &&
+            strcmp(spec, "none") == 0);
+}
+
+/* one <- the first member of *spec, which then begins with the next one, or is NULL. */
+static void take_member(const tally_family *family, const char **spec,
+                        char one[TALLY_SPEC_MOST])
+{
+    size_t length = strlen(*spec);
+    const char *next = NULL;
+
+    if (adds_up(family)) next = tally_augment_next(*spec, &length);
+    snprintf(one, TALLY_SPEC_MOST, "%.*s", (int)length, *spec);
+    *spec = next;
+}
+
+static tally_status check_member(const tally_family *family, const char *spec)
+{
+    const tally_about *about;
+    void *opened;
+
+    TALLY_TRY(tally_family_open(family, spec, &about, &opened));
+    tally_options_close(about, opened);
+    return TALLY_OK;
+}
+
+static tally_status check_spec(const tally_family *family, const char *spec)
+{
+    char one[TALLY_SPEC_MOST];
+
+    if (is_word(family, spec)) return TALLY_OK;
+    if (!adds_up(family)) return check_member(family, spec);
+    while (spec) {
+        take_member(family, &spec, one);
+        TALLY_TRY(check_member(family, one));
+    }
+    return TALLY_OK;
+}
+
+static tally_status check_plain(const char *name, const char *value)
+{
+    void *scratch;
+    tally_status status;
+
+    TALLY_TRY(tally_options_open(who, &tally_config_about, NULL, &scratch));
+    status = tally_options_set(who, &tally_config_about, scratch, name, value);
+    tally_options_close(&tally_config_about, scratch);
+    return status;
+}
+
+/* "rule.beta2": the part before the dot must be a family. */
+static tally_status check_key(const char *name, const char *value)
+{
+    char prefix[NAME_MOST];
+    const char *nearest = NULL;
+
+    snprintf(prefix, sizeof prefix, "%.*s", (int)strcspn(name, "."), name);
+    if (tally_settings_family(prefix)) {
+        if (strchr(value, ',') && !(strcmp(prefix, "game") == 0 && *value == '('))
+            return TALLY_FAIL(OPTION, "%s=%s has a comma, which a value cannot have",
+                              name, value);
+        return TALLY_OK;
+    }
+    for (const tally_option *o = tally_config_about.options; o->name; o++) {
+        if (tally_settings_family(o->name))
+            tally_text_nearer(prefix, o->name, &nearest);
+        if (strcmp(o->name, prefix) == 0)
+            return TALLY_FAIL(OPTION, "%s is no family, so it has no key %s", prefix,
+                              strchr(name, '.') + 1);
+    }
+    if (nearest)
+        return TALLY_FAIL(OPTION, "there is no option %s; did you mean %s%s?", name,
+                          nearest, strchr(name, '.'));
+    return TALLY_FAIL(OPTION, "there is no option %s", name);
+}
+
+/* The field's spelling of a name: checkpoint-every is checkpoint_every, and a family is
+ * that of the option which holds its spec. */
+static void spell(const char *name, char field[NAME_MOST])
+{
+    size_t length = strcspn(name, ".");
+
+    snprintf(field, NAME_MOST, "%s", name);
+    for (const tally_family *const *f = tally_families; *f; f++)
+        if ((*f)->option && strlen((*f)->name) == length &&
+            strncmp((*f)->name, name, length) == 0)
+            snprintf(field, NAME_MOST, "%s%s", (*f)->option, name + length);
+    for (char *p = field; *p; p++)
+        if (*p == '-') *p = '_';
+}
+
+bool tally_config_knows(const char *name, const char **nearest)
+{
+    char field[NAME_MOST];
+
+    spell(name, field);
+    if (strchr(field, '.') || strcmp(field, "strategy") == 0) return true;
+    for (const tally_option *o = tally_config_about.options; o->name; o++) {
+        if (strcmp(o->name, field) == 0) return true;
+        tally_text_nearer(field, o->name, nearest);
+    }
+    tally_text_nearer(field, "strategy", nearest);
+    return false;
+}
+
+/* The model of a player, with or without brackets. */
+static tally_status check_player(const char *spec)
+{
+    char inner[TALLY_SPEC_MOST];
+    size_t n = strlen(spec);
+
+    if (n < 3 || spec[0] != '(' || spec[n - 1] != ')')
+        return check_member(&tally_model_family, spec);
+    snprintf(inner, sizeof inner, "%.*s", (int)(n - 2), spec + 1);
+    return check_member(&tally_model_family, inner);
+}
+
+static tally_status check(const char *field, const char *value)
+{
+    const char *nearest = NULL;
+    const tally_about *row;
+    char near[NAME_MOST], here[2 * NAME_MOST];
+
+    if (strchr(field, '.')) return check_key(field, value);
+    if (strcmp(field, "strategy") == 0)
+        return tally_family_find(&tally_strategy_family, value, &row);
+    if (strcmp(field, "model") == 0 && tally_players_model(value) != value)
+        return check_player(tally_players_model(value));
+    if (tally_settings_family(field))
+        return check_spec(tally_settings_family(field), value);
+    if (tally_config_knows(field, &nearest)) return check_plain(field, value);
+    if (tally_elsewhere(field, "", here, sizeof here))
+        return TALLY_FAIL(OPTION, "there is no option %s; %s", field, here);
+    if (!nearest) return TALLY_FAIL(OPTION, "there is no option %s", field);
+    snprintf(near, sizeof near, "%s", nearest);
+    for (char *p = near; *p; p++)
+        if (*p == '_') *p = '-';
+    return TALLY_FAIL(OPTION, "there is no option %s; did you mean %s?", field, near);
+}
+
+tally_status tally_run_set(tally_run *run, const char *name, const char *value)
+{
+    char field[NAME_MOST];
+
+    TALLY_TRY(settings_open(run));
+    settings *s = run->config;
+    spell(name, field);
+    TALLY_TRY(at_place(s->where, check(field, value)));
+    TALLY_TRY(settings_add(s, field, value));
+    return TALLY_OK;
+}
+
+/* "beta2" when the setting is a key of that family that counts, else NULL. */
+static const char *key_of(const setting *x, const char *family, tally_origin from)
+{
+    size_t length = strlen(family);
+    bool of_family = strncmp(x->name, family, length) == 0 && x->name[length] == '.';
+
+    return of_family && x->origin >= from ? x->name + length + 1 : NULL;
+}
+
+/* Sets the keys of a family on its member's options, lowest origin first; a spec that
+ * is a word has none. */
+static tally_status set_keys(const settings *s, const tally_option *o,
+                             tally_origin from, const tally_about *about, void *opened)
+{
+    char member[2 * NAME_MOST];
+
+    snprintf(member, sizeof member, "%s %.64s", o->name, about->name);
+    for (tally_origin origin = from; origin <= TALLY_FROM_COMMAND; origin++) {
+        for (size_t i = 0; i < s->count; i++) {
+            const setting *x = &s->at[i];
+            const char *key = x->origin == origin ? key_of(x, o->name, from) : NULL;
+
+            if (key)
+                TALLY_TRY(at_place(
+                    x->where, tally_options_set(member, about, opened, key, x->value)));
+        }
+    }
+    return TALLY_OK;
+}
+
+/* Opens a model with the defaults that the trainer brings, under the pairs of its spec. */
+static tally_status open_model(const settings *s, const char *spec,
+                               const tally_about **about, void **opened)
+{
+    const char *pairs = strchr(spec, ':');
+    char joined[2 * TALLY_SPEC_MOST], room[TALLY_BROUGHT_MOST];
+    size_t used = 0, count = 0;
+
+    tally_text_append(joined, sizeof joined, &used, "%.*s", (int)strcspn(spec, ":"),
+                      spec);
+    TALLY_TRY(tally_family_find(&tally_model_family, joined, about));
+    for (const tally_option *o = (*about)->options; o && o->name; o++) {
+        const char *value = tally_settings_model_key(s, (*about)->name, o->name, room);
+
+        if (value)
+            tally_text_append(joined, sizeof joined, &used, "%c%s=%s",
+                              count++ ? ',' : ':', o->name, value);
+    }
+    if (pairs && pairs[1])
+        tally_text_append(joined, sizeof joined, &used, ",%s", pairs + 1);
+    return tally_family_open(&tally_model_family, count ? joined : spec, about, opened);
+}
+
+/* "adam" and "beta2=0.9" -> "adam:beta1=0.9,beta2=0.9,...", behind what text has. */
+static tally_status resolve_member(const settings *s, const tally_option *o,
+                                   tally_origin from, const char *spec, char *text,
+                                   size_t most)
+{
+    const tally_family *family = tally_settings_family(o->name);
+    const tally_about word = {.name = spec}, *about = &word;
+    void *opened = NULL;
+    tally_status status;
+    size_t used = strlen(text);
+
+    if (family == &tally_model_family)
+        TALLY_TRY(open_model(s, spec, &about, &opened));
+    else if (!is_word(family, spec))
+        TALLY_TRY(tally_family_open(family, spec, &about, &opened));
+    status = set_keys(s, o, from, about, opened);
+    if (!status &&
+        !tally_text_append(text, most, &used, "%s%s", used ? "+" : "", about->name))
+        status = TALLY_FAIL(MEMORY, "%s %s is too long", o->name, about->name);
+    if (!status && about->options && about->options->name) {
+        tally_text_append(text, most, &used, ":");
+        status = tally_options_print(about, opened, text + used, most - used);
+    }
+    if (!status && used && text[used] == '\0' && text[used - 1] == ':')
+        text[used - 1] = '\0'; /* none of its options has a value */
+    tally_options_close(about, opened);
+    return status;
+}
+
+static tally_status resolve_family(const settings *s, const tally_option *o, char *text,
+                                   size_t most)
+{
+    char spec[TALLY_SPEC_MOST], one[TALLY_SPEC_MOST];
+    const char *left = spec;
+    tally_origin from;
+
+    text[0] = '\0';
+    TALLY_TRY(tally_settings_spec(s, o, spec, &from));
+    while (left) {
+        take_member(tally_settings_family(o->name), &left, one);
+        TALLY_TRY(resolve_member(s, o, from, one, text, most));
+    }
+    return TALLY_OK;
+}
+
+bool tally_config_is_default(const char *name, const char *value)
+{
+    const settings nothing = {0};
+    const tally_option *o = tally_config_about.options;
+    char text[TALLY_SPEC_MOST];
+
+    while (o->name && strcmp(o->name, name) != 0)
+        o++;
+    return o->name && tally_settings_family(name) &&
+           resolve_family(&nothing, o, text, sizeof text) == TALLY_OK &&
+           strcmp(text, value) == 0;
+}
+
+bool tally_config_says(const tally_run *run, const char *name)
+{
+    const settings *s = run->config;
+    size_t n = strlen(name);
+
+    for (size_t i = 0; s && i < s->count; i++) {
+        const char *said = s->at[i].name;
+
+        if (strncmp(said, name, n) == 0 && (!said[n] || said[n] == '.')) return true;
+    }
+    return false;
+}
+
+static tally_status resolve(const settings *s, tally_config *config)
+{
+    for (const tally_option *o = tally_config_about.options; o->name; o++) {
+        char text[TALLY_SPEC_MOST], room[TALLY_BROUGHT_MOST];
+        const char *value = text;
+
+        if (tally_settings_family(o->name))
+            TALLY_TRY(resolve_family(s, o, text, sizeof text));
+        else
+            value = tally_settings_value(s, o, room);
+        if (value)
+            TALLY_TRY(
+                tally_options_set(who, &tally_config_about, config, o->name, value));
+    }
+    return TALLY_OK;
+}
+
+tally_status tally_config_resolve(tally_run *run)
+{
+    void *fresh;
+
+    TALLY_TRY(settings_open(run));
+    settings *s = run->config;
+    TALLY_TRY(tally_players_assign(s));
+    TALLY_TRY(tally_options_open(who, &tally_config_about, NULL, &fresh));
+    tally_status status = resolve(s, fresh);
+    if (status) {
+        tally_options_close(&tally_config_about, fresh);
+        return status;
+    }
+    tally_options_close(&tally_config_about, s->resolved);
+    s->resolved = fresh;
+    run->options = s->resolved;
+    return TALLY_OK;
+}
+
+tally_status tally_config_hold(tally_run *run, bool *fits)
+{
+    settings *s = run->config;
+    char model[TALLY_SPEC_MOST];
+
+    TALLY_TRY(tally_model_hold(run->options->model, model, sizeof model, fits));
+    if (!*fits) return TALLY_OK;
+    return tally_options_set(who, &tally_config_about, s->resolved, "model", model);
+}
+
+tally_status tally_config_fit(tally_run *run)
+{
+    settings *s = run->config;
+    char data[TALLY_SPEC_MOST];
+    size_t length;
+
+    TALLY_TRY(tally_model_length(run->options->model, &length));
+    TALLY_TRY(tally_text_fit(run->options->data, length, data, sizeof data));
+    return tally_options_set(who, &tally_config_about, s->resolved, "data", data);
+}

@@ -1,0 +1,13 @@
+/* dataset.h — the data of a run, held once a machine where that is possible. */
+
+#ifndef TALLY_RUN_DATASET_H
+#define TALLY_RUN_DATASET_H
+
+#include "tally/run.h"
+
+/* Opens run->source, unless `earlier` is a failure of this rank; its schema is that of
+ * an earlier run, or NULL.  Returns the first failure.  Collective over the ranks of a
+ * machine, whatever became of them so far. */
+tally_status tally_rows_open(tally_run *run, tally_status earlier, const char *schema);
+
+#endif

@@ -1,0 +1,95 @@
+/* probe_output.c — where goes what a probe finds.
+ *
+ *     every figure     metrics.jsonl, "probe/trace/error"
+ *     every table      probes/spectrum-1200.csv
+ */
+
+#include "run/metrics/probe_output.h"
+
+#include "base/file.h"
+#include "run/checkpoint/folder.h"
+#include "run/checkpoint/lock.h"
+#include "run/metrics/metrics.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { NAME_MOST = 96 };
+
+static void name_figure(const char *probe, const char *figure, char name[NAME_MOST])
+{
+    snprintf(name, NAME_MOST, "probe/%s/%s", probe, figure);
+}
+
+static void print_table(FILE *to, const tally_finding *f)
+{
+    size_t width = 0;
+
+    while (width < TALLY_COLUMNS_MOST && f->columns[width]) {
+        fprintf(to, "%s%s", width ? "," : "", f->columns[width]);
+        width++;
+    }
+    for (size_t i = 0; i < f->rows * width; i++)
+        fprintf(to, "%s%.9g", i % width ? "," : "\n", f->cells[i]);
+    fputc('\n', to);
+}
+
+static tally_status write_table(const char *folder, const char *probe, uint64_t step,
+                                const tally_finding *found)
+{
+    char path[TALLY_PATH_MOST], *text = NULL;
+    size_t n = 0;
+
+    if (!found->rows) return TALLY_OK;
+    TALLY_TRY(tally_path(path, "%s/probes", folder));
+    TALLY_TRY(tally_directory_make(path));
+    TALLY_TRY(tally_path(path, "%s/probes/%s-%" PRIu64 ".csv", folder, probe, step));
+    FILE *to = open_memstream(&text, &n);
+    if (to) print_table(to, found);
+    bool bad = !to || ferror(to);
+    if (to && fclose(to) != 0) bad = true;
+    tally_status status = bad ? TALLY_FAIL(MEMORY, "no memory for %s", path)
+                              : tally_file_replace(path, text, n);
+    free(text);
+    return status;
+}
+
+tally_status tally_finding_keep(tally_run *run, const char *probe,
+                                const tally_finding *found)
+{
+    char name[NAME_MOST];
+
+    for (size_t k = 0; k < found->count; k++) {
+        name_figure(probe, found->figures[k].name, name);
+        TALLY_TRY(run->metric(run, name, found->figures[k].value));
+    }
+    if (run->comm->rank != 0 || !run->folder) return TALLY_OK;
+    return write_table(tally_folder_path(run->folder), probe, run->step, found);
+}
+
+static tally_status add(const char *folder, const char *probe, uint64_t step,
+                        const tally_finding *found)
+{
+    char path[TALLY_PATH_MOST], names[TALLY_FIGURES_MOST][NAME_MOST];
+    tally_reading readings[TALLY_FIGURES_MOST];
+
+    for (size_t k = 0; k < found->count; k++) {
+        name_figure(probe, found->figures[k].name, names[k]);
+        readings[k] = (tally_reading){names[k], found->figures[k].value};
+    }
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", folder));
+    TALLY_TRY(tally_metrics_add(path, step, readings, found->count));
+    return write_table(folder, probe, step, found);
+}
+
+tally_status tally_finding_add(const char *folder, const char *probe, uint64_t step,
+                               const tally_finding *found)
+{
+    tally_lock lock = TALLY_LOCK_NONE;
+
+    TALLY_TRY(tally_lock_take(&lock, folder));
+    tally_status status = add(folder, probe, step, found);
+    tally_lock_release(&lock);
+    return status;
+}

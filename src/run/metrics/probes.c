@@ -1,0 +1,212 @@
+/* probes.c — what a run measures of the loss around its weights, and when.
+ *
+ * Training goes on from the same bits as without: probes read weights that nobody moves,
+ * and no random number of theirs is a run's. */
+
+#include "run/metrics/probes.h"
+
+#include "comm/monitor/trace.h"
+#include "data/augment/augment.h"
+#include "run/checkpoint/policy.h"
+#include "run/metrics/probe_output.h"
+#include "run/observe.h"
+#include "train/learner/learner.h"
+#include "train/probe/surface.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { STEPS, PAID };
+
+static const tally_slot slots[] = {
+    {"steps", TALLY_SHARED, TALLY_ONCE},
+    {"paid",  TALLY_SHARED, TALLY_ONCE},
+    TALLY_END
+};
+
+/* The loss itself, without a penalty and whoever estimates its gradient. */
+static tally_objective *loss_of(tally_run *run)
+{
+    return run->objective ? run->objective : &run->net;
+}
+
+/* ---- opening ---- */
+
+/* A product of no samples: better now than after a day of training. */
+static tally_status check_products(tally_run *run, const tally_probe_ops *ops)
+{
+    tally_objective *f = loss_of(run);
+    tally_real *room = tally_allocate(f->layout.length, sizeof *room);
+    char why[512];
+
+    if (!room) return TALLY_FAIL(MEMORY, "no memory for probe %s", ops->about.name);
+    tally_status status =
+        tally_hessian_product(f, run->w, (tally_samples){0}, run->w, room);
+    free(room);
+    if (status != TALLY_UNSUPPORTED) return status;
+    snprintf(why, sizeof why, "%s", tally_error_sentence());
+    return TALLY_FAIL(UNSUPPORTED, "probe %s needs second derivatives: %s",
+                      ops->about.name, why);
+}
+
+static tally_status add(tally_run *run, const char *spec, size_t length)
+{
+    tally_probes *p = run->probes;
+    const tally_about *about;
+    char one[512];
+
+    if (p->count == TALLY_PROBES_MOST || length >= sizeof one)
+        return TALLY_FAIL(OPTION, "probe %.100s... is too long, or one too many", spec);
+    snprintf(one, sizeof one, "%.*s", (int)length, spec);
+    TALLY_TRY(
+        tally_family_open(&tally_probe_family, one, &about, &p->at[p->count].options));
+    const tally_probe_ops *ops = (const tally_probe_ops *)(const void *)about;
+    p->at[p->count++].ops = ops;
+    for (size_t i = 0; i + 1 < p->count; i++)
+        if (p->at[i].ops == ops)
+            return TALLY_FAIL(OPTION,
+                              "probe %s is named twice: its figures would be, too",
+                              about->name);
+    if (ops->follows && !p->state.count)
+        TALLY_TRY(tally_state_open(&p->state, slots, &run->f->layout));
+    return ops->bends ? check_products(run, ops) : TALLY_OK;
+}
+
+tally_status tally_probes_open(tally_run *run)
+{
+    const char *spec = run->options->probe;
+
+    if (strcmp(spec, "none") == 0) return TALLY_OK;
+    run->probes = calloc(1, sizeof *run->probes);
+    if (!run->probes) return TALLY_FAIL(MEMORY, "no memory for probes");
+    for (size_t length; spec; spec += length + 1) {
+        const char *next = tally_augment_next(spec, &length);
+
+        TALLY_TRY(add(run, spec, length));
+        if (!next) break;
+    }
+    return TALLY_OK;
+}
+
+void tally_probes_close(tally_run *run)
+{
+    tally_probes *p = run->probes;
+
+    for (size_t i = 0; p && i < p->count; i++) {
+        tally_options_close(&p->at[i].ops->about, p->at[i].options);
+        free(p->at[i].rows);
+    }
+    if (p) tally_state_close(&p->state);
+    free(p);
+    run->probes = NULL;
+}
+
+/* ---- measuring ---- */
+
+/* Some rows, or all; the same whatever the ranks and the step. */
+static tally_status choose_rows(tally_run *run, size_t i)
+{
+    tally_probes *p = run->probes;
+    const tally_probe_terms *terms = p->at[i].options;
+    tally_sampler all = run->sampler;
+    uint64_t count = all.train_count;
+
+    if (p->at[i].count) return TALLY_OK;
+    p->at[i].count = 1;
+    if (!loss_of(run)->source) return TALLY_OK;
+    if (terms->rows && terms->rows < count) count = terms->rows;
+    p->at[i].rows = calloc(count, sizeof *p->at[i].rows);
+    if (!p->at[i].rows)
+        return TALLY_FAIL(MEMORY, "no memory for the numbers of %" PRIu64 " rows",
+                          count);
+    all.batch = count;
+    all.size = 1;
+    all.anew = true;
+    all.owned = false;
+    all.joined = 1;
+    all.shards = NULL;
+    p->at[i].count = tally_sampler_train(&all, 0, 0, p->at[i].rows);
+    return TALLY_OK;
+}
+
+tally_status tally_probes_measure(tally_run *run, size_t i, tally_lookout at,
+                                  tally_finding *finding)
+{
+    tally_probes *p = run->probes;
+    const double *steps = p->state.count ? p->state.at[STEPS] : NULL;
+
+    *finding = (tally_finding){0};
+    TALLY_TRY(tally_agree(run->crew, choose_rows(run, i)));
+    tally_surface s = {.f = loss_of(run),
+                       .w = at.w,
+                       .comm = run->crew,
+                       .rows = p->at[i].rows,
+                       .count = p->at[i].count,
+                       .seed = run->options->seed,
+                       .rate = at.rate,
+                       .batch = at.batch,
+                       .steps = steps ? (uint64_t)*steps : 0,
+                       .paid =
+                           steps ? *(const double *)p->state.at[PAID] : (double)NAN};
+    double begin = tally_trace_enter(run->comm);
+    tally_status status = tally_agree(run->crew, tally_surface_open(&s));
+
+    if (!status) status = p->at[i].ops->measure(p->at[i].options, &s, finding);
+    tally_surface_close(&s);
+    tally_trace_leave(run->comm, "probe", begin);
+    return status;
+}
+
+/* ---- as a run trains ---- */
+
+static tally_status measure(tally_run *run, size_t i, double rate)
+{
+    double batch = (double)run->sampler.batch * (double)run->workers *
+                   (double)(run->joined ? run->joined : 1);
+    tally_lookout at = {.rate = rate, .batch = batch};
+    tally_finding finding = {0};
+    tally_real *w;
+
+    TALLY_TRY(tally_keep_snapshot(run, &w));
+    at.w = w;
+    rank_buffers_swap(&run->learner->buffers);
+    tally_status status = tally_probes_measure(run, i, at, &finding);
+    rank_buffers_swap(&run->learner->buffers);
+    if (!status)
+        status = tally_agree(
+            run->crew,
+            tally_finding_keep(run, run->probes->at[i].ops->about.name, &finding));
+    free(finding.cells);
+    return status;
+}
+
+/* A score may be of several steps: of all since the last one that ranks told each other. */
+static void count(tally_run *run, const tally_score *score)
+{
+    tally_state *state = &run->probes->state;
+
+    if (!state->count || !score->count) return;
+    double *steps = state->at[STEPS], *paid = state->at[PAID];
+    double now = (double)run->step;
+
+    *paid += (now - *steps) * score->loss_sum / (double)score->count;
+    *steps = now;
+}
+
+tally_status tally_probes_step(tally_run *run, const tally_score *score, double rate)
+{
+    const tally_probes *p = run->probes;
+
+    if (!p) return TALLY_OK;
+    count(run, score);
+    for (size_t i = 0; i < p->count; i++) {
+        const tally_probe_terms *terms = p->at[i].options;
+
+        if (tally_observe_due(run, terms->every) || run->step == run->steps)
+            TALLY_TRY(measure(run, i, rate));
+    }
+    return TALLY_OK;
+}

@@ -1,0 +1,194 @@
+/* objective.c — what a run minimises, from the inside out.
+ *
+ *     the model on the data, what the trainer brings, or a program's own
+ *     its samples: which rows, changed by --augment, moved by --adversary
+ *     the gradient by --estimator
+ *     the penalty, whose slope is known exactly */
+
+#include "run/objective.h"
+
+#include "tally/tally.h"
+
+#include "model/adversarial/adversary.h"
+#include "model/forward_gradient.h"
+#include "model/net.h"
+#include "run/config/config.h"
+#include "run/config/validation.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* A number has no cross entropy. */
+static const char *loss_of(const tally_run *run)
+{
+    const char *loss = run->options->loss;
+
+    return run->source.classes == 1 && tally_config_is_default("loss", loss) ? "squared"
+                                                                             : loss;
+}
+
+/* What is kept of the run shall need no file of the model's. */
+static tally_status hold_model(tally_run *run)
+{
+    bool fits, kept = run->resume || run->options->out;
+
+    TALLY_TRY(tally_config_hold(run, &fits));
+    if (!fits && kept && run->comm->rank == 0 && run->observer.warned)
+        run->observer.warned(
+            run->observer.context,
+            "the model is too long to be kept in the run folder, which "
+            "names its file: leave that where it is, as it is");
+    return TALLY_OK;
+}
+
+static tally_status open_net(tally_run *run)
+{
+    const tally_config *o = run->options;
+
+    TALLY_TRY(tally_net_open_in(&run->net, o->compute, o->model, loss_of(run),
+                                tally_attack_source(&run->attack, &run->source),
+                                o->batch));
+    run->net.classifies = run->source.classes > 1;
+    return hold_model(run);
+}
+
+static tally_status open_sampler(tally_run *run, const tally_meaning *earlier)
+{
+    const tally_config *o = run->options;
+
+    if (!run->f->source) return TALLY_OK;
+    TALLY_TRY(tally_sampler_open(&run->sampler, run->f->source, o->seed, o->validate,
+                                 o->batch * o->accumulate, run->workers));
+    run->sampler.anew = o->sampling == 1;
+    if (!earlier->found) return TALLY_OK;
+    run->sampler.apart = earlier->apart;
+    run->planned = earlier->steps
+                       ? earlier->steps
+                       : earlier->epochs * tally_sampler_steps(&run->sampler);
+    return TALLY_OK;
+}
+
+/* Once it is known which rows are held out. */
+static tally_status open_augment(tally_run *run)
+{
+    const char *spec = run->options->augment;
+
+    if (strcmp(spec, "none") == 0) return TALLY_OK;
+    if (run->objective)
+        return TALLY_FAIL(
+            OPTION,
+            "augment %s changes what a network reads, and the objective is "
+            "one of your own: leave it out",
+            spec);
+    if (run->trainer->objective)
+        return TALLY_FAIL(OPTION,
+                          "augment %s changes samples of trainer lockstep, not %s: "
+                          "leave it out",
+                          spec, run->trainer->about.name);
+    return tally_net_augment(&run->net, spec,
+                             (tally_partners){&run->sampler, run->comm->rank});
+}
+
+/* Who moves samples does it inside the net, which knows how its loss moves with them. */
+static tally_status open_adversary(tally_run *run)
+{
+    const tally_config *o = run->options;
+
+    if (strcmp(o->adversary, "none") == 0) return TALLY_OK;
+    if (!tally_is_net(run->f))
+        return TALLY_FAIL(
+            OPTION,
+            "adversary %s moves what a network reads, and this run has none: "
+            "leave it out",
+            o->adversary);
+    run->adversary = calloc(1, sizeof *run->adversary);
+    if (!run->adversary) return TALLY_FAIL(MEMORY, "no memory for an adversary");
+    TALLY_TRY(
+        tally_adversary_open(run->adversary, o->adversary, run->f->source, o->batch));
+    run->adversary->seed = o->seed;
+    tally_net_oppose(run->f, run->adversary);
+    return TALLY_OK;
+}
+
+/* A net that would not learn is refused before it does not. */
+static tally_status check_slopes(const tally_run *run)
+{
+    size_t count = 0;
+    const tally_layer *l =
+        run->f == &run->net ? tally_net_layers(run->f, &count) : NULL;
+
+    if (run->like || /* it is scored, not trained */
+        !tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE) ||
+        run->estimator.traits & TALLY_TAKES_NO_SLOPE)
+        return TALLY_OK;
+    for (size_t i = 0; i < count; i++)
+        if (l[i].ops->flat)
+            return TALLY_FAIL(
+                UNSUPPORTED,
+                "layer %s has no slope, so nothing below it would learn by "
+                "estimator %s: take trainer admm or estimator zeroth, or "
+                "another activation",
+                l[i].name, run->estimator.ops->about.name);
+    return TALLY_OK;
+}
+
+/* Before the estimator is opened: one that remembers rows takes its share of them by rank,
+ * which only makes sense where every rank computes every step. */
+static tally_status check_estimator(const tally_run *run)
+{
+    const tally_config *o = run->options;
+    const tally_about *about;
+    char name[TALLY_NAME_MOST];
+
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(o->estimator, ":"), o->estimator);
+    TALLY_TRY(tally_family_find(&tally_estimator_family, name, &about));
+    const tally_estimator_ops *ops = (const void *)about;
+    bool together = ops->traits & TALLY_REMEMBERS;
+
+    if (!ops->gradient ||
+        tally_trainer_has(run->trainer, together ? TALLY_LEARNS : TALLY_STEPS_BY_RULE))
+        return TALLY_OK;
+    return TALLY_FAIL(OPTION, "estimator %s is for trainer lockstep%s, not %s", name,
+                      together ? "" : " or server", o->trainer);
+}
+
+static tally_status open_estimator(tally_run *run)
+{
+    const tally_config *o = run->options;
+    tally_estimator *e = &run->estimator;
+
+    TALLY_TRY(check_estimator(run));
+    e->sampler = run->f->source ? &run->sampler : NULL;
+    e->rank = run->comm->rank;
+    e->seed = o->seed;
+    TALLY_TRY(tally_estimator_open(e, o->estimator, run->f));
+    TALLY_TRY(check_slopes(run));
+    if (!e->ops->gradient) return TALLY_OK;
+    if (run->comm->size > 1) run->sampler.owned = e->traits & TALLY_OWNS_ROWS;
+    tally_estimate(&run->estimated, e);
+    run->f = &run->estimated;
+    return TALLY_OK;
+}
+
+/* The penalty is around the estimate: its slope is known exactly. */
+tally_status tally_run_minimise(tally_run *run, const tally_meaning *earlier)
+{
+    const tally_config *o = run->options;
+
+    run->f = run->objective ? run->objective : &run->net;
+    TALLY_TRY(tally_choices_check_game(run));
+    if (!run->objective)
+        TALLY_TRY(run->trainer->objective ? run->trainer->objective(run)
+                                          : open_net(run));
+    TALLY_TRY(open_sampler(run, earlier));
+    TALLY_TRY(open_augment(run));
+    TALLY_TRY(open_adversary(run));
+    TALLY_TRY(open_estimator(run));
+    TALLY_TRY(tally_penalty_open(&run->penalty, o->penalty));
+    if (run->penalty.ops) {
+        TALLY_TRY(tally_penalise(&run->penalised, run->f, &run->penalty));
+        run->f = &run->penalised;
+    }
+    return TALLY_OK;
+}

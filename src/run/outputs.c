@@ -1,0 +1,92 @@
+/* outputs.c — what the outputs of a trained network stand for.
+ *
+ * Most trainers build the model on the classes of the data.  Trainer multitask builds it
+ * on one head for each task, and trainer meta on `ways` classes.  Commands that open a
+ * model without its trainer find its output size here.
+ *
+ * The tasks of multitask are questions about the class, so their answers give it back:
+ *
+ *     P(class c) ~ product over tasks k of P_k(the answer that c has to question k) */
+
+#include "run/outputs.h"
+
+#include "base/option.h"
+#include "run/predictions.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+static tally_status find_tasks(tally_output_heads *h, const char *questions,
+                               const tally_source *s)
+{
+    multitask_answers answers;
+
+    h->kind = TALLY_HEADS_TASKS;
+    h->questions = strcmp(questions, "bits") == 0 ? MULTITASK_BITS : MULTITASK_EACH;
+    TALLY_TRY(multitask_answers_open(&answers, s, h->questions));
+    h->count = answers.samples.labels;
+    h->classes = answers.samples.classes;
+    h->source.labels = 0;
+    return TALLY_OK;
+}
+
+static tally_status find(tally_output_heads *h, const tally_about *trainer,
+                         const void *options, const tally_source *s)
+{
+    char text[TALLY_OPTION_TEXT_MOST];
+
+    if (strcmp(trainer->name, "multitask") == 0)
+        TALLY_TRY(find_tasks(h, tally_options_get(trainer, options, "tasks", text), s));
+    if (strcmp(trainer->name, "meta") == 0 && s->classes > 1) {
+        h->kind = TALLY_HEADS_EPISODES;
+        h->classes =
+            strtoull(tally_options_get(trainer, options, "ways", text), NULL, 10);
+    }
+    h->source.classes = h->count * h->classes;
+    return TALLY_OK;
+}
+
+tally_status tally_output_heads_check(const char *trainer)
+{
+    if (strncmp(trainer, "game", 4) == 0)
+        return TALLY_FAIL(OPTION, "a run of trainer game holds players, not a model of "
+                                  "its data: tally eval and tally report read it");
+    if (strncmp(trainer, "policy", 6) == 0)
+        return TALLY_FAIL(OPTION, "a run of trainer policy holds a policy, not a model "
+                                  "of data: tally play and tally report read it");
+    return TALLY_OK;
+}
+
+tally_status tally_output_heads_find(tally_output_heads *h, const char *trainer,
+                                     const tally_source *s)
+{
+    const tally_about *about = NULL;
+    void *options = NULL;
+
+    *h = (tally_output_heads){.count = 1, .classes = s->classes, .source = *s};
+    TALLY_TRY(tally_family_open(&tally_trainer_family, trainer, &about, &options));
+    tally_status status = find(h, about, options, s);
+    tally_options_close(about, options);
+    return status;
+}
+
+size_t tally_output_heads_decode(const tally_output_heads *h, const char *loss,
+                                 tally_real *z, size_t classes, tally_real *p)
+{
+    const double least = 1e-30; /* keeps the logarithm finite */
+
+    for (size_t k = 0; k < h->count; k++)
+        tally_answers_weigh(loss, z + k * h->classes, h->classes);
+    for (size_t c = 0; c < classes; c++) {
+        double sum = 0;
+
+        for (size_t k = 0; k < h->count; k++) {
+            size_t answer = (size_t)multitask_answer(h->questions, (int32_t)c, k);
+
+            sum += log(fmax((double)z[k * h->classes + answer], least));
+        }
+        p[c] = (tally_real)sum;
+    }
+    return tally_answers_weigh("cross_entropy", p, classes);
+}

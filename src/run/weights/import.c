@@ -1,0 +1,181 @@
+/* import.c — weights from safetensors files, whoever wrote them.
+ *
+ *     files (weight_files.c) -> floating-point tensors (state_dict.c, gpt2_weights.c)
+ *       -> pairs with the tensors of the model (pairing.c)
+ *       -> values in Tally's order (torch_order.c)
+ *
+ * The metadata say which order the file has: Tally's own, that of an export by release
+ * de9f6b6, or else PyTorch's. */
+
+#include "run/weights/import.h"
+
+#include "run/checkpoint/description.h"
+#include "run/weights/gpt2_weights.h"
+#include "run/weights/match_tensors.h"
+#include "run/weights/weight_files.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct import {
+    const char *path;
+    const tally_safetensors *header; /* whose metadata count */
+    tally_torch_model model;
+    tally_state_dict file;
+    tally_pairing pairing;
+    const char *warning; /* besides the pairing's note; NULL: none */
+} import;
+
+/* ---- the order of values ---- */
+
+static bool is_permuted(const tally_torch_tensor *t)
+{
+    return t->rows.channels > 0 || t->columns.channels > 0;
+}
+
+/* A run folder's names without its metadata leave the order open. */
+static tally_status check_names(const import *in)
+{
+    const char *own = NULL;
+    bool permuted = false;
+
+    for (size_t i = 0; i < in->model.count; i++) {
+        const tally_torch_tensor *t = &in->model.tensors[i];
+        const tally_state_tensor *from = in->pairing.of[i];
+
+        permuted = permuted || is_permuted(t);
+        if (from && strcmp(from->name, t->name) != 0 &&
+            strcmp(from->name, t->own->name) == 0)
+            own = from->name;
+    }
+    if (!own || !permuted) return TALLY_OK;
+    return TALLY_FAIL(
+        MISMATCH,
+        "%s has the names of a run folder, such as %s, but does not say how "
+        "images are flattened: set the metadata key \"format\" to \"tally\" "
+        "or \"pt\"",
+        in->path, own);
+}
+
+/* The version of the permutation in a file of tally export; 1: it names none. */
+static json_int_t exported_order(const char *description)
+{
+    json_t *json = json_loads(description, 0, NULL);
+    const json_t *order = json_object_get(json, TALLY_TORCH_ORDER_KEY);
+    json_int_t version = order ? json_integer_value(order) : 1;
+
+    json_decref(json);
+    return version;
+}
+
+static tally_status find_order(import *in)
+{
+    const char *format = tally_safetensors_metadata(in->header, "format"),
+               *description =
+                   tally_safetensors_metadata(in->header, TALLY_DESCRIPTION_INSIDE);
+    json_int_t version = description ? exported_order(description) : TALLY_TORCH_ORDER;
+
+    if (format && strcmp(format, "tally") == 0) return TALLY_OK;
+    if (version == 1) {
+        tally_torch_permute_legacy(&in->model);
+        return TALLY_OK;
+    }
+    if (version != TALLY_TORCH_ORDER)
+        return TALLY_FAIL(
+            FORMAT, "%s has \"%s\": %lld, of a newer Tally; this one reads up to %d",
+            in->path, TALLY_TORCH_ORDER_KEY, (long long)version, TALLY_TORCH_ORDER);
+    TALLY_TRY(tally_torch_permute(&in->model));
+    return format ? TALLY_OK : check_names(in);
+}
+
+/* ---- all tensors ---- */
+
+static void fill(const tally_torch_tensor *t, const tally_state_tensor *from)
+{
+    if (!from && tally_pairing_is_counter(t)) return;
+    for (size_t i = 0; i < t->own->span.count; i++)
+        t->at[tally_torch_index(t, i)] =
+            from ? (tally_real)tally_state_value(from, i) : 0;
+}
+
+static tally_status match(import *in, const tally_array *arrays, size_t count)
+{
+    TALLY_TRY(tally_state_dict_open(&in->file, in->path, arrays, count));
+    bool hugging_face = tally_gpt2_rename(&in->file, &in->model);
+
+    TALLY_TRY(tally_pairing_find(&in->pairing, in->path, &in->file, &in->model));
+    if (hugging_face) TALLY_TRY(tally_gpt2_check(in->path, &in->model, &in->warning));
+    return find_order(in);
+}
+
+static void write_warning(const import *in, char *why, size_t most)
+{
+    const char *note = in->pairing.note;
+
+    if (in->warning || note[0])
+        snprintf(why, most, "%s: %s%s%s", in->path, in->warning ? in->warning : "",
+                 in->warning && note[0] ? "; " : "", note);
+}
+
+static tally_status take(import *in, const tally_array *arrays, size_t count,
+                         const tally_objective *net, tally_checkpoint *what)
+{
+    const char *step = tally_safetensors_metadata(in->header, "step");
+
+    TALLY_TRY(tally_torch_open(&in->model, what, net));
+    TALLY_TRY(match(in, arrays, count));
+    for (size_t i = 0; i < in->model.count; i++)
+        fill(&in->model.tensors[i], in->pairing.of[i]);
+    if (step) what->step = strtoull(step, NULL, 10);
+    return TALLY_OK;
+}
+
+static void close_import(import *in)
+{
+    tally_pairing_close(&in->pairing);
+    tally_state_dict_close(&in->file);
+    tally_torch_close(&in->model);
+}
+
+tally_status tally_foreign_take(const char *path, const void *bytes, size_t n,
+                                const tally_objective *net, tally_checkpoint *what,
+                                char *why, size_t most)
+{
+    tally_safetensors file;
+import in = {.path = path, .header = & file };
+    tally_status status = tally_safetensors_parse(&file, path, bytes, n);
+
+    if (most) why[0] = '\0';
+    if (!status) status = take(&in, file.arrays, file.count, net, what);
+    if (!status) write_warning(&in, why, most);
+    close_import(&in);
+    tally_safetensors_close(&file);
+    return status;
+}
+
+tally_status tally_weights_read(const char *path, const tally_objective *net,
+                                tally_checkpoint *what, char *why, size_t most)
+{
+    if (!tally_description_is_inside(path)) {
+        char left[512] = "";
+
+        TALLY_TRY(tally_folder_weights(path, what, left, sizeof left));
+        snprintf(why, most, "%s%s", left[0] ? "newer checkpoints left aside: " : "",
+                 left);
+        return TALLY_OK;
+    }
+    tally_weight_files all;
+import in = {.path = path };
+    tally_status status = tally_weight_files_read(&all, path);
+
+    if (most) why[0] = '\0';
+    if (!status) {
+        in.header = &all.files[0].tensors;
+        status = take(&in, all.arrays, all.count, net, what);
+    }
+    if (!status) write_warning(&in, why, most);
+    close_import(&in);
+    tally_weight_files_close(&all);
+    return status;
+}

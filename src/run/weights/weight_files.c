@@ -1,0 +1,144 @@
+/* weight_files.c — the tensors of one safetensors file, or of the shards in an index.
+ *
+ * Hugging Face's save_pretrained splits a large model and writes an index beside the shards:
+ *
+ *     {"weight_map": {"wte.weight": "model-00001-of-00002.safetensors", ...}}
+ *
+ * The index and the shards must agree on where each tensor is. */
+
+#include "run/weights/weight_files.h"
+
+#include "base/memory.h"
+
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { INDEX_BYTES_MOST = 64 << 20 };
+
+bool tally_weight_files_is_index(const char *path)
+{
+    static const char suffix[] = ".index.json";
+    size_t n = strlen(path), m = sizeof suffix - 1;
+
+    return n >= m && strcmp(path + n - m, suffix) == 0;
+}
+
+tally_status tally_path_beside(char *to, const char *path, const char *name)
+{
+    const char *slash = strrchr(path, '/');
+
+    return tally_path(to, "%.*s%s", slash ? (int)(slash + 1 - path) : 0, path, name);
+}
+
+static tally_status add_file(tally_weight_files *w, const char *path)
+{
+    tally_weight_file *f = realloc(w->files, (w->file_count + 1) * sizeof *f);
+    uint64_t length = 0;
+    size_t n;
+    bool there;
+
+    if (!f) return TALLY_FAIL(MEMORY, "no memory to read %s", path);
+    w->files = f;
+    f += w->file_count++;
+    *f = (tally_weight_file){0};
+    TALLY_TRY(tally_file_look(path, &there, &length));
+    TALLY_TRY(tally_memory_check((double)length, "the weights in %s", path));
+    TALLY_TRY(tally_file_read(path, (size_t)length, &f->bytes, &n));
+    TALLY_TRY(tally_safetensors_parse(&f->tensors, path, f->bytes, n));
+
+    tally_array *all =
+        realloc(w->arrays, (w->count + f->tensors.count + 1) * sizeof *all);
+    if (!all) return TALLY_FAIL(MEMORY, "no memory for the tensors of %s", path);
+    w->arrays = all;
+    memcpy(all + w->count, f->tensors.arrays, f->tensors.count * sizeof *all);
+    w->count += f->tensors.count;
+    return TALLY_OK;
+}
+
+/* Reads a shard and replaces the entries of its tensors in the map by `true`. */
+static tally_status add_shard(tally_weight_files *w, const char *index, json_t *map,
+                              const char *shard)
+{
+    char path[TALLY_PATH_MOST];
+    size_t first = w->count;
+    const char *other;
+    json_t *value;
+
+    TALLY_TRY(tally_path_beside(path, index, shard));
+    TALLY_TRY(add_file(w, path));
+    for (size_t i = first; i < w->count; i++) {
+        const char *name = w->arrays[i].name,
+                   *listed = json_string_value(json_object_get(map, name));
+
+        if (!listed || strcmp(listed, shard) != 0)
+            return TALLY_FAIL(FORMAT, "%s has tensor %s, which %s does not list for it",
+                              path, name, index);
+    }
+    for (size_t i = first; i < w->count; i++)
+        json_object_set_new(map, w->arrays[i].name, json_true());
+    json_object_foreach(map, other, value)
+    {
+        if (json_is_string(value) && strcmp(json_string_value(value), shard) == 0)
+            return TALLY_FAIL(FORMAT,
+                              "%s lists tensor %s in %s, which does not have it", index,
+                              other, shard);
+    }
+    return TALLY_OK;
+}
+
+static tally_status add_shards(tally_weight_files *w, const char *index, json_t *map)
+{
+    const char *name;
+    json_t *value;
+
+    if (json_object_size(map) == 0)
+        return TALLY_FAIL(FORMAT, "%s has no \"weight_map\" with tensors", index);
+    json_object_foreach(map, name, value)
+    {
+        if (!json_is_string(value) || strchr(json_string_value(value), '/'))
+            return TALLY_FAIL(FORMAT,
+                              "%s: the shard of tensor %s is not the name of a file "
+                              "beside the index",
+                              index, name);
+    }
+    json_object_foreach(map, name, value)
+    {
+        char shard[TALLY_PATH_MOST];
+
+        if (json_is_true(value)) continue;
+        TALLY_TRY(tally_path(shard, "%s", json_string_value(value)));
+        TALLY_TRY(add_shard(w, index, map, shard));
+    }
+    return TALLY_OK;
+}
+
+tally_status tally_weight_files_read(tally_weight_files *w, const char *path)
+{
+    json_error_t error;
+    char *text;
+    size_t n;
+
+    *w = (tally_weight_files){0};
+    if (!tally_weight_files_is_index(path)) return add_file(w, path);
+    TALLY_TRY(tally_file_read(path, INDEX_BYTES_MOST, &text, &n));
+    json_t *index = json_loadb(text, n, JSON_REJECT_DUPLICATES, &error);
+    free(text);
+    if (!index)
+        return TALLY_FAIL(FORMAT, "%s:%d: this is not JSON: %s", path, error.line,
+                          error.text);
+    tally_status status = add_shards(w, path, json_object_get(index, "weight_map"));
+    json_decref(index);
+    return status;
+}
+
+void tally_weight_files_close(tally_weight_files *w)
+{
+    for (size_t i = 0; i < w->file_count; i++) {
+        tally_safetensors_close(&w->files[i].tensors);
+        free(w->files[i].bytes);
+    }
+    free(w->files);
+    free(w->arrays);
+    *w = (tally_weight_files){0};
+}

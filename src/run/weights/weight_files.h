@@ -1,0 +1,31 @@
+/* weight_files.h — the tensors of one safetensors file, or of the shards in an index. */
+
+#ifndef TALLY_RUN_WEIGHTS_WEIGHT_FILES_H
+#define TALLY_RUN_WEIGHTS_WEIGHT_FILES_H
+
+#include "run/weights/safetensors.h"
+
+typedef struct tally_weight_file {
+    char *bytes; /* owned */
+    tally_safetensors tensors;
+} tally_weight_file;
+
+typedef struct tally_weight_files {
+    tally_weight_file *files; /* owned; at least one */
+    size_t file_count;
+    tally_array *arrays; /* owned; of all files, whose bytes they borrow */
+    size_t count;
+} tally_weight_files;
+
+/* Whether path names an index of shards, such as model.safetensors.index.json. */
+bool tally_weight_files_is_index(const char *path);
+
+/* w must be closed also after a failure.  Returns TALLY_FILE, TALLY_FORMAT or
+ * TALLY_MEMORY.  Local. */
+tally_status tally_weight_files_read(tally_weight_files *w, const char *path);
+void tally_weight_files_close(tally_weight_files *w);
+
+/* to[TALLY_PATH_MOST] <- the path of the file `name` in the directory of `path`. */
+tally_status tally_path_beside(char *to, const char *path, const char *name);
+
+#endif

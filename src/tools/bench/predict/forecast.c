@@ -1,0 +1,176 @@
+/* forecast.c — the table of `tally bench predict`: who wins, by how much, and who does not
+ * pay. */
+
+#include "base/text.h"
+#include "tools/bench/predict/predict.h"
+
+#include <math.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+static const cli_column columns[] = {
+    {"ranks",         "ranks",       6,   0},
+    {"exchange",      "exchange",    -27, 0},
+    {"exchange_ms",   "exchange ms", 11,  3},
+    {"work_ms",       "work ms",     8,   3},
+    {"step_ms",       "step ms",     10,  3},
+    {"overlapped_ms", "overlapped",  10,  3},
+    {"samples_per_s", "samples/s",   12,  0},
+    {"speedup",       "speedup",     8,   2},
+    {"efficiency",    "efficiency",  10,  2},
+    {"behind",        "behind",      8,   2},
+    {NULL,            NULL,          0,   0},
+};
+
+static void write_row(bench_predictor *b, int ranks, const bench_step *o, double best)
+{
+    double one = b->plan.batch / b->plan.compute;
+    cli_table *t = &b->table;
+
+    cli_table_number(t, ranks);
+    cli_table_text(t, o->name);
+    cli_table_number(t, 1e3 * o->exchange);
+    cli_table_number(t, 1e3 * o->work);
+    cli_table_number(t, 1e3 * o->step);
+    cli_table_number(t, 1e3 * o->overlapped);
+    cli_table_number(t, o->samples);
+    cli_table_number(t, o->samples / one);
+    cli_table_number(t, o->samples / one / ranks);
+    cli_table_number(t, best / o->samples);
+}
+
+static void note(bench_predictor *b, const char *format, ...) TALLY_PRINTF(2, 3);
+
+static void note(bench_predictor *b, const char *format, ...)
+{
+    va_list arguments;
+
+    if (b->note_count == BENCH_NOTES_MOST) return;
+    va_start(arguments, format);
+    vsnprintf(b->notes[b->note_count++], sizeof *b->notes, format, arguments);
+    va_end(arguments);
+}
+
+/* Who wins, and by how much; who does not pay. */
+static void judge(bench_predictor *b, int ranks, const bench_step *rows, int count,
+                  double *best, int *best_ranks)
+{
+    double one = b->plan.batch / b->plan.compute;
+    char losers[384] = "";
+    size_t used = 0;
+
+    if (!(rows[0].samples > 0)) {
+        note(b, "warning: %d ranks cannot pay: no step of theirs ends", ranks);
+        return;
+    }
+    note(b, "%d ranks: %s is fastest, %.2f times as fast as %s", ranks, rows[0].name,
+         rows[0].samples / rows[1].samples, rows[1].name);
+    if (b->plan.strong && ranks > b->plan.batch)
+        note(b, "warning: %d ranks share %.0f samples: %.0f of them have none", ranks,
+             b->plan.batch, ranks - b->plan.batch);
+    for (int k = 0; k < count; k++)
+        if (rows[k].samples <= one)
+            tally_text_append(losers, sizeof losers, &used, "%s%s", used ? ", " : "",
+                              rows[k].name);
+    if (rows[0].samples <= one)
+        note(b,
+             "warning: %d ranks cannot pay: one rank alone does more samples a second",
+             ranks);
+    else if (used)
+        note(b, "warning: on %d ranks slower than one rank alone: %s", ranks, losers);
+    if (rows[0].samples <= *best)
+        note(b, "warning: %d ranks do no more samples a second than %d", ranks,
+             *best_ranks);
+    if (rows[0].samples <= *best) return;
+    *best = rows[0].samples;
+    *best_ranks = ranks;
+}
+
+/* What brings the ranks' talk below a twentieth of their computing. */
+static void advise(bench_predictor *b, int ranks, const bench_step *rows, int count)
+{
+    double sum = (double)INFINITY, coded = (double)INFINITY, compute = 0;
+
+    for (int k = 0; k < count; k++) {
+        double talk = rows[k].exchange + rows[k].work;
+
+        if (strcmp(rows[k].name, "gather") == 0) coded = talk;
+        if (strncmp(rows[k].name, "allreduce", 9) != 0 || talk >= sum) continue;
+        sum = talk;
+        compute = rows[k].step - talk;
+    }
+    double enough = compute / 20, least = fmin(sum, coded);
+    if (!(enough > 0) || isinf(sum)) return;
+    if (sum <= enough)
+        note(b,
+             "%d ranks: neither a codec nor local steps pay: sums take %.2g of the "
+             "computing",
+             ranks, sum / compute);
+    else if (coded <= enough)
+        note(
+            b,
+            "%d ranks: the codec pays, local steps do not: %.2g of the computing, sums "
+            "of floats %.2g",
+            ranks, coded / compute, sum / compute);
+    else
+        note(
+            b,
+            "%d ranks: local steps pay: --mix outer:every=%.0f%s talks for 0.05 of the "
+            "computing, sums in each step for %.2g",
+            ranks, ceil(least / enough), coded < sum ? " with the codec" : "",
+            sum / compute);
+}
+
+static void write_rows(bench_predictor *b)
+{
+    const bench_wish *j = b->job;
+    double best = 0;
+    int best_ranks = 0;
+
+    for (size_t i = 0; i < j->ranks.count; i++) {
+        int ranks = (int)j->ranks.at[i];
+        bench_step rows[BENCH_STEPS_MOST];
+        int count = bench_steps(&b->plan, &b->cluster, ranks, rows);
+
+        for (int k = 0; k < count; k++)
+            write_row(b, ranks, &rows[k], rows[0].samples);
+        if (ranks > 1) judge(b, ranks, rows, count, &best, &best_ranks);
+        if (ranks > 1) advise(b, ranks, rows, count);
+    }
+}
+
+/* Instead of exchanges: the fastest one, among failures. */
+static void write_goodput(bench_predictor *b)
+{
+    const bench_wish *j = b->job;
+
+    for (size_t i = 0; i < j->ranks.count; i++)
+        bench_goodput_write(&b->table, &j->losses, &b->plan, &b->cluster,
+                            (int)j->ranks.at[i]);
+    note(
+        b,
+        "a process fails every %g hours; a failure stops guarded ranks for %g s, a job "
+        "for %g s",
+        j->losses.between / 3600, j->losses.takeover, j->losses.restart);
+    note(
+        b,
+        "a checkpoint takes %g s; with local steps a failure stops one of %llu learners",
+        j->losses.save, (unsigned long long)j->losses.learners);
+    note(
+        b,
+        "published for 1.2 million simulated chips (arXiv:2604.21428): 27 %% in lockstep, "
+        "88 %% for learners");
+    note(b, "that bear losses; --failures 8760 --takeover 33 comes near");
+}
+
+void bench_forecast_write(bench_predictor *b, cli_style style)
+{
+    bool fails = b->job->losses.between > 0;
+
+    cli_table_open(&b->table, style, fails ? bench_goodput_columns : columns);
+    if (fails)
+        write_goodput(b);
+    else
+        write_rows(b);
+}

@@ -1,0 +1,132 @@
+/* goodput.c — a renewal model of training among failures.
+ *
+ *     share = t r / ( exp(r R) (exp(r (t + c)) - 1) )
+ *
+ * with t seconds of progress between two states that survive, c those of keeping one, R those
+ * that a failure stops everybody for, and r failures a second (Daly 2006, A higher order
+ * estimate of the optimum checkpoint interval).  A failure may come at any time, also while a
+ * state is kept or everybody waits.
+ *
+ *     lockstep, guards         c: weights copied, and as much sent to a neighbour; R: takeover
+ *     lockstep, checkpoints    c: save; R: restart
+ *     local steps              as with guards, for a learner: r is that of its processes, and
+ *                              the other learners go on meanwhile */
+
+#include "tools/bench/predict/goodput.h"
+
+#include "base/text.h"
+#include "tools/console/sizes.h"
+
+#include <math.h>
+
+static tally_status read_seconds(const char *name, const char *text, double usual,
+                                 double *seconds)
+{
+    *seconds = usual;
+    if (!text || (tally_text_real(text, seconds) && *seconds >= 0 && *seconds < 1e9))
+        return TALLY_OK;
+    return TALLY_FAIL(OPTION, "%s=%s is not in [0, 1e9)", name, text);
+}
+
+tally_status bench_losses_read(const bench_loss_words *words, bench_losses *losses)
+{
+    const bool alone =
+        words->takeover || words->restart || words->save || words->learners;
+
+    if (!words->failures && alone)
+        return TALLY_FAIL(OPTION,
+                          "takeover, restart, save and learners are about failures: "
+                          "say how often a process fails, such as --failures 1000");
+    TALLY_TRY(read_seconds("failures", words->failures, 0, &losses->between));
+    if (words->failures && !(losses->between > 0))
+        return TALLY_FAIL(OPTION, "failures=%s is not in (0, 1e9) hours",
+                          words->failures);
+    losses->between *= 3600;
+    TALLY_TRY(read_seconds("takeover", words->takeover, 1, &losses->takeover));
+    TALLY_TRY(read_seconds("restart", words->restart, 60, &losses->restart));
+    TALLY_TRY(read_seconds("save", words->save, 10, &losses->save));
+    losses->learners = 8;
+    return words->learners ? cli_sizes_count("learners", words->learners, 1, 1 << 24,
+                                             &losses->learners)
+                           : TALLY_OK;
+}
+
+double bench_goodput(double interval, double cost, double stop, double rate)
+{
+    if (!(rate > 0)) return interval / (interval + cost);
+    return interval * rate * exp(-rate * stop) / expm1(rate * (interval + cost));
+}
+
+/* The share has one peak: between neighbours a third apart the better one is kept. */
+static double best_steps(double step, double cost, double stop, double rate)
+{
+    double low = 0, high = log(1e9);
+
+    while (high - low > 1e-3) {
+        double left = low + (high - low) / 3, right = high - (high - low) / 3;
+
+        if (bench_goodput(step * exp(left), cost, stop, rate) <
+            bench_goodput(step * exp(right), cost, stop, rate))
+            low = left;
+        else
+            high = right;
+    }
+    return fmax(round(exp(low)), 1);
+}
+
+double bench_goodput_steps(double step, double cost, double stop, double rate,
+                           double *steps)
+{
+    if (!(*steps > 0)) *steps = best_steps(step, cost, stop, rate);
+    return bench_goodput(step * *steps, cost, stop, rate);
+}
+
+const cli_column bench_goodput_columns[] = {
+    {"ranks",             "ranks",         8,   0},
+    {"exchange",          "exchange",      -27, 0},
+    {"step_ms",           "step ms",       10,  3},
+    {"failure_every_s",   "failure s",     10,  1},
+    {"guards",            "guards %",      9,   1},
+    {"guard_steps",       "every steps",   11,  0},
+    {"checkpoints",       "checkpoints %", 13,  1},
+    {"checkpoint_steps",  "every steps",   11,  0},
+    {"local_steps",       "local steps %", 13,  1},
+    {"local_guard_steps", "every steps",   11,  0},
+    {NULL,                NULL,            0,   0},
+};
+
+/* What a guard takes: the weights are copied, and a state as long goes to a neighbour. */
+static double guard_seconds(const bench_plan *p, const bench_cluster *c)
+{
+    const bench_line *line = &c->line[c->node ? BENCH_NETWORK : BENCH_NODE];
+    double bytes = (double)p->values * sizeof(tally_real);
+
+    return 2 * bytes / p->core.memory + line->alpha + line->beta * bytes;
+}
+
+static void write_share(cli_table *t, double share, double steps)
+{
+    cli_table_number(t, 100 * share);
+    cli_table_number(t, steps);
+}
+
+void bench_goodput_write(cli_table *t, const bench_losses *l, const bench_plan *p,
+                         const bench_cluster *c, int ranks)
+{
+    bench_step rows[BENCH_STEPS_MOST];
+    double rate = ranks / l->between, copy = guard_seconds(p, c);
+    double guard = (double)l->guard_steps, save = (double)l->save_steps, apart = guard;
+
+    bench_steps(p, c, ranks, rows);
+    double step = rows[0].step, learners = fmin((double)l->learners, ranks);
+    cli_table_number(t, ranks);
+    cli_table_text(t, rows[0].name);
+    cli_table_number(t, 1e3 * step);
+    cli_table_number(t, 1 / rate);
+    double share = bench_goodput_steps(step, copy, l->takeover, rate, &guard);
+    write_share(t, share, guard);
+    share = bench_goodput_steps(step, l->save, l->restart, rate, &save);
+    write_share(t, share, save);
+    share = bench_goodput_steps(step, copy, l->takeover, rate / learners, &apart);
+    write_share(t, share, apart);
+}

@@ -1,0 +1,64 @@
+/* goodput.h — what share of the time is progress where processes fail. */
+
+#ifndef TALLY_TOOLS_BENCH_PREDICT_GOODPUT_H
+#define TALLY_TOOLS_BENCH_PREDICT_GOODPUT_H
+
+#include "tools/bench/predict/step.h"
+#include "tools/console/table.h"
+
+/* What failures are like, in seconds. */
+typedef struct bench_losses {
+    double between;  /* failures of one process, on average */
+    double takeover; /* until others have the ranks of a lost process, and go on */
+    double restart;  /* until a job that has ended trains again */
+    double save;     /* of a checkpoint */
+    uint64_t guard_steps, save_steps; /* between two; 0: as many as is best */
+    uint64_t learners; /* groups with local steps: a failure stops its own alone */
+} bench_losses;
+
+/* The flags that say so. */
+typedef struct bench_loss_words {
+    const char *failures, *takeover, *restart, *save, *learners;
+} bench_loss_words;
+
+#define BENCH_LOSS_FLAGS(words)                                                        \
+    {.name = "failures",                                                               \
+     .text = &(words)->failures,                                                       \
+     .value = "HOURS",                                                                 \
+     .help =                                                                           \
+         "between failures of a process: tells what share of the time is progress"},   \
+        {.name = "takeover",                                                           \
+         .text = &(words)->takeover,                                                   \
+         .value = "X",                                                                 \
+         .help = "seconds until others go on with the ranks of a lost process (1)"},   \
+        {.name = "restart",                                                            \
+         .text = &(words)->restart,                                                    \
+         .value = "X",                                                                 \
+         .help = "seconds until a job that ended trains again (60)"},                  \
+        {.name = "save",                                                               \
+         .text = &(words)->save,                                                       \
+         .value = "X",                                                                 \
+         .help = "seconds that a checkpoint takes (10)"},                              \
+    {                                                                                  \
+        .name = "learners", .text = &(words)->learners, .value = "N",                  \
+        .help = "groups that a failure stops one of, with local steps (8)"             \
+    }
+
+/* losses <- what they say; without --failures `between` is 0.  Returns TALLY_OPTION. */
+tally_status bench_losses_read(const bench_loss_words *words, bench_losses *losses);
+
+/* Of the time, the share that is progress: after each `interval` of it comes `cost`, behind
+ * which nothing is lost; failures come by chance, `rate` a second, and stop all for `stop`
+ * seconds. */
+double bench_goodput(double interval, double cost, double stop, double rate);
+
+/* The same with an interval of *steps, which is what is best where it was 0. */
+double bench_goodput_steps(double step, double cost, double stop, double rate,
+                           double *steps);
+
+/* A row for so many ranks, of a process each. */
+extern const cli_column bench_goodput_columns[];
+void bench_goodput_write(cli_table *t, const bench_losses *l, const bench_plan *p,
+                         const bench_cluster *c, int ranks);
+
+#endif

@@ -1,0 +1,49 @@
+/* predict.h — what the parts of `tally bench predict` share. */
+
+#ifndef TALLY_TOOLS_BENCH_PREDICT_PREDICT_H
+#define TALLY_TOOLS_BENCH_PREDICT_PREDICT_H
+
+#include "comm/transport/sim/sim.h"
+#include "tools/bench/predict/goodput.h"
+#include "tools/bench/predict/plan.h"
+#include "tools/console/sizes.h"
+
+enum {
+    BENCH_NOTES_MOST = 5 * CLI_SIZES_MOST /* so many of a count of ranks */
+};
+
+/* What the words ask for. */
+typedef struct bench_wish {
+    cli_failure *failure;
+    bool help, json, csv, own_links;
+    const char *rank_words, *net_words, *compute_words, *scaling, *factor_words;
+    const char *product_words, *memory_words;
+    bench_given given;
+    cli_sizes ranks; /* ascending */
+    sim net;         /* of --net */
+    bench_loss_words loss_words;
+    bench_losses losses; /* between is 0: nobody asks */
+    json_t *options;     /* of the run; owned */
+    bench_call call;
+} bench_wish;
+
+/* On one rank. */
+typedef struct bench_predictor {
+    const bench_wish *job;
+    tally_comm *comm;
+    bench_plan plan;
+    bench_cluster cluster;
+    char notes[BENCH_NOTES_MOST][512];
+    int note_count;
+    cli_table table;
+} bench_predictor;
+
+/* wish.c: checks the words, and j->ranks, net, given, losses and call <- what they say.
+ * Returns TALLY_OPTION. */
+tally_status bench_wish_read(bench_wish *j);
+
+/* forecast.c: opens the table in this style and writes a row for each exchange on each count
+ * of ranks, or what failures leave; b->notes <- what there is to say of them. */
+void bench_forecast_write(bench_predictor *b, cli_style style);
+
+#endif

@@ -1,0 +1,91 @@
+/* request.c — the words of `tally bench predict`, as what they stand for. */
+
+#include "base/text.h"
+#include "tools/bench/predict/predict.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+static int by_count(const void *a, const void *b)
+{
+    size_t x = *(const size_t *)a, y = *(const size_t *)b;
+
+    return (x > y) - (x < y);
+}
+
+/* Ascending, each once: ranks are held against fewer. */
+static tally_status read_ranks(bench_wish *j)
+{
+    cli_sizes *ranks = &j->ranks;
+    size_t kept = 0;
+
+    TALLY_TRY(cli_sizes_counts("ranks", j->rank_words, 1, 1 << 24, ranks));
+    qsort(ranks->at, ranks->count, sizeof *ranks->at, by_count);
+    for (size_t i = 0; i < ranks->count; i++)
+        if (i == 0 || ranks->at[i] != ranks->at[kept - 1])
+            ranks->at[kept++] = ranks->at[i];
+    ranks->count = kept;
+    return TALLY_OK;
+}
+
+static tally_status read_net(bench_wish *j)
+{
+    const tally_about *about;
+    void *options;
+
+    if (!j->net_words) return TALLY_OK;
+    TALLY_TRY(tally_family_open(&tally_comm_family, j->net_words, &about, &options));
+    bool fits = about == &tally_comm_sim.about;
+    if (fits) memcpy(&j->net, options, sizeof j->net);
+    tally_options_close(about, options);
+    if (fits) return TALLY_OK;
+    return TALLY_FAIL(OPTION,
+                      "net=%s is no simulated comm, as in sim:alpha=50e-6,beta="
+                      "8e-9: tally bench net prints one",
+                      j->net_words);
+}
+
+/* *rate <- a rate in units of 1e9 a second; NAN where none is given. */
+static tally_status read_rate(const char *name, const char *words, double *rate)
+{
+    *rate = (double)NAN;
+    if (!words) return TALLY_OK;
+    if (!tally_text_real(words, rate) || !(*rate > 0 && *rate < 1e9))
+        return TALLY_FAIL(OPTION, "%s=%s is not in (0, 1e9)", name, words);
+    *rate *= 1e9;
+    return TALLY_OK;
+}
+
+/* *steps <- what the run says of an option of that name; it is trained without here. */
+static void take_interval(bench_wish *j, const char *name, uint64_t *steps)
+{
+    const char *text = json_string_value(json_object_get(j->options, name));
+
+    if (!text || !tally_text_count(text, steps)) return;
+    json_object_set_new(j->options, name, json_string("0"));
+}
+
+tally_status bench_wish_read(bench_wish *j)
+{
+    const json_t *timeout = json_object_get(j->options, "timeout");
+
+    TALLY_TRY(bench_read_timeout(json_string_value(timeout), &j->call));
+    TALLY_TRY(read_ranks(j));
+    TALLY_TRY(read_net(j));
+    TALLY_TRY(bench_losses_read(&j->loss_words, &j->losses));
+    take_interval(j, "guard", &j->losses.guard_steps);
+    take_interval(j, "checkpoint_every", &j->losses.save_steps);
+    TALLY_TRY(read_rate("products", j->product_words, &j->given.core.products));
+    TALLY_TRY(read_rate("memory", j->memory_words, &j->given.core.memory));
+    TALLY_TRY(cli_sizes_count("factors", j->factor_words, 1, 1024, &j->given.factors));
+    j->given.compute = (double)NAN;
+    if (j->compute_words && (!tally_text_real(j->compute_words, &j->given.compute) ||
+                             !(j->given.compute > 0 && j->given.compute < 1e6)))
+        return TALLY_FAIL(OPTION, "compute=%s is not in (0, 1e6) seconds",
+                          j->compute_words);
+    j->given.strong = strcmp(j->scaling, "strong") == 0;
+    if (!j->given.strong && strcmp(j->scaling, "weak") != 0)
+        return TALLY_FAIL(OPTION, "scaling=%s is neither weak nor strong", j->scaling);
+    return bench_check_style(j->json, j->csv);
+}

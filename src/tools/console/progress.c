@@ -1,0 +1,361 @@
+/* progress.c — what a person sees of a run as it goes: lines on stderr.
+ *
+ *     epoch  3/10  training loss 0.0721  validation accuracy 92.50 %
+ *     epoch  4/10  [========>             ]  training loss 0.0653  51200 samples/s  2 s left
+ *
+ * Each epoch keeps a line.  Below it a bar is redrawn on a terminal, at most ten times a
+ * second; elsewhere, as under mpirun, a line comes every few seconds.  Numbers are those
+ * of --json and metrics.jsonl, which are there for programs: nothing parses these lines.
+ */
+
+#include "tools/console/progress.h"
+
+#include "base/text.h"
+#include "run/evaluation.h"
+#include "tools/console/words.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <time.h>
+#include <unistd.h>
+
+static const double redraw_seconds = 0.1, line_seconds = 5;
+
+enum { BAR_LEAST = 8, BAR_MOST = 30 };
+
+cli_progress cli_progress_on(FILE *to)
+{
+    const char *kind = getenv("TERM"), *plain = getenv("NO_COLOR");
+    bool terminal = isatty(fileno(to)) && kind && strcmp(kind, "dumb") != 0;
+
+    return (cli_progress){.to = to,
+                          .terminal = terminal,
+                          .colour = terminal && !(plain && *plain),
+                          .now = cli_progress_clock};
+}
+
+double cli_progress_clock(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (double)now.tv_sec + 1e-9 * (double)now.tv_nsec;
+}
+
+void cli_progress_release(cli_progress *p)
+{
+    if (p->drawn) fputc('\n', p->to);
+    p->drawn = false;
+}
+
+/* Whole sentences replace the line that is being drawn; it comes back with the next
+ * step. */
+static void say(cli_progress *p, const char *prefix, const char *sentence)
+{
+    fputs(p->drawn ? "\r\033[K" : "", p->to);
+    cli_say(p->to, prefix, sentence);
+    p->drawn = false;
+}
+
+static void on_said(void *context, const char *sentence)
+{
+    cli_progress *p = context;
+
+    if (p->to) say(p, "", sentence);
+}
+
+/* Also where nothing else is said: a warning is about the result. */
+static void on_warned(void *context, const char *sentence)
+{
+    cli_progress *p = context;
+
+    if (p->to)
+        say(p, "tally: warning: ", sentence);
+    else
+        fprintf(stderr, "tally: warning: %s\n", sentence);
+}
+
+/* Also where nothing but errors is asked for. */
+static void on_alarmed(void *context, const char *sentence)
+{
+    cli_progress *p = context;
+
+    if (p->to)
+        on_warned(context, sentence);
+    else
+        cli_say(stderr, "tally: warning: ", sentence);
+}
+
+/* By another thread than the others: it touches the stream alone. */
+static void on_stalled(void *context, const char *sentence)
+{
+    const cli_progress *p = context;
+
+    if (p->to) cli_say(p->to, "tally: warning: ", sentence);
+}
+
+/* Where colours are wanted, the code of one; 0 ends it. */
+static void ink(const cli_progress *p, int code)
+{
+    if (p->colour) fprintf(p->to, "\033[%dm", code);
+}
+
+static void print_left(char *text, size_t most, double seconds)
+{
+    size_t used = 0;
+
+    if (seconds < 100)
+        tally_text_append(text, most, &used, "%.0f s left", seconds);
+    else if (seconds < 6000)
+        tally_text_append(text, most, &used, "%.0f min left", seconds / 60);
+    else
+        tally_text_append(text, most, &used, "%.1f h left", seconds / 3600);
+}
+
+/* Columns of the terminal: a line that wraps cannot be drawn again. */
+static int width_of(FILE *to)
+{
+    struct winsize size = {0};
+
+    if (ioctl(fileno(to), TIOCGWINSZ, &size) != 0 || size.ws_col < 2) return 80;
+    return size.ws_col;
+}
+
+/* "epoch  4/10": how many characters. */
+static int write_epoch(const tally_run *run, uint64_t step, char *text, size_t most)
+{
+    uint64_t each = run->steps_per_epoch ? run->steps_per_epoch : 1;
+    uint64_t all = (run->steps + each - 1) / each;
+    char last[32];
+    int width = snprintf(last, sizeof last, "%llu", (unsigned long long)all);
+
+    return snprintf(text, most, "epoch %*llu/%s", width,
+                    (unsigned long long)((step + each - 1) / each), last);
+}
+
+/* Whether it learns by acting: then what is minimised is minus what is earned. */
+static bool acts(const tally_run *run)
+{
+    return run->trainer && strcmp(run->trainer->about.name, "policy") == 0;
+}
+
+static void write_loss(const tally_run *run, char text[64])
+{
+    double loss = run->result.train_loss;
+
+    snprintf(text, 64, acts(run) ? "  return %.2f" : "  training loss %.4f",
+             acts(run) ? -loss : loss);
+}
+
+static void write_state(const cli_progress *p, const tally_run *run, uint64_t step,
+                        char *text, size_t most)
+{
+    double elapsed = p->now() - p->begun, done = (double)(step - p->first);
+    double speed = (double)run->result.samples / run->spent.steps;
+    char loss[64] = "";
+    size_t used = 0;
+
+    if (!isnan(run->result.train_loss)) /* ranks apart tell each other seldom */
+        write_loss(run, loss);
+    tally_text_append(text, most, &used, "%s", loss);
+    if (isfinite(speed) && speed > 0)
+        tally_text_append(text, most, &used, "  %.0f samples/s  ", speed);
+    print_left(text + used, most - used, elapsed / done * (double)(run->steps - step));
+}
+
+/* epoch  [=====>    ]  state: the bar has what is left of the width. */
+static void draw_bar(cli_progress *p, const tally_run *run, uint64_t step)
+{
+    char epoch[64], state[192];
+    int width = width_of(p->to) - 1, head = write_epoch(run, step, epoch, sizeof epoch);
+
+    write_state(p, run, step, state, sizeof state);
+    int room = width - head - (int)strlen(state) - 4;
+    if (room > BAR_MOST) room = BAR_MOST;
+    fprintf(p->to, "\r%.*s", width, epoch);
+    if (room >= BAR_LEAST) {
+        int done = (int)((double)room * (double)step / (double)run->steps);
+
+        fputs("  [", p->to);
+        ink(p, 32);
+        for (int i = 0; i < room; i++)
+            fputc(i < done ? '=' : i == done ? '>' : ' ', p->to);
+        ink(p, 0);
+        fputc(']', p->to);
+    }
+    fprintf(p->to, "%.*s\033[K", width > head ? width - head : 0, state);
+    fflush(p->to);
+    p->drawn = true;
+}
+
+static void print_line(const cli_progress *p, const tally_run *run, uint64_t step)
+{
+    char epoch[64], state[192];
+
+    write_epoch(run, step, epoch, sizeof epoch);
+    write_state(p, run, step, state, sizeof state);
+    fprintf(p->to, "%s  step %llu/%llu%s\n", epoch, (unsigned long long)step,
+            (unsigned long long)run->steps, state);
+    fflush(p->to);
+}
+
+/* A look at the clock, and seldom more. */
+static void on_stepped(void *context, const tally_run *run, uint64_t step, double loss,
+                       double rate)
+{
+    cli_progress *p = context;
+
+    (void)loss, (void)rate;
+    if (!p->to) return;
+    double now = p->now();
+    if (now - p->told < (p->terminal ? redraw_seconds : line_seconds)) return;
+    p->told = now;
+    if (p->terminal)
+        draw_bar(p, run, step);
+    else
+        print_line(p, run, step);
+}
+
+static void on_epoch_ended(void *context, const tally_run *run)
+{
+    const tally_result *r = &run->result;
+    cli_progress *p = context;
+    char epoch[64], loss[64];
+
+    if (!p->to) return;
+    write_epoch(run, run->step, epoch, sizeof epoch);
+    fputs(p->drawn ? "\r\033[K" : "", p->to);
+    ink(p, 1);
+    fputs(epoch, p->to);
+    ink(p, 0);
+    write_loss(run, loss);
+    fputs(loss, p->to);
+    double bits = tally_verdict_bits(run, TALLY_VALIDATE, r->validate_loss);
+    if (!isnan(bits)) {
+        fprintf(p->to, "  validation loss %.4f, ", r->validate_loss);
+        ink(p, 32);
+        fprintf(p->to, "%.3f bits a byte", bits);
+        ink(p, 0);
+    } else if (!isnan(r->validate_accuracy)) {
+        fputs("  validation accuracy ", p->to);
+        ink(p, 32);
+        fprintf(p->to, "%.2f %%", 100 * r->validate_accuracy);
+        ink(p, 0);
+    } else if (!isnan(r->validate_loss)) {
+        fprintf(p->to, "  validation loss %.4f", r->validate_loss);
+    }
+    fputc('\n', p->to);
+    fflush(p->to);
+    p->drawn = false;
+    p->told = p->terminal ? 0 : p->now();
+}
+
+tally_observer cli_progress_observer(cli_progress *p)
+{
+    return (tally_observer){.said = on_said,
+                            .warned = on_warned,
+                            .alarmed = on_alarmed,
+                            .stalled = on_stalled,
+                            .stepped = on_stepped,
+                            .epoch_ended = on_epoch_ended,
+                            .context = p};
+}
+
+/* Length of the member's name in a spec: "momentum:beta=0.9" -> 8. */
+static int name_length(const char *spec)
+{
+    return (int)strcspn(spec, ":");
+}
+
+/* How ranks agree, and what steps. */
+static void print_way(FILE *to, const tally_run *run)
+{
+    const tally_config *o = run->options;
+    const tally_trainer_ops *trainer = run->trainer;
+
+    if (trainer && !tally_trainer_has(trainer, TALLY_STEPS_BY_RULE)) {
+        fprintf(to, "trainer %.*s\n", (int)strcspn(o->trainer, ","), o->trainer);
+        return;
+    }
+    if (trainer && tally_trainer_has(trainer, TALLY_HAS_CONSISTENCY))
+        fprintf(to, "trainer %s, %d working, consistency %.*s; ", trainer->about.name,
+                run->workers, name_length(o->consistency), o->consistency);
+    else if (trainer && !tally_trainer_has(trainer, TALLY_EXCHANGES))
+        fprintf(to, "trainer %s, %d working; ", trainer->about.name, run->workers);
+    else if (!tally_mix_apart(&run->mix) || run->mix.ops->rounds)
+        fprintf(to, "exchange %.*s; ", name_length(o->exchange), o->exchange);
+    if (tally_mix_apart(&run->mix))
+        fprintf(to, "mix %.*s; ", name_length(o->mix), o->mix);
+    fprintf(to, "rule %.*s, rate %g\n", name_length(o->rule), o->rule, o->rate);
+}
+
+/* What is trained, and on what. */
+static void print_what(FILE *to, const tally_run *run)
+{
+    const tally_config *o = run->options;
+    const tally_sampler *rows = &run->sampler;
+    bool plays = run->trainer && strcmp(run->trainer->about.name, "game") == 0;
+    const char *what = plays ? o->game : o->model;
+
+    if (acts(run)) {
+        fprintf(to, "environment %s; %zu parameters\n", o->environment,
+                run->net.layout.length);
+        return;
+    }
+    fprintf(to, "%s %.*s, %zu parameters", plays ? "game" : "model", name_length(what),
+            what, run->net.layout.length);
+    if (!run->sourceless)
+        fprintf(to, "; data %.*s, %llu training, %llu validation and %llu test rows",
+                name_length(o->data), o->data, (unsigned long long)rows->train_count,
+                (unsigned long long)rows->validate_count,
+                (unsigned long long)rows->test_count);
+    fputc('\n', to);
+}
+
+void cli_progress_begin(cli_progress *p, const tally_run *run, const cli_facts *facts)
+{
+    p->begun = p->told = p->now();
+    p->first = run->step;
+    if (!p->to || run->comm->rank != 0) return;
+    fprintf(p->to, "%d rank%s on %d host%s, %d thread%s each; ", facts->ranks,
+            tally_text_plural((uint64_t)facts->ranks), facts->hosts,
+            tally_text_plural((uint64_t)facts->hosts), facts->threads,
+            tally_text_plural((uint64_t)facts->threads));
+    print_way(p->to, run);
+    print_what(p->to, run);
+    fflush(p->to);
+}
+
+static void print_score(FILE *to, const tally_run *run, tally_split split,
+                        double accuracy, double loss)
+{
+    double bits = tally_verdict_bits(run, split, loss);
+
+    if (isnan(loss)) return;
+    fputs(split == TALLY_TEST ? "test " : "validation ", to);
+    if (!isnan(accuracy)) fprintf(to, "accuracy %.2f %%, ", 100 * accuracy);
+    fprintf(to, "loss %.4f", loss);
+    if (!isnan(bits))
+        fprintf(to, ", perplexity %.4g, %.3f bits a byte", exp(loss), bits);
+    fputc('\n', to);
+}
+
+void cli_progress_end(cli_progress *p, const tally_run *run, const cli_facts *facts)
+{
+    const tally_result *r = &run->result;
+
+    if (!p->to || run->comm->rank != 0) return;
+    cli_progress_release(p);
+    print_score(p->to, run, TALLY_VALIDATE, r->validate_accuracy, r->validate_loss);
+    print_score(p->to, run, TALLY_TEST, r->test_accuracy, r->test_loss);
+    fprintf(
+        p->to,
+        "%llu step%s, %.2f s of %straining, %.3g ms a step in the median, %.0f bytes sent "
+        "per rank and step, %.0f MiB at most\n",
+        (unsigned long long)r->steps, tally_text_plural(r->steps), r->seconds,
+        facts->simulated ? "simulated " : "", 1000 * r->step_median_seconds,
+        r->bytes_sent_per_step, facts->peak_rss_mib);
+    fflush(p->to);
+}

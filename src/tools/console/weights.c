@@ -1,0 +1,47 @@
+/* weights.c — saved weights, in a run that is open to look at them. */
+
+#include "tools/console/weights.h"
+
+#include "run/config/config.h"
+#include "run/weights/import.h"
+#include "tools/console/words.h"
+
+#include <stdio.h>
+#include <string.h>
+
+tally_status cli_weights_leave_trainer(tally_run *run)
+{
+    const char *spec = run->options->trainer;
+    const tally_about *about;
+    char name[64];
+
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(spec, ":"), spec);
+    TALLY_TRY(tally_family_find(&tally_trainer_family, name, &about));
+    const tally_trainer_ops *ops = (const void *)about;
+    if (ops->objective && (!ops->roles || strcmp(name, "game") == 0)) return TALLY_OK;
+    if (strcmp(name, "policy") == 0)
+        return TALLY_FAIL(OPTION, "this run has learned by acting, not from data that "
+                                  "could be scored: tally play RUN shows how it acts");
+    TALLY_TRY(tally_run_set(run, "trainer", "lockstep"));
+    return tally_config_resolve(run);
+}
+
+/* Rank 0's checkpoint is that of all: the run may go on meanwhile and keep another, and
+ * the disks of two nodes may hold different ones. */
+tally_status cli_weights_load(tally_run *run, const char *path, uint64_t *step)
+{
+    const tally_objective *f = &run->net;
+    tally_checkpoint what = {
+        .layout = &f->layout, .w = run->w, .kept = &f->kept, .buffers = f->buffers};
+    tally_comm *c = run->comm;
+    tally_status status = TALLY_OK;
+    char why[512] = "";
+
+    if (c->rank == 0) status = tally_weights_read(path, f, &what, why, sizeof why);
+    *step = what.step;
+    if (!status && why[0]) cli_say(stderr, "tally: warning: ", why);
+    TALLY_TRY(tally_agree(c, status));
+    TALLY_TRY(tally_broadcast(c, 0, run->w, f->layout.length * sizeof *run->w));
+    TALLY_TRY(tally_broadcast(c, 0, f->buffers, f->kept.length * sizeof *run->w));
+    return TALLY_OK;
+}

@@ -1,0 +1,60 @@
+/* udp.c — whether datagrams pass between the ranks.
+ *
+ * --guard refuses to start without them, and the stall diagnosis would report healthy
+ * ranks as silent.  The test runs before the doctor's own watchdog takes a port, so that a
+ * port range which is large enough for a run is large enough for the doctor. */
+
+#include "base/status.h"
+#include "comm/monitor/reachability.h"
+#include "tools/doctor/doctor.h"
+
+#include <stdio.h>
+
+tally_status doctor_probe_udp(doctor *d)
+{
+    tally_datagrams *channel = NULL;
+    tally_status status = tally_datagrams_open(&channel, d->comm);
+
+    if (!status) {
+        d->udp.range = channel->range;
+        status = tally_reachability_check(channel, d->comm);
+    }
+    tally_datagrams_close(channel);
+    if (status != TALLY_NETWORK || !tally_error_agreed()) return status;
+    snprintf(d->udp.failure, sizeof d->udp.failure, "%s", tally_error_sentence());
+    tally_error_clear();
+    return TALLY_OK;
+}
+
+static tally_status look(const doctor *d, void *mine)
+{
+    *(tally_port_range *)mine = d->udp.range;
+    return TALLY_OK;
+}
+
+static void judge(doctor *d, const void *all)
+{
+    const tally_port_range *range = all;
+    char ports[64] = "ports that the system chooses", fix[256], variable[192];
+
+    if (d->comm->size == 1) return;
+    if (range->first) {
+        snprintf(ports, sizeof ports, "ports %u-%u", (unsigned)range->first,
+                 (unsigned)range->last);
+        snprintf(fix, sizeof fix, "allow UDP to %s between the hosts", ports);
+    } else {
+        doctor_fix_variable(d, TALLY_UDP_PORTS, "50000-50099", variable);
+        snprintf(fix, sizeof fix, "allow UDP to a port range between the hosts: %s",
+                 variable);
+    }
+    if (d->udp.failure[0])
+        doctor_say(d, DOCTOR_WRONG, fix,
+                   "%s: --guard will not start, and a stall cannot be diagnosed",
+                   d->udp.failure);
+    else
+        doctor_say(d, DOCTOR_OK, NULL, "datagrams reach all ranks, on %s", ports);
+}
+
+const doctor_check tally_check_udp = {
+    "udp", "whether the datagrams of --guard and of the stall diagnosis pass",
+    sizeof(tally_port_range), look, judge};

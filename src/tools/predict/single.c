@@ -1,0 +1,57 @@
+/* single.c — rows that are no table, as one of a single column: the number of each, or the
+ * name of its file, is the cell that is written beside its answer. */
+
+#include "tools/predict/rows.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static json_t *count_up(size_t classes)
+{
+    json_t *words = json_array();
+
+    for (size_t i = 0; i < classes; i++)
+        json_array_append_new(words, json_integer((json_int_t)i));
+    return words;
+}
+
+static tally_status name_classes(predict_rows *r, const char *schema,
+                                 const char *column)
+{
+    json_t *own = schema ? json_loads(schema, 0, NULL) : NULL;
+    json_t *words = json_incref(json_object_get(own, "classes"));
+
+    json_decref(own);
+    if (!words) words = count_up(r->source.classes);
+    json_t *json = json_pack("{s:{s:s, s:o}, s:[{s:s, s:i, s:i, s:i}]}", "label",
+                             "name", "", "words", words, "columns", "name", column,
+                             "from", 0, "by", 1, "empty", 0);
+    char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
+    json_decref(json);
+    if (!text) return TALLY_FAIL(MEMORY, "no memory for the classes");
+    tally_status status = tally_schema_parse(&r->schema, text);
+    free(text);
+    return status;
+}
+
+tally_status predict_single_open(predict_single *p, predict_rows *r, const char *schema,
+                                 const char *column)
+{
+    TALLY_TRY(name_classes(r, schema, column));
+    p->names[0] = r->schema.column[0].name;
+    p->form = (tally_text_form){
+        .separator = ',', .notation = {.point = '.'}, .columns = 1, .name = p->names};
+    p->cells = (tally_records){.count = 1, .cell = &p->cell};
+    r->form = &p->form;
+    r->cells = &p->cells;
+    return TALLY_OK;
+}
+
+void predict_single_set(predict_single *p, const char *text)
+{
+    memset(p->text, 0, sizeof p->text);
+    snprintf(p->text, 4096, "%s", text);
+    p->cell = (tally_cell){.at = p->text, .n = (uint32_t)strlen(p->text)};
+}

@@ -1,0 +1,118 @@
+/* table.c — rows of a table with columns: read some at a time, by the schema of training,
+ * so that memory does not depend on the size of the file. */
+
+#include "data/source.h"
+#include "data/tabular/csv/csv_parse.h"
+#include "tools/predict/rows.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct table {
+    const tally_about *about;
+    void *options; /* a tally_csv: how the training file was written */
+    tally_stream stream;
+    tally_frame frame; /* the piece at hand */
+    tally_csv_reader *reader;
+} table;
+
+static tally_status fetch(const tally_source *s, tally_split split,
+                          const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
+{
+    const predict_rows *r = s->inner;
+    const table *t = r->inner;
+
+    (void)split;
+    for (size_t i = 0; i < n; i++) {
+        tally_frame_sample(&t->frame, &r->schema, (size_t)rows[i], x + i * s->features,
+                           &label[i]);
+        label[i] = 0; /* nobody asks */
+    }
+    return TALLY_OK;
+}
+
+static const tally_source_ops rows_at_hand = {
+    .about = {.name = "rows", .brief = "rows of a file", .paper = ""},
+      .fetch = fetch
+};
+
+static void turn(predict_rows *r)
+{
+    table *t = r->inner;
+
+    t->frame.count = 0;
+}
+
+static tally_status next(predict_rows *r, bool *found)
+{
+    const table *t = r->inner;
+
+    TALLY_TRY(tally_csv_reader_next(t->reader, found));
+    tally_csv_account a = tally_csv_reader_account(t->reader);
+    r->unknown = a.unknown;
+    r->missing = 0;
+    for (size_t i = 0; i < r->schema.count; i++)
+        r->missing += a.missing[i];
+    return TALLY_OK;
+}
+
+static void close(predict_rows *r)
+{
+    table *t = r->inner;
+
+    tally_csv_reader_close(t->reader);
+    tally_frame_close(&t->frame);
+    tally_stream_close(&t->stream);
+    if (t->about) tally_options_close(t->about, t->options);
+}
+
+/* The words for no value are those of training; all else the file shows. */
+static tally_status open_options(table *t, const predict_asked *a)
+{
+    static const char *const own[] = {"header", "separator", "point", NULL};
+
+    TALLY_TRY(tally_family_open(&tally_source_family, a->data ? a->data : a->trained,
+                                &t->about, &t->options));
+    if (strcmp(t->about->name, "csv") != 0)
+        return TALLY_FAIL(OPTION,
+                          "the model was trained on a table with columns; expected "
+                          "--data csv:train=FILE, not data %s",
+                          t->about->name);
+    for (const char *const *name = own; *name && !a->data; name++)
+        TALLY_TRY(tally_options_set("data csv", t->about, t->options, *name, "auto"));
+    return predict_read_options(a, t->about, t->options);
+}
+
+static const char *choose_file(const predict_asked *a, const tally_csv *o)
+{
+    if (!a->data) return a->file ? a->file : "-";
+    return o->test ? o->test : o->train;
+}
+
+static tally_status open(predict_rows *r, const predict_asked *a)
+{
+    table *t = r->inner;
+
+    TALLY_TRY(tally_schema_parse(&r->schema, a->schema));
+    TALLY_TRY(open_options(t, a));
+    const tally_csv *o = t->options;
+    const char *file = choose_file(a, o);
+    if (!file)
+        return TALLY_FAIL(OPTION, "--data csv names no file; expected csv:train=FILE");
+    TALLY_TRY(tally_stream_open(&t->stream, file, o->encoding));
+    TALLY_TRY(tally_csv_reader_open(
+        &t->reader, (tally_csv_wishes){.options = o, .part = TALLY_PART_TEST},
+        &t->stream, &r->schema, &t->frame));
+    r->form = tally_csv_reader_form(t->reader);
+    r->cells = tally_csv_reader_cells(t->reader);
+    r->source = (tally_source){.ops = &rows_at_hand,
+                               .features = tally_schema_features(&r->schema),
+                               .classes = tally_schema_classes(&r->schema),
+                               .train_count = PREDICT_ROWS,
+                               .inner = r};
+    r->split = TALLY_TRAIN;
+    return TALLY_OK;
+}
+
+const predict_kind predict_table = {
+    .size = sizeof(table), .open = open, .turn = turn, .next = next, .close = close};

@@ -1,0 +1,272 @@
+/* writer.c — rows with their answers, as delimited text or JSON lines.
+ *
+ *     width,weight,predicted_kind,probability       {"width": 3.9, "weight": 1.08,
+ *     3.9,1.08,currant,0.993                          "predicted_kind": "currant", ...}
+ *
+ * Users' text stays text: a cell that is no number and begins with = + - @ gets an
+ * apostrophe before it, or a spreadsheet would run it as a formula. */
+
+#include "tools/predict/writer.h"
+
+#include <errno.h>
+#include <math.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* ---- text that grows ---- */
+
+static tally_status add(predict_writer *w, const char *text, size_t n)
+{
+    if (w->used + n + 1 > w->room) {
+        size_t room = 2 * (w->used + n + 1) + 4096;
+        char *grown = realloc(w->line, room);
+
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu bytes of rows", room);
+        w->line = grown;
+        w->room = room;
+    }
+    memcpy(w->line + w->used, text, n);
+    w->used += n;
+    w->line[w->used] = '\0';
+    return TALLY_OK;
+}
+
+static tally_status put(predict_writer *w, const char *text, size_t n)
+{
+    if (w->path) return tally_file_write(&w->file, text, n);
+    if (fwrite(text, 1, n, stdout) == n) return TALLY_OK;
+    return TALLY_FAIL(FILE, "cannot write to standard output: %s", strerror(errno));
+}
+
+/* ---- delimited text ---- */
+
+static char separator_of(const predict_writer *w)
+{
+    if (w->form->separator == ' ') return ',';
+    return w->form->separator;
+}
+
+/* One field with its separator behind it. */
+static tally_status add_field(predict_writer *w, const char *text, bool number)
+{
+    const char separator = separator_of(w);
+    bool formula = !number && *text && strchr("=+-@", *text);
+    bool quoted = strpbrk(text, "\"\r\n") || strchr(text, separator);
+
+    if (quoted) TALLY_TRY(add(w, "\"", 1));
+    if (formula) TALLY_TRY(add(w, "'", 1));
+    for (const char *p = text; *p; p++) {
+        if (*p == '"') TALLY_TRY(add(w, "\"", 1));
+        TALLY_TRY(add(w, p, 1));
+    }
+    if (quoted) TALLY_TRY(add(w, "\"", 1));
+    return add(w, &separator, 1);
+}
+
+/* A cell in UTF-8, owned by the caller; one that is too long for a word as it stands. */
+static char *text_of(const tally_cell *c)
+{
+    char word[TALLY_WORD_MOST];
+    bool foreign;
+
+    if (c->n < TALLY_WORD_MOST && tally_word_read(c, (tally_place){"", "", 0, 0}, false,
+                                                  word, &foreign) == TALLY_OK)
+        return strdup(word);
+    return strndup(c->at, c->n);
+}
+
+/* ---- names ---- */
+
+static const char *name_of(const predict_writer *w, size_t k, char text[32])
+{
+    if (w->form->name && *w->form->name[k]) return w->form->name[k];
+    snprintf(text, 32, "column%zu", k + 1);
+    return text;
+}
+
+static void name_answer(const predict_writer *w, char text[TALLY_WORD_MOST + 16])
+{
+    const char *label = w->schema->target.name;
+
+    snprintf(text, TALLY_WORD_MOST + 16, "predicted%s%s", *label ? "_" : "", label);
+}
+
+static bool classifies(const predict_writer *w)
+{
+    return w->schema->target.kind == TALLY_CATEGORY;
+}
+
+tally_status predict_writer_head(predict_writer *w)
+{
+    char name[TALLY_WORD_MOST + 16], class[TALLY_WORD_MOST];
+
+    if (w->json || !w->form->name) return TALLY_OK;
+    for (size_t k = 0; k < w->form->columns; k++)
+        TALLY_TRY(add_field(w, w->form->name[k], false));
+    name_answer(w, name);
+    TALLY_TRY(add_field(w, name, false));
+    if (classifies(w)) TALLY_TRY(add_field(w, "probability", false));
+    for (size_t i = 0; w->every && i < w->schema->target.words.count; i++) {
+        tally_labels_name(&w->schema->target.words, i, class);
+        snprintf(name, sizeof name, "p_%s", class);
+        TALLY_TRY(add_field(w, name, false));
+    }
+    w->line[w->used - 1] = '\n';
+    TALLY_TRY(put(w, w->line, w->used));
+    w->used = 0;
+    return TALLY_OK;
+}
+
+/* ---- rows ---- */
+
+static json_t *value_of(const predict_writer *w, const tally_cell *c, const char *text)
+{
+    double x;
+
+    if (tally_cell_is_missing(c, &w->form->notation)) return json_null();
+    if (tally_cell_number(c, &w->form->notation, &x))
+        return fabs(x) < 1e15 && !(floor(x) < x) ? json_integer((json_int_t)x)
+                                                 : json_real(x);
+    json_t *value = json_string(text);
+    return value ? value : json_string("?"); /* long, and no UTF-8 */
+}
+
+/* The cells as a JSON object without its last brace. */
+static tally_status keep_object(predict_writer *w, const tally_records *cells)
+{
+    json_t *row = json_object();
+    char name[32];
+
+    for (size_t k = 0; k < w->form->columns && k < cells->count; k++) {
+        char *text = text_of(&cells->cell[k]);
+
+        json_object_set_new(row, name_of(w, k, name),
+                            value_of(w, &cells->cell[k], text ? text : ""));
+        free(text);
+    }
+    char *line = json_dumps(row, JSON_COMPACT | JSON_REAL_PRECISION(15));
+    json_decref(row);
+    tally_status status = line ? add(w, line, strlen(line) - 1)
+                               : TALLY_FAIL(MEMORY, "no memory for a row as JSON");
+    free(line);
+    return status ? status : add(w, "", 1);
+}
+
+tally_status predict_writer_keep(predict_writer *w, const tally_records *cells,
+                                 size_t *from)
+{
+    double x;
+
+    *from = w->used;
+    if (w->json) return keep_object(w, cells);
+    for (size_t k = 0; k < w->form->columns && k < cells->count; k++) {
+        const tally_cell *c = &cells->cell[k];
+        char *text = text_of(c);
+        tally_status status =
+            text ? add_field(w, text, tally_cell_number(c, &w->form->notation, &x))
+                 : TALLY_FAIL(MEMORY, "no memory for a cell");
+
+        free(text);
+        TALLY_TRY(status);
+    }
+    return add(w, "", 1);
+}
+
+/* As the input writes its numbers. */
+static tally_status add_number(predict_writer *w, double x)
+{
+    char text[40];
+
+    snprintf(text, sizeof text, "%.6g", x);
+    char *point = strchr(text, '.');
+    if (point) *point = w->form->notation.point;
+    return add_field(w, text, true);
+}
+
+static tally_status put_object(predict_writer *w, size_t from, const char *class,
+                               size_t best, const tally_real *p)
+{
+    char name[TALLY_WORD_MOST + 16];
+    json_t *answer = json_object();
+
+    name_answer(w, name);
+    json_object_set_new(answer, name,
+                        classifies(w) ? json_string(class) : json_real((double)p[0]));
+    if (classifies(w))
+        json_object_set_new(answer, "probability", json_real((double)p[best]));
+    for (size_t i = 0; w->every && i < w->schema->target.words.count; i++) {
+        tally_labels_name(&w->schema->target.words, i, name + 2);
+        name[0] = 'p';
+        name[1] = '_';
+        json_object_set_new(answer, name, json_real((double)p[i]));
+    }
+    char *text = json_dumps(answer, JSON_COMPACT | JSON_REAL_PRECISION(6));
+    json_decref(answer);
+    if (!text) return TALLY_FAIL(MEMORY, "no memory for an answer as JSON");
+    *text = w->line[from + 1] ? ',' : ' '; /* a row without cells is "{" */
+    tally_status status = put(w, w->line + from, strlen(w->line + from));
+    if (!status) status = put(w, text, strlen(text));
+    free(text);
+    return status ? status : put(w, "\n", 1);
+}
+
+tally_status predict_writer_row(predict_writer *w, size_t from, size_t best,
+                                const tally_real *p)
+{
+    char class[TALLY_WORD_MOST] = "";
+    size_t end = w->used;
+
+    if (classifies(w)) tally_labels_name(&w->schema->target.words, best, class);
+    if (w->json) return put_object(w, from, class, best, p);
+    TALLY_TRY(put(w, w->line + from, strlen(w->line + from)));
+    if (classifies(w))
+        TALLY_TRY(add_field(w, class, !w->schema->target.words.at[best].text));
+    TALLY_TRY(add_number(w, (double)p[best]));
+    for (size_t i = 0; w->every && i < w->schema->target.words.count; i++)
+        TALLY_TRY(add_number(w, (double)p[i]));
+    w->line[w->used - 1] = '\n';
+    tally_status status = put(w, w->line + end, w->used - end);
+    w->used = end;
+    return status;
+}
+
+void predict_writer_forget(predict_writer *w)
+{
+    w->used = 0;
+}
+
+/* ---- the file ---- */
+
+tally_status predict_writer_open(predict_writer *w)
+{
+    struct stat facts;
+
+    if (!w->path) return TALLY_OK;
+    if (stat(w->path, &facts) == 0 && !S_ISREG(facts.st_mode))
+        return TALLY_FAIL(FILE, "cannot write answers to %s: it is no regular file",
+                          w->path);
+    TALLY_TRY(tally_path(w->fresh, "%s.new", w->path));
+    return tally_file_create(&w->file, w->fresh);
+}
+
+tally_status predict_writer_finish(predict_writer *w)
+{
+    if (!w->path) return TALLY_OK;
+    TALLY_TRY(tally_file_finish(&w->file));
+    if (rename(w->fresh, w->path) != 0)
+        return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", w->fresh, w->path,
+                          strerror(errno));
+    w->fresh[0] = '\0';
+    return TALLY_OK;
+}
+
+void predict_writer_close(predict_writer *w)
+{
+    tally_file_close(&w->file);
+    if (*w->fresh) unlink(w->fresh);
+    free(w->line);
+    w->line = NULL;
+}

@@ -1,0 +1,205 @@
+/* folder.c — what a report reads of a run folder: manifest, metrics, verdict, tensors.
+ *
+ * A run that is not over may be read: the last line of its metrics may be cut off. */
+
+#include "tools/report/folder.h"
+
+#include "base/status.h"
+#include "run/checkpoint/checkpoint.h"
+#include "run/checkpoint/description.h"
+#include "run/weights/safetensors.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static tally_status read_manifest(report_run *r)
+{
+    TALLY_TRY(tally_description_read(&r->manifest, r->path));
+    r->options = json_object_get(r->manifest, "options");
+    return TALLY_OK;
+}
+
+static tally_status read_lines(report_run *r, const char *path, const char *text,
+                               size_t n)
+{
+    char where[TALLY_PATH_MOST];
+    int number = 1;
+
+    for (size_t at = 0; at < n; number++) {
+        const char *end = memchr(text + at, '\n', n - at);
+
+        if (!end) {
+            r->torn = true;
+            break;
+        }
+        TALLY_TRY(tally_path(where, "%s:%d", path, number));
+        TALLY_TRY(report_run_add_line(r, where, text + at, (size_t)(end - text) - at));
+        at = (size_t)(end - text) + 1;
+    }
+    return TALLY_OK;
+}
+
+static tally_status read_metrics(report_run *r)
+{
+    char path[TALLY_PATH_MOST], *text;
+    size_t n;
+
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", r->path));
+    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &text, &n));
+    tally_status status = read_lines(r, path, text, n);
+    free(text);
+    return status;
+}
+
+/* ---- the verdict ---- */
+
+/* Whether an array has n counts. */
+static bool has_counts(const json_t *row, size_t n)
+{
+    size_t good = 0;
+
+    for (size_t i = 0; i < json_array_size(row); i++)
+        good += json_is_integer(json_array_get(row, i));
+    return json_array_size(row) == n && good == n;
+}
+
+static bool is_verdict(const json_t *v)
+{
+    const json_t *names = json_object_get(v, "classes"),
+                 *rows = json_object_get(v, "confusion");
+    size_t n = json_array_size(names);
+
+    if (!names) return json_is_number(json_object_get(v, "mean_absolute_error"));
+    for (size_t i = 0; i < n; i++)
+        if (!json_is_string(json_array_get(names, i)) ||
+            !has_counts(json_array_get(rows, i), n))
+            return false;
+    return n > 0 && json_array_size(rows) == n;
+}
+
+/* Runs of older versions, and those that have not ended, have none. */
+static tally_status read_verdict(report_run *r)
+{
+    char path[TALLY_PATH_MOST], *text;
+    size_t n;
+
+    TALLY_TRY(tally_path(path, "%s/verdict.json", r->path));
+    if (!tally_file_exists(path)) return TALLY_OK;
+    TALLY_TRY(tally_file_read(path, 1 << 24, &text, &n));
+    r->verdict = json_loadb(text, n, 0, NULL);
+    free(text);
+    if (is_verdict(r->verdict)) return TALLY_OK;
+    return TALLY_FAIL(FORMAT, "%s does not say what classes were taken for", path);
+}
+
+/* ---- tensors ---- */
+
+static tally_status add_tensor(report_run *r, const tally_array *a)
+{
+    report_tensor *t = &r->tensors[r->tensor_count];
+    char shape[256] = "1";
+    size_t used = 0;
+
+    t->weights = 1;
+    for (size_t i = 0; i < a->dimensions && used < sizeof shape; i++) {
+        used += (size_t)snprintf(shape + used, sizeof shape - used, "%s%zu",
+                                 i ? " x " : "", a->shape[i]);
+        t->weights *= a->shape[i];
+    }
+    t->name = strdup(a->name);
+    t->shape = strdup(shape);
+    r->tensor_count++;
+    return t->name && t->shape ? TALLY_OK
+                               : TALLY_FAIL(MEMORY, "no memory for %s", a->name);
+}
+
+static tally_status take_tensors(report_run *r, const tally_safetensors *file)
+{
+    r->tensors = calloc(file->count ? file->count : 1, sizeof *r->tensors);
+    if (!r->tensors)
+        return TALLY_FAIL(MEMORY, "no memory for %zu tensors", file->count);
+    for (size_t i = 0; i < file->count; i++)
+        TALLY_TRY(add_tensor(r, &file->arrays[i]));
+    return TALLY_OK;
+}
+
+static tally_status read_tensors_of(report_run *r, uint64_t step)
+{
+    char path[TALLY_PATH_MOST], *bytes;
+    tally_safetensors file = {0};
+    size_t n;
+
+    TALLY_TRY(tally_checkpoint_path(path, r->path, step, "/weights.safetensors"));
+    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &bytes, &n));
+    tally_status status = tally_safetensors_parse(&file, path, bytes, n);
+    if (!status) status = take_tensors(r, &file);
+    tally_safetensors_close(&file);
+    free(bytes);
+    return status;
+}
+
+/* A report without tensors is a report still: what keeps them from it is told in it. */
+static tally_status read_tensors(report_run *r)
+{
+    uint64_t *steps = NULL;
+    size_t count = 0;
+    tally_status status = tally_checkpoint_list(r->path, &steps, &count);
+
+    if (!status && count)
+        status = read_tensors_of(r, steps[0]);
+    else if (!status)
+        snprintf(r->note, sizeof r->note, "there is no checkpoint yet");
+    free(steps);
+    if (!status || status == TALLY_MEMORY) return status;
+    snprintf(r->note, sizeof r->note, "%s", tally_error_sentence());
+    tally_error_clear();
+    return TALLY_OK;
+}
+
+/* ---- open and close ---- */
+
+tally_status report_run_open(report_run *r, const char *path)
+{
+    *r = (report_run){.path = strdup(path)};
+    if (!r->path) return TALLY_FAIL(MEMORY, "no memory for the path %s", path);
+    for (size_t n = strlen(r->path); n > 1 && r->path[n - 1] == '/'; n--)
+        r->path[n - 1] = '\0';
+    const char *slash = strrchr(r->path, '/');
+    r->name = slash && slash[1] ? slash + 1 : r->path;
+    TALLY_TRY(read_manifest(r));
+    TALLY_TRY(read_metrics(r));
+    TALLY_TRY(read_verdict(r));
+    return read_tensors(r);
+}
+
+void report_run_close(report_run *r)
+{
+    for (size_t i = 0; i < r->column_count; i++) {
+        free(r->columns[i].name);
+        free(r->columns[i].row);
+        free(r->columns[i].value);
+    }
+    for (size_t i = 0; i < r->entry_count; i++)
+        free(r->entries[i].name);
+    for (size_t i = 0; i < r->tensor_count; i++) {
+        free(r->tensors[i].name);
+        free(r->tensors[i].shape);
+    }
+    free(r->columns);
+    free(r->entries);
+    free(r->tensors);
+    free(r->steps);
+    free(r->path);
+    json_decref(r->manifest);
+    json_decref(r->verdict);
+    *r = (report_run){0};
+}
+
+const char *report_run_option(const report_run *r, const char *name)
+{
+    const char *text = json_string_value(json_object_get(r->options, name));
+
+    return text ? text : "";
+}

@@ -1,0 +1,125 @@
+/* classes.c — what rows of each class were taken for, and how right that was.
+ *
+ *     recall       of the rows of a class, the share that was taken for it
+ *     precision    of the rows that were taken for a class, the share that was right */
+
+#include "tools/report/page.h"
+
+#include <stdio.h>
+
+enum { SHOWN = 20 }; /* classes in a table of counts; more have a row of figures each */
+
+bool report_has_classes(const report_page *p)
+{
+    for (size_t k = 0; k < p->count; k++)
+        if (p->runs[k].verdict) return true;
+    return false;
+}
+
+static const char *name_of(const json_t *verdict, size_t class)
+{
+    return json_string_value(
+        json_array_get(json_object_get(verdict, "classes"), class));
+}
+
+/* Rows of class c that were taken for class p. */
+static double said(const json_t *verdict, size_t c, size_t p)
+{
+    const json_t *rows = json_object_get(verdict, "confusion");
+
+    return json_number_value(json_array_get(json_array_get(rows, c), p));
+}
+
+/* Of several runs the tables are folded: there may be many. */
+static void begin(report_page *p, size_t k, const char *what, size_t count,
+                  const char *const *heads)
+{
+    report_text caption = {0};
+
+    report_add(&caption, "%s of %s", what, p->label[k]);
+    sheet_table_begin(&p->sheet, p->count > 1, caption.at ? caption.at : what, count,
+                      heads);
+    report_text_close(&caption);
+}
+
+static void write_counts(report_page *p, size_t k, size_t n)
+{
+    const json_t *verdict = p->runs[k].verdict;
+    const char *heads[SHOWN + 1] = {"taken for"};
+    report_text names[SHOWN] = {0};
+
+    for (size_t i = 0; i < n; i++) {
+        report_add(&names[i], "#%s", name_of(verdict, i));
+        heads[i + 1] = names[i].at ? names[i].at : "#";
+    }
+    begin(p, k, "Classes", n + 1, heads);
+    for (size_t c = 0; c < n; c++) {
+        sheet_words(&p->sheet, name_of(verdict, c));
+        for (size_t i = 0; i < n; i++)
+            sheet_number(&p->sheet, said(verdict, c, i));
+    }
+    sheet_table_end(&p->sheet);
+    for (size_t i = 0; i < n; i++)
+        report_text_close(&names[i]);
+}
+
+static void write_share(report_sheet *s, double part, double of)
+{
+    if (of > 0)
+        sheet_percent(s, part / of);
+    else
+        sheet_no_cell(s);
+}
+
+static void write_figures(report_page *p, size_t k, size_t n)
+{
+    static const char *const heads[] = {"class", "#rows", "#recall", "#precision"};
+    const json_t *verdict = p->runs[k].verdict;
+
+    begin(p, k, "Recall and precision", 4, heads);
+    for (size_t c = 0; c < n; c++) {
+        double rows = 0, taken = 0;
+
+        for (size_t i = 0; i < n; i++) {
+            rows += said(verdict, c, i);
+            taken += said(verdict, i, c);
+        }
+        sheet_words(&p->sheet, name_of(verdict, c));
+        sheet_number(&p->sheet, rows);
+        write_share(&p->sheet, said(verdict, c, c), rows);
+        write_share(&p->sheet, said(verdict, c, c), taken);
+    }
+    sheet_table_end(&p->sheet);
+}
+
+static void write_number(report_page *p, size_t k)
+{
+    static const char *const heads[] = {"figure", "#value"};
+    const json_t *verdict = p->runs[k].verdict;
+
+    begin(p, k, "The number", 2, heads);
+    sheet_words(&p->sheet, "R2");
+    sheet_number(&p->sheet, json_number_value(json_object_get(verdict, "r2")));
+    sheet_words(&p->sheet, "mean absolute error");
+    sheet_number(&p->sheet,
+                 json_number_value(json_object_get(verdict, "mean_absolute_error")));
+    sheet_table_end(&p->sheet);
+}
+
+void report_write_classes(report_page *p)
+{
+    sheet_section(&p->sheet, "classes", "Classes");
+    sheet_say(&p->sheet,
+              "Recall: of the rows of a class, those taken for it. Precision: "
+              "of the rows taken for a class, those that are of it.");
+    for (size_t k = 0; k < p->count; k++) {
+        size_t n = json_array_size(json_object_get(p->runs[k].verdict, "classes"));
+
+        if (!p->runs[k].verdict) continue;
+        sheet_tables_begin(&p->sheet);
+        if (n == 0) write_number(p, k);
+        if (n > 0 && n <= SHOWN) write_counts(p, k, n);
+        if (n > 0) write_figures(p, k, n);
+        sheet_tables_end(&p->sheet);
+    }
+}

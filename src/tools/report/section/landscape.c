@@ -1,0 +1,240 @@
+/* landscape.c — curves and surfaces that probes have kept: read, and drawn side by side.
+ *
+ * All runs have the same axes and the same contours, so that what looks sharper is. */
+
+#include "tools/report/section/landscape.h"
+
+#include "base/file.h"
+#include "base/text.h"
+
+#include <dirent.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { HEIGHT = 270, CONTOURS = 8, BYTES_MOST = 1 << 26 };
+
+void report_terrain_close(report_terrain *t)
+{
+    free(t->cells);
+    *t = (report_terrain){0};
+}
+
+/* ---- reading ---- */
+
+/* "spectrum-1200.csv" -> 1200 */
+static bool read_step(const char *file, const char *name, uint64_t *step)
+{
+    const char *digits = file + strlen(name) + 1;
+    char text[32];
+
+    if (strncmp(file, name, strlen(name)) != 0 || digits[-1] != '-') return false;
+    size_t n = strspn(digits, "0123456789");
+    snprintf(text, sizeof text, "%.*s", (int)n, digits);
+    return strcmp(digits + n, ".csv") == 0 && tally_text_count(text, step);
+}
+
+static bool find_newest(const char *folder, const char *name, uint64_t *step)
+{
+    DIR *all = opendir(folder);
+    bool found = false;
+    uint64_t of;
+
+    for (struct dirent *e; all && (e = readdir(all));)
+        if (read_step(e->d_name, name, &of) && (!found || of > *step)) {
+            *step = of;
+            found = true;
+        }
+    if (all) closedir(all);
+    return found;
+}
+
+/* Its first line; returns what follows. */
+static char *read_heads(report_terrain *t, char *text)
+{
+    char *end = text + strcspn(text, "\n");
+
+    while (text < end && t->width < 3) {
+        size_t n = strcspn(text, ",\n");
+
+        snprintf(t->columns[t->width++], sizeof t->columns[0], "%.*s", (int)n, text);
+        text += n + 1;
+    }
+    return *end ? end + 1 : end;
+}
+
+static size_t count_lines(const char *text)
+{
+    size_t n = 0;
+
+    for (; *text; text++)
+        n += *text == '\n';
+    return n;
+}
+
+static tally_status parse(report_terrain *t, const char *path, char *text)
+{
+    char *at = read_heads(t, text);
+
+    t->rows = count_lines(at);
+    if (t->width < 2) return TALLY_FAIL(FORMAT, "%s: no table of numbers", path);
+    t->cells = calloc(t->rows + 1, 3 * sizeof *t->cells);
+    if (!t->cells) return TALLY_FAIL(MEMORY, "no memory for %s", path);
+    for (size_t i = 0; i < t->rows * t->width; i++) {
+        char *end;
+
+        t->cells[i] = plot_value(strtod(at, &end));
+        if (end == at || !strchr(",\n", *end))
+            return TALLY_FAIL(FORMAT, "%s: no table of numbers", path);
+        at = end + 1;
+    }
+    return TALLY_OK;
+}
+
+tally_status report_terrain_read(report_terrain *t, const char *run, const char *name)
+{
+    char path[TALLY_PATH_MOST], *text;
+    size_t n;
+
+    *t = (report_terrain){0};
+    TALLY_TRY(tally_path(path, "%s/probes", run));
+    if (!find_newest(path, name, &t->step)) return TALLY_OK;
+    TALLY_TRY(tally_path(path, "%s/probes/%s-%llu.csv", run, name,
+                         (unsigned long long)t->step));
+    TALLY_TRY(tally_file_read(path, BYTES_MOST, &text, &n));
+    tally_status status = parse(t, path, text);
+    free(text);
+    if (status) report_terrain_close(t);
+    return status;
+}
+
+/* ---- drawing ---- */
+
+/* Least and most of each column, over all runs. */
+typedef struct frame {
+    double least[3], most[3];
+    bool logarithmic; /* the last column of curves */
+} frame;
+
+static frame measure(const report_page *p, const report_terrain *of)
+{
+    frame f;
+
+    for (size_t c = 0; c < 3; c++) {
+        f.least[c] = (double)INFINITY;
+        f.most[c] = -(double)INFINITY;
+    }
+    for (size_t k = 0; k < p->count; k++)
+        for (size_t i = 0; i < of[k].rows * of[k].width; i++) {
+            size_t c = i % of[k].width;
+
+            f.least[c] = fmin(f.least[c], of[k].cells[i]);
+            f.most[c] = fmax(f.most[c], of[k].cells[i]);
+        }
+    f.logarithmic = f.least[1] >= 0 && f.most[1] > 1e3 * f.least[1];
+    if (f.logarithmic) f.least[1] = fmax(f.least[1], 1e-6 * f.most[1]);
+    for (size_t c = 0; c < 3; c++)
+        if (!(f.most[c] > f.least[c])) f.most[c] = f.least[c] + 1;
+    return f;
+}
+
+static void add_axes(const report_terrain *t, const frame *f, report_text *script)
+{
+    report_add(script,
+               "set lmargin at screen 0.2\nset rmargin at screen 0.96\n"
+               "set tmargin at screen 0.95\nset bmargin at screen 0.2\n"
+               "set xlabel '@0@' offset 0, 0.4 tc rgb '#010101'\n"
+               "set ylabel '@1@' offset 1, 0 tc rgb '#010101'\n"
+               "set xrange [%.10g:%.10g]\nset yrange [%.10g:%.10g]\nset xtics %.10g\n",
+               f->least[0], f->most[0], f->least[1],
+               t->width == 2 && !f->logarithmic ? 1.05 * f->most[1] : f->most[1],
+               plot_tick(f->most[0] - f->least[0], 4));
+    if (t->width == 2 && f->logarithmic)
+        report_add(script, "set logscale y\nset format y '%%.0e'\n");
+}
+
+/* Of a surface, a blank line where the second column moves on. */
+static void add_data(const report_terrain *t, report_text *script)
+{
+    report_add(script, "$d << EOD\n");
+    for (size_t i = 0; i < t->rows; i++) {
+        const double *row = t->cells + i * t->width;
+
+        if (t->width == 3 && i && (row[1] > row[-2] || row[1] < row[-2]))
+            report_add(script, "\n");
+        for (size_t c = 0; c < t->width; c++)
+            report_add(script, "%s%.6g", c ? " " : "", row[c]);
+        report_add(script, "\n");
+    }
+    report_add(script, "EOD\n");
+}
+
+/* Half of the height, a quarter, an eighth, ... */
+static double contour(const frame *f, int i)
+{
+    return f->least[2] + (f->most[2] - f->least[2]) / (double)(1 << i);
+}
+
+static void add_surface(const frame *f, const char *colour, report_text *script)
+{
+    report_add(script, "set contour base\nunset surface\nset view map\nset cntrlabel "
+                       "onecolor\nset cntrparam levels discrete ");
+    for (int i = CONTOURS; i > 0; i--)
+        report_add(script, "%s%.10g", i < CONTOURS ? ", " : "", contour(f, i));
+    report_add(script,
+               "\nsplot $d using 1:2:3 with lines lw 1.6 lc rgb '%s' title '@2@'\n",
+               colour);
+}
+
+static void describe(const report_terrain *t, const frame *f, report_text *text)
+{
+    double least = (double)INFINITY, most = -(double)INFINITY;
+
+    for (size_t i = 0; i < t->rows; i++) {
+        least = fmin(least, t->cells[(i + 1) * t->width - 1]);
+        most = fmax(most, t->cells[(i + 1) * t->width - 1]);
+    }
+    report_add(text, "%s from %.4g to %.4g.", t->columns[t->width - 1], least, most);
+    if (t->width == 2) return;
+    report_add(text, " Lines at");
+    for (int i = CONTOURS; i > 0; i--)
+        report_add(text, "%s %.3g", i < CONTOURS ? "," : "", contour(f, i));
+    report_add(text, ".");
+}
+
+static tally_status draw_one(report_page *p, const char *name, size_t k,
+                             const report_terrain *t, const frame *f)
+{
+    const char *words[] = {t->columns[0], t->columns[1], p->label[k]};
+    const char *colour = plot_colour(p->colour[k]);
+    char caption[192];
+    report_plot plot = {.title = caption, .height = HEIGHT, .words = words};
+    report_text text = {0};
+
+    snprintf(caption, sizeof caption, "%s of %s, step %llu", name, p->label[k],
+             (unsigned long long)t->step);
+    add_axes(t, f, &plot.script);
+    add_data(t, &plot.script);
+    describe(t, f, &text);
+    if (t->width == 3)
+        add_surface(f, colour, &plot.script);
+    else
+        report_add(&plot.script, "plot $d with lines lw 2.2 lc rgb '%s' title '@2@'\n",
+                   colour);
+    tally_status status =
+        report_draw(p, &plot, &text, caption, t->width == 3 && text.at ? text.at : "");
+    report_text_close(&plot.script);
+    report_text_close(&text);
+    return status;
+}
+
+tally_status report_terrain_draw(report_page *p, const char *name,
+                                 const report_terrain *of)
+{
+    const frame f = measure(p, of);
+
+    for (size_t k = 0; k < p->count; k++)
+        if (of[k].rows) TALLY_TRY(draw_one(p, name, k, &of[k], &f));
+    return TALLY_OK;
+}

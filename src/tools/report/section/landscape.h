@@ -1,0 +1,24 @@
+/* landscape.h — curves and surfaces that probes have kept in a run folder. */
+
+#ifndef TALLY_TOOLS_REPORT_SECTION_LANDSCAPE_H
+#define TALLY_TOOLS_REPORT_SECTION_LANDSCAPE_H
+
+#include "tools/report/charts.h"
+
+/* RUN/probes/NAME-STEP.csv */
+typedef struct report_terrain {
+    uint64_t step;
+    char columns[3][32];
+    size_t width, rows; /* width 2: a curve; 3: a surface over a grid */
+    double *cells;      /* owned; NULL: the run has none */
+} report_terrain;
+
+/* The newest of a run by this name.  What Tally does not write is TALLY_FORMAT. */
+tally_status report_terrain_read(report_terrain *t, const char *run, const char *name);
+void report_terrain_close(report_terrain *t);
+
+/* Draws those of all runs side by side, on the same axes; of[k] is run k's. */
+tally_status report_terrain_draw(report_page *p, const char *name,
+                                 const report_terrain *of);
+
+#endif

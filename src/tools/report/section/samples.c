@@ -1,0 +1,173 @@
+/* samples.c — what a player of a run makes of noise: RUN/samples.csv, as points or as
+ * pictures side by side. */
+
+#include "base/file.h"
+#include "base/status.h"
+#include "tools/report/page.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Each pixel is a shape of its own: a page has room for few. */
+enum {
+    HEIGHT = 340,
+    POINTS_MOST = 1000,
+    PIXELS_WISHED = 1600,
+    PIXELS_MOST = 4 * 28 * 28,
+    BYTES_MOST = 1 << 28
+};
+
+static bool find(const report_run *r, char path[TALLY_PATH_MOST])
+{
+    bool fits = tally_path(path, "%s/samples.csv", r->path) == TALLY_OK;
+
+    tally_error_clear();
+    return fits && tally_file_exists(path);
+}
+
+bool report_has_samples(const report_page *p)
+{
+    char path[TALLY_PATH_MOST];
+
+    for (size_t k = 0; k < p->count; k++)
+        if (find(&p->runs[k], path)) return true;
+    return false;
+}
+
+/* Height and width of a picture of one channel; else false. */
+static bool is_picture(const report_run *r, size_t features, size_t size[2])
+{
+    const json_t *shape =
+        json_object_get(json_object_get(r->manifest, "schema"), "picture");
+
+    for (size_t i = 0; i < 2; i++)
+        size[i] = (size_t)json_integer_value(json_array_get(shape, i + 1));
+    return size[0] > 0 && size[0] * size[1] == features && 4 * features <= PIXELS_MOST;
+}
+
+/* The first lines: so many numbers, or as many as there are. */
+static size_t parse(const char *text, size_t most, double *x)
+{
+    size_t count = 0;
+    char *end;
+
+    while (count < most) {
+        x[count] = plot_value(strtod(text, &end));
+        if (end == text || !strchr(",\n", *end) || !*end) break;
+        text = end + 1;
+        count++;
+    }
+    return count;
+}
+
+static size_t count_features(const char *text)
+{
+    size_t n = 1;
+
+    for (; *text && *text != '\n'; text++)
+        n += *text == ',';
+    return n;
+}
+
+static void add_points(const double *x, size_t count, const char *colour,
+                       report_text *script)
+{
+    report_add(script, "set size square\n$d << EOD\n");
+    for (size_t i = 0; i + 2 <= count; i += 2)
+        report_add(script, "%.4g %.4g\n", x[i], x[i + 1]);
+    report_add(script, "EOD\nplot $d with points pt 7 ps 0.15 lc rgb '%s'\n", colour);
+}
+
+/* What black and white are to the model; 255 where older runs do not say. */
+static void add_range(const report_run *r, report_text *script)
+{
+    const json_t *schema = json_object_get(r->manifest, "schema");
+    double from = json_number_value(json_object_get(schema, "from")),
+           by = json_number_value(json_object_get(schema, "by")),
+           white = json_number_value(json_object_get(schema, "white"));
+
+    report_add(script, "set cbrange [%.10g:%.10g]\n", plot_value(-from / by),
+               plot_value(((white > 0 ? white : 255) - from) / by));
+}
+
+/* Tiles of a square, row by row of pixels from the top, with a line between them. */
+static void add_pictures(const double *x, size_t tiles, const size_t size[2],
+                         report_text *script)
+{
+    const size_t height = size[0] + 1, width = size[1] + 1;
+
+    report_add(script, "set size ratio -1\nunset tics\nunset border\nunset colorbox\n"
+                       "set yrange [] reverse\n"
+                       "set palette defined (0 '#101010', 1 '#f0f0f0')\n$d << EOD\n");
+    for (size_t row = 0; row + 1 < tiles * height; row++) {
+        for (size_t column = 0; column + 1 < tiles * width; column++) {
+            size_t tile = row / height * tiles + column / width, i = row % height,
+                   k = column % width;
+
+            if (i < size[0] && k < size[1])
+                report_add(script, "%.3g ", x[(tile * size[0] + i) * size[1] + k]);
+            else
+                report_add(script, "nan ");
+        }
+        report_add(script, "\n");
+    }
+    report_add(script, "EOD\nplot $d matrix with image pixels\n");
+}
+
+static tally_status draw(report_page *p, size_t k, const char *text, double *x)
+{
+    const size_t features = count_features(text);
+    size_t size[2], tiles = 1;
+    char caption[160];
+    report_plot plot = {.title = caption, .height = HEIGHT};
+    report_text words = {0};
+
+    snprintf(caption, sizeof caption, "Samples of %s", p->label[k]);
+    if (features == 2) {
+        add_points(x, parse(text, 2 * (size_t)POINTS_MOST, x),
+                   plot_colour(p->colour[k]), &plot.script);
+    } else if (is_picture(&p->runs[k], features, size)) {
+        while (tiles < 2 || (tiles + 1) * (tiles + 1) * features <= PIXELS_WISHED)
+            tiles++;
+        size_t there = parse(text, tiles * tiles * features, x) / features;
+
+        while (tiles * tiles > there && tiles > 0)
+            tiles--;
+        if (tiles) add_range(&p->runs[k], &plot.script);
+        if (tiles) add_pictures(x, tiles, size, &plot.script);
+    }
+    report_add(&words, "%s made of noise.", features == 2 ? "Points" : "Pictures");
+    tally_status status =
+        plot.script.used ? report_draw(p, &plot, &words, caption, "") : TALLY_OK;
+    report_text_close(&plot.script);
+    report_text_close(&words);
+    return status;
+}
+
+tally_status report_write_samples(report_page *p)
+{
+    double *x = calloc(PIXELS_MOST, sizeof *x);
+    tally_status status = TALLY_OK;
+    char path[TALLY_PATH_MOST], *text;
+    size_t n;
+
+    if (!x) return TALLY_FAIL(MEMORY, "no memory for samples");
+    sheet_section(&p->sheet, "samples", "Samples");
+    sheet_say(&p->sheet,
+              "What a player makes of noise: the first of samples.csv in the "
+              "run folder.");
+    if (p->draws) sheet_pictures_begin(&p->sheet);
+    for (size_t k = 0; k < p->count && p->draws && !status; k++) {
+        if (!find(&p->runs[k], path)) continue;
+        status = tally_file_read(path, BYTES_MOST, &text, &n);
+        if (!status) {
+            status = draw(p, k, text, x);
+            free(text);
+        }
+    }
+    if (p->draws) sheet_pictures_end(&p->sheet);
+    free(x);
+    return status;
+}

@@ -1,0 +1,187 @@
+/* settings.c — what the trials of a search set, and the command that does the same again.
+ *
+ * Settings are kept as they came, not as they count: a rule that is varied then brings its
+ * own rate, as on the command line. */
+
+#include "base/text.h"
+#include "run/config/config.h"
+#include "run/config/precedence.h"
+#include "tools/tune/tune.h"
+
+#include <string.h>
+
+static const settings *settings_of(const tally_run *run)
+{
+    static const settings none = {0};
+
+    return run->config ? run->config : &none;
+}
+
+static tally_status take_setting(tally_run *run, const setting *x)
+{
+    TALLY_TRY(tally_config_from(run, x->origin, x->where));
+    return tally_run_set(run, x->name, x->value);
+}
+
+tally_status tune_settings_take(tally_run *run, const tune_plan *plan, const double *at,
+                                uint64_t validate)
+{
+    const settings *s = settings_of(&plan->asked);
+    char text[TALLY_CHOSEN_MOST];
+
+    for (size_t i = 0; i < s->count; i++)
+        TALLY_TRY(take_setting(run, &s->at[i]));
+    TALLY_TRY(tally_config_from(run, TALLY_FROM_COMMAND, NULL));
+    for (size_t d = 0; at && d < plan->range_count; d++) {
+        tally_range_print(&plan->ranges[d], at[d], text);
+        TALLY_TRY(tally_run_set(run, plan->ranges[d].name, text));
+    }
+    if (!validate) return TALLY_OK;
+    snprintf(text, sizeof text, "%llu", (unsigned long long)validate);
+    return tally_run_set(run, "validate", text);
+}
+
+json_t *tune_settings_json(const tally_run *asked)
+{
+    const settings *s = settings_of(asked);
+    json_t *all = json_array();
+
+    for (size_t i = 0; all && i < s->count; i++) {
+        const setting *x = &s->at[i];
+        json_t *one = json_pack("[i, s, s]", (int)x->origin, x->name, x->value);
+
+        if (json_array_append_new(all, one) == 0) continue;
+        json_decref(all);
+        return NULL;
+    }
+    return all;
+}
+
+tally_status tune_settings_read(tally_run *asked, const json_t *all)
+{
+    size_t i;
+    json_t *one;
+
+    json_array_foreach(all, i, one)
+    {
+        int origin = (int)json_integer_value(json_array_get(one, 0));
+        const char *name = json_string_value(json_array_get(one, 1)),
+                   *value = json_string_value(json_array_get(one, 2));
+
+        if (origin < TALLY_FROM_MANIFEST || origin > TALLY_FROM_COMMAND || !name ||
+            !value)
+            return TALLY_FAIL(FORMAT, "setting %zu is none", i + 1);
+        TALLY_TRY(tally_config_from(asked, (tally_origin)origin, NULL));
+        TALLY_TRY(tally_run_set(asked, name, value));
+    }
+    return tally_config_from(asked, TALLY_FROM_COMMAND, NULL);
+}
+
+/* ---- ranges ---- */
+
+static bool counts(const tally_option *options, const char *name)
+{
+    for (const tally_option *o = options; o && o->name; o++)
+        if (strcmp(o->name, name) == 0) return o->kind == TALLY_COUNT;
+    return false;
+}
+
+/* Whether an option of a run, or of some member of a family, is a count. */
+static bool is_whole(const char *text)
+{
+    char name[64];
+    const tally_about *about;
+
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(text, "="), text);
+    for (char *p = name; *p; p++)
+        if (*p == '-') *p = '_';
+    char *key = strchr(name, '.');
+    if (!key) return counts(tally_config_about.options, name);
+    *key++ = '\0';
+    const tally_family *family = tally_settings_family(name);
+    for (size_t i = 0; family && (about = tally_family_at(family, i)); i++)
+        if (counts(about->options, key)) return true;
+    return false;
+}
+
+/* A run takes the ends of a range, or each word. */
+static tally_status check_values(const tally_range *r)
+{
+    int last = r->count ? r->count - 1 : 1;
+    char text[TALLY_CHOSEN_MOST];
+    tally_run run = {0};
+    tally_status status = TALLY_OK;
+
+    for (int i = 0; !status && i <= last; i++) {
+        tally_range_print(r, r->count ? (i + 0.5) / r->count : i, text);
+        status = tally_run_set(&run, r->name, text);
+    }
+    tally_config_close(&run);
+    return status;
+}
+
+tally_status tune_settings_vary(tune_plan *plan, const char *text)
+{
+    tally_range *r = &plan->ranges[plan->range_count];
+
+    if (plan->range_count == TALLY_RANGES_MOST)
+        return TALLY_FAIL(OPTION, "tally tune varies at most %d options",
+                          TALLY_RANGES_MOST);
+    TALLY_TRY(tally_range_read(r, text, is_whole(text)));
+    for (size_t d = 0; d < plan->range_count; d++)
+        if (strcmp(plan->ranges[d].name, r->name) == 0)
+            return TALLY_FAIL(OPTION, "%s is varied twice", r->name);
+    TALLY_TRY(check_values(r));
+    plan->range_count++;
+    return TALLY_OK;
+}
+
+/* ---- words ---- */
+
+/* Whether it counts: not said anew later, nor void since its family was. */
+static bool is_told(const settings *s, const setting *x)
+{
+    char family[64];
+
+    if (tally_settings_winner(s, x->name) != x || strcmp(x->name, "comm") == 0)
+        return false;
+    snprintf(family, sizeof family, "%.*s", (int)strcspn(x->name, "."), x->name);
+    const setting *whole = tally_settings_winner(s, family);
+    return !whole || whole->origin <= x->origin;
+}
+
+static void tell_setting(const setting *x, report_text *text)
+{
+    report_add(text, " --");
+    for (const char *p = x->name; *p; p++)
+        report_add(text, "%c", *p == '_' && !strchr(x->name, '.') ? '-' : *p);
+    report_add(text, " ");
+    report_add_word(text, x->value);
+}
+
+void tune_settings_tell(const tune_plan *plan, const double *at, uint64_t validate,
+                        report_text *text)
+{
+    tally_run run = {0};
+
+    if (tune_settings_take(&run, plan, at, validate)) text->lost = true;
+    const settings *s = settings_of(&run);
+    report_add(text, "tally ");
+    if (plan->together > 1)
+        report_add(text, "launch -n %llu ", (unsigned long long)plan->together);
+    report_add(text, "train");
+    for (size_t i = 0; i < s->count; i++)
+        if (is_told(s, &s->at[i])) tell_setting(&s->at[i], text);
+    tally_config_close(&run);
+}
+
+void tune_settings_tell_place(const tune_plan *plan, const double *at,
+                              report_text *text)
+{
+    char value[TALLY_CHOSEN_MOST];
+
+    for (size_t d = 0; d < plan->range_count; d++) {
+        tally_range_print(&plan->ranges[d], at[d], value);
+        report_add(text, "%s%s=%s", d ? " " : "", plan->ranges[d].name, value);
+    }
+}

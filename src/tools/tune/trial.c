@@ -1,0 +1,193 @@
+/* trial.c — trials on the ranks of a group.
+ *
+ *     first rank    asks the desk and tells the others; judged now and then, it asks again
+ *     each rank     settings and place -> a run of its own, from open to close
+ *
+ * Rank 0 trains, too: it looks after the desk between its steps.  A trial that diverges, or
+ * whose options are refused, came to nothing; all others go on. */
+
+#include "tally/tally.h"
+
+#include "base/status.h"
+#include "run/config/config.h"
+#include "tools/tune/tune.h"
+
+#include <math.h>
+#include <string.h>
+
+typedef struct trial {
+    tune_group *group;
+    tune_order order;
+    tune_report report;
+    tally_status (*after_step)(tally_run *run, const tally_score *score, double rate,
+                               bool stop); /* the run's own */
+} trial;
+
+static tally_status ask(const tune_group *g, const tune_report *report,
+                        tune_order *order)
+{
+    return g->desk ? tune_desk_answer(g->desk, report, order)
+                   : tune_desk_ask(g->all, report, order);
+}
+
+/* ---- while it trains ---- */
+
+static void take_result(trial *t, const tally_run *run)
+{
+    const tally_result *r = &run->result;
+    double loss = isnan(r->validate_loss) ? (double)INFINITY : r->validate_loss;
+
+    t->report.loss = loss;
+    t->report.accuracy = r->validate_accuracy;
+    t->report.epochs = run->step / run->steps_per_epoch;
+}
+
+/* On all ranks that hold weights. */
+static tally_status judge(trial *t, tally_run *run)
+{
+    tune_order order = {0};
+    tally_status status = TALLY_OK;
+
+    take_result(t, run);
+    t->report.judged = t->report.epochs;
+    if (run->crew->rank == 0) status = ask(t->group, &t->report, &order);
+    TALLY_TRY(tally_agree(run->crew, status));
+    TALLY_TRY(tally_broadcast(run->crew, 0, &order, sizeof order));
+    t->report.judged = 0;
+    t->order.judge = order.judge;
+    t->report.cut = run->enough = !order.goes_on;
+    return TALLY_OK;
+}
+
+static tally_status after_step(tally_run *run, const tally_score *score, double rate,
+                               bool stop)
+{
+    trial *t = run->observer.context;
+
+    TALLY_TRY(t->after_step(run, score, rate, stop));
+    if (t->group->desk) TALLY_TRY(tune_desk_serve(t->group->desk, false));
+    if (run->step == run->steps || run->step % run->steps_per_epoch != 0)
+        return TALLY_OK;
+    return run->step / run->steps_per_epoch == t->order.judge ? judge(t, run)
+                                                              : TALLY_OK;
+}
+
+static tally_status train(trial *t, tally_run *run, tally_comm *c)
+{
+    TALLY_TRY(tune_settings_take(run, t->group->plan, t->order.at, t->group->validate));
+    run->observer.context = t;
+    TALLY_TRY(tally_run_open(run, c));
+    t->after_step = run->after_step;
+    run->after_step = after_step;
+    TALLY_TRY(tally_run_train(run));
+    take_result(t, run);
+    return TALLY_OK;
+}
+
+/* ---- what came of it ---- */
+
+/* What is wrong with this trial alone. */
+static bool is_its_own(const tally_comm *c, tally_status status)
+{
+    if (c->size > 1 && !tally_error_agreed()) return false;
+    return status == TALLY_DIVERGED || status == TALLY_OPTION ||
+           status == TALLY_UNSUPPORTED || status == TALLY_MEMORY;
+}
+
+static tally_status settle(trial *t, const tally_comm *c, tally_status status)
+{
+    tune_report *r = &t->report;
+
+    if (status == TALLY_STOPPED) {
+        r->stopped = !r->cut;
+    } else if (status && is_its_own(c, status)) {
+        r->loss = (double)INFINITY;
+        snprintf(r->why, sizeof r->why, "%s", tally_error_sentence());
+    } else {
+        return status;
+    }
+    tally_error_clear();
+    return TALLY_OK;
+}
+
+/* After a failure that others may not know of, they cannot close it together. */
+static void leave(tally_comm *c, tally_status status)
+{
+    if (!status || c->size == 1 || tally_error_agreed()) tally_comm_close(c);
+}
+
+/* On a comm of its own: what a trial that failed has left under way reaches no other. */
+static tally_status try_one(trial *t)
+{
+    tune_group *g = t->group;
+    tally_run run = {0};
+    tally_comm *c;
+
+    TALLY_TRY(tally_comm_split(g->comm, 0, g->comm->rank, &c));
+    double begin = tally_now(g->comm);
+    t->report = (tune_report){
+        .trial = t->order.trial, .loss = (double)INFINITY, .accuracy = (double)NAN};
+    tally_status status = settle(t, c, train(t, &run, c));
+    t->report.seconds = tally_now(g->comm) - begin;
+    tally_run_close(&run);
+    leave(c, status);
+    return status;
+}
+
+tally_status tune_group_work(tune_group *g)
+{
+    trial t = {.group = g, .report = {.trial = -1}};
+
+    do {
+        tally_status status = TALLY_OK;
+
+        if (g->comm->rank == 0) status = ask(g, &t.report, &t.order);
+        TALLY_TRY(tally_agree(g->comm, status));
+        TALLY_TRY(tally_broadcast(g->comm, 0, &t.order, sizeof t.order));
+        if (t.order.trial >= 0) TALLY_TRY(try_one(&t));
+    } while (t.order.trial >= 0);
+    return g->desk ? tune_desk_serve(g->desk, true) : TALLY_OK;
+}
+
+/* ---- before the first ---- */
+
+static tally_status look(tune_group *g, const tally_run *run, const tally_search *s)
+{
+    const tally_search_ops *ops = s->ops;
+    uint64_t epochs = run->steps / run->steps_per_epoch;
+
+    if (!run->f->source)
+        return TALLY_FAIL(OPTION,
+                          "tally tune judges by held-out rows, and trainer %s has "
+                          "no data",
+                          run->trainer->about.name);
+    if (run->sampler.validate_count == 0) g->validate = run->source.train_count / 10;
+    if (run->sampler.validate_count == 0 && g->validate == 0)
+        return TALLY_FAIL(OPTION, "%llu rows are too few to hold some out",
+                          (unsigned long long)run->source.train_count);
+    if (ops->next && ops->next(s, 0) >= epochs)
+        return TALLY_FAIL(
+            OPTION,
+            "search %s ends trials between epochs, the first after %llu, and "
+            "they have %llu: give them more --epochs",
+            ops->about.name, (unsigned long long)ops->next(s, 0),
+            (unsigned long long)epochs);
+    return TALLY_OK;
+}
+
+tally_status tune_group_survey(tune_group *g, const tally_search *s)
+{
+    double middle[TALLY_RANGES_MOST];
+    tally_run run = {0};
+    tally_comm *c;
+
+    for (size_t d = 0; d < TALLY_RANGES_MOST; d++)
+        middle[d] = 0.5;
+    TALLY_TRY(tally_comm_split(g->comm, 0, g->comm->rank, &c));
+    tally_status status = tune_settings_take(&run, g->plan, middle, 0);
+    if (!status) status = tally_run_open(&run, c);
+    if (!status) status = look(g, &run, s);
+    tally_run_close(&run);
+    leave(c, status);
+    return status;
+}

@@ -1,0 +1,142 @@
+/* tune.h — what the parts of `tally tune` share.
+ *
+ *     tune.c        words -> plan, on every rank; groups; the end
+ *     settings.c    what a trial sets, and the words that do the same again
+ *     trial.c       one trial on the ranks of a group
+ *     desk.c        rank 0 hands out trials and hears what came of them
+ *     record.c      DIR/tune.json: all that a search needs to go on
+ *     page.c        DIR/report.html: what mattered */
+
+#ifndef TALLY_TOOLS_TUNE_TUNE_H
+#define TALLY_TOOLS_TUNE_TUNE_H
+
+#include "tally/run.h"
+
+#include "optim/search/search.h"
+#include "tools/report/text.h"
+
+#include <jansson.h>
+#include <stdio.h>
+
+/* What the words say: the same on every rank, and nobody changes it. */
+typedef struct tune_plan {
+    tally_run asked; /* its settings alone */
+    tally_range ranges[TALLY_RANGES_MOST];
+    size_t range_count;
+    const char *search; /* spec; owned by `words` or the record */
+    uint64_t trials;
+    uint64_t together;    /* ranks that train a trial */
+    const char *out;      /* the folder; NULL: nothing is kept */
+    const json_t *record; /* of a search that goes on; NULL: a new one */
+    bool quiet;
+} tune_plan;
+
+/* ---- settings.c ---- */
+
+/* run <- settings of the plan, of a trial at this place (NULL: without), and held-out rows
+ * where nobody has said how many; 0: none.  Local. */
+tally_status tune_settings_take(tally_run *run, const tune_plan *plan, const double *at,
+                                uint64_t validate);
+
+/* The settings as an array of [origin, name, value], owned by the caller; NULL: no memory.
+ * And back. */
+json_t *tune_settings_json(const tally_run *asked);
+tally_status tune_settings_read(tally_run *asked, const json_t *settings);
+
+/* Reads "rate=1e-4..1" into the next range.  Returns TALLY_OPTION, also where a run has no
+ * such option or value. */
+tally_status tune_settings_vary(tune_plan *plan, const char *text);
+
+/* The command that trains what a trial has trained. */
+void tune_settings_tell(const tune_plan *plan, const double *at, uint64_t validate,
+                        report_text *text);
+
+/* "rate=0.01 batch=64" */
+void tune_settings_tell_place(const tune_plan *plan, const double *at,
+                              report_text *text);
+
+/* ---- between a group's first rank and rank 0 ---- */
+
+/* What came of a trial, or how far it is. */
+typedef struct tune_report {
+    int64_t trial;   /* -1: there was none yet */
+    uint64_t judged; /* the epoch behind which it is to be judged; 0: it has ended */
+    bool stopped;    /* by a signal: it has to be tried again */
+    bool cut;
+    uint64_t epochs;
+    double loss, accuracy, seconds;
+    char why[256];
+} tune_report;
+
+typedef struct tune_order {
+    int64_t trial; /* to train next; -1: there is no more */
+    bool goes_on;  /* the one that was to be judged */
+    uint64_t
+        judge; /* the epoch behind which the trial is judged next; UINT64_MAX: none */
+    double at[TALLY_RANGES_MOST];
+} tune_order;
+
+typedef struct tune_desk tune_desk;
+
+/* ---- trial.c ---- */
+
+/* What the trials of a group have in common. */
+typedef struct tune_group {
+    const tune_plan *plan;
+    tally_comm *all, *comm; /* every rank; those of the group */
+    tune_desk *desk;        /* on rank 0 */
+    uint64_t validate;      /* rows held out, where nobody has said */
+} tune_group;
+
+/* g->validate <- a tenth of the training rows, where nothing else holds out any.  Refuses
+ * what cannot be searched.  Collective over the group. */
+tally_status tune_group_survey(tune_group *g, const tally_search *s);
+
+/* Trains what the desk hands out until there is no more.  Collective over all. */
+tally_status tune_group_work(tune_group *g);
+
+/* ---- desk.c, on rank 0 ---- */
+
+tally_status tune_desk_open(tune_desk **desk, tally_comm *all, const tune_plan *plan,
+                            uint64_t validate);
+
+/* order <- what to do, for whoever reports.  Local. */
+tally_status tune_desk_answer(tune_desk *d, const tune_report *report,
+                              tune_order *order);
+
+/* Answers whoever has asked; `wait`: until nobody has anything left to do. */
+tally_status tune_desk_serve(tune_desk *d, bool wait);
+
+/* From any other rank. */
+tally_status tune_desk_ask(tally_comm *all, const tune_report *report,
+                           tune_order *order);
+
+/* The search so far; whether a signal stopped it; trials that have ended. */
+const tally_search *tune_desk_search(const tune_desk *d);
+bool tune_desk_stopped(const tune_desk *d);
+size_t tune_desk_ended(const tune_desk *d);
+void tune_desk_close(tune_desk *d); /* NULL is fine */
+
+/* ---- record.c ---- */
+
+/* *record <- that of a folder, owned by the caller.  TALLY_FILE, TALLY_FORMAT. */
+tally_status tune_record_read(json_t **record, const char *folder);
+
+/* plan <- ranges, settings, and what nobody has said anew, of its record. */
+tally_status tune_record_take(tune_plan *plan, const json_t *record);
+
+/* trials <- those that had ended. */
+tally_status tune_record_trials(const tune_plan *plan, tally_trial *trials,
+                                size_t count);
+
+/* Replaces FOLDER/tune.json at once or not at all. */
+tally_status tune_record_write(const tune_plan *plan, const tally_search *s,
+                               uint64_t validate);
+
+/* ---- page.c ---- */
+
+/* Writes the page, where there is a folder, and says what mattered. */
+tally_status tune_page_write(const tune_plan *plan, const tally_search *s,
+                             uint64_t validate, FILE *to);
+
+#endif

@@ -1,0 +1,59 @@
+/* batch.c — which samples a gradient is of, and what it costs.
+ *
+ *     rate factor(t), B samples     becomes     rate, B / factor(t) samples
+ *
+ * Smith, Kindermans, Ying and Le, Don't Decay the Learning Rate, Increase the Batch Size,
+ * 2017, arXiv:1711.00489: the noise of a step is that of rate / batch, so either may change.
+ * A larger batch is several steps taken as one: run->step goes on counting those, so that
+ * epochs, schedules, checkpoints and what is left to do mean the same samples.  What a
+ * whole number of steps cannot give, or an epoch has not, stays with the rate. */
+
+#include "train/batch.h"
+
+#include <math.h>
+#include <string.h>
+
+tally_samples trainer_batch(const tally_run *run, uint64_t step, int part, bool alone,
+                            uint64_t *rows)
+{
+    tally_samples s = {.split = TALLY_TRAIN, .step = step};
+
+    if (!run->f->source) {
+        s.count = 1;
+        s.weight = alone ? 1 : 1.0 / run->workers;
+        return s;
+    }
+    s.rows = rows;
+    s.count = tally_sampler_train(&run->sampler, step, part, rows);
+    if (!alone) s.weight = 1.0 / (double)tally_sampler_global(&run->sampler, step);
+    if (alone && s.count) s.weight = 1.0 / (double)s.count;
+    return s;
+}
+
+bool trainer_batch_grows(const tally_run *run)
+{
+    return strcmp(run->growth.ops->about.name, "constant") != 0;
+}
+
+uint64_t trainer_batch_joined(const tally_run *run, uint64_t step, double *rest)
+{
+    double factor = tally_schedule_rate(&run->growth, step);
+    uint64_t left = run->steps_per_epoch - step % run->steps_per_epoch, joined = 1;
+
+    *rest = 1;
+    if (!(factor < 1) || !run->f->source) return 1;
+    if (left > run->steps - step) left = run->steps - step;
+    if (factor * (double)left < 1)
+        joined = left;
+    else
+        joined = (uint64_t)llround(1 / factor);
+    if (joined > left) joined = left;
+    *rest = factor * (double)joined;
+    return joined;
+}
+
+double trainer_batch_seconds(const tally_run *run, tally_samples s, double flops)
+{
+    if (!run->f->ops->cost || !run->comm->ops->spend) return 0;
+    return run->f->ops->cost(run->f, s).flops / flops;
+}

@@ -1,0 +1,586 @@
+/* hogwild.c — no server: the ranks of one node move shared weights without a lock.
+ *
+ *     rank m, until all tickets are taken:
+ *         k   <- the next ticket                            one atomic addition
+ *         v   <- w, value by value, while others write
+ *         g   <- grad f(v; rows of k)
+ *         u   <- v moved by g                               --rule, each rank its own
+ *         w_i <- w_i + (u_i - v_i), value by value, while others write
+ *         B_i <- B_i + (b_i - B_i) / ranks                  running statistics: b is what
+ *                                                           the batch made of those read
+ *
+ * Recht, Re, Wright, Niu, Hogwild!: A Lock-Free Approach to Parallelizing Stochastic
+ * Gradient Descent, NIPS 2011, section 3.  Its analysis is of sparse gradients; dense
+ * ones, as here, meet on every weight.
+ *
+ * What races, on purpose: the loads and stores of `read_shared`, `add_step` and
+ * `move_buffers`.  v may mix weights of many moments, and of two ranks that add to one
+ * weight at once one addition may be lost.  All go through relaxed atomic loads and
+ * stores of one value each, so no value is ever torn, and the program has no data race
+ * in the sense of C11 (nor for ThreadSanitizer).  Everything else that ranks share is
+ * atomic, or written by one rank and read after a message of it.
+ *
+ * B moves from where it is by then, a part of the way to b: however late b comes, and
+ * whatever addition is lost, B is a mean of what batches gave, and a variance positive.
+ *
+ * A ticket is part `k % ranks` of step `k / ranks`.  Rank 0 works too, and reports each
+ * step when as many gradients are in as there are ranks, whosever they are.
+ *
+ * Sent: nothing but a summary at the end; through memory 4 d values per gradient.  The
+ * order of ranks decides under mpirun; on simulated ranks all is reproducible.  What
+ * the rule keeps is each rank's own and starts anew after a resume.  A rank that dies
+ * ends the run.  Staleness: gradients that others added between v and the addition. */
+
+#include "base/status.h"
+#include "base/stop.h"
+#include "comm/monitor/trace.h"
+#include "model/buffers.h"
+#include "train/batch.h"
+#include "train/learner/learner.h"
+#include "train/nap.h"
+#include "train/server/tale.h"
+#include "train/synchronous/report.h"
+#include "train/trainer.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct hogwild {
+    double flops, nap;
+} hogwild;
+
+static const tally_option options[] = {
+    TALLY_OPTION(REAL, hogwild, flops, "1e11", "(0, inf)",
+                 "a rank's speed in FLOP/s; read by simulated comms only"),
+    TALLY_OPTION(REAL, hogwild, nap, "0", "[0, 3600]",
+                 "seconds of sleep before each gradient, to stand for computing"),
+    TALLY_END,
+};
+
+enum {
+    PATIENCE_WITH_WORKERS = 4, /* times --patience */
+    REFUSALS_MOST = 8,         /* gradients in a row, for each rank: then it diverged */
+    SUMMARY_NUMBER = 101,      /* of the control channel */
+    NEVER_NUMBER = 100
+};
+
+/* At the start of the window; then the sums of each rank, the weights, the buffers. */
+typedef struct state {
+    _Alignas(64) uint64_t next;    /* ticket */
+    _Alignas(64) uint64_t done;    /* tickets, in no order */
+    _Alignas(64) uint64_t in_vain; /* gradients that were not finite, in a row */
+    _Alignas(64) uint64_t refused; /* of this session */
+    _Alignas(64) uint32_t stop;
+} state;
+
+/* Of losses since the start, written by one rank. */
+typedef struct sums {
+    _Alignas(64) double loss_sum;
+    uint64_t correct, count;
+} sums;
+
+/* What a rank tells at the end. */
+typedef struct summary {
+    tally_worker_tale worker;
+    uint64_t staleness[TALLY_STALENESS_MOST], staleness_most;
+} summary;
+
+typedef struct worker {
+    tally_run *run;
+    tally_learner learner; /* the run's, but for its weights: they are u */
+    tally_window *window;  /* owned: this rank's hold on it */
+    state *state;
+    sums *sums;
+    tally_real *shared;    /* the weights of all */
+    tally_real *buffers;   /* and the objective's, such as running statistics */
+    tally_real *v, *u, *g; /* owned */
+    uint64_t *rows;        /* owned */
+    uint64_t steps;        /* gradients of this rank */
+    uint64_t first;        /* run->step when this session began */
+    uint64_t end;          /* of the tickets */
+    double begun;          /* tally_now at the first */
+    tally_score reported;  /* of all ranks, so far */
+    summary mine, *others; /* others: owned, on rank 0 */
+    tally_request never;
+    tally_request *coming, **listed; /* of those: owned, on rank 0 */
+} worker;
+
+/* ---- the races ---- */
+
+/* w <- the weights, and the objective's buffers <- those of all. */
+static void read_shared(const worker *h, tally_real *w)
+{
+    const tally_objective *f = h->run->f;
+
+    for (size_t i = 0; i < f->layout.length; i++)
+        __atomic_load(&h->shared[i], &w[i], __ATOMIC_RELAXED);
+    for (size_t i = 0; i < f->kept.length; i++)
+        __atomic_load(&h->buffers[i], &f->buffers[i], __ATOMIC_RELAXED);
+}
+
+static void add_step(worker *h)
+{
+    for (size_t i = 0; i < h->run->f->layout.length; i++) {
+        tally_real w;
+
+        __atomic_load(&h->shared[i], &w, __ATOMIC_RELAXED);
+        w += h->u[i] - h->v[i];
+        __atomic_store(&h->shared[i], &w, __ATOMIC_RELAXED);
+    }
+}
+
+static void move_buffers(worker *h)
+{
+    const tally_objective *f = h->run->f;
+    size_t statistics = tally_buffers_statistics(f);
+
+    for (size_t i = statistics; i < f->kept.length; i++) /* the loss scale */
+        __atomic_store(&h->buffers[i], &f->buffers[i], __ATOMIC_RELAXED);
+    for (size_t i = 0; i < statistics; i++) {
+        tally_real b;
+
+        __atomic_load(&h->buffers[i], &b, __ATOMIC_RELAXED);
+        b += (f->buffers[i] - b) / (tally_real)h->run->workers;
+        __atomic_store(&h->buffers[i], &b, __ATOMIC_RELAXED);
+    }
+}
+
+static void add_score(sums *mine, const tally_score *score)
+{
+    sums sum = {.loss_sum = mine->loss_sum + score->loss_sum,
+                .correct = mine->correct + score->correct,
+                .count = mine->count + score->count};
+
+    __atomic_store(&mine->loss_sum, &sum.loss_sum, __ATOMIC_RELAXED);
+    __atomic_store(&mine->correct, &sum.correct, __ATOMIC_RELAXED);
+    __atomic_store(&mine->count, &sum.count, __ATOMIC_RELAXED);
+}
+
+static void read_score(const sums *from, tally_score *sum)
+{
+    sums now;
+
+    __atomic_load(&from->loss_sum, &now.loss_sum, __ATOMIC_RELAXED);
+    __atomic_load(&from->correct, &now.correct, __ATOMIC_RELAXED);
+    __atomic_load(&from->count, &now.count, __ATOMIC_RELAXED);
+    sum->loss_sum += now.loss_sum;
+    sum->correct += now.correct;
+    sum->count += now.count;
+}
+
+/* ---- a gradient ---- */
+
+static void count_staleness(worker *h, uint64_t tau)
+{
+    summary *mine = &h->mine;
+
+    mine->worker.pushes++;
+    mine->worker.staleness += (double)tau;
+    mine->staleness[tau < TALLY_STALENESS_MOST ? tau : TALLY_STALENESS_MOST - 1]++;
+    if (tau > mine->staleness_most) mine->staleness_most = tau;
+}
+
+/* A look for a message that never comes: simulated ranks whose clocks are behind go
+ * first, and MPI gets on. */
+static tally_status let_others_go_first(worker *h)
+{
+    bool done;
+
+    return tally_test(h->run->comm, &h->never, &done, NULL);
+}
+
+static tally_status compute(worker *h, uint64_t ticket, tally_step t,
+                            tally_score *score)
+{
+    tally_run *run = h->run;
+    tally_comm *c = run->comm;
+    const hogwild *o = run->trainer_options;
+    uint64_t parts = (uint64_t)run->workers;
+    tally_samples s =
+        trainer_batch(run, ticket / parts, (int)(ticket % parts), true, h->rows);
+    double begin = tally_now(c), busy = trainer_busy(c),
+           lingered = run->attack.lingered;
+    double declared = trainer_batch_seconds(run, s, o->flops);
+    const tally_real *at;
+
+    tally_trace_turn(c->trace, "gradient", begin);
+    trainer_nap(c, o->nap);
+    tally_spend(c, declared);
+    h->learner.declared = o->nap + declared;
+    TALLY_TRY(tally_learner_place(&h->learner, &t, &at));
+    TALLY_TRY(tally_learner_gradient(&h->learner, &t, at, s, h->g, (tally_listener){0},
+                                     score));
+    double end = tally_now(c);
+    tally_trace_turn(c->trace, "apply", end);
+    h->mine.worker.computing += end - begin;
+    h->mine.worker.starved +=
+        trainer_starved(c, begin, busy, o->nap + run->attack.lingered - lingered);
+    return let_others_go_first(h);
+}
+
+static tally_status move(worker *h, tally_step t)
+{
+    tally_span all = {0, h->run->f->layout.length};
+    tally_view v = {0};
+
+    TALLY_TRY(tally_learner_propose(&h->learner, &t, all, &v));
+    TALLY_TRY(tally_learner_apply(&h->learner, &t, all, v));
+    add_step(h);
+    move_buffers(h);
+    return TALLY_OK;
+}
+
+/* A gradient that is not finite moves nothing, and its rows count as done. */
+static tally_status refuse(worker *h)
+{
+    uint64_t most = REFUSALS_MOST * (uint64_t)h->run->comm->size;
+
+    h->mine.worker.refused++;
+    __atomic_fetch_add(&h->state->refused, 1, __ATOMIC_RELAXED);
+    __atomic_fetch_add(&h->state->done, 1, __ATOMIC_RELEASE);
+    if (__atomic_add_fetch(&h->state->in_vain, 1, __ATOMIC_RELAXED) < most)
+        return TALLY_OK;
+    return TALLY_FAIL(DIVERGED,
+                      "%llu gradients in a row were not finite; try a lower --rate, "
+                      "--warmup or --clip norm:max=1",
+                      (unsigned long long)most);
+}
+
+static tally_status take_ticket(worker *h, uint64_t ticket)
+{
+    tally_run *run = h->run;
+    uint64_t parts = (uint64_t)run->workers, rank = (uint64_t)run->comm->rank, done;
+    tally_step t = {.number = ++h->steps,
+                    .rate = tally_schedule_rate(&run->schedule, ticket / parts)};
+    tally_score score = {0};
+
+    tally_trace_do(run->comm, "pull");
+    tally_trace_step(run->comm->trace, h->steps);
+    uint64_t before = __atomic_load_n(&h->state->done, __ATOMIC_ACQUIRE);
+    read_shared(h, h->v);
+    memcpy(h->u, h->v, run->f->layout.length * sizeof *h->u);
+    TALLY_TRY(compute(h, ticket, t, &score));
+    if (!tally_all_finite(h->g, run->f->layout.length) ||
+        !tally_all_finite(run->f->buffers, run->f->kept.length))
+        return refuse(h);
+    TALLY_TRY(move(h, t));
+    __atomic_store_n(&h->state->in_vain, 0, __ATOMIC_RELAXED);
+    add_score(&h->sums[rank], &score);
+    done = __atomic_fetch_add(&h->state->done, 1, __ATOMIC_RELEASE);
+    count_staleness(h, done - before);
+    return TALLY_OK;
+}
+
+/* ---- steps, on rank 0 ---- */
+
+static tally_status snapshot(tally_run *run)
+{
+    read_shared(run->held, run->w);
+    return TALLY_OK;
+}
+
+/* What came in since the last report, in equal shares for the steps that are due. */
+static tally_score take_score(worker *h, uint64_t steps)
+{
+    tally_score sum = {0}, *old = &h->reported;
+
+    for (int r = 0; r < h->run->comm->size; r++)
+        read_score(&h->sums[r], &sum);
+    tally_score share = {.loss_sum = (sum.loss_sum - old->loss_sum) / (double)steps,
+                         .correct = (sum.correct - old->correct) / steps,
+                         .count = (sum.count - old->count) / steps};
+    old->loss_sum += share.loss_sum;
+    old->correct += share.correct;
+    old->count += share.count;
+    return share;
+}
+
+/* What rank 0 alone knows is not agreed on by all ranks. */
+static tally_status observe(worker *h, const tally_score *score, double rate, bool stop)
+{
+    tally_error error;
+
+    h->run->spent.steps = tally_now(h->run->comm) - h->begun;
+    tally_status status = h->run->after_step(h->run, score, rate, stop);
+
+    if (status) __atomic_store_n(&h->state->stop, 1, __ATOMIC_RELAXED);
+    if (!status || status == TALLY_STOPPED || h->run->crew == h->run->comm)
+        return status;
+    tally_error_save(&error);
+    return tally_fail(status, __FILE__, __LINE__, __func__, "%s", error.sentence);
+}
+
+/* Before the last step is saved, or a resume would find a finished run. */
+static tally_status check_updates(const worker *h)
+{
+    const tally_run *run = h->run;
+    uint64_t refused = __atomic_load_n(&h->state->refused, __ATOMIC_RELAXED);
+
+    if (refused < (run->steps - h->first) * (uint64_t)run->workers) return TALLY_OK;
+    return TALLY_FAIL(DIVERGED,
+                      "no update was applied: none of %llu gradients was finite",
+                      (unsigned long long)refused);
+}
+
+/* Each step that is done: as many gradients as there are ranks, whosever they are. */
+static tally_status report(worker *h)
+{
+    tally_run *run = h->run;
+    uint64_t done = __atomic_load_n(&h->state->done, __ATOMIC_ACQUIRE);
+
+    if (run->comm->rank != 0) return TALLY_OK;
+    for (uint64_t due = done / (uint64_t)run->workers;
+         run->step < due && run->step < run->steps;) {
+        tally_score score = take_score(h, due - run->step);
+        double rate = tally_schedule_rate(&run->schedule, run->step++);
+
+        TALLY_TRY(check_updates(h));
+        TALLY_TRY(observe(h, &score, rate, false));
+    }
+    return TALLY_OK;
+}
+
+/* ---- the loop ---- */
+
+/* By --early-stop, which only rank 0 knows of. */
+static bool ended_early(const worker *h)
+{
+    return h->run->steps * (uint64_t)h->run->workers < h->end;
+}
+
+static bool is_stopped(worker *h)
+{
+    if (tally_stop_requested() || h->run->enough || ended_early(h))
+        __atomic_store_n(&h->state->stop, 1, __ATOMIC_RELAXED);
+    return __atomic_load_n(&h->state->stop, __ATOMIC_RELAXED) != 0;
+}
+
+static tally_status work(worker *h)
+{
+    while (!is_stopped(h)) {
+        uint64_t ticket = __atomic_fetch_add(&h->state->next, 1, __ATOMIC_RELAXED);
+
+        if (ticket >= h->end) return TALLY_OK;
+        TALLY_TRY(take_ticket(h, ticket));
+        TALLY_TRY(report(h));
+    }
+    return TALLY_OK;
+}
+
+/* On rank 0, which reports steps while it waits. */
+static tally_status wait_for_summaries(worker *h)
+{
+    tally_comm *c = h->run->comm;
+    double most = PATIENCE_WITH_WORKERS * h->run->options->patience,
+           since = tally_now(c);
+    uint64_t seen = 0;
+    int left = c->size - 1;
+
+    while (left > 0) {
+        uint64_t done = __atomic_load_n(&h->state->done, __ATOMIC_ACQUIRE);
+        int which;
+
+        TALLY_TRY(tally_wait_some(c, h->listed, (size_t)c->size - 1,
+                                  tally_now(c) + most / 16, &which, NULL));
+        left -= which >= 0;
+        TALLY_TRY(report(h));
+        if (which >= 0 || done != seen) since = tally_now(c);
+        seen = done;
+        if (tally_now(c) - since > most)
+            return TALLY_FAIL(NETWORK,
+                              "%d of %d ranks have added no gradient for %.3g s: with "
+                              "trainer hogwild a run does not go on without them",
+                              left, c->size, most);
+    }
+    return TALLY_OK;
+}
+
+static tally_status send_summary(worker *h)
+{
+    tally_comm *c = h->run->comm;
+    tally_request sent = {0};
+
+    tally_trace_do(c, "wait");
+    if (c->rank == 0) return wait_for_summaries(h);
+    TALLY_TRY(tally_isend(c, 0, TALLY_TAG(TALLY_CONTROL, SUMMARY_NUMBER), &h->mine,
+                          sizeof h->mine, &sent));
+    return tally_wait(c, &sent, NULL);
+}
+
+static void add_to_tale(tally_tale *tale, int rank, const summary *f)
+{
+    tale->worker[rank] = f->worker;
+    tale->worker[rank].rank = rank;
+    tale->pushes += f->worker.pushes;
+    tale->refused += f->worker.refused;
+    tale->staleness_sum += f->worker.staleness;
+    if (f->staleness_most > tale->staleness_most)
+        tale->staleness_most = f->staleness_most;
+    for (size_t i = 0; i < TALLY_STALENESS_MOST; i++)
+        tale->staleness[i] += f->staleness[i];
+}
+
+static tally_status sum_up(worker *h)
+{
+    tally_run *run = h->run;
+    tally_result *result = &run->result;
+
+    if (run->comm->rank != 0) return TALLY_OK;
+    add_to_tale(result->tale, 0, &h->mine);
+    for (int r = 1; r < run->comm->size; r++)
+        add_to_tale(result->tale, r, &h->others[r - 1]);
+    if (run->step < run->steps) TALLY_TRY(observe(h, &(tally_score){0}, 0, true));
+    if (!ended_early(h)) TALLY_TRY(snapshot(run)); /* else: what was evaluated */
+    result->seconds = tally_now(run->comm) - h->begun;
+    if (run->step > h->first)
+        result->step_median_seconds = result->seconds / (double)(run->step - h->first);
+    return tally_tale_tell(run);
+}
+
+/* ---- open and close ---- */
+
+static size_t weights_at(const tally_comm *c)
+{
+    return sizeof(state) + (size_t)c->size * sizeof(sums);
+}
+
+static tally_status open_room(worker *h)
+{
+    tally_run *run = h->run;
+    size_t length = run->f->layout.length, others = (size_t)run->comm->size;
+
+    h->v = tally_allocate(length, sizeof *h->v);
+    h->u = tally_allocate(length, sizeof *h->u);
+    h->g = tally_allocate(length, sizeof *h->g);
+    h->rows = tally_allocate(run->sampler.batch, sizeof *h->rows);
+    h->others = calloc(others, sizeof *h->others);
+    h->coming = calloc(others, sizeof *h->coming);
+    h->listed = calloc(others, sizeof *h->listed);
+    if (!h->v || !h->u || !h->g || !h->rows || !h->others || !h->coming || !h->listed)
+        return TALLY_FAIL(MEMORY, "no memory for the gradient of %zu weights", length);
+    TALLY_TRY(tally_learner_prepare(run->learner, false));
+    h->learner = *run->learner;
+    h->learner.w = h->u;
+    h->learner.alone = true;
+    return tally_tale_open(run);
+}
+
+static tally_status expect_summaries(worker *h)
+{
+    tally_comm *c = h->run->comm;
+
+    TALLY_TRY(tally_irecv(c, c->rank, TALLY_TAG(TALLY_CONTROL, NEVER_NUMBER), NULL, 0,
+                          &h->never));
+    for (int r = 1; c->rank == 0 && r < c->size; r++) {
+        h->listed[r - 1] = &h->coming[r - 1];
+        TALLY_TRY(tally_irecv(c, r, TALLY_TAG(TALLY_CONTROL, SUMMARY_NUMBER),
+                              &h->others[r - 1], sizeof *h->others, &h->coming[r - 1]));
+    }
+    return TALLY_OK;
+}
+
+/* Collective. */
+static tally_status open_window(worker *h)
+{
+    tally_run *run = h->run;
+    tally_comm *c = run->comm;
+    size_t length = run->f->layout.length, kept = run->f->kept.length;
+
+    TALLY_TRY(tally_agree(
+        c, tally_share(c, weights_at(c) + (length + kept) * sizeof *h->shared,
+                       &h->window)));
+    h->state = h->window->base;
+    h->sums = (sums *)(h->state + 1);
+    h->shared = (tally_real *)(void *)(h->sums + c->size);
+    h->buffers = h->shared + length;
+    if (c->rank == 0) {
+        memcpy(h->shared, run->w, length * sizeof *h->shared);
+        tally_buffers_save(run->f, h->buffers);
+        h->state->next = h->state->done = run->step * (uint64_t)run->workers;
+    }
+    return tally_barrier(c);
+}
+
+static void close(worker *h)
+{
+    tally_comm *c = h->run->comm;
+
+    h->run->snapshot = NULL;
+    tally_abandon(c, &h->never);
+    for (int r = 1; h->coming && r < c->size; r++)
+        tally_abandon(c, &h->coming[r - 1]);
+    if (h->window) tally_unshare(c, h->window);
+    free(h->v);
+    free(h->u);
+    free(h->g);
+    free(h->rows);
+    free(h->others);
+    free(h->coming);
+    free(h->listed);
+}
+
+static tally_status take_part(worker *h)
+{
+    h->first = h->run->step;
+    h->end = h->run->steps * (uint64_t)h->run->workers;
+    h->begun = tally_now(h->run->comm);
+    TALLY_TRY(expect_summaries(h));
+    TALLY_TRY(work(h));
+    TALLY_TRY(send_summary(h));
+    tally_trace_do(h->run->comm, "finish");
+    return sum_up(h);
+}
+
+static tally_status train(tally_run *run)
+{
+    worker h = {.run = run};
+    tally_status status = tally_agree(run->comm, open_room(&h));
+
+    if (!status) status = open_window(&h);
+    run->comm->limit = 0;
+    run->held = &h;
+    run->snapshot = snapshot;
+    if (!status) status = take_part(&h);
+    close(&h);
+    return status;
+}
+
+/* All ranks work, and rank 0 holds what is evaluated and saved. */
+static tally_status roles(tally_run *run)
+{
+    run->holders = 1;
+    return TALLY_OK;
+}
+
+static tally_status open(tally_run *run)
+{
+    if (!run->comm->ops->share)
+        return TALLY_FAIL(
+            OPTION,
+            "trainer hogwild shares weights in memory, which ranks of comm "
+            "%s do not: leave --ranks and --guard out",
+            run->comm->ops->about.name);
+    if (run->comm->nodes > 1)
+        return TALLY_FAIL(
+            OPTION,
+            "trainer hogwild shares weights in memory: it is for the ranks "
+            "of one node, not of %d",
+            run->comm->nodes);
+    if (strcmp(run->options->codec, "fp32") != 0)
+        return TALLY_FAIL(OPTION,
+                          "trainer hogwild sends nothing: codec %s is for messages",
+                          run->options->codec);
+    return TALLY_OK;
+}
+
+const tally_trainer_ops tally_trainer_hogwild = {
+    .about = {.name = "hogwild",
+              .brief = "one node's ranks move shared weights without a lock",
+              .paper = "Recht et al. 2011, Hogwild!",
+              .options = options,
+              .options_size = sizeof(hogwild)},
+    .traits = TALLY_STEPS_BY_RULE | TALLY_LOSES_RANKS,
+    .roles = roles,
+    .open = open,
+    .train = train,
+};

@@ -1,0 +1,75 @@
+/* batch_statistics.c — sums over the ranks that compute one gradient together, while they do.
+ *
+ *     v <- v of rank 0 + v of rank 1 + ...
+ *
+ * Each rank gets all vectors and adds them in rank order: the same bits on every rank
+ * and on every comm.  For short vectors, such as the moments of a batch: a rank sends
+ * size - 1 of them.  All ranks ask for the same sums in the same order.  Allocates when a
+ * vector is longer than any before it, that is in the first step. */
+
+#include "train/learner/batch_statistics.h"
+
+#include <string.h>
+
+/* Of the control channel, after those in learner.c; oracle.c has those between. */
+enum { SUM_NUMBER = 5, ADD_NUMBER = 8 };
+
+static tally_status make_room(learner_peers *p, size_t n)
+{
+    if (n <= p->most) return TALLY_OK;
+    tally_gather_close(&p->gather);
+    p->most = n;
+    return tally_gather_open(&p->gather, p->comm, TALLY_CONTROL, SUM_NUMBER,
+                             n * sizeof(double));
+}
+
+static tally_status sum(void *context, double *v, size_t n)
+{
+    learner_peers *p = context;
+    size_t size = (size_t)p->comm->size;
+
+    if (size == 1) return TALLY_OK;
+    TALLY_TRY(make_room(p, n));
+    p->gather.record = n * sizeof *v;
+    TALLY_TRY(tally_gather_start(&p->gather, v));
+    TALLY_TRY(tally_gather_wait(&p->gather));
+    memcpy(v, p->gather.all, n * sizeof *v);
+    for (size_t r = 1; r < size; r++)
+        for (size_t i = 0; i < n; i++) {
+            double other;
+
+            memcpy(&other, p->gather.all + (r * n + i) * sizeof other, sizeof other);
+            v[i] += other;
+        }
+    return TALLY_OK;
+}
+
+/* Rare, such as once in two epochs: it takes its memory each time. */
+static tally_status add(void *context, tally_real *v, size_t n)
+{
+    tally_comm *c = ((learner_peers *)context)->comm;
+    tally_sum all = {0};
+
+    if (c->size == 1) return TALLY_OK;
+    tally_status status =
+        tally_sum_open(&all, c, TALLY_CONTROL, ADD_NUMBER, TALLY_SUM_RING, n);
+    status = tally_agree(c, status);
+    if (!status) status = tally_sum_start(&all, v, n);
+    if (!status) status = tally_sum_wait(&all);
+    if (all.task.comm) tally_sum_close(&all);
+    return status;
+}
+
+void learner_peers_open(learner_peers *p, tally_comm *comm)
+{
+    *p = (learner_peers){
+        .all = {sum, p, add},
+          .comm = comm
+    };
+}
+
+void learner_peers_close(learner_peers *p)
+{
+    if (p->most > 0) tally_gather_close(&p->gather);
+    *p = (learner_peers){0};
+}

@@ -1,0 +1,21 @@
+/* batch_statistics.h — sums over the ranks that compute one gradient together, while they do. */
+
+#ifndef TALLY_TRAIN_LEARNER_BATCH_STATISTICS_H
+#define TALLY_TRAIN_LEARNER_BATCH_STATISTICS_H
+
+#include "tally/collective.h"
+#include "tally/source.h"
+
+typedef struct learner_peers {
+    tally_peers all; /* what samples carry: sum(context, v, n) */
+    tally_comm *comm;
+    tally_gather gather;
+    size_t most; /* numbers that gather has room for */
+} learner_peers;
+
+/* Nothing travels before the first sum.  The comm is borrowed; p must stay where it is.
+ * Close is local. */
+void learner_peers_open(learner_peers *p, tally_comm *comm);
+void learner_peers_close(learner_peers *p);
+
+#endif

@@ -1,0 +1,250 @@
+/* learner.c — what learns: weights, and all that moves them.
+ *
+ *     gradient   g <- clip(grad f(at; samples))       of a rank's own, when so scoped
+ *                a late rank lingers; a liar's g becomes a lie about its proposal
+ *     propose    v <- what the rule wants to say of g, span by span
+ *     apply      w <- rule(w, clip(agreed)), span by span; at the end prox(w)
+ *     snapshot   w, or (w_0 + w_1 + ...) / n where ranks hold weights of their own
+ *
+ * State: the weights, and one vector more for rules that look elsewhere or take numbers
+ * where bits were agreed on.  Nothing here allocates after prepare, knows steps that
+ * wait for each other, or sends; attacks do, to see what they lie about. */
+
+#include "train/learner/learner.h"
+
+#include "tally/exchange.h"
+
+#include "base/clock.h"
+#include "train/learner/batch_statistics.h"
+#include "train/learner/shared_weights.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    MEAN_NUMBER =
+        4 /* of the control channel, where lockstep has 1, attacks 2, ledgers 3 */
+};
+
+tally_status tally_learner_open(tally_learner *l, tally_objective *f, const char *rule,
+                                const char *clip, uint64_t seed)
+{
+    const tally_layout *layout = &f->layout;
+
+    l->f = f;
+    TALLY_TRY(tally_rule_open(l->rule, rule, layout));
+    TALLY_TRY(tally_clip_open(l->clip, clip));
+    TALLY_TRY(rank_buffers_open(&l->buffers, f));
+    l->w = tally_allocate(layout->length, sizeof *l->w);
+    if (!l->w) return TALLY_FAIL(MEMORY, "no memory for %zu weights", layout->length);
+    return f->ops->init ? f->ops->init(f, seed, l->w) : TALLY_OK;
+}
+
+void tally_learner_close(tally_learner *l)
+{
+    learner_household_leave(l);
+    tally_attack_close(l->attack);
+    tally_clip_close(l->clip);
+    tally_rule_close(l->rule);
+    free(l->w);
+    free(l->room);
+    free(l->mean);
+    learner_oracle_close(&l->oracle);
+    rank_buffers_close(&l->buffers);
+    *l = (tally_learner){0};
+}
+
+tally_status tally_learner_prepare(tally_learner *l, bool bits)
+{
+    const tally_rule_ops *rule = l->rule->ops;
+    size_t length = l->f->layout.length;
+
+    learner_oracle_open(&l->oracle, l->f, l->comm);
+    bool shifts = l->prox && l->prox->ops && rule->shifted;
+    if (l->room || !(rule->place || shifts || (bits && !rule->takes_bits)))
+        return TALLY_OK;
+    l->room = tally_allocate(length, sizeof *l->room);
+    if (l->room) return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory for the steps of %zu weights", length);
+}
+
+/* ---- gradient ---- */
+
+static bool clips(const tally_learner *l, tally_clip_scope scope)
+{
+    if (!l->clip->ops) return false;
+    return scope == (l->alone ? TALLY_CLIP_LOCAL : tally_clip_scope_of(l->clip));
+}
+
+/* Whether the attack changes what is said, on any rank, and not only when. */
+static bool lies(const tally_learner *l)
+{
+    const tally_attack_ops *a = l->attack->ops;
+
+    return a && !l->plain && (a->lie || a->insight != TALLY_OWN);
+}
+
+bool tally_learner_waits(const tally_learner *l)
+{
+    return clips(l, TALLY_CLIP_LOCAL) || lies(l);
+}
+
+tally_status tally_learner_place(tally_learner *l, const tally_step *t,
+                                 const tally_real **at)
+{
+    return tally_rule_place(l->rule, t, l->w, l->room, at);
+}
+
+/* Of this thread so far, for an attack alone: simulated ranks declare their work. */
+static double computed(const tally_learner *l)
+{
+    const tally_attack *a = l->attack;
+
+    return a->ops && !a->comm->ops->spend ? tally_thread_seconds() : 0;
+}
+
+static tally_status speak(tally_learner *l, const tally_step *t)
+{
+    tally_span all = {0, l->f->layout.length};
+    tally_view v = {0};
+
+    if (lies(l)) TALLY_TRY(tally_rule_propose(l->rule, t, all, l->g, &v));
+    return tally_attack_say(l->attack, t->number - 1, l->g, &l->g);
+}
+
+tally_status tally_learner_say(tally_learner *l, const tally_step *t, tally_real *g)
+{
+    double norm;
+
+    l->g = g;
+    if (clips(l, TALLY_CLIP_LOCAL))
+        TALLY_TRY(l->clip->ops->bound(l->clip, g, l->f->layout.length, &norm));
+    return l->plain ? TALLY_OK : speak(l, t);
+}
+
+tally_status tally_learner_gradient(tally_learner *l, const tally_step *t,
+                                    const tally_real *at, tally_samples s,
+                                    tally_real *g, tally_listener listener,
+                                    tally_score *score)
+{
+    double begin = computed(l), before = l->plain ? l->attack->worked : 0;
+    tally_score heard = *score;
+
+    l->g = g;
+    if (tally_learner_waits(l)) listener = (tally_listener){0};
+    TALLY_TRY(l->f->ops->gradient(l->f, at, s, g, listener, score));
+    learner_oracle_hear(&l->oracle, s, &heard, score);
+    l->attack->worked = before + l->declared + computed(l) - begin;
+    return tally_learner_say(l, t, g);
+}
+
+/* ---- propose and apply ---- */
+
+tally_status tally_learner_propose(tally_learner *l, const tally_step *t, tally_span s,
+                                   tally_view *v)
+{
+    if (!lies(l)) return tally_rule_propose(l->rule, t, s, l->g, v);
+    *v = (tally_view){.values = l->g};
+    return TALLY_OK;
+}
+
+/* What is done to the weights once all of them have moved. */
+static void shape(tally_learner *l, const tally_step *t)
+{
+    const tally_rule_ops *rule = l->rule->ops;
+    size_t length = l->f->layout.length;
+
+    if (rule->shifted) memcpy(l->room, l->w, length * sizeof *l->w);
+    tally_prox_apply(l->prox, &l->f->layout, t->rate, l->w);
+    if (!rule->shifted) return;
+    for (size_t i = 0; i < length; i++)
+        l->room[i] = l->w[i] - l->room[i];
+    rule->shifted(l->rule, l->room);
+}
+
+static tally_status move(tally_learner *l, const tally_step *t, tally_span s,
+                         tally_view agreed)
+{
+    const tally_oracle oracle = learner_oracle_for_rules(&l->oracle);
+    tally_step step = *t;
+
+    step.oracle = &oracle;
+    TALLY_TRY(tally_rule_apply(l->rule, &step, s, l->w, agreed, l->room));
+    if (s.first == 0 && l->prox && l->prox->ops) shape(l, t);
+    return TALLY_OK;
+}
+
+/* A norm is of all that was agreed on, so every rank bounds it alike. */
+static tally_status clip_then_apply(tally_learner *l, const tally_step *t, tally_span s,
+                                    tally_view agreed)
+{
+    tally_span all = {0, l->f->layout.length};
+    double norm;
+
+    tally_view_numbers(agreed, s, l->g);
+    if (s.first > 0) return TALLY_OK;
+    TALLY_TRY(l->clip->ops->bound(l->clip, l->g, all.count, &norm));
+    return move(l, t, all, (tally_view){.values = l->g});
+}
+
+tally_status tally_learner_apply(tally_learner *l, const tally_step *t, tally_span s,
+                                 tally_view agreed)
+{
+    if (learner_household_lodges(l)) return TALLY_OK;
+    if (clips(l, TALLY_CLIP_AGREED)) return clip_then_apply(l, t, s, agreed);
+    return move(l, t, s, agreed);
+}
+
+/* ---- snapshot and score ---- */
+
+/* v <- the mean of v over the ranks of c. */
+static tally_status average(tally_comm *c, tally_real *v, size_t n)
+{
+    tally_sum sum = {0};
+
+    for (size_t i = 0; i < n; i++)
+        v[i] /= (tally_real)c->size;
+    tally_status status =
+        tally_sum_open(&sum, c, TALLY_CONTROL, MEAN_NUMBER, TALLY_SUM_RING, n);
+    status = tally_agree(c, status);
+    if (!status) status = tally_sum_start(&sum, v, n);
+    if (!status) status = tally_sum_wait(&sum);
+    if (sum.task.comm) tally_sum_close(&sum);
+    return status;
+}
+
+static tally_status average_buffers(tally_learner *l, tally_comm *c)
+{
+    learner_peers peers;
+
+    learner_peers_open(&peers, c);
+    tally_status status = rank_buffers_average(
+        &l->buffers, &peers, l->buffers.weight ? *l->buffers.weight : 0);
+    learner_peers_close(&peers);
+    return status;
+}
+
+tally_status tally_learner_snapshot(tally_learner *l, tally_comm *c, bool different,
+                                    tally_real **w)
+{
+    size_t length = l->f->layout.length;
+
+    *w = l->w;
+    TALLY_TRY(average_buffers(l, c));
+    if (!different) return TALLY_OK;
+    if (!l->mean) l->mean = tally_allocate(length, sizeof *l->mean);
+    TALLY_TRY(tally_agree(c, l->mean ? TALLY_OK
+                                     : TALLY_FAIL(MEMORY,
+                                                  "no memory for the mean of "
+                                                  "%zu weights",
+                                                  length)));
+    memcpy(l->mean, l->w, length * sizeof *l->mean);
+    *w = l->mean;
+    return average(c, l->mean, length);
+}
+
+tally_status tally_learner_score(tally_learner *l, const tally_real *w, tally_samples s,
+                                 tally_score *score)
+{
+    return l->f->ops->value(l->f, w, s, score);
+}

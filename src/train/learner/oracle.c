@@ -1,0 +1,201 @@
+/* oracle.c — answers to what a rule asks beyond its gradient.
+ *
+ *     slope   loss, g <- the mean loss of the step's samples at a point, its gradient
+ *     curve   p <- the Hessian of that loss, times v
+ *     deal    pieces of work, each done by one rank and sent to the others
+ *
+ * A rule never sees ranks: each computes its samples' part here, and the parts are added
+ * in rank order, so that all have the same bits and take the same decision.  The objective's
+ * buffers, such as running means, stay what the step's gradient made them.  Allocates and
+ * opens what it needs when first asked, that is in the first step.
+ *
+ * Sent for a gradient or product: 2(n-1)/n of the vector; of dealt work: each result to
+ * the n-1 others. */
+
+#include "train/learner/oracle.h"
+
+#include "comm/collective/in_order.h"
+#include "model/buffers.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { SUM_NUMBER = 6, DEAL_NUMBER = 7 }; /* of the control channel, after peers.c */
+
+void learner_oracle_open(learner_oracle *o, tally_objective *f, tally_comm *comm)
+{
+    *o = (learner_oracle){.f = f, .comm = comm && comm->size > 1 ? comm : NULL};
+    if (o->comm) learner_peers_open(&o->peers, o->comm);
+}
+
+void learner_oracle_close(learner_oracle *o)
+{
+    if (o->comm) learner_peers_close(&o->peers);
+    if (o->open && o->comm) tally_sharded_close(&o->sum);
+    if (o->dealt.letters.task.comm) tally_alltoall_close(&o->dealt.letters);
+    free(o->dealt.owner);
+    free(o->dealt.bytes);
+    free(o->dealt.at);
+    free(o->dealt.packed);
+    free(o->buffers);
+    *o = (learner_oracle){0};
+}
+
+void learner_oracle_hear(learner_oracle *o, tally_samples s, const tally_score *before,
+                         const tally_score *after)
+{
+    o->s = s;
+    o->score = (tally_score){.loss_sum = after->loss_sum - before->loss_sum,
+                             .count = after->count - before->count};
+}
+
+/* ---- sums over the ranks ---- */
+
+static tally_status make_room(learner_oracle *o)
+{
+    size_t length = o->f->layout.length;
+
+    if (o->open) return TALLY_OK;
+    TALLY_TRY(tally_buffers_allocate(o->f, &o->buffers));
+    if (o->comm)
+        TALLY_TRY(tally_sharded_open(&o->sum, o->comm, TALLY_CONTROL, SUM_NUMBER,
+                                     sizeof(tally_real), sizeof(tally_real), length,
+                                     tally_add_in_order, o->comm));
+    o->open = true;
+    return TALLY_OK;
+}
+
+static tally_status add_up(learner_oracle *o, tally_real *v)
+{
+    if (!o->comm) return TALLY_OK;
+    TALLY_TRY(tally_sharded_start(&o->sum, v, v, o->f->layout.length));
+    return tally_sharded_wait(&o->sum);
+}
+
+static tally_status mean_of(learner_oracle *o, const tally_score *score, double *loss)
+{
+    double both[] = {score->loss_sum, (double)score->count};
+
+    if (o->comm) TALLY_TRY(o->peers.all.sum(o->peers.all.context, both, 2));
+    *loss = both[0] / both[1];
+    return TALLY_OK;
+}
+
+/* ---- loss, gradient, Hessian ---- */
+
+static tally_status slope(void *context, const tally_real *at, tally_real *g,
+                          double *loss)
+{
+    learner_oracle *o = context;
+    tally_objective *f = o->f;
+    tally_score score = {0};
+
+    if (!at) return mean_of(o, &o->score, loss);
+    TALLY_TRY(make_room(o));
+    tally_buffers_save(f, o->buffers);
+    TALLY_TRY(f->ops->gradient(f, at, o->s, g, (tally_listener){0}, &score));
+    tally_buffers_restore(f, o->buffers);
+    TALLY_TRY(add_up(o, g));
+    return mean_of(o, &score, loss);
+}
+
+static tally_status curve(void *context, const tally_real *at, const tally_real *v,
+                          tally_real *product)
+{
+    learner_oracle *o = context;
+
+    TALLY_TRY(make_room(o));
+    TALLY_TRY(tally_hessian_product(o->f, at, o->s, v, product));
+    return add_up(o, product);
+}
+
+/* ---- dealt work: the same pieces in every step ---- */
+
+/* The next piece always goes to the rank with the least so far, by the length of what
+ * comes of it. */
+static void choose_owners(learner_oracle *o, size_t count, const tally_span *spans)
+{
+    size_t *bytes = o->dealt.bytes;
+
+    for (size_t i = 0; i < count; i++) {
+        int least = 0;
+
+        for (int r = 1; r < o->comm->size; r++)
+            if (bytes[r] < bytes[least]) least = r;
+        o->dealt.owner[i] = least;
+        bytes[least] += spans[i].count * sizeof(tally_real);
+    }
+}
+
+static tally_status open_letters(learner_oracle *o, size_t count,
+                                 const tally_span *spans)
+{
+    size_t size = (size_t)o->comm->size, most = 0;
+
+    o->dealt.owner = calloc(count, sizeof *o->dealt.owner);
+    o->dealt.bytes = calloc(2 * size, sizeof *o->dealt.bytes);
+    o->dealt.at = calloc(size, sizeof *o->dealt.at);
+    if (!o->dealt.owner || !o->dealt.bytes || !o->dealt.at)
+        return TALLY_FAIL(MEMORY, "no memory to deal %zu pieces of work", count);
+    choose_owners(o, count, spans);
+    size_t mine = o->dealt.bytes[o->comm->rank];
+    for (size_t r = 0; r < size; r++)
+        most = o->dealt.bytes[r] > most ? o->dealt.bytes[r] : most;
+    o->dealt.packed = tally_allocate(mine / sizeof(tally_real) + 1, sizeof(tally_real));
+    if (!o->dealt.packed)
+        return TALLY_FAIL(MEMORY, "no memory for a letter of %zu bytes", mine);
+    for (size_t r = 0; r < size; r++) {
+        o->dealt.bytes[size + r] = mine;
+        o->dealt.at[r] = o->dealt.packed;
+    }
+    return tally_alltoall_open(&o->dealt.letters, o->comm, TALLY_CONTROL, DEAL_NUMBER,
+                               most);
+}
+
+/* A letter has the results of its writer, one after another. */
+static void write_letter(const learner_oracle *o, size_t count, const tally_span *spans,
+                         const tally_real *v)
+{
+    tally_real *to = o->dealt.packed;
+
+    for (size_t i = 0; i < count; i++) {
+        if (o->dealt.owner[i] != o->comm->rank) continue;
+        memcpy(to, v + spans[i].first, spans[i].count * sizeof *v);
+        to += spans[i].count;
+    }
+}
+
+static void read_letter(const learner_oracle *o, int rank, size_t count,
+                        const tally_span *spans, tally_real *v)
+{
+    const tally_real *from = o->dealt.letters.letter[rank];
+
+    for (size_t i = 0; i < count; i++) {
+        if (o->dealt.owner[i] != rank) continue;
+        memcpy(v + spans[i].first, from, spans[i].count * sizeof *v);
+        from += spans[i].count;
+    }
+}
+
+static tally_status deal(void *context, tally_status (*work)(void *of, size_t i),
+                         void *of, size_t count, const tally_span *spans, tally_real *v)
+{
+    learner_oracle *o = context;
+
+    if (o->comm && !o->dealt.owner) TALLY_TRY(open_letters(o, count, spans));
+    for (size_t i = 0; i < count; i++)
+        if (!o->comm || o->dealt.owner[i] == o->comm->rank) TALLY_TRY(work(of, i));
+    if (!o->comm) return TALLY_OK;
+    write_letter(o, count, spans, v);
+    const tally_letters mine = {o->dealt.at, o->dealt.bytes + o->comm->size};
+    TALLY_TRY(tally_alltoall_start(&o->dealt.letters, &mine, o->dealt.bytes));
+    TALLY_TRY(tally_alltoall_wait(&o->dealt.letters));
+    for (int r = 0; r < o->comm->size; r++)
+        if (r != o->comm->rank) read_letter(o, r, count, spans, v);
+    return TALLY_OK;
+}
+
+tally_oracle learner_oracle_for_rules(learner_oracle *o)
+{
+    return (tally_oracle){slope, curve, deal, o};
+}

@@ -1,0 +1,42 @@
+/* oracle.h — answers to what a rule asks beyond its gradient. */
+
+#ifndef TALLY_TRAIN_LEARNER_ORACLE_H
+#define TALLY_TRAIN_LEARNER_ORACLE_H
+
+#include "tally/objective.h"
+#include "tally/rule.h"
+
+#include "train/learner/batch_statistics.h"
+
+typedef struct learner_oracle {
+    tally_objective *f; /* borrowed */
+    tally_comm *comm;  /* borrowed: ranks that hold the same weights; NULL: none else */
+    tally_samples s;   /* those of the step, borrowed */
+    tally_score score; /* theirs, where the gradient was taken */
+    learner_peers peers; /* for losses */
+    tally_sharded sum;   /* of gradients and products */
+    tally_real *buffers; /* owned: those of f, while it looks elsewhere */
+
+    struct {
+        int *owner;         /* owned: of each piece; NULL: nothing was dealt so far */
+        size_t *bytes;      /* owned: of each rank's letter, then of mine to each */
+        const void **at;    /* owned: mine, once a rank */
+        tally_real *packed; /* owned: its values */
+        tally_alltoall letters;
+    } dealt;
+
+    bool open; /* sums are */
+} learner_oracle;
+
+/* Nothing is allocated or sent before somebody asks.  Local. */
+void learner_oracle_open(learner_oracle *o, tally_objective *f, tally_comm *comm);
+void learner_oracle_close(learner_oracle *o);
+
+/* A gradient of s is there; what it added to a score is `after` less `before`. */
+void learner_oracle_hear(learner_oracle *o, tally_samples s, const tally_score *before,
+                         const tally_score *after);
+
+/* What a rule gets; o must stay where it is. */
+tally_oracle learner_oracle_for_rules(learner_oracle *o);
+
+#endif

@@ -1,0 +1,67 @@
+/* shared_weights.c — the learners of one process, with weights and shared state in common.
+ *
+ *     all         gradient at w, propose, report of the step
+ *     the first   has heard all reports, so nobody reads w: moves it, and tells the others
+ *     the others  wait for that
+ *
+ * All would compute the same bits, so these depend neither on who does nor on who shares a
+ * process.  Gradients, private state and what exchanges remember stay with each rank. */
+
+#include "train/learner/shared_weights.h"
+
+#include "comm/transport/virtual/pool.h"
+
+enum { MOVED_NUMBER = 9 }; /* of the control channel, after peers.c */
+
+tally_status learner_household_join(tally_learner *l, tally_comm *c)
+{
+    tally_state *state = &l->rule->state;
+    void *w = l->w;
+
+    l->household = c;
+    TALLY_TRY(tally_pool_join(c, 0, &w));
+    l->w = w;
+    for (size_t i = 0; i < state->count; i++)
+        if (state->slots[i].sharing == TALLY_SHARED)
+            TALLY_TRY(tally_pool_join(c, 1 + i, &state->at[i]));
+    return TALLY_OK;
+}
+
+void learner_household_leave(tally_learner *l)
+{
+    if (!l->household) return;
+    tally_state *state = &l->rule->state;
+
+    tally_pool_leave(l->household, l->w);
+    l->w = NULL;
+    for (size_t i = 0; i < state->count; i++) {
+        tally_pool_leave(l->household, state->at[i]);
+        state->at[i] = NULL;
+    }
+}
+
+bool learner_household_lodges(const tally_learner *l)
+{
+    const tally_comm *c = l->household;
+
+    return c && tally_pool_ranks(c).first != (size_t)c->rank;
+}
+
+tally_status learner_household_meet(const tally_learner *l)
+{
+    const int tag = TALLY_TAG(TALLY_CONTROL, MOVED_NUMBER);
+    tally_comm *c = l->household;
+    tally_request r = {0};
+
+    if (!c) return TALLY_OK;
+    tally_span ranks = tally_pool_ranks(c);
+    if (learner_household_lodges(l)) {
+        TALLY_TRY(tally_irecv(c, (int)ranks.first, tag, NULL, 0, &r));
+        return tally_wait(c, &r, NULL);
+    }
+    for (size_t i = 1; i < ranks.count; i++) {
+        TALLY_TRY(tally_isend(c, (int)(ranks.first + i), tag, NULL, 0, &r));
+        TALLY_TRY(tally_wait(c, &r, NULL));
+    }
+    return TALLY_OK;
+}

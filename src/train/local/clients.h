@@ -1,0 +1,48 @@
+/* clients.h — who works in a federated round: for how long, and on which rank. */
+
+#ifndef TALLY_TRAIN_LOCAL_CLIENTS_H
+#define TALLY_TRAIN_LOCAL_CLIENTS_H
+
+#include "tally/mix.h"
+#include "tally/source.h"
+
+/* Ranks are clients themselves; or they are `hosted`, and ranks work for one after the other. */
+typedef struct mix_clients {
+    uint64_t count, some; /* of them; that a round draws */
+    uint64_t every,
+        passes; /* steps of a turn; over its rows, that end it before: 0 none */
+    bool hosted;
+    int rank, ranks;
+    uint64_t seed;
+    const tally_sampler *sampler; /* borrowed; NULL: no data */
+    /* Of one round: what those who work in it have of rows, and of rows times steps. */
+    uint64_t round, length; /* length 0: of none yet */
+    double rows, work;
+    int64_t now;     /* whose turn it is on this rank; -1: nobody's */
+    int64_t *roster; /* owned: whom this rank works for, turn by turn; -1: nobody */
+    double all_rows; /* of all clients */
+} mix_clients;
+
+/* All but the last five members are set.  Local, as are the others. */
+tally_status mix_clients_open(mix_clients *c);
+void mix_clients_close(mix_clients *c);
+
+/* Steps of a whole round: a turn for each client that a rank works for. */
+uint64_t mix_clients_round(const mix_clients *c);
+
+/* Whom this rank works for in a step, from 1, and takes rows of from now on; -1: nobody. */
+int64_t mix_clients_turn(mix_clients *c, uint64_t step);
+
+/* What a client's x - w counts in a round of `length` steps, which may be the run's last.
+ * even: as if all had taken as many steps. */
+double mix_clients_share(mix_clients *c, uint64_t round, uint64_t length,
+                         int64_t client, bool even);
+
+/* By how much the shares of clients that have finished grow when a round is cut to `length`
+ * steps, and later clients do not work. */
+double mix_clients_growth(mix_clients *c, uint64_t round, uint64_t length, bool even);
+
+/* What a client has of the rows of all, also of those who rest. */
+double mix_clients_part(const mix_clients *c, uint64_t client);
+
+#endif

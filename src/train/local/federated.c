@@ -1,0 +1,487 @@
+/* federated.c — rounds in which only some clients work, each on rows of its own.
+ *
+ *     for each round: a keyed draw of share n clients, which all ranks make alike
+ *         w_m <- x, then K_m local steps with the gradient of
+ *         fedavg     f_m(w)
+ *         fedprox    f_m(w) + pull/2 |w - x|^2
+ *         scaffold   f_m(w) + (c - c_m) w
+ *         x <- x moved by sum over m of p_m (x - w_m)               --outer, as mix outer
+ *         fednova    the same of p_m (x - w_m) / K_m, times sum over m of p_m K_m
+ *
+ *     p_m   what client m has of all rows of those that work
+ *     K_m   `every`; with passes, fewer where those see all of its rows so often
+ *
+ *     scaffold   c_m' = c_m - c + (x - w_m) / (rates of the steps, added up)
+ *                which under plain SGD is the mean of the client's gradients, weighted by
+ *                those rates; under any other rule, or a prox, that mean is added up instead
+ *                c = sum over all clients of c_m, each by its share of all rows
+ *
+ * McMahan et al. 2016, arXiv:1602.05629 (FedAvg); Li et al. 2018, arXiv:1812.06127
+ * (FedProx); Karimireddy et al. 2019, arXiv:1910.06378, Algorithm 1, option II
+ * (SCAFFOLD); Wang et al. 2020, arXiv:2007.07481 (FedNova).  Steps are those of sgd where
+ * nobody says: the state of another rule waits for the rank's next round, and is of weights
+ * long gone by then.
+ *
+ * Running statistics are averaged by p_m when a round ends: those of a rank that has not
+ * worked for some rounds belong to old weights.
+ *
+ * A client is a rank; or, with clients=1000, ranks work for one after the other, and then a
+ * client's weights are there as long as it works.
+ *
+ * A run that ends within a round has as its result what the round would give if it ended
+ * there.  The state stays within the round, so that a resumed run completes it.
+ *
+ * State: x and that of the outer rule; scaffold's c, and c_m on each rank; what came of the
+ * clients of the round so far. */
+
+#include "tally/collective.h"
+#include "tally/source.h"
+
+#include "train/local/clients.h"
+#include "train/local/mix.h"
+#include "train/local/rounds.h"
+#include "train/local/state_copy.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct federated {
+    double share;
+    uint64_t clients, every, passes;
+    int method;
+    double pull, rate;
+} federated;
+
+enum { FEDAVG, FEDPROX, SCAFFOLD, FEDNOVA };
+
+static const tally_option options[] = {
+    TALLY_OPTION(REAL, federated, share, "0.5", "(0, 1]",
+                 "of the clients, work in a round"),
+    TALLY_OPTION(
+        COUNT, federated, clients, "0", "[0, 1e7]",
+        "with rows of their own, for whom ranks work in turns; 0: each rank is "
+        "one"),
+    TALLY_OPTION(COUNT, federated, every, "20", "[1, 1e9]", "steps of a round"),
+    TALLY_OPTION(
+        COUNT, federated, passes, "0", "[0, 1e6]",
+        "over its rows, after which a rank rests until the round ends; 0: none"),
+    TALLY_OPTION(CHOICE, federated, method, "fedavg", "fedavg|fedprox|scaffold|fednova",
+                 "what is done about ranks with unequal rows"),
+    TALLY_OPTION(REAL, federated, pull, "0.01", "[0, inf)",
+                 "of fedprox, back to where the round began"),
+    TALLY_OPTION(REAL, federated, rate, NULL, "(0, inf)",
+                 "rate of the outer rule; without, 1 for sgd, else one it learns with"),
+    TALLY_END,
+};
+
+enum {
+    COMMON,
+    CONTROL,
+    OWN,
+    ROUNDS,
+    TRAVELLED,
+    BANKED,
+    GRADIENTS,
+    FINAL,
+    FINAL_STEP,
+    FINAL_SHARE
+};
+
+static const tally_slot slots[] = {
+    {"common",      TALLY_SHARED,  TALLY_EACH_WEIGHT},
+    {"control",     TALLY_SHARED,  TALLY_OWN_LENGTH }, /* c */
+    {"own",         TALLY_PRIVATE, TALLY_OWN_LENGTH }, /* c_m */
+    {"rounds",      TALLY_SHARED,  TALLY_ONCE       },
+    {"travelled",   TALLY_PRIVATE, TALLY_ONCE       }, /* rates of this round's steps */
+    {"banked",      TALLY_PRIVATE,
+     TALLY_OWN_LENGTH                               }, /* of hosted clients, and their share */
+    {"gradients",   TALLY_PRIVATE, TALLY_OWN_LENGTH }, /* sum of rate g, and of rate */
+    {"final",       TALLY_SHARED,  TALLY_EACH_WEIGHT}, /* of a run that ends in a round */
+    {"final_step",  TALLY_SHARED,  TALLY_ONCE       },
+    {"final_share", TALLY_PRIVATE, TALLY_ONCE       }, /* in it; else 0 */
+    TALLY_END
+};
+
+typedef struct parts {
+    mix_rounds rounds;
+    mix_clients clients;
+    mix_fresh fresh;         /* of the rule, for hosted clients */
+    const tally_real *start; /* of the round under way; NULL: not looked up yet */
+    tally_sum sum;
+    bool previewed;      /* the exchange was used once more than `rounds` says */
+    learner_peers peers; /* for the buffers */
+} parts;
+
+/* ---- who works, and how much ---- */
+
+static bool rests(const tally_mix *m, uint64_t step)
+{
+    return mix_clients_turn(&((parts *)m->inner)->clients, step) < 0;
+}
+
+static bool differs(const tally_mix *m, uint64_t step)
+{
+    return step % mix_clients_round(&((const parts *)m->inner)->clients) != 0;
+}
+
+static bool meets(const tally_mix *m, uint64_t step)
+{
+    return !differs(m, step) || step == m->terms.steps;
+}
+
+/* Within a round: where the round began, or the result of a run that has ended. */
+static tally_real *common(const tally_mix *m)
+{
+    uint64_t final_step = (uint64_t) * (const double *)m->state.at[FINAL_STEP];
+
+    return m->state.at[final_step == m->terms.steps ? FINAL : COMMON];
+}
+
+static uint64_t owners(const void *o)
+{
+    return ((const federated *)o)->clients;
+}
+
+/* c_m of the client at work; hosted ones lie one after the other. */
+static tally_real *own_control(const tally_mix *m)
+{
+    const mix_clients *c = &((const parts *)m->inner)->clients;
+    size_t place = c->hosted && c->now > 0 ? (size_t)c->now : 0;
+
+    return (tally_real *)m->state.at[OWN] + place * m->layout->length;
+}
+
+/* ---- a local step ---- */
+
+static tally_status find_start(tally_mix *m)
+{
+    parts *p = m->inner;
+
+    return p->start ? TALLY_OK : mix_rounds_place(&p->rounds, &p->start);
+}
+
+/* The sum of a client's gradients; NULL where its displacement gives that. */
+static tally_real *gradient_sum(const tally_mix *m)
+{
+    return m->state.bytes[GRADIENTS] ? m->state.at[GRADIENTS] : NULL;
+}
+
+static void add_gradient(tally_mix *m, tally_real rate, const tally_real *g)
+{
+    const size_t n = m->layout->length;
+    tally_real *sum = gradient_sum(m);
+
+    if (!sum) return;
+    for (size_t i = 0; i < n; i++)
+        sum[i] += rate * g[i];
+    sum[n] += rate;
+}
+
+static tally_status steer(tally_mix *m, const tally_step *t, tally_real *w,
+                          tally_real *g)
+{
+    const tally_real *c = m->state.at[CONTROL], *own = own_control(m);
+    const federated *o = m->options;
+    const tally_real pull = (tally_real)o->pull;
+    double *travelled = m->state.at[TRAVELLED];
+    const parts *p = m->inner;
+
+    TALLY_TRY(find_start(m));
+    *travelled += t->rate;
+    add_gradient(m, (tally_real)t->rate, g);
+    for (size_t i = 0; o->method == FEDPROX && i < m->layout->length; i++)
+        g[i] += pull * (w[i] - p->start[i]);
+    for (size_t i = 0; o->method == SCAFFOLD && i < m->layout->length; i++)
+        g[i] += c[i] - own[i];
+    return TALLY_OK;
+}
+
+/* ---- a round ends ---- */
+
+/* This client's part of it, when its turn ends. */
+static void note_controls(tally_mix *m, const tally_real *w)
+{
+    const tally_real *c = m->state.at[CONTROL];
+    double *travelled = m->state.at[TRAVELLED];
+    const parts *p = m->inner;
+    const size_t n = m->layout->length;
+    tally_real *own = own_control(m), *sum = gradient_sum(m);
+
+    for (size_t i = 0; !sum && *travelled > 0 && i < n; i++)
+        own[i] += (p->start[i] - w[i]) / (tally_real)*travelled - c[i];
+    for (size_t i = 0; sum && sum[n] > 0 && i < n; i++)
+        own[i] = sum[i] / sum[n];
+    if (sum) memset(sum, 0, (n + 1) * sizeof *sum);
+    *travelled = 0;
+}
+
+/* Clients count in c as they do in x: else rounds come to rest at the optimum of another
+ * loss, in which one of few rows counts as much as any. */
+static tally_status move_controls(tally_mix *m)
+{
+    const tally_real *own = m->state.at[OWN];
+    const size_t n = m->layout->length;
+    tally_real *c = m->state.at[CONTROL];
+    parts *p = m->inner;
+    const mix_clients *all = &p->clients;
+
+    memset(c, 0, n * sizeof *c);
+    for (uint64_t k = 0; k < (all->hosted ? all->count : 1); k++, own += n) {
+        tally_real part =
+            (tally_real)mix_clients_part(all, all->hosted ? k : (uint64_t)all->rank);
+
+        for (size_t i = 0; i < n; i++)
+            c[i] += part * own[i];
+    }
+    TALLY_TRY(tally_sum_start(&p->sum, c, n));
+    return tally_sum_wait(&p->sum);
+}
+
+/* v <- what came of this rank's steps, which counts `share` of all in a round of `length`. */
+static double collect(tally_mix *m, uint64_t step, uint64_t length, const tally_real *w)
+{
+    parts *p = m->inner;
+    uint64_t whole = mix_clients_round(&p->clients), round = (step - 1) / whole;
+    int64_t client = p->clients.roster[(step - 1) % whole / p->clients.every];
+    bool even = ((const federated *)m->options)->method == FEDNOVA;
+
+    for (size_t i = 0; i < m->layout->length; i++)
+        p->rounds.v[i] = p->start[i] - w[i];
+    return mix_clients_share(&p->clients, round, length, client, even);
+}
+
+/* The same of hosted clients: banked <- banked + share v, until the round ends.  The next
+ * one begins where this one did. */
+static double bank(tally_mix *m, double share, bool ends, tally_real *w)
+{
+    parts *p = m->inner;
+    const size_t n = m->layout->length;
+    tally_real *banked = m->state.at[BANKED], *v = p->rounds.v;
+
+    for (size_t i = 0; i < n; i++)
+        banked[i] += (tally_real)share * v[i];
+    banked[n] += (tally_real)share;
+    mix_fresh_restore(&p->fresh, &m->terms.learner->rule->state);
+    memcpy(w, p->start, n * sizeof *w);
+    if (!ends) return 0;
+    double all = (double)banked[n];
+    for (size_t i = 0; i < n; i++)
+        v[i] = all > 0 ? banked[i] / (tally_real)all : 0;
+    memset(banked, 0, (n + 1) * sizeof *banked);
+    return all;
+}
+
+static tally_status merge_buffers(tally_mix *m, double share)
+{
+    rank_buffers *buffers = &m->terms.learner->buffers;
+
+    TALLY_TRY(rank_buffers_average(buffers, &((parts *)m->inner)->peers, share));
+    rank_buffers_adopt(buffers);
+    return TALLY_OK;
+}
+
+/* x <- x moved by the v of all ranks;  w <- where the next round begins. */
+static tally_status move_common(tally_mix *m, double share, tally_real *w)
+{
+    parts *p = m->inner;
+
+    TALLY_TRY(mix_rounds_send(&p->rounds, share));
+    TALLY_TRY(mix_rounds_hear(&p->rounds));
+    TALLY_TRY(mix_rounds_move(&p->rounds));
+    TALLY_TRY(mix_rounds_place(&p->rounds, &p->start));
+    memcpy(w, p->start, m->layout->length * sizeof *w);
+    return TALLY_OK;
+}
+
+/* ---- a run ends within a round ---- */
+
+static tally_status cut_round(tally_mix *m, uint64_t step, tally_real *w)
+{
+    parts *p = m->inner;
+    const size_t n = m->layout->length;
+    uint64_t whole = mix_clients_round(&p->clients), length = step % whole;
+    bool even = ((const federated *)m->options)->method == FEDNOVA;
+
+    TALLY_TRY(find_start(m));
+    double share = collect(m, step, length, w);
+    if (p->clients.hosted) {
+        double growth = mix_clients_growth(&p->clients, step / whole, length, even);
+        tally_real *banked = m->state.at[BANKED];
+
+        for (size_t i = 0; i <= n; i++)
+            banked[i] *= (tally_real)growth;
+        share = bank(m, share, true, w);
+    }
+    TALLY_TRY(move_common(m, share, w));
+    memcpy(m->state.at[FINAL], w, n * sizeof *w);
+    *(double *)m->state.at[FINAL_STEP] = (double)step;
+    *(double *)m->state.at[FINAL_SHARE] = share;
+    p->previewed = true;
+    return TALLY_OK;
+}
+
+static tally_state one_slot(const tally_mix *m, size_t slot)
+{
+    return (tally_state){slots + slot, 1, m->state.at + slot, m->state.bytes + slot};
+}
+
+/* Cuts the round for its result, then restores all that training continues from. */
+static tally_status preview(tally_mix *m, uint64_t step, tally_real *w)
+{
+    const tally_learner *l = m->terms.learner;
+    const tally_exchange *x = m->terms.exchange;
+    const tally_state states[] = {
+        one_slot(m, COMMON), one_slot(m, ROUNDS), one_slot(m, BANKED), m->own,
+        m->outer.state,      l->rule->state,      l->attack->state,    x->state,
+        x->aggregator.state};
+    mix_fresh copies[sizeof states / sizeof *states] = {{0}};
+    const size_t count = sizeof states / sizeof *states;
+    tally_status status = TALLY_OK;
+
+    for (size_t i = 0; i < count && !status; i++)
+        status = mix_fresh_open(&copies[i], &states[i]);
+    status = tally_agree(m->comm, status);
+    if (!status) status = cut_round(m, step, w);
+    for (size_t i = 0; i < count; i++) {
+        mix_fresh_restore(&copies[i], &states[i]);
+        mix_fresh_close(&copies[i]);
+    }
+    ((parts *)m->inner)->start = NULL;
+    return status;
+}
+
+/* ---- after each step ---- */
+
+static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
+{
+    const federated *o = m->options;
+    parts *p = m->inner;
+    bool ends = !differs(m, step);
+
+    *(double *)m->state.at[FINAL_STEP] = *(double *)m->state.at[FINAL_SHARE] = 0;
+    if (!ends && step == m->terms.steps) TALLY_TRY(preview(m, step, w));
+    if (step % o->every) return TALLY_OK;
+    TALLY_TRY(find_start(m));
+    if (o->method == SCAFFOLD) note_controls(m, w);
+    double share = collect(m, step, mix_clients_round(&p->clients), w);
+    if (p->clients.hosted) share = bank(m, share, ends, w);
+    if (!ends) return TALLY_OK;
+    if (o->method == SCAFFOLD) TALLY_TRY(move_controls(m));
+    TALLY_TRY(move_common(m, share, w));
+    *(double *)m->state.at[TRAVELLED] = 0;
+    return merge_buffers(m, share);
+}
+
+static uint64_t count_rounds(const tally_mix *m)
+{
+    return (uint64_t) * (const double *)m->state.at[ROUNDS] +
+           ((const parts *)m->inner)->previewed;
+}
+
+/* ---- open and close ---- */
+
+static tally_status open_controls(tally_mix *m, parts *p)
+{
+    const tally_learner *l = m->terms.learner;
+    size_t length = m->layout->length;
+
+    if (strcmp(l->rule->ops->about.name, "sgd") != 0 || (l->prox && l->prox->ops))
+        TALLY_TRY(tally_state_resize(&m->state, GRADIENTS, length + 1));
+    TALLY_TRY(tally_state_resize(&m->state, CONTROL, length));
+    TALLY_TRY(tally_state_resize(
+        &m->state, OWN, p->clients.hosted ? length * p->clients.count : length));
+    return tally_sum_open(&p->sum, m->comm, TALLY_MIX, 0, TALLY_SUM_AUTO, length);
+}
+
+static tally_status open_hosted(tally_mix *m, parts *p)
+{
+    const federated *o = m->options;
+    const tally_sampler *s = m->terms.sampler;
+
+    if (!s || !s->shards)
+        return TALLY_FAIL(OPTION,
+                          "clients=%llu of mix federated want rows of their own: add "
+                          "--shards dirichlet, labels or sizes",
+                          (unsigned long long)o->clients);
+    if (o->method == SCAFFOLD && m->comm->size > 1)
+        return TALLY_FAIL(
+            OPTION, "scaffold remembers a vector of each client, and whoever works "
+                    "for it next must have it: take one rank, or as many ranks as "
+                    "clients and clients=0");
+    TALLY_TRY(tally_state_resize(&m->state, BANKED, m->layout->length + 1));
+    return mix_fresh_open(&p->fresh, &m->terms.learner->rule->state);
+}
+
+static tally_status open_clients(tally_mix *m, parts *p)
+{
+    const federated *o = m->options;
+    uint64_t count = o->clients ? o->clients : (uint64_t)m->comm->size;
+
+    p->clients =
+        (mix_clients){.count = count,
+                      .some = (uint64_t)fmax(1, round((double)count * o->share)),
+                      .every = o->every,
+                      .passes = o->passes,
+                      .hosted = o->clients > 0,
+                      .rank = m->comm->rank,
+                      .ranks = m->comm->size,
+                      .seed = m->terms.seed,
+                      .sampler = m->terms.sampler};
+    if (o->clients) TALLY_TRY(open_hosted(m, p));
+    return mix_clients_open(&p->clients);
+}
+
+static tally_status open(tally_mix *m)
+{
+    const federated *o = m->options;
+    parts *p = calloc(1, sizeof *p);
+    tally_real *v = tally_allocate(m->layout->length, sizeof *v);
+
+    m->inner = p;
+    if (!p || !v) {
+        free(v);
+        return TALLY_FAIL(MEMORY, "no memory for the rounds of a mix");
+    }
+    TALLY_TRY(mix_rounds_open(&p->rounds, m, m->state.at[COMMON], v,
+                              m->state.at[ROUNDS], o->rate));
+    learner_peers_open(&p->peers, m->comm);
+    m->terms.learner->buffers.weight = m->state.at[FINAL_SHARE];
+    TALLY_TRY(open_clients(m, p));
+    return o->method == SCAFFOLD ? open_controls(m, p) : TALLY_OK;
+}
+
+static void close(tally_mix *m)
+{
+    parts *p = m->inner;
+
+    if (!p) return;
+    if (p->sum.task.comm) tally_sum_close(&p->sum);
+    free(p->rounds.v);
+    learner_peers_close(&p->peers);
+    mix_clients_close(&p->clients);
+    mix_fresh_close(&p->fresh);
+    mix_rounds_close(&p->rounds, m);
+    free(p);
+}
+
+const tally_mix_ops tally_mix_federated = {
+    .about = {.name = "federated",
+              .brief = "rounds in which some ranks work, each on its own rows",
+              .paper = "McMahan et al. 2016, arXiv:1602.05629",
+              .options = options,
+              .options_size = sizeof(federated),
+              .slots = slots,
+              .brings = "rule=sgd"},
+    .open = open,
+    .mix = mix,
+    .differs = differs,
+    .close = close,
+    .apart = true,
+    .meets = meets,
+    .steer = steer,
+    .rounds = count_rounds,
+    .rests = rests,
+    .common = common,
+    .owners = owners,
+};

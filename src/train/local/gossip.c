@@ -1,0 +1,165 @@
+/* gossip.c — ranks that mix their weights with those of a few neighbours alone.
+ *
+ *     adapt, combine   decentralised SGD          gossip/dpsgd.c
+ *     push_sum         over edges of one way      gossip/push_sum.c
+ *     tracking         of the mean gradient       gossip/tracking.c
+ *     diffusion        that corrects itself       gossip/diffusion.c
+ *     choco            messages through a codec   gossip/choco.c
+ *
+ * Who is a neighbour, and what it counts: gossip/graph.c.  No rank talks to all but where
+ * the run looks at what came of it: the mean of the weights is what is evaluated and
+ * saved, and metric mix/distance says how far from it ranks are. */
+
+#include "tally/exchange.h"
+
+#include "train/learner/learner.h"
+#include "train/local/gossip/method.h"
+#include "train/local/mix.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct gossip {
+    int graph;
+    char *file;
+    int method;
+    double pull;
+} gossip;
+
+static const tally_option options[] = {
+    TALLY_OPTION(CHOICE, gossip, graph, "exponential", GOSSIP_SHAPES,
+                 "who are neighbours"),
+    TALLY_OPTION(TEXT, gossip, file, NULL, NULL,
+                 "the edges of graph=file: two ranks a line, counted from 0"),
+    TALLY_OPTION(CHOICE, gossip, method, "adapt",
+                 "adapt|combine|push_sum|tracking|diffusion|choco",
+                 "what is done with the weights of neighbours"),
+    TALLY_OPTION(REAL, gossip, pull, NULL, "(0, 1]",
+                 "how far choco goes towards neighbours; without, by its codec"),
+    TALLY_END,
+};
+
+static const gossip_method *const methods[] = {&gossip_adapt,     &gossip_combine,
+                                               &gossip_push_sum,  &gossip_tracking,
+                                               &gossip_diffusion, &gossip_choco};
+
+static const tally_slot slots[] = {
+    {"first",  TALLY_PRIVATE, TALLY_OWN_LENGTH}, /* vectors of the method */
+    {"second", TALLY_PRIVATE, TALLY_OWN_LENGTH},
+    TALLY_END
+};
+
+/* ---- open and close ---- */
+
+static tally_status check_method(const gossiper *o, const char *method)
+{
+    if (o->method->needs_symmetry && !gossip_graph_is_symmetric(&o->graph))
+        return TALLY_FAIL(OPTION,
+                          "mix gossip: method=%s needs neighbours that hear of each "
+                          "other: graph=ring, torus, star, complete or file",
+                          method);
+    if (o->method->needs_fixed && !gossip_graph_is_fixed(&o->graph))
+        return TALLY_FAIL(OPTION,
+                          "mix gossip: method=%s needs neighbours that stay: any graph "
+                          "but one_peer",
+                          method);
+    if (!o->method->codes && strcmp(o->codec, "fp32") != 0)
+        return TALLY_FAIL(OPTION,
+                          "codec %s is for --mix gossip:method=choco, not method=%s: "
+                          "leave --codec out, or take that",
+                          o->codec, method);
+    return TALLY_OK;
+}
+
+static tally_status open_post(tally_mix *m, gossiper *o)
+{
+    size_t most = (o->length + 1) * sizeof(tally_real);
+    tally_codec codec;
+
+    if (o->method->codes) {
+        TALLY_TRY(tally_codec_open(&codec, o->codec, o->length, 0, 0));
+        most = tally_codec_bound(&codec, o->length);
+        tally_codec_close(&codec);
+    }
+    return gossip_post_open(&o->post, m->comm, &o->graph, o->method->weigh, most);
+}
+
+static tally_status open(tally_mix *m)
+{
+    const gossip *g = m->options;
+    gossiper *o = calloc(1, sizeof *o);
+    char text[16];
+
+    m->inner = o;
+    if (!o) return TALLY_FAIL(MEMORY, "no memory for a mix");
+    o->method = methods[g->method];
+    o->length = m->layout->length;
+    o->codec = m->terms.exchange->codec;
+    o->pull = g->pull;
+    o->seed = m->terms.seed;
+    TALLY_TRY(gossip_graph_open(&o->graph, (gossip_shape)g->graph, g->file,
+                                o->method == &gossip_push_sum, m->comm->size));
+    TALLY_TRY(tally_option_print(&options[2], g, text, sizeof text));
+    TALLY_TRY(check_method(o, text));
+    TALLY_TRY(open_post(m, o));
+    for (size_t k = 0; k < o->method->vectors; k++) {
+        TALLY_TRY(tally_state_resize(&m->state, k, o->length + 1));
+        o->vector[k] = m->state.at[k];
+    }
+    return o->method->open ? o->method->open(o, m->terms.learner->w) : TALLY_OK;
+}
+
+static void close(tally_mix *m)
+{
+    gossiper *o = m->inner;
+
+    if (!o) return;
+    if (o->method->close) o->method->close(o);
+    gossip_post_close(&o->post);
+    gossip_graph_close(&o->graph);
+    free(o);
+}
+
+/* ---- the verbs ---- */
+
+static tally_status steer(tally_mix *m, const tally_step *t, tally_real *w,
+                          tally_real *g)
+{
+    gossiper *o = m->inner;
+
+    return o->method->steer ? o->method->steer(o, t->number, w, g) : TALLY_OK;
+}
+
+static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
+{
+    gossiper *o = m->inner;
+
+    return o->method->mix(o, step, w, step == m->terms.steps);
+}
+
+/* Nothing is lost: what was sent is sent again. */
+static tally_status pause(tally_mix *m)
+{
+    return gossip_post_wait(&((gossiper *)m->inner)->post);
+}
+
+static bool differs(const tally_mix *m, uint64_t step)
+{
+    return step > 0 && m->comm->size > 1;
+}
+
+const tally_mix_ops tally_mix_gossip = {
+    .about = {.name = "gossip",
+              .brief = "each step ends with a mean over a few neighbours",
+              .paper = "Lian et al. 2017, arXiv:1705.09056",
+              .options = options,
+              .options_size = sizeof(gossip),
+              .slots = slots},
+    .open = open,
+    .mix = mix,
+    .differs = differs,
+    .close = close,
+    .apart = true,
+    .steer = steer,
+    .pause = pause,
+};

@@ -1,0 +1,113 @@
+/* choco.c — gossip whose messages go through a codec.
+ *
+ *     q_i = C(x_i - h_i)                  to all neighbours; h: what they know of x
+ *     h_i <- h_i + q_i
+ *     x_i <- x_i + pull (sum over j of W_ij h_j - h_i)
+ *
+ * Koloskova, Stich, Jaggi, Decentralized Stochastic Optimization and Gossip Algorithms
+ * with Compressed Communication, 2019, arXiv:1902.00340, Algorithm 2.  C must leave less
+ * than it is given: messages of an unbiased codec count 1 / (1 + distortion).  Without a
+ * pull of its own the codec says how far to go: by the share of a vector that it sends.
+ *
+ * State: h and sum over j of W_ij h_j: which neighbours there are does not matter. */
+
+#include "train/local/gossip/method.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct coder {
+    tally_codec codec;
+    tally_real *v;    /* owned: a difference, then what a message says */
+    void *message;    /* owned */
+    tally_real scale; /* of what messages say */
+} coder;
+
+/* 1: all of a vector arrives. */
+static double share_sent(const tally_codec *k, size_t length)
+{
+    double distortion =
+        k->ops->distortion ? k->ops->distortion(k, length) : (double)INFINITY;
+
+    if (!k->biased) return 1 / (1 + distortion);
+    return distortion < 1 ? 1 - distortion : 0;
+}
+
+static tally_status open(gossiper *o, const tally_real *w)
+{
+    const double least = 0.05; /* of a codec that promises nothing */
+    coder *c = calloc(1, sizeof *c);
+
+    o->inner = c;
+    if (!c) return TALLY_FAIL(MEMORY, "no memory for a codec");
+    TALLY_TRY(tally_codec_open(&c->codec, o->codec, o->length, o->seed,
+                               (uint64_t)o->post.comm->rank));
+    double sent = share_sent(&c->codec, o->length);
+    if (isnan(o->pull)) o->pull = fmax(sent, least);
+    c->scale = (tally_real)(c->codec.biased ? 1 : fmax(sent, least));
+    c->v = tally_allocate(o->length, sizeof *c->v);
+    c->message = tally_allocate(tally_codec_bound(&c->codec, o->length), 1);
+    if (!c->v || !c->message)
+        return TALLY_FAIL(MEMORY, "no memory for messages of %zu weights", o->length);
+    for (int k = 0; k < 2; k++) /* ranks begin with the same weights */
+        memcpy(o->vector[k], w, o->length * sizeof *w);
+    return TALLY_OK;
+}
+
+/* sum <- sum + weight q, and h likewise where it is given. */
+static tally_status hear(gossiper *o, tally_piece piece, const void *message,
+                         size_t bytes, tally_real weight, tally_real *h)
+{
+    tally_real *sum = o->vector[1];
+    coder *c = o->inner;
+
+    TALLY_TRY(tally_codec_decode(&c->codec, piece, message, bytes, c->v));
+    for (size_t i = 0; i < o->length; i++) {
+        sum[i] += weight * c->scale * c->v[i];
+        if (h) h[i] += c->scale * c->v[i];
+    }
+    return TALLY_OK;
+}
+
+static tally_status mix(gossiper *o, uint64_t step, tally_real *w, bool last)
+{
+    const tally_piece piece = {.step = step, .count = o->length};
+    const tally_real pull = (tally_real)o->pull;
+    tally_real *h = o->vector[0], *sum = o->vector[1];
+    coder *c = o->inner;
+    size_t bytes;
+
+    (void)last;
+    for (size_t i = 0; i < o->length; i++)
+        c->v[i] = w[i] - h[i];
+    TALLY_TRY(tally_codec_encode(&c->codec, piece, c->v, c->message, &bytes));
+    TALLY_TRY(gossip_post_start(&o->post, step, c->message, bytes));
+    TALLY_TRY(hear(o, piece, c->message, bytes, o->post.own, h));
+    TALLY_TRY(gossip_post_wait(&o->post));
+    for (size_t k = 0; k < o->post.count; k++)
+        TALLY_TRY(hear(o, piece, gossip_post_letter(&o->post, k), o->post.bytes[k],
+                       o->post.weight[k], NULL));
+    for (size_t i = 0; i < o->length; i++)
+        w[i] += pull * (sum[i] - h[i]);
+    return TALLY_OK;
+}
+
+static void close(gossiper *o)
+{
+    coder *c = o->inner;
+
+    if (!c) return;
+    tally_codec_close(&c->codec);
+    free(c->v);
+    free(c->message);
+    free(c);
+}
+
+const gossip_method gossip_choco = {.vectors = 2,
+                                    .needs_fixed = true,
+                                    .codes = true,
+                                    .weigh = gossip_graph_weight,
+                                    .open = open,
+                                    .mix = mix,
+                                    .close = close};

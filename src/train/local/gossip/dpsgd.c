@@ -1,0 +1,42 @@
+/* dpsgd.c — decentralised parallel SGD, in both orders.
+ *
+ *     adapt      x_i <- sum over j of W_ij (x_j - rate g_j(x_j))
+ *     combine    x_i <- sum over j of W_ij x_j - rate g_i(x_i)
+ *
+ * Lian et al., Can Decentralized Algorithms Outperform Centralized Algorithms?, 2017,
+ * arXiv:1705.09056, Algorithm 1 is the second: its messages travel while the gradient is
+ * computed.  The first lets others have a gradient one step earlier.  Where ranks have
+ * unequal data both end beside the optimum, by about rate / (1 - lambda_2).
+ *
+ * State: none.  A rank sends d values to each neighbour. */
+
+#include "train/local/gossip/method.h"
+
+static tally_status adapt(gossiper *o, uint64_t step, tally_real *w, bool last)
+{
+    (void)last;
+    return gossip_post_mix(&o->post, step, w, o->length);
+}
+
+const gossip_method gossip_adapt = {.weigh = gossip_graph_weight, .mix = adapt};
+
+/* What the others had at the end of the last step came meanwhile. */
+static tally_status combine(gossiper *o, uint64_t step, tally_real *w, tally_real *g)
+{
+    const size_t bytes = o->length * sizeof *w;
+
+    (void)g;
+    if (!o->post.under_way) TALLY_TRY(gossip_post_start(&o->post, step - 1, w, bytes));
+    TALLY_TRY(gossip_post_wait(&o->post));
+    gossip_post_add(&o->post, w, o->length);
+    return TALLY_OK;
+}
+
+static tally_status send_ahead(gossiper *o, uint64_t step, tally_real *w, bool last)
+{
+    if (last) return TALLY_OK;
+    return gossip_post_start(&o->post, step, w, o->length * sizeof *w);
+}
+
+const gossip_method gossip_combine = {
+    .weigh = gossip_graph_weight, .steer = combine, .mix = send_ahead};

@@ -1,0 +1,121 @@
+/* messages.c — a message to neighbours, and theirs back.
+ *
+ *     v_i <- W_ii v_i + sum over j of W_ij v_j        j: whom i hears of in this step
+ *
+ * What comes is added in the order of the ranks: the same bits each time.  Messages
+ * between two ranks arrive in order, so that a neighbour may be a step ahead. */
+
+#include "train/local/gossip/messages.h"
+
+#include <stdlib.h>
+
+static tally_status find_room(gossip_post *p)
+{
+    if (p->count <= p->room) return TALLY_OK;
+    free(p->inbox);
+    p->room = p->count;
+    p->inbox = tally_allocate(p->room, p->stride);
+    if (p->inbox) return TALLY_OK;
+    p->room = 0;
+    return TALLY_FAIL(MEMORY, "no memory for the weights of %zu neighbours", p->count);
+}
+
+static tally_status find_neighbours(gossip_post *p, uint64_t step)
+{
+    const int me = p->comm->rank;
+
+    p->count = 0;
+    p->own = (tally_real)p->weigh(p->graph, step, me, me);
+    for (int from = 0; from < p->comm->size; from++) {
+        if (!gossip_graph_joins(p->graph, step, me, from)) continue;
+        p->from[p->count] = from;
+        p->weight[p->count++] = (tally_real)p->weigh(p->graph, step, me, from);
+    }
+    return find_room(p);
+}
+
+tally_status gossip_post_open(gossip_post *p, tally_comm *comm,
+                              const gossip_graph *graph, gossip_weigher weigh,
+                              size_t most)
+{
+    size_t n = (size_t)comm->size;
+
+    *p = (gossip_post){.comm = comm,
+                       .graph = graph,
+                       .weigh = weigh,
+                       .most = most,
+                       .stride = (most + 63) / 64 * 64};
+    p->from = calloc(n, sizeof *p->from);
+    p->weight = calloc(n, sizeof *p->weight);
+    p->bytes = calloc(n, sizeof *p->bytes);
+    p->requests = calloc(2 * n, sizeof *p->requests);
+    if (!p->from || !p->weight || !p->bytes || !p->requests)
+        return TALLY_FAIL(MEMORY, "no memory for %zu neighbours", n);
+    return find_neighbours(p, 0);
+}
+
+void gossip_post_close(gossip_post *p)
+{
+    free(p->from);
+    free(p->weight);
+    free(p->bytes);
+    free(p->inbox);
+    free(p->requests);
+    *p = (gossip_post){0};
+}
+
+tally_status gossip_post_start(gossip_post *p, uint64_t step, const void *message,
+                               size_t bytes)
+{
+    const int tag = TALLY_TAG(TALLY_MIX, 0);
+    tally_request *next = p->requests;
+    tally_comm *c = p->comm;
+
+    if (!gossip_graph_is_fixed(p->graph)) TALLY_TRY(find_neighbours(p, step));
+    for (size_t k = 0; k < p->count; k++)
+        TALLY_TRY(
+            tally_irecv(c, p->from[k], tag, p->inbox + k * p->stride, p->most, next++));
+    for (int to = 0; to < c->size; to++)
+        if (gossip_graph_joins(p->graph, step, to, c->rank))
+            TALLY_TRY(tally_isend(c, to, tag, message, bytes, next++));
+    p->under_way = true;
+    return TALLY_OK;
+}
+
+tally_status gossip_post_wait(gossip_post *p)
+{
+    for (size_t i = 0; i < 2 * (size_t)p->comm->size; i++) {
+        tally_note note = {0};
+
+        if (!p->requests[i].active) continue;
+        TALLY_TRY(tally_wait(p->comm, &p->requests[i], &note));
+        if (i < p->count) p->bytes[i] = note.bytes;
+    }
+    p->under_way = false;
+    return TALLY_OK;
+}
+
+const void *gossip_post_letter(const gossip_post *p, size_t k)
+{
+    return p->inbox + k * p->stride;
+}
+
+void gossip_post_add(const gossip_post *p, tally_real *v, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        v[i] *= p->own;
+    for (size_t k = 0; k < p->count; k++) {
+        const tally_real *other = gossip_post_letter(p, k), weight = p->weight[k];
+
+        for (size_t i = 0; i < n; i++)
+            v[i] += weight * other[i];
+    }
+}
+
+tally_status gossip_post_mix(gossip_post *p, uint64_t step, tally_real *v, size_t n)
+{
+    TALLY_TRY(gossip_post_start(p, step, v, n * sizeof *v));
+    TALLY_TRY(gossip_post_wait(p));
+    gossip_post_add(p, v, n);
+    return TALLY_OK;
+}

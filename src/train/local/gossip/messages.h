@@ -1,0 +1,50 @@
+/* messages.h — a message to neighbours, and theirs back. */
+
+#ifndef TALLY_TRAIN_LOCAL_GOSSIP_MESSAGES_H
+#define TALLY_TRAIN_LOCAL_GOSSIP_MESSAGES_H
+
+#include "tally/comm.h"
+
+#include "train/local/gossip/topology.h"
+
+typedef double (*gossip_weigher)(const gossip_graph *g, uint64_t step, int to,
+                                 int from);
+
+typedef struct gossip_post {
+    tally_comm *comm;          /* borrowed, as is the next */
+    const gossip_graph *graph; /* who is a neighbour */
+    gossip_weigher weigh;
+    size_t most; /* bytes of the longest message */
+    bool under_way;
+    /* Owned, a place for each rank that this one hears of in a step: */
+    size_t count;
+    int *from;
+    tally_real *weight;
+    size_t *bytes;        /* of what came */
+    unsigned char *inbox; /* a message every `stride` bytes */
+    size_t stride, room;
+    tally_real own;          /* the weight of this rank's own vector */
+    tally_request *requests; /* owned: two a rank */
+} gossip_post;
+
+/* Local. */
+tally_status gossip_post_open(gossip_post *p, tally_comm *comm,
+                              const gossip_graph *graph, gossip_weigher weigh,
+                              size_t most);
+void gossip_post_close(gossip_post *p);
+
+/* Sends it to whoever hears of this rank; it stays untouched until wait.  Collective. */
+tally_status gossip_post_start(gossip_post *p, uint64_t step, const void *message,
+                               size_t bytes);
+tally_status gossip_post_wait(gossip_post *p);
+
+/* What came from neighbour k, in [0, p->count). */
+const void *gossip_post_letter(const gossip_post *p, size_t k);
+
+/* v <- the weighted sum of v, which was sent, and of what came: n values. */
+void gossip_post_add(const gossip_post *p, tally_real *v, size_t n);
+
+/* All of it: v <- the weighted sum of the v of this rank and its neighbours. */
+tally_status gossip_post_mix(gossip_post *p, uint64_t step, tally_real *v, size_t n);
+
+#endif

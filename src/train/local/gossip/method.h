@@ -1,0 +1,46 @@
+/* method.h — what ranks that talk to neighbours do with what they hear. */
+
+#ifndef TALLY_TRAIN_LOCAL_GOSSIP_METHOD_H
+#define TALLY_TRAIN_LOCAL_GOSSIP_METHOD_H
+
+#include "tally/codec.h"
+
+#include "train/local/gossip/messages.h"
+
+enum { GOSSIP_VECTORS = 2 };
+
+typedef struct gossip_method gossip_method;
+
+/* One rank's part. */
+typedef struct gossiper {
+    const gossip_method *method;
+    gossip_graph graph;
+    gossip_post post;
+    size_t length; /* of the weights */
+    /* State, kept by the mix: as many as the method asks for, each `length` long and one
+     * value more. */
+    tally_real *vector[GOSSIP_VECTORS];
+    const char *codec; /* a spec, for methods that have one; borrowed */
+    double pull;       /* of choco; NAN: by its codec */
+    uint64_t seed;
+    void *inner; /* a method's own */
+} gossiper;
+
+/* One algorithm, one file.  w: this rank's weights; g: its gradient there. */
+struct gossip_method {
+    size_t vectors;
+    bool needs_symmetry; /* W_ij = W_ji, the same in each step */
+    bool needs_fixed;    /* the same in each step */
+    bool codes;          /* its messages go through --codec */
+    gossip_weigher weigh;
+    tally_status (*open)(gossiper *o, const tally_real *w); /* optional */
+    /* Before the rule steps by g; optional.  Collective, as the next two. */
+    tally_status (*steer)(gossiper *o, uint64_t step, tally_real *w, tally_real *g);
+    tally_status (*mix)(gossiper *o, uint64_t step, tally_real *w, bool last);
+    void (*close)(gossiper *o); /* optional */
+};
+
+extern const gossip_method gossip_adapt, gossip_combine, gossip_push_sum,
+    gossip_tracking, gossip_diffusion, gossip_choco;
+
+#endif

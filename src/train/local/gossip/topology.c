@@ -1,0 +1,220 @@
+/* topology.c — who mixes weights with whom, and how much each of them counts.
+ *
+ *     ring          i - 1, i + 1                            all modulo n
+ *     torus         four neighbours on a grid, as square as n allows
+ *     star          0 with everyone
+ *     complete      everyone with everyone
+ *     exponential   i hears of i - 1, i - 2, i - 4, ...     < n
+ *     one_peer      of these one a step, in turn: after log2 n steps all hold the mean,
+ *                   exactly when n is a power of two; Ying et al., Exponential Graph is
+ *                   Provably Efficient, 2021, arXiv:2110.13363
+ *
+ *     W_ij = 1 / (1 + max(d_i, d_j)),  W_ii = 1 - sum over j of W_ij
+ *
+ * d_i is how many i hears of: the weights of Metropolis and Hastings (Xiao, Boyd 2004).
+ * Rows add up to 1, and so do columns: where all degrees are alike also on a graph whose
+ * edges go one way.  Shares 1 / (1 + how many j tells) need columns alone. */
+
+#include "train/local/gossip/topology.h"
+
+#include "base/file.h"
+#include "base/text.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { FILE_MOST = 1 << 26 };
+
+/* ---- edges of a file ---- */
+
+static bool read_rank(const char **at, int ranks, int *rank)
+{
+    char *end;
+    long value = strtol(*at, &end, 10);
+
+    if (end == *at || value < 0 || value >= ranks) return false;
+    *at = end;
+    *rank = (int)value;
+    return true;
+}
+
+static tally_status read_edges(gossip_graph *g, const char *path, bool one_way)
+{
+    size_t n = (size_t)g->ranks, length, line = 1;
+    char *text;
+
+    g->edge = calloc(n * n, 1);
+    if (!g->edge) return TALLY_FAIL(MEMORY, "no memory for the edges of %zu ranks", n);
+    TALLY_TRY(tally_file_read(path, FILE_MOST, &text, &length));
+    tally_status status = TALLY_OK;
+    for (const char *at = text; *at && !status; line++) {
+        int from, to;
+
+        while (isblank((unsigned char)*at))
+            at++;
+        if (*at != '\n' && *at != '#') {
+            if (read_rank(&at, g->ranks, &from) && read_rank(&at, g->ranks, &to)) {
+                g->edge[(size_t)to * n + (size_t)from] = from != to;
+                if (!one_way) g->edge[(size_t)from * n + (size_t)to] = from != to;
+            } else {
+                status = TALLY_FAIL(
+                    FORMAT, "%s:%zu: expected two ranks below %d, such as \"0 1\"",
+                    path, line, g->ranks);
+            }
+        }
+        at += strcspn(at, "\n");
+        at += *at == '\n';
+    }
+    free(text);
+    return status;
+}
+
+/* Marks all that hear of rank 0 by some chain, or with `back` all that it hears of. */
+static int reach(const gossip_graph *g, bool back, bool *reached)
+{
+    int count = 1;
+    bool grew = true;
+
+    memset(reached, 0, (size_t)g->ranks * sizeof *reached);
+    reached[0] = true;
+    while (grew) {
+        grew = false;
+        for (int i = 0; i < g->ranks; i++)
+            for (int j = 0; reached[i] && j < g->ranks; j++)
+                if (!reached[j] && (back ? gossip_graph_joins(g, 0, i, j)
+                                         : gossip_graph_joins(g, 0, j, i))) {
+                    reached[j] = grew = true;
+                    count++;
+                }
+    }
+    return count;
+}
+
+static tally_status check_chain(const gossip_graph *g, const char *path)
+{
+    bool *reached = calloc((size_t)g->ranks, sizeof *reached);
+    int lonely = 0;
+
+    if (!reached) return TALLY_FAIL(MEMORY, "no memory for %d ranks", g->ranks);
+    bool whole =
+        reach(g, false, reached) == g->ranks && reach(g, true, reached) == g->ranks;
+    while (!whole && lonely + 1 < g->ranks && reached[lonely])
+        lonely++;
+    free(reached);
+    if (whole) return TALLY_OK;
+    return TALLY_FAIL(OPTION,
+                      "%s: no chain of edges joins ranks 0 and %d both ways, so their "
+                      "weights would never meet",
+                      path, lonely);
+}
+
+/* ---- open and close ---- */
+
+tally_status gossip_graph_open(gossip_graph *g, gossip_shape shape, const char *file,
+                               bool one_way, int ranks)
+{
+    *g = (gossip_graph){.shape = shape, .ranks = ranks, .width = 1};
+    for (int width = 1; width * width <= ranks; width++)
+        if (ranks % width == 0) g->width = width;
+    while (1 << g->strides < ranks)
+        g->strides++;
+    if (shape != GOSSIP_FILE) return TALLY_OK;
+    if (!file)
+        return TALLY_FAIL(OPTION, "graph=file needs file=PATH, two ranks a line");
+    TALLY_TRY(read_edges(g, file, one_way));
+    return check_chain(g, file);
+}
+
+void gossip_graph_close(gossip_graph *g)
+{
+    free(g->edge);
+    *g = (gossip_graph){0};
+}
+
+/* ---- who hears of whom ---- */
+
+static bool is_next(int a, int b, int n)
+{
+    return (a + 1) % n == b || (b + 1) % n == a;
+}
+
+/* Whether they are neighbours on a grid of rows of g->width, each row and column a ring. */
+static bool touches(const gossip_graph *g, int a, int b)
+{
+    int width = g->width, height = g->ranks / width;
+
+    if (a / width == b / width) return is_next(a % width, b % width, width);
+    return a % width == b % width && is_next(a / width, b / width, height);
+}
+
+bool gossip_graph_joins(const gossip_graph *g, uint64_t step, int to, int from)
+{
+    int behind = (to - from + g->ranks) % g->ranks;
+
+    if (to == from) return false;
+    switch (g->shape) {
+    case GOSSIP_RING:
+        return is_next(to, from, g->ranks);
+    case GOSSIP_TORUS:
+        return touches(g, to, from);
+    case GOSSIP_STAR:
+        return to == 0 || from == 0;
+    case GOSSIP_COMPLETE:
+        return true;
+    case GOSSIP_EXPONENTIAL:
+        return (behind & (behind - 1)) == 0;
+    case GOSSIP_ONE_PEER:
+        return behind == 1 << step % (uint64_t)g->strides;
+    case GOSSIP_FILE:
+        return g->edge[to * g->ranks + from];
+    }
+    return false;
+}
+
+static int heard(const gossip_graph *g, uint64_t step, int to)
+{
+    int count = 0;
+
+    for (int from = 0; from < g->ranks; from++)
+        count += gossip_graph_joins(g, step, to, from);
+    return count;
+}
+
+static int told(const gossip_graph *g, uint64_t step, int from)
+{
+    int count = 0;
+
+    for (int to = 0; to < g->ranks; to++)
+        count += gossip_graph_joins(g, step, to, from);
+    return count;
+}
+
+double gossip_graph_weight(const gossip_graph *g, uint64_t step, int to, int from)
+{
+    double rest = 1;
+
+    for (int j = 0; to == from && j < g->ranks; j++)
+        if (j != to) rest -= gossip_graph_weight(g, step, to, j);
+    if (to == from) return rest;
+    if (!gossip_graph_joins(g, step, to, from)) return 0;
+    int a = heard(g, step, to), b = heard(g, step, from);
+
+    return 1.0 / (1 + (a > b ? a : b));
+}
+
+double gossip_graph_share(const gossip_graph *g, uint64_t step, int to, int from)
+{
+    if (to != from && !gossip_graph_joins(g, step, to, from)) return 0;
+    return 1.0 / (1 + told(g, step, from));
+}
+
+bool gossip_graph_is_fixed(const gossip_graph *g)
+{
+    return g->shape != GOSSIP_ONE_PEER;
+}
+
+bool gossip_graph_is_symmetric(const gossip_graph *g)
+{
+    return g->shape != GOSSIP_EXPONENTIAL && g->shape != GOSSIP_ONE_PEER;
+}

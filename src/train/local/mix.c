@@ -1,0 +1,183 @@
+/* mix.c — the family of mixes. */
+
+#include "train/local/mix.h"
+
+#include "base/option.h"
+#include "train/learner/learner.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static const tally_about *const members[] = {
+#define MIX(name) &tally_mix_##name.about,
+#include "train/local/list.def"
+#undef MIX
+    NULL};
+
+const tally_family tally_mix_family = {
+    .name = "mix",
+    .flag = "--mix",
+    .brief = "what brings the weights of ranks nearer to each other after a step",
+    .members = members,
+};
+
+tally_status tally_register_mix(const tally_mix_ops *ops)
+{
+    if (!ops->mix) return TALLY_FAIL(OPTION, "mix %s mixes nothing", ops->about.name);
+    return tally_family_register(&tally_mix_family, &ops->about);
+}
+
+/* The rule's state moves with gradients of one rank, and so do the weights: a checkpoint
+ * holds those of each. */
+static tally_status own_weights(tally_mix *m)
+{
+    static const tally_slot weights[] = {
+        {"weights", TALLY_PRIVATE, TALLY_EACH_WEIGHT},
+        TALLY_END
+    };
+    tally_learner *l = m->terms.learner;
+    tally_state *rule = &l->rule->state;
+
+    l->plain = m->ops->rounds != NULL;
+    l->alone = true;
+    m->slots = calloc(rule->count + 1, sizeof *m->slots);
+    m->own = (tally_state){.slots = weights,
+                           .at = calloc(1, sizeof *m->own.at),
+                           .bytes = calloc(1, sizeof *m->own.bytes)};
+    if (!m->slots || !m->own.at || !m->own.bytes)
+        return TALLY_FAIL(MEMORY, "no memory for the slots of a mix");
+    m->own.count = 1;
+    m->own.at[0] = l->w;
+    m->own.bytes[0] = m->layout->length * sizeof *l->w;
+    for (size_t i = 0; i < rule->count; i++) {
+        m->slots[i] = rule->slots[i];
+        m->slots[i].sharing = TALLY_PRIVATE;
+    }
+    rule->slots = m->slots;
+    return TALLY_OK;
+}
+
+/* The weights of the step before, where the rule's momentum is the difference to them
+ * (heavy ball); else NULL. */
+static tally_real *previous_weights(const tally_mix *m)
+{
+    char form[TALLY_OPTION_TEXT_MOST];
+
+    if (!m->ops->apart) return NULL;
+    const tally_rule *r = m->terms.learner->rule;
+    if (strcmp(r->ops->about.name, "momentum") != 0) return NULL;
+    tally_options_get(&r->ops->about, r->options, "form", form);
+    return strcmp(form, "heavyball") == 0 ? r->state.at[0] : NULL;
+}
+
+tally_status tally_mix_open_in(tally_mix *m, const char *spec,
+                               const tally_mix_terms *terms)
+{
+    const tally_about *about;
+
+    *m = (tally_mix){.comm = terms->comm, .layout = terms->layout, .terms = *terms};
+    TALLY_TRY(tally_family_open(&tally_mix_family, spec, &about, &m->options));
+    m->ops = (const tally_mix_ops *)about;
+    TALLY_TRY(tally_state_open(&m->state, about->slots, m->layout));
+    if (m->ops->apart && !terms->learner)
+        return TALLY_FAIL(OPTION, "mix %s is for the weights of a run", about->name);
+    if (m->ops->apart) TALLY_TRY(own_weights(m));
+    if (m->ops->open) TALLY_TRY(m->ops->open(m));
+    tally_real *previous = previous_weights(m); /* a rank may rest in step 1 */
+    if (previous)
+        memcpy(previous, m->terms.learner->w, m->layout->length * sizeof *previous);
+    return TALLY_OK;
+}
+
+tally_status tally_mix_open(tally_mix *m, const char *spec, tally_comm *comm,
+                            const tally_layout *layout)
+{
+    return tally_mix_open_in(m, spec,
+                             &(tally_mix_terms){.comm = comm, .layout = layout});
+}
+
+void tally_mix_close(tally_mix *m)
+{
+    if (m->ops && m->ops->close) m->ops->close(m);
+    if (m->group) tally_comm_close(m->group);
+    if (m->across) tally_comm_close(m->across);
+    m->group = m->across = NULL;
+    if (!m->ops) return;
+    tally_state_close(&m->state);
+    free(m->own.at); /* what it holds is the learner's */
+    free(m->own.bytes);
+    free(m->slots);
+    tally_options_close(&m->ops->about, m->options);
+    *m = (tally_mix){0};
+}
+
+bool tally_mix_apart(const tally_mix *m)
+{
+    return m->ops && m->ops->apart;
+}
+
+/* How far a mix moves the weights is no momentum.  So previous weights move along: during
+ * the mix they are an offset from w, which can be averaged or reset like any momentum. */
+tally_status tally_mix_weights(tally_mix *m, uint64_t step, tally_real *w)
+{
+    if (!m->ops->mix) return TALLY_OK;
+    tally_real *previous = previous_weights(m);
+    const size_t n = previous ? m->layout->length : 0;
+
+    for (size_t i = 0; i < n; i++)
+        previous[i] -= w[i];
+    tally_status status = m->ops->mix(m, step, w);
+    for (size_t i = 0; i < n; i++)
+        previous[i] += w[i];
+    return status;
+}
+
+bool tally_mix_differs(const tally_mix *m, uint64_t step)
+{
+    return m->ops && m->ops->differs && m->ops->differs(m, step);
+}
+
+bool tally_mix_meets(const tally_mix *m, uint64_t step)
+{
+    return m->ops->meets && m->ops->meets(m, step);
+}
+
+tally_status tally_mix_steer(tally_mix *m, const tally_step *t, tally_real *w,
+                             tally_real *g)
+{
+    return m->ops->steer ? m->ops->steer(m, t, w, g) : TALLY_OK;
+}
+
+tally_status tally_mix_pause(tally_mix *m)
+{
+    return tally_mix_apart(m) && m->ops->pause ? m->ops->pause(m) : TALLY_OK;
+}
+
+uint64_t tally_mix_rounds(const tally_mix *m, uint64_t step)
+{
+    if (!tally_mix_apart(m)) return step;
+    return m->ops->rounds ? m->ops->rounds(m) : 0;
+}
+
+bool tally_mix_rests(const tally_mix *m, uint64_t step)
+{
+    return m->ops->rests && m->ops->rests(m, step);
+}
+
+tally_real *tally_mix_common(const tally_mix *m)
+{
+    return m->ops && m->ops->common ? m->ops->common(m) : NULL;
+}
+
+tally_status tally_mix_owners(const char *spec, uint64_t *owners)
+{
+    const tally_about *about;
+    void *options;
+
+    *owners = 0;
+    TALLY_TRY(tally_family_open(&tally_mix_family, spec, &about, &options));
+    const tally_mix_ops *ops = (const void *)about;
+    if (ops->owners) *owners = ops->owners(options);
+    tally_options_close(about, options);
+    return TALLY_OK;
+}

@@ -1,0 +1,26 @@
+/* mix.h — the tables of the built-in mixes, one a file. */
+
+#ifndef TALLY_TRAIN_LOCAL_MIX_H
+#define TALLY_TRAIN_LOCAL_MIX_H
+
+#include "tally/mix.h"
+
+#define MIX(name) extern const tally_mix_ops tally_mix_##name;
+#include "train/local/list.def"
+#undef MIX
+
+/* Verbs of a mix that is apart; what one leaves out does nothing. */
+bool tally_mix_meets(const tally_mix *m, uint64_t step);
+bool tally_mix_rests(const tally_mix *m, uint64_t step);
+tally_status tally_mix_steer(tally_mix *m, const tally_step *t, tally_real *w,
+                             tally_real *g);
+tally_status tally_mix_pause(tally_mix *m);
+
+/* ops->common and ops->owners of what a spec names; NULL and 0 where there is none. */
+tally_real *tally_mix_common(const tally_mix *m);
+tally_status tally_mix_owners(const char *spec, uint64_t *owners);
+
+/* How often the run's exchange was used by the end of a step. */
+uint64_t tally_mix_rounds(const tally_mix *m, uint64_t step);
+
+#endif

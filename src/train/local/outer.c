@@ -1,0 +1,280 @@
+/* outer.c — local steps, then one step of a second rule by what came of them.
+ *
+ *     x, on all ranks the same;  s_r: rank r's share of the round's samples
+ *     for each round:
+ *         w_r <- x, then H steps of --rule on rank r's own gradients
+ *         a   <- what the ranks agree on of s_r (x - w_r)      --exchange and the rest
+ *         x   <- x moved by a                                  --outer
+ *
+ *     --outer sgd, rate 1        the mean of the weights: local SGD; Stich 2018,
+ *                                arXiv:1805.09767
+ *     momentum, nesterov         SlowMo, Wang, Tantia, Ballas, Rabbat 2019,
+ *                                arXiv:1910.00643; DiLoCo, Douillard et al. 2023,
+ *                                arXiv:2311.08105
+ *     adam and its kin           FedOpt, Reddi et al. 2020, arXiv:2003.00295
+ *
+ * With delay=1 the messages of a round travel during the next one, so x is a round old when
+ * a rank hears it.  The rank is pulled by how far from it it was then, at `ended`:
+ *
+ *     d_r <- start_r - w_r;  x <- x moved by the a of the round before
+ *     start_r <- w_r <- w_r + pull (x - n e_r - ended_r);  send s_r d_r
+ *
+ * e_r is what a codec has left out of the messages so far: a rank keeps what the others have
+ * still to hear.  After Wang, Liang, Joshi, Overlap Local-SGD, 2020, arXiv:2002.09539.  To go
+ * on from x - d_r instead would take back what local steps have mended already: along steep
+ * directions ranks would swing around each other, round by round, and never come to rest.
+ * The last step of a run ends a round, without delay: ranks part with the same weights.
+ *
+ * State: x, that of the outer rule, with delay=1 start, the last pull, and what has come
+ * meanwhile. */
+
+#include "tally/collective.h"
+
+#include "train/local/mix.h"
+#include "train/local/rounds.h"
+#include "train/local/state_copy.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct outer {
+    uint64_t every, start, growth;
+    double rate, pull;
+    int state;
+    uint64_t delay;
+} outer;
+
+enum { KEEP, AVERAGE, RESET };
+
+static const tally_option options[] = {
+    TALLY_OPTION(COUNT, outer, every, "8", "[1, 1e9]", "local steps of a round"),
+    TALLY_OPTION(COUNT, outer, start, "0", NULL,
+                 "steps before that which are rounds of their own: post-local SGD"),
+    TALLY_OPTION(COUNT, outer, growth, "0", "[0, 1e6]",
+                 "steps by which each round is longer than the one before"),
+    TALLY_OPTION(REAL, outer, rate, NULL, "(0, inf)",
+                 "rate of the outer rule; without, 1 for sgd, else one it learns with"),
+    TALLY_OPTION(CHOICE, outer, state, "keep", "keep|average|reset",
+                 "what becomes of the inner rule's momentum after a round"),
+    TALLY_OPTION(COUNT, outer, delay, "0", "[0, 1]",
+                 "rounds by which what is agreed on comes late, so that nobody waits"),
+    TALLY_OPTION(
+        REAL, outer, pull, "0.5", "(0, 1)",
+        "with delay, the share of its distance from the others that a rank gives up"),
+    TALLY_END,
+};
+
+enum { COMMON, START, AGREED, ROUNDS, ALL, MINE, HEARD, PULLED };
+
+static const tally_slot slots[] = {
+    {"common", TALLY_SHARED,  TALLY_EACH_WEIGHT},
+    {"start",  TALLY_PRIVATE, TALLY_OWN_LENGTH },
+    {"agreed", TALLY_SHARED,  TALLY_OWN_LENGTH },
+    {"rounds", TALLY_SHARED,  TALLY_ONCE       }, /* that were sent */
+    {"all",    TALLY_SHARED,  TALLY_ONCE       }, /* samples since then */
+    {"mine",   TALLY_PRIVATE, TALLY_ONCE       },
+    {"heard",  TALLY_SHARED,  TALLY_ONCE       }, /* 1: `agreed` is still to be applied */
+    {"pulled", TALLY_PRIVATE,
+     TALLY_OWN_LENGTH                          }, /* start less where the round before ended */
+    TALLY_END
+};
+
+typedef struct parts {
+    mix_rounds rounds;
+    tally_sum sum;   /* of the inner rule's state */
+    mix_fresh fresh; /* that state as it was at first, for state=reset */
+} parts;
+
+static double *number(const tally_mix *m, int slot)
+{
+    return m->state.at[slot];
+}
+
+/* ---- when a round ends ---- */
+
+static bool meets(const tally_mix *m, uint64_t step)
+{
+    const outer *o = m->options;
+    uint64_t length = o->every;
+
+    if (step <= o->start || step == m->terms.steps) return true;
+    step -= o->start;
+    if (!o->growth) return step % length == 0;
+    for (; step > length; length += o->growth)
+        step -= length;
+    return step == length;
+}
+
+static bool differs(const tally_mix *m, uint64_t step)
+{
+    const outer *o = m->options;
+
+    return o->delay ? step != m->terms.steps : !meets(m, step);
+}
+
+/* ---- what came of a round ---- */
+
+/* All of what was done since the last one is one gradient. */
+static tally_status send(tally_mix *m)
+{
+    double all = *number(m, ALL), share = all > 0 ? *number(m, MINE) / all : 0;
+
+    *number(m, ALL) = *number(m, MINE) = 0;
+    return mix_rounds_send(&((parts *)m->inner)->rounds, share);
+}
+
+static tally_status hear(tally_mix *m)
+{
+    mix_rounds *r = &((parts *)m->inner)->rounds;
+
+    if (r->under_way) *number(m, HEARD) = 1;
+    return mix_rounds_hear(r);
+}
+
+/* x <- x moved by what was agreed on, once. */
+static tally_status move(tally_mix *m)
+{
+    TALLY_TRY(hear(m));
+    if (*number(m, HEARD) < 1) return TALLY_OK;
+    *number(m, HEARD) = 0;
+    return mix_rounds_move(&((parts *)m->inner)->rounds);
+}
+
+/* ---- the inner rule ---- */
+
+static tally_status settle_state(tally_mix *m)
+{
+    const tally_state *inner = &m->terms.learner->rule->state;
+    int what = ((const outer *)m->options)->state;
+    parts *p = m->inner;
+
+    mix_fresh_restore(&p->fresh, inner); /* nothing, unless it was opened */
+    for (size_t k = 0; what == AVERAGE && k < inner->count; k++) {
+        tally_real *v = inner->at[k];
+        size_t n = m->layout->length;
+
+        if (inner->slots[k].extent != TALLY_EACH_WEIGHT) continue;
+        for (size_t i = 0; i < n; i++)
+            v[i] /= (tally_real)m->comm->size;
+        TALLY_TRY(tally_sum_start(&p->sum, v, n));
+        TALLY_TRY(tally_sum_wait(&p->sum));
+    }
+    return TALLY_OK;
+}
+
+/* ---- a round ends ---- */
+
+/* x is as old as the end of the round before, and is compared with that. */
+static tally_status end_late(tally_mix *m, tally_real *w)
+{
+    mix_rounds *r = &((parts *)m->inner)->rounds;
+    const tally_real ranks = (tally_real)m->comm->size, *unsent, *x;
+    const tally_real pull = (tally_real)((const outer *)m->options)->pull;
+    tally_real *start = m->state.at[START], *pulled = m->state.at[PULLED];
+
+    TALLY_TRY(move(m));
+    TALLY_TRY(mix_rounds_place(r, &x));
+    unsent = mix_rounds_unsent(r);
+    for (size_t i = 0; i < m->layout->length; i++) {
+        tally_real ended = start[i] - pulled[i];
+
+        r->v[i] = start[i] - w[i];
+        pulled[i] = pull * (x[i] - (unsent ? ranks * unsent[i] : 0) - ended);
+        start[i] = w[i] += pulled[i];
+    }
+    return send(m);
+}
+
+static tally_status end_now(tally_mix *m, tally_real *w)
+{
+    mix_rounds *r = &((parts *)m->inner)->rounds;
+    const outer *o = m->options;
+    const tally_real *x, *from;
+
+    TALLY_TRY(move(m)); /* with delay alone there is something */
+    TALLY_TRY(mix_rounds_place(r, &x));
+    from = o->delay ? m->state.at[START] : x;
+    for (size_t i = 0; i < m->layout->length; i++)
+        r->v[i] = from[i] - w[i];
+    TALLY_TRY(send(m));
+    TALLY_TRY(move(m));
+    TALLY_TRY(mix_rounds_place(r, &x));
+    memcpy(w, x, m->layout->length * sizeof *w);
+    if (!o->delay) return TALLY_OK;
+    memcpy(m->state.at[START], x, m->layout->length * sizeof *w);
+    memset(m->state.at[PULLED], 0, m->layout->length * sizeof *w);
+    return TALLY_OK;
+}
+
+static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
+{
+    const outer *o = m->options;
+
+    *number(m, ALL) += m->all;
+    *number(m, MINE) += m->mine;
+    if (!meets(m, step)) return TALLY_OK;
+    TALLY_TRY(o->delay && step != m->terms.steps ? end_late(m, w) : end_now(m, w));
+    return settle_state(m);
+}
+
+static uint64_t count_rounds(const tally_mix *m)
+{
+    return (uint64_t)*number(m, ROUNDS);
+}
+
+/* ---- open and close ---- */
+
+static tally_status open(tally_mix *m)
+{
+    const tally_learner *inner = m->terms.learner;
+    size_t length = m->layout->length;
+    const outer *o = m->options;
+    parts *p = calloc(1, sizeof *p);
+    tally_real *v;
+
+    m->inner = p;
+    if (!p) return TALLY_FAIL(MEMORY, "no memory for the rounds of a mix");
+    if (o->delay) {
+        TALLY_TRY(tally_state_resize(&m->state, START, length));
+        TALLY_TRY(tally_state_resize(&m->state, PULLED, length));
+        TALLY_TRY(tally_state_resize(&m->state, AGREED, length));
+        memcpy(m->state.at[START], inner->w, length * sizeof *inner->w);
+    }
+    v = o->delay ? m->state.at[AGREED] : tally_allocate(length, sizeof *v);
+    if (!v) return TALLY_FAIL(MEMORY, "no memory for %zu differences", length);
+    TALLY_TRY(mix_rounds_open(&p->rounds, m, m->state.at[COMMON], v, number(m, ROUNDS),
+                              o->rate));
+    if (o->state == RESET) return mix_fresh_open(&p->fresh, &inner->rule->state);
+    if (o->state != AVERAGE) return TALLY_OK;
+    return tally_sum_open(&p->sum, m->comm, TALLY_MIX, 0, TALLY_SUM_AUTO, length);
+}
+
+static void close(tally_mix *m)
+{
+    const outer *o = m->options;
+    parts *p = m->inner;
+
+    if (!p) return;
+    if (p->sum.task.comm) tally_sum_close(&p->sum);
+    mix_fresh_close(&p->fresh);
+    if (!o->delay) free(p->rounds.v);
+    mix_rounds_close(&p->rounds, m);
+    free(p);
+}
+
+const tally_mix_ops tally_mix_outer = {
+    .about = {.name = "outer",
+              .brief = "local steps, then a step of --outer by what came of them",
+              .paper = "Stich 2018, arXiv:1805.09767",
+              .options = options,
+              .options_size = sizeof(outer),
+              .slots = slots},
+    .open = open,
+    .mix = mix,
+    .differs = differs,
+    .close = close,
+    .apart = true,
+    .meets = meets,
+    .pause = hear,
+    .rounds = count_rounds,
+};

@@ -1,0 +1,131 @@
+/* rounds.c — what came of local steps, once a round.
+ *
+ *     a <- what the ranks agree on of s_r (x - w_r)      --exchange and the rest
+ *     x <- x moved by a                                  --outer
+ *
+ * A round is a step of a learner whose weights are x: it is lied about, coded and
+ * remembered as a gradient is.  What --clip bounds are the gradients of the local steps:
+ * a round of many is longer than any of them. */
+
+#include "train/local/rounds.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* A mean is taken whole.  Rules whose steps have a length of their own, and which bring a
+ * small one, step for all steps of a round: digits was learned best with ten times that. */
+static double usual_rate(const tally_rule *rule)
+{
+    const char *brings = rule->ops->about.brings;
+
+    if (strcmp(rule->ops->about.name, "sgd") == 0) return 1;
+    if (!brings || strncmp(brings, "rate=", 5) != 0) return 0.1;
+    double rate = strtod(brings + 5, NULL);
+    return rate < 0.1 ? 10 * rate : rate;
+}
+
+tally_status mix_rounds_open(mix_rounds *r, tally_mix *m, tally_real *x, tally_real *v,
+                             double *count, double rate)
+{
+    const tally_learner *inner = m->terms.learner;
+
+    memcpy(x, inner->w, m->layout->length * sizeof *x);
+    *r = (mix_rounds){
+        .common = {.rule = &m->outer,
+                   .clip = &r->none,
+                   .attack = inner->attack,
+                   .f = inner->f,
+                   .w = x},
+        .exchange = m->terms.exchange,
+        .v = v,
+        .count = count,
+        .rate = rate
+    };
+    TALLY_TRY(tally_rule_open(&m->outer, m->terms.outer, m->layout));
+    if (m->outer.ops->asks || m->outer.ops->start)
+        return TALLY_FAIL(OPTION,
+                          "rule %s wants more than what came of local steps: take "
+                          "--outer momentum, or adam",
+                          m->outer.ops->about.name);
+    if (isnan(rate)) r->rate = usual_rate(&m->outer);
+    return tally_learner_prepare(&r->common, false);
+}
+
+void mix_rounds_close(mix_rounds *r, tally_mix *m)
+{
+    tally_rule_close(&m->outer);
+    free(r->common.room);
+}
+
+/* later: 1 for the round that comes, 0 for the one that was sent. */
+static tally_step step_of(const mix_rounds *r, uint64_t later)
+{
+    return (tally_step){.number = (uint64_t)*r->count + later, .rate = r->rate};
+}
+
+tally_status mix_rounds_place(mix_rounds *r, const tally_real **x)
+{
+    tally_step t = step_of(r, 1);
+
+    return tally_learner_place(&r->common, &t, x);
+}
+
+const tally_real *mix_rounds_unsent(const mix_rounds *r)
+{
+    const tally_exchange *x = r->exchange;
+    const tally_state *s = &x->state;
+
+    for (size_t i = 0; i < s->count; i++)
+        if (strcmp(s->slots[i].name, "error") == 0 &&
+            s->bytes[i] == x->layout->length * sizeof(tally_real))
+            return s->at[i];
+    return NULL;
+}
+
+tally_status mix_rounds_send(mix_rounds *r, double share)
+{
+    tally_exchange *x = r->exchange;
+    tally_step t = step_of(r, 1);
+
+    t.share = share;
+    for (size_t i = 0; i < x->layout->length; i++)
+        r->v[i] *= (tally_real)share;
+    TALLY_TRY(tally_learner_say(&r->common, &t, r->v));
+    r->common.attack->worked = 0;
+    x->rate = t.rate;
+    for (size_t k = x->plan_count; k-- > 0;) {
+        tally_view v = {0};
+
+        if (x->ops->offer) x->ops->offer(x, k, &v);
+        TALLY_TRY(tally_learner_propose(&r->common, &t, x->plan[k], &v));
+        TALLY_TRY(x->ops->start(x, k, t.number - 1, v));
+    }
+    r->under_way = true;
+    ++*r->count;
+    return TALLY_OK;
+}
+
+tally_status mix_rounds_hear(mix_rounds *r)
+{
+    tally_exchange *x = r->exchange;
+
+    for (size_t k = x->plan_count; r->under_way && k-- > 0;) {
+        tally_view agreed = {0};
+
+        TALLY_TRY(x->ops->finish(x, k, &agreed));
+        tally_view_numbers(agreed, x->plan[k], r->v);
+    }
+    r->under_way = false;
+    return TALLY_OK;
+}
+
+tally_status mix_rounds_move(mix_rounds *r)
+{
+    tally_step t = step_of(r, 0);
+
+    r->common.g = r->v;
+    return tally_learner_apply(&r->common, &t,
+                               (tally_span){0, r->exchange->layout->length},
+                               (tally_view){.values = r->v});
+}

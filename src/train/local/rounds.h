@@ -1,0 +1,45 @@
+/* rounds.h — local steps end in rounds: what came of them goes through the run's exchange,
+ * and a rule steps by what ranks agree on. */
+
+#ifndef TALLY_TRAIN_LOCAL_ROUNDS_H
+#define TALLY_TRAIN_LOCAL_ROUNDS_H
+
+#include "tally/exchange.h"
+#include "tally/mix.h"
+
+#include "train/learner/learner.h"
+
+typedef struct mix_rounds {
+    tally_learner common; /* its weights are x, its gradients what came of a round */
+    tally_exchange *exchange; /* borrowed, as are the next two */
+    tally_real *v; /* what came of this rank's steps, then what was agreed on */
+    double *count; /* of rounds sent: state of the mix */
+    double rate;   /* of the outer rule */
+    tally_clip none;
+    bool under_way;
+} mix_rounds;
+
+/* Opens m->outer by the spec of the run.  x <- the learner's weights, and theirs from now
+ * on; rate NAN: one that the rule learns with.  x, v and count stay the caller's. */
+tally_status mix_rounds_open(mix_rounds *r, tally_mix *m, tally_real *x, tally_real *v,
+                             double *count, double rate);
+void mix_rounds_close(mix_rounds *r, tally_mix *m);
+
+/* *x <- where ranks begin a round. */
+tally_status mix_rounds_place(mix_rounds *r, const tally_real **x);
+
+/* What the exchange remembers of this rank's messages and will send later, in weights, times
+ * its share; NULL: it remembers nothing. */
+const tally_real *mix_rounds_unsent(const mix_rounds *r);
+
+/* Sends share v; the shares of all ranks add up to 1.  v stays untouched until hear.
+ * Collective, as are the next two. */
+tally_status mix_rounds_send(mix_rounds *r, double share);
+
+/* v <- what the ranks agree on, where something is under way. */
+tally_status mix_rounds_hear(mix_rounds *r);
+
+/* x <- x moved by v, which was heard. */
+tally_status mix_rounds_move(mix_rounds *r);
+
+#endif

@@ -1,0 +1,35 @@
+/* state_copy.c — copies of a state, slot by slot. */
+
+#include "train/local/state_copy.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+tally_status mix_fresh_open(mix_fresh *f, const tally_state *s)
+{
+    *f = (mix_fresh){.at = calloc(s->count + 1, sizeof *f->at)};
+    for (; f->at && f->count < s->count; f->count++) {
+        void *copy = malloc(s->bytes[f->count] + 1);
+
+        if (!copy) break;
+        if (s->bytes[f->count]) memcpy(copy, s->at[f->count], s->bytes[f->count]);
+        f->at[f->count] = copy;
+    }
+    return f->at && f->count == s->count
+               ? TALLY_OK
+               : TALLY_FAIL(MEMORY, "no memory for the state of a rule");
+}
+
+void mix_fresh_close(mix_fresh *f)
+{
+    for (size_t k = 0; k < f->count; k++)
+        free(f->at[k]);
+    free(f->at);
+    *f = (mix_fresh){0};
+}
+
+void mix_fresh_restore(const mix_fresh *f, const tally_state *s)
+{
+    for (size_t k = 0; k < f->count; k++)
+        if (s->bytes[k]) memcpy(s->at[k], f->at[k], s->bytes[k]);
+}

@@ -1,0 +1,33 @@
+/* nap.c — time that stands for computing, where ranks share cores.
+ *
+ * With fewer cores than ranks a study of who waits for whom measures the cores.  Ranks
+ * that sleep before a short gradient stand for ranks that compute a long one. */
+
+#include "train/nap.h"
+
+#include "base/clock.h"
+
+#include <math.h>
+#include <time.h>
+
+void trainer_nap(tally_comm *c, double seconds)
+{
+    struct timespec left = {.tv_sec = (time_t)seconds,
+                            .tv_nsec = (long)(1e9 * (seconds - floor(seconds)))};
+
+    if (c->ops->spend)
+        tally_spend(c, seconds);
+    else if (seconds > 0)
+        nanosleep(&left, NULL);
+}
+
+double trainer_busy(const tally_comm *c)
+{
+    return c->ops->spend ? 0 : tally_thread_seconds();
+}
+
+double trainer_starved(tally_comm *c, double begin, double busy, double asleep)
+{
+    if (c->ops->spend) return 0;
+    return fmax(0, tally_now(c) - begin - (trainer_busy(c) - busy) - asleep);
+}

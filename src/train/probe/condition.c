@@ -1,0 +1,122 @@
+/* condition.c — how uneven the Hessian bends, before and after a step size for each weight.
+ *
+ *     plain     |t|max / mean |t|,  t: eigenvalues of H
+ *     scaled    the same of P^(1/2) H P^(1/2),  P = diag(1 / (sqrt(s) + epsilon))
+ *     s         mean over parts of g_p^2, of each weight: what RMSprop and Adam track
+ *
+ * A net's smallest eigenvalue is about 0, and |t|max / |t|min says nothing; the mean, by
+ * Lanczos' weights, makes a lower bound of it that compares.  2 `steps` products and a
+ * gradient of each sample. */
+
+#include "train/probe/lanczos.h"
+#include "train/probe/parts.h"
+#include "train/probe/probe.h"
+#include "train/probe/surface.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+typedef struct condition {
+    tally_probe_terms terms; /* first */
+    uint64_t steps, part;
+    double epsilon;
+} condition;
+
+static const tally_option options[] = {
+    TALLY_PROBE_OPTIONS("1000"),
+    TALLY_OPTION(COUNT, condition, steps, "30", "[2, 1000]",
+                 "products with each of the two matrices"),
+    TALLY_OPTION(COUNT, condition, part, "10", "[1, 1e6]",
+                 "samples of a gradient that is squared, as a batch of a rule"),
+    TALLY_OPTION(REAL, condition, epsilon, "1e-8", "(0, inf)",
+                 "added to the root of the mean square"),
+    TALLY_END,
+};
+
+/* P^(1/2) H P^(1/2) */
+typedef struct scaled {
+    tally_surface *s;
+    tally_real *root; /* of P; before: sums of squares */
+    tally_real *room;
+} scaled;
+
+static void see(void *context, const tally_real *g)
+{
+    const scaled *x = context;
+
+    for (size_t i = 0; i < x->s->f->layout.length; i++)
+        x->root[i] += g[i] * g[i];
+}
+
+static tally_status times(void *context, const tally_real *v, tally_real *product)
+{
+    const scaled *x = context;
+    size_t n = x->s->f->layout.length;
+
+    for (size_t i = 0; i < n; i++)
+        x->room[i] = x->root[i] * v[i];
+    TALLY_TRY(tally_surface_curve(x->s, x->room, product));
+    for (size_t i = 0; i < n; i++)
+        product[i] *= x->root[i];
+    return TALLY_OK;
+}
+
+static tally_status prepare(const condition *o, scaled *x)
+{
+    size_t n = x->s->f->layout.length;
+    double parts = (double)probe_parts(x->s, o->part);
+
+    TALLY_TRY(probe_parts_visit(x->s, o->part, see, x));
+    TALLY_TRY(tally_surface_add(x->s, x->root));
+    for (size_t i = 0; i < n; i++)
+        x->root[i] =
+            (tally_real)(1 / sqrt(sqrt((double)x->root[i] / parts) + o->epsilon));
+    return TALLY_OK;
+}
+
+static tally_status rate(tally_surface *s, probe_matrix a, const tally_real *start,
+                         size_t steps, double *ratio)
+{
+    double most = 0, mean = 0;
+    probe_lanczos l;
+
+    TALLY_TRY(probe_lanczos_open(&l, s, a, start, steps));
+    for (size_t i = 0; i < l.steps; i++) {
+        most = fmax(most, fabs(l.value[i]));
+        mean += l.weight[i] * fabs(l.value[i]);
+    }
+    probe_lanczos_close(&l);
+    *ratio = most / mean;
+    return TALLY_OK;
+}
+
+static tally_status measure(const void *options_, tally_surface *s,
+                            tally_finding *finding)
+{
+    const condition *o = options_;
+    size_t n = s->f->layout.length;
+    double plain = 0, after = 0;
+    tally_real *start;
+
+    TALLY_TRY(tally_surface_room(s, 3, &start));
+    scaled x = {s, start + n, start + 2 * n};
+    tally_surface_signs(s, 0, start);
+    tally_status status = rate(s, probe_hessian(s), start, o->steps, &plain);
+    if (!status) status = prepare(o, &x);
+    if (!status) status = rate(s, (probe_matrix){times, &x}, start, o->steps, &after);
+    free(start);
+    TALLY_TRY(status);
+    tally_tell(finding, "plain", plain);
+    tally_tell(finding, "scaled", after);
+    return TALLY_OK;
+}
+
+const tally_probe_ops tally_probe_condition = {
+    .about = {.name = "condition",
+              .brief = "how uneven the loss bends, without and with Adam's step sizes",
+              .paper = "",
+              .options = options,
+              .options_size = sizeof(condition)},
+    .measure = measure,
+    .bends = true,
+};

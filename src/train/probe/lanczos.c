@@ -1,0 +1,153 @@
+/* lanczos.c — the eigenvalues of a matrix that is known by its products alone.
+ *
+ *     r = A q_j - alpha_j q_j - beta_{j-1} q_{j-1},  alpha_j = <q_j, A q_j>
+ *     r <- r less what it has in common with q_1, ..., q_j
+ *     q_{j+1} = r / beta_j,  beta_j = |r|
+ *
+ * Lanczos, An Iteration Method for the Solution of the Eigenvalue Problem, 1950; Golub and
+ * Welsch, Calculation of Gauss Quadrature Rules, 1969: weights are squares of the first
+ * components.  r is cleared once more when that has taken half of its square: then twice is
+ * enough (Parlett, The Symmetric Eigenvalue Problem, 1980).  The largest eigenvalues come
+ * first, those close to the middle last.  A product, and 2 (j + 6) n to 4 (j + 5) n flops a
+ * step: what rounding would lose is not taken out.  Keeps one vector a step. */
+
+#include "train/probe/lanczos.h"
+
+#include "kernels/linalg/orthogonalize.h"
+#include "kernels/linalg/symmetric.h"
+#include "kernels/machine/isa.h"
+#include "kernels/vector/dot.h"
+
+#include <float.h>
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const double rounding =
+    sizeof(tally_real) == sizeof(float) ? (double)FLT_EPSILON : DBL_EPSILON;
+
+static tally_basis *const clears[] = TALLY_EACH_ISA(tally_basis_clear);
+
+static tally_status curve(void *context, const tally_real *v, tally_real *product)
+{
+    return tally_surface_curve(context, v, product);
+}
+
+probe_matrix probe_hessian(tally_surface *s)
+{
+    return (probe_matrix){curve, s};
+}
+
+void probe_lanczos_close(probe_lanczos *l)
+{
+    free(l->alpha);
+    free(l->basis);
+    *l = (probe_lanczos){0};
+}
+
+/* One block of numbers; one of vectors. */
+static tally_status make_room(probe_lanczos *l, tally_surface *s, size_t steps)
+{
+    l->alpha = calloc(steps, (steps + 4) * sizeof *l->alpha);
+    l->beta = l->alpha + steps;
+    l->value = l->beta + steps;
+    l->weight = l->value + steps;
+    l->vector = l->weight + steps;
+    TALLY_TRY(tally_agree(s->comm, l->alpha ? TALLY_OK
+                                            : TALLY_FAIL(MEMORY,
+                                                         "no memory for %zu "
+                                                         "steps of Lanczos",
+                                                         steps)));
+    return tally_surface_room(s, steps + 1, &l->basis);
+}
+
+/* q <- q / length */
+static void shorten(tally_real *q, size_t n, double length)
+{
+    const tally_real factor = (tally_real)(1 / length);
+
+    if (!(length > 0)) return;
+    for (size_t i = 0; i < n; i++)
+        q[i] *= factor;
+}
+
+/* r <- r less what it has in common with q_1, ..., q_count; returns the square of its
+ * length, which was `square` before. */
+static double clear(probe_lanczos *l, size_t count, size_t n, double square,
+                    tally_real *r)
+{
+    const double least = rounding * sqrt(square);
+
+    clears[tally_isa_used()](l->basis, count, n, least, r, l->vector);
+    return tally_dot(r, r, n);
+}
+
+/* next <- what A q_j has that none of q_1, ..., q_j has; *ends: nothing. */
+static tally_status step(probe_lanczos *l, probe_matrix a, size_t n, size_t j,
+                         bool *ends)
+{
+    const tally_real *q = l->basis + j * n, *before = j ? q - n : q;
+    tally_real *next = l->basis + (j + 1) * n;
+
+    TALLY_TRY(a.times(a.context, q, next));
+    double alpha = tally_dot(q, next, n), beta = j ? l->beta[j - 1] : 0;
+    for (size_t i = 0; i < n; i++)
+        next[i] -= (tally_real)alpha * q[i] + (tally_real)beta * before[i];
+    double square = tally_dot(next, next, n), left = clear(l, j + 1, n, square, next);
+    double scale = sqrt(alpha * alpha + beta * beta + square);
+    if (left < square / 2) left = clear(l, j + 1, n, left, next);
+    l->alpha[j] = alpha;
+    l->beta[j] = sqrt(left);
+    shorten(next, n, l->beta[j]);
+    l->steps = j + 1;
+    /* What rounding leaves of nothing. */
+    *ends = l->beta[j] <= 8 * rounding * scale;
+    return TALLY_OK;
+}
+
+static tally_status solve(probe_lanczos *l)
+{
+    size_t m = l->steps;
+
+    memcpy(l->value, l->alpha, m * sizeof *l->value);
+    memcpy(l->weight, l->beta, m * sizeof *l->weight);
+    TALLY_TRY(tally_tridiagonal(m, l->value, l->weight, l->vector));
+    l->rounding = rounding * fmax(fabs(l->value[0]), fabs(l->value[m - 1]));
+    for (size_t i = 0; i < m; i++)
+        l->weight[i] = l->vector[i * m] * l->vector[i * m];
+    return TALLY_OK;
+}
+
+tally_status probe_lanczos_open(probe_lanczos *l, tally_surface *s, probe_matrix a,
+                                const tally_real *start, size_t steps)
+{
+    size_t n = s->f->layout.length;
+    tally_status status;
+    bool ends = false;
+
+    if (steps > n) steps = n;
+    *l = (probe_lanczos){0};
+    status = make_room(l, s, steps);
+    if (!status) {
+        memcpy(l->basis, start, n * sizeof *start);
+        shorten(l->basis, n, sqrt(tally_dot(start, start, n)));
+    }
+    for (size_t j = 0; j < steps && !ends && !status; j++)
+        status = step(l, a, n, j, &ends);
+    if (!status) status = solve(l);
+    if (status) probe_lanczos_close(l);
+    return status;
+}
+
+void probe_lanczos_vector(const probe_lanczos *l, size_t length, size_t i,
+                          tally_real *v)
+{
+    memset(v, 0, length * sizeof *v);
+    for (size_t j = 0; j < l->steps; j++) {
+        const tally_real *q = l->basis + j * length;
+        const tally_real part = (tally_real)l->vector[i * l->steps + j];
+
+        for (size_t k = 0; k < length; k++)
+            v[k] += part * q[k];
+    }
+}

@@ -1,0 +1,55 @@
+/* largest.c — the eigenvalues at both ends of the Hessian's spectrum.
+ *
+ *     |H v - t v| = within,  |v| = 1:   there is an eigenvalue as near as that to t
+ *
+ * Lanczos' method, begun at signs: lanczos.c.  A power iteration would find whichever end
+ * is farther from 0, by several times the products.  `steps` products. */
+
+#include "train/probe/lanczos.h"
+#include "train/probe/probe.h"
+#include "train/probe/surface.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+typedef struct largest {
+    tally_probe_terms terms; /* first */
+    uint64_t steps;
+} largest;
+
+static const tally_option options[] = {
+    TALLY_PROBE_OPTIONS("1000"),
+    TALLY_OPTION(COUNT, largest, steps, "30", "[2, 1000]", "products with the Hessian"),
+    TALLY_END,
+};
+
+static tally_status measure(const void *options_, tally_surface *s,
+                            tally_finding *finding)
+{
+    const largest *o = options_;
+    probe_lanczos l;
+    tally_real *v;
+
+    TALLY_TRY(tally_surface_room(s, 1, &v));
+    tally_surface_signs(s, 0, v);
+    tally_status status = probe_lanczos_open(&l, s, probe_hessian(s), v, o->steps);
+    free(v);
+    TALLY_TRY(status);
+    size_t m = l.steps;
+    tally_tell(finding, "largest", l.value[m - 1]);
+    tally_tell(finding, "within",
+               fmax(fabs(l.beta[m - 1] * l.vector[m * m - 1]), l.rounding));
+    tally_tell(finding, "smallest", l.value[0]);
+    probe_lanczos_close(&l);
+    return TALLY_OK;
+}
+
+const tally_probe_ops tally_probe_largest = {
+    .about = {.name = "largest",
+              .brief = "the Hessian's largest eigenvalue, and its smallest",
+              .paper = "Lanczos 1950",
+              .options = options,
+              .options_size = sizeof(largest)},
+    .measure = measure,
+    .bends = true,
+};

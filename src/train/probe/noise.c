@@ -1,0 +1,86 @@
+/* noise.c — how much gradients of few samples differ: the batch above which more samples
+ * hardly make a better step.
+ *
+ *     scale = tr(S) / |G|^2      S: covariance of one sample's gradient, G: the mean
+ *     tr(S) = b sum over parts of |g_p - G|^2 / (P - 1),  g_p: mean of a part of b samples
+ *     |G|^2 = |mean of g_p|^2 - tr(S) / (b P)             without the noise of the mean
+ *
+ * McCandlish, Kaplan, Amodei et al., An Empirical Model of Large-Batch Training, 2018,
+ * arXiv:1812.06162.  Near a minimum no direction is left, and the scale
+ * infinite.  A gradient of each sample. */
+
+#include "kernels/vector/dot.h"
+#include "train/probe/parts.h"
+#include "train/probe/probe.h"
+#include "train/probe/surface.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+typedef struct noise {
+    tally_probe_terms terms; /* first */
+    uint64_t part;
+} noise;
+
+static const tally_option options[] = {
+    TALLY_PROBE_OPTIONS("1000"),
+    TALLY_OPTION(COUNT, noise, part, "10", "[1, 1e6]",
+                 "samples of a gradient that is compared with others"),
+    TALLY_END,
+};
+
+typedef struct sums {
+    size_t length;
+    tally_real *g; /* of all gradients */
+    double squares;
+} sums;
+
+static void see(void *context, const tally_real *g)
+{
+    sums *x = context;
+
+    x->squares += tally_dot(g, g, x->length);
+    for (size_t i = 0; i < x->length; i++)
+        x->g[i] += g[i];
+}
+
+static void tell(const sums *x, double parts, double each, tally_finding *finding)
+{
+    double mean = tally_dot(x->g, x->g, x->length) / (parts * parts);
+    double scatter = each * (x->squares - parts * mean) / (parts - 1);
+    double square = mean - scatter / (each * parts);
+
+    tally_tell(finding, "scale", square > 0 ? scatter / square : (double)INFINITY);
+    tally_tell(finding, "scatter", scatter);
+    tally_tell(finding, "gradient", sqrt(fmax(square, 0)));
+}
+
+static tally_status measure(const void *options_, tally_surface *s,
+                            tally_finding *finding)
+{
+    const noise *o = options_;
+    size_t parts = probe_parts(s, o->part);
+    sums x = {.length = s->f->layout.length};
+
+    if (parts < 2)
+        return TALLY_FAIL(OPTION,
+                          "probe noise compares gradients of %llu samples, and there "
+                          "are %zu samples: raise rows, or lower part",
+                          (unsigned long long)o->part, s->count);
+    TALLY_TRY(tally_surface_room(s, 1, &x.g));
+    tally_status status = probe_parts_visit(s, o->part, see, &x);
+    if (!status) status = tally_surface_add(s, x.g);
+    if (!status) status = tally_surface_sum(s, &x.squares, 1);
+    if (!status) tell(&x, (double)parts, (double)o->part, finding);
+    free(x.g);
+    return status;
+}
+
+const tally_probe_ops tally_probe_noise = {
+    .about = {.name = "noise",
+              .brief = "how much gradients differ: the batch that is worth its price",
+              .paper = "McCandlish et al. 2018, arXiv:1812.06162",
+              .options = options,
+              .options_size = sizeof(noise)},
+    .measure = measure,
+};

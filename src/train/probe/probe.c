@@ -1,0 +1,34 @@
+/* probe.c — the family of probes, and what they tell. */
+
+#include "train/probe/probe.h"
+
+#include <assert.h>
+
+static const tally_about *const members[] = {
+#define PROBE(name) &tally_probe_##name.about,
+#include "train/probe/list.def"
+#undef PROBE
+    NULL};
+
+const tally_family tally_probe_family = {
+    .name = "probe",
+    .flag = "--probe",
+    .brief = "what is measured of the loss around the weights, several joined by +",
+    .members = members,
+};
+
+tally_status tally_register_probe(const tally_probe_ops *ops)
+{
+    if (!ops->measure || ops->about.options_size < sizeof(tally_probe_terms))
+        return TALLY_FAIL(OPTION,
+                          "probe %s has no measure, or options that do not begin with "
+                          "those of all probes",
+                          ops->about.name);
+    return tally_family_register(&tally_probe_family, &ops->about);
+}
+
+void tally_tell(tally_finding *finding, const char *name, double value)
+{
+    assert(finding->count < TALLY_FIGURES_MOST);
+    finding->figures[finding->count++] = (tally_figure){name, value};
+}

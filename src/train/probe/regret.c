@@ -1,0 +1,97 @@
+/* regret.c — what a run has lost against the best weights that never move.
+ *
+ *     R_T = sum over t of f_t(w_t) - T min over w of f(w)
+ *
+ * f_t(w_t) is the loss of a step's samples before it moved the weights; f, of the training
+ * rows, stands for the mean of all f_t: after whole epochs it is.  Zinkevich, Online Convex
+ * Programming and Generalized Infinitesimal Gradient Ascent, 2003: online gradient descent
+ * at rates D / (G sqrt(t)) has R_T <= 1.5 G D sqrt(T) where f is convex.  The minimum is
+ * approached by L-BFGS from where the run is, so the figure is a lower bound. */
+
+#include "tally/rule.h"
+
+#include "train/probe/probe.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct regret {
+    tally_probe_terms terms; /* first */
+    uint64_t search;
+} regret;
+
+static const tally_option options[] = {
+    TALLY_PROBE_OPTIONS("0"),
+    TALLY_OPTION(COUNT, regret, search, "20", "[0, 1e6]",
+                 "steps of L-BFGS towards the best weights"),
+    TALLY_END,
+};
+
+/* What the rule asks, beyond the gradient it was given. */
+typedef struct guide {
+    tally_surface *s;
+    double loss; /* where that gradient was taken */
+} guide;
+
+static tally_status slope(void *context, const tally_real *at, tally_real *g,
+                          double *loss)
+{
+    guide *x = context;
+
+    if (at) return tally_surface_slope(x->s, at, g, loss);
+    *loss = x->loss;
+    return TALLY_OK;
+}
+
+/* w: weights, a gradient, and room.  *least <- the lowest loss on the way. */
+static tally_status descend(const regret *o, tally_surface *s, tally_rule *rule,
+                            tally_real *w, double *least)
+{
+    size_t n = s->f->layout.length;
+    guide x = {.s = s};
+    const tally_oracle oracle = {.slope = slope, .context = &x};
+
+    for (uint64_t k = 0;; k++) {
+        const tally_step t = {.number = k + 1, .rate = 1, .oracle = &oracle};
+
+        TALLY_TRY(tally_surface_slope(s, w, w + n, &x.loss));
+        *least = fmin(*least, x.loss);
+        if (k == o->search) return TALLY_OK;
+        TALLY_TRY(tally_rule_apply(rule, &t, (tally_span){0, n}, w,
+                                   (tally_view){.values = w + n}, w + 2 * n));
+    }
+}
+
+static tally_status measure(const void *options_, tally_surface *s,
+                            tally_finding *finding)
+{
+    const regret *o = options_;
+    size_t n = s->f->layout.length;
+    double least = (double)INFINITY, steps = (double)s->steps;
+    tally_rule rule = {0};
+    tally_real *w;
+
+    TALLY_TRY(tally_surface_room(s, 3, &w));
+    memcpy(w, s->w, n * sizeof *w);
+    tally_status status =
+        tally_agree(s->comm, tally_rule_open(&rule, "lbfgs", &s->f->layout));
+    if (!status) status = descend(o, s, &rule, w, &least);
+    tally_rule_close(&rule);
+    free(w);
+    TALLY_TRY(status);
+    tally_tell(finding, "regret", s->paid - steps * least);
+    tally_tell(finding, "a_step", s->paid / steps - least);
+    tally_tell(finding, "best_loss", least);
+    return TALLY_OK;
+}
+
+const tally_probe_ops tally_probe_regret = {
+    .about = {.name = "regret",
+              .brief = "what the run has lost against the best fixed weights",
+              .paper = "Zinkevich 2003",
+              .options = options,
+              .options_size = sizeof(regret)},
+    .measure = measure,
+    .follows = true,
+};

@@ -1,0 +1,154 @@
+/* spectrum.c — how the Hessian's eigenvalues are spread, without any of them.
+ *
+ *     density(x) = mean over k, sum over i of w_ki N(x; t_ki, s^2)
+ *
+ * t_ki and w_ki are values and weights of Lanczos' method begun at signs v_k, each a coin:
+ * n times the sum over w f(t) estimates the trace of f(H), of which f(t) = t is told, with
+ * the error of its mean.  Ghorbani, Krishnan and Xiao, An Investigation into Neural Net
+ * Optimization via Hessian Eigenvalue Density, 2019, arXiv:1901.10159; Yao et al.,
+ * PyHessian, 2019, arXiv:1912.07145.  `samples` times `steps` products. */
+
+#include "train/probe/lanczos.h"
+#include "train/probe/probe.h"
+#include "train/probe/surface.h"
+
+#include <assert.h>
+#include <math.h>
+#include <stdlib.h>
+
+typedef struct spectrum {
+    tally_probe_terms terms; /* first */
+    uint64_t steps, samples;
+    double blur;
+} spectrum;
+
+static const tally_option options[] = {
+    TALLY_PROBE_OPTIONS("1000"),
+    TALLY_OPTION(COUNT, spectrum, steps, "30", "[2, 1000]",
+                 "products for each sample: the more, the sharper"),
+    TALLY_OPTION(COUNT, spectrum, samples, "4", "[1, 1000]",
+                 "vectors to begin at, whose densities are averaged"),
+    TALLY_OPTION(REAL, spectrum, blur, "0.01", "(0, 1]",
+                 "width of an eigenvalue in the picture, as a share of their range"),
+    TALLY_END,
+};
+
+enum { POINTS = 200 };
+
+/* All values and weights, those of each sample after the others. */
+typedef struct nodes {
+    double *value, *weight; /* owned: one block */
+    size_t count;
+    double least, most;
+    double sum, squares; /* of the samples' traces */
+} nodes;
+
+static void add(nodes *n, const probe_lanczos *l, size_t length, double samples)
+{
+    double trace = 0;
+
+    assert(n->value); /* all ranks have agreed that it is there */
+    for (size_t i = 0; i < l->steps; i++) {
+        n->value[n->count] = l->value[i];
+        n->weight[n->count++] = l->weight[i] / samples;
+        trace += l->weight[i] * l->value[i] * (double)length;
+    }
+    n->least = fmin(n->least, l->value[0]);
+    n->most = fmax(n->most, l->value[l->steps - 1]);
+    n->sum += trace;
+    n->squares += trace * trace;
+}
+
+static tally_status collect(const spectrum *o, tally_surface *s, nodes *n)
+{
+    size_t length = s->f->layout.length;
+    probe_lanczos l;
+    tally_real *v;
+
+    TALLY_TRY(tally_surface_room(s, 1, &v));
+    tally_status status = TALLY_OK;
+    for (uint64_t k = 0; k < o->samples && !status; k++) {
+        tally_surface_signs(s, k, v);
+        status = probe_lanczos_open(&l, s, probe_hessian(s), v, o->steps);
+        if (status) break;
+        add(n, &l, length, (double)o->samples);
+        probe_lanczos_close(&l);
+    }
+    free(v);
+    return status;
+}
+
+static double density(const nodes *n, double x, double width)
+{
+    double sum = 0;
+
+    for (size_t i = 0; i < n->count; i++) {
+        double off = (x - n->value[i]) / width;
+
+        sum += n->weight[i] * exp(-off * off / 2);
+    }
+    return sum / (width * sqrt(2 * M_PI));
+}
+
+static tally_status draw(const nodes *n, double blur, tally_finding *finding)
+{
+    double range = fmax(n->most - n->least, 1e-9), width = blur * range;
+
+    finding->cells = calloc(POINTS, 2 * sizeof *finding->cells);
+    if (!finding->cells) return TALLY_FAIL(MEMORY, "no memory for a spectrum");
+    finding->columns[0] = "eigenvalue";
+    finding->columns[1] = "density";
+    finding->rows = POINTS;
+    for (size_t i = 0; i < POINTS; i++) {
+        double x = n->least - 4 * width +
+                   (range + 8 * width) * (double)i / (double)(POINTS - 1);
+
+        finding->cells[2 * i] = x;
+        finding->cells[2 * i + 1] = density(n, x, width);
+    }
+    return TALLY_OK;
+}
+
+static tally_status tell(const spectrum *o, const nodes *n, tally_finding *finding)
+{
+    double samples = (double)o->samples, trace = n->sum / samples, below = 0;
+    double variance = fmax(n->squares / samples - trace * trace, 0) / (samples - 1);
+
+    for (size_t i = 0; i < n->count; i++)
+        below += n->value[i] < -0.01 * n->most ? n->weight[i] : 0;
+    tally_tell(finding, "smallest", n->least);
+    tally_tell(finding, "largest", n->most);
+    tally_tell(finding, "trace", trace);
+    tally_tell(finding, "error", samples > 1 ? sqrt(variance) : (double)NAN);
+    tally_tell(finding, "negative", below);
+    return draw(n, o->blur, finding);
+}
+
+static tally_status measure(const void *options_, tally_surface *s,
+                            tally_finding *finding)
+{
+    const spectrum *o = options_;
+    nodes n = {.least = (double)INFINITY, .most = -(double)INFINITY};
+    size_t most = o->samples * o->steps;
+
+    n.value = calloc(most, 2 * sizeof *n.value);
+    n.weight = n.value + most;
+    tally_status status =
+        n.value ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %zu eigenvalues", most);
+
+    status = tally_agree(s->comm, status);
+    if (!status) status = collect(o, s, &n);
+    if (!status) status = tell(o, &n, finding);
+    free(n.value);
+    return status;
+}
+
+const tally_probe_ops tally_probe_spectrum = {
+    .about = {.name = "spectrum",
+              .brief = "how the Hessian's eigenvalues are spread",
+              .paper = "Ghorbani et al. 2019, arXiv:1901.10159",
+              .options = options,
+              .options_size = sizeof(spectrum)},
+    .measure = measure,
+    .bends = true,
+};

@@ -1,0 +1,132 @@
+/* stability.c — whether a rule would stay where it is.
+ *
+ *     gradient descent   rate a <= 2                a: largest eigenvalue of H
+ *     SGD, too           rate s <= sqrt(B (N - 1) / (N - B))
+ *                        s^2: that of mean of H_i^2 - H^2, how unlike samples bend
+ *
+ * Wu, Ma and E, How SGD Selects the Global Minima in Over-parameterized Learning: A
+ * Dynamical Stability Perspective, 2018; B of N samples a step.
+ * Told as rate a / 2 and rate s / sqrt(...): above 1 plain SGD leaves a minimum.  Momentum
+ * beta moves the first edge to 2 (1 + beta).
+ * `steps` products; for s, 10 times two products with each of `samples` samples. */
+
+#include "train/probe/lanczos.h"
+#include "train/probe/probe.h"
+#include "train/probe/surface.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct stability {
+    tally_probe_terms terms; /* first */
+    uint64_t steps, samples;
+} stability;
+
+static const tally_option options[] = {
+    TALLY_PROBE_OPTIONS("1000"),
+    TALLY_OPTION(COUNT, stability, steps, "30", "[2, 1000]",
+                 "products that the largest eigenvalue takes"),
+    TALLY_OPTION(COUNT, stability, samples, "32", "[0, 1e6]",
+                 "whose own Hessians are compared; 0: none"),
+    TALLY_END,
+};
+
+enum { SPREAD_STEPS = 10 };
+
+/* mean of H_i^2 - H^2 over the first `count` samples, each of them by one rank. */
+typedef struct spread {
+    tally_surface *s;
+    size_t count;
+    tally_real *mean, *room, *twice; /* H v; two vectors */
+} spread;
+
+static void add(size_t n, double times, const tally_real *restrict u,
+                tally_real *restrict v)
+{
+    for (size_t i = 0; i < n; i++)
+        v[i] += (tally_real)times * u[i];
+}
+
+static tally_status times(void *context, const tally_real *v, tally_real *product)
+{
+    const spread *x = context;
+    tally_surface *s = x->s;
+    size_t n = s->f->layout.length;
+    double share = 1 / (double)x->count;
+    tally_span mine = tally_shard(x->count, s->comm->rank, s->comm->size);
+
+    memset(x->mean, 0, n * sizeof *v);
+    memset(product, 0, n * sizeof *v);
+    for (size_t i = mine.first; i < mine.first + mine.count; i++) {
+        tally_samples one = tally_surface_part(s, i, 1);
+
+        TALLY_TRY(tally_hessian_product(s->f, s->w, one, v, x->room));
+        add(n, share, x->room, x->mean);
+        TALLY_TRY(tally_hessian_product(s->f, s->w, one, x->room, x->twice));
+        add(n, share, x->twice, product);
+    }
+    TALLY_TRY(tally_surface_add(s, x->mean));
+    tally_samples all = tally_surface_part(s, mine.first, mine.count);
+    all.weight = share;
+    TALLY_TRY(tally_hessian_product(s->f, s->w, all, x->mean, x->room));
+    add(n, -1, x->room, product);
+    return tally_surface_add(s, product);
+}
+
+static tally_status largest(tally_surface *s, probe_matrix a, const tally_real *start,
+                            size_t steps, double *value)
+{
+    probe_lanczos l;
+
+    TALLY_TRY(probe_lanczos_open(&l, s, a, start, steps));
+    *value = l.value[l.steps - 1];
+    probe_lanczos_close(&l);
+    return TALLY_OK;
+}
+
+/* By how much SGD's batches are better than single samples. */
+static double relief(const tally_surface *s)
+{
+    double rows = (double)s->f->source->train_count;
+
+    return rows > s->batch ? s->batch * (rows - 1) / (rows - s->batch)
+                           : (double)INFINITY;
+}
+
+static tally_status measure(const void *options_, tally_surface *s,
+                            tally_finding *finding)
+{
+    const stability *o = options_;
+    size_t n = s->f->layout.length;
+    double bend = 0, square = 0;
+    tally_real *start;
+
+    TALLY_TRY(tally_surface_room(s, 4, &start));
+    spread x = {s, o->samples < s->count ? o->samples : s->count, start + n,
+                start + 2 * n, start + 3 * n};
+    bool spreads = s->rows && x.count > 1 && !s->f->kept.length;
+
+    tally_surface_signs(s, 0, start);
+    tally_status status = largest(s, probe_hessian(s), start, o->steps, &bend);
+    if (!status && spreads)
+        status = largest(s, (probe_matrix){times, &x}, start, SPREAD_STEPS, &square);
+    free(start);
+    TALLY_TRY(status);
+    tally_tell(finding, "largest", bend);
+    tally_tell(finding, "descent", s->rate * bend / 2);
+    if (!spreads) return TALLY_OK;
+    tally_tell(finding, "spread", sqrt(fmax(square, 0)));
+    tally_tell(finding, "noise", s->rate * sqrt(fmax(square, 0) / relief(s)));
+    return TALLY_OK;
+}
+
+const tally_probe_ops tally_probe_stability = {
+    .about = {.name = "stability",
+              .brief = "whether the rate lets SGD stay where it is",
+              .paper = "Wu et al. 2018",
+              .options = options,
+              .options_size = sizeof(stability)},
+    .measure = measure,
+    .bends = true,
+};

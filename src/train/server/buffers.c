@@ -1,0 +1,144 @@
+/* buffers.c — the model's buffers under the parameter server: server 0 owns them.
+ *
+ *     a push brings b, the worker's buffers after its gradients
+ *     gathered   B <- the mean of b over the step's parts, in their order; the lowest of
+ *                their loss scales.  Every reply carries B.
+ *     alone      B <- B + (b - B) / workers; the loss scale of b.  A reply carries B
+ *                first in a session and after a push that did not count; else the worker
+ *                continues from b, since B lags one push of every worker behind.
+ *
+ * Only a push that counts changes B, and B is what is evaluated and saved.  So bsp does
+ * not depend on the order of arrival, and resumes bit for bit.  State: B, and three
+ * copies of it per worker.  Sent: the buffers once or twice per push. */
+
+#include "model/buffers.h"
+
+#include "model/loss_scaling.h"
+#include "train/server/serve.h"
+#include "train/synchronous/report.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static size_t length_of(const tally_store *s)
+{
+    return s->run->f->kept.length;
+}
+
+static size_t bytes_of(const tally_store *s)
+{
+    return length_of(s) * sizeof *s->buffers;
+}
+
+tally_status tally_store_open_buffers(tally_store *s)
+{
+    size_t length = length_of(s), workers = (size_t)s->count;
+
+    if (length == 0 || s->index > 0) return TALLY_OK;
+    s->buffers = tally_allocate(1 + 3 * workers, bytes_of(s));
+    s->part_has_buffers = calloc(workers, sizeof *s->part_has_buffers);
+    if (!s->buffers || !s->part_has_buffers)
+        return TALLY_FAIL(MEMORY, "no memory for the buffers of %d workers", s->count);
+    tally_buffers_save(s->run->f, s->buffers);
+    s->part_buffers = s->buffers + length;
+    for (size_t m = 0; m < workers; m++) {
+        s->clients[m].buffers_pushed = s->part_buffers + (workers + 2 * m) * length;
+        s->clients[m].buffers_sent = s->clients[m].buffers_pushed + length;
+    }
+    return TALLY_OK;
+}
+
+void tally_store_close_buffers(tally_store *s)
+{
+    free(s->buffers);
+    free(s->part_has_buffers);
+}
+
+/* ---- messages ---- */
+
+/* A message without bytes tells the worker to keep its own. */
+tally_status tally_store_exchange_buffers(tally_store *s, tally_client *p)
+{
+    tally_comm *c = s->run->comm;
+
+    if (!s->buffers) return TALLY_OK;
+    size_t bytes = p->keeps_buffers ? 0 : bytes_of(s);
+
+    p->keeps_buffers = false;
+    p->buffers_due = true;
+    TALLY_TRY(tally_irecv(c, p->rank, TALLY_TAG(TALLY_EXCHANGE, TAG_BUFFERS_PUSHED),
+                          p->buffers_pushed, bytes_of(s), &p->buffers_in));
+    memcpy(p->buffers_sent, s->buffers, bytes);
+    return tally_isend(c, p->rank, TALLY_TAG(TALLY_EXCHANGE, TAG_BUFFERS_REPLIED),
+                       p->buffers_sent, bytes, &p->sends[SEND_BUFFERS]);
+}
+
+void tally_store_take_buffers(tally_store *s, tally_client *p, size_t bytes)
+{
+    p->buffers_due = false;
+    if (bytes != bytes_of(s)) p->complete = false;
+}
+
+bool tally_store_buffers_are_finite(const tally_store *s, const tally_client *p)
+{
+    return !s->buffers || tally_all_finite(p->buffers_pushed, length_of(s));
+}
+
+/* ---- updates ---- */
+
+void tally_store_move_buffers(tally_store *s, tally_client *p)
+{
+    if (!s->buffers) return;
+    size_t statistics = tally_buffers_statistics(s->run->f);
+
+    for (size_t i = 0; i < statistics; i++)
+        s->buffers[i] += (p->buffers_pushed[i] - s->buffers[i]) / (tally_real)s->count;
+    for (size_t i = statistics; i < length_of(s); i++)
+        s->buffers[i] = p->buffers_pushed[i];
+    p->keeps_buffers = true;
+}
+
+void tally_store_gather_buffers(tally_store *s, const tally_client *p, size_t part)
+{
+    if (!s->buffers) return;
+    memcpy(s->part_buffers + part * length_of(s), p->buffers_pushed, bytes_of(s));
+    s->part_has_buffers[part] = true;
+}
+
+/* Whether b is the result of more overflows, or of a later one, than `other`. */
+static bool scales_lower(const tally_real *b, const tally_real *other)
+{
+    if (b[SCALING_SCALE] < other[SCALING_SCALE]) return true;
+    if (b[SCALING_SCALE] > other[SCALING_SCALE]) return false;
+    return b[SCALING_IN_RANGE] < other[SCALING_IN_RANGE];
+}
+
+/* A running mean, which is exact where all parts agree. */
+void tally_store_average_buffers(tally_store *s)
+{
+    if (!s->buffers) return;
+    size_t length = length_of(s), statistics = tally_buffers_statistics(s->run->f);
+    tally_real *scale = s->buffers + statistics;
+    int seen = 0;
+
+    for (size_t part = 0; part < (size_t)s->count; part++) {
+        const tally_real *b = s->part_buffers + part * length;
+
+        if (!s->part_has_buffers[part]) continue;
+        s->part_has_buffers[part] = false;
+        if (++seen == 1) memcpy(s->buffers, b, bytes_of(s));
+        for (size_t i = 0; i < statistics; i++)
+            s->buffers[i] += (b[i] - s->buffers[i]) / (tally_real)seen;
+        if (statistics < length && scales_lower(b + statistics, scale))
+            memcpy(scale, b + statistics, SCALING_VALUES * sizeof *scale);
+    }
+}
+
+tally_status tally_store_publish_buffers(tally_store *s)
+{
+    const tally_run *run = s->run;
+
+    if (s->buffers) tally_buffers_restore(run->f, s->buffers);
+    if (s->servers == 1 || length_of(s) == 0) return TALLY_OK;
+    return tally_broadcast(run->crew, 0, run->f->buffers, bytes_of(s));
+}

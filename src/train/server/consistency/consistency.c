@@ -1,0 +1,16 @@
+/* consistency.c — the family of consistencies. */
+
+#include "train/server/server.h"
+
+static const tally_about *const members[] = {
+#define CONSISTENCY(name) &tally_consistency_##name.about,
+#include "train/server/consistency/list.def"
+#undef CONSISTENCY
+    NULL};
+
+const tally_family tally_consistency_family = {
+    .name = "consistency",
+    .flag = "--consistency",
+    .brief = "whom a worker of trainer server waits for, and what it does meanwhile",
+    .members = members,
+};

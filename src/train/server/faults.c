@@ -1,0 +1,80 @@
+/* faults.c — pushes that cannot be: refused, counted and named; the weights stay. */
+
+#include "base/status.h"
+#include "train/server/serve.h"
+
+#include <math.h>
+#include <stdio.h>
+
+/* A score counts labels, and a row of text has one per token. */
+static uint64_t labels_most(const tally_store *s)
+{
+    const tally_source *source = s->run->f->source;
+
+    if (!source) return s->tickets.turn;
+    return s->run->sampler.batch * (source->labels ? source->labels : 1) *
+           s->tickets.turn;
+}
+
+static bool is_time(double seconds)
+{
+    return isfinite(seconds) && seconds >= 0;
+}
+
+const char *tally_store_find_fault(const tally_store *s, const tally_client *p)
+{
+    const tally_push *push = &p->push;
+
+    if (!p->complete) return "has a piece or a note of another length";
+    if (p->garbled) return "is nothing that the codec writes";
+    if (push->layout != tally_layout_hash(&s->run->f->layout))
+        return "is of another model";
+    if (tally_store_coordinates(s) && push->ticket != p->ticket)
+        return "is of rows that it was not given";
+    if (!tally_tickets_has(&s->tickets, push->ticket))
+        return "is of rows that there are not";
+    if (push->version > s->version) return "is of weights that there are not yet";
+    if (!p->finite) return "holds values that are not finite";
+    if (!tally_store_buffers_are_finite(s, p)) return "has buffers that are not finite";
+    if (!isfinite(push->score.loss_sum)) return "has a loss that is not finite";
+    if (push->score.count > labels_most(s) || push->score.correct > push->score.count)
+        return "has a score of more rows than it was given";
+    if (!is_time(push->computing) || !is_time(push->starved) || !is_time(push->waiting))
+        return "has times that cannot be";
+    return NULL;
+}
+
+tally_status tally_store_refuse(tally_store *s, tally_client *p, const char *fault)
+{
+    uint64_t most = REFUSALS_MOST * (uint64_t)s->count;
+    char sentence[256];
+
+    snprintf(sentence, sizeof sentence, "push %llu of rank %d %s: refused",
+             (unsigned long long)p->clock, p->rank, fault);
+    if (p->tale->refused++ < 3) tally_store_warn(s, sentence);
+    s->tale->refused++;
+    s->fault = fault;
+    if (++s->in_vain >= most)
+        return TALLY_FAIL(
+            DIVERGED,
+            "%llu pushes in a row were refused, the last as push %llu of "
+            "rank %d %s; try a lower --rate, --warmup or --clip norm:max=1",
+            (unsigned long long)most, (unsigned long long)p->clock, p->rank, fault);
+    if (tally_store_coordinates(s)) p->push.ticket = p->ticket;
+    if (!tally_tickets_has(&s->tickets, p->push.ticket))
+        return TALLY_FAIL(NETWORK, "%s; no server but the first can go on then",
+                          sentence);
+    if (s->consistency->need) return tally_store_gather_nothing(s, p);
+    tally_tickets_settle(&s->tickets, p->push.ticket);
+    return TALLY_OK;
+}
+
+tally_status tally_store_check_updates(const tally_store *s)
+{
+    if (s->tale->pushes > 0 || !s->fault || s->run->step < s->run->steps)
+        return TALLY_OK;
+    return TALLY_FAIL(
+        DIVERGED,
+        "no update was applied: server %d refused all %llu pushes; the last one %s",
+        s->index, (unsigned long long)s->tale->refused, s->fault);
+}

@@ -1,0 +1,36 @@
+/* replay.c — a recording of arrivals is followed in place of the clock. */
+
+#include "train/server/serve.h"
+
+static tally_status happen(tally_store *s, tally_arrival_kind kind, tally_client *p)
+{
+    s->arrivals.next++;
+    if (kind == TALLY_PUSHED) return tally_store_take_push(s, p);
+    return kind == TALLY_BACK ? tally_store_take_back(s, p) : tally_store_give_up(s, p);
+}
+
+tally_status tally_store_replay(tally_store *s)
+{
+    const tally_arrival *next;
+
+    while ((next = tally_arrivals_next(&s->arrivals))) {
+        tally_client *p = &s->clients[next->worker];
+        bool works = p->presence == WORKING;
+
+        if (next->kind == TALLY_PUSHED && works && !p->ready) return TALLY_OK;
+        if ((next->kind == TALLY_BACK) == works)
+            return TALLY_FAIL(
+                MISMATCH,
+                "the recording does not fit this run: its event %zu is of "
+                "worker %d, which has nothing to push then",
+                s->arrivals.next + 1, next->worker);
+        TALLY_TRY(happen(s, next->kind, p));
+        TALLY_TRY(tally_store_answer(s));
+    }
+    if (tally_store_anyone_works(s))
+        return TALLY_FAIL(MISMATCH,
+                          "the recording ends after %zu events, this run does "
+                          "not: it was of fewer steps, or was stopped",
+                          s->arrivals.count);
+    return TALLY_OK;
+}

@@ -1,0 +1,158 @@
+/* serve.h — what the files of a server's messages share.
+ *
+ *     serve.c      the loop: waits for what comes first
+ *     replies.c    what workers are sent, and when
+ *     pushes.c     what is done with what they send
+ *     wire.c       room for messages, and letting go of them
+ *     steps.c      which steps are done, and who is told
+ *     silence.c    who is silent, and who speaks again
+ *     faults.c     which pushes are refused
+ *     replay.c     a recording of arrivals in place of the clock
+ *     snapshot.c   the weights as they are, for evaluation and checkpoints */
+
+#ifndef TALLY_TRAINER_SERVER_SERVE_H
+#define TALLY_TRAINER_SERVER_SERVE_H
+
+#include "train/server/server.h"
+
+/* Server 0's word that a step is done, or all of them. */
+typedef struct step_note {
+    uint64_t step;
+    uint64_t pushes; /* that it had taken in by then: the others wait for as many */
+    double rate;
+    tally_score score;
+    uint32_t stop, end;
+} step_note;
+
+/* Server 0's word that a worker is lost, or back. */
+typedef struct loss_note {
+    uint64_t taken,
+        ticket;     /* pushes of it that server 0 had, and the last one's rows */
+    uint64_t clock; /* of it, at server 0 */
+    int32_t worker;
+    uint32_t back;
+} loss_note;
+
+struct tally_wire {
+    tally_request **watched; /* owned: room for tally_store_watch_most */
+    size_t *whose;           /* owned: beside it; 2 m + (0 push, 1 beat), STEP, LOSS */
+    tally_request step_in, *step_out; /* step_out: owned, one per server */
+    step_note step, *steps_sent;      /* owned: one per server */
+    bool step_due, ended;
+    tally_request loss_in, *loss_out; /* loss_out: owned, one per server */
+    loss_note loss, *losses_sent;     /* owned: one per server */
+    char nothing;                     /* what a heartbeat carries: no bytes of it */
+};
+
+/* ---- replies.c: the one file that answers workers ---- */
+
+/* After a change of state: whoever waits and may start does, in the order of the
+ * workers.  The end is told to all at once, so that all know of the same losses. */
+tally_status tally_store_answer(tally_store *s);
+
+/* ---- What follows changes the state, and says so in s->changed ---- */
+
+/* ---- pushes.c ---- */
+
+/* The next piece of p is there, `bytes` of it. */
+tally_status tally_store_take_piece(tally_store *s, tally_client *p, size_t bytes);
+
+/* The note of a near worker comes once all of its gradient is there. */
+void tally_store_look_at_all(tally_store *s, tally_client *p);
+
+/* p's whole push is there: takes it in or refuses it. */
+tally_status tally_store_take_push(tally_store *s, tally_client *p);
+
+/* ---- wire.c ---- */
+
+tally_status tally_store_open_wire(tally_store *s);
+
+/* ---- steps.c ---- */
+
+/* Posts the receive for server 0's next word. */
+tally_status tally_store_expect_step(tally_store *s);
+
+/* Whether this session is to end: by a signal here, or as server 0 says. */
+void tally_store_heed_stop(tally_store *s);
+
+/* Reports the steps that are done: server 0 of itself, the others as it says. */
+tally_status tally_store_report(tally_store *s);
+
+/* Of server 0: tells the others that all is done. */
+tally_status tally_store_tell_the_end(tally_store *s);
+
+/* ---- silence.c ---- */
+
+/* Tells the workers, when it is time, that this server is there. */
+tally_status tally_store_beat(tally_store *s);
+
+/* Takes whoever was silent for longer than --patience for lost. */
+tally_status tally_store_look_for_silence(tally_store *s);
+
+/* p has spoken: it is there, perhaps again. */
+tally_status tally_store_heard(tally_store *s, tally_client *p);
+
+/* Of the other servers: posts the receive for server 0's next word on who is lost, and
+ * does as it says. */
+tally_status tally_store_expect_loss(tally_store *s);
+tally_status tally_store_follow_loss(tally_store *s);
+
+/* p is lost, or there again: counts, tells the other servers, and a person. */
+tally_status tally_store_give_up(tally_store *s, tally_client *p);
+tally_status tally_store_take_back(tally_store *s, tally_client *p);
+
+/* ---- faults.c ---- */
+
+/* What is wrong with p's push; NULL: nothing. */
+const char *tally_store_find_fault(const tally_store *s, const tally_client *p);
+
+/* The weights stay as they are; the rows count as done, for another try at them would
+ * go as this one did.  Gathered gradients count it as zero. */
+tally_status tally_store_refuse(tally_store *s, tally_client *p, const char *fault);
+
+/* Fails at the last step if every push was refused: before that step is saved, or a
+ * resume would find a finished run. */
+tally_status tally_store_check_updates(const tally_store *s);
+
+/* ---- replay.c ---- */
+
+/* All of a recording that may happen now: a push must have come in first. */
+tally_status tally_store_replay(tally_store *s);
+
+/* ---- recall.c: the memories of codecs, in checkpoints ---- */
+
+/* Writes them to the trainer's state. */
+void tally_recall_keep(tally_store *s);
+
+/* Whether the checkpoint that this run goes on from knows p: then p->sent and p->left
+ * are as they were.  *answered: p->sent is newer than p's last push. */
+bool tally_recall_load(tally_store *s, tally_client *p, bool *answered);
+
+/* Whether p is to say with the push of this ticket what its pushes left out; posts the
+ * receive; has `bytes` of it. */
+bool tally_recall_is_due(const tally_store *s, uint64_t ticket);
+tally_status tally_recall_expect(tally_store *s, tally_client *p);
+void tally_recall_take(tally_store *s, tally_client *p, size_t bytes);
+
+/* Whether workers are to say so when they are told that the run is stopped, and waits
+ * for it, no longer than --patience. */
+bool tally_recall_asks_at_the_end(const tally_store *s);
+tally_status tally_recall_collect(tally_store *s);
+
+/* ---- buffers.c ---- */
+
+/* With a reply: sends p the buffers, and posts the receive for those of its next push;
+ * has `bytes` of them. */
+tally_status tally_store_exchange_buffers(tally_store *s, tally_client *p);
+void tally_store_take_buffers(tally_store *s, tally_client *p, size_t bytes);
+bool tally_store_buffers_are_finite(const tally_store *s, const tally_client *p);
+
+/* The objective's buffers <- those of server 0.  Collective over the holders. */
+tally_status tally_store_publish_buffers(tally_store *s);
+
+/* ---- snapshot.c ---- */
+
+/* For run->snapshot: run->w, the buffers and the rule's state on all holders, as they are now. */
+tally_status tally_store_snapshot(tally_run *run);
+
+#endif

@@ -1,0 +1,193 @@
+/* gradient.c — what a worker computes between a reply and its push.
+ *
+ *     gradient   g <- grad f(w; rows of the ticket)
+ *     propose    g <- what this worker wants to say, piece by piece
+ *     send       each piece as soon as the backward pass has finished it, through the
+ *                codec (coding.c)
+ *
+ * With local steps (local.h) a turn is several gradients, taken at weights that the
+ * worker moves itself, and what is pushed is known at its end.  A clip of scope local
+ * needs all of g, and then nothing leaves before the end.  A rank that is a server too
+ * serves between the layers of the backward pass. */
+
+#include "comm/comm.h"
+#include "comm/monitor/trace.h"
+#include "train/batch.h"
+#include "train/nap.h"
+#include "train/server/worker/worker.h"
+
+#include <string.h>
+
+enum { NAPS = 8 };
+
+/* Says now and then to all servers that this worker is there. */
+static tally_status beat(worker *w)
+{
+    double time = tally_now(w->run->comm);
+
+    if (time - w->beaten < w->run->options->patience / BEATS_PER_PATIENCE)
+        return TALLY_OK;
+    w->beaten = time;
+    for (int s = 0; s < w->servers; s++) {
+        server *c = &w->server[s];
+        bool done;
+
+        TALLY_TRY(tally_test(w->run->comm, &c->beat_out, &done, NULL));
+        if (done)
+            TALLY_TRY(tally_isend(w->run->comm, s, TALLY_TAG(TALLY_CONTROL, TAG_BEAT),
+                                  &w->nothing, 0, &c->beat_out));
+    }
+    return TALLY_OK;
+}
+
+static tally_status code_piece(worker *w, size_t k, size_t *bytes)
+{
+    tally_span s = w->pieces[k];
+    tally_piece piece = {w->server[w->to[k]].reply.version, s.first, s.count};
+
+    return tally_coding_push(&w->coding, piece, w->t.rate, w->g + s.first,
+                             w->memory ? w->memory + s.first : NULL, w->coded[k],
+                             bytes);
+}
+
+static tally_status send_piece(worker *w, size_t k)
+{
+    tally_span piece = w->pieces[k];
+    tally_view v = {0};
+    const void *message = w->g + piece.first;
+    size_t bytes = piece.count * sizeof *w->g;
+
+    if (!w->steps || !w->steps->own)
+        TALLY_TRY(tally_learner_propose(&w->learner, &w->t, piece, &v));
+    if (w->server[w->to[k]].near) {
+        tally_count_written(w->run->comm, w->to[k],
+                            TALLY_TAG(TALLY_EXCHANGE, TAG_PIECE), bytes);
+        return TALLY_OK;
+    }
+    if (w->coding.coded) {
+        message = w->coded[k];
+        TALLY_TRY(code_piece(w, k, &bytes));
+    }
+    return tally_isend(w->run->comm, w->to[k], TALLY_TAG(TALLY_EXCHANGE, TAG_PIECE),
+                       message, bytes, &w->sends[k]);
+}
+
+/* Sends what is complete from coordinate `first` on. */
+static tally_status send_from(worker *w, size_t first)
+{
+    const char *before = tally_trace_do(w->run->comm, "push");
+
+    TALLY_TRY(w->own ? tally_store_poll(w->own) : tally_poll(w->run->comm));
+    TALLY_TRY(beat(w));
+    while (w->next < w->piece_count && w->pieces[w->next].first >= first)
+        TALLY_TRY(send_piece(w, w->next++));
+    tally_trace_do(w->run->comm, before);
+    return TALLY_OK;
+}
+
+/* The backward pass is two thirds of the work, spread over the weights. */
+static tally_status ready(void *context, tally_span s)
+{
+    worker *w = context;
+    double share = (double)s.count / (double)w->run->f->layout.length;
+
+    tally_spend(w->run->comm, w->work * 2 / 3 * share);
+    tally_trace_about(w->run->comm->trace, s.first);
+    return send_from(w, s.first);
+}
+
+/* In pieces: who naps serves in between, and is still there. */
+static tally_status nap(worker *w)
+{
+    const tally_server *o = w->run->trainer_options;
+
+    for (int k = 0; o->nap > 0 && k < NAPS; k++) {
+        trainer_nap(w->run->comm, o->nap / NAPS);
+        if (w->own) TALLY_TRY(tally_store_poll(w->own));
+        TALLY_TRY(beat(w));
+    }
+    return TALLY_OK;
+}
+
+/* The gradient of a ticket at `at`; announced to `ready` as it is made, unless all of
+ * it must be known first.  Gathered gradients add up to the mean of their step. */
+static tally_status take_gradient(worker *w, uint64_t ticket, const tally_real *at,
+                                  bool announce, tally_score *score)
+{
+    tally_run *run = w->run;
+    const tally_server *o = run->trainer_options;
+    uint64_t parts = (uint64_t)run->workers;
+    bool gathers = tally_consistency_of(run)->need != NULL;
+    bool late = !announce || tally_learner_waits(&w->learner);
+    tally_samples s =
+        trainer_batch(run, ticket / parts, (int)(ticket % parts), !gathers, w->rows);
+
+    w->work = trainer_batch_seconds(run, s, o->flops);
+    w->learner.declared = o->nap + w->work;
+    TALLY_TRY(nap(w));
+    tally_spend(run->comm, late ? w->work : w->work / 3);
+    w->taken++;
+    return tally_learner_gradient(&w->learner, &w->t, at, s, w->g,
+                                  (tally_listener){late ? NULL : ready, w}, score);
+}
+
+static void begin_gradient(worker *w, uint64_t ticket)
+{
+    uint64_t step = ticket / (uint64_t)w->run->workers;
+
+    w->t = (tally_step){.number = w->taken + 1,
+                        .rate = tally_schedule_rate(&w->run->schedule, step)};
+}
+
+static void add_score(tally_score *sum, const tally_score *one)
+{
+    sum->loss_sum += one->loss_sum;
+    sum->correct += one->correct;
+    sum->count += one->count;
+}
+
+/* The gradients of a turn, each followed by a step of this worker's own. */
+static tally_status take_turn(worker *w, tally_score *sum)
+{
+    tally_run *run = w->run;
+    tally_local *l = &w->local;
+    uint64_t left = run->steps * (uint64_t)run->workers - w->ticket;
+    uint64_t turn = w->steps->turn(run->consistency_options);
+
+    memcpy(l->start, l->w, run->f->layout.length * sizeof *l->w);
+    for (uint64_t k = 0; k < turn && k < left; k++) {
+        const tally_real *at = l->w;
+        tally_score score = {0};
+
+        begin_gradient(w, w->ticket + k);
+        if (w->steps->place) TALLY_TRY(w->steps->place(l, &w->t, &at));
+        TALLY_TRY(take_gradient(w, w->ticket + k, at, false, &score));
+        TALLY_TRY(w->steps->step(l, &w->t, w->g));
+        TALLY_TRY(w->own ? tally_store_poll(w->own) : tally_poll(run->comm));
+        TALLY_TRY(beat(w));
+        add_score(sum, &score);
+    }
+    w->steps->say(l, w->g);
+    return TALLY_OK;
+}
+
+tally_status tally_worker_compute(worker *w, tally_score *score)
+{
+    tally_comm *c = w->run->comm;
+    const tally_server *o = w->run->trainer_options;
+    double begin = tally_now(c), busy = trainer_busy(c);
+    double asleep = -w->run->attack.lingered - o->nap * (double)w->taken;
+
+    tally_trace_turn(c->trace, "gradient", begin);
+    w->next = 0;
+    begin_gradient(w, w->ticket);
+    if (w->steps)
+        TALLY_TRY(take_turn(w, score));
+    else
+        TALLY_TRY(take_gradient(w, w->ticket, w->w, true, score));
+    TALLY_TRY(send_from(w, 0));
+    w->computing += tally_now(c) - begin;
+    asleep += w->run->attack.lingered + o->nap * (double)w->taken;
+    w->starved += trainer_starved(c, begin, busy, asleep);
+    return TALLY_OK;
+}

@@ -1,0 +1,35 @@
+/* replica_group.c — ranks of a group that take each step together, while groups are apart.
+ *
+ *     g <- sum over r of count_r g_r / sum over r of count_r
+ *
+ * The counts travel behind the gradient. */
+
+#include "train/synchronous/replica_group.h"
+
+tally_status trainer_together_open(trainer_together *t, tally_comm *group,
+                                   size_t length)
+{
+    *t = (trainer_together){.length = length};
+    if (!group) return TALLY_OK;
+    return tally_sum_open(&t->sum, group, TALLY_EXCHANGE, 0, TALLY_SUM_AUTO,
+                          length + 1);
+}
+
+void trainer_together_close(trainer_together *t)
+{
+    if (t->sum.task.comm) tally_sum_close(&t->sum);
+}
+
+tally_status trainer_together_mean(trainer_together *t, tally_real *g, double *count)
+{
+    if (!t->sum.task.comm) return TALLY_OK;
+    for (size_t i = 0; i < t->length; i++)
+        g[i] *= (tally_real)*count;
+    g[t->length] = (tally_real)*count;
+    TALLY_TRY(tally_sum_start(&t->sum, g, t->length + 1));
+    TALLY_TRY(tally_sum_wait(&t->sum));
+    *count = (double)g[t->length];
+    for (size_t i = 0; i<t->length && * count> 0; i++)
+        g[i] /= (tally_real)*count;
+    return TALLY_OK;
+}

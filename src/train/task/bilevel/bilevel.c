@@ -1,0 +1,284 @@
+/* bilevel.c — a training that learns how much each class of its rows should count.
+ *
+ *     w moves along dG/dw(w, u)           G: training rows, weighted by class: c = n softmax(u)
+ *     u moves along d/du F(w(u))          F: held-out rows, all alike;  w(u) solves G
+ *
+ * Both are weights of the run, and their gradients go the way of any: to the ranks by the
+ * exchange, and into the weights by the rule.  The second one is found through the solution
+ * of the training, by `method`, now and then, as u need not move fast.  Where labels of a
+ * class are wrong, or a class is rarer in training than in life, c says so.
+ *
+ * Work of a gradient of u: see the files of bilevel/.  Sent for it: as much as a gradient for
+ * each product with the Hessian, which is that of the samples of all ranks. */
+
+#include "model/buffers.h"
+#include "train/task/bilevel/problem.h"
+#include "train/trainer.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct bilevel {
+    int method;
+    uint64_t every, products;
+    double decay, inner_rate, damping, tolerance, bound, speed;
+} bilevel;
+
+static const tally_option options[] = {
+    TALLY_OPTION(CHOICE, bilevel, method, "cg", "unroll|cg|neumann",
+                 "how held-out rows are followed back through the training"),
+    TALLY_OPTION(COUNT, bilevel, every, "5", "[1, 1e9]",
+                 "steps between two gradients of the class weights"),
+    TALLY_OPTION(COUNT, bilevel, products, "10", "[1, 1e6]",
+                 "with the Hessian for each: iterations, terms or unrolled steps"),
+    TALLY_OPTION(REAL, bilevel, decay, "0.01", "[0, inf)",
+                 "of the weights, as a part of what the training minimises"),
+    TALLY_OPTION(REAL, bilevel, inner_rate, "0.1", "(0, inf)",
+                 "unroll, neumann: of the steps that are followed back"),
+    TALLY_OPTION(REAL, bilevel, damping, "1", "[0, inf)",
+                 "cg: added to the Hessian, for while the training is not at its end"),
+    TALLY_OPTION(REAL, bilevel, tolerance, "1e-3", "[0, 1)",
+                 "cg: what may be left of its system"),
+    TALLY_OPTION(REAL, bilevel, bound, "0.1", "(0, inf)",
+                 "length to which a gradient of the class weights is cut"),
+    TALLY_OPTION(REAL, bilevel, speed, "1", "[0, inf)",
+                 "of the class weights: a factor on their gradient; 0: they stay"),
+    TALLY_END,
+};
+
+enum { UNROLL, CG, NEUMANN };
+
+/* What the run minimises. */
+typedef struct training {
+    bilevel_problem problem;
+    bilevel_method *method;
+    const bilevel *o; /* borrowed, as is run */
+    tally_run *run;
+    uint64_t *rows;      /* owned: held-out ones of a step */
+    double *all;         /* owned: a gradient of u, summed over ranks */
+    tally_real *buffers; /* owned: a copy, which keeps held-out rows out of them */
+    tally_status (*after)(tally_run *run, const tally_score *score, double rate,
+                          bool stop);
+} training;
+
+/* ---- held-out rows ---- */
+
+/* As many as a step has to train on, the next ones each time; dealt to the ranks. */
+static tally_samples hold_out(training *t, tally_samples s)
+{
+    tally_sampler all = t->run->sampler;
+    int rank = t->run->comm->rank, size = t->run->workers;
+    uint64_t most = all.batch * (uint64_t)size, total = all.validate_count,
+             count = most < total ? most : total,
+             first = s.step / t->o->every * count % total;
+    tally_span mine = tally_shard(count, rank, size);
+    bool alone = size > 1 && !s.peers;
+
+    all.size = 1;
+    for (size_t i = 0; i < mine.count; i++)
+        tally_sampler_rows(&all, TALLY_VALIDATE, 0, (first + mine.first + i) % total, 1,
+                           t->rows + i);
+    return (tally_samples){.split = TALLY_VALIDATE,
+                           .rows = t->rows,
+                           .count = mine.count,
+                           .weight = 1 / (double)(alone ? mine.count : count),
+                           .step = s.step};
+}
+
+/* by <- this rank's part of the gradient of u, which is cut as a whole: where a Hessian is
+ * nearly singular its length means nothing. */
+static tally_status follow_back(training *t, tally_real *by)
+{
+    const tally_peers *peers = t->problem.train.peers;
+    size_t n = t->problem.classes;
+    double square = 0;
+
+    tally_buffers_save(t->problem.f, t->buffers);
+    TALLY_TRY(t->method(&t->problem, by));
+    tally_buffers_restore(t->problem.f, t->buffers);
+    for (size_t i = 0; i < n; i++)
+        t->all[i] = (double)by[i];
+    if (peers) TALLY_TRY(peers->sum(peers->context, t->all, n));
+    for (size_t i = 0; i < n; i++)
+        square += t->all[i] * t->all[i];
+    double factor = t->o->speed * fmin(1, t->o->bound / sqrt(square));
+    for (size_t i = 0; i < n; i++)
+        by[i] *= (tally_real)factor;
+    return TALLY_OK;
+}
+
+/* ---- the objective ---- */
+
+static tally_status init(tally_objective *f, uint64_t seed, tally_real *w)
+{
+    training *t = f->inner;
+
+    return custom_net_init(&t->problem.net, f, seed, w);
+}
+
+static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
+                             tally_real *g, tally_listener l, tally_score *score)
+{
+    training *t = f->inner;
+    bilevel_problem *p = &t->problem;
+    tally_real *by = g + p->length,
+               decay = (tally_real)(p->decay * (double)s.count * s.weight);
+
+    p->w = w;
+    p->u = w + p->length;
+    p->train = s;
+    memset(by, 0, p->classes * sizeof *by);
+    if (s.step % t->o->every == 0 && t->o->speed > 0) {
+        p->held = hold_out(t, s);
+        TALLY_TRY(follow_back(t, by));
+    }
+    TALLY_TRY(bilevel_slope(p, w, p->u, s, g, score));
+    for (size_t i = 0; i < p->length; i++)
+        g[i] += decay * w[i];
+    return l.ready ? l.ready(l.context, (tally_span){0, f->layout.length}) : TALLY_OK;
+}
+
+static tally_status value(tally_objective *f, const tally_real *w, tally_samples s,
+                          tally_score *score)
+{
+    training *t = f->inner;
+
+    return bilevel_value(&t->problem, w, s, score);
+}
+
+static tally_cost cost(const tally_objective *f, tally_samples s)
+{
+    const training *t = f->inner;
+    tally_cost one = tally_net_cost(&t->problem.net.net, s.count);
+    double often = 1 + (1 + 2 * (double)t->o->products) / (double)t->o->every;
+
+    return (tally_cost){often * one.flops, often * one.bytes};
+}
+
+static void close_training(tally_objective *f)
+{
+    training *t = f->inner;
+
+    if (!t) return;
+    bilevel_close(&t->problem);
+    free(t->rows);
+    free(t->all);
+    free(t->buffers);
+    free(t);
+}
+
+static const tally_objective_ops ops = {
+    .name = "bilevel",
+    .init = init,
+    .gradient = gradient,
+    .value = value,
+    .cost = cost,
+    .close = close_training,
+};
+
+/* ---- opening ---- */
+
+static tally_status check(const tally_run *run)
+{
+    const tally_source *s = &run->source;
+
+    if (s->classes < 2 || s->labels > 1)
+        return TALLY_FAIL(OPTION,
+                          "trainer bilevel weighs classes, which data %s has none of: "
+                          "take data with one class a row",
+                          s->ops->about.name);
+    if (strncmp(run->options->compute, "float", 5) != 0)
+        return TALLY_FAIL(OPTION,
+                          "compute %s is for trainer lockstep, not bilevel: "
+                          "leave it out",
+                          run->options->compute);
+    return TALLY_OK;
+}
+
+static tally_status objective(tally_run *run)
+{
+    static bilevel_method *const methods[] = {bilevel_unroll, bilevel_cg,
+                                              bilevel_neumann};
+    const tally_config *c = run->options;
+    const bilevel *o = run->trainer_options;
+    training *t = calloc(1, sizeof *t);
+
+    if (!t) return TALLY_FAIL(MEMORY, "no memory for a training");
+    run->net = (tally_objective){.ops = &ops, .inner = t, .classifies = true};
+    run->net.source = tally_attack_source(&run->attack, &run->source);
+    t->run = run;
+    t->o = o;
+    t->method = methods[o->method];
+    t->problem = (bilevel_problem){.f = &run->net,
+                                   .decay = o->decay,
+                                   .rate = o->inner_rate,
+                                   .damping = o->damping,
+                                   .products = (size_t)o->products,
+                                   .tolerance = o->tolerance};
+    TALLY_TRY(check(run));
+    return bilevel_open(&t->problem, c->model, c->loss, run->net.source, c->batch,
+                        o->method == UNROLL ? (size_t)o->products + 1 : 4);
+}
+
+/* ---- the trainer ---- */
+
+static tally_status after_step(tally_run *run, const tally_score *score, double rate,
+                               bool stop)
+{
+    const training *t = run->net.inner;
+    const bilevel_problem *p = &t->problem;
+    const tally_real *u = run->w + p->length;
+    double sum = 0;
+    char name[64];
+
+    for (size_t i = 0; i < p->classes; i++)
+        sum += exp((double)u[i]);
+    for (size_t i = 0; i < p->classes && tally_trainer_shows(run, run->step); i++) {
+        snprintf(name, sizeof name, "class%zu/weight", i);
+        TALLY_TRY(run->metric(run, name, (double)p->classes * exp((double)u[i]) / sum));
+    }
+    return t->after(run, score, rate, stop);
+}
+
+static tally_status open(tally_run *run)
+{
+    if (run->objective)
+        return TALLY_FAIL(OPTION, "trainer bilevel weighs the rows of data, which an "
+                                  "objective of your own has none of");
+    training *t = run->net.inner;
+
+    if (run->sampler.validate_count == 0)
+        return TALLY_FAIL(OPTION, "trainer bilevel learns class weights on held-out "
+                                  "rows: say how many by --validate");
+    t->rows = tally_allocate(run->sampler.batch, sizeof *t->rows);
+    t->all = calloc(t->problem.classes, sizeof *t->all);
+    if (!t->rows || !t->all) return TALLY_FAIL(MEMORY, "no memory for held-out rows");
+    TALLY_TRY(tally_buffers_allocate(&run->net, &t->buffers));
+    return tally_trainer_lockstep.open(run);
+}
+
+static tally_status train(tally_run *run)
+{
+    training *t = run->net.inner;
+
+    t->after = run->after_step;
+    run->after_step = after_step;
+    tally_status status = tally_trainer_lockstep.train(run);
+    run->after_step = t->after;
+    return status;
+}
+
+const tally_trainer_ops tally_trainer_bilevel = {
+    .about = {.name = "bilevel",
+              .brief = "learns how much each class counts, on held-out rows",
+              .paper = "arXiv:1602.02355",
+              .options = options,
+              .options_size = sizeof(bilevel),
+              .brings = "validate=200"},
+    .traits = TALLY_EXCHANGES | TALLY_STEPS_BY_RULE | TALLY_LEARNS,
+    .open = open,
+    .train = train,
+    .objective = objective,
+};

@@ -1,0 +1,192 @@
+/* problem.c — a training loss with parameters of its own: how much each class counts.
+ *
+ * The graph holds w and u apart, so that derivatives by both are derived from one
+ * definition. */
+
+#include "train/task/bilevel/problem.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { PARAMETERS = 5 }; /* the input that u comes by, after those of nets */
+
+/* What the graphs read and write. */
+enum { BY_WEIGHTS, BY_PARAMETERS, TOLD }; /* outputs */
+
+/* n softmax(u), 1 × n. */
+static tally_node *weigh(const bilevel_problem *p, tally_graph *g, tally_node *u)
+{
+    tally_node *e = tally_exp(g, u);
+
+    return tally_times(g, tally_div(g, e, tally_sum_over(g, e, TALLY_ALL)),
+                       (double)p->classes);
+}
+
+/* The loss of each row, which whoever keeps a score hears of: rows × 1. */
+static tally_node *lose(bilevel_problem *p, tally_graph *g, tally_node *z,
+                        tally_node *target)
+{
+    tally_node *each = tally_loss_rows(g, &p->net.loss, z, target);
+
+    tally_output(g, tally_loss_tell(g, each, z, target), TOLD, 0);
+    return each;
+}
+
+/* This rank's part of G but for the decay. */
+static tally_node *add_up(bilevel_problem *p, tally_graph *g, tally_node *z,
+                          tally_node *u)
+{
+    tally_node *target = tally_one_hot(g, tally_classes(g), p->classes);
+    tally_node *counts =
+        tally_sum_over(g, tally_mul(g, target, weigh(p, g, u)), TALLY_LAST);
+    tally_node *each = tally_mul(g, counts, lose(p, g, z, target));
+
+    return tally_mul(g, tally_weight(g), tally_sum_over(g, each, TALLY_ALL));
+}
+
+static tally_node *add_parameters(const bilevel_problem *p, tally_graph *g)
+{
+    return tally_input(g, PARAMETERS, 0, tally_shape_of(1, &p->classes));
+}
+
+static void write_values(void *context, tally_graph *g, tally_node *z,
+                         const net_weights *w)
+{
+    bilevel_problem *p = context;
+
+    (void)w;
+    lose(p, g, z, tally_one_hot(g, tally_classes(g), p->classes));
+}
+
+static void write_slopes(void *context, tally_graph *g, tally_node *z,
+                         const net_weights *w)
+{
+    bilevel_problem *p = context;
+    tally_node *loss = add_up(p, g, z, add_parameters(p, g));
+    tally_node **dw = calloc(w->count + 1, sizeof(tally_node *));
+
+    if (!dw) {
+        tally_graph_refuse(g, TALLY_MEMORY, "no memory for %zu tensors", w->count);
+        return;
+    }
+    tally_gradient(g, loss, NULL, w->count, w->node, dw);
+    for (size_t i = w->count; i-- > 0;)
+        tally_output(g, dw[i], BY_WEIGHTS, w->offset[i]);
+    free(dw);
+}
+
+/* How the gradient by w and u moves with w along a direction: the second part is also how
+ * <direction, dG/dw> moves with u. */
+static void write_curves(void *context, tally_graph *g, tally_node *z,
+                         const net_weights *w)
+{
+    bilevel_problem *p = context;
+    size_t n = w->count;
+    tally_node *u = add_parameters(p, g), *loss = add_up(p, g, z, u);
+    tally_node **at = calloc(4 * (n + 1), sizeof(tally_node *));
+    tally_node **slope = at + n + 1, **v = slope + n + 1, **moved = v + n + 1;
+
+    if (!at) {
+        tally_graph_refuse(g, TALLY_MEMORY, "no memory for %zu tensors", n);
+        return;
+    }
+    memcpy(at, w->node, n * sizeof(tally_node *));
+    at[n] = u;
+    for (size_t i = 0; i < n; i++)
+        v[i] = tally_input(g, NET_DIRECTION, w->offset[i], w->node[i]->shape);
+    tally_gradient(g, loss, NULL, n + 1, at, slope);
+    tally_tangent(g, n + 1, slope, n, at, v, moved);
+    for (size_t i = n; i-- > 0;)
+        tally_output(g, moved[i], BY_WEIGHTS, w->offset[i]);
+    tally_output(g, moved[n], BY_PARAMETERS, 0);
+    free(at);
+}
+
+tally_status bilevel_open(bilevel_problem *p, const char *model, const char *loss,
+                          const tally_source *s, size_t batch, size_t points)
+{
+    tally_layout *layout = &p->f->layout;
+
+    p->classes = s->classes;
+    TALLY_TRY(custom_net_open(&p->net, p->f, model, loss, s, s->classes, batch));
+    p->length = layout->length;
+    TALLY_TRY(
+        tally_layout_add(layout, "trainer.class_weight", TALLY_BIAS, 1, &p->classes));
+    TALLY_TRY(
+        custom_plan_open(&p->slopes, &p->net, TALLY_TRAINS, false, write_slopes, p));
+    TALLY_TRY(
+        custom_plan_open(&p->curves, &p->net, TALLY_PROBES, true, write_curves, p));
+    TALLY_TRY(
+        custom_plan_open(&p->values, &p->net, TALLY_EVALUATES, false, write_values, p));
+    p->nothing = tally_allocate(p->classes, sizeof *p->nothing);
+    p->v = tally_allocate(p->length, sizeof *p->v);
+    p->q = tally_allocate(p->length, sizeof *p->q);
+    if (p->length < SIZE_MAX / 64 / points)
+        p->path = tally_allocate(points * p->length, sizeof *p->path);
+    if (!p->nothing || !p->v || !p->q || !p->path)
+        return TALLY_FAIL(MEMORY, "no memory for %zu vectors of %zu weights",
+                          points + 2, p->length);
+    memset(p->nothing, 0, p->classes * sizeof *p->nothing);
+    return TALLY_OK;
+}
+
+void bilevel_close(bilevel_problem *p)
+{
+    custom_plan_close(&p->slopes);
+    custom_plan_close(&p->curves);
+    custom_plan_close(&p->values);
+    custom_net_close(&p->net);
+    free(p->nothing);
+    free(p->v);
+    free(p->q);
+    free(p->path);
+}
+
+tally_status bilevel_slope(bilevel_problem *p, const tally_real *w, const tally_real *u,
+                           tally_samples s, tally_real *g, tally_score *score)
+{
+    tally_real told;
+    const custom_pass pass = {
+        .input = {[NET_WEIGHTS] = w, [PARAMETERS] = u},
+        .output = {[BY_WEIGHTS] = g,  [TOLD] = &told  },
+        .score = score
+    };
+
+    memset(g, 0, p->length * sizeof *g);
+    return custom_plan_run(&p->slopes, &p->net, p->f, s, &pass);
+}
+
+tally_status bilevel_value(bilevel_problem *p, const tally_real *w, tally_samples s,
+                           tally_score *score)
+{
+    tally_real told;
+    const custom_pass pass = {
+        .input = {[NET_WEIGHTS] = w}, .output = {[TOLD] = &told}, .score = score};
+
+    return custom_plan_run(&p->values, &p->net, p->f, s, &pass);
+}
+
+tally_status bilevel_sum(const bilevel_problem *p, tally_real *v)
+{
+    const tally_peers *peers = p->train.peers;
+
+    return peers ? peers->add(peers->context, v, p->length) : TALLY_OK;
+}
+
+tally_status bilevel_curve(bilevel_problem *p, const tally_real *w, const tally_real *x,
+                           tally_real *y, tally_real *by)
+{
+    tally_real told, decay = (tally_real)p->decay;
+    const custom_pass pass = {
+        .input = {[NET_WEIGHTS] = w, [NET_DIRECTION] = x, [PARAMETERS] = p->u},
+        .output = {y,                 by,                  &told              }
+    };
+
+    memset(y, 0, p->length * sizeof *y);
+    memset(by, 0, p->classes * sizeof *by);
+    TALLY_TRY(custom_plan_run(&p->curves, &p->net, p->f, p->train, &pass));
+    TALLY_TRY(bilevel_sum(p, y));
+    for (size_t i = 0; i < p->length; i++)
+        y[i] += decay * x[i];
+    return TALLY_OK;
+}

@@ -1,0 +1,58 @@
+/* game.h — a game as an objective, and the products that solvers ask of it. */
+
+#ifndef TALLY_TRAIN_TASK_GAMES_GAME_H
+#define TALLY_TRAIN_TASK_GAMES_GAME_H
+
+#include "tally/game.h"
+#include "tally/objective.h"
+
+#include "base/option.h"
+
+/* The range of an option that is the model of the player of its name. */
+#define GAME_MODEL TALLY_RANGE_MODEL
+
+#define GAME(name) extern const tally_game_ops tally_game_##name;
+#include "train/task/games/list.def"
+#undef GAME
+
+/* What a pass brings: inputs by slot, those of a net where they are the same. */
+enum { GAME_SAMPLES, GAME_WEIGHTS, GAME_DIRECTION, GAME_NOISE = 5, GAME_GIVEN };
+
+/* *ops <- the table that a spec names. */
+tally_status tally_game_find(const char *spec, const tally_game_ops **ops);
+
+/* Ends the player that has begun, and begins one of this name: for open, where tensors are
+ * not added by tally_game_add. */
+tally_status tally_game_begin_player(tally_game *game, const char *name);
+
+/* The tensors that were added since belong to the last player. */
+void tally_game_end_player(tally_game *game);
+
+/* f <- the game `spec`, whose gradient is each player's of its own loss, and whose score
+ * is the loss of the first one.
+ *
+ * s      where samples come from; borrowed; NULL for a game that reads none
+ * batch  rows at a time
+ *
+ * Local. */
+tally_status tally_game_open(tally_objective *f, const char *spec,
+                             const tally_source *s, size_t batch);
+
+/* The game that f is; NULL: none. */
+const tally_game *tally_game_of(const tally_objective *f);
+
+/* to, over the span of player i <- how i's gradient of its own loss moves when the others'
+ * weights move along v: the sum over j != i of d2 loss_i / d w_i d w_j v_j.  Weighted as
+ * gradients are: those of all ranks add up to that of the mean.  Local. */
+tally_status tally_game_mixed(tally_objective *f, size_t i, const tally_real *w,
+                              tally_samples s, const tally_real *v, tally_real *to);
+
+/* Whether a player makes samples. */
+bool tally_game_draws(const tally_game *game);
+
+/* x <- samples number first, first + 1, ... of those that a player makes, count × features:
+ * the same ones for the same weights and seed.  Local. */
+tally_status tally_game_draw(tally_objective *f, const tally_real *w, uint64_t first,
+                             size_t count, tally_real *x);
+
+#endif

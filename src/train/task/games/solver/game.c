@@ -1,0 +1,381 @@
+/* game.c — several players, each of which makes a loss of its own small.
+ *
+ *     for step = 1, 2, ...
+ *         direct     d <- where the solver says players go: trainer/game/<solver>.c
+ *                        xi   each player's gradient, agreed on by the exchange
+ *                        H v  how it moves with the others' weights, summed over ranks
+ *         apply      w <- w moved by d                        learner
+ *
+ * All players' weights are one flat vector, so that checkpoints, hashes and reports are
+ * those of any run.  Solvers that look at products look at those of all ranks' samples, in
+ * each iteration: to average what ranks have solved alone would be another algorithm.
+ *
+ * Before anything is applied the ranks hear how the step went on all of them. */
+
+#include "train/task/games/solver/game.h"
+
+#include "base/status.h"
+#include "comm/collective/in_order.h"
+#include "comm/monitor/trace.h"
+#include "train/batch.h"
+#include "train/trainer.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    SUM_NUMBER = 0, /* of the channel of mixes, which this trainer has none of */
+    EPOCH = 100     /* steps, where a game reads no data */
+};
+
+static const tally_option options[] = {
+    TALLY_OPTION(CHOICE, game_options, solver, "auto",
+                 "auto|gda|extragradient|optimistic|cgd|acgd|pcgd",
+                 "how players take each other into account; auto: as suits the game"),
+    TALLY_OPTION(REAL, game_options, tolerance, "1e-6", "[0, 1)",
+                 "cgd, acgd, pcgd: what may be left of the system of a step"),
+    TALLY_OPTION(COUNT, game_options, products, "100", "[1, 1e6]",
+                 "and how often it is multiplied at most"),
+    TALLY_OPTION(COUNT, game_options, basis, "20", "[1, 64]",
+                 "and directions remembered, where players are not just opposed"),
+    TALLY_OPTION(REAL, game_options, memory, "0.99", "[0, 1)",
+                 "acgd: share of old squares of slopes that is kept"),
+    TALLY_OPTION(REAL, game_options, epsilon, "1e-5", "(0, 1]",
+                 "acgd: added to their root"),
+    TALLY_OPTION(TEXT, game_options, player, NULL, NULL,
+                 "the only one who moves, by gda, while the others stay; none: all do"),
+    TALLY_OPTION(COUNT, game_options, samples, "256", "[0, 1e6]",
+                 "where a player makes any: kept in RUN/samples.csv after each epoch"),
+    TALLY_OPTION(REAL, game_options, flops, "1e11", "(0, inf)",
+                 "a rank's speed in FLOP/s; read by simulated comms only"),
+    TALLY_END,
+};
+
+static const game_solver *const solvers[] = {&game_gda,        &game_extragradient,
+                                             &game_optimistic, &game_cgd,
+                                             &game_acgd,       &game_pcgd};
+
+/* ---- what solvers ask for ---- */
+
+/* propose and exchange, last span first. */
+static tally_status send(game_loop *l, uint64_t number)
+{
+    tally_run *run = l->run;
+    tally_exchange *x = &run->exchange;
+
+    for (size_t k = run->plan_count; k-- > 0;) {
+        tally_view v = {0};
+
+        trainer_agreement_look(&l->agreement, run->plan[k], l->learner->g);
+        if (x->ops->offer) x->ops->offer(x, k, &v);
+        TALLY_TRY(tally_learner_propose(l->learner, &l->t, run->plan[k], &v));
+        TALLY_TRY(x->ops->start(x, k, number, v));
+    }
+    return TALLY_OK;
+}
+
+tally_status game_gradient(game_loop *l, const tally_real *at, tally_real *xi)
+{
+    tally_run *run = l->run;
+    uint64_t number = run->step * l->solver->gradients + l->asked;
+    tally_score again = {0};
+
+    TALLY_TRY(tally_learner_gradient(l->learner, &l->t, at, l->s, l->g,
+                                     (tally_listener){0},
+                                     l->asked++ ? &again : &l->score));
+    TALLY_TRY(
+        trainer_timing_turn_to_comm(&l->timing, &run->spent.encode, &run->spent.wait));
+    TALLY_TRY(send(l, number));
+    for (size_t k = run->plan_count; k-- > 0;) {
+        tally_view agreed = {0};
+
+        TALLY_TRY(run->exchange.ops->finish(&run->exchange, k, &agreed));
+        tally_view_numbers(agreed, run->plan[k], xi);
+    }
+    trainer_timing_turn_away(&l->timing, "gradient");
+    return TALLY_OK;
+}
+
+tally_status game_mixed(game_loop *l, size_t i, const tally_real *v, tally_real *to)
+{
+    const tally_span s = l->game->player[i].span;
+    tally_spent *spent = &l->run->spent;
+
+    l->products++;
+    TALLY_TRY(tally_game_mixed(&l->run->net, i, l->at, l->s, v, to));
+    if (l->run->comm->size == 1) return TALLY_OK;
+    TALLY_TRY(trainer_timing_turn_to_comm(&l->timing, &spent->encode, &spent->wait));
+    TALLY_TRY(tally_sharded_start(&l->sum, to + s.first, to + s.first, s.count));
+    TALLY_TRY(tally_sharded_wait(&l->sum));
+    trainer_timing_turn_away(&l->timing, "gradient");
+    return TALLY_OK;
+}
+
+/* ---- one step ---- */
+
+/* How the step went on all ranks. */
+static tally_status agree(game_loop *l, step_verdict *verdict)
+{
+    tally_spent *spent = &l->run->spent;
+
+    TALLY_TRY(trainer_timing_turn_to_comm(&l->timing, &spent->encode, &spent->wait));
+    TALLY_TRY(trainer_agreement_tell(&l->agreement, &l->score, l->d));
+    trainer_timing_await_reports(&l->timing);
+    tally_status status = trainer_agreement_hear(&l->agreement, verdict);
+    trainer_timing_turn_away(&l->timing, "apply");
+    return status;
+}
+
+static double distance(const game_loop *l)
+{
+    const tally_game_ops *ops = l->game->ops;
+
+    return ops->distance ? ops->distance(l->game, l->run->w) : (double)NAN;
+}
+
+static tally_status tell(game_loop *l)
+{
+    tally_run *run = l->run;
+    double away = distance(l);
+
+    if (!tally_trainer_shows(run, run->step)) return TALLY_OK;
+    if (!isnan(away)) TALLY_TRY(run->metric(run, "game/distance", away));
+    if (isnan(l->residual)) return TALLY_OK;
+    TALLY_TRY(run->metric(run, "game/products", (double)l->products));
+    return run->metric(run, "game/residual", l->residual);
+}
+
+/* Who does not move has no slope. */
+static void hold_others(const game_loop *l)
+{
+    const tally_player *p = l->alone;
+
+    if (!p) return;
+    for (size_t i = 0; i < l->game->layout->length; i++)
+        if (i < p->span.first || i >= p->span.first + p->span.count) l->d[i] = 0;
+}
+
+static tally_status take_step(game_loop *l)
+{
+    tally_run *run = l->run;
+    const tally_span all = {0, run->f->layout.length};
+    step_verdict verdict = {0};
+
+    trainer_timing_begin_step(&l->timing, run->step + 1);
+    trainer_agreement_begin(&l->agreement);
+    l->score = (tally_score){0};
+    l->asked = l->products = 0;
+    l->residual = (double)NAN;
+    l->s = trainer_batch(run, run->step, run->comm->rank, false, l->rows);
+    l->t = (tally_step){.number = run->step + 1,
+                        .rate = tally_schedule_rate(&run->schedule, run->step),
+                        .share = (double)l->s.count * l->s.weight};
+    run->exchange.rate = l->t.rate;
+    TALLY_TRY(tally_learner_place(l->learner, &l->t, &l->at));
+    trainer_timing_begin_gradient(&l->timing, l->s, true);
+    TALLY_TRY(l->solver->direct(l));
+    hold_others(l);
+    trainer_timing_end_gradient(&l->timing, &l->agreement.mine);
+    TALLY_TRY(agree(l, &verdict));
+    TALLY_TRY(
+        tally_learner_apply(l->learner, &l->t, all, (tally_view){.values = l->d}));
+    trainer_timing_end_step(&l->timing, verdict.ready, l->agreement.all);
+    run->step++;
+    TALLY_TRY(tell(l));
+    if (run->step % run->steps_per_epoch == 0 || run->step == run->steps)
+        TALLY_TRY(tally_agree(run->comm, game_write_samples(l)));
+    return run->after_step(run, &verdict.score, l->t.rate, verdict.stop);
+}
+
+/* ---- the loop ---- */
+
+static const game_options *options_of(const tally_run *run)
+{
+    return run->trainer_options;
+}
+
+static const game_solver *choose(const tally_run *run, const tally_game *game)
+{
+    const game_options *o = options_of(run);
+    const char *name = game->ops->solver;
+
+    if (o->solver == 0 && o->player) return &game_gda;
+    if (o->solver > 0) return solvers[o->solver - 1];
+    if (!name) return game->ops->opposed ? &game_cgd : &game_pcgd;
+    for (size_t i = 0; i < sizeof solvers / sizeof *solvers; i++)
+        if (strcmp(solvers[i]->name, name) == 0) return solvers[i];
+    return NULL;
+}
+
+/* NULL: nobody of that name. */
+static const tally_player *find_player(const tally_game *game, const char *name)
+{
+    for (size_t i = 0; name && i < game->count; i++)
+        if (strcmp(game->player[i].name, name) == 0) return &game->player[i];
+    return NULL;
+}
+
+static tally_status open_loop(game_loop *l)
+{
+    tally_run *run = l->run;
+    size_t length = run->f->layout.length,
+           room = l->solver->room ? l->solver->room(l) : 0;
+
+    TALLY_TRY(trainer_timing_open(&l->timing, run, l->o->flops, 0));
+    l->d = tally_allocate(length, sizeof *l->d);
+    l->g = tally_allocate(length, sizeof *l->g);
+    l->room = tally_allocate(room * length + 1, sizeof *l->room);
+    l->rows = tally_allocate(run->sampler.batch + 1, sizeof *l->rows);
+    if (!l->d || !l->g || !l->room || !l->rows)
+        return TALLY_FAIL(MEMORY, "no memory for %zu vectors of %zu weights", room + 2,
+                          length);
+    l->learner->comm = run->comm;
+    TALLY_TRY(tally_learner_prepare(l->learner, run->exchange.ops->form == TALLY_BITS));
+    if (l->solver->is_whole)
+        TALLY_TRY(tally_sharded_open(&l->sum, run->comm, TALLY_MIX, SUM_NUMBER,
+                                     sizeof(tally_real), sizeof(tally_real), length,
+                                     tally_add_in_order, run->comm));
+    return trainer_agreement_open(&l->agreement, run);
+}
+
+static void close_loop(game_loop *l)
+{
+    trainer_agreement_close(&l->agreement);
+    trainer_timing_close(&l->timing);
+    if (l->sum.task.comm) tally_sharded_close(&l->sum);
+    free(l->d);
+    free(l->g);
+    free(l->room);
+    free(l->rows);
+}
+
+static tally_status keep_books(const game_loop *l, uint64_t first)
+{
+    tally_run *run = l->run;
+    const size_t each = l->solver->gradients;
+    tally_ledger *ledger = &run->result.ledger;
+
+    TALLY_TRY(tally_agree(run->comm, tally_exchange_ledger(&run->exchange, first * each,
+                                                           run->step * each, ledger)));
+    return tally_ledger_gather(ledger, run->comm);
+}
+
+static void say_distance(const tally_run *run, double before, double after)
+{
+    char sentence[160];
+
+    if (isnan(after) || !run->observer.said || run->comm->rank != 0) return;
+    snprintf(sentence, sizeof sentence,
+             "distance to the equilibrium: %.3g before, %.3g after %llu steps", before,
+             after, (unsigned long long)run->step);
+    run->observer.said(run->observer.context, sentence);
+}
+
+static tally_status train(tally_run *run)
+{
+    const tally_game *game = tally_game_of(&run->net);
+    game_loop l = {.run = run,
+                   .o = options_of(run),
+                   .solver = choose(run, game),
+                   .game = game,
+                   .alone = find_player(game, options_of(run)->player),
+                   .learner = run->learner};
+    uint64_t first = run->step;
+    double before = distance(&l);
+    tally_status status = tally_agree(run->comm, open_loop(&l));
+
+    if (!status) status = tally_comm_set_clock(run->comm);
+    while (status == TALLY_OK && run->step < run->steps)
+        status = take_step(&l);
+    tally_trace_do(run->comm, "finish");
+    if (status == TALLY_OK || status == TALLY_STOPPED) trainer_timing_tell(&l.timing);
+    if (status == TALLY_OK) status = keep_books(&l, first);
+    if (status == TALLY_OK) say_distance(run, before, distance(&l));
+    close_loop(&l);
+    return status;
+}
+
+/* ---- opening ---- */
+
+static tally_status roles(tally_run *run)
+{
+    const tally_game_ops *game;
+
+    if (run->objective)
+        return TALLY_FAIL(OPTION,
+                          "trainer game has players, and the objective is one of "
+                          "your own: register a game (tally/game.h) instead");
+    TALLY_TRY(tally_game_find(run->options->game, &game));
+    run->sourceless = !game->reads;
+    if (run->sourceless) run->steps_per_epoch = EPOCH;
+    return TALLY_OK;
+}
+
+static tally_status objective(tally_run *run)
+{
+    return tally_game_open(&run->net, run->options->game,
+                           run->sourceless ? NULL : &run->source, run->options->batch);
+}
+
+static tally_status check(const tally_run *run, const game_solver *solver,
+                          const tally_game *game)
+{
+    const char *rule = run->rule.ops->about.name, *exchange = run->options->exchange;
+
+    if (!solver)
+        return TALLY_FAIL(OPTION, "game %s asks for solver %s, which there is not",
+                          game->ops->about.name, game->ops->solver);
+    if ((solver == &game_cgd || solver == &game_acgd) && game->count != 2)
+        return TALLY_FAIL(OPTION,
+                          "solver %s is for two players, and game %s has %zu: take "
+                          "--trainer game:solver=pcgd",
+                          solver->name, game->ops->about.name, game->count);
+    const char *player = options_of(run)->player;
+
+    if (player && !find_player(game, player))
+        return TALLY_FAIL(OPTION, "game %s has no player %s; the first is %s",
+                          game->ops->about.name, player, game->player[0].name);
+    if (player && solver != &game_gda)
+        return TALLY_FAIL(OPTION,
+                          "player %s moves alone, so there is nobody to take into "
+                          "account: leave solver=%s out",
+                          player, solver->name);
+    if (solver->is_whole && strncmp(exchange, "allreduce", 9) != 0)
+        return TALLY_FAIL(
+            OPTION,
+            "solver %s needs exact gradients: leave --exchange %s out, or "
+            "take --trainer game:solver=gda",
+            solver->name, exchange);
+    if (solver->is_whole && strcmp(rule, "sgd") != 0)
+        return TALLY_FAIL(OPTION,
+                          "solver %s says itself how far players go: leave --rule %s "
+                          "out, or take --trainer game:solver=gda",
+                          solver->name, rule);
+    return TALLY_OK;
+}
+
+static tally_status open(tally_run *run)
+{
+    const tally_game *game = tally_game_of(&run->net);
+    const game_solver *solver = choose(run, game);
+
+    TALLY_TRY(check(run, solver, game));
+    if (!solver->slots) return TALLY_OK;
+    return tally_state_open(&run->trainer_state, solver->slots, &run->f->layout);
+}
+
+const tally_trainer_ops tally_trainer_game = {
+    .about = {.name = "game",
+              .brief = "several players, each with a loss of its own",
+              .paper = "Schaefer, Anandkumar 2019, arXiv:1905.12103",
+              .options = options,
+              .options_size = sizeof(game_options),
+              .brings = "rule=sgd"},
+    .traits = TALLY_EXCHANGES | TALLY_STEPS_BY_RULE,
+    .roles = roles,
+    .open = open,
+    .train = train,
+    .objective = objective,
+};

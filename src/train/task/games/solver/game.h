@@ -1,0 +1,86 @@
+/* game.h — what a solver of games is, and what it can ask for. */
+
+#ifndef TALLY_TRAIN_TASK_GAMES_SOLVER_GAME_H
+#define TALLY_TRAIN_TASK_GAMES_SOLVER_GAME_H
+
+#include "tally/run.h"
+
+#include "kernels/linalg/solver.h"
+#include "train/learner/learner.h"
+#include "train/synchronous/agreement.h"
+#include "train/synchronous/timing.h"
+#include "train/task/games/game.h"
+
+typedef struct game_options {
+    int solver;
+    double tolerance;
+    uint64_t products, basis, samples;
+    double memory, epsilon, flops;
+    char *player;
+} game_options;
+
+typedef struct game_loop game_loop;
+
+typedef struct game_solver {
+    const char *name;
+    size_t gradients; /* in each step */
+    /* It knows how far to go: the rule is to be sgd, and the exchange exact. */
+    bool is_whole;
+    const tally_slot *slots; /* its state, in run->trainer_state; NULL: none */
+    /* Vectors of all weights that it works in, beside those of the loop. */
+    size_t (*room)(const game_loop *l); /* NULL: 0 */
+    /* l->d <- what the rule is to descend along: with sgd, w moves by - rate d. */
+    tally_status (*direct)(game_loop *l);
+} game_solver;
+
+extern const game_solver game_gda, game_extragradient, game_optimistic, game_cgd,
+    game_acgd, game_pcgd;
+
+/* One rank's loop. */
+struct game_loop {
+    tally_run *run; /* borrowed, as all but what is owned */
+    const game_options *o;
+    const game_solver *solver;
+    const tally_game *game;
+    const tally_player *alone; /* who moves while the others stay; NULL: all move */
+    tally_learner *learner;
+    tally_step t;
+    tally_samples s;
+    tally_score score;    /* of the first gradient of a step */
+    const tally_real *at; /* the weights that a step begins with */
+    tally_real *d;        /* owned: the result */
+    tally_real *g;        /* owned: this rank's gradient */
+    tally_real *room;     /* owned: of the solver */
+    uint64_t *rows;       /* owned */
+    size_t asked;         /* gradients of this step so far */
+    size_t products;      /* of this step */
+    double residual;      /* of the system that it solved; NAN: none */
+    tally_sharded sum;    /* of products */
+    trainer_timing timing;
+    trainer_agreement agreement;
+};
+
+/* xi <- each player's gradient of its own loss at those weights, as the ranks agree on it by
+ * the run's exchange.  Collective. */
+tally_status game_gradient(game_loop *l, const tally_real *at, tally_real *xi);
+
+/* to, over the span of player i <- sum over j != i of d2 loss_i / d w_i d w_j v_j at l->at,
+ * of all ranks: the same bits on each.  Collective. */
+tally_status game_mixed(game_loop *l, size_t i, const tally_real *v, tally_real *to);
+
+/* samples.c: at the end of an epoch.  Local. */
+tally_status game_write_samples(game_loop *l);
+
+/* competitive.c: what two players do who expect each other to move, each weight at a rate of
+ * its own.
+ *
+ * rate, xi   of all weights
+ * first      what the system of player 0 is solved from, and its solution
+ * l->d       in units of the step's rate */
+tally_status game_compete(game_loop *l, const tally_real *rate, const tally_real *xi,
+                          tally_real *first, tally_real *room);
+
+/* Vectors that it needs of room. */
+size_t game_compete_room(const game_loop *l);
+
+#endif

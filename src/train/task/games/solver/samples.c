@@ -1,0 +1,52 @@
+/* samples.c — what a player makes of noise, for whoever wants to see it.
+ *
+ *     RUN/samples.csv    a sample a line, as the other player reads them
+ *
+ * Written anew at the end of an epoch, whole or not at all. */
+
+#include "base/file.h"
+#include "train/task/games/solver/game.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { NUMBER_MOST = 16 }; /* bytes of one, with what stands behind it */
+
+static size_t print(const tally_real *x, size_t count, size_t features, char *text)
+{
+    size_t used = 0;
+
+    for (size_t i = 0; i < count * features; i++)
+        used += (size_t)snprintf(text + used, NUMBER_MOST + 1, "%.6g%c", (double)x[i],
+                                 (i + 1) % features ? ',' : '\n');
+    return used;
+}
+
+static tally_status draw_and_write(game_loop *l, const char *path, size_t count)
+{
+    tally_run *run = l->run;
+    const size_t features = run->net.source->features;
+    tally_real *x = tally_allocate(count * features, sizeof *x);
+    char *text = x ? tally_allocate(count * features * NUMBER_MOST + 1, 1) : NULL;
+    tally_status status =
+        text ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %zu samples", count);
+
+    if (text) status = tally_game_draw(&run->net, run->w, 0, count, x);
+    if (text && !status)
+        status = tally_file_replace(path, text, print(x, count, features, text));
+    free(x);
+    free(text);
+    return status;
+}
+
+tally_status game_write_samples(game_loop *l)
+{
+    const tally_run *run = l->run;
+    const char *out = run->resume ? run->resume : run->options->out;
+    char path[TALLY_PATH_MOST];
+
+    if (!out || !l->o->samples || run->comm->rank != 0 || !tally_game_draws(l->game))
+        return TALLY_OK;
+    TALLY_TRY(tally_path(path, "%s/samples.csv", out));
+    return draw_and_write(l, path, (size_t)l->o->samples);
+}

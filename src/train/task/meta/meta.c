@@ -1,0 +1,278 @@
+/* meta.c — learning to learn: first weights from which a few samples teach a new task.
+ *
+ *     v <- v(w; task) of each task of the step       maml, fomaml, reptile
+ *     w <- w moved by the mean of v                  rule, as ever
+ *
+ * A task is to this run what a row is to others: the sampler deals tasks to ranks, each
+ * rank learns its own by steps that nobody else hears of, and what is exchanged is v.  So
+ * any exchange, rule and mix goes with it, and as many ranks as there are tasks in a step.
+ * An evaluation learns each test task from its first samples and scores the others.
+ *
+ * Memory: the weights after each step of a task. */
+
+#include "comm/comm.h"
+#include "train/task/meta/adapt.h"
+#include "train/task/meta/tasks.h"
+#include "train/trainer.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct meta {
+    int method;
+    uint64_t inner, shots, queries, ways, held, tasks, test_tasks;
+    double inner_rate;
+} meta;
+
+static const tally_option options[] = {
+    TALLY_OPTION(CHOICE, meta, method, "maml", "maml|fomaml|reptile",
+                 "what a task says of the weights that it began with"),
+    TALLY_OPTION(COUNT, meta, inner, "0", "[0, 1000]",
+                 "steps within a task; 0: 1, and of reptile 5"),
+    TALLY_OPTION(REAL, meta, inner_rate, "0.1", "(0, inf)", "of these steps"),
+    TALLY_OPTION(COUNT, meta, shots, "10", "[1, 1e6]",
+                 "samples to learn a task from; of each class, where it has some"),
+    TALLY_OPTION(COUNT, meta, queries, "10", "[1, 1e6]",
+                 "others to judge by, of each class"),
+    TALLY_OPTION(COUNT, meta, ways, "3", "[2, 1e6]",
+                 "classes of a task, where the data has no tasks of its own"),
+    TALLY_OPTION(COUNT, meta, held, "3", "[0, 1e6]",
+                 "classes that test tasks alone have; 0: all tasks have all"),
+    TALLY_OPTION(COUNT, meta, tasks, "500", "[1, 1e12]",
+                 "that are made of classes, to train on"),
+    TALLY_OPTION(COUNT, meta, test_tasks, "100", "[1, 1e12]", "and to test on"),
+    TALLY_END,
+};
+
+enum { MAML, FOMAML, REPTILE };
+
+/* What the run minimises. */
+typedef struct learning {
+    meta_method *method;
+    meta_tasks tasks;
+    tally_objective f; /* owned: the loss of samples */
+    meta_adapter adapter;
+    uint64_t *rows; /* owned: of a task */
+    double *curve;  /* owned: loss after 0, 1, ... steps, summed over tasks */
+} learning;
+
+static meta_task task_of(learning *m, tally_samples s, size_t i)
+{
+    const meta_tasks *t = &m->tasks;
+    meta_task task = {.support = s, .query = s};
+
+    meta_tasks_rows(t, s.rows[i], m->rows);
+    task.support.peers = task.query.peers = NULL;
+    task.support.rows = m->rows;
+    task.support.count = t->support;
+    task.support.weight = 1.0 / (double)t->support;
+    task.query.rows = m->rows + t->support;
+    task.query.count = t->query;
+    task.query.weight = 1.0 / (double)t->query;
+    return task;
+}
+
+/* ---- the objective ---- */
+
+static tally_status init(tally_objective *f, uint64_t seed, tally_real *w)
+{
+    learning *m = f->inner;
+
+    return m->f.ops->init(&m->f, seed, w);
+}
+
+static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
+                             tally_real *g, tally_listener l, tally_score *score)
+{
+    learning *m = f->inner;
+    size_t length = f->layout.length;
+    tally_real weight = (tally_real)s.weight;
+
+    memset(g, 0, length * sizeof *g);
+    for (size_t k = 0; k < s.count; k++) {
+        const meta_task task = task_of(m, s, k);
+        const tally_real *v;
+
+        TALLY_TRY(m->method(&m->adapter, w, &task, &v, score));
+        for (size_t i = 0; i < length; i++)
+            g[i] += weight * v[i];
+    }
+    return l.ready ? l.ready(l.context, (tally_span){0, length}) : TALLY_OK;
+}
+
+static tally_status value(tally_objective *f, const tally_real *w, tally_samples s,
+                          tally_score *score)
+{
+    learning *m = f->inner;
+
+    for (size_t k = 0; k < s.count; k++) {
+        const meta_task task = task_of(m, s, k);
+
+        TALLY_TRY(meta_judge(&m->adapter, w, &task, m->curve, score));
+    }
+    return TALLY_OK;
+}
+
+/* Of maml, the dearest: a product with the Hessian counts as two gradients. */
+static tally_cost cost(const tally_objective *f, tally_samples s)
+{
+    const learning *m = f->inner;
+    double steps = (double)m->adapter.steps, tasks = (double)s.count;
+    size_t count = s.count ? m->tasks.support : 0;
+    double gradients = tasks * (1 + steps * (m->method == meta_maml ? 3 : 1));
+    tally_cost one = m->f.ops->cost(&m->f, (tally_samples){.count = count});
+
+    return (tally_cost){gradients * one.flops, gradients * one.bytes};
+}
+
+static void close_learning(tally_objective *f)
+{
+    learning *m = f->inner;
+
+    f->layout = f->kept = (tally_layout){0}; /* those of m->f */
+    f->buffers = NULL;
+    if (!m) return;
+    meta_adapter_close(&m->adapter);
+    tally_objective_close(&m->f);
+    meta_tasks_close(&m->tasks);
+    free(m->rows);
+    free(m->curve);
+    free(m);
+}
+
+static const tally_objective_ops ops = {
+    .name = "meta",
+    .init = init,
+    .gradient = gradient,
+    .value = value,
+    .cost = cost,
+    .close = close_learning,
+};
+
+/* ---- opening ---- */
+
+static tally_status open_adapter(learning *m, const meta *o)
+{
+    static meta_method *const methods[] = {meta_maml, meta_fomaml, meta_reptile};
+
+    if (o->method == REPTILE && o->inner == 1)
+        return TALLY_FAIL(OPTION, "inner=1: one step of reptile learns from all tasks "
+                                  "at once, expected 2 or more");
+    m->method = methods[o->method];
+    m->adapter.f = &m->f;
+    m->adapter.rate = o->inner_rate;
+    m->adapter.steps = (size_t)o->inner;
+    if (!o->inner) m->adapter.steps = o->method == REPTILE ? 5 : 1;
+    m->rows = calloc(m->tasks.each, sizeof *m->rows);
+    m->curve = calloc(m->adapter.steps + 1, sizeof *m->curve);
+    if (!m->rows || !m->curve)
+        return TALLY_FAIL(MEMORY, "no memory for tasks of %zu samples", m->tasks.each);
+    return meta_adapter_open(&m->adapter);
+}
+
+static tally_status open_learning(tally_run *run, learning *m)
+{
+    const tally_config *c = run->options;
+    const meta *o = run->trainer_options;
+    const tally_source *data = tally_attack_source(&run->attack, &run->source);
+
+    m->tasks = (meta_tasks){.shots = o->shots,
+                            .queries = o->queries,
+                            .ways = o->ways,
+                            .held = o->held,
+                            .count = o->tasks,
+                            .test_count = o->test_tasks,
+                            .seed = c->seed};
+    TALLY_TRY(meta_tasks_open(&m->tasks, data));
+    size_t most = m->tasks.query > m->tasks.support ? m->tasks.query : m->tasks.support;
+    bool number = data->classes == 1 && strncmp(c->loss, "cross_entropy", 13) == 0;
+
+    TALLY_TRY(tally_net_open_in(&m->f, c->compute, c->model,
+                                number ? "squared" : c->loss, &m->tasks.samples, most));
+    return open_adapter(m, o);
+}
+
+static tally_status objective(tally_run *run)
+{
+    learning *m = calloc(1, sizeof *m);
+
+    if (!m) return TALLY_FAIL(MEMORY, "no memory for tasks");
+    run->net = (tally_objective){.ops = &ops, .inner = m};
+    TALLY_TRY(open_learning(run, m));
+    run->net.layout = m->f.layout;
+    run->net.kept = m->f.kept;
+    run->net.buffers = m->f.buffers;
+    run->net.source = &m->tasks.tasks;
+    run->net.classifies = m->tasks.samples.classes > 1;
+    return TALLY_OK;
+}
+
+/* ---- the curve: the loss of test tasks after each step ---- */
+
+static tally_status tell_curve(tally_run *run, const learning *m)
+{
+    size_t points = m->adapter.steps + 1, bytes = points * sizeof *m->curve;
+    double *all = calloc((size_t)run->crew->size, bytes);
+    char name[64];
+
+    tally_status status =
+        tally_agree(run->crew, all ? TALLY_OK
+                                   : TALLY_FAIL(MEMORY,
+                                                "no memory for a curve of %zu "
+                                                "points",
+                                                points));
+    if (!status) status = tally_gather_all(run->crew, m->curve, bytes, all);
+    for (size_t k = 0; all && k < points && !status; k++) {
+        double sum = 0;
+
+        for (size_t r = 0; r < (size_t)run->crew->size; r++)
+            sum += all[r * points + k];
+        snprintf(name, sizeof name, "adapted/loss/%zu", k);
+        status = run->metric(run, name, sum / (double)run->sampler.test_count);
+    }
+    free(all);
+    return status;
+}
+
+static tally_status score(tally_run *run, tally_split split, tally_score *sum)
+{
+    learning *m = run->net.inner;
+
+    memset(m->curve, 0, (m->adapter.steps + 1) * sizeof *m->curve);
+    run->score = NULL;
+    tally_status status = tally_run_score(run, split, sum);
+    run->score = score;
+    if (status || split != TALLY_TEST || sum->count == 0) return status;
+    return tell_curve(run, m);
+}
+
+/* ---- the trainer ---- */
+
+static tally_status open(tally_run *run)
+{
+    if (run->objective)
+        return TALLY_FAIL(OPTION,
+                          "trainer meta makes tasks of data, which an objective "
+                          "of your own has none of");
+    run->score = score;
+    return tally_trainer_lockstep.open(run);
+}
+
+static tally_status train(tally_run *run)
+{
+    return tally_trainer_lockstep.train(run);
+}
+
+const tally_trainer_ops tally_trainer_meta = {
+    .about = {.name = "meta",
+              .brief = "learns to learn: weights from which few samples teach a task",
+              .paper = "arXiv:1703.03400",
+              .options = options,
+              .options_size = sizeof(meta),
+              .brings = "rule=adam"},
+    .traits = TALLY_EXCHANGES | TALLY_STEPS_BY_RULE | TALLY_LEARNS,
+    .open = open,
+    .train = train,
+    .objective = objective,
+};

@@ -1,0 +1,34 @@
+/* reptile.c — first weights near to those that solve each task.
+ *
+ *     w[k + 1] = w[k] - a grad f(w[k]; S[k]),   k = 0..K-1
+ *     v = w[0] - w[K]
+ *
+ * Nichol, Achiam and Schulman, On First-Order Meta-Learning Algorithms, 2018,
+ * arXiv:1803.02999, algorithm 1.  Their section 5 says why steps that follow each other
+ * look at other samples: what they then agree on is learnt, too.  So S[k] is the support
+ * when k is even, else the queries.
+ *
+ * Work: K gradients.  With K = 1 this is learning from all tasks at once. */
+
+#include "train/task/meta/adapt.h"
+
+#include <string.h>
+
+tally_status meta_reptile(meta_adapter *a, const tally_real *w, const meta_task *task,
+                          const tally_real **v, tally_score *score)
+{
+    size_t length = a->f->layout.length;
+    const tally_real *last = a->path + a->steps * length;
+
+    memcpy(a->path, w, length * sizeof *w);
+    for (size_t k = 0; k < a->steps; k++) {
+        tally_score ignored = {0}; /* queries count before they are learnt from */
+
+        TALLY_TRY(meta_step(a, k, k % 2 ? task->query : task->support,
+                            k == 1 ? score : &ignored));
+    }
+    for (size_t i = 0; i < length; i++)
+        a->v[i] = w[i] - last[i];
+    *v = a->v;
+    return TALLY_OK;
+}

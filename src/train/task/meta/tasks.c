@@ -1,0 +1,253 @@
+/* tasks.c — samples in tasks: some to learn each from, others to judge what was learnt.
+ *
+ *     class c of task i     C(i; c) of the classes that the split may have
+ *     its sample k          R(i, c; k) of the rows of that class, none twice
+ *
+ * C and R are keyed permutations (kernels/random/random.h): any rank knows any task, and nothing is
+ * stored but which rows are of which class.  Classes are numbered anew in each task, so
+ * that nothing is to be gained by learning them by heart.
+ *
+ * Vinyals et al., Matching Networks for One Shot Learning, 2016, arXiv:1606.04080. */
+
+#include "train/task/meta/tasks.h"
+
+#include "kernels/random/random.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { ROWS_AT_A_TIME = 256 };
+
+/* ---- tasks that the data has ---- */
+
+/* Rows of each; 0: its samples come in no tasks. */
+static uint64_t rows_of_a_task(const tally_source *s)
+{
+    for (const tally_option *o = s->ops->about.options; o && o->name; o++)
+        if (o->kind == TALLY_COUNT && strcmp(o->name, "per_task") == 0)
+            return *(const uint64_t *)(const void *)((const char *)s->options +
+                                                     o->offset);
+    return 0;
+}
+
+static tally_status take(meta_tasks *t, uint64_t each)
+{
+    const char *name = t->of->ops->about.name;
+
+    if (t->shots + t->queries > each)
+        return TALLY_FAIL(OPTION,
+                          "shots=%llu and queries=%llu, but a task of data %s has %llu "
+                          "samples: lower them, or raise --data.per-task",
+                          (unsigned long long)t->shots, (unsigned long long)t->queries,
+                          name, (unsigned long long)each);
+    t->support = (size_t)t->shots;
+    t->query = (size_t)t->queries;
+    t->each = (size_t)each;
+    t->samples = *t->of;
+    t->tasks.train_count = t->of->train_count / t->each;
+    t->tasks.test_count = t->of->test_count / t->each;
+    return TALLY_OK;
+}
+
+/* ---- tasks that are made of classes ---- */
+
+/* Calls visit for each training or test row. */
+static tally_status scan(const meta_tasks *t, tally_split split,
+                         void (*visit)(struct meta_classes *to, uint64_t row,
+                                       int32_t label),
+                         struct meta_classes *to)
+{
+    const tally_source *s = t->of;
+    size_t count = split == TALLY_TEST ? s->test_count : s->train_count;
+    tally_real *x = tally_allocate(ROWS_AT_A_TIME * s->features, sizeof *x);
+    uint64_t rows[ROWS_AT_A_TIME];
+    int32_t label[ROWS_AT_A_TIME];
+    tally_status status =
+        x ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %d samples", ROWS_AT_A_TIME);
+
+    for (size_t first = 0; first < count && !status; first += ROWS_AT_A_TIME) {
+        size_t n = count - first < ROWS_AT_A_TIME ? count - first : ROWS_AT_A_TIME;
+
+        for (size_t i = 0; i < n; i++)
+            rows[i] = first + i;
+        status = s->ops->fetch(s, split, rows, n, x, label);
+        for (size_t i = 0; i < n && !status; i++)
+            visit(to, rows[i], label[i]);
+    }
+    free(x);
+    return status;
+}
+
+static void count_row(struct meta_classes *to, uint64_t row, int32_t label)
+{
+    (void)row;
+    to->first[label + 1]++;
+}
+
+/* first[c] is where the next row of class c goes, and ends as first[c + 1]. */
+static void place_row(struct meta_classes *to, uint64_t row, int32_t label)
+{
+    to->rows[to->first[label]++] = row;
+}
+
+static tally_status index_rows(meta_tasks *t, tally_split split)
+{
+    struct meta_classes *to = &t->classes[split == TALLY_TEST];
+    size_t count = split == TALLY_TEST ? t->of->test_count : t->of->train_count,
+           classes = t->of->classes;
+
+    to->rows = calloc(count + 1, sizeof *to->rows);
+    to->first = calloc(classes + 1, sizeof *to->first);
+    if (!to->rows || !to->first)
+        return TALLY_FAIL(MEMORY, "no memory for the classes of %zu rows", count);
+    TALLY_TRY(scan(t, split, count_row, to));
+    for (size_t c = 0; c < classes; c++)
+        to->first[c + 1] += to->first[c];
+    TALLY_TRY(scan(t, split, place_row, to));
+    memmove(to->first + 1, to->first, classes * sizeof *to->first);
+    to->first[0] = 0;
+    return TALLY_OK;
+}
+
+/* The last classes are those of test tasks alone. */
+static tally_span classes_of(const meta_tasks *t, tally_split split)
+{
+    size_t others = t->of->classes - (size_t)t->held;
+
+    if (split != TALLY_TEST) return (tally_span){0, others};
+    return t->held ? (tally_span){others, (size_t)t->held}
+                   : (tally_span){0, t->of->classes};
+}
+
+static tally_status check_rows(const meta_tasks *t, tally_split split)
+{
+    const uint64_t *first = t->classes[split == TALLY_TEST].first;
+    tally_span s = classes_of(t, split);
+
+    for (size_t c = s.first; c < s.first + s.count; c++)
+        if (first[c + 1] - first[c] < t->shots + t->queries)
+            return TALLY_FAIL(
+                OPTION,
+                "class %zu of data %s has %llu %s rows, expected at least shots=%llu + "
+                "queries=%llu: lower them",
+                c, t->of->ops->about.name,
+                (unsigned long long)(first[c + 1] - first[c]),
+                split == TALLY_TEST ? "test" : "training", (unsigned long long)t->shots,
+                (unsigned long long)t->queries);
+    return TALLY_OK;
+}
+
+static tally_status fetch(const tally_source *s, tally_split split,
+                          const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
+{
+    const meta_tasks *t = s->inner;
+    const struct meta_classes *in = &t->classes[split == TALLY_TEST];
+    tally_span may = classes_of(t, split);
+    uint64_t row[ROWS_AT_A_TIME];
+
+    for (size_t done = 0, some; done < n; done += some) {
+        some = n - done < ROWS_AT_A_TIME ? n - done : ROWS_AT_A_TIME;
+        for (size_t i = 0; i < some; i++) {
+            uint64_t task = rows[done + i] / t->each * 2 + (split == TALLY_TEST),
+                     k = rows[done + i] % t->each, way = k % t->ways,
+                     key = task * (t->ways + 1);
+            uint64_t c = may.first + tally_random_permute(t->seed, TALLY_FOR_TASKS, key,
+                                                          may.count, way);
+            uint64_t all = in->first[c + 1] - in->first[c];
+
+            row[i] = in->rows[in->first[c] +
+                              tally_random_permute(t->seed, TALLY_FOR_TASKS,
+                                                   key + 1 + way, all, k / t->ways)];
+        }
+        TALLY_TRY(t->of->ops->fetch(t->of, split, row, some, x + done * s->features,
+                                    label + done));
+        for (size_t i = 0; i < some; i++)
+            label[done + i] = (int32_t)(rows[done + i] % t->each % t->ways);
+    }
+    return TALLY_OK;
+}
+
+static const tally_source_ops made = {
+    .about = {.name = "tasks", .brief = "some classes at a time", .paper = ""},
+    .fetch = fetch,
+};
+
+static tally_status make(meta_tasks *t)
+{
+    const tally_source *s = t->of;
+    unsigned long long ways = t->ways, held = t->held;
+
+    if (s->classes < 2 || s->labels > 1)
+        return TALLY_FAIL(OPTION,
+                          "data %s has neither tasks nor classes to make some of: take "
+                          "sinusoids, or data with one class a row",
+                          s->ops->about.name);
+    if (ways + held > s->classes || (held && held < ways))
+        return TALLY_FAIL(OPTION,
+                          "ways=%llu,held=%llu: data %s has %zu classes, expected ways "
+                          "to train on, and held=0 or as many ways to test on",
+                          ways, held, s->ops->about.name, s->classes);
+    t->support = (size_t)(t->shots * t->ways);
+    t->query = (size_t)(t->queries * t->ways);
+    t->each = t->support + t->query;
+    t->samples = *s;
+    t->samples.ops = &made;
+    t->samples.inner = t;
+    t->samples.classes = (size_t)t->ways;
+    t->tasks.train_count = (size_t)t->count;
+    t->tasks.test_count = s->test_count ? (size_t)t->test_count : 0;
+    for (int split = TALLY_TRAIN; split <= TALLY_TEST; split += TALLY_TEST) {
+        if (split == TALLY_TEST && s->test_count == 0) continue;
+        TALLY_TRY(index_rows(t, (tally_split)split));
+        TALLY_TRY(check_rows(t, (tally_split)split));
+    }
+    return TALLY_OK;
+}
+
+/* ---- either ---- */
+
+/* What is dealt: tasks have neither features nor labels. */
+static tally_status fetch_tasks(const tally_source *s, tally_split split,
+                                const uint64_t *rows, size_t n, tally_real *x,
+                                int32_t *label)
+{
+    (void)s, (void)split, (void)rows;
+    for (size_t i = 0; i < n; i++) {
+        x[i] = 0;
+        label[i] = 0;
+    }
+    return TALLY_OK;
+}
+
+static const tally_source_ops dealt = {
+    .about = {.name = "tasks", .brief = "as rows that are dealt to ranks", .paper = ""},
+    .fetch = fetch_tasks,
+};
+
+tally_status meta_tasks_open(meta_tasks *t, const tally_source *of)
+{
+    uint64_t each = rows_of_a_task(of);
+
+    t->of = of;
+    t->tasks = *of; /* its hash and schema */
+    t->tasks.ops = &dealt;
+    t->tasks.features = t->tasks.classes = 1;
+    t->tasks.validate_count = 0;
+    TALLY_TRY(each ? take(t, each) : make(t));
+    t->samples.validate_count = 0;
+    return TALLY_OK;
+}
+
+void meta_tasks_close(meta_tasks *t)
+{
+    for (size_t i = 0; i < 2; i++) {
+        free(t->classes[i].rows);
+        free(t->classes[i].first);
+    }
+}
+
+void meta_tasks_rows(const meta_tasks *t, uint64_t task, uint64_t *rows)
+{
+    for (size_t i = 0; i < t->each; i++)
+        rows[i] = task * t->each + i;
+}

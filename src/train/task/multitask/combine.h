@@ -1,0 +1,27 @@
+/* combine.h — one direction from the gradients of several tasks. */
+
+#ifndef TALLY_TRAIN_TASK_MULTITASK_COMBINE_H
+#define TALLY_TRAIN_TASK_MULTITASK_COMBINE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum { MULTITASK_MOST = 32 };
+
+/* What is known of the tasks of a step, the same on all ranks. */
+typedef struct multitask_step {
+    size_t count;
+    const double *given;   /* how much each counts, from the options */
+    const double *learned; /* log variances, which are weights of the run */
+    const double *product; /* count × count: <g[i], g[k]> over the trunk */
+    uint64_t seed, number; /* of the run, and of the step */
+} multitask_step;
+
+/* factor[i] <- so that the trunk moves along sum of factor[i] g[i]. */
+typedef void multitask_combine(const multitask_step *s, double *factor);
+
+multitask_combine multitask_weighted, multitask_uncertainty, multitask_pcgrad,
+    multitask_mgda;
+
+#endif

@@ -1,0 +1,420 @@
+/* multitask.c — several tasks on one trunk.
+ *
+ *     z = heads(trunk(x)),   L[i] = loss(z[i], answer i)       one head for each task
+ *     trunk moves along d = sum of a[i] dL[i]                  a: combine, one file each
+ *
+ * The last layer is the heads, of which each listens to its own task; all before it is the
+ * trunk.  Where a depends on how the tasks' gradients lie to each other, these are added up
+ * over the ranks first, so that all find the same a; then each says its part of d, which goes
+ * the way of any gradient.
+ *
+ * Work: a forward pass, and one back for each task.  Memory: a gradient for each, and one
+ * more where they are added up.  Sent, for pcgrad and mgda: as much again for each task. */
+
+#include "model/custom.h"
+#include "train/task/multitask/combine.h"
+#include "train/task/multitask/targets.h"
+#include "train/trainer.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct multitask {
+    int combine, tasks;
+    tally_sizes weights;
+} multitask;
+
+static const tally_option options[] = {
+    TALLY_OPTION(CHOICE, multitask, combine, "pcgrad",
+                 "weighted|uncertainty|pcgrad|mgda",
+                 "what the trunk hears of several losses"),
+    TALLY_OPTION(
+        CHOICE, multitask, tasks, "bits", "bits|each",
+        "made of data with one class a row: the binary digits of its number, or "
+        "each class against the others"),
+    TALLY_OPTION(SIZES, multitask, weights, "none", "[0, 1e6]",
+                 "weighted: how much each task counts, such as 1x1x3; none: all alike"),
+    TALLY_END,
+};
+
+enum { WEIGHTED, UNCERTAINTY, PCGRAD, MGDA };
+
+/* What the run minimises. */
+typedef struct several {
+    tally_run *run; /* borrowed */
+    multitask_combine *combine;
+    multitask_answers answers;
+    custom_net net;
+    custom_plan gradients, values;
+    size_t count, length; /* tasks; weights of the net */
+    tally_span trunk;
+    const tally_tensor *learned; /* NULL: nothing is but the net */
+    double given[MULTITASK_MOST];
+    tally_real *each; /* owned: count × length, this rank's part of each gradient */
+    tally_real *all;  /* owned: count × trunk, the sums over ranks; NULL: one rank */
+    double product[MULTITASK_MOST * MULTITASK_MOST];
+    double loss[MULTITASK_MOST]; /* of each task in the last step that was shown */
+    tally_status (*after)(tally_run *run, const tally_score *score, double rate,
+                          bool stop);
+} several;
+
+/* ---- the graph ---- */
+
+enum { GRADIENTS, TOLD, LOSSES }; /* outputs */
+
+/* The loss of each answer, rows × tasks; whoever keeps a score hears of it. */
+static tally_node *lose(several *m, tally_graph *g, tally_node *z)
+{
+    size_t classes = m->answers.samples.classes;
+    tally_shape apart = tally_rows_of(1, &classes);
+    tally_node *target = tally_one_hot(g, tally_classes_each(g, m->count), classes);
+
+    apart.size[0] = m->count;
+    z = tally_reshape(g, z, apart);
+    tally_node *each = tally_loss_rows(g, &m->net.loss, z, target);
+    tally_output(g, tally_loss_tell(g, each, z, target), TOLD, 0);
+    return tally_reshape(g, each, tally_rows_of(1, &m->count));
+}
+
+static void write_values(void *context, tally_graph *g, tally_node *z,
+                         const net_weights *w)
+{
+    (void)w;
+    lose(context, g, z);
+}
+
+static void write_gradients(void *context, tally_graph *g, tally_node *z,
+                            const net_weights *w)
+{
+    several *m = context;
+    tally_node *each = lose(m, g, z);
+    tally_node **dw = calloc(w->count + 1, sizeof(tally_node *));
+
+    if (!dw) {
+        tally_graph_refuse(g, TALLY_MEMORY, "no memory for %zu tensors", w->count);
+        return;
+    }
+    for (size_t i = 0; i < m->count; i++) {
+        tally_node *sum = tally_sum_over(g, tally_slice(g, each, 1, i, 1), TALLY_ALL);
+        tally_node *loss = tally_mul(g, tally_weight(g), sum);
+
+        tally_output(g, loss, LOSSES, i);
+        tally_gradient(g, loss, NULL, w->count, w->node, dw);
+        for (size_t k = w->count; k-- > 0;)
+            tally_output(g, dw[k], GRADIENTS, i * m->length + w->offset[k]);
+    }
+    free(dw);
+}
+
+/* ---- how the gradients lie to each other ---- */
+
+static double multiply(const tally_real *a, const tally_real *b, size_t n)
+{
+    double sum = 0;
+
+    for (size_t i = 0; i < n; i++)
+        sum += (double)a[i] * (double)b[i];
+    return sum;
+}
+
+/* Of the gradients of all ranks that take this step together. */
+static tally_status compare(several *m, tally_samples s)
+{
+    size_t n = m->trunk.count, stride = m->length;
+    const tally_real *from = m->each;
+
+    if (s.peers && m->all) {
+        for (size_t i = 0; i < m->count; i++)
+            memcpy(m->all + i * n, m->each + i * stride, n * sizeof *m->all);
+        TALLY_TRY(s.peers->add(s.peers->context, m->all, m->count * n));
+        from = m->all;
+        stride = n;
+    }
+    for (size_t i = 0; i < m->count; i++)
+        for (size_t k = 0; k <= i; k++)
+            m->product[i * m->count + k] = m->product[k * m->count + i] =
+                multiply(from + i * stride, from + k * stride, n);
+    return TALLY_OK;
+}
+
+/* The cosine between the two tasks that disagree most. */
+static double find_conflict(const several *m)
+{
+    double least = 1;
+
+    for (size_t i = 0; i < m->count; i++)
+        for (size_t k = 0; k < i; k++) {
+            double squares =
+                m->product[i * m->count + i] * m->product[k * m->count + k];
+
+            if (squares > 0)
+                least = fmin(least, m->product[i * m->count + k] / sqrt(squares));
+        }
+    return least;
+}
+
+/* ---- the objective ---- */
+
+static tally_status init(tally_objective *f, uint64_t seed, tally_real *w)
+{
+    several *m = f->inner;
+
+    return custom_net_init(&m->net, f, seed, w);
+}
+
+/* The heads of pcgrad and mgda each follow their own loss. */
+static void add_up(const several *m, const double *factor, tally_real *g)
+{
+    bool own = m->combine == multitask_pcgrad || m->combine == multitask_mgda;
+
+    for (size_t i = 0; i < m->count; i++) {
+        const tally_real *of = m->each + i * m->length;
+        tally_real trunk = (tally_real)factor[i],
+                   head = own ? (tally_real)(1 / (double)m->count) : trunk;
+
+        for (size_t k = 0; k < m->trunk.count; k++)
+            g[k] += trunk * of[k];
+        for (size_t k = m->trunk.count; k < m->length; k++)
+            g[k] += head * of[k];
+    }
+}
+
+/* By log variances; share: of the samples of the step. */
+static void learn_weights(const several *m, const double *factor,
+                          const tally_real *loss, double share, tally_real *g)
+{
+    for (size_t i = 0; m->learned && i < m->count; i++)
+        g[m->learned->span.first + i] =
+            (tally_real)(0.5 * share / (double)m->count - factor[i] * (double)loss[i]);
+}
+
+/* For the metrics of this step. */
+static tally_status note(several *m, tally_samples s, const tally_real *loss)
+{
+    for (size_t i = 0; i < m->count; i++)
+        m->loss[i] = (double)loss[i];
+    return s.peers ? s.peers->sum(s.peers->context, m->loss, m->count) : TALLY_OK;
+}
+
+static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
+                             tally_real *g, tally_listener l, tally_score *score)
+{
+    several *m = f->inner;
+    bool shows = tally_trainer_shows(m->run, s.step + 1),
+         looks = m->combine == multitask_pcgrad || m->combine == multitask_mgda;
+    tally_real told, loss[MULTITASK_MOST] = {0};
+    double factor[MULTITASK_MOST], learned[MULTITASK_MOST] = {0};
+    const custom_pass pass = {
+        .input = {[NET_WEIGHTS] = w},
+          .output = { m->each, &told, loss},
+          .score = score
+    };
+
+    memset(g, 0, f->layout.length * sizeof *g);
+    memset(m->each, 0, m->count * m->length * sizeof *m->each);
+    TALLY_TRY(custom_plan_run(&m->gradients, &m->net, f, s, &pass));
+    if (looks || shows) TALLY_TRY(compare(m, s));
+    if (shows) TALLY_TRY(note(m, s, loss));
+    for (size_t i = 0; m->learned && i < m->count; i++)
+        learned[i] = (double)w[m->learned->span.first + i];
+    m->combine(&(multitask_step){.count = m->count,
+                                 .given = m->given,
+                                 .learned = learned,
+                                 .product = m->product,
+                                 .seed = m->net.seed,
+                                 .number = s.step},
+               factor);
+    add_up(m, factor, g);
+    learn_weights(m, factor, loss, (double)s.count * s.weight, g);
+    return l.ready ? l.ready(l.context, (tally_span){0, f->layout.length}) : TALLY_OK;
+}
+
+static tally_status value(tally_objective *f, const tally_real *w, tally_samples s,
+                          tally_score *score)
+{
+    several *m = f->inner;
+    tally_real told;
+    const custom_pass pass = {
+        .input = {[NET_WEIGHTS] = w}, .output = {[TOLD] = &told}, .score = score};
+
+    return custom_plan_run(&m->values, &m->net, f, s, &pass);
+}
+
+static tally_cost cost(const tally_objective *f, tally_samples s)
+{
+    const several *m = f->inner;
+    tally_cost one = tally_net_cost(&m->net.net, s.count);
+    double passes = (1 + 2 * (double)m->count) / 3; /* one forward, the others back */
+
+    return (tally_cost){passes * one.flops, passes * one.bytes};
+}
+
+static void close_several(tally_objective *f)
+{
+    several *m = f->inner;
+
+    if (!m) return;
+    custom_plan_close(&m->gradients);
+    custom_plan_close(&m->values);
+    custom_net_close(&m->net);
+    free(m->each);
+    free(m->all);
+    free(m);
+}
+
+static const tally_objective_ops ops = {
+    .name = "multitask",
+    .init = init,
+    .gradient = gradient,
+    .value = value,
+    .cost = cost,
+    .close = close_several,
+};
+
+/* ---- opening ---- */
+
+static tally_status read_weights(several *m, const multitask *o)
+{
+    double sum = 0;
+
+    if (o->weights.count && o->combine != WEIGHTED)
+        return TALLY_FAIL(OPTION, "weights are for combine=weighted: leave them out");
+    if (o->weights.count && o->weights.count != m->count)
+        return TALLY_FAIL(OPTION,
+                          "weights has %zu numbers, expected one for each of %zu "
+                          "tasks",
+                          o->weights.count, m->count);
+    for (size_t i = 0; i < m->count; i++) {
+        m->given[i] = o->weights.count ? (double)o->weights.at[i] : 1;
+        sum += m->given[i];
+    }
+    if (!(sum > 0)) return TALLY_FAIL(OPTION, "weights are all 0, expected one above");
+    for (size_t i = 0; i < m->count; i++)
+        m->given[i] *= (double)m->count / sum;
+    return TALLY_OK;
+}
+
+/* What the last layer with weights has is of the heads. */
+static tally_status find_trunk(several *m)
+{
+    const tally_net *net = &m->net.net;
+    size_t last = net->count;
+
+    while (last > 0 && net->layers[last - 1].span.count == 0)
+        last--;
+    m->trunk.count = last ? net->layers[last - 1].span.first : 0;
+    if (m->trunk.count) return TALLY_OK;
+    return TALLY_FAIL(OPTION,
+                      "model %s has one layer with weights, expected another "
+                      "before it for the tasks to share",
+                      m->run->options->model);
+}
+
+static tally_status allocate(several *m)
+{
+    size_t n = m->count;
+
+    if (m->length > SIZE_MAX / 64 / n)
+        return TALLY_FAIL(MEMORY, "no memory for %zu gradients", n);
+    m->each = tally_allocate(n * m->length, sizeof *m->each);
+    if (m->run->comm->size > 1)
+        m->all = tally_allocate(n * m->trunk.count, sizeof *m->all);
+    if (m->each && (m->all || m->run->comm->size == 1)) return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory for %zu gradients of %zu weights", n,
+                      m->length);
+}
+
+static tally_status open_several(several *m, tally_objective *f)
+{
+    static multitask_combine *const all[] = {multitask_weighted, multitask_uncertainty,
+                                             multitask_pcgrad, multitask_mgda};
+    const tally_config *c = m->run->options;
+    const multitask *o = m->run->trainer_options;
+
+    if (strncmp(c->compute, "float", 5) != 0)
+        return TALLY_FAIL(OPTION,
+                          "compute %s is for trainer lockstep, not multitask: "
+                          "leave it out",
+                          c->compute);
+    m->combine = all[o->combine];
+    TALLY_TRY(multitask_answers_open(
+        &m->answers, tally_attack_source(&m->run->attack, &m->run->source),
+        (multitask_questions)o->tasks));
+    m->count = m->answers.samples.labels;
+    TALLY_TRY(read_weights(m, o));
+    TALLY_TRY(custom_net_open(&m->net, f, c->model, c->loss, &m->answers.samples,
+                              m->count * m->answers.samples.classes, c->batch));
+    m->length = f->layout.length;
+    TALLY_TRY(find_trunk(m));
+    TALLY_TRY(allocate(m));
+    TALLY_TRY(custom_plan_open(&m->gradients, &m->net, TALLY_TRAINS, false,
+                               write_gradients, m));
+    TALLY_TRY(
+        custom_plan_open(&m->values, &m->net, TALLY_EVALUATES, false, write_values, m));
+    if (o->combine != UNCERTAINTY) return TALLY_OK;
+    TALLY_TRY(
+        tally_layout_add(&f->layout, "trainer.log_variance", TALLY_BIAS, 1, &m->count));
+    m->learned = &f->layout.tensors[f->layout.count - 1];
+    return TALLY_OK;
+}
+
+static tally_status objective(tally_run *run)
+{
+    several *m = calloc(1, sizeof *m);
+
+    if (!m) return TALLY_FAIL(MEMORY, "no memory for several tasks");
+    m->run = run;
+    run->net = (tally_objective){
+        .ops = &ops, .inner = m, .source = &m->answers.samples, .classifies = true};
+    return open_several(m, &run->net);
+}
+
+/* ---- the trainer ---- */
+
+static tally_status after_step(tally_run *run, const tally_score *score, double rate,
+                               bool stop)
+{
+    const several *m = run->net.inner;
+    char name[64];
+
+    for (size_t i = 0; i < m->count && tally_trainer_shows(run, run->step); i++) {
+        snprintf(name, sizeof name, "task%zu/loss", i);
+        TALLY_TRY(run->metric(run, name, m->loss[i]));
+    }
+    if (tally_trainer_shows(run, run->step))
+        TALLY_TRY(run->metric(run, "tasks/cosine", find_conflict(m)));
+    return m->after(run, score, rate, stop);
+}
+
+static tally_status open(tally_run *run)
+{
+    if (run->objective)
+        return TALLY_FAIL(OPTION, "trainer multitask makes tasks of data, which an "
+                                  "objective of your own has none of");
+    return tally_trainer_lockstep.open(run);
+}
+
+static tally_status train(tally_run *run)
+{
+    several *m = run->net.inner;
+
+    m->after = run->after_step;
+    run->after_step = after_step;
+    tally_status status = tally_trainer_lockstep.train(run);
+    run->after_step = m->after;
+    return status;
+}
+
+const tally_trainer_ops tally_trainer_multitask = {
+    .about = {.name = "multitask",
+              .brief = "several tasks on one trunk",
+              .paper = "arXiv:2001.06782",
+              .options = options,
+              .options_size = sizeof(multitask)},
+    .traits = TALLY_EXCHANGES | TALLY_STEPS_BY_RULE | TALLY_LEARNS,
+    .open = open,
+    .train = train,
+    .objective = objective,
+};

@@ -1,0 +1,34 @@
+/* bilinear.c — two numbers: player 1 earns their product, and player 2 loses it.
+ *
+ *     e_1 = a_1 a_2,  e_2 = -e_1
+ *
+ * Where actions are normal, it rests where both means are 0.  Prajapat et al. 2020,
+ * arXiv:2006.10611, section 5. */
+
+#include "train/task/rl/environment/environment.h"
+
+static void begin(const tally_environment *e, tally_chance *chance, double *state)
+{
+    (void)e, (void)chance;
+    *state = 0;
+}
+
+static bool act(const tally_environment *e, tally_chance *chance, const double *action,
+                double *state, double *earned)
+{
+    (void)e, (void)chance, (void)state;
+    earned[0] = action[0] * action[1];
+    earned[1] = -earned[0];
+    return false;
+}
+
+const tally_environment_ops tally_environment_bilinear = {
+    .about = {.name = "bilinear",
+              .brief = "two numbers, whose product one earns and the other loses",
+              .paper = "Prajapat et al. 2020, arXiv:2006.10611",
+              .brings = "trainer.rate=0.5 trainer.episodes=2000"},
+    .players = 2,
+    .numbers = 1,
+    .begin = begin,
+    .act = act,
+};

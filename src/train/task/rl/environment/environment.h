@@ -1,0 +1,12 @@
+/* environment.h — the tables of the built-in environments, one a file. */
+
+#ifndef TALLY_TRAIN_TASK_RL_ENVIRONMENT_ENVIRONMENT_H
+#define TALLY_TRAIN_TASK_RL_ENVIRONMENT_ENVIRONMENT_H
+
+#include "tally/environment.h"
+
+#define ENVIRONMENT(name) extern const tally_environment_ops tally_environment_##name;
+#include "train/task/rl/environment/list.def"
+#undef ENVIRONMENT
+
+#endif

@@ -1,0 +1,34 @@
+/* matching_pennies.c — each shows a side: the same earns player 1 a penny, others player 2.
+ *
+ *     e_1 = 1 if a_1 = a_2 else -1,  e_2 = -e_1
+ *
+ * In the only equilibrium both toss a coin.  Players that climb their own slope circle
+ * around it. */
+
+#include "train/task/rl/environment/environment.h"
+
+static void begin(const tally_environment *e, tally_chance *chance, double *state)
+{
+    (void)e, (void)chance;
+    *state = 0;
+}
+
+static bool act(const tally_environment *e, tally_chance *chance, const double *action,
+                double *state, double *earned)
+{
+    (void)e, (void)chance, (void)state;
+    earned[0] = (action[0] > 0) == (action[1] > 0) ? 1 : -1;
+    earned[1] = -earned[0];
+    return false;
+}
+
+const tally_environment_ops tally_environment_matching_pennies = {
+    .about = {.name = "matching_pennies",
+              .brief = "two coins: player 1 wants them alike, player 2 does not",
+              .paper = "",
+              .brings = "trainer.rate=1 trainer.episodes=1000"},
+    .players = 2,
+    .words = "heads|tails",
+    .begin = begin,
+    .act = act,
+};

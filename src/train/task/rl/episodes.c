@@ -1,0 +1,198 @@
+/* episodes.c — players act, episode by episode, and what they see, do and earn is kept.
+ *
+ * An episode's chance is a function of the seed and its number, and its actions of that chance
+ * and the weights: who plays it does not matter.  The episodes of a rank go side by side, so
+ * that one pass of a net serves all that are still under way. */
+
+#include "train/task/rl/policy.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static tally_status open_stage(policy_stage *s, const policy *p, size_t episodes)
+{
+    const tally_environment *e = &p->environment;
+    size_t outputs = 0;
+
+    for (size_t i = 0; i < e->players; i++)
+        if (p->net[i].outputs > outputs) outputs = p->net[i].outputs;
+    s->live = tally_allocate(episodes, sizeof *s->live);
+    s->chance = tally_allocate(episodes, sizeof *s->chance);
+    s->length = tally_allocate(episodes, sizeof *s->length);
+    s->states = tally_allocate(episodes * e->holds, sizeof *s->states);
+    s->sight = tally_allocate(episodes * e->sees + 1, sizeof *s->sight);
+    s->z = tally_allocate(episodes * outputs, sizeof *s->z);
+    s->earned = tally_allocate(e->players, sizeof *s->earned);
+    s->actions = tally_allocate(e->players * p->width, sizeof *s->actions);
+    if (s->live && s->chance && s->length && s->states && s->sight && s->z &&
+        s->earned && s->actions)
+        return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory to play %zu episodes", episodes);
+}
+
+static void close_stage(policy_stage *s)
+{
+    free(s->live);
+    free(s->chance);
+    free(s->length);
+    free(s->states);
+    free(s->sight);
+    free(s->z);
+    free(s->earned);
+    free(s->actions);
+}
+
+tally_status policy_episodes_open(policy *p, size_t most)
+{
+    const tally_environment *e = &p->environment;
+    size_t rows = most * e->horizon;
+    bool whole = true;
+
+    p->width = e->numbers ? e->numbers : 1;
+    p->first = tally_allocate(most + 1, sizeof *p->first);
+    p->others = tally_allocate(rows, sizeof *p->others);
+    for (size_t i = 0; i < e->players; i++) {
+        policy_played *of = &p->of[i];
+        size_t outputs = p->net[i].outputs;
+
+        of->sight = tally_allocate(rows * e->sees + 1, sizeof *of->sight);
+        of->z = tally_allocate(rows * outputs, sizeof *of->z);
+        of->dz = tally_allocate(rows * outputs, sizeof *of->dz);
+        of->action = tally_allocate(rows * p->width, sizeof *of->action);
+        of->earned = tally_allocate(rows, sizeof *of->earned);
+        of->advantage = tally_allocate(rows, sizeof *of->advantage);
+        of->weight = tally_allocate(rows, sizeof *of->weight);
+        of->slope = tally_allocate(rows, sizeof *of->slope);
+        whole &= of->sight && of->z && of->dz && of->action && of->earned &&
+                 of->advantage && of->weight && of->slope;
+    }
+    if (whole && p->first && p->others) return open_stage(&p->stage, p, most);
+    return TALLY_FAIL(MEMORY, "no memory for %zu episodes of up to %zu moments", most,
+                      e->horizon);
+}
+
+void policy_episodes_close(policy *p)
+{
+    for (size_t i = 0; i < TALLY_PLAYERS_MOST; i++) {
+        policy_played *of = &p->of[i];
+
+        free(of->sight);
+        free(of->z);
+        free(of->dz);
+        free(of->action);
+        free(of->earned);
+        free(of->advantage);
+        free(of->weight);
+        free(of->slope);
+    }
+    free(p->first);
+    free(p->others);
+    close_stage(&p->stage);
+}
+
+/* ---- playing: moment t of episode e is at row e horizon + t, until all have ended ---- */
+
+/* What the player sees and draws, in each episode that goes on. */
+static tally_status decide(policy *p, const policy_stage *s, size_t player)
+{
+    const tally_environment *e = &p->environment;
+    policy_net *net = &p->net[player];
+    policy_played *of = &p->of[player];
+
+    for (size_t i = 0; i < s->count && e->sees; i++)
+        e->ops->see(e, s->states + s->live[i] * e->holds, player,
+                    s->sight + i * e->sees);
+    TALLY_TRY(policy_net_values(net, p->w, s->sight, s->count, s->z));
+    for (size_t i = 0; i < s->count; i++) {
+        size_t episode = s->live[i], row = episode * e->horizon + s->length[episode];
+        const tally_real *z = s->z + i * net->outputs;
+
+        memcpy(of->sight + row * e->sees, s->sight + i * e->sees,
+               e->sees * sizeof *of->sight);
+        memcpy(of->z + row * net->outputs, z, net->outputs * sizeof *z);
+        net->action->draw(z, net->actions, &s->chance[episode],
+                          of->action + row * p->width);
+    }
+    return TALLY_OK;
+}
+
+/* What comes of it; episodes that end leave the stage. */
+static void go_on(policy *p, policy_stage *s)
+{
+    const tally_environment *e = &p->environment;
+    size_t count = 0;
+
+    for (size_t i = 0; i < s->count; i++) {
+        size_t episode = s->live[i], row = episode * e->horizon + s->length[episode];
+
+        for (size_t k = 0; k < e->players; k++)
+            memcpy(s->actions + k * p->width, p->of[k].action + row * p->width,
+                   p->width * sizeof *s->actions);
+        bool goes_on = e->ops->act(e, &s->chance[episode], s->actions,
+                                   s->states + episode * e->holds, s->earned);
+        for (size_t k = 0; k < e->players; k++)
+            p->of[k].earned[row] = s->earned[k];
+        s->length[episode]++;
+        if (goes_on && s->length[episode] < e->horizon) s->live[count++] = episode;
+    }
+    s->count = count;
+}
+
+static void move(void *rows, size_t from, size_t to, size_t count, size_t bytes)
+{
+    memmove((char *)rows + to * bytes, (char *)rows + from * bytes, count * bytes);
+}
+
+/* No row is left free between episodes. */
+static void close_ranks(policy *p, const policy_stage *s, size_t episodes)
+{
+    const tally_environment *e = &p->environment;
+
+    for (size_t episode = 0; episode < episodes; episode++) {
+        size_t from = episode * e->horizon, to = p->first[episode],
+               count = s->length[episode];
+
+        p->first[episode + 1] = to + count;
+        for (size_t i = 0; i < e->players && from != to; i++) {
+            const policy_played *of = &p->of[i];
+
+            move(of->sight, from, to, count, e->sees * sizeof *of->sight);
+            move(of->z, from, to, count, p->net[i].outputs * sizeof *of->z);
+            move(of->action, from, to, count, p->width * sizeof *of->action);
+            move(of->earned, from, to, count, sizeof *of->earned);
+        }
+    }
+    p->episodes = episodes;
+    p->rows = p->first[episodes];
+}
+
+void policy_begin(policy *p, uint64_t seed, uint64_t first, size_t count)
+{
+    const tally_environment *e = &p->environment;
+    policy_stage *s = &p->stage;
+
+    for (size_t i = 0; i < count; i++) {
+        s->live[i] = i;
+        s->length[i] = 0;
+        s->chance[i] = (tally_chance){seed, first + i, 0};
+        e->ops->begin(e, &s->chance[i], s->states + i * e->holds);
+    }
+    s->count = count;
+}
+
+tally_status policy_go_on(policy *p)
+{
+    for (size_t i = 0; i < p->environment.players; i++)
+        TALLY_TRY(decide(p, &p->stage, i));
+    go_on(p, &p->stage);
+    return TALLY_OK;
+}
+
+tally_status policy_play(policy *p, uint64_t seed, uint64_t first, size_t count)
+{
+    policy_begin(p, seed, first, count);
+    while (p->stage.count > 0)
+        TALLY_TRY(policy_go_on(p));
+    close_ranks(p, &p->stage, count);
+    return TALLY_OK;
+}

@@ -1,0 +1,19 @@
+/* npg.c — natural policy gradient: the steepest way for policies, not for their weights.
+ *
+ *     d = F^-1 g,  w <- w + sqrt(2 delta / <d, F d>) d
+ *
+ * Kakade, A Natural Policy Gradient, 2001; the length as in trpo.c, but nobody measures what
+ * came of it. */
+
+#include "train/task/rl/policy.h"
+
+static tally_status step(policy *p)
+{
+    tally_real *g = p->room, *d = g + p->length;
+
+    TALLY_TRY(p->gradient(p, g));
+    TALLY_TRY(policy_natural(p, g, d));
+    return policy_move(p, 1, d);
+}
+
+const policy_solver policy_npg = {.name = "npg", .step = step, .is_natural = true};

@@ -1,0 +1,343 @@
+/* policy.c — players learn how to act by acting.
+ *
+ *     for each step
+ *         play       each rank its share of the episodes          policy/episodes.c
+ *         expect     what each action earned beyond that          policy/advantage.c
+ *         step       w <- w moved by a solver                     policy/pg.c, trpo.c, ...
+ *         report     returns, divergence: the same on every rank
+ *
+ * Episode e of step t is number t episodes + e, whoever plays it: its chance, and with it all
+ * that happens in it, depends on the seed and that number alone.  Ranks hold the same
+ * weights.  They exchange gradients, products with the Fisher information, and a few sums,
+ * inside the solver; so all take one decision.
+ *
+ * What is minimised in place of a loss is minus what player 1 earns.  Nothing is kept from
+ * one step to the next but the weights. */
+
+#include "train/task/rl/policy.h"
+
+#include "base/status.h"
+#include "base/stop.h"
+#include "comm/monitor/trace.h"
+#include "train/pace.h"
+#include "train/synchronous/report.h"
+#include "train/trainer.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { SUM_NUMBER = 20 /* of the exchange channel, which nobody else uses here */ };
+
+static const tally_option options[] = {
+    TALLY_OPTION(CHOICE, policy_options, solver, "trpo",
+                 "pg|npg|trpo|gtrpo|copg|trcopo",
+                 "how weights move; the last two are for games"),
+    TALLY_OPTION(CHOICE, policy_options, gradient, "monte_carlo",
+                 "monte_carlo|quadrature|uncertain",
+                 "how it is estimated from what was played"),
+    TALLY_OPTION(TEXT, policy_options, hidden, NULL, NULL,
+                 "widths of each player's hidden layers, such as 64x64; none: a linear "
+                 "policy; not set: what suits the environment"),
+    TALLY_OPTION(COUNT, policy_options, episodes, "0", "[0, 1e9]",
+                 "of a step, shared out over the ranks; 0: what suits the environment"),
+    TALLY_OPTION(REAL, policy_options, rate, NULL, "(0, inf)",
+                 "pg, copg: how far a step goes; not set: what suits the environment"),
+    TALLY_OPTION(REAL, policy_options, delta, "0.01", "(0, inf)",
+                 "the others: how far policies may diverge in a step"),
+    TALLY_OPTION(
+        REAL, policy_options, discount, NULL, "[0, 1]",
+        "of what is earned a moment later; not set: what suits the environment"),
+    TALLY_OPTION(REAL, policy_options, lambda, "0.95", "[0, 1]",
+                 "1: advantages are what was earned; 0: what was expected next"),
+    TALLY_OPTION(REAL, policy_options, damping, "0.01", "[0, inf)",
+                 "added to the Fisher information"),
+    TALLY_OPTION(REAL, policy_options, deviation, "1", "(0, inf)",
+                 "of actions that are numbers, at first"),
+    TALLY_OPTION(COUNT, policy_options, products, "10", "[1, 1e6]",
+                 "with a matrix, at most, to solve for a step"),
+    TALLY_OPTION(COUNT, policy_options, every, "10", "[1, 1e9]",
+                 "steps an epoch: then metrics and a checkpoint"),
+    TALLY_END,
+};
+
+static const policy_solver *const solvers[] = {
+    &policy_pg, &policy_npg, &policy_trpo, &policy_gtrpo, &policy_copg, &policy_trcopo};
+
+static policy_gradient *const gradients[] = {policy_monte_carlo, policy_quadrature,
+                                             policy_uncertain};
+
+/* ---- the objective: who has which weights ---- */
+
+static tally_status draw(tally_objective *f, uint64_t seed, tally_real *w)
+{
+    const policy *p = f->inner;
+
+    for (size_t i = 0; i < p->environment.players; i++)
+        policy_net_draw(&p->net[i], seed, p->o.deviation, w);
+    return TALLY_OK;
+}
+
+static tally_status refuse(void)
+{
+    return TALLY_FAIL(UNSUPPORTED, "trainer policy has no loss of samples: it learns "
+                                   "from episodes, as they are played");
+}
+
+static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
+                             tally_real *g, tally_listener l, tally_score *score)
+{
+    (void)f, (void)w, (void)s, (void)g, (void)l, (void)score;
+    return refuse();
+}
+
+static tally_status value(tally_objective *f, const tally_real *w, tally_samples s,
+                          tally_score *score)
+{
+    (void)f, (void)w, (void)s, (void)score;
+    return refuse();
+}
+
+static const tally_objective_ops objective_ops = {
+    .name = "policy", .init = draw, .gradient = gradient, .value = value};
+
+/* ---- open and close ---- */
+
+static tally_status roles(tally_run *run)
+{
+    run->sourceless = true;
+    return TALLY_OK;
+}
+
+/* "32x32" -> two sizes. */
+static tally_status read_hidden(const char *text, tally_sizes *hidden)
+{
+    typedef struct widths {
+        tally_sizes hidden;
+    } widths;
+
+    static const tally_option option[] = {
+        TALLY_OPTION(SIZES, widths, hidden, "none", "[1, 65536]", ""), TALLY_END};
+    static const tally_about about = {.options = option,
+                                      .options_size = sizeof(widths)};
+    char pair[600];
+    void *opened;
+
+    snprintf(pair, sizeof pair, "hidden=%s", text);
+    TALLY_TRY(tally_options_open("trainer policy", &about, pair, &opened));
+    *hidden = ((const widths *)opened)->hidden;
+    tally_options_close(&about, opened);
+    return TALLY_OK;
+}
+
+/* "trainer.rate=0.1 trainer.episodes=20" -> options with these, the others as ever. */
+static tally_status read_brought(const tally_about *environment, void **brought)
+{
+    const char *from = environment->brings ? environment->brings : "";
+    char pairs[512], who[128], *to = pairs;
+
+    for (; *from && to < pairs + sizeof pairs - 1; from++)
+        if (strncmp(from, "trainer.", 8) == 0)
+            from += 7;
+        else
+            *to++ = *from;
+    *to = '\0';
+    for (to = pairs; (to = strchr(to, ' '));)
+        *to = ',';
+    snprintf(who, sizeof who, "what environment %.64s brings", environment->name);
+    return tally_options_open(who, &tally_trainer_policy.about, pairs, brought);
+}
+
+/* What nobody says, the environment does. */
+static tally_status complete(policy *p, tally_sizes *hidden)
+{
+    policy_options *o = &p->o, *brought;
+    void *opened;
+
+    TALLY_TRY(read_brought(&p->environment.ops->about, &opened));
+    brought = opened;
+    if (isnan(o->rate)) o->rate = isnan(brought->rate) ? 0.1 : brought->rate;
+    if (isnan(o->discount))
+        o->discount = isnan(brought->discount) ? 1 : brought->discount;
+    if (!o->episodes) o->episodes = brought->episodes ? brought->episodes : 100;
+    const char *widths = o->hidden ? o->hidden : brought->hidden;
+    tally_status status = read_hidden(widths ? widths : "32", hidden);
+    tally_options_close(&tally_trainer_policy.about, opened);
+    return status;
+}
+
+static tally_status open_players(policy *p, tally_run *run)
+{
+    const tally_environment *e = &p->environment;
+    tally_sizes hidden;
+
+    TALLY_TRY(complete(p, &hidden));
+    for (size_t i = 0; i < e->players; i++)
+        TALLY_TRY(policy_net_open(&p->net[i], e, i + 1, &hidden, &run->net.layout));
+    for (size_t i = 0; i < e->players; i++)
+        TALLY_TRY(policy_net_prepare(&p->net[i]));
+    return TALLY_OK;
+}
+
+static tally_status objective(tally_run *run)
+{
+    policy *p = run->held = calloc(1, sizeof *p);
+
+    if (!p) return TALLY_FAIL(MEMORY, "no memory for trainer policy");
+    p->comm = run->comm;
+    p->o = *(const policy_options *)run->trainer_options;
+    p->solver = solvers[p->o.solver];
+    p->gradient = gradients[p->o.gradient];
+    TALLY_TRY(tally_environment_open(&p->environment, run->options->environment));
+    if (p->solver->competes && p->environment.players < 2)
+        return TALLY_FAIL(OPTION,
+                          "solver %s is for games, and environment %s has one player: "
+                          "take --trainer.solver trpo",
+                          p->solver->name, p->environment.ops->about.name);
+    TALLY_TRY(open_players(p, run));
+    run->net.ops = &objective_ops;
+    run->net.inner = p;
+    run->steps_per_epoch = p->o.every;
+    p->length = run->net.layout.length;
+    return TALLY_OK;
+}
+
+static tally_status open(tally_run *run)
+{
+    policy *p = run->held;
+    size_t size = (size_t)p->comm->size,
+           most = ((size_t)p->o.episodes + size - 1) / size;
+
+    p->w = run->w;
+    p->room = tally_allocate(POLICY_ROOMS * p->length, sizeof *p->room);
+    if (!p->room)
+        return TALLY_FAIL(MEMORY, "no memory for steps of %zu weights", p->length);
+    TALLY_TRY(policy_expect_open(p));
+    return policy_episodes_open(p, most);
+}
+
+static void close(tally_run *run)
+{
+    policy *p = run->held;
+
+    if (!p) return;
+    if (p->sum.task.comm) tally_sum_close(&p->sum);
+    if (p->peers.comm) learner_peers_close(&p->peers);
+    policy_episodes_close(p);
+    for (size_t i = 0; i < TALLY_PLAYERS_MOST; i++)
+        policy_net_close(&p->net[i]);
+    tally_environment_close(&p->environment);
+    free(p->room);
+    free(p->features);
+    free(p);
+    run->held = NULL;
+}
+
+/* ---- a step ---- */
+
+/* What was played, of all ranks; and whether one of them was told to stop. */
+static tally_status sum_up(policy *p, bool *stop)
+{
+    double sums[2 + TALLY_PLAYERS_MOST] = {*stop, (double)p->rows};
+    size_t players = p->environment.players;
+
+    for (size_t i = 0; i < players; i++)
+        for (size_t r = 0; r < p->rows; r++)
+            sums[2 + i] += p->of[i].earned[r];
+    TALLY_TRY(policy_add_up(p, sums, 2 + players));
+    *stop = sums[0] > 0;
+    p->all_rows = sums[1];
+    p->all_episodes = (double)p->o.episodes;
+    for (size_t i = 0; i < players; i++)
+        p->earnings[i] = sums[2 + i] / p->all_episodes;
+    return TALLY_OK;
+}
+
+static tally_status tell(tally_run *run, const policy *p)
+{
+    char name[32];
+
+    for (size_t i = 0; i < p->environment.players; i++) {
+        snprintf(name, sizeof name, i ? "policy/return_%zu" : "policy/return", i + 1);
+        TALLY_TRY(run->metric(run, name, p->earnings[i]));
+    }
+    TALLY_TRY(run->metric(run, "policy/length", p->all_rows / p->all_episodes));
+    return run->metric(run, "policy/kl", p->divergence);
+}
+
+/* All ranks have the same weights, and find the same. */
+static tally_status check_finite(const tally_run *run)
+{
+    char sentence[256];
+
+    if (tally_all_finite(run->w, run->net.layout.length)) return TALLY_OK;
+    snprintf(sentence, sizeof sentence,
+             "step %llu: weights are no longer finite: lower --trainer.rate or "
+             "--trainer.delta",
+             (unsigned long long)run->step + 1);
+    return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", sentence), sentence);
+}
+
+static tally_status take_step(policy *p, tally_run *run, trainer_pace *pace)
+{
+    double begin = tally_now(run->comm), before = p->exchanging;
+    bool stop = tally_stop_requested() || run->enough;
+    tally_span mine = tally_shard(p->o.episodes, run->comm->rank, run->comm->size);
+
+    tally_trace_step(run->comm->trace, run->step + 1);
+    TALLY_TRY(policy_play(p, run->options->seed, run->step * p->o.episodes + mine.first,
+                          mine.count));
+    TALLY_TRY(sum_up(p, &stop));
+    TALLY_TRY(policy_expect(p));
+    TALLY_TRY(p->solver->step(p));
+    TALLY_TRY(check_finite(run));
+    double end = tally_now(run->comm);
+    tally_trace_add(run->comm->trace, "step", begin, end);
+    trainer_pace_add(pace, end - begin);
+    run->spent.steps = pace->seconds;
+    run->spent.exchange = run->spent.wait = p->exchanging;
+    run->spent.gradient += end - begin - (p->exchanging - before);
+    run->step++;
+    TALLY_TRY(tell(run, p));
+    tally_score score = {.loss_sum = -p->earnings[0] * p->all_episodes,
+                         .count = p->o.episodes};
+
+    return run->after_step(run, &score, (double)NAN, stop);
+}
+
+static tally_status connect(policy *p)
+{
+    learner_peers_open(&p->peers, p->comm);
+    return tally_sum_open(&p->sum, p->comm, TALLY_EXCHANGE, SUM_NUMBER, TALLY_SUM_AUTO,
+                          p->length);
+}
+
+static tally_status train(tally_run *run)
+{
+    policy *p = run->held;
+    trainer_pace pace = {0};
+    tally_status status = trainer_pace_open(&pace);
+
+    if (!status) status = connect(p);
+    status = tally_agree(run->comm, status);
+    while (!status && run->step < run->steps)
+        status = take_step(p, run, &pace);
+    if (!status || status == TALLY_STOPPED) trainer_pace_tell(&pace, &run->result);
+    trainer_pace_close(&pace);
+    return status;
+}
+
+const tally_trainer_ops tally_trainer_policy = {
+    .about = {.name = "policy",
+              .brief = "players learn how to act in an environment, by acting",
+              .paper = "Schulman et al. 2015, arXiv:1502.05477",
+              .options = options,
+              .options_size = sizeof(policy_options)},
+    .roles = roles,
+    .no_exchange = true, /* of its own: by sums inside a solver */
+    .open = open,
+    .train = train,
+    .close = close,
+    .objective = objective,
+};

@@ -1,0 +1,173 @@
+/* policy.h — what the parts of trainer policy share: players, what they did in the episodes
+ * of a step, and what can be asked of that.
+ *
+ * A moment is a row: of all episodes of this rank, one after another.  Vectors over the
+ * weights have those of all players, and what is summed over ranks has the same bits on
+ * each. */
+
+#ifndef TALLY_TRAIN_TASK_RL_POLICY_H
+#define TALLY_TRAIN_TASK_RL_POLICY_H
+
+#include "tally/collective.h"
+#include "tally/run.h"
+
+#include "train/learner/batch_statistics.h"
+#include "train/task/rl/policy_network.h"
+
+typedef struct policy_options {
+    int solver, gradient;
+    double rate, delta, damping, discount, lambda, deviation;
+    uint64_t episodes, products, every;
+    char *hidden;
+} policy_options;
+
+/* What one player did. */
+typedef struct policy_played {
+    tally_real *sight; /* rows × sees */
+    tally_real *z;     /* rows × outputs, of the weights that played */
+    tally_real *dz;    /* room: as long */
+    double *action;    /* rows × width */
+    double *earned;    /* rows */
+    double *advantage; /* rows: what it earned from then on, more than was expected */
+    double *weight;    /* room: rows */
+    double *slope;     /* room: rows */
+} policy_played;
+
+/* Episodes that are being played, side by side. */
+typedef struct policy_stage {
+    size_t *live, count;  /* which of them go on */
+    tally_chance *chance; /* of each */
+    size_t *length;       /* of each, so far */
+    double *states;
+    tally_real *sight, *z;    /* of one player, in those that go on */
+    double *earned, *actions; /* of all players, in one */
+} policy_stage;
+
+typedef struct policy policy;
+
+/* g <- the slope of what each player earns, by its own weights.  Collective. */
+typedef tally_status policy_gradient(policy *p, tally_real *g);
+
+/* A way to learn from the episodes of a step. */
+typedef struct policy_solver {
+    const char *name;
+    /* Moves p->w.  Collective. */
+    tally_status (*step)(policy *p);
+    bool competes;   /* it needs two players */
+    bool is_natural; /* it goes along F^-1 g */
+    /* Divergence is that of whole episodes, and what is expected at a moment depends on
+     * the one before as well. */
+    bool recalls;
+} policy_solver;
+
+struct policy {
+    tally_comm *comm;
+    policy_options o; /* those of the run, with what the environment brings */
+    const policy_solver *solver;
+    policy_gradient *gradient; /* --trainer.gradient */
+    tally_environment environment;
+    policy_net net[TALLY_PLAYERS_MOST]; /* one a player */
+    size_t width;                       /* doubles of an action */
+    size_t length;                      /* of vectors over the weights */
+    tally_real *w;                      /* borrowed: the run's */
+
+    /* The episodes of this step: episode e has rows [first[e], first[e + 1]). */
+    size_t episodes, rows, *first;
+    policy_played of[TALLY_PLAYERS_MOST];
+    policy_stage stage;
+    double all_rows, all_episodes; /* of all ranks */
+
+    /* Of the last step, all ranks'. */
+    double earnings[TALLY_PLAYERS_MOST]; /* mean over episodes, without discount */
+    double divergence; /* from the policies that played to those now */
+
+    tally_real *room; /* POLICY_ROOMS vectors over the weights */
+    double *features; /* room of advantage.c */
+    double *others;   /* room of mixed.c: rows */
+    learner_peers peers;
+    tally_sum sum;
+    double exchanging; /* seconds in sums */
+};
+
+/* Vectors of the room.  A solver has its gradient in the first and owns those up to
+ * POLICY_OWN, from when it has that gradient; the others belong to what it calls. */
+enum {
+    POLICY_BASIS = 20,
+    POLICY_OWN = POLICY_BASIS + 4,
+    POLICY_ROOMS = POLICY_OWN + 5
+};
+
+/* ---- episodes.c ---- */
+
+/* Memory for as many episodes as this rank may have to play.  Local. */
+tally_status policy_episodes_open(policy *p, size_t most);
+void policy_episodes_close(policy *p);
+
+/* One moment after the other, for who wants to look on: p->stage has the states, and row t of
+ * of[] what was done in moment t of the first episode.  Local. */
+void policy_begin(policy *p, uint64_t seed, uint64_t first, size_t count);
+tally_status policy_go_on(policy *p);
+
+/* Plays `count` episodes, numbered from `first`, by the weights w.  Local. */
+tally_status policy_play(policy *p, uint64_t seed, uint64_t first, size_t count);
+
+/* ---- advantage.c ---- */
+
+/* Memory for that; local.  Then fills the advantages.  Collective. */
+tally_status policy_expect_open(policy *p);
+tally_status policy_expect(policy *p);
+
+/* ---- products.c: of the rows of all ranks, N of them; with s the slope of the log
+ * density of a row's action by the weights ---- */
+
+/* v[0..n) <- its sum over ranks, for a few numbers. */
+tally_status policy_add_up(policy *p, double *v, size_t n);
+
+/* g <- sum of weight s / N, where each player has weights in of[].weight.  Collective. */
+tally_status policy_weigh(policy *p, tally_real *g);
+
+/* of[player].slope <- <s, v>.  Local. */
+tally_status policy_slopes(policy *p, size_t player, const tally_real *v);
+
+/* product <- F v, F the Fisher information, a mean over rows.  damped: the curvature of the
+ * divergence in trust.c, plus damping v, for who solves by it: F or, of solvers that recall,
+ * the mean over episodes of its sum; it takes a policy.  Collective. */
+tally_status policy_fisher(policy *p, const tally_real *v, tally_real *product);
+tally_status policy_damped(void *p, const tally_real *v, tally_real *product);
+
+/* ---- estimates of a gradient, one a file ---- */
+
+policy_gradient policy_monte_carlo, policy_quadrature, policy_uncertain;
+
+/* ---- trust.c ---- */
+
+/* What the weights w + step would change, by the episodes that were played. */
+typedef struct policy_verdict {
+    double divergence;               /* a mean over rows, or over episodes */
+    double gain[TALLY_PLAYERS_MOST]; /* of advantage, by importance sampling */
+} policy_verdict;
+
+tally_status policy_judge(policy *p, const tally_real *at, policy_verdict *v);
+
+/* d <- about F^-1 g, as long as a divergence of delta allows.  Collective. */
+tally_status policy_natural(policy *p, const tally_real *g, tally_real *d);
+
+/* w <- w + d / 2^k for the least k with which the divergence is at most delta and no player
+ * loses; where there is none w stays.  All ranks take one decision.  Collective. */
+tally_status policy_search(policy *p, const tally_real *d);
+
+/* w <- w + times d; then the divergence is measured.  Collective. */
+tally_status policy_move(policy *p, double times, const tally_real *d);
+
+/* ---- mixed.c ---- */
+
+/* product <- D v, where row i of D has the second slopes of what player i earns: by its own
+ * weights, and by those of the others.  Collective. */
+tally_status policy_mixed(policy *p, const tally_real *v, tally_real *product);
+
+/* ---- solvers, one a file ---- */
+
+extern const policy_solver policy_pg, policy_npg, policy_trpo, policy_gtrpo,
+    policy_copg, policy_trcopo;
+
+#endif

@@ -1,0 +1,54 @@
+/* policy_network.h — the net of one player: what it sees becomes what it draws its actions by. */
+
+#ifndef TALLY_TRAIN_TASK_RL_POLICY_NETWORK_H
+#define TALLY_TRAIN_TASK_RL_POLICY_NETWORK_H
+
+#include "tally/graph.h"
+
+#include "train/task/rl/action.h"
+
+enum { POLICY_ROWS = 1024 /* at a time */ };
+
+typedef enum policy_ask {
+    POLICY_VALUES,
+    POLICY_PUSH,
+    POLICY_PULL,
+    POLICY_ASKS
+} policy_ask;
+
+typedef struct policy_net {
+    const policy_action *action;
+    size_t sees, actions; /* actions: how many words or numbers */
+    size_t outputs;
+    size_t first, tensors; /* of the layout: which are its own */
+    const tally_layout *layout;
+    tally_graph *graph[POLICY_ASKS];
+    tally_graph_plan *plan[POLICY_ASKS];
+} policy_net;
+
+/* Adds the tensors of player `number`, from 1, to the layout, which is borrowed.  Then,
+ * once those of all are there, prepare.  Local. */
+tally_status policy_net_open(policy_net *n, const tally_environment *e, size_t number,
+                             const tally_sizes *hidden, tally_layout *layout);
+tally_status policy_net_prepare(policy_net *n);
+void policy_net_close(policy_net *n);
+
+/* Draws the first weights into the flat vector w.  deviation: of numbers. */
+void policy_net_draw(const policy_net *n, uint64_t seed, double deviation,
+                     tally_real *w);
+
+/* Of `rows` moments, with J the slope of z by w:
+ *
+ *     values   z <- the outputs, rows × outputs, for sight, rows × sees
+ *     push     dz <- J v
+ *     pull     g <- g + J^T dz, in this net's tensors alone */
+tally_status policy_net_values(policy_net *n, const tally_real *w,
+                               const tally_real *sight, size_t rows, tally_real *z);
+tally_status policy_net_push(policy_net *n, const tally_real *w,
+                             const tally_real *sight, size_t rows, const tally_real *v,
+                             tally_real *dz);
+tally_status policy_net_pull(policy_net *n, const tally_real *w,
+                             const tally_real *sight, size_t rows, const tally_real *dz,
+                             tally_real *g);
+
+#endif

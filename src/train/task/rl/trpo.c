@@ -1,0 +1,21 @@
+/* trpo.c — trust region policy optimisation: a natural step, no longer than policies may
+ * change, and taken only where it pays.
+ *
+ *     d = sqrt(2 delta / <s, F s>) s,  s = F^-1 g
+ *     w <- w + d / 2^k,  for the least k with KL(now || moved) <= delta and a gain
+ *
+ * Schulman, Levine, Moritz, Jordan and Abbeel, Trust Region Policy Optimization, 2015,
+ * arXiv:1502.05477, appendix C. */
+
+#include "train/task/rl/policy.h"
+
+static tally_status step(policy *p)
+{
+    tally_real *g = p->room, *d = g + p->length;
+
+    TALLY_TRY(p->gradient(p, g));
+    TALLY_TRY(policy_natural(p, g, d));
+    return policy_search(p, d);
+}
+
+const policy_solver policy_trpo = {.name = "trpo", .step = step, .is_natural = true};

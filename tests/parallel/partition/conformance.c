@@ -1,0 +1,117 @@
+/* conformance.c — each training row is one rank's, and the shares are what was asked for. */
+
+#include "parallel/partition/shards.h"
+#include "support/expect.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { RANKS = 5, ROWS = 1437 /* of digits */, CLASSES = 10 };
+
+typedef struct dealt {
+    const char *spec;
+    unsigned owners[ROWS]; /* of each row */
+    uint64_t count[RANKS];
+    uint64_t histogram[RANKS][CLASSES];
+    uint64_t taken[RANKS][64];
+} dealt;
+
+static tally_status deal(tally_comm *c, void *context)
+{
+    dealt *d = context;
+    tally_source s;
+    tally_sampler p;
+
+    TALLY_TRY(tally_source_open(&s, "digits"));
+    TALLY_TRY(tally_sampler_open(&p, &s, 3, 0, 4, c->size));
+    TALLY_TRY(tally_shards_open(d->spec, 0, c, &s, &p));
+    const tally_shards *h = p.shards;
+    for (size_t i = 0; i < h->count[c->rank]; i++)
+        d->owners[h->mine[i]]++;
+    memcpy(d->count, h->count, sizeof d->count);
+    if (c->rank == 0) memcpy(d->histogram, h->histogram, sizeof d->histogram);
+    for (uint64_t step = 0; step < 16; step++)
+        tally_sampler_train(&p, step, c->rank, &d->taken[c->rank][4 * step]);
+    tally_shards_close(h);
+    tally_source_close(&s);
+    return TALLY_OK;
+}
+
+static dealt *expect_dealt(const char *spec)
+{
+    static dealt d;
+    uint64_t rows = 0;
+
+    d = (dealt){.spec = spec};
+    expect_ok(tally_launch("sim:ranks=5", deal, &d));
+    for (size_t i = 0; i < ROWS; i++)
+        cr_assert(eq(uint, d.owners[i], 1));
+    for (int r = 0; r < RANKS; r++) {
+        uint64_t sum = 0;
+
+        for (int c = 0; c < CLASSES; c++)
+            sum += d.histogram[r][c];
+        cr_assert(eq(u64, sum, d.count[r]));
+        cr_assert(lt(u64, 0, d.count[r]));
+        rows += sum;
+    }
+    cr_assert(eq(u64, rows, ROWS));
+    return &d;
+}
+
+/* Classes of which a rank has more than a hundredth of what there is. */
+static int known(const uint64_t *histogram)
+{
+    int count = 0;
+
+    for (int c = 0; c < CLASSES; c++)
+        count += histogram[c] > 1;
+    return count;
+}
+
+Test(shards, dirichlet_deals_evenly_or_not)
+{
+    int few = 0;
+
+    const dealt *d = expect_dealt("dirichlet:alpha=0.1");
+    for (int r = 0; r < RANKS; r++)
+        few += known(d->histogram[r]);
+    cr_assert(lt(int, few, 30)); /* of 50 */
+    d = expect_dealt("dirichlet:alpha=1000");
+    for (int r = 0; r < RANKS; r++)
+        for (int c = 0; c < CLASSES; c++)
+            cr_assert(epsilon_eq(dbl, (double)d->histogram[r][c], ROWS / 50.0, 8));
+}
+
+Test(shards, labels_gives_a_few_classes_to_each)
+{
+    const dealt *d = expect_dealt("labels:k=2");
+
+    for (int r = 0; r < RANKS; r++)
+        cr_assert(le(int, known(d->histogram[r]), 4)); /* pieces may span two */
+}
+
+Test(shards, sizes_differ_and_classes_do_not)
+{
+    const dealt *d = expect_dealt("sizes:alpha=1");
+    uint64_t least = ROWS, most = 0;
+
+    for (int r = 0; r < RANKS; r++) {
+        least = d->count[r] < least ? d->count[r] : least;
+        most = d->count[r] > most ? d->count[r] : most;
+        if (d->count[r] > 200) cr_assert(eq(int, known(d->histogram[r]), CLASSES));
+    }
+    cr_assert(lt(u64, 2 * least, most));
+}
+
+/* 16 steps of 4 rows: none comes twice before all came. */
+Test(shards, ranks_take_their_own_rows_in_turn)
+{
+    const dealt *d = expect_dealt("dirichlet:alpha=1000");
+
+    for (int r = 0; r < RANKS; r++)
+        for (int i = 0; i < 64; i++)
+            for (int j = 0; j < i; j++)
+                cr_assert(ne(u64, d->taken[r][i], d->taken[r][j]));
+}

@@ -1,0 +1,222 @@
+/* policy.c — whole runs whose folder is disturbed: what they kept is there afterwards. */
+
+#include "run/checkpoint/policy.h"
+
+#include "base/file.h"
+#include "run/checkpoint/checkpoint.h"
+#include "run/checkpoint/sealed.h"
+#include "run/example.h"
+#include "support/errand.h"
+#include "support/expect.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* Of the test that runs, which has a process of its own. */
+static char top[256], out[300], aside[300];
+
+static void open_folders(void)
+{
+    snprintf(top, sizeof top, "%s", example_directory());
+    snprintf(out, sizeof out, "%s/out", top);
+    snprintf(aside, sizeof aside, "%s/aside", top);
+}
+
+static char alarm_told[1024];
+
+static void note_alarm(void *context, const char *sentence)
+{
+    (void)context;
+    snprintf(alarm_told, sizeof alarm_told, "%s", sentence);
+}
+
+/* Saves at steps 2, 4, ... and at the end. */
+static errand errand_in(const char *folder, int steps, char settings[512])
+{
+    snprintf(settings, 512, "batch=2 steps=%d checkpoint-every=2 rule=sgd out=%s",
+             steps, folder);
+    return (errand){
+        .settings = settings, .rows = 20, .observer = {.alarmed = note_alarm}};
+}
+
+static void train(const char *folder, int steps)
+{
+    char settings[512];
+    errand e = errand_in(folder, steps, settings);
+
+    expect_ok(errand_run(&e, "sim:ranks=2"));
+    errand_close(&e);
+}
+
+static tally_status go_on(const char *folder, int steps)
+{
+    char settings[512];
+    errand e = errand_in(folder, steps, settings);
+
+    e.resume = folder;
+    tally_status status = errand_run(&e, "sim:ranks=2");
+    errand_close(&e);
+    return status;
+}
+
+/* ---- folders that are moved, deleted or replaced ---- */
+
+static tally_status move_and_train(errand *e, tally_run *r)
+{
+    (void)e;
+    if (r->comm->rank == 0) cr_assert(eq(int, rename(out, aside), 0));
+    return tally_run_train(r);
+}
+
+static tally_status delete_and_train(errand *e, tally_run *r)
+{
+    (void)e;
+    if (r->comm->rank == 0) example_remove(out);
+    return tally_run_train(r);
+}
+
+static tally_status unlock_and_train(errand *e, tally_run *r)
+{
+    (void)e;
+    if (r->comm->rank == 0) unlink(below(out, "lock"));
+    return tally_run_train(r);
+}
+
+/* Another whole run stands there when this one wants to save. */
+static tally_status replace_and_train(errand *e, tally_run *r)
+{
+    (void)e;
+    if (r->comm->rank == 0) {
+        cr_assert(eq(int, rename(out, below(aside, "old")), 0));
+        cr_assert(eq(int, rename(below(aside, "other"), out), 0));
+    }
+    return tally_run_train(r);
+}
+
+static void expect_rescue(tally_status (*use)(errand *e, tally_run *r))
+{
+    char settings[512], saved[512];
+    errand e = errand_in(out, 4, settings);
+
+    e.use = use;
+    snprintf(saved, sizeof saved,
+             "the state of step 2 is saved: go on with --resume %s.rescued", out);
+    expect_fail(errand_run(&e, "sim:ranks=2"), FILE, saved);
+    errand_close(&e);
+    expect_steps(below(top, "out.rescued"), 1, (uint64_t[]){2});
+    expect_ok(go_on(below(top, "out.rescued"), 4));
+}
+
+Test(keep, a_folder_that_was_moved_ends_the_run_and_loses_no_state)
+{
+    open_folders();
+    expect_rescue(move_and_train);
+    cr_assert(not(tally_file_exists(out)));
+    expect_steps(aside, 0, NULL);
+    example_remove(top);
+}
+
+Test(keep, a_folder_that_was_deleted_ends_the_run_and_loses_no_state)
+{
+    char *text;
+    size_t n;
+
+    open_folders();
+    expect_rescue(delete_and_train);
+    cr_assert(not(tally_file_exists(out)));
+    expect_ok(
+        tally_file_read(below(top, "out.rescued/metrics.jsonl"), 1 << 20, &text, &n));
+    cr_assert(strstr(text, "{\"step\":0,") != NULL); /* of before it was deleted */
+    free(text);
+    example_remove(top);
+}
+
+Test(keep, a_folder_without_the_lock_is_no_longer_written)
+{
+    open_folders();
+    expect_rescue(unlock_and_train);
+    expect_steps(out, 0, NULL);
+    example_remove(top);
+}
+
+Test(keep, a_folder_of_another_run_stays_as_it_is)
+{
+    open_folders();
+    train(below(aside, "other"), 8);
+    expect_rescue(replace_and_train);
+    expect_steps(out, 2, (uint64_t[]){8, 6});
+    expect_no_partial(out);
+    example_remove(top);
+}
+
+/* ---- what cannot be read ---- */
+
+static const char newest_manifest[] = "checkpoints/step-000000000004/manifest.json";
+
+static void put(const char *path, const char *text)
+{
+    FILE *file = fopen(path, "wb");
+
+    cr_assert(file != NULL);
+    fputs(text, file);
+    fclose(file);
+}
+
+Test(keep, checkpoints_that_metrics_tell_of_end_a_resume)
+{
+    open_folders();
+    train(out, 4);
+    example_remove(below(out, "checkpoints/step-000000000004"));
+    expect_fail(go_on(out, 6), FILE, "step-000000000004 is missing, and");
+    example_remove(below(out, "checkpoints/step-000000000002"));
+    expect_fail(go_on(out, 6), FILE, "to go on from step 0");
+    cr_assert(tally_file_exists(below(out, "metrics.jsonl")));
+    unlink(below(out, "metrics.jsonl"));
+    expect_ok(go_on(out, 6));
+    example_remove(top);
+}
+
+Test(keep, a_torn_checkpoint_is_told_of_and_set_aside)
+{
+    open_folders();
+    train(out, 4);
+    put(below(out, "checkpoints/step-000000000004/weights.safetensors"), "torn");
+    expect_ok(go_on(out, 4));
+    cr_assert(strstr(alarm_told, "weights.safetensors has 4 bytes") != NULL);
+    cr_assert(tally_file_exists(
+        below(out, "checkpoints/step-000000000004.unread/weights.safetensors")));
+    expect_steps(out, 2, (uint64_t[]){4, 2});
+    example_remove(top);
+}
+
+Test(keep, a_checkpoint_of_a_newer_format_ends_a_resume)
+{
+    json_t *json = json_pack("{s:i, s:s}", "format", 9, "all", "is new");
+    char *text;
+
+    open_folders();
+    train(out, 4);
+    expect_ok(tally_sealed_print(json, &text));
+    put(below(out, newest_manifest), text);
+    expect_fail(go_on(out, 6), FORMAT,
+                "manifest.json is of format 9, not 1: a newer Tally wrote it; nothing "
+                "was changed");
+    expect_steps(out, 2, (uint64_t[]){4, 2});
+    free(text);
+    json_decref(json);
+    example_remove(top);
+}
+
+/* A folder in place of a file opens, but cannot be read: so does a disk that fails. */
+Test(keep, a_checkpoint_that_cannot_be_read_ends_a_resume)
+{
+    open_folders();
+    train(out, 4);
+    unlink(below(out, newest_manifest));
+    expect_ok(tally_directory_make(below(out, newest_manifest)));
+    expect_fail(go_on(out, 6), FILE, "is not a regular file; nothing was changed");
+    expect_steps(out, 2, (uint64_t[]){4, 2});
+    example_remove(top);
+}
