@@ -10,5 +10,5 @@ found = re.search(r'define TALLY_VERSION "(.*)"', header.read_text()) if header.
 
 setup(name="tally", version=found[1] if found else "0",
       description="Distributed training over MPI: Tally's exchanges in programs of your own",
-      packages=["tally"], package_data={"tally": ["py.typed"]}, python_requires=">=3.9",
+      packages=["tally", "tally.torch"], package_data={"tally": ["py.typed"]}, python_requires=">=3.9",
       install_requires=["numpy"])

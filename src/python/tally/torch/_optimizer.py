@@ -1,17 +1,4 @@
-"""PyTorch models trained by many processes, with the exchanges of Tally.
-
-    import tally.torch as tally                       # tally launch -n 4 python3 train.py
-
-    optimizer = tally.DistributedOptimizer(torch.optim.SGD(model.parameters(), lr=0.1), model,
-                                           exchange="allreduce")
-    for x, y in tally.shard(loader):
-        optimizer.zero_grad()
-        loss_of(model(x), y).backward()               # gradients leave as they come
-        optimizer.step()                              # with what all ranks agree on
-
-A gradient is written where the exchange reads it as soon as PyTorch has it, and `.grad` shows what
-came back.
-"""
+"""DistributedOptimizer, DistributedDataParallel, shard and the calls around them."""
 
 from __future__ import annotations
 
@@ -25,14 +12,10 @@ import numpy as np
 import torch
 from torch.utils.data import DataLoader, IterableDataset
 
-from tally import Comm, TallyError, barrier, broadcast_object, rank, size, use
+from tally import Comm, TallyError, rank, size
 from tally._comm import default
 from tally._exchange import Exchange
 from tally._library import REAL
-
-__all__ = ["Comm", "DistributedDataParallel", "DistributedOptimizer", "Hook", "TallyError", "all_reduce", "barrier",
-           "broadcast_object", "broadcast_parameters", "destroy_process_group", "get_rank",
-           "get_world_size", "init_process_group", "rank", "shard", "size", "use"]
 
 _DTYPE = getattr(torch, REAL)
 
