@@ -43,7 +43,7 @@ if(NOT TALLY_MPI STREQUAL OFF)
   endif()
 endif()
 include(cmake/onednn.cmake)
-include(cmake/pictures.cmake)
+include(cmake/image_codecs.cmake)
 
 # ---- the library ----
 

@@ -9,8 +9,8 @@ set(isa_sources src/kernels/conv/direct.c src/kernels/conv/direct_bf16.c src/ker
   src/optim/optimizer/two_moments.c src/optim/optimizer/bounds.c src/optim/optimizer/signs.c src/optim/optimizer/multiplicative.c
   src/optim/optimizer/quasi_newton.c src/optim/optimizer/dense.c src/train/admm/loops.c
   src/kernels/random/random_run.c src/parallel/codec/coins.c src/parallel/codec/pack.c)
-set(isa_names tally_direct_loops tally_direct_halves tally_winograd_loops
-  tally_bits_kernels tally_bf16_table tally_stream_nt tally_finite_all tally_basis_clear
+set(isa_names tally_direct_loops tally_direct_bf16 tally_winograd_loops
+  tally_bits_kernels tally_bf16_table tally_stream_nt tally_finite_all tally_orthogonalize
   tally_two_moments_apply tally_two_moments_weights_of tally_two_moments_slots
   tally_bounds_apply tally_signs_apply
   tally_quasi_newton_open tally_quasi_newton_close tally_quasi_newton_apply tally_dense_slots
@@ -56,7 +56,7 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64|amd64)$" AND CMAKE_SIZEOF_VOID
   if(TALLY_HAS_AVX512BF16)
     add_library(tally_avx512bf16 OBJECT src/kernels/conv/direct_bf16.c)
     target_compile_options(tally_avx512bf16 PRIVATE ${avx512} -mavx512bf16
-      -Dtally_direct_halves=tally_direct_halves_bf16)
+      -Dtally_direct_bf16=tally_direct_bf16_native)
     list(APPEND isa_targets tally_avx512bf16)
     set_property(SOURCE src/kernels/conv/conv.c PROPERTY COMPILE_DEFINITIONS TALLY_BF16_LOOPS)
   endif()

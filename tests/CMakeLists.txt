@@ -30,7 +30,7 @@ tally_test(data data/source.c data/sampler.c data/io/file.c data/image/idx_parse
   data/text/text.c data/text/tokens.c data/shared_source.c data/augment/conformance.c IN double)
 target_link_libraries(test_data PRIVATE PkgConfig::TALLY_NEEDS)
 if(TALLY_png_FOUND AND TALLY_jpeg_FOUND)
-  tally_test(pictures data/image/pictures.c data/image/decode/decode.c data/image/cifar.c data/image/painter.c data/scratch.c IN double)
+  tally_test(pictures data/image/pictures.c data/image/decode/decode.c data/image/cifar.c data/image/image_writer.c data/scratch.c IN double)
   target_link_libraries(test_pictures PRIVATE PkgConfig::TALLY_NEEDS
     ${TALLY_png_LINK_LIBRARIES} ${TALLY_jpeg_LINK_LIBRARIES})
 endif()
@@ -58,12 +58,12 @@ tally_test(precision model/precision/conformance.c model/precision/numbers.c mod
 
 # ---- penalty, rule, schedule, clip, prox ----
 tally_test(penalty optim/penalty/penalty.c optim/penalty/conformance.c IN double)
-tally_test(prox optim/prox/conformance.c optim/prox/golden.c optim/prox/own.c IN double)
-tally_test(estimator optim/estimator/conformance.c optim/estimator/finite_sum.c optim/estimator/slopes.c
-  optim/estimator/activity.c optim/estimator/local.c optim/estimator/own.c IN double)
+tally_test(prox optim/prox/conformance.c optim/prox/golden.c optim/prox/registered.c IN double)
+tally_test(estimator optim/estimator/conformance.c optim/estimator/finite_sum.c optim/estimator/gradient_free.c
+  optim/estimator/activity.c optim/estimator/local.c optim/estimator/registered.c IN double)
 tally_test(rule optim/optimizer/rule.c optim/optimizer/decay.c optim/optimizer/signum.c optim/optimizer/onebit_adam.c optim/optimizer/golden.c
   optim/optimizer/conformance.c optim/optimizer/rmsprop.c optim/optimizer/one_weight.c optim/optimizer/amsgrad.c optim/optimizer/bounds.c
-  optim/optimizer/rprop.c optim/optimizer/int_madam.c optim/optimizer/moments.c optim/optimizer/proportion.c optim/optimizer/lion.c optim/optimizer/asked.c
+  optim/optimizer/rprop.c optim/optimizer/int_madam.c optim/optimizer/moments.c optim/optimizer/trust_ratio.c optim/optimizer/lion.c optim/optimizer/function_oracle.c
   optim/optimizer/quasi_newton.c optim/optimizer/wolfe.c optim/optimizer/third_order.c optim/optimizer/muon.c IN double)
 tally_test(schedule optim/schedule/schedule.c optim/schedule/conformance.c IN double)
 tally_test(clip optim/clip/clip.c optim/clip/conformance.c IN double)
@@ -242,7 +242,7 @@ tally_test(run_config run/config/config.c run/config/strategy.c IN nompi)
 tally_test(families run/families.c IN nompi)
 
 # ---- probe ----
-tally_test(probe train/probe/golden.c train/probe/bowls.c train/probe/samples.c train/probe/regret.c train/probe/conformance.c IN double)
+tally_test(probe train/probe/golden.c train/probe/quadratics.c train/probe/samples.c train/probe/regret.c train/probe/conformance.c IN double)
 
 # ---- cli ----
 tally_test(cli tools/console/arguments.c tools/console/help.c tools/console/json.c tools/console/progress.c tools/console/sizes.c tools/console/table.c

@@ -27,7 +27,7 @@ void tally_progress_listen(tally_progress *p)
     if (listener) listener->last = now();
 }
 
-void tally_progress_say(size_t done, size_t of, const char *what)
+void tally_progress_report(size_t done, size_t of, const char *what)
 {
     char sentence[256];
 

@@ -16,6 +16,6 @@ typedef struct tally_progress {
 void tally_progress_listen(tally_progress *p);
 
 /* "data pictures: 900 of 20000 files are decoded", every ten seconds at most. */
-void tally_progress_say(size_t done, size_t of, const char *what);
+void tally_progress_report(size_t done, size_t of, const char *what);
 
 #endif

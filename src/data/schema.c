@@ -41,9 +41,9 @@ size_t tally_schema_find(const tally_schema *schema, const char *name)
 
     for (size_t i = 0; i < schema->count; i++)
         if (strcmp(schema->column[i].name, name) == 0) return i;
-    tally_word_fold(name, key);
+    tally_string_fold(name, key);
     for (size_t i = 0; i < schema->count; i++) {
-        tally_word_fold(schema->column[i].name, other);
+        tally_string_fold(schema->column[i].name, other);
         if (!*key || strcmp(key, other) != 0) continue;
         found = i;
         similar++;

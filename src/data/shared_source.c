@@ -9,16 +9,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct tally_common {
+struct tally_shared_source {
     tally_source_ops ops; /* of the users; first, so that it leads here */
-    tally_common *self;
+    tally_shared_source *self;
     tally_source source;
     size_t users;
 };
 
 static void leave(tally_source *s)
 {
-    tally_common *c = ((const tally_common *)(const void *)s->ops)->self;
+    tally_shared_source *c = ((const tally_shared_source *)(const void *)s->ops)->self;
 
     s->ops = NULL; /* nothing else of it is this user's */
     if (--c->users) return;
@@ -26,20 +26,20 @@ static void leave(tally_source *s)
     free(c);
 }
 
-tally_common *tally_common_make(tally_source *s)
+tally_shared_source *tally_shared_source_create(tally_source *s)
 {
-    tally_common *c = malloc(sizeof *c);
+    tally_shared_source *c = malloc(sizeof *c);
 
     if (!c) return NULL;
-    *c = (tally_common){.ops = *s->ops, .self = c, .source = *s};
+    *c = (tally_shared_source){.ops = *s->ops, .self = c, .source = *s};
     c->ops.close = leave;
-    if (tally_common_join(c, s) == TALLY_OK) return c;
+    if (tally_shared_source_attach(c, s) == TALLY_OK) return c;
     *s = c->source;
     free(c);
     return NULL;
 }
 
-tally_status tally_common_join(tally_common *c, tally_source *s)
+tally_status tally_shared_source_attach(tally_shared_source *c, tally_source *s)
 {
     *s = c->source;
     s->schema = c->source.schema ? strdup(c->source.schema) : NULL;

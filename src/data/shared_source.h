@@ -5,13 +5,13 @@
 
 #include "tally/source.h"
 
-typedef struct tally_common tally_common;
+typedef struct tally_shared_source tally_shared_source;
 
 /* Makes s, which is open, the first of its users; NULL without memory: s stays as it
  * was.  tally_source_close ends the use, and the last one closes the source. */
-tally_common *tally_common_make(tally_source *s);
+tally_shared_source *tally_shared_source_create(tally_source *s);
 
 /* *s <- the same source; while another uses it.  Returns TALLY_MEMORY. */
-tally_status tally_common_join(tally_common *c, tally_source *s);
+tally_status tally_shared_source_attach(tally_shared_source *c, tally_source *s);
 
 #endif

@@ -102,20 +102,20 @@ static tally_status borrow(tally_run *run, int first, tally_status status,
 /* Among simulated ranks: rank 0 opens it for all. */
 static tally_status share(tally_run *run, tally_status status, const char *schema)
 {
-    tally_common *common = NULL;
+    tally_shared_source *common = NULL;
     tally_comm *c = run->comm;
 
     if (c->rank == 0) {
         if (!status)
             status = tally_source_open_as(&run->source, run->options->data, schema);
-        if (!status) common = tally_common_make(&run->source);
+        if (!status) common = tally_shared_source_create(&run->source);
         for (int to = 1; to < c->size; to++)
             TALLY_TRY(send(c, to, &common, sizeof common));
         return status;
     }
     TALLY_TRY(receive(c, 0, &common, sizeof common));
     if (status) return status;
-    if (common) return tally_common_join(common, &run->source);
+    if (common) return tally_shared_source_attach(common, &run->source);
     return tally_source_open_as(&run->source, run->options->data, schema);
 }
 

@@ -173,7 +173,7 @@ static void append(void *context, const uint32_t *token, size_t n)
 tally_status tally_author_read(tally_author *a, tally_passage text)
 {
     return tally_tokens_encode(&a->tokens, "the prompt", text,
-                               (tally_token_taker){append, a});
+                               (tally_token_sink){append, a});
 }
 
 /* *z <- what the model says comes after the page. */

@@ -14,9 +14,9 @@ Test(common, lasts_as_long_as_its_last_user)
     int32_t label[2];
 
     expect_ok(tally_source_open(&first, "digits"));
-    tally_common *c = tally_common_make(&first);
+    tally_shared_source *c = tally_shared_source_create(&first);
     cr_assert(c != NULL);
-    expect_ok(tally_common_join(c, &second));
+    expect_ok(tally_shared_source_attach(c, &second));
     cr_assert(eq(str, (char *)second.schema, (char *)first.schema));
     expect_ok(first.ops->fetch(&first, TALLY_TRAIN, rows, 2, first_x, label));
     tally_source_close(&first);

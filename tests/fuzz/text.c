@@ -36,7 +36,7 @@ static void check_round_trip(const tally_tokens *t, tally_passage text)
 {
     rest r = {t, text};
     tally_status status =
-        tally_tokens_encode(t, "input", text, (tally_token_taker){take, &r});
+        tally_tokens_encode(t, "input", text, (tally_token_sink){take, &r});
 
     assert(status == TALLY_OK ||
            (status == TALLY_FORMAT && t->kind == TALLY_BY_CHARACTERS));

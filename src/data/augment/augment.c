@@ -147,7 +147,7 @@ static void change(const tally_augment *a, uint64_t step, const uint64_t *rows,
 
     for (size_t k = 0; k < a->count; k++) {
         const tally_augment_ops *ops = a->at[k].ops;
-        tally_luck luck = {.key = key_of(a, step, k)};
+        tally_augment_rng luck = {.key = key_of(a, step, k)};
 
         for (size_t i = 0; ops->change && i < n; i++) {
             luck.row = rows[i];
@@ -157,8 +157,9 @@ static void change(const tally_augment *a, uint64_t step, const uint64_t *rows,
 }
 
 /* A training row for each row, by the last number of its luck. */
-static tally_status fetch_partners(tally_augment *a, uint64_t step, tally_luck luck,
-                                   const uint64_t *rows, size_t n)
+static tally_status fetch_partners(tally_augment *a, uint64_t step,
+                                   tally_augment_rng luck, const uint64_t *rows,
+                                   size_t n)
 {
     const tally_shards *own = a->partners.sampler->shards;
     tally_sampler all = *a->partners.sampler;
@@ -167,7 +168,8 @@ static tally_status fetch_partners(tally_augment *a, uint64_t step, tally_luck l
     all.size = 1;
     for (size_t i = 0; i < n; i++) {
         luck.row = rows[i];
-        uint64_t other = (uint64_t)(tally_luck_uniform(&luck, UINT64_MAX) * count);
+        uint64_t other =
+            (uint64_t)(tally_augment_rng_uniform(&luck, UINT64_MAX) * count);
 
         if (own) other = own->mine[other];
         tally_sampler_rows(&all, TALLY_TRAIN, 0, other, 1, &a->partner[i]);
@@ -192,7 +194,7 @@ static tally_status mix(tally_augment *a, size_t k, uint64_t step, const uint64_
                         size_t n, tally_real *x, tally_real *target)
 {
     const size_t features = a->source->features, classes = a->source->classes;
-    tally_luck luck = {.key = key_of(a, step, k)};
+    tally_augment_rng luck = {.key = key_of(a, step, k)};
     size_t line[3];
     const size_t *shape = shape_of(a->source, line);
 

@@ -7,15 +7,15 @@
 
 /* The chance of one change to one sample in one step: on any rank, and after a run went
  * on, the same. */
-typedef struct tally_luck {
+typedef struct tally_augment_rng {
     uint64_t key, row;
-} tally_luck;
+} tally_augment_rng;
 
 /* Number i of it, uniform in [0, 1). */
-double tally_luck_uniform(const tally_luck *l, uint64_t i);
+double tally_augment_rng_uniform(const tally_augment_rng *l, uint64_t i);
 
 /* From Beta(a, a), a > 0; takes the numbers from 2^32 on. */
-double tally_luck_beta(const tally_luck *l, double a);
+double tally_augment_rng_beta(const tally_augment_rng *l, double a);
 
 typedef struct tally_augment_ops {
     tally_about about;
@@ -23,10 +23,10 @@ typedef struct tally_augment_ops {
     /* One of these.  x: a sample of channels × height × width, or 1 × 1 × features.
      * change: room has as many values.  mix: the sample `other` gets a part of x; returns
      * the share that x keeps, which its label then counts. */
-    void (*change)(const void *options, const tally_luck *luck, const size_t shape[3],
-                   tally_real *x, tally_real *room);
-    double (*mix)(const void *options, const tally_luck *luck, const size_t shape[3],
-                  const tally_real *other, tally_real *x);
+    void (*change)(const void *options, const tally_augment_rng *luck,
+                   const size_t shape[3], tally_real *x, tally_real *room);
+    double (*mix)(const void *options, const tally_augment_rng *luck,
+                  const size_t shape[3], const tally_real *other, tally_real *x);
 } tally_augment_ops;
 
 #define AUGMENT(name) extern const tally_augment_ops tally_augment_##name;

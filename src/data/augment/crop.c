@@ -31,14 +31,14 @@ static size_t hold(size_t i, long by, size_t size)
     return (size_t)at < size ? (size_t)at : size - 1;
 }
 
-static void change(const void *opened, const tally_luck *luck, const size_t shape[3],
-                   tally_real *x, tally_real *room)
+static void change(const void *opened, const tally_augment_rng *luck,
+                   const size_t shape[3], tally_real *x, tally_real *room)
 {
     const crop *o = opened;
     const size_t height = shape[1], width = shape[2];
     double pad = (double)(o->pad ? o->pad : height / 8 + (height < 8));
-    long down = (long)(tally_luck_uniform(luck, 0) * (2 * pad + 1)) - (long)pad;
-    long right = (long)(tally_luck_uniform(luck, 1) * (2 * pad + 1)) - (long)pad;
+    long down = (long)(tally_augment_rng_uniform(luck, 0) * (2 * pad + 1)) - (long)pad;
+    long right = (long)(tally_augment_rng_uniform(luck, 1) * (2 * pad + 1)) - (long)pad;
 
     memcpy(room, x, shape[0] * height * width * sizeof *x);
     for (size_t channel = 0; channel < shape[0]; channel++, room += height * width)

@@ -51,16 +51,18 @@ double tally_cutmix_paste(double share, const size_t centre[2], const size_t sha
     return 1 - (double)(rows.count * columns.count) / (double)(height * width);
 }
 
-static double mix(const void *opened, const tally_luck *luck, const size_t shape[3],
-                  const tally_real *other, tally_real *x)
+static double mix(const void *opened, const tally_augment_rng *luck,
+                  const size_t shape[3], const tally_real *other, tally_real *x)
 {
     const cutmix *o = opened;
 
-    if (tally_luck_uniform(luck, 0) >= o->chance) return 1;
-    const size_t centre[] = {(size_t)(tally_luck_uniform(luck, 1) * (double)shape[1]),
-                             (size_t)(tally_luck_uniform(luck, 2) * (double)shape[2])};
+    if (tally_augment_rng_uniform(luck, 0) >= o->chance) return 1;
+    const size_t centre[] = {
+        (size_t)(tally_augment_rng_uniform(luck, 1) * (double)shape[1]),
+        (size_t)(tally_augment_rng_uniform(luck, 2) * (double)shape[2])};
 
-    return tally_cutmix_paste(tally_luck_beta(luck, o->alpha), centre, shape, other, x);
+    return tally_cutmix_paste(tally_augment_rng_beta(luck, o->alpha), centre, shape,
+                              other, x);
 }
 
 const tally_augment_ops tally_augment_cutmix = {

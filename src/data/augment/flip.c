@@ -16,14 +16,14 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static void change(const void *opened, const tally_luck *luck, const size_t shape[3],
-                   tally_real *x, tally_real *room)
+static void change(const void *opened, const tally_augment_rng *luck,
+                   const size_t shape[3], tally_real *x, tally_real *room)
 {
     const flip *o = opened;
     const size_t width = shape[2];
 
     (void)room;
-    if (tally_luck_uniform(luck, 0) >= o->chance) return;
+    if (tally_augment_rng_uniform(luck, 0) >= o->chance) return;
     for (size_t line = 0; line < shape[0] * shape[1]; line++, x += width)
         for (size_t i = 0; i < width / 2; i++) {
             tally_real left = x[i];

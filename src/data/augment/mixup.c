@@ -30,13 +30,13 @@ void tally_mixup_blend(double share, const tally_real *other, size_t n, tally_re
         x[i] = own * x[i] + rest * other[i];
 }
 
-static double mix(const void *opened, const tally_luck *luck, const size_t shape[3],
-                  const tally_real *other, tally_real *x)
+static double mix(const void *opened, const tally_augment_rng *luck,
+                  const size_t shape[3], const tally_real *other, tally_real *x)
 {
     const mixup *o = opened;
 
-    if (tally_luck_uniform(luck, 0) >= o->chance) return 1;
-    double share = tally_luck_beta(luck, o->alpha);
+    if (tally_augment_rng_uniform(luck, 0) >= o->chance) return 1;
+    double share = tally_augment_rng_beta(luck, o->alpha);
 
     tally_mixup_blend(share, other, shape[0] * shape[1] * shape[2], x);
     return share;

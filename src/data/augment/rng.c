@@ -7,13 +7,13 @@
 
 static const uint64_t beta_from = UINT64_C(1) << 32;
 
-double tally_luck_uniform(const tally_luck *l, uint64_t i)
+double tally_augment_rng_uniform(const tally_augment_rng *l, uint64_t i)
 {
     return tally_random_uniform(l->key, TALLY_FOR_SAMPLES, l->row, i);
 }
 
 /* x / (x + y), x and y from Gamma(a). */
-double tally_luck_beta(const tally_luck *l, double a)
+double tally_augment_rng_beta(const tally_augment_rng *l, double a)
 {
     double log_x =
         tally_random_log_gamma(l->key, TALLY_FOR_SAMPLES, l->row, beta_from, a);

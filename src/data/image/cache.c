@@ -46,9 +46,9 @@ typedef struct ending {
 
 static const char magic[16] = "tally pictures 1"; /* without a NUL */
 
-tally_picture_facts tally_picture_measure(const uint8_t *pixels, size_t n)
+tally_image_stats tally_image_measure(const uint8_t *pixels, size_t n)
 {
-    tally_picture_facts f = {.hash = XXH3_64bits(pixels, n)};
+    tally_image_stats f = {.hash = XXH3_64bits(pixels, n)};
 
     for (size_t i = 0; i < n; i++) {
         f.sum += pixels[i];
@@ -59,7 +59,7 @@ tally_picture_facts tally_picture_measure(const uint8_t *pixels, size_t n)
 
 /* ---- blocks ---- */
 
-static uint64_t hash_form(const tally_picture_form *form)
+static uint64_t hash_form(const tally_image_format *form)
 {
     enum { WAY = 1 }; /* another one when the same file becomes other pixels */
 
@@ -70,13 +70,13 @@ static uint64_t hash_form(const tally_picture_form *form)
 }
 
 /* Cuts the list; every process does it alike. */
-static tally_status cut(tally_picture_cache *c, const tally_picture_list *l)
+static tally_status cut(tally_image_cache *c, const tally_image_list *l)
 {
     size_t room = 0, first = 0, kilobytes = 0;
     uint64_t key = hash_form(&c->form);
 
     for (size_t i = 0; i < l->count; i++) {
-        const char *name = tally_picture_list_name(l, i);
+        const char *name = tally_image_list_name(l, i);
         uint64_t hash = XXH3_64bits(name, strlen(name));
 
         key = XXH3_64bits_withSeed(&l->file[i].stamp, sizeof l->file[i].stamp,
@@ -87,13 +87,13 @@ static tally_status cut(tally_picture_cache *c, const tally_picture_list *l)
             continue;
         if (c->count == room) {
             room = 2 * room + 16;
-            tally_picture_block *grown = realloc(c->block, room * sizeof *grown);
+            tally_image_block *grown = realloc(c->block, room * sizeof *grown);
 
             if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu blocks", room);
             c->block = grown;
         }
         c->block[c->count++] =
-            (tally_picture_block){.first = first, .count = i + 1 - first, .key = key};
+            (tally_image_block){.first = first, .count = i + 1 - first, .key = key};
         first = i + 1;
         kilobytes = 0;
         key = hash_form(&c->form);
@@ -101,23 +101,23 @@ static tally_status cut(tally_picture_cache *c, const tally_picture_list *l)
     return TALLY_OK;
 }
 
-static tally_status name_block(const tally_picture_cache *c,
-                               const tally_picture_block *b, char *path)
+static tally_status name_block(const tally_image_cache *c, const tally_image_block *b,
+                               char *path)
 {
     return tally_path(path, "%s/%016llx.pictures", c->folder,
                       (unsigned long long)b->key);
 }
 
 /* Where the facts begin. */
-static size_t pixels_of(const tally_picture_cache *c, const tally_picture_block *b)
+static size_t pixels_of(const tally_image_cache *c, const tally_image_block *b)
 {
-    return (b->count * tally_picture_bytes(&c->form) + 7) / 8 * 8;
+    return (b->count * tally_image_bytes(&c->form) + 7) / 8 * 8;
 }
 
 /* ---- reading ---- */
 
 /* Whether what is mapped is that block, whole. */
-static bool is_whole(const tally_picture_cache *c, tally_picture_block *b)
+static bool is_whole(const tally_image_cache *c, tally_image_block *b)
 {
     const size_t pixels = pixels_of(c, b), facts = b->count * sizeof *b->facts;
     ending end;
@@ -134,7 +134,7 @@ static bool is_whole(const tally_picture_cache *c, tally_picture_block *b)
     return true;
 }
 
-static void unmap(tally_picture_block *b)
+static void unmap(tally_image_block *b)
 {
     if (b->at) munmap(b->at, b->bytes);
     b->at = NULL;
@@ -142,7 +142,7 @@ static void unmap(tally_picture_block *b)
 
 /* *found: false where there is none, or was a damaged one.  Looking at all of it leaves it in
  * memory as the system's own, not as that of this process. */
-static tally_status look(const tally_picture_cache *c, tally_picture_block *b,
+static tally_status look(const tally_image_cache *c, tally_image_block *b,
                          const char *path, bool *found)
 {
     int file = open(path, O_RDONLY | O_CLOEXEC);
@@ -157,7 +157,7 @@ static tally_status look(const tally_picture_cache *c, tally_picture_block *b,
         if (b->at == MAP_FAILED) b->at = NULL;
     }
     int why = errno;
-    tally_picture_place_use(file, &facts);
+    tally_cache_folder_touch(file, &facts);
     close(file);
     if (!b->at && facts.st_size > 0)
         return TALLY_FAIL(FILE, "cannot map %s: %s", path, strerror(why));
@@ -176,8 +176,8 @@ static tally_status look(const tally_picture_cache *c, tally_picture_block *b,
 typedef struct writer {
     FILE *file;
     XXH3_state_t *hash;
-    tally_picture_facts *facts; /* owned, as are the next two */
-    uint8_t *pixels;            /* of the picture at hand */
+    tally_image_stats *facts; /* owned, as are the next two */
+    uint8_t *pixels;          /* of the picture at hand */
     char *text;
     size_t used;
 } writer;
@@ -189,13 +189,13 @@ static bool put(const writer *w, const void *bytes, size_t n)
 }
 
 /* Keeps why a picture is left out, as it will be said. */
-static tally_status note(writer *w, tally_picture_facts *f, bool foreign)
+static tally_status note(writer *w, tally_image_stats *f, bool foreign)
 {
     const char *why = tally_error_sentence();
     size_t n = strlen(why) + 1;
     char *grown = foreign ? w->text : realloc(w->text, w->used + n);
 
-    f->state = foreign ? TALLY_PICTURE_FOREIGN : TALLY_PICTURE_DAMAGED;
+    f->state = foreign ? TALLY_IMAGE_UNSUPPORTED : TALLY_IMAGE_DAMAGED;
     if (foreign) return TALLY_OK;
     if (!grown) return TALLY_FAIL(MEMORY, "no memory for a sentence");
     w->text = grown;
@@ -205,16 +205,16 @@ static tally_status note(writer *w, tally_picture_facts *f, bool foreign)
     return TALLY_OK;
 }
 
-static tally_status decode(tally_picture_reader *r, const char *path, writer *w,
-                           tally_picture_facts *f)
+static tally_status decode(tally_image_decoder *r, const char *path, writer *w,
+                           tally_image_stats *f)
 {
-    const size_t n = tally_picture_bytes(&r->to.form);
+    const size_t n = tally_image_bytes(&r->to.form);
     bool foreign;
-    tally_status status = tally_picture_read(r, path, w->pixels, &foreign);
+    tally_status status = tally_image_decode(r, path, w->pixels, &foreign);
 
     if (status && status != TALLY_FORMAT) return status;
     if (status) memset(w->pixels, 0, n);
-    *f = tally_picture_measure(w->pixels, n);
+    *f = tally_image_measure(w->pixels, n);
     status = status ? note(w, f, foreign) : TALLY_OK;
     if (!status) tally_error_clear();
     return status;
@@ -228,17 +228,16 @@ static tally_status refuse(const char *path)
                       path, strerror(errno));
 }
 
-static tally_status write_pixels(writer *w, const tally_picture_cache *c,
-                                 const tally_picture_block *b,
-                                 const tally_picture_list *l, tally_picture_reader *r,
-                                 const char *path, bool *late)
+static tally_status write_pixels(writer *w, const tally_image_cache *c,
+                                 const tally_image_block *b, const tally_image_list *l,
+                                 tally_image_decoder *r, const char *path, bool *late)
 {
-    const size_t n = tally_picture_bytes(&c->form);
+    const size_t n = tally_image_bytes(&c->form);
     char name[TALLY_PATH_MOST];
 
     for (size_t i = 0; i < b->count && !*late; i++) {
-        TALLY_TRY(tally_path(name, "%s/%s", l->root,
-                             tally_picture_list_name(l, b->first + i)));
+        TALLY_TRY(
+            tally_path(name, "%s/%s", l->root, tally_image_list_name(l, b->first + i)));
         TALLY_TRY(decode(r, name, w, &w->facts[i]));
         if (!put(w, w->pixels, n)) return refuse(path);
         *late = i % LOOKS == 0 && tally_file_exists(path);
@@ -246,11 +245,11 @@ static tally_status write_pixels(writer *w, const tally_picture_cache *c,
     return TALLY_OK;
 }
 
-static tally_status write_rest(const writer *w, const tally_picture_cache *c,
-                               const tally_picture_block *b, const char *path)
+static tally_status write_rest(const writer *w, const tally_image_cache *c,
+                               const tally_image_block *b, const char *path)
 {
     static const uint8_t zeros[8];
-    const size_t gap = pixels_of(c, b) - b->count * tally_picture_bytes(&c->form);
+    const size_t gap = pixels_of(c, b) - b->count * tally_image_bytes(&c->form);
     ending end = {.key = b->key, .count = b->count, .text = w->used};
 
     memcpy(end.magic, magic, sizeof magic);
@@ -262,14 +261,13 @@ static tally_status write_rest(const writer *w, const tally_picture_cache *c,
     return good ? TALLY_OK : refuse(path);
 }
 
-static tally_status write_block(writer *w, const tally_picture_cache *c,
-                                const tally_picture_block *b,
-                                const tally_picture_list *l, tally_picture_reader *r,
-                                const char *path, bool *late)
+static tally_status write_block(writer *w, const tally_image_cache *c,
+                                const tally_image_block *b, const tally_image_list *l,
+                                tally_image_decoder *r, const char *path, bool *late)
 {
     w->hash = XXH3_createState();
     w->facts = calloc(b->count, sizeof *w->facts);
-    w->pixels = malloc(tally_picture_bytes(&c->form));
+    w->pixels = malloc(tally_image_bytes(&c->form));
     if (!w->hash || !w->facts || !w->pixels || XXH3_64bits_reset(w->hash) != XXH_OK)
         return TALLY_FAIL(MEMORY, "no memory for %zu pictures", b->count);
     TALLY_TRY(write_pixels(w, c, b, l, r, path, late));
@@ -284,8 +282,8 @@ static uint64_t draw(void)
 }
 
 /* Beside its place, and then there; unless someone else has been quicker. */
-static tally_status make(const tally_picture_cache *c, const tally_picture_block *b,
-                         const tally_picture_list *l, tally_picture_reader *r,
+static tally_status make(const tally_image_cache *c, const tally_image_block *b,
+                         const tally_image_list *l, tally_image_decoder *r,
                          const char *path)
 {
     char fresh[TALLY_PATH_MOST];
@@ -309,7 +307,7 @@ static tally_status make(const tally_picture_cache *c, const tally_picture_block
 /* ---- all of them ---- */
 
 /* Before the first one is made. */
-static tally_status check_room(const tally_picture_cache *c)
+static tally_status check_room(const tally_image_cache *c)
 {
     char path[TALLY_PATH_MOST];
     size_t missing = 0;
@@ -318,12 +316,12 @@ static tally_status check_room(const tally_picture_cache *c)
         TALLY_TRY(name_block(c, &c->block[i], path));
         if (!tally_file_exists(path)) missing += c->block[i].count;
     }
-    return tally_picture_place_check(c->folder, missing, tally_picture_bytes(&c->form));
+    return tally_cache_folder_check(c->folder, missing, tally_image_bytes(&c->form));
 }
 
 /* One that is damaged may be removed by several, and a new one with it. */
-static tally_status open_block(tally_picture_cache *c, tally_picture_block *b,
-                               const tally_picture_list *l, tally_picture_reader *r)
+static tally_status open_block(tally_image_cache *c, tally_image_block *b,
+                               const tally_image_list *l, tally_image_decoder *r)
 {
     char path[TALLY_PATH_MOST];
     bool found;
@@ -357,9 +355,9 @@ static size_t *shuffle(size_t n)
     return order;
 }
 
-static tally_status open_blocks(tally_picture_cache *c, const tally_picture_list *l)
+static tally_status open_blocks(tally_image_cache *c, const tally_image_list *l)
 {
-    tally_picture_reader reader = {.to.form = c->form};
+    tally_image_decoder reader = {.to.form = c->form};
     size_t *order = shuffle(c->count);
     tally_status status = TALLY_OK;
 
@@ -367,28 +365,28 @@ static tally_status open_blocks(tally_picture_cache *c, const tally_picture_list
     for (size_t i = 0, done = 0; i < c->count && !status; i++) {
         status = open_block(c, &c->block[order[i]], l, &reader);
         done += c->block[order[i]].count;
-        tally_progress_say(done, l->count, "files are decoded");
+        tally_progress_report(done, l->count, "files are decoded");
     }
-    tally_picture_close(&reader);
+    tally_image_decoder_close(&reader);
     free(order);
-    if (c->made) tally_picture_place_sweep(c->folder);
+    if (c->made) tally_cache_folder_evict(c->folder);
     return status;
 }
 
-tally_status tally_picture_cache_open(tally_picture_cache *c, const char *folder,
-                                      const tally_picture_list *l,
-                                      const tally_picture_form *form)
+tally_status tally_image_cache_open(tally_image_cache *c, const char *folder,
+                                    const tally_image_list *l,
+                                    const tally_image_format *form)
 {
-    *c = (tally_picture_cache){.form = *form};
-    TALLY_TRY(tally_picture_place(c->folder, folder));
+    *c = (tally_image_cache){.form = *form};
+    TALLY_TRY(tally_cache_folder_open(c->folder, folder));
     TALLY_TRY(cut(c, l));
     return open_blocks(c, l);
 }
 
-void tally_picture_cache_close(tally_picture_cache *c)
+void tally_image_cache_close(tally_image_cache *c)
 {
     for (size_t i = 0; i < c->count; i++)
         unmap(&c->block[i]);
     free(c->block);
-    *c = (tally_picture_cache){0};
+    *c = (tally_image_cache){0};
 }

@@ -6,38 +6,38 @@
 #include "data/image/decode/resample.h"
 #include "data/image/folder.h"
 
-typedef enum tally_picture_state {
-    TALLY_PICTURE_GOOD,
-    TALLY_PICTURE_DAMAGED,
-    TALLY_PICTURE_FOREIGN /* the file is neither PNG nor JPEG */
-} tally_picture_state;
+typedef enum tally_image_state {
+    TALLY_IMAGE_GOOD,
+    TALLY_IMAGE_DAMAGED,
+    TALLY_IMAGE_UNSUPPORTED /* the file is neither PNG nor JPEG */
+} tally_image_state;
 
 /* What is known of the pixels of a picture, and of a file that has none. */
-typedef struct tally_picture_facts {
+typedef struct tally_image_stats {
     uint64_t hash, sum, squares;
     uint32_t state;
     uint32_t why; /* it is damaged: a sentence at that place of the block's text */
-} tally_picture_facts;
+} tally_image_stats;
 
-tally_picture_facts tally_picture_measure(const uint8_t *pixels, size_t n);
+tally_image_stats tally_image_measure(const uint8_t *pixels, size_t n);
 
 /* Some files of a list, next to each other; as it is on disk. */
-typedef struct tally_picture_block {
+typedef struct tally_image_block {
     size_t first, count;
     uint64_t key;
     uint8_t *at; /* mapped: the pixels of each file, facts, text, and an ending */
     size_t bytes;
-    const tally_picture_facts *facts;
+    const tally_image_stats *facts;
     const char *text;
-} tally_picture_block;
+} tally_image_block;
 
-typedef struct tally_picture_cache {
+typedef struct tally_image_cache {
     char folder[4096];
-    tally_picture_form form;
-    tally_picture_block *block; /* owned */
+    tally_image_format form;
+    tally_image_block *block; /* owned */
     size_t count;
     bool made; /* one of them, just now */
-} tally_picture_cache;
+} tally_image_cache;
 
 /* Opens what is in the cache, and decodes what is not.  Processes that open the same at
  * one time share the work, also those of other machines or runs.
@@ -47,10 +47,10 @@ typedef struct tally_picture_cache {
  *
  * It must be closed also after a failure.  Returns TALLY_FILE, TALLY_MEMORY or
  * TALLY_UNSUPPORTED: a library that this build lacks. */
-tally_status tally_picture_cache_open(tally_picture_cache *c, const char *folder,
-                                      const tally_picture_list *l,
-                                      const tally_picture_form *form);
+tally_status tally_image_cache_open(tally_image_cache *c, const char *folder,
+                                    const tally_image_list *l,
+                                    const tally_image_format *form);
 
-void tally_picture_cache_close(tally_picture_cache *c);
+void tally_image_cache_close(tally_image_cache *c);
 
 #endif

@@ -71,8 +71,7 @@ static bool is_stale(const char *path, const char *name)
     return difftime(time(NULL), facts.st_mtim.tv_sec) > (whole ? kept_days : 1) * day;
 }
 
-tally_status tally_picture_place_check(const char *folder, size_t pictures,
-                                       size_t bytes)
+tally_status tally_cache_folder_check(const char *folder, size_t pictures, size_t bytes)
 {
     double needs = (double)pictures * (double)bytes;
     struct statvfs disk;
@@ -88,12 +87,12 @@ tally_status tally_picture_place_check(const char *folder, size_t pictures,
         pictures, 1e-9 * needs, folder, 1e-9 * has);
 }
 
-void tally_picture_place_use(int file, const struct stat *facts)
+void tally_cache_folder_touch(int file, const struct stat *facts)
 {
     if (difftime(time(NULL), facts->st_mtim.tv_sec) > day) futimens(file, NULL);
 }
 
-void tally_picture_place_sweep(const char *folder)
+void tally_cache_folder_evict(const char *folder)
 {
     DIR *directory = opendir(folder);
     char path[TALLY_PATH_MOST];
@@ -107,7 +106,7 @@ void tally_picture_place_sweep(const char *folder)
     if (directory) closedir(directory);
 }
 
-tally_status tally_picture_place(char folder[TALLY_PATH_MOST], const char *asked)
+tally_status tally_cache_folder_open(char folder[TALLY_PATH_MOST], const char *asked)
 {
     if (!asked) return choose(folder);
     TALLY_TRY(tally_path(folder, "%s", asked));

@@ -77,7 +77,7 @@ tally_status tally_cifar_check(const char *folder)
 
 /* The lines of a file of names into schema. */
 static tally_status read_names(const char *path, size_t classes,
-                               tally_picture_schema *schema)
+                               tally_image_schema *schema)
 {
     char *text, *rest = NULL;
     size_t n;
@@ -96,7 +96,7 @@ static tally_status read_names(const char *path, size_t classes,
 
 /* Files without names beside them count their classes. */
 static tally_status name_classes(const kind *k, const char *folder, bool coarse,
-                                 tally_picture_schema *schema)
+                                 tally_image_schema *schema)
 {
     size_t classes = coarse ? k->coarse_classes : k->classes;
     char path[TALLY_PATH_MOST];
@@ -143,7 +143,7 @@ static tally_status map(tally_cifar *c, size_t i, const char *path, size_t recor
 
 static tally_status add_records(const tally_cifar *c, size_t i, const char *path,
                                 const kind *k, bool coarse, size_t classes,
-                                tally_picture_sets *s)
+                                tally_image_splits *s)
 {
     const size_t record = k->labels + PIXELS;
     const tally_split set = i + 1 == TALLY_CIFAR_FILES ? TALLY_TEST : TALLY_TRAIN;
@@ -157,14 +157,14 @@ static tally_status add_records(const tally_cifar *c, size_t i, const char *path
                               "%s: byte %zu: the class is %u, expected less than "
                               "%zu",
                               path, at, label, classes);
-        tally_picture_facts facts = tally_picture_measure(pixels, PIXELS);
-        TALLY_TRY(tally_picture_sets_add(s, set, pixels, label, &facts));
+        tally_image_stats facts = tally_image_measure(pixels, PIXELS);
+        TALLY_TRY(tally_image_splits_add(s, set, pixels, label, &facts));
     }
     return TALLY_OK;
 }
 
-tally_status tally_cifar_open(tally_cifar *c, tally_picture_sets *s, const char *folder,
-                              bool coarse, tally_picture_schema *schema)
+tally_status tally_cifar_open(tally_cifar *c, tally_image_splits *s, const char *folder,
+                              bool coarse, tally_image_schema *schema)
 {
     char path[TALLY_PATH_MOST];
     const kind *k = has(folder, ten.file[0], path) ? &ten : &hundred;

@@ -27,8 +27,8 @@ tally_status tally_cifar_check(const char *folder);
  *
  * c must be closed also after a failure.  Returns TALLY_FILE, TALLY_FORMAT or
  * TALLY_MEMORY. */
-tally_status tally_cifar_open(tally_cifar *c, tally_picture_sets *s, const char *folder,
-                              bool coarse, tally_picture_schema *schema);
+tally_status tally_cifar_open(tally_cifar *c, tally_image_splits *s, const char *folder,
+                              bool coarse, tally_image_schema *schema);
 
 void tally_cifar_close(tally_cifar *c);
 

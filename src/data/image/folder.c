@@ -22,16 +22,15 @@
 /* ---- classes ---- */
 
 /* *class <- that of a folder; macOS spells an umlaut as two characters, others as one. */
-static tally_status take_class(tally_picture_list *l, const char *folder,
-                               int32_t *class)
+static tally_status take_class(tally_image_list *l, const char *folder, int32_t *class)
 {
     char name[TALLY_WORD_MOST], cell[TALLY_WORD_MOST + 16] = "";
     bool foreign;
 
     snprintf(cell, TALLY_WORD_MOST, "%s", folder);
-    TALLY_TRY(tally_word_read(&(tally_cell){.at = cell, .n = (uint32_t)strlen(cell)},
-                              (tally_place){folder, "letter", 1, 1}, false, name,
-                              &foreign));
+    TALLY_TRY(tally_cell_string(&(tally_cell){.at = cell, .n = (uint32_t)strlen(cell)},
+                                (tally_place){folder, "letter", 1, 1}, false, name,
+                                &foreign));
     for (size_t i = l->classes; i-- > 0;)
         if (strcmp(l->class[i], name) == 0) {
             *class = (int32_t)i;
@@ -56,7 +55,7 @@ static int compare_places(const void *a, const void *b)
 }
 
 /* They came in the order of folders, set by set. */
-static tally_status sort_classes(tally_picture_list *l)
+static tally_status sort_classes(tally_image_list *l)
 {
     place *sorted = calloc(l->classes + 1, sizeof *sorted);
     int32_t *is = calloc(l->classes + 1, sizeof *is);
@@ -78,7 +77,7 @@ static tally_status sort_classes(tally_picture_list *l)
 
 /* ---- files ---- */
 
-static tally_status add_file(tally_picture_list *l, const FTSENT *entry, int32_t class,
+static tally_status add_file(tally_image_list *l, const FTSENT *entry, int32_t class,
                              tally_split set)
 {
     const char *name = entry->fts_path + strlen(l->root) + 1;
@@ -96,7 +95,7 @@ static tally_status add_file(tally_picture_list *l, const FTSENT *entry, int32_t
     }
     if (l->count == l->file_room) {
         size_t room = 2 * l->count + 256;
-        tally_picture_file *grown = realloc(l->file, room * sizeof *grown);
+        tally_image_file *grown = realloc(l->file, room * sizeof *grown);
 
         if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu files", room);
         l->file = grown;
@@ -107,17 +106,17 @@ static tally_status add_file(tally_picture_list *l, const FTSENT *entry, int32_t
                                facts->st_mtim.tv_nsec, facts->st_ctim.tv_sec,
                                facts->st_ctim.tv_nsec};
     l->file[l->count++] =
-        (tally_picture_file){.name = (uint32_t)l->used,
-                             .kilobytes = (uint32_t)(facts->st_size >> 10),
-                             .stamp = XXH3_64bits(written, sizeof written),
-                             .class = class,
-                             .set = set};
+        (tally_image_file){.name = (uint32_t)l->used,
+                           .kilobytes = (uint32_t)(facts->st_size >> 10),
+                           .stamp = XXH3_64bits(written, sizeof written),
+                           .class = class,
+                           .set = set};
     memcpy(l->names + l->used, name, n);
     l->used += n;
     return TALLY_OK;
 }
 
-static tally_status take_entry(tally_picture_list *l, FTS *tree, FTSENT *entry,
+static tally_status take_entry(tally_image_list *l, FTS *tree, FTSENT *entry,
                                tally_split set, int32_t *class)
 {
     switch (entry->fts_info) {
@@ -144,7 +143,7 @@ static int compare_names(const FTSENT **a, const FTSENT **b)
     return strcmp((*a)->fts_name, (*b)->fts_name);
 }
 
-static tally_status read_set(tally_picture_list *l, const char *folder, tally_split set)
+static tally_status read_set(tally_image_list *l, const char *folder, tally_split set)
 {
     char *path = strdup(folder), *const roots[] = {path, NULL};
     FTS *tree = path ? fts_open(roots, FTS_LOGICAL | FTS_NOCHDIR, compare_names) : NULL;
@@ -174,7 +173,7 @@ static bool find_folder(const char *root, const char *name, char path[4096])
 
 /* Sets have folders when there is one to train with and one to test with; where one is
  * for both validation and test, it is the test. */
-static tally_status read_sets(tally_picture_list *l)
+static tally_status read_sets(tally_image_list *l)
 {
     static const char *const checks[] = {"val", "valid", "validation", NULL};
     char train[4096], test[4096], check[4096];
@@ -191,11 +190,11 @@ static tally_status read_sets(tally_picture_list *l)
     return tests ? read_set(l, test, TALLY_TEST) : TALLY_OK;
 }
 
-tally_status tally_picture_list_read(tally_picture_list *l, const char *root)
+tally_status tally_image_list_read(tally_image_list *l, const char *root)
 {
     size_t n = strlen(root);
 
-    *l = (tally_picture_list){.root = strdup(root)};
+    *l = (tally_image_list){.root = strdup(root)};
     if (!l->root) return TALLY_FAIL(MEMORY, "no memory for a folder's name");
     while (n > 1 && l->root[n - 1] == '/')
         l->root[--n] = '\0';
@@ -203,12 +202,12 @@ tally_status tally_picture_list_read(tally_picture_list *l, const char *root)
     return sort_classes(l);
 }
 
-const char *tally_picture_list_name(const tally_picture_list *l, size_t i)
+const char *tally_image_list_name(const tally_image_list *l, size_t i)
 {
     return l->names + l->file[i].name;
 }
 
-void tally_picture_list_close(tally_picture_list *l)
+void tally_image_list_close(tally_image_list *l)
 {
     for (size_t i = 0; i < l->classes; i++)
         free(l->class[i]);
@@ -216,5 +215,5 @@ void tally_picture_list_close(tally_picture_list *l)
     free(l->names);
     free(l->file);
     free(l->root);
-    *l = (tally_picture_list){0};
+    *l = (tally_image_list){0};
 }

@@ -19,12 +19,12 @@ __extension__ typedef unsigned __int128 wide;
 static const char *const fits[] = {
     [TALLY_FIT_CROP] = "crop", [TALLY_FIT_STRETCH] = "stretch"};
 
-static size_t pixels_of(const tally_picture_schema *schema)
+static size_t pixels_of(const tally_image_schema *schema)
 {
     return schema->shape[0] * schema->shape[1] * schema->shape[2];
 }
 
-char *tally_picture_schema_print(const tally_picture_schema *schema)
+char *tally_image_schema_print(const tally_image_schema *schema)
 {
     json_t *shape = json_array(), *classes = json_array();
 
@@ -50,7 +50,7 @@ char *tally_picture_schema_print(const tally_picture_schema *schema)
     return text;
 }
 
-static tally_status read_mean(tally_picture_schema *schema, const json_t *mean)
+static tally_status read_mean(tally_image_schema *schema, const json_t *mean)
 {
     size_t pixels = pixels_of(schema);
 
@@ -66,7 +66,7 @@ static tally_status read_mean(tally_picture_schema *schema, const json_t *mean)
 }
 
 /* Numbers count up; words are what they are. */
-static tally_status read_classes(tally_picture_schema *schema, const json_t *classes)
+static tally_status read_classes(tally_image_schema *schema, const json_t *classes)
 {
     schema->classes = json_array_size(classes);
     if (!json_is_string(json_array_get(classes, 0))) return TALLY_OK;
@@ -80,7 +80,7 @@ static tally_status read_classes(tally_picture_schema *schema, const json_t *cla
     return schema->name ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for classes");
 }
 
-static tally_status read(tally_picture_schema *schema, const json_t *json)
+static tally_status read(tally_image_schema *schema, const json_t *json)
 {
     const json_t *shape = json_object_get(json, "picture");
 
@@ -108,11 +108,11 @@ static tally_status read(tally_picture_schema *schema, const json_t *json)
     return read_classes(schema, json_object_get(json, "classes"));
 }
 
-tally_status tally_picture_schema_parse(tally_picture_schema *schema, const char *text)
+tally_status tally_image_schema_parse(tally_image_schema *schema, const char *text)
 {
     json_error_t error;
 
-    *schema = (tally_picture_schema){.fit = TALLY_FIT_UNKNOWN};
+    *schema = (tally_image_schema){.fit = TALLY_FIT_UNKNOWN};
     if (!text || !*text) return TALLY_OK;
     json_t *json = json_loads(text, 0, &error);
     if (!json) return TALLY_FAIL(FORMAT, "schema: %s", error.text);
@@ -122,8 +122,8 @@ tally_status tally_picture_schema_parse(tally_picture_schema *schema, const char
 }
 
 /*     mean = S1 / n,  deviation^2 = (n S2 - S1^2) / n^2, its numerator exact */
-void tally_picture_schema_standard(tally_picture_schema *schema, size_t n, uint64_t sum,
-                                   uint64_t squares)
+void tally_image_schema_standard(tally_image_schema *schema, size_t n, uint64_t sum,
+                                 uint64_t squares)
 {
     wide spread = (wide)n * squares - (wide)sum * sum;
 
@@ -131,15 +131,14 @@ void tally_picture_schema_standard(tally_picture_schema *schema, size_t n, uint6
     schema->by = sqrt((double)spread) / (double)n;
 }
 
-void tally_picture_schema_values(const tally_picture_schema *schema,
-                                 tally_real value[256])
+void tally_image_schema_values(const tally_image_schema *schema, tally_real value[256])
 {
     for (int i = 0; i < 256; i++)
         value[i] = (tally_real)((i - schema->from) / schema->by);
 }
 
-void tally_picture_convert(const tally_real value[256], const tally_real *mean,
-                           const uint8_t *pixels, size_t n, tally_real *x)
+void tally_image_convert(const tally_real value[256], const tally_real *mean,
+                         const uint8_t *pixels, size_t n, tally_real *x)
 {
     for (size_t k = 0; k < n; k++)
         x[k] = value[pixels[k]];
@@ -147,11 +146,11 @@ void tally_picture_convert(const tally_real value[256], const tally_real *mean,
         x[k] -= mean[k];
 }
 
-void tally_picture_schema_close(tally_picture_schema *schema)
+void tally_image_schema_close(tally_image_schema *schema)
 {
     for (size_t i = 0; schema->name && i < schema->classes; i++)
         free(schema->name[i]);
     free(schema->name);
     free(schema->mean);
-    *schema = (tally_picture_schema){0};
+    *schema = (tally_image_schema){0};
 }

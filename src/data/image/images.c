@@ -109,7 +109,7 @@ static size_t largest_label(const tally_idx *labels)
 
 /* ---- scaling ---- */
 
-static void measure(const uint8_t *pixels, size_t n, tally_picture_schema *to)
+static void measure(const uint8_t *pixels, size_t n, tally_image_schema *to)
 {
     uint64_t sum = 0, squares = 0;
 
@@ -117,14 +117,14 @@ static void measure(const uint8_t *pixels, size_t n, tally_picture_schema *to)
         sum += pixels[i];
         squares += (uint64_t)pixels[i] * pixels[i];
     }
-    tally_picture_schema_standard(to, n, sum, squares);
+    tally_image_schema_standard(to, n, sum, squares);
 }
 
 static tally_status learn_scale(tally_images *p, size_t pixels, int scale,
                                 unsigned white)
 {
     const tally_idx *images = &p->idx[TALLY_TRAIN_IMAGES];
-    tally_picture_schema *to = &p->schema;
+    tally_image_schema *to = &p->schema;
 
     to->from = 0;
     to->by = 1;
@@ -189,7 +189,7 @@ static void keep_schema(tally_source *s)
     memcpy(p->schema.shape, s->shape, sizeof s->shape);
     p->schema.classes = s->classes;
     free(s->schema);
-    s->schema = tally_picture_schema_print(&p->schema);
+    s->schema = tally_image_schema_print(&p->schema);
 }
 
 /* s->shape <- that of all pictures. */
@@ -210,7 +210,7 @@ static tally_status learn(tally_images *p, size_t features, int scale, unsigned 
     size_t pictures = p->idx[TALLY_TRAIN_IMAGES].shape[0];
 
     TALLY_TRY(learn_scale(p, pictures * features, scale, white));
-    tally_picture_schema_values(&p->schema, p->value);
+    tally_image_schema_values(&p->schema, p->value);
     return scale == TALLY_SCALE_CENTRED ? learn_means(p, pictures, features) : TALLY_OK;
 }
 
@@ -219,7 +219,7 @@ tally_status tally_images_open(tally_source *s, uint64_t classes, int scale,
 {
     tally_images *p = s->inner;
 
-    TALLY_TRY(tally_picture_schema_parse(&p->schema, s->schema));
+    TALLY_TRY(tally_image_schema_parse(&p->schema, s->schema));
     p->schema.white = white;
     TALLY_TRY(check_parts(s));
     bool known = p->schema.classes > 0;
@@ -233,7 +233,7 @@ tally_status tally_images_open(tally_source *s, uint64_t classes, int scale,
     s->train_count = p->idx[TALLY_TRAIN_IMAGES].shape[0];
     s->test_count = p->idx[TALLY_TEST_IMAGES].shape[0];
     if (known)
-        tally_picture_schema_values(&p->schema, p->value);
+        tally_image_schema_values(&p->schema, p->value);
     else
         TALLY_TRY(learn(p, s->features, scale, white));
     s->hash = hash_of(p);
@@ -247,7 +247,7 @@ tally_status tally_images_open_bare(tally_source *s)
     const tally_data_file *f = &p->file[TALLY_TEST_IMAGES];
     tally_idx *idx = &p->idx[TALLY_TEST_IMAGES];
 
-    TALLY_TRY(tally_picture_schema_parse(&p->schema, s->schema));
+    TALLY_TRY(tally_image_schema_parse(&p->schema, s->schema));
     if (p->schema.classes == 0)
         return TALLY_FAIL(OPTION, "%s has pictures, and the model was trained on none",
                           f->name);
@@ -260,7 +260,7 @@ tally_status tally_images_open_bare(tally_source *s)
     s->classes = p->schema.classes;
     s->features = s->shape[0] * s->shape[1] * s->shape[2];
     s->test_count = idx->shape[0];
-    tally_picture_schema_values(&p->schema, p->value);
+    tally_image_schema_values(&p->schema, p->value);
     return TALLY_OK;
 }
 
@@ -299,8 +299,8 @@ tally_status tally_images_fetch(const tally_source *s, tally_split split,
                               "data %s: there is no row %llu, expected less "
                               "than %zu",
                               s->ops->about.name, (unsigned long long)rows[i], count);
-        tally_picture_convert(p->value, p->schema.mean, pixels + rows[i] * s->features,
-                              s->features, x + i * s->features);
+        tally_image_convert(p->value, p->schema.mean, pixels + rows[i] * s->features,
+                            s->features, x + i * s->features);
         label[i] = labels ? labels[rows[i]] : 0;
     }
     return TALLY_OK;
@@ -312,7 +312,7 @@ void tally_images_close(tally_source *s)
 
     for (int i = 0; p && i < TALLY_PICTURE_PARTS; i++)
         tally_data_file_close(&p->file[i]);
-    if (p) tally_picture_schema_close(&p->schema);
+    if (p) tally_image_schema_close(&p->schema);
     free(p);
     s->inner = NULL;
 }

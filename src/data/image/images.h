@@ -35,7 +35,7 @@ typedef struct tally_images {
     tally_data_file file[TALLY_PICTURE_PARTS]; /* owned */
     tally_idx idx[TALLY_PICTURE_PARTS];        /* point into file */
     tally_real value[256];                     /* of each pixel byte, scaled */
-    tally_picture_schema schema;               /* owned; of the training pictures */
+    tally_image_schema schema;                 /* owned; of the training pictures */
 } tally_images;
 
 /* s->inner <- pictures without files, which the member then fills; owned by s.  Returns

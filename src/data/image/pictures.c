@@ -32,7 +32,7 @@ static const tally_option options[] = {
                  "a folder with a folder for each class; required"),
     TALLY_OPTION(SIZES, options_of, size, "32", "[1, 4096]",
                  "pixels of a side, or height x width, that each picture gets"),
-    TALLY_OPTION(CHOICE, options_of, fit, "crop", TALLY_PICTURE_FITS,
+    TALLY_OPTION(CHOICE, options_of, fit, "crop", TALLY_IMAGE_FITS,
                  "where the sides differ: the middle of a picture, or all of it"),
     TALLY_OPTION(CHOICE, options_of, colour, "rgb", "grey|rgb",
                  "channels: one or three"),
@@ -49,10 +49,10 @@ static const tally_option options[] = {
 };
 
 typedef struct pictures {
-    tally_picture_cache cache; /* one of these two has the pixels */
+    tally_image_cache cache; /* one of these two has the pixels */
     tally_cifar cifar;
-    tally_picture_sets sets;
-    tally_picture_schema schema;
+    tally_image_splits sets;
+    tally_image_schema schema;
     tally_real value[256]; /* of each byte, scaled */
 } pictures;
 
@@ -79,10 +79,10 @@ static tally_status check_options(const options_of *o)
 }
 
 /* Pictures that a model has not seen come to it as those did that it has. */
-static tally_picture_form choose_form(const options_of *o,
-                                      const tally_picture_schema *schema)
+static tally_image_format choose_form(const options_of *o,
+                                      const tally_image_schema *schema)
 {
-    tally_picture_form form = {
+    tally_image_format form = {
         .shape = {o->colour ? 3 : 1, o->size.at[0], o->size.at[o->size.count - 1]},
         .stretch = o->fit == TALLY_FIT_STRETCH
     };
@@ -95,25 +95,25 @@ static tally_picture_form choose_form(const options_of *o,
 
 /* ---- opening ---- */
 
-static tally_status open_folder(tally_source *s, const tally_picture_form *form)
+static tally_status open_folder(tally_source *s, const tally_image_format *form)
 {
     const options_of *o = s->options;
     pictures *p = s->inner;
-    tally_picture_list list;
-    tally_status status = tally_picture_list_read(&list, o->dir);
+    tally_image_list list;
+    tally_status status = tally_image_list_read(&list, o->dir);
 
-    if (!status) status = tally_picture_cache_open(&p->cache, o->cache, &list, form);
+    if (!status) status = tally_image_cache_open(&p->cache, o->cache, &list, form);
     if (!status)
-        status = tally_picture_sets_fill(&p->sets, &list, &p->cache, o->test,
+        status = tally_image_splits_fill(&p->sets, &list, &p->cache, o->test,
                                          &p->schema, s->unlabelled);
     if (!status)
-        tally_picture_sets_note(&p->sets, &list, &p->cache, &p->schema, s->note,
-                                sizeof s->note);
-    tally_picture_list_close(&list);
+        tally_image_splits_summary(&p->sets, &list, &p->cache, &p->schema, s->note,
+                                   sizeof s->note);
+    tally_image_list_close(&list);
     return status;
 }
 
-static tally_status open_cifar(tally_source *s, const tally_picture_form *form)
+static tally_status open_cifar(tally_source *s, const tally_image_format *form)
 {
     static const size_t shape[] = {3, 32, 32};
     const options_of *o = s->options;
@@ -129,14 +129,14 @@ static tally_status open_cifar(tally_source *s, const tally_picture_form *form)
 
 static tally_status learn_scale(pictures *p, const options_of *o, size_t features)
 {
-    tally_picture_schema *to = &p->schema;
-    const tally_picture_rows *train = &p->sets.of[TALLY_TRAIN];
+    tally_image_schema *to = &p->schema;
+    const tally_image_samples *train = &p->sets.of[TALLY_TRAIN];
 
     to->from = 0;
     to->by = o->scale == TALLY_SCALE_UNIT ? 255 : 1;
     if (o->scale == TALLY_SCALE_STANDARD)
-        tally_picture_schema_standard(to, train->count * features, p->sets.sum,
-                                      p->sets.squares);
+        tally_image_schema_standard(to, train->count * features, p->sets.sum,
+                                    p->sets.squares);
     if (to->by > 0) return TALLY_OK;
     return TALLY_FAIL(
         OPTION,
@@ -154,13 +154,13 @@ static tally_status open(tally_source *s)
     if (!p) return TALLY_FAIL(MEMORY, "no memory for pictures");
     TALLY_TRY(check_options(o));
     TALLY_TRY(tally_cifar_check(o->dir));
-    TALLY_TRY(tally_picture_schema_parse(&p->schema, s->schema));
+    TALLY_TRY(tally_image_schema_parse(&p->schema, s->schema));
     const bool known = p->schema.classes > 0;
-    tally_picture_form form = choose_form(o, &p->schema);
+    tally_image_format form = choose_form(o, &p->schema);
     TALLY_TRY(tally_cifar_is_in(o->dir) ? open_cifar(s, &form) : open_folder(s, &form));
-    s->features = tally_picture_bytes(&form);
+    s->features = tally_image_bytes(&form);
     if (!known) TALLY_TRY(learn_scale(p, o, s->features));
-    tally_picture_schema_values(&p->schema, p->value);
+    tally_image_schema_values(&p->schema, p->value);
     memcpy(s->shape, form.shape, sizeof s->shape);
     memcpy(p->schema.shape, form.shape, sizeof form.shape);
     if (!known) p->schema.fit = o->fit;
@@ -171,7 +171,7 @@ static tally_status open(tally_source *s)
     s->test_count = p->sets.of[TALLY_TEST].count;
     s->hash = p->sets.hash;
     free(s->schema);
-    s->schema = tally_picture_schema_print(&p->schema);
+    s->schema = tally_image_schema_print(&p->schema);
     return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for classes");
 }
 
@@ -183,15 +183,15 @@ static tally_status fetch(const tally_source *s, tally_split split,
     const pictures *p = s->inner;
 
     if (split == TALLY_VALIDATE && !s->validate_count) split = TALLY_TRAIN;
-    const tally_picture_rows *of = &p->sets.of[split];
+    const tally_image_samples *of = &p->sets.of[split];
     for (size_t i = 0; i < n; i++, x += s->features) {
         if (rows[i] >= of->count)
             return TALLY_FAIL(OPTION,
                               "data pictures: there is no row %llu, expected less than "
                               "%zu",
                               (unsigned long long)rows[i], of->count);
-        tally_picture_convert(p->value, p->schema.mean, of->pixels[rows[i]],
-                              s->features, x);
+        tally_image_convert(p->value, p->schema.mean, of->pixels[rows[i]], s->features,
+                            x);
         label[i] = of->label[rows[i]];
     }
     return TALLY_OK;
@@ -202,10 +202,10 @@ static void close(tally_source *s)
     pictures *p = s->inner;
 
     if (!p) return;
-    tally_picture_sets_close(&p->sets);
-    tally_picture_cache_close(&p->cache);
+    tally_image_splits_close(&p->sets);
+    tally_image_cache_close(&p->cache);
     tally_cifar_close(&p->cifar);
-    tally_picture_schema_close(&p->schema);
+    tally_image_schema_close(&p->schema);
     free(p);
     s->inner = NULL;
 }

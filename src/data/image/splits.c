@@ -17,7 +17,7 @@
 
 enum { TELLING = 5 /* pictures of a class, one of which tests in any case */ };
 
-static tally_status reserve(tally_picture_rows *r)
+static tally_status reserve(tally_image_samples *r)
 {
     if (r->count < r->room) return TALLY_OK;
     size_t room = r->room + r->room / 2 + 256;
@@ -30,11 +30,11 @@ static tally_status reserve(tally_picture_rows *r)
     return TALLY_OK;
 }
 
-tally_status tally_picture_sets_add(tally_picture_sets *s, tally_split set,
+tally_status tally_image_splits_add(tally_image_splits *s, tally_split set,
                                     const uint8_t *pixels, int32_t label,
-                                    const tally_picture_facts *facts)
+                                    const tally_image_stats *facts)
 {
-    tally_picture_rows *r = &s->of[set];
+    tally_image_samples *r = &s->of[set];
     const uint64_t is[] = {facts->hash, (uint64_t)label, (uint64_t)set};
 
     TALLY_TRY(reserve(r));
@@ -47,13 +47,13 @@ tally_status tally_picture_sets_add(tally_picture_sets *s, tally_split set,
     return TALLY_OK;
 }
 
-void tally_picture_sets_close(tally_picture_sets *s)
+void tally_image_splits_close(tally_image_splits *s)
 {
     for (int i = 0; i < 3; i++) {
         free(s->of[i].pixels);
         free(s->of[i].label);
     }
-    *s = (tally_picture_sets){0};
+    *s = (tally_image_splits){0};
 }
 
 /* ---- classes ---- */
@@ -67,8 +67,8 @@ typedef struct class
 } class;
 
 typedef struct division {
-    const tally_picture_list *l;
-    const tally_picture_cache *c;
+    const tally_image_list *l;
+    const tally_image_cache *c;
     class *of; /* owned; as those of the list, and one for what lies beside them */
 } division;
 
@@ -77,15 +77,15 @@ static void count(const division *d)
     for (size_t i = 0; i <= d->l->classes; i++)
         d->of[i].lowest = UINT64_MAX;
     for (size_t i = 0; i < d->c->count; i++) {
-        const tally_picture_block *b = &d->c->block[i];
+        const tally_image_block *b = &d->c->block[i];
 
         for (size_t k = 0; k < b->count; k++) {
-            const tally_picture_file *f = &d->l->file[b->first + k];
+            const tally_image_file *f = &d->l->file[b->first + k];
             class *is =
                 &d->of[f->class == TALLY_NO_CLASS ? d->l->classes : (size_t)f->class];
             uint64_t hash = b->facts[k].hash;
 
-            if (b->facts[k].state != TALLY_PICTURE_GOOD) continue;
+            if (b->facts[k].state != TALLY_IMAGE_GOOD) continue;
             is->count[f->set]++;
             if (f->set != TALLY_TRAIN) continue;
             if (hash < is->lowest) is->lowest = hash;
@@ -107,7 +107,7 @@ static void bound(const division *d, double share)
 }
 
 /* The class of that name, or of that number where they have no names. */
-static int32_t find_class(const tally_picture_schema *schema, const char *name)
+static int32_t find_class(const tally_image_schema *schema, const char *name)
 {
     uint64_t number;
 
@@ -118,7 +118,7 @@ static int32_t find_class(const tally_picture_schema *schema, const char *name)
 }
 
 /* Those of an earlier run. */
-static tally_status find_classes(const division *d, const tally_picture_schema *schema)
+static tally_status find_classes(const division *d, const tally_image_schema *schema)
 {
     for (size_t i = 0; i < d->l->classes; i++) {
         class *is = &d->of[i];
@@ -135,8 +135,7 @@ static tally_status find_classes(const division *d, const tally_picture_schema *
     return TALLY_OK;
 }
 
-static tally_status refuse_classes(const division *d,
-                                   const tally_picture_schema *schema)
+static tally_status refuse_classes(const division *d, const tally_image_schema *schema)
 {
     const char *root = d->l->root;
 
@@ -157,7 +156,7 @@ static tally_status refuse_classes(const division *d,
 }
 
 /* Folders with something to learn from. */
-static tally_status name_classes(const division *d, tally_picture_schema *schema)
+static tally_status name_classes(const division *d, tally_image_schema *schema)
 {
     schema->name = calloc(d->l->classes + 1, sizeof *schema->name);
     if (!schema->name) return TALLY_FAIL(MEMORY, "no memory for classes");
@@ -181,32 +180,31 @@ static tally_status name_classes(const division *d, tally_picture_schema *schema
 
 /* ---- rows ---- */
 
-static tally_status add_all(tally_picture_sets *s, const division *d, bool unlabelled)
+static tally_status add_all(tally_image_splits *s, const division *d, bool unlabelled)
 {
-    const size_t n = tally_picture_bytes(&d->c->form);
+    const size_t n = tally_image_bytes(&d->c->form);
 
     for (size_t i = 0; i < d->c->count; i++) {
-        const tally_picture_block *b = &d->c->block[i];
+        const tally_image_block *b = &d->c->block[i];
 
         for (size_t k = 0; k < b->count; k++) {
-            const tally_picture_file *f = &d->l->file[b->first + k];
+            const tally_image_file *f = &d->l->file[b->first + k];
             const class *is = f->class == TALLY_NO_CLASS ? NULL : &d->of[f->class];
             tally_split set = f->set;
 
-            if (b->facts[k].state != TALLY_PICTURE_GOOD || (!is && !unlabelled))
-                continue;
+            if (b->facts[k].state != TALLY_IMAGE_GOOD || (!is && !unlabelled)) continue;
             if (is && !d->l->has_set[TALLY_TEST] && b->facts[k].hash < is->bound)
                 set = TALLY_TEST;
-            TALLY_TRY(tally_picture_sets_add(s, set, b->at + k * n,
+            TALLY_TRY(tally_image_splits_add(s, set, b->at + k * n,
                                              unlabelled ? 0 : is->label, &b->facts[k]));
         }
     }
     return TALLY_OK;
 }
 
-tally_status tally_picture_sets_fill(tally_picture_sets *s, const tally_picture_list *l,
-                                     const tally_picture_cache *c, double share,
-                                     tally_picture_schema *schema, bool unlabelled)
+tally_status tally_image_splits_fill(tally_image_splits *s, const tally_image_list *l,
+                                     const tally_image_cache *c, double share,
+                                     tally_image_schema *schema, bool unlabelled)
 {
     division d = {.l = l, .c = c, .of = calloc(l->classes + 1, sizeof *d.of)};
     tally_status status = TALLY_OK;

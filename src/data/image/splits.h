@@ -6,21 +6,21 @@
 #include "data/image/cache.h"
 #include "data/image/image_schema.h"
 
-typedef struct tally_picture_rows {
+typedef struct tally_image_samples {
     const uint8_t **pixels; /* owned; each borrowed from where it is mapped */
     int32_t *label;         /* owned */
     size_t count, room;
-} tally_picture_rows;
+} tally_image_samples;
 
-typedef struct tally_picture_sets {
-    tally_picture_rows of[3];
+typedef struct tally_image_splits {
+    tally_image_samples of[3];
     uint64_t sum, squares; /* of the training pixels */
     uint64_t hash;         /* of all */
-} tally_picture_sets;
+} tally_image_splits;
 
-tally_status tally_picture_sets_add(tally_picture_sets *s, tally_split set,
+tally_status tally_image_splits_add(tally_image_splits *s, tally_split set,
                                     const uint8_t *pixels, int32_t label,
-                                    const tally_picture_facts *facts);
+                                    const tally_image_stats *facts);
 
 /* All good pictures of a folder.
  *
@@ -29,16 +29,16 @@ tally_status tally_picture_sets_add(tally_picture_sets *s, tally_split set,
  * unlabelled  nobody asks for classes: none is refused, and all pictures stay together
  *
  * Returns TALLY_FORMAT where the folders are no classes, or TALLY_MEMORY. */
-tally_status tally_picture_sets_fill(tally_picture_sets *s, const tally_picture_list *l,
-                                     const tally_picture_cache *c, double share,
-                                     tally_picture_schema *schema, bool unlabelled);
+tally_status tally_image_splits_fill(tally_image_splits *s, const tally_image_list *l,
+                                     const tally_image_cache *c, double share,
+                                     tally_image_schema *schema, bool unlabelled);
 
 /* What was understood of the folder, and which files were left out, in a sentence. */
-void tally_picture_sets_note(const tally_picture_sets *s, const tally_picture_list *l,
-                             const tally_picture_cache *c,
-                             const tally_picture_schema *schema, char *text,
-                             size_t most);
+void tally_image_splits_summary(const tally_image_splits *s, const tally_image_list *l,
+                                const tally_image_cache *c,
+                                const tally_image_schema *schema, char *text,
+                                size_t most);
 
-void tally_picture_sets_close(tally_picture_sets *s);
+void tally_image_splits_close(tally_image_splits *s);
 
 #endif

@@ -21,7 +21,7 @@ typedef struct text {
 
 #define ADD(t, ...) tally_text_append((t)->at, (t)->most, &(t)->used, __VA_ARGS__)
 
-static void add_classes(text *t, const tally_picture_schema *schema)
+static void add_classes(text *t, const tally_image_schema *schema)
 {
     ADD(t, " of %zu classes", schema->classes);
     for (size_t i = 0; schema->name && i < schema->classes; i++) {
@@ -30,7 +30,7 @@ static void add_classes(text *t, const tally_picture_schema *schema)
     }
 }
 
-static size_t count_files(const tally_picture_cache *c, tally_picture_state state)
+static size_t count_files(const tally_image_cache *c, tally_image_state state)
 {
     size_t n = 0;
 
@@ -41,20 +41,19 @@ static size_t count_files(const tally_picture_cache *c, tally_picture_state stat
 }
 
 /* The first of them; those that are damaged with the reason. */
-static void add_files(text *t, const tally_picture_list *l,
-                      const tally_picture_cache *c, tally_picture_state state,
-                      size_t most)
+static void add_files(text *t, const tally_image_list *l, const tally_image_cache *c,
+                      tally_image_state state, size_t most)
 {
     size_t left = most;
 
     for (size_t i = 0; i < c->count && left; i++) {
-        const tally_picture_block *b = &c->block[i];
+        const tally_image_block *b = &c->block[i];
 
         for (size_t k = 0; k < b->count && left; k++) {
-            const char *name = tally_picture_list_name(l, b->first + k);
+            const char *name = tally_image_list_name(l, b->first + k);
 
             if (b->facts[k].state != (uint32_t)state) continue;
-            if (state == TALLY_PICTURE_DAMAGED)
+            if (state == TALLY_IMAGE_DAMAGED)
                 ADD(t, "%s%.80s (%.60s)", left < most ? ", " : " ", name,
                     b->text + b->facts[k].why);
             else
@@ -64,28 +63,27 @@ static void add_files(text *t, const tally_picture_list *l,
     }
 }
 
-static void add_left_out(text *t, const tally_picture_list *l,
-                         const tally_picture_cache *c)
+static void add_left_out(text *t, const tally_image_list *l, const tally_image_cache *c)
 {
-    size_t damaged = count_files(c, TALLY_PICTURE_DAMAGED),
-           foreign = count_files(c, TALLY_PICTURE_FOREIGN);
+    size_t damaged = count_files(c, TALLY_IMAGE_DAMAGED),
+           foreign = count_files(c, TALLY_IMAGE_UNSUPPORTED);
 
     if (damaged) {
         ADD(t, "; left out:");
-        add_files(t, l, c, TALLY_PICTURE_DAMAGED, DAMAGED);
+        add_files(t, l, c, TALLY_IMAGE_DAMAGED, DAMAGED);
         if (damaged > DAMAGED) ADD(t, " and %zu more", damaged - DAMAGED);
     }
     if (foreign) {
         ADD(t, "; %zu file%s neither PNG nor JPEG:", foreign,
             foreign == 1 ? " is" : "s are");
-        add_files(t, l, c, TALLY_PICTURE_FOREIGN, LISTED);
+        add_files(t, l, c, TALLY_IMAGE_UNSUPPORTED, LISTED);
         if (foreign > LISTED) ADD(t, " ...");
     }
 }
 
 /* Folders that are no class, since nothing in them can be learned from. */
-static void add_empty(text *t, const tally_picture_list *l,
-                      const tally_picture_schema *schema)
+static void add_empty(text *t, const tally_image_list *l,
+                      const tally_image_schema *schema)
 {
     size_t found = 0;
 
@@ -99,9 +97,9 @@ static void add_empty(text *t, const tally_picture_list *l,
     }
 }
 
-void tally_picture_sets_note(const tally_picture_sets *s, const tally_picture_list *l,
-                             const tally_picture_cache *c,
-                             const tally_picture_schema *schema, char *to, size_t most)
+void tally_image_splits_summary(const tally_image_splits *s, const tally_image_list *l,
+                                const tally_image_cache *c,
+                                const tally_image_schema *schema, char *to, size_t most)
 {
     text t = {to, most, 0};
     size_t trains = s->of[TALLY_TRAIN].count, validates = s->of[TALLY_VALIDATE].count,

@@ -16,7 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static void *map(const tally_pages *p, size_t bytes)
+static void *map(const tally_shared_array *p, size_t bytes)
 {
     void *at =
         p->at ? mremap(p->at, p->bytes, bytes, MREMAP_MAYMOVE)
@@ -25,7 +25,7 @@ static void *map(const tally_pages *p, size_t bytes)
     return at == MAP_FAILED ? NULL : at;
 }
 
-bool tally_pages_grow(tally_pages *p, size_t bytes)
+bool tally_shared_array_grow(tally_shared_array *p, size_t bytes)
 {
     if (!p->file) p->file = memfd_create("tally", MFD_CLOEXEC) + 1;
     if (!p->file || ftruncate(p->file - 1, (off_t)bytes) != 0) return false;
@@ -36,7 +36,7 @@ bool tally_pages_grow(tally_pages *p, size_t bytes)
     return true;
 }
 
-json_t *tally_pages_lend(const tally_pages *p)
+json_t *tally_shared_array_export(const tally_shared_array *p)
 {
     struct stat file;
 
@@ -60,7 +60,7 @@ static tally_status look(int file, const json_t *loan, const char *path)
     return TALLY_OK;
 }
 
-tally_status tally_pages_borrow(tally_pages *p, const json_t *loan)
+tally_status tally_shared_array_attach(tally_shared_array *p, const json_t *loan)
 {
     char path[64];
 
@@ -75,13 +75,13 @@ tally_status tally_pages_borrow(tally_pages *p, const json_t *loan)
     if (!status && at == MAP_FAILED)
         status = TALLY_FAIL(FILE, "cannot map %s: %s", path, strerror(errno));
     close(file);
-    if (!status) *p = (tally_pages){.at = at, .bytes = bytes};
+    if (!status) *p = (tally_shared_array){.at = at, .bytes = bytes};
     return status;
 }
 
-void tally_pages_close(tally_pages *p)
+void tally_shared_array_close(tally_shared_array *p)
 {
     if (p->at) munmap(p->at, p->bytes);
     if (p->file) close(p->file - 1);
-    *p = (tally_pages){0};
+    *p = (tally_shared_array){0};
 }

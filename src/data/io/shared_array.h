@@ -8,23 +8,23 @@
 #include <jansson.h>
 
 /* All owned. */
-typedef struct tally_pages {
+typedef struct tally_shared_array {
     void *at;
     size_t bytes;
     int file; /* the memory as a file, + 1; 0: there is none */
-} tally_pages;
+} tally_shared_array;
 
 /* Makes it that large and keeps what it holds; false without memory, or on a system that
  * has no such files: nothing has changed then. */
-bool tally_pages_grow(tally_pages *p, size_t bytes);
+bool tally_shared_array_grow(tally_shared_array *p, size_t bytes);
 
 /* Where another process finds it while it is open here; NULL without memory. */
-json_t *tally_pages_lend(const tally_pages *p);
+json_t *tally_shared_array_export(const tally_shared_array *p);
 
 /* p <- those of another process, to be read.  TALLY_FILE where they cannot be reached, as
  * from another container. */
-tally_status tally_pages_borrow(tally_pages *p, const json_t *loan);
+tally_status tally_shared_array_attach(tally_shared_array *p, const json_t *loan);
 
-void tally_pages_close(tally_pages *p);
+void tally_shared_array_close(tally_shared_array *p);
 
 #endif

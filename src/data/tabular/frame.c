@@ -39,7 +39,7 @@ tally_status tally_frame_open(tally_frame *f, const tally_schema *schema)
 /* Its cells with room for so many bytes; NULL: as they were. */
 static tally_real *resize(tally_frame *f, size_t bytes)
 {
-    if (f->lends && tally_pages_grow(&f->pages, bytes)) return f->pages.at;
+    if (f->lends && tally_shared_array_grow(&f->pages, bytes)) return f->pages.at;
     if (f->pages.at) return NULL;
     f->lends = false;
     return realloc(f->cell, bytes);
@@ -270,7 +270,7 @@ static void settle_words(tally_frame *f)
 
 json_t *tally_frame_lend(tally_frame *f)
 {
-    json_t *pages = tally_pages_lend(&f->pages), *place, *base;
+    json_t *pages = tally_shared_array_export(&f->pages), *place, *base;
 
     if (!pages) return NULL;
     settle_words(f);
@@ -293,7 +293,7 @@ tally_status tally_frame_borrow(tally_frame *f, const json_t *loan)
                            (size_t)json_integer_value(json_object_get(loan, "rows")),
                        .width = json_array_size(base),
                        .place_count = json_array_size(place)};
-    TALLY_TRY(tally_pages_borrow(&f->pages, json_object_get(loan, "pages")));
+    TALLY_TRY(tally_shared_array_attach(&f->pages, json_object_get(loan, "pages")));
     f->cell = f->pages.at;
     if (f->width == 0 || f->count > f->pages.bytes / sizeof *f->cell / f->width)
         return TALLY_FAIL(FORMAT, "rows that another rank has lent are cut short");
@@ -315,7 +315,7 @@ void tally_frame_close(tally_frame *f)
         free(f->order[i]);
     free(f->order);
     if (!f->pages.at) free(f->cell);
-    tally_pages_close(&f->pages);
+    tally_shared_array_close(&f->pages);
     free(f->base);
     free(f->place);
     *f = (tally_frame){0};

@@ -35,7 +35,7 @@ typedef struct tally_frame {
     size_t *place;    /* owned; of a column of the schema in a row */
     size_t place_count;
     bool lends; /* set before it is opened: cells are to lie in `pages` */
-    tally_pages pages;
+    tally_shared_array pages;
 } tally_frame;
 
 /* Room for rows of such a table; the schema's columns in use are those not ignored now.

@@ -161,10 +161,10 @@ int32_t tally_labels_find(const tally_labels *l, const char *text)
     if (read_label(&any, nowhere, copy, &label)) return -1;
     size_t i = find(l, &label, &found);
     if (found) return (int32_t)i;
-    tally_word_fold(text, key);
+    tally_string_fold(text, key);
     for (i = 0; i < l->count; i++) {
         if (!l->at[i].text) continue;
-        tally_word_fold(l->at[i].text, other);
+        tally_string_fold(l->at[i].text, other);
         if (strcmp(key, other) != 0) continue;
         if (similar >= 0) return -1;
         similar = (int32_t)i;
@@ -192,7 +192,7 @@ bool tally_labels_alike(const tally_labels *l, size_t pair[2])
         char name[TALLY_WORD_MOST];
 
         tally_labels_name(l, i, name);
-        tally_word_fold(name, keys[i].key);
+        tally_string_fold(name, keys[i].key);
         keys[i].class = i;
     }
     qsort(keys, l->count, sizeof *keys, compare_keys);

@@ -30,14 +30,14 @@ tally_status tally_bpe_add(tally_bpe *b, uint32_t left, uint32_t right, uint32_t
         b->joined = grown;
         b->room = room;
     }
-    TALLY_TRY(tally_map_take(&b->pairs, key_of(left, right), &at));
+    TALLY_TRY(tally_hash_map_insert(&b->pairs, key_of(left, right), &at));
     b->joined[at] = joined;
     return TALLY_OK;
 }
 
 /* ---- a piece ---- */
 
-static tally_status make_room(tally_joining *j, size_t n)
+static tally_status make_room(tally_bpe_workspace *j, size_t n)
 {
     if (n <= j->room) return TALLY_OK;
     if (n >= nothing)
@@ -54,19 +54,20 @@ static tally_status make_room(tally_joining *j, size_t n)
 }
 
 /* The token at i and the one behind it take their turn, if they are a pair. */
-static tally_status propose(const tally_bpe *b, tally_joining *j, uint32_t i)
+static tally_status propose(const tally_bpe *b, tally_bpe_workspace *j, uint32_t i)
 {
     uint32_t next = i == nothing ? nothing : j->next[i];
 
     if (next == nothing) return TALLY_OK;
-    size_t pair = tally_map_find(&b->pairs, key_of(j->token[i], j->token[next]));
+    size_t pair = tally_hash_map_find(&b->pairs, key_of(j->token[i], j->token[next]));
     return pair == b->pairs.count
                ? TALLY_OK
-               : tally_heap_add(&j->turns, (tally_heap_entry){pair, i});
+               : tally_heap_push(&j->turns, (tally_heap_entry){pair, i});
 }
 
 /* Whether they still are the pair that they were when it was proposed. */
-static bool holds(const tally_bpe *b, const tally_joining *j, tally_heap_entry turn)
+static bool holds(const tally_bpe *b, const tally_bpe_workspace *j,
+                  tally_heap_entry turn)
 {
     uint32_t i = (uint32_t)turn.second, next = j->next[i];
 
@@ -74,7 +75,7 @@ static bool holds(const tally_bpe *b, const tally_joining *j, tally_heap_entry t
            key_of(j->token[i], j->token[next]) == b->pairs.key[turn.first];
 }
 
-static void join(const tally_bpe *b, tally_joining *j, tally_heap_entry turn)
+static void join(const tally_bpe *b, tally_bpe_workspace *j, tally_heap_entry turn)
 {
     uint32_t i = (uint32_t)turn.second, gone = j->next[i], next = j->next[gone];
 
@@ -84,8 +85,8 @@ static void join(const tally_bpe *b, tally_joining *j, tally_heap_entry turn)
     if (next != nothing) j->before[next] = i;
 }
 
-tally_status tally_bpe_join(const tally_bpe *b, const char *piece, size_t n,
-                            tally_joining *j)
+tally_status tally_bpe_merge(const tally_bpe *b, const char *piece, size_t n,
+                             tally_bpe_workspace *j)
 {
     tally_heap_entry turn;
 
@@ -97,7 +98,7 @@ tally_status tally_bpe_join(const tally_bpe *b, const char *piece, size_t n,
     }
     for (uint32_t i = 0; i < n; i++)
         TALLY_TRY(propose(b, j, i));
-    while (tally_heap_take(&j->turns, &turn)) {
+    while (tally_heap_pop(&j->turns, &turn)) {
         uint32_t i = (uint32_t)turn.second;
 
         if (!holds(b, j, turn)) continue;
@@ -111,16 +112,16 @@ tally_status tally_bpe_join(const tally_bpe *b, const char *piece, size_t n,
     return TALLY_OK;
 }
 
-void tally_joining_close(tally_joining *j)
+void tally_bpe_workspace_close(tally_bpe_workspace *j)
 {
     free(j->token);
     tally_heap_close(&j->turns);
-    *j = (tally_joining){0};
+    *j = (tally_bpe_workspace){0};
 }
 
 void tally_bpe_close(tally_bpe *b)
 {
-    tally_map_close(&b->pairs);
+    tally_hash_map_close(&b->pairs);
     free(b->joined);
     *b = (tally_bpe){0};
 }

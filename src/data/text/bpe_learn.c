@@ -36,7 +36,7 @@ typedef struct pair {
 typedef struct learning {
     place *at; /* owned, as is all below */
     size_t count, room;
-    tally_map keys; /* of pairs: left << 32 | right */
+    tally_hash_map keys; /* of pairs: left << 32 | right */
     pair *pairs;
     size_t pair_room;
     tally_heap turns; /* first: 2^64 - 1 - count, second: the key */
@@ -53,7 +53,7 @@ typedef struct piece {
 } piece;
 
 typedef struct pieces {
-    tally_map hashes;
+    tally_hash_map hashes;
     piece *at; /* owned */
     size_t room, bytes;
 } pieces;
@@ -65,7 +65,7 @@ static tally_status count_piece(pieces *p, const char *at, size_t n)
     size_t known = p->hashes.count, i;
 
     for (;; hash++) {
-        TALLY_TRY(tally_map_take(&p->hashes, hash, &i));
+        TALLY_TRY(tally_hash_map_insert(&p->hashes, hash, &i));
         if (i == known || (p->at[i].n == n && memcmp(p->at[i].at, at, n) == 0)) break;
     }
     if (i == p->room) {
@@ -90,7 +90,7 @@ static tally_status find_pair(learning *l, uint64_t key, uint32_t *found)
 {
     size_t known = l->keys.count, i;
 
-    TALLY_TRY(tally_map_take(&l->keys, key, &i));
+    TALLY_TRY(tally_hash_map_insert(&l->keys, key, &i));
     if (i == l->pair_room) {
         size_t room = l->pair_room ? 2 * l->pair_room : 4096;
         pair *grown = realloc(l->pairs, room * sizeof *grown);
@@ -143,8 +143,8 @@ static tally_status take_turn(learning *l, uint32_t i)
     const pair *of = &l->pairs[i];
 
     if (of->count < 2) return TALLY_OK;
-    return tally_heap_add(&l->turns,
-                          (tally_heap_entry){UINT64_MAX - of->count, l->keys.key[i]});
+    return tally_heap_push(&l->turns,
+                           (tally_heap_entry){UINT64_MAX - of->count, l->keys.key[i]});
 }
 
 static tally_status lay_out(learning *l, const tally_bpe *b, const pieces *p)
@@ -234,8 +234,8 @@ static tally_status learn(learning *l, tally_bpe *b, size_t tokens)
 {
     tally_heap_entry turn;
 
-    while (256 + b->pairs.count < tokens && tally_heap_take(&l->turns, &turn)) {
-        uint32_t of = (uint32_t)tally_map_find(&l->keys, turn.second),
+    while (256 + b->pairs.count < tokens && tally_heap_pop(&l->turns, &turn)) {
+        uint32_t of = (uint32_t)tally_hash_map_find(&l->keys, turn.second),
                  token = (uint32_t)(256 + b->pairs.count);
 
         if (l->pairs[of].count != UINT64_MAX - turn.first) {
@@ -267,13 +267,13 @@ tally_status tally_bpe_learn(tally_bpe *b, const char *text, size_t n, size_t to
     tally_status status = count_pieces(&p, text, n);
 
     if (!status) status = lay_out(&l, b, &p);
-    tally_map_close(&p.hashes);
+    tally_hash_map_close(&p.hashes);
     free(p.at);
     if (!status) status = learn(&l, b, tokens);
     free(l.at);
     free(l.pairs);
     free(l.sorted);
-    tally_map_close(&l.keys);
+    tally_hash_map_close(&l.keys);
     tally_heap_close(&l.turns);
     return status;
 }

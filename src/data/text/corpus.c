@@ -131,7 +131,7 @@ uint32_t tally_corpus_token(const tally_corpus *c, size_t i)
 static tally_status make_room(tally_corpus *c, bool lends)
 {
     c->width = width_of(&c->tokens);
-    if (lends && tally_pages_grow(&c->pages, c->bytes * c->width))
+    if (lends && tally_shared_array_grow(&c->pages, c->bytes * c->width))
         c->at = c->pages.at;
     else
         c->at = malloc(c->bytes * c->width);
@@ -149,11 +149,11 @@ static tally_status encode(tally_corpus *c, const tally_text *o, bool lends,
 
         c->part[i].first = c->used;
         TALLY_TRY(tally_tokens_encode(&c->tokens, name, part[i],
-                                      (tally_token_taker){take, c}));
+                                      (tally_token_sink){take, c}));
         c->part[i].count = c->used - c->part[i].first;
         c->broken += count_broken(part[i]);
     }
-    if (c->pages.at && tally_pages_grow(&c->pages, c->used * c->width))
+    if (c->pages.at && tally_shared_array_grow(&c->pages, c->used * c->width))
         c->at = c->pages.at;
     return TALLY_OK;
 }
@@ -186,7 +186,7 @@ void tally_corpus_close(tally_corpus *c)
 {
     tally_tokens_close(&c->tokens);
     if (!c->pages.at) free(c->at);
-    tally_pages_close(&c->pages);
+    tally_shared_array_close(&c->pages);
     *c = (tally_corpus){0};
 }
 
@@ -194,7 +194,7 @@ void tally_corpus_close(tally_corpus *c)
 
 char *tally_corpus_lend(const tally_corpus *c)
 {
-    json_t *pages = tally_pages_lend(&c->pages);
+    json_t *pages = tally_shared_array_export(&c->pages);
 
     if (!pages) return NULL;
     json_t *loan = json_pack("{s:o, s:[I, I, I]}", "pages", pages, "parts",
@@ -210,7 +210,7 @@ static tally_status borrow(tally_corpus *c, const json_t *loan)
 {
     const json_t *parts = json_object_get(loan, "parts");
 
-    TALLY_TRY(tally_pages_borrow(&c->pages, json_object_get(loan, "pages")));
+    TALLY_TRY(tally_shared_array_attach(&c->pages, json_object_get(loan, "pages")));
     c->at = c->pages.at;
     c->width = width_of(&c->tokens);
     for (size_t i = 0; i < 3; i++) {

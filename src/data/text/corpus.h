@@ -18,7 +18,7 @@ typedef struct tally_corpus {
     size_t broken;       /* of those: that are no UTF-8 */
     void *at;            /* used × width bytes, in `pages` if there are any */
     size_t width;
-    tally_pages pages;
+    tally_shared_array pages;
 } tally_corpus;
 
 /* c <- the files that the options name, by the vocabulary that the schema tells, or else

@@ -30,7 +30,7 @@ static tally_status refuse_character(const tally_tokens *t, const char *name,
 }
 
 static tally_status encode_characters(const tally_tokens *t, const char *name,
-                                      tally_passage passage, tally_token_taker to)
+                                      tally_passage passage, tally_token_sink to)
 {
     const char *p = passage.at, *end = p + passage.n;
     uint32_t chunk[CHUNK], code;
@@ -50,7 +50,7 @@ static tally_status encode_characters(const tally_tokens *t, const char *name,
 }
 
 static void encode_bytes(const tally_tokens *t, tally_passage passage,
-                         tally_token_taker to)
+                         tally_token_sink to)
 {
     uint32_t chunk[CHUNK];
 
@@ -72,7 +72,7 @@ typedef struct piece {
 } piece;
 
 typedef struct known {
-    tally_map hashes;
+    tally_hash_map hashes;
     piece *at; /* owned */
     size_t room;
     uint32_t *token; /* owned; of all pieces */
@@ -85,7 +85,7 @@ static tally_status find(known *k, const char *at, size_t n, size_t *found, bool
     size_t before = k->hashes.count;
 
     for (uint64_t hash = XXH3_64bits(at, n);; hash++) {
-        TALLY_TRY(tally_map_take(&k->hashes, hash, found));
+        TALLY_TRY(tally_hash_map_insert(&k->hashes, hash, found));
         *fresh = *found == before;
         if (*fresh) break;
         if (k->at[*found].n == n && memcmp(k->at[*found].at, at, n) == 0)
@@ -100,7 +100,7 @@ static tally_status find(known *k, const char *at, size_t n, size_t *found, bool
     return TALLY_OK;
 }
 
-static tally_status keep(known *k, piece *p, const tally_joining *j)
+static tally_status keep(known *k, piece *p, const tally_bpe_workspace *j)
 {
     if (j->count > k->token_room - k->used) {
         size_t room = 2 * (k->used + j->count) + CHUNK;
@@ -119,12 +119,12 @@ static tally_status keep(known *k, piece *p, const tally_joining *j)
 
 static void forget(known *k)
 {
-    tally_map_close(&k->hashes);
+    tally_hash_map_close(&k->hashes);
     k->used = 0;
 }
 
 static tally_status encode_pairs(const tally_tokens *t, tally_passage passage,
-                                 tally_token_taker to, known *k, tally_joining *j)
+                                 tally_token_sink to, known *k, tally_bpe_workspace *j)
 {
     const char *p = passage.at, *end = p + passage.n;
 
@@ -135,7 +135,7 @@ static tally_status encode_pairs(const tally_tokens *t, tally_passage passage,
         TALLY_TRY(find(k, p, n, &at, &fresh));
         if (fresh) {
             k->at[at] = (piece){.at = p, .n = n};
-            TALLY_TRY(tally_bpe_join(&t->bpe, p, n, j));
+            TALLY_TRY(tally_bpe_merge(&t->bpe, p, n, j));
             TALLY_TRY(keep(k, &k->at[at], j));
         }
         to.take(to.context, k->token + k->at[at].first, k->at[at].count);
@@ -146,10 +146,10 @@ static tally_status encode_pairs(const tally_tokens *t, tally_passage passage,
 }
 
 tally_status tally_tokens_encode(const tally_tokens *t, const char *name,
-                                 tally_passage passage, tally_token_taker to)
+                                 tally_passage passage, tally_token_sink to)
 {
     known k = {0};
-    tally_joining j = {0};
+    tally_bpe_workspace j = {0};
 
     if (passage.n == 0) return TALLY_OK; /* passage.at may be NULL then */
     if (t->kind == TALLY_BY_CHARACTERS) return encode_characters(t, name, passage, to);
@@ -158,9 +158,9 @@ tally_status tally_tokens_encode(const tally_tokens *t, const char *name,
         return TALLY_OK;
     }
     tally_status status = encode_pairs(t, passage, to, &k, &j);
-    tally_map_close(&k.hashes);
+    tally_hash_map_close(&k.hashes);
     free(k.at);
     free(k.token);
-    tally_joining_close(&j);
+    tally_bpe_workspace_close(&j);
     return status;
 }

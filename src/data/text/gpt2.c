@@ -97,7 +97,7 @@ static tally_status check_bytes(const tally_tokens *t, const char *name)
 
 /* Tokens by their bytes. */
 typedef struct by_bytes {
-    tally_map hashes;
+    tally_hash_map hashes;
     uint32_t *token; /* owned; by place */
     bool *made;      /* owned; a byte, or joined by a pair before */
 } by_bytes;
@@ -112,7 +112,7 @@ static tally_status make_index(by_bytes *x, const tally_tokens *t)
         tally_passage text = tally_token_text(t, i);
         size_t at;
 
-        TALLY_TRY(tally_map_take(&x->hashes, XXH3_64bits(text.at, text.n), &at));
+        TALLY_TRY(tally_hash_map_insert(&x->hashes, XXH3_64bits(text.at, text.n), &at));
         x->token[at] = i;
         x->made[i] = text.n == 1;
     }
@@ -123,7 +123,7 @@ static tally_status make_index(by_bytes *x, const tally_tokens *t)
 static uint32_t find(const by_bytes *x, const tally_tokens *t, const char *bytes,
                      size_t n)
 {
-    size_t at = tally_map_find(&x->hashes, XXH3_64bits(bytes, n));
+    size_t at = tally_hash_map_find(&x->hashes, XXH3_64bits(bytes, n));
 
     if (at < x->hashes.count) {
         tally_passage text = tally_token_text(t, x->token[at]);
@@ -187,7 +187,7 @@ tally_status tally_gpt2_parse(tally_tokens *t, const char *names[2],
     TALLY_TRY(read_words(t, names[0], files[0]));
     TALLY_TRY(check_bytes(t, names[0]));
     tally_status status = read_pairs(t, &x, names[1], files[1]);
-    tally_map_close(&x.hashes);
+    tally_hash_map_close(&x.hashes);
     free(x.token);
     free(x.made);
     return status;

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 /* The slot that has the key, or where it belongs. */
-static size_t look(const tally_map *m, uint64_t key)
+static size_t look(const tally_hash_map *m, uint64_t key)
 {
     uint64_t mixed = key * UINT64_C(0x9e3779b97f4a7c15);
     size_t i = (size_t)(mixed ^ mixed >> 32) & (m->slots - 1);
@@ -18,14 +18,14 @@ static size_t look(const tally_map *m, uint64_t key)
     return i;
 }
 
-size_t tally_map_find(const tally_map *m, uint64_t key)
+size_t tally_hash_map_find(const tally_hash_map *m, uint64_t key)
 {
     uint32_t place = m->slots ? m->slot[look(m, key)] : 0;
 
     return place ? place - 1 : m->count;
 }
 
-static tally_status grow(tally_map *m)
+static tally_status grow(tally_hash_map *m)
 {
     size_t room = m->room ? 2 * m->room : 512;
     uint64_t *key = room < UINT32_MAX / 2 ? realloc(m->key, room * sizeof *key) : NULL;
@@ -42,7 +42,7 @@ static tally_status grow(tally_map *m)
     return TALLY_OK;
 }
 
-tally_status tally_map_take(tally_map *m, uint64_t key, size_t *at)
+tally_status tally_hash_map_insert(tally_hash_map *m, uint64_t key, size_t *at)
 {
     if (m->count == m->room) TALLY_TRY(grow(m));
     size_t i = look(m, key);
@@ -54,9 +54,9 @@ tally_status tally_map_take(tally_map *m, uint64_t key, size_t *at)
     return TALLY_OK;
 }
 
-void tally_map_close(tally_map *m)
+void tally_hash_map_close(tally_hash_map *m)
 {
     free(m->key);
     free(m->slot);
-    *m = (tally_map){0};
+    *m = (tally_hash_map){0};
 }

@@ -13,7 +13,7 @@ static bool precedes(tally_heap_entry a, tally_heap_entry b)
     return a.first != b.first ? a.first < b.first : a.second < b.second;
 }
 
-tally_status tally_heap_add(tally_heap *h, tally_heap_entry turn)
+tally_status tally_heap_push(tally_heap *h, tally_heap_entry turn)
 {
     size_t i = h->count;
 
@@ -32,7 +32,7 @@ tally_status tally_heap_add(tally_heap *h, tally_heap_entry turn)
     return TALLY_OK;
 }
 
-bool tally_heap_take(tally_heap *h, tally_heap_entry *turn)
+bool tally_heap_pop(tally_heap *h, tally_heap_entry *turn)
 {
     size_t i = 0;
 

@@ -19,10 +19,10 @@ typedef struct tally_heap {
     size_t count, room;
 } tally_heap;
 
-tally_status tally_heap_add(tally_heap *h, tally_heap_entry turn); /* TALLY_MEMORY */
+tally_status tally_heap_push(tally_heap *h, tally_heap_entry turn); /* TALLY_MEMORY */
 
 /* Removes the first one; false: there is none. */
-bool tally_heap_take(tally_heap *h, tally_heap_entry *turn);
+bool tally_heap_pop(tally_heap *h, tally_heap_entry *turn);
 
 void tally_heap_close(tally_heap *h);
 

@@ -38,15 +38,15 @@ tally_status tally_tokens_learn(tally_tokens *t, tally_token_kind kind, size_t m
                                 const tally_passage *passages, size_t count);
 
 /* Who gets tokens, some at a time. */
-typedef struct tally_token_taker {
+typedef struct tally_token_sink {
     void (*take)(void *context, const uint32_t *token, size_t n);
     void *context;
-} tally_token_taker;
+} tally_token_sink;
 
 /* A passage as tokens, from its first byte to its last.  name: begins the sentence of
  * TALLY_FORMAT, for a character that t does not have; also TALLY_MEMORY. */
 tally_status tally_tokens_encode(const tally_tokens *t, const char *name,
-                                 tally_passage passage, tally_token_taker to);
+                                 tally_passage passage, tally_token_sink to);
 
 /* The bytes that a token stands for. */
 tally_passage tally_token_text(const tally_tokens *t, uint32_t token);

@@ -33,7 +33,7 @@ static void bend(size_t n, tally_real *y, tally_real *slope)
 {
     for (size_t i = 0; i < n; i += TALLY_LANES) {
         tally_lanes z = tally_lanes_load(y + i, n - i);
-        tally_bell p = tally_lanes_bell(z);
+        tally_normal_cdf p = tally_lanes_normal_cdf(z);
 
         tally_lanes_store(z * p.below, y + i, n - i);
         if (slope) tally_lanes_store(p.below + z * p.density, slope + i, n - i);

@@ -52,7 +52,7 @@ static double exponentials(tally_real *s, size_t n, size_t end, tally_real *sum)
         for (size_t k = 0; k < TALLY_PARTS; k++) {
             tally_real *at = s + j + k * TALLY_LANES;
             tally_lanes power =
-                tally_lanes_decay(tally_lanes_load(at, TALLY_LANES) - most);
+                tally_lanes_exp_negative(tally_lanes_load(at, TALLY_LANES) - most);
 
             part[k] += power;
             tally_lanes_store(power, at, TALLY_LANES);

@@ -48,7 +48,8 @@ static void weigh(tally_real *p, tally_real *e, size_t n, size_t end, tally_real
     for (size_t j = n; j < end; j++)
         p[j] = -(tally_real)INFINITY;
     for (size_t j = 0; j < end; j += TALLY_LANES) {
-        tally_lanes power = tally_lanes_decay(tally_lanes_load(p + j, TALLY_LANES) - l);
+        tally_lanes power =
+            tally_lanes_exp_negative(tally_lanes_load(p + j, TALLY_LANES) - l);
         tally_lanes slope = tally_lanes_load(e + j, TALLY_LANES) - along;
 
         tally_lanes_store(power, p + j, TALLY_LANES);

@@ -46,7 +46,7 @@ static tally_status run(const tally_call *c)
     const tally_real *a = c->x[0]->at, *b = c->x[1]->at;
     const tally_real *bias = o->has_bias ? c->x[2]->at : NULL;
     tally_conv_batch rows = {c->x[o->part == X]->shape.size[0], c->room,
-                             c->compute == TALLY_COMPUTE_BF16 ? tally_conv_halves()
+                             c->compute == TALLY_COMPUTE_BF16 ? tally_conv_bf16_mode()
                                                               : TALLY_CONV_PLAIN};
 
     switch ((tally_conv_part)o->part) {
@@ -67,7 +67,7 @@ static size_t room(const tally_call *c)
 {
     const tally_convolve_options *o = c->options;
 
-    return tally_conv_room(&o->conv) * sizeof(tally_real);
+    return tally_conv_workspace(&o->conv) * sizeof(tally_real);
 }
 
 /* The derivative by number `part` from the others in of[]; bias: of y, or NULL. */

@@ -21,8 +21,8 @@ static tally_status run(const tally_call *c)
     const tally_shape *x = &c->x[0]->shape;
 
     memset(c->y[0]->at, 0, c->y[0]->count * sizeof *c->y[0]->at);
-    tally_patches_fold(s, (tally_span){0, x->size[0] * x->size[1]},
-                       (tally_span){0, s->channels}, c->x[0]->at, c->y[0]->at);
+    tally_col2im(s, (tally_span){0, x->size[0] * x->size[1]},
+                 (tally_span){0, s->channels}, c->x[0]->at, c->y[0]->at);
     return TALLY_OK;
 }
 

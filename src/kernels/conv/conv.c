@@ -30,7 +30,7 @@ enum {
 };
 
 static const tally_direct_table *const tables[] = TALLY_EACH_ISA(&tally_direct_loops);
-static const tally_direct_table *const halves[] = TALLY_EACH_ISA(&tally_direct_halves);
+static const tally_direct_table *const halves[] = TALLY_EACH_ISA(&tally_direct_bf16);
 static const tally_winograd_table *const winograds[] =
     TALLY_EACH_ISA(&tally_winograd_loops);
 
@@ -66,7 +66,7 @@ static size_t count_weights(const tally_conv *c)
  * to be added, and a rounded picture of dy. */
 typedef struct scratch {
     tally_real *picture, *words, *panels, *bias, *slopes, *dy;
-    tally_conv_form form;
+    tally_conv_mode form;
 } scratch;
 
 static size_t most(size_t a, size_t b)
@@ -86,7 +86,7 @@ static size_t share_room(const tally_conv *c, tally_real *room, scratch *s)
     tally_conv_view x = tally_conv_view_x(c);
     tally_conv_view dy = tally_conv_view_dy(c, (size_t[]){0, 0});
     size_t picture =
-        round_up(most(tally_conv_framed(&x), tally_conv_framed(&dy)), LINE);
+        round_up(most(tally_conv_padded_size(&x), tally_conv_padded_size(&dy)), LINE);
     size_t outs = c->out / c->groups, channels = c->x.channels / c->groups;
     size_t panels =
         most(tally_conv_panels(&x, c->groups),
@@ -109,7 +109,7 @@ static size_t share_room(const tally_conv *c, tally_real *room, scratch *s)
     return 2 * picture + panels + bias + slopes + round_up(count_out(c), LINE);
 }
 
-size_t tally_conv_room(const tally_conv *c)
+size_t tally_conv_workspace(const tally_conv *c)
 {
     return tally_gemm_thread_count() * share_room(c, NULL, NULL);
 }
@@ -130,35 +130,36 @@ static bool multiplies_pairs(void)
 #endif
 }
 
-tally_conv_form tally_conv_halves(void)
+tally_conv_mode tally_conv_bf16_mode(void)
 {
     return multiplies_pairs() ? TALLY_CONV_PAIRED : TALLY_CONV_ROUNDED;
 }
 
-static const tally_direct_table *loops_of(tally_conv_form form)
+static const tally_direct_table *loops_of(tally_conv_mode form)
 {
     if (form != TALLY_CONV_PAIRED) return loops();
 #ifdef TALLY_BF16_LOOPS
-    if (multiplies_pairs()) return &tally_direct_halves_bf16;
+    if (multiplies_pairs()) return &tally_direct_bf16_native;
 #endif
     return halves[tally_isa_best()];
 }
 
-static void choose_form(const tally_conv *c, tally_conv_form form, tally_conv_view *v)
+static void choose_form(const tally_conv *c, tally_conv_mode form, tally_conv_view *v)
 {
     if (form == TALLY_CONV_PAIRED && tally_conv_pair(c, v)) return;
     v->form = form == TALLY_CONV_PLAIN ? form : TALLY_CONV_ROUNDED;
-    tally_conv_join(c, loops()->lanes, v);
+    tally_conv_fuse_positions(c, loops()->lanes, v);
 }
 
 /* Of `count` pictures of n values, the one after picture i. */
-static tally_ahead after(const tally_real *pictures, size_t n, size_t i, size_t count)
+static tally_prefetch after(const tally_real *pictures, size_t n, size_t i,
+                            size_t count)
 {
-    return (tally_ahead){pictures, (i + 1) * n, i + 1 < count ? (i + 2) * n : 0};
+    return (tally_prefetch){pictures, (i + 1) * n, i + 1 < count ? (i + 2) * n : 0};
 }
 
 /* One group of one picture, without the lines that are zeros. */
-static void see(const tally_conv_view *v, tally_ahead ahead[2], const tally_real *x,
+static void see(const tally_conv_view *v, tally_prefetch ahead[2], const tally_real *x,
                 const tally_real *w, const tally_real *bias, tally_real *y)
 {
     tally_direct d = v->loops;
@@ -167,7 +168,7 @@ static void see(const tally_conv_view *v, tally_ahead ahead[2], const tally_real
     for (size_t i = 0; i < v->loops.places[0]; i += d.places[0]) {
         tally_span runs;
 
-        d.places[0] = tally_conv_alike(v, i, &runs);
+        d.places[0] = tally_conv_uniform_rows(v, i, &runs);
         d.runs[0] = runs.count;
         loops_of(v->form)->convolve(&d, x + i * d.x[0] + runs.first * d.run[0],
                                     w + runs.first * d.runs[1] * d.length * TALLY_PANEL,
@@ -177,7 +178,7 @@ static void see(const tally_conv_view *v, tally_ahead ahead[2], const tally_real
 
 /* One picture, which x is the frame of.  w, and bias unless it is NULL: in panels. */
 static void convolve(const tally_conv *c, const tally_conv_view *v,
-                     tally_ahead ahead[2], const tally_real *x, const tally_real *w,
+                     tally_prefetch ahead[2], const tally_real *x, const tally_real *w,
                      const tally_real *bias, tally_real *y)
 {
     size_t outs = v->loops.outs, panels = tally_conv_panels(v, 1);
@@ -195,23 +196,23 @@ static void find_y(const tally_conv *c, size_t count, const scratch *s,
     size_t outs = v.loops.outs, panels = round_up(outs, TALLY_PANEL);
 
     choose_form(c, s->form, &v);
-    tally_conv_open_frame(&v, s->picture);
+    tally_conv_clear_padding(&v, s->picture);
     memset(s->bias, 0, c->groups * panels * sizeof *s->bias);
     for (size_t o = 0; o < c->out && bias; o++)
         for (size_t i = 0; i < v.abreast; i++)
             s->bias[o / outs * panels + i * outs + o % outs] = bias[o];
     tally_conv_pack(c, &v, w, s->panels);
     for (size_t i = 0, in = count_in(c), out = count_out(c); i < count; i++) {
-        tally_ahead ahead[] = {after(x, in, i, count), after(y, out, i, count)};
+        tally_prefetch ahead[] = {after(x, in, i, count), after(y, out, i, count)};
 
-        convolve(c, &v, ahead, tally_conv_show(&v, x + i * in, s->picture), s->panels,
+        convolve(c, &v, ahead, tally_conv_pad(&v, x + i * in, s->picture), s->panels,
                  bias ? s->bias : NULL, y + i * out);
     }
 }
 
 /* Pixels that are a stride apart have one view of dy.  Some views at a time, from number
  * `first` on, so that a picture is read and written once for all; returns how many. */
-static size_t view_dy(const tally_conv *c, tally_conv_form form, size_t first,
+static size_t view_dy(const tally_conv *c, tally_conv_mode form, size_t first,
                       tally_conv_view v[VIEWS])
 {
     size_t kinds[2], n = 0;
@@ -233,14 +234,15 @@ static void find_dx(const tally_conv *c, size_t count, const scratch *s,
     tally_conv_view v[VIEWS];
 
     for (size_t first = 0, n; (n = view_dy(c, s->form, first, v)) > 0; first += n) {
-        tally_conv_open_frame(v, s->picture);
+        tally_conv_clear_padding(v, s->picture);
         for (size_t k = 0; k < n; k++) {
             tally_conv_pack(c, &v[k], w, panels[k]);
             panels[k + 1] = panels[k] + tally_conv_panels(&v[k], c->groups);
         }
         for (size_t i = 0; i < count; i++) {
-            const tally_real *seen = tally_conv_show(v, dy + i * out, s->picture);
-            tally_ahead ahead[] = {after(dy, out, i, count), after(dx, in, i, count)};
+            const tally_real *seen = tally_conv_pad(v, dy + i * out, s->picture);
+            tally_prefetch ahead[] = {after(dy, out, i, count),
+                                      after(dx, in, i, count)};
 
             for (size_t k = 0; k < n; k++)
                 convolve(c, &v[k], ahead, seen, panels[k], NULL, dx + i * in);
@@ -249,7 +251,7 @@ static void find_dx(const tally_conv *c, size_t count, const scratch *s,
 }
 
 /* The slopes of one picture: x in its frame, and dy. */
-static void weigh(const tally_conv *c, const tally_conv_view *v, tally_conv_form form,
+static void weigh(const tally_conv *c, const tally_conv_view *v, tally_conv_mode form,
                   const tally_real *x, const tally_real *dy, tally_real *dw)
 {
     size_t panels = tally_conv_panels(v, 1);
@@ -272,7 +274,7 @@ static void weigh_pairs(const tally_conv *c, const tally_conv_view *v, const scr
     for (size_t i = 0; i < v->loops.places[0]; i++)
         for (size_t j = 0; j < line; j += pair, to += c->out)
             l->pair(s->dy + i * line + j, line - j < pair ? c->out : pair, c->out, to);
-    l->pair(x, tally_conv_framed(v), v->loops.x[1], s->words);
+    l->pair(x, tally_conv_padded_size(v), v->loops.x[1], s->words);
     w.loops.places[1] = (v->loops.places[1] + 1) / 2;
     w.loops.x[1] *= 2;
     w.loops.y[0] = w.loops.places[1] * c->out;
@@ -284,15 +286,15 @@ static void find_dw(const tally_conv *c, size_t count, const scratch *s,
 {
     tally_conv_view v = tally_conv_view_x(c);
     bool paired = s->form == TALLY_CONV_PAIRED && sizeof(tally_real) == sizeof(float);
-    tally_ahead ahead[2];
+    tally_prefetch ahead[2];
 
     v.loops.ahead = ahead;
     if (s->form != TALLY_CONV_PLAIN) v.form = TALLY_CONV_ROUNDED;
-    if (!paired) tally_conv_join(c, loops()->lanes, &v);
-    tally_conv_open_frame(&v, s->picture);
+    if (!paired) tally_conv_fuse_positions(c, loops()->lanes, &v);
+    tally_conv_clear_padding(&v, s->picture);
     memset(s->panels, 0, tally_conv_panels(&v, c->groups) * sizeof *s->panels);
     for (size_t i = 0; i < count; i++) {
-        const tally_real *seen = tally_conv_show(&v, x + i * count_in(c), s->picture);
+        const tally_real *seen = tally_conv_pad(&v, x + i * count_in(c), s->picture);
         const tally_real *due = dy + i * count_out(c);
 
         ahead[0] = after(x, count_in(c), i, count);

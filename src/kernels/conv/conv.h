@@ -32,23 +32,23 @@ typedef enum tally_conv_part {
 size_t tally_conv_fan_in(const tally_conv *c);
 
 /* Values of scratch that each of the calls below wants at `room`. */
-size_t tally_conv_room(const tally_conv *c);
+size_t tally_conv_workspace(const tally_conv *c);
 
 /* The numbers that are multiplied; sums are tally_real. */
-typedef enum tally_conv_form {
+typedef enum tally_conv_mode {
     TALLY_CONV_PLAIN,
     TALLY_CONV_ROUNDED, /* to bf16 (kernels/gemm/bf16.h) */
     TALLY_CONV_PAIRED   /* two such in a word, where that can be */
-} tally_conv_form;
+} tally_conv_mode;
 
 /* The faster way to multiply bf16 numbers here. */
-tally_conv_form tally_conv_halves(void);
+tally_conv_mode tally_conv_bf16_mode(void);
 
 /* So many pictures, and scratch. */
 typedef struct tally_conv_batch {
     size_t count;
     tally_real *room;
-    tally_conv_form form;
+    tally_conv_mode form;
 } tally_conv_batch;
 
 /* y <- x convolved with w, and bias unless it is NULL. */

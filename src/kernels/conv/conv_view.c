@@ -129,7 +129,7 @@ tally_conv_view tally_conv_view_dy(const tally_conv *c, const size_t first[2])
     return v;
 }
 
-size_t tally_conv_alike(const tally_conv_view *v, size_t line, tally_span *runs)
+size_t tally_conv_uniform_rows(const tally_conv_view *v, size_t line, tally_span *runs)
 {
     size_t all = v->loops.runs[0], top = v->top + line * v->move;
     size_t begin = v->at[0], end = begin + v->in[0];
@@ -170,7 +170,7 @@ bool tally_conv_pair(const tally_conv *c, tally_conv_view *v)
     return true;
 }
 
-void tally_conv_join(const tally_conv *c, size_t lanes, tally_conv_view *v)
+void tally_conv_fuse_positions(const tally_conv *c, size_t lanes, tally_conv_view *v)
 {
     tally_direct *d = &v->loops;
     size_t n = lanes / d->outs;
@@ -189,7 +189,7 @@ void tally_conv_join(const tally_conv *c, size_t lanes, tally_conv_view *v)
     d->outs *= n;
 }
 
-size_t tally_conv_framed(const tally_conv_view *v)
+size_t tally_conv_padded_size(const tally_conv_view *v)
 {
     return v->frame[0] * v->frame[1] * v->channels;
 }
@@ -200,13 +200,13 @@ static bool has_frame(const tally_conv_view *v)
            v->frame[1] != v->in[1];
 }
 
-void tally_conv_open_frame(const tally_conv_view *v, tally_real *frame)
+void tally_conv_clear_padding(const tally_conv_view *v, tally_real *frame)
 {
-    if (has_frame(v)) memset(frame, 0, tally_conv_framed(v) * sizeof *frame);
+    if (has_frame(v)) memset(frame, 0, tally_conv_padded_size(v) * sizeof *frame);
 }
 
-const tally_real *tally_conv_show(const tally_conv_view *v, const tally_real *x,
-                                  tally_real *frame)
+const tally_real *tally_conv_pad(const tally_conv_view *v, const tally_real *x,
+                                 tally_real *frame)
 {
     size_t line = v->in[1] * v->channels;
     void *all = frame;

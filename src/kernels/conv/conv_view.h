@@ -14,7 +14,7 @@ typedef struct tally_conv_taps {
 
 /* Pictures are seen in a frame of zeros: at[i] lines or columns come before them. */
 typedef struct tally_conv_view {
-    tally_conv_form form; /* of frames and panels; pairs are of neighbouring channels */
+    tally_conv_mode form; /* of frames and panels; pairs are of neighbouring channels */
     size_t in[2], at[2], frame[2], channels;
     size_t x, y; /* where the first place reads in the frame, and where it writes */
     size_t top, move,
@@ -35,20 +35,20 @@ bool tally_conv_pair(const tally_conv *c, tally_conv_view *v);
 
 /* Where outputs fill no more than half of a register of `lanes` values, v takes neighbouring
  * places as one from now on, with a wider window and the outputs of all.  Not of pairs. */
-void tally_conv_join(const tally_conv *c, size_t lanes, tally_conv_view *v);
+void tally_conv_fuse_positions(const tally_conv *c, size_t lanes, tally_conv_view *v);
 
 /* Empties the frame, which has room for framed values; without one pictures are seen where
  * they are. */
-size_t tally_conv_framed(const tally_conv_view *v);
-void tally_conv_open_frame(const tally_conv_view *v, tally_real *frame);
+size_t tally_conv_padded_size(const tally_conv_view *v);
+void tally_conv_clear_padding(const tally_conv_view *v, tally_real *frame);
 
 /* The picture at x as v sees it: in its frame. */
-const tally_real *tally_conv_show(const tally_conv_view *v, const tally_real *x,
-                                  tally_real *frame);
+const tally_real *tally_conv_pad(const tally_conv_view *v, const tally_real *x,
+                                 tally_real *frame);
 
 /* Lines of places from `line` on that see the same lines of the picture, and through
  * which runs: through the others they see zeros. */
-size_t tally_conv_alike(const tally_conv_view *v, size_t line, tally_span *runs);
+size_t tally_conv_uniform_rows(const tally_conv_view *v, size_t line, tally_span *runs);
 
 /* Values of all groups' panels; of one group, where count is 1. */
 size_t tally_conv_panels(const tally_conv_view *v, size_t groups);

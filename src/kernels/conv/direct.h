@@ -23,7 +23,7 @@ typedef struct tally_direct {
     size_t run[2]; /* values from run to run */
     size_t panel;  /* weights from panel to panel */
     size_t outs;
-    tally_ahead *ahead; /* two, which convolve and weigh fetch of */
+    tally_prefetch *ahead; /* two, which convolve and weigh fetch of */
 } tally_direct;
 
 typedef struct tally_direct_table {
@@ -43,8 +43,8 @@ typedef struct tally_direct_table {
 /* The same on words of two bf16 numbers (kernels/gemm/bf16.h), the first in the lower half, whose
  * products are both added: convolve reads neighbouring channels, weigh neighbouring places.
  * There is no sum.  The last is for processors that have an instruction for it. */
-extern const tally_direct_table tally_direct_halves, tally_direct_halves_avx2,
-    tally_direct_halves_avx512, tally_direct_halves_bf16;
+extern const tally_direct_table tally_direct_bf16, tally_direct_bf16_avx2,
+    tally_direct_bf16_avx512, tally_direct_bf16_native;
 
 extern const tally_direct_table tally_direct_loops, tally_direct_loops_avx2,
     tally_direct_loops_avx512;

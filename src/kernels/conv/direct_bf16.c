@@ -21,5 +21,5 @@ static void pair(const tally_real *v, size_t n, size_t step, tally_real *to)
     }
 }
 
-const tally_direct_table tally_direct_halves = {
+const tally_direct_table tally_direct_bf16 = {
     .convolve = convolve, .weigh = weigh, .pair = pair};

@@ -172,7 +172,7 @@ INLINE void sum_up(const tally_direct *d, tile s, const tally_real **seen,
         for (size_t o = 0; o < s.wide; o++)
             sum[t][o] = bias ? load(bias + o * TALLY_LANES) : (tally_lanes){0};
     for (size_t i = 0; i < d->runs[0]; i++) {
-        if (d->length >= STRETCH) tally_ahead_fetch(d->ahead, FETCHED * s.wide);
+        if (d->length >= STRETCH) tally_prefetch_next(d->ahead, FETCHED * s.wide);
         for (size_t j = 0; j < d->runs[1]; j++, w += d->length * TALLY_PANEL)
             add_run(d, s, seen, &moved, i * d->run[0] + j * d->run[1], w, sum);
     }
@@ -335,7 +335,7 @@ INLINE void weigh_tile(const tally_direct *d, tile s, const tally_real *const *s
         const tally_real *due = dy + i * d->y[0];
         size_t start = i * d->x[0], end = start + d->places[1] * d->x[1];
 
-        if (d->length >= STRETCH) tally_ahead_fetch(d->ahead, FETCHED);
+        if (d->length >= STRETCH) tally_prefetch_next(d->ahead, FETCHED);
         for (size_t j = start; j < end; j += d->x[1], due += d->y[1]) {
             tally_lanes by[WIDE_MOST];
 

@@ -73,8 +73,8 @@ static tally_real *copy(const tally_real *x, size_t count, size_t n, size_t step
     return p + count * n;
 }
 
-void tally_patches(const tally_sliding *s, tally_span lines, tally_span channels,
-                   tally_real beyond, const tally_real *x, tally_real *p)
+void tally_im2col(const tally_sliding *s, tally_span lines, tally_span channels,
+                  tally_real beyond, const tally_real *x, tally_real *p)
 {
     size_t height = tally_sliding_out(s, 0), width = tally_sliding_out(s, 1), left;
     size_t n = channels.count, step = s->dilation[1] * s->channels;
@@ -99,8 +99,8 @@ static void add(const tally_real *restrict p, size_t n, tally_real *restrict x)
         x[i] += p[i];
 }
 
-void tally_patches_fold(const tally_sliding *s, tally_span lines, tally_span channels,
-                        const tally_real *p, tally_real *x)
+void tally_col2im(const tally_sliding *s, tally_span lines, tally_span channels,
+                  const tally_real *p, tally_real *x)
 {
     size_t height = tally_sliding_out(s, 0), width = tally_sliding_out(s, 1), left;
     size_t n = channels.count, step = s->dilation[1] * s->channels;

@@ -44,11 +44,11 @@ static inline tally_span tally_sliding_taps(const tally_sliding *s, int axis, si
  * x      pictures from the first on
  * lines  output lines; x is read for these alone
  * p      lines out(1) × size[0] size[1] count */
-void tally_patches(const tally_sliding *s, tally_span lines, tally_span channels,
-                   tally_real beyond, const tally_real *x, tally_real *p);
+void tally_im2col(const tally_sliding *s, tally_span lines, tally_span channels,
+                  tally_real beyond, const tally_real *x, tally_real *p);
 
-/* The transpose: adds each value of p to where tally_patches reads it from. */
-void tally_patches_fold(const tally_sliding *s, tally_span lines, tally_span channels,
-                        const tally_real *p, tally_real *x);
+/* The transpose: adds each value of p to where tally_im2col reads it from. */
+void tally_col2im(const tally_sliding *s, tally_span lines, tally_span channels,
+                  const tally_real *p, tally_real *x);
 
 #endif

@@ -119,10 +119,11 @@ static size_t reach(const tiling *t, const pictures *p, size_t tiles)
 }
 
 /* What the tiles from `first` on see that those before them have not. */
-static tally_ahead news(const tiling *t, const pictures *p, const tally_real *v,
-                        size_t first)
+static tally_prefetch news(const tiling *t, const pictures *p, const tally_real *v,
+                           size_t first)
 {
-    return (tally_ahead){v, first ? reach(t, p, first) : 0, reach(t, p, first + TILES)};
+    return (tally_prefetch){v, first ? reach(t, p, first) : 0,
+                            reach(t, p, first + TILES)};
 }
 
 INLINE size_t in_tiles(size_t channel)
@@ -281,7 +282,7 @@ typedef struct stage {
     tiling t;
     size_t tiles;
     tally_real *u, *v, *m;
-    tally_ahead ahead[2];
+    tally_prefetch ahead[2];
 } stage;
 
 /* M <- V U, for `wide` registers of outputs. */
@@ -297,7 +298,7 @@ INLINE void multiply(stage *g, size_t wide, const tally_real *v, const tally_rea
         for (size_t k = 0; k < channels; k += PANEL / 2) {
             const tally_real *a = v + in_tiles(k) + i * PANEL;
 
-            tally_ahead_fetch(g->ahead, 3);
+            tally_prefetch_next(g->ahead, 3);
             UNROLLED
             for (size_t j = 0; j < PANEL / 2; j++)
                 add_outer(s, a + j, PANEL, u + (k + j) * PANEL, channels * PANEL, sum);
@@ -315,7 +316,7 @@ INLINE void weigh(stage *g, size_t wide, const tally_real *v, tally_real *du,
 
     for (size_t k = 0; k < g->t.x.channels; k += SLOPES) {
         clear_sums(s, sum);
-        tally_ahead_fetch(g->ahead, TILES / 4);
+        tally_prefetch_next(g->ahead, TILES / 4);
         for (size_t i = 0; i < g->tiles; i++)
             add_outer(s, v + in_tiles(k) + i * PANEL, 1, dm + i * PANEL, STACK, sum);
         keep_sums(s, sum, true, du + k * PANEL);

@@ -106,16 +106,16 @@ static bool is_alike(const tally_gemm *g, const tally_gemm *h)
 }
 
 /* rows × columns values; in memory it is `turned` or not, in rows of length `row`. */
-static bool describe(tally_shape *s, dnnl_data_type_t type, size_t rows, size_t columns,
-                     size_t row, bool turned)
+static bool describe(tally_onednn_desc *s, dnnl_data_type_t type, size_t rows,
+                     size_t columns, size_t row, bool turned)
 {
     dnnl_dims_t size = {(dnnl_dim_t)rows, (dnnl_dim_t)columns};
     dnnl_dims_t step = {turned ? 1 : (dnnl_dim_t)row, turned ? (dnnl_dim_t)row : 1};
 
-    return tally_shape_by_steps(s, type, 2, size, step);
+    return tally_onednn_desc_strided(s, type, 2, size, step);
 }
 
-static bool describe_primitive(const tally_gemm *g, tally_shape abc[3],
+static bool describe_primitive(const tally_gemm *g, tally_onednn_desc abc[3],
                                dnnl_primitive_attr_t attributes,
                                dnnl_primitive_desc_t *d)
 {
@@ -126,21 +126,21 @@ static bool describe_primitive(const tally_gemm *g, tally_shape abc[3],
         describe(&abc[1], type, g->p.inner, g->p.columns, g->row_b,
                  g->turn == TALLY_NT) &&
         describe(&abc[2], dnnl_f32, g->p.rows, g->p.columns, g->row_c, false) &&
-        !dnnl_post_ops_create(&after) && (!g->add || tally_words_add(after)) &&
+        !dnnl_post_ops_create(&after) && (!g->add || tally_onednn_append_sum(after)) &&
         !dnnl_primitive_attr_set_post_ops(attributes, after) &&
         !dnnl_primitive_attr_set_scratchpad_mode(attributes,
                                                  dnnl_scratchpad_mode_user) &&
-        tally_words_matmul(d, abc, attributes, engine);
+        tally_onednn_matmul_desc(d, abc, attributes, engine);
 
     dnnl_post_ops_destroy(after);
     return done;
 }
 
-static bool make_memory(compiled *k, const tally_shape abc[3],
+static bool make_memory(compiled *k, const tally_onednn_desc abc[3],
                         const_dnnl_primitive_desc_t d)
 {
     static const int names[] = {DNNL_ARG_SRC, DNNL_ARG_WEIGHTS, DNNL_ARG_DST};
-    tally_const_shape room =
+    tally_onednn_const_desc room =
         dnnl_primitive_desc_query_md(d, dnnl_query_scratchpad_md, 0);
 
     for (size_t i = 0; i < 3; i++) {
@@ -166,7 +166,7 @@ static bool is_reference(const_dnnl_primitive_desc_t d)
 static bool build(compiled *k, dnnl_primitive_attr_t attributes,
                   dnnl_primitive_desc_t *d)
 {
-    tally_shape abc[3] = {NULL};
+    tally_onednn_desc abc[3] = {NULL};
     bool done = describe_primitive(&k->like, abc, attributes, d) &&
                 make_memory(k, abc, *d) &&
                 !dnnl_stream_create(&k->stream, engine, dnnl_stream_default_flags) &&
@@ -174,7 +174,7 @@ static bool build(compiled *k, dnnl_primitive_attr_t attributes,
 
     k->refuses = done && is_reference(*d);
     for (size_t i = 0; i < 3; i++)
-        tally_shape_forget(abc[i]);
+        tally_onednn_desc_destroy(abc[i]);
     return done;
 }
 

@@ -8,35 +8,36 @@
 #if DNNL_VERSION_MAJOR < 3
 
 /* Takes over what was made; `failed` is oneDNN's answer. */
-static bool keep(tally_shape *s, tally_shape made, dnnl_status_t failed)
+static bool keep(tally_onednn_desc *s, tally_onednn_desc made, dnnl_status_t failed)
 {
     if (failed) free(made);
     *s = failed ? NULL : made;
     return !failed;
 }
 
-bool tally_shape_by_steps(tally_shape *s, dnnl_data_type_t type, int dimensions,
-                          const dnnl_dims_t size, const dnnl_dims_t step)
+bool tally_onednn_desc_strided(tally_onednn_desc *s, dnnl_data_type_t type,
+                               int dimensions, const dnnl_dims_t size,
+                               const dnnl_dims_t step)
 {
-    tally_shape made = malloc(sizeof *made);
+    tally_onednn_desc made = malloc(sizeof *made);
 
     return made &&
            keep(s, made,
                 dnnl_memory_desc_init_by_strides(made, dimensions, size, type, step));
 }
 
-void tally_shape_forget(tally_shape s)
+void tally_onednn_desc_destroy(tally_onednn_desc s)
 {
     free(s);
 }
 
-bool tally_words_add(dnnl_post_ops_t after)
+bool tally_onednn_append_sum(dnnl_post_ops_t after)
 {
     return !dnnl_post_ops_append_sum(after, 1);
 }
 
-bool tally_words_matmul(dnnl_primitive_desc_t *to, const tally_shape abc[3],
-                        dnnl_primitive_attr_t attributes, dnnl_engine_t engine)
+bool tally_onednn_matmul_desc(dnnl_primitive_desc_t *to, const tally_onednn_desc abc[3],
+                              dnnl_primitive_attr_t attributes, dnnl_engine_t engine)
 {
     dnnl_matmul_desc_t matmul;
 

@@ -4,24 +4,25 @@
 
 #if DNNL_VERSION_MAJOR >= 3
 
-bool tally_shape_by_steps(tally_shape *s, dnnl_data_type_t type, int dimensions,
-                          const dnnl_dims_t size, const dnnl_dims_t step)
+bool tally_onednn_desc_strided(tally_onednn_desc *s, dnnl_data_type_t type,
+                               int dimensions, const dnnl_dims_t size,
+                               const dnnl_dims_t step)
 {
     return !dnnl_memory_desc_create_with_strides(s, dimensions, size, type, step);
 }
 
-void tally_shape_forget(tally_shape s)
+void tally_onednn_desc_destroy(tally_onednn_desc s)
 {
     if (s) dnnl_memory_desc_destroy(s);
 }
 
-bool tally_words_add(dnnl_post_ops_t after)
+bool tally_onednn_append_sum(dnnl_post_ops_t after)
 {
     return !dnnl_post_ops_append_sum(after, 1, 0, dnnl_data_type_undef);
 }
 
-bool tally_words_matmul(dnnl_primitive_desc_t *to, const tally_shape abc[3],
-                        dnnl_primitive_attr_t attributes, dnnl_engine_t engine)
+bool tally_onednn_matmul_desc(dnnl_primitive_desc_t *to, const tally_onednn_desc abc[3],
+                              dnnl_primitive_attr_t attributes, dnnl_engine_t engine)
 {
     return !dnnl_matmul_primitive_desc_create(to, engine, abc[0], abc[1], NULL, abc[2],
                                               attributes);

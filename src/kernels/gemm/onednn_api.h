@@ -11,23 +11,24 @@
 
 /* How memory lies; a shape that is made is forgotten by its owner. */
 #if DNNL_VERSION_MAJOR < 3
-typedef dnnl_memory_desc_t *tally_shape;
-typedef const dnnl_memory_desc_t *tally_const_shape;
+typedef dnnl_memory_desc_t *tally_onednn_desc;
+typedef const dnnl_memory_desc_t *tally_onednn_const_desc;
 #else
-typedef dnnl_memory_desc_t tally_shape;
-typedef const_dnnl_memory_desc_t tally_const_shape;
+typedef dnnl_memory_desc_t tally_onednn_desc;
+typedef const_dnnl_memory_desc_t tally_onednn_const_desc;
 #endif
 
 /* Values of a type, by the steps from one to the next in each dimension. */
-bool tally_shape_by_steps(tally_shape *s, dnnl_data_type_t type, int dimensions,
-                          const dnnl_dims_t size, const dnnl_dims_t step);
-void tally_shape_forget(tally_shape s); /* NULL is fine */
+bool tally_onednn_desc_strided(tally_onednn_desc *s, dnnl_data_type_t type,
+                               int dimensions, const dnnl_dims_t size,
+                               const dnnl_dims_t step);
+void tally_onednn_desc_destroy(tally_onednn_desc s); /* NULL is fine */
 
 /* What is computed is added to what is there. */
-bool tally_words_add(dnnl_post_ops_t after);
+bool tally_onednn_append_sum(dnnl_post_ops_t after);
 
 /* c <- a b */
-bool tally_words_matmul(dnnl_primitive_desc_t *to, const tally_shape abc[3],
-                        dnnl_primitive_attr_t attributes, dnnl_engine_t engine);
+bool tally_onednn_matmul_desc(dnnl_primitive_desc_t *to, const tally_onednn_desc abc[3],
+                              dnnl_primitive_attr_t attributes, dnnl_engine_t engine);
 
 #endif

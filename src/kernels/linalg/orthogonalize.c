@@ -19,8 +19,8 @@ static void take(size_t n, tally_real part, const tally_real *restrict from,
         to[i] -= part * from[i];
 }
 
-void tally_basis_clear(const tally_real *q, size_t count, size_t n, double least,
-                       tally_real *v, double *share)
+void tally_orthogonalize(const tally_real *q, size_t count, size_t n, double least,
+                         tally_real *v, double *share)
 {
     for (size_t j = 0; j < count; j++)
         share[j] = 0;

@@ -10,10 +10,11 @@
  *
  * q      count vectors of length 1 and n values each, one after the other
  * share  room for count numbers */
-typedef void tally_basis(const tally_real *q, size_t count, size_t n, double least,
-                         tally_real *v, double *share);
+typedef void tally_orthogonalize_fn(const tally_real *q, size_t count, size_t n,
+                                    double least, tally_real *v, double *share);
 
 /* One for each instruction set: see kernels/machine/isa.h. */
-tally_basis tally_basis_clear, tally_basis_clear_avx2, tally_basis_clear_avx512;
+tally_orthogonalize_fn tally_orthogonalize, tally_orthogonalize_avx2,
+    tally_orthogonalize_avx512;
 
 #endif

@@ -11,7 +11,7 @@
 
 #include "kernels/vector/lanes.h"
 
-static inline tally_lanes tally_lanes_decay(tally_lanes x)
+static inline tally_lanes tally_lanes_exp_negative(tally_lanes x)
 {
 #ifdef TALLY_DOUBLE
     return tally_lanes_exp(x);

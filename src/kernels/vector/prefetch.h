@@ -9,13 +9,13 @@
 #include "tally/layout.h"
 
 /* Values [at, end) of an array are wanted soon. */
-typedef struct tally_ahead {
+typedef struct tally_prefetch {
     const tally_real *array;
     size_t at, end;
-} tally_ahead;
+} tally_prefetch;
 
 /* The next lines of each, into the second cache. */
-static inline void tally_ahead_fetch(tally_ahead a[2], size_t lines)
+static inline void tally_prefetch_next(tally_prefetch a[2], size_t lines)
 {
     const size_t line = 64 / sizeof(tally_real);
 

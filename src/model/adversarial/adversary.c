@@ -27,8 +27,8 @@ const tally_family tally_adversary_family = {
 /* What black and white are to the model. */
 static tally_status bound(tally_adversary *a, const tally_source *s)
 {
-    tally_picture_schema schema;
-    tally_status status = tally_picture_schema_parse(&schema, s->schema);
+    tally_image_schema schema;
+    tally_status status = tally_image_schema_parse(&schema, s->schema);
     size_t pixels = schema.shape[0] * schema.shape[1] * schema.shape[2];
     double white = schema.white > 0 ? schema.white : 255;
 
@@ -47,7 +47,7 @@ static tally_status bound(tally_adversary *a, const tally_source *s)
         a->least[i] = (tally_real)(-schema.from / schema.by - mean);
         a->greatest[i] = (tally_real)(a->unit - schema.from / schema.by - mean);
     }
-    tally_picture_schema_close(&schema);
+    tally_image_schema_close(&schema);
     return status;
 }
 

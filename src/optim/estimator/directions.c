@@ -64,10 +64,10 @@ static void draw(const tally_estimator *e, const estimator_directions *d, uint64
         draw_signs(e->seed, step, number, e->of->layout.length, d->u);
 }
 
-tally_status estimator_directions_follow(tally_estimator *e, estimator_directions *d,
-                                         estimator_slope *slope, const tally_real *at,
-                                         tally_samples s, tally_real *g,
-                                         tally_listener l)
+tally_status estimator_directions_estimate(tally_estimator *e, estimator_directions *d,
+                                           estimator_derivative *slope,
+                                           const tally_real *at, tally_samples s,
+                                           tally_real *g, tally_listener l)
 {
     size_t length = e->of->layout.length;
 
@@ -85,5 +85,5 @@ tally_status estimator_directions_follow(tally_estimator *e, estimator_direction
         for (size_t i = 0; i < length; i++)
             g[i] += c * d->u[i];
     }
-    return estimator_announce(e, l);
+    return estimator_notify(e, l);
 }

@@ -24,13 +24,13 @@ tally_status estimator_directions_open(estimator_directions *d,
 void estimator_directions_close(estimator_directions *d);
 
 /* d->slope <- that of s->weight times the sum of the losses at `at`, along d->u. */
-typedef tally_status estimator_slope(tally_estimator *e, const tally_real *at,
-                                     tally_samples s, double *slope);
+typedef tally_status estimator_derivative(tally_estimator *e, const tally_real *at,
+                                          tally_samples s, double *slope);
 
 /* g as above, announced to l. */
-tally_status estimator_directions_follow(tally_estimator *e, estimator_directions *d,
-                                         estimator_slope *slope, const tally_real *at,
-                                         tally_samples s, tally_real *g,
-                                         tally_listener l);
+tally_status estimator_directions_estimate(tally_estimator *e, estimator_directions *d,
+                                           estimator_derivative *slope,
+                                           const tally_real *at, tally_samples s,
+                                           tally_real *g, tally_listener l);
 
 #endif

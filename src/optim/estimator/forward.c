@@ -79,7 +79,7 @@ static tally_status project(tally_estimator *e, const tally_real *at, tally_samp
     tally_real factor = square > 0 ? (tally_real)(c / square) : 0;
     for (size_t i = 0; i < e->of->layout.length; i++)
         g[i] = factor * d->u[i];
-    return estimator_announce(e, l);
+    return estimator_notify(e, l);
 }
 
 static tally_status gradient(tally_estimator *e, const tally_real *at, tally_samples s,
@@ -90,7 +90,7 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
     if (o->of == ACTIVITY) return estimator_blocks_gradient(e, at, s, g, l, score);
     if (o->of == DIRECTION) return project(e, at, s, g, l, score);
     TALLY_TRY(e->of->ops->value(e->of, at, s, score));
-    return estimator_directions_follow(e, e->inner, slope, at, s, g, l);
+    return estimator_directions_estimate(e, e->inner, slope, at, s, g, l);
 }
 
 static void close(tally_estimator *e)

@@ -16,11 +16,11 @@ static int by_row(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-tally_status estimator_share_open(estimator_share *own, const tally_estimator *e)
+tally_status estimator_shard_open(estimator_shard *own, const tally_estimator *e)
 {
     const tally_sampler *p = e->sampler;
 
-    *own = (estimator_share){0};
+    *own = (estimator_shard){0};
     if (!p)
         return TALLY_FAIL(UNSUPPORTED,
                           "estimator %s looks back at rows of data, and the objective "
@@ -36,14 +36,14 @@ tally_status estimator_share_open(estimator_share *own, const tally_estimator *e
     return tally_buffers_allocate(e->of, &own->buffers);
 }
 
-void estimator_share_close(estimator_share *own)
+void estimator_shard_close(estimator_shard *own)
 {
     free(own->rows);
     free(own->buffers);
-    *own = (estimator_share){0};
+    *own = (estimator_shard){0};
 }
 
-tally_samples estimator_share_samples(const estimator_share *own, tally_samples s)
+tally_samples estimator_shard_samples(const estimator_shard *own, tally_samples s)
 {
     s.rows = own->rows;
     s.count = own->count;
@@ -52,7 +52,7 @@ tally_samples estimator_share_samples(const estimator_share *own, tally_samples 
     return s;
 }
 
-double estimator_stretch(const tally_estimator *e, uint64_t step, uint64_t epochs)
+double estimator_period(const tally_estimator *e, uint64_t step, uint64_t epochs)
 {
     uint64_t stretch = step / tally_sampler_steps(e->sampler) / epochs;
 
@@ -61,8 +61,9 @@ double estimator_stretch(const tally_estimator *e, uint64_t step, uint64_t epoch
 
 /* ---- passes ---- */
 
-tally_status estimator_look(const tally_estimator *e, estimator_share *own,
-                            const tally_real *at, tally_samples s, tally_real *g)
+tally_status estimator_shard_gradient(const tally_estimator *e, estimator_shard *own,
+                                      const tally_real *at, tally_samples s,
+                                      tally_real *g)
 {
     tally_score unused = {0};
 
@@ -111,7 +112,7 @@ tally_status estimator_last_pass(const tally_estimator *e, const tally_real *at,
     return TALLY_OK;
 }
 
-tally_status estimator_announce(const tally_estimator *e, tally_listener l)
+tally_status estimator_notify(const tally_estimator *e, tally_listener l)
 {
     return l.ready ? l.ready(l.context, (tally_span){0, e->of->layout.length})
                    : TALLY_OK;

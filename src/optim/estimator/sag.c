@@ -18,10 +18,10 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
 {
     estimator_change c;
 
-    TALLY_TRY(estimator_table_renew(e, at, s, &c, score));
+    TALLY_TRY(estimator_table_update(e, at, s, &c, score));
     for (size_t i = 0; i < e->of->layout.length; i++)
         g[i] = c.mean[i] += c.one * c.sum[i];
-    return estimator_announce(e, l);
+    return estimator_notify(e, l);
 }
 
 const tally_estimator_ops tally_estimator_sag = {

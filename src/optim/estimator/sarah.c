@@ -36,7 +36,7 @@ static const tally_slot slots[] = {
 };
 
 typedef struct inner {
-    estimator_share own;
+    estimator_shard own;
     tally_real *known; /* owned: g' - grad f(w'; batch) */
 } inner;
 
@@ -45,7 +45,7 @@ static tally_status open(tally_estimator *e)
     inner *x = e->inner = calloc(1, sizeof *x);
 
     if (!x) return TALLY_FAIL(MEMORY, "no memory for estimator sarah");
-    TALLY_TRY(estimator_share_open(&x->own, e));
+    TALLY_TRY(estimator_shard_open(&x->own, e));
     x->known = tally_allocate(e->of->layout.length, sizeof *x->known);
     if (x->known) return TALLY_OK;
     return TALLY_FAIL(MEMORY, "no memory for %zu weights", e->of->layout.length);
@@ -56,16 +56,16 @@ static tally_status estimate(tally_estimator *e, const tally_real *at, tally_sam
 {
     const sarah *o = e->options;
     inner *x = e->inner;
-    double stretch = estimator_stretch(e, s.step, o->every),
+    double stretch = estimator_period(e, s.step, o->every),
            *begun = e->state.at[STRETCH];
     tally_real *kept = e->state.at[ESTIMATE];
 
     if (*begun < stretch) {
         *begun = stretch;
-        return estimator_last_pass(e, at, estimator_share_samples(&x->own, s), NULL,
+        return estimator_last_pass(e, at, estimator_shard_samples(&x->own, s), NULL,
                                    kept, g, l, score);
     }
-    TALLY_TRY(estimator_look(e, &x->own, e->state.at[BEFORE], s, x->known));
+    TALLY_TRY(estimator_shard_gradient(e, &x->own, e->state.at[BEFORE], s, x->known));
     for (size_t i = 0; i < e->of->layout.length; i++)
         x->known[i] = kept[i] - x->known[i];
     return estimator_last_pass(e, at, s, x->known, kept, g, l, score);
@@ -84,7 +84,7 @@ static void close(tally_estimator *e)
     inner *x = e->inner;
 
     if (!x) return;
-    estimator_share_close(&x->own);
+    estimator_shard_close(&x->own);
     free(x->known);
     free(x);
 }

@@ -37,7 +37,7 @@ static const tally_slot slots[] = {
 };
 
 typedef struct inner {
-    estimator_share own;
+    estimator_shard own;
     tally_real *known; /* owned: m's share - grad f(s; batch) */
 } inner;
 
@@ -46,7 +46,7 @@ static tally_status open(tally_estimator *e)
     inner *x = e->inner = calloc(1, sizeof *x);
 
     if (!x) return TALLY_FAIL(MEMORY, "no memory for estimator svrg");
-    TALLY_TRY(estimator_share_open(&x->own, e));
+    TALLY_TRY(estimator_shard_open(&x->own, e));
     x->known = tally_allocate(e->of->layout.length, sizeof *x->known);
     if (x->known) return TALLY_OK;
     return TALLY_FAIL(MEMORY, "no memory for %zu weights", e->of->layout.length);
@@ -58,7 +58,7 @@ static tally_status take_snapshot(tally_estimator *e, const tally_real *at,
 {
     const svrg *o = e->options;
     inner *x = e->inner;
-    double stretch = estimator_stretch(e, s.step, o->every),
+    double stretch = estimator_period(e, s.step, o->every),
            *taken = e->state.at[STRETCH];
     size_t length = e->of->layout.length;
     tally_real *mean = e->state.at[MEAN];
@@ -66,8 +66,8 @@ static tally_status take_snapshot(tally_estimator *e, const tally_real *at,
     if (*taken >= stretch) return TALLY_OK;
     *taken = stretch;
     memcpy(e->state.at[SNAPSHOT], at, length * sizeof *at);
-    TALLY_TRY(
-        estimator_look(e, &x->own, at, estimator_share_samples(&x->own, s), mean));
+    TALLY_TRY(estimator_shard_gradient(e, &x->own, at,
+                                       estimator_shard_samples(&x->own, s), mean));
     return s.peers ? s.peers->add(s.peers->context, mean, length) : TALLY_OK;
 }
 
@@ -80,7 +80,7 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
                      share = (tally_real)((double)s.count * s.weight);
 
     TALLY_TRY(take_snapshot(e, at, s));
-    TALLY_TRY(estimator_look(e, &x->own, e->state.at[SNAPSHOT], s, known));
+    TALLY_TRY(estimator_shard_gradient(e, &x->own, e->state.at[SNAPSHOT], s, known));
     for (size_t i = 0; i < e->of->layout.length; i++)
         known[i] = share * mean[i] - known[i];
     return estimator_last_pass(e, at, s, known, NULL, g, l, score);
@@ -91,7 +91,7 @@ static void close(tally_estimator *e)
     inner *x = e->inner;
 
     if (!x) return;
-    estimator_share_close(&x->own);
+    estimator_shard_close(&x->own);
     free(x->known);
     free(x);
 }

@@ -23,7 +23,7 @@ const tally_slot estimator_table_slots[] = {
 };
 
 typedef struct inner {
-    estimator_share own;
+    estimator_shard own;
     tally_real *fresh, *sum; /* owned: of one row; of the changes of a step */
 } inner;
 
@@ -58,7 +58,7 @@ tally_status estimator_table_open(tally_estimator *e)
             "estimator %s asks row by row, and the model has %s, which is "
             "of a batch: choose a model without, or estimator svrg",
             e->ops->about.name, e->of->kept.tensors[0].name);
-    TALLY_TRY(estimator_share_open(&x->own, e));
+    TALLY_TRY(estimator_shard_open(&x->own, e));
     return take_room(e, x);
 }
 
@@ -67,7 +67,7 @@ void estimator_table_close(tally_estimator *e)
     inner *x = e->inner;
 
     if (!x) return;
-    estimator_share_close(&x->own);
+    estimator_shard_close(&x->own);
     free(x->fresh);
     free(x->sum);
     free(x);
@@ -75,7 +75,7 @@ void estimator_table_close(tally_estimator *e)
 
 static tally_real *find(tally_estimator *e, uint64_t row)
 {
-    const estimator_share *own = &((inner *)e->inner)->own;
+    const estimator_shard *own = &((inner *)e->inner)->own;
     size_t low = 0, high = own->count;
 
     while (high - low > 1) {
@@ -133,15 +133,15 @@ static tally_status fill(tally_estimator *e, const tally_real *at, tally_samples
 
     if (*filled > 0) return TALLY_OK;
     *filled = 1;
-    TALLY_TRY(renew_all(e, at, estimator_share_samples(&x->own, s), &unused));
+    TALLY_TRY(renew_all(e, at, estimator_shard_samples(&x->own, s), &unused));
     for (size_t i = 0; i < e->of->layout.length; i++)
         mean[i] = (tally_real)x->own.weight * x->sum[i];
     return TALLY_OK;
 }
 
-tally_status estimator_table_renew(tally_estimator *e, const tally_real *at,
-                                   tally_samples s, estimator_change *change,
-                                   tally_score *score)
+tally_status estimator_table_update(tally_estimator *e, const tally_real *at,
+                                    tally_samples s, estimator_change *change,
+                                    tally_score *score)
 {
     const inner *x = e->inner;
     double own = (double)x->own.count * x->own.weight;

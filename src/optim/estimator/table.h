@@ -20,8 +20,8 @@ typedef struct estimator_change {
 
 /* Puts the gradients of s at `at` into the table; the caller adds one * sum to mean.
  * The first call asks every row, and finds no change.  Adds to *score. */
-tally_status estimator_table_renew(tally_estimator *e, const tally_real *at,
-                                   tally_samples s, estimator_change *change,
-                                   tally_score *score);
+tally_status estimator_table_update(tally_estimator *e, const tally_real *at,
+                                    tally_samples s, estimator_change *change,
+                                    tally_score *score);
 
 #endif

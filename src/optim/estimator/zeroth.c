@@ -95,8 +95,8 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
 
     x->seen = (tally_score){0};
     if (!central) TALLY_TRY(e->of->ops->value(e->of, at, s, &x->seen));
-    TALLY_TRY(estimator_directions_follow(e, &x->d, central ? look_around : look_ahead,
-                                          at, s, g, l));
+    TALLY_TRY(estimator_directions_estimate(
+        e, &x->d, central ? look_around : look_ahead, at, s, g, l));
     score->loss_sum += x->seen.loss_sum;
     score->correct += x->seen.correct;
     score->count += x->seen.count;

@@ -84,7 +84,7 @@ static tally_status search(const tally_rule *r, walk *x, double first, double sl
 {
     const tally_quasi_newton *o = r->options;
     const tally_line line = {look, x};
-    tally_foothold at = {.slope = slope};
+    tally_line_point at = {.slope = slope};
     double sum, reach;
 
     if (o->search == TALLY_SEARCH_NONE) return look(x, first, &at.f, &at.slope);

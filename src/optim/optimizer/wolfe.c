@@ -16,11 +16,11 @@ enum { LOOKS_MOST = 25 }; /* beyond the first */
 
 typedef struct search {
     const tally_line *line;
-    tally_foothold start;
+    tally_line_point start;
     int looks;
 } search;
 
-static tally_status look(search *x, double t, tally_foothold *at)
+static tally_status look(search *x, double t, tally_line_point *at)
 {
     at->t = t;
     x->looks++;
@@ -28,22 +28,22 @@ static tally_status look(search *x, double t, tally_foothold *at)
 }
 
 /* So is what is not finite. */
-static bool is_high(const search *x, const tally_foothold *at)
+static bool is_high(const search *x, const tally_line_point *at)
 {
     return !(at->f <= x->start.f + 1e-4 * at->t * x->start.slope);
 }
 
-static bool is_flat(const search *x, const tally_foothold *at)
+static bool is_flat(const search *x, const tally_line_point *at)
 {
     return fabs(at->slope) <= -0.9 * x->start.slope;
 }
 
 /* Where the cubic with these values and slopes is lowest, within bounds; their middle
  * when it is so nowhere. */
-static double lowest(const tally_foothold *a, const tally_foothold *b, double least,
+static double lowest(const tally_line_point *a, const tally_line_point *b, double least,
                      double most)
 {
-    const tally_foothold *left = a->t <= b->t ? a : b, *right = a->t <= b->t ? b : a;
+    const tally_line_point *left = a->t <= b->t ? a : b, *right = a->t <= b->t ? b : a;
     double d1 =
         left->slope + right->slope - 3 * (left->f - right->f) / (left->t - right->t);
     double d2 = sqrt(d1 * d1 - left->slope * right->slope);
@@ -56,10 +56,10 @@ static double lowest(const tally_foothold *a, const tally_foothold *b, double le
 
 /* Goes on until a minimum lies between *low, which is low enough, and *high; true in
  * *done: *low will do. */
-static tally_status enclose(search *x, double first, tally_foothold *low,
-                            tally_foothold *high, bool *done)
+static tally_status enclose(search *x, double first, tally_line_point *low,
+                            tally_line_point *high, bool *done)
 {
-    tally_foothold at;
+    tally_line_point at;
 
     *low = x->start;
     TALLY_TRY(look(x, first, &at));
@@ -78,7 +78,7 @@ static tally_status enclose(search *x, double first, tally_foothold *low,
 }
 
 /* Between both, and not twice in a row within a tenth of an end. */
-static double next_trial(const tally_foothold *low, const tally_foothold *high,
+static double next_trial(const tally_line_point *low, const tally_line_point *high,
                          bool *close)
 {
     double least = fmin(low->t, high->t), most = fmax(low->t, high->t);
@@ -92,10 +92,10 @@ static double next_trial(const tally_foothold *low, const tally_foothold *high,
 }
 
 tally_status tally_wolfe(const tally_line *line, double first, double reach,
-                         tally_foothold *at)
+                         tally_line_point *at)
 {
     search x = {.line = line, .start = *at};
-    tally_foothold high = *at, next;
+    tally_line_point high = *at, next;
     bool done = false, close = false;
 
     TALLY_TRY(enclose(&x, first, at, &high, &done));

@@ -11,9 +11,9 @@ typedef struct tally_line {
     void *context;
 } tally_line;
 
-typedef struct tally_foothold {
+typedef struct tally_line_point {
     double t, f, slope;
-} tally_foothold;
+} tally_line_point;
 
 /* Moves *at, which is where t = 0 and the slope below 0, to where the strong Wolfe
  * conditions hold, or to the lowest place seen when 26 looks have not found such a one.
@@ -23,6 +23,6 @@ typedef struct tally_foothold {
  *
  * Returns what look returns. */
 tally_status tally_wolfe(const tally_line *line, double first, double reach,
-                         tally_foothold *at);
+                         tally_line_point *at);
 
 #endif

@@ -53,7 +53,7 @@ static void draw(const tally_search *s, size_t i, double *x)
 }
 
 /* loss <- means of m at the places of range d, over the rest of the cube. */
-static void find_one(const tally_search *s, const tally_process *p, size_t d,
+static void find_one(const tally_search *s, const tally_gp *p, size_t d,
                      double loss[TALLY_EFFECT_PLACES])
 {
     double x[TALLY_RANGES_MOST], at[OTHERS];
@@ -62,29 +62,29 @@ static void find_one(const tally_search *s, const tally_process *p, size_t d,
         for (size_t k = 0; k < OTHERS; k++) {
             draw(s, k, x);
             x[d] = place_of(&s->ranges[d], i);
-            at[k] = tally_process_at(p, x, NULL);
+            at[k] = tally_gp_predict(p, x, NULL);
         }
         loss[i] = mean_of(at, OTHERS);
     }
 }
 
-static double whole_variance(const tally_search *s, const tally_process *p)
+static double whole_variance(const tally_search *s, const tally_gp *p)
 {
     double x[TALLY_RANGES_MOST], at[4 * OTHERS];
 
     for (size_t k = 0; k < 4 * OTHERS; k++) {
         draw(s, k, x);
-        at[k] = tally_process_at(p, x, NULL);
+        at[k] = tally_gp_predict(p, x, NULL);
     }
     return variance_of(at, 4 * OTHERS);
 }
 
-static tally_status find(const tally_search *s, tally_process *p, tally_effect *effects,
+static tally_status find(const tally_search *s, tally_gp *p, tally_effect *effects,
                          const double *x, double *y, size_t n)
 {
     tally_loss_view view = tally_loss_view_take(y, n);
 
-    TALLY_TRY(tally_process_learn(p, x, y, n));
+    TALLY_TRY(tally_gp_fit(p, x, y, n));
     double whole = whole_variance(s, p);
     for (size_t d = 0; d < s->range_count; d++) {
         tally_effect *e = &effects[d];
@@ -103,7 +103,7 @@ tally_status tally_effects_find(const tally_search *s, tally_effect *effects,
 {
     double *x = calloc(s->count * s->range_count, sizeof *x),
            *y = calloc(s->count, sizeof *y);
-    tally_process p = {.dims = s->range_count};
+    tally_gp p = {.dims = s->range_count};
     tally_status status = TALLY_OK;
 
     for (size_t d = 0; d < s->range_count; d++)
@@ -114,7 +114,7 @@ tally_status tally_effects_find(const tally_search *s, tally_effect *effects,
         status = TALLY_FAIL(MEMORY, "no memory for the losses of %zu trials", s->count);
     else if (*known)
         status = find(s, &p, effects, x, y, n);
-    tally_process_close(&p);
+    tally_gp_close(&p);
     free(x);
     free(y);
     return status;

@@ -34,7 +34,7 @@ enum { DRAWN = 600, NEAR = 200, STEPS = 30 };
 /* What a choice is made with. */
 typedef struct choice {
     const tally_search *search;
-    tally_process process;
+    tally_gp process;
     double best, margin; /* of the losses that the process has seen */
     size_t trial;
     uint64_t draws;
@@ -48,7 +48,7 @@ static double chance(choice *c)
 
 static double expected_improvement(const choice *c, const double *x)
 {
-    double s, m = tally_process_at(&c->process, x, &s);
+    double s, m = tally_gp_predict(&c->process, x, &s);
     double gain = c->best - m - c->margin;
 
     if (!(s > 0)) return fmax(gain, 0);
@@ -157,8 +157,8 @@ static tally_status choose(choice *c, size_t n, double *x, double *y, double *at
 
     tally_loss_view_take(y, n);
     c->margin = o->xi * deviation(y, n, &c->best);
-    TALLY_TRY(tally_process_learn(&c->process, x, y, n));
-    TALLY_TRY(tally_process_take(&c->process, x, y, add_stand_ins(s, x, y, n)));
+    TALLY_TRY(tally_gp_fit(&c->process, x, y, n));
+    TALLY_TRY(tally_gp_condition(&c->process, x, y, add_stand_ins(s, x, y, n)));
     find_most(c, at);
     return TALLY_OK;
 }
@@ -180,7 +180,7 @@ static tally_status propose(tally_search *s, size_t i)
         status = TALLY_FAIL(MEMORY, "no memory for the losses of %zu trials", s->count);
     else if (n >= first)
         status = choose(&c, n, x, y, s->trials[i].at);
-    tally_process_close(&c.process);
+    tally_gp_close(&c.process);
     free(x);
     free(y);
     return status;

@@ -12,7 +12,7 @@
 static const double least_noise = 1e-6, most_noise = 1;
 static const double least_length = 0.02, most_length = 20;
 
-static double kernel(const tally_process *p, const double *x, const double *y)
+static double kernel(const tally_gp *p, const double *x, const double *y)
 {
     double sum = 0;
 
@@ -25,7 +25,7 @@ static double kernel(const tally_process *p, const double *x, const double *y)
     return (1 + a + a * a / 3) * exp(-a);
 }
 
-static void free_room(tally_process *p)
+static void free_room(tally_gp *p)
 {
     free(p->x);
     free(p->y);
@@ -36,7 +36,7 @@ static void free_room(tally_process *p)
     p->room = 0;
 }
 
-static tally_status make_room(tally_process *p, size_t n)
+static tally_status make_room(tally_gp *p, size_t n)
 {
     assert(n > 0 && p->dims > 0);
     if (n <= p->room) return TALLY_OK;
@@ -55,7 +55,7 @@ static tally_status make_room(tally_process *p, size_t n)
 /* ---- what is known ---- */
 
 /* factor <- L of K = L L'. */
-static tally_status factorise(tally_process *p)
+static tally_status factorise(tally_gp *p)
 {
     size_t n = p->count;
     bool definite;
@@ -70,7 +70,7 @@ static tally_status factorise(tally_process *p)
                     : TALLY_FAIL(DIVERGED, "trials are too much alike for a model");
 }
 
-static tally_status solve(tally_process *p)
+static tally_status solve(tally_gp *p)
 {
     double square = 0;
 
@@ -85,8 +85,7 @@ static tally_status solve(tally_process *p)
     return TALLY_OK;
 }
 
-tally_status tally_process_take(tally_process *p, const double *x, const double *y,
-                                size_t n)
+tally_status tally_gp_condition(tally_gp *p, const double *x, const double *y, size_t n)
 {
     TALLY_TRY(make_room(p, n));
     p->count = n;
@@ -98,7 +97,7 @@ tally_status tally_process_take(tally_process *p, const double *x, const double 
     return solve(p);
 }
 
-double tally_process_at(const tally_process *p, const double *x, double *deviation)
+double tally_gp_predict(const tally_gp *p, const double *x, double *deviation)
 {
     double mean = p->mean, left = 1, *k = p->scratch;
 
@@ -125,7 +124,7 @@ static double far_from(double x, double usual, double spread)
 
 /* - log p(y | lengths, noise) p(lengths, noise), but for a constant, with the scale that
  * makes it least. */
-static double unlikeliness(tally_process *p)
+static double unlikeliness(tally_gp *p)
 {
     double sum = far_from(p->noise, 1e-3, 3);
 
@@ -142,7 +141,7 @@ static double unlikeliness(tally_process *p)
 }
 
 /* Whether *at is better by that factor; it stays so then. */
-static bool try_factor(tally_process *p, double *at, double factor, double least,
+static bool try_factor(tally_gp *p, double *at, double factor, double least,
                        double most, double *best)
 {
     double before = *at;
@@ -157,7 +156,7 @@ static bool try_factor(tally_process *p, double *at, double factor, double least
     return false;
 }
 
-static void improve(tally_process *p, double factor, double *best)
+static void improve(tally_gp *p, double factor, double *best)
 {
     for (size_t d = 0; d <= p->dims; d++) {
         bool noise = d == p->dims;
@@ -171,22 +170,21 @@ static void improve(tally_process *p, double factor, double *best)
     }
 }
 
-tally_status tally_process_learn(tally_process *p, const double *x, const double *y,
-                                 size_t n)
+tally_status tally_gp_fit(tally_gp *p, const double *x, const double *y, size_t n)
 {
     static const double factors[] = {2.7, 2.7, 1.6, 1.6, 1.25};
 
     p->noise = 1e-3;
     for (size_t d = 0; d < p->dims; d++)
         p->length[d] = 0.5;
-    TALLY_TRY(tally_process_take(p, x, y, n));
+    TALLY_TRY(tally_gp_condition(p, x, y, n));
     double best = unlikeliness(p);
     for (size_t i = 0; i < sizeof factors / sizeof *factors; i++)
         improve(p, factors[i], &best);
     return solve(p);
 }
 
-void tally_process_close(tally_process *p)
+void tally_gp_close(tally_gp *p)
 {
     free_room(p);
 }

@@ -14,7 +14,7 @@
 #include <stddef.h>
 
 /* Zero-initialise; dims and words are set. */
-typedef struct tally_process {
+typedef struct tally_gp {
     size_t dims;
     bool words[TALLY_RANGES_MOST];   /* coordinates that are the same or differ */
     size_t count, room;              /* places that are known */
@@ -22,20 +22,19 @@ typedef struct tally_process {
     double *scratch;                 /* owned: a row */
     double length[TALLY_RANGES_MOST], noise; /* noise: its variance, of the process's */
     double mean, scale;
-} tally_process;
+} tally_gp;
 
 /* Chooses lengths and noise: those that make the values likeliest, held by a weak prior.
  * x: n places, y: their values.  Returns TALLY_MEMORY. */
-tally_status tally_process_learn(tally_process *p, const double *x, const double *y,
-                                 size_t n);
+tally_status tally_gp_fit(tally_gp *p, const double *x, const double *y, size_t n);
 
 /* p <- given these values, with the lengths that it has. */
-tally_status tally_process_take(tally_process *p, const double *x, const double *y,
+tally_status tally_gp_condition(tally_gp *p, const double *x, const double *y,
                                 size_t n);
 
 /* The mean there; *deviation <- how far off it may be; NULL: nobody asks. */
-double tally_process_at(const tally_process *p, const double *x, double *deviation);
+double tally_gp_predict(const tally_gp *p, const double *x, double *deviation);
 
-void tally_process_close(tally_process *p);
+void tally_gp_close(tally_gp *p);
 
 #endif

@@ -21,10 +21,10 @@
 typedef struct pictures {
     const char *const *path; /* borrowed; of files and folders */
     size_t next, count;
-    tally_picture_list folder; /* the one at hand */
+    tally_image_list folder; /* the one at hand */
     size_t next_file;
-    tally_picture_reader reader;
-    tally_picture_schema schema;
+    tally_image_decoder reader;
+    tally_image_schema schema;
     tally_real value[256];
     uint8_t *pixels; /* owned; of the rows at hand */
     size_t rows, room;
@@ -38,8 +38,8 @@ static tally_status fetch(const tally_source *s, tally_split split,
 
     (void)split;
     for (size_t i = 0; i < n; i++, x += s->features) {
-        tally_picture_convert(p->value, p->schema.mean,
-                              p->pixels + rows[i] * s->features, s->features, x);
+        tally_image_convert(p->value, p->schema.mean, p->pixels + rows[i] * s->features,
+                            s->features, x);
         label[i] = 0; /* nobody asks */
     }
     return TALLY_OK;
@@ -76,14 +76,14 @@ static tally_status find_next(pictures *p, char path[4096], bool *inside, bool *
         snprintf(path, 4096, "%s", name);
         *found = true;
         if (!*inside) return TALLY_OK;
-        tally_picture_list_close(&p->folder);
+        tally_image_list_close(&p->folder);
         p->next_file = 0;
-        TALLY_TRY(tally_picture_list_read(&p->folder, name));
+        TALLY_TRY(tally_image_list_read(&p->folder, name));
     }
     *inside = *found = p->next_file < p->folder.count;
     if (*found)
         snprintf(path, 4096, "%s/%s", p->folder.root,
-                 tally_picture_list_name(&p->folder, p->next_file++));
+                 tally_image_list_name(&p->folder, p->next_file++));
     return TALLY_OK;
 }
 
@@ -119,7 +119,7 @@ static tally_status next(predict_rows *r, bool *found)
         if (!*found) break;
         TALLY_TRY(reserve(p, bytes));
         tally_status status =
-            tally_picture_read(&p->reader, path, p->pixels + p->rows * bytes, &foreign);
+            tally_image_decode(&p->reader, path, p->pixels + p->rows * bytes, &foreign);
         if (status && status != TALLY_FORMAT) return status;
         if (!status) {
             p->rows++;
@@ -141,19 +141,19 @@ static tally_status open(predict_rows *r, const predict_asked *a)
 {
     pictures *p = r->inner;
 
-    TALLY_TRY(tally_picture_schema_parse(&p->schema, a->schema));
+    TALLY_TRY(tally_image_schema_parse(&p->schema, a->schema));
     if (p->schema.white > 0) { /* here it is 255 */
         p->schema.from *= 255 / p->schema.white;
         p->schema.by *= 255 / p->schema.white;
     }
-    tally_picture_schema_values(&p->schema, p->value);
+    tally_image_schema_values(&p->schema, p->value);
     p->path = a->files;
     p->count = a->count;
-    tally_picture_form *form = &p->reader.to.form;
+    tally_image_format *form = &p->reader.to.form;
     memcpy(form->shape, p->schema.shape, sizeof form->shape);
     form->stretch = p->schema.fit == TALLY_FIT_STRETCH;
     r->source = (tally_source){.ops = &pictures_at_hand,
-                               .features = tally_picture_bytes(form),
+                               .features = tally_image_bytes(form),
                                .classes = p->schema.classes,
                                .train_count = PREDICT_ROWS,
                                .inner = r};
@@ -166,9 +166,9 @@ static void close(predict_rows *r)
 {
     pictures *p = r->inner;
 
-    tally_picture_list_close(&p->folder);
-    tally_picture_close(&p->reader);
-    tally_picture_schema_close(&p->schema);
+    tally_image_list_close(&p->folder);
+    tally_image_decoder_close(&p->reader);
+    tally_image_schema_close(&p->schema);
     free(p->pixels);
 }
 

@@ -23,7 +23,7 @@ static const predict_kind *choose_kind(const predict_asked *a)
 
     json_decref(json);
     if (columns) return &predict_table;
-    return pictures && a->count && (files || tally_picture_is_in(a->file))
+    return pictures && a->count && (files || tally_image_is_file(a->file))
                ? &predict_pictures
                : &predict_samples;
 }

@@ -36,13 +36,13 @@ typedef struct predict_kind {
 extern const predict_kind predict_table, predict_samples, predict_pictures;
 
 struct predict_rows {
-    tally_schema schema;         /* owned; its target has the classes */
-    tally_source source;         /* what the model sees */
-    tally_split split;           /* of it */
-    uint64_t first;              /* row of the source that begins the piece at hand */
-    const tally_text_form *form; /* of the cells */
-    const tally_records *cells;  /* of the row that came last */
-    size_t count;                /* rows so far */
+    tally_schema schema;        /* owned; its target has the classes */
+    tally_source source;        /* what the model sees */
+    tally_split split;          /* of it */
+    uint64_t first;             /* row of the source that begins the piece at hand */
+    const tally_dialect *form;  /* of the cells */
+    const tally_records *cells; /* of the row that came last */
+    size_t count;               /* rows so far */
     size_t missing, unknown; /* cells without a value; with a word that training had not
                               */
     size_t left_out;         /* files that have no picture */
@@ -63,7 +63,7 @@ void predict_rows_close(predict_rows *r);
 
 /* Rows that are no table: what names each is the one cell beside its answer. */
 typedef struct predict_single {
-    tally_text_form form;
+    tally_dialect form;
     tally_records cells;
     tally_cell cell;
     char *names[1];

@@ -41,7 +41,7 @@ tally_status predict_single_open(predict_single *p, predict_rows *r, const char 
 {
     TALLY_TRY(name_classes(r, schema, column));
     p->names[0] = r->schema.column[0].name;
-    p->form = (tally_text_form){
+    p->form = (tally_dialect){
         .separator = ',', .notation = {.point = '.'}, .columns = 1, .name = p->names};
     p->cells = (tally_records){.count = 1, .cell = &p->cell};
     r->form = &p->form;

@@ -72,8 +72,8 @@ static char *text_of(const tally_cell *c)
     char word[TALLY_WORD_MOST];
     bool foreign;
 
-    if (c->n < TALLY_WORD_MOST && tally_word_read(c, (tally_place){"", "", 0, 0}, false,
-                                                  word, &foreign) == TALLY_OK)
+    if (c->n < TALLY_WORD_MOST && tally_cell_string(c, (tally_place){"", "", 0, 0},
+                                                    false, word, &foreign) == TALLY_OK)
         return strdup(word);
     return strndup(c->at, c->n);
 }

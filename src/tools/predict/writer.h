@@ -13,7 +13,7 @@ typedef struct predict_writer {
     const char *path; /* borrowed; NULL: standard output */
     bool json, every; /* JSON lines; a probability for every class */
     const tally_schema *schema;
-    const tally_text_form
+    const tally_dialect
         *form; /* of the input: the output has its separator and point */
     char fresh[TALLY_PATH_MOST];
     tally_file file;

@@ -26,7 +26,7 @@
 static const double rounding =
     sizeof(tally_real) == sizeof(float) ? (double)FLT_EPSILON : DBL_EPSILON;
 
-static tally_basis *const clears[] = TALLY_EACH_ISA(tally_basis_clear);
+static tally_orthogonalize_fn *const clears[] = TALLY_EACH_ISA(tally_orthogonalize);
 
 static tally_status curve(void *context, const tally_real *v, tally_real *product)
 {

@@ -83,7 +83,8 @@ Test(augment, shares_are_spread_as_beta_says)
         double sum = 0, squares = 0;
 
         for (size_t i = 0; i < n; i++) {
-            double share = tally_luck_beta(&(tally_luck){k, i}, shapes[k]);
+            double share =
+                tally_augment_rng_beta(&(tally_augment_rng){k, i}, shapes[k]);
 
             cr_assert(share >= 0 && share <= 1);
             sum += share / (double)n;

@@ -1,6 +1,6 @@
 #include "data/image/cifar.h"
 
-#include "data/image/painter.h"
+#include "data/image/image_writer.h"
 #include "data/scratch.h"
 #include "data/source.h"
 #include "support/expect.h"
@@ -54,7 +54,7 @@ Test(cifar, is_read_where_it_is)
     cr_assert(eq(int, (int)x[0], 53));
     cr_assert(eq(int, (int)x[3071], 55));
     tally_source_close(&s);
-    painter_cut(scratch_path("test_batch.bin"), 3000);
+    image_truncate(scratch_path("test_batch.bin"), 3000);
     expect_fail(open_with(&s, ",size=32"), FORMAT, "is it whole?");
 }
 

@@ -1,5 +1,5 @@
 #include "data/image/cache_folder.h"
-#include "data/image/painter.h"
+#include "data/image/image_writer.h"
 #include "data/progress.h"
 #include "data/source.h"
 #include "support/expect.h"
@@ -65,8 +65,8 @@ static void paint(const char *name, unsigned number)
 
     for (unsigned i = 0; i < 16; i++)
         rows[i] = (uint8_t)(number * 37 + i * (number % 5 + 3));
-    painter_write_png(path_of(name),
-                      &(painter_png){4, 4, PNG_COLOR_TYPE_GRAY, 8, rows, NULL, 0});
+    image_write_png(path_of(name),
+                    &(test_png){4, 4, PNG_COLOR_TYPE_GRAY, 8, rows, NULL, 0});
 }
 
 /* photos/CLASS/0.png ... in each of two classes. */
@@ -113,8 +113,8 @@ Test(pictures, a_folder_as_people_have_it_is_trained_and_told)
     paint("photos/.thumbnails/1.png", 1);
     write_text("photos/.DS_Store", "x");
     write_text("photos/lovely cats/notes.txt", "sleeps");
-    painter_write_jpeg(path_of("photos/lovely cats/half.jpg"), rgb, 64, 64, 0);
-    painter_cut(path_of("photos/lovely cats/half.jpg"), 640);
+    image_write_jpeg(path_of("photos/lovely cats/half.jpg"), rgb, 64, 64, 0);
+    image_truncate(path_of("photos/lovely cats/half.jpg"), 640);
     expect_ok(open_as(&s, "", NULL));
     cr_assert(eq(sz, s.classes, 2));
     cr_assert(eq(sz, s.train_count + s.test_count, 20));
@@ -314,8 +314,8 @@ Test(pictures, that_take_long_are_told_of)
 
 Test(pictures, that_have_no_room_are_refused_before_any_is_decoded)
 {
-    expect_ok(tally_picture_place_check(root, 1, 1));
-    expect_fail(tally_picture_place_check(root, (size_t)1 << 40, 1 << 20), FILE,
+    expect_ok(tally_cache_folder_check(root, 1, 1));
+    expect_fail(tally_cache_folder_check(root, (size_t)1 << 40, 1 << 20), FILE,
                 "cache=DIR says where else");
 }
 

@@ -29,7 +29,7 @@ static void encode(const tally_tokens *t, const char *text, size_t n, heard *h)
 {
     h->count = 0;
     expect_ok(tally_tokens_encode(t, "it", (tally_passage){text, n},
-                                  (tally_token_taker){hear, h}));
+                                  (tally_token_sink){hear, h}));
 }
 
 /* Encodes and decodes; returns how many tokens it took. */

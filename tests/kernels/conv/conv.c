@@ -59,7 +59,7 @@ static example open_example(tally_conv c, size_t count)
     e.w = random_reals(2, e.weights);
     e.bias = random_reals(3, c.out);
     e.dy = random_reals(4, e.out);
-    e.room = calloc(tally_conv_room(&c), sizeof *e.room);
+    e.room = calloc(tally_conv_workspace(&c), sizeof *e.room);
     e.y = calloc(e.out + 1, sizeof *e.y);
     e.dx = calloc(e.in + 1, sizeof *e.dx);
     e.dw = calloc(e.weights, sizeof *e.dw);
@@ -318,7 +318,7 @@ Test(conv, may_be_shared_by_threads)
 /* Of numbers that are bf16 already all forms give the same: `out` is even and odd. */
 Test(conv, of_halves_reads_rounded_numbers)
 {
-    static const tally_conv_form forms[] = {TALLY_CONV_PAIRED, TALLY_CONV_ROUNDED,
+    static const tally_conv_mode forms[] = {TALLY_CONV_PAIRED, TALLY_CONV_ROUNDED,
                                             TALLY_CONV_PLAIN};
 
     for (size_t out = 4; out <= 5; out++) {

@@ -52,7 +52,7 @@ static void check(const tally_direct_table *loops, size_t outs, size_t move)
     double *sum = calloc(values, sizeof *sum), *slope = calloc(weights, sizeof *slope);
     double *all = calloc(outs, sizeof *all);
 
-    d.ahead = (tally_ahead[]){
+    d.ahead = (tally_prefetch[]){
         {x, 0, LINE  },
         {y, 0, values}
     };

@@ -42,7 +42,7 @@ Test(sliding, patches_are_what_the_window_sees)
     const double want[] = {-1, 101, -1, 201, 111, 121, 211, 221, 131, -1, 231, -1};
 
     fill(x);
-    tally_patches(&small, (tally_span){1, 1}, (tally_span){1, 1}, -1, x, p);
+    tally_im2col(&small, (tally_span){1, 1}, (tally_span){1, 1}, -1, x, p);
     expect_near("patches", p, want, 12, 0);
 }
 
@@ -67,8 +67,8 @@ Test(sliding, folding_is_the_transpose)
         x[i] = (tally_real)(i * 7 % 13);
     for (size_t i = 0; i < m; i++)
         p[i] = (tally_real)(i * 5 % 11);
-    tally_patches(&s, lines, channels, 0, x, seen);
-    tally_patches_fold(&s, lines, channels, p, back);
+    tally_im2col(&s, lines, channels, 0, x, seen);
+    tally_col2im(&s, lines, channels, p, back);
     for (size_t i = 0; i < m; i++)
         here += (double)(seen[i] * p[i]);
     for (size_t i = 0; i < n; i++)

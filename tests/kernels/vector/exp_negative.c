@@ -13,7 +13,7 @@ static tally_real first_of(tally_lanes v)
 
 static tally_real decay(double x)
 {
-    return first_of(tally_lanes_decay((tally_real)x - (tally_lanes){0}));
+    return first_of(tally_lanes_exp_negative((tally_real)x - (tally_lanes){0}));
 }
 
 Test(decay, is_a_power_of_e_within_two_units)
@@ -40,7 +40,7 @@ Test(bell, is_the_normal_distribution)
 
     for (int i = 0; i < 1387; i++) {
         double x = (double)(tally_real)(0.0173 * i - 12);
-        tally_bell p = tally_lanes_bell((tally_real)x - (tally_lanes){0});
+        tally_normal_cdf p = tally_lanes_normal_cdf((tally_real)x - (tally_lanes){0});
         double below = erfc(-x / sqrt(2)) / 2,
                density = exp(-x * x / 2) / sqrt(2 * M_PI);
 

@@ -5,7 +5,7 @@
 
 #include "kernels/machine/isa.h"
 #include "kernels/random/random.h"
-#include "optim/optimizer/asked.h"
+#include "optim/optimizer/function_oracle.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 
@@ -77,7 +77,7 @@ typedef struct bench {
     tally_real *w, *g, *room;
     tally_real *first; /* w before the first step */
     uint64_t step;
-    asked asked;
+    function_oracle function;
     tally_oracle oracle;
 } bench;
 
@@ -114,8 +114,8 @@ static void bench_open_on(bench *b, const char *spec, tally_layout layout)
         b->w[i] = (tally_real)draw(0, i);
     expect_ok(tally_rule_start(&b->rule, b->w));
     memcpy(b->first, b->w, b->d * sizeof *b->w);
-    b->asked = (asked){.d = b->d, .value = value, .of = b, .here = b->w};
-    b->oracle = asked_oracle(&b->asked);
+    b->function = (function_oracle){.d = b->d, .value = value, .of = b, .here = b->w};
+    b->oracle = function_oracle_open(&b->function);
 }
 
 static void bench_open(bench *b, const char *spec)

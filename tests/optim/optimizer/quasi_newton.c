@@ -1,7 +1,7 @@
 /* quasi_newton.c — lbfgs on the paths of PyTorch's, bfgs and sr1 on what they must reach.
  */
 
-#include "optim/optimizer/asked.h"
+#include "optim/optimizer/function_oracle.h"
 #include "support/expect.h"
 #include "support/golden.h"
 
@@ -64,31 +64,31 @@ static quadratic open_quad(void)
 typedef struct descent {
     tally_layout layout;
     tally_rule rule;
-    asked asked;
+    function_oracle function;
     tally_real *w, *g;
     double f;
     uint64_t steps;
 } descent;
 
-static void begin(descent *x, const char *spec, asked of, const double *from)
+static void begin(descent *x, const char *spec, function_oracle of, const double *from)
 {
-    *x = (descent){.asked = of};
+    *x = (descent){.function = of};
     expect_ok(tally_layout_add(&x->layout, "x", TALLY_WEIGHT, 1, &of.d));
     expect_ok(tally_rule_open(&x->rule, spec, &x->layout));
     x->w = tally_allocate(2 * of.d, sizeof *x->w);
     x->g = x->w + of.d;
     for (size_t i = 0; i < of.d; i++)
         x->w[i] = (tally_real)from[i];
-    x->asked.here = x->w;
+    x->function.here = x->w;
 }
 
 static void step(descent *x, double rate)
 {
-    const tally_oracle oracle = asked_oracle(&x->asked);
+    const tally_oracle oracle = function_oracle_open(&x->function);
     const tally_step t = {.number = ++x->steps, .rate = rate, .oracle = &oracle};
 
-    x->f = x->asked.value(x->asked.of, x->w, x->g);
-    expect_ok(tally_rule_apply(&x->rule, &t, (tally_span){0, x->asked.d}, x->w,
+    x->f = x->function.value(x->function.of, x->w, x->g);
+    expect_ok(tally_rule_apply(&x->rule, &t, (tally_span){0, x->function.d}, x->w,
                                (tally_view){.values = x->g}, NULL));
 }
 
@@ -100,7 +100,7 @@ static void end(descent *x)
 }
 
 /* 20 steps of the file's path; in single precision a line search soon takes another. */
-static void follow(const json_t *problem, const char *search, asked of)
+static void follow(const json_t *problem, const char *search, function_oracle of)
 {
     size_t count;
     double *path = golden_numbers(golden_at(problem, "x"), &count);
@@ -144,8 +144,9 @@ Test(lbfgs, walks_the_paths_of_pytorch)
         const json_t *valley = golden_at(json, "problems.rosen");
 
         follow(golden_at(json, "problems.quad"), files[k][1],
-               (asked){.d = q.d, .value = quad, .of = &q});
-        if (valley) follow(valley, files[k][1], (asked){.d = 4, .value = rosen});
+               (function_oracle){.d = q.d, .value = quad, .of = &q});
+        if (valley)
+            follow(valley, files[k][1], (function_oracle){.d = 4, .value = rosen});
         json_decref(json);
     }
     free(q.a);
@@ -160,13 +161,13 @@ Test(quasi_newton, all_reach_the_end_of_a_bent_valley)
     for (size_t k = 0; k < 3; k++) {
         descent x;
 
-        begin(&x, specs[k], (asked){.d = 4, .value = rosen},
+        begin(&x, specs[k], (function_oracle){.d = 4, .value = rosen},
               (double[]){-1.2, 1, -0.5, 0.8});
         for (int t = 0; t < 100; t++)
             step(&x, 1);
         cr_assert(lt(dbl, x.f, sizeof(tally_real) == sizeof(double) ? 1e-12 : 1e-4),
                   "%s: %g", specs[k], x.f);
-        cr_assert(lt(int, x.asked.looks, 500), "%s: %d", specs[k], x.asked.looks);
+        cr_assert(lt(int, x.function.looks, 500), "%s: %d", specs[k], x.function.looks);
         end(&x);
     }
 }
@@ -181,7 +182,8 @@ Test(sr1, learns_a_quadratic_from_steps_of_any_length)
     const double from[] = {1, -1, 2, 0.5, -2, 1};
     descent x;
 
-    begin(&x, "sr1:search=none", (asked){.d = q.d, .value = quad, .of = &q}, from);
+    begin(&x, "sr1:search=none", (function_oracle){.d = q.d, .value = quad, .of = &q},
+          from);
     for (size_t t = 0; t < q.d; t++)
         step(&x, 0.1 + 0.05 * (double)t);
     for (int t = 0; t < 3; t++)

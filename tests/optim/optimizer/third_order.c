@@ -1,4 +1,4 @@
-#include "optim/optimizer/asked.h"
+#include "optim/optimizer/function_oracle.h"
 #include "support/expect.h"
 #include "support/golden.h"
 
@@ -34,8 +34,8 @@ static void leave(const char *spec,
 {
     const size_t d = 2;
     tally_real g[2];
-    asked of = {.d = d, .value = value, .here = w};
-    const tally_oracle oracle = asked_oracle(&of);
+    function_oracle of = {.d = d, .value = value, .here = w};
+    const tally_oracle oracle = function_oracle_open(&of);
     const tally_step t = {.number = 1, .rate = 0.1, .oracle = &oracle};
     tally_layout layout = {0};
     tally_rule r;

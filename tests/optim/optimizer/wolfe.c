@@ -18,7 +18,7 @@ Test(wolfe, finds_a_place_from_near_and_from_far)
     for (int power = -3; power <= 3; power++) {
         double first = pow(10, power);
         int looks = 0;
-        tally_foothold at = {.slope = -0.5};
+        tally_line_point at = {.slope = -0.5};
 
         expect_ok(tally_wolfe(&(tally_line){dip, &looks}, first, 1, &at));
         cr_assert(le(dbl, at.f, -1e-4 * 0.5 * at.t));
@@ -38,7 +38,7 @@ static tally_status cliff(void *context, double t, double *f, double *slope)
 
 Test(wolfe, comes_back_from_where_nothing_is_finite)
 {
-    tally_foothold at = {.f = 1, .slope = -2};
+    tally_line_point at = {.f = 1, .slope = -2};
 
     expect_ok(tally_wolfe(&(tally_line){cliff, NULL}, 100, 1, &at));
     cr_assert(lt(dbl, at.f, 1));

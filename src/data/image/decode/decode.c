@@ -38,7 +38,7 @@ static tally_status read_some(int file, const char *path, uint8_t *to, size_t n,
     return TALLY_OK;
 }
 
-static tally_status reserve(tally_picture_reader *r, size_t n)
+static tally_status reserve(tally_image_decoder *r, size_t n)
 {
     if (n <= r->room) return TALLY_OK;
     uint8_t *grown = realloc(r->bytes, n);
@@ -54,7 +54,7 @@ static bool is_picture(const uint8_t first[FIRST])
 }
 
 /* The whole file, *n bytes, unless its first ones are of neither kind. */
-static tally_status read_file(tally_picture_reader *r, int file, const char *path,
+static tally_status read_file(tally_image_decoder *r, int file, const char *path,
                               size_t *n, bool *foreign)
 {
     struct stat facts;
@@ -75,7 +75,7 @@ static tally_status read_file(tally_picture_reader *r, int file, const char *pat
     return TALLY_OK;
 }
 
-tally_status tally_picture_read(tally_picture_reader *r, const char *path,
+tally_status tally_image_decode(tally_image_decoder *r, const char *path,
                                 uint8_t *pixels, bool *foreign)
 {
     /* Not blocking, so that a FIFO in place of a file is found out, not waited for. */
@@ -97,7 +97,7 @@ tally_status tally_picture_read(tally_picture_reader *r, const char *path,
     return TALLY_OK;
 }
 
-bool tally_picture_is_in(const char *path)
+bool tally_image_is_file(const char *path)
 {
     int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     uint8_t first[FIRST];
@@ -111,7 +111,7 @@ bool tally_picture_is_in(const char *path)
     return good;
 }
 
-void tally_picture_close(tally_picture_reader *r)
+void tally_image_decoder_close(tally_image_decoder *r)
 {
     tally_resample_close(&r->to);
     free(r->bytes);

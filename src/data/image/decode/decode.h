@@ -6,11 +6,11 @@
 #include "data/image/decode/resample.h"
 
 /* Zeroed but for to.form, it is ready; it keeps its memory from file to file. */
-typedef struct tally_picture_reader {
+typedef struct tally_image_decoder {
     tally_resample to;
     uint8_t *bytes; /* owned; of the file */
     size_t room;
-} tally_picture_reader;
+} tally_image_decoder;
 
 /* pixels[0 .. channels × height × width) <- the picture in the file: planes, upright.
  *
@@ -18,12 +18,12 @@ typedef struct tally_picture_reader {
  * nor JPEG; else it is damaged.  The sentence follows the file's name.  All else that
  * keeps it from being read, such as a disk, is no fault of the file: TALLY_FILE and the
  * like, with its name. */
-tally_status tally_picture_read(tally_picture_reader *r, const char *path,
+tally_status tally_image_decode(tally_image_decoder *r, const char *path,
                                 uint8_t *pixels, bool *foreign);
 
 /* Whether a file begins as PNG or JPEG do. */
-bool tally_picture_is_in(const char *path);
+bool tally_image_is_file(const char *path);
 
-void tally_picture_close(tally_picture_reader *r);
+void tally_image_decoder_close(tally_image_decoder *r);
 
 #endif

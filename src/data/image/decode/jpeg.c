@@ -64,7 +64,7 @@ static int orientation_of(const struct jpeg_decompress_struct *jpeg)
 
 /* Four inks are made red, green and blue here; all else the library converts. */
 static void choose_output(struct jpeg_decompress_struct *jpeg,
-                          const tally_picture_form *form)
+                          const tally_image_format *form)
 {
     size_t most = form->shape[1] > form->shape[2] ? form->shape[1] : form->shape[2],
            least = jpeg->image_height < jpeg->image_width ? jpeg->image_height

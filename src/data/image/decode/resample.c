@@ -17,7 +17,7 @@
 
 static const double pixels_most = 0x1p28; /* nobody's camera has as many */
 
-size_t tally_picture_bytes(const tally_picture_form *form)
+size_t tally_image_bytes(const tally_image_format *form)
 {
     return form->shape[0] * form->shape[1] * form->shape[2];
 }

@@ -10,12 +10,12 @@
 #include <stdint.h>
 
 /* What becomes of every picture. */
-typedef struct tally_picture_form {
+typedef struct tally_image_format {
     size_t shape[3]; /* channels: 3 are red, green and blue, 1 is grey; height, width */
     bool stretch;    /* all of it, whatever its sides; else the middle, as it is */
-} tally_picture_form;
+} tally_image_format;
 
-size_t tally_picture_bytes(const tally_picture_form *form);
+size_t tally_image_bytes(const tally_image_format *form);
 
 /* Where the places of one side come from: place i is the sum of weight[i * most + k]
  * times that of first[i] + k, k < count[i]. */
@@ -28,7 +28,7 @@ typedef struct tally_taps {
 
 /* Zeroed but for the form, it is ready; it keeps its memory from picture to picture. */
 typedef struct tally_resample {
-    tally_picture_form form;
+    tally_image_format form;
     int orientation; /* of the picture at hand, as Exif has it: 1 to 8 */
     size_t row;      /* that comes next */
     size_t low;      /* places down the side that are done */

@@ -133,8 +133,8 @@ static bool copy_cell(const tally_cell *c, char word[TALLY_WORD_MOST])
     return true;
 }
 
-tally_status tally_word_read(const tally_cell *c, tally_place place, bool exact,
-                             char word[TALLY_WORD_MOST], bool *foreign)
+tally_status tally_cell_string(const tally_cell *c, tally_place place, bool exact,
+                               char word[TALLY_WORD_MOST], bool *foreign)
 {
     if (!copy_cell(c, word))
         return tally_refuse(place, "the field has more than %d characters",
@@ -151,7 +151,7 @@ tally_status tally_word_read(const tally_cell *c, tally_place place, bool exact,
     return TALLY_OK;
 }
 
-void tally_word_fold(const char *word, char key[TALLY_WORD_MOST])
+void tally_string_fold(const char *word, char key[TALLY_WORD_MOST])
 {
     UErrorCode code = U_ZERO_ERROR;
     const UNormalizer2 *form = unorm2_getNFKCCasefoldInstance(&code);

@@ -27,7 +27,7 @@ tally_status tally_column_names_open(tally_column_names *n, char *const *name,
 
     *n = (tally_column_names){.at = calloc(count + 1, sizeof *n->at)};
     for (; n->at && n->count < count; n->count++) {
-        tally_word_fold(name[n->count], key);
+        tally_string_fold(name[n->count], key);
         char *copy = strdup(key);
 
         if (!copy) break;
@@ -65,7 +65,7 @@ tally_column_matches tally_column_names_find(const tally_column_names *n,
     const tally_column_name exact = {.name = name, .key = key};
     const tally_column_name folded = {.key = key};
 
-    tally_word_fold(name, key);
+    tally_string_fold(name, key);
     size_t same = count_before(n, &exact, false);
     size_t similar = count_before(n, &folded, false);
     tally_column_matches m = {.same = count_before(n, &exact, true) - same,

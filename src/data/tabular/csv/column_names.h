@@ -9,7 +9,7 @@
 
 typedef struct tally_column_name {
     const char *name; /* borrowed */
-    char *key;        /* owned: the name as tally_word_fold leaves it */
+    char *key;        /* owned: the name as tally_string_fold leaves it */
     size_t column;
 } tally_column_name;
 

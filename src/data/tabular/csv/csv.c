@@ -51,7 +51,7 @@ static const tally_option options[] = {
     TALLY_OPTION(COUNT, tally_csv, classes_most, "1000", "[2, 65536]",
                  "more distinct labels are an error"),
     TALLY_OPTION(
-        CHOICE, tally_csv, alike, "auto", TALLY_ALIKES,
+        CHOICE, tally_csv, alike, "auto", TALLY_SIMILAR_CHOICES,
         "labels that differ in letter case or a last mark alone; auto: an error "
         "where one is rare"),
     TALLY_OPTION(COUNT, tally_csv, words_most, "100", "[1, 65536]",
@@ -149,7 +149,8 @@ static tally_status settle(table *t, const tally_csv *o, const char *file,
     if (schema->target.kind == TALLY_CATEGORY)
         TALLY_TRY(sort_words(f, f->width - 1, &schema->target.words));
     if (schema->target.kind == TALLY_CATEGORY && !schema->exact)
-        TALLY_TRY(tally_alike_settle(&schema->target.words, f, o->alike, file));
+        TALLY_TRY(
+            tally_similar_labels_resolve(&schema->target.words, f, o->alike, file));
     if (lacks_any(schema, a)) tally_frame_leave_out(f, schema);
     TALLY_TRY(check_target(schema, f, file));
     TALLY_TRY(tally_frame_measure(f, schema, o->scale));

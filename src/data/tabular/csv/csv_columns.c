@@ -19,7 +19,7 @@
 enum { COUNTED_LEAST = 8 }; /* rows in order that are no chance */
 
 /* Whether a list "id+name" has a column, by its name or its number from 1. */
-static bool lists(const char *list, const tally_text_form *f, size_t k)
+static bool lists(const char *list, const tally_dialect *f, size_t k)
 {
     char item[TALLY_WORD_MOST];
     uint64_t number;
@@ -38,7 +38,7 @@ static bool lists(const char *list, const tally_text_form *f, size_t k)
 /* ---- names ---- */
 
 /* Says which names there are, to whoever asked for another. */
-static tally_status refuse_name(const tally_text_form *f, const char *file,
+static tally_status refuse_name(const tally_dialect *f, const char *file,
                                 const char *name)
 {
     const char *nearest = NULL;
@@ -65,7 +65,7 @@ static tally_status refuse_name(const tally_text_form *f, const char *file,
 
 /* *found <- the column of that name, in any letter case when just one fits; else the
  * one of that number, from 1. */
-static tally_status find_column(const tally_text_form *f, const char *file,
+static tally_status find_column(const tally_dialect *f, const char *file,
                                 const char *name, size_t *found)
 {
     tally_column_matches m = tally_column_names_find(&f->index, name);
@@ -102,7 +102,7 @@ static bool is_name_of_numbers(const char *name)
 }
 
 /* Why a column is no feature; NULL: it is one. */
-static const char *reason(const tally_csv *o, const tally_text_form *f, size_t k)
+static const char *reason(const tally_csv *o, const tally_dialect *f, size_t k)
 {
     if (lists(o->ignore, f, k)) return "as asked";
     if (f->notation.exact) return NULL;
@@ -115,7 +115,7 @@ static const char *reason(const tally_csv *o, const tally_text_form *f, size_t k
 }
 
 static tally_status describe_column(tally_column *c, const tally_csv *o,
-                                    const tally_text_form *f, size_t k)
+                                    const tally_dialect *f, size_t k)
 {
     const char *why = reason(o, f, k);
     bool number = f->notation.exact || (f->number[k] && !lists(o->words, f, k));
@@ -143,7 +143,7 @@ static tally_status describe_label(tally_schema *schema, const tally_csv *o)
 }
 
 /* A name in a list that no column has is a slip. */
-static tally_status check_list(const char *list, const tally_text_form *f,
+static tally_status check_list(const char *list, const tally_dialect *f,
                                const char *file)
 {
     char item[TALLY_WORD_MOST];
@@ -159,7 +159,7 @@ static tally_status check_list(const char *list, const tally_text_form *f,
     return TALLY_OK;
 }
 
-static tally_status find_label(const tally_text_form *f, const tally_csv *o,
+static tally_status find_label(const tally_dialect *f, const tally_csv *o,
                                const char *file, size_t *found)
 {
     const char *label = o->target ? o->target : o->label;
@@ -175,7 +175,7 @@ static tally_status find_label(const tally_text_form *f, const tally_csv *o,
 }
 
 tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,
-                                const tally_text_form *form, const char *file)
+                                const tally_dialect *form, const char *file)
 {
     TALLY_TRY(find_label(form, o, file, &schema->label));
     TALLY_TRY(check_list(o->ignore, form, file));
@@ -195,7 +195,7 @@ tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,
 
 /* ---- of any file ---- */
 
-static tally_status match_name(const tally_text_form *f, const tally_column *c,
+static tally_status match_name(const tally_dialect *f, const tally_column *c,
                                const char *file, size_t *cell)
 {
     tally_status status = find_column(f, file, c->name, cell);
@@ -206,7 +206,7 @@ static tally_status match_name(const tally_text_form *f, const tally_column *c,
 }
 
 /* Without names a file has the columns of training, or all but the label's. */
-static tally_status match_position(const tally_text_form *f, const tally_schema *schema,
+static tally_status match_position(const tally_dialect *f, const tally_schema *schema,
                                    size_t column, const char *file, size_t *cell)
 {
     bool bare = f->columns + 1 == schema->count;
@@ -219,7 +219,7 @@ static tally_status match_position(const tally_text_form *f, const tally_schema 
     return TALLY_OK;
 }
 
-static tally_status match_label(const tally_text_form *f, const tally_schema *schema,
+static tally_status match_label(const tally_dialect *f, const tally_schema *schema,
                                 const char *file, size_t *cell)
 {
     if (schema->named && f->name) return match_name(f, &schema->target, file, cell);
@@ -231,7 +231,7 @@ static tally_status match_label(const tally_text_form *f, const tally_schema *sc
 }
 
 tally_status tally_csv_match(tally_csv_slot *slot, size_t *count,
-                             const tally_text_form *form, const tally_schema *schema,
+                             const tally_dialect *form, const tally_schema *schema,
                              const tally_frame *f, bool labelled, const char *file)
 {
     *count = 0;

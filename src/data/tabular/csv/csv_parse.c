@@ -35,7 +35,7 @@ struct tally_csv_reader {
     tally_schema *schema;
     tally_frame *frame;
     bool learns, labelled;
-    tally_text_form form;
+    tally_dialect form;
     tally_records records;
     size_t at;            /* in the stream's window */
     tally_matrix matrix;  /* instead of a text */
@@ -145,8 +145,8 @@ static tally_status look_up(tally_csv_reader *r, const tally_csv_slot *s,
     if (r->learns && !label && l->count == l->most) return TALLY_OK;
     *id = -1;
     if (!label && c->n >= TALLY_WORD_MOST) return TALLY_OK;
-    TALLY_TRY(tally_word_read(c, place_of(r, s), r->schema->exact, word,
-                              &r->account.foreign));
+    TALLY_TRY(tally_cell_string(c, place_of(r, s), r->schema->exact, word,
+                                &r->account.foreign));
     if (r->learns) return tally_labels_take(l, place_of(r, s), word, id);
     *id = tally_labels_find(l, word);
     return *id < 0 && label ? refuse_class(r, s, word) : TALLY_OK;
@@ -286,12 +286,12 @@ static tally_status skip_heads(tally_csv_reader *r)
 }
 
 /* Numbers are left out: a row may have them too. */
-static void add_name(tally_text_form_wishes *w,
-                     const char *names[TALLY_FORM_NAMES_MOST], const char *name)
+static void add_name(tally_dialect_options *w,
+                     const char *names[TALLY_DIALECT_MAX_NAMES], const char *name)
 {
     double number;
 
-    if (name && *name && w->name_count < TALLY_FORM_NAMES_MOST &&
+    if (name && *name && w->name_count < TALLY_DIALECT_MAX_NAMES &&
         !tally_text_real(name, &number))
         names[w->name_count++] = name;
 }
@@ -300,8 +300,8 @@ static void add_name(tally_text_form_wishes *w,
 static tally_status find_form(tally_csv_reader *r, const tally_csv *o)
 {
     const tally_schema *schema = r->schema;
-    const char *names[TALLY_FORM_NAMES_MOST];
-    tally_text_form_wishes wishes = {
+    const char *names[TALLY_DIALECT_MAX_NAMES];
+    tally_dialect_options wishes = {
         .separator = o->separator,
         .header = o->header,
         .point = o->point,
@@ -312,7 +312,7 @@ static tally_status find_form(tally_csv_reader *r, const tally_csv *o)
     if (r->learns) add_name(&wishes, names, o->target ? o->target : o->label);
     for (size_t i = 0; !r->learns && schema->named && i < schema->count; i++)
         add_name(&wishes, names, schema->column[i].name);
-    TALLY_TRY(tally_text_form_find(&r->form, r->stream, &wishes));
+    TALLY_TRY(tally_dialect_detect(&r->form, r->stream, &wishes));
     r->account = (tally_csv_account){.above = r->form.above,
                                      .below = r->form.below,
                                      .nameless = !r->form.name,
@@ -334,7 +334,7 @@ static tally_status open_matrix(tally_csv_reader *r, tally_csv_wishes w)
                                  .count = a->columns,
                                  .cell = calloc(a->columns, sizeof *r->records.cell)};
     r->account.has_other = a->has_other;
-    TALLY_TRY(tally_text_form_numbers(&r->form, a->columns));
+    TALLY_TRY(tally_dialect_numeric(&r->form, a->columns));
     r->form.notation.missing = w.options->missing;
     r->form.label = a->label;
     r->form.label_name = a->key;
@@ -346,7 +346,7 @@ static tally_status open_matrix(tally_csv_reader *r, tally_csv_wishes w)
  * first ones: too many cost nothing. */
 static tally_status expect_rows(tally_csv_reader *r)
 {
-    const tally_text_form *f = &r->form;
+    const tally_dialect *f = &r->form;
     size_t rows = r->matrix.rows;
 
     if (f->bytes)
@@ -397,7 +397,7 @@ tally_status tally_csv_reader_open(tally_csv_reader **r, tally_csv_wishes wishes
     return status;
 }
 
-const tally_text_form *tally_csv_reader_form(const tally_csv_reader *r)
+const tally_dialect *tally_csv_reader_form(const tally_csv_reader *r)
 {
     return &r->form;
 }
@@ -415,7 +415,7 @@ tally_csv_account tally_csv_reader_account(const tally_csv_reader *r)
 void tally_csv_reader_close(tally_csv_reader *r)
 {
     if (!r) return;
-    tally_text_form_close(&r->form);
+    tally_dialect_close(&r->form);
     tally_records_close(&r->records);
     tally_matrix_close(&r->matrix);
     free(r->slot);

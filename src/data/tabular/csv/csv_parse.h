@@ -40,7 +40,7 @@ tally_status tally_csv_reader_next(tally_csv_reader *r, bool *found);
 
 /* The form of the file, the cells of the row that was read last, and what came so far.
  */
-const tally_text_form *tally_csv_reader_form(const tally_csv_reader *r);
+const tally_dialect *tally_csv_reader_form(const tally_csv_reader *r);
 const tally_records *tally_csv_reader_cells(const tally_csv_reader *r);
 tally_csv_account tally_csv_reader_account(const tally_csv_reader *r);
 

@@ -167,7 +167,7 @@ static marked count_marks(const grid *g, char mark)
 }
 
 /* In a file of semicolons the comma is the point: that is why there are semicolons. */
-static tally_status find_point(tally_text_form *f, const grid *g, const tally_stream *s)
+static tally_status find_point(tally_dialect *f, const grid *g, const tally_stream *s)
 {
     marked commas = count_marks(g, ','), points = count_marks(g, '.');
 
@@ -186,7 +186,7 @@ static tally_status find_point(tally_text_form *f, const grid *g, const tally_st
 /* ---- the columns ---- */
 
 /* Of a column below the record `first`. */
-static void judge_column(tally_text_form *f, const grid *g, size_t first, size_t k)
+static void judge_column(tally_dialect *f, const grid *g, size_t first, size_t k)
 {
     size_t numbers = 0, words = 0, steps = 0, rows = 0;
     double value = 0, before = 0, start = 0;
@@ -211,7 +211,7 @@ static void judge_column(tally_text_form *f, const grid *g, size_t first, size_t
 }
 
 /* Whether a record has words over more than half of the columns of numbers. */
-static bool has_words(const tally_text_form *f, const grid *g, size_t i)
+static bool has_words(const tally_dialect *f, const grid *g, size_t i)
 {
     size_t words = 0, of = 0;
     double value;
@@ -235,22 +235,22 @@ static tally_status read_name(const tally_cell *c, const grid *g, size_t i, size
 {
     tally_place place = {file, "field", g->line[i], k + 1};
 
-    return tally_word_read(c, place, exact, name, foreign);
+    return tally_cell_string(c, place, exact, name, foreign);
 }
 
 /* How many of the names we look for are in a record, in any letter case. */
-static size_t matches(const grid *g, size_t i, const tally_text_form_wishes *w,
+static size_t matches(const grid *g, size_t i, const tally_dialect_options *w,
                       char (*wanted)[TALLY_WORD_MOST])
 {
     char name[TALLY_WORD_MOST], key[TALLY_WORD_MOST];
-    bool foreign, seen[TALLY_FORM_NAMES_MOST] = {0};
+    bool foreign, seen[TALLY_DIALECT_MAX_NAMES] = {0};
     size_t count = 0;
 
     for (size_t k = 0; k < width(g, i) && count < w->name_count; k++) {
         if (cell_of(g, i, k)->n >= TALLY_WORD_MOST ||
             read_name(cell_of(g, i, k), g, i, k, "", false, name, &foreign))
             continue;
-        tally_word_fold(name, key);
+        tally_string_fold(name, key);
         for (size_t n = 0; n < w->name_count; n++) {
             if (seen[n] || *key != *wanted[n] || strcmp(key, wanted[n]) != 0) continue;
             seen[n] = true;
@@ -261,13 +261,13 @@ static size_t matches(const grid *g, size_t i, const tally_text_form_wishes *w,
 }
 
 /* The record with most of the names; g->count: none has any. */
-static size_t find_named(const grid *g, const tally_text_form_wishes *w)
+static size_t find_named(const grid *g, const tally_dialect_options *w)
 {
-    char wanted[TALLY_FORM_NAMES_MOST][TALLY_WORD_MOST];
+    char wanted[TALLY_DIALECT_MAX_NAMES][TALLY_WORD_MOST];
     size_t best = 0, found = g->count;
 
     for (size_t n = 0; n < w->name_count; n++)
-        tally_word_fold(w->names[n], wanted[n]);
+        tally_string_fold(w->names[n], wanted[n]);
     for (size_t i = 0; i < g->count && i < HEADS && best < w->name_count; i++) {
         size_t here = matches(g, i, w, wanted);
 
@@ -304,7 +304,7 @@ static tally_status is_distinct(const grid *g, size_t i, bool *distinct)
 
 /* Columns of words alone do not tell: names differ from each other, and from what is
  * below them. */
-static tally_status is_apart(const tally_text_form *f, const grid *g, size_t i,
+static tally_status is_apart(const tally_dialect *f, const grid *g, size_t i,
                              bool *apart)
 {
     *apart = g->count > i + 2;
@@ -317,7 +317,7 @@ static tally_status is_apart(const tally_text_form *f, const grid *g, size_t i,
 }
 
 /* f->name <- those of record i; one less than columns leaves the first without. */
-static tally_status take_names(tally_text_form *f, const grid *g, size_t i,
+static tally_status take_names(tally_dialect *f, const grid *g, size_t i,
                                const char *file)
 {
     bool bare_end = f->empty[f->columns - 1]; /* a separator ends each row */
@@ -345,7 +345,7 @@ static tally_status take_names(tally_text_form *f, const grid *g, size_t i,
 }
 
 /* The first record of the table, names included. */
-static size_t find_table(const tally_text_form *f, const grid *g)
+static size_t find_table(const tally_dialect *f, const grid *g)
 {
     size_t i = 0;
 
@@ -355,8 +355,8 @@ static size_t find_table(const tally_text_form *f, const grid *g)
     return i;
 }
 
-static tally_status find_names(tally_text_form *f, const grid *g, const tally_stream *s,
-                               const tally_text_form_wishes *w)
+static tally_status find_names(tally_dialect *f, const grid *g, const tally_stream *s,
+                               const tally_dialect_options *w)
 {
     size_t top = find_table(f, g), named = find_named(g, w), i = top;
     bool has = w->header == TALLY_HEADER_TRUE;
@@ -378,7 +378,7 @@ static tally_status find_names(tally_text_form *f, const grid *g, const tally_st
 
 /* ---- all of it ---- */
 
-static tally_status allocate(tally_text_form *f)
+static tally_status allocate(tally_dialect *f)
 {
     f->number = calloc(f->columns, sizeof *f->number);
     f->counts = calloc(f->columns, sizeof *f->counts);
@@ -388,8 +388,8 @@ static tally_status allocate(tally_text_form *f)
     return TALLY_OK;
 }
 
-static tally_status find(tally_text_form *f, grid *g, const tally_stream *s,
-                         const tally_text_form_wishes *w)
+static tally_status find(tally_dialect *f, grid *g, const tally_stream *s,
+                         const tally_dialect_options *w)
 {
     bool exact = w->notation.exact;
 
@@ -413,12 +413,12 @@ static tally_status find(tally_text_form *f, grid *g, const tally_stream *s,
     return TALLY_OK;
 }
 
-tally_status tally_text_form_find(tally_text_form *f, const tally_stream *s,
-                                  const tally_text_form_wishes *wishes)
+tally_status tally_dialect_detect(tally_dialect *f, const tally_stream *s,
+                                  const tally_dialect_options *wishes)
 {
     grid *g = calloc(1, sizeof *g);
 
-    *f = (tally_text_form){0};
+    *f = (tally_dialect){0};
     if (!g) return TALLY_FAIL(MEMORY, "%s: no memory to look at it", s->name);
     tally_status status = find(f, g, s, wishes);
     free(g->cell);
@@ -426,16 +426,16 @@ tally_status tally_text_form_find(tally_text_form *f, const tally_stream *s,
     return status;
 }
 
-tally_status tally_text_form_numbers(tally_text_form *f, size_t columns)
+tally_status tally_dialect_numeric(tally_dialect *f, size_t columns)
 {
-    *f = (tally_text_form){
+    *f = (tally_dialect){
         .separator = ',', .notation = {.point = '.'}, .columns = columns};
     TALLY_TRY(allocate(f));
     memset(f->number, true, columns * sizeof *f->number);
     return TALLY_OK;
 }
 
-void tally_text_form_close(tally_text_form *f)
+void tally_dialect_close(tally_dialect *f)
 {
     tally_column_names_close(&f->index);
     for (size_t k = 0; f->name && k < f->columns; k++)
@@ -444,5 +444,5 @@ void tally_text_form_close(tally_text_form *f)
     free(f->number);
     free(f->counts);
     free(f->empty);
-    *f = (tally_text_form){0};
+    *f = (tally_dialect){0};
 }

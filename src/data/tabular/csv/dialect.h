@@ -13,17 +13,17 @@
 
 enum { TALLY_HEADER_AUTO, TALLY_HEADER_TRUE, TALLY_HEADER_FALSE };
 
-enum { TALLY_FORM_NAMES_MOST = 100 }; /* that are looked for */
+enum { TALLY_DIALECT_MAX_NAMES = 100 }; /* that are looked for */
 
 /* What was asked for, as indices into those words. */
-typedef struct tally_text_form_wishes {
+typedef struct tally_dialect_options {
     int separator, header, point;
     tally_notation notation;
     const char *const *names; /* some of the columns, as far as they are known */
     size_t name_count;
-} tally_text_form_wishes;
+} tally_dialect_options;
 
-typedef struct tally_text_form {
+typedef struct tally_dialect {
     char separator;
     tally_notation notation;
     size_t columns;
@@ -40,16 +40,16 @@ typedef struct tally_text_form {
                             it must be named */
     const char *label_name;   /* borrowed; another name for it; NULL: none */
     tally_column_names index; /* of name; owned */
-} tally_text_form;
+} tally_dialect;
 
 /* Looks at the first window of s.  Where the text leaves it open, TALLY_FORMAT with the
  * option that settles it; f must be closed also then. */
-tally_status tally_text_form_find(tally_text_form *f, const tally_stream *s,
-                                  const tally_text_form_wishes *wishes);
+tally_status tally_dialect_detect(tally_dialect *f, const tally_stream *s,
+                                  const tally_dialect_options *wishes);
 
 /* f <- that of so many columns of numbers without names. */
-tally_status tally_text_form_numbers(tally_text_form *f, size_t columns);
+tally_status tally_dialect_numeric(tally_dialect *f, size_t columns);
 
-void tally_text_form_close(tally_text_form *f);
+void tally_dialect_close(tally_dialect *f);
 
 #endif

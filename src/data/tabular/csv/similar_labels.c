@@ -43,17 +43,17 @@ static void merge(tally_labels *l, const tally_frame *f, size_t words, size_t fr
         l->at[i].id = (int32_t)i;
 }
 
-tally_status tally_alike_settle(tally_labels *classes, const tally_frame *f, int alike,
-                                const char *file)
+tally_status tally_similar_labels_resolve(tally_labels *classes, const tally_frame *f,
+                                          int alike, const char *file)
 {
     char rare[TALLY_WORD_MOST], common[TALLY_WORD_MOST];
     size_t pair[2], words = classes->count;
 
-    while (alike != TALLY_ALIKE_APART && tally_labels_alike(classes, pair)) {
+    while (alike != TALLY_SIMILAR_KEEP && tally_labels_alike(classes, pair)) {
         size_t one = rows_of(f, (int32_t)pair[0]), other = rows_of(f, (int32_t)pair[1]);
         size_t few = one < other ? 0 : 1;
 
-        if (alike == TALLY_ALIKE_ONE) {
+        if (alike == TALLY_SIMILAR_MERGE) {
             merge(classes, f, words, pair[few], pair[1 - few]);
             continue;
         }

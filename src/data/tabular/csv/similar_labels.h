@@ -6,13 +6,13 @@
 #include "data/tabular/frame.h"
 
 /* The words of the option `alike`. */
-#define TALLY_ALIKES "auto|one|apart"
+#define TALLY_SIMILAR_CHOICES "auto|one|apart"
 
-enum { TALLY_ALIKE_AUTO, TALLY_ALIKE_ONE, TALLY_ALIKE_APART };
+enum { TALLY_SIMILAR_AUTO, TALLY_SIMILAR_MERGE, TALLY_SIMILAR_KEEP };
 
 /* Makes them one, under the commoner spelling, or leaves them as they are.  auto: where
  * one is rare beside the other it is a slip, and TALLY_FORMAT names both. */
-tally_status tally_alike_settle(tally_labels *classes, const tally_frame *f, int alike,
-                                const char *file);
+tally_status tally_similar_labels_resolve(tally_labels *classes, const tally_frame *f,
+                                          int alike, const char *file);
 
 #endif

@@ -1,7 +1,7 @@
 #include "data/image/decode/decode.h"
 
 #include "data/image/decode/formats.h"
-#include "data/image/painter.h"
+#include "data/image/image_writer.h"
 #include "data/scratch.h"
 #include "support/expect.h"
 
@@ -10,13 +10,13 @@
 TestSuite(picture, .init = scratch_open, .fini = scratch_close);
 
 /* pixels <- the file "x" at the size and channels of form. */
-static tally_status read_as(tally_picture_form form, uint8_t *pixels)
+static tally_status read_as(tally_image_format form, uint8_t *pixels)
 {
-    tally_picture_reader r = {.to.form = form};
+    tally_image_decoder r = {.to.form = form};
     bool foreign;
-    tally_status status = tally_picture_read(&r, scratch_path("x"), pixels, &foreign);
+    tally_status status = tally_image_decode(&r, scratch_path("x"), pixels, &foreign);
 
-    tally_picture_close(&r);
+    tally_image_decoder_close(&r);
     return status;
 }
 
@@ -26,7 +26,7 @@ static void expect_pixels(size_t channels, size_t height, size_t width,
     uint8_t pixels[64];
 
     expect_ok(read_as(
-        (tally_picture_form){
+        (tally_image_format){
             .shape = {channels, height, width}
     },
         pixels));
@@ -49,7 +49,7 @@ Test(picture, a_png_of_any_kind_becomes_the_same_bytes)
                          rgba[] = {0,   0,   0,   255, 85, 85, 85, 255,
                                    170, 170, 170, 255, 7,  8,  9,  0},
                          planes[] = {0, 85, 170, 255, 0, 85, 170, 255, 0, 85, 170, 255};
-    const painter_png kinds[] = {
+    const test_png kinds[] = {
         {2, 2, PNG_COLOR_TYPE_GRAY,      8,  grey,    NULL,    0},
         {2, 2, PNG_COLOR_TYPE_GRAY,      8,  grey,    NULL,    1},
         {2, 2, PNG_COLOR_TYPE_GRAY,      2,  grey_2,  NULL,    0},
@@ -60,7 +60,7 @@ Test(picture, a_png_of_any_kind_becomes_the_same_bytes)
     };
 
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
-        painter_write_png(scratch_path("x"), &kinds[i]);
+        image_write_png(scratch_path("x"), &kinds[i]);
         expect_pixels(3, 2, 2, planes);
         expect_pixels(1, 2, 2, grey);
     }
@@ -107,9 +107,9 @@ Test(picture, a_camera_may_be_held_in_eight_ways)
 
     paint_quarters(rgb, 32, 64);
     for (int o = 1; o <= 8; o++) {
-        painter_write_jpeg(scratch_path("x"), rgb, 64, 32, o);
+        image_write_jpeg(scratch_path("x"), rgb, 64, 32, o);
         expect_ok(read_as(
-            (tally_picture_form){
+            (tally_image_format){
                 .shape = {3, 2, 2},
                   .stretch = true
         },
@@ -127,9 +127,9 @@ Test(picture, inks_become_colours)
 
     for (size_t i = 0; i < sizeof inks; i++)
         inks[i] = (const uint8_t[]){200, 100, 255, 128}[i % 4];
-    painter_write_inks(scratch_path("x"), inks, 16, 16);
+    image_write_cmyk(scratch_path("x"), inks, 16, 16);
     expect_ok(read_as(
-        (tally_picture_form){
+        (tally_image_format){
             .shape = {3, 1, 1}
     },
         pixels));
@@ -160,19 +160,19 @@ Test(picture, exif_may_say_anything)
 Test(picture, the_middle_is_cut_out_unless_it_is_stretched)
 {
     static const uint8_t row[] = {0, 100, 200, 40};
-    const painter_png png = {4, 1, PNG_COLOR_TYPE_GRAY, 8, row, NULL, 0};
+    const test_png png = {4, 1, PNG_COLOR_TYPE_GRAY, 8, row, NULL, 0};
     uint8_t pixel;
 
-    painter_write_png(scratch_path("x"), &png);
+    image_write_png(scratch_path("x"), &png);
     expect_ok(read_as(
-        (tally_picture_form){
+        (tally_image_format){
             .shape = {1, 1, 1}
     },
         &pixel));
     cr_assert(eq(u8, pixel, 150));
     /* Weights 1 - |k - 3/2| / 4 are 5, 7, 7 and 5 of 24. */
     expect_ok(read_as(
-        (tally_picture_form){
+        (tally_image_format){
             .shape = {1, 1, 1},
               .stretch = true
     },
@@ -183,27 +183,27 @@ Test(picture, the_middle_is_cut_out_unless_it_is_stretched)
 Test(picture, what_breaks_off_is_damaged_and_what_lacks_its_end_alone_is_not)
 {
     static uint8_t rgb[3 * 64 * 32], pixels[3 * 8 * 8];
-    const tally_picture_form form = {
+    const tally_image_format form = {
         .shape = {3, 8, 8}
     };
-    const painter_png png = {64, 32, PNG_COLOR_TYPE_RGB, 8, rgb, NULL, 0};
+    const test_png png = {64, 32, PNG_COLOR_TYPE_RGB, 8, rgb, NULL, 0};
     FILE *file;
 
     for (size_t i = 0; i < sizeof rgb; i++)
         rgb[i] = (uint8_t)(i * i / 7);
-    painter_write_jpeg(scratch_path("x"), rgb, 64, 32, 0);
+    image_write_jpeg(scratch_path("x"), rgb, 64, 32, 0);
     file = fopen(scratch_path("x"), "rb");
     fseek(file, 0, SEEK_END);
     size_t size = (size_t)ftell(file);
     fclose(file);
-    painter_cut(scratch_path("x"), size - 2);
+    image_truncate(scratch_path("x"), size - 2);
     expect_ok(read_as(form, pixels));
-    painter_cut(scratch_path("x"), size / 2);
+    image_truncate(scratch_path("x"), size / 2);
     expect_fail(read_as(form, pixels), FORMAT, "it is damaged");
-    painter_cut(scratch_path("x"), 20);
+    image_truncate(scratch_path("x"), 20);
     expect_fail(read_as(form, pixels), FORMAT, "it is damaged");
-    painter_write_png(scratch_path("x"), &png);
-    painter_cut(scratch_path("x"), 1000);
+    image_write_png(scratch_path("x"), &png);
+    image_truncate(scratch_path("x"), 1000);
     expect_fail(read_as(form, pixels), FORMAT, "it is damaged: the file ends early");
     scratch_write("x", "no picture", 10);
     expect_fail(read_as(form, pixels), FORMAT, "neither PNG nor JPEG");

@@ -1,13 +1,13 @@
-/* asked.c — an oracle over a function of the test itself, for rules that ask. */
+/* function_oracle.c — an oracle over a function of the test itself, for rules that ask. */
 
-#include "optim/optimizer/asked.h"
+#include "optim/optimizer/function_oracle.h"
 
 #include <stdlib.h>
 
 static tally_status slope(void *context, const tally_real *at, tally_real *g,
                           double *loss)
 {
-    asked *a = context;
+    function_oracle *a = context;
     tally_real *own = tally_allocate(a->d, sizeof *own);
 
     a->looks += at != NULL;
@@ -21,7 +21,7 @@ static tally_status curve(void *context, const tally_real *at, const tally_real 
                           tally_real *product)
 {
     const double h = sizeof *v == sizeof(double) ? 1e-4 : 1e-2;
-    asked *a = context;
+    function_oracle *a = context;
     tally_real *near = tally_allocate(2 * a->d, sizeof *near), *g = near + a->d;
 
     for (int side = -1; side <= 1; side += 2) {
@@ -47,7 +47,7 @@ static tally_status deal(void *context, tally_status (*work)(void *of, size_t i)
     return TALLY_OK;
 }
 
-tally_oracle asked_oracle(asked *a)
+tally_oracle function_oracle_open(function_oracle *a)
 {
     return (tally_oracle){slope, curve, deal, a};
 }

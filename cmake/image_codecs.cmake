@@ -1,4 +1,4 @@
-# pictures.cmake — libpng and libjpeg-turbo, which decode files for the data source `pictures`:
+# image_codecs.cmake — libpng and libjpeg-turbo, which decode files for the data source `pictures`:
 # found, or done without.  Debian: libpng-dev and libjpeg62-turbo-dev.
 
 set(unused_decoders)

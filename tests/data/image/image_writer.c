@@ -1,6 +1,6 @@
-/* painter.c — picture files as programs and cameras write them. */
+/* image_writer.c — picture files as programs and cameras write them. */
 
-#include "data/image/painter.h"
+#include "data/image/image_writer.h"
 
 #include <criterion/criterion.h>
 
@@ -26,7 +26,7 @@ static void set_palette(png_structp png, png_infop info, const uint8_t (*palette
     png_set_tRNS(png, info, cover, 4, NULL);
 }
 
-void painter_write_png(const char *path, const painter_png *is)
+void image_write_png(const char *path, const test_png *is)
 {
     FILE *file = fopen(path, "wb");
     png_structp png = png_create_write_struct(PNG_LIBPNG_VER_STRING, NULL, NULL, NULL);
@@ -82,19 +82,19 @@ static void write_jpeg(const char *path, const uint8_t *pixels, uint32_t width,
     fclose(file);
 }
 
-void painter_write_jpeg(const char *path, const uint8_t *rgb, uint32_t width,
-                        uint32_t height, int orientation)
+void image_write_jpeg(const char *path, const uint8_t *rgb, uint32_t width,
+                      uint32_t height, int orientation)
 {
     write_jpeg(path, rgb, width, height, 3, orientation);
 }
 
-void painter_write_inks(const char *path, const uint8_t *inks, uint32_t width,
-                        uint32_t height)
+void image_write_cmyk(const char *path, const uint8_t *inks, uint32_t width,
+                      uint32_t height)
 {
     write_jpeg(path, inks, width, height, 4, 0);
 }
 
-void painter_cut(const char *path, size_t n)
+void image_truncate(const char *path, size_t n)
 {
     cr_assert(truncate(path, (off_t)n) == 0);
 }
