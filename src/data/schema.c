@@ -34,23 +34,6 @@ size_t tally_schema_classes(const tally_schema *schema)
     return schema->target.kind == TALLY_CATEGORY ? schema->target.words.count : 1;
 }
 
-size_t tally_schema_find(const tally_schema *schema, const char *name)
-{
-    char key[TALLY_WORD_MOST], other[TALLY_WORD_MOST];
-    size_t found = schema->count, similar = 0;
-
-    for (size_t i = 0; i < schema->count; i++)
-        if (strcmp(schema->column[i].name, name) == 0) return i;
-    tally_string_fold(name, key);
-    for (size_t i = 0; i < schema->count; i++) {
-        tally_string_fold(schema->column[i].name, other);
-        if (!*key || strcmp(key, other) != 0) continue;
-        found = i;
-        similar++;
-    }
-    return similar == 1 ? found : schema->count;
-}
-
 /* ---- to JSON ---- */
 
 /* NULL when a word is no UTF-8, as those of an exact schema may be. */

@@ -38,9 +38,6 @@ size_t tally_schema_features(const tally_schema *schema);
 /* 1 when a number is predicted. */
 size_t tally_schema_classes(const tally_schema *schema);
 
-/* The column of that name, in any letter case when just one fits; count: none. */
-size_t tally_schema_find(const tally_schema *schema, const char *name);
-
 /* As JSON, owned by the caller; NULL without memory, or where a word is no UTF-8. */
 char *tally_schema_print(const tally_schema *schema);
 

@@ -138,16 +138,3 @@ tally_status probe_lanczos_open(probe_lanczos *l, tally_surface *s, probe_matrix
     if (status) probe_lanczos_close(l);
     return status;
 }
-
-void probe_lanczos_vector(const probe_lanczos *l, size_t length, size_t i,
-                          tally_real *v)
-{
-    memset(v, 0, length * sizeof *v);
-    for (size_t j = 0; j < l->steps; j++) {
-        const tally_real *q = l->basis + j * length;
-        const tally_real part = (tally_real)l->vector[i * l->steps + j];
-
-        for (size_t k = 0; k < length; k++)
-            v[k] += part * q[k];
-    }
-}

@@ -31,8 +31,4 @@ tally_status probe_lanczos_open(probe_lanczos *l, tally_surface *s, probe_matrix
                                 const tally_real *start, size_t steps);
 void probe_lanczos_close(probe_lanczos *l);
 
-/* v <- the eigenvector of eigenvalue i, of length 1.  Local. */
-void probe_lanczos_vector(const probe_lanczos *l, size_t length, size_t i,
-                          tally_real *v);
-
 #endif
