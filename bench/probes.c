@@ -46,7 +46,7 @@ static tally_status multiply(tally_run *run, uint64_t products, double *seconds)
 
 static tally_status probe(tally_run *run, size_t i, double *seconds)
 {
-    const tally_lookout at = {run->w, (double)NAN, (double)NAN};
+    const tally_probe_point at = {run->w, (double)NAN, (double)NAN};
     tally_finding finding;
     double begin = tally_thread_seconds();
     tally_status status = tally_probes_measure(run, i, at, &finding);

@@ -57,7 +57,7 @@ static tally_status read_manifest(job *j, tally_run *run)
 {
     json_t *description;
 
-    if (tally_description_is_inside(j->like)) {
+    if (tally_description_is_embedded(j->like)) {
         TALLY_TRY(tally_description_find(&description, j->like));
         if (!description) return TALLY_OK; /* the command line says all */
     } else {

@@ -145,7 +145,7 @@ static tally_status describe(const job *j, tally_run *run, json_t **description)
 
     TALLY_TRY(tally_description_find(description, path));
     if (*description) return tally_config_read(run, path, *description, NULL);
-    if (!tally_description_is_inside(path) || !j->model || !j->data)
+    if (!tally_description_is_embedded(path) || !j->model || !j->data)
         return tally_description_read(description, path); /* says what is missing */
     TALLY_TRY(tally_run_set(run, "model", j->model));
     return tally_run_set(run, "data", j->data);

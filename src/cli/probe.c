@@ -132,7 +132,7 @@ static tally_status keep(const char *folder, const char *probe, uint64_t step,
 
     TALLY_TRY(tally_path(path, "%s/metrics.jsonl", folder));
     if (!tally_file_exists(path)) return TALLY_OK;
-    tally_status status = tally_finding_add(folder, probe, step, found);
+    tally_status status = tally_probe_output_append(folder, probe, step, found);
     if (status != TALLY_BUSY) return status;
     cli_say(stderr, "tally: warning: told, but not kept: ", tally_error_sentence());
     tally_error_clear();
@@ -146,7 +146,7 @@ static tally_status measure(const job *j, tally_run *run, uint64_t step, cli_tab
 
     if (c->rank == 0) read_pace(j->folder, pace);
     TALLY_TRY(tally_broadcast(c, 0, pace, sizeof pace));
-    const tally_lookout at = {run->w, pace[0], pace[1]};
+    const tally_probe_point at = {run->w, pace[0], pace[1]};
     for (size_t i = 0; i < run->probes->count; i++) {
         const char *name = run->probes->at[i].ops->about.name;
         tally_finding found;

@@ -26,7 +26,7 @@ static size_t count_sharers(const tally_run *run, const tally_rule_ops *rule)
     bool shares = ((const settings *)run->config)->shares &&
                   run->trainer == &tally_trainer_lockstep &&
                   strcmp(run->options->mix, "none") == 0 && !rule->whole &&
-                  !tally_keep_repairs(run);
+                  !tally_policy_resyncs(run);
 
     return shares ? tally_pool_ranks(run->comm).count : 1;
 }

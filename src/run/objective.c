@@ -53,7 +53,7 @@ static tally_status open_net(tally_run *run)
     return hold_model(run);
 }
 
-static tally_status open_sampler(tally_run *run, const tally_meaning *earlier)
+static tally_status open_sampler(tally_run *run, const tally_saved_schema *earlier)
 {
     const tally_config *o = run->options;
 
@@ -172,7 +172,7 @@ static tally_status open_estimator(tally_run *run)
 }
 
 /* The penalty is around the estimate: its slope is known exactly. */
-tally_status tally_run_minimise(tally_run *run, const tally_meaning *earlier)
+tally_status tally_run_minimise(tally_run *run, const tally_saved_schema *earlier)
 {
     const tally_config *o = run->options;
 

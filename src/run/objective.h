@@ -8,6 +8,6 @@
 /* Opens run->f and all that is inside it, and the sampler of its rows.  The trainer, the
  * attack and the source are there.  earlier: what the data meant to the run that goes on.
  * Local. */
-tally_status tally_run_minimise(tally_run *run, const tally_meaning *earlier);
+tally_status tally_run_minimise(tally_run *run, const tally_saved_schema *earlier);
 
 #endif

@@ -13,8 +13,8 @@
 #include "model/buffers.h"
 #include "run/checkpoint/best.h"
 #include "run/checkpoint/folder.h"
-#include "run/checkpoint/guard.h"
 #include "run/checkpoint/policy.h"
+#include "run/checkpoint/rollback.h"
 #include "run/evaluation.h"
 #include "run/health/replicas.h"
 #include "run/health/warnings.h"
@@ -75,7 +75,7 @@ static tally_status score_split(tally_run *run, tally_split split, tally_score *
     tally_real *w;
 
     *score = (tally_score){0};
-    if (!status) status = tally_keep_snapshot(run, &w);
+    if (!status) status = tally_policy_weights(run, &w);
     if (!status && run->f->source) {
         rank_buffers_swap(&run->learner->buffers);
         status = score_share(run, w, split, &mine);
@@ -133,7 +133,7 @@ static tally_status evaluate(tally_run *run, tally_split split, const char *name
 static tally_status compare_replicas(tally_run *run)
 {
     double begin = tally_trace_enter(run->comm);
-    tally_status status = tally_replicas_check(run, tally_keep_repairs(run));
+    tally_status status = tally_replicas_check(run, tally_policy_resyncs(run));
 
     tally_trace_leave(run->comm, "check weights", begin);
     return status;
@@ -265,7 +265,7 @@ static tally_status end_epoch(tally_run *run, bool saved)
                            &result->validate_loss));
     if (run->observer.epoch_ended && run->comm->rank == 0)
         run->observer.epoch_ended(run->observer.context, run);
-    return validates ? tally_best_judge(run, saved) : TALLY_OK;
+    return validates ? tally_best_update(run, saved) : TALLY_OK;
 }
 
 static tally_status stopped(const tally_run *run)
@@ -308,10 +308,10 @@ tally_status tally_observe_step(tally_run *run, const tally_score *score, double
     TALLY_TRY(tally_probes_step(run, score, rate));
     if (epoch || last) *loss_sum = *count = 0;
     /* Saved first: a trainer that goes on during the evaluation is at this step now. */
-    if (saves) TALLY_TRY(tally_keep_save(run));
+    if (saves) TALLY_TRY(tally_policy_save(run));
     if (epoch || last) TALLY_TRY(end_epoch(run, saves));
     if (stop && !last) return stopped(run);
-    return tally_guard_keep(run, false);
+    return tally_rollback_save(run, false);
 }
 
 /* ---- the end ---- */
@@ -447,7 +447,7 @@ static tally_status settle(tally_run *run)
 
     if (!tally_mix_differs(&run->mix, run->step) && !run->f->kept.length)
         return TALLY_OK;
-    TALLY_TRY(tally_keep_snapshot(run, &w));
+    TALLY_TRY(tally_policy_weights(run, &w));
     if (w != run->w) memcpy(run->w, w, run->f->layout.length * sizeof *w);
     tally_buffers_restore(run->f, run->learner->buffers.mean);
     return TALLY_OK;
@@ -477,7 +477,7 @@ static tally_status train_and_evaluate(tally_run *run)
     result->start_seconds = tally_process_seconds();
     tally_watch_step(run->comm, run->step + 1);
     if (run->step < run->steps) TALLY_TRY(tally_observe_counters(run));
-    TALLY_TRY(tally_guard_keep(run, true));
+    TALLY_TRY(tally_rollback_save(run, true));
     TALLY_TRY(run->trainer->train(run));
     tally_trace_do(run->comm, "finish");
     result->steps = run->step;
@@ -488,7 +488,7 @@ static tally_status train_and_evaluate(tally_run *run)
         TALLY_TRY(tally_observe_sum_up(run, run->step - before));
     TALLY_TRY(evaluate_at_end(run, run->step == before));
     TALLY_TRY(settle(run));
-    return tally_keep_check(run);
+    return tally_policy_check_folder(run);
 }
 
 /* After a failure that all ranks know of they are all still there. */
@@ -506,7 +506,7 @@ tally_status tally_run_train(tally_run *run)
     tally_status status = train_and_evaluate(run);
     tally_error error;
 
-    if (!status) tally_tell_of_zeros(run);
+    if (!status) tally_report_sparsity(run);
     if (!may_meet(run, status)) return status;
     tally_error_save(&error);
     tally_status written = tally_timeline_write(run);

@@ -17,9 +17,9 @@
 #include "parallel/buckets/plan.h"
 #include "parallel/partition/shards.h"
 #include "run/checkpoint/folder.h"
-#include "run/checkpoint/guard.h"
 #include "run/checkpoint/manifest.h"
 #include "run/checkpoint/policy.h"
+#include "run/checkpoint/rollback.h"
 #include "run/checkpoint/saved_schema.h"
 #include "run/config/config.h"
 #include "run/config/unused.h"
@@ -171,21 +171,21 @@ static tally_status read_start(tally_run *run)
 
     TALLY_TRY(
         tally_weights_read(run->options->start, &run->net, &what, why, sizeof why));
-    if (why[0]) tally_keep_alarm(run, "the first weights", why);
+    if (why[0]) tally_policy_warn(run, "the first weights", why);
     return TALLY_OK;
 }
 
 /* What comes before the data. */
-static tally_status open_first(tally_run *run, tally_meaning *earlier)
+static tally_status open_first(tally_run *run, tally_saved_schema *earlier)
 {
     TALLY_TRY(tally_isa_check());
     TALLY_TRY(begin_learner(run));
     TALLY_TRY(open_trainer(run));
     if (!run->objective) TALLY_TRY(tally_config_fit(run));
-    return tally_meaning_find(earlier, run);
+    return tally_saved_schema_find(earlier, run);
 }
 
-static tally_status open_alone(tally_run *run, const tally_meaning *earlier)
+static tally_status open_alone(tally_run *run, const tally_saved_schema *earlier)
 {
     const tally_config *o = run->options;
 
@@ -334,10 +334,10 @@ static tally_status open_folder(tally_run *run, const char *path)
     char metrics[4096];
 
     snprintf(metrics, sizeof metrics, "%s/metrics.jsonl", path);
-    TALLY_TRY(tally_guard_open_folder(run, path));
-    tally_tell_of_missing_locks(run, path);
-    if (run->resume) TALLY_TRY(tally_keep_resume(run));
-    TALLY_TRY(tally_guard_recall(run));
+    TALLY_TRY(tally_rollback_open_folder(run, path));
+    tally_warn_no_file_locks(run, path);
+    if (run->resume) TALLY_TRY(tally_policy_resume(run));
+    TALLY_TRY(tally_rollback_restore(run));
     if (!run->resume || run->step < run->steps) TALLY_TRY(tally_manifest_write(run));
     tally_status status = TALLY_OK;
     if (run->comm->rank == 0 && run->sampler.shards)
@@ -352,7 +352,7 @@ static tally_status open_kept(tally_run *run)
 {
     const char *path = run->resume ? run->resume : run->options->out;
 
-    if (!path) return tally_guard_recall(run);
+    if (!path) return tally_rollback_restore(run);
     if (run->crew == run->comm) return open_folder(run, path);
     return tally_agree(run->comm, run->crew ? open_folder(run, path) : TALLY_OK);
 }
@@ -373,13 +373,13 @@ static void wait_patiently(tally_run *run)
  * held out still are. */
 static tally_status open_own(tally_run *run, tally_status status)
 {
-    tally_meaning earlier = {0};
+    tally_saved_schema earlier = {0};
 
     if (!status) status = open_first(run, &earlier);
     wait_patiently(run);
     status = tally_rows_open(run, status, earlier.schema);
     if (!status) status = open_alone(run, &earlier);
-    tally_meaning_close(&earlier);
+    tally_saved_schema_close(&earlier);
     return status;
 }
 
@@ -390,8 +390,8 @@ tally_status tally_run_open(tally_run *run, tally_comm *comm)
     run->metric = tally_observe_metric;
     tally_status status = tally_config_resolve(run);
     if (!status) {
-        tally_guard_resume(run);
-        comm->stalled = tally_stall_tell;
+        tally_rollback_prepare(run);
+        comm->stalled = tally_stall_report;
         comm->stalled_context = run;
         comm->patience = run->options->patience;
         comm->limit = comm->watch ? 0 : run->options->timeout;
@@ -405,14 +405,14 @@ tally_status tally_run_open(tally_run *run, tally_comm *comm)
     if (!has(run, TALLY_LOSES_RANKS) && comm->ops != &tally_comm_hosted)
         comm->limit = 0;
     TALLY_TRY(tally_binding_check(run));
-    tally_tell_of_the_data(run);
-    tally_tell_of_lost_checkpoints(run);
-    tally_tell_of_shared_cores(run);
+    tally_report_data_note(run);
+    tally_warn_checkpoints_without_output(run);
+    tally_report_shared_cores(run);
     TALLY_TRY(tally_timeline_open(run));
     if (has(run, TALLY_LEARNS)) TALLY_TRY(open_shards(run));
     TALLY_TRY(tally_agree(comm, open_exchange(run)));
     TALLY_TRY(tally_agree(comm, tally_unused_warn(run)));
-    tally_tell_of_cramped_memory(run);
+    tally_warn_small_shared_memory(run);
     TALLY_TRY(tally_agree(comm, open_crew(run)));
     return open_kept(run);
 }

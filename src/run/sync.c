@@ -140,7 +140,7 @@ tally_status tally_sync_open(tally_sync *s, tally_comm *comm)
     run->steps_per_epoch = run->steps = UINT64_MAX;
     TALLY_TRY(tally_agree(comm, open_alone(s)));
     TALLY_TRY(tally_identity_check(run));
-    comm->stalled = tally_stall_tell;
+    comm->stalled = tally_stall_report;
     comm->stalled_context = run;
     comm->patience = run->options->patience;
     TALLY_TRY(tally_stall_watch(run));

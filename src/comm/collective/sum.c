@@ -197,8 +197,8 @@ tally_status tally_sum_open(tally_sum *s, tally_comm *c, tally_channel channel,
     s->requests[0].tag = s->tag;
     s->shm = shm;
     if (crowded || algorithm == TALLY_SUM_HIER) TALLY_TRY(tally_comm_explore(c));
-    bool housed = algorithm == TALLY_SUM_RING && tally_house_ring_pays(c);
-    TALLY_TRY(housed ? tally_house_ring_open(s) : open_scratch(s));
+    bool housed = algorithm == TALLY_SUM_RING && tally_process_ring_applies(c);
+    TALLY_TRY(housed ? tally_process_ring_open(s) : open_scratch(s));
     return tally_task_open(&s->task);
 }
 
@@ -227,7 +227,7 @@ void tally_sum_close(tally_sum *s)
     tally_task_drop(&s->task);
     bool under_way = s->task.comm && !s->task.done;
     if (s->algorithm == TALLY_SUM_RING)
-        tally_house_ring_close(s);
+        tally_process_ring_close(s);
     else
         tally_shm_close(s->shm, under_way);
     free(s->scratch);

@@ -374,7 +374,7 @@ static tally_fate look_for(const tally_watch *w, int r)
 
     if (!tally_process_is_visible(&w->peers[w->rank].process, theirs))
         return TALLY_UNKNOWN;
-    tally_process_state state = tally_process_look(theirs);
+    tally_process_state state = tally_process_query(theirs);
     if (state == TALLY_PROCESS_STOPPED) return TALLY_STOPPED_SHORT;
     return state == TALLY_PROCESS_ENDED ? TALLY_GONE : TALLY_UNKNOWN;
 }

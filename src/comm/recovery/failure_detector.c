@@ -31,8 +31,8 @@
 
 enum { SHUTDOWN, SOCKET, PIDFD, DESCRIPTORS };
 
-struct tally_lifeline {
-    tally_lifeline_terms terms;
+struct tally_failure_detector {
+    tally_failure_detector_config terms;
     tally_datagrams *channel;     /* owned */
     tally_process *processes;     /* owned */
     tally_membership *membership; /* owned */
@@ -50,13 +50,13 @@ static double now(void)
     return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
 }
 
-static bool is_visible(const tally_lifeline *l, int process)
+static bool is_visible(const tally_failure_detector *l, int process)
 {
     return tally_process_is_visible(&l->processes[l->channel->me],
                                     &l->processes[process]);
 }
 
-static bool shares_host(const tally_lifeline *l, int process)
+static bool shares_host(const tally_failure_detector *l, int process)
 {
     return l->channel->peers[process].host == l->channel->peers[l->channel->me].host;
 }
@@ -65,14 +65,14 @@ static bool shares_host(const tally_lifeline *l, int process)
 
 static void send_message(void *context, int to, const void *message, size_t bytes)
 {
-    const tally_lifeline *l = context;
+    const tally_failure_detector *l = context;
 
     tally_datagrams_send(l->channel, to, message, bytes);
 }
 
 static bool kill_process(void *context, int process, bool same_host_only)
 {
-    const tally_lifeline *l = context;
+    const tally_failure_detector *l = context;
 
     return is_visible(l, process) && (!same_host_only || shares_host(l, process)) &&
            tally_process_kill(&l->processes[process]);
@@ -80,14 +80,14 @@ static bool kill_process(void *context, int process, bool same_host_only)
 
 static void report_loss(void *context, int process)
 {
-    const tally_lifeline *l = context;
+    const tally_failure_detector *l = context;
 
     l->terms.lost(l->terms.context, process);
 }
 
 static void report_stop(void *context, tally_status status, const char *message)
 {
-    const tally_lifeline *l = context;
+    const tally_failure_detector *l = context;
 
     l->terms.stop(l->terms.context, status, message);
 }
@@ -98,7 +98,7 @@ static const tally_membership_ops membership_ops = {send_message, kill_process,
 /* ---- the thread ---- */
 
 /* Moves back in the ring to the next member on this machine. */
-static void watch_next(tally_lifeline *l)
+static void watch_next(tally_failure_detector *l)
 {
     int me = l->channel->me, size = l->channel->size;
 
@@ -110,13 +110,13 @@ static void watch_next(tally_lifeline *l)
     l->pidfd = l->watched == me ? -1 : tally_process_watch(&l->processes[l->watched]);
 }
 
-static bool has_ended(const tally_lifeline *l)
+static bool has_ended(const tally_failure_detector *l)
 {
-    return tally_process_look(&l->processes[l->watched]) == TALLY_PROCESS_ENDED;
+    return tally_process_query(&l->processes[l->watched]) == TALLY_PROCESS_ENDED;
 }
 
 /* ended: the watched process is known to have ended. */
-static void check_machine(tally_lifeline *l, bool ended)
+static void check_machine(tally_failure_detector *l, bool ended)
 {
     while (l->watched != l->channel->me) {
         if (ended) tally_membership_confirm_death(l->membership, l->watched);
@@ -126,7 +126,7 @@ static void check_machine(tally_lifeline *l, bool ended)
     }
 }
 
-static void receive_messages(tally_lifeline *l)
+static void receive_messages(tally_failure_detector *l)
 {
     tally_datagram d;
 
@@ -135,7 +135,8 @@ static void receive_messages(tally_lifeline *l)
 }
 
 /* Returns 0 or an errno. */
-static int wait_until(const tally_lifeline *l, double due, struct pollfd *events)
+static int wait_until(const tally_failure_detector *l, double due,
+                      struct pollfd *events)
 {
     int milliseconds = (int)ceil(1000 * fmin(fmax(due - now(), 0), 3600));
 
@@ -150,7 +151,7 @@ static int wait_until(const tally_lifeline *l, double due, struct pollfd *events
 
 static void *detect(void *context)
 {
-    tally_lifeline *l = context;
+    tally_failure_detector *l = context;
     struct pollfd events[DESCRIPTORS];
     char message[128];
     int error = 0;
@@ -175,26 +176,27 @@ static void *detect(void *context)
 
 /* Two hosts may be namespaces of one kernel, or clones of a virtual machine that only
  * have the same boot id.  A clone's process would seem to have ended. */
-static void forget_clones(tally_lifeline *l)
+static void forget_clones(tally_failure_detector *l)
 {
     for (int p = 0; p < l->channel->size; p++)
         if (is_visible(l, p) && !shares_host(l, p) &&
-            tally_process_look(&l->processes[p]) == TALLY_PROCESS_ENDED)
+            tally_process_query(&l->processes[p]) == TALLY_PROCESS_ENDED)
             l->processes[p].space = 0;
 }
 
-tally_status tally_lifeline_start(tally_lifeline **made, tally_datagrams *channel,
-                                  tally_process *processes,
-                                  const tally_lifeline_terms *terms)
+tally_status tally_failure_detector_start(tally_failure_detector **made,
+                                          tally_datagrams *channel,
+                                          tally_process *processes,
+                                          const tally_failure_detector_config *terms)
 {
-    tally_lifeline *l = *made = calloc(1, sizeof *l);
+    tally_failure_detector *l = *made = calloc(1, sizeof *l);
 
     if (!l) {
         tally_datagrams_close(channel);
         free(processes);
         return TALLY_FAIL(MEMORY, "no memory for the failure detector");
     }
-    *l = (tally_lifeline){
+    *l = (tally_failure_detector){
         .terms = *terms,
         .channel = channel,
         .processes = processes,
@@ -203,8 +205,8 @@ tally_status tally_lifeline_start(tally_lifeline **made, tally_datagrams *channe
         .shutdown = {-1, -1}
     };
     forget_clones(l);
-    const tally_membership_terms protocol = {channel->me, channel->size, terms->timeout,
-                                             &membership_ops, l};
+    const tally_membership_config protocol = {channel->me, channel->size,
+                                              terms->timeout, &membership_ops, l};
     TALLY_TRY(tally_membership_open(&l->membership, &protocol, now()));
     int error = pipe2(l->shutdown, O_CLOEXEC) != 0
                     ? errno
@@ -230,8 +232,8 @@ static tally_status check_paths(tally_datagrams *channel, tally_comm *c)
     return tally_error_adopt(status, message);
 }
 
-tally_status tally_lifeline_open(tally_lifeline **l, tally_comm *c,
-                                 const tally_lifeline_terms *terms)
+tally_status tally_failure_detector_open(tally_failure_detector **l, tally_comm *c,
+                                         const tally_failure_detector_config *terms)
 {
     const tally_process self = tally_process_self();
     tally_process *processes = calloc((size_t)c->size, sizeof *processes);
@@ -245,13 +247,14 @@ tally_status tally_lifeline_open(tally_lifeline **l, tally_comm *c,
     if (!status) status = check_paths(channel, c);
     if (!status) status = tally_gather_all(c, &self, sizeof self, processes);
     if (!status && processes)
-        return tally_agree(c, tally_lifeline_start(l, channel, processes, terms));
+        return tally_agree(c,
+                           tally_failure_detector_start(l, channel, processes, terms));
     tally_datagrams_close(channel);
     free(processes);
     return status;
 }
 
-void tally_lifeline_close(tally_lifeline *l)
+void tally_failure_detector_close(tally_failure_detector *l)
 {
     if (!l) return;
     if (l->shutdown[1] >= 0) close(l->shutdown[1]);

@@ -7,11 +7,11 @@
 
 #include "comm/recovery/process.h"
 
-typedef struct tally_lifeline tally_lifeline;
+typedef struct tally_failure_detector tally_failure_detector;
 struct tally_datagrams;
 
 /* The detector's thread makes both calls. */
-typedef struct tally_lifeline_terms {
+typedef struct tally_failure_detector_config {
     double timeout; /* seconds of silence after which a process is given up */
     /* Once for each process that has died or that a quorum has excluded. */
     void (*lost)(void *context, int process);
@@ -20,19 +20,20 @@ typedef struct tally_lifeline_terms {
      * (TALLY_NETWORK).  No call follows this one. */
     void (*stop)(void *context, tally_status status, const char *message);
     void *context;
-} tally_lifeline_terms;
+} tally_failure_detector_config;
 
 /* Starts the detector on a comm with one rank per process.  Fails with TALLY_NETWORK if
  * datagrams do not pass between the processes.  Close it after a failure too.
  * Collective. */
-tally_status tally_lifeline_open(tally_lifeline **l, tally_comm *c,
-                                 const tally_lifeline_terms *terms);
+tally_status tally_failure_detector_open(tally_failure_detector **l, tally_comm *c,
+                                         const tally_failure_detector_config *terms);
 
 /* The local part of open.  It takes over the channel and the allocated array of one entry
  * per process, also when it fails. */
-tally_status tally_lifeline_start(tally_lifeline **l, struct tally_datagrams *channel,
-                                  tally_process *processes,
-                                  const tally_lifeline_terms *terms);
-void tally_lifeline_close(tally_lifeline *l); /* NULL is fine */
+tally_status tally_failure_detector_start(tally_failure_detector **l,
+                                          struct tally_datagrams *channel,
+                                          tally_process *processes,
+                                          const tally_failure_detector_config *terms);
+void tally_failure_detector_close(tally_failure_detector *l); /* NULL is fine */
 
 #endif

@@ -57,7 +57,7 @@ typedef struct round_state {
 } round_state;
 
 struct tally_membership {
-    tally_membership_terms terms;
+    tally_membership_config terms;
     size_t set_bytes; /* of a set in a message */
     process_set lost, suspected;
     bool stopped;
@@ -360,7 +360,7 @@ bool tally_membership_is_lost(const tally_membership *m, int process)
 }
 
 tally_status tally_membership_open(tally_membership **made,
-                                   const tally_membership_terms *terms, double now)
+                                   const tally_membership_config *terms, double now)
 {
     assert(terms->size <= TALLY_MAX_MEMBERS);
     tally_membership *m = *made = calloc(1, sizeof *m);

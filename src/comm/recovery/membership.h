@@ -27,15 +27,15 @@ typedef struct tally_membership_ops {
     void (*stop)(void *context, tally_status status, const char *message);
 } tally_membership_ops;
 
-typedef struct tally_membership_terms {
+typedef struct tally_membership_config {
     int me, size;
     double timeout; /* seconds of silence after which a process is given up */
     const tally_membership_ops *ops;
     void *context;
-} tally_membership_terms;
+} tally_membership_config;
 
 tally_status tally_membership_open(tally_membership **m,
-                                   const tally_membership_terms *terms, double now);
+                                   const tally_membership_config *terms, double now);
 void tally_membership_close(tally_membership *m); /* NULL is fine */
 
 /* Sends what is due and acts on timeouts.  Call it after each batch of the events below,

@@ -62,7 +62,7 @@ bool tally_process_is_visible(const tally_process *self, const tally_process *ot
     return self->space != 0 && self->space == other->space;
 }
 
-tally_process_state tally_process_look(const tally_process *p)
+tally_process_state tally_process_query(const tally_process *p)
 {
     char path[64];
     stat_line s;
@@ -84,7 +84,7 @@ int tally_process_watch(const tally_process *p)
 
 bool tally_process_kill(const tally_process *p)
 {
-    tally_process_state state = tally_process_look(p);
+    tally_process_state state = tally_process_query(p);
 
     if (state == TALLY_PROCESS_UNKNOWN) return false;
     return state == TALLY_PROCESS_ENDED || kill((pid_t)p->pid, SIGKILL) == 0;

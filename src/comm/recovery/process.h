@@ -26,7 +26,7 @@ tally_process tally_process_self(void);
 /* Whether `self` may call the functions below on `other`. */
 bool tally_process_is_visible(const tally_process *self, const tally_process *other);
 
-tally_process_state tally_process_look(const tally_process *p);
+tally_process_state tally_process_query(const tally_process *p);
 
 /* A descriptor that becomes readable when the process ends, or -1 if the system gives
  * none.  Look at the process afterwards: it may have ended before. */

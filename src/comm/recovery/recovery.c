@@ -15,7 +15,7 @@
 #include "comm/recovery/recovery.h"
 
 #include "comm/transport/mpi/library.h"
-#include "comm/transport/virtual/channel.h"
+#include "comm/transport/virtual/mux.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -26,7 +26,7 @@
 
 enum {
     RANKS_MOST = 4096,
-    REPORT_TAG = TALLY_WIRE_FREE,
+    REPORT_TAG = TALLY_MUX_TAGS,
     SIZE_TAG, /* of the deposit of rank 0, and so on; its bytes have the tag of the size */
 };
 
@@ -34,43 +34,43 @@ static const double grace = 0.2; /* seconds for the last words of one that is go
 
 typedef struct report {
     uint8_t alive[RANKS_MOST / 8]; /* the processes that its sender is meeting */
-    uint64_t steps[TALLY_VAULT_STEPS];
-    uint8_t has[TALLY_VAULT_STEPS][RANKS_MOST / 8]; /* deposits of ranks */
+    uint64_t steps[TALLY_SNAPSHOT_STEPS];
+    uint8_t has[TALLY_SNAPSHOT_STEPS][RANKS_MOST / 8]; /* deposits of ranks */
 } report;
 
 /* ---- who has what ---- */
 
-int tally_survivors_first(const tally_survivors *s, int place)
+int tally_recovery_first_rank(const tally_recovery *s, int place)
 {
     return (int)((long)place * s->ranks / s->count);
 }
 
-int tally_survivors_place(const tally_survivors *s, int rank)
+int tally_recovery_index_of_rank(const tally_recovery *s, int rank)
 {
     return (int)((((long)rank + 1) * s->count - 1) / s->ranks);
 }
 
-static void write_report(const tally_survivors *s, report *r)
+static void write_report(const tally_recovery *s, report *r)
 {
     memset(r, 0, sizeof *r);
     for (int p = 0; p < s->count; p++)
         r->alive[s->alive[p] / 8] |= (uint8_t)(1 << s->alive[p] % 8);
-    tally_vault_steps(&s->vault, r->steps);
-    for (int k = 0; k < TALLY_VAULT_STEPS; k++)
+    tally_snapshot_store_steps(&s->vault, r->steps);
+    for (int k = 0; k < TALLY_SNAPSHOT_STEPS; k++)
         for (int rank = 0; rank < s->ranks && r->steps[k]; rank++)
-            if (tally_vault_find(&s->vault, r->steps[k], rank))
+            if (tally_snapshot_store_find(&s->vault, r->steps[k], rank))
                 r->has[k][rank / 8] |= (uint8_t)(1 << rank % 8);
 }
 
 static bool has(const report *r, uint64_t step, int rank)
 {
-    for (int k = 0; k < TALLY_VAULT_STEPS; k++)
+    for (int k = 0; k < TALLY_SNAPSHOT_STEPS; k++)
         if (r->steps[k] == step) return r->has[k][rank / 8] >> rank % 8 & 1;
     return false;
 }
 
 /* The place of the first that has it; -1: nobody. */
-static int holder_of(const tally_survivors *s, const report *all, uint64_t step,
+static int holder_of(const tally_recovery *s, const report *all, uint64_t step,
                      int rank)
 {
     int p = 0;
@@ -80,7 +80,7 @@ static int holder_of(const tally_survivors *s, const report *all, uint64_t step,
     return p < s->count ? p : -1;
 }
 
-static bool is_whole(const tally_survivors *s, const report *all, uint64_t step)
+static bool is_whole(const tally_recovery *s, const report *all, uint64_t step)
 {
     for (int p = 0; p < s->count; p++)
         if (all[p].steps[0] != step && all[p].steps[1] != step) return false;
@@ -90,9 +90,9 @@ static bool is_whole(const tally_survivors *s, const report *all, uint64_t step)
 }
 
 /* Of the first one's steps, for all must have it. */
-static uint64_t choose_step(const tally_survivors *s, const report *all)
+static uint64_t choose_step(const tally_recovery *s, const report *all)
 {
-    for (int k = 0; k < TALLY_VAULT_STEPS; k++)
+    for (int k = 0; k < TALLY_SNAPSHOT_STEPS; k++)
         if (all[0].steps[k] && is_whole(s, all, all[0].steps[k]))
             return all[0].steps[k];
     return 0;
@@ -100,7 +100,7 @@ static uint64_t choose_step(const tally_survivors *s, const report *all)
 
 /* ---- messages ---- */
 
-static int count_losses(tally_survivors *s)
+static int count_losses(tally_recovery *s)
 {
     pthread_mutex_lock(&s->lock);
     int losses = s->losses;
@@ -108,22 +108,22 @@ static int count_losses(tally_survivors *s)
     return losses;
 }
 
-static tally_status send(const tally_survivors *s, int place, int tag, const void *p,
+static tally_status send(const tally_recovery *s, int place, int tag, const void *p,
                          size_t n, tally_request *r)
 {
     *r = (tally_request){
-        .peer = s->alive[place], .tag = tally_wire_tag(s->epoch, tag), .bytes = n};
+        .peer = s->alive[place], .tag = tally_mux_tag(s->epoch, tag), .bytes = n};
     TALLY_TRY(s->below->ops->isend(s->below, r->peer, r->tag, p, n, r));
     r->active = true;
     return TALLY_OK;
 }
 
-static tally_status receive(const tally_survivors *s, int place, int tag, void *p,
+static tally_status receive(const tally_recovery *s, int place, int tag, void *p,
                             size_t n, tally_request *r)
 {
     *r = (tally_request){.is_receive = true,
                          .peer = s->alive[place],
-                         .tag = tally_wire_tag(s->epoch, tag),
+                         .tag = tally_mux_tag(s->epoch, tag),
                          .bytes = n};
     TALLY_TRY(s->below->ops->irecv(s->below, r->peer, r->tag, p, n, r));
     r->active = true;
@@ -131,7 +131,7 @@ static tally_status receive(const tally_survivors *s, int place, int tag, void *
 }
 
 /* Until all are done.  *broken: another process was lost, and some never will be. */
-static tally_status finish(tally_survivors *s, tally_request *r, size_t n, bool *broken)
+static tally_status finish(tally_recovery *s, tally_request *r, size_t n, bool *broken)
 {
     static const struct timespec nap = {.tv_nsec = 20000};
     double noticed = (double)INFINITY;
@@ -158,7 +158,7 @@ static tally_status finish(tally_survivors *s, tally_request *r, size_t n, bool 
 }
 
 /* all[p] <- what the process at place p says. */
-static tally_status exchange_reports(tally_survivors *s, report *mine, report *all,
+static tally_status exchange_reports(tally_recovery *s, report *mine, report *all,
                                      tally_request *r, bool *broken)
 {
     size_t count = 0;
@@ -175,9 +175,9 @@ static tally_status exchange_reports(tally_survivors *s, report *mine, report *a
 
 /* ---- deposits on their way to new hosts ---- */
 
-static tally_status give(tally_survivors *s, int rank, int to, bool *broken)
+static tally_status give(tally_recovery *s, int rank, int to, bool *broken)
 {
-    const tally_deposit *d = tally_vault_find(&s->vault, s->step, rank);
+    const tally_snapshot *d = tally_snapshot_store_find(&s->vault, s->step, rank);
     tally_request r[2] = {{.active = false}};
     uint64_t *size = malloc(sizeof *size + d->size);
 
@@ -191,7 +191,7 @@ static tally_status give(tally_survivors *s, int rank, int to, bool *broken)
     return TALLY_OK;
 }
 
-static tally_status take(tally_survivors *s, int rank, int from, bool *broken)
+static tally_status take(tally_recovery *s, int rank, int from, bool *broken)
 {
     tally_request r = {.active = false};
     uint64_t *size = malloc(sizeof *size);
@@ -204,17 +204,17 @@ static tally_status take(tally_survivors *s, int rank, int from, bool *broken)
     if (!bytes) return TALLY_FAIL(MEMORY, "no memory for the state of rank %d", rank);
     TALLY_TRY(receive(s, from, SIZE_TAG + rank, bytes, *size, &r));
     TALLY_TRY(finish(s, &r, 1, broken));
-    if (!*broken && !tally_vault_put(&s->vault, s->step, rank, bytes, *size))
+    if (!*broken && !tally_snapshot_store_put(&s->vault, s->step, rank, bytes, *size))
         return TALLY_FAIL(MEMORY, "no memory for the state of rank %d", rank);
     free(size);
     return TALLY_OK;
 }
 
-static tally_status move_deposits(tally_survivors *s, const report *all, bool *broken)
+static tally_status move_deposits(tally_recovery *s, const report *all, bool *broken)
 {
     for (int rank = 0; rank < s->ranks && s->step && !*broken; rank++) {
         int from = holder_of(s, all, s->step, rank),
-            to = tally_survivors_place(s, rank);
+            to = tally_recovery_index_of_rank(s, rank);
 
         if (has(&all[to], s->step, rank)) continue;
         if (from == s->me) TALLY_TRY(give(s, rank, to, broken));
@@ -225,7 +225,7 @@ static tally_status move_deposits(tally_survivors *s, const report *all, bool *b
 
 /* ---- meetings ---- */
 
-static void count_the_living(tally_survivors *s)
+static void count_the_living(tally_recovery *s)
 {
     pthread_mutex_lock(&s->lock);
     s->epoch = s->losses;
@@ -250,7 +250,7 @@ static void *take_for_good(size_t size)
     return fresh + 1;
 }
 
-static bool have_same_members(const tally_survivors *s, const report *all)
+static bool have_same_members(const tally_recovery *s, const report *all)
 {
     for (int p = 0; p < s->count; p++)
         if (memcmp(all[p].alive, all[s->me].alive, sizeof all->alive) != 0)
@@ -260,7 +260,7 @@ static bool have_same_members(const tally_survivors *s, const report *all)
 
 /* Another process knows of as many losses but of other ones, which the failure detector
  * is about to report here too. */
-static void await_loss(tally_survivors *s)
+static void await_loss(tally_recovery *s)
 {
     static const struct timespec pause = {.tv_nsec = 1000000};
 
@@ -268,7 +268,7 @@ static void await_loss(tally_survivors *s)
         nanosleep(&pause, NULL);
 }
 
-static tally_status meet(tally_survivors *s, bool again, bool *broken)
+static tally_status meet(tally_recovery *s, bool again, bool *broken)
 {
     size_t count = (size_t)s->count;
     report *all = take_for_good((count + 1) * sizeof *all);
@@ -285,7 +285,7 @@ static tally_status meet(tally_survivors *s, bool again, bool *broken)
     return again ? move_deposits(s, all, broken) : TALLY_OK;
 }
 
-tally_status tally_survivors_meet(tally_survivors *s, bool *again)
+tally_status tally_recovery_agree(tally_recovery *s, bool *again)
 {
     int before = s->epoch;
     bool broken = s->lifeline != NULL;
@@ -295,10 +295,10 @@ tally_status tally_survivors_meet(tally_survivors *s, bool *again)
         broken = false;
         count_the_living(s);
         *again = s->epoch != before;
-        TALLY_TRY(tally_wire_check_tags(s->epoch, s->max_tag));
+        TALLY_TRY(tally_mux_check_tags(s->epoch, s->max_tag));
         TALLY_TRY(meet(s, *again, &broken));
     }
-    if (*again) tally_vault_keep_only(&s->vault, s->step);
+    if (*again) tally_snapshot_store_keep_only(&s->vault, s->step);
     return TALLY_OK;
 }
 
@@ -306,7 +306,7 @@ tally_status tally_survivors_meet(tally_survivors *s, bool *again)
 
 static void lose(void *context, int process)
 {
-    tally_survivors *s = context;
+    tally_recovery *s = context;
 
     pthread_mutex_lock(&s->lock);
     s->lost[process] = true;
@@ -319,15 +319,15 @@ static void lose(void *context, int process)
  * launch/run recognizes the message. */
 static void stop(void *context, tally_status status, const char *message)
 {
-    const tally_survivors *s = context;
+    const tally_recovery *s = context;
 
     dprintf(STDERR_FILENO, "tally: process %d ends (--guard): %s\n", s->below->rank,
             message);
     _exit((int)status);
 }
 
-void tally_survivors_watch(tally_survivors *s, void (*end)(void *context, int process),
-                           void *context)
+void tally_recovery_on_loss(tally_recovery *s, void (*end)(void *context, int process),
+                            void *context)
 {
     pthread_mutex_lock(&s->lock);
     s->end = end;
@@ -336,15 +336,15 @@ void tally_survivors_watch(tally_survivors *s, void (*end)(void *context, int pr
     pthread_mutex_unlock(&s->lock);
 }
 
-tally_status tally_survivors_open(tally_survivors *s, tally_comm *below, int ranks,
-                                  bool guarded, double patience)
+tally_status tally_recovery_open(tally_recovery *s, tally_comm *below, int ranks,
+                                 bool guarded, double patience)
 {
     size_t size = (size_t)below->size;
 
-    *s = (tally_survivors){.below = below,
-                           .ranks = ranks,
-                           .alive = calloc(size, sizeof *s->alive),
-                           .lost = calloc(size, sizeof *s->lost)};
+    *s = (tally_recovery){.below = below,
+                          .ranks = ranks,
+                          .alive = calloc(size, sizeof *s->alive),
+                          .lost = calloc(size, sizeof *s->lost)};
     pthread_mutex_init(&s->lock, NULL);
     TALLY_TRY(tally_agree(
         below, s->alive && s->lost
@@ -357,15 +357,15 @@ tally_status tally_survivors_open(tally_survivors *s, tally_comm *below, int ran
             below,
             TALLY_FAIL(OPTION, "--guard supports %d ranks, not %d", RANKS_MOST, ranks));
     s->max_tag = tally_library_max_tag();
-    TALLY_TRY(tally_agree(below, tally_wire_check_tags(1, s->max_tag)));
-    const tally_lifeline_terms terms = {patience, lose, stop, s};
-    return tally_lifeline_open(&s->lifeline, below, &terms);
+    TALLY_TRY(tally_agree(below, tally_mux_check_tags(1, s->max_tag)));
+    const tally_failure_detector_config terms = {patience, lose, stop, s};
+    return tally_failure_detector_open(&s->lifeline, below, &terms);
 }
 
-void tally_survivors_close(tally_survivors *s)
+void tally_recovery_close(tally_recovery *s)
 {
-    tally_lifeline_close(s->lifeline);
-    tally_vault_keep_only(&s->vault, UINT64_MAX);
+    tally_failure_detector_close(s->lifeline);
+    tally_snapshot_store_keep_only(&s->vault, UINT64_MAX);
     pthread_mutex_destroy(&s->lock);
     free(s->alive);
     free(s->lost);

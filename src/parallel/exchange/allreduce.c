@@ -67,7 +67,7 @@ static tally_status open_spans(tally_exchange *x, sums *s)
 
         TALLY_TRY(tally_sum_open(&s->spans[k], x->comm, x->channel, (int)k,
                                  algorithm_of(x, count), count));
-        if (x->for_first) tally_house_ring_spare(&s->spans[k]);
+        if (x->for_first) tally_process_ring_leader_only(&s->spans[k]);
         tally_sum_algorithm algorithm = s->spans[k].algorithm;
         if (algorithm == TALLY_SUM_NATIVE || algorithm == TALLY_SUM_SHM)
             x->certainty = TALLY_MODELLED;

@@ -20,7 +20,7 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static tally_status deal(const void *o, const shards_deck *d)
+static tally_status deal(const void *o, const shards_assignment *d)
 {
     double *share = calloc(d->ranks, sizeof *share);
 
@@ -29,7 +29,8 @@ static tally_status deal(const void *o, const shards_deck *d)
     for (size_t class = 0; class < d->classes; class ++) {
         size_t count = 0, next = 0;
 
-        shards_draw(d->seed, class, ((const dirichlet *)o)->alpha, d->ranks, share);
+        shards_sample_dirichlet(d->seed, class, ((const dirichlet *)o)->alpha, d->ranks,
+                                share);
         for (size_t k = 0; k < d->rows; k++)
             count += d->label[k] == (int32_t) class;
         for (size_t k = 0; k < d->rows; k++)

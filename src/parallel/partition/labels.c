@@ -17,7 +17,7 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static tally_status deal(const void *o, const shards_deck *d)
+static tally_status deal(const void *o, const shards_assignment *d)
 {
     uint64_t pieces = ((const labels *)o)->k * d->ranks;
     size_t place = 0;

@@ -30,7 +30,8 @@ const tally_family tally_shards_family = {
 
 /* ---- draws ---- */
 
-void shards_draw(uint64_t seed, uint64_t which, double alpha, size_t n, double *share)
+void shards_sample_dirichlet(uint64_t seed, uint64_t which, double alpha, size_t n,
+                             double *share)
 {
     double most = -(double)INFINITY, sum = 0;
 
@@ -85,12 +86,12 @@ static tally_status read_labels(const tally_source *s, const tally_sampler *p,
 }
 
 /* place k -> the row there, by a permutation. */
-static uint64_t row_at(const shards_deck *d, uint64_t k)
+static uint64_t row_at(const shards_assignment *d, uint64_t k)
 {
     return tally_random_permute(d->seed, TALLY_FOR_SHARDS, UINT64_MAX, d->rows, k);
 }
 
-static void leave_nobody_empty(const shards_deck *d, uint64_t *left)
+static void leave_nobody_empty(const shards_assignment *d, uint64_t *left)
 {
     for (size_t r = 0; r < d->ranks && d->rows >= d->ranks; r++) {
         size_t richest = 0, k = 0;
@@ -106,7 +107,7 @@ static void leave_nobody_empty(const shards_deck *d, uint64_t *left)
     }
 }
 
-static void count_rows(const shards_deck *d, uint64_t *count)
+static void count_rows(const shards_assignment *d, uint64_t *count)
 {
     memset(count, 0, d->ranks * sizeof *count);
     for (size_t k = 0; k < d->rows; k++)
@@ -115,7 +116,7 @@ static void count_rows(const shards_deck *d, uint64_t *count)
 
 /* owner[row] <- who has it; label[row] is given. */
 static tally_status deal(const tally_shards_ops *ops, const void *options,
-                         shards_deck *d, uint64_t *count, int32_t *owner,
+                         shards_assignment *d, uint64_t *count, int32_t *owner,
                          const int32_t *label)
 {
     int32_t *deck = malloc(2 * d->rows * sizeof *deck);
@@ -139,10 +140,10 @@ static tally_status deal_all(tally_shards *h, const tally_shards_ops *ops,
                              const void *options, const tally_source *s,
                              const tally_sampler *p, int32_t *owner)
 {
-    shards_deck d = {.ranks = h->ranks,
-                     .rows = p->train_count,
-                     .classes = s->classes,
-                     .seed = p->seed};
+    shards_assignment d = {.ranks = h->ranks,
+                           .rows = p->train_count,
+                           .classes = s->classes,
+                           .seed = p->seed};
     int32_t *label = calloc(d.rows, sizeof *label);
 
     h->classes = s->classes;

@@ -9,17 +9,17 @@
 #include "data/shards.h"
 
 /* Rows in a random order, to be given to ranks. */
-typedef struct shards_deck {
+typedef struct shards_assignment {
     size_t ranks, rows, classes;
     uint64_t seed;
     const int32_t *label; /* of the row at each place, in [0, classes) */
     int32_t *owner;       /* of it: to be written */
-} shards_deck;
+} shards_assignment;
 
 typedef struct tally_shards_ops {
     tally_about about;
     /* NULL: no rank has rows of its own.  Local, on rank 0 alone. */
-    tally_status (*deal)(const void *options, const shards_deck *d);
+    tally_status (*deal)(const void *options, const shards_assignment *d);
 } tally_shards_ops;
 
 extern const tally_family tally_shards_family;
@@ -44,7 +44,8 @@ tally_status tally_shards_write(const tally_shards *shards, const char *folder);
 
 /* share[0..n) <- a draw of shares that add up to 1: equal ones for a large alpha, one
  * rank's alone for a small one.  which: of several draws. */
-void shards_draw(uint64_t seed, uint64_t which, double alpha, size_t n, double *share);
+void shards_sample_dirichlet(uint64_t seed, uint64_t which, double alpha, size_t n,
+                             double *share);
 
 /* The rank that has place `at` of [0, 1) when ranks lie there by their shares. */
 size_t shards_find(const double *share, size_t n, double at);

@@ -16,13 +16,13 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static tally_status deal(const void *o, const shards_deck *d)
+static tally_status deal(const void *o, const shards_assignment *d)
 {
     double *share = calloc(d->ranks, sizeof *share);
 
     if (!share)
         return TALLY_FAIL(MEMORY, "no memory for shares of %zu ranks", d->ranks);
-    shards_draw(d->seed, 0, ((const sizes *)o)->alpha, d->ranks, share);
+    shards_sample_dirichlet(d->seed, 0, ((const sizes *)o)->alpha, d->ranks, share);
     for (size_t k = 0; k < d->rows; k++)
         d->owner[k] =
             (int32_t)shards_find(share, d->ranks, ((double)k + 0.5) / (double)d->rows);

@@ -109,7 +109,7 @@ static void say_end(const tally_run *run)
     run->observer.said(run->observer.context, sentence);
 }
 
-tally_status tally_best_judge(tally_run *run, bool saved)
+tally_status tally_best_update(tally_run *run, bool saved)
 {
     double loss = run->result.validate_loss;
     uint64_t patience = run->options->early_stop * run->steps_per_epoch;

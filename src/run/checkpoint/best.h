@@ -8,7 +8,7 @@
 /* After an evaluation of the held-out rows; saved: there is a checkpoint of this step.
  * Ends the run after --early-stop epochs without a lower loss.  Collective over the
  * holders. */
-tally_status tally_best_judge(tally_run *run, bool saved);
+tally_status tally_best_update(tally_run *run, bool saved);
 
 /* Learns from the folder of a run that goes on which was best.  Likewise. */
 tally_status tally_best_resume(tally_run *run);

@@ -16,7 +16,7 @@
 #include "run/checkpoint/checkpoint.h"
 
 #include "base/status.h"
-#include "run/checkpoint/sealed.h"
+#include "run/checkpoint/checked_json.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -151,7 +151,7 @@ tally_status tally_manifest_print(const tally_manifest *m, char **text)
         (json_int_t)m->step, "ranks", (json_int_t)m->ranks, "real", m->real, "layout",
         print_hash(layout, m->layout_hash), "data", print_hash(data, m->data_hash),
         "files", list_files(m), "run", m->run);
-    tally_status status = tally_sealed_print(json, text);
+    tally_status status = tally_checked_json_print(json, text);
 
     json_decref(json);
     return status;
@@ -227,7 +227,7 @@ tally_status tally_manifest_parse(tally_manifest *m, const char *path, const cha
     json_error_t error;
 
     *m = (tally_manifest){0};
-    if (!tally_sealed_holds(text, n))
+    if (!tally_checked_json_verify(text, n))
         return TALLY_FAIL(CORRUPT, "%s: its last line is not the checksum of the rest",
                           path);
     json_t *json = json_loadb(text, n, JSON_REJECT_DUPLICATES, &error);

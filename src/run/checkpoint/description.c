@@ -2,8 +2,8 @@
 
 #include "run/checkpoint/description.h"
 
+#include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/checkpoint.h"
-#include "run/checkpoint/sealed.h"
 #include "run/weights/safetensors.h"
 #include "run/weights/weight_files.h"
 
@@ -50,7 +50,7 @@ static tally_status check(const json_t *json, const char *path, const char *text
     const char *said = json_string_value(json_object_get(json, "format"));
 
     TALLY_TRY(check_newer(json, path));
-    if (!tally_sealed_holds(text, n) && was_sealed(text))
+    if (!tally_checked_json_verify(text, n) && was_sealed(text))
         return TALLY_FAIL(CORRUPT,
                           "%s is not what was written: its checksum does not hold; "
                           "bring it back, or remove it to take the copy in the newest "
@@ -125,7 +125,7 @@ static tally_status read_newest_copy(json_t **description, const char *out)
     return status;
 }
 
-bool tally_description_is_inside(const char *path)
+bool tally_description_is_embedded(const char *path)
 {
     struct stat facts;
 
@@ -141,7 +141,7 @@ static tally_status read_metadata(json_t **description, const char *path)
     TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &bytes, &n));
     tally_status status = tally_safetensors_parse(&file, path, bytes, n);
     const char *text =
-        status ? NULL : tally_safetensors_metadata(&file, TALLY_DESCRIPTION_INSIDE);
+        status ? NULL : tally_safetensors_metadata(&file, TALLY_DESCRIPTION_KEY);
 
     if (text) status = tally_description_parse(description, path, text, strlen(text));
     const char *schema = status ? NULL : tally_safetensors_metadata(&file, "schema");
@@ -158,7 +158,7 @@ tally_status tally_description_find(json_t **description, const char *path)
     bool there;
 
     *description = NULL;
-    if (tally_description_is_inside(path))
+    if (tally_description_is_embedded(path))
         return tally_weight_files_is_index(path) ? TALLY_OK
                                                  : read_metadata(description, path);
     TALLY_TRY(tally_path(weights, "%s/%s", path, tally_weights_name));
@@ -176,7 +176,7 @@ tally_status tally_description_read(json_t **description, const char *path)
 {
     TALLY_TRY(tally_description_find(description, path));
     if (*description) return TALLY_OK;
-    if (tally_description_is_inside(path))
+    if (tally_description_is_embedded(path))
         return TALLY_FAIL(FILE,
                           "%s has weights alone, and does not say for which model and "
                           "data: --like RUN names a run that does",

@@ -34,8 +34,8 @@ tally_status tally_description_find(json_t **description, const char *path);
 
 /* Whether path is one file of weights, whose metadata may have the description, as
  * `tally export` writes it: under this name. */
-bool tally_description_is_inside(const char *path);
-#define TALLY_DESCRIPTION_INSIDE "tally"
+bool tally_description_is_embedded(const char *path);
+#define TALLY_DESCRIPTION_KEY "tally"
 
 /* Its "run": the same for all processes of a run, and in its checkpoints; 0: not
  * known. */

@@ -8,9 +8,9 @@
  *
  * Nothing asks which file system a path is on: what a rank sees is what counts. */
 
+#include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
-#include "run/checkpoint/sealed.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -283,7 +283,7 @@ static tally_status write_description(const tally_folder *f)
     char path[TALLY_PATH_MOST], *text;
 
     TALLY_TRY(tally_path(path, "%s/manifest.json", f->path));
-    TALLY_TRY(tally_sealed_print(f->description, &text));
+    TALLY_TRY(tally_checked_json_print(f->description, &text));
     tally_status status = tally_file_replace(path, text, strlen(text));
     free(text);
     return status;

@@ -28,7 +28,7 @@ tally_status tally_manifest_write(tally_run *run)
         TALLY_VERSION, "precision", TALLY_REAL_DTYPE, "ranks", run->comm->size,
         "ranks_on_node_0", run->comm->node_size, "machine", machine, "layout", hash,
         "weights", (json_int_t)run->f->layout.length, "options", options);
-    bool whole = manifest && tally_meaning_write(run, manifest) == TALLY_OK;
+    bool whole = manifest && tally_saved_schema_write(run, manifest) == TALLY_OK;
     char *text = whole ? json_dumps(manifest, JSON_INDENT(2)) : NULL;
     tally_status status = tally_agree(
         run->crew, text ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the manifest"));

@@ -36,14 +36,14 @@ static void say(const tally_run *run, const char *format, ...)
 
     if (!run->observer.said || run->comm->rank != 0) return;
     /* After a loss a snapshot may be newer than the checkpoint: guard.c reports the step. */
-    if (tally_guarded_again(run->comm)) return;
+    if (tally_snapshots_restarted(run->comm)) return;
     va_start(arguments, format);
     vsnprintf(sentence, sizeof sentence, format, arguments);
     va_end(arguments);
     run->observer.said(run->observer.context, sentence);
 }
 
-void tally_keep_alarm(const tally_run *run, const char *what, const char *why)
+void tally_policy_warn(const tally_run *run, const char *what, const char *why)
 {
     void (*tell)(void *, const char *) =
         run->observer.alarmed ? run->observer.alarmed : run->observer.warned;
@@ -54,7 +54,7 @@ void tally_keep_alarm(const tally_run *run, const char *what, const char *why)
     tell(run->observer.context, sentence);
 }
 
-tally_status tally_keep_snapshot(tally_run *run, tally_real **w)
+tally_status tally_policy_weights(tally_run *run, tally_real **w)
 {
     bool differs = tally_mix_differs(&run->mix, run->step);
     tally_real *common = differs ? tally_mix_common(&run->mix) : NULL;
@@ -65,7 +65,7 @@ tally_status tally_keep_snapshot(tally_run *run, tally_real **w)
     return TALLY_OK;
 }
 
-bool tally_keep_repairs(const tally_run *run)
+bool tally_policy_resyncs(const tally_run *run)
 {
     return run->options->resync == 1;
 }
@@ -85,7 +85,7 @@ static tally_status check_weights(tally_run *run, const tally_real *w)
     }
     TALLY_TRY(tally_agree(run->crew, status));
     if (tally_mix_differs(&run->mix, run->step)) return TALLY_OK;
-    return tally_agree(run->crew, tally_replicas_check(run, tally_keep_repairs(run)));
+    return tally_agree(run->crew, tally_replicas_check(run, tally_policy_resyncs(run)));
 }
 
 /* The training loss does not show it when a running statistic has overflowed. */
@@ -109,7 +109,8 @@ static double step_samples(const tally_run *run)
     return (double)run->sampler.batch * (double)run->workers;
 }
 
-tally_checkpoint tally_keep_describe(tally_run *run, tally_part parts[TALLY_KEEP_PARTS])
+tally_checkpoint tally_policy_describe(tally_run *run,
+                                       tally_part parts[TALLY_POLICY_PARTS])
 {
     bool lent = learner_household_lodges(run->learner);
 
@@ -135,8 +136,8 @@ tally_checkpoint tally_keep_describe(tally_run *run, tally_part parts[TALLY_KEEP
                               .kept = &run->f->kept,
                               .buffers = run->f->buffers,
                               .parts = parts,
-                              .part_count = run->probes ? TALLY_KEEP_PARTS
-                                                        : TALLY_KEEP_PARTS - 1};
+                              .part_count = run->probes ? TALLY_POLICY_PARTS
+                                                        : TALLY_POLICY_PARTS - 1};
 }
 
 /* The mean square of how far ranks' weights are from their mean. */
@@ -160,26 +161,26 @@ static tally_status tell_distance(tally_run *run, const tally_real *mean)
     return run->metric(run, "mix/distance", sum / run->crew->size);
 }
 
-tally_status tally_keep_collect(tally_run *run, tally_part parts[TALLY_KEEP_PARTS],
-                                tally_checkpoint *what)
+tally_status tally_policy_collect(tally_run *run, tally_part parts[TALLY_POLICY_PARTS],
+                                  tally_checkpoint *what)
 {
     double *samples = run->state.at[STEP_SAMPLES], *validate = run->state.at[VALIDATE];
 
-    *what = tally_keep_describe(run, parts);
+    *what = tally_policy_describe(run, parts);
     TALLY_TRY(tally_mix_pause(&run->mix));
     *samples = step_samples(run);
     *validate = (double)run->options->validate;
     what->buffers = run->learner->buffers.mean;
-    return tally_keep_snapshot(run, &what->w);
+    return tally_policy_weights(run, &what->w);
 }
 
 static tally_status write_checkpoint(tally_run *run)
 {
-    tally_part parts[TALLY_KEEP_PARTS];
+    tally_part parts[TALLY_POLICY_PARTS];
     tally_checkpoint what;
     tally_state none = {0};
 
-    TALLY_TRY(tally_keep_collect(run, parts, &what));
+    TALLY_TRY(tally_policy_collect(run, parts, &what));
     TALLY_TRY(check_weights(run, what.w));
     TALLY_TRY(check_buffers(run, what.buffers));
     TALLY_TRY(tell_distance(run, what.w));
@@ -191,7 +192,7 @@ static tally_status write_checkpoint(tally_run *run)
     return status;
 }
 
-tally_status tally_keep_save(tally_run *run)
+tally_status tally_policy_save(tally_run *run)
 {
     const char *what = run->folder ? "checkpoint" : "check weights";
     double begin = tally_trace_enter(run->comm);
@@ -279,10 +280,10 @@ static tally_status tell_of_a_jump(const tally_run *run)
     return TALLY_OK;
 }
 
-tally_status tally_keep_resume(tally_run *run)
+tally_status tally_policy_resume(tally_run *run)
 {
-    tally_part parts[TALLY_KEEP_PARTS];
-    tally_checkpoint what = tally_keep_describe(run, parts);
+    tally_part parts[TALLY_POLICY_PARTS];
+    tally_checkpoint what = tally_policy_describe(run, parts);
     uint64_t skipped = 0;
     char why[512] = "";
 
@@ -296,7 +297,7 @@ tally_status tally_keep_resume(tally_run *run)
     }
     TALLY_TRY(tally_agree(run->crew, check_position(run)));
     run->step = what.step;
-    if (skipped) tally_keep_alarm(run, "newer checkpoints left aside", why);
+    if (skipped) tally_policy_warn(run, "newer checkpoints left aside", why);
     say(run, "resumed from step %llu of %llu%s", (unsigned long long)run->step,
         (unsigned long long)run->steps,
         run->step < run->steps ? ""
@@ -306,10 +307,10 @@ tally_status tally_keep_resume(tally_run *run)
 }
 
 /* A run that ends well has left what it kept where it was told to. */
-tally_status tally_keep_check(tally_run *run)
+tally_status tally_policy_check_folder(tally_run *run)
 {
-    tally_part parts[TALLY_KEEP_PARTS];
-    tally_checkpoint what = tally_keep_describe(run, parts);
+    tally_part parts[TALLY_POLICY_PARTS];
+    tally_checkpoint what = tally_policy_describe(run, parts);
 
     return run->folder ? tally_rescue(run, &what) : TALLY_OK;
 }

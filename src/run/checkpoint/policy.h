@@ -10,35 +10,35 @@
 /* Of run->state, which every checkpoint holds. */
 enum { LOSS_SUM, COUNT, STEP_SAMPLES, VALIDATE };
 
-enum { TALLY_KEEP_PARTS = 12 };
+enum { TALLY_POLICY_PARTS = 12 };
 
 /* What a checkpoint of this run holds, and where: parts belong to the caller.  Local. */
-tally_checkpoint tally_keep_describe(tally_run *run,
-                                     tally_part parts[TALLY_KEEP_PARTS]);
+tally_checkpoint tally_policy_describe(tally_run *run,
+                                       tally_part parts[TALLY_POLICY_PARTS]);
 
 /* The same, with all of it up to date.  Collective over the holders. */
-tally_status tally_keep_collect(tally_run *run, tally_part parts[TALLY_KEEP_PARTS],
-                                tally_checkpoint *what);
+tally_status tally_policy_collect(tally_run *run, tally_part parts[TALLY_POLICY_PARTS],
+                                  tally_checkpoint *what);
 
 /* Checks the weights and, with a run folder, saves them.  Collective over the holders.
  */
-tally_status tally_keep_save(tally_run *run);
+tally_status tally_policy_save(tally_run *run);
 
 /* Loads the newest whole checkpoint of run->folder into the run.  Collective. */
-tally_status tally_keep_resume(tally_run *run);
+tally_status tally_policy_resume(tally_run *run);
 
 /* At the end: what was kept is where the run was told to leave it, or is saved beside.
  * Collective over the holders. */
-tally_status tally_keep_check(tally_run *run);
+tally_status tally_policy_check_folder(tally_run *run);
 
 /* The weights as everyone is to read them; see tally/mix.h.  The buffers that go with
  * them are run->learner->buffers.mean.  Collective over the holders. */
-tally_status tally_keep_snapshot(tally_run *run, tally_real **w);
+tally_status tally_policy_weights(tally_run *run, tally_real **w);
 
 /* Whether replicas that differ are to be made equal again. */
-bool tally_keep_repairs(const tally_run *run);
+bool tally_policy_resyncs(const tally_run *run);
 
 /* Tells of something kept that the run goes on without; why: what was found.  Local. */
-void tally_keep_alarm(const tally_run *run, const char *what, const char *why);
+void tally_policy_warn(const tally_run *run, const char *what, const char *why);
 
 #endif

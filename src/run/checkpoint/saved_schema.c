@@ -22,7 +22,7 @@ static uint64_t count_of(const json_t *options, const char *name)
     return text ? strtoull(text, NULL, 10) : 0;
 }
 
-static tally_status take(tally_meaning *m, const tally_run *run,
+static tally_status take(tally_saved_schema *m, const tally_run *run,
                          const json_t *description)
 {
     const json_t *schema = json_object_get(description, "schema");
@@ -40,12 +40,12 @@ static tally_status take(tally_meaning *m, const tally_run *run,
     return m->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a schema");
 }
 
-tally_status tally_meaning_find(tally_meaning *m, const tally_run *run)
+tally_status tally_saved_schema_find(tally_saved_schema *m, const tally_run *run)
 {
     const char *path = run->resume ? run->resume : run->options->start;
     json_t *description;
 
-    *m = (tally_meaning){0};
+    *m = (tally_saved_schema){0};
     if (run->like) path = run->like;
     if (!path) return TALLY_OK;
     TALLY_TRY(tally_description_find(&description, path));
@@ -54,13 +54,13 @@ tally_status tally_meaning_find(tally_meaning *m, const tally_run *run)
     return status;
 }
 
-void tally_meaning_close(tally_meaning *m)
+void tally_saved_schema_close(tally_saved_schema *m)
 {
     free(m->schema);
-    *m = (tally_meaning){0};
+    *m = (tally_saved_schema){0};
 }
 
-tally_status tally_meaning_write(const tally_run *run, json_t *description)
+tally_status tally_saved_schema_write(const tally_run *run, json_t *description)
 {
     const tally_source *s = run->f->source;
     char apart[24];

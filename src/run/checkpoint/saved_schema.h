@@ -7,19 +7,19 @@
 
 #include <jansson.h>
 
-typedef struct tally_meaning {
+typedef struct tally_saved_schema {
     bool found;     /* there is an earlier run */
     char *schema;   /* owned; of its data, as tally_source_open_as takes it; or NULL */
     uint64_t apart; /* the seed by which its rows were held out */
     uint64_t epochs, steps; /* that it was to take, as its options say */
-} tally_meaning;
+} tally_saved_schema;
 
 /* m <- that of the run which goes on, gives the first weights, or is scored.  Returns
  * what reading its description returns.  Local. */
-tally_status tally_meaning_find(tally_meaning *m, const tally_run *run);
-void tally_meaning_close(tally_meaning *m);
+tally_status tally_saved_schema_find(tally_saved_schema *m, const tally_run *run);
+void tally_saved_schema_close(tally_saved_schema *m);
 
 /* Adds what this run's data means to its description. */
-tally_status tally_meaning_write(const tally_run *run, json_t *description);
+tally_status tally_saved_schema_write(const tally_run *run, json_t *description);
 
 #endif

@@ -160,7 +160,7 @@ static tally_status check_guard(const tally_run *run)
             "trainer %s goes on without ranks that are lost: leave --guard "
             "out, and start it by tally launch --survive",
             run->trainer->about.name);
-    if (tally_guarded(run->comm)) return TALLY_OK;
+    if (tally_snapshots_enabled(run->comm)) return TALLY_OK;
     return TALLY_FAIL(OPTION,
                       "comm %s ends when a process is lost: leave --guard out, or "
                       "--comm",

@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-void tally_stall_tell(void *context, tally_comm *c, int peer, int tag, double seconds)
+void tally_stall_report(void *context, tally_comm *c, int peer, int tag, double seconds)
 {
     const tally_run *run = context;
     char sentence[256], who[64] = "any rank";

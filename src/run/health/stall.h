@@ -7,7 +7,7 @@
 
 /* Of run->comm, for its `stalled`; context: the run.  Tells of one wait, or has all ranks
  * asked.  Local. */
-void tally_stall_tell(void *run, tally_comm *c, int peer, int tag, double seconds);
+void tally_stall_report(void *run, tally_comm *c, int peer, int tag, double seconds);
 
 /* Has threads look after the ranks of run->comm, by the run's options.  Collective. */
 tally_status tally_stall_watch(tally_run *run);

@@ -11,7 +11,7 @@
 
 #include <stdio.h>
 
-void tally_tell_of_the_data(const tally_run *run)
+void tally_report_data_note(const tally_run *run)
 {
     char sentence[sizeof run->source.note + 64];
 
@@ -21,7 +21,7 @@ void tally_tell_of_the_data(const tally_run *run)
     run->observer.said(run->observer.context, sentence);
 }
 
-void tally_tell_of_lost_checkpoints(const tally_run *run)
+void tally_warn_checkpoints_without_output(const tally_run *run)
 {
     const tally_config *o = run->options;
     char sentence[256];
@@ -36,7 +36,7 @@ void tally_tell_of_lost_checkpoints(const tally_run *run)
 }
 
 /* On simulated ranks time is declared anyway. */
-void tally_tell_of_shared_cores(const tally_run *run)
+void tally_report_shared_cores(const tally_run *run)
 {
     const tally_attack *a = &run->attack;
     const tally_comm *c = run->comm;
@@ -54,7 +54,7 @@ void tally_tell_of_shared_cores(const tally_run *run)
 }
 
 /* What was asked for works, but slower. */
-void tally_tell_of_cramped_memory(const tally_run *run)
+void tally_warn_small_shared_memory(const tally_run *run)
 {
     char path[TALLY_SHARED_MOST], sentence[2 * TALLY_SHARED_MOST + 256];
 
@@ -70,7 +70,7 @@ void tally_tell_of_cramped_memory(const tally_run *run)
     run->observer.warned(run->observer.context, sentence);
 }
 
-void tally_tell_of_missing_locks(const tally_run *run, const char *path)
+void tally_warn_no_file_locks(const tally_run *run, const char *path)
 {
     char sentence[4096 + 128];
 
@@ -82,7 +82,7 @@ void tally_tell_of_missing_locks(const tally_run *run, const char *path)
     run->observer.warned(run->observer.context, sentence);
 }
 
-void tally_tell_of_zeros(const tally_run *run)
+void tally_report_sparsity(const tally_run *run)
 {
     const tally_layout *layout = &run->f->layout;
     size_t zeros = 0, count = 0;

@@ -8,21 +8,21 @@
 #include "tally/run.h"
 
 /* What the source notes of itself: rows that were left out, and why. */
-void tally_tell_of_the_data(const tally_run *run);
+void tally_report_data_note(const tally_run *run);
 
 /* Checkpoints were asked for, and no folder to keep them in. */
-void tally_tell_of_lost_checkpoints(const tally_run *run);
+void tally_warn_checkpoints_without_output(const tally_run *run);
 
 /* An attack makes ranks late that share processors with others. */
-void tally_tell_of_shared_cores(const tally_run *run);
+void tally_report_shared_cores(const tally_run *run);
 
 /* Shared memory was too small: it works, but slower. */
-void tally_tell_of_cramped_memory(const tally_run *run);
+void tally_warn_small_shared_memory(const tally_run *run);
 
 /* The folder at `path` has no locks; of each rank that keeps one. */
-void tally_tell_of_missing_locks(const tally_run *run, const char *path);
+void tally_warn_no_file_locks(const tally_run *run, const char *path);
 
 /* At the end: how many weights a prox has left at 0. */
-void tally_tell_of_zeros(const tally_run *run);
+void tally_report_sparsity(const tally_run *run);
 
 #endif

@@ -55,8 +55,8 @@ static tally_status write_table(const char *folder, const char *probe, uint64_t 
     return status;
 }
 
-tally_status tally_finding_keep(tally_run *run, const char *probe,
-                                const tally_finding *found)
+tally_status tally_probe_output_write(tally_run *run, const char *probe,
+                                      const tally_finding *found)
 {
     char name[NAME_MOST];
 
@@ -83,8 +83,8 @@ static tally_status add(const char *folder, const char *probe, uint64_t step,
     return write_table(folder, probe, step, found);
 }
 
-tally_status tally_finding_add(const char *folder, const char *probe, uint64_t step,
-                               const tally_finding *found)
+tally_status tally_probe_output_append(const char *folder, const char *probe,
+                                       uint64_t step, const tally_finding *found)
 {
     tally_lock lock = TALLY_LOCK_NONE;
 

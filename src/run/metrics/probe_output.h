@@ -8,12 +8,12 @@
 
 /* Of a run as it trains: metrics "probe/trace/error", FOLDER/probes/spectrum-1200.csv.  On
  * every rank; local. */
-tally_status tally_finding_keep(tally_run *run, const char *probe,
-                                const tally_finding *found);
+tally_status tally_probe_output_write(tally_run *run, const char *probe,
+                                      const tally_finding *found);
 
 /* The same for a folder whose run is over, among the metrics of that step.  TALLY_BUSY while
  * a run is using it.  Local. */
-tally_status tally_finding_add(const char *folder, const char *probe, uint64_t step,
-                               const tally_finding *found);
+tally_status tally_probe_output_append(const char *folder, const char *probe,
+                                       uint64_t step, const tally_finding *found);
 
 #endif

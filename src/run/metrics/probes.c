@@ -132,7 +132,7 @@ static tally_status choose_rows(tally_run *run, size_t i)
     return TALLY_OK;
 }
 
-tally_status tally_probes_measure(tally_run *run, size_t i, tally_lookout at,
+tally_status tally_probes_measure(tally_run *run, size_t i, tally_probe_point at,
                                   tally_finding *finding)
 {
     tally_probes *p = run->probes;
@@ -166,19 +166,19 @@ static tally_status measure(tally_run *run, size_t i, double rate)
 {
     double batch = (double)run->sampler.batch * (double)run->workers *
                    (double)(run->joined ? run->joined : 1);
-    tally_lookout at = {.rate = rate, .batch = batch};
+    tally_probe_point at = {.rate = rate, .batch = batch};
     tally_finding finding = {0};
     tally_real *w;
 
-    TALLY_TRY(tally_keep_snapshot(run, &w));
+    TALLY_TRY(tally_policy_weights(run, &w));
     at.w = w;
     rank_buffers_swap(&run->learner->buffers);
     tally_status status = tally_probes_measure(run, i, at, &finding);
     rank_buffers_swap(&run->learner->buffers);
     if (!status)
         status = tally_agree(
-            run->crew,
-            tally_finding_keep(run, run->probes->at[i].ops->about.name, &finding));
+            run->crew, tally_probe_output_write(run, run->probes->at[i].ops->about.name,
+                                                &finding));
     free(finding.cells);
     return status;
 }

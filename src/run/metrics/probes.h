@@ -32,13 +32,13 @@ void tally_probes_close(tally_run *run);
 tally_status tally_probes_step(tally_run *run, const tally_score *score, double rate);
 
 /* Where a probe looks, beside the options of the run. */
-typedef struct tally_lookout {
+typedef struct tally_probe_point {
     const tally_real *w;
     double rate, batch; /* of all ranks together; NAN: no rule steps */
-} tally_lookout;
+} tally_probe_point;
 
 /* finding <- what probe i finds; free its cells, also after a failure.  Collective. */
-tally_status tally_probes_measure(tally_run *run, size_t i, tally_lookout at,
+tally_status tally_probes_measure(tally_run *run, size_t i, tally_probe_point at,
                                   tally_finding *finding);
 
 #endif

@@ -73,7 +73,7 @@ static tally_status find_order(import *in)
 {
     const char *format = tally_safetensors_metadata(in->header, "format"),
                *description =
-                   tally_safetensors_metadata(in->header, TALLY_DESCRIPTION_INSIDE);
+                   tally_safetensors_metadata(in->header, TALLY_DESCRIPTION_KEY);
     json_int_t version = description ? exported_order(description) : TALLY_TORCH_ORDER;
 
     if (format && strcmp(format, "tally") == 0) return TALLY_OK;
@@ -157,7 +157,7 @@ import in = {.path = path, .header = & file };
 tally_status tally_weights_read(const char *path, const tally_objective *net,
                                 tally_checkpoint *what, char *why, size_t most)
 {
-    if (!tally_description_is_inside(path)) {
+    if (!tally_description_is_embedded(path)) {
         char left[512] = "";
 
         TALLY_TRY(tally_folder_weights(path, what, left, sizeof left));

@@ -254,8 +254,7 @@ static tally_status write_file(const export_saved *s, onnx_graph *g, const char 
     char *description = NULL;
     tally_status status = export_describe(s, &description);
     const char *const metadata[] = {
-        "classes",   classes, "schema", schema, TALLY_DESCRIPTION_INSIDE,
-        description, NULL};
+        "classes", classes, "schema", schema, TALLY_DESCRIPTION_KEY, description, NULL};
 
     if (!status && (!classes || !schema))
         status = TALLY_FAIL(MEMORY, "no memory for the metadata");

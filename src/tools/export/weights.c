@@ -9,8 +9,8 @@
 
 #include "tools/export/weights.h"
 
+#include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/description.h"
-#include "run/checkpoint/sealed.h"
 #include "run/weights/safetensors.h"
 #include "run/weights/torch.h"
 
@@ -41,7 +41,7 @@ tally_status export_describe(const export_saved *s, char **text)
     json_t *held_out = json_object_get(s->description, "held_out");
 
     if (held_out) json_object_set(json, "held_out", held_out);
-    tally_status status = json ? tally_sealed_print(json, text)
+    tally_status status = json ? tally_checked_json_print(json, text)
                                : TALLY_FAIL(MEMORY, "no memory for a description");
     json_decref(json);
     return status;
@@ -108,7 +108,7 @@ static tally_status write_file(const export_saved *s, const char *path, bool tor
     char *schema = s->schema ? json_dumps(s->schema, JSON_COMPACT) : strdup("");
     const char *const metadata[] = {"format",
                                     torch ? "pt" : "tally",
-                                    TALLY_DESCRIPTION_INSIDE,
+                                    TALLY_DESCRIPTION_KEY,
                                     description,
                                     "step",
                                     step,

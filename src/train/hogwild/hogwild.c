@@ -38,7 +38,7 @@
 #include "train/batch.h"
 #include "train/learner/learner.h"
 #include "train/nap.h"
-#include "train/server/tale.h"
+#include "train/server/stats.h"
 #include "train/synchronous/report.h"
 #include "train/trainer.h"
 
@@ -434,7 +434,7 @@ static tally_status sum_up(worker *h)
     result->seconds = tally_now(run->comm) - h->begun;
     if (run->step > h->first)
         result->step_median_seconds = result->seconds / (double)(run->step - h->first);
-    return tally_tale_tell(run);
+    return tally_server_stats_report(run);
 }
 
 /* ---- open and close ---- */
@@ -462,7 +462,7 @@ static tally_status open_room(worker *h)
     h->learner = *run->learner;
     h->learner.w = h->u;
     h->learner.alone = true;
-    return tally_tale_open(run);
+    return tally_server_stats_open(run);
 }
 
 static tally_status expect_summaries(worker *h)

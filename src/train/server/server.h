@@ -16,7 +16,7 @@
 #include "train/server/arrivals.h"
 #include "train/server/coding.h"
 #include "train/server/near.h"
-#include "train/server/tale.h"
+#include "train/server/stats.h"
 #include "train/server/tickets.h"
 #include "train/trainer.h"
 

@@ -40,7 +40,7 @@ static int compare(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-tally_status tally_tale_open(tally_run *run)
+tally_status tally_server_stats_open(tally_run *run)
 {
     tally_tale *tale = calloc(1, sizeof *tale);
 
@@ -112,7 +112,7 @@ static tally_status tell_of_straggler(const tally_run *run)
     return TALLY_OK;
 }
 
-tally_status tally_tale_tell(const tally_run *run)
+tally_status tally_server_stats_report(const tally_run *run)
 {
     const tally_tale *t = run->result.tale;
 
@@ -173,5 +173,5 @@ tally_status tally_store_sum_up(tally_store *s, double seconds)
         result->bytes_sent_per_step = bytes / run->comm->size / steps;
         result->bytes_away_per_step = away / run->comm->size / steps;
     }
-    return tally_tale_tell(run);
+    return tally_server_stats_report(run);
 }

@@ -3,7 +3,7 @@
 #include "comm/recovery/failure_detector.h"
 
 #include "comm/monitor/datagram.h"
-#include "comm/transport/virtual/channel.h"
+#include "comm/transport/virtual/mux.h"
 #include "support/expect.h"
 
 #include <poll.h>
@@ -68,13 +68,13 @@ static void limit_descriptors(rlim_t count)
 
 /* Process 0 of a job on one machine.  `last` is the last process, `rest` stands for all
  * between, and `sink` gets their datagrams. */
-static tally_lifeline *start(tally_process rest, tally_process last, tally_udp *sink,
-                             double timeout)
+static tally_failure_detector *start(tally_process rest, tally_process last,
+                                     tally_udp *sink, double timeout)
 {
-    const tally_lifeline_terms terms = {timeout, on_loss, on_stop, NULL};
+    const tally_failure_detector_config terms = {timeout, on_loss, on_stop, NULL};
     tally_process *processes = calloc(PROCESSES, sizeof *processes);
     tally_datagrams *channel;
-    tally_lifeline *l;
+    tally_failure_detector *l;
 
     sem_init(&event, 0, 0);
     expect_ok(tally_udp_open(sink, (tally_port_range){0, 0}, true));
@@ -84,7 +84,7 @@ static tally_lifeline *start(tally_process rest, tally_process last, tally_udp *
         processes[p] = p == 0 ? tally_process_self() : p < PROCESSES - 1 ? rest : last;
         channel->peers[p].port = sink->port;
     }
-    expect_ok(tally_lifeline_start(&l, channel, processes, &terms));
+    expect_ok(tally_failure_detector_start(&l, channel, processes, &terms));
     return l;
 }
 
@@ -95,15 +95,15 @@ Test(lifeline, notices_each_death_among_4096_processes_with_1024_descriptors,
     tally_udp sink;
 
     limit_descriptors(1024);
-    tally_lifeline *l = start(rest, last, &sink, 3600);
+    tally_failure_detector *l = start(rest, last, &sink, 3600);
     kill((pid_t)last.pid, SIGKILL);
     sem_wait(&event);
     cr_assert(eq(int, last_lost, PROCESSES - 1), "%s", stop_message);
-    cr_assert(eq(int, tally_process_look(&rest), TALLY_PROCESS_RUNNING));
+    cr_assert(eq(int, tally_process_query(&rest), TALLY_PROCESS_RUNNING));
     kill((pid_t)rest.pid, SIGKILL);
     for (int k = 2; k < PROCESSES && !stop_status; k++)
         sem_wait(&event);
-    tally_lifeline_close(l);
+    tally_failure_detector_close(l);
     cr_assert(eq(int, losses, PROCESSES - 1));
     cr_assert(eq(int, stop_status, TALLY_OK), "%s", stop_message);
 }
@@ -115,14 +115,14 @@ Test(lifeline, reports_its_own_failure, .timeout = 120)
     tally_udp sink;
 
     limit_descriptors(1024);
-    tally_lifeline *l = start(others, others, &sink, 3600);
+    tally_failure_detector *l = start(others, others, &sink, 3600);
     limit_descriptors(2);
     kill((pid_t)others.pid, SIGKILL); /* wakes the thread */
     do
         sem_wait(&event);
     while (!stop_status);
     limit_descriptors(1024);
-    tally_lifeline_close(l);
+    tally_failure_detector_close(l);
     cr_assert(eq(int, stop_status, TALLY_NETWORK));
     cr_assert_not_null(strstr(stop_message, "the failure detector has failed"));
 }
@@ -133,21 +133,21 @@ Test(lifeline, a_later_process_with_the_same_pid_is_not_killed)
     int status;
 
     earlier.started--;
-    cr_assert(eq(int, tally_process_look(&earlier), TALLY_PROCESS_ENDED));
+    cr_assert(eq(int, tally_process_query(&earlier), TALLY_PROCESS_ENDED));
     cr_assert(tally_process_kill(&earlier));
     kill((pid_t)child.pid, SIGSTOP);
     waitpid((pid_t)child.pid, &status, WUNTRACED);
-    cr_assert(eq(int, tally_process_look(&child), TALLY_PROCESS_STOPPED));
+    cr_assert(eq(int, tally_process_query(&child), TALLY_PROCESS_STOPPED));
     cr_assert(tally_process_kill(&child));
     waitpid((pid_t)child.pid, &status, 0);
-    cr_assert(eq(int, tally_process_look(&child), TALLY_PROCESS_ENDED));
+    cr_assert(eq(int, tally_process_query(&child), TALLY_PROCESS_ENDED));
 }
 
 /* 32767 is all that MPI promises; each loss takes as many tags again. */
 Test(lifeline, losses_beyond_the_tags_of_the_mpi_are_refused)
 {
-    expect_ok(tally_wire_check_tags(0, 32767));
-    expect_fail(tally_wire_check_tags(1, 32767), UNSUPPORTED, "MPI_TAG_UB = 32767");
-    expect_ok(tally_wire_check_tags(255, (1 << 23) - 1));
-    expect_fail(tally_wire_check_tags(256, (1 << 23) - 1), UNSUPPORTED, "without 256");
+    expect_ok(tally_mux_check_tags(0, 32767));
+    expect_fail(tally_mux_check_tags(1, 32767), UNSUPPORTED, "MPI_TAG_UB = 32767");
+    expect_ok(tally_mux_check_tags(255, (1 << 23) - 1));
+    expect_fail(tally_mux_check_tags(256, (1 << 23) - 1), UNSUPPORTED, "without 256");
 }

@@ -108,7 +108,7 @@ static void open_net(int size, int per_host)
 
         *n = (node){.id = p, .host = p / per_host, .view = bits(0, size)};
         expect_ok(tally_membership_open(
-            &n->m, &(tally_membership_terms){p, size, 1, &ops, n}, 0));
+            &n->m, &(tally_membership_config){p, size, 1, &ops, n}, 0));
     }
 }
 

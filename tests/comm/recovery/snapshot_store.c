@@ -6,17 +6,17 @@
 
 #include <stdlib.h>
 
-static void put(tally_vault *v, uint64_t step, int rank)
+static void put(tally_snapshot_store *v, uint64_t step, int rank)
 {
     char *bytes = malloc(1);
 
     bytes[0] = (char)(10 * step + (uint64_t)rank);
-    cr_assert(tally_vault_put(v, step, rank, bytes, 1));
+    cr_assert(tally_snapshot_store_put(v, step, rank, bytes, 1));
 }
 
-static bool holds(const tally_vault *v, uint64_t step, int rank)
+static bool holds(const tally_snapshot_store *v, uint64_t step, int rank)
 {
-    const tally_deposit *d = tally_vault_find(v, step, rank);
+    const tally_snapshot *d = tally_snapshot_store_find(v, step, rank);
 
     return d && d->size == 1 &&
            *(const char *)d->bytes == (char)(10 * step + (uint64_t)rank);
@@ -24,24 +24,24 @@ static bool holds(const tally_vault *v, uint64_t step, int rank)
 
 Test(vault, keeps_the_last_two_steps_of_each_rank)
 {
-    tally_vault v = {0};
-    uint64_t steps[TALLY_VAULT_STEPS];
+    tally_snapshot_store v = {0};
+    uint64_t steps[TALLY_SNAPSHOT_STEPS];
 
-    tally_vault_steps(&v, steps);
+    tally_snapshot_store_steps(&v, steps);
     cr_assert(steps[0] == 0 && steps[1] == 0);
     for (uint64_t step = 1; step <= 3; step++) {
-        put(&v, step, TALLY_OF_ALL);
+        put(&v, step, TALLY_SNAPSHOT_SHARED);
         put(&v, step, 2);
     }
     put(&v, 1, 5); /* that of a neighbour, which is late */
     put(&v, 3, 2); /* once more */
-    tally_vault_steps(&v, steps);
+    tally_snapshot_store_steps(&v, steps);
     cr_assert(steps[0] == 3 && steps[1] == 2);
     cr_assert(holds(&v, 2, 2) && holds(&v, 3, 2) && !holds(&v, 1, 2));
     cr_assert(holds(&v, 1, 5) && !holds(&v, 3, 5));
-    tally_vault_keep_only(&v, 2);
-    tally_vault_steps(&v, steps);
+    tally_snapshot_store_keep_only(&v, 2);
+    tally_snapshot_store_steps(&v, steps);
     cr_assert(steps[0] == 2 && steps[1] == 0 && !holds(&v, 3, 2) && holds(&v, 2, 2));
-    tally_vault_keep_only(&v, UINT64_MAX);
+    tally_snapshot_store_keep_only(&v, UINT64_MAX);
     cr_assert(v.all == NULL);
 }

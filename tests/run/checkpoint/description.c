@@ -1,8 +1,8 @@
 #include "run/checkpoint/description.h"
 
 #include "base/file.h"
+#include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/checkpoint.h"
-#include "run/checkpoint/sealed.h"
 #include "run/example.h"
 #include "support/expect.h"
 
@@ -28,7 +28,7 @@ static char *sealed(const char *format)
                              "00000000000000aa", "options", "seed", "5");
     char *text;
 
-    expect_ok(tally_sealed_print(json, &text));
+    expect_ok(tally_checked_json_print(json, &text));
     json_decref(json);
     return text;
 }

@@ -3,8 +3,8 @@
 #include "run/checkpoint/policy.h"
 
 #include "base/file.h"
+#include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/checkpoint.h"
-#include "run/checkpoint/sealed.h"
 #include "run/example.h"
 #include "support/errand.h"
 #include "support/expect.h"
@@ -198,7 +198,7 @@ Test(keep, a_checkpoint_of_a_newer_format_ends_a_resume)
 
     open_folders();
     train(out, 4);
-    expect_ok(tally_sealed_print(json, &text));
+    expect_ok(tally_checked_json_print(json, &text));
     put(below(out, newest_manifest), text);
     expect_fail(go_on(out, 6), FORMAT,
                 "manifest.json is of format 9, not 1: a newer Tally wrote it; nothing "

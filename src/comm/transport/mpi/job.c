@@ -133,7 +133,7 @@ static bool may_lose_ranks(void)
 }
 
 /* The first that needs every rank, and a way to it: MPI_Init connects nobody. */
-static tally_status meet(tally_comm *c, MPI_Comm all, mpi_seat *s)
+static tally_status meet(tally_comm *c, MPI_Comm all, mpi_state *s)
 {
     int code = MPI_Comm_dup(all, &s->comm);
 
@@ -146,7 +146,8 @@ static tally_status meet(tally_comm *c, MPI_Comm all, mpi_seat *s)
 static tally_status enter(const mpi_options *options, bool ours, tally_body body,
                           void *context, bool *alone)
 {
-    mpi_seat s = {.comm = MPI_COMM_NULL, .node = MPI_COMM_NULL, .hides_failures = ours};
+    mpi_state s = {
+        .comm = MPI_COMM_NULL, .node = MPI_COMM_NULL, .hides_failures = ours};
     tally_comm c = {.ops = &tally_comm_mpi, .options = options};
     double most = ours ? options->start : 0;
     tally_alarm *a;
@@ -225,7 +226,7 @@ static tally_status start_for_program(const mpi_options *o, const void *from,
     return o->progress == PROGRESS_THREAD ? check_level(level) : TALLY_OK;
 }
 
-static tally_status take_seat(tally_comm *c, mpi_seat *s, const void *from, bool ours)
+static tally_status take_seat(tally_comm *c, mpi_state *s, const void *from, bool ours)
 {
     const mpi_options *o = c->options;
     MPI_Comm all = MPI_COMM_WORLD;
@@ -245,7 +246,7 @@ static tally_status take_seat(tally_comm *c, mpi_seat *s, const void *from, bool
 tally_status mpi_open(const void *options, const void *from, tally_comm **c)
 {
     tally_comm *made = calloc(1, sizeof *made);
-    mpi_seat *s = calloc(1, sizeof *s);
+    mpi_state *s = calloc(1, sizeof *s);
     tally_status status;
     bool ours = false;
 
@@ -254,7 +255,7 @@ tally_status mpi_open(const void *options, const void *from, tally_comm **c)
         free(s);
         return TALLY_FAIL(MEMORY, "no memory for a comm");
     }
-    *s = (mpi_seat){.comm = MPI_COMM_NULL, .node = MPI_COMM_NULL};
+    *s = (mpi_state){.comm = MPI_COMM_NULL, .node = MPI_COMM_NULL};
     *made = (tally_comm){.ops = &tally_comm_mpi, .options = options, .inner = s};
     status = start_for_program(options, from, &ours);
     if (!status) status = take_seat(made, s, from, ours);

@@ -57,7 +57,7 @@ typedef struct mpi_window { /* what is inside a window */
     struct mpi_window *next;
 } shared;
 
-typedef mpi_seat seat;
+typedef mpi_state seat;
 
 static MPI_Comm comm_of(const tally_comm *c)
 {
@@ -382,7 +382,7 @@ static tally_status gather_hosts(tally_comm *c, seat *s)
                                : mpi_failed(code, "asking MPI for its hosts");
 }
 
-tally_status mpi_describe(tally_comm *c, mpi_seat *s)
+tally_status mpi_describe(tally_comm *c, mpi_state *s)
 {
     int code = MPI_Comm_set_errhandler(s->comm, MPI_ERRORS_RETURN);
 
@@ -408,7 +408,7 @@ static void free_window(shared **at)
     free(gone);
 }
 
-void mpi_leave(mpi_seat *s)
+void mpi_leave(mpi_state *s)
 {
     while (s->windows)
         free_window(&s->windows);

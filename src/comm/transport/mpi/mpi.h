@@ -17,7 +17,7 @@ enum { NATIVE_BLOCKING, NATIVE_NONBLOCKING };
 enum { PROGRESS_AUTO, PROGRESS_POLL, PROGRESS_THREAD };
 
 /* A rank's place in an MPI communicator: c->inner of its comm. */
-typedef struct mpi_seat {
+typedef struct mpi_state {
     MPI_Comm comm, node;
     int *hosts; /* owned: of each rank */
     struct mpi_window
@@ -26,13 +26,13 @@ typedef struct mpi_seat {
     MPI_Request *tested; /* owned: what a wait tests together */
     size_t tested_room;
     bool hides_failures; /* a message to or from a dead process stays pending */
-} mpi_seat;
+} mpi_state;
 
 tally_status mpi_failed(int code, const char *what);
 
 /* Fills in what MPI knows of s->comm; s->node is made here.  Collective. */
-tally_status mpi_describe(tally_comm *c, mpi_seat *s);
-void mpi_leave(mpi_seat *s); /* collective */
+tally_status mpi_describe(tally_comm *c, mpi_state *s);
+void mpi_leave(mpi_state *s); /* collective */
 
 /* launch and open of the table. */
 tally_status mpi_launch(const void *options, tally_body body, void *context);

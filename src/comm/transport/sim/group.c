@@ -55,7 +55,8 @@ void tally_sim_place(tally_comm *c)
 }
 
 /* An insertion sort of few. */
-int tally_group_choose(const tally_wish *all, int size, int color, int *members)
+int tally_group_choose(const tally_split_request *all, int size, int color,
+                       int *members)
 {
     int count = 0;
 
@@ -70,7 +71,7 @@ int tally_group_choose(const tally_wish *all, int size, int color, int *members)
     return count;
 }
 
-static tally_status make_sub(tally_comm *c, const tally_wish *all, int color,
+static tally_status make_sub(tally_comm *c, const tally_split_request *all, int color,
                              tally_comm **sub)
 {
     const seat *s = c->inner;
@@ -102,8 +103,8 @@ static tally_status make_sub(tally_comm *c, const tally_wish *all, int color,
 tally_status tally_sim_split(tally_comm *c, int color, int key, tally_comm **sub)
 {
     const seat *s = c->inner;
-    tally_wish mine = {color, key, s->world->contexts};
-    tally_wish *all = calloc((size_t)c->size, sizeof *all);
+    tally_split_request mine = {color, key, s->world->contexts};
+    tally_split_request *all = calloc((size_t)c->size, sizeof *all);
 
     if (!all) return TALLY_FAIL(MEMORY, "no memory to split %d ranks", c->size);
     if (c->rank == 0) s->world->contexts += c->size;

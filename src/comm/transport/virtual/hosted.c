@@ -25,33 +25,33 @@ static const double at_once = -(double)INFINITY, longest_look = 1e-3, nap = 1e-4
 static const size_t long_bytes = (size_t)1 << 16; /* a send of more is not buffered */
 
 static const tally_option options_table[] = {
-    TALLY_OPTION(COUNT, tally_hosted, ranks, "0", "[0, 4096]",
+    TALLY_OPTION(COUNT, tally_hosted_options, ranks, "0", "[0, 4096]",
                  "how many ranks all processes have together; 0: one each"),
-    TALLY_OPTION(FLAG, tally_hosted, guard, "false", NULL,
+    TALLY_OPTION(FLAG, tally_hosted_options, guard, "false", NULL,
                  "the others take over the ranks of a process that is lost"),
-    TALLY_OPTION(REAL, tally_hosted, patience, "5", "(0, inf)",
+    TALLY_OPTION(REAL, tally_hosted_options, patience, "5", "(0, inf)",
                  "seconds of silence after which a process is lost that has not ended"),
     TALLY_END,
 };
 
-static tally_hosted_seat *seat_of(const tally_comm *c)
+static tally_hosted_comm *seat_of(const tally_comm *c)
 {
     return c->inner;
 }
 
-static tally_house *house_of(const tally_comm *c)
+static tally_host_process *house_of(const tally_comm *c)
 {
     return seat_of(c)->me->house;
 }
 
-tally_house *tally_house_under(const tally_comm *c)
+tally_host_process *tally_hosted_process(const tally_comm *c)
 {
     bool whole = c && c->ops == &tally_comm_hosted && seat_of(c)->context == 0;
 
     return whole ? house_of(c) : NULL;
 }
 
-static tally_status fail_if_ended(const tally_house *h)
+static tally_status fail_if_ended(const tally_host_process *h)
 {
     return h->failed ? TALLY_FAIL(ABORTED, "%s", h->reason) : TALLY_OK;
 }
@@ -59,19 +59,20 @@ static tally_status fail_if_ended(const tally_house *h)
 /* ---- messages ---- */
 
 /* A send and a receive have met. */
-static tally_status meet(tally_house *h, tally_letter *send, tally_letter *receive)
+static tally_status meet(tally_host_process *h, tally_letter *send,
+                         tally_letter *receive)
 {
     tally_status status = TALLY_OK;
 
     if (!send->data && send->bytes && !receive->too_long)
-        status = tally_wire_fetch(&h->wire, send->process, send->ticket, receive->room,
-                                  send->bytes, receive);
+        status = tally_mux_fetch(&h->wire, send->process, send->ticket, receive->room,
+                                 send->bytes, receive);
     else
-        tally_house_settle(h, receive);
+        tally_scheduler_complete(h, receive);
     if (send->owner < 0)
         tally_letter_close(&h->desk, send);
     else
-        tally_house_settle(h, send); /* its rank still holds it */
+        tally_scheduler_complete(h, send); /* its rank still holds it */
     return status;
 }
 
@@ -89,7 +90,7 @@ static tally_letter *blank(const tally_comm *c, int peer, int tag, tally_request
 }
 
 /* To a mailbox of this process: what is not long is done at once. */
-static tally_status post_here(tally_house *h, int to, tally_letter *send,
+static tally_status post_here(tally_host_process *h, int to, tally_letter *send,
                               tally_request *r)
 {
     tally_mailbox *mailbox = &h->residents[to - h->first].mailbox;
@@ -106,29 +107,30 @@ static tally_status post_here(tally_house *h, int to, tally_letter *send,
 static tally_status post_away(const tally_comm *c, int to, tally_letter *send,
                               tally_request *r)
 {
-    tally_house *h = house_of(c);
-    tally_address address = {.to = to,
-                             .context = send->context,
-                             .from = c->rank,
-                             .tag = send->tag,
-                             .bytes = send->bytes};
+    tally_host_process *h = house_of(c);
+    tally_envelope address = {.to = to,
+                              .context = send->context,
+                              .from = c->rank,
+                              .tag = send->tag,
+                              .bytes = send->bytes};
     bool copied;
 
-    TALLY_TRY(tally_wire_send(&h->wire, tally_house_of(h, to), address, send->data,
-                              send, &copied));
+    TALLY_TRY(tally_mux_send(&h->wire, tally_hosted_process_of_rank(h, to), address,
+                             send->data, send, &copied));
     if (!copied) return TALLY_OK;
     tally_letter_let_go(r);
     tally_letter_close(&h->desk, send);
     return TALLY_OK;
 }
 
-static tally_status deliver(void *house, const tally_address *to, int process,
+static tally_status deliver(void *house, const tally_envelope *to, int process,
                             const void *data)
 {
-    tally_house *h = house;
+    tally_host_process *h = house;
     tally_request nobody;
 
-    if (to->to == TALLY_TO_VAULT) return tally_guarded_accept(h, to, process, data);
+    if (to->to == TALLY_SNAPSHOT_DESTINATION)
+        return tally_snapshots_receive_replica(h, to, process, data);
     tally_letter *send = tally_letter_open(&h->desk, &nobody);
     if (!send) return TALLY_FAIL(MEMORY, "no memory for a message");
     send->context = to->context;
@@ -144,7 +146,7 @@ static tally_status deliver(void *house, const tally_address *to, int process,
 static tally_status send_locked(tally_comm *c, int to, int tag, const void *p, size_t n,
                                 tally_request *r)
 {
-    tally_house *h = house_of(c);
+    tally_host_process *h = house_of(c);
     int there = seat_of(c)->members[to];
 
     TALLY_TRY(fail_if_ended(h));
@@ -160,11 +162,11 @@ static tally_status send_locked(tally_comm *c, int to, int tag, const void *p, s
 static tally_status isend(tally_comm *c, int to, int tag, const void *p, size_t n,
                           tally_request *r)
 {
-    tally_house *h = house_of(c);
+    tally_host_process *h = house_of(c);
 
     pthread_mutex_lock(&h->lock);
     tally_status status = send_locked(c, to, tag, p, n, r);
-    if (!status) status = tally_wire_begin(&h->wire);
+    if (!status) status = tally_mux_flush(&h->wire);
     pthread_mutex_unlock(&h->lock);
     return status;
 }
@@ -172,7 +174,7 @@ static tally_status isend(tally_comm *c, int to, int tag, const void *p, size_t 
 static tally_status receive_locked(tally_comm *c, int from, int tag, void *p,
                                    size_t most, tally_request *r)
 {
-    tally_house *h = house_of(c);
+    tally_host_process *h = house_of(c);
 
     TALLY_TRY(fail_if_ended(h));
     tally_letter *receive = blank(c, from, tag, r);
@@ -186,11 +188,11 @@ static tally_status receive_locked(tally_comm *c, int from, int tag, void *p,
 static tally_status irecv(tally_comm *c, int from, int tag, void *p, size_t most,
                           tally_request *r)
 {
-    tally_house *h = house_of(c);
+    tally_host_process *h = house_of(c);
 
     pthread_mutex_lock(&h->lock);
     tally_status status = receive_locked(c, from, tag, p, most, r);
-    if (!status) status = tally_wire_begin(&h->wire);
+    if (!status) status = tally_mux_flush(&h->wire);
     pthread_mutex_unlock(&h->lock);
     return status;
 }
@@ -209,14 +211,14 @@ static int find_done(tally_request *const *r, size_t n, bool *any)
     return -1;
 }
 
-static tally_status look(tally_house *h, double deadline)
+static tally_status look(tally_host_process *h, double deadline)
 {
     TALLY_TRY(fail_if_ended(h));
-    return tally_wire_look(&h->wire, deadline);
+    return tally_mux_poll(&h->wire, deadline);
 }
 
 /* By a rank that computes: once for all that do so at the time. */
-static tally_status glance(tally_house *h)
+static tally_status glance(tally_host_process *h)
 {
     double time = tally_now(h->wire.below);
 
@@ -228,7 +230,7 @@ static tally_status glance(tally_house *h)
 
 static tally_status test(tally_comm *c, tally_request *r, bool *done, tally_note *note)
 {
-    tally_house *h = house_of(c);
+    tally_host_process *h = house_of(c);
     bool any;
 
     pthread_mutex_lock(&h->lock);
@@ -236,7 +238,7 @@ static tally_status test(tally_comm *c, tally_request *r, bool *done, tally_note
     if (!status && find_done(&r, 1, &any) < 0) status = glance(h);
     *done = status || find_done(&r, 1, &any) == 0;
     if (!status && *done) status = tally_letter_finish(&h->desk, r, note);
-    if (!*done) tally_house_give_way(seat_of(c)->me);
+    if (!*done) tally_scheduler_yield(seat_of(c)->me);
     pthread_mutex_unlock(&h->lock);
     return status;
 }
@@ -245,7 +247,7 @@ static tally_status test(tally_comm *c, tally_request *r, bool *done, tally_note
 
 static double now(tally_comm *c)
 {
-    const tally_house *h = house_of(c);
+    const tally_host_process *h = house_of(c);
 
     return tally_now(h->wire.below);
 }
@@ -254,8 +256,8 @@ static double now(tally_comm *c)
  * looks now and then if there is a core for that, and those who compute do in between. */
 static tally_status wait_a_little(tally_comm *c, double deadline)
 {
-    tally_resident *me = seat_of(c)->me;
-    tally_house *h = me->house;
+    tally_virtual_rank *me = seat_of(c)->me;
+    tally_host_process *h = me->house;
     bool idle = h->awake + h->called == 0, spare = h->given > h->asked;
 
     if (h->all->count > 1 && !h->polled && idle) {
@@ -266,7 +268,7 @@ static tally_status wait_a_little(tally_comm *c, double deadline)
     }
     bool naps = h->all->count > 1 && !h->polled && spare && !h->naps;
     if (naps) h->naps = true;
-    tally_house_sleep(me, naps ? fmin(deadline - now(c), nap) : deadline - now(c));
+    tally_scheduler_sleep(me, naps ? fmin(deadline - now(c), nap) : deadline - now(c));
     if (naps) h->naps = false;
     return naps && !h->polled ? look(h, at_once) : fail_if_ended(h);
 }
@@ -275,20 +277,20 @@ static tally_status wait_a_little(tally_comm *c, double deadline)
 static tally_status wait_for_one(tally_comm *c, tally_request *const *r, size_t n,
                                  double deadline)
 {
-    tally_house *h = house_of(c);
+    tally_host_process *h = house_of(c);
     tally_status status = TALLY_OK;
     bool any;
 
     while (!status && find_done(r, n, &any) < 0 && now(c) < deadline)
         status = wait_a_little(c, deadline);
-    if (h->given > h->asked + 1) tally_house_pass_on(h);
+    if (h->given > h->asked + 1) tally_scheduler_wake_poller(h);
     return status;
 }
 
 static tally_status wait_locked(tally_comm *c, tally_request *const *r, size_t n,
                                 double deadline, int *which, tally_note *note)
 {
-    tally_house *h = house_of(c);
+    tally_host_process *h = house_of(c);
     bool any;
 
     TALLY_TRY(fail_if_ended(h));
@@ -298,22 +300,22 @@ static tally_status wait_locked(tally_comm *c, tally_request *const *r, size_t n
         *which = find_done(r, n, &any);
     }
     if (*which < 0 && any && deadline > 0 && deadline > now(c)) {
-        tally_house_rest(h);
+        tally_scheduler_release_core(h);
         tally_status status = wait_for_one(c, r, n, deadline);
-        tally_house_wake(seat_of(c)->me);
+        tally_scheduler_acquire_core(seat_of(c)->me);
         seat_of(c)->me->vain = 0;
         TALLY_TRY(status);
         *which = find_done(r, n, &any);
     }
     if (*which >= 0) return tally_letter_finish(&h->desk, r[*which], note);
-    if (any) tally_house_give_way(seat_of(c)->me);
+    if (any) tally_scheduler_yield(seat_of(c)->me);
     return TALLY_OK;
 }
 
 static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
                               double deadline, int *which, tally_note *note)
 {
-    tally_house *h = house_of(c);
+    tally_host_process *h = house_of(c);
 
     pthread_mutex_lock(&h->lock);
     tally_status status = wait_locked(c, r, n, deadline, which, note);
@@ -323,12 +325,12 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
 
 static void abandon(tally_comm *c, tally_request *r)
 {
-    tally_house *h = house_of(c);
+    tally_host_process *h = house_of(c);
 
     pthread_mutex_lock(&h->lock);
     tally_letter *letter = tally_letter_of(r);
     if (letter) {
-        tally_wire_forget(&h->wire, letter);
+        tally_mux_cancel(&h->wire, letter);
         for (int i = 0; i < h->count; i++)
             tally_mailbox_remove(&h->residents[i].mailbox, letter);
         tally_letter_close(&h->desk, letter);
@@ -338,11 +340,11 @@ static void abandon(tally_comm *c, tally_request *r)
 
 static void poll(tally_comm *c)
 {
-    tally_house *h = house_of(c);
+    tally_host_process *h = house_of(c);
 
     pthread_mutex_lock(&h->lock);
     if (glance(h)) tally_error_clear(); /* the next call finds out */
-    tally_house_give_way(seat_of(c)->me);
+    tally_scheduler_yield(seat_of(c)->me);
     pthread_mutex_unlock(&h->lock);
 }
 
@@ -351,9 +353,9 @@ static void poll(tally_comm *c)
 /* A host goes by what the comm below calls it. */
 static int host_of(const tally_comm *c, int rank)
 {
-    const tally_house *h = house_of(c);
+    const tally_host_process *h = house_of(c);
     const tally_comm *below = h->wire.below;
-    int process = tally_house_of(h, seat_of(c)->members[rank]);
+    int process = tally_hosted_process_of_rank(h, seat_of(c)->members[rank]);
 
     return below->ops->host_of ? below->ops->host_of(below, process) : 0;
 }
@@ -361,14 +363,14 @@ static int host_of(const tally_comm *c, int rank)
 /* Once: what others say after that is what came of it, or of a process that is lost. */
 static void abort_all(tally_comm *c, int code)
 {
-    tally_house *h = house_of(c);
+    tally_host_process *h = house_of(c);
     char reason[64];
 
     snprintf(reason, sizeof reason, "rank %d aborted: code %d", seat_of(c)->me->rank,
              code);
     pthread_mutex_lock(&h->lock);
     bool ends = h->failed;
-    tally_house_end(h, reason);
+    tally_scheduler_abort(h, reason);
     pthread_mutex_unlock(&h->lock);
     if (ends) return;
     pthread_mutex_lock(&h->wire.turn);
@@ -378,7 +380,7 @@ static void abort_all(tally_comm *c, int code)
 
 static tally_status launch(const void *options, tally_body body, void *context)
 {
-    tally_hosting terms = {options, &tally_comm_hosted, deliver, body, context};
+    tally_hosted_job terms = {options, &tally_comm_hosted, deliver, body, context};
 
     return tally_hosted_run(&terms);
 }
@@ -388,7 +390,7 @@ const tally_comm_ops tally_comm_hosted = {
               .brief = "several ranks in each process; the same bits on any number",
               .paper = "",
               .options = options_table,
-              .options_size = sizeof(tally_hosted)},
+              .options_size = sizeof(tally_hosted_options)},
     .launch = launch,
     .isend = isend,
     .irecv = irecv,

@@ -41,10 +41,10 @@ static void place(tally_comm *c)
     }
 }
 
-static tally_status run_body(tally_resident *me)
+static tally_status run_body(tally_virtual_rank *me)
 {
-    tally_house *h = me->house;
-    tally_hosted_seat s = {.me = me,
+    tally_host_process *h = me->house;
+    tally_hosted_comm s = {.me = me,
                            .members = calloc((size_t)h->all->ranks, sizeof(int))};
     tally_comm c = {.ops = h->terms->ops,
                     .options = h->wire.below->options,
@@ -63,13 +63,13 @@ static tally_status run_body(tally_resident *me)
 
 static void *live(void *resident)
 {
-    tally_resident *me = resident;
-    tally_house *h = me->house;
+    tally_virtual_rank *me = resident;
+    tally_host_process *h = me->house;
     char reason[TALLY_SENTENCE_MOST];
 
     if (h->all->count > 1) tally_slice_shorten();
     pthread_mutex_lock(&h->lock);
-    tally_house_wake(me);
+    tally_scheduler_acquire_core(me);
     pthread_mutex_unlock(&h->lock);
     me->status = run_body(me);
     tally_error_save(&me->error);
@@ -77,10 +77,10 @@ static void *live(void *resident)
     if (me->status && !tally_error_agreed()) {
         snprintf(reason, sizeof reason, "rank %d failed first: %.900s", me->rank,
                  tally_error_sentence());
-        tally_house_end(h, reason);
+        tally_scheduler_abort(h, reason);
     }
-    tally_house_rest(h);
-    tally_house_pass_on(h);
+    tally_scheduler_release_core(h);
+    tally_scheduler_wake_poller(h);
     pthread_mutex_unlock(&h->lock);
     return NULL;
 }
@@ -99,18 +99,18 @@ static size_t count_cores(const tally_comm *below)
 
 static void settle(void *house, tally_letter *letter)
 {
-    if (letter->owner == TALLY_FOR_VAULT)
-        tally_guarded_store(house, letter);
+    if (letter->owner == TALLY_SNAPSHOT_OWNER)
+        tally_snapshots_store_replica(house, letter);
     else
-        tally_house_settle(house, letter);
+        tally_scheduler_complete(house, letter);
 }
 
-static tally_status open_house(tally_house *h)
+static tally_status open_house(tally_host_process *h)
 {
-    const tally_survivors *all = h->all;
+    const tally_recovery *all = h->all;
 
-    h->first = tally_survivors_first(all, all->me);
-    h->count = tally_survivors_first(all, all->me + 1) - h->first;
+    h->first = tally_recovery_first_rank(all, all->me);
+    h->count = tally_recovery_first_rank(all, all->me + 1) - h->first;
     h->given = count_cores(all->below);
     h->residents = calloc((size_t)h->count, sizeof *h->residents);
     if (!h->residents) return TALLY_FAIL(MEMORY, "no memory for %d ranks", h->count);
@@ -125,13 +125,13 @@ static tally_status open_house(tally_house *h)
     h->wire.deliver = h->terms->deliver;
     h->wire.settle = settle;
     h->wire.context = h;
-    return tally_wire_open(&h->wire, all->below, all->count == 1);
+    return tally_mux_open(&h->wire, all->below, all->count == 1);
 }
 
-static void close_house(tally_house *h)
+static void close_house(tally_host_process *h)
 {
-    tally_wire_close(&h->wire);
-    tally_guarded_drop(h);
+    tally_mux_close(&h->wire);
+    tally_snapshots_drop_pending(h);
     tally_desk_close(&h->desk);
     for (int i = 0; h->residents && i < h->count; i++)
         pthread_cond_destroy(&h->residents[i].bell);
@@ -139,7 +139,7 @@ static void close_house(tally_house *h)
 }
 
 /* Ranks that cannot start keep the others from waiting for them. */
-static void run_residents(tally_house *h)
+static void run_residents(tally_host_process *h)
 {
     pthread_attr_t attributes;
     int started = 0;
@@ -152,13 +152,13 @@ static void run_residents(tally_house *h)
         started++;
     pthread_attr_destroy(&attributes);
     if (started < h->count) {
-        tally_resident *first = &h->residents[started];
+        tally_virtual_rank *first = &h->residents[started];
 
         first->status =
             TALLY_FAIL(MEMORY, "cannot start %d threads: only %d", h->count, started);
         tally_error_save(&first->error);
         pthread_mutex_lock(&h->lock);
-        tally_house_end(h, tally_error_sentence());
+        tally_scheduler_abort(h, tally_error_sentence());
         pthread_mutex_unlock(&h->lock);
     }
     for (int i = 0; i < started; i++)
@@ -166,12 +166,12 @@ static void run_residents(tally_house *h)
 }
 
 /* The first failure that is not just the end of another one. */
-static tally_status outcome(const tally_house *h)
+static tally_status outcome(const tally_host_process *h)
 {
-    const tally_resident *worst = NULL;
+    const tally_virtual_rank *worst = NULL;
 
     for (int i = 0; i < h->count; i++) {
-        const tally_resident *each = &h->residents[i];
+        const tally_virtual_rank *each = &h->residents[i];
 
         if (each->status == TALLY_OK) continue;
         if (!worst || (worst->status == TALLY_ABORTED && each->status != TALLY_ABORTED))
@@ -185,26 +185,27 @@ static tally_status outcome(const tally_house *h)
 /* A process is lost: -1: was, before the ranks began. */
 static void end_ranks(void *house, int process)
 {
-    tally_house *h = house;
+    tally_host_process *h = house;
     char reason[64];
 
     snprintf(reason, sizeof reason, "process %d is gone", process);
     pthread_mutex_lock(&h->lock);
-    tally_house_end(h, reason);
+    tally_scheduler_abort(h, reason);
     pthread_mutex_unlock(&h->lock);
 }
 
 /* The ranks of this process, from their start to their end. */
-static tally_status run(const tally_hosting *terms, tally_survivors *all)
+static tally_status run(const tally_hosted_job *terms, tally_recovery *all)
 {
-    tally_house h = {.lock = PTHREAD_MUTEX_INITIALIZER, .all = all, .terms = terms};
+    tally_host_process h = {
+        .lock = PTHREAD_MUTEX_INITIALIZER, .all = all, .terms = terms};
     tally_status status = open_house(&h);
 
     if (!terms->options->guard) status = tally_agree(all->below, status);
     if (!status) {
-        tally_survivors_watch(all, end_ranks, &h);
+        tally_recovery_on_loss(all, end_ranks, &h);
         run_residents(&h);
-        tally_survivors_watch(all, NULL, NULL);
+        tally_recovery_on_loss(all, NULL, NULL);
         status = outcome(&h);
     }
     close_house(&h);
@@ -224,24 +225,24 @@ static tally_status refuse(int ranks, int processes)
 
 static tally_status host(tally_comm *below, void *context)
 {
-    const tally_hosting *terms = context;
-    const tally_hosted *o = terms->options;
+    const tally_hosted_job *terms = context;
+    const tally_hosted_options *o = terms->options;
     int ranks = o->ranks ? (int)o->ranks : below->size;
-    tally_survivors all;
+    tally_recovery all;
     bool again = true;
 
     if (ranks < below->size) return refuse(ranks, below->size);
     below->limit = MEET_SECONDS; /* nobody knows yet who is lost */
     tally_status status =
-                     tally_survivors_open(&all, below, ranks, o->guard, o->patience),
+                     tally_recovery_open(&all, below, ranks, o->guard, o->patience),
                  met = status;
     while (!met && again) {
         status = run(terms, &all);
         if (status && status != TALLY_ABORTED && !tally_error_agreed()) break;
-        met = tally_survivors_meet(&all, &again);
+        met = tally_recovery_agree(&all, &again);
         if (met || again) below->ragged = true; /* some are gone */
     }
-    tally_survivors_close(&all);
+    tally_recovery_close(&all);
     return met ? met : status;
 }
 
@@ -255,7 +256,7 @@ static void survive_in_open_mpi(void)
     tally_setting_default("mpi_ft_enable", "1");                      /* 5 */
 }
 
-tally_status tally_hosted_run(tally_hosting *terms)
+tally_status tally_hosted_run(tally_hosted_job *terms)
 {
     if (terms->options->guard) survive_in_open_mpi();
     return tally_launch("auto", host, terms);
@@ -263,12 +264,12 @@ tally_status tally_hosted_run(tally_hosting *terms)
 
 /* ---- comms split from one ---- */
 
-static tally_status make_sub(tally_comm *c, const tally_wish *all, int color,
+static tally_status make_sub(tally_comm *c, const tally_split_request *all, int color,
                              tally_comm **sub)
 {
-    const tally_hosted_seat *s = c->inner;
+    const tally_hosted_comm *s = c->inner;
     tally_comm *made = calloc(1, sizeof *made);
-    tally_hosted_seat *seat = calloc(1, sizeof *seat);
+    tally_hosted_comm *seat = calloc(1, sizeof *seat);
     int *members = calloc((size_t)c->size, sizeof *members), known = 0;
 
     if (!made || !seat || !members) {
@@ -287,7 +288,7 @@ static tally_status make_sub(tally_comm *c, const tally_wish *all, int color,
     }
     /* A number that none of its ranks has met: others may have the same. */
     s->me->contexts = known + 1;
-    *seat = (tally_hosted_seat){s->me, known + 1, members};
+    *seat = (tally_hosted_comm){s->me, known + 1, members};
     place(made);
     *sub = made;
     return TALLY_OK;
@@ -295,9 +296,9 @@ static tally_status make_sub(tally_comm *c, const tally_wish *all, int color,
 
 tally_status tally_hosted_split(tally_comm *c, int color, int key, tally_comm **sub)
 {
-    const tally_hosted_seat *s = c->inner;
-    tally_wish mine = {color, key, s->me->contexts};
-    tally_wish *all = calloc((size_t)c->size, sizeof *all);
+    const tally_hosted_comm *s = c->inner;
+    tally_split_request mine = {color, key, s->me->contexts};
+    tally_split_request *all = calloc((size_t)c->size, sizeof *all);
 
     if (!all) return TALLY_FAIL(MEMORY, "no memory to split %d ranks", c->size);
     tally_status status = tally_gather_all(c, &mine, sizeof mine, all);
@@ -308,7 +309,7 @@ tally_status tally_hosted_split(tally_comm *c, int color, int key, tally_comm **
 
 void tally_hosted_close(tally_comm *c)
 {
-    tally_hosted_seat *s = c->inner;
+    tally_hosted_comm *s = c->inner;
 
     free(s->members);
     free(s);

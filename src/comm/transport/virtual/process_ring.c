@@ -32,7 +32,7 @@ typedef struct progress {
 } progress;
 
 typedef struct tally_house_ring {
-    tally_house *house;
+    tally_host_process *house;
     int left, right; /* first ranks of the processes beside this one */
     int messages;    /* each way; none where one process has all ranks */
     bool lasts;      /* the scratch is the wire's, which may lose a process */
@@ -82,7 +82,7 @@ static void keep_books(tally_sum *s, bool receives)
 
 static tally_span block_of(const tally_sum *s, int stage)
 {
-    const tally_house *h = s->house_ring->house;
+    const tally_host_process *h = s->house_ring->house;
     int size = s->task.comm->size, last = h->first + h->count - 1;
 
     return tally_ring_block((last + size - stage % size) % size, size, s->n);
@@ -135,7 +135,7 @@ static void pass_chunk(const tally_sum *s, int stage, size_t first, size_t n)
 static tally_status borrow(tally_sum *s)
 {
     ring *r = s->house_ring;
-    const tally_house *h = r->house;
+    const tally_host_process *h = r->house;
 
     r->vectors[0] = s->v;
     for (int i = 1; i < h->count; i++) {
@@ -154,7 +154,7 @@ static tally_status borrow(tally_sum *s)
 
 static tally_status pass(tally_sum *s, int stage)
 {
-    tally_house *h = s->house_ring->house;
+    tally_host_process *h = s->house_ring->house;
     tally_span block = block_of(s, stage);
 
     pthread_mutex_lock(&h->lock);
@@ -296,9 +296,9 @@ static tally_status lend(tally_task *t)
 
 /* ---- open and close ---- */
 
-bool tally_house_ring_pays(const tally_comm *c)
+bool tally_process_ring_applies(const tally_comm *c)
 {
-    const tally_house *h = tally_house_under(c);
+    const tally_host_process *h = tally_hosted_process(c);
 
     return h && h->all->count < c->size;
 }
@@ -311,12 +311,12 @@ static tally_status no_memory(const tally_sum *s)
 
 static tally_status open_scratch(tally_sum *s, ring *r)
 {
-    tally_house *h = r->house;
+    tally_host_process *h = r->house;
 
     r->lasts = r->messages > 0 && h->wire.guarded;
     if (r->lasts) {
         pthread_mutex_lock(&h->lock);
-        s->scratch = tally_wire_take_room(&h->wire, s->most * sizeof *s->scratch);
+        s->scratch = tally_mux_allocate(&h->wire, s->most * sizeof *s->scratch);
         pthread_mutex_unlock(&h->lock);
     } else {
         s->scratch = tally_allocate(r->messages ? s->most : CHUNK, sizeof *s->scratch);
@@ -324,11 +324,11 @@ static tally_status open_scratch(tally_sum *s, ring *r)
     return s->scratch ? TALLY_OK : no_memory(s);
 }
 
-tally_status tally_house_ring_open(tally_sum *s)
+tally_status tally_process_ring_open(tally_sum *s)
 {
     const tally_comm *c = s->task.comm;
-    tally_house *h = tally_house_under(c);
-    const tally_survivors *all = h->all;
+    tally_host_process *h = tally_hosted_process(c);
+    const tally_recovery *all = h->all;
     bool leads = c->rank == h->first, alone = all->count == 1;
     ring *r =
         calloc(1, sizeof *r + (leads ? (size_t)h->count : 0) * sizeof *r->vectors);
@@ -336,7 +336,7 @@ tally_status tally_house_ring_open(tally_sum *s)
     s->house_ring = r;
     if (!r) return no_memory(s);
     r->house = h;
-    r->left = tally_survivors_first(all, (all->me + all->count - 1) % all->count);
+    r->left = tally_recovery_first_rank(all, (all->me + all->count - 1) % all->count);
     r->right = (h->first + h->count) % c->size;
     r->messages = alone ? 0 : 2 * (c->size - 1);
     s->task.advance = leads ? lead : lend;
@@ -344,18 +344,18 @@ tally_status tally_house_ring_open(tally_sum *s)
     return leads ? open_scratch(s, r) : TALLY_OK;
 }
 
-void tally_house_ring_spare(tally_sum *s)
+void tally_process_ring_leader_only(tally_sum *s)
 {
     if (s->algorithm == TALLY_SUM_RING && s->house_ring) s->house_ring->spares = true;
 }
 
-void tally_house_ring_close(tally_sum *s)
+void tally_process_ring_close(tally_sum *s)
 {
     ring *r = s->house_ring;
 
     if (r && r->lasts && s->scratch) {
         pthread_mutex_lock(&r->house->lock);
-        tally_wire_give_back(&r->house->wire, s->scratch);
+        tally_mux_free(&r->house->wire, s->scratch);
         pthread_mutex_unlock(&r->house->lock);
         s->scratch = NULL;
     }

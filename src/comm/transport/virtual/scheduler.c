@@ -11,14 +11,14 @@
 
 enum { VAIN_LOOKS = 100 };
 
-int tally_house_of(const tally_house *h, int rank)
+int tally_hosted_process_of_rank(const tally_host_process *h, int rank)
 {
-    return h->all->alive[tally_survivors_place(h->all, rank)];
+    return h->all->alive[tally_recovery_index_of_rank(h->all, rank)];
 }
 
-void tally_house_wake(tally_resident *me)
+void tally_scheduler_acquire_core(tally_virtual_rank *me)
 {
-    tally_house *h = me->house;
+    tally_host_process *h = me->house;
 
     h->awake++; /* already: who gives it a core is not to spin beside it */
     me->turn = ++h->asked;
@@ -26,7 +26,7 @@ void tally_house_wake(tally_resident *me)
         pthread_cond_wait(&me->bell, &h->lock);
 }
 
-void tally_house_rest(tally_house *h)
+void tally_scheduler_release_core(tally_host_process *h)
 {
     h->awake--;
     h->given++;
@@ -35,7 +35,7 @@ void tally_house_rest(tally_house *h)
             pthread_cond_signal(&h->residents[i].bell);
 }
 
-void tally_house_pass_on(const tally_house *h)
+void tally_scheduler_wake_poller(const tally_host_process *h)
 {
     if (h->polled) return;
     for (int i = 0; i < h->count; i++) {
@@ -45,7 +45,7 @@ void tally_house_pass_on(const tally_house *h)
     }
 }
 
-void tally_house_end(tally_house *h, const char *reason)
+void tally_scheduler_abort(tally_host_process *h, const char *reason)
 {
     if (h->failed) return;
     h->failed = true;
@@ -54,9 +54,9 @@ void tally_house_end(tally_house *h, const char *reason)
         pthread_cond_signal(&h->residents[i].bell);
 }
 
-void tally_house_settle(tally_house *h, tally_letter *letter)
+void tally_scheduler_complete(tally_host_process *h, tally_letter *letter)
 {
-    tally_resident *owner = &h->residents[letter->owner - h->first];
+    tally_virtual_rank *owner = &h->residents[letter->owner - h->first];
 
     letter->time = 0;
     if (!owner->waits) return;
@@ -65,18 +65,18 @@ void tally_house_settle(tally_house *h, tally_letter *letter)
     pthread_cond_signal(&owner->bell);
 }
 
-void tally_house_give_way(tally_resident *me)
+void tally_scheduler_yield(tally_virtual_rank *me)
 {
-    tally_house *h = me->house;
+    tally_host_process *h = me->house;
 
     if (++me->vain < VAIN_LOOKS || h->asked <= h->given) return;
     me->vain = 0;
-    tally_house_rest(h);
-    tally_house_wake(me);
+    tally_scheduler_release_core(h);
+    tally_scheduler_acquire_core(me);
 }
 
 /* For so many seconds at most. */
-static void await_bell(tally_resident *me, double seconds)
+static void await_bell(tally_virtual_rank *me, double seconds)
 {
     struct timespec until;
 
@@ -91,7 +91,7 @@ static void await_bell(tally_resident *me, double seconds)
     pthread_cond_timedwait(&me->bell, &me->house->lock, &until);
 }
 
-void tally_house_sleep(tally_resident *me, double seconds)
+void tally_scheduler_sleep(tally_virtual_rank *me, double seconds)
 {
     me->waits = true;
     await_bell(me, seconds);

@@ -1,4 +1,4 @@
-/* sealed.h — JSON whose last key is a checksum (XXH3-64) of all bytes before it.
+/* checked_json.h — JSON whose last key is a checksum (XXH3-64) of all bytes before it.
  *
  *     {
  *       "format": 1,
@@ -6,8 +6,8 @@
  *     }
  */
 
-#ifndef TALLY_RUN_CHECKPOINT_SEALED_H
-#define TALLY_RUN_CHECKPOINT_SEALED_H
+#ifndef TALLY_RUN_CHECKPOINT_CHECKED_JSON_H
+#define TALLY_RUN_CHECKPOINT_CHECKED_JSON_H
 
 #include "tally/status.h"
 
@@ -16,9 +16,9 @@
 #include <stddef.h>
 
 /* The text of an object that has keys, with its seal; owned by the caller. */
-tally_status tally_sealed_print(const json_t *json, char **text);
+tally_status tally_checked_json_print(const json_t *json, char **text);
 
 /* Whether text[0..n) ends in the seal of what is before it. */
-bool tally_sealed_holds(const char *text, size_t n);
+bool tally_checked_json_verify(const char *text, size_t n);
 
 #endif

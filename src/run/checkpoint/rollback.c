@@ -1,4 +1,4 @@
-/* guard.c — a run in the memory of its processes, which goes on when one of them is lost.
+/* rollback.c — a run in the memory of its processes, which goes on when one of them is lost.
  *
  *     every --guard steps    what a checkpoint would hold, as plain bytes: weights and shared
  *                            state once a process, a rank's own also with a neighbour
@@ -7,7 +7,7 @@
  * The bytes never leave the memory of equal programs with equal options, so they are the
  * arrays one after the other, without names.  comm/recovery/snapshots.h has them between. */
 
-#include "run/checkpoint/guard.h"
+#include "run/checkpoint/rollback.h"
 
 #include "base/file.h"
 #include "base/status.h"
@@ -29,12 +29,12 @@ typedef struct head { /* what of a run is in no state */
     double best_loss;
 } head;
 
-void tally_guard_resume(tally_run *run)
+void tally_rollback_prepare(tally_run *run)
 {
     char path[TALLY_PATH_MOST];
     const char *out = run->options->out;
 
-    if (!tally_guarded_again(run->comm) || run->resume || !out) return;
+    if (!tally_snapshots_restarted(run->comm) || run->resume || !out) return;
     /* It may have been lost before it had begun. */
     if (tally_path(path, "%s/manifest.json", out) == TALLY_OK &&
         tally_file_exists(path))
@@ -57,7 +57,7 @@ static tally_status await_folder(tally_run *run, const char *path)
         if (status != TALLY_BUSY || !tally_error_agreed()) return status;
         if (timeout > 0 && (double)attempt >= timeout * ATTEMPTS_PER_SECOND) break;
         tally_error_clear();
-        if (attempt == ATTEMPTS_PER_SECOND) tally_keep_alarm(run, message, "waiting");
+        if (attempt == ATTEMPTS_PER_SECOND) tally_policy_warn(run, message, "waiting");
         nanosleep(&pause, NULL);
     }
     return tally_agree(run->crew,
@@ -82,9 +82,9 @@ static tally_status detach_metrics(const char *folder)
     return status;
 }
 
-tally_status tally_guard_open_folder(tally_run *run, const char *path)
+tally_status tally_rollback_open_folder(tally_run *run, const char *path)
 {
-    if (!run->resume || !tally_guarded_again(run->comm))
+    if (!run->resume || !tally_snapshots_restarted(run->comm))
         return tally_folder_open(&run->folder, run->crew, path, run->resume != NULL);
     TALLY_TRY(await_folder(run, path));
     bool unlocked = run->comm->rank == 0 && tally_folder_is_unlocked(run->folder);
@@ -128,7 +128,7 @@ static tally_status keep_common(const tally_run *run, const tally_checkpoint *wh
     if (bytes) {
         memcpy(bytes, &h, sizeof h);
         write_arrays(&state, write_arrays(&weights, bytes + sizeof h));
-        status = tally_guarded_keep_common(run->comm, run->step + 1, bytes, size);
+        status = tally_snapshots_save_shared(run->comm, run->step + 1, bytes, size);
     } else if (!status) {
         status =
             TALLY_FAIL(MEMORY, "no memory for a copy of %zu bytes (--guard)", size);
@@ -148,7 +148,7 @@ static tally_status keep_own(const tally_run *run, const tally_checkpoint *what)
 
     if (bytes) {
         write_arrays(&own, bytes);
-        status = tally_guarded_keep_own(run->comm, run->step + 1, bytes, size);
+        status = tally_snapshots_save_private(run->comm, run->step + 1, bytes, size);
     }
     tally_arrays_close(&own);
     return status;
@@ -159,11 +159,11 @@ static void count_step(const tally_run *run)
 {
     unsigned long long step = run->step;
     char sentence[256];
-    tally_toll toll;
+    tally_recovery_stats toll;
 
-    if (!tally_guarded_leads(run->comm) ||
-        !tally_guarded_step(run->comm, run->step, &toll) || run->comm->rank != 0 ||
-        !run->observer.said)
+    if (!tally_snapshots_is_leader(run->comm) ||
+        !tally_snapshots_record_step(run->comm, run->step, &toll) ||
+        run->comm->rank != 0 || !run->observer.said)
         return;
     snprintf(
         sentence, sizeof sentence,
@@ -173,29 +173,29 @@ static void count_step(const tally_run *run)
     run->observer.said(run->observer.context, sentence);
 }
 
-tally_status tally_guard_keep(tally_run *run, bool first)
+tally_status tally_rollback_save(tally_run *run, bool first)
 {
-    tally_part parts[TALLY_KEEP_PARTS];
+    tally_part parts[TALLY_POLICY_PARTS];
     uint64_t every = run->options->guard;
     tally_checkpoint what;
 
-    if (!every || !tally_guarded(run->comm)) return TALLY_OK;
+    if (!every || !tally_snapshots_enabled(run->comm)) return TALLY_OK;
     if (!first) count_step(run);
     bool due = first || run->step % every < (run->joined ? run->joined : 1);
-    if (!due || run->step == run->steps || tally_guarded_alone(run->comm))
+    if (!due || run->step == run->steps || tally_snapshots_single_process(run->comm))
         return TALLY_OK;
     /* Steps up to a snapshot are not repeated, so their metrics must outlive this process. */
     TALLY_TRY(tally_metrics_flush(run->metrics));
-    TALLY_TRY(tally_keep_collect(run, parts, &what));
-    if (tally_guarded_leads(run->comm)) TALLY_TRY(keep_common(run, &what));
+    TALLY_TRY(tally_policy_collect(run, parts, &what));
+    if (tally_snapshots_is_leader(run->comm)) TALLY_TRY(keep_common(run, &what));
     return keep_own(run, &what);
 }
 
-static tally_status recall(tally_run *run, const tally_deposit *common,
-                           const tally_deposit *own, const head *h)
+static tally_status recall(tally_run *run, const tally_snapshot *common,
+                           const tally_snapshot *own, const head *h)
 {
-    tally_part parts[TALLY_KEEP_PARTS];
-    tally_checkpoint what = tally_keep_describe(run, parts);
+    tally_part parts[TALLY_POLICY_PARTS];
+    tally_checkpoint what = tally_policy_describe(run, parts);
     const unsigned char *bytes = common->bytes;
     tally_arrays weights = {0}, shared = {0}, mine = {0};
     tally_status status = tally_arrays_of_weights(&weights, &what);
@@ -222,11 +222,11 @@ static tally_status recall(tally_run *run, const tally_deposit *common,
     return status;
 }
 
-tally_status tally_guard_recall(tally_run *run)
+tally_status tally_rollback_restore(tally_run *run)
 {
-    if (!tally_guarded_again(run->comm)) return TALLY_OK;
-    const tally_deposit *common = tally_guarded_common(run->comm),
-                        *own = tally_guarded_own(run->comm);
+    if (!tally_snapshots_restarted(run->comm)) return TALLY_OK;
+    const tally_snapshot *common = tally_snapshots_shared(run->comm),
+                         *own = tally_snapshots_private(run->comm);
     head h;
 
     if (!common || !own) return TALLY_OK; /* both copies are lost, or there was none */

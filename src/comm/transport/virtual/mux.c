@@ -1,4 +1,4 @@
-/* channel.c — messages between processes that each run several ranks.
+/* mux.c — messages between processes that each run several ranks.
  *
  *     short    one message: address and bytes
  *     long     the address, with a ticket; the bytes follow as a message of their own,
@@ -11,19 +11,19 @@
  * So ranks only say what is to be sent, and one of them at a time, who has the turn,
  * calls it without the lock that they share. */
 
-#include "comm/transport/virtual/channel.h"
+#include "comm/transport/virtual/mux.h"
 
 #include <math.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { ADDRESS_TAG = 0, TICKETS = 16000, LABEL = sizeof(tally_address) };
+enum { ADDRESS_TAG = 0, TICKETS = 16000, LABEL = sizeof(tally_envelope) };
 
 /* A message of the comm below: an address with a copy of its bytes, or long bytes. */
-struct tally_parcel {
+struct tally_transfer {
     tally_request r;
-    tally_parcel *next;
+    tally_transfer *next;
     tally_letter *letter;    /* whose fate it decides; NULL: nobody's */
     bool is_receive, copies; /* its bytes pass through `room` */
     int process, tag;
@@ -31,18 +31,19 @@ struct tally_parcel {
     size_t size;
     void *room; /* owned: a copy of long bytes, where the wire is guarded */
     size_t room_size;
-    tally_address address;
-    unsigned char bytes[TALLY_WIRE_SHORT];
+    tally_envelope address;
+    unsigned char bytes[TALLY_MUX_EAGER_BYTES];
 };
 
-_Static_assert(offsetof(tally_parcel, bytes) == offsetof(tally_parcel, address) + LABEL,
+_Static_assert(offsetof(tally_transfer, bytes) ==
+                   offsetof(tally_transfer, address) + LABEL,
                "bytes follow their address");
 
 /* ---- under the lock ---- */
 
-static tally_parcel *take(tally_parcel **spare)
+static tally_transfer *take(tally_transfer **spare)
 {
-    tally_parcel *p = *spare;
+    tally_transfer *p = *spare;
 
     if (!p) return calloc(1, sizeof *p);
     *spare = p->next;
@@ -52,9 +53,9 @@ static tally_parcel *take(tally_parcel **spare)
     return p;
 }
 
-static void put_back(tally_wire *w, tally_parcel *p)
+static void put_back(tally_mux *w, tally_transfer *p)
 {
-    tally_parcel **spare = p->room ? &w->roomy : &w->spare;
+    tally_transfer **spare = p->room ? &w->roomy : &w->spare;
 
     p->next = *spare;
     *spare = p;
@@ -65,14 +66,14 @@ static tally_status no_memory(void)
     return TALLY_FAIL(MEMORY, "no memory for a message to another process");
 }
 
-static bool lies_in(const tally_parcel *p, const void *data)
+static bool lies_in(const tally_transfer *p, const void *data)
 {
     return (uintptr_t)data - (uintptr_t)p->room < p->room_size;
 }
 
-static bool lasts(const tally_wire *w, const void *data)
+static bool lasts(const tally_mux *w, const void *data)
 {
-    const tally_parcel *p = w->lasting;
+    const tally_transfer *p = w->lasting;
 
     while (p && !lies_in(p, data))
         p = p->next;
@@ -80,10 +81,10 @@ static bool lasts(const tally_wire *w, const void *data)
 }
 
 /* NULL: no memory. */
-static tally_parcel *ask(tally_wire *w, int process, int tag, void *data, size_t size)
+static tally_transfer *ask(tally_mux *w, int process, int tag, void *data, size_t size)
 {
     bool copies = w->guarded && tag != ADDRESS_TAG && !lasts(w, data);
-    tally_parcel *p = take(copies ? &w->roomy : &w->spare);
+    tally_transfer *p = take(copies ? &w->roomy : &w->spare);
 
     if (!p) return NULL;
     p->copies = copies;
@@ -100,7 +101,7 @@ static tally_parcel *ask(tally_wire *w, int process, int tag, void *data, size_t
 }
 
 /* For a copy of all that the parcel is about. */
-static bool make_room(tally_parcel *p)
+static bool make_room(tally_transfer *p)
 {
     if (p->size <= p->room_size) return true;
     free(p->room);
@@ -109,10 +110,10 @@ static bool make_room(tally_parcel *p)
     return p->room != NULL;
 }
 
-static tally_status send_address(tally_wire *w, int process, const tally_address *to,
+static tally_status send_address(tally_mux *w, int process, const tally_envelope *to,
                                  const void *data, size_t bytes)
 {
-    tally_parcel *p = ask(w, process, ADDRESS_TAG, NULL, LABEL + bytes);
+    tally_transfer *p = ask(w, process, ADDRESS_TAG, NULL, LABEL + bytes);
 
     if (!p) return no_memory();
     p->data = &p->address;
@@ -121,14 +122,14 @@ static tally_status send_address(tally_wire *w, int process, const tally_address
     return TALLY_OK;
 }
 
-tally_status tally_wire_send(tally_wire *w, int process, tally_address to,
-                             const void *data, tally_letter *letter, bool *copied)
+tally_status tally_mux_send(tally_mux *w, int process, tally_envelope to,
+                            const void *data, tally_letter *letter, bool *copied)
 {
-    *copied = to.bytes <= TALLY_WIRE_SHORT;
+    *copied = to.bytes <= TALLY_MUX_EAGER_BYTES;
     if (*copied) return send_address(w, process, &to, data, (size_t)to.bytes);
     to.ticket = w->ticket = w->ticket % TICKETS + 1;
     TALLY_TRY(send_address(w, process, &to, NULL, 0));
-    tally_parcel *p = ask(w, process, to.ticket, (void *)(uintptr_t)data, to.bytes);
+    tally_transfer *p = ask(w, process, to.ticket, (void *)(uintptr_t)data, to.bytes);
     if (!p || (p->copies && !make_room(p))) return no_memory();
     *copied = p->copies;
     if (*copied)
@@ -138,10 +139,10 @@ tally_status tally_wire_send(tally_wire *w, int process, tally_address to,
     return TALLY_OK;
 }
 
-tally_status tally_wire_fetch(tally_wire *w, int process, int ticket, void *to,
-                              size_t bytes, tally_letter *letter)
+tally_status tally_mux_fetch(tally_mux *w, int process, int ticket, void *to,
+                             size_t bytes, tally_letter *letter)
 {
-    tally_parcel *p = ask(w, process, ticket, to, bytes);
+    tally_transfer *p = ask(w, process, ticket, to, bytes);
 
     if (!p || (p->copies && !make_room(p))) return no_memory();
     p->is_receive = true;
@@ -152,35 +153,35 @@ tally_status tally_wire_fetch(tally_wire *w, int process, int ticket, void *to,
 /* ---- with the turn, without the lock ---- */
 
 /* The comm's own calls count what goes by a channel, and allow fewer tags. */
-static tally_status receive(const tally_wire *w, int from, int tag, void *p,
-                            size_t most, tally_request *r)
+static tally_status receive(const tally_mux *w, int from, int tag, void *p, size_t most,
+                            tally_request *r)
 {
     *r = (tally_request){.is_receive = true,
                          .peer = from,
-                         .tag = tally_wire_tag(w->epoch, tag),
+                         .tag = tally_mux_tag(w->epoch, tag),
                          .bytes = most};
     TALLY_TRY(w->below->ops->irecv(w->below, from, r->tag, p, most, r));
     r->active = true;
     return TALLY_OK;
 }
 
-static tally_status send(const tally_wire *w, int to, int tag, const void *p, size_t n,
+static tally_status send(const tally_mux *w, int to, int tag, const void *p, size_t n,
                          tally_request *r)
 {
-    *r = (tally_request){.peer = to, .tag = tally_wire_tag(w->epoch, tag), .bytes = n};
+    *r = (tally_request){.peer = to, .tag = tally_mux_tag(w->epoch, tag), .bytes = n};
     TALLY_TRY(w->below->ops->isend(w->below, to, r->tag, p, n, r));
     r->active = true;
     return TALLY_OK;
 }
 
-static tally_status expect_address(tally_wire *w)
+static tally_status expect_address(tally_mux *w)
 {
     return receive(w, TALLY_ANY, ADDRESS_TAG, &w->coming->address,
-                   LABEL + TALLY_WIRE_SHORT, &w->coming->r);
+                   LABEL + TALLY_MUX_EAGER_BYTES, &w->coming->r);
 }
 
 /* Most short messages have left when they are sent. */
-static tally_status begin(tally_wire *w, tally_parcel *p)
+static tally_status begin(tally_mux *w, tally_transfer *p)
 {
     tally_note note;
     bool done = false;
@@ -196,9 +197,9 @@ static tally_status begin(tally_wire *w, tally_parcel *p)
     return TALLY_OK;
 }
 
-static tally_status begin_all(tally_wire *w, tally_parcel *asked)
+static tally_status begin_all(tally_mux *w, tally_transfer *asked)
 {
-    for (tally_parcel *p = asked, *next; p; p = next) {
+    for (tally_transfer *p = asked, *next; p; p = next) {
         next = p->next;
         TALLY_TRY(begin(w, p));
     }
@@ -206,10 +207,10 @@ static tally_status begin_all(tally_wire *w, tally_parcel *asked)
 }
 
 /* *done <- parcels that are no longer under way. */
-static void sort(tally_wire *w, tally_parcel **done)
+static void sort(tally_mux *w, tally_transfer **done)
 {
-    for (tally_parcel **at = &w->under_way; *at;) {
-        tally_parcel *p = *at;
+    for (tally_transfer **at = &w->under_way; *at;) {
+        tally_transfer *p = *at;
 
         if (p->r.active) {
             at = &p->next;
@@ -223,11 +224,11 @@ static void sort(tally_wire *w, tally_parcel **done)
 
 /* w->watched <- the receive for addresses and all that is under way; how many, 0: no
  * memory. */
-static size_t watch(tally_wire *w)
+static size_t watch(tally_mux *w)
 {
     size_t count = 1;
 
-    for (const tally_parcel *p = w->under_way; p; p = p->next)
+    for (const tally_transfer *p = w->under_way; p; p = p->next)
         count++;
     if (count > w->watched_room) {
         tally_request **more = realloc(w->watched, 2 * count * sizeof *more);
@@ -238,13 +239,13 @@ static size_t watch(tally_wire *w)
     }
     w->watched[0] = &w->coming->r;
     count = 1;
-    for (tally_parcel *p = w->under_way; p; p = p->next)
+    for (tally_transfer *p = w->under_way; p; p = p->next)
         w->watched[count++] = &p->r;
     return count;
 }
 
 /* *which: 0 for an address, more for another message, -1 when nothing is done. */
-static tally_status look(tally_wire *w, double deadline, int *which, int *process)
+static tally_status look(tally_mux *w, double deadline, int *which, int *process)
 {
     size_t count = watch(w);
     tally_note note = {.peer = 0};
@@ -259,11 +260,11 @@ static tally_status look(tally_wire *w, double deadline, int *which, int *proces
 
 /* ---- both ---- */
 
-static tally_status hand_out(tally_wire *w, tally_parcel *done, bool came, int process)
+static tally_status hand_out(tally_mux *w, tally_transfer *done, bool came, int process)
 {
-    const tally_parcel *p = w->coming;
+    const tally_transfer *p = w->coming;
 
-    for (tally_parcel *next; done; done = next) {
+    for (tally_transfer *next; done; done = next) {
         next = done->next;
         if (done->letter && done->is_receive && done->copies)
             memcpy(done->data, done->room, done->size);
@@ -277,12 +278,12 @@ static tally_status hand_out(tally_wire *w, tally_parcel *done, bool came, int p
 }
 
 /* With the turn. */
-static tally_status begin_asked(tally_wire *w)
+static tally_status begin_asked(tally_mux *w)
 {
     tally_status status = TALLY_OK;
 
     while (!status && w->asked) {
-        tally_parcel *asked = w->asked;
+        tally_transfer *asked = w->asked;
 
         w->asked = NULL;
         pthread_mutex_unlock(w->lock);
@@ -293,7 +294,7 @@ static tally_status begin_asked(tally_wire *w)
 }
 
 /* The lock is free while it waits for the turn: who has that needs it. */
-static bool take_turn(tally_wire *w, bool waits)
+static bool take_turn(tally_mux *w, bool waits)
 {
     if (pthread_mutex_trylock(&w->turn) == 0) return true;
     if (!waits) return false;
@@ -303,7 +304,7 @@ static bool take_turn(tally_wire *w, bool waits)
     return true;
 }
 
-tally_status tally_wire_begin(tally_wire *w)
+tally_status tally_mux_flush(tally_mux *w)
 {
     if (!w->asked || !take_turn(w, false)) return TALLY_OK;
     tally_status status = begin_asked(w);
@@ -311,10 +312,10 @@ tally_status tally_wire_begin(tally_wire *w)
     return status;
 }
 
-tally_status tally_wire_look(tally_wire *w, double deadline)
+tally_status tally_mux_poll(tally_mux *w, double deadline)
 {
     int which = -1, process = 0;
-    tally_parcel *done = NULL;
+    tally_transfer *done = NULL;
 
     if (!w->coming || !take_turn(w, deadline > 0)) return TALLY_OK;
     tally_status status = begin_asked(w);
@@ -331,17 +332,17 @@ tally_status tally_wire_look(tally_wire *w, double deadline)
 }
 
 /* Only who has the turn knows what is under way. */
-void tally_wire_forget(tally_wire *w, const tally_letter *letter)
+void tally_mux_cancel(tally_mux *w, const tally_letter *letter)
 {
     if (!w->coming) return;
     take_turn(w, true);
-    for (tally_parcel *p = w->under_way; p; p = p->next)
+    for (tally_transfer *p = w->under_way; p; p = p->next)
         if (p->letter == letter) {
             if (!w->guarded) tally_abandon(w->below, &p->r);
             p->letter = NULL;
         }
-    for (tally_parcel **at = &w->asked; *at;) {
-        tally_parcel *p = *at;
+    for (tally_transfer **at = &w->asked; *at;) {
+        tally_transfer *p = *at;
 
         if (p->letter == letter) {
             *at = p->next;
@@ -356,9 +357,9 @@ void tally_wire_forget(tally_wire *w, const tally_letter *letter)
 
 /* ---- rooms that outlast their ranks ---- */
 
-void *tally_wire_take_room(tally_wire *w, size_t bytes)
+void *tally_mux_allocate(tally_mux *w, size_t bytes)
 {
-    tally_parcel *p = calloc(1, sizeof *p);
+    tally_transfer *p = calloc(1, sizeof *p);
     void *room = p ? tally_allocate(bytes, 1) : NULL;
 
     if (!room) {
@@ -372,7 +373,7 @@ void *tally_wire_take_room(tally_wire *w, size_t bytes)
     return room;
 }
 
-static bool is_used(const tally_parcel *room, const tally_parcel *by)
+static bool is_used(const tally_transfer *room, const tally_transfer *by)
 {
     while (by && !lies_in(room, by->data))
         by = by->next;
@@ -380,14 +381,14 @@ static bool is_used(const tally_parcel *room, const tally_parcel *by)
 }
 
 /* One that a message may still use is set adrift with the wire's end. */
-void tally_wire_give_back(tally_wire *w, void *room)
+void tally_mux_free(tally_mux *w, void *room)
 {
     take_turn(w, true);
-    tally_parcel **at = &w->lasting;
+    tally_transfer **at = &w->lasting;
 
     while ((*at)->room != room)
         at = &(*at)->next;
-    tally_parcel *p = *at;
+    tally_transfer *p = *at;
     if (!is_used(p, w->under_way) && !is_used(p, w->asked)) {
         *at = p->next;
         free(p->room);
@@ -398,9 +399,9 @@ void tally_wire_give_back(tally_wire *w, void *room)
 
 /* ---- start and end ---- */
 
-tally_status tally_wire_check_tags(int epoch, int max_tag)
+tally_status tally_mux_check_tags(int epoch, int max_tag)
 {
-    int needed = tally_wire_tag(epoch + 1, 0) - 1;
+    int needed = tally_mux_tag(epoch + 1, 0) - 1;
 
     if (needed <= max_tag) return TALLY_OK;
     return TALLY_FAIL(UNSUPPORTED,
@@ -409,7 +410,7 @@ tally_status tally_wire_check_tags(int epoch, int max_tag)
                       needed, epoch, max_tag);
 }
 
-tally_status tally_wire_open(tally_wire *w, tally_comm *below, bool alone)
+tally_status tally_mux_open(tally_mux *w, tally_comm *below, bool alone)
 {
     pthread_mutex_init(&w->turn, NULL);
     w->below = below;
@@ -418,9 +419,9 @@ tally_status tally_wire_open(tally_wire *w, tally_comm *below, bool alone)
     return w->coming ? expect_address(w) : no_memory();
 }
 
-static void free_all(tally_parcel *p)
+static void free_all(tally_transfer *p)
 {
-    for (tally_parcel *next; p; p = next) {
+    for (tally_transfer *next; p; p = next) {
         next = p->next;
         free(p->room);
         free(p);
@@ -428,11 +429,11 @@ static void free_all(tally_parcel *p)
 }
 
 /* What a lost process was to send or to get is never done, and its memory stays. */
-static void set_adrift(tally_parcel **list)
+static void set_adrift(tally_transfer **list)
 {
-    static tally_parcel *adrift;
+    static tally_transfer *adrift;
 
-    for (tally_parcel *p = *list, *next; p; p = next) {
+    for (tally_transfer *p = *list, *next; p; p = next) {
         next = p->next;
         p->next = adrift;
         adrift = p;
@@ -440,10 +441,10 @@ static void set_adrift(tally_parcel **list)
     *list = NULL;
 }
 
-void tally_wire_close(tally_wire *w)
+void tally_mux_close(tally_mux *w)
 {
     if (!w->below) return;
-    for (tally_parcel *p = w->under_way; p; p = p->next)
+    for (tally_transfer *p = w->under_way; p; p = p->next)
         tally_abandon(w->below, &p->r);
     if (w->coming) tally_abandon(w->below, &w->coming->r);
     if (w->guarded) {
@@ -458,5 +459,5 @@ void tally_wire_close(tally_wire *w)
     free_all(w->coming);
     free(w->watched);
     pthread_mutex_destroy(&w->turn);
-    *w = (tally_wire){0};
+    *w = (tally_mux){0};
 }

@@ -1,6 +1,6 @@
-/* sealed.c — JSON whose last key is a checksum (XXH3-64) of all bytes before it. */
+/* checked_json.c — JSON whose last key is a checksum (XXH3-64) of all bytes before it. */
 
-#include "run/checkpoint/sealed.h"
+#include "run/checkpoint/checked_json.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,7 +18,7 @@ static size_t print_seal(char to[SEAL_ROOM], const char *text, size_t n)
     return (size_t)snprintf(to, SEAL_ROOM, seal, (uint64_t)XXH3_64bits(text, n));
 }
 
-tally_status tally_sealed_print(const json_t *json, char **text)
+tally_status tally_checked_json_print(const json_t *json, char **text)
 {
     char *body = json ? json_dumps(json, JSON_INDENT(2)) : NULL;
     size_t length = body ? strlen(body) : 0;
@@ -33,7 +33,7 @@ tally_status tally_sealed_print(const json_t *json, char **text)
     return TALLY_OK;
 }
 
-bool tally_sealed_holds(const char *text, size_t n)
+bool tally_checked_json_verify(const char *text, size_t n)
 {
     char expected[SEAL_ROOM];
     size_t length = print_seal(expected, "", 0);
