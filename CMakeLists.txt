@@ -47,7 +47,8 @@ include(cmake/image_codecs.cmake)
 
 # ---- the library ----
 
-tally_sources(sources base kernels graph data model optim comm parallel train run)
+tally_sources(sources base kernels graph data model optim comm parallel train run
+  tools/inference tools/export)
 list(REMOVE_ITEM sources ${unused_decoders})
 include(cmake/isa.cmake)
 

@@ -1,6 +1,6 @@
 /* export.c — `tally export`: a trained model as a file for other programs.
  *
- *     run folder, checkpoint or weights -> export/saved.c -> export/weights.c: safetensors
+ *     run folder, checkpoint or weights -> inference/inference.c -> export/weights.c: safetensors
  *                                                            export/model.c:   ONNX
  *
  * It needs nothing but the folder, but for data without a schema.  Under a launcher rank 0

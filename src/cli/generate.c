@@ -5,7 +5,7 @@
  * all when it is not.  Who reads no further, as head, ends it.  Under a launcher rank 0
  * does it alone. */
 
-#include "run/generate.h"
+#include "tools/inference/generate.h"
 
 #include "base/printable.h"
 #include "data/text/characters.h"

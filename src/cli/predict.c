@@ -10,11 +10,11 @@
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/folder.h"
 #include "run/config/config.h"
-#include "run/outputs.h"
 #include "run/predictions.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/words.h"
+#include "tools/inference/outputs.h"
 #include "tools/predict/rows.h"
 #include "tools/predict/writer.h"
 

@@ -10,7 +10,6 @@
 #include "run/config/config.h"
 #include "run/metrics/probe_output.h"
 #include "run/metrics/probes.h"
-#include "run/outputs.h"
 #include "run/predictions.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
@@ -19,6 +18,7 @@
 #include "tools/console/table.h"
 #include "tools/console/weights.h"
 #include "tools/console/words.h"
+#include "tools/inference/outputs.h"
 #include "tools/report/folder.h"
 
 #include <math.h>

@@ -3,7 +3,7 @@
 #ifndef TALLY_TOOLS_EXPORT_WEIGHTS_H
 #define TALLY_TOOLS_EXPORT_WEIGHTS_H
 
-#include "tools/export/saved.h"
+#include "tools/inference/inference.h"
 
 /* Writes path, or leaves it as it was.  torch: names and order of PyTorch's modules. */
 tally_status export_weights(const export_saved *s, const char *path, bool torch);

@@ -1,7 +1,7 @@
 /* generate.h — a model of texts that goes on with one, token by token. */
 
-#ifndef TALLY_RUN_GENERATE_H
-#define TALLY_RUN_GENERATE_H
+#ifndef TALLY_TOOLS_INFERENCE_GENERATE_H
+#define TALLY_TOOLS_INFERENCE_GENERATE_H
 
 #include "tally/run.h"
 

@@ -8,7 +8,7 @@
  *
  *     P(class c) ~ product over tasks k of P_k(the answer that c has to question k) */
 
-#include "run/outputs.h"
+#include "tools/inference/outputs.h"
 
 #include "base/option.h"
 #include "run/predictions.h"

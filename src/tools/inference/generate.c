@@ -9,7 +9,7 @@
  * other by attention alone reads each token once a page (model/kv_cache.c); others read the
  * whole page for each. */
 
-#include "run/generate.h"
+#include "tools/inference/generate.h"
 
 #include "base/status.h"
 #include "data/text/text.h"

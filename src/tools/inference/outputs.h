@@ -1,7 +1,7 @@
 /* outputs.h — what the outputs of a trained network stand for. */
 
-#ifndef TALLY_RUN_OUTPUTS_H
-#define TALLY_RUN_OUTPUTS_H
+#ifndef TALLY_TOOLS_INFERENCE_OUTPUTS_H
+#define TALLY_TOOLS_INFERENCE_OUTPUTS_H
 
 #include "tally/run.h"
 

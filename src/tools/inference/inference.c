@@ -1,10 +1,10 @@
-/* saved.c — a model that was trained, open without its data.
+/* inference.c — a model that was trained, open without its data.
  *
  *     description -> options: the model      schema -> how many features and classes
  *
  * Data without a schema, such as a graph, is opened to learn its sizes. */
 
-#include "tools/export/saved.h"
+#include "tools/inference/inference.h"
 
 #include "data/text/text.h"
 #include "data/text/tokens.h"

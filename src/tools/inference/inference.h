@@ -1,13 +1,13 @@
-/* saved.h — a model that was trained, open without its data. */
+/* inference.h — a model that was trained, open without its data. */
 
-#ifndef TALLY_TOOLS_EXPORT_SAVED_H
-#define TALLY_TOOLS_EXPORT_SAVED_H
+#ifndef TALLY_TOOLS_INFERENCE_INFERENCE_H
+#define TALLY_TOOLS_INFERENCE_INFERENCE_H
 
 #include "tally/run.h"
 
 #include "data/schema.h"
 #include "run/checkpoint/folder.h"
-#include "run/outputs.h"
+#include "tools/inference/outputs.h"
 
 #include <jansson.h>
 
