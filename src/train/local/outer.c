@@ -127,7 +127,7 @@ static tally_status hear(tally_mix *m)
 {
     mix_rounds *r = &((parts *)m->inner)->rounds;
 
-    if (r->under_way) *number(m, HEARD) = 1;
+    if (r->sync.unfinished) *number(m, HEARD) = 1;
     return mix_rounds_hear(r);
 }
 

@@ -25,6 +25,13 @@ static double usual_rate(const tally_rule *rule)
     return rate < 0.1 ? 10 * rate : rate;
 }
 
+static tally_status propose(void *context, tally_span bucket, tally_view *v)
+{
+    mix_rounds *r = context;
+
+    return tally_learner_propose(&r->common, &r->sent, bucket, v);
+}
+
 tally_status mix_rounds_open(mix_rounds *r, tally_mix *m, tally_real *x, tally_real *v,
                              double *count, double rate)
 {
@@ -37,7 +44,10 @@ tally_status mix_rounds_open(mix_rounds *r, tally_mix *m, tally_real *x, tally_r
                    .attack = inner->attack,
                    .f = inner->f,
                    .w = x},
-        .exchange = m->terms.exchange,
+        .sync = {.exchange = m->terms.exchange,
+                   .buffer = v,
+                   .produce = propose,
+                   .context = r},
         .v = v,
         .count = count,
         .rate = rate
@@ -73,7 +83,7 @@ tally_status mix_rounds_place(mix_rounds *r, const tally_real **x)
 
 const tally_real *mix_rounds_unsent(const mix_rounds *r)
 {
-    const tally_exchange *x = r->exchange;
+    const tally_exchange *x = r->sync.exchange;
     const tally_state *s = &x->state;
 
     for (size_t i = 0; i < s->count; i++)
@@ -85,39 +95,22 @@ const tally_real *mix_rounds_unsent(const mix_rounds *r)
 
 tally_status mix_rounds_send(mix_rounds *r, double share)
 {
-    tally_exchange *x = r->exchange;
-    tally_step t = step_of(r, 1);
+    tally_real *v;
 
-    t.share = share;
-    for (size_t i = 0; i < x->layout->length; i++)
-        r->v[i] *= (tally_real)share;
-    TALLY_TRY(tally_learner_say(&r->common, &t, r->v));
+    r->sent = step_of(r, 1);
+    r->sent.share = share;
+    TALLY_TRY(gradient_sync_begin(&r->sync, r->sent.number - 1, r->rate, &v));
+    for (size_t i = 0; i < r->common.f->layout.length; i++)
+        v[i] = r->v[i] * (tally_real)share;
+    TALLY_TRY(tally_learner_say(&r->common, &r->sent, v));
     r->common.attack->worked = 0;
-    x->rate = t.rate;
-    for (size_t k = x->plan_count; k-- > 0;) {
-        tally_view v = {0};
-
-        if (x->ops->offer) x->ops->offer(x, k, &v);
-        TALLY_TRY(tally_learner_propose(&r->common, &t, x->plan[k], &v));
-        TALLY_TRY(x->ops->start(x, k, t.number - 1, v));
-    }
-    r->under_way = true;
     ++*r->count;
-    return TALLY_OK;
+    return gradient_sync_ready(&r->sync, 0);
 }
 
 tally_status mix_rounds_hear(mix_rounds *r)
 {
-    tally_exchange *x = r->exchange;
-
-    for (size_t k = x->plan_count; r->under_way && k-- > 0;) {
-        tally_view agreed = {0};
-
-        TALLY_TRY(x->ops->finish(x, k, &agreed));
-        tally_view_numbers(agreed, x->plan[k], r->v);
-    }
-    r->under_way = false;
-    return TALLY_OK;
+    return gradient_sync_finish_into(&r->sync, r->v);
 }
 
 tally_status mix_rounds_move(mix_rounds *r)
@@ -126,6 +119,6 @@ tally_status mix_rounds_move(mix_rounds *r)
 
     r->common.g = r->v;
     return tally_learner_apply(&r->common, &t,
-                               (tally_span){0, r->exchange->layout->length},
+                               (tally_span){0, r->sync.exchange->layout->length},
                                (tally_view){.values = r->v});
 }

@@ -7,16 +7,17 @@
 #include "tally/exchange.h"
 #include "tally/mix.h"
 
+#include "parallel/buckets/gradient_sync.h"
 #include "train/learner/learner.h"
 
 typedef struct mix_rounds {
     tally_learner common; /* its weights are x, its gradients what came of a round */
-    tally_exchange *exchange; /* borrowed, as are the next two */
-    tally_real *v; /* what came of this rank's steps, then what was agreed on */
-    double *count; /* of rounds sent: state of the mix */
-    double rate;   /* of the outer rule */
+    gradient_sync sync;
+    tally_step sent; /* the round that was sent last */
+    tally_real *v;   /* what came of this rank's steps, then what was agreed on */
+    double *count;   /* of rounds sent: state of the mix */
+    double rate;     /* of the outer rule */
     tally_clip none;
-    bool under_way;
 } mix_rounds;
 
 /* Opens m->outer by the spec of the run.  x <- the learner's weights, and theirs from now

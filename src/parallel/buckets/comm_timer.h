@@ -1,0 +1,33 @@
+/* comm_timer.h — the time that a rank spends communicating instead of computing. */
+
+#ifndef TALLY_PARALLEL_BUCKETS_COMM_TIMER_H
+#define TALLY_PARALLEL_BUCKETS_COMM_TIMER_H
+
+#include "tally/comm.h"
+
+/* Decides to which counters a section's working and blocked time is added. */
+typedef enum comm_section {
+    COMM_MEET,   /* encode, wait: blocks until slower ranks arrive */
+    COMM_SEND,   /* encode, wire */
+    COMM_RECEIVE /* decode, wire */
+} comm_section;
+
+typedef struct comm_timer {
+    tally_comm *comm;                  /* borrowed; the other fields start at 0 */
+    double encode, decode, wait, wire; /* seconds, as in tally_spent */
+    double exposed;                    /* their sum */
+    double overlapped; /* seconds of communication while this rank computed */
+
+    comm_section section;    /* the current one */
+    double entered, blocked; /* tally_now and tally_blocked at its start */
+    double busy;             /* tally_busy when this rank began to compute */
+} comm_timer;
+
+/* A section begins, in which this rank computes nothing.  Polls the comm.  A NULL timer
+ * does nothing, here and below.  Local. */
+tally_status comm_timer_enter(comm_timer *t, comm_section section);
+
+/* The section ends.  next: what the trace shows from now on; NULL: nothing. */
+void comm_timer_leave(comm_timer *t, const char *next);
+
+#endif

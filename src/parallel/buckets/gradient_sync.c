@@ -1,0 +1,80 @@
+/* gradient_sync.c — synchronizes one gradient over all ranks, bucket by bucket.
+ *
+ * The backward pass writes the gradient from its end to its start, so the last buckets
+ * are communicated while the first ones are computed.  Li et al., PyTorch Distributed:
+ * Experiences on Accelerating Data Parallel Training, 2020, arXiv:2006.15704. */
+
+#include "parallel/buckets/gradient_sync.h"
+
+tally_status gradient_sync_begin(gradient_sync *s, uint64_t round, double rate,
+                                 tally_real **g)
+{
+    tally_exchange *x = s->exchange;
+
+    x->rate = rate;
+    TALLY_TRY(comm_timer_enter(s->timer, COMM_MEET));
+    TALLY_TRY(tally_exchange_room(x, &s->g));
+    comm_timer_leave(s->timer, "gradient");
+    if (!s->g) s->g = s->buffer;
+    s->round = round;
+    s->unsent = s->unfinished = x->plan_count;
+    *g = s->g;
+    return TALLY_OK;
+}
+
+static tally_status start_bucket(gradient_sync *s, size_t k)
+{
+    tally_exchange *x = s->exchange;
+    tally_view v = {0};
+
+    if (!s->produce) return x->ops->start(x, k, s->round, (tally_view){.values = s->g});
+    if (x->ops->offer) x->ops->offer(x, k, &v);
+    TALLY_TRY(s->produce(s->context, x->plan[k], &v));
+    return x->ops->start(x, k, s->round, v);
+}
+
+tally_status gradient_sync_ready(gradient_sync *s, size_t first)
+{
+    TALLY_TRY(comm_timer_enter(s->timer, COMM_SEND));
+    while (s->unsent > 0 && s->exchange->plan[s->unsent - 1].first >= first)
+        TALLY_TRY(start_bucket(s, --s->unsent));
+    comm_timer_leave(s->timer, "gradient");
+    return TALLY_OK;
+}
+
+static tally_status finish_bucket(gradient_sync *s, size_t k,
+                                  gradient_sync_consumer *consume, void *context)
+{
+    tally_exchange *x = s->exchange;
+    tally_view result = {0};
+
+    TALLY_TRY(comm_timer_enter(s->timer, COMM_RECEIVE));
+    TALLY_TRY(x->ops->finish(x, k, &result));
+    comm_timer_leave(s->timer, "apply");
+    for (tally_span left = x->plan[k], part; consume && left.count > 0;
+         left.first += part.count, left.count -= part.count) {
+        part = tally_exchange_part(x, k, left, &result);
+        TALLY_TRY(consume(context, part, result));
+    }
+    return TALLY_OK;
+}
+
+tally_status gradient_sync_finish(gradient_sync *s, gradient_sync_consumer *consume,
+                                  void *context)
+{
+    if (s->unsent > 0) TALLY_TRY(gradient_sync_ready(s, 0));
+    while (s->unfinished > 0)
+        TALLY_TRY(finish_bucket(s, --s->unfinished, consume, context));
+    return TALLY_OK;
+}
+
+static tally_status copy_part(void *v, tally_span part, tally_view result)
+{
+    tally_view_numbers(result, part, v);
+    return TALLY_OK;
+}
+
+tally_status gradient_sync_finish_into(gradient_sync *s, tally_real *v)
+{
+    return gradient_sync_finish(s, copy_part, v);
+}
