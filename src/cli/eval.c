@@ -110,7 +110,7 @@ static tally_status resolve(job *j, tally_run *run)
     TALLY_TRY(tally_config_resolve(run));
     TALLY_TRY(cli_weights_leave_trainer(run));
     TALLY_TRY(leave_training_file(j, run));
-    j->options = tally_config_json(run);
+    j->options = tally_config_json(run->options);
     if (!j->options) return TALLY_FAIL(OPTION, "%s", tally_error_sentence());
     return TALLY_OK;
 }

@@ -180,7 +180,7 @@ static tally_status resolve(job *j, tally_run *run)
                           "%s has learned from data, not by acting as by --trainer "
                           "policy: tally predict and tally eval are for it",
                           j->path);
-    j->options = tally_config_json(run);
+    j->options = tally_config_json(run->options);
     return j->options ? TALLY_OK : TALLY_FAIL(OPTION, "%s", tally_error_sentence());
 }
 

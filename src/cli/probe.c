@@ -71,7 +71,7 @@ static tally_status resolve(job *j, tally_run *run)
                           "say what to measure, such as tally probe %s --probe "
                           "spectrum; tally info probe lists them",
                           j->folder);
-    j->options = tally_config_json(run);
+    j->options = tally_config_json(run->options);
     return j->options ? TALLY_OK : TALLY_FAIL(OPTION, "%s", tally_error_sentence());
 }
 

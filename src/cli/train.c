@@ -185,7 +185,7 @@ static tally_status start(job *j, const cli_grammar *grammar, int count,
     if (!j->asked) j->asked = count_ranks(&run);
     if (!j->asked) j->asked = tally_answers_prepare();
     if (!j->asked) {
-        j->options = tally_config_json(&run);
+        j->options = tally_config_json(run.options);
         if (!j->options) j->asked = TALLY_FAIL(OPTION, "%s", tally_error_sentence());
     }
     status = launch(j, run.options);

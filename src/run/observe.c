@@ -11,6 +11,7 @@
 #include "comm/monitor/trace.h"
 #include "comm/monitor/watch.h"
 #include "model/buffers.h"
+#include "run/accounting.h"
 #include "run/checkpoint/best.h"
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/policy.h"
@@ -146,64 +147,11 @@ bool tally_observe_due(const tally_run *run, uint64_t every)
            (run->joined ? run->joined : 1);
 }
 
-/* Where a step goes, and what it is called in the metrics; nothing where nobody has
- * measured it. */
-typedef struct part {
-    const char *name;
-    double seconds;
-} part;
-
-enum { SPENT_PARTS = 7 };
-
-static size_t parts_of(const tally_spent *spent, part parts[SPENT_PARTS])
+static tally_status log_counters(const tally_run *run)
 {
-    const part all[SPENT_PARTS] = {
-        {"gradient/seconds", spent->gradient},
-        {"exchange/seconds", spent->exchange},
-        {"encode/seconds",   spent->encode  },
-        {"wait/seconds",     spent->wait    },
-        {"wire/seconds",     spent->wire    },
-        {"decode/seconds",   spent->decode  },
-        {"apply/seconds",    spent->apply   },
-    };
+    const job_counters counters = job_counters_of(run);
 
-    size_t count = 0;
-
-    if (!(spent->gradient + spent->exchange > 0)) return 0;
-    for (size_t i = 0; i < SPENT_PARTS; i++)
-        if (!isnan(all[i].seconds)) parts[count++] = all[i];
-    return count;
-}
-
-static void add_told(const tally_comm *c, tally_traffic *sum)
-{
-    for (int k = TALLY_EXCHANGE; c && k <= TALLY_MIX; k++) {
-        sum->bytes_sent += c->traffic[k].bytes_sent;
-        sum->sent_away += c->traffic[k].sent_away;
-    }
-}
-
-/* What this rank has told others of gradients and of weights. */
-static tally_traffic told(const tally_run *run)
-{
-    tally_traffic sum = {0};
-
-    add_told(run->comm, &sum);
-    add_told(run->mix.group, &sum);
-    add_told(run->mix.across, &sum);
-    return sum;
-}
-
-tally_status tally_observe_counters(tally_run *run)
-{
-    part parts[SPENT_PARTS];
-    size_t count = parts_of(&run->spent, parts);
-
-    TALLY_TRY(metric(run, "train/seconds", run->spent.steps));
-    TALLY_TRY(metric(run, "exchange/bytes_sent", (double)told(run).bytes_sent));
-    for (size_t i = 0; i < count; i++)
-        TALLY_TRY(metric(run, parts[i].name, parts[i].seconds));
-    return TALLY_OK;
+    return job_counters_log(&counters);
 }
 
 /* Where weights are elsewhere most of the time, checkpoints alone compare them. */
@@ -252,7 +200,7 @@ static tally_status log_epoch_so_far(tally_run *run, double rate)
     }
     if (run->result.lost_values)
         TALLY_TRY(metric(run, "lost_values", (double)run->result.lost_values));
-    return tally_observe_counters(run);
+    return log_counters(run);
 }
 
 static tally_status end_epoch(tally_run *run, bool saved)
@@ -316,113 +264,6 @@ tally_status tally_observe_step(tally_run *run, const tally_score *score, double
 
 /* ---- the end ---- */
 
-/* What each rank tells at the end. */
-typedef struct rank_account {
-    uint64_t bytes_sent, sent_away;
-    tally_spent spent;
-} rank_account;
-
-static tally_status metric_of(tally_run *run, const char *name, int index, double value)
-{
-    char full[80];
-
-    snprintf(full, sizeof full, "%s/%d", name, index);
-    return metric(run, full, value);
-}
-
-static tally_status log_rank(tally_run *run, int rank, const rank_account *of)
-{
-    part parts[SPENT_PARTS];
-    size_t count = parts_of(&of->spent, parts);
-
-    TALLY_TRY(metric_of(run, "exchange/bytes_sent", rank, (double)of->bytes_sent));
-    TALLY_TRY(metric_of(run, "exchange/bytes_away", rank, (double)of->sent_away));
-    for (size_t i = 0; i < count; i++)
-        TALLY_TRY(metric_of(run, parts[i].name, rank, parts[i].seconds));
-    return TALLY_OK;
-}
-
-static tally_status log_entry(tally_run *run, const char *link, int tensor,
-                              const tally_entry *of)
-{
-    const struct {
-        const char *name;
-        uint64_t bytes;
-    } columns[] = {
-        {"logical",   of->logical  },
-        {"encoded",   of->encoded  },
-        {"predicted", of->predicted},
-        {"sent",      of->counted  }
-    };
-
-    char name[64];
-
-    for (size_t i = 0; i < sizeof columns / sizeof *columns; i++) {
-        snprintf(name, sizeof name, "ledger/%s/%s", link, columns[i].name);
-        TALLY_TRY(metric_of(run, name, tensor, (double)columns[i].bytes));
-    }
-    return TALLY_OK;
-}
-
-static tally_status log_ledger(tally_run *run)
-{
-    const tally_ledger *l = &run->result.ledger;
-
-    for (size_t t = 0; t < l->count; t++) {
-        TALLY_TRY(log_entry(run, "same_node", (int)t, &l->at[t][TALLY_NEAR]));
-        TALLY_TRY(log_entry(run, "other_node", (int)t, &l->at[t][TALLY_AWAY]));
-    }
-    return TALLY_OK;
-}
-
-tally_status tally_observe_sum_up(tally_run *run, uint64_t steps)
-{
-    const tally_traffic traffic = told(run);
-    rank_account mine = {traffic.bytes_sent, traffic.sent_away, run->spent};
-    rank_account *all = calloc((size_t)run->comm->size, sizeof *all);
-    tally_status status =
-        all ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the byte counts");
-    uint64_t sum = 0, away = 0;
-
-    status = tally_agree(run->comm, status);
-    if (!status) status = tally_gather_all(run->comm, &mine, sizeof mine, all);
-    for (int r = 0; !status && r < run->comm->size; r++) {
-        sum += all[r].bytes_sent;
-        away += all[r].sent_away;
-        if (steps) status = log_rank(run, r, &all[r]);
-    }
-    free(all);
-    TALLY_TRY(status);
-    if (!steps) return TALLY_OK;
-    double shares = (double)run->comm->size * (double)steps;
-    run->result.bytes_sent_per_step = (double)sum / shares;
-    run->result.bytes_away_per_step = (double)away / shares;
-    return log_ledger(run);
-}
-
-static tally_status log_worker(tally_run *run, const tally_worker_tale *w)
-{
-    TALLY_TRY(metric_of(run, "server/pushes", w->rank, (double)w->pushes));
-    TALLY_TRY(metric_of(run, "gradient/seconds", w->rank, w->computing));
-    return metric_of(run, "exchange/seconds", w->rank, w->waiting);
-}
-
-/* The histogram of staleness and what came of each worker, as metrics of the last step.
- */
-static tally_status write_tale(tally_run *run)
-{
-    const tally_tale *tale = run->result.tale;
-
-    for (size_t i = 0; tale && i < TALLY_STALENESS_MOST; i++) {
-        if (!tale->staleness[i]) continue;
-        TALLY_TRY(
-            metric_of(run, "server/staleness", (int)i, (double)tale->staleness[i]));
-    }
-    for (size_t m = 0; tale && m < tale->count; m++)
-        TALLY_TRY(log_worker(run, &tale->worker[m]));
-    return TALLY_OK;
-}
-
 /* Whoever went on with a run that has come to its end finds the line there, unless the
  * one before was killed while it evaluated. */
 static tally_status evaluate_once(tally_run *run, tally_split split, const char *name,
@@ -476,16 +317,17 @@ static tally_status train_and_evaluate(tally_run *run)
     result->test_accuracy = result->test_loss = result->train_loss = (double)NAN;
     result->start_seconds = tally_process_seconds();
     tally_watch_step(run->comm, run->step + 1);
-    if (run->step < run->steps) TALLY_TRY(tally_observe_counters(run));
+    if (run->step < run->steps) TALLY_TRY(log_counters(run));
     TALLY_TRY(tally_rollback_save(run, true));
     TALLY_TRY(run->trainer->train(run));
     tally_trace_do(run->comm, "finish");
     result->steps = run->step;
     if (!run->crew) return TALLY_OK;
+    const job_counters counters = job_counters_of(run);
     if (tally_trainer_has(run->trainer, TALLY_LOSES_RANKS))
-        TALLY_TRY(write_tale(run));
+        TALLY_TRY(job_counters_log_server(&counters, result->tale));
     else
-        TALLY_TRY(tally_observe_sum_up(run, run->step - before));
+        TALLY_TRY(job_counters_log_ranks(&counters, run->step - before, result));
     TALLY_TRY(evaluate_at_end(run, run->step == before));
     TALLY_TRY(settle(run));
     return tally_policy_check_folder(run);
@@ -509,7 +351,7 @@ tally_status tally_run_train(tally_run *run)
     if (!status) tally_report_sparsity(run);
     if (!may_meet(run, status)) return status;
     tally_error_save(&error);
-    tally_status written = tally_timeline_write(run);
+    tally_status written = tally_timeline_write(run->timeline);
     if (!status) return written;
     tally_error_restore(&error);
     return status;

@@ -16,11 +16,4 @@ bool tally_observe_due(const tally_run *run, uint64_t every);
 /* run->metric: see tally/run.h.  Local. */
 tally_status tally_observe_metric(tally_run *run, const char *name, double value);
 
-/* What grows from 0 as long as a process lasts, as metrics: seconds and bytes.  Local. */
-tally_status tally_observe_counters(tally_run *run);
-
-/* What all ranks have done in these `steps`, and the ledger, as metrics and results.
- * Collective. */
-tally_status tally_observe_sum_up(tally_run *run, uint64_t steps);
-
 #endif

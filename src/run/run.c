@@ -30,6 +30,7 @@
 #include "run/health/identity.h"
 #include "run/health/stall.h"
 #include "run/health/warnings.h"
+#include "run/internals.h"
 #include "run/metrics/metrics.h"
 #include "run/metrics/probes.h"
 #include "run/metrics/timeline.h"
@@ -135,6 +136,7 @@ static tally_status open_trainer(tally_run *run)
     run->trainer = (const tally_trainer_ops *)(const void *)trainer;
     TALLY_TRY(tally_family_open(&tally_consistency_family, o->consistency,
                                 &run->consistency, &run->consistency_options));
+    run_internals_of(run)->stall.collective = !has(run, TALLY_LOSES_RANKS);
     run->workers = run->holders = run->comm->size;
     return run->trainer->roles ? run->trainer->roles(run) : TALLY_OK;
 }
@@ -142,8 +144,6 @@ static tally_status open_trainer(tally_run *run)
 /* Its parts are the run's own.  The attack comes first: it may twist the data. */
 static tally_status begin_learner(tally_run *run)
 {
-    run->learner = calloc(1, sizeof *run->learner);
-    if (!run->learner) return TALLY_FAIL(MEMORY, "no memory for a learner");
     run->learner->rule = &run->rule;
     run->learner->clip = &run->clip;
     run->learner->attack = &run->attack;
@@ -338,7 +338,9 @@ static tally_status open_folder(tally_run *run, const char *path)
     tally_warn_no_file_locks(run, path);
     if (run->resume) TALLY_TRY(tally_policy_resume(run));
     TALLY_TRY(tally_rollback_restore(run));
-    if (!run->resume || run->step < run->steps) TALLY_TRY(tally_manifest_write(run));
+    const job_outline job = job_outline_of(run);
+    if (!run->resume || run->step < run->steps)
+        TALLY_TRY(tally_manifest_write(&job, run->crew, run->folder));
     tally_status status = TALLY_OK;
     if (run->comm->rank == 0 && run->sampler.shards)
         status = tally_shards_write(run->sampler.shards, path);
@@ -388,27 +390,32 @@ tally_status tally_run_open(tally_run *run, tally_comm *comm)
     run->comm = comm;
     run->after_step = tally_observe_step;
     run->metric = tally_observe_metric;
-    tally_status status = tally_config_resolve(run);
+    run_internals *internals = calloc(1, sizeof *internals);
+    run->learner = internals ? &internals->learner : NULL;
+    tally_status status = internals ? tally_config_resolve(run)
+                                    : TALLY_FAIL(MEMORY, "no memory for a run");
     if (!status) {
         tally_rollback_prepare(run);
-        comm->stalled = tally_stall_report;
-        comm->stalled_context = run;
-        comm->patience = run->options->patience;
+        tally_stall_open(&internals->stall, comm, &run->observer, &run->step,
+                         run->options->patience);
         comm->limit = comm->watch ? 0 : run->options->timeout;
         tally_gemm_threads(tally_run_threads(run));
         tally_memory_share(comm->ops->spend ? comm->size : comm->node_size);
     }
     TALLY_TRY(tally_agree(comm, open_own(run, status)));
-    TALLY_TRY(tally_identity_check(run));
+    const job_outline job = job_outline_of(run);
+    TALLY_TRY(tally_identity_check(&job, run->options->start && !run->resume ? run->w
+                                                                             : NULL));
     comm->patience = run->options->patience;
-    TALLY_TRY(tally_stall_watch(run));
+    TALLY_TRY(tally_stall_watch(&internals->stall, job));
+    run->watched = true;
     if (!has(run, TALLY_LOSES_RANKS) && comm->ops != &tally_comm_hosted)
         comm->limit = 0;
     TALLY_TRY(tally_binding_check(run));
     tally_report_data_note(run);
     tally_warn_checkpoints_without_output(run);
     tally_report_shared_cores(run);
-    TALLY_TRY(tally_timeline_open(run));
+    TALLY_TRY(tally_timeline_open(&run->timeline, &job));
     if (has(run, TALLY_LEARNS)) TALLY_TRY(open_shards(run));
     TALLY_TRY(tally_agree(comm, open_exchange(run)));
     TALLY_TRY(tally_agree(comm, tally_unused_warn(run)));
@@ -438,7 +445,7 @@ void tally_run_close(tally_run *run)
     tally_state_close(&run->trainer_state);
     tally_probes_close(run);
     if (run->learner) tally_learner_close(run->learner);
-    tally_timeline_close(run);
+    tally_timeline_close(run->timeline);
     if (run->watched) tally_watch_close(run->comm);
     if (run->consistency)
         tally_options_close(run->consistency, run->consistency_options);
@@ -455,11 +462,9 @@ void tally_run_close(tally_run *run)
     free(run->adversary);
     tally_source_close(&run->source);
     free(run->plan);
+    if (run->learner && tally_stall_close(&run_internals_of(run)->stall))
+        run->comm->limit = 0;
     free(run->learner);
     tally_config_close(run);
-    if (run->comm && run->comm->stalled_context == run) {
-        run->comm->stalled = NULL;
-        run->comm->limit = 0;
-    }
     *run = (tally_run){0};
 }

@@ -1,4 +1,4 @@
-/* sync.h — the gradients of a program's own loop, from inside: see tally/sync.h. */
+/* sync.h — the state of a program that owns its loop: see tally/sync.h. */
 
 #ifndef TALLY_RUN_SYNC_H
 #define TALLY_RUN_SYNC_H
@@ -6,22 +6,39 @@
 #include "tally/run.h"
 #include "tally/sync.h"
 
-/* A run whose loop belongs to a program: it has options, an exchange and a folder, but
- * neither model nor rule. */
+#include "parallel/buckets/gradient_sync.h"
+#include "run/health/stall.h"
+
 struct tally_sync {
-    tally_run run;
-    tally_objective f; /* the layout alone */
-    bool opened;
-    tally_comm *given; /* borrowed */
-    tally_comm *split; /* owned: of a comm that is watched already; else NULL */
-    tally_real
-        *own; /* owned: what was agreed on; g, too, where the exchange has no room */
-    tally_real *g;
-    bool *ready;    /* owned: of each tensor, in this step */
-    size_t least;   /* tensors [least, count) are ready */
-    size_t next;    /* spans [next, plan_count) are on their way */
-    uint64_t taken; /* steps of this process */
-    double began, last;
+    /* Before open. */
+    tally_run settings; /* collects options by tally_run_set; never opened */
+    tally_layout layout;
+    tally_observer observer;
+
+    /* Set by open; owned unless noted. */
+    bool opened, watched;
+    const tally_config *options; /* borrowed from the settings */
+    tally_comm *given;           /* borrowed */
+    tally_comm *split;           /* of a comm that has a watchdog already; else NULL */
+    tally_comm *comm;            /* one of these two */
+    tally_span *buckets;
+    size_t bucket_count;
+    tally_exchange exchange;
+    gradient_sync gradient; /* its buffer also receives the result */
+    stall_monitor stall;
+    struct tally_folder *folder;
+    struct tally_metrics *metrics;
+    struct tally_timeline *timeline;
+
+    /* The current step. */
+    bool in_step;
+    bool *ready;        /* of each tensor */
+    size_t first_ready; /* tensors [first_ready, count) are all ready */
+    double began, last_ended;
+
+    uint64_t step;  /* finished steps, with those before a restored state */
+    uint64_t taken; /* finished steps of this process */
+    tally_spent spent;
 };
 
 #endif

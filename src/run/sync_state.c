@@ -24,17 +24,17 @@ static facts facts_of(const tally_sync *s)
 {
     facts f;
 
-    snprintf(f.layout, sizeof f.layout, "%016" PRIx64, tally_layout_hash(&s->f.layout));
-    snprintf(f.ranks, sizeof f.ranks, "%d", s->run.comm->size);
-    snprintf(f.rank, sizeof f.rank, "%d", s->run.comm->rank);
+    snprintf(f.layout, sizeof f.layout, "%016" PRIx64, tally_layout_hash(&s->layout));
+    snprintf(f.ranks, sizeof f.ranks, "%d", s->comm->size);
+    snprintf(f.rank, sizeof f.rank, "%d", s->comm->rank);
     return f;
 }
 
 static tally_status find(tally_sync *s, tally_arrays *a)
 {
     const tally_part parts[PARTS] = {
-        {"exchange",  &s->run.exchange.state           },
-        {"aggregate", &s->run.exchange.aggregator.state}
+        {"exchange",  &s->exchange.state           },
+        {"aggregate", &s->exchange.aggregator.state}
     };
 
     return tally_arrays_of_all_state(a, parts, PARTS);
@@ -43,7 +43,7 @@ static tally_status find(tally_sync *s, tally_arrays *a)
 static tally_status check_step(const tally_sync *s)
 {
     if (!s->opened) return TALLY_FAIL(OPTION, "%s is there once it is open", who);
-    if (s->g) return TALLY_FAIL(OPTION, "%s is whole between steps alone", who);
+    if (s->in_step) return TALLY_FAIL(OPTION, "%s is whole between steps alone", who);
     return TALLY_OK;
 }
 
@@ -52,8 +52,8 @@ tally_status tally_sync_save(tally_sync *s, void **bytes, size_t *size)
     facts f = facts_of(s);
     char step[24];
     const char *metadata[] = {"format",   format,
-                              "exchange", s->run.options->exchange,
-                              "codec",    s->run.options->codec,
+                              "exchange", s->options->exchange,
+                              "codec",    s->options->codec,
                               "layout",   f.layout,
                               "ranks",    f.ranks,
                               "rank",     f.rank,
@@ -62,7 +62,7 @@ tally_status tally_sync_save(tally_sync *s, void **bytes, size_t *size)
     tally_arrays a = {0};
 
     TALLY_TRY(check_step(s));
-    snprintf(step, sizeof step, "%" PRIu64, s->run.step);
+    snprintf(step, sizeof step, "%" PRIu64, s->step);
     tally_status status = find(s, &a);
     if (!status) status = tally_safetensors_pack(a.at, a.count, metadata, bytes, size);
     tally_arrays_close(&a);
@@ -84,8 +84,8 @@ static tally_status check(const tally_sync *s, const tally_safetensors *file)
     facts f = facts_of(s);
 
     TALLY_TRY(expect(file, "format", format));
-    TALLY_TRY(expect(file, "exchange", s->run.options->exchange));
-    TALLY_TRY(expect(file, "codec", s->run.options->codec));
+    TALLY_TRY(expect(file, "exchange", s->options->exchange));
+    TALLY_TRY(expect(file, "codec", s->options->codec));
     TALLY_TRY(expect(file, "layout", f.layout));
     TALLY_TRY(expect(file, "ranks", f.ranks));
     return expect(file, "rank", f.rank);
@@ -103,7 +103,7 @@ tally_status tally_sync_restore(tally_sync *s, const void *bytes, size_t size)
     if (!status) status = tally_arrays_match(&a, who, &file);
     if (!status) {
         tally_arrays_fill(&a, &file);
-        s->run.step = strtoull(tally_safetensors_metadata(&file, "step"), NULL, 10);
+        s->step = strtoull(tally_safetensors_metadata(&file, "step"), NULL, 10);
     }
     tally_arrays_close(&a);
     tally_safetensors_close(&file);

@@ -15,25 +15,26 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-tally_status tally_manifest_write(tally_run *run)
+tally_status tally_manifest_write(const job_outline *job, tally_comm *writers,
+                                  struct tally_folder *folder)
 {
     char format[32], hash[17], machine[256];
-    json_t *options = tally_config_json(run);
+    json_t *options = tally_config_json(job->options);
 
     snprintf(format, sizeof format, "tally run %d", TALLY_RUN_FORMAT);
-    snprintf(hash, sizeof hash, "%016" PRIx64, tally_layout_hash(&run->f->layout));
+    snprintf(hash, sizeof hash, "%016" PRIx64, tally_layout_hash(job->layout));
     tally_topology_describe(machine, sizeof machine);
     json_t *manifest = json_pack(
         "{s:s, s:s, s:s, s:i, s:i, s:s, s:s, s:I, s:o}", "format", format, "version",
-        TALLY_VERSION, "precision", TALLY_REAL_DTYPE, "ranks", run->comm->size,
-        "ranks_on_node_0", run->comm->node_size, "machine", machine, "layout", hash,
-        "weights", (json_int_t)run->f->layout.length, "options", options);
-    bool whole = manifest && tally_saved_schema_write(run, manifest) == TALLY_OK;
+        TALLY_VERSION, "precision", TALLY_REAL_DTYPE, "ranks", job->comm->size,
+        "ranks_on_node_0", job->comm->node_size, "machine", machine, "layout", hash,
+        "weights", (json_int_t)job->layout->length, "options", options);
+    bool whole = manifest && tally_saved_schema_write(job, manifest) == TALLY_OK;
     char *text = whole ? json_dumps(manifest, JSON_INDENT(2)) : NULL;
     tally_status status = tally_agree(
-        run->crew, text ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the manifest"));
+        writers, text ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the manifest"));
 
-    if (!status) status = tally_folder_describe(run->folder, text);
+    if (!status) status = tally_folder_describe(folder, text);
     free(text);
     json_decref(manifest);
     return status;

@@ -3,9 +3,10 @@
 #ifndef TALLY_RUN_MANIFEST_H
 #define TALLY_RUN_MANIFEST_H
 
-#include "tally/run.h"
+#include "run/outline.h"
 
-/* Writes options, version, precision, ranks and machine.  Collective. */
-tally_status tally_manifest_write(tally_run *run);
+/* Writes options, version, precision, ranks and machine.  Collective over writers. */
+tally_status tally_manifest_write(const job_outline *job, tally_comm *writers,
+                                  struct tally_folder *folder);
 
 #endif

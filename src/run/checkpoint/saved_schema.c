@@ -60,16 +60,17 @@ void tally_saved_schema_close(tally_saved_schema *m)
     *m = (tally_saved_schema){0};
 }
 
-tally_status tally_saved_schema_write(const tally_run *run, json_t *description)
+tally_status tally_saved_schema_write(const job_outline *job, json_t *description)
 {
-    const tally_source *s = run->f->source;
+    const tally_source *s = job->source;
     char apart[24];
     int bad = 0;
 
-    snprintf(apart, sizeof apart, "%" PRIu64, run->sampler.apart);
-    if (run->sampler.held_out)
+    if (!s) return TALLY_OK;
+    snprintf(apart, sizeof apart, "%" PRIu64, job->sampler->apart);
+    if (job->sampler->held_out)
         bad |= json_object_set_new(description, "held_out", json_string(apart));
-    if (s && s->schema && *s->schema)
+    if (s->schema && *s->schema)
         bad |= json_object_set_new(description, "schema",
                                    json_loads(s->schema, JSON_REJECT_DUPLICATES, NULL));
     return bad ? TALLY_FAIL(MEMORY, "no memory for the manifest") : TALLY_OK;

@@ -3,7 +3,7 @@
 #ifndef TALLY_RUN_CHECKPOINT_SAVED_SCHEMA_H
 #define TALLY_RUN_CHECKPOINT_SAVED_SCHEMA_H
 
-#include "tally/run.h"
+#include "run/outline.h"
 
 #include <jansson.h>
 
@@ -20,6 +20,6 @@ tally_status tally_saved_schema_find(tally_saved_schema *m, const tally_run *run
 void tally_saved_schema_close(tally_saved_schema *m);
 
 /* Adds what this run's data means to its description. */
-tally_status tally_saved_schema_write(const tally_run *run, json_t *description);
+tally_status tally_saved_schema_write(const job_outline *job, json_t *description);
 
 #endif

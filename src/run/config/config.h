@@ -67,11 +67,11 @@ void tally_config_close(tally_run *run);
 /* Writes the resolved options as lines "name = value", which a run file may hold, into
  * text; options without a value are left out.  Returns TALLY_MEMORY when they do not
  * fit.  Local. */
-tally_status tally_config_print(const tally_run *run, char *text, size_t most);
+tally_status tally_config_print(const tally_config *c, char *text, size_t most);
 
 /* The same as an object of strings, {"batch": "32", ...}, owned by the caller; NULL
  * after a failure (a value that is not UTF-8, no memory).  Local. */
-json_t *tally_config_json(const tally_run *run);
+json_t *tally_config_json(const tally_config *c);
 
 /* Sets what such an object says, as from a manifest; only names that `wants` approves
  * of (NULL: all).  Returns TALLY_OPTION, TALLY_FORMAT or TALLY_MEMORY.  Local. */

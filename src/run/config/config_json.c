@@ -11,14 +11,14 @@
 #include <string.h>
 
 /* The present value of an option as a user would type it; "" when it has none. */
-static tally_status value_of(const tally_run *run, const tally_option *o,
+static tally_status value_of(const tally_config *c, const tally_option *o,
                              char text[TALLY_SPEC_MOST])
 {
-    TALLY_TRY(tally_option_print(o, run->options, text, TALLY_SPEC_MOST));
+    TALLY_TRY(tally_option_print(o, c, text, TALLY_SPEC_MOST));
     return TALLY_OK;
 }
 
-tally_status tally_config_print(const tally_run *run, char *text, size_t most)
+tally_status tally_config_print(const tally_config *c, char *text, size_t most)
 {
     size_t used = 0;
 
@@ -26,7 +26,7 @@ tally_status tally_config_print(const tally_run *run, char *text, size_t most)
     for (const tally_option *o = tally_config_about.options; o->name; o++) {
         char value[TALLY_SPEC_MOST];
 
-        TALLY_TRY(value_of(run, o, value));
+        TALLY_TRY(value_of(c, o, value));
         if (value[0] &&
             !tally_text_append(text, most, &used, "%s = %s\n", o->name, value))
             return TALLY_FAIL(MEMORY, "the options do not fit in %zu bytes", most);
@@ -34,24 +34,24 @@ tally_status tally_config_print(const tally_run *run, char *text, size_t most)
     return TALLY_OK;
 }
 
-static tally_status put(json_t *json, const tally_run *run, const tally_option *o)
+static tally_status put(json_t *json, const tally_config *c, const tally_option *o)
 {
     char value[TALLY_SPEC_MOST];
 
-    TALLY_TRY(value_of(run, o, value));
+    TALLY_TRY(value_of(c, o, value));
     if (value[0] && json_object_set_new(json, o->name, json_string(value)))
         return TALLY_FAIL(FORMAT, "option %s=%s cannot be written as JSON", o->name,
                           value);
     return TALLY_OK;
 }
 
-json_t *tally_config_json(const tally_run *run)
+json_t *tally_config_json(const tally_config *c)
 {
     json_t *json = json_object();
     tally_status status = TALLY_OK;
 
     for (const tally_option *o = tally_config_about.options; !status && o->name; o++)
-        status = put(json, run, o);
+        status = put(json, c, o);
     if (!status) return json;
     json_decref(json);
     return NULL;

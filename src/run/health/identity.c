@@ -40,19 +40,18 @@ static void describe_program(identity *mine)
     gethostname(mine->host, sizeof mine->host - 1);
 }
 
-static tally_status describe(const tally_run *run, identity *mine,
-                             char options[OPTIONS_MOST])
+static tally_status describe(const job_outline *job, const tally_real *initial,
+                             identity *mine, char options[OPTIONS_MOST])
 {
     describe_program(mine);
-    mine->layout = tally_layout_hash(&run->f->layout);
-    mine->weights = run->f->layout.length;
-    if (run->f->source) {
-        mine->data = run->f->source->hash;
-        mine->rows = run->sampler.train_count;
+    mine->layout = tally_layout_hash(job->layout);
+    mine->weights = job->layout->length;
+    if (job->source) {
+        mine->data = job->source->hash;
+        mine->rows = job->sampler->train_count;
     }
-    if (run->options->start && !run->resume)
-        mine->start = XXH3_64bits(run->w, mine->weights * sizeof *run->w);
-    TALLY_TRY(tally_config_print(run, options, OPTIONS_MOST));
+    if (initial) mine->start = XXH3_64bits(initial, mine->weights * sizeof *initial);
+    TALLY_TRY(tally_config_print(job->options, options, OPTIONS_MOST));
     mine->options = XXH3_64bits(options, strlen(options));
     return TALLY_OK;
 }
@@ -200,10 +199,10 @@ static tally_status settle_options(tally_comm *c, const identity *all, int r,
 
 /* ---- the check ---- */
 
-static tally_status compare(const tally_run *run, const identity *all,
+static tally_status compare(const job_outline *job, const identity *all,
                             const char *options)
 {
-    tally_comm *c = run->comm;
+    tally_comm *c = job->comm;
     char sentence[768] = "";
 
     for (int r = 1; r < c->size; r++) {
@@ -214,7 +213,7 @@ static tally_status compare(const tally_run *run, const identity *all,
         else if (options_differ)
             TALLY_TRY(settle_options(c, all, r, options, sentence, sizeof sentence));
         else if (all[r].start != all[0].start)
-            contrast_starts(all, r, run->options->start, sentence, sizeof sentence);
+            contrast_starts(all, r, job->options->start, sentence, sizeof sentence);
         else
             continue;
         return tally_error_adopt(TALLY_FAIL(MISMATCH, "%s", sentence), sentence);
@@ -238,19 +237,19 @@ tally_status tally_identity_check_program(tally_comm *c)
     return status;
 }
 
-tally_status tally_identity_check(tally_run *run)
+tally_status tally_identity_check(const job_outline *job, const tally_real *initial)
 {
-    tally_comm *c = run->comm;
+    tally_comm *c = job->comm;
     identity mine, *all = calloc((size_t)c->size, sizeof *all);
     char *options = calloc(1, OPTIONS_MOST);
     tally_status status = TALLY_OK;
 
     if (!all || !options)
         status = TALLY_FAIL(MEMORY, "no memory for %d identities", c->size);
-    if (!status) status = describe(run, &mine, options);
+    if (!status) status = describe(job, initial, &mine, options);
     status = tally_agree(c, status);
     if (!status) status = tally_gather_all(c, &mine, sizeof mine, all);
-    if (!status) status = compare(run, all, options);
+    if (!status) status = compare(job, all, options);
     free(options);
     free(all);
     return status;

@@ -6,53 +6,64 @@
 
 #include <stdio.h>
 
-void tally_stall_report(void *context, tally_comm *c, int peer, int tag, double seconds)
+static void report_wait(void *context, tally_comm *c, int peer, int tag, double seconds)
 {
-    const tally_run *run = context;
+    const stall_monitor *m = context;
     char sentence[256], who[64] = "any rank";
 
-    /* Who may lose ranks may well leave one alone; the others all wait together. */
-    if (run->trainer && !tally_trainer_has(run->trainer, TALLY_LOSES_RANKS) &&
-        tally_watch_ask(c))
-        return;
-    if (!run->observer.warned) return;
+    if ((m->collective && tally_watch_ask(c)) || !m->observer->warned) return;
     if (peer >= 0) snprintf(who, sizeof who, "rank %d", peer);
     snprintf(
         sentence, sizeof sentence,
         "rank %d has waited %.3g s for %s in step %llu (%s); it may be slow, stopped or "
         "gone",
-        c->rank, seconds, who, (unsigned long long)run->step + 1,
+        c->rank, seconds, who, (unsigned long long)*m->step + 1,
         tag / 4096 == TALLY_EXCHANGE ? "exchange" : "control");
-    run->observer.warned(run->observer.context, sentence);
+    m->observer->warned(m->observer->context, sentence);
 }
 
 /* What a tag is about: the tensors of a span. */
 static void name_tag(void *context, int tag, char *text, size_t most)
 {
-    const tally_run *run = context;
+    const job_outline *job = context;
     size_t k = (size_t)(tag % TALLY_TAG(1, 0)) / 2;
 
     text[0] = '\0';
-    if (tag / TALLY_TAG(1, 0) != TALLY_EXCHANGE || k >= run->plan_count) return;
-    const tally_layout *layout = &run->f->layout;
+    if (tag / TALLY_TAG(1, 0) != TALLY_EXCHANGE || k >= job->bucket_count) return;
+    const tally_layout *layout = job->layout;
     for (size_t t = 0; t < layout->count; t++) {
         tally_span s = layout->tensors[t].span;
 
-        if (run->plan[k].first >= s.first + s.count) continue;
+        if (job->buckets[k].first >= s.first + s.count) continue;
         snprintf(text, most, "%s", layout->tensors[t].name);
         return;
     }
 }
 
-tally_status tally_stall_watch(tally_run *run)
+void tally_stall_open(stall_monitor *m, tally_comm *c, const tally_observer *observer,
+                      const uint64_t *step, double patience)
 {
-    const tally_watch_terms terms = {.timeout = run->options->timeout,
-                                     .stalled = run->observer.stalled,
-                                     .observer = run->observer.context,
-                                     .name = name_tag,
-                                     .context = run};
+    *m = (stall_monitor){.comm = c, .observer = observer, .step = step};
+    c->stalled = report_wait;
+    c->stalled_context = m;
+    c->patience = patience;
+}
 
-    TALLY_TRY(tally_watch_open(run->comm, &terms));
-    run->watched = true;
-    return TALLY_OK;
+tally_status tally_stall_watch(stall_monitor *m, job_outline job)
+{
+    const tally_watch_terms terms = {.timeout = job.options->timeout,
+                                     .stalled = m->observer->stalled,
+                                     .observer = m->observer->context,
+                                     .name = name_tag,
+                                     .context = &m->job};
+
+    m->job = job;
+    return tally_watch_open(m->comm, &terms);
+}
+
+bool tally_stall_close(stall_monitor *m)
+{
+    if (!m->comm || m->comm->stalled_context != m) return false;
+    m->comm->stalled = NULL;
+    return true;
 }

@@ -1,15 +1,28 @@
-/* stall.h — what a run does about ranks that do not come. */
+/* stall.h — reports the ranks that a job waits for too long. */
 
 #ifndef TALLY_RUN_HEALTH_STALL_H
 #define TALLY_RUN_HEALTH_STALL_H
 
-#include "tally/run.h"
+#include "run/outline.h"
 
-/* Of run->comm, for its `stalled`; context: the run.  Tells of one wait, or has all ranks
- * asked.  Local. */
-void tally_stall_report(void *run, tally_comm *c, int peer, int tag, double seconds);
+typedef struct stall_monitor {
+    tally_comm *comm; /* borrowed, as are the next two */
+    const tally_observer *observer;
+    const uint64_t *step; /* completed steps */
+    /* Set by the owner: all ranks wait together, so the watchdog can ask them all. */
+    bool collective;
+    job_outline job; /* from tally_stall_watch on */
+} stall_monitor;
 
-/* Has threads look after the ranks of run->comm, by the run's options.  Collective. */
-tally_status tally_stall_watch(tally_run *run);
+/* From now on a wait on c longer than `patience` seconds is reported to the observer.  m
+ * must not move.  Local. */
+void tally_stall_open(stall_monitor *m, tally_comm *c, const tally_observer *observer,
+                      const uint64_t *step, double patience);
+
+/* Opens the watchdog of the comm, which the caller closes.  Collective. */
+tally_status tally_stall_watch(stall_monitor *m, job_outline job);
+
+/* Returns whether the comm was still reporting to m, which may be zeroed.  Local. */
+bool tally_stall_close(stall_monitor *m);
 
 #endif

@@ -45,6 +45,7 @@ typedef struct head {
 } head;
 
 struct tally_timeline {
+    job_outline job;
     tally_trace *trace; /* owned */
     char fresh[TALLY_PATH_MOST];
     look before;
@@ -81,14 +82,15 @@ static void use(tally_comm *c, tally_trace *trace)
     tally_progress_leave(c);
 }
 
-tally_status tally_timeline_open(tally_run *run)
+tally_status tally_timeline_open(tally_timeline **timeline, const job_outline *job)
 {
-    const tally_config *o = run->options;
-    tally_comm *c = run->comm;
+    const tally_config *o = job->options;
+    tally_comm *c = job->comm;
 
     if (!o->trace) return TALLY_OK;
-    tally_timeline *t = run->timeline = calloc(1, sizeof *t);
+    tally_timeline *t = *timeline = calloc(1, sizeof *t);
     tally_status status = t ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a trace");
+    if (t) t->job = *job;
     if (!status && c->rank == 0) status = try_file(o->trace, t->fresh);
     if (!status) status = tally_trace_open(&t->trace, (size_t)o->trace_spans);
     TALLY_TRY(tally_agree(c, status));
@@ -98,19 +100,19 @@ tally_status tally_timeline_open(tally_run *run)
     return TALLY_OK;
 }
 
-void tally_timeline_close(tally_run *run)
+void tally_timeline_close(tally_timeline *t)
 {
-    if (!run->timeline) return;
-    use(run->comm, NULL);
-    tally_trace_close(run->timeline->trace);
-    free(run->timeline);
-    run->timeline = NULL;
+    if (!t) return;
+    use(t->job.comm, NULL);
+    tally_trace_close(t->trace);
+    free(t);
 }
 
 /* ---- spans, on every rank ---- */
 
 typedef struct teller {
-    tally_run *run;
+    const job_outline *job;
+    const char *fresh; /* the file that is written before it is renamed */
     const tally_trace *trace;
     chrome_file *to; /* NULL: they are sent to rank 0 */
     look before, after;
@@ -148,9 +150,9 @@ static void hand_over(teller *t)
     for (size_t i = 0; t->to && i < t->count; i++)
         chrome_put_span(t->to, &t->spans[i]);
     if (!t->to && !t->status)
-        t->status = tally_isend(t->run->comm, 0, tag(), t->spans,
+        t->status = tally_isend(t->job->comm, 0, tag(), t->spans,
                                 t->count * sizeof *t->spans, &r);
-    if (!t->to && !t->status) t->status = tally_wait(t->run->comm, &r, NULL);
+    if (!t->to && !t->status) t->status = tally_wait(t->job->comm, &r, NULL);
     t->count = 0;
 }
 
@@ -169,7 +171,7 @@ static chrome_span *next(teller *t, double begin, double end, uint64_t step)
 static void tell_part(teller *t, const tally_trace_span *s, const char *name,
                       double begin, double end)
 {
-    const tally_layout *layout = &t->run->f->layout;
+    const tally_layout *layout = t->job->layout;
 
     if (end <= begin) return;
     chrome_span *to = next(t, begin, end, tally_trace_step_of(t->trace, s));
@@ -211,16 +213,16 @@ static int64_t find_lane(double *ends, double begin, double end)
 }
 
 /* "exchange 3 (dense1.weight)" */
-static void describe(const tally_run *run, const tally_trace_span *s, char *text,
+static void describe(const job_outline *job, const tally_trace_span *s, char *text,
                      size_t most)
 {
     size_t number = s->about % TALLY_TAG(1, 0) / 2, used;
 
     tally_tag_print((int)s->about, text, most);
     used = strlen(text);
-    if (s->about / TALLY_TAG(1, 0) == TALLY_EXCHANGE && number < run->plan_count)
+    if (s->about / TALLY_TAG(1, 0) == TALLY_EXCHANGE && number < job->bucket_count)
         snprintf(text + used, most - used, " (%s)",
-                 tally_layout_tensor(&run->f->layout, run->plan[number].first)->name);
+                 tally_layout_tensor(job->layout, job->buckets[number].first)->name);
 }
 
 /* In the order of their beginnings; what never ended lasts until now. */
@@ -237,7 +239,7 @@ static void tell_collectives(teller *t, double *ends)
         to->lane = find_lane(ends, s->begin, end);
         snprintf(to->name, sizeof to->name, "%s %llu %s", s->name,
                  (unsigned long long)of->amount, of->unit);
-        describe(t->run, s, to->about, sizeof to->about);
+        describe(t->job, s, to->about, sizeof to->about);
     }
 }
 
@@ -281,17 +283,17 @@ static json_t *clock_of(const head *h, int rank)
                      "error_us", 1e6 * fmax(h->before.error, h->after.error));
 }
 
-static char *print_facts(tally_run *run, const head *all)
+static char *print_facts(const job_outline *job, const head *all)
 {
     json_t *clocks = json_array();
 
-    for (int r = 0; r < run->comm->size; r++)
+    for (int r = 0; r < job->comm->size; r++)
         json_array_append_new(clocks, clock_of(&all[r], r));
-    json_t *facts = json_pack(
-        "{s:s, s:s, s:i, s:b, s:s, s:o, s:o}", "version", TALLY_VERSION, "comm",
-        run->comm->ops->about.name, "ranks", run->comm->size, "simulated",
-        run->comm->ops->spend != NULL, "trainer", run->trainer->about.name, "clocks",
-        clocks, "options", tally_config_json(run));
+    json_t *facts =
+        json_pack("{s:s, s:s, s:i, s:b, s:s, s:o, s:o}", "version", TALLY_VERSION,
+                  "comm", job->comm->ops->about.name, "ranks", job->comm->size,
+                  "simulated", job->comm->ops->spend != NULL, "trainer", job->trainer,
+                  "clocks", clocks, "options", tally_config_json(job->options));
     char *text = facts ? json_dumps(facts, JSON_COMPACT) : NULL;
     json_decref(facts);
     return text;
@@ -300,7 +302,7 @@ static char *print_facts(tally_run *run, const head *all)
 /* Listens to the end even when nothing can be written: nobody must wait for us. */
 static tally_status receive(teller *t, int rank)
 {
-    tally_comm *c = t->run->comm;
+    tally_comm *c = t->job->comm;
 
     do {
         tally_request r = {0};
@@ -326,28 +328,28 @@ static void tell(teller *t, double *ends)
 
 static tally_status write_file(teller *t, const head *all, double *ends)
 {
-    tally_run *run = t->run;
+    const job_outline *job = t->job;
     chrome_file *w = t->to;
-    char *facts = print_facts(run, all);
+    char *facts = print_facts(job, all);
     double zero = (double)INFINITY;
 
-    for (int r = 0; r < run->comm->size; r++)
+    for (int r = 0; r < job->comm->size; r++)
         zero = fmin(zero, fmax(all[r].first, t->from));
-    chrome_open(w, run->timeline->fresh, zero, facts);
+    chrome_open(w, t->fresh, zero, facts);
     free(facts);
     chrome_begin_rank(w, 0, all[0].host);
     tell(t, ends);
-    for (int r = 1; r < run->comm->size && !t->status; r++) {
+    for (int r = 1; r < job->comm->size && !t->status; r++) {
         chrome_begin_rank(w, r, all[r].host);
         t->status = receive(t, r);
     }
     if (!w->status) w->status = t->status; /* then nothing is left of the file */
-    return chrome_publish(w, run->options->trace);
+    return chrome_publish(w, job->options->trace);
 }
 
 static tally_status meet(teller *t, head *all, double *ends)
 {
-    tally_comm *c = t->run->comm;
+    tally_comm *c = t->job->comm;
     head mine = head_of(t);
 
     TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, all));
@@ -359,13 +361,14 @@ static tally_status meet(teller *t, head *all, double *ends)
     return t->status;
 }
 
-tally_status tally_timeline_write(tally_run *run)
+tally_status tally_timeline_write(const tally_timeline *timeline)
 {
-    tally_comm *c = run->comm;
+    if (!timeline) return TALLY_OK;
+    const job_outline *job = &timeline->job;
+    tally_comm *c = job->comm;
 
-    if (!run->timeline) return TALLY_OK;
     tally_trace_do(c, NULL);
-    tally_trace *trace = run->timeline->trace;
+    tally_trace *trace = timeline->trace;
     use(c, NULL);
     teller *t = calloc(1, sizeof *t);
     chrome_file *w = c->rank == 0 ? calloc(1, sizeof *w) : NULL;
@@ -376,8 +379,11 @@ tally_status tally_timeline_write(tally_run *run)
         c, fine ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory to write a trace"));
 
     if (!status) {
-        *t = (teller){
-            .run = run, .trace = trace, .to = w, .before = run->timeline->before};
+        *t = (teller){.job = job,
+                      .fresh = timeline->fresh,
+                      .trace = trace,
+                      .to = w,
+                      .before = timeline->before};
         status = look_at_clock(c, &t->after);
     }
     if (!status) status = tally_agree(c, meet(t, all, ends));

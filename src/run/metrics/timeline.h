@@ -3,18 +3,18 @@
 #ifndef TALLY_RUN_TIMELINE_H
 #define TALLY_RUN_TIMELINE_H
 
-#include "tally/run.h"
+#include "run/outline.h"
 
 typedef struct tally_timeline tally_timeline;
 
 /* Makes sure that the file can be written, and keeps spans from now on.  Nothing
  * without the option.  Returns TALLY_FILE or TALLY_MEMORY.  Collective. */
-tally_status tally_timeline_open(tally_run *run);
+tally_status tally_timeline_open(tally_timeline **timeline, const job_outline *job);
 
 /* The spans of all ranks to the file.  Nothing where it was not opened.  Returns
  * TALLY_FILE, TALLY_MEMORY or TALLY_NETWORK.  Collective. */
-tally_status tally_timeline_write(tally_run *run);
+tally_status tally_timeline_write(const tally_timeline *timeline);
 
-void tally_timeline_close(tally_run *run); /* local */
+void tally_timeline_close(tally_timeline *t); /* local */
 
 #endif

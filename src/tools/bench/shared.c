@@ -41,7 +41,7 @@ tally_status bench_run_options(const cli_grammar *grammar, int count,
     tally_run run = {0};
     tally_status status = resolve(&run, grammar, count, words, entry, steps);
 
-    if (!status) *options = tally_config_json(&run);
+    if (!status) *options = tally_config_json(run.options);
     tally_config_close(&run);
     if (!status && !*options) return TALLY_FAIL(OPTION, "%s", tally_error_sentence());
     return status;

@@ -212,7 +212,7 @@ tally_status cli_json_result(const tally_run *run, const cli_facts *facts,
     if (put_result(object, &run->result) || put_bits(object, run) ||
         json_object_set_new(object, "ledger", ledger(run)) ||
         put_tale(object, run->result.tale) || put_facts(object, run, facts) ||
-        json_object_set_new(object, "options", tally_config_json(run))) {
+        json_object_set_new(object, "options", tally_config_json(run->options))) {
         json_decref(object);
         return TALLY_FAIL(MEMORY, "no memory for the result as JSON");
     }

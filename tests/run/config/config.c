@@ -377,7 +377,7 @@ Test(config, json_reads_back_as_the_same_options)
     expect_ok(tally_run_set(&run, "model.hidden", "none"));
     expect_ok(tally_run_set(&run, "out", "runs/a"));
     expect_ok(tally_config_resolve(&run));
-    json = tally_config_json(&run);
+    json = tally_config_json(run.options);
     cr_assert(json != NULL);
     cr_assert(eq(str, (char *)json_string_value(json_object_get(json, "rate")),
                  "0.30000000000000004"));
@@ -430,7 +430,7 @@ Test(config, a_text_that_is_not_unicode_is_no_json)
 
     expect_ok(tally_run_set(&run, "out", "\xff"));
     expect_ok(tally_config_resolve(&run));
-    cr_assert(tally_config_json(&run) == NULL);
+    cr_assert(tally_config_json(run.options) == NULL);
     cr_assert(strstr(tally_error_sentence(), "option out=") != NULL);
     tally_config_close(&run);
 }
@@ -442,9 +442,10 @@ Test(config, the_resolved_options_are_lines_of_a_run_file)
 
     expect_ok(tally_run_set(&run, "rate", "0.25"));
     expect_ok(tally_config_resolve(&run));
-    expect_ok(tally_config_print(&run, text, sizeof text));
+    expect_ok(tally_config_print(run.options, text, sizeof text));
     cr_assert(strstr(text, "\nrate = 0.25\n") != NULL, "%s", text);
     cr_assert(strstr(text, "\nout =") == NULL, "%s", text);
-    expect_fail(tally_config_print(&run, text, 20), MEMORY, "do not fit in 20 bytes");
+    expect_fail(tally_config_print(run.options, text, 20), MEMORY,
+                "do not fit in 20 bytes");
     tally_config_close(&run);
 }

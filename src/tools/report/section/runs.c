@@ -100,7 +100,7 @@ tally_status report_write_runs(report_page *p)
 {
     tally_run usual = {0};
     tally_status status = tally_config_resolve(&usual);
-    json_t *defaults = status ? NULL : tally_config_json(&usual);
+    json_t *defaults = status ? NULL : tally_config_json(usual.options);
 
     sheet_section(&p->sheet, "runs", "Runs");
     for (size_t k = 0; k < p->count; k++) {

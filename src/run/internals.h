@@ -1,0 +1,25 @@
+/* internals.h — the private state of a run.
+ *
+ * Programs allocate a tally_run themselves, so its size cannot change.  Whatever else a
+ * run keeps is allocated together with its learner. */
+
+#ifndef TALLY_RUN_INTERNALS_H
+#define TALLY_RUN_INTERNALS_H
+
+#include "tally/run.h"
+
+#include "run/health/stall.h"
+#include "train/learner/learner.h"
+
+typedef struct run_internals {
+    tally_learner learner; /* first: run->learner points here */
+    stall_monitor stall;
+} run_internals;
+
+/* NULL before tally_run_open. */
+static inline run_internals *run_internals_of(const tally_run *run)
+{
+    return (run_internals *)run->learner;
+}
+
+#endif

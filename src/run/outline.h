@@ -1,0 +1,35 @@
+/* outline.h — what the checks and records of a training job read of it.
+ *
+ * A job is a tally_run, or a program that owns its loop (tally/sync.h). */
+
+#ifndef TALLY_RUN_OUTLINE_H
+#define TALLY_RUN_OUTLINE_H
+
+#include "tally/run.h"
+
+/* Everything is borrowed for as long as the job is open. */
+typedef struct job_outline {
+    tally_comm *comm;
+    const tally_config *options;
+    const char *trainer; /* its name */
+    const tally_layout *layout;
+    const tally_span *buckets;
+    size_t bucket_count;
+    const tally_source *source;   /* NULL: the job reads no data */
+    const tally_sampler *sampler; /* of the source */
+} job_outline;
+
+/* Of a run whose objective and buckets are open. */
+static inline job_outline job_outline_of(const tally_run *run)
+{
+    return (job_outline){.comm = run->comm,
+                         .options = run->options,
+                         .trainer = run->trainer->about.name,
+                         .layout = &run->f->layout,
+                         .buckets = run->plan,
+                         .bucket_count = run->plan_count,
+                         .source = run->f->source,
+                         .sampler = &run->sampler};
+}
+
+#endif
