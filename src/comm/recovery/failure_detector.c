@@ -1,13 +1,13 @@
-/* failure_detector.c — the failure detector: a thread that knows which processes of a job remain.
+/* failure_detector.c — a thread that detects which processes of a job have failed.
  *
  * It runs the protocol of membership.c on two sources of events:
  *
  *     datagrams    heartbeats and votes of the other processes
  *     the kernel   the end of the nearest earlier process on the same machine (a pidfd)
  *
- * The processes of a machine thus watch each other in a ring, and the thread polls three
- * descriptors whatever the size of the job.  Without pidfds (Linux before 5.3, seccomp) it
- * looks at /proc each time that it wakes up. */
+ * The processes of a machine thus watch each other in a ring, and the thread polls
+ * three descriptors whatever the size of the job.  Without pidfds (Linux before 5.3,
+ * seccomp) it reads /proc each time that it wakes up. */
 
 #include "comm/recovery/failure_detector.h"
 
@@ -32,7 +32,7 @@
 enum { SHUTDOWN, SOCKET, PIDFD, DESCRIPTORS };
 
 struct tally_failure_detector {
-    tally_failure_detector_config terms;
+    tally_failure_detector_config config;
     tally_datagrams *channel;     /* owned */
     tally_process *processes;     /* owned */
     tally_membership *membership; /* owned */
@@ -50,46 +50,48 @@ static double now(void)
     return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
 }
 
-static bool is_visible(const tally_failure_detector *l, int process)
+static bool is_visible(const tally_failure_detector *detector, int process)
 {
-    return tally_process_is_visible(&l->processes[l->channel->me],
-                                    &l->processes[process]);
+    return tally_process_is_visible(&detector->processes[detector->channel->me],
+                                    &detector->processes[process]);
 }
 
-static bool shares_host(const tally_failure_detector *l, int process)
+static bool shares_host(const tally_failure_detector *detector, int process)
 {
-    return l->channel->peers[process].host == l->channel->peers[l->channel->me].host;
+    return detector->channel->peers[process].host ==
+           detector->channel->peers[detector->channel->me].host;
 }
 
 /* ---- what the protocol calls ---- */
 
 static void send_message(void *context, int to, const void *message, size_t bytes)
 {
-    const tally_failure_detector *l = context;
+    const tally_failure_detector *detector = context;
 
-    tally_datagrams_send(l->channel, to, message, bytes);
+    tally_datagrams_send(detector->channel, to, message, bytes);
 }
 
 static bool kill_process(void *context, int process, bool same_host_only)
 {
-    const tally_failure_detector *l = context;
+    const tally_failure_detector *detector = context;
 
-    return is_visible(l, process) && (!same_host_only || shares_host(l, process)) &&
-           tally_process_kill(&l->processes[process]);
+    return is_visible(detector, process) &&
+           (!same_host_only || shares_host(detector, process)) &&
+           tally_process_kill(&detector->processes[process]);
 }
 
 static void report_loss(void *context, int process)
 {
-    const tally_failure_detector *l = context;
+    const tally_failure_detector *detector = context;
 
-    l->terms.lost(l->terms.context, process);
+    detector->config.lost(detector->config.context, process);
 }
 
 static void report_stop(void *context, tally_status status, const char *message)
 {
-    const tally_failure_detector *l = context;
+    const tally_failure_detector *detector = context;
 
-    l->terms.stop(l->terms.context, status, message);
+    detector->config.stop(detector->config.context, status, message);
 }
 
 static const tally_membership_ops membership_ops = {send_message, kill_process,
@@ -98,51 +100,61 @@ static const tally_membership_ops membership_ops = {send_message, kill_process,
 /* ---- the thread ---- */
 
 /* Moves back in the ring to the next member on this machine. */
-static void watch_next(tally_failure_detector *l)
+static void watch_next(tally_failure_detector *detector)
 {
-    int me = l->channel->me, size = l->channel->size;
+    int me = detector->channel->me, size = detector->channel->size;
 
-    if (l->pidfd >= 0) close(l->pidfd);
+    if (detector->pidfd >= 0) close(detector->pidfd);
     do
-        l->watched = (l->watched + size - 1) % size;
-    while (l->watched != me && (!is_visible(l, l->watched) ||
-                                tally_membership_is_lost(l->membership, l->watched)));
-    l->pidfd = l->watched == me ? -1 : tally_process_watch(&l->processes[l->watched]);
+        detector->watched = (detector->watched + size - 1) % size;
+    while (detector->watched != me &&
+           (!is_visible(detector, detector->watched) ||
+            tally_membership_is_lost(detector->membership, detector->watched)));
+    detector->pidfd =
+        detector->watched == me
+            ? -1
+            : tally_process_watch(&detector->processes[detector->watched]);
 }
 
-static bool has_ended(const tally_failure_detector *l)
+static bool has_ended(const tally_failure_detector *detector)
 {
-    return tally_process_query(&l->processes[l->watched]) == TALLY_PROCESS_ENDED;
+    return tally_process_query(&detector->processes[detector->watched]) ==
+           TALLY_PROCESS_ENDED;
 }
 
 /* ended: the watched process is known to have ended. */
-static void check_machine(tally_failure_detector *l, bool ended)
+static void check_machine(tally_failure_detector *detector, bool ended)
 {
-    while (l->watched != l->channel->me) {
-        if (ended) tally_membership_confirm_death(l->membership, l->watched);
-        if (!ended && !tally_membership_is_lost(l->membership, l->watched)) return;
-        watch_next(l);
-        ended = l->watched != l->channel->me && has_ended(l);
+    while (detector->watched != detector->channel->me) {
+        if (ended)
+            tally_membership_confirm_death(detector->membership, detector->watched);
+        if (!ended &&
+            !tally_membership_is_lost(detector->membership, detector->watched))
+            return;
+        watch_next(detector);
+        ended = detector->watched != detector->channel->me && has_ended(detector);
     }
 }
 
-static void receive_messages(tally_failure_detector *l)
+static void receive_messages(tally_failure_detector *detector)
 {
     tally_datagram d;
 
-    while (tally_datagrams_receive(l->channel, &d))
-        tally_membership_receive(l->membership, d.from, d.payload, d.bytes, now());
+    while (tally_datagrams_receive(detector->channel, &d))
+        tally_membership_receive(detector->membership, d.from, d.payload, d.bytes,
+                                 now());
 }
 
 /* Returns 0 or an errno. */
-static int wait_until(const tally_failure_detector *l, double due,
+static int wait_until(const tally_failure_detector *detector, double due,
                       struct pollfd *events)
 {
     int milliseconds = (int)ceil(1000 * fmin(fmax(due - now(), 0), 3600));
 
-    events[SHUTDOWN] = (struct pollfd){.fd = l->shutdown[0], .events = POLLIN};
-    events[SOCKET] = (struct pollfd){.fd = l->channel->socket.fd, .events = POLLIN};
-    events[PIDFD] = (struct pollfd){.fd = l->pidfd, .events = POLLIN};
+    events[SHUTDOWN] = (struct pollfd){.fd = detector->shutdown[0], .events = POLLIN};
+    events[SOCKET] =
+        (struct pollfd){.fd = detector->channel->socket.fd, .events = POLLIN};
+    events[PIDFD] = (struct pollfd){.fd = detector->pidfd, .events = POLLIN};
     if (poll(events, DESCRIPTORS, milliseconds) < 0 && errno != EINTR) return errno;
     for (int k = 0; k < DESCRIPTORS; k++)
         if (events[k].revents & POLLNVAL) return EBADF;
@@ -151,24 +163,24 @@ static int wait_until(const tally_failure_detector *l, double due,
 
 static void *detect(void *context)
 {
-    tally_failure_detector *l = context;
+    tally_failure_detector *detector = context;
     struct pollfd events[DESCRIPTORS];
     char message[128];
     int error = 0;
 
-    watch_next(l);
-    for (bool ended = has_ended(l); !error;) {
-        check_machine(l, ended);
-        double due = tally_membership_tick(l->membership, now());
+    watch_next(detector);
+    for (bool ended = has_ended(detector); !error;) {
+        check_machine(detector, ended);
+        double due = tally_membership_tick(detector->membership, now());
         if (isinf(due)) return NULL; /* the protocol has stopped this process */
-        error = wait_until(l, due, events);
+        error = wait_until(detector, due, events);
         if (events[SHUTDOWN].revents & POLLHUP) return NULL;
-        if (!error) receive_messages(l);
-        ended = l->pidfd >= 0 ? events[PIDFD].revents != 0 : has_ended(l);
+        if (!error) receive_messages(detector);
+        ended = detector->pidfd >= 0 ? events[PIDFD].revents != 0 : has_ended(detector);
     }
     snprintf(message, sizeof message, "the failure detector has failed: poll: %s",
              strerror(error));
-    report_stop(l, TALLY_NETWORK, message);
+    report_stop(detector, TALLY_NETWORK, message);
     return NULL;
 }
 
@@ -176,45 +188,45 @@ static void *detect(void *context)
 
 /* Two hosts may be namespaces of one kernel, or clones of a virtual machine that only
  * have the same boot id.  A clone's process would seem to have ended. */
-static void forget_clones(tally_failure_detector *l)
+static void forget_clones(tally_failure_detector *detector)
 {
-    for (int p = 0; p < l->channel->size; p++)
-        if (is_visible(l, p) && !shares_host(l, p) &&
-            tally_process_query(&l->processes[p]) == TALLY_PROCESS_ENDED)
-            l->processes[p].space = 0;
+    for (int p = 0; p < detector->channel->size; p++)
+        if (is_visible(detector, p) && !shares_host(detector, p) &&
+            tally_process_query(&detector->processes[p]) == TALLY_PROCESS_ENDED)
+            detector->processes[p].space = 0;
 }
 
 tally_status tally_failure_detector_start(tally_failure_detector **made,
                                           tally_datagrams *channel,
                                           tally_process *processes,
-                                          const tally_failure_detector_config *terms)
+                                          const tally_failure_detector_config *config)
 {
-    tally_failure_detector *l = *made = calloc(1, sizeof *l);
+    tally_failure_detector *detector = *made = calloc(1, sizeof *detector);
 
-    if (!l) {
+    if (!detector) {
         tally_datagrams_close(channel);
         free(processes);
         return TALLY_FAIL(MEMORY, "no memory for the failure detector");
     }
-    *l = (tally_failure_detector){
-        .terms = *terms,
+    *detector = (tally_failure_detector){
+        .config = *config,
         .channel = channel,
         .processes = processes,
         .watched = channel->me,
         .pidfd = -1,
         .shutdown = {-1, -1}
     };
-    forget_clones(l);
-    const tally_membership_config protocol = {channel->me, channel->size,
-                                              terms->timeout, &membership_ops, l};
-    TALLY_TRY(tally_membership_open(&l->membership, &protocol, now()));
-    int error = pipe2(l->shutdown, O_CLOEXEC) != 0
+    forget_clones(detector);
+    const tally_membership_config protocol = {
+        channel->me, channel->size, config->timeout, &membership_ops, detector};
+    TALLY_TRY(tally_membership_open(&detector->membership, &protocol, now()));
+    int error = pipe2(detector->shutdown, O_CLOEXEC) != 0
                     ? errno
-                    : tally_thread_start(&l->thread, NULL, detect, l);
+                    : tally_thread_start(&detector->thread, NULL, detect, detector);
     if (error)
         return TALLY_FAIL(MEMORY, "cannot start the failure detector: %s",
                           strerror(error));
-    l->running = true;
+    detector->running = true;
     return TALLY_OK;
 }
 
@@ -232,8 +244,9 @@ static tally_status check_paths(tally_datagrams *channel, tally_comm *c)
     return tally_error_adopt(status, message);
 }
 
-tally_status tally_failure_detector_open(tally_failure_detector **l, tally_comm *c,
-                                         const tally_failure_detector_config *terms)
+tally_status tally_failure_detector_open(tally_failure_detector **detector,
+                                         tally_comm *c,
+                                         const tally_failure_detector_config *config)
 {
     const tally_process self = tally_process_self();
     tally_process *processes = calloc((size_t)c->size, sizeof *processes);
@@ -242,27 +255,27 @@ tally_status tally_failure_detector_open(tally_failure_detector **l, tally_comm 
         c, processes ? TALLY_OK
                      : TALLY_FAIL(MEMORY, "no memory for %d processes", c->size));
 
-    *l = NULL;
+    *detector = NULL;
     if (!status) status = tally_datagrams_open(&channel, c);
     if (!status) status = check_paths(channel, c);
     if (!status) status = tally_gather_all(c, &self, sizeof self, processes);
     if (!status && processes)
-        return tally_agree(c,
-                           tally_failure_detector_start(l, channel, processes, terms));
+        return tally_agree(
+            c, tally_failure_detector_start(detector, channel, processes, config));
     tally_datagrams_close(channel);
     free(processes);
     return status;
 }
 
-void tally_failure_detector_close(tally_failure_detector *l)
+void tally_failure_detector_close(tally_failure_detector *detector)
 {
-    if (!l) return;
-    if (l->shutdown[1] >= 0) close(l->shutdown[1]);
-    if (l->running) pthread_join(l->thread, NULL);
-    if (l->shutdown[0] >= 0) close(l->shutdown[0]);
-    if (l->pidfd >= 0) close(l->pidfd);
-    tally_membership_close(l->membership);
-    tally_datagrams_close(l->channel);
-    free(l->processes);
-    free(l);
+    if (!detector) return;
+    if (detector->shutdown[1] >= 0) close(detector->shutdown[1]);
+    if (detector->running) pthread_join(detector->thread, NULL);
+    if (detector->shutdown[0] >= 0) close(detector->shutdown[0]);
+    if (detector->pidfd >= 0) close(detector->pidfd);
+    tally_membership_close(detector->membership);
+    tally_datagrams_close(detector->channel);
+    free(detector->processes);
+    free(detector);
 }

@@ -1,4 +1,4 @@
-/* failure_detector.h — the failure detector: a thread that knows which processes of a job remain. */
+/* failure_detector.h — a thread that detects which processes of a job have failed. */
 
 #ifndef TALLY_COMM_RECOVERY_FAILURE_DETECTOR_H
 #define TALLY_COMM_RECOVERY_FAILURE_DETECTOR_H
@@ -25,15 +25,16 @@ typedef struct tally_failure_detector_config {
 /* Starts the detector on a comm with one rank per process.  Fails with TALLY_NETWORK if
  * datagrams do not pass between the processes.  Close it after a failure too.
  * Collective. */
-tally_status tally_failure_detector_open(tally_failure_detector **l, tally_comm *c,
-                                         const tally_failure_detector_config *terms);
+tally_status tally_failure_detector_open(tally_failure_detector **detector,
+                                         tally_comm *c,
+                                         const tally_failure_detector_config *config);
 
 /* The local part of open.  It takes over the channel and the allocated array of one entry
  * per process, also when it fails. */
-tally_status tally_failure_detector_start(tally_failure_detector **l,
+tally_status tally_failure_detector_start(tally_failure_detector **detector,
                                           struct tally_datagrams *channel,
                                           tally_process *processes,
-                                          const tally_failure_detector_config *terms);
-void tally_failure_detector_close(tally_failure_detector *l); /* NULL is fine */
+                                          const tally_failure_detector_config *config);
+void tally_failure_detector_close(tally_failure_detector *detector); /* NULL is fine */
 
 #endif

@@ -57,7 +57,7 @@ typedef struct round_state {
 } round_state;
 
 struct tally_membership {
-    tally_membership_config terms;
+    tally_membership_config config;
     size_t set_bytes; /* of a set in a message */
     process_set lost, suspected;
     bool stopped;
@@ -91,7 +91,7 @@ static int count_outside(const tally_membership *m, const process_set *set)
 {
     int count = 0;
 
-    for (int p = 0; p < m->terms.size; p++)
+    for (int p = 0; p < m->config.size; p++)
         count += !has(set, p);
     return count;
 }
@@ -110,10 +110,10 @@ static bool leaves_quorum(const tally_membership *m, const process_set *absent)
 /* The nearest unsuspected process in direction 1 or -1; this one if it is alone. */
 static int neighbour(const tally_membership *m, int direction)
 {
-    int p = m->terms.me;
+    int p = m->config.me;
 
     do
-        p = (p + direction + m->terms.size) % m->terms.size;
+        p = (p + direction + m->config.size) % m->config.size;
     while (has(&m->suspected, p));
     return p;
 }
@@ -124,16 +124,16 @@ static void send_sets(const tally_membership *m, int to, message_kind kind)
 {
     uint8_t message[1 + 2 * SET_BYTES] = {(uint8_t)kind};
 
-    if (to == m->terms.me) return;
+    if (to == m->config.me) return;
     memcpy(message + 1, &m->lost, m->set_bytes);
     memcpy(message + 1 + m->set_bytes, &m->suspected, m->set_bytes);
-    m->terms.ops->send(m->terms.context, to, message, 1 + 2 * m->set_bytes);
+    m->config.ops->send(m->config.context, to, message, 1 + 2 * m->set_bytes);
 }
 
 static void broadcast(const tally_membership *m, const process_set *except,
                       message_kind kind)
 {
-    for (int p = 0; p < m->terms.size; p++)
+    for (int p = 0; p < m->config.size; p++)
         if (!has(except, p)) send_sets(m, p, kind);
 }
 
@@ -142,7 +142,7 @@ static void suspect(tally_membership *m, int process)
 {
     if (has(&m->suspected, process)) return;
     add(&m->suspected, process);
-    m->terms.ops->kill(m->terms.context, process, false);
+    m->config.ops->kill(m->config.context, process, false);
     m->round.agreed = (process_set){{0}};
     m->changed = true;
 }
@@ -153,7 +153,7 @@ static void lose(tally_membership *m, int process)
     suspect(m, process);
     add(&m->lost, process);
     m->changed = true;
-    m->terms.ops->lost(m->terms.context, process);
+    m->config.ops->lost(m->config.context, process);
 }
 
 static void stop_as_excluded(tally_membership *m, int by)
@@ -163,9 +163,9 @@ static void stop_as_excluded(tally_membership *m, int by)
     snprintf(message, sizeof message,
              "process %d has given this process up: it did not answer for %g s "
              "(--patience)",
-             by, m->terms.timeout);
+             by, m->config.timeout);
     m->stopped = true;
-    m->terms.ops->stop(m->terms.context, TALLY_ABORTED, message);
+    m->config.ops->stop(m->config.context, TALLY_ABORTED, message);
 }
 
 static void stop_without_quorum(tally_membership *m, const process_set *absent)
@@ -175,10 +175,10 @@ static void stop_without_quorum(tally_membership *m, const process_set *absent)
     snprintf(message, sizeof message,
              "no quorum: only %d of %d processes answered within %g s (--patience); "
              "the others may be running beyond a network partition",
-             count_outside(m, absent), count_outside(m, &m->lost), m->terms.timeout);
+             count_outside(m, absent), count_outside(m, &m->lost), m->config.timeout);
     broadcast(m, absent, NO_QUORUM);
     m->stopped = true;
-    m->terms.ops->stop(m->terms.context, TALLY_NETWORK, message);
+    m->config.ops->stop(m->config.context, TALLY_NETWORK, message);
 }
 
 /* ---- rounds ---- */
@@ -190,7 +190,7 @@ static void start_round(tally_membership *m, double now)
 
 static bool is_awaited(const tally_membership *m, int process)
 {
-    return process != m->terms.me && !has(&m->suspected, process) &&
+    return process != m->config.me && !has(&m->suspected, process) &&
            !has(&m->round.agreed, process);
 }
 
@@ -198,18 +198,18 @@ static void ask_batch(tally_membership *m, double now)
 {
     round_state *r = &m->round;
 
-    for (int asked = 0; asked < BATCH && r->next < m->terms.size; r->next++) {
-        int p = (m->terms.me + r->next) % m->terms.size;
+    for (int asked = 0; asked < BATCH && r->next < m->config.size; r->next++) {
+        int p = (m->config.me + r->next) % m->config.size;
 
         if (!is_awaited(m, p)) continue;
         send_sets(m, p, QUESTION);
         asked++;
     }
     r->due = now + 1e-3;
-    if (r->next < m->terms.size) return;
+    if (r->next < m->config.size) return;
     r->next = 0;
     r->passes++;
-    r->due = now + m->terms.timeout / 20;
+    r->due = now + m->config.timeout / 20;
 }
 
 /* Every unsuspected process has answered. */
@@ -221,7 +221,7 @@ static void commit(tally_membership *m)
         stop_without_quorum(m, &m->suspected);
         return;
     }
-    for (int p = 0; p < m->terms.size; p++)
+    for (int p = 0; p < m->config.size; p++)
         if (has(&m->suspected, p)) lose(m, p);
     m->announces = true;
 }
@@ -230,15 +230,15 @@ static void commit(tally_membership *m)
  * process without a quorum accuses nobody, since the fault may be its own. */
 static void give_up(tally_membership *m, process_set absent)
 {
-    for (int p = 0; p < m->terms.size; p++)
+    for (int p = 0; p < m->config.size; p++)
         if (has(&absent, p) && !has(&m->lost, p) &&
-            m->terms.ops->kill(m->terms.context, p, true))
+            m->config.ops->kill(m->config.context, p, true))
             tally_membership_confirm_death(m, p);
     if (!leaves_quorum(m, &absent)) {
         stop_without_quorum(m, &absent);
         return;
     }
-    for (int p = 0; p < m->terms.size; p++)
+    for (int p = 0; p < m->config.size; p++)
         if (has(&absent, p)) suspect(m, p);
 }
 
@@ -258,10 +258,10 @@ static void advance_round(tally_membership *m, double now)
     process_set absent = m->suspected;
     int awaited = 0;
 
-    for (int p = 0; p < m->terms.size; p++)
+    for (int p = 0; p < m->config.size; p++)
         awaited += is_awaited(m, p);
-    for (int p = 0; p < m->terms.size && m->round.passes >= MIN_PASSES; p++)
-        if (is_awaited(m, p) && now - silent_since(m, p, awaited) > m->terms.timeout)
+    for (int p = 0; p < m->config.size && m->round.passes >= MIN_PASSES; p++)
+        if (is_awaited(m, p) && now - silent_since(m, p, awaited) > m->config.timeout)
             add(&absent, p);
     if (awaited == 0)
         commit(m);
@@ -288,9 +288,9 @@ static void spread_change(tally_membership *m, double now)
 /* Because the predecessor is silent, or because the process that began a vote is. */
 static bool needs_round(const tally_membership *m, double now)
 {
-    double limit = m->terms.timeout / 2;
+    double limit = m->config.timeout / 2;
 
-    return (m->predecessor != m->terms.me && now - m->heard > limit) ||
+    return (m->predecessor != m->config.me && now - m->heard > limit) ||
            (!equal(&m->lost, &m->suspected) && now - m->changed_at > limit);
 }
 
@@ -298,13 +298,13 @@ double tally_membership_tick(tally_membership *m, double now)
 {
     if (m->stopped) return (double)INFINITY;
     /* A process that was suspended has not been listening. */
-    if (now - m->ticked > m->terms.timeout / 2)
+    if (now - m->ticked > m->config.timeout / 2)
         m->heard = m->changed_at = m->round.started = now;
     m->ticked = now;
     if (m->changed) spread_change(m, now);
     if (now >= m->heartbeat_due) {
         send_sets(m, neighbour(m, 1), HEARTBEAT);
-        m->heartbeat_due = now + m->terms.timeout / 5;
+        m->heartbeat_due = now + m->config.timeout / 5;
     }
     if (!m->round.open && needs_round(m, now)) start_round(m, now);
     if (m->round.open) advance_round(m, now);
@@ -316,7 +316,7 @@ static void merge(tally_membership *m, const process_set *lost,
                   const process_set *suspected)
 {
     if (equal(lost, &m->lost) && equal(suspected, &m->suspected)) return;
-    for (int p = 0; p < m->terms.size; p++) {
+    for (int p = 0; p < m->config.size; p++) {
         if (has(suspected, p)) suspect(m, p);
         if (has(lost, p)) lose(m, p);
     }
@@ -333,7 +333,7 @@ void tally_membership_receive(tally_membership *m, int from, const void *message
     bool trusted = !has(&m->suspected, from);
     memcpy(&lost, data + 1, m->set_bytes);
     memcpy(&suspected, data + 1 + m->set_bytes, m->set_bytes);
-    if (has(trusted ? &suspected : &lost, m->terms.me)) {
+    if (has(trusted ? &suspected : &lost, m->config.me)) {
         stop_as_excluded(m, from);
         return;
     }
@@ -360,14 +360,14 @@ bool tally_membership_is_lost(const tally_membership *m, int process)
 }
 
 tally_status tally_membership_open(tally_membership **made,
-                                   const tally_membership_config *terms, double now)
+                                   const tally_membership_config *config, double now)
 {
-    assert(terms->size <= TALLY_MAX_MEMBERS);
+    assert(config->size <= TALLY_MAX_MEMBERS);
     tally_membership *m = *made = calloc(1, sizeof *m);
 
     if (!m) return TALLY_FAIL(MEMORY, "no memory for the failure detector");
-    m->terms = *terms;
-    m->set_bytes = ((size_t)terms->size + 7) / 8;
+    m->config = *config;
+    m->set_bytes = ((size_t)config->size + 7) / 8;
     m->predecessor = neighbour(m, -1);
     m->heard = m->ticked = m->heartbeat_due = now;
     return TALLY_OK;

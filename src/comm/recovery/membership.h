@@ -1,6 +1,6 @@
 /* membership.h — the failure detector's protocol: which processes remain in a job.
  *
- * A state machine without sockets, threads or a clock; lifeline.c supplies those. */
+ * A state machine without sockets, threads or a clock; failure_detector.c supplies those. */
 
 #ifndef TALLY_COMM_RECOVERY_MEMBERSHIP_H
 #define TALLY_COMM_RECOVERY_MEMBERSHIP_H
@@ -35,7 +35,7 @@ typedef struct tally_membership_config {
 } tally_membership_config;
 
 tally_status tally_membership_open(tally_membership **m,
-                                   const tally_membership_config *terms, double now);
+                                   const tally_membership_config *config, double now);
 void tally_membership_close(tally_membership *m); /* NULL is fine */
 
 /* Sends what is due and acts on timeouts.  Call it after each batch of the events below,

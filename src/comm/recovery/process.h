@@ -7,10 +7,8 @@
 #include <stdint.h>
 
 typedef struct tally_process {
-    uint64_t
-        space; /* the machine and PID namespace in which pid is valid; 0: unknown */
-    uint64_t
-        started; /* in clock ticks since boot: tells it from a later one with its pid */
+    uint64_t space;   /* machine and PID namespace of pid; 0: unknown */
+    uint64_t started; /* clock ticks since boot; detects a reused pid */
     int64_t pid;
 } tally_process;
 
@@ -29,7 +27,7 @@ bool tally_process_is_visible(const tally_process *self, const tally_process *ot
 tally_process_state tally_process_query(const tally_process *p);
 
 /* A descriptor that becomes readable when the process ends, or -1 if the system gives
- * none.  Look at the process afterwards: it may have ended before. */
+ * none.  Query the process afterwards: it may have ended before. */
 int tally_process_watch(const tally_process *p);
 
 /* Sends SIGKILL.  True if the process will not run again. */

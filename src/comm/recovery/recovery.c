@@ -1,16 +1,16 @@
-/* recovery.c — processes that go on with the ranks of those that are gone.
+/* recovery.c — lets the surviving processes take over the ranks of lost ones.
  *
- *     a process is lost      every other one ends its ranks                  (lifeline.c)
- *     they meet              each tells each which deposits it has
- *     the same decision      the last step that they have whole; who hosts which ranks
- *     deposits move          from whoever has them to the ranks' new hosts
+ *     1. The failure detector reports a loss; every survivor aborts its ranks.
+ *     2. The survivors exchange inventories of their snapshots, all to all.
+ *     3. Each computes the same result: the newest complete step, and the placement.
+ *     4. Snapshots move from their holders to the new hosts of their ranks.
  *
- * Nobody leads, so anybody may go.  A meeting is numbered by how many are lost: who hears of
- * another loss in the middle of it begins the next one, and so do the others.  A meeting
- * without a loss is the end of the run: only then may a process go without being missed.
+ * There is no coordinator, so any process may fail.  A round is numbered by the number
+ * of losses; a further loss during a round starts the next round in every process.  A
+ * round without a new loss ends the job, and only then may a process exit.
  *
- * Whatever is sent here may be for a process that is gone, and never be done: its memory
- * stays. */
+ * A message to or from a lost process may never complete, so the memory of an
+ * interrupted round is never freed. */
 
 #include "comm/recovery/recovery.h"
 
@@ -25,221 +25,228 @@
 #include <unistd.h>
 
 enum {
-    RANKS_MOST = 4096,
-    REPORT_TAG = TALLY_MUX_TAGS,
-    SIZE_TAG, /* of the deposit of rank 0, and so on; its bytes have the tag of the size */
+    MAX_RANKS = 4096,
+    INVENTORY_TAG = TALLY_MUX_TAGS,
+    SNAPSHOT_TAG, /* plus the rank; its size, then its bytes */
 };
 
-static const double grace = 0.2; /* seconds for the last words of one that is gone */
+static const double grace_seconds = 0.2; /* for messages in flight after a loss */
 
-typedef struct report {
-    uint8_t alive[RANKS_MOST / 8]; /* the processes that its sender is meeting */
+typedef struct inventory {
+    uint8_t alive[MAX_RANKS / 8]; /* the sender's view of the live processes */
     uint64_t steps[TALLY_SNAPSHOT_STEPS];
-    uint8_t has[TALLY_SNAPSHOT_STEPS][RANKS_MOST / 8]; /* deposits of ranks */
-} report;
+    uint8_t has[TALLY_SNAPSHOT_STEPS][MAX_RANKS / 8]; /* bit set of ranks, per step */
+} inventory;
 
-/* ---- who has what ---- */
+/* ---- placement and inventories ---- */
 
-int tally_recovery_first_rank(const tally_recovery *s, int place)
+int tally_recovery_first_rank(const tally_recovery *rec, int index)
 {
-    return (int)((long)place * s->ranks / s->count);
+    return (int)((long)index * rec->ranks / rec->count);
 }
 
-int tally_recovery_index_of_rank(const tally_recovery *s, int rank)
+int tally_recovery_index_of_rank(const tally_recovery *rec, int rank)
 {
-    return (int)((((long)rank + 1) * s->count - 1) / s->ranks);
+    return (int)((((long)rank + 1) * rec->count - 1) / rec->ranks);
 }
 
-static void write_report(const tally_recovery *s, report *r)
+static void take_inventory(const tally_recovery *rec, inventory *r)
 {
     memset(r, 0, sizeof *r);
-    for (int p = 0; p < s->count; p++)
-        r->alive[s->alive[p] / 8] |= (uint8_t)(1 << s->alive[p] % 8);
-    tally_snapshot_store_steps(&s->vault, r->steps);
+    for (int p = 0; p < rec->count; p++)
+        r->alive[rec->alive[p] / 8] |= (uint8_t)(1 << rec->alive[p] % 8);
+    tally_snapshot_store_steps(&rec->store, r->steps);
     for (int k = 0; k < TALLY_SNAPSHOT_STEPS; k++)
-        for (int rank = 0; rank < s->ranks && r->steps[k]; rank++)
-            if (tally_snapshot_store_find(&s->vault, r->steps[k], rank))
+        for (int rank = 0; rank < rec->ranks && r->steps[k]; rank++)
+            if (tally_snapshot_store_find(&rec->store, r->steps[k], rank))
                 r->has[k][rank / 8] |= (uint8_t)(1 << rank % 8);
 }
 
-static bool has(const report *r, uint64_t step, int rank)
+static bool has(const inventory *r, uint64_t step, int rank)
 {
     for (int k = 0; k < TALLY_SNAPSHOT_STEPS; k++)
         if (r->steps[k] == step) return r->has[k][rank / 8] >> rank % 8 & 1;
     return false;
 }
 
-/* The place of the first that has it; -1: nobody. */
-static int holder_of(const tally_recovery *s, const report *all, uint64_t step,
+/* Returns the index of the first process that has this snapshot, or -1. */
+static int holder_of(const tally_recovery *rec, const inventory *all, uint64_t step,
                      int rank)
 {
     int p = 0;
 
-    while (p < s->count && !has(&all[p], step, rank))
+    while (p < rec->count && !has(&all[p], step, rank))
         p++;
-    return p < s->count ? p : -1;
+    return p < rec->count ? p : -1;
 }
 
-static bool is_whole(const tally_recovery *s, const report *all, uint64_t step)
+static bool is_complete(const tally_recovery *rec, const inventory *all, uint64_t step)
 {
-    for (int p = 0; p < s->count; p++)
+    for (int p = 0; p < rec->count; p++)
         if (all[p].steps[0] != step && all[p].steps[1] != step) return false;
-    for (int rank = 0; rank < s->ranks; rank++)
-        if (holder_of(s, all, step, rank) < 0) return false;
+    for (int rank = 0; rank < rec->ranks; rank++)
+        if (holder_of(rec, all, step, rank) < 0) return false;
     return true;
 }
 
-/* Of the first one's steps, for all must have it. */
-static uint64_t choose_step(const tally_recovery *s, const report *all)
+/* Every process must have the step, so those of process 0 are the only candidates. */
+static uint64_t choose_step(const tally_recovery *rec, const inventory *all)
 {
     for (int k = 0; k < TALLY_SNAPSHOT_STEPS; k++)
-        if (all[0].steps[k] && is_whole(s, all, all[0].steps[k]))
+        if (all[0].steps[k] && is_complete(rec, all, all[0].steps[k]))
             return all[0].steps[k];
     return 0;
 }
 
 /* ---- messages ---- */
 
-static int count_losses(tally_recovery *s)
+static int count_losses(tally_recovery *rec)
 {
-    pthread_mutex_lock(&s->lock);
-    int losses = s->losses;
-    pthread_mutex_unlock(&s->lock);
+    pthread_mutex_lock(&rec->lock);
+    int losses = rec->losses;
+    pthread_mutex_unlock(&rec->lock);
     return losses;
 }
 
-static tally_status send(const tally_recovery *s, int place, int tag, const void *p,
+static tally_status send(const tally_recovery *rec, int index, int tag, const void *p,
                          size_t n, tally_request *r)
 {
     *r = (tally_request){
-        .peer = s->alive[place], .tag = tally_mux_tag(s->epoch, tag), .bytes = n};
-    TALLY_TRY(s->below->ops->isend(s->below, r->peer, r->tag, p, n, r));
+        .peer = rec->alive[index], .tag = tally_mux_tag(rec->epoch, tag), .bytes = n};
+    TALLY_TRY(rec->base->ops->isend(rec->base, r->peer, r->tag, p, n, r));
     r->active = true;
     return TALLY_OK;
 }
 
-static tally_status receive(const tally_recovery *s, int place, int tag, void *p,
+static tally_status receive(const tally_recovery *rec, int index, int tag, void *p,
                             size_t n, tally_request *r)
 {
     *r = (tally_request){.is_receive = true,
-                         .peer = s->alive[place],
-                         .tag = tally_mux_tag(s->epoch, tag),
+                         .peer = rec->alive[index],
+                         .tag = tally_mux_tag(rec->epoch, tag),
                          .bytes = n};
-    TALLY_TRY(s->below->ops->irecv(s->below, r->peer, r->tag, p, n, r));
+    TALLY_TRY(rec->base->ops->irecv(rec->base, r->peer, r->tag, p, n, r));
     r->active = true;
     return TALLY_OK;
 }
 
-/* Until all are done.  *broken: another process was lost, and some never will be. */
-static tally_status finish(tally_recovery *s, tally_request *r, size_t n, bool *broken)
+/* Waits for all requests.  Sets *interrupted instead if another process is lost. */
+static tally_status wait_all(tally_recovery *rec, tally_request *r, size_t n,
+                             bool *interrupted)
 {
-    static const struct timespec nap = {.tv_nsec = 20000};
+    static const struct timespec pause = {.tv_nsec = 20000};
     double noticed = (double)INFINITY;
     bool busy = true;
     tally_note note;
 
-    while (busy && !*broken) {
+    while (busy && !*interrupted) {
         busy = false;
         for (size_t i = 0; i < n; i++) {
             bool done = true;
 
             if (r[i].active)
-                TALLY_TRY(s->below->ops->test(s->below, &r[i], &done, &note));
+                TALLY_TRY(rec->base->ops->test(rec->base, &r[i], &done, &note));
             r[i].active = !done;
             busy |= !done;
         }
         if (!busy) return TALLY_OK;
-        if (isinf(noticed) && count_losses(s) != s->epoch)
-            noticed = tally_now(s->below);
-        *broken = tally_now(s->below) > noticed + grace;
-        nanosleep(&nap, NULL);
+        if (isinf(noticed) && count_losses(rec) != rec->epoch)
+            noticed = tally_now(rec->base);
+        *interrupted = tally_now(rec->base) > noticed + grace_seconds;
+        nanosleep(&pause, NULL);
     }
     return TALLY_OK;
 }
 
-/* all[p] <- what the process at place p says. */
-static tally_status exchange_reports(tally_recovery *s, report *mine, report *all,
-                                     tally_request *r, bool *broken)
+/* all[p] becomes the inventory of the process at index p. */
+static tally_status exchange_inventories(tally_recovery *rec, inventory *mine,
+                                         inventory *all, tally_request *r,
+                                         bool *interrupted)
 {
     size_t count = 0;
 
-    write_report(s, mine);
-    all[s->me] = *mine;
-    for (int p = 0; p < s->count; p++) {
-        if (p == s->me) continue;
-        TALLY_TRY(receive(s, p, REPORT_TAG, &all[p], sizeof *all, &r[count++]));
-        TALLY_TRY(send(s, p, REPORT_TAG, mine, sizeof *mine, &r[count++]));
+    take_inventory(rec, mine);
+    all[rec->me] = *mine;
+    for (int p = 0; p < rec->count; p++) {
+        if (p == rec->me) continue;
+        TALLY_TRY(receive(rec, p, INVENTORY_TAG, &all[p], sizeof *all, &r[count++]));
+        TALLY_TRY(send(rec, p, INVENTORY_TAG, mine, sizeof *mine, &r[count++]));
     }
-    return finish(s, r, count, broken);
+    return wait_all(rec, r, count, interrupted);
 }
 
-/* ---- deposits on their way to new hosts ---- */
+/* ---- migration of snapshots ---- */
 
-static tally_status give(tally_recovery *s, int rank, int to, bool *broken)
+static tally_status send_snapshot(tally_recovery *rec, int rank, int to,
+                                  bool *interrupted)
 {
-    const tally_snapshot *d = tally_snapshot_store_find(&s->vault, s->step, rank);
+    const tally_snapshot *snapshot =
+        tally_snapshot_store_find(&rec->store, rec->step, rank);
     tally_request r[2] = {{.active = false}};
-    uint64_t *size = malloc(sizeof *size + d->size);
+    uint64_t *size = malloc(sizeof *size + snapshot->size);
 
     if (!size) return TALLY_FAIL(MEMORY, "no memory for the state of rank %d", rank);
-    *size = d->size;
-    if (d->size) memcpy(size + 1, d->bytes, d->size);
-    TALLY_TRY(send(s, to, SIZE_TAG + rank, size, sizeof *size, &r[0]));
-    TALLY_TRY(send(s, to, SIZE_TAG + rank, size + 1, d->size, &r[1]));
-    TALLY_TRY(finish(s, r, 2, broken));
-    if (!*broken) free(size);
+    *size = snapshot->size;
+    if (snapshot->size) memcpy(size + 1, snapshot->bytes, snapshot->size);
+    TALLY_TRY(send(rec, to, SNAPSHOT_TAG + rank, size, sizeof *size, &r[0]));
+    TALLY_TRY(send(rec, to, SNAPSHOT_TAG + rank, size + 1, snapshot->size, &r[1]));
+    TALLY_TRY(wait_all(rec, r, 2, interrupted));
+    if (!*interrupted) free(size);
     return TALLY_OK;
 }
 
-static tally_status take(tally_recovery *s, int rank, int from, bool *broken)
+static tally_status receive_snapshot(tally_recovery *rec, int rank, int from,
+                                     bool *interrupted)
 {
     tally_request r = {.active = false};
     uint64_t *size = malloc(sizeof *size);
 
     if (!size) return TALLY_FAIL(MEMORY, "no memory for the state of rank %d", rank);
-    TALLY_TRY(receive(s, from, SIZE_TAG + rank, size, sizeof *size, &r));
-    TALLY_TRY(finish(s, &r, 1, broken));
-    if (*broken) return TALLY_OK;
+    TALLY_TRY(receive(rec, from, SNAPSHOT_TAG + rank, size, sizeof *size, &r));
+    TALLY_TRY(wait_all(rec, &r, 1, interrupted));
+    if (*interrupted) return TALLY_OK;
     void *bytes = malloc(*size + 1);
     if (!bytes) return TALLY_FAIL(MEMORY, "no memory for the state of rank %d", rank);
-    TALLY_TRY(receive(s, from, SIZE_TAG + rank, bytes, *size, &r));
-    TALLY_TRY(finish(s, &r, 1, broken));
-    if (!*broken && !tally_snapshot_store_put(&s->vault, s->step, rank, bytes, *size))
+    TALLY_TRY(receive(rec, from, SNAPSHOT_TAG + rank, bytes, *size, &r));
+    TALLY_TRY(wait_all(rec, &r, 1, interrupted));
+    if (!*interrupted &&
+        !tally_snapshot_store_put(&rec->store, rec->step, rank, bytes, *size))
         return TALLY_FAIL(MEMORY, "no memory for the state of rank %d", rank);
     free(size);
     return TALLY_OK;
 }
 
-static tally_status move_deposits(tally_recovery *s, const report *all, bool *broken)
+static tally_status migrate_snapshots(tally_recovery *rec, const inventory *all,
+                                      bool *interrupted)
 {
-    for (int rank = 0; rank < s->ranks && s->step && !*broken; rank++) {
-        int from = holder_of(s, all, s->step, rank),
-            to = tally_recovery_index_of_rank(s, rank);
+    for (int rank = 0; rank < rec->ranks && rec->step && !*interrupted; rank++) {
+        int from = holder_of(rec, all, rec->step, rank),
+            to = tally_recovery_index_of_rank(rec, rank);
 
-        if (has(&all[to], s->step, rank)) continue;
-        if (from == s->me) TALLY_TRY(give(s, rank, to, broken));
-        if (to == s->me) TALLY_TRY(take(s, rank, from, broken));
+        if (has(&all[to], rec->step, rank)) continue;
+        if (from == rec->me) TALLY_TRY(send_snapshot(rec, rank, to, interrupted));
+        if (to == rec->me) TALLY_TRY(receive_snapshot(rec, rank, from, interrupted));
     }
     return TALLY_OK;
 }
 
-/* ---- meetings ---- */
+/* ---- rounds ---- */
 
-static void count_the_living(tally_recovery *s)
+static void begin_epoch(tally_recovery *rec)
 {
-    pthread_mutex_lock(&s->lock);
-    s->epoch = s->losses;
-    s->count = 0;
-    for (int p = 0; p < s->below->size; p++) {
-        if (s->lost[p]) continue;
-        if (p == s->below->rank) s->me = s->count;
-        s->alive[s->count++] = p;
+    pthread_mutex_lock(&rec->lock);
+    rec->epoch = rec->losses;
+    rec->count = 0;
+    for (int p = 0; p < rec->base->size; p++) {
+        if (rec->lost[p]) continue;
+        if (p == rec->base->rank) rec->me = rec->count;
+        rec->alive[rec->count++] = p;
     }
-    pthread_mutex_unlock(&s->lock);
+    pthread_mutex_unlock(&rec->lock);
 }
 
-/* A late report may come in at any time, until the process ends. */
-static void *take_for_good(size_t size)
+/* A late inventory may arrive at any time until the process exits. */
+static void *allocate_forever(size_t size)
 {
     static void **last;
     void **fresh = calloc(1, sizeof *fresh + size);
@@ -250,123 +257,122 @@ static void *take_for_good(size_t size)
     return fresh + 1;
 }
 
-static bool have_same_members(const tally_recovery *s, const report *all)
+static bool have_same_members(const tally_recovery *rec, const inventory *all)
 {
-    for (int p = 0; p < s->count; p++)
-        if (memcmp(all[p].alive, all[s->me].alive, sizeof all->alive) != 0)
+    for (int p = 0; p < rec->count; p++)
+        if (memcmp(all[p].alive, all[rec->me].alive, sizeof all->alive) != 0)
             return false;
     return true;
 }
 
 /* Another process knows of as many losses but of other ones, which the failure detector
  * is about to report here too. */
-static void await_loss(tally_recovery *s)
+static void await_loss(tally_recovery *rec)
 {
     static const struct timespec pause = {.tv_nsec = 1000000};
 
-    while (count_losses(s) == s->epoch)
+    while (count_losses(rec) == rec->epoch)
         nanosleep(&pause, NULL);
 }
 
-static tally_status meet(tally_recovery *s, bool again, bool *broken)
+static tally_status run_round(tally_recovery *rec, bool restart, bool *interrupted)
 {
-    size_t count = (size_t)s->count;
-    report *all = take_for_good((count + 1) * sizeof *all);
-    tally_request *r = take_for_good(2 * count * sizeof *r);
+    size_t count = (size_t)rec->count;
+    inventory *all = allocate_forever((count + 1) * sizeof *all);
+    tally_request *r = allocate_forever(2 * count * sizeof *r);
 
-    if (!all || !r) return TALLY_FAIL(MEMORY, "no memory for %d processes", s->count);
-    TALLY_TRY(exchange_reports(s, &all[count], all, r, broken));
-    if (!*broken && !have_same_members(s, all)) {
-        await_loss(s);
-        *broken = true;
+    if (!all || !r) return TALLY_FAIL(MEMORY, "no memory for %d processes", rec->count);
+    TALLY_TRY(exchange_inventories(rec, &all[count], all, r, interrupted));
+    if (!*interrupted && !have_same_members(rec, all)) {
+        await_loss(rec);
+        *interrupted = true;
     }
-    if (*broken) return TALLY_OK;
-    s->step = again ? choose_step(s, all) : 0;
-    return again ? move_deposits(s, all, broken) : TALLY_OK;
+    if (*interrupted) return TALLY_OK;
+    rec->step = restart ? choose_step(rec, all) : 0;
+    return restart ? migrate_snapshots(rec, all, interrupted) : TALLY_OK;
 }
 
-tally_status tally_recovery_agree(tally_recovery *s, bool *again)
+tally_status tally_recovery_agree(tally_recovery *rec, bool *restart)
 {
-    int before = s->epoch;
-    bool broken = s->lifeline != NULL;
+    int before = rec->epoch;
+    bool interrupted = rec->detector != NULL;
 
-    *again = false;
-    while (broken) {
-        broken = false;
-        count_the_living(s);
-        *again = s->epoch != before;
-        TALLY_TRY(tally_mux_check_tags(s->epoch, s->max_tag));
-        TALLY_TRY(meet(s, *again, &broken));
+    *restart = false;
+    while (interrupted) {
+        interrupted = false;
+        begin_epoch(rec);
+        *restart = rec->epoch != before;
+        TALLY_TRY(tally_mux_check_tags(rec->epoch, rec->max_tag));
+        TALLY_TRY(run_round(rec, *restart, &interrupted));
     }
-    if (*again) tally_snapshot_store_keep_only(&s->vault, s->step);
+    if (*restart) tally_snapshot_store_keep_only(&rec->store, rec->step);
     return TALLY_OK;
 }
 
-/* ---- start and end ---- */
+/* ---- open and close ---- */
 
-static void lose(void *context, int process)
+static void record_loss(void *context, int process)
 {
-    tally_recovery *s = context;
+    tally_recovery *rec = context;
 
-    pthread_mutex_lock(&s->lock);
-    s->lost[process] = true;
-    if (s->losses++ == s->epoch) s->since = tally_now(s->below);
-    if (s->end) s->end(s->context, process);
-    pthread_mutex_unlock(&s->lock);
+    pthread_mutex_lock(&rec->lock);
+    rec->lost[process] = true;
+    if (rec->losses++ == rec->epoch) rec->loss_time = tally_now(rec->base);
+    if (rec->on_loss) rec->on_loss(rec->context, process);
+    pthread_mutex_unlock(&rec->lock);
 }
 
 /* Nothing is flushed or closed: the run folder may belong to other processes by now.
  * launch/run recognizes the message. */
 static void stop(void *context, tally_status status, const char *message)
 {
-    const tally_recovery *s = context;
+    const tally_recovery *rec = context;
 
-    dprintf(STDERR_FILENO, "tally: process %d ends (--guard): %s\n", s->below->rank,
+    dprintf(STDERR_FILENO, "tally: process %d ends (--guard): %s\n", rec->base->rank,
             message);
     _exit((int)status);
 }
 
-void tally_recovery_on_loss(tally_recovery *s, void (*end)(void *context, int process),
-                            void *context)
+void tally_recovery_on_loss(tally_recovery *rec,
+                            void (*on_loss)(void *context, int process), void *context)
 {
-    pthread_mutex_lock(&s->lock);
-    s->end = end;
-    s->context = context;
-    if (end && s->losses != s->epoch) end(context, -1);
-    pthread_mutex_unlock(&s->lock);
+    pthread_mutex_lock(&rec->lock);
+    rec->on_loss = on_loss;
+    rec->context = context;
+    if (on_loss && rec->losses != rec->epoch) on_loss(context, -1);
+    pthread_mutex_unlock(&rec->lock);
 }
 
-tally_status tally_recovery_open(tally_recovery *s, tally_comm *below, int ranks,
-                                 bool guarded, double patience)
+tally_status tally_recovery_open(tally_recovery *rec, tally_comm *base, int ranks,
+                                 bool fault_tolerant, double timeout)
 {
-    size_t size = (size_t)below->size;
+    size_t size = (size_t)base->size;
 
-    *s = (tally_recovery){.below = below,
-                          .ranks = ranks,
-                          .alive = calloc(size, sizeof *s->alive),
-                          .lost = calloc(size, sizeof *s->lost)};
-    pthread_mutex_init(&s->lock, NULL);
+    *rec = (tally_recovery){.base = base,
+                            .ranks = ranks,
+                            .alive = calloc(size, sizeof *rec->alive),
+                            .lost = calloc(size, sizeof *rec->lost)};
+    pthread_mutex_init(&rec->lock, NULL);
     TALLY_TRY(tally_agree(
-        below, s->alive && s->lost
-                   ? TALLY_OK
-                   : TALLY_FAIL(MEMORY, "no memory for %d processes", below->size)));
-    count_the_living(s);
-    if (!guarded || below->size == 1) return TALLY_OK;
-    if (ranks > RANKS_MOST)
-        return tally_agree(
-            below,
-            TALLY_FAIL(OPTION, "--guard supports %d ranks, not %d", RANKS_MOST, ranks));
-    s->max_tag = tally_library_max_tag();
-    TALLY_TRY(tally_agree(below, tally_mux_check_tags(1, s->max_tag)));
-    const tally_failure_detector_config terms = {patience, lose, stop, s};
-    return tally_failure_detector_open(&s->lifeline, below, &terms);
+        base, rec->alive && rec->lost
+                  ? TALLY_OK
+                  : TALLY_FAIL(MEMORY, "no memory for %d processes", base->size)));
+    begin_epoch(rec);
+    if (!fault_tolerant || base->size == 1) return TALLY_OK;
+    if (ranks > MAX_RANKS)
+        return tally_agree(base, TALLY_FAIL(OPTION, "--guard supports %d ranks, not %d",
+                                            MAX_RANKS, ranks));
+    rec->max_tag = tally_library_max_tag();
+    TALLY_TRY(tally_agree(base, tally_mux_check_tags(1, rec->max_tag)));
+    const tally_failure_detector_config config = {timeout, record_loss, stop, rec};
+    return tally_failure_detector_open(&rec->detector, base, &config);
 }
 
-void tally_recovery_close(tally_recovery *s)
+void tally_recovery_close(tally_recovery *rec)
 {
-    tally_failure_detector_close(s->lifeline);
-    tally_snapshot_store_keep_only(&s->vault, UINT64_MAX);
-    pthread_mutex_destroy(&s->lock);
-    free(s->alive);
-    free(s->lost);
+    tally_failure_detector_close(rec->detector);
+    tally_snapshot_store_keep_only(&rec->store, UINT64_MAX);
+    pthread_mutex_destroy(&rec->lock);
+    free(rec->alive);
+    free(rec->lost);
 }

@@ -1,4 +1,7 @@
-/* recovery.h — processes that go on with the ranks of those that are gone. */
+/* recovery.h — lets the surviving processes take over the ranks of lost ones.
+ *
+ * An epoch lasts from one agreed set of live processes to the next loss.  The index of
+ * a process is its position in `alive`. */
 
 #ifndef TALLY_COMM_RECOVERY_RECOVERY_H
 #define TALLY_COMM_RECOVERY_RECOVERY_H
@@ -9,44 +12,45 @@
 #include <pthread.h>
 
 typedef struct tally_recovery {
-    tally_comm *below; /* borrowed: one rank a process */
-    int ranks;         /* that they host together, neighbours in one process */
-    int *alive;        /* owned: processes that are left, ascending */
-    int count, me;     /* how many; where this one is among them */
-    int epoch;         /* losses that they have agreed on */
-    int max_tag;       /* that the comm below accepts */
-    int told;          /* of which people have heard */
-    uint64_t reached;  /* the last step that was done here */
-    uint64_t step;     /* of the vault, from which ranks go on; 0: none */
-    tally_snapshot_store vault;
-    double since; /* when the loss was noticed that ended the last epoch */
+    tally_comm *base;   /* borrowed: one rank per process */
+    int ranks;          /* virtual ranks of the job */
+    int *alive;         /* owned: base ranks of live processes, ascending */
+    int count, me;      /* length of alive; the index of this process */
+    int epoch;          /* number of losses agreed on */
+    int max_tag;        /* largest tag that base accepts */
+    int reported_epoch; /* the last epoch reported to the user */
+    uint64_t last_step; /* the last step completed in this process */
+    uint64_t step;      /* key of the snapshot to restore; 0: none */
+    tally_snapshot_store store;
+    double loss_time; /* when the loss that ended the last epoch was detected */
 
-    pthread_mutex_t lock; /* guards what the lifeline's thread tells */
-    bool *lost;           /* owned */
+    pthread_mutex_t lock; /* protects the next four fields from the detector's thread */
+    bool *lost;           /* owned: one per base rank */
     int losses;
-    void (*end)(void *context,
-                int process); /* set while ranks run: a process is gone */
+    void (*on_loss)(void *context, int process); /* set while ranks run */
     void *context;
-    tally_failure_detector *lifeline;
+    tally_failure_detector *detector;
 } tally_recovery;
 
-/* The first rank of the process at a place among those that are left, and whose place a
- * rank is at. */
-int tally_recovery_first_rank(const tally_recovery *s, int place);
-int tally_recovery_index_of_rank(const tally_recovery *s, int rank);
+/* The placement: the first rank that the process at an index hosts, and the index of
+ * the process that hosts a rank. */
+int tally_recovery_first_rank(const tally_recovery *rec, int index);
+int tally_recovery_index_of_rank(const tally_recovery *rec, int rank);
 
-/* guarded: with a lifeline; else all of them always live.  Collective. */
-tally_status tally_recovery_open(tally_recovery *s, tally_comm *below, int ranks,
-                                 bool guarded, double patience);
-void tally_recovery_close(tally_recovery *s);
+/* Starts a failure detector with that timeout if fault_tolerant.  Collective. */
+tally_status tally_recovery_open(tally_recovery *rec, tally_comm *base, int ranks,
+                                 bool fault_tolerant, double timeout);
+void tally_recovery_close(tally_recovery *rec);
 
-/* Who is told of a loss while ranks run; NULL: nobody. */
-void tally_recovery_on_loss(tally_recovery *s, void (*end)(void *context, int process),
-                            void *context);
+/* Sets the callback for a lost process, or clears it with NULL.  It runs with rec->lock
+ * held: on the detector's thread, or at once with process -1 if a loss is pending. */
+void tally_recovery_on_loss(tally_recovery *rec,
+                            void (*on_loss)(void *context, int process), void *context);
 
-/* When the ranks of this process have ended: meets the others.  *again: some are lost, and
- * those that are left share out all ranks and go on from s->step, whose deposits each has by
- * then for its own ranks. */
-tally_status tally_recovery_agree(tally_recovery *s, bool *again);
+/* Call when this process's ranks have returned.  Agrees with the other live processes
+ * on the losses.  If there are new ones, *restart is true, the ranks have a new
+ * placement, and the store holds snapshot rec->step of every rank that this process now
+ * hosts. */
+tally_status tally_recovery_agree(tally_recovery *rec, bool *restart);
 
 #endif

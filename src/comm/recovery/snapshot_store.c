@@ -1,4 +1,4 @@
-/* snapshot_store.c — what a process keeps of a run in memory, to go on with when others are gone. */
+/* snapshot_store.c — the in-memory snapshots that a process holds, as a linked list. */
 
 #include "comm/recovery/snapshot_store.h"
 
@@ -6,69 +6,70 @@
 
 static void discard(tally_snapshot **at)
 {
-    tally_snapshot *d = *at;
+    tally_snapshot *s = *at;
 
-    *at = d->next;
-    free(d->bytes);
-    free(d);
+    *at = s->next;
+    free(s->bytes);
+    free(s);
 }
 
-/* How many steps are kept of a rank that are later than this one. */
-static int count_later(const tally_snapshot_store *v, const tally_snapshot *than)
+/* Counts the newer snapshots of the same rank. */
+static int count_later(const tally_snapshot_store *store,
+                       const tally_snapshot *snapshot)
 {
     int count = 0;
 
-    for (const tally_snapshot *d = v->all; d; d = d->next)
-        count += d->rank == than->rank && d->step > than->step;
+    for (const tally_snapshot *s = store->head; s; s = s->next)
+        count += s->rank == snapshot->rank && s->step > snapshot->step;
     return count;
 }
 
-bool tally_snapshot_store_put(tally_snapshot_store *v, uint64_t step, int rank,
+bool tally_snapshot_store_put(tally_snapshot_store *store, uint64_t step, int rank,
                               void *bytes, size_t size)
 {
-    tally_snapshot *fresh = malloc(sizeof *fresh);
+    tally_snapshot *added = malloc(sizeof *added);
 
-    if (!fresh) {
+    if (!added) {
         free(bytes);
         return false;
     }
-    for (tally_snapshot **at = &v->all; *at;)
+    for (tally_snapshot **at = &store->head; *at;)
         if ((*at)->rank == rank && (*at)->step == step)
             discard(at);
         else
             at = &(*at)->next;
-    *fresh = (tally_snapshot){v->all, step, rank, bytes, size};
-    v->all = fresh;
-    for (tally_snapshot **at = &v->all; *at;)
-        if (count_later(v, *at) >= TALLY_SNAPSHOT_STEPS)
+    *added = (tally_snapshot){store->head, step, rank, bytes, size};
+    store->head = added;
+    for (tally_snapshot **at = &store->head; *at;)
+        if (count_later(store, *at) >= TALLY_SNAPSHOT_STEPS)
             discard(at);
         else
             at = &(*at)->next;
     return true;
 }
 
-const tally_snapshot *tally_snapshot_store_find(const tally_snapshot_store *v,
+const tally_snapshot *tally_snapshot_store_find(const tally_snapshot_store *store,
                                                 uint64_t step, int rank)
 {
-    const tally_snapshot *d = v->all;
+    const tally_snapshot *s = store->head;
 
-    while (d && (d->step != step || d->rank != rank))
-        d = d->next;
-    return d;
+    while (s && (s->step != step || s->rank != rank))
+        s = s->next;
+    return s;
 }
 
-void tally_snapshot_store_steps(const tally_snapshot_store *v,
+void tally_snapshot_store_steps(const tally_snapshot_store *store,
                                 uint64_t steps[TALLY_SNAPSHOT_STEPS])
 {
     for (int i = 0; i < TALLY_SNAPSHOT_STEPS; i++)
         steps[i] = 0;
-    for (const tally_snapshot *d = v->all; d; d = d->next)
-        if (d->rank == TALLY_SNAPSHOT_SHARED) steps[count_later(v, d)] = d->step;
+    for (const tally_snapshot *s = store->head; s; s = s->next)
+        if (s->rank == TALLY_SNAPSHOT_SHARED) steps[count_later(store, s)] = s->step;
 }
 
-void tally_snapshot_store_keep_only(tally_snapshot_store *v, uint64_t step)
+void tally_snapshot_store_keep_only(tally_snapshot_store *store, uint64_t step)
 {
-    for (tally_snapshot **at = &v->all; *at;)
+    for (tally_snapshot **at = &store->head; *at;)
         if ((*at)->step != step)
             discard(at);
         else

@@ -94,7 +94,7 @@ static tally_status make_sub(tally_comm *c, const tally_split_request *all, int 
         members[r] = s->members[members[r]];
     }
     /* Every group its own number: rank 0 saw how many there were. */
-    *place = (seat){s->world, s->me, all[0].contexts + 1 + lowest, members};
+    *place = (seat){s->world, s->me, all[0].max_context + 1 + lowest, members};
     tally_sim_place(made);
     *sub = made;
     return TALLY_OK;

@@ -1,15 +1,15 @@
-/* group.h — who is in which comm when one splits. */
+/* group.h — computes the members of a communicator that results from a split. */
 
 #ifndef TALLY_COMM_TRANSPORT_SIM_GROUP_H
 #define TALLY_COMM_TRANSPORT_SIM_GROUP_H
 
-typedef struct tally_split_request { /* what a rank says when a comm splits */
+typedef struct tally_split_request { /* each rank's input to a split */
     int color, key;
-    int contexts; /* comms that it knows of, so far */
+    int max_context; /* highest context id that the rank has used */
 } tally_split_request;
 
-/* members <- those of a color, ordered by key then rank, as ranks of the parent.  Returns
- * how many. */
+/* Stores the parent ranks that have this color, ordered by key and then by rank, and
+ * returns their number. */
 int tally_group_choose(const tally_split_request *all, int size, int color,
                        int *members);
 

@@ -1,16 +1,17 @@
-/* hosted.c — several ranks in each process: what they say to each other.
+/* hosted.c — the communicator of virtual ranks: point-to-point messages and waits.
  *
- *     to a rank of the same process    from memory to memory, by its mailbox
- *     to one of another process        over the comm below (wire.c): mpi, or self
+ *     to a rank of this process    copied directly, through that rank's mailbox
+ *     to another process           through the multiplexer (mux.c)
  *
- * Which process has which ranks is nowhere to be seen from above: sums, votes and all
- * else are taken in an order that depends on how many ranks there are and on nothing
- * else, so weights are the same on any number of processes.  That is why ranks have no
- * windows here and ask no library to add.
+ * Callers cannot see the placement of ranks.  The order of every reduction depends only
+ * on the number of ranks, so the weights are bit-identical on any number of processes.
+ * For that reason this communicator has no shared windows and no native all-reduce.
  *
- * Ranks are threads.  At most as many compute at a time as the process has cores; who
- * waits gives its core away.  One of those who wait looks after the comm below: without
- * a pause when nobody computes here, else with naps in between. */
+ * The ranks themselves poll the base communicator:
+ *
+ *     no rank is runnable    one blocked rank waits in it, up to 1 ms at a time
+ *     a core is idle         one blocked rank polls it every 0.1 ms
+ *     always                 running ranks poll it when they test, at most every 0.1 ms */
 
 #include "comm/transport/virtual/hosted.h"
 
@@ -20,9 +21,9 @@
 #include <stdio.h>
 #include <time.h>
 
-static const double at_once = -(double)INFINITY, longest_look = 1e-3, nap = 1e-4,
-                    between_looks = 1e-4;         /* seconds */
-static const size_t long_bytes = (size_t)1 << 16; /* a send of more is not buffered */
+static const double no_wait = -(double)INFINITY, max_blocking_poll = 1e-3,
+                    timed_poll_interval = 1e-4, min_poll_interval = 1e-4; /* seconds */
+static const size_t max_buffered_bytes = (size_t)1 << 16; /* per local send */
 
 static const tally_option options_table[] = {
     TALLY_OPTION(COUNT, tally_hosted_options, ranks, "0", "[0, 4096]",
@@ -34,212 +35,217 @@ static const tally_option options_table[] = {
     TALLY_END,
 };
 
-static tally_hosted_comm *seat_of(const tally_comm *c)
+static tally_hosted_comm *state_of(const tally_comm *c)
 {
     return c->inner;
 }
 
-static tally_host_process *house_of(const tally_comm *c)
+static tally_host_process *process_of(const tally_comm *c)
 {
-    return seat_of(c)->me->house;
+    return state_of(c)->me->process;
 }
 
 tally_host_process *tally_hosted_process(const tally_comm *c)
 {
-    bool whole = c && c->ops == &tally_comm_hosted && seat_of(c)->context == 0;
+    bool whole = c && c->ops == &tally_comm_hosted && state_of(c)->context == 0;
 
-    return whole ? house_of(c) : NULL;
+    return whole ? process_of(c) : NULL;
 }
 
-static tally_status fail_if_ended(const tally_host_process *h)
+static tally_status check_aborted(const tally_host_process *proc)
 {
-    return h->failed ? TALLY_FAIL(ABORTED, "%s", h->reason) : TALLY_OK;
+    return proc->aborted ? TALLY_FAIL(ABORTED, "%s", proc->abort_reason) : TALLY_OK;
 }
 
 /* ---- messages ---- */
 
-/* A send and a receive have met. */
-static tally_status meet(tally_host_process *h, tally_letter *send,
-                         tally_letter *receive)
+/* Completes a matched pair.  The payload of a remote rendezvous send is still to be
+ * fetched, and its receive completes when that has arrived. */
+static tally_status complete_match(tally_host_process *proc, tally_letter *send,
+                                   tally_letter *receive)
 {
     tally_status status = TALLY_OK;
 
     if (!send->data && send->bytes && !receive->too_long)
-        status = tally_mux_fetch(&h->wire, send->process, send->ticket, receive->room,
+        status = tally_mux_fetch(&proc->mux, send->process, send->ticket, receive->room,
                                  send->bytes, receive);
     else
-        tally_scheduler_complete(h, receive);
+        tally_scheduler_complete(proc, receive);
     if (send->owner < 0)
-        tally_letter_close(&h->desk, send);
+        tally_letter_close(&proc->requests, send);
     else
-        tally_scheduler_complete(h, send); /* its rank still holds it */
+        tally_scheduler_complete(proc, send); /* the sender still holds the request */
     return status;
 }
 
-/* Owner -1: no rank asks for it. */
-static tally_letter *blank(const tally_comm *c, int peer, int tag, tally_request *r)
+/* Returns NULL without memory. */
+static tally_letter *open_request(const tally_comm *c, int peer, int tag,
+                                  tally_request *r)
 {
-    tally_letter *letter = tally_letter_open(&house_of(c)->desk, r);
+    tally_letter *letter = tally_letter_open(&process_of(c)->requests, r);
 
     if (!letter) return NULL;
-    letter->context = seat_of(c)->context;
-    letter->owner = seat_of(c)->me->rank;
+    letter->context = state_of(c)->context;
+    letter->owner = state_of(c)->me->rank;
     letter->peer = peer;
     letter->tag = tag;
     return letter;
 }
 
-/* To a mailbox of this process: what is not long is done at once. */
-static tally_status post_here(tally_host_process *h, int to, tally_letter *send,
-                              tally_request *r)
+/* A short send is buffered and completes at once; owner -1 marks that no rank waits for
+ * it.  r is NULL for a message from another process. */
+static tally_status send_local(tally_host_process *proc, int to, tally_letter *send,
+                               tally_request *r)
 {
-    tally_mailbox *mailbox = &h->residents[to - h->first].mailbox;
-    bool is_long = r && send->bytes > long_bytes;
+    tally_mailbox *mailbox = &proc->ranks[to - proc->first_rank].mailbox;
+    bool unbuffered = r && send->bytes > max_buffered_bytes;
 
-    if (!is_long) send->owner = -1;
-    if (r && !is_long) tally_letter_let_go(r);
+    if (!unbuffered) send->owner = -1;
+    if (r && !unbuffered) tally_letter_let_go(r);
     tally_letter *receive = tally_mailbox_send(mailbox, send);
-    if (receive) return meet(h, send, receive);
-    return is_long || !send->data ? TALLY_OK
-                                  : tally_mailbox_buffer(mailbox, &h->desk, send);
+    if (receive) return complete_match(proc, send, receive);
+    return unbuffered || !send->data
+               ? TALLY_OK
+               : tally_mailbox_buffer(mailbox, &proc->requests, send);
 }
 
-static tally_status post_away(const tally_comm *c, int to, tally_letter *send,
-                              tally_request *r)
+static tally_status send_remote(const tally_comm *c, int to, tally_letter *send,
+                                tally_request *r)
 {
-    tally_host_process *h = house_of(c);
-    tally_envelope address = {.to = to,
-                              .context = send->context,
-                              .from = c->rank,
-                              .tag = send->tag,
-                              .bytes = send->bytes};
+    tally_host_process *proc = process_of(c);
+    tally_envelope envelope = {.to = to,
+                               .context = send->context,
+                               .from = c->rank,
+                               .tag = send->tag,
+                               .bytes = send->bytes};
     bool copied;
 
-    TALLY_TRY(tally_mux_send(&h->wire, tally_hosted_process_of_rank(h, to), address,
-                             send->data, send, &copied));
+    TALLY_TRY(tally_mux_send(&proc->mux, tally_hosted_process_of_rank(proc, to),
+                             envelope, send->data, send, &copied));
     if (!copied) return TALLY_OK;
     tally_letter_let_go(r);
-    tally_letter_close(&h->desk, send);
+    tally_letter_close(&proc->requests, send);
     return TALLY_OK;
 }
 
-static tally_status deliver(void *house, const tally_envelope *to, int process,
+static tally_status deliver(void *context, const tally_envelope *envelope, int process,
                             const void *data)
 {
-    tally_host_process *h = house;
-    tally_request nobody;
+    tally_host_process *proc = context;
+    tally_request unused;
 
-    if (to->to == TALLY_SNAPSHOT_DESTINATION)
-        return tally_snapshots_receive_replica(h, to, process, data);
-    tally_letter *send = tally_letter_open(&h->desk, &nobody);
+    if (envelope->to == TALLY_SNAPSHOT_DESTINATION)
+        return tally_snapshots_receive_replica(proc, envelope, process, data);
+    tally_letter *send = tally_letter_open(&proc->requests, &unused);
     if (!send) return TALLY_FAIL(MEMORY, "no memory for a message");
-    send->context = to->context;
-    send->peer = to->from;
-    send->tag = to->tag;
-    send->bytes = (size_t)to->bytes;
+    send->context = envelope->context;
+    send->peer = envelope->from;
+    send->tag = envelope->tag;
+    send->bytes = (size_t)envelope->bytes;
     send->data = data;
     send->process = process;
-    send->ticket = to->ticket;
-    return post_here(h, to->to, send, NULL);
+    send->ticket = envelope->ticket;
+    return send_local(proc, envelope->to, send, NULL);
 }
 
 static tally_status send_locked(tally_comm *c, int to, int tag, const void *p, size_t n,
                                 tally_request *r)
 {
-    tally_host_process *h = house_of(c);
-    int there = seat_of(c)->members[to];
+    tally_host_process *proc = process_of(c);
+    int destination = state_of(c)->members[to];
 
-    TALLY_TRY(fail_if_ended(h));
-    tally_letter *send = blank(c, c->rank, tag, r);
+    TALLY_TRY(check_aborted(proc));
+    tally_letter *send = open_request(c, c->rank, tag, r);
     if (!send) return TALLY_FAIL(MEMORY, "no memory for a message");
     send->data = p ? p : "";
     send->bytes = n;
-    return there >= h->first && there < h->first + h->count
-               ? post_here(h, there, send, r)
-               : post_away(c, there, send, r);
+    return destination >= proc->first_rank &&
+                   destination < proc->first_rank + proc->rank_count
+               ? send_local(proc, destination, send, r)
+               : send_remote(c, destination, send, r);
 }
 
 static tally_status isend(tally_comm *c, int to, int tag, const void *p, size_t n,
                           tally_request *r)
 {
-    tally_host_process *h = house_of(c);
+    tally_host_process *proc = process_of(c);
 
-    pthread_mutex_lock(&h->lock);
+    pthread_mutex_lock(&proc->lock);
     tally_status status = send_locked(c, to, tag, p, n, r);
-    if (!status) status = tally_mux_flush(&h->wire);
-    pthread_mutex_unlock(&h->lock);
+    if (!status) status = tally_mux_flush(&proc->mux);
+    pthread_mutex_unlock(&proc->lock);
     return status;
 }
 
 static tally_status receive_locked(tally_comm *c, int from, int tag, void *p,
-                                   size_t most, tally_request *r)
+                                   size_t capacity, tally_request *r)
 {
-    tally_host_process *h = house_of(c);
+    tally_host_process *proc = process_of(c);
 
-    TALLY_TRY(fail_if_ended(h));
-    tally_letter *receive = blank(c, from, tag, r);
+    TALLY_TRY(check_aborted(proc));
+    tally_letter *receive = open_request(c, from, tag, r);
     if (!receive) return TALLY_FAIL(MEMORY, "no memory for a message");
     receive->room = p;
-    receive->bytes = most;
-    tally_letter *send = tally_mailbox_receive(&seat_of(c)->me->mailbox, receive);
-    return send ? meet(h, send, receive) : TALLY_OK;
+    receive->bytes = capacity;
+    tally_letter *send = tally_mailbox_receive(&state_of(c)->me->mailbox, receive);
+    return send ? complete_match(proc, send, receive) : TALLY_OK;
 }
 
-static tally_status irecv(tally_comm *c, int from, int tag, void *p, size_t most,
+static tally_status irecv(tally_comm *c, int from, int tag, void *p, size_t capacity,
                           tally_request *r)
 {
-    tally_host_process *h = house_of(c);
+    tally_host_process *proc = process_of(c);
 
-    pthread_mutex_lock(&h->lock);
-    tally_status status = receive_locked(c, from, tag, p, most, r);
-    if (!status) status = tally_mux_flush(&h->wire);
-    pthread_mutex_unlock(&h->lock);
+    pthread_mutex_lock(&proc->lock);
+    tally_status status = receive_locked(c, from, tag, p, capacity, r);
+    if (!status) status = tally_mux_flush(&proc->mux);
+    pthread_mutex_unlock(&proc->lock);
     return status;
 }
 
-/* The first of the active requests that is done, else -1; *any: one is active. */
-static int find_done(tally_request *const *r, size_t n, bool *any)
+/* Returns the index of the first active request that has completed, or -1. */
+static int find_done(tally_request *const *r, size_t n, bool *any_active)
 {
-    *any = false;
+    *any_active = false;
     for (size_t i = 0; i < n; i++) {
         if (!r[i]->active) continue;
         const tally_letter *letter = tally_letter_of(r[i]);
 
-        *any = true;
+        *any_active = true;
         if (!letter || letter->time <= 0) return (int)i;
     }
     return -1;
 }
 
-static tally_status look(tally_host_process *h, double deadline)
+static tally_status poll_base(tally_host_process *proc, double deadline)
 {
-    TALLY_TRY(fail_if_ended(h));
-    return tally_mux_poll(&h->wire, deadline);
+    TALLY_TRY(check_aborted(proc));
+    return tally_mux_poll(&proc->mux, deadline);
 }
 
-/* By a rank that computes: once for all that do so at the time. */
-static tally_status glance(tally_host_process *h)
+/* A non-blocking poll by a running rank, rate-limited for the whole process. */
+static tally_status poll_if_due(tally_host_process *proc)
 {
-    double time = tally_now(h->wire.below);
+    double time = tally_now(proc->mux.base);
 
-    if (h->all->count == 1 || time < h->glanced + between_looks)
-        return fail_if_ended(h);
-    h->glanced = time;
-    return look(h, at_once);
+    if (proc->recovery->count == 1 || time < proc->last_poll + min_poll_interval)
+        return check_aborted(proc);
+    proc->last_poll = time;
+    return poll_base(proc, no_wait);
 }
 
 static tally_status test(tally_comm *c, tally_request *r, bool *done, tally_note *note)
 {
-    tally_host_process *h = house_of(c);
-    bool any;
+    tally_host_process *proc = process_of(c);
+    bool any_active;
 
-    pthread_mutex_lock(&h->lock);
-    tally_status status = fail_if_ended(h);
-    if (!status && find_done(&r, 1, &any) < 0) status = glance(h);
-    *done = status || find_done(&r, 1, &any) == 0;
-    if (!status && *done) status = tally_letter_finish(&h->desk, r, note);
-    if (!*done) tally_scheduler_yield(seat_of(c)->me);
-    pthread_mutex_unlock(&h->lock);
+    pthread_mutex_lock(&proc->lock);
+    tally_status status = check_aborted(proc);
+    if (!status && find_done(&r, 1, &any_active) < 0) status = poll_if_due(proc);
+    *done = status || find_done(&r, 1, &any_active) == 0;
+    if (!status && *done) status = tally_letter_finish(&proc->requests, r, note);
+    if (!*done) tally_scheduler_yield(state_of(c)->me);
+    pthread_mutex_unlock(&proc->lock);
     return status;
 }
 
@@ -247,142 +253,151 @@ static tally_status test(tally_comm *c, tally_request *r, bool *done, tally_note
 
 static double now(tally_comm *c)
 {
-    const tally_host_process *h = house_of(c);
+    const tally_host_process *proc = process_of(c);
 
-    return tally_now(h->wire.below);
+    return tally_now(proc->mux.base);
 }
 
-/* Nobody computes here, or is about to: who waits may stay with the comm below.  Else it
- * looks now and then if there is a core for that, and those who compute do in between. */
-static tally_status wait_a_little(tally_comm *c, double deadline)
+/* If no rank of this process is runnable, one blocked rank waits in the base
+ * communicator.  Otherwise it polls at intervals if a core is idle.  The others
+ * sleep. */
+static tally_status poll_or_sleep(tally_comm *c, double deadline)
 {
-    tally_virtual_rank *me = seat_of(c)->me;
-    tally_host_process *h = me->house;
-    bool idle = h->awake + h->called == 0, spare = h->given > h->asked;
+    tally_virtual_rank *me = state_of(c)->me;
+    tally_host_process *proc = me->process;
+    bool idle = proc->runnable + proc->notified == 0,
+         core_is_free = proc->tickets_granted > proc->tickets_issued;
 
-    if (h->all->count > 1 && !h->polled && idle) {
-        h->polled = true;
-        tally_status status = look(h, fmin(deadline, now(c) + longest_look));
-        h->polled = false;
+    if (proc->recovery->count > 1 && !proc->poller_blocked && idle) {
+        proc->poller_blocked = true;
+        tally_status status =
+            poll_base(proc, fmin(deadline, now(c) + max_blocking_poll));
+        proc->poller_blocked = false;
         return status;
     }
-    bool naps = h->all->count > 1 && !h->polled && spare && !h->naps;
-    if (naps) h->naps = true;
-    tally_scheduler_sleep(me, naps ? fmin(deadline - now(c), nap) : deadline - now(c));
-    if (naps) h->naps = false;
-    return naps && !h->polled ? look(h, at_once) : fail_if_ended(h);
+    bool polls = proc->recovery->count > 1 && !proc->poller_blocked && core_is_free &&
+                 !proc->poller_timed;
+    if (polls) proc->poller_timed = true;
+    tally_scheduler_sleep(me, polls ? fmin(deadline - now(c), timed_poll_interval)
+                                    : deadline - now(c));
+    if (polls) proc->poller_timed = false;
+    return polls && !proc->poller_blocked ? poll_base(proc, no_wait)
+                                          : check_aborted(proc);
 }
 
-/* Without a core, until one of r is done or the time is up. */
-static tally_status wait_for_one(tally_comm *c, tally_request *const *r, size_t n,
-                                 double deadline)
+/* Blocks until a request completes or the deadline passes.  If a core will still be
+ * idle afterwards, another blocked rank takes over the polling. */
+static tally_status block_until_done(tally_comm *c, tally_request *const *r, size_t n,
+                                     double deadline)
 {
-    tally_host_process *h = house_of(c);
+    tally_host_process *proc = process_of(c);
     tally_status status = TALLY_OK;
-    bool any;
+    bool any_active;
 
-    while (!status && find_done(r, n, &any) < 0 && now(c) < deadline)
-        status = wait_a_little(c, deadline);
-    if (h->given > h->asked + 1) tally_scheduler_wake_poller(h);
+    while (!status && find_done(r, n, &any_active) < 0 && now(c) < deadline)
+        status = poll_or_sleep(c, deadline);
+    if (proc->tickets_granted > proc->tickets_issued + 1)
+        tally_scheduler_wake_poller(proc);
     return status;
 }
 
 static tally_status wait_locked(tally_comm *c, tally_request *const *r, size_t n,
                                 double deadline, int *which, tally_note *note)
 {
-    tally_host_process *h = house_of(c);
-    bool any;
+    tally_host_process *proc = process_of(c);
+    bool any_active;
 
-    TALLY_TRY(fail_if_ended(h));
-    *which = find_done(r, n, &any);
-    if (*which < 0 && any && !(deadline > 0)) {
-        TALLY_TRY(glance(h));
-        *which = find_done(r, n, &any);
+    TALLY_TRY(check_aborted(proc));
+    *which = find_done(r, n, &any_active);
+    if (*which < 0 && any_active && !(deadline > 0)) {
+        TALLY_TRY(poll_if_due(proc));
+        *which = find_done(r, n, &any_active);
     }
-    if (*which < 0 && any && deadline > 0 && deadline > now(c)) {
-        tally_scheduler_release_core(h);
-        tally_status status = wait_for_one(c, r, n, deadline);
-        tally_scheduler_acquire_core(seat_of(c)->me);
-        seat_of(c)->me->vain = 0;
+    if (*which < 0 && any_active && deadline > 0 && deadline > now(c)) {
+        tally_scheduler_release_core(proc);
+        tally_status status = block_until_done(c, r, n, deadline);
+        tally_scheduler_acquire_core(state_of(c)->me);
+        state_of(c)->me->failed_polls = 0;
         TALLY_TRY(status);
-        *which = find_done(r, n, &any);
+        *which = find_done(r, n, &any_active);
     }
-    if (*which >= 0) return tally_letter_finish(&h->desk, r[*which], note);
-    if (any) tally_scheduler_yield(seat_of(c)->me);
+    if (*which >= 0) return tally_letter_finish(&proc->requests, r[*which], note);
+    if (any_active) tally_scheduler_yield(state_of(c)->me);
     return TALLY_OK;
 }
 
 static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
                               double deadline, int *which, tally_note *note)
 {
-    tally_host_process *h = house_of(c);
+    tally_host_process *proc = process_of(c);
 
-    pthread_mutex_lock(&h->lock);
+    pthread_mutex_lock(&proc->lock);
     tally_status status = wait_locked(c, r, n, deadline, which, note);
-    pthread_mutex_unlock(&h->lock);
+    pthread_mutex_unlock(&proc->lock);
     return status;
 }
 
 static void abandon(tally_comm *c, tally_request *r)
 {
-    tally_host_process *h = house_of(c);
+    tally_host_process *proc = process_of(c);
 
-    pthread_mutex_lock(&h->lock);
+    pthread_mutex_lock(&proc->lock);
     tally_letter *letter = tally_letter_of(r);
     if (letter) {
-        tally_mux_cancel(&h->wire, letter);
-        for (int i = 0; i < h->count; i++)
-            tally_mailbox_remove(&h->residents[i].mailbox, letter);
-        tally_letter_close(&h->desk, letter);
+        tally_mux_cancel(&proc->mux, letter);
+        for (int i = 0; i < proc->rank_count; i++)
+            tally_mailbox_remove(&proc->ranks[i].mailbox, letter);
+        tally_letter_close(&proc->requests, letter);
     }
-    pthread_mutex_unlock(&h->lock);
+    pthread_mutex_unlock(&proc->lock);
 }
 
 static void poll(tally_comm *c)
 {
-    tally_host_process *h = house_of(c);
+    tally_host_process *proc = process_of(c);
 
-    pthread_mutex_lock(&h->lock);
-    if (glance(h)) tally_error_clear(); /* the next call finds out */
-    tally_scheduler_yield(seat_of(c)->me);
-    pthread_mutex_unlock(&h->lock);
+    pthread_mutex_lock(&proc->lock);
+    if (poll_if_due(proc)) tally_error_clear(); /* the next call reports it */
+    tally_scheduler_yield(state_of(c)->me);
+    pthread_mutex_unlock(&proc->lock);
 }
 
-/* ---- the rest ---- */
+/* ---- topology, abort and launch ---- */
 
-/* A host goes by what the comm below calls it. */
+/* Host ids are those of the base communicator. */
 static int host_of(const tally_comm *c, int rank)
 {
-    const tally_host_process *h = house_of(c);
-    const tally_comm *below = h->wire.below;
-    int process = tally_hosted_process_of_rank(h, seat_of(c)->members[rank]);
+    const tally_host_process *proc = process_of(c);
+    const tally_comm *base = proc->mux.base;
+    int process = tally_hosted_process_of_rank(proc, state_of(c)->members[rank]);
 
-    return below->ops->host_of ? below->ops->host_of(below, process) : 0;
+    return base->ops->host_of ? base->ops->host_of(base, process) : 0;
 }
 
-/* Once: what others say after that is what came of it, or of a process that is lost. */
+/* Only the first abort is passed on: later ones follow from it, or from a lost
+ * process. */
 static void abort_all(tally_comm *c, int code)
 {
-    tally_host_process *h = house_of(c);
+    tally_host_process *proc = process_of(c);
     char reason[64];
 
-    snprintf(reason, sizeof reason, "rank %d aborted: code %d", seat_of(c)->me->rank,
+    snprintf(reason, sizeof reason, "rank %d aborted: code %d", state_of(c)->me->rank,
              code);
-    pthread_mutex_lock(&h->lock);
-    bool ends = h->failed;
-    tally_scheduler_abort(h, reason);
-    pthread_mutex_unlock(&h->lock);
-    if (ends) return;
-    pthread_mutex_lock(&h->wire.turn);
-    tally_abort(h->wire.below, code);
-    pthread_mutex_unlock(&h->wire.turn);
+    pthread_mutex_lock(&proc->lock);
+    bool already_aborted = proc->aborted;
+    tally_scheduler_abort(proc, reason);
+    pthread_mutex_unlock(&proc->lock);
+    if (already_aborted) return;
+    pthread_mutex_lock(&proc->mux.io_lock);
+    tally_abort(proc->mux.base, code);
+    pthread_mutex_unlock(&proc->mux.io_lock);
 }
 
 static tally_status launch(const void *options, tally_body body, void *context)
 {
-    tally_hosted_job terms = {options, &tally_comm_hosted, deliver, body, context};
+    tally_hosted_job job = {options, &tally_comm_hosted, deliver, body, context};
 
-    return tally_hosted_run(&terms);
+    return tally_hosted_run(&job);
 }
 
 const tally_comm_ops tally_comm_hosted = {

@@ -1,4 +1,38 @@
-/* hosted.h — ranks that share processes, for the files that run them. */
+/* hosted.h — virtual ranks: several ranks in each process, one thread each.
+ *
+ *     hosted.c          the communicator: send, receive, test, wait
+ *     scheduler.c       which rank holds a core, and wake-ups
+ *     mux.c             messages between processes, over the base communicator
+ *     placement.c       ranks to processes; start-up, restart and splitting
+ *     process_ring.c    the ring all-reduce, once per process
+ *     pool.c            memory shared by the ranks of a process
+ *
+ * The base communicator (mpi, or self) has one rank per process.
+ *
+ * Scheduling is cooperative.  At most as many ranks run as the process has cores, and a
+ * rank is in one of three states:
+ *
+ *     running    it holds a core
+ *     ready      it waits for a core; cores are granted in FIFO order
+ *     blocked    it waits for a request and holds no core
+ *
+ *     running -> blocked    a wait finds no completed request
+ *     blocked -> ready      a request completes, the deadline passes, or an abort
+ *     ready -> running      its ticket is granted
+ *     running -> ready      it yields after many unsuccessful polls
+ *
+ * There is no progress thread: the ranks poll the base communicator (hosted.c).
+ *
+ * Locks:
+ *
+ *     tally_host_process.lock    the process, its ranks and mailboxes, the queues
+ *                                of the multiplexer, and the snapshot store
+ *     tally_mux.io_lock          calls of the base communicator
+ *     tally_recovery.lock        losses that the failure detector reports
+ *
+ * The process lock is the innermost: a thread that holds it may only try io_lock, and
+ * releases it before it blocks on io_lock or waits in the base communicator.  Ranks
+ * compute without any lock. */
 
 #ifndef TALLY_COMM_TRANSPORT_VIRTUAL_HOSTED_H
 #define TALLY_COMM_TRANSPORT_VIRTUAL_HOSTED_H
@@ -11,7 +45,7 @@
 
 #include <pthread.h>
 
-typedef struct tally_hosted_options { /* options */
+typedef struct tally_hosted_options {
     uint64_t ranks;
     bool guard;
     double patience;
@@ -19,88 +53,97 @@ typedef struct tally_hosted_options { /* options */
 
 typedef struct tally_host_process tally_host_process;
 
-typedef struct tally_virtual_rank { /* a rank of this process */
-    tally_host_process *house;
+typedef struct tally_virtual_rank {
+    tally_host_process *process;
     int rank;
     tally_mailbox mailbox;
     pthread_t thread;
-    pthread_cond_t
-        bell;           /* what it waits for is done, nobody polls, or a core is free */
-    bool waits, called; /* for its bell; which rang */
-    uint64_t turn;      /* for a core: it has one when that many were given */
-    unsigned vain;      /* looks without an end, since it last waited */
-    int contexts;       /* the highest number of a comm that it was ever in */
+    pthread_cond_t wakeup; /* a core, a completed request, polling duty, or abort */
+    bool sleeping;         /* in tally_scheduler_sleep */
+    bool notified;         /* a request of it completed while it slept */
+    uint64_t ticket;       /* it holds a core once this ticket is granted */
+    unsigned failed_polls; /* since it last blocked or yielded */
+    int max_context;       /* highest context id of its communicators */
     tally_status status;
     tally_error error;
 } tally_virtual_rank;
 
-/* A process and its ranks: the lock guards all of it, and the comm below. */
+/* The state of this process.  The lock protects every field that changes. */
 struct tally_host_process {
     pthread_mutex_t lock;
-    uint64_t asked, given; /* cores, so far: as many ranks compute at a time */
-    int awake, called;     /* how many do, or wait for a core; are about to */
-    bool polled, naps; /* a rank that waits looks after the comm below; now and then */
-    double glanced;    /* when a rank that computes looked at the comm below */
-    tally_recovery *all; /* borrowed: the processes */
-    int first, count;    /* ranks that are here */
-    tally_virtual_rank *residents;
-    tally_desk desk;
-    tally_mux wire;
-    bool failed; /* a rank failed alone: the others here end too */
-    char reason[TALLY_SENTENCE_MOST];
-    const struct tally_hosted_job *terms;
+    uint64_t tickets_issued;    /* requests for a core so far */
+    uint64_t tickets_granted;   /* cores, plus the releases so far */
+    int runnable;               /* ranks that are running or ready */
+    int notified;               /* sleeping ranks that have been notified */
+    bool poller_blocked;        /* a rank is blocked in the base communicator */
+    bool poller_timed;          /* a blocked rank polls at intervals */
+    double last_poll;           /* time of the last poll by a running rank */
+    tally_recovery *recovery;   /* borrowed: the live processes */
+    int first_rank, rank_count; /* the ranks of this process */
+    tally_virtual_rank *ranks;
+    tally_desk requests;
+    tally_mux mux;
+    bool aborted; /* every call of a rank now fails */
+    char abort_reason[TALLY_SENTENCE_MOST];
+    const struct tally_hosted_job *job;
     struct tally_pool_entry *pool; /* pool.c */
 };
 
-/* What the processes run. */
+/* What tally_launch was asked to run. */
 typedef struct tally_hosted_job {
     const tally_hosted_options *options;
     const tally_comm_ops *ops;
-    /* A message from another process: to whoever waits for it, or into a mailbox.  Under
-     * the lock. */
-    tally_status (*deliver)(void *house, const tally_envelope *to, int process,
+    /* Matches a message from another process with a posted receive, or queues it.
+     * Called with the lock held. */
+    tally_status (*deliver)(void *context, const tally_envelope *envelope, int process,
                             const void *data);
     tally_body body;
     void *context;
 } tally_hosted_job;
 
-typedef struct tally_hosted_comm { /* a comm as one rank sees it */
+typedef struct tally_hosted_comm { /* c->inner of a communicator */
     tally_virtual_rank *me;
     int context;
-    int *members; /* owned: the rank in the job of each rank of the comm */
+    int *members; /* owned: maps its ranks to ranks of the job */
 } tally_hosted_comm;
 
-/* This process, when c is the comm of all hosted ranks; else NULL. */
+/* Returns this process if c is the communicator of all virtual ranks, else NULL. */
 tally_host_process *tally_hosted_process(const tally_comm *c);
 
-/* Which process has a rank, as the comm below counts them. */
-int tally_hosted_process_of_rank(const tally_host_process *h, int rank);
+/* Returns the base rank of the process that hosts a virtual rank. */
+int tally_hosted_process_of_rank(const tally_host_process *proc, int rank);
 
-/* A letter's fate is known: its owner, when it waits, is told.  Under the lock. */
-void tally_scheduler_complete(tally_host_process *h, tally_letter *letter);
+/* ---- scheduler.c: the caller holds the process lock ---- */
 
-/* A rank starts, and stops, to use a core; who asked first gets one first.  Under the
- * lock. */
+/* Marks a request as complete, and wakes its rank if that is sleeping. */
+void tally_scheduler_complete(tally_host_process *proc, tally_letter *letter);
+
+/* Acquiring blocks until a core is free; ranks get cores in the order of their
+ * calls. */
 void tally_scheduler_acquire_core(tally_virtual_rank *me);
-void tally_scheduler_release_core(tally_host_process *h);
+void tally_scheduler_release_core(tally_host_process *proc);
 
-/* A rank that has looked for something in vain, again and again, lets others have its core
- * now and then.  Under the lock. */
+/* Call after an unsuccessful poll.  After many of them the rank yields its core if
+ * another rank is ready. */
 void tally_scheduler_yield(tally_virtual_rank *me);
 
-/* Until the bell rings, for so many seconds at most.  Under the lock. */
+/* Blocks until the rank is woken or the time has passed.  May return early. */
 void tally_scheduler_sleep(tally_virtual_rank *me, double seconds);
 
-/* One of those who wait looks after the comm below, unless one does.  Under the lock. */
-void tally_scheduler_wake_poller(const tally_host_process *h);
+/* Wakes one sleeping rank to poll the base communicator, unless a rank is blocked in it
+ * already. */
+void tally_scheduler_wake_poller(const tally_host_process *proc);
 
-/* All ranks of this process end: their calls fail with TALLY_ABORTED.  Under the lock. */
-void tally_scheduler_abort(tally_host_process *h, const char *reason);
+/* Makes every call of this process's ranks fail with TALLY_ABORTED.  The first reason
+ * is kept. */
+void tally_scheduler_abort(tally_host_process *proc, const char *reason);
 
-/* Runs the body once for each rank of this process; the first bad status. */
-tally_status tally_hosted_run(tally_hosted_job *terms);
+/* ---- placement.c ---- */
 
-/* The entries of hosted's table that hosting.c holds. */
+/* Runs the body once per rank of this process, and returns the first failure. */
+tally_status tally_hosted_run(tally_hosted_job *job);
+
+/* split and close of tally_comm_hosted. */
 tally_status tally_hosted_split(tally_comm *c, int color, int key, tally_comm **sub);
 void tally_hosted_close(tally_comm *c);
 

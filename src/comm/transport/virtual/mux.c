@@ -1,15 +1,16 @@
-/* mux.c — messages between processes that each run several ranks.
+/* mux.c — multiplexes the messages of virtual ranks onto the base communicator.
  *
- *     short    one message: address and bytes
- *     long     the address, with a ticket; the bytes follow as a message of their own,
- *              tagged with it, when a receive has asked for them
+ *     eager         one message: envelope and payload
+ *     rendezvous    the envelope carries a ticket; the payload is a second message,
+ *                   tagged with the ticket and received once a receive has matched
  *
- * So long ones go straight to where a rank wants them.  The comm below has one rank a
- * process and moves all of it; one receive for addresses is always posted.
+ * A large payload thus goes directly into the receiver's memory.  One receive for
+ * envelopes is always posted.
  *
- * It may take its time in a call: an MPI offers the core to others when it finds nothing.
- * So ranks only say what is to be sent, and one of them at a time, who has the turn,
- * calls it without the lock that they share. */
+ * A call of the base communicator can be slow: MPI may yield the core when it is idle.
+ * So ranks only queue transfers under the process lock, and the one that holds io_lock
+ * makes the calls without the process lock.  It drains the queue before it releases
+ * io_lock. */
 
 #include "comm/transport/virtual/mux.h"
 
@@ -18,47 +19,47 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ADDRESS_TAG = 0, TICKETS = 16000, LABEL = sizeof(tally_envelope) };
+enum { ENVELOPE_TAG = 0, TICKETS = 16000, ENVELOPE_BYTES = sizeof(tally_envelope) };
 
-/* A message of the comm below: an address with a copy of its bytes, or long bytes. */
+/* One message of the base communicator: an envelope, or a rendezvous payload. */
 struct tally_transfer {
     tally_request r;
     tally_transfer *next;
-    tally_letter *letter;    /* whose fate it decides; NULL: nobody's */
-    bool is_receive, copies; /* its bytes pass through `room` */
+    tally_letter *letter;    /* the request that it completes, or NULL */
+    bool is_receive, staged; /* staged: the payload passes through buffer */
     int process, tag;
     void *data;
     size_t size;
-    void *room; /* owned: a copy of long bytes, where the wire is guarded */
-    size_t room_size;
-    tally_envelope address;
-    unsigned char bytes[TALLY_MUX_EAGER_BYTES];
+    void *buffer; /* owned: the staging buffer */
+    size_t buffer_size;
+    tally_envelope envelope;
+    unsigned char payload[TALLY_MUX_EAGER_BYTES];
 };
 
-_Static_assert(offsetof(tally_transfer, bytes) ==
-                   offsetof(tally_transfer, address) + LABEL,
-               "bytes follow their address");
+_Static_assert(offsetof(tally_transfer, payload) ==
+                   offsetof(tally_transfer, envelope) + ENVELOPE_BYTES,
+               "the payload follows its envelope");
 
-/* ---- under the lock ---- */
+/* ---- with the process lock ---- */
 
-static tally_transfer *take(tally_transfer **spare)
+static tally_transfer *get_transfer(tally_transfer **free_list)
 {
-    tally_transfer *p = *spare;
+    tally_transfer *t = *free_list;
 
-    if (!p) return calloc(1, sizeof *p);
-    *spare = p->next;
-    p->next = NULL;
-    p->letter = NULL;
-    p->is_receive = false;
-    return p;
+    if (!t) return calloc(1, sizeof *t);
+    *free_list = t->next;
+    t->next = NULL;
+    t->letter = NULL;
+    t->is_receive = false;
+    return t;
 }
 
-static void put_back(tally_mux *w, tally_transfer *p)
+static void recycle(tally_mux *mux, tally_transfer *t)
 {
-    tally_transfer **spare = p->room ? &w->roomy : &w->spare;
+    tally_transfer **free_list = t->buffer ? &mux->free_buffered : &mux->free_list;
 
-    p->next = *spare;
-    *spare = p;
+    t->next = *free_list;
+    *free_list = t;
 }
 
 static tally_status no_memory(void)
@@ -66,338 +67,346 @@ static tally_status no_memory(void)
     return TALLY_FAIL(MEMORY, "no memory for a message to another process");
 }
 
-static bool lies_in(const tally_transfer *p, const void *data)
+static bool contains(const tally_transfer *t, const void *data)
 {
-    return (uintptr_t)data - (uintptr_t)p->room < p->room_size;
+    return (uintptr_t)data - (uintptr_t)t->buffer < t->buffer_size;
 }
 
-static bool lasts(const tally_mux *w, const void *data)
+static bool is_allocated_here(const tally_mux *mux, const void *data)
 {
-    const tally_transfer *p = w->lasting;
+    const tally_transfer *t = mux->allocations;
 
-    while (p && !lies_in(p, data))
-        p = p->next;
-    return p != NULL;
+    while (t && !contains(t, data))
+        t = t->next;
+    return t != NULL;
 }
 
-/* NULL: no memory. */
-static tally_transfer *ask(tally_mux *w, int process, int tag, void *data, size_t size)
+/* Returns NULL without memory. */
+static tally_transfer *enqueue(tally_mux *mux, int process, int tag, void *data,
+                               size_t size)
 {
-    bool copies = w->guarded && tag != ADDRESS_TAG && !lasts(w, data);
-    tally_transfer *p = take(copies ? &w->roomy : &w->spare);
+    bool staged =
+        mux->fault_tolerant && tag != ENVELOPE_TAG && !is_allocated_here(mux, data);
+    tally_transfer *t = get_transfer(staged ? &mux->free_buffered : &mux->free_list);
 
-    if (!p) return NULL;
-    p->copies = copies;
-    p->process = process;
-    p->tag = tag;
-    p->data = data;
-    p->size = size;
-    if (w->asked)
-        w->last->next = p;
+    if (!t) return NULL;
+    t->staged = staged;
+    t->process = process;
+    t->tag = tag;
+    t->data = data;
+    t->size = size;
+    if (mux->queued)
+        mux->queue_tail->next = t;
     else
-        w->asked = p;
-    w->last = p;
-    return p;
+        mux->queued = t;
+    mux->queue_tail = t;
+    return t;
 }
 
-/* For a copy of all that the parcel is about. */
-static bool make_room(tally_transfer *p)
+static bool reserve_buffer(tally_transfer *t)
 {
-    if (p->size <= p->room_size) return true;
-    free(p->room);
-    p->room = malloc(p->size);
-    p->room_size = p->room ? p->size : 0;
-    return p->room != NULL;
+    if (t->size <= t->buffer_size) return true;
+    free(t->buffer);
+    t->buffer = malloc(t->size);
+    t->buffer_size = t->buffer ? t->size : 0;
+    return t->buffer != NULL;
 }
 
-static tally_status send_address(tally_mux *w, int process, const tally_envelope *to,
-                                 const void *data, size_t bytes)
+static tally_status send_envelope(tally_mux *mux, int process,
+                                  const tally_envelope *envelope, const void *data,
+                                  size_t bytes)
 {
-    tally_transfer *p = ask(w, process, ADDRESS_TAG, NULL, LABEL + bytes);
+    tally_transfer *t =
+        enqueue(mux, process, ENVELOPE_TAG, NULL, ENVELOPE_BYTES + bytes);
 
-    if (!p) return no_memory();
-    p->data = &p->address;
-    p->address = *to;
-    if (bytes) memcpy(p->bytes, data, bytes);
+    if (!t) return no_memory();
+    t->data = &t->envelope;
+    t->envelope = *envelope;
+    if (bytes) memcpy(t->payload, data, bytes);
     return TALLY_OK;
 }
 
-tally_status tally_mux_send(tally_mux *w, int process, tally_envelope to,
+tally_status tally_mux_send(tally_mux *mux, int process, tally_envelope envelope,
                             const void *data, tally_letter *letter, bool *copied)
 {
-    *copied = to.bytes <= TALLY_MUX_EAGER_BYTES;
-    if (*copied) return send_address(w, process, &to, data, (size_t)to.bytes);
-    to.ticket = w->ticket = w->ticket % TICKETS + 1;
-    TALLY_TRY(send_address(w, process, &to, NULL, 0));
-    tally_transfer *p = ask(w, process, to.ticket, (void *)(uintptr_t)data, to.bytes);
-    if (!p || (p->copies && !make_room(p))) return no_memory();
-    *copied = p->copies;
+    *copied = envelope.bytes <= TALLY_MUX_EAGER_BYTES;
     if (*copied)
-        p->data = memcpy(p->room, data, to.bytes);
+        return send_envelope(mux, process, &envelope, data, (size_t)envelope.bytes);
+    envelope.ticket = mux->last_ticket = mux->last_ticket % TICKETS + 1;
+    TALLY_TRY(send_envelope(mux, process, &envelope, NULL, 0));
+    tally_transfer *t =
+        enqueue(mux, process, envelope.ticket, (void *)(uintptr_t)data, envelope.bytes);
+    if (!t || (t->staged && !reserve_buffer(t))) return no_memory();
+    *copied = t->staged;
+    if (*copied)
+        t->data = memcpy(t->buffer, data, envelope.bytes);
     else
-        p->letter = letter;
+        t->letter = letter;
     return TALLY_OK;
 }
 
-tally_status tally_mux_fetch(tally_mux *w, int process, int ticket, void *to,
+tally_status tally_mux_fetch(tally_mux *mux, int process, int ticket, void *to,
                              size_t bytes, tally_letter *letter)
 {
-    tally_transfer *p = ask(w, process, ticket, to, bytes);
+    tally_transfer *t = enqueue(mux, process, ticket, to, bytes);
 
-    if (!p || (p->copies && !make_room(p))) return no_memory();
-    p->is_receive = true;
-    p->letter = letter;
+    if (!t || (t->staged && !reserve_buffer(t))) return no_memory();
+    t->is_receive = true;
+    t->letter = letter;
     return TALLY_OK;
 }
 
-/* ---- with the turn, without the lock ---- */
+/* ---- with io_lock, without the process lock ---- */
 
-/* The comm's own calls count what goes by a channel, and allow fewer tags. */
-static tally_status receive(const tally_mux *w, int from, int tag, void *p, size_t most,
-                            tally_request *r)
+/* These bypass tally_irecv and tally_isend, which count traffic and allow fewer
+ * tags. */
+static tally_status receive(const tally_mux *mux, int from, int tag, void *data,
+                            size_t capacity, tally_request *r)
 {
     *r = (tally_request){.is_receive = true,
                          .peer = from,
-                         .tag = tally_mux_tag(w->epoch, tag),
-                         .bytes = most};
-    TALLY_TRY(w->below->ops->irecv(w->below, from, r->tag, p, most, r));
+                         .tag = tally_mux_tag(mux->epoch, tag),
+                         .bytes = capacity};
+    TALLY_TRY(mux->base->ops->irecv(mux->base, from, r->tag, data, capacity, r));
     r->active = true;
     return TALLY_OK;
 }
 
-static tally_status send(const tally_mux *w, int to, int tag, const void *p, size_t n,
-                         tally_request *r)
+static tally_status send(const tally_mux *mux, int to, int tag, const void *data,
+                         size_t n, tally_request *r)
 {
-    *r = (tally_request){.peer = to, .tag = tally_mux_tag(w->epoch, tag), .bytes = n};
-    TALLY_TRY(w->below->ops->isend(w->below, to, r->tag, p, n, r));
+    *r = (tally_request){.peer = to, .tag = tally_mux_tag(mux->epoch, tag), .bytes = n};
+    TALLY_TRY(mux->base->ops->isend(mux->base, to, r->tag, data, n, r));
     r->active = true;
     return TALLY_OK;
 }
 
-static tally_status expect_address(tally_mux *w)
+static tally_status post_envelope_receive(tally_mux *mux)
 {
-    return receive(w, TALLY_ANY, ADDRESS_TAG, &w->coming->address,
-                   LABEL + TALLY_MUX_EAGER_BYTES, &w->coming->r);
+    return receive(mux, TALLY_ANY, ENVELOPE_TAG, &mux->incoming->envelope,
+                   ENVELOPE_BYTES + TALLY_MUX_EAGER_BYTES, &mux->incoming->r);
 }
 
-/* Most short messages have left when they are sent. */
-static tally_status begin(tally_mux *w, tally_transfer *p)
+/* Most eager sends complete at once. */
+static tally_status start(tally_mux *mux, tally_transfer *t)
 {
     tally_note note;
     bool done = false;
 
-    p->next = w->under_way;
-    w->under_way = p;
-    if (p->is_receive)
-        return receive(w, p->process, p->tag, p->copies ? p->room : p->data, p->size,
-                       &p->r);
-    TALLY_TRY(send(w, p->process, p->tag, p->data, p->size, &p->r));
-    if (!p->letter) TALLY_TRY(w->below->ops->test(w->below, &p->r, &done, &note));
-    p->r.active = !done;
+    t->next = mux->in_flight;
+    mux->in_flight = t;
+    if (t->is_receive)
+        return receive(mux, t->process, t->tag, t->staged ? t->buffer : t->data,
+                       t->size, &t->r);
+    TALLY_TRY(send(mux, t->process, t->tag, t->data, t->size, &t->r));
+    if (!t->letter) TALLY_TRY(mux->base->ops->test(mux->base, &t->r, &done, &note));
+    t->r.active = !done;
     return TALLY_OK;
 }
 
-static tally_status begin_all(tally_mux *w, tally_transfer *asked)
+static tally_status start_all(tally_mux *mux, tally_transfer *queued)
 {
-    for (tally_transfer *p = asked, *next; p; p = next) {
-        next = p->next;
-        TALLY_TRY(begin(w, p));
+    for (tally_transfer *t = queued, *next; t; t = next) {
+        next = t->next;
+        TALLY_TRY(start(mux, t));
     }
     return TALLY_OK;
 }
 
-/* *done <- parcels that are no longer under way. */
-static void sort(tally_mux *w, tally_transfer **done)
+/* Moves the transfers that have completed from in_flight to *done. */
+static void collect_finished(tally_mux *mux, tally_transfer **done)
 {
-    for (tally_transfer **at = &w->under_way; *at;) {
-        tally_transfer *p = *at;
+    for (tally_transfer **at = &mux->in_flight; *at;) {
+        tally_transfer *t = *at;
 
-        if (p->r.active) {
-            at = &p->next;
+        if (t->r.active) {
+            at = &t->next;
             continue;
         }
-        *at = p->next;
-        p->next = *done;
-        *done = p;
+        *at = t->next;
+        t->next = *done;
+        *done = t;
     }
 }
 
-/* w->watched <- the receive for addresses and all that is under way; how many, 0: no
- * memory. */
-static size_t watch(tally_mux *w)
+/* Lists the envelope receive and every transfer in flight in mux->requests.  Returns
+ * their number, or 0 without memory. */
+static size_t list_requests(tally_mux *mux)
 {
     size_t count = 1;
 
-    for (const tally_transfer *p = w->under_way; p; p = p->next)
+    for (const tally_transfer *t = mux->in_flight; t; t = t->next)
         count++;
-    if (count > w->watched_room) {
-        tally_request **more = realloc(w->watched, 2 * count * sizeof *more);
+    if (count > mux->requests_capacity) {
+        tally_request **more = realloc(mux->requests, 2 * count * sizeof *more);
 
         if (!more) return 0;
-        w->watched = more;
-        w->watched_room = 2 * count;
+        mux->requests = more;
+        mux->requests_capacity = 2 * count;
     }
-    w->watched[0] = &w->coming->r;
+    mux->requests[0] = &mux->incoming->r;
     count = 1;
-    for (tally_transfer *p = w->under_way; p; p = p->next)
-        w->watched[count++] = &p->r;
+    for (tally_transfer *t = mux->in_flight; t; t = t->next)
+        mux->requests[count++] = &t->r;
     return count;
 }
 
-/* *which: 0 for an address, more for another message, -1 when nothing is done. */
-static tally_status look(tally_mux *w, double deadline, int *which, int *process)
+/* *which is 0 for an incoming envelope, positive for a transfer, -1 on timeout. */
+static tally_status wait_for_any(tally_mux *mux, double deadline, int *which,
+                                 int *process)
 {
-    size_t count = watch(w);
+    size_t count = list_requests(mux);
     tally_note note = {.peer = 0};
 
     if (!count) return no_memory();
-    TALLY_TRY(
-        w->below->ops->wait_some(w->below, w->watched, count, deadline, which, &note));
-    if (*which >= 0) w->watched[*which]->active = false;
+    TALLY_TRY(mux->base->ops->wait_some(mux->base, mux->requests, count, deadline,
+                                        which, &note));
+    if (*which >= 0) mux->requests[*which]->active = false;
     *process = note.peer;
     return TALLY_OK;
 }
 
-/* ---- both ---- */
+/* ---- with both locks ---- */
 
-static tally_status hand_out(tally_mux *w, tally_transfer *done, bool came, int process)
+static tally_status dispatch(tally_mux *mux, tally_transfer *done, bool has_envelope,
+                             int process)
 {
-    const tally_transfer *p = w->coming;
+    const tally_transfer *t = mux->incoming;
 
     for (tally_transfer *next; done; done = next) {
         next = done->next;
-        if (done->letter && done->is_receive && done->copies)
-            memcpy(done->data, done->room, done->size);
-        if (done->letter) w->settle(w->context, done->letter);
-        put_back(w, done);
+        if (done->letter && done->is_receive && done->staged)
+            memcpy(done->data, done->buffer, done->size);
+        if (done->letter) mux->complete(mux->context, done->letter);
+        recycle(mux, done);
     }
-    if (!came) return TALLY_OK;
-    TALLY_TRY(w->deliver(w->context, &p->address, process,
-                         p->address.ticket ? NULL : p->bytes));
-    return expect_address(w);
+    if (!has_envelope) return TALLY_OK;
+    TALLY_TRY(mux->deliver(mux->context, &t->envelope, process,
+                           t->envelope.ticket ? NULL : t->payload));
+    return post_envelope_receive(mux);
 }
 
-/* With the turn. */
-static tally_status begin_asked(tally_mux *w)
+/* Other ranks may queue more while the process lock is released. */
+static tally_status start_queued(tally_mux *mux)
 {
     tally_status status = TALLY_OK;
 
-    while (!status && w->asked) {
-        tally_transfer *asked = w->asked;
+    while (!status && mux->queued) {
+        tally_transfer *queued = mux->queued;
 
-        w->asked = NULL;
-        pthread_mutex_unlock(w->lock);
-        status = begin_all(w, asked);
-        pthread_mutex_lock(w->lock);
+        mux->queued = NULL;
+        pthread_mutex_unlock(mux->lock);
+        status = start_all(mux, queued);
+        pthread_mutex_lock(mux->lock);
     }
     return status;
 }
 
-/* The lock is free while it waits for the turn: who has that needs it. */
-static bool take_turn(tally_mux *w, bool waits)
+/* Releases the process lock before it blocks: the holder of io_lock needs it. */
+static bool lock_io(tally_mux *mux, bool blocking)
 {
-    if (pthread_mutex_trylock(&w->turn) == 0) return true;
-    if (!waits) return false;
-    pthread_mutex_unlock(w->lock);
-    pthread_mutex_lock(&w->turn);
-    pthread_mutex_lock(w->lock);
+    if (pthread_mutex_trylock(&mux->io_lock) == 0) return true;
+    if (!blocking) return false;
+    pthread_mutex_unlock(mux->lock);
+    pthread_mutex_lock(&mux->io_lock);
+    pthread_mutex_lock(mux->lock);
     return true;
 }
 
-tally_status tally_mux_flush(tally_mux *w)
+tally_status tally_mux_flush(tally_mux *mux)
 {
-    if (!w->asked || !take_turn(w, false)) return TALLY_OK;
-    tally_status status = begin_asked(w);
-    pthread_mutex_unlock(&w->turn);
+    if (!mux->queued || !lock_io(mux, false)) return TALLY_OK;
+    tally_status status = start_queued(mux);
+    pthread_mutex_unlock(&mux->io_lock);
     return status;
 }
 
-tally_status tally_mux_poll(tally_mux *w, double deadline)
+tally_status tally_mux_poll(tally_mux *mux, double deadline)
 {
     int which = -1, process = 0;
     tally_transfer *done = NULL;
 
-    if (!w->coming || !take_turn(w, deadline > 0)) return TALLY_OK;
-    tally_status status = begin_asked(w);
+    if (!mux->incoming || !lock_io(mux, deadline > 0)) return TALLY_OK;
+    tally_status status = start_queued(mux);
     if (!status) {
-        pthread_mutex_unlock(w->lock);
-        status = look(w, deadline, &which, &process);
-        sort(w, &done);
-        pthread_mutex_lock(w->lock);
+        pthread_mutex_unlock(mux->lock);
+        status = wait_for_any(mux, deadline, &which, &process);
+        collect_finished(mux, &done);
+        pthread_mutex_lock(mux->lock);
     }
-    if (!status) status = hand_out(w, done, which == 0, process);
-    if (!status) status = begin_asked(w); /* of others, meanwhile */
-    pthread_mutex_unlock(&w->turn);
+    if (!status) status = dispatch(mux, done, which == 0, process);
+    if (!status) status = start_queued(mux); /* queued meanwhile */
+    pthread_mutex_unlock(&mux->io_lock);
     return status;
 }
 
-/* Only who has the turn knows what is under way. */
-void tally_mux_cancel(tally_mux *w, const tally_letter *letter)
+/* Needs io_lock to read in_flight. */
+void tally_mux_cancel(tally_mux *mux, const tally_letter *letter)
 {
-    if (!w->coming) return;
-    take_turn(w, true);
-    for (tally_transfer *p = w->under_way; p; p = p->next)
-        if (p->letter == letter) {
-            if (!w->guarded) tally_abandon(w->below, &p->r);
-            p->letter = NULL;
+    if (!mux->incoming) return;
+    lock_io(mux, true);
+    for (tally_transfer *t = mux->in_flight; t; t = t->next)
+        if (t->letter == letter) {
+            if (!mux->fault_tolerant) tally_abandon(mux->base, &t->r);
+            t->letter = NULL;
         }
-    for (tally_transfer **at = &w->asked; *at;) {
-        tally_transfer *p = *at;
+    for (tally_transfer **at = &mux->queued; *at;) {
+        tally_transfer *t = *at;
 
-        if (p->letter == letter) {
-            *at = p->next;
-            put_back(w, p);
+        if (t->letter == letter) {
+            *at = t->next;
+            recycle(mux, t);
             continue;
         }
-        w->last = p;
-        at = &p->next;
+        mux->queue_tail = t;
+        at = &t->next;
     }
-    pthread_mutex_unlock(&w->turn);
+    pthread_mutex_unlock(&mux->io_lock);
 }
 
-/* ---- rooms that outlast their ranks ---- */
+/* ---- buffers that may outlive their ranks ---- */
 
-void *tally_mux_allocate(tally_mux *w, size_t bytes)
+void *tally_mux_allocate(tally_mux *mux, size_t bytes)
 {
-    tally_transfer *p = calloc(1, sizeof *p);
-    void *room = p ? tally_allocate(bytes, 1) : NULL;
+    tally_transfer *t = calloc(1, sizeof *t);
+    void *buffer = t ? tally_allocate(bytes, 1) : NULL;
 
-    if (!room) {
-        free(p);
+    if (!buffer) {
+        free(t);
         return NULL;
     }
-    p->room = room;
-    p->room_size = bytes;
-    p->next = w->lasting;
-    w->lasting = p;
-    return room;
+    t->buffer = buffer;
+    t->buffer_size = bytes;
+    t->next = mux->allocations;
+    mux->allocations = t;
+    return buffer;
 }
 
-static bool is_used(const tally_transfer *room, const tally_transfer *by)
+static bool is_in_use(const tally_transfer *allocation, const tally_transfer *by)
 {
-    while (by && !lies_in(room, by->data))
+    while (by && !contains(allocation, by->data))
         by = by->next;
     return by != NULL;
 }
 
-/* One that a message may still use is set adrift with the wire's end. */
-void tally_mux_free(tally_mux *w, void *room)
+/* A buffer that a transfer may still access stays in the list, and close retains it. */
+void tally_mux_free(tally_mux *mux, void *buffer)
 {
-    take_turn(w, true);
-    tally_transfer **at = &w->lasting;
+    lock_io(mux, true);
+    tally_transfer **at = &mux->allocations;
 
-    while ((*at)->room != room)
+    while ((*at)->buffer != buffer)
         at = &(*at)->next;
-    tally_transfer *p = *at;
-    if (!is_used(p, w->under_way) && !is_used(p, w->asked)) {
-        *at = p->next;
-        free(p->room);
-        free(p);
+    tally_transfer *t = *at;
+    if (!is_in_use(t, mux->in_flight) && !is_in_use(t, mux->queued)) {
+        *at = t->next;
+        free(t->buffer);
+        free(t);
     }
-    pthread_mutex_unlock(&w->turn);
+    pthread_mutex_unlock(&mux->io_lock);
 }
 
-/* ---- start and end ---- */
+/* ---- open and close ---- */
 
 tally_status tally_mux_check_tags(int epoch, int max_tag)
 {
@@ -410,54 +419,55 @@ tally_status tally_mux_check_tags(int epoch, int max_tag)
                       needed, epoch, max_tag);
 }
 
-tally_status tally_mux_open(tally_mux *w, tally_comm *below, bool alone)
+tally_status tally_mux_open(tally_mux *mux, tally_comm *base, bool single_process)
 {
-    pthread_mutex_init(&w->turn, NULL);
-    w->below = below;
-    if (alone) return TALLY_OK;
-    w->coming = take(&w->spare);
-    return w->coming ? expect_address(w) : no_memory();
+    pthread_mutex_init(&mux->io_lock, NULL);
+    mux->base = base;
+    if (single_process) return TALLY_OK;
+    mux->incoming = get_transfer(&mux->free_list);
+    return mux->incoming ? post_envelope_receive(mux) : no_memory();
 }
 
-static void free_all(tally_transfer *p)
+static void free_all(tally_transfer *t)
 {
-    for (tally_transfer *next; p; p = next) {
-        next = p->next;
-        free(p->room);
-        free(p);
+    for (tally_transfer *next; t; t = next) {
+        next = t->next;
+        free(t->buffer);
+        free(t);
     }
 }
 
-/* What a lost process was to send or to get is never done, and its memory stays. */
-static void set_adrift(tally_transfer **list)
+/* A transfer with a lost process never completes, so its memory cannot be freed.  The
+ * list keeps it reachable for leak checkers. */
+static void retain_forever(tally_transfer **list)
 {
-    static tally_transfer *adrift;
+    static tally_transfer *retained;
 
-    for (tally_transfer *p = *list, *next; p; p = next) {
-        next = p->next;
-        p->next = adrift;
-        adrift = p;
+    for (tally_transfer *t = *list, *next; t; t = next) {
+        next = t->next;
+        t->next = retained;
+        retained = t;
     }
     *list = NULL;
 }
 
-void tally_mux_close(tally_mux *w)
+void tally_mux_close(tally_mux *mux)
 {
-    if (!w->below) return;
-    for (tally_transfer *p = w->under_way; p; p = p->next)
-        tally_abandon(w->below, &p->r);
-    if (w->coming) tally_abandon(w->below, &w->coming->r);
-    if (w->guarded) {
-        set_adrift(&w->under_way);
-        set_adrift(&w->coming);
+    if (!mux->base) return;
+    for (tally_transfer *t = mux->in_flight; t; t = t->next)
+        tally_abandon(mux->base, &t->r);
+    if (mux->incoming) tally_abandon(mux->base, &mux->incoming->r);
+    if (mux->fault_tolerant) {
+        retain_forever(&mux->in_flight);
+        retain_forever(&mux->incoming);
     }
-    set_adrift(&w->lasting);
-    free_all(w->under_way);
-    free_all(w->asked);
-    free_all(w->spare);
-    free_all(w->roomy);
-    free_all(w->coming);
-    free(w->watched);
-    pthread_mutex_destroy(&w->turn);
-    *w = (tally_mux){0};
+    retain_forever(&mux->allocations);
+    free_all(mux->in_flight);
+    free_all(mux->queued);
+    free_all(mux->free_list);
+    free_all(mux->free_buffered);
+    free_all(mux->incoming);
+    free(mux->requests);
+    pthread_mutex_destroy(&mux->io_lock);
+    *mux = (tally_mux){0};
 }

@@ -1,4 +1,7 @@
-/* mux.h — messages between processes that each run several ranks. */
+/* mux.h — multiplexes the messages of virtual ranks onto the base communicator.
+ *
+ * The caller holds *lock in every call but open and close.  Calls that use the base
+ * communicator release the lock meanwhile. */
 
 #ifndef TALLY_COMM_TRANSPORT_VIRTUAL_MUX_H
 #define TALLY_COMM_TRANSPORT_VIRTUAL_MUX_H
@@ -9,52 +12,54 @@
 #include <pthread.h>
 
 enum {
-    TALLY_MUX_EAGER_BYTES = 3072, /* bytes that travel with their address */
-    TALLY_MUX_TAGS = 16384
+    TALLY_MUX_EAGER_BYTES = 3072, /* largest payload sent with its envelope */
+    TALLY_MUX_TAGS = 16384        /* per epoch */
 };
 
-/* Whom a message is for, and how long it is. */
+/* The header of a message between processes. */
 typedef struct tally_envelope {
     int32_t to;      /* rank of the job */
-    int32_t context; /* of which comm */
-    int32_t from;    /* rank of that comm */
+    int32_t context; /* identifies the communicator */
+    int32_t from;    /* rank in that communicator */
     int32_t tag;
-    int32_t ticket; /* the tag of the message that has its bytes; 0: they follow here */
+    int32_t ticket; /* tag of the payload's message; 0: the payload follows here */
     uint64_t bytes;
 } tally_envelope;
 
 typedef struct tally_transfer tally_transfer;
 
 typedef struct tally_mux {
-    pthread_mutex_t
-        *lock; /* borrowed: the caller holds it in all calls but open, close */
-    tally_transfer *asked, *last;  /* what is to be sent or fetched, oldest first */
-    tally_transfer *spare, *roomy; /* those that have room for long bytes */
-    tally_transfer *lasting;       /* whose rooms ranks have asked for */
-    int ticket;                    /* the last one */
-    /* Processes may be lost: long messages are copied too, for nobody knows when one to or
-     * from a lost process is done with its memory; and those of each epoch, which ends with
-     * a loss, have tags of their own. */
-    bool guarded;
+    pthread_mutex_t *lock;               /* borrowed; protects this group of fields */
+    tally_transfer *queued, *queue_tail; /* transfers not yet started, oldest first */
+    tally_transfer *free_list, *free_buffered; /* without and with a staging buffer */
+    tally_transfer *allocations;               /* buffers from tally_mux_allocate */
+    int last_ticket;
+    /* A transfer with a lost process never completes, and MPI may access its memory at
+     * any time.  In this mode rendezvous payloads therefore pass through staging
+     * buffers, and each epoch has its own tags. */
+    bool fault_tolerant;
     int epoch;
-    tally_status (*deliver)(void *context, const tally_envelope *to, int process,
+    tally_status (*deliver)(void *context, const tally_envelope *envelope, int process,
                             const void *data);
-    void (*settle)(void *context, tally_letter *letter);
+    void (*complete)(void *context, tally_letter *letter);
     void *context;
 
-    pthread_mutex_t turn; /* whoever has it calls the comm below, and guards the rest */
-    tally_comm *below; /* borrowed: one rank a process; of one rank nothing is sent */
-    tally_transfer *under_way, *coming;
-    tally_request **watched;
-    size_t watched_room;
+    pthread_mutex_t io_lock; /* serializes calls of base; protects the fields below */
+    tally_comm *base;        /* borrowed: one rank per process */
+    tally_transfer *in_flight, *incoming;
+    tally_request **requests;
+    size_t requests_capacity;
 } tally_mux;
 
-/* Set lock, guarded, epoch, deliver, settle and context before.  alone: nobody is there. */
-tally_status tally_mux_open(tally_mux *w, tally_comm *below, bool alone);
-void tally_mux_close(tally_mux *w);
+/* Set lock, fault_tolerant, epoch, deliver, complete and context first.  deliver is
+ * called for each envelope that arrives, with data NULL for a rendezvous message;
+ * complete is called for each finished transfer that has a request.  Both run with the
+ * lock held. */
+tally_status tally_mux_open(tally_mux *mux, tally_comm *base, bool single_process);
+void tally_mux_close(tally_mux *mux);
 
-/* The tags of an epoch are from here on; those from TALLY_MUX_TAGS on are not the
- * wire's. */
+/* Returns tag `number` of an epoch.  Numbers from TALLY_MUX_TAGS on are for
+ * recovery.c. */
 static inline int tally_mux_tag(int epoch, int number)
 {
     return epoch * 2 * TALLY_MUX_TAGS + number;
@@ -64,27 +69,32 @@ static inline int tally_mux_tag(int epoch, int number)
  * cannot be used again: their messages may still arrive. */
 tally_status tally_mux_check_tags(int epoch, int max_tag);
 
-/* Short messages are copied; `letter` is settled when a long one has left.  *copied: no
- * letter is needed.  It leaves with the next tally_mux_flush. */
-tally_status tally_mux_send(tally_mux *w, int process, tally_envelope to,
+/* Queues a send, which the next flush or poll starts.  If *copied, data may be reused
+ * at once and `letter` is not used; otherwise `letter` completes when the payload is
+ * sent. */
+tally_status tally_mux_send(tally_mux *mux, int process, tally_envelope envelope,
                             const void *data, tally_letter *letter, bool *copied);
 
-/* Fetches the bytes of a long message; `letter` is settled when they are there. */
-tally_status tally_mux_fetch(tally_mux *w, int process, int ticket, void *to,
+/* Queues the receive of a rendezvous payload; `letter` completes when it has
+ * arrived. */
+tally_status tally_mux_fetch(tally_mux *mux, int process, int ticket, void *to,
                              size_t bytes, tally_letter *letter);
 
-/* Memory that stays as long as a message may use it, so that a guarded wire copies none from
- * it or to it; NULL: there is none.  Whoever gives it back has forgotten its letters. */
-void *tally_mux_allocate(tally_mux *w, size_t bytes);
-void tally_mux_free(tally_mux *w, void *room);
+/* Allocates memory that stays valid as long as any transfer may access it, and so needs
+ * no staging.  Returns NULL on failure.  Cancel its requests before freeing it. */
+void *tally_mux_allocate(tally_mux *mux, size_t bytes);
+void tally_mux_free(tally_mux *mux, void *buffer);
 
-/* Nobody wants to know of that letter any more, and its memory may go. */
-void tally_mux_cancel(tally_mux *w, const tally_letter *letter);
+/* Detaches a request from its transfer.  Afterwards the request's memory may be
+ * freed. */
+void tally_mux_cancel(tally_mux *mux, const tally_letter *letter);
 
-/* Begins what was asked for; another rank that is at it does so for us. */
-tally_status tally_mux_flush(tally_mux *w);
+/* Starts the queued transfers.  If another thread holds io_lock, that thread starts
+ * them. */
+tally_status tally_mux_flush(tally_mux *mux);
 
-/* The same, then delivers one message or settles one, if there is any until `deadline`. */
-tally_status tally_mux_poll(tally_mux *w, double deadline);
+/* Flushes, then waits until `deadline` for one message to arrive or one transfer to
+ * complete.  Does not block if the deadline is not positive. */
+tally_status tally_mux_poll(tally_mux *mux, double deadline);
 
 #endif

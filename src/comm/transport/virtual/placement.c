@@ -1,10 +1,11 @@
-/* placement.c — which process has which ranks; their start, their groups and their end.
+/* placement.c — places virtual ranks on processes; starts, restarts and splits them.
  *
- *     process p of P has the ranks from p N / P up to (p + 1) N / P
+ *     process p of P hosts the ranks in [p N / P, (p + 1) N / P)
  *
- * The comm below (mpi under a launcher, else self) has one rank a process.  Each rank of
- * ours is a thread with the body that was given; who fails alone ends the others of its
- * process, and the launcher ends those of the other processes. */
+ * Each rank is a thread that runs the job's body.  A rank that fails without the
+ * agreement of the others aborts its process, and the launcher then ends the other
+ * processes.  With fault tolerance, the loss of a process ends an epoch: the survivors
+ * abort their ranks, agree on a new placement (recovery.c) and run the body again. */
 
 #include "base/text.h"
 #include "base/thread.h"
@@ -18,14 +19,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { MEET_SECONDS = 300 };
+enum { STARTUP_TIMEOUT = 300 };
 
-static const size_t stack_bytes = (size_t)8 << 20; /* virtual: a body may train nets */
+static const size_t stack_bytes = (size_t)8 << 20; /* address space only */
 
 /* ---- a rank ---- */
 
-/* How many ranks are on this machine, and how many of them come before this one. */
-static void place(tally_comm *c)
+/* Fills in the host, the number of nodes, and this rank's position on its node. */
+static void set_topology(tally_comm *c)
 {
     c->host = c->ops->host_of(c, c->rank);
     c->node_rank = c->node_size = c->nodes = 0;
@@ -43,176 +44,178 @@ static void place(tally_comm *c)
 
 static tally_status run_body(tally_virtual_rank *me)
 {
-    tally_host_process *h = me->house;
-    tally_hosted_comm s = {.me = me,
-                           .members = calloc((size_t)h->all->ranks, sizeof(int))};
-    tally_comm c = {.ops = h->terms->ops,
-                    .options = h->wire.below->options,
+    tally_host_process *proc = me->process;
+    tally_hosted_comm s = {
+        .me = me, .members = calloc((size_t)proc->recovery->ranks, sizeof(int))};
+    tally_comm c = {.ops = proc->job->ops,
+                    .options = proc->mux.base->options,
                     .rank = me->rank,
-                    .size = h->all->ranks,
+                    .size = proc->recovery->ranks,
                     .inner = &s};
 
     if (!s.members) return TALLY_FAIL(MEMORY, "no memory for rank %d", me->rank);
-    for (int r = 0; r < h->all->ranks; r++)
+    for (int r = 0; r < proc->recovery->ranks; r++)
         s.members[r] = r;
-    place(&c);
-    tally_status status = h->terms->body(&c, h->terms->context);
+    set_topology(&c);
+    tally_status status = proc->job->body(&c, proc->job->context);
     free(s.members);
     return status;
 }
 
-static void *live(void *resident)
+static void *rank_main(void *argument)
 {
-    tally_virtual_rank *me = resident;
-    tally_host_process *h = me->house;
+    tally_virtual_rank *me = argument;
+    tally_host_process *proc = me->process;
     char reason[TALLY_SENTENCE_MOST];
 
-    if (h->all->count > 1) tally_slice_shorten();
-    pthread_mutex_lock(&h->lock);
+    if (proc->recovery->count > 1) tally_slice_shorten();
+    pthread_mutex_lock(&proc->lock);
     tally_scheduler_acquire_core(me);
-    pthread_mutex_unlock(&h->lock);
+    pthread_mutex_unlock(&proc->lock);
     me->status = run_body(me);
     tally_error_save(&me->error);
-    pthread_mutex_lock(&h->lock);
+    pthread_mutex_lock(&proc->lock);
     if (me->status && !tally_error_agreed()) {
         snprintf(reason, sizeof reason, "rank %d failed first: %.900s", me->rank,
                  tally_error_sentence());
-        tally_scheduler_abort(h, reason);
+        tally_scheduler_abort(proc, reason);
     }
-    tally_scheduler_release_core(h);
-    tally_scheduler_wake_poller(h);
-    pthread_mutex_unlock(&h->lock);
+    tally_scheduler_release_core(proc);
+    tally_scheduler_wake_poller(proc);
+    pthread_mutex_unlock(&proc->lock);
     return NULL;
 }
 
 /* ---- a process ---- */
 
-static size_t count_cores(const tally_comm *below)
+static size_t count_cores(const tally_comm *base)
 {
     tally_place at;
 
     if (!tally_topology_place(&at)) return 1;
     return tally_topology_share(tally_units_count(&at.bound),
                                 tally_units_count(&at.allowed), at.quota,
-                                below->node_size);
+                                base->node_size);
 }
 
-static void settle(void *house, tally_letter *letter)
+static void complete(void *context, tally_letter *letter)
 {
     if (letter->owner == TALLY_SNAPSHOT_OWNER)
-        tally_snapshots_store_replica(house, letter);
+        tally_snapshots_store_replica(context, letter);
     else
-        tally_scheduler_complete(house, letter);
+        tally_scheduler_complete(context, letter);
 }
 
-static tally_status open_house(tally_host_process *h)
+static tally_status open_process(tally_host_process *proc)
 {
-    const tally_recovery *all = h->all;
+    const tally_recovery *recovery = proc->recovery;
 
-    h->first = tally_recovery_first_rank(all, all->me);
-    h->count = tally_recovery_first_rank(all, all->me + 1) - h->first;
-    h->given = count_cores(all->below);
-    h->residents = calloc((size_t)h->count, sizeof *h->residents);
-    if (!h->residents) return TALLY_FAIL(MEMORY, "no memory for %d ranks", h->count);
-    for (int i = 0; i < h->count; i++) {
-        h->residents[i].house = h;
-        h->residents[i].rank = h->first + i;
-        pthread_cond_init(&h->residents[i].bell, NULL);
+    proc->first_rank = tally_recovery_first_rank(recovery, recovery->me);
+    proc->rank_count =
+        tally_recovery_first_rank(recovery, recovery->me + 1) - proc->first_rank;
+    proc->tickets_granted = count_cores(recovery->base);
+    proc->ranks = calloc((size_t)proc->rank_count, sizeof *proc->ranks);
+    if (!proc->ranks)
+        return TALLY_FAIL(MEMORY, "no memory for %d ranks", proc->rank_count);
+    for (int i = 0; i < proc->rank_count; i++) {
+        proc->ranks[i].process = proc;
+        proc->ranks[i].rank = proc->first_rank + i;
+        pthread_cond_init(&proc->ranks[i].wakeup, NULL);
     }
-    h->wire.guarded = h->terms->options->guard;
-    h->wire.epoch = all->epoch;
-    h->wire.lock = &h->lock;
-    h->wire.deliver = h->terms->deliver;
-    h->wire.settle = settle;
-    h->wire.context = h;
-    return tally_mux_open(&h->wire, all->below, all->count == 1);
+    proc->mux.fault_tolerant = proc->job->options->guard;
+    proc->mux.epoch = recovery->epoch;
+    proc->mux.lock = &proc->lock;
+    proc->mux.deliver = proc->job->deliver;
+    proc->mux.complete = complete;
+    proc->mux.context = proc;
+    return tally_mux_open(&proc->mux, recovery->base, recovery->count == 1);
 }
 
-static void close_house(tally_host_process *h)
+static void close_process(tally_host_process *proc)
 {
-    tally_mux_close(&h->wire);
-    tally_snapshots_drop_pending(h);
-    tally_desk_close(&h->desk);
-    for (int i = 0; h->residents && i < h->count; i++)
-        pthread_cond_destroy(&h->residents[i].bell);
-    free(h->residents);
+    tally_mux_close(&proc->mux);
+    tally_snapshots_drop_pending(proc);
+    tally_desk_close(&proc->requests);
+    for (int i = 0; proc->ranks && i < proc->rank_count; i++)
+        pthread_cond_destroy(&proc->ranks[i].wakeup);
+    free(proc->ranks);
 }
 
-/* Ranks that cannot start keep the others from waiting for them. */
-static void run_residents(tally_host_process *h)
+/* If a thread cannot start, the others are aborted so that they do not wait for it. */
+static void run_threads(tally_host_process *proc)
 {
     pthread_attr_t attributes;
     int started = 0;
 
     pthread_attr_init(&attributes);
     pthread_attr_setstacksize(&attributes, stack_bytes);
-    while (started < h->count &&
-           tally_thread_start(&h->residents[started].thread, &attributes, live,
-                              &h->residents[started]) == 0)
+    while (started < proc->rank_count &&
+           tally_thread_start(&proc->ranks[started].thread, &attributes, rank_main,
+                              &proc->ranks[started]) == 0)
         started++;
     pthread_attr_destroy(&attributes);
-    if (started < h->count) {
-        tally_virtual_rank *first = &h->residents[started];
+    if (started < proc->rank_count) {
+        tally_virtual_rank *first = &proc->ranks[started];
 
-        first->status =
-            TALLY_FAIL(MEMORY, "cannot start %d threads: only %d", h->count, started);
+        first->status = TALLY_FAIL(MEMORY, "cannot start %d threads: only %d",
+                                   proc->rank_count, started);
         tally_error_save(&first->error);
-        pthread_mutex_lock(&h->lock);
-        tally_scheduler_abort(h, tally_error_sentence());
-        pthread_mutex_unlock(&h->lock);
+        pthread_mutex_lock(&proc->lock);
+        tally_scheduler_abort(proc, tally_error_sentence());
+        pthread_mutex_unlock(&proc->lock);
     }
     for (int i = 0; i < started; i++)
-        pthread_join(h->residents[i].thread, NULL);
+        pthread_join(proc->ranks[i].thread, NULL);
 }
 
-/* The first failure that is not just the end of another one. */
-static tally_status outcome(const tally_host_process *h)
+/* Prefers the root cause to the TALLY_ABORTED that it produced in other ranks. */
+static tally_status first_failure(const tally_host_process *proc)
 {
-    const tally_virtual_rank *worst = NULL;
+    const tally_virtual_rank *cause = NULL;
 
-    for (int i = 0; i < h->count; i++) {
-        const tally_virtual_rank *each = &h->residents[i];
+    for (int i = 0; i < proc->rank_count; i++) {
+        const tally_virtual_rank *each = &proc->ranks[i];
 
         if (each->status == TALLY_OK) continue;
-        if (!worst || (worst->status == TALLY_ABORTED && each->status != TALLY_ABORTED))
-            worst = each;
+        if (!cause || (cause->status == TALLY_ABORTED && each->status != TALLY_ABORTED))
+            cause = each;
     }
-    if (!worst) return TALLY_OK;
-    tally_error_restore(&worst->error);
-    return worst->status;
+    if (!cause) return TALLY_OK;
+    tally_error_restore(&cause->error);
+    return cause->status;
 }
 
-/* A process is lost: -1: was, before the ranks began. */
-static void end_ranks(void *house, int process)
+/* Called by the failure detector.  process is -1 if the loss preceded this epoch. */
+static void abort_on_loss(void *context, int process)
 {
-    tally_host_process *h = house;
+    tally_host_process *proc = context;
     char reason[64];
 
     snprintf(reason, sizeof reason, "process %d is gone", process);
-    pthread_mutex_lock(&h->lock);
-    tally_scheduler_abort(h, reason);
-    pthread_mutex_unlock(&h->lock);
+    pthread_mutex_lock(&proc->lock);
+    tally_scheduler_abort(proc, reason);
+    pthread_mutex_unlock(&proc->lock);
 }
 
-/* The ranks of this process, from their start to their end. */
-static tally_status run(const tally_hosted_job *terms, tally_recovery *all)
+/* Runs the ranks of this process until they return or a process is lost. */
+static tally_status run_epoch(const tally_hosted_job *job, tally_recovery *recovery)
 {
-    tally_host_process h = {
-        .lock = PTHREAD_MUTEX_INITIALIZER, .all = all, .terms = terms};
-    tally_status status = open_house(&h);
+    tally_host_process proc = {
+        .lock = PTHREAD_MUTEX_INITIALIZER, .recovery = recovery, .job = job};
+    tally_status status = open_process(&proc);
 
-    if (!terms->options->guard) status = tally_agree(all->below, status);
+    if (!job->options->guard) status = tally_agree(recovery->base, status);
     if (!status) {
-        tally_recovery_on_loss(all, end_ranks, &h);
-        run_residents(&h);
-        tally_recovery_on_loss(all, NULL, NULL);
-        status = outcome(&h);
+        tally_recovery_on_loss(recovery, abort_on_loss, &proc);
+        run_threads(&proc);
+        tally_recovery_on_loss(recovery, NULL, NULL);
+        status = first_failure(&proc);
     }
-    close_house(&h);
+    close_process(&proc);
     return status;
 }
 
-static tally_status refuse(int ranks, int processes)
+static tally_status too_few_ranks(int ranks, int processes)
 {
     tally_status status = TALLY_FAIL(
         OPTION,
@@ -220,76 +223,77 @@ static tally_status refuse(int ranks, int processes)
         "or ask for more ranks",
         ranks, tally_text_plural((uint64_t)ranks), processes, ranks);
 
-    return tally_error_adopt(status, tally_error_sentence()); /* all of them know */
+    return tally_error_adopt(status, tally_error_sentence()); /* same on all */
 }
 
-static tally_status host(tally_comm *below, void *context)
+static tally_status process_main(tally_comm *base, void *context)
 {
-    const tally_hosted_job *terms = context;
-    const tally_hosted_options *o = terms->options;
-    int ranks = o->ranks ? (int)o->ranks : below->size;
-    tally_recovery all;
-    bool again = true;
+    const tally_hosted_job *job = context;
+    const tally_hosted_options *o = job->options;
+    int ranks = o->ranks ? (int)o->ranks : base->size;
+    tally_recovery recovery;
+    bool restart = true;
 
-    if (ranks < below->size) return refuse(ranks, below->size);
-    below->limit = MEET_SECONDS; /* nobody knows yet who is lost */
+    if (ranks < base->size) return too_few_ranks(ranks, base->size);
+    base->limit = STARTUP_TIMEOUT; /* the failure detector is not running yet */
     tally_status status =
-                     tally_recovery_open(&all, below, ranks, o->guard, o->patience),
-                 met = status;
-    while (!met && again) {
-        status = run(terms, &all);
+                     tally_recovery_open(&recovery, base, ranks, o->guard, o->patience),
+                 agreed = status;
+    while (!agreed && restart) {
+        status = run_epoch(job, &recovery);
         if (status && status != TALLY_ABORTED && !tally_error_agreed()) break;
-        met = tally_recovery_agree(&all, &again);
-        if (met || again) below->ragged = true; /* some are gone */
+        agreed = tally_recovery_agree(&recovery, &restart);
+        if (agreed || restart) base->ragged = true; /* MPI_Finalize would hang */
     }
-    tally_recovery_close(&all);
-    return met ? met : status;
+    tally_recovery_close(&recovery);
+    return agreed ? agreed : status;
 }
 
 /* Open MPI ends all processes when a receiver reads the memory of a sender that is gone,
  * and version 5 also when a TCP connection breaks.  Each version ignores the settings of
  * the other. */
-static void survive_in_open_mpi(void)
+static void configure_open_mpi(void)
 {
     tally_setting_default("btl_vader_single_copy_mechanism", "none"); /* 4 */
     tally_setting_exclude("smsc", "cma,knem,xpmem");                  /* 5 */
     tally_setting_default("mpi_ft_enable", "1");                      /* 5 */
 }
 
-tally_status tally_hosted_run(tally_hosted_job *terms)
+tally_status tally_hosted_run(tally_hosted_job *job)
 {
-    if (terms->options->guard) survive_in_open_mpi();
-    return tally_launch("auto", host, terms);
+    if (job->options->guard) configure_open_mpi();
+    return tally_launch("auto", process_main, job);
 }
 
-/* ---- comms split from one ---- */
+/* ---- splitting ---- */
 
-static tally_status make_sub(tally_comm *c, const tally_split_request *all, int color,
-                             tally_comm **sub)
+static tally_status open_subcomm(tally_comm *c, const tally_split_request *all,
+                                 int color, tally_comm **sub)
 {
     const tally_hosted_comm *s = c->inner;
     tally_comm *made = calloc(1, sizeof *made);
-    tally_hosted_comm *seat = calloc(1, sizeof *seat);
-    int *members = calloc((size_t)c->size, sizeof *members), known = 0;
+    tally_hosted_comm *state = calloc(1, sizeof *state);
+    int *members = calloc((size_t)c->size, sizeof *members), max_context = 0;
 
-    if (!made || !seat || !members) {
+    if (!made || !state || !members) {
         free(made);
-        free(seat);
+        free(state);
         free(members);
         return TALLY_FAIL(MEMORY, "no memory for a comm of %d ranks", c->size);
     }
     int size = tally_group_choose(all, c->size, color, members);
-    *made =
-        (tally_comm){.ops = c->ops, .options = c->options, .size = size, .inner = seat};
+    *made = (tally_comm){
+        .ops = c->ops, .options = c->options, .size = size, .inner = state};
     for (int r = 0; r < size; r++) {
         if (members[r] == c->rank) made->rank = r;
-        if (all[members[r]].contexts > known) known = all[members[r]].contexts;
+        if (all[members[r]].max_context > max_context)
+            max_context = all[members[r]].max_context;
         members[r] = s->members[members[r]];
     }
-    /* A number that none of its ranks has met: others may have the same. */
-    s->me->contexts = known + 1;
-    *seat = (tally_hosted_comm){s->me, known + 1, members};
-    place(made);
+    /* The context id is new to every member.  Disjoint communicators may share it. */
+    s->me->max_context = max_context + 1;
+    *state = (tally_hosted_comm){s->me, max_context + 1, members};
+    set_topology(made);
     *sub = made;
     return TALLY_OK;
 }
@@ -297,12 +301,12 @@ static tally_status make_sub(tally_comm *c, const tally_split_request *all, int 
 tally_status tally_hosted_split(tally_comm *c, int color, int key, tally_comm **sub)
 {
     const tally_hosted_comm *s = c->inner;
-    tally_split_request mine = {color, key, s->me->contexts};
+    tally_split_request mine = {color, key, s->me->max_context};
     tally_split_request *all = calloc((size_t)c->size, sizeof *all);
 
     if (!all) return TALLY_FAIL(MEMORY, "no memory to split %d ranks", c->size);
     tally_status status = tally_gather_all(c, &mine, sizeof mine, all);
-    if (!status) status = make_sub(c, all, color, sub);
+    if (!status) status = open_subcomm(c, all, color, sub);
     free(all);
     return status;
 }

@@ -1,5 +1,6 @@
-/* pool.c — memory that the ranks of one process have once: blocks by key, and how many
- * use each.  Who may write when is up to those who do. */
+/* pool.c — reference-counted blocks, found by key, that the ranks of a process share.
+ *
+ * The users of a block synchronize their own accesses. */
 
 #include "comm/transport/virtual/pool.h"
 
@@ -17,42 +18,46 @@ typedef struct tally_pool_entry {
 tally_span tally_pool_ranks(const tally_comm *c)
 {
     const tally_span alone = {(size_t)c->rank, 1};
-    const tally_host_process *h = tally_hosted_process(c);
+    const tally_host_process *proc = tally_hosted_process(c);
 
-    return h ? (tally_span){(size_t)h->first, (size_t)h->count} : alone;
+    return proc ? (tally_span){(size_t)proc->first_rank, (size_t)proc->rank_count}
+                : alone;
 }
 
-static tally_pool_entry *find_or_add(tally_host_process *h, uint64_t key, void *block)
+static tally_pool_entry *find_or_add(tally_host_process *proc, uint64_t key,
+                                     void *block)
 {
-    for (tally_pool_entry *p = h->pool; p; p = p->next)
+    for (tally_pool_entry *p = proc->pool; p; p = p->next)
         if (p->key == key) return p;
-    tally_pool_entry *fresh = malloc(sizeof *fresh);
+    tally_pool_entry *entry = malloc(sizeof *entry);
 
-    if (!fresh) return NULL;
-    *fresh = (tally_pool_entry){h->pool, key, block, 0};
-    h->pool = fresh;
-    return fresh;
+    if (!entry) return NULL;
+    *entry = (tally_pool_entry){proc->pool, key, block, 0};
+    proc->pool = entry;
+    return entry;
 }
 
 tally_status tally_pool_join(const tally_comm *c, uint64_t key, void **block)
 {
-    tally_host_process *h = tally_hosted_process(c);
+    tally_host_process *proc = tally_hosted_process(c);
 
-    if (!h) return TALLY_OK;
-    pthread_mutex_lock(&h->lock);
-    tally_pool_entry *p = find_or_add(h, key, *block);
+    if (!proc) return TALLY_OK;
+    pthread_mutex_lock(&proc->lock);
+    tally_pool_entry *p = find_or_add(proc, key, *block);
     if (p) p->users++;
-    pthread_mutex_unlock(&h->lock);
-    if (!p) return TALLY_FAIL(MEMORY, "no memory for what %d ranks share", h->count);
+    pthread_mutex_unlock(&proc->lock);
+    if (!p)
+        return TALLY_FAIL(MEMORY, "no memory for what %d ranks share",
+                          proc->rank_count);
     if (p->block != *block) free(*block);
     *block = p->block;
     return TALLY_OK;
 }
 
-/* Whether others still use it. */
-static bool let_go(tally_host_process *h, const void *block)
+/* Drops a reference, and returns whether the block is still in use. */
+static bool release(tally_host_process *proc, const void *block)
 {
-    for (tally_pool_entry **at = &h->pool; *at; at = &(*at)->next) {
+    for (tally_pool_entry **at = &proc->pool; *at; at = &(*at)->next) {
         tally_pool_entry *p = *at;
 
         if (p->block != block) continue;
@@ -66,13 +71,13 @@ static bool let_go(tally_host_process *h, const void *block)
 
 void tally_pool_leave(const tally_comm *c, void *block)
 {
-    tally_host_process *h = tally_hosted_process(c);
+    tally_host_process *proc = tally_hosted_process(c);
     bool used = false;
 
-    if (h) {
-        pthread_mutex_lock(&h->lock);
-        used = let_go(h, block);
-        pthread_mutex_unlock(&h->lock);
+    if (proc) {
+        pthread_mutex_lock(&proc->lock);
+        used = release(proc, block);
+        pthread_mutex_unlock(&proc->lock);
     }
     if (!used) free(block);
 }

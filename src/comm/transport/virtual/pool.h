@@ -1,4 +1,4 @@
-/* pool.h — memory that the ranks of one process have once. */
+/* pool.h — memory that the virtual ranks of a process share. */
 
 #ifndef TALLY_COMM_TRANSPORT_VIRTUAL_POOL_H
 #define TALLY_COMM_TRANSPORT_VIRTUAL_POOL_H
@@ -6,15 +6,17 @@
 #include "tally/comm.h"
 #include "tally/layout.h"
 
-/* The ranks of c that this process hosts; this one alone unless c is a whole hosted job. */
+/* Returns the ranks of c that this process hosts: only the caller's rank, unless c is
+ * the communicator of all virtual ranks. */
 tally_span tally_pool_ranks(const tally_comm *c);
 
-/* *block, from malloc, is what others here have under the same key: the first of them stays,
- * and takes the place of the others, which are freed.  Nobody waits.  Returns TALLY_MEMORY,
- * and then *block is as it was. */
+/* Shares *block, which comes from malloc, under a key.  The first block given for a key
+ * is kept; later ones are freed and *block is replaced.  Does not wait for other ranks.
+ * On TALLY_MEMORY, *block is unchanged. */
 tally_status tally_pool_join(const tally_comm *c, uint64_t key, void **block);
 
-/* Frees a block, one of the pool when the last rank has left it.  c may be NULL in both. */
+/* Frees a block; a shared one when its last user leaves.  c may be NULL in both
+ * calls. */
 void tally_pool_leave(const tally_comm *c, void *block);
 
 #endif

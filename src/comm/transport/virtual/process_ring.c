@@ -1,17 +1,20 @@
-/* process_ring.c — the ring all-reduce, taken by the first rank of a process for all of them.
+/* process_ring.c — the ring all-reduce for virtual ranks, run once per process.
  *
- * In ring.c block b starts at rank b; of N ranks the next N - 1 add to it, and N - 1 more
- * take its sum.  Here it passes the c ranks of a process, first .. last, at once:
+ * In ring.c, block b starts at rank b.  Of N ranks, the next N - 1 add to it and N - 1
+ * more copy its sum.  Here the first rank of a process, the leader, takes a block
+ * through all c ranks of the process, first .. last, in one stage:
  *
- *     stage s    block last - s: it starts here while s < c, else it came as message s - c;
- *                it goes on to the next process as message s
+ *     stage s    handles block last - s, which starts in this process if s < c and
+ *                otherwise arrived as message s - c; sends it on as message s
  *
- * The order of each sum, and the bytes between processes, are those of ring.c.  But a
- * vector is read once and written once, and its rank is woken once, not 2 (N - 1) times.
+ * The order of each sum and the bytes between processes are those of ring.c.  But each
+ * vector is read once and written once, and its rank is woken once, not 2 (N - 1)
+ * times.
  *
- * The other ranks lend their vectors by posting a receive into them, which an empty message
- * ends.  The first one touches them under the lock of the process, and only while those
- * receives are there: a rank that fails takes its memory back as from any message. */
+ * A follower exposes its vector by posting a receive into it, which the leader
+ * completes with an empty message.  The leader accesses the vector only under the
+ * process lock and while that receive is posted, so a failing rank can cancel it like
+ * any other receive. */
 
 #include "comm/transport/virtual/process_ring.h"
 
@@ -22,26 +25,26 @@
 #include <string.h>
 
 enum {
-    CHUNK = 4096 /* values that pass all ranks while they are in the first cache */
+    CHUNK = 4096 /* values that stay in the L1 cache while all ranks are added */
 };
 
 typedef struct progress {
-    int present;         /* ranks of this process that have begun */
+    int joined;          /* ranks of this process that have started the sum */
     int posted, arrived; /* messages from the left */
-    int passed, gone;    /* stages; of those, whose message has left */
+    int processed, sent; /* stages done; stages whose send has completed */
 } progress;
 
 typedef struct tally_house_ring {
-    tally_host_process *house;
-    int left, right; /* first ranks of the processes beside this one */
-    int messages;    /* each way; none where one process has all ranks */
-    bool lasts;      /* the scratch is the wire's, which may lose a process */
-    bool spares;     /* the first rank alone gets the sum */
+    tally_host_process *process;
+    int left, right;     /* leaders of the neighbouring processes */
+    int messages;        /* in each direction; 0 with a single process */
+    bool scratch_in_mux; /* scratch comes from tally_mux_allocate */
+    bool leader_only;    /* followers do not get the result */
     progress at;
-    tally_real *vectors[]; /* of this process's ranks, under the lock */
+    tally_real *vectors[]; /* one per local rank; valid under the lock */
 } ring;
 
-/* Not counted: the books hold what each rank sends in ring.c. */
+/* Bypasses the traffic counters: count_traffic records what ring.c would send. */
 static tally_status send(tally_comm *c, int to, int tag, const tally_real *v, size_t n,
                          tally_request *r)
 {
@@ -51,8 +54,8 @@ static tally_status send(tally_comm *c, int to, int tag, const tally_real *v, si
     return TALLY_OK;
 }
 
-/* An empty message inside a process is done when it is sent. */
-static tally_status nod(tally_sum *s, int to)
+/* An empty message within a process completes when it is sent. */
+static tally_status notify(tally_sum *s, int to)
 {
     tally_request r;
 
@@ -67,7 +70,7 @@ static void count_sent(void *sum, int to, tally_span about, uint64_t bytes)
     tally_count_written(s->task.comm, to, s->tag, bytes);
 }
 
-static void keep_books(tally_sum *s, bool receives)
+static void count_traffic(tally_sum *s, bool receives)
 {
     tally_comm *c = s->task.comm;
     int left = (c->rank + c->size - 1) % c->size;
@@ -82,26 +85,27 @@ static void keep_books(tally_sum *s, bool receives)
 
 static tally_span block_of(const tally_sum *s, int stage)
 {
-    const tally_host_process *h = s->house_ring->house;
-    int size = s->task.comm->size, last = h->first + h->count - 1;
+    const tally_host_process *proc = s->house_ring->process;
+    int size = s->task.comm->size, last = proc->first_rank + proc->rank_count - 1;
 
     return tally_ring_block((last + size - stage % size) % size, size, s->n);
 }
 
-/* How many ranks a stage's block has passed when it is at the first one here; below 0, it
- * starts behind that. */
+/* The hops that a stage's block has made when it reaches the leader.  Negative if the
+ * block starts at a follower. */
 static int hops_of(const tally_sum *s, int stage)
 {
-    return stage + 1 - s->house_ring->house->count;
+    return stage + 1 - s->house_ring->process->rank_count;
 }
 
-/* The vector in which it comes, and from which it leaves: a whole sum goes to its place,
- * unless the wire would copy it on its way there. */
-static tally_real *carrier_of(const tally_sum *s, int stage)
+/* The buffer in which a stage's block is received and from which it is sent.  A
+ * finished sum goes directly into the result, unless the multiplexer would have to copy
+ * it. */
+static tally_real *buffer_of(const tally_sum *s, int stage)
 {
     bool whole = hops_of(s, stage) >= s->task.comm->size;
 
-    return whole && !s->house_ring->lasts ? s->v : s->scratch;
+    return whole && !s->house_ring->scratch_in_mux ? s->v : s->scratch;
 }
 
 static void add(tally_real *restrict sum, const tally_real *restrict v, size_t n)
@@ -110,63 +114,66 @@ static void add(tally_real *restrict sum, const tally_real *restrict v, size_t n
         sum[i] += v[i];
 }
 
-/* Without other processes a block goes both laps at once. */
-static void pass_chunk(const tally_sum *s, int stage, size_t first, size_t n)
+/* With a single process, a block makes both laps of the ring in one stage. */
+static void reduce_chunk(const tally_sum *s, int stage, size_t first, size_t n)
 {
     const ring *r = s->house_ring;
-    int size = s->task.comm->size, count = r->house->count, hops = hops_of(s, stage);
+    int size = s->task.comm->size, count = r->process->rank_count,
+        hops = hops_of(s, stage);
     int end = r->messages && hops + count < 2 * size ? hops + count : 2 * size - 1;
-    tally_real *sum = r->messages ? carrier_of(s, stage) + first : s->scratch;
+    tally_real *sum = r->messages ? buffer_of(s, stage) + first : s->scratch;
 
     for (int hop = hops > 0 ? hops : 0; hop < end; hop++) {
-        int place = (hop - hops) % count;
-        tally_real *v = r->vectors[place] + first;
+        int local_rank = (hop - hops) % count;
+        tally_real *v = r->vectors[local_rank] + first;
 
         if (hop == 0)
             memcpy(sum, v, n * sizeof *v);
         else if (hop < size)
             add(sum, v, n);
-        if (hop >= size - 1 && v != sum && (place == 0 || !r->spares))
+        if (hop >= size - 1 && v != sum && (local_rank == 0 || !r->leader_only))
             memcpy(v, sum, n * sizeof *v);
     }
 }
 
-/* Under the lock. */
-static tally_status borrow(tally_sum *s)
+/* Finds the followers' vectors through their posted receives.  The lock is held. */
+static tally_status find_vectors(tally_sum *s)
 {
     ring *r = s->house_ring;
-    const tally_host_process *h = r->house;
+    const tally_host_process *proc = r->process;
 
     r->vectors[0] = s->v;
-    for (int i = 1; i < h->count; i++) {
-        const tally_letter *loan = h->residents[i].mailbox.receives;
+    for (int i = 1; i < proc->rank_count; i++) {
+        const tally_letter *receive = proc->ranks[i].mailbox.receives;
 
-        while (loan && (loan->context != 0 || loan->tag != s->tag + 1))
-            loan = loan->next;
-        if (!loan) return TALLY_FAIL(ABORTED, "rank %d has left a sum", h->first + i);
-        if (loan->bytes != s->n * sizeof *s->v)
+        while (receive && (receive->context != 0 || receive->tag != s->tag + 1))
+            receive = receive->next;
+        if (!receive)
+            return TALLY_FAIL(ABORTED, "rank %d has left a sum", proc->first_rank + i);
+        if (receive->bytes != s->n * sizeof *s->v)
             return TALLY_FAIL(MISMATCH, "rank %d sums %zu values, rank %d sums %zu",
-                              h->first, s->n, h->first + i, loan->bytes / sizeof *s->v);
-        r->vectors[i] = loan->room;
+                              proc->first_rank, s->n, proc->first_rank + i,
+                              receive->bytes / sizeof *s->v);
+        r->vectors[i] = receive->room;
     }
     return TALLY_OK;
 }
 
-static tally_status pass(tally_sum *s, int stage)
+static tally_status reduce_stage(tally_sum *s, int stage)
 {
-    tally_host_process *h = s->house_ring->house;
+    tally_host_process *proc = s->house_ring->process;
     tally_span block = block_of(s, stage);
 
-    pthread_mutex_lock(&h->lock);
-    tally_status status = borrow(s);
+    pthread_mutex_lock(&proc->lock);
+    tally_status status = find_vectors(s);
     for (size_t i = 0; !status && i < block.count; i += CHUNK)
-        pass_chunk(s, stage, block.first + i,
-                   block.count - i < CHUNK ? block.count - i : CHUNK);
-    pthread_mutex_unlock(&h->lock);
+        reduce_chunk(s, stage, block.first + i,
+                     block.count - i < CHUNK ? block.count - i : CHUNK);
+    pthread_mutex_unlock(&proc->lock);
     return status;
 }
 
-/* ---- the first rank ---- */
+/* ---- the leader ---- */
 
 static tally_request *incoming(tally_sum *s, int message)
 {
@@ -178,8 +185,8 @@ static tally_request *outgoing(tally_sum *s, int message)
     return &s->requests[TALLY_SUM_DEPTH + message % TALLY_SUM_DEPTH];
 }
 
-/* A block's place is free once it has left there, a lap ago. */
-static tally_status receive_some(tally_sum *s)
+/* A block's buffer is free once its send of the previous lap has completed. */
+static tally_status post_receives(tally_sum *s)
 {
     ring *r = s->house_ring;
     tally_comm *c = s->task.comm;
@@ -187,107 +194,108 @@ static tally_status receive_some(tally_sum *s)
 
     for (; at->posted < r->messages && at->posted - at->arrived < TALLY_SUM_DEPTH;
          at->posted++) {
-        int stage = at->posted + r->house->count;
+        int stage = at->posted + r->process->rank_count;
         tally_span block = block_of(s, stage);
 
-        if (stage - c->size >= at->gone) break;
-        TALLY_TRY(tally_irecv(c, r->left, s->tag, carrier_of(s, stage) + block.first,
+        if (stage - c->size >= at->sent) break;
+        TALLY_TRY(tally_irecv(c, r->left, s->tag, buffer_of(s, stage) + block.first,
                               block.count * sizeof *s->v, incoming(s, at->posted)));
     }
     return TALLY_OK;
 }
 
-static tally_status pass_one(tally_sum *s)
+static tally_status run_next_stage(tally_sum *s)
 {
     ring *r = s->house_ring;
-    int stage = r->at.passed;
+    int stage = r->at.processed;
     tally_span block = block_of(s, stage);
 
-    if (stage >= r->house->count + r->at.arrived ||
-        stage - r->at.gone >= TALLY_SUM_DEPTH)
+    if (stage >= r->process->rank_count + r->at.arrived ||
+        stage - r->at.sent >= TALLY_SUM_DEPTH)
         return TALLY_OK;
-    TALLY_TRY(pass(s, stage));
-    r->at.passed++;
+    TALLY_TRY(reduce_stage(s, stage));
+    r->at.processed++;
     if (stage >= r->messages) return TALLY_OK;
-    return send(s->task.comm, r->right, s->tag, carrier_of(s, stage) + block.first,
+    return send(s->task.comm, r->right, s->tag, buffer_of(s, stage) + block.first,
                 block.count, outgoing(s, stage));
 }
 
-/* Counts the oldest of some messages if it is done. */
-static tally_status reap(tally_comm *c, tally_request *oldest, int *ended, int begun)
+/* Increments *completed if the oldest outstanding request has completed. */
+static tally_status test_oldest(tally_comm *c, tally_request *oldest, int *completed,
+                                int started)
 {
     bool done = false;
 
-    if (*ended < begun) TALLY_TRY(tally_test(c, oldest, &done, NULL));
-    *ended += done;
+    if (*completed < started) TALLY_TRY(tally_test(c, oldest, &done, NULL));
+    *completed += done;
     return TALLY_OK;
 }
 
-static tally_status go_round(tally_sum *s)
+static tally_status advance_ring(tally_sum *s)
 {
     progress *at = &s->house_ring->at, before;
     tally_comm *c = s->task.comm;
 
     do {
         before = *at;
-        TALLY_TRY(receive_some(s));
-        TALLY_TRY(pass_one(s));
-        TALLY_TRY(reap(c, incoming(s, at->arrived), &at->arrived, at->posted));
-        TALLY_TRY(reap(c, outgoing(s, at->gone), &at->gone, at->passed));
+        TALLY_TRY(post_receives(s));
+        TALLY_TRY(run_next_stage(s));
+        TALLY_TRY(test_oldest(c, incoming(s, at->arrived), &at->arrived, at->posted));
+        TALLY_TRY(test_oldest(c, outgoing(s, at->sent), &at->sent, at->processed));
     } while (memcmp(at, &before, sizeof before) != 0);
     return TALLY_OK;
 }
 
-/* One after the other; the request is that of rank number `present`. */
-static tally_status await_lenders(tally_sum *s)
+/* Waits for the followers in order; s->requests[0] is for follower `joined`. */
+static tally_status await_followers(tally_sum *s)
 {
     ring *r = s->house_ring;
     tally_comm *c = s->task.comm;
 
-    while (r->at.present < r->house->count) {
+    while (r->at.joined < r->process->rank_count) {
         bool done;
 
         TALLY_TRY(tally_test(c, s->requests, &done, NULL));
-        if (!done || ++r->at.present == r->house->count) break;
+        if (!done || ++r->at.joined == r->process->rank_count) break;
         TALLY_TRY(
-            tally_irecv(c, c->rank + r->at.present, s->tag + 1, NULL, 0, s->requests));
+            tally_irecv(c, c->rank + r->at.joined, s->tag + 1, NULL, 0, s->requests));
     }
     return TALLY_OK;
 }
 
-static tally_status lead(tally_task *t)
+static tally_status advance_leader(tally_task *t)
 {
     tally_sum *s = (tally_sum *)t;
     ring *r = s->house_ring;
-    int count = r->house->count;
+    int count = r->process->rank_count;
 
     if (s->phase < 0) {
         s->phase = 0;
         r->at = (progress){0};
-        keep_books(s, r->messages > 0);
+        count_traffic(s, r->messages > 0);
     }
-    TALLY_TRY(await_lenders(s));
-    if (r->at.present == count) TALLY_TRY(go_round(s));
-    t->done = r->at.gone == count + r->messages;
+    TALLY_TRY(await_followers(s));
+    if (r->at.joined == count) TALLY_TRY(advance_ring(s));
+    t->done = r->at.sent == count + r->messages;
     for (int i = 1; t->done && i < count; i++)
-        TALLY_TRY(nod(s, t->comm->rank + i));
+        TALLY_TRY(notify(s, t->comm->rank + i));
     return TALLY_OK;
 }
 
-/* ---- the others ---- */
+/* ---- followers ---- */
 
-static tally_status lend(tally_task *t)
+static tally_status advance_follower(tally_task *t)
 {
     tally_sum *s = (tally_sum *)t;
-    int first = s->house_ring->house->first;
+    int first = s->house_ring->process->first_rank;
     bool done;
 
     if (s->phase < 0) {
         s->phase = 0;
-        keep_books(s, false);
+        count_traffic(s, false);
         TALLY_TRY(tally_irecv(t->comm, first, s->tag + 1, s->v, s->n * sizeof *s->v,
                               s->requests));
-        TALLY_TRY(nod(s, first));
+        TALLY_TRY(notify(s, first));
     }
     TALLY_TRY(tally_test(t->comm, s->requests, &done, NULL));
     t->done = done;
@@ -298,9 +306,9 @@ static tally_status lend(tally_task *t)
 
 bool tally_process_ring_applies(const tally_comm *c)
 {
-    const tally_host_process *h = tally_hosted_process(c);
+    const tally_host_process *proc = tally_hosted_process(c);
 
-    return h && h->all->count < c->size;
+    return proc && proc->recovery->count < c->size;
 }
 
 static tally_status no_memory(const tally_sum *s)
@@ -311,13 +319,13 @@ static tally_status no_memory(const tally_sum *s)
 
 static tally_status open_scratch(tally_sum *s, ring *r)
 {
-    tally_host_process *h = r->house;
+    tally_host_process *proc = r->process;
 
-    r->lasts = r->messages > 0 && h->wire.guarded;
-    if (r->lasts) {
-        pthread_mutex_lock(&h->lock);
-        s->scratch = tally_mux_allocate(&h->wire, s->most * sizeof *s->scratch);
-        pthread_mutex_unlock(&h->lock);
+    r->scratch_in_mux = r->messages > 0 && proc->mux.fault_tolerant;
+    if (r->scratch_in_mux) {
+        pthread_mutex_lock(&proc->lock);
+        s->scratch = tally_mux_allocate(&proc->mux, s->most * sizeof *s->scratch);
+        pthread_mutex_unlock(&proc->lock);
     } else {
         s->scratch = tally_allocate(r->messages ? s->most : CHUNK, sizeof *s->scratch);
     }
@@ -327,36 +335,38 @@ static tally_status open_scratch(tally_sum *s, ring *r)
 tally_status tally_process_ring_open(tally_sum *s)
 {
     const tally_comm *c = s->task.comm;
-    tally_host_process *h = tally_hosted_process(c);
-    const tally_recovery *all = h->all;
-    bool leads = c->rank == h->first, alone = all->count == 1;
-    ring *r =
-        calloc(1, sizeof *r + (leads ? (size_t)h->count : 0) * sizeof *r->vectors);
+    tally_host_process *proc = tally_hosted_process(c);
+    const tally_recovery *recovery = proc->recovery;
+    bool is_leader = c->rank == proc->first_rank, alone = recovery->count == 1;
+    ring *r = calloc(1, sizeof *r + (is_leader ? (size_t)proc->rank_count : 0) *
+                                        sizeof *r->vectors);
 
     s->house_ring = r;
     if (!r) return no_memory(s);
-    r->house = h;
-    r->left = tally_recovery_first_rank(all, (all->me + all->count - 1) % all->count);
-    r->right = (h->first + h->count) % c->size;
+    r->process = proc;
+    r->left = tally_recovery_first_rank(recovery, (recovery->me + recovery->count - 1) %
+                                                      recovery->count);
+    r->right = (proc->first_rank + proc->rank_count) % c->size;
     r->messages = alone ? 0 : 2 * (c->size - 1);
-    s->task.advance = leads ? lead : lend;
+    s->task.advance = is_leader ? advance_leader : advance_follower;
     s->task.in_order = false;
-    return leads ? open_scratch(s, r) : TALLY_OK;
+    return is_leader ? open_scratch(s, r) : TALLY_OK;
 }
 
 void tally_process_ring_leader_only(tally_sum *s)
 {
-    if (s->algorithm == TALLY_SUM_RING && s->house_ring) s->house_ring->spares = true;
+    if (s->algorithm == TALLY_SUM_RING && s->house_ring)
+        s->house_ring->leader_only = true;
 }
 
 void tally_process_ring_close(tally_sum *s)
 {
     ring *r = s->house_ring;
 
-    if (r && r->lasts && s->scratch) {
-        pthread_mutex_lock(&r->house->lock);
-        tally_mux_free(&r->house->wire, s->scratch);
-        pthread_mutex_unlock(&r->house->lock);
+    if (r && r->scratch_in_mux && s->scratch) {
+        pthread_mutex_lock(&r->process->lock);
+        tally_mux_free(&r->process->mux, s->scratch);
+        pthread_mutex_unlock(&r->process->lock);
         s->scratch = NULL;
     }
     free(r);

@@ -1,7 +1,13 @@
-/* scheduler.c — who of the ranks of a process computes, who waits, and who is told.
+/* scheduler.c — assigns the cores of a process to its virtual ranks.
  *
- * A core belongs to one rank at a time, and whoever asked first gets it first.  A rank that
- * waits for a message sleeps until its bell rings. */
+ * Cores are a FIFO counting semaphore built from tickets.  A rank takes ticket
+ * ++tickets_issued and runs once tickets_granted has reached it.  tickets_granted
+ * starts at the number of cores and grows with each release, so
+ *
+ *     tickets_granted - tickets_issued    idle cores; if negative, ready ranks
+ *
+ * Each rank has one condition variable, for both a core and a completed request.
+ * hosted.h describes the states of a rank.  The caller holds the process lock. */
 
 #include "comm/transport/virtual/hosted.h"
 
@@ -9,93 +15,94 @@
 #include <stdio.h>
 #include <time.h>
 
-enum { VAIN_LOOKS = 100 };
+enum { POLLS_BEFORE_YIELD = 100 };
 
-int tally_hosted_process_of_rank(const tally_host_process *h, int rank)
+int tally_hosted_process_of_rank(const tally_host_process *proc, int rank)
 {
-    return h->all->alive[tally_recovery_index_of_rank(h->all, rank)];
+    return proc->recovery->alive[tally_recovery_index_of_rank(proc->recovery, rank)];
 }
 
 void tally_scheduler_acquire_core(tally_virtual_rank *me)
 {
-    tally_host_process *h = me->house;
+    tally_host_process *proc = me->process;
 
-    h->awake++; /* already: who gives it a core is not to spin beside it */
-    me->turn = ++h->asked;
-    while (me->turn > h->given)
-        pthread_cond_wait(&me->bell, &h->lock);
+    proc->runnable++; /* before it waits, so that no poller spins beside it */
+    me->ticket = ++proc->tickets_issued;
+    while (me->ticket > proc->tickets_granted)
+        pthread_cond_wait(&me->wakeup, &proc->lock);
 }
 
-void tally_scheduler_release_core(tally_host_process *h)
+void tally_scheduler_release_core(tally_host_process *proc)
 {
-    h->awake--;
-    h->given++;
-    for (int i = 0; i < h->count; i++)
-        if (h->residents[i].turn == h->given)
-            pthread_cond_signal(&h->residents[i].bell);
+    proc->runnable--;
+    proc->tickets_granted++;
+    for (int i = 0; i < proc->rank_count; i++)
+        if (proc->ranks[i].ticket == proc->tickets_granted)
+            pthread_cond_signal(&proc->ranks[i].wakeup);
 }
 
-void tally_scheduler_wake_poller(const tally_host_process *h)
+void tally_scheduler_wake_poller(const tally_host_process *proc)
 {
-    if (h->polled) return;
-    for (int i = 0; i < h->count; i++) {
-        if (!h->residents[i].waits) continue;
-        pthread_cond_signal(&h->residents[i].bell);
+    if (proc->poller_blocked) return;
+    for (int i = 0; i < proc->rank_count; i++) {
+        if (!proc->ranks[i].sleeping) continue;
+        pthread_cond_signal(&proc->ranks[i].wakeup);
         return;
     }
 }
 
-void tally_scheduler_abort(tally_host_process *h, const char *reason)
+void tally_scheduler_abort(tally_host_process *proc, const char *reason)
 {
-    if (h->failed) return;
-    h->failed = true;
-    snprintf(h->reason, sizeof h->reason, "%s", reason);
-    for (int i = 0; i < h->count; i++)
-        pthread_cond_signal(&h->residents[i].bell);
+    if (proc->aborted) return;
+    proc->aborted = true;
+    snprintf(proc->abort_reason, sizeof proc->abort_reason, "%s", reason);
+    for (int i = 0; i < proc->rank_count; i++)
+        pthread_cond_signal(&proc->ranks[i].wakeup);
 }
 
-void tally_scheduler_complete(tally_host_process *h, tally_letter *letter)
+void tally_scheduler_complete(tally_host_process *proc, tally_letter *letter)
 {
-    tally_virtual_rank *owner = &h->residents[letter->owner - h->first];
+    tally_virtual_rank *owner = &proc->ranks[letter->owner - proc->first_rank];
 
     letter->time = 0;
-    if (!owner->waits) return;
-    if (!owner->called) h->called++;
-    owner->called = true;
-    pthread_cond_signal(&owner->bell);
+    if (!owner->sleeping) return;
+    if (!owner->notified) proc->notified++;
+    owner->notified = true;
+    pthread_cond_signal(&owner->wakeup);
 }
 
 void tally_scheduler_yield(tally_virtual_rank *me)
 {
-    tally_host_process *h = me->house;
+    tally_host_process *proc = me->process;
 
-    if (++me->vain < VAIN_LOOKS || h->asked <= h->given) return;
-    me->vain = 0;
-    tally_scheduler_release_core(h);
+    if (++me->failed_polls < POLLS_BEFORE_YIELD ||
+        proc->tickets_issued <= proc->tickets_granted)
+        return;
+    me->failed_polls = 0;
+    tally_scheduler_release_core(proc);
     tally_scheduler_acquire_core(me);
 }
 
-/* For so many seconds at most. */
-static void await_bell(tally_virtual_rank *me, double seconds)
+static void await_wakeup(tally_virtual_rank *me, double seconds)
 {
     struct timespec until;
 
     if (isinf(seconds)) {
-        pthread_cond_wait(&me->bell, &me->house->lock);
+        pthread_cond_wait(&me->wakeup, &me->process->lock);
         return;
     }
     clock_gettime(CLOCK_REALTIME, &until);
     double at = (double)until.tv_sec + 1e-9 * (double)until.tv_nsec + seconds;
     until.tv_sec = (time_t)at;
     until.tv_nsec = (long)(1e9 * (at - (double)until.tv_sec));
-    pthread_cond_timedwait(&me->bell, &me->house->lock, &until);
+    pthread_cond_timedwait(&me->wakeup, &me->process->lock, &until);
 }
 
 void tally_scheduler_sleep(tally_virtual_rank *me, double seconds)
 {
-    me->waits = true;
-    await_bell(me, seconds);
-    me->waits = false;
-    if (me->called) me->house->called--;
-    me->called = false;
+    me->sleeping = true;
+    await_wakeup(me, seconds);
+    me->sleeping = false;
+    if (me->notified) me->process->notified--;
+    me->notified = false;
 }
