@@ -1,4 +1,4 @@
-/* launch.c — the family of comms, and the start of one: a body for each rank. */
+/* launch.c — the family of communicators; launches a body on every rank of one. */
 
 #include "comm/comm.h"
 #include "comm/nodes.h"
@@ -26,7 +26,7 @@ tally_status tally_register_comm(const tally_comm_ops *ops)
     return tally_family_register(&tally_comm_family, &ops->about);
 }
 
-static const char *chosen(const char *spec)
+static const char *resolve_auto(const char *spec)
 {
     if (strcmp(spec, "auto") != 0) return spec;
 #ifdef TALLY_HAS_MPI
@@ -35,15 +35,15 @@ static const char *chosen(const char *spec)
     return "self";
 }
 
-typedef struct visit {
+typedef struct launch_args {
     tally_body body;
     void *context;
-} visit;
+} launch_args;
 
 static tally_status run_body(tally_comm *c, void *context)
 {
-    const visit *v = context;
-    tally_status status = v->body(c, v->context);
+    const launch_args *args = context;
+    tally_status status = args->body(c, args->context);
 
     free(c->waited);
     tally_nodes_close(c->topology);
@@ -53,10 +53,10 @@ static tally_status run_body(tally_comm *c, void *context)
     return status;
 }
 
-/* A member by its spec, with its options. */
+/* Looks up a member and parses its options. */
 static tally_status find(const char *spec, const tally_about **about, void **options)
 {
-    spec = chosen(spec);
+    spec = resolve_auto(spec);
 #ifndef TALLY_HAS_MPI
     if (strcmp(spec, "mpi") == 0 || strncmp(spec, "mpi:", 4) == 0)
         return TALLY_FAIL(UNSUPPORTED,
@@ -68,14 +68,14 @@ static tally_status find(const char *spec, const tally_about **about, void **opt
 
 tally_status tally_launch(const char *spec, tally_body body, void *context)
 {
-    visit v = {body, context};
+    launch_args args = {body, context};
     const tally_about *about;
     void *options;
 
     TALLY_TRY(find(spec, &about, &options));
-    /* The head of a comm's table is its first field. */
+    /* tally_about is the first field of tally_comm_ops. */
     const tally_comm_ops *ops = (const tally_comm_ops *)(const void *)about;
-    tally_status status = ops->launch(options, run_body, &v);
+    tally_status status = ops->launch(options, run_body, &args);
     tally_options_close(about, options);
     return status;
 }
@@ -114,7 +114,7 @@ tally_status tally_comm_open_mpi(tally_comm **c, const void *mpi_comm)
 
 tally_status tally_launch_alone(tally_body body, void *context)
 {
-    visit v = {body, context};
+    launch_args args = {body, context};
 
-    return tally_self_enter(run_body, &v);
+    return tally_self_enter(run_body, &args);
 }

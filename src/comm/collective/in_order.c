@@ -1,4 +1,4 @@
-/* in_order.c — sums whose bits do not depend on how they travel: in the order of ranks. */
+/* in_order.c — sums in rank order, whose bits do not depend on the algorithm. */
 
 #include "comm/collective/in_order.h"
 
@@ -6,8 +6,8 @@
 
 enum { BLOCK = 512 };
 
-/* By blocks, since the result takes the place of this rank's own ballot. */
-tally_status tally_add_in_order(void *comm, const void *const *ballots, size_t first,
+/* Works in blocks, because the result overwrites this rank's own input. */
+tally_status tally_add_in_order(void *comm, const void *const *inputs, size_t first,
                                 size_t units, void *result)
 {
     const tally_comm *c = comm;
@@ -17,9 +17,9 @@ tally_status tally_add_in_order(void *comm, const void *const *ballots, size_t f
     for (size_t at = 0; at < units; at += BLOCK) {
         size_t n = units - at < BLOCK ? units - at : BLOCK;
 
-        memcpy(sum, (const tally_real *)ballots[0] + at, n * sizeof *sum);
+        memcpy(sum, (const tally_real *)inputs[0] + at, n * sizeof *sum);
         for (int r = 1; r < c->size; r++) {
-            const tally_real *v = (const tally_real *)ballots[r] + at;
+            const tally_real *v = (const tally_real *)inputs[r] + at;
 
             for (size_t i = 0; i < n; i++)
                 sum[i] += v[i];

@@ -1,4 +1,4 @@
-/* in_order.h — sums whose bits do not depend on how they travel. */
+/* in_order.h — sums in rank order, whose bits do not depend on the algorithm. */
 
 #ifndef TALLY_COMM_COLLECTIVE_IN_ORDER_H
 #define TALLY_COMM_COLLECTIVE_IN_ORDER_H
@@ -6,9 +6,9 @@
 #include "tally/collective.h"
 #include "tally/layout.h"
 
-/* result <- ((ballots[0] + ballots[1]) + ballots[2]) + ..., of tally_real: the combine of
- * a tally_sharded, whose context is its comm. */
-tally_status tally_add_in_order(void *comm, const void *const *ballots, size_t first,
+/* result <- ((inputs[0] + inputs[1]) + inputs[2]) + ..., in tally_real.  A combine
+ * callback for tally_sharded, with the communicator as its context. */
+tally_status tally_add_in_order(void *comm, const void *const *inputs, size_t first,
                                 size_t units, void *result);
 
 #endif

@@ -1,4 +1,4 @@
-/* move.c — the moves of any all-reduce, and the bytes that they send: without a message. */
+/* move.c — the message schedule of each all-reduce, and its bytes, without sending. */
 
 #include "comm/collective/move.h"
 
@@ -18,27 +18,27 @@ bool tally_move_of(tally_sum_algorithm algorithm, const tally_comm *c, size_t n,
     return tally_ring_move(c->rank, c->size, n, phase, m);
 }
 
-static void tell_of(const tally_comm *c, tally_sum_algorithm algorithm, int rank,
-                    size_t n, tally_teller tell, void *context)
+static void visit_sends(const tally_comm *c, tally_sum_algorithm algorithm, int rank,
+                        size_t n, tally_teller visit, void *context)
 {
-    tally_comm there = {.rank = rank, .size = c->size, .topology = c->topology};
+    tally_comm other = {.rank = rank, .size = c->size, .topology = c->topology};
     tally_move m;
 
     assert(algorithm != TALLY_SUM_AUTO && (algorithm != TALLY_SUM_HIER || c->topology));
-    for (int phase = 0; tally_move_of(algorithm, &there, n, phase, &m); phase++)
+    for (int phase = 0; tally_move_of(algorithm, &other, n, phase, &m); phase++)
         if (m.send.count)
-            tell(context, m.to, m.send, m.send.count * sizeof(tally_real));
+            visit(context, m.to, m.send, m.send.count * sizeof(tally_real));
 }
 
 void tally_sum_tell(const tally_comm *c, tally_sum_algorithm algorithm, size_t n,
-                    tally_teller tell, void *context)
+                    tally_teller visit, void *context)
 {
-    tell_of(c, algorithm, c->rank, n, tell, context);
+    visit_sends(c, algorithm, c->rank, n, visit, context);
 }
 
-static void add_bytes(void *context, int to, tally_span about, uint64_t bytes)
+static void add_bytes(void *context, int to, tally_span span, uint64_t bytes)
 {
-    (void)to, (void)about;
+    (void)to, (void)span;
     *(uint64_t *)context += bytes;
 }
 
@@ -47,11 +47,11 @@ uint64_t tally_sum_bytes(const tally_comm *c, tally_sum_algorithm algorithm, int
 {
     uint64_t sum = 0;
 
-    tell_of(c, algorithm, rank, n, add_bytes, &sum);
+    visit_sends(c, algorithm, rank, n, add_bytes, &sum);
     return sum;
 }
 
-/* A ring's messages all go to one rank, and come from one. */
+/* In a ring, a rank sends to one neighbour and receives from the other. */
 void tally_count_modelled(tally_comm *c, int tag, size_t n)
 {
     tally_traffic *traffic = &c->traffic[tag / TALLY_TAG(1, 0)];
@@ -60,6 +60,6 @@ void tally_count_modelled(tally_comm *c, int tag, size_t n)
 
     tally_count_written(c, (c->rank + 1) % c->size, tag, bytes);
     tally_count_read(c, (c->rank + c->size - 1) % c->size, tag, bytes);
-    traffic->messages_sent += messages - 1; /* one each is counted */
+    traffic->messages_sent += messages - 1; /* one each is counted above */
     traffic->messages_received += messages - 1;
 }

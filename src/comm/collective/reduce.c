@@ -1,21 +1,21 @@
-/* reduce.c — one array of each rank becomes one, in rank order.
+/* reduce.c — a general all-reduce, in rank order.
  *
- *     v_i <- ((v_0,i + v_1,i) + v_2,i) + ...          or the least, the largest, the product
+ *     v_i <- ((v_0,i + v_1,i) + v_2,i) + ...        or minimum, maximum, product
  *
- * Each rank owns a shard: all send it their values, it combines them and sends the result to
- * all.  So the result depends on the ranks' values alone, of whatever type.  Long arrays of
- * tally_real are summed as gradients are (sum.c), which is faster and may add otherwise. */
+ * Each rank owns a shard: it receives every rank's values, combines them and sends the
+ * result to all.  The result thus depends only on the inputs, for every type.  Long
+ * sums of tally_real use sum.c, which is faster and may add in another order. */
 
 #include "tally/collective.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { REDUCE_NUMBER = 1900, BLOCK = 4096 }; /* BLOCK: bytes */
+enum { REDUCE_TAG = 1900, BLOCK = 4096 }; /* BLOCK: bytes */
 
 typedef struct reduction {
     tally_kind kind;
-    tally_operator how;
+    tally_operator op;
     int ranks;
 } reduction;
 
@@ -24,21 +24,21 @@ static size_t size_of(tally_kind kind)
     return kind == TALLY_FLOAT32 || kind == TALLY_INT32 ? 4 : 8;
 }
 
-/* to <- to `how` v, n values of a type. */
-#define COMBINE(type)                                                                    \
-    do {                                                                                 \
-        typedef type value;                                                              \
-        value *a = to;                                                                   \
-        const value *b = v;                                                              \
-                                                                                         \
-        for (size_t i = 0; i < n; i++)                                                   \
-            a[i] = how == TALLY_ADD        ? (value)(a[i] + b[i])                        \
-                   : how == TALLY_MULTIPLY ? (value)(a[i] * b[i])                        \
-                   : how == TALLY_LEAST    ? (b[i] < a[i] || b[i] != b[i] ? b[i] : a[i]) \
-                                        : (b[i] > a[i] || b[i] != b[i] ? b[i] : a[i]);   \
+/* to <- to op v, for n values of a type. */
+#define COMBINE(type)                                                                   \
+    do {                                                                                \
+        typedef type value;                                                             \
+        value *a = to;                                                                  \
+        const value *b = v;                                                             \
+                                                                                        \
+        for (size_t i = 0; i < n; i++)                                                  \
+            a[i] = op == TALLY_ADD        ? (value)(a[i] + b[i])                        \
+                   : op == TALLY_MULTIPLY ? (value)(a[i] * b[i])                        \
+                   : op == TALLY_LEAST    ? (b[i] < a[i] || b[i] != b[i] ? b[i] : a[i]) \
+                                          : (b[i] > a[i] || b[i] != b[i] ? b[i] : a[i]);   \
     } while (0)
 
-static void combine_two(tally_kind kind, tally_operator how, void *to, const void *v,
+static void combine_two(tally_kind kind, tally_operator op, void *to, const void *v,
                         size_t n)
 {
     switch (kind) {
@@ -48,14 +48,14 @@ static void combine_two(tally_kind kind, tally_operator how, void *to, const voi
     case TALLY_FLOAT64:
         COMBINE(double);
         break;
-    case TALLY_INT32: /* unsigned: what overflows wraps */
-        if (how == TALLY_ADD || how == TALLY_MULTIPLY)
+    case TALLY_INT32: /* unsigned, so that overflow wraps */
+        if (op == TALLY_ADD || op == TALLY_MULTIPLY)
             COMBINE(uint32_t);
         else
             COMBINE(int32_t);
         break;
     case TALLY_INT64:
-        if (how == TALLY_ADD || how == TALLY_MULTIPLY)
+        if (op == TALLY_ADD || op == TALLY_MULTIPLY)
             COMBINE(uint64_t);
         else
             COMBINE(int64_t);
@@ -63,8 +63,8 @@ static void combine_two(tally_kind kind, tally_operator how, void *to, const voi
     }
 }
 
-/* By blocks, since the result takes the place of this rank's own ballot. */
-static tally_status combine(void *context, const void *const *ballots, size_t first,
+/* Works in blocks, because the result overwrites this rank's own input. */
+static tally_status combine(void *context, const void *const *inputs, size_t first,
                             size_t units, void *result)
 {
     const reduction *r = context;
@@ -75,20 +75,20 @@ static tally_status combine(void *context, const void *const *ballots, size_t fi
     for (size_t at = 0; at < units * size; at += BLOCK) {
         size_t bytes = units * size - at < BLOCK ? units * size - at : BLOCK;
 
-        memcpy(block, (const unsigned char *)ballots[0] + at, bytes);
+        memcpy(block, (const unsigned char *)inputs[0] + at, bytes);
         for (int k = 1; k < r->ranks; k++)
-            combine_two(r->kind, r->how, block, (const unsigned char *)ballots[k] + at,
+            combine_two(r->kind, r->op, block, (const unsigned char *)inputs[k] + at,
                         bytes / size);
         memcpy((unsigned char *)result + at, block, bytes);
     }
     return TALLY_OK;
 }
 
-static tally_status sum_as_gradients(tally_comm *c, tally_real *v, size_t n)
+static tally_status sum_long_array(tally_comm *c, tally_real *v, size_t n)
 {
     tally_sum sum = {0};
     tally_status status =
-        tally_sum_open(&sum, c, TALLY_USER, REDUCE_NUMBER, TALLY_SUM_AUTO, n);
+        tally_sum_open(&sum, c, TALLY_USER, REDUCE_TAG, TALLY_SUM_AUTO, n);
 
     status = tally_agree(c, status);
     if (!status) status = tally_sum_start(&sum, v, n);
@@ -98,19 +98,19 @@ static tally_status sum_as_gradients(tally_comm *c, tally_real *v, size_t n)
 }
 
 tally_status tally_all_reduce(tally_comm *c, void *v, size_t n, tally_kind kind,
-                              tally_operator how)
+                              tally_operator op)
 {
     const tally_kind real =
         sizeof(tally_real) == sizeof(float) ? TALLY_FLOAT32 : TALLY_FLOAT64;
     const size_t size = size_of(kind), long_array = 1 << 14;
-    reduction r = {kind, how, c->size};
+    reduction r = {kind, op, c->size};
     tally_sharded s = {0};
 
     if (c->size == 1 || n == 0) return TALLY_OK;
-    if (kind == real && how == TALLY_ADD && n >= long_array)
-        return sum_as_gradients(c, v, n);
-    tally_status status = tally_sharded_open(&s, c, TALLY_USER, REDUCE_NUMBER, size,
-                                             size, n, combine, &r);
+    if (kind == real && op == TALLY_ADD && n >= long_array)
+        return sum_long_array(c, v, n);
+    tally_status status =
+        tally_sharded_open(&s, c, TALLY_USER, REDUCE_TAG, size, size, n, combine, &r);
     status = tally_agree(c, status);
     if (!status) status = tally_sharded_start(&s, v, v, n);
     if (!status) status = tally_sharded_wait(&s);

@@ -10,7 +10,7 @@
  *
  * ring.c, halving.c, tree.c and hier.c say what the moves are.  `native` hands v to the
  * comm's own all-reduce, `shm` to the machine of shm.c; choice.c says which one it is.
- * Ranks that share processes go round the ring by house_ring.c. */
+ * Ranks that share processes go round the ring by process_ring.c. */
 
 #include "comm/collective/move.h"
 #include "comm/collective/shm.h"

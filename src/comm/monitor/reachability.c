@@ -23,8 +23,8 @@ typedef struct probe {
     tally_datagrams *channel;
     tally_udp sender;
     tally_nodes *hosts; /* owned */
-    bool *heard;        /* owned: per host */
-    int missing;        /* hosts not heard yet */
+    bool *received;     /* owned: per host */
+    int missing;        /* hosts without a received probe */
 } probe;
 
 /* The process of a host that sends to process `to`.  The hosts' processes share the work. */
@@ -40,10 +40,10 @@ static void receive_probes(probe *p)
     tally_datagram datagram;
 
     while (tally_datagrams_receive(p->channel, &datagram)) {
-        bool *heard = &p->heard[p->hosts->node[datagram.from]];
+        bool *received = &p->received[p->hosts->node[datagram.from]];
 
-        p->missing -= !*heard;
-        *heard = true;
+        p->missing -= !*received;
+        *received = true;
     }
 }
 
@@ -75,7 +75,7 @@ static tally_status await_probes(probe *p)
         receive_probes(p);
     }
     if (p->missing == 0) return TALLY_OK;
-    while (p->heard[host])
+    while (p->received[host])
         host++;
     return TALLY_FAIL(NETWORK,
                       "UDP datagrams from host %s do not reach port %u of host %s",
@@ -95,8 +95,8 @@ static tally_status open_probe(probe *p)
     free(host);
     TALLY_TRY(status);
     p->missing = p->hosts->count;
-    p->heard = calloc((size_t)p->hosts->count, sizeof *p->heard);
-    if (!p->heard) return TALLY_FAIL(MEMORY, "no memory for %d hosts", p->missing);
+    p->received = calloc((size_t)p->hosts->count, sizeof *p->received);
+    if (!p->received) return TALLY_FAIL(MEMORY, "no memory for %d hosts", p->missing);
     return tally_udp_open(&p->sender, (tally_port_range){0, 0}, p->hosts->count == 1);
 }
 
@@ -116,9 +116,9 @@ tally_status tally_reachability_check(tally_datagrams *d, tally_comm *c)
     probe p = {.channel = d, .sender = {.fd = -1}};
     tally_status opened = open_probe(&p), status = tally_agree(c, opened);
 
-    if (!status && p.heard) status = run_rounds(&p, c);
+    if (!status && p.received) status = run_rounds(&p, c);
     tally_udp_close(&p.sender);
     tally_nodes_close(p.hosts);
-    free(p.heard);
+    free(p.received);
     return status;
 }

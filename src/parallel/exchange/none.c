@@ -1,9 +1,9 @@
-/* none.c — nothing travels: each rank moves by what it says itself.
+/* none.c — no communication: each rank applies its own vector.
  *
- *     agreed <- v of this rank
+ *     result <- v of this rank
  *
- * For ranks that say the same already, because their estimator agrees by a few numbers
- * (estimator zeroth).  Sent: nothing. */
+ * For ranks whose vectors are equal already, because their estimator exchanges a few
+ * scalars instead (estimator zeroth).  Sent: nothing. */
 
 #include "parallel/exchange/exchange.h"
 

@@ -1,4 +1,4 @@
-/* dealt.c — no rank has rows of its own: each step is dealt anew, to all alike. */
+/* dealt.c — IID data: no rank owns samples; each step's batch is split among all. */
 
 #include "parallel/partition/shards.h"
 

@@ -1,10 +1,10 @@
-/* dirichlet.c — each class lies with few ranks, by a draw of its own.
+/* dirichlet.c — non-IID data with label skew: class proportions are Dirichlet.
  *
- *     for each class: q ~ Dirichlet(alpha, ..., alpha), rank r gets a share q_r of it
+ *     for each class: q ~ Dirichlet(alpha, ..., alpha); rank r gets a fraction q_r
  *
- * alpha 100 deals evenly, 1 unevenly; at 0.1 most ranks know two or three classes.
- * Hsu, Qi, Brown, Measuring the Effects of Non-Identical Data Distribution for Federated
- * Visual Classification, 2019, arXiv:1909.06335. */
+ * alpha 100 is nearly uniform and 1 is skewed; at 0.1 most ranks see two or three
+ * classes. Hsu, Qi, Brown, Measuring the Effects of Non-Identical Data Distribution for
+ * Federated Visual Classification, 2019, arXiv:1909.06335. */
 
 #include "parallel/partition/shards.h"
 
@@ -20,23 +20,23 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static tally_status deal(const void *o, const shards_assignment *d)
+static tally_status assign(const void *o, const shards_assignment *a)
 {
-    double *share = calloc(d->ranks, sizeof *share);
+    double *share = calloc(a->ranks, sizeof *share);
 
     if (!share)
-        return TALLY_FAIL(MEMORY, "no memory for shares of %zu ranks", d->ranks);
-    for (size_t class = 0; class < d->classes; class ++) {
+        return TALLY_FAIL(MEMORY, "no memory for shares of %zu ranks", a->ranks);
+    for (size_t class = 0; class < a->classes; class ++) {
         size_t count = 0, next = 0;
 
-        shards_sample_dirichlet(d->seed, class, ((const dirichlet *)o)->alpha, d->ranks,
+        shards_sample_dirichlet(a->seed, class, ((const dirichlet *)o)->alpha, a->ranks,
                                 share);
-        for (size_t k = 0; k < d->rows; k++)
-            count += d->label[k] == (int32_t) class;
-        for (size_t k = 0; k < d->rows; k++)
-            if (d->label[k] == (int32_t) class)
-                d->owner[k] = (int32_t)shards_find(
-                    share, d->ranks, ((double)next++ + 0.5) / (double)count);
+        for (size_t k = 0; k < a->rows; k++)
+            count += a->label[k] == (int32_t) class;
+        for (size_t k = 0; k < a->rows; k++)
+            if (a->label[k] == (int32_t) class)
+                a->owner[k] = (int32_t)shards_find(
+                    share, a->ranks, ((double)next++ + 0.5) / (double)count);
     }
     free(share);
     return TALLY_OK;
@@ -48,5 +48,5 @@ const tally_shards_ops tally_shards_dirichlet = {
               .paper = "Hsu, Qi, Brown 2019, arXiv:1909.06335",
               .options = options,
               .options_size = sizeof(dirichlet)},
-    .deal = deal,
+    .assign = assign,
 };

@@ -1,8 +1,8 @@
-/* labels.c — each rank has rows of k classes or so.
+/* labels.c — pathological non-IID data: each rank has samples of about k classes.
  *
- * Rows in the order of their classes are cut into k n pieces of one length, and each of n
- * ranks draws k: McMahan et al., Communication-Efficient Learning of Deep Networks from
- * Decentralized Data, 2016, arXiv:1602.05629, section 3. */
+ * The samples are sorted by class and cut into k n equal pieces; each of the n ranks
+ * gets k random pieces.  McMahan et al., Communication-Efficient Learning of Deep
+ * Networks from Decentralized Data, 2016, arXiv:1602.05629, section 3. */
 
 #include "kernels/random/random.h"
 #include "parallel/partition/shards.h"
@@ -17,19 +17,19 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static tally_status deal(const void *o, const shards_assignment *d)
+static tally_status assign(const void *o, const shards_assignment *a)
 {
-    uint64_t pieces = ((const labels *)o)->k * d->ranks;
-    size_t place = 0;
+    uint64_t pieces = ((const labels *)o)->k * a->ranks;
+    size_t position = 0;
 
-    for (size_t class = 0; class < d->classes; class ++)
-        for (size_t k = 0; k < d->rows; k++) {
-            if (d->label[k] != (int32_t) class) continue;
-            uint64_t piece = place++ * pieces / d->rows;
+    for (size_t class = 0; class < a->classes; class ++)
+        for (size_t k = 0; k < a->rows; k++) {
+            if (a->label[k] != (int32_t) class) continue;
+            uint64_t piece = position++ * pieces / a->rows;
 
-            d->owner[k] = (int32_t)(tally_random_permute(d->seed, TALLY_FOR_SHARDS, 0,
+            a->owner[k] = (int32_t)(tally_random_permute(a->seed, TALLY_FOR_SHARDS, 0,
                                                          pieces, piece) %
-                                    d->ranks);
+                                    a->ranks);
         }
     return TALLY_OK;
 }
@@ -40,5 +40,5 @@ const tally_shards_ops tally_shards_labels = {
               .paper = "McMahan et al. 2016, arXiv:1602.05629",
               .options = options,
               .options_size = sizeof(labels)},
-    .deal = deal,
+    .assign = assign,
 };

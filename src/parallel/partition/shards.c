@@ -1,8 +1,8 @@
-/* shards.c — training rows that stay with one rank.
+/* shards.c — data partitions: training samples that belong to one rank or client.
  *
- * Rank 0 reads the labels, deals the rows in a random order and tells the others: a row
- * is given once, by the seed alone.  A rank whose lot is empty gets a row of the one with
- * the most, as long as there are enough. */
+ * Rank 0 reads the labels, assigns the shuffled samples and broadcasts the result,
+ * which depends only on the seed.  A rank without samples gets one from the rank with
+ * the most, if there are enough. */
 
 #include "parallel/partition/shards.h"
 
@@ -28,19 +28,19 @@ const tally_family tally_shards_family = {
     .members = members,
 };
 
-/* ---- draws ---- */
+/* ---- random proportions ---- */
 
 void shards_sample_dirichlet(uint64_t seed, uint64_t which, double alpha, size_t n,
                              double *share)
 {
-    double most = -(double)INFINITY, sum = 0;
+    double limit = -(double)INFINITY, sum = 0;
 
     for (size_t i = 0; i < n; i++) {
         share[i] = tally_random_log_gamma(seed, TALLY_FOR_SHARDS, which, i * 64, alpha);
-        most = fmax(most, share[i]);
+        limit = fmax(limit, share[i]);
     }
     for (size_t i = 0; i < n; i++)
-        sum += share[i] = exp(share[i] - most);
+        sum += share[i] = exp(share[i] - limit);
     for (size_t i = 0; i < n; i++)
         share[i] /= sum;
 }
@@ -54,163 +54,171 @@ size_t shards_find(const double *share, size_t n, double at)
     return i;
 }
 
-/* ---- the deck, on rank 0 ---- */
+/* ---- the assignment, on rank 0 ---- */
 
-enum { AT_A_TIME = 256 };
+enum { FETCH_BATCH = 256 };
 
-/* label[k] <- that of the row at place k. */
+/* label[k] becomes the label of training sample k. */
 static tally_status read_labels(const tally_source *s, const tally_sampler *p,
                                 int32_t *label)
 {
     const size_t labels = s->labels ? s->labels : 1;
     tally_sampler whole = *p;
-    tally_real *x = tally_allocate(AT_A_TIME * s->features, sizeof *x);
-    int32_t *y = calloc(AT_A_TIME * labels, sizeof *y);
+    tally_real *x = tally_allocate(FETCH_BATCH * s->features, sizeof *x);
+    int32_t *y = calloc(FETCH_BATCH * labels, sizeof *y);
     tally_status status =
         x && y ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the labels of shards");
 
     whole.size = 1;
     for (uint64_t first = 0; x && y && !status && first < p->train_count;
-         first += AT_A_TIME) {
-        uint64_t rows[AT_A_TIME], left = p->train_count - first;
-        size_t n = left < AT_A_TIME ? (size_t)left : AT_A_TIME;
+         first += FETCH_BATCH) {
+        uint64_t rows[FETCH_BATCH], count = p->train_count - first;
+        size_t n = count < FETCH_BATCH ? (size_t)count : FETCH_BATCH;
 
         tally_sampler_rows(&whole, TALLY_TRAIN, 0, first, n, rows);
         status = s->ops->fetch(s, TALLY_TRAIN, rows, n, x, y);
         for (size_t i = 0; !status && i < n; i++)
-            label[first + i] = s->classes > 1 ? y[i * labels] : 0; /* a number */
+            label[first + i] = s->classes > 1 ? y[i * labels] : 0; /* regression */
     }
     free(x);
     free(y);
     return status;
 }
 
-/* place k -> the row there, by a permutation. */
-static uint64_t row_at(const shards_assignment *d, uint64_t k)
+/* Returns the sample at position k of the shuffled order. */
+static uint64_t row_at(const shards_assignment *a, uint64_t k)
 {
-    return tally_random_permute(d->seed, TALLY_FOR_SHARDS, UINT64_MAX, d->rows, k);
+    return tally_random_permute(a->seed, TALLY_FOR_SHARDS, UINT64_MAX, a->rows, k);
 }
 
-static void leave_nobody_empty(const shards_assignment *d, uint64_t *left)
+static void fill_empty_ranks(const shards_assignment *a, uint64_t *count)
 {
-    for (size_t r = 0; r < d->ranks && d->rows >= d->ranks; r++) {
-        size_t richest = 0, k = 0;
+    for (size_t r = 0; r < a->ranks && a->rows >= a->ranks; r++) {
+        size_t largest = 0, k = 0;
 
-        if (left[r]) continue;
-        for (size_t q = 1; q < d->ranks; q++)
-            if (left[q] > left[richest]) richest = q;
-        while (d->owner[k] != (int32_t)richest)
+        if (count[r]) continue;
+        for (size_t q = 1; q < a->ranks; q++)
+            if (count[q] > count[largest]) largest = q;
+        while (a->owner[k] != (int32_t)largest)
             k++;
-        d->owner[k] = (int32_t)r;
-        left[richest]--;
-        left[r]++;
+        a->owner[k] = (int32_t)r;
+        count[largest]--;
+        count[r]++;
     }
 }
 
-static void count_rows(const shards_assignment *d, uint64_t *count)
+static void count_rows(const shards_assignment *a, uint64_t *count)
 {
-    memset(count, 0, d->ranks * sizeof *count);
-    for (size_t k = 0; k < d->rows; k++)
-        count[d->owner[k]]++;
+    memset(count, 0, a->ranks * sizeof *count);
+    for (size_t k = 0; k < a->rows; k++)
+        count[a->owner[k]]++;
 }
 
-/* owner[row] <- who has it; label[row] is given. */
-static tally_status deal(const tally_shards_ops *ops, const void *options,
-                         shards_assignment *d, uint64_t *count, int32_t *owner,
-                         const int32_t *label)
+/* Fills in owner[row], given label[row]. */
+static tally_status assign(const tally_shards_ops *ops, const void *options,
+                           shards_assignment *a, uint64_t *count, int32_t *owner,
+                           const int32_t *label)
 {
-    int32_t *deck = malloc(2 * d->rows * sizeof *deck);
+    int32_t *shuffled = malloc(2 * a->rows * sizeof *shuffled);
     tally_status status =
-        deck ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %zu rows", d->rows);
+        shuffled ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %zu rows", a->rows);
 
-    for (size_t k = 0; deck && k < d->rows; k++)
-        deck[k] = label[row_at(d, k)];
-    d->label = deck;
-    d->owner = deck ? deck + d->rows : NULL;
-    if (!status) status = ops->deal(options, d);
-    if (!status) count_rows(d, count);
-    if (!status) leave_nobody_empty(d, count);
-    for (size_t k = 0; !status && k < d->rows; k++)
-        owner[row_at(d, k)] = d->owner[k];
-    free(deck);
+    for (size_t k = 0; shuffled && k < a->rows; k++)
+        shuffled[k] = label[row_at(a, k)];
+    a->label = shuffled;
+    a->owner = shuffled ? shuffled + a->rows : NULL;
+    if (!status) status = ops->assign(options, a);
+    if (!status) count_rows(a, count);
+    if (!status) fill_empty_ranks(a, count);
+    for (size_t k = 0; !status && k < a->rows; k++)
+        owner[row_at(a, k)] = a->owner[k];
+    free(shuffled);
     return status;
 }
 
-static tally_status deal_all(tally_shards *h, const tally_shards_ops *ops,
-                             const void *options, const tally_source *s,
-                             const tally_sampler *p, int32_t *owner)
+static tally_status partition(tally_shards *shards, const tally_shards_ops *ops,
+                              const void *options, const tally_source *s,
+                              const tally_sampler *p, int32_t *owner)
 {
-    shards_assignment d = {.ranks = h->ranks,
+    shards_assignment a = {.ranks = shards->ranks,
                            .rows = p->train_count,
                            .classes = s->classes,
                            .seed = p->seed};
-    int32_t *label = calloc(d.rows, sizeof *label);
+    int32_t *label = calloc(a.rows, sizeof *label);
 
-    h->classes = s->classes;
-    h->histogram = calloc(h->ranks * h->classes, sizeof *h->histogram);
-    tally_status status = label && h->histogram
+    shards->classes = s->classes;
+    shards->histogram =
+        calloc(shards->ranks * shards->classes, sizeof *shards->histogram);
+    tally_status status = label && shards->histogram
                               ? TALLY_OK
-                              : TALLY_FAIL(MEMORY, "no memory for %zu rows", d.rows);
+                              : TALLY_FAIL(MEMORY, "no memory for %zu rows", a.rows);
     if (!status && label) status = read_labels(s, p, label);
-    if (!status && label) status = deal(ops, options, &d, h->count, owner, label);
-    for (size_t i = 0; label && h->histogram && !status && i < d.rows; i++)
-        h->histogram[(size_t)owner[i] * h->classes + (size_t)label[i]]++;
+    if (!status && label)
+        status = assign(ops, options, &a, shards->count, owner, label);
+    for (size_t i = 0; label && shards->histogram && !status && i < a.rows; i++)
+        shards->histogram[(size_t)owner[i] * shards->classes + (size_t)label[i]]++;
     free(label);
     return status;
 }
 
 /* ---- on all ranks ---- */
 
-static tally_status take_mine(tally_shards *h, int rank, const int32_t *owner,
-                              size_t rows)
+static tally_status list_own_rows(tally_shards *shards, int rank, const int32_t *owner,
+                                  size_t rows)
 {
     size_t next = 0;
 
-    h->mine = calloc(h->count[rank] + 1, sizeof *h->mine);
-    if (!h->mine) return TALLY_FAIL(MEMORY, "no memory for the rows of rank %d", rank);
+    shards->mine = calloc(shards->count[rank] + 1, sizeof *shards->mine);
+    if (!shards->mine)
+        return TALLY_FAIL(MEMORY, "no memory for the rows of rank %d", rank);
     for (size_t i = 0; i < rows; i++)
-        if (owner[i] == rank) h->mine[next++] = i;
+        if (owner[i] == rank) shards->mine[next++] = i;
     return TALLY_OK;
 }
 
-/* Of all owners, since a rank stands now for one, now for another. */
-static tally_status take_all(tally_shards *h, const int32_t *owner, size_t rows)
+/* Lists the samples of every client, since a rank simulates different ones in turn. */
+static tally_status list_all_rows(tally_shards *shards, const int32_t *owner,
+                                  size_t rows)
 {
-    uint64_t *next = calloc(h->ranks, sizeof *next), sum = 0;
+    uint64_t *next = calloc(shards->ranks, sizeof *next), sum = 0;
 
-    h->mine = calloc(rows + 1, sizeof *h->mine);
-    h->first = calloc(h->ranks, sizeof *h->first);
-    h->turn = calloc(1, sizeof *h->turn);
-    bool there = next && h->mine && h->first && h->turn;
-    for (size_t q = 0; there && q < h->ranks; sum += h->count[q++])
-        next[q] = h->first[q] = sum;
-    for (size_t i = 0; there && i < rows; i++)
-        h->mine[next[owner[i]]++] = i;
+    shards->mine = calloc(rows + 1, sizeof *shards->mine);
+    shards->first = calloc(shards->ranks, sizeof *shards->first);
+    shards->turn = calloc(1, sizeof *shards->turn);
+    bool allocated = next && shards->mine && shards->first && shards->turn;
+    for (size_t q = 0; allocated && q < shards->ranks; sum += shards->count[q++])
+        next[q] = shards->first[q] = sum;
+    for (size_t i = 0; allocated && i < rows; i++)
+        shards->mine[next[owner[i]]++] = i;
     free(next);
-    return there ? TALLY_OK
-                 : TALLY_FAIL(MEMORY, "no memory for the rows of %zu owners", h->ranks);
+    return allocated ? TALLY_OK
+                     : TALLY_FAIL(MEMORY, "no memory for the rows of %zu owners",
+                                  shards->ranks);
 }
 
-static tally_status open_all(tally_shards *h, const tally_shards_ops *ops,
+static tally_status open_all(tally_shards *shards, const tally_shards_ops *ops,
                              const void *options, tally_comm *c, const tally_source *s,
                              const tally_sampler *p)
 {
-    bool hosted = h->ranks > 0;
+    bool has_clients = shards->ranks > 0;
     size_t rows = p->train_count;
     int32_t *owner = malloc((rows + 1) * sizeof *owner);
 
-    if (!hosted) h->ranks = (size_t)c->size;
-    h->count = calloc(h->ranks, sizeof *h->count);
-    tally_status status = owner && h->count
+    if (!has_clients) shards->ranks = (size_t)c->size;
+    shards->count = calloc(shards->ranks, sizeof *shards->count);
+    tally_status status = owner && shards->count
                               ? TALLY_OK
                               : TALLY_FAIL(MEMORY, "no memory for %zu rows", rows);
     if (!status && owner && c->rank == 0)
-        status = deal_all(h, ops, options, s, p, owner);
+        status = partition(shards, ops, options, s, p, owner);
     status = tally_agree(c, status);
     if (!status) status = tally_broadcast(c, 0, owner, rows * sizeof *owner);
-    if (!status) status = tally_broadcast(c, 0, h->count, h->ranks * sizeof *h->count);
-    if (!status && owner && h->count)
-        status = hosted ? take_all(h, owner, rows) : take_mine(h, c->rank, owner, rows);
+    if (!status)
+        status =
+            tally_broadcast(c, 0, shards->count, shards->ranks * sizeof *shards->count);
+    if (!status && owner && shards->count)
+        status = has_clients ? list_all_rows(shards, owner, rows)
+                             : list_own_rows(shards, c->rank, owner, rows);
     free(owner);
     return status;
 }
@@ -223,17 +231,17 @@ tally_status tally_shards_open(const char *spec, uint64_t owners, tally_comm *c,
 
     TALLY_TRY(tally_family_open(&tally_shards_family, spec, &about, &options));
     const tally_shards_ops *ops = (const void *)about;
-    tally_shards *h = ops->deal ? calloc(1, sizeof *h) : NULL;
+    tally_shards *shards = ops->assign ? calloc(1, sizeof *shards) : NULL;
     tally_status status = TALLY_OK;
-    if (ops->deal && !(s && s->ops && s->ops->fetch))
+    if (ops->assign && !(s && s->ops && s->ops->fetch))
         status = TALLY_FAIL(OPTION, "shards %s needs data with rows", about->name);
-    else if (ops->deal && !h)
+    else if (ops->assign && !shards)
         status = TALLY_FAIL(MEMORY, "no memory for shards");
-    if (ops->deal) status = tally_agree(c, status);
-    if (h) *h = (tally_shards){.room = h, .ranks = owners};
-    p->shards = h;
-    if (!status && h && s && s->ops && s->ops->fetch)
-        status = open_all(h, ops, options, c, s, p);
+    if (ops->assign) status = tally_agree(c, status);
+    if (shards) *shards = (tally_shards){.room = shards, .ranks = owners};
+    p->shards = shards;
+    if (!status && shards && s && s->ops && s->ops->fetch)
+        status = open_all(shards, ops, options, c, s, p);
     tally_options_close(about, options);
     return status;
 }
@@ -255,21 +263,21 @@ tally_status tally_shards_write(const tally_shards *shards, const char *folder)
 
     TALLY_TRY(tally_path(path, "%s/shards.csv", folder));
     const size_t columns = shards->classes;
-    size_t most = (shards->ranks + 1) * (columns + 2) * 21, used = 0;
-    char *text = malloc(most);
+    size_t limit = (shards->ranks + 1) * (columns + 2) * 21, used = 0;
+    char *text = malloc(limit);
 
     if (!text) return TALLY_FAIL(MEMORY, "no memory for %s", path);
-    tally_text_append(text, most, &used, shards->first ? "client,rows" : "rank,rows");
+    tally_text_append(text, limit, &used, shards->first ? "client,rows" : "rank,rows");
     for (size_t c = 0; c < columns; c++)
-        tally_text_append(text, most, &used, ",%zu", c);
+        tally_text_append(text, limit, &used, ",%zu", c);
     for (size_t r = 0; r < shards->ranks; r++) {
-        tally_text_append(text, most, &used, "\n%zu,%llu", r,
+        tally_text_append(text, limit, &used, "\n%zu,%llu", r,
                           (unsigned long long)shards->count[r]);
         for (size_t c = 0; c < columns; c++)
-            tally_text_append(text, most, &used, ",%llu",
+            tally_text_append(text, limit, &used, ",%llu",
                               (unsigned long long)shards->histogram[r * columns + c]);
     }
-    tally_text_append(text, most, &used, "\n");
+    tally_text_append(text, limit, &used, "\n");
     tally_status status = tally_file_replace(path, text, used);
     free(text);
     return status;

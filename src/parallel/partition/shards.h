@@ -1,4 +1,4 @@
-/* shards.h — training rows that stay with one rank, as data of many owners does. */
+/* shards.h — data partitions: training samples that belong to one rank or client. */
 
 #ifndef TALLY_PARALLEL_PARTITION_SHARDS_H
 #define TALLY_PARALLEL_PARTITION_SHARDS_H
@@ -8,18 +8,18 @@
 
 #include "data/shards.h"
 
-/* Rows in a random order, to be given to ranks. */
+/* The shuffled samples that a partition assigns to ranks. */
 typedef struct shards_assignment {
     size_t ranks, rows, classes;
     uint64_t seed;
-    const int32_t *label; /* of the row at each place, in [0, classes) */
-    int32_t *owner;       /* of it: to be written */
+    const int32_t *label; /* of each sample, in [0, classes) */
+    int32_t *owner;       /* output: the rank of each sample */
 } shards_assignment;
 
 typedef struct tally_shards_ops {
     tally_about about;
-    /* NULL: no rank has rows of its own.  Local, on rank 0 alone. */
-    tally_status (*deal)(const void *options, const shards_assignment *d);
+    /* NULL if ranks do not own samples.  Runs on rank 0 only. */
+    tally_status (*assign)(const void *options, const shards_assignment *a);
 } tally_shards_ops;
 
 extern const tally_family tally_shards_family;
@@ -28,26 +28,27 @@ extern const tally_family tally_shards_family;
 #include "parallel/partition/list.def"
 #undef SHARDS
 
-/* Deals the rows in use of s and sets p->shards, which the caller closes; NULL where no
- * rank has rows of its own.  What is held out for validation stays with all.
+/* Partitions the training samples of s and sets p->shards, which the caller closes; it
+ * is NULL if ranks do not own samples.  The validation set is not partitioned.
  *
- * owners   that ranks stand for, see tally_shards_turn; 0: each rank is one
- * s        NULL without data
+ *     owners    clients that the ranks simulate (tally_shards_turn); 0: one per rank
+ *     s         NULL if there is no data
  *
  * Collective. */
 tally_status tally_shards_open(const char *spec, uint64_t owners, tally_comm *c,
                                const tally_source *s, tally_sampler *p);
 void tally_shards_close(const tally_shards *shards); /* NULL is fine */
 
-/* Writes folder/shards.csv: "rank,rows,CLASS,...", or client, and a line for each.  On rank 0. */
+/* Writes folder/shards.csv, with the columns "rank,rows,CLASS,..." (or "client") and
+ * one line per owner.  Call it on rank 0. */
 tally_status tally_shards_write(const tally_shards *shards, const char *folder);
 
-/* share[0..n) <- a draw of shares that add up to 1: equal ones for a large alpha, one
- * rank's alone for a small one.  which: of several draws. */
+/* Samples share[0..n) from Dirichlet(alpha, ..., alpha).  `which` selects one of
+ * several independent samples. */
 void shards_sample_dirichlet(uint64_t seed, uint64_t which, double alpha, size_t n,
                              double *share);
 
-/* The rank that has place `at` of [0, 1) when ranks lie there by their shares. */
+/* Returns the index whose interval contains `at`, when the shares tile [0, 1). */
 size_t shards_find(const double *share, size_t n, double at);
 
 #endif

@@ -1,6 +1,6 @@
-/* sizes.c — all classes everywhere, but some ranks have more rows than others.
+/* sizes.c — quantity skew: every rank has all classes, but the amounts differ.
  *
- *     q ~ Dirichlet(alpha, ..., alpha), rank r gets a share q_r of all rows */
+ *     q ~ Dirichlet(alpha, ..., alpha); rank r gets a fraction q_r of the samples */
 
 #include "parallel/partition/shards.h"
 
@@ -16,16 +16,16 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static tally_status deal(const void *o, const shards_assignment *d)
+static tally_status assign(const void *o, const shards_assignment *a)
 {
-    double *share = calloc(d->ranks, sizeof *share);
+    double *share = calloc(a->ranks, sizeof *share);
 
     if (!share)
-        return TALLY_FAIL(MEMORY, "no memory for shares of %zu ranks", d->ranks);
-    shards_sample_dirichlet(d->seed, 0, ((const sizes *)o)->alpha, d->ranks, share);
-    for (size_t k = 0; k < d->rows; k++)
-        d->owner[k] =
-            (int32_t)shards_find(share, d->ranks, ((double)k + 0.5) / (double)d->rows);
+        return TALLY_FAIL(MEMORY, "no memory for shares of %zu ranks", a->ranks);
+    shards_sample_dirichlet(a->seed, 0, ((const sizes *)o)->alpha, a->ranks, share);
+    for (size_t k = 0; k < a->rows; k++)
+        a->owner[k] =
+            (int32_t)shards_find(share, a->ranks, ((double)k + 0.5) / (double)a->rows);
     free(share);
     return TALLY_OK;
 }
@@ -36,5 +36,5 @@ const tally_shards_ops tally_shards_sizes = {
               .paper = "",
               .options = options,
               .options_size = sizeof(sizes)},
-    .deal = deal,
+    .assign = assign,
 };

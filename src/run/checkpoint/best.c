@@ -1,11 +1,11 @@
-/* best.c — the checkpoint that does best on held-out rows, and an early end.
+/* best.c — keeps the checkpoint with the lowest validation loss; early stopping.
  *
- *     OUT/best              that checkpoint: links to its files, so it takes no room until
- *                           checkpoints/ drops it
+ *     OUT/best              hard links to that checkpoint's files, so it needs no
+ *                           space until the checkpoint is deleted from checkpoints/
  *     OUT/best/score.json   {"step": 1234, "validate_loss": 0.25}
  *
- * Best is the lowest loss.  The new one is made beside the old one and takes its place;
- * a kill in between leaves one of them, or the checkpoints alone. */
+ * The new folder is built beside the old one and renamed over it.  A kill in between
+ * leaves one of them, or only the regular checkpoints. */
 
 #include "run/checkpoint/best.h"
 
@@ -28,21 +28,21 @@ typedef struct record {
 
 /* ---- the copy ---- */
 
-/* A link, or a copy where the file system has none. */
-static tally_status take_file(const char *from, const char *to)
+/* Copies if the file system has no hard links. */
+static tally_status link_or_copy(const char *from, const char *to)
 {
-    static const size_t most = SIZE_MAX / 2;
+    static const size_t max_bytes = SIZE_MAX / 2;
     char *bytes;
     size_t n;
 
     if (link(from, to) == 0) return TALLY_OK;
-    TALLY_TRY(tally_file_read(from, most, &bytes, &n));
+    TALLY_TRY(tally_file_read(from, max_bytes, &bytes, &n));
     tally_status status = tally_file_replace(to, bytes, n);
     free(bytes);
     return status;
 }
 
-static tally_status take_files(const char *from, const char *to)
+static tally_status link_files(const char *from, const char *to)
 {
     char source[TALLY_PATH_MOST], copy[TALLY_PATH_MOST];
     DIR *directory = opendir(from);
@@ -54,7 +54,7 @@ static tally_status take_files(const char *from, const char *to)
         if (entry->d_name[0] == '.') continue;
         status = tally_path(source, "%s/%s", from, entry->d_name);
         if (!status) status = tally_path(copy, "%s/%s", to, entry->d_name);
-        if (!status) status = take_file(source, copy);
+        if (!status) status = link_or_copy(source, copy);
     }
     closedir(directory);
     return status;
@@ -70,43 +70,43 @@ static tally_status write_score(const char *folder, record best)
     return tally_file_replace(path, text, (size_t)n);
 }
 
-static tally_status keep(const char *out, record best)
+static tally_status replace_best(const char *out, record best)
 {
-    char from[TALLY_PATH_MOST], fresh[TALLY_PATH_MOST], old[TALLY_PATH_MOST],
+    char from[TALLY_PATH_MOST], staged[TALLY_PATH_MOST], old[TALLY_PATH_MOST],
         to[TALLY_PATH_MOST];
 
     TALLY_TRY(tally_checkpoint_path(from, out, best.step, ""));
     TALLY_TRY(tally_path(to, "%s/best", out));
-    TALLY_TRY(tally_path(fresh, "%s/best.new", out));
+    TALLY_TRY(tally_path(staged, "%s/best.new", out));
     TALLY_TRY(tally_path(old, "%s/best.old", out));
-    tally_directory_remove(fresh);
+    tally_directory_remove(staged);
     tally_directory_remove(old);
-    TALLY_TRY(tally_directory_make(fresh));
-    TALLY_TRY(take_files(from, fresh));
-    TALLY_TRY(write_score(fresh, best));
-    bool had = rename(to, old) == 0;
-    if (rename(fresh, to) != 0) {
-        if (had) rename(old, to);
-        return TALLY_FAIL(FILE, "cannot rename %s to %s", fresh, to);
+    TALLY_TRY(tally_directory_make(staged));
+    TALLY_TRY(link_files(from, staged));
+    TALLY_TRY(write_score(staged, best));
+    bool had_old = rename(to, old) == 0;
+    if (rename(staged, to) != 0) {
+        if (had_old) rename(old, to);
+        return TALLY_FAIL(FILE, "cannot rename %s to %s", staged, to);
     }
     tally_directory_remove(old);
     return TALLY_OK;
 }
 
-/* ---- the verdict ---- */
+/* ---- comparing losses ---- */
 
-static void say_end(const tally_run *run)
+static void report_early_stop(const tally_run *run)
 {
-    char sentence[256];
+    char message[256];
 
     if (!run->observer.said || run->comm->rank != 0) return;
-    snprintf(sentence, sizeof sentence,
+    snprintf(message, sizeof message,
              "stopped early: %llu epochs without a lower validation loss than %.4g, of "
              "step %llu%s",
              (unsigned long long)run->options->early_stop, run->best_loss,
              (unsigned long long)run->best_step,
              run->folder ? "; that checkpoint is in best/" : "");
-    run->observer.said(run->observer.context, sentence);
+    run->observer.said(run->observer.context, message);
 }
 
 tally_status tally_best_update(tally_run *run, bool saved)
@@ -120,17 +120,18 @@ tally_status tally_best_update(tally_run *run, bool saved)
         run->best_loss = loss;
         run->best_step = run->step;
         if (!saved || !run->folder) return TALLY_OK;
-        /* Of another folder that stands there by now the next save will tell. */
-        bool keeper = tally_folder_is_keeper(run->folder) &&
+        /* If the folder was replaced, the next save reports it. */
+        bool writes = tally_folder_is_keeper(run->folder) &&
                       tally_folder_check_lock(run->folder) == TALLY_OK;
-        return tally_agree(
-            run->crew, keeper ? keep(tally_folder_path(run->folder), best) : TALLY_OK);
+        return tally_agree(run->crew,
+                           writes ? replace_best(tally_folder_path(run->folder), best)
+                                  : TALLY_OK);
     }
     if (patience == 0 || run->step >= run->steps ||
         run->step - run->best_step < patience)
         return TALLY_OK;
     run->steps = run->step;
-    say_end(run);
+    report_early_stop(run);
     return TALLY_OK;
 }
 
@@ -157,7 +158,7 @@ tally_status tally_best_resume(tally_run *run)
 
     if (run->crew->rank == 0) best = read_score(tally_folder_path(run->folder));
     TALLY_TRY(tally_broadcast(run->crew, 0, &best, sizeof best));
-    if (best.step > run->step) return TALLY_OK; /* of a future that was left */
+    if (best.step > run->step) return TALLY_OK; /* from a discarded later step */
     run->best_loss = best.loss;
     run->best_step = best.step;
     return TALLY_OK;

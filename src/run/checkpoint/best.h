@@ -1,16 +1,16 @@
-/* best.h — the checkpoint that does best on held-out rows, and an early end. */
+/* best.h — keeps the checkpoint with the lowest validation loss; early stopping. */
 
 #ifndef TALLY_RUN_CHECKPOINT_BEST_H
 #define TALLY_RUN_CHECKPOINT_BEST_H
 
 #include "tally/run.h"
 
-/* After an evaluation of the held-out rows; saved: there is a checkpoint of this step.
- * Ends the run after --early-stop epochs without a lower loss.  Collective over the
- * holders. */
+/* Call after evaluating the validation set; saved: this step has a checkpoint.  Ends
+ * the run after --early-stop epochs without a lower loss.  Collective over the
+ * checkpoint ranks. */
 tally_status tally_best_update(tally_run *run, bool saved);
 
-/* Learns from the folder of a run that goes on which was best.  Likewise. */
+/* Reads the best score from the folder of a resumed run.  Collective likewise. */
 tally_status tally_best_resume(tally_run *run);
 
 #endif

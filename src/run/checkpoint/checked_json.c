@@ -8,14 +8,15 @@
 #include <string.h>
 #include <xxhash.h>
 
-static const char seal[] = ",\n  \"manifest\": \"%016" PRIx64 "\"\n}\n";
+static const char trailer[] = ",\n  \"manifest\": \"%016" PRIx64 "\"\n}\n";
 
-enum { SEAL_ROOM = 64 };
+enum { TRAILER_CAPACITY = 64 };
 
-/* The seal of text[0..n); returns its length, which is always the same. */
-static size_t print_seal(char to[SEAL_ROOM], const char *text, size_t n)
+/* Prints the checksum key for text[0..n).  Returns its length, which is constant. */
+static size_t print_trailer(char to[TRAILER_CAPACITY], const char *text, size_t n)
 {
-    return (size_t)snprintf(to, SEAL_ROOM, seal, (uint64_t)XXH3_64bits(text, n));
+    return (size_t)snprintf(to, TRAILER_CAPACITY, trailer,
+                            (uint64_t)XXH3_64bits(text, n));
 }
 
 tally_status tally_checked_json_print(const json_t *json, char **text)
@@ -23,22 +24,22 @@ tally_status tally_checked_json_print(const json_t *json, char **text)
     char *body = json ? json_dumps(json, JSON_INDENT(2)) : NULL;
     size_t length = body ? strlen(body) : 0;
 
-    *text = body ? realloc(body, length + SEAL_ROOM) : NULL;
+    *text = body ? realloc(body, length + TRAILER_CAPACITY) : NULL;
     if (!*text) {
         free(body);
         return TALLY_FAIL(MEMORY, "no memory for the text of a manifest");
     }
     length -= 2; /* "\n}" goes behind the checksum */
-    print_seal(*text + length, *text, length);
+    print_trailer(*text + length, *text, length);
     return TALLY_OK;
 }
 
 bool tally_checked_json_verify(const char *text, size_t n)
 {
-    char expected[SEAL_ROOM];
-    size_t length = print_seal(expected, "", 0);
+    char expected[TRAILER_CAPACITY];
+    size_t length = print_trailer(expected, "", 0);
 
     if (n <= length) return false;
-    print_seal(expected, text, n - length);
+    print_trailer(expected, text, n - length);
     return memcmp(text + n - length, expected, length) == 0;
 }

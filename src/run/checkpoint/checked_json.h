@@ -15,10 +15,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The text of an object that has keys, with its seal; owned by the caller. */
+/* Serializes a non-empty object and appends the checksum.  The caller owns *text. */
 tally_status tally_checked_json_print(const json_t *json, char **text);
 
-/* Whether text[0..n) ends in the seal of what is before it. */
+/* Whether text[0..n) ends in the checksum of what precedes it. */
 bool tally_checked_json_verify(const char *text, size_t n);
 
 #endif

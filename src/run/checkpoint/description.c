@@ -1,4 +1,4 @@
-/* description.c — what a run folder says of its run, as it is read. */
+/* description.c — reads the description of a run, OUT/manifest.json. */
 
 #include "run/checkpoint/description.h"
 
@@ -12,26 +12,26 @@
 #include <string.h>
 #include <sys/stat.h>
 
-static const size_t description_most = (size_t)64 << 20;
+static const size_t max_description_bytes = (size_t)64 << 20;
 
-static const char name_of_format[] = "tally run ";
+static const char format_prefix[] = "tally run ";
 
-/* "tally run 2" -> 2; 0: it says nothing like that. */
+/* "tally run 2" gives 2; anything else gives 0. */
 static unsigned long format_of(const json_t *json)
 {
     const char *format = json_string_value(json_object_get(json, "format"));
-    size_t length = sizeof name_of_format - 1;
+    size_t length = sizeof format_prefix - 1;
 
-    if (!format || strncmp(format, name_of_format, length) != 0) return 0;
+    if (!format || strncmp(format, format_prefix, length) != 0) return 0;
     return strtoul(format + length, NULL, 10);
 }
 
-/* Whether a text without a valid seal had one, as far as what is left of it tells.
- * Format 1 has none, so nobody can say whether a readable one is what was written. */
-static bool was_sealed(const char *text)
+/* Whether a text without a valid checksum appears to have had one.  Format 1 has none,
+ * so its changes cannot be detected. */
+static bool had_checksum(const char *text)
 {
     return strstr(text, "\n  \"manifest\": \"") ||
-           (strstr(text, name_of_format) && !strstr(text, "\"tally run 1\""));
+           (strstr(text, format_prefix) && !strstr(text, "\"tally run 1\""));
 }
 
 static tally_status check_newer(const json_t *json, const char *path)
@@ -41,16 +41,16 @@ static tally_status check_newer(const json_t *json, const char *path)
                       "%s: \"format\" is %s, of a newer Tally; this one reads up to "
                       "\"%s%d\"",
                       path, json_string_value(json_object_get(json, "format")),
-                      name_of_format, TALLY_RUN_FORMAT);
+                      format_prefix, TALLY_RUN_FORMAT);
 }
 
 static tally_status check(const json_t *json, const char *path, const char *text,
                           size_t n)
 {
-    const char *said = json_string_value(json_object_get(json, "format"));
+    const char *format = json_string_value(json_object_get(json, "format"));
 
     TALLY_TRY(check_newer(json, path));
-    if (!tally_checked_json_verify(text, n) && was_sealed(text))
+    if (!tally_checked_json_verify(text, n) && had_checksum(text))
         return TALLY_FAIL(CORRUPT,
                           "%s is not what was written: its checksum does not hold; "
                           "bring it back, or remove it to take the copy in the newest "
@@ -58,7 +58,7 @@ static tally_status check(const json_t *json, const char *path, const char *text
                           path);
     if (format_of(json) == 0)
         return TALLY_FAIL(FORMAT, "%s: \"format\" is %s, not \"%s%d\"", path,
-                          said ? said : "missing", name_of_format, TALLY_RUN_FORMAT);
+                          format ? format : "missing", format_prefix, TALLY_RUN_FORMAT);
     if (!json_is_object(json_object_get(json, "options")))
         return TALLY_FAIL(FORMAT, "%s: \"options\" is not an object", path);
     return TALLY_OK;
@@ -69,7 +69,7 @@ tally_status tally_description_parse(json_t **description, const char *path,
 {
     json_error_t error = {.line = 0};
     json_t *json = json_loadb(text, n, JSON_REJECT_DUPLICATES, &error);
-    tally_status status = json || was_sealed(text)
+    tally_status status = json || had_checksum(text)
                               ? check(json, path, text, n)
                               : TALLY_FAIL(FORMAT, "%s:%d: this is not JSON: %s", path,
                                            error.line, error.text);
@@ -78,24 +78,24 @@ tally_status tally_description_parse(json_t **description, const char *path,
     if (status)
         json_decref(json);
     else
-        json_object_del(json, "manifest"); /* the seal: of the text alone */
+        json_object_del(json, "manifest"); /* the checksum, valid for the text only */
     return status;
 }
 
-/* ---- where it is ---- */
+/* ---- finding it ---- */
 
-static tally_status read_own(json_t **description, const char *path)
+static tally_status read_file(json_t **description, const char *path)
 {
     char *text;
     size_t n;
 
-    TALLY_TRY(tally_file_read(path, description_most, &text, &n));
+    TALLY_TRY(tally_file_read(path, max_description_bytes, &text, &n));
     tally_status status = tally_description_parse(description, path, text, n);
     free(text);
     return status;
 }
 
-/* The copy in a checkpoint; none (NULL) in those of format 1's time. */
+/* Reads the copy in a checkpoint.  Those written with format 1 have none: NULL. */
 static tally_status read_copy(json_t **description, const char *checkpoint)
 {
     tally_manifest m = {0};
@@ -108,7 +108,7 @@ static tally_status read_copy(json_t **description, const char *checkpoint)
     return status;
 }
 
-/* The newest one whose manifest can be read speaks for all. */
+/* Uses the newest checkpoint whose manifest can be read. */
 static tally_status read_newest_copy(json_t **description, const char *out)
 {
     char path[TALLY_PATH_MOST];
@@ -127,9 +127,9 @@ static tally_status read_newest_copy(json_t **description, const char *out)
 
 bool tally_description_is_embedded(const char *path)
 {
-    struct stat facts;
+    struct stat info;
 
-    return stat(path, &facts) == 0 && !S_ISDIR(facts.st_mode);
+    return stat(path, &info) == 0 && !S_ISDIR(info.st_mode);
 }
 
 static tally_status read_metadata(json_t **description, const char *path)
@@ -154,22 +154,23 @@ static tally_status read_metadata(json_t **description, const char *path)
 
 tally_status tally_description_find(json_t **description, const char *path)
 {
-    char own[TALLY_PATH_MOST], weights[TALLY_PATH_MOST];
-    bool there;
+    char manifest[TALLY_PATH_MOST], weights[TALLY_PATH_MOST];
+    bool exists;
 
     *description = NULL;
     if (tally_description_is_embedded(path))
         return tally_weight_files_is_index(path) ? TALLY_OK
                                                  : read_metadata(description, path);
     TALLY_TRY(tally_path(weights, "%s/%s", path, tally_weights_name));
-    TALLY_TRY(tally_file_look(weights, &there, NULL));
-    if (there) {
+    TALLY_TRY(tally_file_look(weights, &exists, NULL));
+    if (exists) {
         TALLY_TRY(read_copy(description, path));
         if (*description) return TALLY_OK;
     }
-    TALLY_TRY(tally_path(own, "%s%s/manifest.json", path, there ? "/../.." : ""));
-    TALLY_TRY(tally_file_look(own, &there, NULL));
-    return there ? read_own(description, own) : read_newest_copy(description, path);
+    TALLY_TRY(tally_path(manifest, "%s%s/manifest.json", path, exists ? "/../.." : ""));
+    TALLY_TRY(tally_file_look(manifest, &exists, NULL));
+    return exists ? read_file(description, manifest)
+                  : read_newest_copy(description, path);
 }
 
 tally_status tally_description_read(json_t **description, const char *path)

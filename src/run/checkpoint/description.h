@@ -1,10 +1,10 @@
-/* description.h — what a run folder says of its run, as it is read: OUT/manifest.json.
+/* description.h — reads the description of a run, OUT/manifest.json.
  *
  *     format 1    {"format": "tally run 1", ..., "options": {...}}
- *     format 2    also "run", which its checkpoints name, and a seal (sealed.h)
+ *     format 2    adds "run", the id in its checkpoints, and a checksum (checked_json.h)
  *
- * Every checkpoint holds a copy of the description in its own manifest, as "run".  A
- * key more needs no new format, as long as a program that passes it over is right. */
+ * Every checkpoint's own manifest holds a copy of the description, as "run".  A new key
+ * needs no new format if a reader that ignores it stays correct. */
 
 #ifndef TALLY_RUN_CHECKPOINT_DESCRIPTION_H
 #define TALLY_RUN_CHECKPOINT_DESCRIPTION_H
@@ -17,28 +17,28 @@
 
 enum { TALLY_RUN_FORMAT = 2 }; /* the one that is written */
 
-/* A description from its text (with a NUL behind it), owned by the caller: whole, of a
- * format that this build knows, with an object "options".  path begins the sentence of
- * a failure. TALLY_CORRUPT when it is not what was written, TALLY_FORMAT for a newer
- * format and for what is none. */
+/* Parses NUL-terminated text; the caller owns the result.  Checks the checksum, the
+ * format and that "options" is an object.  path is used in error messages.  Returns
+ * TALLY_CORRUPT if the text was modified, TALLY_FORMAT if it is newer or no
+ * description. */
 tally_status tally_description_parse(json_t **description, const char *path,
                                      const char *text, size_t n);
 
-/* That of a run folder, of one checkpoint, or of a file of weights; owned by the caller.  A folder that has
- * lost its manifest.json is described by its newest checkpoint.  TALLY_FILE when
- * nothing does, or it cannot be read.  Local. */
+/* Reads the description of a run folder, a checkpoint or a weights file; the caller
+ * owns it.  A folder without manifest.json is described by its newest checkpoint.
+ * Returns TALLY_FILE if there is none or it cannot be read.  Local. */
 tally_status tally_description_read(json_t **description, const char *path);
 
-/* The same, but NULL when nothing does. */
+/* The same, but a missing description gives NULL and no error. */
 tally_status tally_description_find(json_t **description, const char *path);
 
-/* Whether path is one file of weights, whose metadata may have the description, as
- * `tally export` writes it: under this name. */
+/* Whether path is a single weights file.  `tally export` embeds the description in the
+ * metadata of such a file, under TALLY_DESCRIPTION_KEY. */
 bool tally_description_is_embedded(const char *path);
 #define TALLY_DESCRIPTION_KEY "tally"
 
-/* Its "run": the same for all processes of a run, and in its checkpoints; 0: not
- * known. */
+/* Returns the id of the run, which its processes and checkpoints share; 0 if
+ * unknown. */
 uint64_t tally_description_run(const json_t *description);
 
 #endif

@@ -95,7 +95,7 @@ tally_status tally_folder_check_lock(const tally_folder *f)
 
 bool tally_folder_is_unlocked(const tally_folder *folder)
 {
-    return folder->lock.weak;
+    return folder->lock.fallback;
 }
 
 tally_status tally_folder_check(const tally_folder *folder)

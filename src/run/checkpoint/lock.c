@@ -1,14 +1,13 @@
-/* lock.c — a run folder is used by one run at a time.
+/* lock.c — an exclusive lock on a run folder.
  *
- *     flock      of FOLDER/lock; the kernel lets go of it however the process ends
+ * The lock is flock on FOLDER/lock, which the kernel releases however the process ends.
+ * Some file systems have no locks (Lustre mounted noflock, NFS without lockd).  The
+ * fallback has two parts:
  *
- * Some file systems have no locks: Lustre mounted noflock, NFS without lockd.  Then
- *
- *     a name     in the kernel, of the folder's device and inode, keeps out other runs
- *                of this machine, and is let go of in the same way
- *     a file     that each run puts in the place of FOLDER/lock: a run on another machine
- *                sees before it writes again that the lock is not its own, and ends.
- */
+ *     a socket    abstract, named after the folder's device and inode; it excludes
+ *                 other runs on this machine and is released in the same way
+ *     a file      each run replaces FOLDER/lock; a run on another machine notices that
+ *                 before its next write, and ends */
 
 #include "run/checkpoint/lock.h"
 
@@ -26,7 +25,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-static tally_status refuse(const char *folder)
+static tally_status fail_busy(const char *folder)
 {
     return TALLY_FAIL(BUSY,
                       "another run is using %s: wait for its end, or choose another "
@@ -34,25 +33,24 @@ static tally_status refuse(const char *folder)
                       folder);
 }
 
-/* Abstract: no file stands for it.  Where there are no such sockets the file alone
- * guards. */
-static tally_status take_name(tally_lock *l, const char *folder)
+/* On a system without abstract sockets, only the lock file protects the folder. */
+static tally_status bind_socket(tally_lock *l, const char *folder)
 {
-    struct sockaddr_un name = {.sun_family = AF_UNIX};
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
     struct stat s;
 
     if (stat(folder, &s) != 0)
         return TALLY_FAIL(FILE, "cannot look at %s: %s", folder, strerror(errno));
     int length =
-        snprintf(name.sun_path + 1, sizeof name.sun_path - 1, "tally-run-%jx-%jx",
+        snprintf(address.sun_path + 1, sizeof address.sun_path - 1, "tally-run-%jx-%jx",
                  (uintmax_t)s.st_dev, (uintmax_t)s.st_ino);
     socklen_t size =
         (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1) + (socklen_t)length;
 
-    l->name = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    if (l->name < 0 || bind(l->name, (const struct sockaddr *)&name, size) == 0)
+    l->socket = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (l->socket < 0 || bind(l->socket, (const struct sockaddr *)&address, size) == 0)
         return TALLY_OK;
-    return errno == EADDRINUSE ? refuse(folder) : TALLY_OK;
+    return errno == EADDRINUSE ? fail_busy(folder) : TALLY_OK;
 }
 
 static bool has_no_locks(int error)
@@ -69,40 +67,41 @@ tally_status tally_lock_take(tally_lock *l, const char *folder)
     if (l->file < 0)
         return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
     if (flock(l->file, LOCK_EX | LOCK_NB) == 0) return TALLY_OK;
-    if (errno == EWOULDBLOCK) return refuse(folder);
-    l->weak = has_no_locks(errno);
-    return l->weak ? take_name(l, folder)
-                   : TALLY_FAIL(FILE, "cannot lock %s: %s", path, strerror(errno));
+    if (errno == EWOULDBLOCK) return fail_busy(folder);
+    l->fallback = has_no_locks(errno);
+    return l->fallback ? bind_socket(l, folder)
+                       : TALLY_FAIL(FILE, "cannot lock %s: %s", path, strerror(errno));
 }
 
-/* The new file is there before the old one goes, so they cannot be of one inode. */
+/* The new file is created before the old one is closed, so their inodes differ. */
 tally_status tally_lock_claim(tally_lock *l, const char *folder, uint64_t run)
 {
-    char path[TALLY_PATH_MOST], aside[TALLY_PATH_MOST];
+    char path[TALLY_PATH_MOST], temporary[TALLY_PATH_MOST];
 
-    if (!l->weak) return TALLY_OK;
+    if (!l->fallback) return TALLY_OK;
     TALLY_TRY(tally_path(path, "%s/lock", folder));
-    TALLY_TRY(tally_path(aside, "%s/.seen-%016" PRIx64 "-lock", folder, run));
-    int file = open(aside, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    TALLY_TRY(tally_path(temporary, "%s/.seen-%016" PRIx64 "-lock", folder, run));
+    int file = open(temporary, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
     if (file < 0)
-        return TALLY_FAIL(FILE, "cannot create %s: %s", aside, strerror(errno));
+        return TALLY_FAIL(FILE, "cannot create %s: %s", temporary, strerror(errno));
     close(l->file);
     l->file = file;
-    if (rename(aside, path) == 0) return TALLY_OK;
-    return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", aside, path, strerror(errno));
+    if (rename(temporary, path) == 0) return TALLY_OK;
+    return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", temporary, path,
+                      strerror(errno));
 }
 
 tally_status tally_lock_check(const tally_lock *l, const char *folder)
 {
     char path[TALLY_PATH_MOST];
-    struct stat held, there;
+    struct stat held, current;
 
     TALLY_TRY(tally_path(path, "%s/lock", folder));
-    bool stands = stat(path, &there) == 0;
-    if (stands && fstat(l->file, &held) == 0 && held.st_dev == there.st_dev &&
-        held.st_ino == there.st_ino)
+    bool exists = stat(path, &current) == 0;
+    if (exists && fstat(l->file, &held) == 0 && held.st_dev == current.st_dev &&
+        held.st_ino == current.st_ino)
         return TALLY_OK;
-    if (stands && l->weak)
+    if (exists && l->fallback)
         return TALLY_FAIL(
             BUSY,
             "another run has taken %s over: its file system has no locks, "
@@ -118,6 +117,6 @@ tally_status tally_lock_check(const tally_lock *l, const char *folder)
 void tally_lock_release(tally_lock *l)
 {
     if (l->file >= 0) close(l->file);
-    if (l->name >= 0) close(l->name);
+    if (l->socket >= 0) close(l->socket);
     *l = TALLY_LOCK_NONE;
 }

@@ -1,8 +1,8 @@
-/* policy.c — what a run keeps: its checkpoints, when they are written and read.
+/* policy.c — what a run's checkpoints contain, and how they are saved and resumed.
  *
- *     save      weights compared and finite, metrics flushed, the checkpoint, its line
- *     resume    the newest whole checkpoint, and whether it is a place in this run
- *     end       the folder is still where the run was told to leave it */
+ *     save      check the weights, flush the metrics, write, record it in the metrics
+ *     resume    load the newest intact checkpoint, and check that it fits this run
+ *     end       check that the run folder still exists */
 
 #include "run/checkpoint/policy.h"
 
@@ -27,31 +27,32 @@
 
 enum { BUFFERS_PART = 10 };
 
-static void say(const tally_run *run, const char *format, ...) TALLY_PRINTF(2, 3);
+static void report(const tally_run *run, const char *format, ...) TALLY_PRINTF(2, 3);
 
-static void say(const tally_run *run, const char *format, ...)
+static void report(const tally_run *run, const char *format, ...)
 {
-    char sentence[1024];
+    char message[1024];
     va_list arguments;
 
     if (!run->observer.said || run->comm->rank != 0) return;
-    /* After a loss a snapshot may be newer than the checkpoint: guard.c reports the step. */
+    /* After a loss a snapshot may be newer than the checkpoint: rollback.c reports the
+     * step. */
     if (tally_snapshots_restarted(run->comm)) return;
     va_start(arguments, format);
-    vsnprintf(sentence, sizeof sentence, format, arguments);
+    vsnprintf(message, sizeof message, format, arguments);
     va_end(arguments);
-    run->observer.said(run->observer.context, sentence);
+    run->observer.said(run->observer.context, message);
 }
 
 void tally_policy_warn(const tally_run *run, const char *what, const char *why)
 {
-    void (*tell)(void *, const char *) =
+    void (*callback)(void *, const char *) =
         run->observer.alarmed ? run->observer.alarmed : run->observer.warned;
-    char sentence[1024];
+    char message[1024];
 
-    if (!tell || run->comm->rank != 0) return;
-    snprintf(sentence, sizeof sentence, "%s: %s", what, why);
-    tell(run->observer.context, sentence);
+    if (!callback || run->comm->rank != 0) return;
+    snprintf(message, sizeof message, "%s: %s", what, why);
+    callback(run->observer.context, message);
 }
 
 tally_status tally_policy_weights(tally_run *run, tally_real **w)
@@ -103,7 +104,7 @@ static tally_status check_buffers(const tally_run *run, const tally_real *buffer
     return tally_agree(run->crew, status);
 }
 
-/* What a step counts in: another value would give the same step other rows. */
+/* The global batch size.  With another one, the same step would get other samples. */
 static double step_samples(const tally_run *run)
 {
     return (double)run->sampler.batch * (double)run->workers;
@@ -112,10 +113,10 @@ static double step_samples(const tally_run *run)
 tally_checkpoint tally_policy_describe(tally_run *run,
                                        tally_part parts[TALLY_POLICY_PARTS])
 {
-    bool lent = learner_household_lodges(run->learner);
+    bool borrowed = learner_household_lodges(run->learner);
 
     parts[0] = (tally_part){"run", &run->state};
-    parts[1] = (tally_part){"rule", &run->rule.state, lent};
+    parts[1] = (tally_part){"rule", &run->rule.state, borrowed};
     parts[2] = (tally_part){"exchange", &run->exchange.state};
     parts[3] = (tally_part){"trainer", &run->trainer_state};
     parts[4] = (tally_part){"aggregate", &run->exchange.aggregator.state};
@@ -132,7 +133,7 @@ tally_checkpoint tally_policy_describe(tally_run *run,
                               .data_hash = run->f->source ? run->f->source->hash : 0,
                               .layout = &run->f->layout,
                               .w = run->w,
-                              .lent = lent,
+                              .lent = borrowed,
                               .kept = &run->f->kept,
                               .buffers = run->f->buffers,
                               .parts = parts,
@@ -140,8 +141,8 @@ tally_checkpoint tally_policy_describe(tally_run *run,
                                                         : TALLY_POLICY_PARTS - 1};
 }
 
-/* The mean square of how far ranks' weights are from their mean. */
-static tally_status tell_distance(tally_run *run, const tally_real *mean)
+/* Records the mean squared distance of the ranks' weights from their mean. */
+static tally_status record_distance(tally_run *run, const tally_real *mean)
 {
     double mine = 0, sum = 0;
     double *all;
@@ -183,7 +184,7 @@ static tally_status write_checkpoint(tally_run *run)
     TALLY_TRY(tally_policy_collect(run, parts, &what));
     TALLY_TRY(check_weights(run, what.w));
     TALLY_TRY(check_buffers(run, what.buffers));
-    TALLY_TRY(tell_distance(run, what.w));
+    TALLY_TRY(record_distance(run, what.w));
     TALLY_TRY(tally_agree(run->crew, tally_metrics_flush(run->metrics)));
     if (!run->folder) return TALLY_OK;
     if (!rank_buffers_differ(&run->learner->buffers)) parts[BUFFERS_PART].state = &none;
@@ -201,26 +202,26 @@ tally_status tally_policy_save(tally_run *run)
 
     tally_trace_leave(run->comm, what, begin);
     if (status || !run->folder) return status;
-    /* Behind the checkpoint: who finds the line knows that there was one. */
+    /* Written last, so that the record proves that the checkpoint existed. */
     TALLY_TRY(run->metric(run, "checkpoint/seconds", tally_now(run->comm) - start));
     return tally_metrics_flush(run->metrics);
 }
 
-/* A checkpoint's step is a place among the rows only for the same samples a step and
- * the same rows held out. */
+/* A checkpoint's step identifies a position in the data only for the same global batch
+ * size and validation set. */
 static tally_status check_position(const tally_run *run)
 {
     const tally_config *o = run->options;
     double samples = *(const double *)run->state.at[STEP_SAMPLES];
     double validate = *(const double *)run->state.at[VALIDATE];
-    double ours = step_samples(run), held_out = (double)o->validate;
+    double expected = step_samples(run), held_out = (double)o->validate;
 
     if (!run->f->source) return TALLY_OK;
-    if (samples < ours || samples > ours)
+    if (samples < expected || samples > expected)
         return TALLY_FAIL(MISMATCH,
                           "a step of the checkpoint has %.0f samples, one of this run "
                           "%.0f: resume with batch x accumulate x ranks = %.0f",
-                          samples, ours, samples);
+                          samples, expected, samples);
     if (validate < held_out || validate > held_out)
         return TALLY_FAIL(
             MISMATCH,
@@ -230,53 +231,53 @@ static tally_status check_position(const tally_run *run)
     return TALLY_OK;
 }
 
-/* A checkpoint that metrics tell of is there, whole or not: without it, the steps after
- * the one before would be cut from the metrics, as if there had been none. */
-static tally_status check_told(const tally_run *run, uint64_t loaded)
+/* A checkpoint that the metrics record must exist, intact or not.  Otherwise resuming
+ * from an older one would silently drop the later steps from the metrics. */
+static tally_status check_recorded(const tally_run *run, uint64_t loaded)
 {
     const char *out = tally_folder_path(run->folder);
     char metrics[TALLY_PATH_MOST], checkpoint[TALLY_PATH_MOST];
-    uint64_t told;
-    bool there;
+    uint64_t recorded;
+    bool exists;
 
     if (run->comm->rank != 0) return TALLY_OK;
     TALLY_TRY(tally_path(metrics, "%s/metrics.jsonl", out));
-    TALLY_TRY(tally_metrics_saved(metrics, &told));
-    if (told <= loaded) return TALLY_OK;
-    TALLY_TRY(tally_checkpoint_path(checkpoint, out, told, ""));
-    TALLY_TRY(tally_file_look(checkpoint, &there, NULL));
-    if (there) return TALLY_OK;
+    TALLY_TRY(tally_metrics_saved(metrics, &recorded));
+    if (recorded <= loaded) return TALLY_OK;
+    TALLY_TRY(tally_checkpoint_path(checkpoint, out, recorded, ""));
+    TALLY_TRY(tally_file_look(checkpoint, &exists, NULL));
+    if (exists) return TALLY_OK;
     return TALLY_FAIL(FILE,
                       "%s is missing, and %s tells of it: bring it back, or move the "
                       "metrics away to go on from step %llu",
                       checkpoint, metrics, (unsigned long long)loaded);
 }
 
-/* Whoever adds epochs to a finished schedule expects it to go on gently. */
-static tally_status tell_of_a_jump(const tally_run *run)
+/* Adding epochs to a finished schedule can raise the learning rate unexpectedly. */
+static tally_status warn_of_lr_jump(const tally_run *run)
 {
     const tally_config *o = run->options;
     double now = tally_schedule_rate(&run->schedule, run->step), before;
-    tally_schedule was;
+    tally_schedule previous;
 
     if (run->step == 0 || run->step >= run->steps || run->planned == run->steps ||
         run->step > run->planned)
         return TALLY_OK;
-    TALLY_TRY(tally_schedule_open(&was, o->schedule, run->schedule.rate, o->warmup,
+    TALLY_TRY(tally_schedule_open(&previous, o->schedule, run->schedule.rate, o->warmup,
                                   run->planned));
-    before = tally_schedule_rate(&was, run->step - 1);
-    tally_schedule_close(&was);
+    before = tally_schedule_rate(&previous, run->step - 1);
+    tally_schedule_close(&previous);
     if (!(now > 2 * before) || !run->observer.warned || run->comm->rank != 0)
         return TALLY_OK;
-    char sentence[512];
+    char message[512];
     snprintf(
-        sentence, sizeof sentence,
+        message, sizeof message,
         "the schedule now ends at step %llu, not %llu: the rate goes up again, from "
         "%.3g to %.3g, %.3g times as much; --schedule constant --rate %.3g goes on "
         "as it ended",
         (unsigned long long)run->steps, (unsigned long long)run->planned, before, now,
         now / before, before);
-    run->observer.warned(run->observer.context, sentence);
+    run->observer.warned(run->observer.context, message);
     return TALLY_OK;
 }
 
@@ -289,24 +290,24 @@ tally_status tally_policy_resume(tally_run *run)
 
     what.keeps_ranks = tally_trainer_has(run->trainer, TALLY_KEEPS_RANKS);
     TALLY_TRY(tally_folder_load(run->folder, &what, &skipped, why, sizeof why));
-    TALLY_TRY(tally_agree(run->crew, check_told(run, what.ranks ? what.step : 0)));
-    if (what.ranks == 0) { /* it ended before its first one */
-        say(run, "%s holds no checkpoint yet: starting from step 0",
-            tally_folder_path(run->folder));
+    TALLY_TRY(tally_agree(run->crew, check_recorded(run, what.ranks ? what.step : 0)));
+    if (what.ranks == 0) { /* the run ended before its first checkpoint */
+        report(run, "%s holds no checkpoint yet: starting from step 0",
+               tally_folder_path(run->folder));
         return TALLY_OK;
     }
     TALLY_TRY(tally_agree(run->crew, check_position(run)));
     run->step = what.step;
     if (skipped) tally_policy_warn(run, "newer checkpoints left aside", why);
-    say(run, "resumed from step %llu of %llu%s", (unsigned long long)run->step,
-        (unsigned long long)run->steps,
-        run->step < run->steps ? ""
-                               : ": nothing is left to do; raise --epochs or --steps");
+    report(run, "resumed from step %llu of %llu%s", (unsigned long long)run->step,
+           (unsigned long long)run->steps,
+           run->step < run->steps
+               ? ""
+               : ": nothing is left to do; raise --epochs or --steps");
     TALLY_TRY(tally_best_resume(run));
-    return tally_agree(run->crew, tell_of_a_jump(run));
+    return tally_agree(run->crew, warn_of_lr_jump(run));
 }
 
-/* A run that ends well has left what it kept where it was told to. */
 tally_status tally_policy_check_folder(tally_run *run)
 {
     tally_part parts[TALLY_POLICY_PARTS];

@@ -1,8 +1,8 @@
-/* rescue.c — the last state of a run whose folder is no longer there.
+/* rescue.c — saves the last state of a run whose folder has disappeared.
  *
- * A folder that was moved, deleted or replaced is not written to again: what stands
- * there may be another run's.  Manifest, metrics and one checkpoint go into a new
- * folder beside it, OUT.rescued (or OUT.rescued-2, ...), which can be resumed. */
+ * A folder that was moved, deleted or replaced is not written to again, because the
+ * path may belong to another run.  The manifest, the metrics and one checkpoint go into
+ * OUT.rescued (or OUT.rescued-2, ...), which can be resumed. */
 
 #include "run/checkpoint/rescue.h"
 
@@ -13,16 +13,16 @@
 
 #include <stdio.h>
 
-enum { FOLDERS_MOST = 100 };
+enum { MAX_FOLDERS = 100 };
 
-/* The first name that is free on all file systems. */
+/* Uses the first name that is free on every rank's file system. */
 static tally_status open_beside(tally_run *run, const char *lost)
 {
     tally_folder *fresh = NULL;
     tally_status status = TALLY_BUSY;
     char path[TALLY_PATH_MOST], number[16] = "";
 
-    for (int i = 2; status == TALLY_BUSY && i < FOLDERS_MOST; i++) {
+    for (int i = 2; status == TALLY_BUSY && i < MAX_FOLDERS; i++) {
         TALLY_TRY(tally_path(path, "%s.rescued%s", lost, number));
         status = tally_folder_open(&fresh, run->crew, path, false);
         snprintf(number, sizeof number, "-%d", i);
@@ -51,7 +51,7 @@ static tally_status save_beside(tally_run *run, const tally_checkpoint *what)
 tally_status tally_rescue(tally_run *run, const tally_checkpoint *what)
 {
     tally_error before, lost;
-    char sentence[TALLY_SENTENCE_MOST];
+    char message[TALLY_SENTENCE_MOST];
 
     tally_error_save(&before);
     tally_status status = tally_folder_check(run->folder);
@@ -60,16 +60,16 @@ tally_status tally_rescue(tally_run *run, const tally_checkpoint *what)
         tally_error_restore(&before);
         return TALLY_OK;
     }
-    if (!tally_error_agreed()) return status; /* a rank is gone */
+    if (!tally_error_agreed()) return status; /* a rank was lost */
     status = save_beside(run, what);
     if (status)
-        snprintf(sentence, sizeof sentence,
+        snprintf(message, sizeof message,
                  "%.400s; the state of step %llu could not be saved beside it: %.400s",
                  lost.sentence, (unsigned long long)what->step, tally_error_sentence());
     else
-        snprintf(sentence, sizeof sentence,
+        snprintf(message, sizeof message,
                  "%.400s; the state of step %llu is saved: go on with --resume %.400s",
                  lost.sentence, (unsigned long long)what->step,
                  tally_folder_path(run->folder));
-    return tally_error_adopt(TALLY_FAIL(FILE, "%s", sentence), sentence);
+    return tally_error_adopt(TALLY_FAIL(FILE, "%s", message), message);
 }

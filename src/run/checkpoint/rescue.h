@@ -1,4 +1,4 @@
-/* rescue.h — the last state of a run whose folder is no longer there. */
+/* rescue.h — saves the last state of a run whose folder has disappeared. */
 
 #ifndef TALLY_RUN_CHECKPOINT_RESCUE_H
 #define TALLY_RUN_CHECKPOINT_RESCUE_H
@@ -7,10 +7,10 @@
 
 #include "run/checkpoint/folder.h"
 
-/* To be asked after a save that failed, and at the end: whether the run's folder is the
- * one that it opened.  If not, the state of `what` goes into a new folder, and the
- * failure that ends the run says where: TALLY_FILE.  Keeps the thread's last failure
- * when the folder stands.  Collective over the holders. */
+/* Call after a failed save and at the end.  If the run's folder is no longer the one
+ * that it opened, saves `what` in a new folder and returns TALLY_FILE with a message
+ * that names it.  Otherwise preserves the thread's last error.  Collective over the
+ * checkpoint ranks. */
 tally_status tally_rescue(tally_run *run, const tally_checkpoint *what);
 
 #endif

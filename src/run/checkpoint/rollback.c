@@ -1,11 +1,13 @@
-/* rollback.c — a run in the memory of its processes, which goes on when one of them is lost.
+/* rollback.c — takes in-memory snapshots of a run, and restores one after a lost
+ * process.
  *
- *     every --guard steps    what a checkpoint would hold, as plain bytes: weights and shared
- *                            state once a process, a rank's own also with a neighbour
- *     after a loss           all ranks open the run again, and copy them back
+ *     every --snapshot-every steps    copy what a checkpoint would hold: weights and
+ *                                     shared state per process, private state per rank
+ *     after a loss                    every rank reopens the run and copies them back
  *
- * The bytes never leave the memory of equal programs with equal options, so they are the
- * arrays one after the other, without names.  comm/recovery/snapshots.h has them between. */
+ * A snapshot is read only by the same program with the same options, so it is the
+ * arrays back to back, without names.  comm/recovery/snapshots.h stores and replicates
+ * it. */
 
 #include "run/checkpoint/rollback.h"
 
@@ -24,10 +26,10 @@
 
 enum { ATTEMPTS_PER_SECOND = 10 }; /* to lock the run folder after a loss */
 
-typedef struct head { /* what of a run is in no state */
+typedef struct header { /* the fields of a run that no state array holds */
     uint64_t step, steps, best_step;
     double best_loss;
-} head;
+} header;
 
 void tally_rollback_prepare(tally_run *run)
 {
@@ -35,7 +37,7 @@ void tally_rollback_prepare(tally_run *run)
     const char *out = run->options->out;
 
     if (!tally_snapshots_restarted(run->comm) || run->resume || !out) return;
-    /* It may have been lost before it had begun. */
+    /* The loss may have preceded the creation of the folder. */
     if (tally_path(path, "%s/manifest.json", out) == TALLY_OK &&
         tally_file_exists(path))
         run->resume = out;
@@ -115,14 +117,16 @@ static const unsigned char *read_arrays(const tally_arrays *a,
     return from;
 }
 
-static tally_status keep_common(const tally_run *run, const tally_checkpoint *what)
+static tally_status save_shared(const tally_run *run,
+                                const tally_checkpoint *checkpoint)
 {
-    head h = {run->step, run->steps, run->best_step, run->best_loss};
+    header h = {run->step, run->steps, run->best_step, run->best_loss};
     tally_arrays weights = {0}, state = {0};
-    tally_status status = tally_arrays_of_weights(&weights, what);
+    tally_status status = tally_arrays_of_weights(&weights, checkpoint);
 
     if (!status)
-        status = tally_arrays_of_state(&state, what->parts, what->part_count, false);
+        status = tally_arrays_of_state(&state, checkpoint->parts,
+                                       checkpoint->part_count, false);
     size_t size = sizeof h + size_of(&weights) + size_of(&state);
     unsigned char *bytes = status ? NULL : malloc(size);
     if (bytes) {
@@ -138,11 +142,12 @@ static tally_status keep_common(const tally_run *run, const tally_checkpoint *wh
     return status;
 }
 
-static tally_status keep_own(const tally_run *run, const tally_checkpoint *what)
+static tally_status save_private(const tally_run *run,
+                                 const tally_checkpoint *checkpoint)
 {
     tally_arrays own = {0};
     tally_status status =
-        tally_arrays_of_state(&own, what->parts, what->part_count, true);
+        tally_arrays_of_state(&own, checkpoint->parts, checkpoint->part_count, true);
     size_t size = size_of(&own);
     unsigned char *bytes = status ? NULL : malloc(size + 1);
 
@@ -154,56 +159,59 @@ static tally_status keep_own(const tally_run *run, const tally_checkpoint *what)
     return status;
 }
 
-/* The first step after a loss tells what it cost. */
-static void count_step(const tally_run *run)
+/* Reports the cost of a loss after the first step that follows it. */
+static void report_recovery(const tally_run *run)
 {
     unsigned long long step = run->step;
-    char sentence[256];
-    tally_recovery_stats toll;
+    char message[256];
+    tally_recovery_stats stats;
 
     if (!tally_snapshots_is_leader(run->comm) ||
-        !tally_snapshots_record_step(run->comm, run->step, &toll) ||
+        !tally_snapshots_record_step(run->comm, run->step, &stats) ||
         run->comm->rank != 0 || !run->observer.said)
         return;
     snprintf(
-        sentence, sizeof sentence,
+        message, sizeof message,
         "%d of %d processes are left and have all ranks: they go on from step %llu, of "
         "%llu, %.2f s after the loss",
-        toll.left, toll.of, step - 1, (unsigned long long)toll.reached, toll.seconds);
-    run->observer.said(run->observer.context, sentence);
+        stats.alive, stats.total, step - 1, (unsigned long long)stats.last_step,
+        stats.seconds);
+    run->observer.said(run->observer.context, message);
 }
 
 tally_status tally_rollback_save(tally_run *run, bool first)
 {
     tally_part parts[TALLY_POLICY_PARTS];
     uint64_t every = run->options->guard;
-    tally_checkpoint what;
+    tally_checkpoint checkpoint;
 
     if (!every || !tally_snapshots_enabled(run->comm)) return TALLY_OK;
-    if (!first) count_step(run);
+    if (!first) report_recovery(run);
     bool due = first || run->step % every < (run->joined ? run->joined : 1);
     if (!due || run->step == run->steps || tally_snapshots_single_process(run->comm))
         return TALLY_OK;
     /* Steps up to a snapshot are not repeated, so their metrics must outlive this process. */
     TALLY_TRY(tally_metrics_flush(run->metrics));
-    TALLY_TRY(tally_policy_collect(run, parts, &what));
-    if (tally_snapshots_is_leader(run->comm)) TALLY_TRY(keep_common(run, &what));
-    return keep_own(run, &what);
+    TALLY_TRY(tally_policy_collect(run, parts, &checkpoint));
+    if (tally_snapshots_is_leader(run->comm)) TALLY_TRY(save_shared(run, &checkpoint));
+    return save_private(run, &checkpoint);
 }
 
-static tally_status recall(tally_run *run, const tally_snapshot *common,
-                           const tally_snapshot *own, const head *h)
+static tally_status restore(tally_run *run, const tally_snapshot *common,
+                            const tally_snapshot *own, const header *h)
 {
     tally_part parts[TALLY_POLICY_PARTS];
-    tally_checkpoint what = tally_policy_describe(run, parts);
+    tally_checkpoint checkpoint = tally_policy_describe(run, parts);
     const unsigned char *bytes = common->bytes;
     tally_arrays weights = {0}, shared = {0}, mine = {0};
-    tally_status status = tally_arrays_of_weights(&weights, &what);
+    tally_status status = tally_arrays_of_weights(&weights, &checkpoint);
 
     if (!status)
-        status = tally_arrays_of_state(&shared, what.parts, what.part_count, false);
+        status = tally_arrays_of_state(&shared, checkpoint.parts, checkpoint.part_count,
+                                       false);
     if (!status)
-        status = tally_arrays_of_state(&mine, what.parts, what.part_count, true);
+        status =
+            tally_arrays_of_state(&mine, checkpoint.parts, checkpoint.part_count, true);
     if (!status && (own->size != size_of(&mine) ||
                     common->size != sizeof *h + size_of(&weights) + size_of(&shared)))
         status = TALLY_FAIL(MISMATCH, "what was kept of step %llu is not of this run",
@@ -227,10 +235,10 @@ tally_status tally_rollback_restore(tally_run *run)
     if (!tally_snapshots_restarted(run->comm)) return TALLY_OK;
     const tally_snapshot *common = tally_snapshots_shared(run->comm),
                          *own = tally_snapshots_private(run->comm);
-    head h;
+    header h;
 
-    if (!common || !own) return TALLY_OK; /* both copies are lost, or there was none */
+    if (!common || !own) return TALLY_OK; /* no snapshot yet, or both copies lost */
     memcpy(&h, common->bytes, sizeof h);
     return tally_agree(run->comm,
-                       h.step < run->step ? TALLY_OK : recall(run, common, own, &h));
+                       h.step < run->step ? TALLY_OK : restore(run, common, own, &h));
 }

@@ -1,10 +1,10 @@
-/* saved_schema.c — what the data of an earlier run meant, for one that builds on it.
+/* saved_schema.c — the data schema of an earlier run, for a run that builds on it.
  *
- *     "schema": {...}      columns, units and classes, as the source says them
- *     "held_out": "1"      the seed by which rows were held out
+ *     "schema": {...}      columns, scaling and classes, as the data source reports them
+ *     "held_out": "1"      the seed of the validation split
  *
- * Both are in the description of a run, and with it in each checkpoint.  Runs from before
- * lack them: their tables are read as they were then, and their seed held rows out. */
+ * Both are in the run's description, and so in each checkpoint.  Older runs lack them:
+ * their tables are read as they were then, and their main seed made the split. */
 
 #include "run/checkpoint/saved_schema.h"
 
@@ -22,19 +22,20 @@ static uint64_t count_of(const json_t *options, const char *name)
     return text ? strtoull(text, NULL, 10) : 0;
 }
 
-static tally_status take(tally_saved_schema *m, const tally_run *run,
-                         const json_t *description)
+static tally_status extract(tally_saved_schema *m, const tally_run *run,
+                            const json_t *description)
 {
     const json_t *schema = json_object_get(description, "schema");
-    const json_t *apart = json_object_get(description, "held_out");
+    const json_t *split_seed = json_object_get(description, "held_out");
     const json_t *options = json_object_get(description, "options");
 
     m->found = true;
     m->epochs = count_of(options, "epochs");
     m->steps = count_of(options, "steps");
-    if (!apart) apart = json_object_get(options, "seed");
-    if (json_is_string(apart)) m->apart = strtoull(json_string_value(apart), NULL, 10);
-    /* First weights alone say nothing of the data that a run from before had. */
+    if (!split_seed) split_seed = json_object_get(options, "seed");
+    if (json_is_string(split_seed))
+        m->apart = strtoull(json_string_value(split_seed), NULL, 10);
+    /* An older run that only supplies initial weights does not constrain the data. */
     if (!schema && !run->resume && !run->like) return TALLY_OK;
     m->schema = schema ? json_dumps(schema, JSON_COMPACT) : strdup("");
     return m->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a schema");
@@ -49,7 +50,7 @@ tally_status tally_saved_schema_find(tally_saved_schema *m, const tally_run *run
     if (run->like) path = run->like;
     if (!path) return TALLY_OK;
     TALLY_TRY(tally_description_find(&description, path));
-    tally_status status = description ? take(m, run, description) : TALLY_OK;
+    tally_status status = description ? extract(m, run, description) : TALLY_OK;
     json_decref(description);
     return status;
 }
@@ -63,13 +64,13 @@ void tally_saved_schema_close(tally_saved_schema *m)
 tally_status tally_saved_schema_write(const job_outline *job, json_t *description)
 {
     const tally_source *s = job->source;
-    char apart[24];
+    char split_seed[24];
     int bad = 0;
 
     if (!s) return TALLY_OK;
-    snprintf(apart, sizeof apart, "%" PRIu64, job->sampler->apart);
+    snprintf(split_seed, sizeof split_seed, "%" PRIu64, job->sampler->apart);
     if (job->sampler->held_out)
-        bad |= json_object_set_new(description, "held_out", json_string(apart));
+        bad |= json_object_set_new(description, "held_out", json_string(split_seed));
     if (s->schema && *s->schema)
         bad |= json_object_set_new(description, "schema",
                                    json_loads(s->schema, JSON_REJECT_DUPLICATES, NULL));

@@ -1,4 +1,4 @@
-/* saved_schema.h — what the data of an earlier run meant, for one that builds on it. */
+/* saved_schema.h — the data schema of an earlier run, for a run that builds on it. */
 
 #ifndef TALLY_RUN_CHECKPOINT_SAVED_SCHEMA_H
 #define TALLY_RUN_CHECKPOINT_SAVED_SCHEMA_H
@@ -8,18 +8,18 @@
 #include <jansson.h>
 
 typedef struct tally_saved_schema {
-    bool found;     /* there is an earlier run */
-    char *schema;   /* owned; of its data, as tally_source_open_as takes it; or NULL */
-    uint64_t apart; /* the seed by which its rows were held out */
-    uint64_t epochs, steps; /* that it was to take, as its options say */
+    bool found;             /* there is an earlier run */
+    char *schema;           /* owned; as tally_source_open_as takes it; may be NULL */
+    uint64_t apart;         /* seed of its validation split */
+    uint64_t epochs, steps; /* its planned length */
 } tally_saved_schema;
 
-/* m <- that of the run which goes on, gives the first weights, or is scored.  Returns
- * what reading its description returns.  Local. */
+/* Reads the schema of the run that is resumed, supplies the initial weights, or is
+ * evaluated.  Returns the errors of reading its description.  Local. */
 tally_status tally_saved_schema_find(tally_saved_schema *m, const tally_run *run);
 void tally_saved_schema_close(tally_saved_schema *m);
 
-/* Adds what this run's data means to its description. */
+/* Adds this run's schema and validation seed to its description. */
 tally_status tally_saved_schema_write(const job_outline *job, json_t *description);
 
 #endif

@@ -1,4 +1,4 @@
-/* stall.c — who holds up a run, and for what: by the watch where there is one. */
+/* stall.c — reports ranks that hold up a run, through the watchdog if there is one. */
 
 #include "run/health/stall.h"
 
@@ -9,21 +9,21 @@
 static void report_wait(void *context, tally_comm *c, int peer, int tag, double seconds)
 {
     const stall_monitor *m = context;
-    char sentence[256], who[64] = "any rank";
+    char message[256], who[64] = "any rank";
 
     if ((m->collective && tally_watch_ask(c)) || !m->observer->warned) return;
     if (peer >= 0) snprintf(who, sizeof who, "rank %d", peer);
     snprintf(
-        sentence, sizeof sentence,
+        message, sizeof message,
         "rank %d has waited %.3g s for %s in step %llu (%s); it may be slow, stopped or "
         "gone",
         c->rank, seconds, who, (unsigned long long)*m->step + 1,
         tag / 4096 == TALLY_EXCHANGE ? "exchange" : "control");
-    m->observer->warned(m->observer->context, sentence);
+    m->observer->warned(m->observer->context, message);
 }
 
-/* What a tag is about: the tensors of a span. */
-static void name_tag(void *context, int tag, char *text, size_t most)
+/* Names a tag after the first tensor of its gradient bucket. */
+static void name_tag(void *context, int tag, char *text, size_t capacity)
 {
     const job_outline *job = context;
     size_t k = (size_t)(tag % TALLY_TAG(1, 0)) / 2;
@@ -35,7 +35,7 @@ static void name_tag(void *context, int tag, char *text, size_t most)
         tally_span s = layout->tensors[t].span;
 
         if (job->buckets[k].first >= s.first + s.count) continue;
-        snprintf(text, most, "%s", layout->tensors[t].name);
+        snprintf(text, capacity, "%s", layout->tensors[t].name);
         return;
     }
 }
@@ -51,14 +51,14 @@ void tally_stall_open(stall_monitor *m, tally_comm *c, const tally_observer *obs
 
 tally_status tally_stall_watch(stall_monitor *m, job_outline job)
 {
-    const tally_watch_terms terms = {.timeout = job.options->timeout,
-                                     .stalled = m->observer->stalled,
-                                     .observer = m->observer->context,
-                                     .name = name_tag,
-                                     .context = &m->job};
+    const tally_watch_terms config = {.timeout = job.options->timeout,
+                                      .stalled = m->observer->stalled,
+                                      .observer = m->observer->context,
+                                      .name = name_tag,
+                                      .context = &m->job};
 
     m->job = job;
-    return tally_watch_open(m->comm, &terms);
+    return tally_watch_open(m->comm, &config);
 }
 
 bool tally_stall_close(stall_monitor *m)

@@ -1,5 +1,4 @@
-/* warnings.c — what a person should know of a run before its first step, or at its end.
- */
+/* warnings.c — notes and warnings before the first step of a run, and at its end. */
 
 #include "run/health/warnings.h"
 
@@ -13,80 +12,79 @@
 
 void tally_report_data_note(const tally_run *run)
 {
-    char sentence[sizeof run->source.note + 64];
+    char message[sizeof run->source.note + 64];
 
     if (!*run->source.note || !run->observer.said || run->comm->rank != 0) return;
-    snprintf(sentence, sizeof sentence, "data %s: %s", run->source.ops->about.name,
+    snprintf(message, sizeof message, "data %s: %s", run->source.ops->about.name,
              run->source.note);
-    run->observer.said(run->observer.context, sentence);
+    run->observer.said(run->observer.context, message);
 }
 
 void tally_warn_checkpoints_without_output(const tally_run *run)
 {
     const tally_config *o = run->options;
-    char sentence[256];
+    char message[256];
 
     if (!o->checkpoint_every || o->out || run->resume || run->comm->rank != 0 ||
         !run->observer.warned)
         return;
-    snprintf(sentence, sizeof sentence,
+    snprintf(message, sizeof message,
              "checkpoint-every=%llu keeps nothing without --out: say where, --out DIR",
              (unsigned long long)o->checkpoint_every);
-    run->observer.warned(run->observer.context, sentence);
+    run->observer.warned(run->observer.context, message);
 }
 
-/* On simulated ranks time is declared anyway. */
+/* Does not apply to simulated ranks, whose time is modelled. */
 void tally_report_shared_cores(const tally_run *run)
 {
     const tally_attack *a = &run->attack;
     const tally_comm *c = run->comm;
     size_t cores = tally_topology_cores();
-    char sentence[256];
+    char message[256];
 
     if (!a->ops || !a->ops->delay || c->ops->spend || !run->observer.said ||
         c->rank != 0 || (size_t)c->node_size <= cores)
         return;
-    snprintf(sentence, sizeof sentence,
+    snprintf(message, sizeof message,
              "attack %s: %d ranks share %zu core%s, so a factor is of a gradient's "
              "processor time and of --trainer.nap, which a late rank sleeps through",
              a->ops->about.name, c->node_size, cores, tally_text_plural(cores));
-    run->observer.said(run->observer.context, sentence);
+    run->observer.said(run->observer.context, message);
 }
 
-/* What was asked for works, but slower. */
 void tally_warn_small_shared_memory(const tally_run *run)
 {
-    char path[TALLY_SHARED_MOST], sentence[2 * TALLY_SHARED_MOST + 256];
+    char path[TALLY_SHARED_MOST], message[2 * TALLY_SHARED_MOST + 256];
 
     if (!run->comm->cramped || !tally_trainer_has(run->trainer, TALLY_EXCHANGES) ||
         !run->observer.warned || run->comm->rank != 0)
         return;
     snprintf(
-        sentence, sizeof sentence,
+        message, sizeof message,
         "%s has no room for the sums of these ranks, which go by messages instead: "
         "make it larger (mount -o remount,size=2g %s; of a container "
         "--shm-size=2g)",
         tally_library_shared(path), path);
-    run->observer.warned(run->observer.context, sentence);
+    run->observer.warned(run->observer.context, message);
 }
 
 void tally_warn_no_file_locks(const tally_run *run, const char *path)
 {
-    char sentence[4096 + 128];
+    char message[4096 + 128];
 
     if (!tally_folder_is_unlocked(run->folder) || !run->observer.warned) return;
-    snprintf(sentence, sizeof sentence,
+    snprintf(message, sizeof message,
              "%s is on a file system without locks (flock): a second run there, from "
              "another machine, would end this one",
              path);
-    run->observer.warned(run->observer.context, sentence);
+    run->observer.warned(run->observer.context, message);
 }
 
 void tally_report_sparsity(const tally_run *run)
 {
     const tally_layout *layout = &run->f->layout;
     size_t zeros = 0, count = 0;
-    char sentence[128];
+    char message[128];
 
     if (!run->prox.ops || !run->observer.said || run->comm->rank != 0) return;
     for (size_t k = 0; k < layout->count; k++) {
@@ -95,7 +93,7 @@ void tally_report_sparsity(const tally_run *run)
         for (size_t i = 0; t->decays && i < t->span.count; i++, count++)
             zeros += !(run->w[t->span.first + i] < 0 || run->w[t->span.first + i] > 0);
     }
-    snprintf(sentence, sizeof sentence, "%zu of %zu weights are 0 after prox %s", zeros,
+    snprintf(message, sizeof message, "%zu of %zu weights are 0 after prox %s", zeros,
              count, run->prox.ops->about.name);
-    run->observer.said(run->observer.context, sentence);
+    run->observer.said(run->observer.context, message);
 }

@@ -1,8 +1,7 @@
-/* probe_output.c — where goes what a probe finds.
+/* probe_output.c — writes a probe's results.
  *
- *     every figure     metrics.jsonl, "probe/trace/error"
- *     every table      probes/spectrum-1200.csv
- */
+ *     scalars    metrics.jsonl, as "probe/trace/error"
+ *     tables     probes/spectrum-1200.csv */
 
 #include "run/metrics/probe_output.h"
 
@@ -15,11 +14,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { NAME_MOST = 96 };
+enum { NAME_CAPACITY = 96 };
 
-static void name_figure(const char *probe, const char *figure, char name[NAME_MOST])
+static void metric_name(const char *probe, const char *figure, char name[NAME_CAPACITY])
 {
-    snprintf(name, NAME_MOST, "probe/%s/%s", probe, figure);
+    snprintf(name, NAME_CAPACITY, "probe/%s/%s", probe, figure);
 }
 
 static void print_table(FILE *to, const tally_finding *f)
@@ -36,17 +35,17 @@ static void print_table(FILE *to, const tally_finding *f)
 }
 
 static tally_status write_table(const char *folder, const char *probe, uint64_t step,
-                                const tally_finding *found)
+                                const tally_finding *result)
 {
     char path[TALLY_PATH_MOST], *text = NULL;
     size_t n = 0;
 
-    if (!found->rows) return TALLY_OK;
+    if (!result->rows) return TALLY_OK;
     TALLY_TRY(tally_path(path, "%s/probes", folder));
     TALLY_TRY(tally_directory_make(path));
     TALLY_TRY(tally_path(path, "%s/probes/%s-%" PRIu64 ".csv", folder, probe, step));
     FILE *to = open_memstream(&text, &n);
-    if (to) print_table(to, found);
+    if (to) print_table(to, result);
     bool bad = !to || ferror(to);
     if (to && fclose(to) != 0) bad = true;
     tally_status status = bad ? TALLY_FAIL(MEMORY, "no memory for %s", path)
@@ -56,40 +55,40 @@ static tally_status write_table(const char *folder, const char *probe, uint64_t 
 }
 
 tally_status tally_probe_output_write(tally_run *run, const char *probe,
-                                      const tally_finding *found)
+                                      const tally_finding *result)
 {
-    char name[NAME_MOST];
+    char name[NAME_CAPACITY];
 
-    for (size_t k = 0; k < found->count; k++) {
-        name_figure(probe, found->figures[k].name, name);
-        TALLY_TRY(run->metric(run, name, found->figures[k].value));
+    for (size_t k = 0; k < result->count; k++) {
+        metric_name(probe, result->figures[k].name, name);
+        TALLY_TRY(run->metric(run, name, result->figures[k].value));
     }
     if (run->comm->rank != 0 || !run->folder) return TALLY_OK;
-    return write_table(tally_folder_path(run->folder), probe, run->step, found);
+    return write_table(tally_folder_path(run->folder), probe, run->step, result);
 }
 
 static tally_status add(const char *folder, const char *probe, uint64_t step,
-                        const tally_finding *found)
+                        const tally_finding *result)
 {
-    char path[TALLY_PATH_MOST], names[TALLY_FIGURES_MOST][NAME_MOST];
+    char path[TALLY_PATH_MOST], names[TALLY_FIGURES_MOST][NAME_CAPACITY];
     tally_reading readings[TALLY_FIGURES_MOST];
 
-    for (size_t k = 0; k < found->count; k++) {
-        name_figure(probe, found->figures[k].name, names[k]);
-        readings[k] = (tally_reading){names[k], found->figures[k].value};
+    for (size_t k = 0; k < result->count; k++) {
+        metric_name(probe, result->figures[k].name, names[k]);
+        readings[k] = (tally_reading){names[k], result->figures[k].value};
     }
     TALLY_TRY(tally_path(path, "%s/metrics.jsonl", folder));
-    TALLY_TRY(tally_metrics_add(path, step, readings, found->count));
-    return write_table(folder, probe, step, found);
+    TALLY_TRY(tally_metrics_add(path, step, readings, result->count));
+    return write_table(folder, probe, step, result);
 }
 
 tally_status tally_probe_output_append(const char *folder, const char *probe,
-                                       uint64_t step, const tally_finding *found)
+                                       uint64_t step, const tally_finding *result)
 {
     tally_lock lock = TALLY_LOCK_NONE;
 
     TALLY_TRY(tally_lock_take(&lock, folder));
-    tally_status status = add(folder, probe, step, found);
+    tally_status status = add(folder, probe, step, result);
     tally_lock_release(&lock);
     return status;
 }

@@ -1,4 +1,5 @@
-/* probe_output.h — where goes what a probe finds: figures to the metrics, tables beside them. */
+/* probe_output.h — writes a probe's results: scalars to the metrics, tables to CSV
+ * files. */
 
 #ifndef TALLY_RUN_METRICS_PROBE_OUTPUT_H
 #define TALLY_RUN_METRICS_PROBE_OUTPUT_H
@@ -6,13 +7,13 @@
 #include "tally/probe.h"
 #include "tally/run.h"
 
-/* Of a run as it trains: metrics "probe/trace/error", FOLDER/probes/spectrum-1200.csv.  On
- * every rank; local. */
+/* During training: writes metrics such as "probe/trace/error" and tables such as
+ * FOLDER/probes/spectrum-1200.csv.  Call it on every rank.  Local. */
 tally_status tally_probe_output_write(tally_run *run, const char *probe,
                                       const tally_finding *found);
 
-/* The same for a folder whose run is over, among the metrics of that step.  TALLY_BUSY while
- * a run is using it.  Local. */
+/* The same for a finished run; inserts the metrics at that step.  Returns TALLY_BUSY
+ * while a run is using the folder.  Local. */
 tally_status tally_probe_output_append(const char *folder, const char *probe,
                                        uint64_t step, const tally_finding *found);
 

@@ -1,7 +1,7 @@
-/* probes.c — what a run measures of the loss around its weights, and when.
+/* probes.c — runs the loss-landscape probes of a run when they are due.
  *
- * Training goes on from the same bits as without: probes read weights that nobody moves,
- * and no random number of theirs is a run's. */
+ * Probes do not change the bits of training: they only read the weights, and use their
+ * own random streams. */
 
 #include "run/metrics/probes.h"
 
@@ -19,7 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { STEPS, PAID };
+enum { STEPS, TOTAL_LOSS };
 
 static const tally_slot slots[] = {
     {"steps", TALLY_SHARED, TALLY_ONCE},
@@ -27,7 +27,7 @@ static const tally_slot slots[] = {
     TALLY_END
 };
 
-/* The loss itself, without a penalty and whoever estimates its gradient. */
+/* The plain loss, without a penalty or a gradient estimator. */
 static tally_objective *loss_of(tally_run *run)
 {
     return run->objective ? run->objective : &run->net;
@@ -35,17 +35,17 @@ static tally_objective *loss_of(tally_run *run)
 
 /* ---- opening ---- */
 
-/* A product of no samples: better now than after a day of training. */
-static tally_status check_products(tally_run *run, const tally_probe_ops *ops)
+/* Tries a Hessian-vector product on an empty batch, to fail before training starts. */
+static tally_status check_hessian_products(tally_run *run, const tally_probe_ops *ops)
 {
     tally_objective *f = loss_of(run);
-    tally_real *room = tally_allocate(f->layout.length, sizeof *room);
+    tally_real *product = tally_allocate(f->layout.length, sizeof *product);
     char why[512];
 
-    if (!room) return TALLY_FAIL(MEMORY, "no memory for probe %s", ops->about.name);
+    if (!product) return TALLY_FAIL(MEMORY, "no memory for probe %s", ops->about.name);
     tally_status status =
-        tally_hessian_product(f, run->w, (tally_samples){0}, run->w, room);
-    free(room);
+        tally_hessian_product(f, run->w, (tally_samples){0}, run->w, product);
+    free(product);
     if (status != TALLY_UNSUPPORTED) return status;
     snprintf(why, sizeof why, "%s", tally_error_sentence());
     return TALLY_FAIL(UNSUPPORTED, "probe %s needs second derivatives: %s",
@@ -72,7 +72,7 @@ static tally_status add(tally_run *run, const char *spec, size_t length)
                               about->name);
     if (ops->follows && !p->state.count)
         TALLY_TRY(tally_state_open(&p->state, slots, &run->f->layout));
-    return ops->bends ? check_products(run, ops) : TALLY_OK;
+    return ops->bends ? check_hessian_products(run, ops) : TALLY_OK;
 }
 
 tally_status tally_probes_open(tally_run *run)
@@ -106,18 +106,18 @@ void tally_probes_close(tally_run *run)
 
 /* ---- measuring ---- */
 
-/* Some rows, or all; the same whatever the ranks and the step. */
+/* Chooses a probe's samples, independently of the step and the number of ranks. */
 static tally_status choose_rows(tally_run *run, size_t i)
 {
     tally_probes *p = run->probes;
-    const tally_probe_terms *terms = p->at[i].options;
+    const tally_probe_terms *config = p->at[i].options;
     tally_sampler all = run->sampler;
     uint64_t count = all.train_count;
 
     if (p->at[i].count) return TALLY_OK;
     p->at[i].count = 1;
     if (!loss_of(run)->source) return TALLY_OK;
-    if (terms->rows && terms->rows < count) count = terms->rows;
+    if (config->rows && config->rows < count) count = config->rows;
     p->at[i].rows = calloc(count, sizeof *p->at[i].rows);
     if (!p->at[i].rows)
         return TALLY_FAIL(MEMORY, "no memory for the numbers of %" PRIu64 " rows",
@@ -149,8 +149,8 @@ tally_status tally_probes_measure(tally_run *run, size_t i, tally_probe_point at
                        .rate = at.rate,
                        .batch = at.batch,
                        .steps = steps ? (uint64_t)*steps : 0,
-                       .paid =
-                           steps ? *(const double *)p->state.at[PAID] : (double)NAN};
+                       .paid = steps ? *(const double *)p->state.at[TOTAL_LOSS]
+                                     : (double)NAN};
     double begin = tally_trace_enter(run->comm);
     tally_status status = tally_agree(run->crew, tally_surface_open(&s));
 
@@ -160,7 +160,7 @@ tally_status tally_probes_measure(tally_run *run, size_t i, tally_probe_point at
     return status;
 }
 
-/* ---- as a run trains ---- */
+/* ---- during training ---- */
 
 static tally_status measure(tally_run *run, size_t i, double rate)
 {
@@ -183,16 +183,16 @@ static tally_status measure(tally_run *run, size_t i, double rate)
     return status;
 }
 
-/* A score may be of several steps: of all since the last one that ranks told each other. */
-static void count(tally_run *run, const tally_score *score)
+/* A score covers all steps since the ranks last reduced one. */
+static void accumulate_loss(tally_run *run, const tally_score *score)
 {
     tally_state *state = &run->probes->state;
 
     if (!state->count || !score->count) return;
-    double *steps = state->at[STEPS], *paid = state->at[PAID];
+    double *steps = state->at[STEPS], *total_loss = state->at[TOTAL_LOSS];
     double now = (double)run->step;
 
-    *paid += (now - *steps) * score->loss_sum / (double)score->count;
+    *total_loss += (now - *steps) * score->loss_sum / (double)score->count;
     *steps = now;
 }
 
@@ -201,11 +201,11 @@ tally_status tally_probes_step(tally_run *run, const tally_score *score, double 
     const tally_probes *p = run->probes;
 
     if (!p) return TALLY_OK;
-    count(run, score);
+    accumulate_loss(run, score);
     for (size_t i = 0; i < p->count; i++) {
-        const tally_probe_terms *terms = p->at[i].options;
+        const tally_probe_terms *config = p->at[i].options;
 
-        if (tally_observe_due(run, terms->every) || run->step == run->steps)
+        if (tally_observe_due(run, config->every) || run->step == run->steps)
             TALLY_TRY(measure(run, i, rate));
     }
     return TALLY_OK;

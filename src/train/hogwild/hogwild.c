@@ -1,35 +1,34 @@
-/* hogwild.c — no server: the ranks of one node move shared weights without a lock.
+/* hogwild.c — Hogwild!: the ranks of one node update shared weights without a lock.
  *
- *     rank m, until all tickets are taken:
+ *     each rank, until all tickets are taken:
  *         k   <- the next ticket                            one atomic addition
  *         v   <- w, value by value, while others write
- *         g   <- grad f(v; rows of k)
- *         u   <- v moved by g                               --rule, each rank its own
+ *         g   <- grad f(v; samples of k)
+ *         u   <- v after an optimizer step with g           per-rank optimizer state
  *         w_i <- w_i + (u_i - v_i), value by value, while others write
- *         B_i <- B_i + (b_i - B_i) / ranks                  running statistics: b is what
- *                                                           the batch made of those read
+ *         B_i <- B_i + (b_i - B_i) / ranks                  running statistics; b is
+ *                                                           the copy after this batch
  *
  * Recht, Re, Wright, Niu, Hogwild!: A Lock-Free Approach to Parallelizing Stochastic
- * Gradient Descent, NIPS 2011, section 3.  Its analysis is of sparse gradients; dense
- * ones, as here, meet on every weight.
+ * Gradient Descent, NIPS 2011, section 3.  Its analysis assumes sparse gradients; dense
+ * ones, as here, conflict on every weight.
  *
- * What races, on purpose: the loads and stores of `read_shared`, `add_step` and
- * `move_buffers`.  v may mix weights of many moments, and of two ranks that add to one
- * weight at once one addition may be lost.  All go through relaxed atomic loads and
- * stores of one value each, so no value is ever torn, and the program has no data race
- * in the sense of C11 (nor for ThreadSanitizer).  Everything else that ranks share is
- * atomic, or written by one rank and read after a message of it.
+ * The loads and stores of read_shared, add_step and update_buffers race on purpose.  v
+ * may mix weights of different times, and one of two concurrent additions to a weight
+ * may be lost.  Each access is a relaxed atomic of one value, so no value is torn and
+ * there is no data race in the sense of C11 or ThreadSanitizer.  All other shared state
+ * is atomic, or is written by one rank and read after a message from it.
  *
- * B moves from where it is by then, a part of the way to b: however late b comes, and
- * whatever addition is lost, B is a mean of what batches gave, and a variance positive.
+ * B moves from its current value part of the way to b.  However late b is, and whatever
+ * addition is lost, B stays a mean of batch statistics and a variance stays positive.
  *
- * A ticket is part `k % ranks` of step `k / ranks`.  Rank 0 works too, and reports each
- * step when as many gradients are in as there are ranks, whosever they are.
+ * Ticket k is part k % ranks of step k / ranks.  Rank 0 computes too, and reports a
+ * step once there are as many new gradients as ranks, from whichever ranks.
  *
- * Sent: nothing but a summary at the end; through memory 4 d values per gradient.  The
- * order of ranks decides under mpirun; on simulated ranks all is reproducible.  What
- * the rule keeps is each rank's own and starts anew after a resume.  A rank that dies
- * ends the run.  Staleness: gradients that others added between v and the addition. */
+ * Sent: only a summary at the end; 4 d values per gradient pass through memory.
+ * Results depend on timing under MPI and are reproducible on simulated ranks.
+ * Optimizer state is reset by a resume.  A rank that dies ends the run.  The staleness
+ * of a gradient is the number that others applied between its read and its update. */
 
 #include "base/status.h"
 #include "base/stop.h"
@@ -58,28 +57,28 @@ static const tally_option options[] = {
 };
 
 enum {
-    PATIENCE_WITH_WORKERS = 4, /* times --patience */
-    REFUSALS_MOST = 8,         /* gradients in a row, for each rank: then it diverged */
-    SUMMARY_NUMBER = 101,      /* of the control channel */
-    NEVER_NUMBER = 100
+    WORKER_TIMEOUT_FACTOR = 4, /* times --stall-timeout */
+    MAX_REJECTED = 8,          /* non-finite gradients in a row, per rank */
+    SUMMARY_TAG = 101,         /* of the control channel */
+    YIELD_TAG = 100
 };
 
 /* At the start of the window; then the sums of each rank, the weights, the buffers. */
 typedef struct state {
-    _Alignas(64) uint64_t next;    /* ticket */
-    _Alignas(64) uint64_t done;    /* tickets, in no order */
-    _Alignas(64) uint64_t in_vain; /* gradients that were not finite, in a row */
-    _Alignas(64) uint64_t refused; /* of this session */
+    _Alignas(64) uint64_t next;              /* ticket */
+    _Alignas(64) uint64_t done;              /* tickets, in no order */
+    _Alignas(64) uint64_t rejected_in_a_row; /* non-finite gradients */
+    _Alignas(64) uint64_t refused;           /* since the start or resume */
     _Alignas(64) uint32_t stop;
 } state;
 
-/* Of losses since the start, written by one rank. */
+/* A rank's score since the start.  Only that rank writes it. */
 typedef struct sums {
     _Alignas(64) double loss_sum;
     uint64_t correct, count;
 } sums;
 
-/* What a rank tells at the end. */
+/* What a rank sends to rank 0 at the end. */
 typedef struct summary {
     tally_worker_tale worker;
     uint64_t staleness[TALLY_STALENESS_MOST], staleness_most;
@@ -87,27 +86,27 @@ typedef struct summary {
 
 typedef struct worker {
     tally_run *run;
-    tally_learner learner; /* the run's, but for its weights: they are u */
-    tally_window *window;  /* owned: this rank's hold on it */
+    tally_learner learner; /* the run's learner, with u as its weights */
+    tally_window *window;  /* owned: the shared-memory window */
     state *state;
     sums *sums;
-    tally_real *shared;    /* the weights of all */
-    tally_real *buffers;   /* and the objective's, such as running statistics */
+    tally_real *shared;    /* the shared weights */
+    tally_real *buffers;   /* the shared buffers, such as running statistics */
     tally_real *v, *u, *g; /* owned */
     uint64_t *rows;        /* owned */
     uint64_t steps;        /* gradients of this rank */
-    uint64_t first;        /* run->step when this session began */
-    uint64_t end;          /* of the tickets */
-    double begun;          /* tally_now at the first */
+    uint64_t first;        /* run->step at the start or resume */
+    uint64_t end;          /* one past the last ticket */
+    double start_time;     /* tally_now at that step */
     tally_score reported;  /* of all ranks, so far */
     summary mine, *others; /* others: owned, on rank 0 */
-    tally_request never;
-    tally_request *coming, **listed; /* of those: owned, on rank 0 */
+    tally_request yield;
+    tally_request *receives, **receive_list; /* for others; owned, on rank 0 */
 } worker;
 
 /* ---- the races ---- */
 
-/* w <- the weights, and the objective's buffers <- those of all. */
+/* Copies the shared weights into w, and the shared buffers into the objective. */
 static void read_shared(const worker *h, tally_real *w)
 {
     const tally_objective *f = h->run->f;
@@ -129,7 +128,7 @@ static void add_step(worker *h)
     }
 }
 
-static void move_buffers(worker *h)
+static void update_buffers(worker *h)
 {
     const tally_objective *f = h->run->f;
     size_t statistics = tally_buffers_statistics(f);
@@ -180,13 +179,13 @@ static void count_staleness(worker *h, uint64_t tau)
     if (tau > mine->staleness_most) mine->staleness_most = tau;
 }
 
-/* A look for a message that never comes: simulated ranks whose clocks are behind go
- * first, and MPI gets on. */
-static tally_status let_others_go_first(worker *h)
+/* Tests a receive that never completes.  Simulated ranks with earlier clocks run first,
+ * and MPI makes progress. */
+static tally_status yield_to_others(worker *h)
 {
     bool done;
 
-    return tally_test(h->run->comm, &h->never, &done, NULL);
+    return tally_test(h->run->comm, &h->yield, &done, NULL);
 }
 
 static tally_status compute(worker *h, uint64_t ticket, tally_step t,
@@ -215,10 +214,10 @@ static tally_status compute(worker *h, uint64_t ticket, tally_step t,
     h->mine.worker.computing += end - begin;
     h->mine.worker.starved +=
         trainer_starved(c, begin, busy, o->nap + run->attack.lingered - lingered);
-    return let_others_go_first(h);
+    return yield_to_others(h);
 }
 
-static tally_status move(worker *h, tally_step t)
+static tally_status apply_update(worker *h, tally_step t)
 {
     tally_span all = {0, h->run->f->layout.length};
     tally_view v = {0};
@@ -226,27 +225,27 @@ static tally_status move(worker *h, tally_step t)
     TALLY_TRY(tally_learner_propose(&h->learner, &t, all, &v));
     TALLY_TRY(tally_learner_apply(&h->learner, &t, all, v));
     add_step(h);
-    move_buffers(h);
+    update_buffers(h);
     return TALLY_OK;
 }
 
-/* A gradient that is not finite moves nothing, and its rows count as done. */
-static tally_status refuse(worker *h)
+/* A non-finite gradient is not applied, but its samples count as done. */
+static tally_status reject_gradient(worker *h)
 {
-    uint64_t most = REFUSALS_MOST * (uint64_t)h->run->comm->size;
+    uint64_t limit = MAX_REJECTED * (uint64_t)h->run->comm->size;
 
     h->mine.worker.refused++;
     __atomic_fetch_add(&h->state->refused, 1, __ATOMIC_RELAXED);
     __atomic_fetch_add(&h->state->done, 1, __ATOMIC_RELEASE);
-    if (__atomic_add_fetch(&h->state->in_vain, 1, __ATOMIC_RELAXED) < most)
+    if (__atomic_add_fetch(&h->state->rejected_in_a_row, 1, __ATOMIC_RELAXED) < limit)
         return TALLY_OK;
     return TALLY_FAIL(DIVERGED,
                       "%llu gradients in a row were not finite; try a lower --rate, "
                       "--warmup or --clip norm:max=1",
-                      (unsigned long long)most);
+                      (unsigned long long)limit);
 }
 
-static tally_status take_ticket(worker *h, uint64_t ticket)
+static tally_status process_ticket(worker *h, uint64_t ticket)
 {
     tally_run *run = h->run;
     uint64_t parts = (uint64_t)run->workers, rank = (uint64_t)run->comm->rank, done;
@@ -262,9 +261,9 @@ static tally_status take_ticket(worker *h, uint64_t ticket)
     TALLY_TRY(compute(h, ticket, t, &score));
     if (!tally_all_finite(h->g, run->f->layout.length) ||
         !tally_all_finite(run->f->buffers, run->f->kept.length))
-        return refuse(h);
-    TALLY_TRY(move(h, t));
-    __atomic_store_n(&h->state->in_vain, 0, __ATOMIC_RELAXED);
+        return reject_gradient(h);
+    TALLY_TRY(apply_update(h, t));
+    __atomic_store_n(&h->state->rejected_in_a_row, 0, __ATOMIC_RELAXED);
     add_score(&h->sums[rank], &score);
     done = __atomic_fetch_add(&h->state->done, 1, __ATOMIC_RELEASE);
     count_staleness(h, done - before);
@@ -279,7 +278,7 @@ static tally_status snapshot(tally_run *run)
     return TALLY_OK;
 }
 
-/* What came in since the last report, in equal shares for the steps that are due. */
+/* Divides the score since the last report equally among the steps that are due. */
 static tally_score take_score(worker *h, uint64_t steps)
 {
     tally_score sum = {0}, *old = &h->reported;
@@ -295,12 +294,12 @@ static tally_score take_score(worker *h, uint64_t steps)
     return share;
 }
 
-/* What rank 0 alone knows is not agreed on by all ranks. */
+/* A failure that only rank 0 knows of must not be marked as agreed by all ranks. */
 static tally_status observe(worker *h, const tally_score *score, double rate, bool stop)
 {
     tally_error error;
 
-    h->run->spent.steps = tally_now(h->run->comm) - h->begun;
+    h->run->spent.steps = tally_now(h->run->comm) - h->start_time;
     tally_status status = h->run->after_step(h->run, score, rate, stop);
 
     if (status) __atomic_store_n(&h->state->stop, 1, __ATOMIC_RELAXED);
@@ -322,7 +321,7 @@ static tally_status check_updates(const worker *h)
                       (unsigned long long)refused);
 }
 
-/* Each step that is done: as many gradients as there are ranks, whosever they are. */
+/* Reports each completed step: as many gradients as ranks, from whichever ranks. */
 static tally_status report(worker *h)
 {
     tally_run *run = h->run;
@@ -342,7 +341,7 @@ static tally_status report(worker *h)
 
 /* ---- the loop ---- */
 
-/* By --early-stop, which only rank 0 knows of. */
+/* Early stopping, which only rank 0 knows of. */
 static bool ended_early(const worker *h)
 {
     return h->run->steps * (uint64_t)h->run->workers < h->end;
@@ -361,7 +360,7 @@ static tally_status work(worker *h)
         uint64_t ticket = __atomic_fetch_add(&h->state->next, 1, __ATOMIC_RELAXED);
 
         if (ticket >= h->end) return TALLY_OK;
-        TALLY_TRY(take_ticket(h, ticket));
+        TALLY_TRY(process_ticket(h, ticket));
         TALLY_TRY(report(h));
     }
     return TALLY_OK;
@@ -371,7 +370,7 @@ static tally_status work(worker *h)
 static tally_status wait_for_summaries(worker *h)
 {
     tally_comm *c = h->run->comm;
-    double most = PATIENCE_WITH_WORKERS * h->run->options->patience,
+    double limit = WORKER_TIMEOUT_FACTOR * h->run->options->patience,
            since = tally_now(c);
     uint64_t seen = 0;
     int left = c->size - 1;
@@ -380,17 +379,17 @@ static tally_status wait_for_summaries(worker *h)
         uint64_t done = __atomic_load_n(&h->state->done, __ATOMIC_ACQUIRE);
         int which;
 
-        TALLY_TRY(tally_wait_some(c, h->listed, (size_t)c->size - 1,
-                                  tally_now(c) + most / 16, &which, NULL));
+        TALLY_TRY(tally_wait_some(c, h->receive_list, (size_t)c->size - 1,
+                                  tally_now(c) + limit / 16, &which, NULL));
         left -= which >= 0;
         TALLY_TRY(report(h));
         if (which >= 0 || done != seen) since = tally_now(c);
         seen = done;
-        if (tally_now(c) - since > most)
+        if (tally_now(c) - since > limit)
             return TALLY_FAIL(NETWORK,
                               "%d of %d ranks have added no gradient for %.3g s: with "
                               "trainer hogwild a run does not go on without them",
-                              left, c->size, most);
+                              left, c->size, limit);
     }
     return TALLY_OK;
 }
@@ -402,36 +401,36 @@ static tally_status send_summary(worker *h)
 
     tally_trace_do(c, "wait");
     if (c->rank == 0) return wait_for_summaries(h);
-    TALLY_TRY(tally_isend(c, 0, TALLY_TAG(TALLY_CONTROL, SUMMARY_NUMBER), &h->mine,
+    TALLY_TRY(tally_isend(c, 0, TALLY_TAG(TALLY_CONTROL, SUMMARY_TAG), &h->mine,
                           sizeof h->mine, &sent));
     return tally_wait(c, &sent, NULL);
 }
 
-static void add_to_tale(tally_tale *tale, int rank, const summary *f)
+static void add_to_stats(tally_tale *stats, int rank, const summary *f)
 {
-    tale->worker[rank] = f->worker;
-    tale->worker[rank].rank = rank;
-    tale->pushes += f->worker.pushes;
-    tale->refused += f->worker.refused;
-    tale->staleness_sum += f->worker.staleness;
-    if (f->staleness_most > tale->staleness_most)
-        tale->staleness_most = f->staleness_most;
+    stats->worker[rank] = f->worker;
+    stats->worker[rank].rank = rank;
+    stats->pushes += f->worker.pushes;
+    stats->refused += f->worker.refused;
+    stats->staleness_sum += f->worker.staleness;
+    if (f->staleness_most > stats->staleness_most)
+        stats->staleness_most = f->staleness_most;
     for (size_t i = 0; i < TALLY_STALENESS_MOST; i++)
-        tale->staleness[i] += f->staleness[i];
+        stats->staleness[i] += f->staleness[i];
 }
 
-static tally_status sum_up(worker *h)
+static tally_status finish_run(worker *h)
 {
     tally_run *run = h->run;
     tally_result *result = &run->result;
 
     if (run->comm->rank != 0) return TALLY_OK;
-    add_to_tale(result->tale, 0, &h->mine);
+    add_to_stats(result->tale, 0, &h->mine);
     for (int r = 1; r < run->comm->size; r++)
-        add_to_tale(result->tale, r, &h->others[r - 1]);
+        add_to_stats(result->tale, r, &h->others[r - 1]);
     if (run->step < run->steps) TALLY_TRY(observe(h, &(tally_score){0}, 0, true));
-    if (!ended_early(h)) TALLY_TRY(snapshot(run)); /* else: what was evaluated */
-    result->seconds = tally_now(run->comm) - h->begun;
+    if (!ended_early(h)) TALLY_TRY(snapshot(run)); /* else keep the evaluated weights */
+    result->seconds = tally_now(run->comm) - h->start_time;
     if (run->step > h->first)
         result->step_median_seconds = result->seconds / (double)(run->step - h->first);
     return tally_server_stats_report(run);
@@ -444,7 +443,7 @@ static size_t weights_at(const tally_comm *c)
     return sizeof(state) + (size_t)c->size * sizeof(sums);
 }
 
-static tally_status open_room(worker *h)
+static tally_status allocate(worker *h)
 {
     tally_run *run = h->run;
     size_t length = run->f->layout.length, others = (size_t)run->comm->size;
@@ -454,9 +453,10 @@ static tally_status open_room(worker *h)
     h->g = tally_allocate(length, sizeof *h->g);
     h->rows = tally_allocate(run->sampler.batch, sizeof *h->rows);
     h->others = calloc(others, sizeof *h->others);
-    h->coming = calloc(others, sizeof *h->coming);
-    h->listed = calloc(others, sizeof *h->listed);
-    if (!h->v || !h->u || !h->g || !h->rows || !h->others || !h->coming || !h->listed)
+    h->receives = calloc(others, sizeof *h->receives);
+    h->receive_list = calloc(others, sizeof *h->receive_list);
+    if (!h->v || !h->u || !h->g || !h->rows || !h->others || !h->receives ||
+        !h->receive_list)
         return TALLY_FAIL(MEMORY, "no memory for the gradient of %zu weights", length);
     TALLY_TRY(tally_learner_prepare(run->learner, false));
     h->learner = *run->learner;
@@ -469,12 +469,13 @@ static tally_status expect_summaries(worker *h)
 {
     tally_comm *c = h->run->comm;
 
-    TALLY_TRY(tally_irecv(c, c->rank, TALLY_TAG(TALLY_CONTROL, NEVER_NUMBER), NULL, 0,
-                          &h->never));
+    TALLY_TRY(tally_irecv(c, c->rank, TALLY_TAG(TALLY_CONTROL, YIELD_TAG), NULL, 0,
+                          &h->yield));
     for (int r = 1; c->rank == 0 && r < c->size; r++) {
-        h->listed[r - 1] = &h->coming[r - 1];
-        TALLY_TRY(tally_irecv(c, r, TALLY_TAG(TALLY_CONTROL, SUMMARY_NUMBER),
-                              &h->others[r - 1], sizeof *h->others, &h->coming[r - 1]));
+        h->receive_list[r - 1] = &h->receives[r - 1];
+        TALLY_TRY(tally_irecv(c, r, TALLY_TAG(TALLY_CONTROL, SUMMARY_TAG),
+                              &h->others[r - 1], sizeof *h->others,
+                              &h->receives[r - 1]));
     }
     return TALLY_OK;
 }
@@ -506,41 +507,41 @@ static void close(worker *h)
     tally_comm *c = h->run->comm;
 
     h->run->snapshot = NULL;
-    tally_abandon(c, &h->never);
-    for (int r = 1; h->coming && r < c->size; r++)
-        tally_abandon(c, &h->coming[r - 1]);
+    tally_abandon(c, &h->yield);
+    for (int r = 1; h->receives && r < c->size; r++)
+        tally_abandon(c, &h->receives[r - 1]);
     if (h->window) tally_unshare(c, h->window);
     free(h->v);
     free(h->u);
     free(h->g);
     free(h->rows);
     free(h->others);
-    free(h->coming);
-    free(h->listed);
+    free(h->receives);
+    free(h->receive_list);
 }
 
-static tally_status take_part(worker *h)
+static tally_status run_worker(worker *h)
 {
     h->first = h->run->step;
     h->end = h->run->steps * (uint64_t)h->run->workers;
-    h->begun = tally_now(h->run->comm);
+    h->start_time = tally_now(h->run->comm);
     TALLY_TRY(expect_summaries(h));
     TALLY_TRY(work(h));
     TALLY_TRY(send_summary(h));
     tally_trace_do(h->run->comm, "finish");
-    return sum_up(h);
+    return finish_run(h);
 }
 
 static tally_status train(tally_run *run)
 {
     worker h = {.run = run};
-    tally_status status = tally_agree(run->comm, open_room(&h));
+    tally_status status = tally_agree(run->comm, allocate(&h));
 
     if (!status) status = open_window(&h);
     run->comm->limit = 0;
     run->held = &h;
     run->snapshot = snapshot;
-    if (!status) status = take_part(&h);
+    if (!status) status = run_worker(&h);
     close(&h);
     return status;
 }

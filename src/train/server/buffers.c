@@ -1,13 +1,14 @@
 /* buffers.c — the model's buffers under the parameter server: server 0 owns them.
  *
- *     a push brings b, the worker's buffers after its gradients
- *     gathered   B <- the mean of b over the step's parts, in their order; the lowest of
- *                their loss scales.  Every reply carries B.
- *     alone      B <- B + (b - B) / workers; the loss scale of b.  A reply carries B
- *                first in a session and after a push that did not count; else the worker
- *                continues from b, since B lags one push of every worker behind.
+ * A push carries b, the worker's buffers after its gradients.  The server's B becomes:
  *
- * Only a push that counts changes B, and B is what is evaluated and saved.  So bsp does
+ *     synchronous     the mean of b over the step's parts, in their order, with the
+ *                     lowest of their loss scales.  Every reply carries B.
+ *     asynchronous    B + (b - B) / workers, with the loss scale of b.  Only the first
+ *                     reply and those to a rejected push carry B; otherwise the worker
+ *                     continues from b, since B lags one push of every worker behind.
+ *
+ * Only an accepted push changes B, and B is what is evaluated and saved.  So bsp does
  * not depend on the order of arrival, and resumes bit for bit.  State: B, and three
  * copies of it per worker.  Sent: the buffers once or twice per push. */
 

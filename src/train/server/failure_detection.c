@@ -1,12 +1,12 @@
-/* failure_detection.c — who is silent, and who speaks again.
+/* failure_detection.c — heartbeats, lost workers, and workers that return.
  *
- *     silent for --patience      lost: its rows go to the others
- *     speaks again               goes on working with what it holds
+ *     silent for --stall-timeout    the worker is lost; others get its samples
+ *     sends again                   it rejoins with the state that it has
  *
- * Of several servers the first says who is lost, and the others follow: what counts of
- * that worker is what server 0 had of it.  Its last gradient may have moved some slices
- * and not others.  Not when servers gather gradients, for they would have to deal alike
- * what it held, nor when the rank was a server as well. */
+ * With several servers, server 0 decides and the others follow: a lost worker's pushes
+ * count as far as server 0 received them.  Its last gradient may have updated only some
+ * slices.  With several servers a loss ends the run if they aggregate gradients, since
+ * they would have to reassign its work identically, or if workers are also servers. */
 
 #include "base/status.h"
 #include "train/server/serve.h"
@@ -32,13 +32,14 @@ tally_status tally_store_beat(tally_store *s)
     return TALLY_OK;
 }
 
-static tally_status note(tally_store *s, tally_arrival_kind kind, const tally_client *p)
+static tally_status record_event(tally_store *s, tally_arrival_kind kind,
+                                 const tally_client *p)
 {
     return tally_arrivals_note(&s->arrivals, kind, (int)(p - s->clients));
 }
 
-/* Of server 0: to the others. */
-static tally_status tell_loss(tally_store *s, const tally_client *p, bool back)
+/* Server 0 informs the other servers. */
+static tally_status announce_loss(tally_store *s, const tally_client *p, bool back)
 {
     struct tally_wire *w = s->wire;
     tally_comm *c = s->run->comm;
@@ -63,8 +64,9 @@ tally_status tally_store_expect_loss(tally_store *s)
                        &s->wire->loss, sizeof s->wire->loss, &s->wire->loss_in);
 }
 
-/* What server 0 had of a lost worker and we had not counts as done: it will not come.
- * Who is back may have pushed to us before we hear of it. */
+/* A push of a lost worker that reached server 0 but not this server counts as done: it
+ * will not arrive.  A worker that has returned may push here before the notice
+ * arrives. */
 tally_status tally_store_follow_loss(tally_store *s)
 {
     loss_note note = s->wire->loss;
@@ -87,8 +89,7 @@ tally_status tally_store_follow_loss(tally_store *s)
     return TALLY_OK;
 }
 
-/* Whether the run can do without a worker. */
-static bool may_lose(const tally_store *s)
+static bool can_lose_worker(const tally_store *s)
 {
     const tally_run *run = s->run;
 
@@ -98,9 +99,9 @@ static bool may_lose(const tally_store *s)
 
 tally_status tally_store_give_up(tally_store *s, tally_client *p)
 {
-    char sentence[256];
+    char message[256];
 
-    if (!may_lose(s))
+    if (!can_lose_worker(s))
         return TALLY_FAIL(
             NETWORK,
             "worker rank %d has been silent for %.3g s; with %d servers that %s a "
@@ -109,14 +110,14 @@ tally_status tally_store_give_up(tally_store *s, tally_client *p)
             s->consistency->need ? "gather gradients" : "work too");
     tally_store_lose(s, p);
     s->changed = true;
-    TALLY_TRY(tell_loss(s, p, false));
-    TALLY_TRY(note(s, TALLY_LOST, p));
+    TALLY_TRY(announce_loss(s, p, false));
+    TALLY_TRY(record_event(s, TALLY_LOST, p));
     snprintf(
-        sentence, sizeof sentence,
+        message, sizeof message,
         "worker rank %d has been silent for %.3g s: it counts as lost, and its rows "
         "go to the others",
         p->rank, tally_store_patience(s));
-    tally_store_warn(s, sentence);
+    tally_store_warn(s, message);
     if (tally_store_present(s) == 0)
         return TALLY_FAIL(NETWORK,
                           "every worker has been silent for %.3g s: nobody is left to "
@@ -130,7 +131,7 @@ tally_status tally_store_look_for_silence(tally_store *s)
     double time = tally_store_now(s);
 
     if (s->arrivals.replays) return TALLY_OK;
-    if (!tally_store_coordinates(s) && may_lose(s)) return TALLY_OK;
+    if (!tally_store_coordinates(s) && can_lose_worker(s)) return TALLY_OK;
     for (int m = 0; m < s->count; m++) {
         tally_client *p = &s->clients[m];
 
@@ -142,14 +143,14 @@ tally_status tally_store_look_for_silence(tally_store *s)
 
 tally_status tally_store_take_back(tally_store *s, tally_client *p)
 {
-    char sentence[160];
+    char message[160];
 
     tally_store_welcome(s, p);
-    TALLY_TRY(tell_loss(s, p, true));
-    snprintf(sentence, sizeof sentence, "rank %d speaks again and goes on working",
+    TALLY_TRY(announce_loss(s, p, true));
+    snprintf(message, sizeof message, "rank %d speaks again and goes on working",
              p->rank);
-    tally_store_warn(s, sentence);
-    return note(s, TALLY_BACK, p);
+    tally_store_warn(s, message);
+    return record_event(s, TALLY_BACK, p);
 }
 
 tally_status tally_store_heard(tally_store *s, tally_client *p)

@@ -1,8 +1,9 @@
-/* replay.c — a recording of arrivals is followed in place of the clock. */
+/* replay.c — replays a recorded order of arrivals instead of the actual one. */
 
 #include "train/server/serve.h"
 
-static tally_status happen(tally_store *s, tally_arrival_kind kind, tally_client *p)
+static tally_status apply_event(tally_store *s, tally_arrival_kind kind,
+                                tally_client *p)
 {
     s->arrivals.next++;
     if (kind == TALLY_PUSHED) return tally_store_take_push(s, p);
@@ -24,7 +25,7 @@ tally_status tally_store_replay(tally_store *s)
                 "the recording does not fit this run: its event %zu is of "
                 "worker %d, which has nothing to push then",
                 s->arrivals.next + 1, next->worker);
-        TALLY_TRY(happen(s, next->kind, p));
+        TALLY_TRY(apply_event(s, next->kind, p));
         TALLY_TRY(tally_store_answer(s));
     }
     if (tally_store_anyone_works(s))

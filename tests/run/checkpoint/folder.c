@@ -102,7 +102,7 @@ Test(folder, without_locks_a_run_of_this_machine_is_refused)
 /* What a run on another machine does to the file. */
 static tally_status lose(tally_comm *c, void *path)
 {
-    tally_lock other = {.file = -1, .name = -1, .weak = true};
+    tally_lock other = {.file = -1, .socket = -1, .fallback = true};
     tally_folder *folder;
 
     TALLY_TRY(tally_folder_open(&folder, c, path, false));

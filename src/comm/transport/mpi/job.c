@@ -1,11 +1,11 @@
-/* job.c — how a process comes into an MPI job, and how it leaves.
+/* job.c — initialises and finalises MPI.
  *
  *     tally_launch       MPI_Init  MPI_Comm_dup  body  MPI_Comm_free  MPI_Finalize
- *     tally_comm_open    MPI_Init  MPI_Comm_dup        until the program closes it; then
- *                        MPI_Finalize when it exits
+ *     tally_comm_open    MPI_Init  MPI_Comm_dup        until the program closes it;
+ *                        MPI_Finalize at exit
  *
- * MPI that a host program has started is not ours to end.  Each of these calls waits for
- * all processes, so an alarm is set around it. */
+ * If the host program initialised MPI, it also finalises it.  Each of these calls waits
+ * for all processes, so each runs under a timeout. */
 
 #include "comm/monitor/alarm.h"
 #include "comm/progress.h"
@@ -20,14 +20,15 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Between hosts MPI moves nothing unless it is called.  A host program that has started
- * MPI may call it at any time, and only it knows whether a thread of ours may too. */
-static bool wants_thread(const tally_comm *c, bool ours)
+/* Between hosts, MPI makes progress only inside its calls.  A host program that
+ * initialised MPI may call it at any time, and only it knows whether a progress thread
+ * is safe. */
+static bool wants_thread(const tally_comm *c, bool owns_mpi)
 {
     const mpi_options *o = c->options;
 
     if (SIMULATED || c->size == 1 || o->progress == PROGRESS_POLL) return false;
-    return o->progress == PROGRESS_THREAD || (ours && c->node_size < c->size);
+    return o->progress == PROGRESS_THREAD || (owns_mpi && c->node_size < c->size);
 }
 
 /* MPICH reports failures of requests to MPI_COMM_WORLD, whatever their own comm. */
@@ -40,8 +41,8 @@ static int return_errors(void)
                : code;
 }
 
-/* Open MPI's ways to fabrics (psm, libfabric, UCX) look for their devices for
- * 0.2 s, most of its start, also where there is none.  What the user chose stays. */
+/* Open MPI's fabric components (psm, libfabric, UCX) probe for devices for 0.2 s, most
+ * of its start-up time, even if there is none.  A user's setting is kept. */
 static void skip_absent_fabrics(void)
 {
     static const char *const devices[] = {
@@ -54,20 +55,19 @@ static void skip_absent_fabrics(void)
     tally_setting_exclude("pml", "ucx,cm");
 }
 
-/* Over TCP, Open MPI sends what is longer than this when its receiver has said that it
- * is ready (64 KiB if nobody asks).  That word waits behind the bytes which the
- * receiver itself sends, and the link of the sender lies idle meanwhile: for 29 % of a
- * ring of 118 KB blocks at 100 mbit.  Receives of ours are posted by then.  What the
- * user chose stays. */
-static void send_without_asking(void)
+/* Over TCP, Open MPI uses a rendezvous above the eager limit (64 KiB by default).  The
+ * receiver's acknowledgement queues behind its own data while the sender's link is
+ * idle: 29 % of the time in a ring of 118 KB blocks at 100 Mbit/s.  Tally posts its
+ * receives early, so eager sends are safe.  A user's setting is kept. */
+static void raise_eager_limit(void)
 {
     tally_setting_default("btl_tcp_eager_limit", "1048576");
 }
 
-/* Of a call that waits for all processes: rank 0 says it for all. */
+/* Sets the timeout of a call that waits for all processes.  Rank 0 reports first. */
 static void set_alarm(tally_alarm **a, double seconds, const char *call)
 {
-    char sentence[512], host[64] = "";
+    char message[512], host[64] = "";
     unsigned long long count = tally_launcher_count(getenv);
     uint64_t rank = 0;
 
@@ -75,24 +75,24 @@ static void set_alarm(tally_alarm **a, double seconds, const char *call)
     if (SIMULATED) return;
     tally_launcher_rank(getenv, &rank);
     gethostname(host, sizeof host - 1);
-    snprintf(sentence, sizeof sentence,
+    snprintf(message, sizeof message,
              "rank %llu on %s: %s has not come back for %.0f s: of the %llu processes "
              "that the launcher started some have not called it; they run something "
              "else, are stopped, or cannot be reached (--comm mpi:start=%.0f)",
              (unsigned long long)rank, host, call, seconds, count, seconds);
     if (rank > 0 && seconds > 0) seconds += 1;
-    tally_alarm_open(a, seconds, TALLY_NETWORK, sentence);
+    tally_alarm_open(a, seconds, TALLY_NETWORK, message);
 }
 
-/* Starts MPI unless the host program has; *ours: it is ours to finish.  *level: of threads
- * that MPI allows. */
-static tally_status initialise(double seconds, bool *ours, int *level)
+/* Initialises MPI unless the host program has.  *owns_mpi: Tally must finalise it.
+ * *level: the thread level that MPI provides. */
+static tally_status initialise(double seconds, bool *owns_mpi, int *level)
 {
     int started, finished;
     int code = MPI_SUCCESS;
     tally_alarm *a;
 
-    *ours = false;
+    *owns_mpi = false;
     MPI_Finalized(&finished);
     if (finished)
         return TALLY_FAIL(UNSUPPORTED, "MPI was finalized in this process already and "
@@ -102,13 +102,13 @@ static tally_status initialise(double seconds, bool *ours, int *level)
         code = MPI_Query_thread(level);
     } else {
         skip_absent_fabrics();
-        send_without_asking();
+        raise_eager_limit();
         set_alarm(&a, seconds, "MPI_Init");
         code = MPI_Init_thread(NULL, NULL, MPI_THREAD_SERIALIZED, level);
         tally_alarm_close(a);
-        *ours = code == MPI_SUCCESS;
-        if (*ours) code = return_errors();
-        if (*ours) tally_slice_shorten();
+        *owns_mpi = code == MPI_SUCCESS;
+        if (*owns_mpi) code = return_errors();
+        if (*owns_mpi) tally_slice_shorten();
     }
     return code == MPI_SUCCESS ? TALLY_OK : mpi_failed(code, "starting MPI");
 }
@@ -122,9 +122,9 @@ static tally_status check_level(int level)
                       level, (int)MPI_THREAD_SERIALIZED);
 }
 
-/* Started so that a rank's death does not end the others: one may die at any time, also
- * after its last word, and MPI_Finalize would wait for it.  Open MPI 5 does not set the
- * variable; under mpirun --with-ft ulfm its MPI_Finalize does not wait for the dead. */
+/* Whether the launcher lets the job survive a rank's death.  A rank may then die even
+ * after its last message, and MPI_Finalize would wait for it.  Open MPI 5 does not set
+ * the variable; under mpirun --with-ft ulfm its MPI_Finalize ignores dead ranks. */
 static bool may_lose_ranks(void)
 {
     const char *recovers = getenv("OMPI_MCA_orte_enable_recovery");
@@ -132,57 +132,57 @@ static bool may_lose_ranks(void)
     return recovers && strcmp(recovers, "1") == 0;
 }
 
-/* The first that needs every rank, and a way to it: MPI_Init connects nobody. */
-static tally_status meet(tally_comm *c, MPI_Comm all, mpi_state *s)
+/* The first call that has to reach every rank: MPI_Init opens no connections. */
+static tally_status duplicate(tally_comm *c, MPI_Comm parent, mpi_state *s)
 {
-    int code = MPI_Comm_dup(all, &s->comm);
+    int code = MPI_Comm_dup(parent, &s->comm);
 
-    return code == MPI_SUCCESS ? mpi_describe(c, s)
+    return code == MPI_SUCCESS ? mpi_state_open(c, s)
                                : mpi_failed(code, "copying a communicator");
 }
 
-/* *alone: the others cannot be met any more.  Of a host program's MPI only that program
- * knows how long its ranks may take to come. */
-static tally_status enter(const mpi_options *options, bool ours, tally_body body,
-                          void *context, bool *alone)
+/* *skip_finalize: the other ranks may never reach another collective.  There is no
+ * timeout if the host program initialised MPI, since only it knows how late its ranks
+ * may be. */
+static tally_status run_body(const mpi_options *options, bool owns_mpi, tally_body body,
+                             void *context, bool *skip_finalize)
 {
     mpi_state s = {
-        .comm = MPI_COMM_NULL, .node = MPI_COMM_NULL, .hides_failures = ours};
+        .comm = MPI_COMM_NULL, .node = MPI_COMM_NULL, .hides_failures = owns_mpi};
     tally_comm c = {.ops = &tally_comm_mpi, .options = options};
-    double most = ours ? options->start : 0;
+    double timeout = owns_mpi ? options->start : 0;
     tally_alarm *a;
 
-    set_alarm(&a, most, "MPI_Comm_dup");
-    tally_status status = meet(&c, MPI_COMM_WORLD, &s);
+    set_alarm(&a, timeout, "MPI_Comm_dup");
+    tally_status status = duplicate(&c, MPI_COMM_WORLD, &s);
     tally_alarm_close(a);
     if (!status) status = tally_launcher_check(getenv, "mpi", (uint64_t)c.size);
-    if (!status && wants_thread(&c, ours))
+    if (!status && wants_thread(&c, owns_mpi))
         status = tally_progress_open(&c, options->nap, tally_task_advance);
     if (!status) status = body(&c, context);
     tally_progress_close(&c);
-    *alone =
+    *skip_finalize =
         c.ragged || may_lose_ranks() || (status && c.size > 1 && !tally_error_agreed());
-    if (*alone) return status;
-    set_alarm(&a, most, "MPI_Comm_free");
-    mpi_leave(&s);
+    if (*skip_finalize) return status;
+    set_alarm(&a, timeout, "MPI_Comm_free");
+    mpi_state_close(&s);
     tally_alarm_close(a);
     return status;
 }
 
-/* Without an agreement, or with a rank gone, the others may never come to MPI_Finalize,
- * which waits for them: then it is left out, and the launcher ends them when this
- * process exits. */
+/* After a failure that not all ranks know of, or a lost rank, MPI_Finalize could hang.
+ * It is skipped then, and the launcher ends the other processes when this one exits. */
 tally_status mpi_launch(const void *options, tally_body body, void *context)
 {
     const mpi_options *o = options;
-    bool ours, alone = false;
+    bool owns_mpi, skip_finalize = false;
     int level = 0;
-    tally_status status = initialise(o->start, &ours, &level);
+    tally_status status = initialise(o->start, &owns_mpi, &level);
     tally_alarm *a;
 
     if (!status) status = check_level(level);
-    if (!status) status = enter(options, ours, body, context, &alone);
-    if (!ours || alone) return status;
+    if (!status) status = run_body(options, owns_mpi, body, context, &skip_finalize);
+    if (!owns_mpi || skip_finalize) return status;
     set_alarm(&a, o->start, "MPI_Finalize");
     MPI_Finalize();
     tally_alarm_close(a);
@@ -191,26 +191,26 @@ tally_status mpi_launch(const void *options, tally_body body, void *context)
 
 /* ---- comms that a program opens and closes ---- */
 
-/* Of this process: how many are open, and whether MPI was started for them. */
+/* Per process. */
 static int open_comms;
-static double end_seconds;
+static double finalize_timeout;
 
-/* When the process exits.  Who leaves with a comm open has failed: then the others may
- * never come to MPI_Finalize, and the launcher ends them. */
-static void end_job(void)
+/* A process that exits with an open communicator has failed.  The others may never
+ * reach MPI_Finalize, so it is skipped and the launcher ends them. */
+static void finalize_at_exit(void)
 {
     int finished;
     tally_alarm *a;
 
     MPI_Finalized(&finished);
     if (finished || open_comms > 0) return;
-    set_alarm(&a, end_seconds, "MPI_Finalize");
+    set_alarm(&a, finalize_timeout, "MPI_Finalize");
     MPI_Finalize();
     tally_alarm_close(a);
 }
 
-static tally_status start_for_program(const mpi_options *o, const void *from,
-                                      bool *ours)
+static tally_status initialise_for_open(const mpi_options *o, const void *from,
+                                        bool *owns_mpi)
 {
     int started, level = 0;
 
@@ -218,27 +218,29 @@ static tally_status start_for_program(const mpi_options *o, const void *from,
     if (from && !started)
         return TALLY_FAIL(UNSUPPORTED, "a communicator was given, but MPI has not "
                                        "started: call MPI_Init_thread first");
-    TALLY_TRY(initialise(o->start, ours, &level));
-    if (*ours) {
-        end_seconds = o->start;
-        if (atexit(end_job)) return TALLY_FAIL(MEMORY, "no memory to end MPI later");
+    TALLY_TRY(initialise(o->start, owns_mpi, &level));
+    if (*owns_mpi) {
+        finalize_timeout = o->start;
+        if (atexit(finalize_at_exit))
+            return TALLY_FAIL(MEMORY, "no memory to end MPI later");
     }
     return o->progress == PROGRESS_THREAD ? check_level(level) : TALLY_OK;
 }
 
-static tally_status take_seat(tally_comm *c, mpi_state *s, const void *from, bool ours)
+static tally_status connect_ranks(tally_comm *c, mpi_state *s, const void *from,
+                                  bool owns_mpi)
 {
     const mpi_options *o = c->options;
-    MPI_Comm all = MPI_COMM_WORLD;
+    MPI_Comm parent = MPI_COMM_WORLD;
     tally_alarm *a;
 
-    if (from) memcpy(&all, from, sizeof all);
-    set_alarm(&a, ours ? o->start : 0, "MPI_Comm_dup");
-    tally_status status = meet(c, all, s);
+    if (from) memcpy(&parent, from, sizeof parent);
+    set_alarm(&a, owns_mpi ? o->start : 0, "MPI_Comm_dup");
+    tally_status status = duplicate(c, parent, s);
     tally_alarm_close(a);
     if (!status && !from)
         status = tally_launcher_check(getenv, "mpi", (uint64_t)c->size);
-    if (!status && wants_thread(c, ours))
+    if (!status && wants_thread(c, owns_mpi))
         status = tally_progress_open(c, o->nap, tally_task_advance);
     return status;
 }
@@ -248,7 +250,7 @@ tally_status mpi_open(const void *options, const void *from, tally_comm **c)
     tally_comm *made = calloc(1, sizeof *made);
     mpi_state *s = calloc(1, sizeof *s);
     tally_status status;
-    bool ours = false;
+    bool owns_mpi = false;
 
     if (!made || !s) {
         free(made);
@@ -257,10 +259,10 @@ tally_status mpi_open(const void *options, const void *from, tally_comm **c)
     }
     *s = (mpi_state){.comm = MPI_COMM_NULL, .node = MPI_COMM_NULL};
     *made = (tally_comm){.ops = &tally_comm_mpi, .options = options, .inner = s};
-    status = start_for_program(options, from, &ours);
-    if (!status) status = take_seat(made, s, from, ours);
+    status = initialise_for_open(options, from, &owns_mpi);
+    if (!status) status = connect_ranks(made, s, from, owns_mpi);
     if (status) {
-        if (ours) open_comms++; /* it leaves without MPI_Finalize */
+        if (owns_mpi) open_comms++; /* skips MPI_Finalize at exit */
         free(s);
         free(made);
         return status;
@@ -272,9 +274,9 @@ tally_status mpi_open(const void *options, const void *from, tally_comm **c)
 
 tally_status tally_comm_open_fortran(tally_comm **c, int mpi_comm)
 {
-    MPI_Comm all = MPI_Comm_f2c((MPI_Fint)mpi_comm);
+    MPI_Comm parent = MPI_Comm_f2c((MPI_Fint)mpi_comm);
 
-    return tally_comm_open_mpi(c, &all);
+    return tally_comm_open_mpi(c, &parent);
 }
 
 void mpi_close_root(tally_comm *c)

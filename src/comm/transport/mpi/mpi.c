@@ -261,11 +261,11 @@ static tally_status reserve(const tally_comm *c, size_t n)
     size_t room = n > c->waited_room ? n : c->waited_room;
 
     if (n > INT_MAX) return TALLY_FAIL(UNSUPPORTED, "MPI tests no %zu messages", n);
-    if (n <= s->tested_room) return TALLY_OK;
+    if (n <= s->tested_capacity) return TALLY_OK;
     MPI_Request *more = realloc(s->tested, room * sizeof *more);
     if (!more) return TALLY_FAIL(MEMORY, "no memory to test %zu messages", n);
     s->tested = more;
-    s->tested_room = room;
+    s->tested_capacity = room;
     return TALLY_OK;
 }
 
@@ -382,7 +382,7 @@ static tally_status gather_hosts(tally_comm *c, seat *s)
                                : mpi_failed(code, "asking MPI for its hosts");
 }
 
-tally_status mpi_describe(tally_comm *c, mpi_state *s)
+tally_status mpi_state_open(tally_comm *c, mpi_state *s)
 {
     int code = MPI_Comm_set_errhandler(s->comm, MPI_ERRORS_RETURN);
 
@@ -408,7 +408,7 @@ static void free_window(shared **at)
     free(gone);
 }
 
-void mpi_leave(mpi_state *s)
+void mpi_state_close(mpi_state *s)
 {
     while (s->windows)
         free_window(&s->windows);
@@ -437,9 +437,9 @@ static tally_status split(tally_comm *c, int color, int key, tally_comm **sub)
     if (code != MPI_SUCCESS)
         status = mpi_failed(code, "splitting the ranks");
     else
-        status = mpi_describe(made, s);
+        status = mpi_state_open(made, s);
     if (status) {
-        mpi_leave(s);
+        mpi_state_close(s);
         free(s);
         free(made);
         return status;
@@ -451,7 +451,7 @@ static tally_status split(tally_comm *c, int color, int key, tally_comm **sub)
 static void close_comm(tally_comm *c)
 {
     if (c->opened) mpi_close_root(c);
-    mpi_leave(c->inner);
+    mpi_state_close(c->inner);
     free(c->inner);
     free(c);
 }

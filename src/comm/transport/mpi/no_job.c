@@ -1,4 +1,4 @@
-/* no_job.c — what job.c offers of MPI's handles in a build without MPI: a sentence. */
+/* no_job.c — stands in for job.c in a build without MPI: the call reports an error. */
 
 #include "tally/comm.h"
 

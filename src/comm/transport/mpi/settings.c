@@ -1,10 +1,10 @@
-/* settings.c — what the user has set for Open MPI, and what Tally sets otherwise.
+/* settings.c — reads the user's Open MPI parameters, and sets Tally's defaults.
  *
  *     parameter files    NAME = VALUE            mpirun --am, mca-params.conf
  *     tuning files       -mca NAME VALUE ...     mpirun --tune
  *
- * A variable beats every file, so a default of ours is set only when no file has the
- * name.  MPI could say where a value is from, but only once it has started. */
+ * An environment variable overrides every file, so a default is set only if no file has
+ * the parameter.  MPI could report the source of a value, but only after MPI_Init. */
 
 #include "comm/transport/mpi/settings.h"
 
@@ -17,12 +17,11 @@ enum { PATH = 4096 };
 
 typedef struct search {
     const char *name;
-    char *value; /* of `most` bytes */
-    size_t most;
+    char *value;
+    size_t capacity;
 } search;
 
-/* The word behind the name, on a line that has it: the rest of the line, but for the
- * next option of a tuning file. */
+/* If the line has the name, stores the word that follows it. */
 static bool read_line(const search *s, char *line)
 {
     static const char blanks[] = " \t=\n";
@@ -35,7 +34,7 @@ static bool read_line(const search *s, char *line)
 
         if (n == length && strncmp(word, s->name, n) == 0) {
             word += n + strspn(word + n, blanks);
-            snprintf(s->value, s->most, "%.*s", (int)strcspn(word, " \t\n"), word);
+            snprintf(s->value, s->capacity, "%.*s", (int)strcspn(word, " \t\n"), word);
             return true;
         }
         word += n;
@@ -55,7 +54,7 @@ static bool read_file(const search *s, const char *path)
     return found;
 }
 
-/* Paths as Open MPI lists them: "a,b", older ones "a:b"; the first that has it counts. */
+/* The list is "a,b", or "a:b" in older versions.  The first file with the name wins. */
 static bool read_files(const search *s, const char *list)
 {
     char path[PATH];
@@ -71,7 +70,7 @@ static bool read_files(const search *s, const char *list)
 }
 
 /* PREFIX/lib/libmpi.so.40 -> PREFIX/etc/openmpi-mca-params.conf */
-static int look_beside(struct dl_phdr_info *library, size_t size, void *to)
+static int find_config_near_library(struct dl_phdr_info *library, size_t size, void *to)
 {
     const char *name = library->dlpi_name, *file = strrchr(name, '/');
 
@@ -81,33 +80,33 @@ static int look_beside(struct dl_phdr_info *library, size_t size, void *to)
     return 1;
 }
 
-/* The user's, then the system's: Open MPI's own folder, Debian's, Fedora's. */
-static bool read_usual_files(const search *s)
+/* The user's file, then the system's: in Open MPI's prefix, on Debian, on Fedora. */
+static bool read_default_files(const search *s)
 {
     const char *home = getenv("HOME");
     char path[PATH];
 
     snprintf(path, sizeof path, "%s/.openmpi/mca-params.conf", home ? home : "");
     if (read_file(s, path)) return true;
-    return (dl_iterate_phdr(look_beside, path) && read_file(s, path)) ||
+    return (dl_iterate_phdr(find_config_near_library, path) && read_file(s, path)) ||
            read_file(s, "/etc/openmpi/openmpi-mca-params.conf") ||
            read_file(s, "/etc/openmpi-x86_64/openmpi-mca-params.conf");
 }
 
-bool tally_setting_read(const char *name, char *value, size_t most)
+bool tally_setting_read(const char *name, char *value, size_t capacity)
 {
-    const search s = {name, value, most};
+    const search s = {name, value, capacity};
     char variable[128];
 
     value[0] = '\0';
     snprintf(variable, sizeof variable, "OMPI_MCA_%s", name);
     const char *set = getenv(variable);
-    if (set) snprintf(value, most, "%s", set);
+    if (set) snprintf(value, capacity, "%s", set);
     if (set || read_files(&s, getenv("OMPI_MCA_mca_base_param_file_prefix")) ||
         read_files(&s, getenv("OMPI_MCA_mca_base_envar_file_prefix")))
         return true;
     const char *files = getenv("OMPI_MCA_mca_base_param_files");
-    return files ? read_files(&s, files) : read_usual_files(&s);
+    return files ? read_files(&s, files) : read_default_files(&s);
 }
 
 static void set(const char *name, const char *value)
@@ -120,17 +119,17 @@ static void set(const char *name, const char *value)
 
 void tally_setting_default(const char *name, const char *value)
 {
-    char chosen[PATH];
+    char current[PATH];
 
-    if (!tally_setting_read(name, chosen, sizeof chosen)) set(name, value);
+    if (!tally_setting_read(name, current, sizeof current)) set(name, value);
 }
 
 void tally_setting_exclude(const char *kind, const char *components)
 {
-    char chosen[PATH], all[PATH + 64];
+    char current[PATH], all[PATH + 64];
 
-    if (tally_setting_read(kind, chosen, sizeof chosen) && chosen[0] != '^') return;
-    snprintf(all, sizeof all, "%s%s%s", chosen[0] ? chosen : "^", chosen[0] ? "," : "",
-             components);
+    if (tally_setting_read(kind, current, sizeof current) && current[0] != '^') return;
+    snprintf(all, sizeof all, "%s%s%s", current[0] ? current : "^",
+             current[0] ? "," : "", components);
     set(kind, all);
 }

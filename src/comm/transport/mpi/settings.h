@@ -1,8 +1,8 @@
-/* settings.h — what the user has set for Open MPI, and what Tally sets otherwise.
+/* settings.h — reads the user's Open MPI parameters, and sets Tally's defaults.
  *
- * Open MPI's order: variables OMPI_MCA_NAME, which mpirun makes of --mca NAME VALUE; the
- * files of mpirun --am and --tune; the user's own parameter file; that of the system.  Of
- * this process, before MPI starts. */
+ * Open MPI's precedence: the variables OMPI_MCA_NAME, which mpirun --mca NAME VALUE
+ * sets; the files of mpirun --am and --tune; the user's parameter file; the system's.
+ * These calls affect only this process, and must precede MPI_Init. */
 
 #ifndef TALLY_COMM_TRANSPORT_MPI_SETTINGS_H
 #define TALLY_COMM_TRANSPORT_MPI_SETTINGS_H
@@ -10,14 +10,14 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The value of a setting; false, and "", when nobody has set it. */
-bool tally_setting_read(const char *name, char *value, size_t most);
+/* Reads a parameter.  Returns false, with value "", if it is not set. */
+bool tally_setting_read(const char *name, char *value, size_t capacity);
 
-/* Sets what nobody has set. */
+/* Sets a parameter unless it is set already. */
 void tally_setting_default(const char *name, const char *value);
 
-/* Leaves out components ("ucx,cm") of a kind besides those that are left out already;
- * what the user has chosen by name stays. */
+/* Adds components ("ucx,cm") to the exclusion list of a framework.  Does nothing if the
+ * user has selected components by name. */
 void tally_setting_exclude(const char *kind, const char *components);
 
 #endif
