@@ -2,6 +2,7 @@
 
 #include "tally/option.h"
 
+#include "base/aliases.h"
 #include "base/text.h"
 
 #include <stdio.h>
@@ -45,18 +46,32 @@ static const tally_about *look_up(const tally_family *family, const char *name,
     return NULL;
 }
 
+const tally_about *tally_family_lookup(const tally_family *family, const char *name)
+{
+    const char *nearest;
+    const tally_about *about = look_up(family, name, &nearest);
+
+    if (about) return about;
+    return look_up(family, tally_alias_resolve(TALLY_ALIAS_MEMBER, family->name, name),
+                   &nearest);
+}
+
 tally_status tally_family_find(const tally_family *family, const char *name,
                                const tally_about **about)
 {
-    const char *nearest;
+    const char *label = tally_family_label(family), *nearest;
 
-    *about = look_up(family, name, &nearest);
+    *about = tally_family_lookup(family, name);
     if (*about) return TALLY_OK;
+    const char *advice = tally_alias_advice(TALLY_ALIAS_MEMBER, family->name, name);
+    if (advice) return TALLY_FAIL(OPTION, "there is no %s %s; %s", label, name, advice);
+    look_up(family, name, &nearest);
+    tally_alias_nearer(TALLY_ALIAS_MEMBER, family->name, name, &nearest);
     if (nearest)
-        return TALLY_FAIL(OPTION, "there is no %s %s; did you mean %s?", family->name,
-                          name, nearest);
-    return TALLY_FAIL(OPTION, "there is no %s %s; tally info %s lists them",
-                      family->name, name, family->name);
+        return TALLY_FAIL(OPTION, "there is no %s %s; did you mean %s?", label, name,
+                          nearest);
+    return TALLY_FAIL(OPTION, "there is no %s %s; tally info %s lists them", label,
+                      name, label);
 }
 
 tally_status tally_family_register(const tally_family *family, const tally_about *about)
@@ -64,7 +79,8 @@ tally_status tally_family_register(const tally_family *family, const tally_about
     const char *nearest;
 
     if (look_up(family, about->name, &nearest))
-        return TALLY_FAIL(OPTION, "%s %s is already there", family->name, about->name);
+        return TALLY_FAIL(OPTION, "%s %s is already there", tally_family_label(family),
+                          about->name);
     if (registered_count == REGISTERED_MOST)
         return TALLY_FAIL(MEMORY, "more than %d registered members", REGISTERED_MOST);
     registered[registered_count].family = family;
@@ -81,11 +97,12 @@ tally_status tally_family_open(const tally_family *family, const char *spec,
 
     if (length == 0 || length >= sizeof name)
         return TALLY_FAIL(OPTION, "%s \"%s\" does not start with a member's name",
-                          family->flag, spec);
+                          tally_family_label(family), spec);
     memcpy(name, spec, length);
     name[length] = '\0';
     TALLY_TRY(tally_family_find(family, name, about));
-    snprintf(who, sizeof who, "%s %s", family->name, name);
+    snprintf(who, sizeof who, "%s %s", tally_family_label(family),
+             tally_member_label(family, (*about)->name));
     TALLY_TRY(tally_options_open(who, *about, pairs, options));
     return TALLY_OK;
 }

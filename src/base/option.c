@@ -5,6 +5,7 @@
 
 #include "base/option.h"
 
+#include "base/aliases.h"
 #include "base/text.h"
 
 #include <math.h>
@@ -174,15 +175,44 @@ static tally_status set(const char *who, const tally_option *o, void *options,
     return TALLY_OK;
 }
 
+static const tally_option *find_exact(const tally_about *about, const char *name)
+{
+    for (const tally_option *o = about->options; o && o->name; o++)
+        if (tally_alias_matches(o->name, name, strlen(name))) return o;
+    return NULL;
+}
+
+const tally_option *tally_options_find(const tally_about *about, const char *name)
+{
+    const tally_option *o = find_exact(about, name);
+
+    for (const tally_alias *a = NULL;
+         !o && (a = tally_alias_next(TALLY_ALIAS_KEY, about->name, a));)
+        if (a->name && tally_alias_matches(a->alias, name, strlen(name)))
+            o = find_exact(about, a->name);
+    return o;
+}
+
+tally_status tally_option_set(const char *who, const tally_option *option,
+                              const char *typed, void *options, const char *value)
+{
+    tally_option as_typed = *option;
+
+    as_typed.name = typed;
+    return set(who, &as_typed, options, value);
+}
+
 tally_status tally_options_set(const char *who, const tally_about *about, void *options,
                                const char *name, const char *value)
 {
+    const tally_option *option = tally_options_find(about, name);
     const char *nearest = NULL;
 
-    for (const tally_option *o = about->options; o && o->name; o++) {
-        if (strcmp(o->name, name) == 0) return set(who, o, options, value);
+    if (option) return tally_option_set(who, option, name, options, value);
+    const char *advice = tally_alias_advice(TALLY_ALIAS_KEY, about->name, name);
+    if (advice) return TALLY_FAIL(OPTION, "%s has no option %s; %s", who, name, advice);
+    for (const tally_option *o = about->options; o && o->name; o++)
         tally_text_nearer(name, o->name, &nearest);
-    }
     if (nearest)
         return TALLY_FAIL(OPTION, "%s has no option %s; did you mean %s?", who, name,
                           nearest);
@@ -207,17 +237,25 @@ static char *find_bracket(char *pair)
 static tally_status set_pairs(const char *who, const tally_about *about, void *options,
                               char *pairs)
 {
+    const tally_option *last = NULL;
+    const char *last_value = "";
+
     for (char *pair = pairs, *next; pair; pair = next) {
         char *bracket = find_bracket(pair);
 
         next = strchr(bracket ? bracket : pair, ',');
         if (next) *next++ = '\0';
         char *value = strchr(pair, '=');
+        if (!value && last && last->kind == TALLY_SIZES)
+            return TALLY_FAIL(OPTION, "%s: a list is joined by x, as in %s=%sx%s", who,
+                              last->name, last_value, pair);
         if (!value || value == pair)
             return TALLY_FAIL(OPTION, "%s: \"%s\" is not key=value", who, pair);
         *value++ = '\0';
         if (bracket) *bracket = *value++ = '\0';
         TALLY_TRY(tally_options_set(who, about, options, pair, value));
+        last = tally_options_find(about, pair);
+        last_value = value;
     }
     return TALLY_OK;
 }

@@ -16,4 +16,11 @@ enum { TALLY_OPTION_TEXT_MOST = 128 };
 const char *tally_options_get(const tally_about *about, const void *options,
                               const char *name, char text[TALLY_OPTION_TEXT_MOST]);
 
+/* The option with this name or alias, or NULL. */
+const tally_option *tally_options_find(const tally_about *about, const char *name);
+
+/* Sets one option; an error message calls it `typed`, as the user did. */
+tally_status tally_option_set(const char *who, const tally_option *option,
+                              const char *typed, void *options, const char *value);
+
 #endif

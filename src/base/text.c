@@ -44,9 +44,13 @@ size_t tally_text_distance(const char *a, const char *b)
 void tally_text_nearer(const char *word, const char *candidate, const char **best)
 {
     size_t distance = tally_text_distance(word, candidate);
-    size_t allowed = strlen(word) / 3 + 1;
+    size_t length = strlen(word), differing = 0;
 
-    if (distance > allowed) return;
+    if (distance > (length > 8 ? 2 : 1)) return;
+    /* One other letter in a short word is often another word: lr and l2, file and fill. */
+    for (size_t i = 0; length == strlen(candidate) && i < length; i++)
+        differing += word[i] != candidate[i];
+    if (length <= 4 && differing == 1) return;
     if (!*best || distance < tally_text_distance(word, *best)) *best = candidate;
 }
 

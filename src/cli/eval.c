@@ -239,8 +239,7 @@ static void print_help(const cli_flag *flags)
           stdout);
     cli_help_flags(stdout, flags);
     fputs("\nOptions of the run that count here:", stdout);
-    for (size_t i = 0; i < sizeof used / sizeof *used; i++)
-        printf(" --%s", used[i]);
+    cli_help_names(stdout, used, sizeof used / sizeof *used);
     fputs("\n(`tally train --help`).\n", stdout);
 }
 

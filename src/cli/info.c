@@ -25,16 +25,17 @@ static void print_machine(void)
 {
     char line[256];
 
-    printf("tally      %s, numbers are %s\n", TALLY_VERSION,
-           sizeof(tally_real) == 8 ? "double" : "float");
+    printf("tally      %s, %s precision\n", TALLY_VERSION,
+           sizeof(tally_real) == 8 ? "double" : "single");
     printf("MPI        %s\n", TALLY_BUILT_MPI);
     tally_gemm_describe(line, sizeof line);
-    printf("products   %s\n", line);
+    printf("matmul     %s\n", line);
     tally_topology_describe(line, sizeof line);
     printf("machine    %s\n", line);
-    printf("vectors    %s", tally_isa_name(tally_isa_used()));
+    printf("SIMD       %s", tally_isa_name(tally_isa_used()));
     if (tally_isa_used() < tally_isa_best())
-        printf(", of %s at best: TALLY_ISA", tally_isa_name(tally_isa_best()));
+        printf(" (limited by TALLY_ISA; the CPU has %s)",
+               tally_isa_name(tally_isa_best()));
     putchar('\n');
 }
 
@@ -43,41 +44,47 @@ static void print_families(void)
     const tally_about *about;
 
     for (const tally_family *const *f = tally_families; *f; f++) {
-        printf("\n%-10s %s\n          ", (*f)->name, (*f)->brief);
+        printf("\n%-11s %s\n           ", tally_family_label(*f), (*f)->brief);
         for (size_t i = 0; (about = tally_family_at(*f, i)); i++)
-            printf(" %s", about->name);
+            printf(" %s", tally_member_label(*f, about->name));
         fputc('\n', stdout);
     }
-    puts("\ntally info FAMILY says more, tally info FAMILY MEMBER lists its options, "
-         "tally info\ntrain those of a run.");
+    puts(
+        "\ntally info FAMILY describes a family's members, tally info FAMILY NAME lists the\n"
+        "options of one, and tally info train lists the options of a run.");
 }
 
 static void print_family(const tally_family *family)
 {
     const tally_about *about;
+    char flag[TALLY_LABEL_MOST];
 
-    printf("%s: %s  %s\n\n", family->name, family->brief, cli_words_flag(family));
+    printf("%s: %s  %s\n\n", tally_family_label(family), family->brief,
+           cli_words_flag(family, flag));
     for (size_t i = 0; (about = tally_family_at(family, i)); i++)
-        printf("  %-14s %s\n", about->name, about->brief);
+        printf("  %-14s %s\n", tally_member_label(family, about->name), about->brief);
 }
 
 /* Columns as wide as their widest entry. */
 static void print_options(const tally_about *about)
 {
-    char range[256];
+    char range[256], label[TALLY_LABEL_MOST];
+    bool flags = about == &tally_config_about;
     size_t name = 0, initial = 4, limits = 0;
 
     for (const tally_option *o = about->options; o->name; o++) {
         cli_words_range(o, range, sizeof range);
-        if (strlen(o->name) > name) name = strlen(o->name);
+        size_t length = strlen(flags ? tally_flag_label(o->name, label) : o->name);
+        if (length > name) name = length;
         if (o->initial && strlen(o->initial) > initial) initial = strlen(o->initial);
         if (strlen(range) > limits) limits = strlen(range);
     }
     for (const tally_option *o = about->options; o->name; o++) {
         cli_words_range(o, range, sizeof range);
-        printf("  %-*s  %-13s  %-*s  %-*s  %s\n", (int)name, o->name,
-               cli_words_kind(o->kind), (int)initial, o->initial ? o->initial : "none",
-               (int)limits, range, o->help);
+        printf("  %-*s  %-13s  %-*s  %-*s  %s\n", (int)name,
+               flags ? tally_flag_label(o->name, label) : o->name,
+               cli_words_kind(o->kind), (int)initial,
+               o->initial ? cli_words_default(o) : "none", (int)limits, range, o->help);
     }
 }
 
@@ -85,19 +92,19 @@ static void print_row(const tally_about *about)
 {
     const tally_strategy_ops *ops = (const tally_strategy_ops *)about;
 
-    puts("\nChooses");
+    puts("\nSets");
     if (ops->trainer) printf("  trainer   %s\n", ops->trainer);
     if (ops->exchange) printf("  exchange  %s\n", ops->exchange);
-    if (ops->rule) printf("  rule      %s\n", ops->rule);
-    if (ops->rate) printf("  rate      %s\n", ops->rate);
+    if (ops->rule) printf("  optimizer %s\n", ops->rule);
+    if (ops->rate) printf("  lr        %s\n", ops->rate);
 }
 
 static void print_codec(const tally_about *about)
 {
     const tally_codec_ops *ops = (const tally_codec_ops *)about;
 
-    printf("\nBytes of n values\n  %s%s\n  %s%s\n", ops->variable ? "at most " : "",
-           ops->bytes, ops->biased ? "biased: wants error feedback" : "unbiased",
+    printf("\nBytes for n values\n  %s%s\n  %s%s\n", ops->variable ? "at most " : "",
+           ops->bytes, ops->biased ? "biased: needs error feedback" : "unbiased",
            ops->summable ? "; messages may be summed" : "");
 }
 
@@ -106,7 +113,7 @@ static void print_exchange(const tally_about *about)
     const char *bytes = ((const tally_exchange_ops *)(const void *)about)->bytes;
 
     if (!bytes) return;
-    puts("\nBytes that a rank sends for d values, of n ranks");
+    puts("\nBytes that a rank sends for d values, with n ranks");
     while (*bytes) {
         size_t length = strcspn(bytes, "\n");
 
@@ -117,21 +124,26 @@ static void print_exchange(const tally_about *about)
 
 static void print_member(const tally_family *family, const tally_about *about)
 {
-    printf("%s %s: %s\n", family->name, about->name, about->brief);
+    printf("%s %s: %s\n", tally_family_label(family),
+           tally_member_label(family, about->name), about->brief);
     if (about->paper && about->paper[0]) printf("%s\n", about->paper);
     if (family == &tally_strategy_family) print_row(about);
     if (family == &tally_codec_family) print_codec(about);
     if (family == &tally_exchange_family) print_exchange(about);
     if (family == &tally_aggregate_family)
-        printf("\nNeeds of n rows\n  %s\n",
+        printf("\nRequires, with n ranks\n  %s\n",
                ((const tally_aggregate_ops *)(const void *)about)->needs);
-    if (about->brings) printf("\nUnless set otherwise\n  %s\n", about->brings);
+    if (about->brings) {
+        fputs("\nImplied defaults\n  ", stdout);
+        cli_words_defaults(stdout, about->brings);
+        putchar('\n');
+    }
     if (about->options && about->options->name) {
         puts("\nOptions: name, kind, default, range, meaning");
         print_options(about);
     }
     if (!about->slots || !about->slots->name) return;
-    puts("\nState: name, who holds it, length");
+    puts("\nState: name, sharing, length");
     for (const tally_slot *s = about->slots; s->name; s++)
         printf("  %-8s  %-22s  %s\n", s->name, cli_words_sharing(s->sharing),
                cli_words_extent(s->extent));
@@ -168,11 +180,11 @@ static tally_status print_topic(const char *topic, const char *name, bool markdo
     bool train = strcmp(topic, "train") == 0;
 
     if (name && markdown)
-        return TALLY_FAIL(OPTION, "tally info --markdown is of a family, not of %s %s",
+        return TALLY_FAIL(OPTION, "tally info --markdown takes a family, not %s %s",
                           topic, name);
     if (name && (train || strcmp(topic, "machine") == 0))
-        return TALLY_FAIL(OPTION, "tally info %s stands alone, without %s", topic,
-                          name);
+        return TALLY_FAIL(OPTION, "tally info %s takes no further word, but got %s",
+                          topic, name);
     if (strcmp(topic, "machine") == 0) {
         print_machine();
     } else if (train && markdown) {
@@ -196,13 +208,13 @@ static tally_status print_topic(const char *topic, const char *name, bool markdo
 static void print_help(void)
 {
     puts(
-        "tally info                         the machine and every family\n"
-        "tally info FAMILY                  its members\n"
-        "tally info FAMILY MEMBER           options and state of one\n"
-        "tally info model SPEC --data SPEC  and its layers: shapes, weights, operations\n"
+        "tally info                         the machine and every family of components\n"
+        "tally info FAMILY                  its members, as in tally info optimizer\n"
+        "tally info FAMILY NAME             the options and state of one member\n"
+        "tally info model SPEC --data SPEC  a model's layers: shapes, parameters, FLOPs\n"
         "tally info train                   the options of a run\n"
-        "tally info machine                 version, precision, MPI, products, processors\n"
-        "tally info --markdown [FAMILY]     a page of the reference; also of train");
+        "tally info machine                 version, precision, MPI, BLAS and CPUs\n"
+        "tally info --markdown [FAMILY]     a page of the reference; FAMILY may be train");
 }
 
 /* The value of --data, after = or as the next word; NULL: this is another word. */
@@ -265,4 +277,4 @@ static tally_status run_info(cli_failure *failure, int count, char *const *words
 }
 
 const cli_command cli_info = {
-    "info", "families, members and their options; the machine", run_info};
+    "info", "list models, optimizers, strategies and their options", run_info};

@@ -24,15 +24,17 @@ enum { COMMANDS = sizeof commands / sizeof *commands };
 
 static void print_help(void)
 {
-    puts("Tally trains neural networks over MPI.\n");
+    puts("Tally: distributed training of neural networks over MPI.\n");
     for (int i = 0; i < COMMANDS; i++)
         printf("  tally %-8s  %s\n", commands[i]->name, commands[i]->brief);
-    puts("  tally help      this page, or that of a command\n\n"
-         "  tally train --data digits --epochs 5\n"
-         "  tally launch -n 4 train --data digits --strategy vote --rate 1e-3\n"
-         "  tally report runs/a runs/b -o report.html\n"
-         "  tally info rule adam\n\n"
-         "tally COMMAND --help says more; tally --version says which.");
+    puts(
+        "  tally help      show this page, or the help of a command\n\n"
+        "  tally train --data digits --epochs 5\n"
+        "  tally train --data table.csv --label species --optimizer adamw --output runs/a\n"
+        "  tally launch -n 4 train --data digits --strategy vote --output runs/b\n"
+        "  tally report runs/a runs/b -o report.html\n"
+        "  tally info optimizer adam\n\n"
+        "tally COMMAND --help describes a command; tally --version prints the version.");
 }
 
 static tally_status find(const char *name, const cli_command **command)
@@ -72,7 +74,7 @@ static tally_status run(cli_failure *failure, int count, char *const *words)
 
     if (count == 0) {
         print_help();
-        return TALLY_FAIL(OPTION, "say which command");
+        return TALLY_FAIL(OPTION, "a command is required");
     }
     if (strcmp(words[0], "--version") == 0) {
         puts("tally " TALLY_VERSION);

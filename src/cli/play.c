@@ -68,7 +68,7 @@ static void print_moment(const policy *p, size_t t, bool moves)
         fputs(i ? "; " : " ", stdout);
         if (e->players > 1) printf("player %zu: ", i + 1);
         print_action(e, of->action + t * p->width);
-        printf(", earns %.3g", of->earned[t]);
+        printf(", reward %.3g", of->earned[t]);
     }
     puts(moves ? "\033[K" : "");
 }
@@ -112,9 +112,9 @@ static tally_status play(const job *j, policy *p, uint64_t seed)
         for (size_t i = 0; i < p->environment.players; i++)
             sum[i] += p->of[i].earned[t];
     }
-    printf("over after %zu moment%s;", t, t == 1 ? "" : "s");
+    printf("episode ended after %zu step%s;", t, t == 1 ? "" : "s");
     for (size_t i = 0; i < p->environment.players; i++)
-        printf("%s player %zu earned %.4g", i ? "," : "", i + 1, sum[i]);
+        printf("%s return of player %zu: %.4g", i ? "," : "", i + 1, sum[i]);
     putchar('\n');
     return TALLY_OK;
 }
@@ -176,10 +176,10 @@ static tally_status resolve(job *j, tally_run *run)
     TALLY_TRY(status);
     TALLY_TRY(tally_config_resolve(run));
     if (strncmp(run->options->trainer, "policy", 6) != 0)
-        return TALLY_FAIL(OPTION,
-                          "%s has learned from data, not by acting as by --trainer "
-                          "policy: tally predict and tally eval are for it",
-                          j->path);
+        return TALLY_FAIL(
+            OPTION,
+            "%s was not trained by reinforcement learning (--trainer policy); use tally predict or tally eval",
+            j->path);
     j->options = tally_config_json(run->options);
     return j->options ? TALLY_OK : TALLY_FAIL(OPTION, "%s", tally_error_sentence());
 }
@@ -202,7 +202,7 @@ static tally_status run_play(cli_failure *failure, int count, char *const *words
 {
     job j = {.failure = failure, .speed = "10"};
     const cli_flag flags[] = {
-        {"speed", &j.speed, NULL, "N", "moments a second, on a terminal (10)"},
+        {"speed", &j.speed, NULL, "N", "time steps per second, on a terminal (10)"},
         CLI_LAST_FLAGS(&j.help),
     };
     const cli_grammar grammar = {"tally play", flags, takes, false};
@@ -211,10 +211,11 @@ static tally_status run_play(cli_failure *failure, int count, char *const *words
 
     j.asked = read_words(&j, &grammar, count, words, &run);
     if (j.help) {
-        puts("tally play RUN [--seed N] [--speed N]\n\n"
-             "  RUN    a run folder of tally train --trainer policy --out RUN, or one "
-             "checkpoint\n"
-             "  --seed another one plays another episode (1)\n");
+        puts(
+            "tally play RUN [--seed N] [--speed N]\n\n"
+            "  RUN    a run folder of tally train --trainer policy --output RUN, or one "
+            "checkpoint\n"
+            "  --seed the random seed of the episode (1)\n");
         cli_help_flags(stdout, flags);
     } else {
         status = tally_launch("auto", on_rank, &j);
@@ -224,5 +225,4 @@ static tally_status run_play(cli_failure *failure, int count, char *const *words
     return status;
 }
 
-const cli_command cli_play = {"play", "an episode by players that a run has taught",
-                              run_play};
+const cli_command cli_play = {"play", "show one episode of a trained policy", run_play};

@@ -68,7 +68,7 @@ static tally_status resolve(job *j, tally_run *run)
     TALLY_TRY(cli_weights_leave_trainer(run));
     if (strcmp(run->options->probe, "none") == 0)
         return TALLY_FAIL(OPTION,
-                          "say what to measure, such as tally probe %s --probe "
+                          "name a probe, as in tally probe %s --probe "
                           "spectrum; tally info probe lists them",
                           j->folder);
     j->options = tally_config_json(run->options);
@@ -134,7 +134,8 @@ static tally_status keep(const char *folder, const char *probe, uint64_t step,
     if (!tally_file_exists(path)) return TALLY_OK;
     tally_status status = tally_probe_output_append(folder, probe, step, found);
     if (status != TALLY_BUSY) return status;
-    cli_say(stderr, "tally: warning: told, but not kept: ", tally_error_sentence());
+    cli_say(stderr,
+            "tally: warning: the result was not saved: ", tally_error_sentence());
     tally_error_clear();
     return TALLY_OK;
 }
@@ -178,7 +179,8 @@ static tally_status check_history(const tally_run *run)
     for (size_t i = 0; i < run->probes->count; i++)
         if (run->probes->at[i].ops->follows)
             return TALLY_FAIL(
-                OPTION, "probe %s follows a run as it trains: tally train --probe %s",
+                OPTION,
+                "probe %s works only during training: use tally train --probe %s",
                 run->probes->at[i].ops->about.name, run->probes->at[i].ops->about.name);
     return TALLY_OK;
 }
@@ -218,18 +220,17 @@ static tally_status on_rank(tally_comm *c, void *context)
 
 static void print_help(const cli_flag *flags)
 {
-    fputs("tally probe RUN --probe MEMBER ... [--option value | --option=value] ...\n\n"
-          "  RUN                         a run folder of tally train --out, or one\n"
+    fputs("tally probe RUN --probe NAME ... [--option value | --option=value] ...\n\n"
+          "  RUN                         a run folder of tally train --output, or one\n"
           "                              checkpoint\n"
-          "  --probe MEMBER              what is measured; it may be given again\n",
+          "  --probe NAME                what to measure; may be repeated\n",
           stdout);
     cli_help_flags(stdout, flags);
     fputs(
         "\n`tally info probe` lists what can be measured, `tally info probe trace` its "
-        "options.\nOther options of the run that count here:",
+        "options.\nOther options of tally train that apply:",
         stdout);
-    for (size_t i = 1; i < sizeof used / sizeof *used; i++)
-        printf(" --%s", used[i]);
+    cli_help_names(stdout, used + 1, sizeof used / sizeof *used - 1);
     fputs(".\n", stdout);
 }
 
@@ -263,5 +264,5 @@ static tally_status run_probe(cli_failure *failure, int count, char *const *word
     return status;
 }
 
-const cli_command cli_probe = {"probe", "what the loss looks like around saved weights",
-                               run_probe};
+const cli_command cli_probe = {
+    "probe", "measure the Hessian and loss landscape at saved weights", run_probe};

@@ -12,6 +12,7 @@
 
 #include "base/file.h"
 #include "base/status.h"
+#include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/report/events.h"
 #include "tools/report/page.h"
@@ -58,18 +59,10 @@ static tally_status read_flag(const char *name, const char *letter, int count,
                               char *const *words, int *at, const char **value,
                               bool *found)
 {
-    const char *word = words[*at];
-    size_t n = strlen(name);
+    const char *before = *value;
 
-    *found = strcmp(word, letter) == 0 ||
-             (strncmp(word, name, n) == 0 && (word[n] == '\0' || word[n] == '='));
-    if (!*found) return TALLY_OK;
-    if (*value) return TALLY_FAIL(OPTION, "%s is given twice", name);
-    if (strncmp(word, name, n) == 0 && word[n] == '=')
-        *value = word + n + 1;
-    else if (*at + 1 < count)
-        *value = words[++*at];
-    if (!*value || !**value) return TALLY_FAIL(OPTION, "%s needs a value", name);
+    TALLY_TRY(cli_arguments_value(name, letter, count, words, at, value, found));
+    if (*found && before) return TALLY_FAIL(OPTION, "%s is given twice", name);
     return TALLY_OK;
 }
 

@@ -24,7 +24,7 @@
 
 typedef struct job {
     cli_failure *failure;
-    bool help, dry, json, quiet;
+    bool help, help_all, dry, json, quiet;
     const char *resume; /* a run folder; NULL */
     json_t *options;    /* resolved; owned */
     tally_status asked; /* of reading the words; agreed on once there are ranks */
@@ -75,7 +75,7 @@ static tally_status resolve(const job *j, tally_run *run)
     TALLY_TRY(tally_config_resolve(run));
     if (!j->resume) return read_start(run);
     if (run->options->out && strcmp(run->options->out, j->resume) != 0)
-        return TALLY_FAIL(OPTION, "a run resumes in its own folder %s: leave --out out",
+        return TALLY_FAIL(OPTION, "a run resumes in its own folder %s; remove --output",
                           j->resume);
     TALLY_TRY(tally_run_set(run, "out", j->resume));
     TALLY_TRY(tally_config_resolve(run));
@@ -176,9 +176,9 @@ static tally_status start(job *j, const cli_grammar *grammar, int count,
 
     tally_await_signals();
     j->asked = cli_arguments_read(grammar, count, words, &run);
-    if (j->help) {
+    if (j->help || j->help_all) {
         tally_config_close(&run);
-        cli_help_train(stdout, grammar->flags);
+        cli_help_train(stdout, grammar->flags, j->help_all);
         return TALLY_OK;
     }
     if (!j->asked) j->asked = resolve(j, &run);
@@ -198,12 +198,14 @@ static tally_status run_train(cli_failure *failure, int count, char *const *word
 {
     job j = {.failure = failure};
     const cli_flag flags[] = {
-        {"resume",  &j.resume, NULL,     "DIR",
-         "go on with the run in DIR, with its options; others override them"                  },
-        {"dry-run", NULL,      &j.dry,   NULL,
-         "check the options, print each as a run file, train nothing"                         },
-        {"json",    NULL,      &j.json,  NULL,  "end with one line of JSON on standard output"},
-        {"quiet",   NULL,      &j.quiet, NULL,  "say nothing but errors and warnings"         },
+        {"resume",   &j.resume, NULL,        "DIR",
+         "resume the run in DIR with its stored options; flags override them"       },
+        {"dry-run",  NULL,      &j.dry,      NULL,
+         "check the options and print them as a run file, without training"         },
+        {"json",     NULL,      &j.json,     NULL,
+         "print the result as one line of JSON on standard output"                  },
+        {"quiet",    NULL,      &j.quiet,    NULL,  "print only errors and warnings"},
+        {"help-all", NULL,      &j.help_all, NULL,  "show all options"              },
         CLI_LAST_FLAGS(&j.help),
     };
     const cli_grammar grammar = {
@@ -212,5 +214,5 @@ static tally_status run_train(cli_failure *failure, int count, char *const *word
     return start(&j, &grammar, count, words);
 }
 
-const cli_command cli_train = {"train", "train a model, on one rank or many",
+const cli_command cli_train = {"train", "train a model on one or many ranks",
                                run_train};

@@ -12,7 +12,7 @@
 #include "run/accounting.h"
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/manifest.h"
-#include "run/config/config.h"
+#include "run/config/names.h"
 #include "run/health/identity.h"
 #include "run/health/stall.h"
 #include "run/metrics/metrics.h"
@@ -34,10 +34,9 @@ tally_status tally_sync_new(tally_sync **s)
 /* What a loop of its own reads of the options of a run. */
 static bool reads(const char *name)
 {
-    static const char *const names[] = {
-        "exchange", "codec",       "aggregate",  "bucket",    "seed",
-        "patience", "timeout",     "out",        "log_every", "log-every",
-        "trace",    "trace_spans", "trace-spans"};
+    static const char *const names[] = {"exchange",  "codec",    "aggregate",  "bucket",
+                                        "seed",      "patience", "timeout",    "out",
+                                        "log_every", "trace",    "trace_spans"};
     size_t length = strcspn(name, ".");
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
@@ -49,8 +48,9 @@ static bool reads(const char *name)
 tally_status tally_sync_set(tally_sync *s, const char *name, const char *value)
 {
     const char *nearest = NULL;
+    char field[TALLY_LABEL_MOST];
 
-    if (!reads(name) && tally_config_knows(name, &nearest))
+    if (!reads(tally_config_field(name, field)) && tally_config_knows(name, &nearest))
         return TALLY_FAIL(
             OPTION,
             "%s is up to the program, which has a loop of its own; it can "

@@ -90,7 +90,7 @@ ParameterizedTestParameters(option, wrong_values_get_a_sentence)
          "rule sample: hidden=5x is not a list of sizes such as 512x512, each in [1, 1e6]"            },
         {"hidden=0",
          "rule sample: hidden=0 is not a list of sizes such as 512x512, each in [1, 1e6]"             },
-        {"bata=1",                    "rule sample has no option bata; did you mean beta?"            },
+        {"btea=1",                    "rule sample has no option btea; did you mean beta?"            },
         {"wholly=1",                  "rule sample has no option wholly"                              },
         {"beta",                      "rule sample: \"beta\" is not key=value"                        },
     };

@@ -16,7 +16,7 @@ whole=$(ranks 2 train $options --steps 6 | field final_weights_xxh3)
 grep -q '"name":"policy/return"' half/metrics.jsonl || fail "no return: $(tail -n 5 half/metrics.jsonl)"
 
 "$TALLY" play half >out || fail "play"
-grep -qE '^over after [0-9]+ moments; player 1 earned [0-9]+$' out || fail "$(tail -n 3 out)"
+grep -qE '^episode ended after [0-9]+ steps; return of player 1: [0-9]+$' out || fail "$(tail -n 3 out)"
 "$TALLY" play half --seed 2 | cmp -s - out && fail "all episodes are one"
 
 expect 2 "play needs a run folder" "$TALLY" play --seed 2
@@ -24,5 +24,5 @@ expect 2 "speed=0 is not in" "$TALLY" play half --speed 0
 expect 3 "nowhere holds no run" "$TALLY" play nowhere
 expect 2 "is for trainer policy" "$TALLY" train --data digits --environment tiger
 "$TALLY" train --data digits --steps 2 --quiet --out digits
-expect 2 "digits has learned from data" "$TALLY" play digits
+expect 2 "digits was not trained by reinforcement" "$TALLY" play digits
 finish

@@ -12,12 +12,13 @@
 
 #include "tally/probe.h"
 
+#include "base/option.h"
 #include "base/text.h"
 #include "data/augment/augment.h"
 #include "data/text/text.h"
 #include "model/adversarial/adversary.h"
 #include "model/model.h"
-#include "run/config/aliases.h"
+#include "run/config/names.h"
 #include "run/config/players.h"
 #include "run/config/precedence.h"
 
@@ -25,7 +26,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { NAME_MOST = 64 };
+enum { NAME_MOST = TALLY_LABEL_MOST };
 
 static const char who[] = "tally train"; /* begins sentences on plain options */
 
@@ -159,13 +160,14 @@ static tally_status check_spec(const tally_family *family, const char *spec)
     return TALLY_OK;
 }
 
-static tally_status check_plain(const char *name, const char *value)
+static tally_status check_plain(const char *name, const char *typed, const char *value)
 {
     void *scratch;
     tally_status status;
 
     TALLY_TRY(tally_options_open(who, &tally_config_about, NULL, &scratch));
-    status = tally_options_set(who, &tally_config_about, scratch, name, value);
+    status = tally_option_set(who, tally_options_find(&tally_config_about, name), typed,
+                              scratch, value);
     tally_options_close(&tally_config_about, scratch);
     return status;
 }
@@ -196,32 +198,18 @@ static tally_status check_key(const char *name, const char *value)
     return TALLY_FAIL(OPTION, "there is no option %s", name);
 }
 
-/* The field's spelling of a name: checkpoint-every is checkpoint_every, and a family is
- * that of the option which holds its spec. */
-static void spell(const char *name, char field[NAME_MOST])
-{
-    size_t length = strcspn(name, ".");
-
-    snprintf(field, NAME_MOST, "%s", name);
-    for (const tally_family *const *f = tally_families; *f; f++)
-        if ((*f)->option && strlen((*f)->name) == length &&
-            strncmp((*f)->name, name, length) == 0)
-            snprintf(field, NAME_MOST, "%s%s", (*f)->option, name + length);
-    for (char *p = field; *p; p++)
-        if (*p == '-') *p = '_';
-}
-
 bool tally_config_knows(const char *name, const char **nearest)
 {
     char field[NAME_MOST];
 
-    spell(name, field);
+    tally_config_field(name, field);
     if (strchr(field, '.') || strcmp(field, "strategy") == 0) return true;
     for (const tally_option *o = tally_config_about.options; o->name; o++) {
         if (strcmp(o->name, field) == 0) return true;
         tally_text_nearer(field, o->name, nearest);
     }
     tally_text_nearer(field, "strategy", nearest);
+    tally_alias_nearer(TALLY_ALIAS_FLAG, NULL, field, nearest);
     return false;
 }
 
@@ -237,22 +225,23 @@ static tally_status check_player(const char *spec)
     return check_member(&tally_model_family, inner);
 }
 
-static tally_status check(const char *field, const char *value)
+static tally_status check(const char *field, const char *typed, const char *value)
 {
     const char *nearest = NULL;
     const tally_about *row;
-    char near[NAME_MOST], here[2 * NAME_MOST];
+    char near[NAME_MOST];
 
     if (strchr(field, '.')) return check_key(field, value);
     if (strcmp(field, "strategy") == 0)
         return tally_family_find(&tally_strategy_family, value, &row);
+    if (strcmp(field, "data") == 0 && tally_config_is_path(value)) return TALLY_OK;
     if (strcmp(field, "model") == 0 && tally_players_model(value) != value)
         return check_player(tally_players_model(value));
     if (tally_settings_family(field))
         return check_spec(tally_settings_family(field), value);
-    if (tally_config_knows(field, &nearest)) return check_plain(field, value);
-    if (tally_elsewhere(field, "", here, sizeof here))
-        return TALLY_FAIL(OPTION, "there is no option %s; %s", field, here);
+    if (tally_config_knows(field, &nearest)) return check_plain(field, typed, value);
+    const char *advice = tally_alias_advice(TALLY_ALIAS_FLAG, NULL, field);
+    if (advice) return TALLY_FAIL(OPTION, "there is no option %s; %s", field, advice);
     if (!nearest) return TALLY_FAIL(OPTION, "there is no option %s", field);
     snprintf(near, sizeof near, "%s", nearest);
     for (char *p = near; *p; p++)
@@ -262,12 +251,13 @@ static tally_status check(const char *field, const char *value)
 
 tally_status tally_run_set(tally_run *run, const char *name, const char *value)
 {
-    char field[NAME_MOST];
+    char field[NAME_MOST], canonical[TALLY_SPEC_MOST];
 
     TALLY_TRY(settings_open(run));
     settings *s = run->config;
-    spell(name, field);
-    TALLY_TRY(at_place(s->where, check(field, value)));
+    tally_config_field(name, field);
+    value = tally_config_canonical(field, value, canonical);
+    TALLY_TRY(at_place(s->where, check(field, name, value)));
     TALLY_TRY(settings_add(s, field, value));
     return TALLY_OK;
 }
@@ -286,9 +276,10 @@ static const char *key_of(const setting *x, const char *family, tally_origin fro
 static tally_status set_keys(const settings *s, const tally_option *o,
                              tally_origin from, const tally_about *about, void *opened)
 {
-    char member[2 * NAME_MOST];
+    char member[2 * NAME_MOST], flag[NAME_MOST];
 
-    snprintf(member, sizeof member, "%s %.64s", o->name, about->name);
+    snprintf(member, sizeof member, "%s %.63s", tally_flag_label(o->name, flag),
+             tally_member_label(tally_settings_family(o->name), about->name));
     for (tally_origin origin = from; origin <= TALLY_FROM_COMMAND; origin++) {
         for (size_t i = 0; i < s->count; i++) {
             const setting *x = &s->at[i];
@@ -420,6 +411,7 @@ tally_status tally_config_resolve(tally_run *run)
     TALLY_TRY(settings_open(run));
     settings *s = run->config;
     TALLY_TRY(tally_players_assign(s));
+    TALLY_TRY(tally_config_detect_data(s));
     TALLY_TRY(tally_options_open(who, &tally_config_about, NULL, &fresh));
     tally_status status = resolve(s, fresh);
     if (status) {

@@ -16,7 +16,7 @@
 
 static const tally_strategy_ops allreduce = {
     .about = {.name = "allreduce",
-              .brief = "the mean gradient of all ranks, for any rule",
+              .brief = "synchronous data parallelism with a full-precision all-reduce",
               .paper = "Goyal et al. 2017, arXiv:1706.02677"},
     .trainer = "lockstep",
     .exchange = "allreduce",
@@ -24,7 +24,7 @@ static const tally_strategy_ops allreduce = {
 
 static const tally_strategy_ops vote = {
     .about = {.name = "vote",
-              .brief = "one bit a weight: each rank votes with its momentum's sign",
+              .brief = "signSGD with majority vote (Signum): 1 bit per coordinate",
               .paper = "Bernstein et al. 2019, arXiv:1810.05291"},
     .trainer = "lockstep",
     .exchange = "vote",
@@ -34,7 +34,7 @@ static const tally_strategy_ops vote = {
 
 static const tally_strategy_ops powersgd = {
     .about = {.name = "powersgd",
-              .brief = "sums of low-rank factors of the gradient, for any rule",
+              .brief = "PowerSGD: all-reduce of low-rank gradient factors",
               .paper = "Vogels et al. 2019, arXiv:1905.13727"},
     .trainer = "lockstep",
     .exchange = "powersgd",
@@ -42,29 +42,30 @@ static const tally_strategy_ops powersgd = {
 
 static const tally_strategy_ops async = {
     .about = {.name = "async",
-              .brief = "a parameter server applies each gradient when it arrives",
+              .brief = "asynchronous SGD with a parameter server",
               .paper = "Dean et al. 2012, Large Scale Distributed Deep Networks"},
     .trainer = "server",
     .rule = "sgd", /* staleness acts as momentum: arXiv:1605.09774 */
 };
 
 static const tally_strategy_ops pdadmm = {
-    .about = {.name = "pdadmm",
-              .brief = "no gradient: layers on many ranks, all updated at once",
-              .paper = "Wang et al. 2021, arXiv:2105.09837"},
+    .about =
+        {.name = "pdadmm",
+                .brief =
+             "layer-parallel ADMM: layers are spread over ranks and updated at once", .paper = "Wang et al. 2021, arXiv:2105.09837"},
     .trainer = "admm",
 };
 
 static const tally_strategy_ops dladmm = {
     .about = {.name = "dladmm",
-              .brief = "no gradient: sweeps backward and forward over the layers",
+              .brief = "ADMM with a backward and a forward sweep over the layers",
               .paper = "Wang et al. 2019, arXiv:1905.13611"},
     .trainer = "admm:method=dladmm",
 };
 
 static const tally_strategy_ops mdlam = {
     .about = {.name = "mdlam",
-              .brief = "no gradient: activations in boxes, with momentum",
+              .brief = "accelerated alternating minimization with box constraints",
               .paper = "Wang et al. 2018, arXiv:1811.04187"},
     .trainer = "admm:method=mdlam",
 };
@@ -76,6 +77,6 @@ static const tally_about *const members[] = {
 const tally_family tally_strategy_family = {
     .name = "strategy",
     .flag = "--strategy",
-    .brief = "a named row of trainer, exchange and rule",
+    .brief = "preset for distributed training",
     .members = members,
 };

@@ -11,8 +11,8 @@
 
 #include "base/text.h"
 #include "data/io/stream.h"
-#include "run/config/aliases.h"
 #include "run/config/config.h"
+#include "run/config/names.h"
 #include "run/config/precedence.h"
 
 #include <errno.h>
@@ -81,8 +81,7 @@ static tally_status set_pair(reader *r, const char *section, const char *name,
     if (section[0])
         return TALLY_FAIL(
             OPTION,
-            "%s: run files have no sections such as [%s]: write rule.beta "
-            "= 0.9 for a key of a family",
+            "%s: run files have no sections such as [%s]: write optimizer.beta = 0.9 for an option of the optimizer",
             where, section);
     TALLY_TRY(tally_config_from(r->run, TALLY_FROM_FILE, where));
     TALLY_TRY(set(r->run, name, value));
@@ -160,16 +159,21 @@ static const cli_flag *own_flag(const cli_grammar *g, const char *name)
 {
     for (const cli_flag *f = g->flags; f->name; f++)
         if (strcmp(f->name, name) == 0) return f;
+    name = tally_alias_resolve(TALLY_ALIAS_FLAG, NULL, name);
+    for (const cli_flag *f = g->flags; f->name; f++)
+        if (strcmp(f->name, name) == 0) return f;
     return NULL;
 }
 
 /* No such flag: what it is called here, or the nearest of the command's own and of the run's options. */
 static tally_status unknown(const cli_grammar *g, const char *name, const char *nearest)
 {
-    char near[64], here[128];
+    const char *advice = tally_alias_advice(TALLY_ALIAS_FLAG, NULL, name);
+    char near[64];
 
-    if (tally_elsewhere(name, "--", here, sizeof here))
-        return TALLY_FAIL(OPTION, "%s has no option --%s; %s", g->command, name, here);
+    if (advice)
+        return TALLY_FAIL(OPTION, "%s has no option --%s; %s", g->command, name,
+                          advice);
     for (const cli_flag *f = g->flags; f->name; f++)
         tally_text_nearer(name, f->name, &nearest);
     if (!nearest) return TALLY_FAIL(OPTION, "%s has no option --%s", g->command, name);
@@ -219,7 +223,7 @@ static tally_status read_option(const cli_grammar *g, int count, char *const *wo
                                 int *at, tally_run *run)
 {
     const char *word = words[*at] + 2, *equals = strchr(word, '='), *nearest = NULL;
-    char name[64];
+    char name[64], field[TALLY_LABEL_MOST];
     const cli_flag *flag;
     const char *value;
 
@@ -229,7 +233,7 @@ static tally_status read_option(const cli_grammar *g, int count, char *const *wo
     if (flag && !flag->text)
         return equals ? TALLY_FAIL(OPTION, "--%s takes no value", name) : TALLY_OK;
     if (!flag && !tally_config_knows(name, &nearest)) return unknown(g, name, nearest);
-    if (!flag && g->takes && !g->takes(name))
+    if (!flag && g->takes && !g->takes(tally_config_field(name, field)))
         return TALLY_FAIL(OPTION, "%s does not use --%s", g->command, name);
     value = value_of(equals, count, words, at);
     if (!value || (flag && !*value))
@@ -255,7 +259,7 @@ tally_status cli_arguments_read(const cli_grammar *grammar, int count,
             return TALLY_FAIL(OPTION, "%s does not know %s; its flags begin with --",
                               grammar->command, words[i]);
         } else if (!grammar->file) {
-            return TALLY_FAIL(OPTION, "%s takes flags alone, not %s", grammar->command,
+            return TALLY_FAIL(OPTION, "%s takes only flags, not %s", grammar->command,
                               words[i]);
         } else if (file) {
             return TALLY_FAIL(OPTION, "%s takes one run file; %s is a second",
@@ -273,12 +277,15 @@ tally_status cli_arguments_value(const char *name, const char *letter, int count
                                  bool *found)
 {
     const char *word = words[*at];
-    size_t n = strlen(name);
+    size_t n = strcspn(word, "=");
+    char typed[TALLY_LABEL_MOST] = "";
 
-    *found = strcmp(word, letter) == 0 ||
-             (strncmp(word, name, n) == 0 && (word[n] == '\0' || word[n] == '='));
+    if (strncmp(word, "--", 2) == 0)
+        snprintf(typed, sizeof typed, "%.*s", (int)n - 2, word + 2);
+    *found = strcmp(word, letter) == 0 || strcmp(typed, name + 2) == 0 ||
+             strcmp(tally_alias_resolve(TALLY_ALIAS_FLAG, NULL, typed), name + 2) == 0;
     if (!*found) return TALLY_OK;
-    if (strncmp(word, name, n) == 0 && word[n] == '=')
+    if (word[n] == '=')
         *value = word + n + 1;
     else
         *value = *at + 1 < count ? words[++*at] : NULL;

@@ -20,8 +20,8 @@ typedef struct cli_flag {
 /* The last rows of every command's flags: main has seen the first of them. */
 #define CLI_LAST_FLAGS(asks)                                                           \
     {.name = "backtrace",                                                              \
-     .help = "show the places an error went through; also TALLY_BACKTRACE=1"},         \
-        {.name = "help", .set = asks, .help = "this page"},                            \
+     .help = "print a backtrace with an error; also TALLY_BACKTRACE=1"},               \
+        {.name = "help", .set = asks, .help = "show this help"},                       \
     {                                                                                  \
         .name = NULL                                                                   \
     }

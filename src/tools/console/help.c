@@ -5,33 +5,52 @@
 
 #include "tools/console/help.h"
 
+#include "base/option.h"
 #include "run/config/precedence.h"
+#include "tools/console/words.h"
 
 #include <stdio.h>
 #include <string.h>
 
 enum { COLUMN = 30, NAMES_MOST = 24 };
 
+/* clang-format off */
 static const struct {
     const char *title;
     const char *names[NAMES_MOST];
 } groups[] = {
-    {"What is trained",
-     {"data", "shards", "validate", "augment", "adversary", "model", "compute", "loss",
-      "penalty", "prox", "seed"}                                                   },
-    {"How it is trained",
-     {"estimator", "rule", "rate", "rate_scaling", "rate_reference", "schedule",
-      "warmup", "clip", "batch", "accumulate", "batch_schedule", "sampling", "epochs",
-      "steps", "early_stop"}                                                       },
-    {"How ranks agree",
-     {"comm", "ranks", "trainer", "exchange", "codec", "aggregate", "mix", "outer",
-      "groups", "attack", "consistency", "game", "environment", "bucket", "threads",
-      "patience"}                                                                  },
-    {"What is watched",   {"probe", "census", "replica_every", "resync", "timeout"}},
-    {"What is kept",
-     {"out", "start", "guard", "checkpoint_every", "keep", "log_every", "trace",
-      "trace_spans"}                                                               },
+    {"Data and model",
+     {"data", "validate", "shards", "augment", "model", "loss", "compute", "start", "seed"}},
+    {"Optimization",
+     {"rule", "rate", "rate_scaling", "rate_reference", "schedule", "warmup", "clip",
+      "penalty", "prox", "batch", "accumulate", "batch_schedule", "sampling", "epochs",
+      "steps", "early_stop"}},
+    {"Distributed training",
+     {"trainer", "exchange", "codec", "aggregate", "bucket", "mix", "outer", "groups",
+      "consistency", "comm", "ranks", "threads"}},
+    {"Fault tolerance",
+     {"guard", "patience", "timeout", "census", "replica_every", "resync"}},
+    {"Checkpoints and logs",
+     {"out", "checkpoint_every", "keep", "log_every", "trace", "trace_spans"}},
+    {"Research methods",
+     {"estimator", "probe", "adversary", "attack", "game", "environment"}},
 };
+
+static const char *const common[] = {
+    "data", "validate", "model", "loss", "start", "rule", "rate", "schedule", "batch",
+    "epochs", "codec", "out", NULL};
+
+/* Flags that are no option of their own, each shown after one. */
+static const struct {
+    const char *after, *flag, *value, *help;
+} extras[] = {
+    {"data", "label", "COLUMN", "the column of a table with the class to predict"},
+    {"data", "target", "COLUMN", "the column of a table with the number to predict"},
+    {"data", "test-data", "FILE", "test data, for a table or a text"},
+    {"rate", "weight-decay", "X", "an L2 term as in PyTorch; decoupled for adamw; not on biases"},
+};
+
+/* clang-format on */
 
 const char *cli_help_group(size_t i, const char *const **names)
 {
@@ -56,8 +75,11 @@ static void line(FILE *to, const char *name, const char *value, const char *help
 
 void cli_help_flags(FILE *to, const cli_flag *flags)
 {
+    char label[TALLY_LABEL_MOST];
+
     for (const cli_flag *f = flags; f->name; f++)
-        line(to, f->name, f->text ? f->value : NULL, f->help, NULL);
+        line(to, tally_flag_label(f->name, label), f->text ? f->value : NULL, f->help,
+             NULL);
 }
 
 static const char *value_word(const tally_option *o)
@@ -73,19 +95,38 @@ static const char *value_word(const tally_option *o)
         return o->range;
     case TALLY_TEXT:
         if (strcmp(o->name, "trace") == 0) return "FILE";
+        if (strcmp(o->name, "data") == 0) return "PATH|NAME";
         return strcmp(o->name, "out") == 0 || strcmp(o->name, "start") == 0 ? "DIR"
-                                                                            : "MEMBER";
+                                                                            : "NAME";
     case TALLY_SIZES:
         return "NxN";
     }
     return "";
 }
 
-static void option_line(FILE *to, const char *name)
+static void option_line(FILE *to, const char *name, bool all)
 {
-    for (const tally_option *o = tally_config_about.options; o->name; o++)
-        if (strcmp(o->name, name) == 0)
-            line(to, tally_settings_flag(name), value_word(o), o->help, o->initial);
+    const tally_option *o = tally_options_find(&tally_config_about, name);
+    char label[TALLY_LABEL_MOST], help[256];
+    size_t used = (size_t)snprintf(help, sizeof help, "%s", o->help);
+
+    tally_flag_label(name, label);
+    if (all && !tally_alias_matches(name, label, strlen(label)) && used < sizeof help)
+        snprintf(help + used, sizeof help - used, "; also --%s", name);
+    for (char *p = help + strlen(o->help); *p; p++)
+        if (*p == '_') *p = '-';
+    line(to, label, value_word(o), help, cli_words_default(o));
+    for (size_t i = 0; i < sizeof extras / sizeof *extras; i++)
+        if (strcmp(extras[i].after, name) == 0)
+            line(to, extras[i].flag, extras[i].value, extras[i].help, NULL);
+}
+
+void cli_help_names(FILE *to, const char *const *options, size_t count)
+{
+    char label[TALLY_LABEL_MOST];
+
+    for (size_t i = 0; i < count; i++)
+        fprintf(to, " --%s", tally_flag_label(options[i], label));
 }
 
 void cli_help_options(FILE *to, const tally_option *options)
@@ -109,28 +150,45 @@ static void strategy_line(FILE *to)
     line(to, "strategy", "NAME", help, NULL);
 }
 
-void cli_help_train(FILE *to, const cli_flag *flags)
+static void print_all(FILE *to)
 {
     const char *const *names, *title;
 
-    fputs("tally train [FILE.ini] [--option value | --option=value] ...\n\n"
-          "A MEMBER is a name and its options, name:key=value,key=value; one key alone "
-          "is\n--family.key value.  `tally info FAMILY` lists members, `tally info "
-          "FAMILY MEMBER`\nits options.  A run file holds the same as lines `option = "
-          "value`; what the\ncommand line says wins.  Defaults stand in brackets.\n",
-          to);
     for (size_t i = 0; (title = cli_help_group(i, &names)); i++) {
         fprintf(to, "\n%s\n", title);
+        if (strcmp(*names, "trainer") == 0) strategy_line(to);
         for (; *names; names++)
-            option_line(to, *names);
-        if (strcmp(title, "How ranks agree") == 0) strategy_line(to);
+            option_line(to, *names, true);
     }
-    fputs("\nThe program itself\n", to);
+}
+
+static void print_common(FILE *to)
+{
+    fputs("\nCommon options\n", to);
+    for (const char *const *name = common; *name; name++) {
+        if (strcmp(*name, "codec") == 0) strategy_line(to);
+        option_line(to, *name, false);
+    }
+}
+
+void cli_help_train(FILE *to, const cli_flag *flags, bool all)
+{
+    fputs(
+        "tally train [FILE.ini] [--option value | --option=value] ...\n\n"
+        "A NAME may have options, NAME:KEY=VALUE,KEY=VALUE; --optimizer.beta2 0.99 sets one.\n"
+        "`tally info optimizer` lists the names, `tally info optimizer adam` the options of\n"
+        "one, and likewise for the other flags.  FILE.ini holds lines `option = value`;\n"
+        "the command line overrides it.  Defaults are in parentheses.\n",
+        to);
+    (all ? print_all : print_common)(to);
+    fputs("\nRunning\n", to);
     cli_help_flags(to, flags);
-    fputs("\nExamples\n"
-          "  tally train --data digits --epochs 5\n"
-          "  tally launch -n 4 train --strategy vote --rule.beta 0.9 --rate 1e-3\n"
-          "  tally train run.ini --out runs/a --json       then: tally train --resume "
-          "runs/a\n",
-          to);
+    fputs(
+        "\nExamples\n"
+        "  tally train --data digits --epochs 5\n"
+        "  tally train --data table.csv --label species --optimizer adamw --output runs/a\n"
+        "  tally train --resume runs/a --epochs 20\n"
+        "  tally launch -n 4 train --data photos/ --model resnet --compression topk:k=0.01\n"
+        "  tally launch -n 4 train --data digits --strategy vote --lr 1e-3\n",
+        to);
 }

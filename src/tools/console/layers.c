@@ -4,7 +4,10 @@
 
 #include "tally/tally.h"
 
+#include "base/file.h"
 #include "base/text.h"
+#include "data/detect.h"
+#include "run/config/names.h"
 #include "tools/console/table.h"
 
 #include <stdio.h>
@@ -61,13 +64,17 @@ tally_status cli_layers_print(const char *model, const char *data)
 {
     tally_source source = {0};
     tally_objective f = {0};
-    tally_status status = tally_source_open(&source, data);
+    char spec[2 * TALLY_PATH_MOST];
 
+    if (tally_config_is_path(data)) {
+        TALLY_TRY(tally_source_detect(data, false, spec, sizeof spec));
+        data = spec;
+    }
+    tally_status status = tally_source_open(&source, data);
     if (!status) status = tally_net_open(&f, model, "cross_entropy", &source, 1);
     if (!status) {
-        printf(
-            "\nOn %s, forward and backward; a picture is height x width x channels\n",
-            data);
+        printf("\nOn %s, forward and backward; an image is height x width x channels\n",
+               data);
         print_layers(&f);
     }
     tally_objective_close(&f);

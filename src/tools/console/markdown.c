@@ -19,10 +19,13 @@ static const char generated[] =
 void cli_markdown_index(FILE *to)
 {
     fputs(generated, to);
-    fputs("# Reference\n\n| family | flag | what it is |\n|---|---|---|\n", to);
-    for (const tally_family *const *f = tally_families; *f; f++)
-        fprintf(to, "| [%s](%s.md) | %s | %s |\n", (*f)->name, (*f)->name,
-                cli_words_flag(*f), (*f)->brief);
+    fputs("# Reference\n\n| family | flag | description |\n|---|---|---|\n", to);
+    for (const tally_family *const *f = tally_families; *f; f++) {
+        char flag[TALLY_LABEL_MOST];
+
+        fprintf(to, "| [%s](%s.md) | %s | %s |\n", tally_family_label(*f),
+                tally_family_label(*f), cli_words_flag(*f, flag), (*f)->brief);
+    }
     fputs("\nThe options of a run: [train](train.md).\n", to);
 }
 
@@ -34,19 +37,20 @@ static void options(FILE *to, const tally_about *about, bool dash)
     fputs("| option | kind | default | range | meaning |\n|---|---|---|---|---|\n", to);
     for (const tally_option *o = about->options; o->name; o++) {
         cli_words_range(o, range, sizeof range);
-        fputs("| `", to);
-        for (const char *p = o->name; *p; p++)
-            fputc(dash && *p == '_' ? '-' : *p, to);
-        fprintf(to, "` | %s | %s%s%s | %s | %s |\n", cli_words_kind(o->kind),
-                o->initial ? "`" : "", o->initial ? o->initial : "none",
-                o->initial ? "`" : "", range, o->help);
+        const char *initial = cli_words_default(o);
+        char label[TALLY_LABEL_MOST];
+
+        fprintf(to, "| `%s` | %s | %s%s%s | %s | %s |\n",
+                dash ? tally_flag_label(o->name, label) : o->name,
+                cli_words_kind(o->kind), initial ? "`" : "", initial ? initial : "none",
+                initial ? "`" : "", range, o->help);
     }
     fputc('\n', to);
 }
 
 static void state(FILE *to, const tally_about *about)
 {
-    fputs("| state | held | length |\n|---|---|---|\n", to);
+    fputs("| state | sharing | length |\n|---|---|---|\n", to);
     for (const tally_slot *s = about->slots; s->name; s++)
         fprintf(to, "| `%s` | %s | %s |\n", s->name, cli_words_sharing(s->sharing),
                 cli_words_extent(s->extent));
@@ -58,11 +62,11 @@ static void row(FILE *to, const tally_about *about)
 {
     const tally_strategy_ops *ops = (const tally_strategy_ops *)about;
 
-    fputs("| family | choice |\n|---|---|\n", to);
+    fputs("| option | value |\n|---|---|\n", to);
     if (ops->trainer) fprintf(to, "| trainer | `%s` |\n", ops->trainer);
     if (ops->exchange) fprintf(to, "| exchange | `%s` |\n", ops->exchange);
-    if (ops->rule) fprintf(to, "| rule | `%s` |\n", ops->rule);
-    if (ops->rate) fprintf(to, "| rate | `%s` |\n", ops->rate);
+    if (ops->rule) fprintf(to, "| optimizer | `%s` |\n", ops->rule);
+    if (ops->rate) fprintf(to, "| lr | `%s` |\n", ops->rate);
     fputc('\n', to);
 }
 
@@ -71,8 +75,8 @@ static void codec(FILE *to, const tally_about *about)
 {
     const tally_codec_ops *ops = (const tally_codec_ops *)about;
 
-    fprintf(to, "Bytes of n values: %s%s.  %s%s.\n\n", ops->variable ? "at most " : "",
-            ops->bytes, ops->biased ? "Biased: wants error feedback" : "Unbiased",
+    fprintf(to, "Bytes for n values: %s%s.  %s%s.\n\n", ops->variable ? "at most " : "",
+            ops->bytes, ops->biased ? "Biased: needs error feedback" : "Unbiased",
             ops->summable ? "; messages may be summed" : "");
 }
 
@@ -82,7 +86,7 @@ static void exchange(FILE *to, const tally_about *about)
     const char *bytes = ((const tally_exchange_ops *)(const void *)about)->bytes;
 
     if (!bytes) return;
-    fputs("Bytes that a rank sends for d values, of n ranks:\n\n", to);
+    fputs("Bytes that a rank sends for d values, with n ranks:\n\n", to);
     while (*bytes) {
         size_t length = strcspn(bytes, "\n");
 
@@ -94,15 +98,20 @@ static void exchange(FILE *to, const tally_about *about)
 
 static void member(FILE *to, const tally_family *family, const tally_about *about)
 {
-    fprintf(to, "## %s\n\n%s.\n\n", about->name, about->brief);
+    fprintf(to, "## %s\n\n%s.\n\n", tally_member_label(family, about->name),
+            about->brief);
     if (about->paper && about->paper[0]) fprintf(to, "Source: %s.\n\n", about->paper);
     if (family == &tally_strategy_family) row(to, about);
     if (family == &tally_codec_family) codec(to, about);
     if (family == &tally_exchange_family) exchange(to, about);
     if (family == &tally_aggregate_family)
-        fprintf(to, "Needs of n rows: %s.\n\n",
+        fprintf(to, "Requires, with n ranks: %s.\n\n",
                 ((const tally_aggregate_ops *)(const void *)about)->needs);
-    if (about->brings) fprintf(to, "Unless set otherwise: `%s`.\n\n", about->brings);
+    if (about->brings) {
+        fputs("Implied defaults: `", to);
+        cli_words_defaults(to, about->brings);
+        fputs("`.\n\n", to);
+    }
     if (about->options && about->options->name) options(to, about, false);
     if (about->slots && about->slots->name) state(to, about);
 }
@@ -110,26 +119,51 @@ static void member(FILE *to, const tally_family *family, const tally_about *abou
 void cli_markdown_family(FILE *to, const tally_family *family)
 {
     const tally_about *about;
+    char flag[TALLY_LABEL_MOST];
 
     fputs(generated, to);
-    fprintf(to, "# %s\n\n%s.\n\n", family->name, family->brief);
-    if (cli_words_flag(family)[0])
-        fprintf(to, "`%s MEMBER:key=value,...`, one key alone: `%s.key value`.\n\n",
-                family->flag, family->flag);
-    fputs("| member | what it is |\n|---|---|\n", to);
-    for (size_t i = 0; (about = tally_family_at(family, i)); i++)
-        fprintf(to, "| [%s](#%s) | %s |\n", about->name, about->name, about->brief);
+    fprintf(to, "# %s\n\n%s.\n\n", tally_family_label(family), family->brief);
+    if (cli_words_flag(family, flag)[0])
+        fprintf(to, "`%s NAME[:KEY=VALUE,...]`; to set one key, `%s.KEY VALUE`.\n\n",
+                flag, flag);
+    fputs("| name | description |\n|---|---|\n", to);
+    for (size_t i = 0; (about = tally_family_at(family, i)); i++) {
+        const char *name = tally_member_label(family, about->name);
+
+        fprintf(to, "| [%s](#%s) | %s |\n", name, name, about->brief);
+    }
     fputc('\n', to);
     for (size_t i = 0; (about = tally_family_at(family, i)); i++)
         member(to, family, about);
+}
+
+static void aliases(FILE *to, const char *title, tally_alias_kind kind,
+                    const char *owner)
+{
+    char alias[TALLY_LABEL_MOST];
+
+    for (const tally_alias *a = NULL; (a = tally_alias_next(kind, owner, a));)
+        if (a->name)
+            fprintf(to, "| %s | `%s` | `%s` |\n", title,
+                    kind == TALLY_ALIAS_FLAG ? tally_flag_label(a->alias, alias)
+                                             : a->alias,
+                    a->name);
 }
 
 void cli_markdown_train(FILE *to)
 {
     fputs(generated, to);
     fputs(
-        "# train\n\nThe options of a run, as flags (`--batch 64`) or as lines of a run "
-        "file\n(`batch = 64`).\n\n",
+        "# train\n\nThe options of a run, as flags (`--batch-size 64`) or as lines of a run "
+        "file\n(`batch-size = 64`).\n\n",
         to);
     options(to, &tally_config_about, true);
+    fputs(
+        "## Aliases\n\nThe two names in a row mean the same everywhere. Run folders, JSON and "
+        "`--dry-run` use the stored name.\n\n| kind | alias | stored name |\n|---|---|---|\n",
+        to);
+    aliases(to, "option", TALLY_ALIAS_FLAG, NULL);
+    aliases(to, "family", TALLY_ALIAS_FAMILY, NULL);
+    for (const tally_family *const *f = tally_families; *f; f++)
+        aliases(to, tally_family_label(*f), TALLY_ALIAS_MEMBER, (*f)->name);
 }

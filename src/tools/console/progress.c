@@ -160,8 +160,11 @@ static void write_state(const cli_progress *p, const tally_run *run, uint64_t st
     if (!isnan(run->result.train_loss)) /* ranks apart tell each other seldom */
         write_loss(run, loss);
     tally_text_append(text, most, &used, "%s", loss);
+    bool tokens = run->source.label_bytes[TALLY_TRAIN] > 0;
+    if (tokens) speed *= (double)run->source.features;
     if (isfinite(speed) && speed > 0)
-        tally_text_append(text, most, &used, "  %.0f samples/s  ", speed);
+        tally_text_append(text, most, &used, "  %.0f %s/s  ", speed,
+                          tokens ? "tokens" : "samples");
     print_left(text + used, most - used, elapsed / done * (double)(run->steps - step));
 }
 
@@ -236,7 +239,7 @@ static void on_epoch_ended(void *context, const tally_run *run)
     if (!isnan(bits)) {
         fprintf(p->to, "  validation loss %.4f, ", r->validate_loss);
         ink(p, 32);
-        fprintf(p->to, "%.3f bits a byte", bits);
+        fprintf(p->to, "%.3f bits per byte", bits);
         ink(p, 0);
     } else if (!isnan(r->validate_accuracy)) {
         fputs("  validation accuracy ", p->to);
@@ -280,15 +283,16 @@ static void print_way(FILE *to, const tally_run *run)
         return;
     }
     if (trainer && tally_trainer_has(trainer, TALLY_HAS_CONSISTENCY))
-        fprintf(to, "trainer %s, %d working, consistency %.*s; ", trainer->about.name,
+        fprintf(to, "trainer %s, %d workers, consistency %.*s; ", trainer->about.name,
                 run->workers, name_length(o->consistency), o->consistency);
     else if (trainer && !tally_trainer_has(trainer, TALLY_EXCHANGES))
-        fprintf(to, "trainer %s, %d working; ", trainer->about.name, run->workers);
+        fprintf(to, "trainer %s, %d workers; ", trainer->about.name, run->workers);
     else if (!tally_mix_apart(&run->mix) || run->mix.ops->rounds)
         fprintf(to, "exchange %.*s; ", name_length(o->exchange), o->exchange);
     if (tally_mix_apart(&run->mix))
         fprintf(to, "mix %.*s; ", name_length(o->mix), o->mix);
-    fprintf(to, "rule %.*s, rate %g\n", name_length(o->rule), o->rule, o->rate);
+    fprintf(to, "optimizer %.*s, learning rate %g\n", name_length(o->rule), o->rule,
+            o->rate);
 }
 
 /* What is trained, and on what. */
@@ -298,7 +302,9 @@ static void print_what(FILE *to, const tally_run *run)
     const tally_sampler *rows = &run->sampler;
     bool plays = run->trainer && strcmp(run->trainer->about.name, "game") == 0;
     const char *what = plays ? o->game : o->model;
+    char data[TALLY_LABEL_MOST];
 
+    snprintf(data, sizeof data, "%.*s", name_length(o->data), o->data);
     if (acts(run)) {
         fprintf(to, "environment %s; %zu parameters\n", o->environment,
                 run->net.layout.length);
@@ -307,8 +313,9 @@ static void print_what(FILE *to, const tally_run *run)
     fprintf(to, "%s %.*s, %zu parameters", plays ? "game" : "model", name_length(what),
             what, run->net.layout.length);
     if (!run->sourceless)
-        fprintf(to, "; data %.*s, %llu training, %llu validation and %llu test rows",
-                name_length(o->data), o->data, (unsigned long long)rows->train_count,
+        fprintf(to, "; data %s, %llu training, %llu validation and %llu test samples",
+                tally_member_label(&tally_source_family, data),
+                (unsigned long long)rows->train_count,
                 (unsigned long long)rows->validate_count,
                 (unsigned long long)rows->test_count);
     fputc('\n', to);
@@ -338,13 +345,14 @@ static void print_score(FILE *to, const tally_run *run, tally_split split,
     if (!isnan(accuracy)) fprintf(to, "accuracy %.2f %%, ", 100 * accuracy);
     fprintf(to, "loss %.4f", loss);
     if (!isnan(bits))
-        fprintf(to, ", perplexity %.4g, %.3f bits a byte", exp(loss), bits);
+        fprintf(to, ", perplexity %.4g, %.3f bits per byte", exp(loss), bits);
     fputc('\n', to);
 }
 
 void cli_progress_end(cli_progress *p, const tally_run *run, const cli_facts *facts)
 {
     const tally_result *r = &run->result;
+    char step[CLI_QUANTITY_MOST], sent[CLI_QUANTITY_MOST];
 
     if (!p->to || run->comm->rank != 0) return;
     cli_progress_release(p);
@@ -352,10 +360,10 @@ void cli_progress_end(cli_progress *p, const tally_run *run, const cli_facts *fa
     print_score(p->to, run, TALLY_TEST, r->test_accuracy, r->test_loss);
     fprintf(
         p->to,
-        "%llu step%s, %.2f s of %straining, %.3g ms a step in the median, %.0f bytes sent "
-        "per rank and step, %.0f MiB at most\n",
+        "%llu step%s in %.2f s%s, median step %s, %s sent per rank and step, peak memory %.0f MiB\n",
         (unsigned long long)r->steps, tally_text_plural(r->steps), r->seconds,
-        facts->simulated ? "simulated " : "", 1000 * r->step_median_seconds,
-        r->bytes_sent_per_step, facts->peak_rss_mib);
+        facts->simulated ? " (simulated)" : "",
+        cli_words_seconds(r->step_median_seconds, step),
+        cli_words_bytes(r->bytes_sent_per_step, sent), facts->peak_rss_mib);
     fflush(p->to);
 }

@@ -2,9 +2,11 @@
 
 #include "tools/console/words.h"
 
+#include "base/aliases.h"
+#include "base/option.h"
 #include "base/printable.h"
 #include "base/text.h"
-#include "run/config/config.h"
+#include "run/config/precedence.h"
 
 #include <string.h>
 
@@ -40,11 +42,11 @@ const char *cli_words_sharing(tally_sharing sharing)
 {
     switch (sharing) {
     case TALLY_SHARED:
-        return "the same on every rank";
+        return "identical on all ranks";
     case TALLY_PRIVATE:
-        return "each rank its own";
+        return "private to each rank";
     case TALLY_SHARDED:
-        return "each rank a slice";
+        return "sharded over ranks";
     }
     return "";
 }
@@ -59,7 +61,7 @@ const char *cli_words_extent(tally_extent extent)
     case TALLY_EACH_BIT:
         return "a bit per weight";
     case TALLY_OWN_LENGTH:
-        return "as its options say";
+        return "depends on the options";
     case TALLY_ONCE:
         return "one number";
     }
@@ -82,11 +84,63 @@ void cli_words_range(const tally_option *option, char *text, size_t most)
                           word);
 }
 
-const char *cli_words_flag(const tally_family *family)
+const char *cli_words_flag(const tally_family *family, char flag[TALLY_LABEL_MOST])
 {
     const char *nearest = NULL;
+    char label[TALLY_LABEL_MOST];
 
-    return tally_config_knows(family->name, &nearest) ? family->flag : "";
+    flag[0] = '\0';
+    if (tally_config_knows(family->name, &nearest))
+        snprintf(flag, TALLY_LABEL_MOST, "--%.61s",
+                 tally_flag_label(family->name, label));
+    return flag;
+}
+
+void cli_words_defaults(FILE *to, const char *brings)
+{
+    while (*brings) {
+        size_t key = strcspn(brings, "="), pair = strcspn(brings, " ");
+        char option[TALLY_LABEL_MOST], label[TALLY_LABEL_MOST];
+
+        snprintf(option, sizeof option, "%.*s", (int)key, brings);
+        fprintf(to, "%s%.*s", tally_flag_label(option, label),
+                (int)(pair - key) + (brings[pair] == ' '), brings + key);
+        brings += pair + strspn(brings + pair, " ");
+    }
+}
+
+const char *cli_words_default(const tally_option *option)
+{
+    const tally_option *of_run = tally_options_find(&tally_config_about, option->name);
+    const tally_family *family =
+        option == of_run ? tally_settings_family(option->name) : NULL;
+
+    return family ? tally_member_label(family, option->initial) : option->initial;
+}
+
+/* In the smallest unit, each 1000 times the one before, that needs three digits at most. */
+static const char *print_quantity(double value, const char *const *units,
+                                  char text[CLI_QUANTITY_MOST])
+{
+    for (; value >= 999.5 && units[1]; units++)
+        value /= 1000;
+    snprintf(text, CLI_QUANTITY_MOST, value >= 999.5 ? "%.0f %s" : "%.3g %s", value,
+             *units);
+    return text;
+}
+
+const char *cli_words_seconds(double seconds, char text[CLI_QUANTITY_MOST])
+{
+    static const char *const units[] = {"us", "ms", "s", NULL};
+
+    return print_quantity(1e6 * seconds, units, text);
+}
+
+const char *cli_words_bytes(double bytes, char text[CLI_QUANTITY_MOST])
+{
+    static const char *const units[] = {"bytes", "kB", "MB", "GB", NULL};
+
+    return print_quantity(bytes, units, text);
 }
 
 tally_status cli_words_family(const char *name, const tally_family **family)
@@ -95,9 +149,12 @@ tally_status cli_words_family(const char *name, const tally_family **family)
 
     for (const tally_family *const *f = tally_families; *f; f++) {
         *family = *f;
-        if (strcmp((*f)->name, name) == 0) return TALLY_OK;
+        if (strcmp((*f)->name, tally_alias_resolve(TALLY_ALIAS_FAMILY, NULL, name)) ==
+            0)
+            return TALLY_OK;
         tally_text_nearer(name, (*f)->name, &nearest);
     }
+    tally_alias_nearer(TALLY_ALIAS_FAMILY, NULL, name, &nearest);
     tally_text_nearer(name, "train", &nearest);
     tally_text_nearer(name, "machine", &nearest);
     if (nearest)

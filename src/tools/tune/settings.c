@@ -3,8 +3,10 @@
  * Settings are kept as they came, not as they count: a rule that is varied then brings its
  * own rate, as on the command line. */
 
+#include "base/option.h"
 #include "base/text.h"
 #include "run/config/config.h"
+#include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "tools/tune/tune.h"
 
@@ -79,28 +81,27 @@ tally_status tune_settings_read(tally_run *asked, const json_t *all)
 
 /* ---- ranges ---- */
 
-static bool counts(const tally_option *options, const char *name)
+static bool counts(const tally_about *about, const char *name)
 {
-    for (const tally_option *o = options; o && o->name; o++)
-        if (strcmp(o->name, name) == 0) return o->kind == TALLY_COUNT;
-    return false;
+    const tally_option *option = tally_options_find(about, name);
+
+    return option && option->kind == TALLY_COUNT;
 }
 
 /* Whether an option of a run, or of some member of a family, is a count. */
 static bool is_whole(const char *text)
 {
-    char name[64];
+    char typed[TALLY_LABEL_MOST], name[TALLY_LABEL_MOST];
     const tally_about *about;
 
-    snprintf(name, sizeof name, "%.*s", (int)strcspn(text, "="), text);
-    for (char *p = name; *p; p++)
-        if (*p == '-') *p = '_';
+    snprintf(typed, sizeof typed, "%.*s", (int)strcspn(text, "="), text);
+    tally_config_field(typed, name);
     char *key = strchr(name, '.');
-    if (!key) return counts(tally_config_about.options, name);
+    if (!key) return counts(&tally_config_about, name);
     *key++ = '\0';
     const tally_family *family = tally_settings_family(name);
     for (size_t i = 0; family && (about = tally_family_at(family, i)); i++)
-        if (counts(about->options, key)) return true;
+        if (counts(about, key)) return true;
     return false;
 }
 
@@ -123,13 +124,15 @@ static tally_status check_values(const tally_range *r)
 tally_status tune_settings_vary(tune_plan *plan, const char *text)
 {
     tally_range *r = &plan->ranges[plan->range_count];
+    char field[TALLY_LABEL_MOST], other[TALLY_LABEL_MOST];
 
     if (plan->range_count == TALLY_RANGES_MOST)
         return TALLY_FAIL(OPTION, "tally tune varies at most %d options",
                           TALLY_RANGES_MOST);
     TALLY_TRY(tally_range_read(r, text, is_whole(text)));
     for (size_t d = 0; d < plan->range_count; d++)
-        if (strcmp(plan->ranges[d].name, r->name) == 0)
+        if (strcmp(tally_config_field(plan->ranges[d].name, other),
+                   tally_config_field(r->name, field)) == 0)
             return TALLY_FAIL(OPTION, "%s is varied twice", r->name);
     TALLY_TRY(check_values(r));
     plan->range_count++;
@@ -152,10 +155,9 @@ static bool is_told(const settings *s, const setting *x)
 
 static void tell_setting(const setting *x, report_text *text)
 {
-    report_add(text, " --");
-    for (const char *p = x->name; *p; p++)
-        report_add(text, "%c", *p == '_' && !strchr(x->name, '.') ? '-' : *p);
-    report_add(text, " ");
+    char label[TALLY_LABEL_MOST];
+
+    report_add(text, " --%s ", tally_flag_label(x->name, label));
     report_add_word(text, x->value);
 }
 

@@ -18,10 +18,10 @@ Test(rule, a_wrong_name_gets_the_nearest_one)
     tally_layout layout = one_tensor(1);
     tally_rule r;
 
-    expect_fail(tally_rule_open(&r, "adan", &layout), OPTION, "did you mean adam?");
+    expect_fail(tally_rule_open(&r, "adma", &layout), OPTION, "did you mean adam?");
     tally_rule_close(&r);
     expect_fail(tally_rule_open(&r, "adam:beta2=1.5", &layout), OPTION,
-                "rule adam: beta2=1.5 is not in [0, 1)");
+                "optimizer adam: beta2=1.5 is not in [0, 1)");
     tally_rule_close(&r);
     tally_layout_close(&layout);
 }
@@ -104,7 +104,7 @@ Test(rule, a_program_adds_its_own)
 
     expect_fail(tally_register_rule(&empty), OPTION, "rule empty has no apply");
     expect_ok(tally_register_rule(&still));
-    expect_fail(tally_register_rule(&still), OPTION, "rule still is already there");
+    expect_fail(tally_register_rule(&still), OPTION, "optimizer still is already there");
     expect_ok(tally_rule_open(&r, "still", &layout));
     tally_rule_close(&r);
     tally_layout_close(&layout);

@@ -83,7 +83,7 @@ Test(penalty, what_makes_no_sense_is_refused)
     tally_penalty_close(&p);
     expect_ok(tally_penalty_open(&p, "none"));
     cr_assert(p.ops == NULL);
-    expect_fail(tally_penalty_open(&p, "l3"), OPTION, "did you mean l");
+    expect_fail(tally_penalty_open(&p, "l22"), OPTION, "did you mean l2");
     tally_penalty_close(&p);
     expect_fail(tally_penalty_open(&p, "l1:strength=-1"), OPTION,
                 "strength=-1 is not in [0, inf)");

@@ -53,7 +53,7 @@ Test(codec, a_program_adds_its_own)
 
     expect_ok(tally_register_codec(&silence));
     expect_fail(tally_register_codec(&silence), OPTION,
-                "codec silence is already there");
+                "compressor silence is already there");
     expect_fail(tally_register_codec(&empty), OPTION, "codec empty lacks bytes");
     expect_ok(tally_codec_open(&k, "silence", 3, 1, 0));
     expect_ok(tally_codec_round(&k, (tally_piece){.count = 3}, v, room));

@@ -285,27 +285,27 @@ typedef struct wrong {
 ParameterizedTestParameters(config, wrong_settings_get_a_sentence)
 {
     static wrong cases[] = {
-        {"rate",            "0",              "tally train: rate=0 is not in (0, inf)"              },
-        {"batch",           "0",              "tally train: batch=0 is not in [1, 1e9]"             },
+        {"rate",            "0",              "tally train: rate=0 is not in (0, inf)"                },
+        {"batch",           "0",              "tally train: batch=0 is not in [1, 1e9]"               },
         {"epochs",          "1.5",
-         "tally train: epochs=1.5 is not a whole number below 2^64, such as 1000 or 4k"             },
-        {"ruel",            "adam",           "there is no option ruel; did you mean rule?"         },
-        {"stratgy",         "vote",           "there is no option stratgy; did you mean strategy?"  },
+         "tally train: epochs=1.5 is not a whole number below 2^64, such as 1000 or 4k"               },
+        {"ruel",            "adam",           "there is no option ruel; did you mean rule?"           },
+        {"stratgy",         "vote",           "there is no option stratgy; did you mean strategy?"    },
         {"checkpoint-evry", "1",
-         "there is no option checkpoint_evry; did you mean checkpoint-every?"                       },
-        {"wholly",          "1",              "there is no option wholly"                           },
-        {"batch_size",      "64",
-         "there is no option batch_size; here it is batch, such as 64"                              },
-        {"layer",           "dense",          "there is no option layer"                            },
-        {"rul.beta",        "1",              "there is no option rul.beta; did you mean rule.beta?"},
-        {"zzzzzz.beta",     "1",              "there is no option zzzzzz.beta"                      },
-        {"rate.beta",       "1",              "rate is no family, so it has no key beta"            },
-        {"rule",            "adma",           "there is no rule adma; did you mean adam?"           },
-        {"rule",            "",               "--rule \"\" does not start with a member's name"     },
-        {"rule",            "adam:beta2=1.5", "rule adam: beta2=1.5 is not in [0, 1)"               },
-        {"rule",            "adam:bta2=0.5",  "rule adam has no option bta2; did you mean beta2?"   },
-        {"strategy",        "vtoe",           "there is no strategy vtoe; did you mean vote?"       },
-        {"data.dir",        "a,b",            "data.dir=a,b has a comma, which a value cannot have" },
+         "there is no option checkpoint_evry; did you mean checkpoint-every?"                         },
+        {"wholly",          "1",              "there is no option wholly"                             },
+        {"gpus",            "64",             "there is no option gpus; tally train runs on CPUs only"},
+        {"layer",           "dense",          "there is no option layer"                              },
+        {"rul.beta",        "1",              "there is no option rul.beta; did you mean rule.beta?"  },
+        {"zzzzzz.beta",     "1",              "there is no option zzzzzz.beta"                        },
+        {"rate.beta",       "1",              "rate is no family, so it has no key beta"              },
+        {"rule",            "adma",           "there is no optimizer adma; did you mean adam?"        },
+        {"rule",            "",               "optimizer \"\" does not start with a member's name"       },
+        {"rule",            "adam:beta2=1.5", "optimizer adam: beta2=1.5 is not in [0, 1)"            },
+        {"rule",            "adam:bta2=0.5",
+         "optimizer adam has no option bta2; did you mean beta2?"                                     },
+        {"strategy",        "vtoe",           "there is no strategy vtoe; did you mean vote?"         },
+        {"data.dir",        "a,b",            "data.dir=a,b has a comma, which a value cannot have"   },
     };
 
     return cr_make_param_array(wrong, cases, sizeof cases / sizeof *cases);
@@ -329,7 +329,7 @@ Test(config, wrong_keys_are_found_once_the_member_is_known)
     expect_ok(tally_run_set(&run, "rule.bta2", "0.5"));
     expect_ok(tally_run_set(&run, "rule", "adam"));
     expect_fail(tally_config_resolve(&run), OPTION,
-                "run.ini:3: rule adam has no option bta2; did you mean beta2?");
+                "run.ini:3: optimizer adam has no option bta2; did you mean beta2?");
     cr_assert(run.options == NULL);
     tally_config_close(&run);
 }

@@ -135,9 +135,8 @@ Test(arguments, wrong_words_get_a_sentence)
                  "--checkpoint-every?");
     expect_words(&train, "--wholly", NULL, "tally train has no option --wholly");
     expect_words(
-        &train, "--learning-rate", "0.01",
-        "tally train has no option --learning-rate; here it is --rate, such as "
-        "0.01");
+        &train, "--max-grad-norm", "0.01",
+        "tally train has no option --max-grad-norm; use --clip, as in --clip norm:max=1");
     expect_words(&train, "--rul.beta", "1",
                  "there is no option rul.beta; did you mean rule.beta?");
     expect_words(&train, "--batch", NULL, "--batch needs a value");
@@ -150,7 +149,7 @@ Test(arguments, wrong_words_get_a_sentence)
                  "tally train does not know -b; its flags begin with --");
     expect_words(&train, "--", NULL,
                  "tally train does not know --; its flags begin with --");
-    expect_words(&strict, "run.ini", NULL, "tally eval takes flags alone, not run.ini");
+    expect_words(&strict, "run.ini", NULL, "tally eval takes only flags, not run.ini");
     expect_words(&strict, "--rate", "1", "tally eval does not use --rate");
     expect_words(&train, "--rate", "-1", "tally train: rate=-1 is not in (0, inf)");
 }
@@ -191,8 +190,7 @@ Test(arguments, wrong_lines_get_file_and_line)
     expect_file("batch\n", TALLY_FORMAT, ":1: the line is not name = value");
     expect_file(
         "[rule]\nbeta = 0.9\n", TALLY_OPTION,
-        ":2: run files have no sections such as [rule]: write rule.beta = 0.9 for "
-        "a key of a family");
+        ":2: run files have no sections such as [rule]: write optimizer.beta = 0.9 for an option of the optimizer");
     memset(longest, 'x', sizeof longest);
     longest[sizeof longest - 1] = '\0';
     expect_file(longest, TALLY_FORMAT, ":1: the line is longer than 197 characters");

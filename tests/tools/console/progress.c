@@ -72,14 +72,12 @@ Test(progress, a_file_gets_a_line_for_each_epoch)
     char text[4096];
 
     watch(false, false, 0.01, text, sizeof text);
-    cr_assert(
-        eq(str, text,
-           "1 rank on 1 host, 2 threads each; exchange allreduce; rule momentum, "
-           "rate 0.1\n"
-           "model mlp, 7 parameters; data digits, 100 training, 0 validation and 0 "
-           "test rows\n"
-           "epoch 1/2  training loss 0.5000  validation accuracy 87.50 %\n"
-           "epoch 2/2  training loss 0.5000  validation accuracy 87.50 %\n"));
+    cr_assert(eq(
+        str, text,
+        "1 rank on 1 host, 2 threads each; exchange allreduce; optimizer momentum, learning rate 0.1\n"
+        "model mlp, 7 parameters; data digits, 100 training, 0 validation and 0 test samples\n"
+        "epoch 1/2  training loss 0.5000  validation accuracy 87.50 %\n"
+        "epoch 2/2  training loss 0.5000  validation accuracy 87.50 %\n"));
 }
 
 Test(progress, a_file_gets_a_line_every_few_seconds_of_a_long_epoch)

@@ -1,0 +1,73 @@
+/* names.c — from what a user types to the names that settings are stored under. */
+
+#include "run/config/names.h"
+
+#include "base/file.h"
+#include "data/detect.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+const char *tally_config_field(const char *typed, char field[TALLY_LABEL_MOST])
+{
+    char head[TALLY_LABEL_MOST];
+    size_t length = strcspn(typed, ".");
+
+    snprintf(head, sizeof head, "%.*s", (int)length, typed);
+    snprintf(field, TALLY_LABEL_MOST, "%s%s",
+             tally_alias_resolve(TALLY_ALIAS_FLAG, NULL, head), typed + length);
+    for (char *p = field; *p; p++)
+        if (*p == '-') *p = '_';
+    return field;
+}
+
+/* The member that a spec begins with, or NULL. */
+static const tally_about *member_of(const tally_family *family, const char *spec)
+{
+    char name[TALLY_LABEL_MOST];
+
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(spec, ":"), spec);
+    return tally_family_lookup(family, name);
+}
+
+const char *tally_config_canonical(char field[TALLY_LABEL_MOST], const char *value,
+                                   char buffer[TALLY_SPEC_MOST])
+{
+    const tally_family *family = tally_settings_family(field);
+    const tally_about *member = family ? member_of(family, value) : NULL;
+
+    if (family == &tally_codec_family && !member &&
+        member_of(&tally_exchange_family, value))
+        snprintf(field, TALLY_LABEL_MOST, "exchange");
+    if (!member) return value;
+    int length = snprintf(buffer, TALLY_SPEC_MOST, "%s%s", member->name,
+                          value + strcspn(value, ":"));
+    return length < TALLY_SPEC_MOST ? buffer : value;
+}
+
+bool tally_config_is_path(const char *data)
+{
+    if (member_of(&tally_source_family, data)) return false;
+    return access(data, F_OK) == 0 || (strpbrk(data, "./") && !strchr(data, ':'));
+}
+
+tally_status tally_config_detect_data(settings *s)
+{
+    const setting *data = tally_settings_winner(s, "data");
+    bool tabular = tally_settings_winner(s, "data.label") ||
+                   tally_settings_winner(s, "data.target");
+    char spec[2 * TALLY_PATH_MOST];
+
+    if (!data || !tally_config_is_path(data->value)) return TALLY_OK;
+    if (access(data->value, F_OK) != 0)
+        return TALLY_FAIL(FILE, "cannot open %s: %s", data->value, strerror(errno));
+    TALLY_TRY(tally_source_detect(data->value, tabular, spec, sizeof spec));
+    char *copy = strdup(spec);
+    if (!copy) return TALLY_FAIL(MEMORY, "no memory for option data");
+    free(data->value);
+    s->at[data - s->at].value = copy;
+    return TALLY_OK;
+}

@@ -1,0 +1,25 @@
+/* names.h — from what a user types to the names that settings are stored under. */
+
+#ifndef TALLY_RUN_CONFIG_NAMES_H
+#define TALLY_RUN_CONFIG_NAMES_H
+
+#include "base/aliases.h"
+#include "run/config/precedence.h"
+
+/* field <- the stored name of an option: "batch" for "batch-size", "rule.beta2" for
+ * "optimizer.beta2".  An unknown name stays, with '_' for '-'.  Returns field. */
+const char *tally_config_field(const char *typed, char field[TALLY_LABEL_MOST]);
+
+/* Rewrites a setting with stored names: "loss", "mse" becomes "loss", "squared".  A
+ * compression method that is an exchange, such as powersgd, becomes that exchange.
+ * Returns the value: `value` itself, or `buffer`. */
+const char *tally_config_canonical(char field[TALLY_LABEL_MOST], const char *value,
+                                   char buffer[TALLY_SPEC_MOST]);
+
+/* Whether this value of --data names a file or folder, not a member. */
+bool tally_config_is_path(const char *data);
+
+/* Replaces a path given to --data by the source that reads it.  Local. */
+tally_status tally_config_detect_data(settings *s);
+
+#endif

@@ -1,0 +1,87 @@
+#!/usr/bin/env bash
+# aliases.sh — standard names mean what the stored names mean, and --data takes a path.
+
+# shellcheck source=tests/program/lib.sh
+source "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+top=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+cd "$work" || exit 1
+export XDG_CACHE_HOME=$work/cache
+
+# same "OPTIONS" "OPTIONS": both resolve to the same run, without a warning.
+same() {
+    local i=0 options
+    for options in "$1" "$2"; do
+        i=$((i + 1))
+        # shellcheck disable=SC2086
+        "$TALLY" train $options --dry-run >"resolved-$i" 2>err || fail "$options: $(cat err)"
+        [ ! -s err ] || fail "$options: $(cat err)"
+    done
+    cmp -s resolved-1 resolved-2 || fail "$1 differs from $2: $(diff resolved-1 resolved-2)"
+}
+
+same "--optimizer adam --lr 0.01 --batch-size 8 --output a" "--rule adam --rate 0.01 --batch 8 --out a"
+same "--learning-rate=0.01 --optimizer adam --optimizer.beta2 0.9" "--rate 0.01 --rule adam:beta2=0.9"
+same "--stall-timeout 9 --check-finite-every 7 --loss mse" "--patience 9 --census 7 --loss squared"
+same "--model linear --shards iid --compression none" "--model softmax"
+printf 'optimizer = adamw\nlr = 0.002\nbatch_size = 16\nweight-decay = 0.1\n' >run.ini
+same run.ini "--rule adamw:decay=0.1 --rate 0.002 --batch 16"
+
+# Weight decay is part of the gradient where it is in PyTorch, and decoupled where it is there.
+for optimizer in sgd momentum adam rmsprop adagrad; do
+    same "--weight-decay 0.1 --optimizer $optimizer" "--rule $optimizer:l2=0.1"
+done
+for optimizer in adamw lion muon; do
+    same "--optimizer $optimizer:weight_decay=0.1" "--rule $optimizer:decay=0.1"
+done
+expect 2 "optimizer rprop has no option weight_decay" "$TALLY" train --optimizer rprop --weight-decay 0.1
+
+# Compression implies the exchange that it needs.
+same "--compression topk:k=0.01" "--exchange gather --codec topk:k=0.01"
+same "--compression powersgd:rank=2" "--exchange powersgd:rank=2"
+same "--compression bf16 --strategy async" "--codec bf16 --strategy async"
+
+# A suggestion is right or absent.
+expect 2 "has no option lr; set the learning rate with --lr" "$TALLY" train --optimizer adam:lr=0.01
+expect 2 "as in hidden=64x32" "$TALLY" train --model mlp:hidden=64,32
+expect 2 "has no option l1$" "$TALLY" train --optimizer adam:l1=0.01
+expect 2 "lr=fast is not a number" "$TALLY" train --lr fast
+
+# The kind of data follows from the path.
+{
+    echo "length,mass,species"
+    for ((i = 0; i < 200; i++)); do echo "$((30 + i % 2 * 15 + i % 7)),$((3000 + i % 13 * 50)),kind$((i % 2))"; done
+} >penguins.csv
+cp penguins.csv penguins.txt
+cp penguins.csv "a,b.csv"
+printf '# sparse\n1 1:0.5 3:1\n0 2:1\n' >sparse
+cp "$top/LICENSE" book.txt
+cp "$top/LICENSE" book
+mkdir mnist-files digits
+for part in images-idx3 labels-idx1; do
+    ln -s "$top/src/data/image/embedded/mnist1k-train-$part-ubyte.gz" "mnist-files/train-$part-ubyte.gz"
+done
+same "--label species --data penguins.txt" "--data csv:train=penguins.txt,label=species"
+same "--data a,b.csv --target mass --test-data penguins.csv" "--data csv:train=(a,b.csv),test=penguins.csv,target=mass"
+same "--data sparse" "--data libsvm:train=sparse"
+same "--data book.txt" "--data text:file=book.txt"
+same "--data mnist-files" "--data idx:dir=mnist-files"
+same "--data digits" ""
+same "--data digits/" "--data images:dir=digits/"
+expect 2 "cannot tell what kind of data book is" "$TALLY" train --data book
+expect 3 "cannot open nothing.csv" "$TALLY" train --data nothing.csv
+
+ranks 4 train --data penguins.csv --label species --optimizer adamw --lr 1e-3 --batch-size 16 --weight-decay 0.01 \
+    --output runs/p --epochs 30 --threads 1 --quiet || fail "train on a table"
+accuracy=$("$TALLY" eval --checkpoint runs/p --split train --batch-size 7 --json | field accuracy)
+awk -v accuracy="$accuracy" 'BEGIN { exit !(accuracy > 0.9) }' || fail "accuracy $accuracy on the table"
+"$TALLY" export runs/p --output p.onnx >/dev/null 2>&1 && [ -s p.onnx ] || fail "export --output"
+
+"$top/bench/idx-to-png" mnist-files photos --rows 100 >/dev/null || fail "write images"
+ranks 4 train --data photos/ --data.size 8 --model resnet --compression topk:k=0.01 --batch-size 4 --steps 2 \
+    --threads 1 2>err >/dev/null || grep -q "libpng" err || fail "train on images: $(cat err)"
+
+"$TALLY" info optimizer | grep -q '^  adamw ' || fail "tally info optimizer"
+"$TALLY" info loss mse | grep -q '^loss mse' || fail "tally info loss mse"
+(($("$TALLY" train --help | grep -c '^  --') <= 25)) || fail "--help shows more than the common options"
+"$TALLY" train --help-all | grep -q -- '--snapshot-every .*also --guard' || fail "--help-all"
+finish
