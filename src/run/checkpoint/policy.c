@@ -18,7 +18,7 @@
 #include "train/learner/learner.h"
 #include "train/learner/shared_weights.h"
 #include "train/local/mix.h"
-#include "train/synchronous/agreement.h"
+#include "train/loop/agreement.h"
 #include "train/synchronous/report.h"
 
 #include <stdarg.h>

@@ -34,9 +34,9 @@
 #include "train/learner/learner.h"
 #include "train/learner/shared_weights.h"
 #include "train/local/mix.h"
-#include "train/synchronous/agreement.h"
-#include "train/synchronous/replica_group.h"
-#include "train/synchronous/timing.h"
+#include "train/local/replica_group.h"
+#include "train/loop/agreement.h"
+#include "train/loop/timing.h"
 #include "train/trainer.h"
 
 #include <stdlib.h>

@@ -7,8 +7,8 @@
 
 #include "kernels/linalg/solver.h"
 #include "train/learner/learner.h"
-#include "train/synchronous/agreement.h"
-#include "train/synchronous/timing.h"
+#include "train/loop/agreement.h"
+#include "train/loop/timing.h"
 #include "train/task/games/game.h"
 
 typedef struct game_options {

@@ -1,7 +1,7 @@
 /* agreement.h — what all ranks know of a step before any of them moves a weight. */
 
-#ifndef TALLY_TRAIN_SYNCHRONOUS_AGREEMENT_H
-#define TALLY_TRAIN_SYNCHRONOUS_AGREEMENT_H
+#ifndef TALLY_TRAIN_LOOP_AGREEMENT_H
+#define TALLY_TRAIN_LOOP_AGREEMENT_H
 
 #include "train/synchronous/census.h"
 

@@ -9,7 +9,7 @@
  * Reports say when each rank had its gradient, by one clock: what a rank waits until
  * then is for its peers, what it waits after that is for bytes. */
 
-#include "train/synchronous/timing.h"
+#include "train/loop/timing.h"
 
 #include "comm/monitor/trace.h"
 #include "comm/monitor/watch.h"

@@ -1,7 +1,7 @@
 /* replica_group.h — ranks of a group that take each step together, while groups are apart. */
 
-#ifndef TALLY_TRAIN_SYNCHRONOUS_REPLICA_GROUP_H
-#define TALLY_TRAIN_SYNCHRONOUS_REPLICA_GROUP_H
+#ifndef TALLY_TRAIN_LOCAL_REPLICA_GROUP_H
+#define TALLY_TRAIN_LOCAL_REPLICA_GROUP_H
 
 #include "tally/collective.h"
 

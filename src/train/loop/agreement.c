@@ -5,7 +5,7 @@
  * The report travels beside the gradient.  Weights are never moved by a step that
  * failed, and whoever is told to stop stops all after the same step. */
 
-#include "train/synchronous/agreement.h"
+#include "train/loop/agreement.h"
 
 #include "base/status.h"
 #include "base/stop.h"

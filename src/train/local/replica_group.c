@@ -4,7 +4,7 @@
  *
  * The counts travel behind the gradient. */
 
-#include "train/synchronous/replica_group.h"
+#include "train/local/replica_group.h"
 
 tally_status trainer_together_open(trainer_together *t, tally_comm *group,
                                    size_t length)

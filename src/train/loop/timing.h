@@ -1,7 +1,7 @@
 /* timing.h — where the time of lockstep's steps goes, and who holds them up. */
 
-#ifndef TALLY_TRAIN_SYNCHRONOUS_TIMING_H
-#define TALLY_TRAIN_SYNCHRONOUS_TIMING_H
+#ifndef TALLY_TRAIN_LOOP_TIMING_H
+#define TALLY_TRAIN_LOOP_TIMING_H
 
 #include "train/pace.h"
 #include "train/synchronous/report.h"
