@@ -14,6 +14,7 @@
 typedef struct run_internals {
     tally_learner learner; /* first: run->learner points here */
     stall_monitor stall;
+    uint64_t nonzero_scalars; /* bit i: scalar slot i of the optimizer was last not 0 */
 } run_internals;
 
 /* NULL before tally_run_open. */

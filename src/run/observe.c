@@ -19,6 +19,7 @@
 #include "run/evaluation.h"
 #include "run/health/replicas.h"
 #include "run/health/warnings.h"
+#include "run/internals.h"
 #include "run/metrics/metrics.h"
 #include "run/metrics/probes.h"
 #include "run/metrics/timeline.h"
@@ -182,11 +183,11 @@ static tally_status log_rule(tally_run *run, bool due)
         char name[64];
 
         on |= bit;
-        if (!due && !(bit & ~run->learner->told)) continue;
+        if (!due && !(bit & ~run_internals_of(run)->nonzero_scalars)) continue;
         snprintf(name, sizeof name, "rule/%s", slots[i].name);
         TALLY_TRY(metric(run, name, value));
     }
-    run->learner->told = on;
+    run_internals_of(run)->nonzero_scalars = on;
     return TALLY_OK;
 }
 

@@ -38,7 +38,7 @@
 #include "run/observe.h"
 #include "run/weights/import.h"
 #include "train/batch.h"
-#include "train/learner/learner.h"
+#include "train/learner/byzantine.h"
 #include "train/local/mix.h"
 #include "train/trainer.h"
 
@@ -146,7 +146,6 @@ static tally_status begin_learner(tally_run *run)
 {
     run->learner->rule = &run->rule;
     run->learner->clip = &run->clip;
-    run->learner->attack = &run->attack;
     return tally_attack_open(&run->attack, run->options->attack, run->comm);
 }
 
@@ -156,6 +155,7 @@ static tally_status open_learner(tally_run *run)
 
     TALLY_TRY(tally_prox_open(&run->prox, o->prox));
     run->learner->prox = &run->prox;
+    byzantine_wrap(run->learner, &run->attack);
     TALLY_TRY(tally_learner_open(run->learner, run->f, o->rule, o->clip, o->seed));
     run->w = run->learner->w;
     return TALLY_OK;
@@ -445,6 +445,7 @@ void tally_run_close(tally_run *run)
     tally_state_close(&run->trainer_state);
     tally_probes_close(run);
     if (run->learner) tally_learner_close(run->learner);
+    tally_attack_close(&run->attack);
     tally_timeline_close(run->timeline);
     if (run->watched) tally_watch_close(run->comm);
     if (run->consistency)

@@ -79,7 +79,7 @@ static tally_status check_weights(tally_run *run, const tally_real *w)
     char codec[256];
 
     if (bad) {
-        trainer_suspect_codec(run, codec, sizeof codec);
+        step_overflow_hint(&run->exchange, codec, sizeof codec);
         status = TALLY_FAIL(
             DIVERGED, "after step %llu %s holds a weight that is not finite%s",
             (unsigned long long)run->step, run->f->layout.tensors[bad - 1].name, codec);

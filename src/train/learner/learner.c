@@ -1,20 +1,17 @@
-/* learner.c — what learns: weights, and all that moves them.
+/* learner.c — the weights, and everything that updates them.
  *
- *     gradient   g <- clip(grad f(at; samples))       of a rank's own, when so scoped
- *                a late rank lingers; a liar's g becomes a lie about its proposal
- *     propose    v <- what the rule wants to say of g, span by span
- *     apply      w <- rule(w, clip(agreed)), span by span; at the end prox(w)
- *     snapshot   w, or (w_0 + w_1 + ...) / n where ranks hold weights of their own
+ *     gradient   g <- grad f(at; samples), clipped if the clip is local
+ *     propose    v <- what the optimizer sends of g, bucket by bucket
+ *     apply      w <- optimizer(w, clip(result)), bucket by bucket; then prox(w)
+ *     snapshot   w, or (w_0 + w_1 + ...) / n where ranks hold different weights
  *
- * State: the weights, and one vector more for rules that look elsewhere or take numbers
- * where bits were agreed on.  Nothing here allocates after prepare, knows steps that
- * wait for each other, or sends; attacks do, to see what they lie about. */
+ * State: the weights, and one more vector for optimizers that look ahead, or that need
+ * numbers where the exchange delivers bits.  Nothing allocates after prepare. */
 
 #include "train/learner/learner.h"
 
 #include "tally/exchange.h"
 
-#include "base/clock.h"
 #include "train/learner/batch_statistics.h"
 #include "train/learner/shared_weights.h"
 
@@ -43,7 +40,6 @@ tally_status tally_learner_open(tally_learner *l, tally_objective *f, const char
 void tally_learner_close(tally_learner *l)
 {
     learner_household_leave(l);
-    tally_attack_close(l->attack);
     tally_clip_close(l->clip);
     tally_rule_close(l->rule);
     free(l->w);
@@ -72,21 +68,23 @@ tally_status tally_learner_prepare(tally_learner *l, bool bits)
 
 static bool clips(const tally_learner *l, tally_clip_scope scope)
 {
-    if (!l->clip->ops) return false;
+    if (!l->clip || !l->clip->ops) return false;
     return scope == (l->alone ? TALLY_CLIP_LOCAL : tally_clip_scope_of(l->clip));
 }
 
-/* Whether the attack changes what is said, on any rank, and not only when. */
-static bool lies(const tally_learner *l)
+static bool proposes_at_once(const tally_learner *l)
 {
-    const tally_attack_ops *a = l->attack->ops;
-
-    return a && !l->plain && (a->lie || a->insight != TALLY_OWN);
+    return l->wrapper && l->wrapper->needs_proposal;
 }
 
 bool tally_learner_waits(const tally_learner *l)
 {
-    return clips(l, TALLY_CLIP_LOCAL) || lies(l);
+    return clips(l, TALLY_CLIP_LOCAL) || proposes_at_once(l);
+}
+
+bool tally_learner_overlaps(const tally_learner *l)
+{
+    return !l->wrapper && !clips(l, TALLY_CLIP_LOCAL);
 }
 
 tally_status tally_learner_place(tally_learner *l, const tally_step *t,
@@ -95,31 +93,17 @@ tally_status tally_learner_place(tally_learner *l, const tally_step *t,
     return tally_rule_place(l->rule, t, l->w, l->room, at);
 }
 
-/* Of this thread so far, for an attack alone: simulated ranks declare their work. */
-static double computed(const tally_learner *l)
-{
-    const tally_attack *a = l->attack;
-
-    return a->ops && !a->comm->ops->spend ? tally_thread_seconds() : 0;
-}
-
-static tally_status speak(tally_learner *l, const tally_step *t)
-{
-    tally_span all = {0, l->f->layout.length};
-    tally_view v = {0};
-
-    if (lies(l)) TALLY_TRY(tally_rule_propose(l->rule, t, all, l->g, &v));
-    return tally_attack_say(l->attack, t->number - 1, l->g, &l->g);
-}
-
 tally_status tally_learner_say(tally_learner *l, const tally_step *t, tally_real *g)
 {
+    const tally_span all = {0, l->f->layout.length};
+    tally_view v = {0};
     double norm;
 
     l->g = g;
     if (clips(l, TALLY_CLIP_LOCAL))
-        TALLY_TRY(l->clip->ops->bound(l->clip, g, l->f->layout.length, &norm));
-    return l->plain ? TALLY_OK : speak(l, t);
+        TALLY_TRY(l->clip->ops->bound(l->clip, g, all.count, &norm));
+    if (proposes_at_once(l)) TALLY_TRY(tally_rule_propose(l->rule, t, all, g, &v));
+    return l->wrapper && l->wrapper->submit ? l->wrapper->submit(l, t) : TALLY_OK;
 }
 
 tally_status tally_learner_gradient(tally_learner *l, const tally_step *t,
@@ -127,14 +111,13 @@ tally_status tally_learner_gradient(tally_learner *l, const tally_step *t,
                                     tally_real *g, tally_listener listener,
                                     tally_score *score)
 {
-    double begin = computed(l), before = l->plain ? l->attack->worked : 0;
-    tally_score heard = *score;
+    const tally_score before = *score;
 
     l->g = g;
     if (tally_learner_waits(l)) listener = (tally_listener){0};
-    TALLY_TRY(l->f->ops->gradient(l->f, at, s, g, listener, score));
-    learner_oracle_hear(&l->oracle, s, &heard, score);
-    l->attack->worked = before + l->declared + computed(l) - begin;
+    TALLY_TRY(l->wrapper ? l->wrapper->gradient(l, at, s, listener, score)
+                         : l->f->ops->gradient(l->f, at, s, g, listener, score));
+    learner_oracle_hear(&l->oracle, s, &before, score);
     return tally_learner_say(l, t, g);
 }
 
@@ -143,7 +126,7 @@ tally_status tally_learner_gradient(tally_learner *l, const tally_step *t,
 tally_status tally_learner_propose(tally_learner *l, const tally_step *t, tally_span s,
                                    tally_view *v)
 {
-    if (!lies(l)) return tally_rule_propose(l->rule, t, s, l->g, v);
+    if (!proposes_at_once(l)) return tally_rule_propose(l->rule, t, s, l->g, v);
     *v = (tally_view){.values = l->g};
     return TALLY_OK;
 }

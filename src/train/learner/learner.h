@@ -1,12 +1,11 @@
-/* learner.h — what learns: weights, and all that moves them.
+/* learner.h — the weights, and everything that updates them.
  *
- *     gradient   g <- grad f(at; samples), clipped          objective, clip, attack
- *     propose    what this rank wants to say of g           rule, attack
- *     apply      w <- w moved by what was agreed on         clip, rule
- *     snapshot   the weights as everyone may read them      and then: score
+ *     gradient   g <- grad f(at; samples), clipped          objective, clip
+ *     propose    what this rank sends of g                  optimizer
+ *     apply      w <- w updated by the exchanged result     clip, optimizer, prox
+ *     snapshot   the weights to evaluate and to save
  *
- * A trainer decides who waits for whom, and drives one learner or more by these.  The
- * first one of a run is run->learner, and its parts are fields of tally_run. */
+ * A trainer decides who waits for whom, and drives one or more learners by these calls. */
 
 #ifndef TALLY_TRAIN_LEARNER_LEARNER_H
 #define TALLY_TRAIN_LEARNER_LEARNER_H
@@ -20,35 +19,42 @@
 #include "train/learner/oracle.h"
 #include "train/learner/rank_buffers.h"
 
-typedef struct tally_learner {
-    /* Set before open: where they are.  The attack is open by then, for it may twist the
-     * data; close closes all three. */
+typedef struct tally_learner tally_learner;
+
+/* Intercepts a learner's gradients; see byzantine.h. */
+typedef struct learner_wrapper {
+    /* Calls the objective, with l->g for its result. */
+    tally_status (*gradient)(tally_learner *l, const tally_real *at, tally_samples s,
+                             tally_listener listener, tally_score *score);
+    /* Optional: l->g is complete and clipped; may point l->g elsewhere. */
+    tally_status (*submit)(tally_learner *l, const tally_step *t);
+    bool needs_proposal; /* submit gets the optimizer's whole proposal in l->g */
+} learner_wrapper;
+
+struct tally_learner {
+    /* Set before open: where they are stored.  Open and close include both. */
     tally_rule *rule;
     tally_clip *clip;
-    tally_attack *attack;
 
     tally_objective *f; /* borrowed */
     tally_real *w;      /* owned */
-    tally_real *room;   /* owned: as long; NULL: nobody needs it */
-    tally_real *mean;   /* owned: of all ranks; NULL before a snapshot needs it */
-    tally_real *g;      /* borrowed: what this rank says, from gradient to apply */
-    /* Nobody else has a say in what it applies: any clip is of its own gradient. */
-    bool alone;
-    /* Others hear of its weights, not of its gradients: nothing lies about these. */
-    bool plain;
-    /* Seconds that a gradient is to take beside those of the processor: set by its
-     * trainer, read by attacks. */
+    tally_real *room;   /* owned: workspace of the same length; NULL: not needed */
+    tally_real *mean;   /* owned: over all ranks; NULL until a snapshot needs it */
+    tally_real *g;      /* borrowed: what this rank sends, from gradient to apply */
+    bool alone;         /* it applies its own gradients, so every clip is local */
+    /* Seconds that a gradient takes in addition to CPU time: naps and simulated work.  Set
+     * by the trainer. */
     double declared;
-    /* The ranks that hold the same weights, and answer what a rule asks together; NULL:
-     * this one alone.  Set by its trainer before prepare. */
+    /* The ranks that hold the same weights and answer the optimizer's queries together;
+     * NULL: only this one.  Set by the trainer before prepare. */
     tally_comm *comm;
-    tally_comm *household; /* whose ranks here have w in common; NULL: it is its own */
+    tally_comm *household; /* its ranks in this process share w; NULL: w is private */
     learner_oracle oracle;
     rank_buffers buffers;
-    const tally_prox *prox; /* borrowed, set before prepare; NULL: as one without ops */
-    uint64_t
-        told; /* bit i: slot i of the rule, one number, was not 0 when last told of */
-} tally_learner;
+    const tally_prox *prox;         /* borrowed, set before prepare; NULL: none */
+    const learner_wrapper *wrapper; /* NULL: none */
+    tally_attack *attack;           /* borrowed: the wrapper's */
+};
 
 /* rule, clip: specs.  Draws the weights as f, which must outlive l, says.  Local. */
 tally_status tally_learner_open(tally_learner *l, tally_objective *f, const char *rule,
@@ -60,6 +66,9 @@ tally_status tally_learner_prepare(tally_learner *l, bool bits);
 
 /* Whether all of a gradient must be there before any of it is proposed. */
 bool tally_learner_waits(const tally_learner *l);
+
+/* Whether buckets may leave during the backward pass: it neither waits nor is wrapped. */
+bool tally_learner_overlaps(const tally_learner *l);
 
 /* *at <- where the rule looks: w itself, or l->room. */
 tally_status tally_learner_place(tally_learner *l, const tally_step *t,

@@ -331,10 +331,16 @@ static tally_status preview(tally_mix *m, uint64_t step, tally_real *w)
 {
     const tally_learner *l = m->terms.learner;
     const tally_exchange *x = m->terms.exchange;
-    const tally_state states[] = {
-        one_slot(m, COMMON), one_slot(m, ROUNDS), one_slot(m, BANKED), m->own,
-        m->outer.state,      l->rule->state,      l->attack->state,    x->state,
-        x->aggregator.state};
+    const tally_state attack = l->attack ? l->attack->state : (tally_state){0};
+    const tally_state states[] = {one_slot(m, COMMON),
+                                  one_slot(m, ROUNDS),
+                                  one_slot(m, BANKED),
+                                  m->own,
+                                  m->outer.state,
+                                  l->rule->state,
+                                  attack,
+                                  x->state,
+                                  x->aggregator.state};
     mix_fresh copies[sizeof states / sizeof *states] = {{0}};
     const size_t count = sizeof states / sizeof *states;
     tally_status status = TALLY_OK;

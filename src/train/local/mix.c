@@ -3,7 +3,7 @@
 #include "train/local/mix.h"
 
 #include "base/option.h"
-#include "train/learner/learner.h"
+#include "train/learner/byzantine.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -38,7 +38,7 @@ static tally_status own_weights(tally_mix *m)
     tally_learner *l = m->terms.learner;
     tally_state *rule = &l->rule->state;
 
-    l->plain = m->ops->rounds != NULL;
+    if (m->ops->rounds) byzantine_defer(l);
     l->alone = true;
     m->slots = calloc(rule->count + 1, sizeof *m->slots);
     m->own = (tally_state){.slots = weights,

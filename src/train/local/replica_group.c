@@ -6,21 +6,20 @@
 
 #include "train/local/replica_group.h"
 
-tally_status trainer_together_open(trainer_together *t, tally_comm *group,
-                                   size_t length)
+tally_status replica_group_open(replica_group *t, tally_comm *group, size_t length)
 {
-    *t = (trainer_together){.length = length};
+    *t = (replica_group){.length = length};
     if (!group) return TALLY_OK;
     return tally_sum_open(&t->sum, group, TALLY_EXCHANGE, 0, TALLY_SUM_AUTO,
                           length + 1);
 }
 
-void trainer_together_close(trainer_together *t)
+void replica_group_close(replica_group *t)
 {
     if (t->sum.task.comm) tally_sum_close(&t->sum);
 }
 
-tally_status trainer_together_mean(trainer_together *t, tally_real *g, double *count)
+tally_status replica_group_mean(replica_group *t, tally_real *g, double *count)
 {
     if (!t->sum.task.comm) return TALLY_OK;
     for (size_t i = 0; i < t->length; i++)

@@ -5,18 +5,17 @@
 
 #include "tally/collective.h"
 
-typedef struct trainer_together {
+typedef struct replica_group {
     tally_sum sum; /* closed where a rank is alone */
     size_t length;
-} trainer_together;
+} replica_group;
 
 /* group: NULL for a rank that steps alone.  Local. */
-tally_status trainer_together_open(trainer_together *t, tally_comm *group,
-                                   size_t length);
-void trainer_together_close(trainer_together *t);
+tally_status replica_group_open(replica_group *t, tally_comm *group, size_t length);
+void replica_group_close(replica_group *t);
 
 /* g, the mean over `count` samples of this rank <- that over all samples of the group;
  * *count <- their number.  g has room for one value more.  Collective over the group. */
-tally_status trainer_together_mean(trainer_together *t, tally_real *g, double *count);
+tally_status replica_group_mean(replica_group *t, tally_real *g, double *count);
 
 #endif

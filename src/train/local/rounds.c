@@ -9,6 +9,8 @@
 
 #include "train/local/rounds.h"
 
+#include "train/learner/byzantine.h"
+
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -40,11 +42,10 @@ tally_status mix_rounds_open(mix_rounds *r, tally_mix *m, tally_real *x, tally_r
     memcpy(x, inner->w, m->layout->length * sizeof *x);
     *r = (mix_rounds){
         .common = {.rule = &m->outer,
-                   .clip = &r->none,
-                   .attack = inner->attack,
+
                    .f = inner->f,
-                   .w = x},
-        .sync = {.exchange = m->terms.exchange,
+                   .w = x      },
+        .sync = { .exchange = m->terms.exchange,
                    .buffer = v,
                    .produce = propose,
                    .context = r},
@@ -52,6 +53,7 @@ tally_status mix_rounds_open(mix_rounds *r, tally_mix *m, tally_real *x, tally_r
         .count = count,
         .rate = rate
     };
+    byzantine_wrap(&r->common, inner->attack);
     TALLY_TRY(tally_rule_open(&m->outer, m->terms.outer, m->layout));
     if (m->outer.ops->asks || m->outer.ops->start)
         return TALLY_FAIL(OPTION,
@@ -103,7 +105,6 @@ tally_status mix_rounds_send(mix_rounds *r, double share)
     for (size_t i = 0; i < r->common.f->layout.length; i++)
         v[i] = r->v[i] * (tally_real)share;
     TALLY_TRY(tally_learner_say(&r->common, &r->sent, v));
-    r->common.attack->worked = 0;
     ++*r->count;
     return gradient_sync_ready(&r->sync, 0);
 }

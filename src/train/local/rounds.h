@@ -17,7 +17,6 @@ typedef struct mix_rounds {
     tally_real *v;   /* what came of this rank's steps, then what was agreed on */
     double *count;   /* of rounds sent: state of the mix */
     double rate;     /* of the outer rule */
-    tally_clip none;
 } mix_rounds;
 
 /* Opens m->outer by the spec of the run.  x <- the learner's weights, and theirs from now

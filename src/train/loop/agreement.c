@@ -1,9 +1,9 @@
-/* agreement.c — what all ranks know of a step before any of them moves a weight.
+/* agreement.c — all ranks agree on the status of a step before any of them applies it.
  *
- *     each rank to each    88 bytes: report.h
+ *     each rank to each    88 bytes: train/synchronous/report.h
  *
- * The report travels beside the gradient.  Weights are never moved by a step that
- * failed, and whoever is told to stop stops all after the same step. */
+ * The report is sent alongside the gradient.  A step that failed on one rank changes the
+ * weights on none, and a stop request on one rank stops all after the same step. */
 
 #include "train/loop/agreement.h"
 
@@ -19,103 +19,91 @@ enum {
     REPORT_NUMBER = 1 /* of the control channel; the comm's own numbers start at 2000 */
 };
 
-tally_status trainer_agreement_open(trainer_agreement *a, tally_run *run)
+tally_status step_agreement_open(step_agreement *a)
 {
-    *a = (trainer_agreement){.run = run};
-    TALLY_TRY(census_open(&a->census, run->comm->size));
-    return tally_gather_open(&a->reports, run->comm, TALLY_CONTROL, REPORT_NUMBER,
+    TALLY_TRY(census_open(&a->census, a->comm->size));
+    return tally_gather_open(&a->reports, a->comm, TALLY_CONTROL, REPORT_NUMBER,
                              sizeof(step_report));
 }
 
-void trainer_agreement_close(trainer_agreement *a)
+void step_agreement_close(step_agreement *a)
 {
     tally_gather_close(&a->reports);
     census_close(&a->census);
 }
 
-void trainer_agreement_begin(trainer_agreement *a)
+void step_agreement_begin(step_agreement *a, uint64_t step)
 {
+    a->step = step;
     a->mine = (step_report){0};
-    tally_watch_sum(a->run->comm, &a->mine.collectives, &a->mine.signatures);
+    tally_watch_sum(a->comm, &a->mine.collectives, &a->mine.signatures);
 }
 
-void trainer_agreement_look(trainer_agreement *a, tally_span s, const tally_real *v)
+void step_agreement_check(step_agreement *a, tally_span s, const tally_real *g)
 {
-    uint64_t every = a->run->options->census;
-
-    if (every && a->run->step % every == 0)
-        census_add(&a->mine, &a->run->f->layout, s, v);
+    if (a->check_every && a->step % a->check_every == 0)
+        census_add(&a->mine, a->layout, s, g);
 }
 
-tally_status trainer_agreement_tell(trainer_agreement *a, const tally_score *score,
-                                    const tally_real *g)
+tally_status step_agreement_start(step_agreement *a, const tally_score *score,
+                                  const tally_real *w, const tally_real *g, bool stop)
 {
-    const tally_run *run = a->run;
-
-    a->mine.stop = tally_stop_requested() || run->enough;
-    a->mine.ready = tally_common_now(run->comm);
-    step_report_fill(&a->mine, &run->f->layout, run->w, g, score);
+    a->mine.stop = stop || tally_stop_requested();
+    a->mine.ready = tally_common_now(a->comm);
+    step_report_fill(&a->mine, a->layout, w, g, score);
     return tally_gather_start(&a->reports, &a->mine);
 }
 
-/* What a rank has lost may never show in the loss: rank 0 says so, once for each tensor
- * of each rank. */
-static void tell_of_the_lost(trainer_agreement *a)
+/* A vote or a robust aggregate hides such values from the loss, so rank 0 warns, once for
+ * each tensor of each rank. */
+static void warn_of_non_finite(step_agreement *a)
 {
-    tally_run *run = a->run;
-    const tally_observer *o = &run->observer;
-    char sentence[1024];
+    const tally_observer *o = a->observer;
+    char message[1024];
 
-    census_read(&a->census, a->all, run->comm->size, run->step + 1, &run->f->layout,
-                sentence, sizeof sentence);
-    run->result.lost_values = a->census.count;
-    if (*sentence && o->warned && run->comm->rank == 0) o->warned(o->context, sentence);
+    census_read(&a->census, a->all, a->comm->size, a->step + 1, a->layout, message,
+                sizeof message);
+    if (*message && o->warned && a->comm->rank == 0) o->warned(o->context, message);
 }
 
-void trainer_suspect_codec(const tally_run *run, char *text, size_t room)
+void step_overflow_hint(const tally_exchange *x, char *text, size_t size)
 {
-    const tally_exchange_ops *x = run->exchange.ops;
     const tally_about *about;
     void *options;
 
     *text = '\0';
-    if (!x || !x->codes) return;
-    if (tally_family_open(&tally_codec_family, run->options->codec, &about, &options))
-        return;
+    if (!x->ops || !x->ops->codes) return;
+    if (tally_family_open(&tally_codec_family, x->codec, &about, &options)) return;
     const tally_codec_ops *codec = (const void *)about;
     tally_options_close(about, options);
     if (codec->largest > 0)
-        snprintf(text, room,
+        snprintf(text, size,
                  "; codec %s holds no gradient above %g: scale the data, or take "
                  "--codec %s:scale=0.0009765625 or another codec",
                  about->name, codec->largest, about->name);
 }
 
-static tally_status read_reports(trainer_agreement *a, step_verdict *verdict)
+static tally_status read_reports(step_agreement *a, step_verdict *verdict)
 {
-    const tally_run *run = a->run;
-    char sentence[TALLY_SENTENCE_MOST], codec[256];
-    tally_status status = step_report_read(a->all, run->comm->size, run->step + 1,
-                                           &run->f->layout, verdict);
+    char message[TALLY_SENTENCE_MOST], hint[256];
+    tally_status status =
+        step_report_read(a->all, a->comm->size, a->step + 1, a->layout, verdict);
 
     if (status != TALLY_DIVERGED) return status;
-    trainer_suspect_codec(run, codec, sizeof codec);
-    snprintf(sentence, sizeof sentence, "%.700s%s", tally_error_sentence(), codec);
-    return tally_error_adopt(status, sentence);
+    step_overflow_hint(a->exchange, hint, sizeof hint);
+    snprintf(message, sizeof message, "%.700s%s", tally_error_sentence(), hint);
+    return tally_error_adopt(status, message);
 }
 
-tally_status trainer_agreement_hear(trainer_agreement *a, step_verdict *verdict)
+tally_status step_agreement_wait(step_agreement *a, step_verdict *verdict)
 {
-    const tally_run *run = a->run;
-    tally_comm *c = run->comm;
-
     TALLY_TRY(tally_gather_wait(&a->reports));
     a->all = (const void *)a->reports.all;
-    if (!step_report_agrees(a->all, c->size)) {
-        c->ragged = true; /* what is under way may never end */
-        return tally_mismatch_name(c);
+    if (!step_report_agrees(a->all, a->comm->size)) {
+        a->comm->ragged = true; /* pending messages may never complete */
+        return tally_mismatch_name(a->comm);
     }
     TALLY_TRY(read_reports(a, verdict));
-    tell_of_the_lost(a);
+    warn_of_non_finite(a);
     return TALLY_OK;
 }

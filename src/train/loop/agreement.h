@@ -1,39 +1,47 @@
-/* agreement.h — what all ranks know of a step before any of them moves a weight. */
+/* agreement.h — all ranks agree on the status of a step before any of them applies it. */
 
 #ifndef TALLY_TRAIN_LOOP_AGREEMENT_H
 #define TALLY_TRAIN_LOOP_AGREEMENT_H
 
 #include "train/synchronous/census.h"
 
-typedef struct trainer_agreement {
-    tally_run *run; /* borrowed */
+typedef struct step_agreement {
+    /* Set before open; borrowed. */
+    tally_comm *comm;
+    const tally_layout *layout;
+    const tally_exchange *exchange; /* named where its compressor may have overflowed */
+    const tally_observer *observer; /* is warned of values that are not finite */
+    uint64_t check_every;           /* steps between checks for those; 0: never */
+
+    uint64_t step; /* completed steps */
     tally_gather reports;
-    step_report mine;       /* of the step under way */
-    const step_report *all; /* borrowed: of all ranks, of the last step read */
+    step_report mine;       /* of the current step */
+    const step_report *all; /* borrowed: of all ranks, as last received */
     census census;
-} trainer_agreement;
+} step_agreement;
 
 /* Collective. */
-tally_status trainer_agreement_open(trainer_agreement *a, tally_run *run);
-void trainer_agreement_close(trainer_agreement *a);
+tally_status step_agreement_open(step_agreement *a);
+void step_agreement_close(step_agreement *a);
 
-/* A step begins: before its first collective. */
-void trainer_agreement_begin(trainer_agreement *a);
+/* The step after `step` completed ones begins; call this before its first collective. */
+void step_agreement_begin(step_agreement *a, uint64_t step);
 
-/* Counts what is not finite in what this rank says over s, while that is in the cache
- * still. */
-void trainer_agreement_look(trainer_agreement *a, tally_span s, const tally_real *v);
+/* Counts the values of g[s] that are not finite, while they are still in the cache. */
+void step_agreement_check(step_agreement *a, tally_span s, const tally_real *g);
 
-/* Sends this rank's report, and later waits for those of all.  g: what it says.
- * Returns TALLY_DIVERGED or TALLY_MISMATCH, agreed by all, when a loss is not finite or
- * ranks have called different collectives; the verdict's score is there all the same.
- * Collective. */
-tally_status trainer_agreement_tell(trainer_agreement *a, const tally_score *score,
-                                    const tally_real *g);
-tally_status trainer_agreement_hear(trainer_agreement *a, step_verdict *verdict);
+/* Sends this rank's report.  w and g are read only if the loss is not finite.  stop: asks
+ * all ranks to stop after this step.  Collective. */
+tally_status step_agreement_start(step_agreement *a, const tally_score *score,
+                                  const tally_real *w, const tally_real *g, bool stop);
 
-/* text <- what else may have made weights infinite: a codec that cannot hold a large
- * gradient, where a lower rate does not help; "" for other codecs. */
-void trainer_suspect_codec(const tally_run *run, char *text, size_t room);
+/* Waits for all reports.  Returns, on all ranks, TALLY_DIVERGED if a loss is not finite
+ * (the score is set all the same), or TALLY_MISMATCH if ranks have called different
+ * collectives.  Collective. */
+tally_status step_agreement_wait(step_agreement *a, step_verdict *verdict);
+
+/* text <- a hint for a divergence message if the exchange's compressor has a limited range,
+ * where a lower learning rate does not help; else "". */
+void step_overflow_hint(const tally_exchange *x, char *text, size_t size);
 
 #endif

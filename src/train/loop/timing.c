@@ -1,33 +1,27 @@
-/* timing.c — where the time of lockstep's steps goes, and who holds them up.
+/* timing.c — where the time of a step goes, and which rank delays the others.
  *
- *     gradient   from the start of a step to its report, less what was exposed
- *     exposed    turned to the other ranks: working (encode, decode) or waiting
- *     wait       of the waiting, until the last rank had its gradient; wire: after that
- *     hidden     of the exchange, what went on while this rank computed
- *     apply      what is left of the step
+ *     gradient   from the start of a step to its report, less exposed communication
+ *     exchange   exposed communication: parallel/buckets/comm_timer.c
+ *     apply      the rest of the step
  *
- * Reports say when each rank had its gradient, by one clock: what a rank waits until
- * then is for its peers, what it waits after that is for bytes. */
+ * The reports say, by one clock, when each rank had its gradient.  Until the last of these
+ * times a rank waits for its peers (wait); after it, for bytes (wire). */
 
 #include "train/loop/timing.h"
 
 #include "comm/monitor/trace.h"
 #include "comm/monitor/watch.h"
-#include "train/batch.h"
 #include "train/nap.h"
 
 #include <math.h>
 
-tally_status trainer_timing_open(trainer_timing *t, tally_run *run, double flops,
-                                 double nap)
+tally_status step_timing_open(step_timing *t, double window)
 {
-    *t = (trainer_timing){.run = run, .flops = flops, .nap = nap};
     TALLY_TRY(trainer_pace_open(&t->pace));
-    return trainer_straggler_open(&t->straggler, run->comm->size,
-                                  run->options->patience);
+    return trainer_straggler_open(&t->straggler, t->comm.comm->size, window);
 }
 
-void trainer_timing_close(trainer_timing *t)
+void step_timing_close(step_timing *t)
 {
     trainer_pace_close(&t->pace);
     trainer_straggler_close(&t->straggler);
@@ -35,166 +29,136 @@ void trainer_timing_close(trainer_timing *t)
 
 /* ---- a gradient ---- */
 
-void trainer_timing_begin_step(trainer_timing *t, uint64_t number)
+void step_timing_begin_step(step_timing *t, uint64_t number)
 {
-    tally_comm *c = t->run->comm;
+    tally_comm *c = t->comm.comm;
 
-    t->begun = tally_now(c);
-    t->busy = trainer_busy(c);
-    t->exposed_before = t->exposed;
-    t->lingered = t->run->attack.lingered;
-    tally_trace_turn(c->trace, "gradient", t->begun);
+    t->at_start.time = tally_now(c);
+    t->at_start.cpu = trainer_busy(c);
+    t->at_start.exposed = t->comm.exposed;
+    t->at_start.delayed = *t->delayed;
+    t->comm.busy = tally_busy(c);
+    tally_trace_turn(c->trace, "gradient", t->at_start.time);
     tally_trace_step(c->trace, number);
 }
 
-void trainer_timing_begin_gradient(trainer_timing *t, tally_samples s, bool all)
+/* The backward pass is two thirds of the work. */
+void step_timing_begin_gradient(step_timing *t, double seconds, bool overlaps)
 {
-    tally_comm *c = t->run->comm;
-
-    trainer_nap(c, t->nap);
-    t->moved = tally_busy(c);
-    t->work = trainer_batch_seconds(t->run, s, t->flops);
-    tally_spend(c, all ? t->work : t->work / 3);
+    trainer_nap(t->comm.comm, t->nap);
+    t->backward = seconds * 2 / 3;
+    tally_spend(t->comm.comm, overlaps ? seconds / 3 : seconds);
 }
 
-/* The backward pass is two thirds of the work, spread over the weights. */
-void trainer_timing_pass(trainer_timing *t, tally_span s)
+void step_timing_backward(step_timing *t, double share)
 {
-    double share = (double)s.count / (double)t->run->f->layout.length;
-
-    tally_spend(t->run->comm, t->work * 2 / 3 * share);
-    tally_trace_about(t->run->comm->trace, s.first);
+    tally_spend(t->comm.comm, t->backward * share);
 }
 
-void trainer_timing_end_gradient(trainer_timing *t, step_report *mine)
+void step_timing_end_gradient(step_timing *t, step_report *report)
 {
-    tally_comm *c = t->run->comm;
-    tally_spent *spent = &t->run->spent;
-    double now = tally_now(c), exposed = t->exposed - t->exposed_before;
-    double asleep = t->nap + t->run->attack.lingered - t->lingered;
+    tally_comm *c = t->comm.comm;
+    double now = tally_now(c), exposed = t->comm.exposed - t->at_start.exposed;
+    double asleep = t->nap + *t->delayed - t->at_start.delayed;
 
     tally_trace_turn(c->trace, NULL, now);
-    spent->gradient += now - t->begun - exposed;
-    t->starved += trainer_starved(c, t->begun, t->busy, asleep + exposed);
-    if (!mine) return;
-    mine->computed = (float)(spent->gradient - t->gradients);
-    mine->starved = (float)t->starved;
-    t->gradients = spent->gradient;
+    t->spent->gradient += now - t->at_start.time - exposed;
+    t->starved +=
+        trainer_starved(c, t->at_start.time, t->at_start.cpu, asleep + exposed);
+    if (!report) return;
+    report->computed = (float)(t->spent->gradient - t->reported);
+    report->starved = (float)t->starved;
+    t->reported = t->spent->gradient;
     t->starved = 0;
 }
 
-double trainer_timing_begin_reading(trainer_timing *t)
+double step_timing_begin_prefetch(step_timing *t)
 {
-    double begin = tally_now(t->run->comm);
+    double begin = tally_now(t->comm.comm);
 
-    tally_trace_turn(t->run->comm->trace, "read ahead", begin);
+    tally_trace_turn(t->comm.comm->trace, "read ahead", begin);
     return begin;
 }
 
-void trainer_timing_end_reading(trainer_timing *t, double begin)
+void step_timing_end_prefetch(step_timing *t, double begin)
 {
-    double end = tally_now(t->run->comm);
+    double end = tally_now(t->comm.comm);
 
-    tally_trace_turn(t->run->comm->trace, NULL, end);
-    t->run->spent.gradient += end - begin;
+    tally_trace_turn(t->comm.comm->trace, NULL, end);
+    t->spent->gradient += end - begin;
 }
 
-/* ---- the other ranks ---- */
+/* ---- the end of a step ---- */
 
-/* What was under way before now was hidden. */
-tally_status trainer_timing_turn_to_comm(trainer_timing *t, double *working,
-                                         double *waiting)
+void step_timing_await_reports(step_timing *t)
 {
-    const tally_spent *spent = &t->run->spent;
-    tally_comm *c = t->run->comm;
-
-    t->working = working;
-    t->waiting = waiting;
-    t->turned = tally_now(c);
-    tally_trace_call_waits(c->trace, waiting == &spent->wait ? "wait" : "wire");
-    tally_trace_turn(c->trace, working == &spent->encode ? "encode" : "decode",
-                     t->turned);
-    t->blocked = tally_blocked(c);
-    TALLY_TRY(tally_poll(c));
-    t->hidden += tally_busy(c) - t->moved;
-    return TALLY_OK;
+    t->wait_began = tally_common_now(t->comm.comm);
+    t->wire_before = t->comm.wire;
 }
 
-void trainer_timing_turn_away(trainer_timing *t, const char *next)
+/* Blocked time before the last rank was ready counts as wait, not as wire. */
+static void attribute_to_peers(step_timing *t, double ready)
 {
-    tally_comm *c = t->run->comm;
-    double now = tally_now(c), seconds = now - t->turned;
-    double waited = fmin(tally_blocked(c) - t->blocked, seconds); /* but for rounding */
+    double seconds =
+        fmin(fmax(ready - t->wait_began, 0), t->comm.wire - t->wire_before);
 
-    tally_trace_turn(c->trace, next, now);
-    t->moved = tally_busy(c);
-    if (c->size == 1) return;
-    t->exposed += seconds;
-    *t->waiting += waited;
-    *t->working += seconds - waited;
+    t->comm.wait += seconds;
+    t->comm.wire -= seconds;
 }
 
-void trainer_timing_await_reports(trainer_timing *t)
+static const char *host_of(const void *comm, int rank)
 {
-    t->heard_from = tally_common_now(t->run->comm);
-    t->wire = t->run->spent.wire;
+    return tally_watch_host(comm, rank);
 }
 
-/* ---- a step ---- */
-
-/* Waiting began when the last rank had its gradient `late` seconds later: up to then it
- * was for peers. */
-static void account_for_peers(trainer_timing *t, double late)
+static void warn_of_stragglers(step_timing *t, const step_report *all)
 {
-    tally_spent *spent = &t->run->spent;
-    double for_peers = fmin(fmax(late, 0), spent->wire - t->wire);
+    const tally_observer *o = t->observer;
+    tally_comm *c = t->comm.comm;
+    char message[512];
 
-    spent->wait += for_peers;
-    spent->wire -= for_peers;
+    if (c->rank == 0 && o->warned &&
+        trainer_straggler_add(&t->straggler, all, t->unreported, host_of, c, message,
+                              sizeof message) >= 0)
+        o->warned(o->context, message);
+    t->unreported = 0;
 }
 
-static const char *host_of(const void *context, int rank)
+static void update_spent(step_timing *t, double seconds)
 {
-    return tally_watch_host(context, rank);
-}
+    tally_spent *spent = t->spent;
 
-static void tell_of_stragglers(trainer_timing *t, double seconds,
-                               const step_report *all)
-{
-    const tally_run *run = t->run;
-    char sentence[512];
-
-    if (run->comm->rank == 0 && run->observer.warned &&
-        trainer_straggler_add(&t->straggler, all, seconds, host_of, run->comm, sentence,
-                              sizeof sentence) >= 0)
-        run->observer.warned(run->observer.context, sentence);
-}
-
-void trainer_timing_end_step(trainer_timing *t, double ready, const step_report *all)
-{
-    tally_spent *spent = &t->run->spent;
-    tally_comm *c = t->run->comm;
-    double now = tally_now(c), seconds = now - t->begun;
-
-    if (all) account_for_peers(t, ready - t->heard_from);
-    tally_trace_turn(c->trace, NULL, now);
-    tally_trace_call_waits(c->trace, "wait"); /* from here on, for whoever is late */
-    tally_trace_add(c->trace, "step", t->begun, now);
-    if (all) tally_trace_add(c->trace, "ready", ready + c->ahead, ready + c->ahead);
-
-    trainer_pace_add(&t->pace, seconds);
-    t->unheard += seconds;
-    if (all) tell_of_stragglers(t, t->unheard, all);
-    if (all) t->unheard = 0;
     spent->steps += seconds;
-    spent->exchange = t->exposed;
+    spent->exchange = t->comm.exposed;
+    spent->encode = t->comm.encode;
+    spent->decode = t->comm.decode;
+    spent->wait = t->comm.wait;
+    spent->wire = t->comm.wire;
     spent->apply = fmax(0, spent->steps - spent->gradient - spent->exchange);
 }
 
-void trainer_timing_tell(trainer_timing *t)
+void step_timing_end_step(step_timing *t, double ready, const step_report *all)
 {
-    tally_result *result = &t->run->result;
+    tally_comm *c = t->comm.comm;
+    double now = tally_now(c), seconds = now - t->at_start.time;
+
+    tally_trace_turn(c->trace, NULL, now);
+    tally_trace_call_waits(c->trace, "wait"); /* later waits are for slower ranks */
+    tally_trace_add(c->trace, "step", t->at_start.time, now);
+    trainer_pace_add(&t->pace, seconds);
+    t->unreported += seconds;
+    if (all) {
+        tally_trace_add(c->trace, "ready", ready + c->ahead, ready + c->ahead);
+        attribute_to_peers(t, ready);
+        warn_of_stragglers(t, all);
+    }
+    update_spent(t, seconds);
+}
+
+void step_timing_summarize(step_timing *t, tally_result *result)
+{
+    double overlapped = t->comm.overlapped;
 
     trainer_pace_tell(&t->pace, result);
-    result->overlap = t->hidden > 0 ? t->hidden / (t->hidden + t->exposed) : 0;
+    result->overlap = overlapped > 0 ? overlapped / (overlapped + t->comm.exposed) : 0;
 }

@@ -1,69 +1,62 @@
-/* timing.h — where the time of lockstep's steps goes, and who holds them up. */
+/* timing.h — where the time of a step goes, and which rank delays the others. */
 
 #ifndef TALLY_TRAIN_LOOP_TIMING_H
 #define TALLY_TRAIN_LOOP_TIMING_H
 
+#include "parallel/buckets/comm_timer.h"
 #include "train/pace.h"
 #include "train/synchronous/report.h"
 #include "train/synchronous/straggler.h"
 
-typedef struct trainer_timing {
-    tally_run *run;    /* borrowed; run->spent is what this keeps */
-    double flops, nap; /* options of the trainer */
-    double work; /* declared seconds of the gradient, for simulated comms; else 0 */
-    /* When the step began: the time, the processor's time of this thread, exposed and
-     * the attack's lingered seconds. */
-    double begun, busy, exposed_before, lingered;
-    /* When this rank turned to the comm: the time, tally_blocked, and the accounts. */
-    double turned, blocked, *working, *waiting;
-    double moved;           /* tally_busy when it turned away */
-    double hidden, exposed; /* seconds of the exchange beside the gradient, and not */
-    double gradients, starved; /* at the last report: run->spent.gradient; since then:
-                                  seconds without a processor */
-    double heard_from, wire;   /* when it began to wait for the reports, and what
-                                run->spent.wire was */
-    double unheard;            /* seconds of steps since the last reports */
+typedef struct step_timing {
+    /* Set before open; borrowed. */
+    comm_timer comm;                /* its comm */
+    tally_spent *spent;             /* is brought up to date after each step */
+    const tally_observer *observer; /* is warned of stragglers */
+    const double *delayed;          /* seconds for which an attack has slept so far */
+    double nap;                     /* seconds of sleep before each gradient */
+
+    struct {
+        double time, cpu, exposed, delayed;
+    } at_start; /* of the current step */
+
+    double
+        backward;   /* simulated seconds of the backward pass that are still to spend */
+    double starved; /* seconds without a CPU since the last report */
+    double reported;                /* spent->gradient at the last report */
+    double unreported;              /* seconds of the steps since then */
+    double wait_began, wire_before; /* when this rank began to wait for the reports */
     trainer_pace pace;
     trainer_straggler straggler;
-} trainer_timing;
+} step_timing;
 
-/* Local. */
-tally_status trainer_timing_open(trainer_timing *t, tally_run *run, double flops,
-                                 double nap);
-void trainer_timing_close(trainer_timing *t);
+/* window: seconds over which ranks are compared to find a straggler.  Local. */
+tally_status step_timing_open(step_timing *t, double window);
+void step_timing_close(step_timing *t);
 
-/* Step `number` begins, with its gradient. */
-void trainer_timing_begin_step(trainer_timing *t, uint64_t number);
+/* Step `number`, from 1, begins. */
+void step_timing_begin_step(step_timing *t, uint64_t number);
 
-/* Before a gradient: naps, and declares its work to simulated comms: all of it, or what
- * comes before the backward pass, which then declares its own span by span. */
-void trainer_timing_begin_gradient(trainer_timing *t, tally_samples s, bool all);
-void trainer_timing_pass(trainer_timing *t, tally_span s);
+/* Naps, and charges a simulated rank `seconds` for its gradient.  With `overlaps`, the
+ * backward pass is charged later, in shares that add up to 1. */
+void step_timing_begin_gradient(step_timing *t, double seconds, bool overlaps);
+void step_timing_backward(step_timing *t, double share);
 
-/* After it: what the others are to know of its time since they last heard; NULL: they
- * hear nothing now. */
-void trainer_timing_end_gradient(trainer_timing *t, step_report *mine);
+/* report <- this rank's time since its last report; NULL: it reports nothing now. */
+void step_timing_end_gradient(step_timing *t, step_report *report);
 
-/* Around all that has to do with other ranks: in between this rank computes nothing.
- * working, waiting: the accounts in run->spent for what passes.  For a trace: next is
- * what this rank does then. */
-tally_status trainer_timing_turn_to_comm(trainer_timing *t, double *working,
-                                         double *waiting);
-void trainer_timing_turn_away(trainer_timing *t, const char *next);
+/* Enclose the prefetch of the next batch, which counts as gradient time. */
+double step_timing_begin_prefetch(step_timing *t);
+void step_timing_end_prefetch(step_timing *t, double begin);
 
-/* Around what is read for the next gradient meanwhile. */
-double trainer_timing_begin_reading(trainer_timing *t);
-void trainer_timing_end_reading(trainer_timing *t, double begin);
+/* This rank begins to wait for the reports of a step. */
+void step_timing_await_reports(step_timing *t);
 
-/* From now on this rank waits for the reports of a step. */
-void trainer_timing_await_reports(trainer_timing *t);
+/* ready: when the last rank had its gradient, by the common clock.  all: the reports of
+ * the step, or NULL.  Rank 0 warns of a rank that computes longer than the others. */
+void step_timing_end_step(step_timing *t, double ready, const step_report *all);
 
-/* The step is done.  ready: when the last rank had its gradient, by the common clock; all:
- * the reports, NULL when there were none.
- * Tells on rank 0 who computes longer than the others. */
-void trainer_timing_end_step(trainer_timing *t, double ready, const step_report *all);
-
-/* run->result <- steps, their median, and the overlap. */
-void trainer_timing_tell(trainer_timing *t);
+/* result <- the total and median step time, and the overlap. */
+void step_timing_summarize(step_timing *t, tally_result *result);
 
 #endif

@@ -3,6 +3,7 @@
 #include "train/learner/learner.h"
 
 #include "support/expect.h"
+#include "train/learner/byzantine.h"
 
 #include <math.h>
 #include <string.h>
@@ -58,9 +59,10 @@ static void begin(fixture *x, tally_comm *c, const char *rule, const char *clip,
 
     *x = (fixture){.f = {.ops = &ops}};
     expect_ok(tally_layout_add(&x->f.layout, "w", TALLY_WEIGHT, 1, &shape));
-    x->l = (tally_learner){.rule = &x->rule, .clip = &x->clip, .attack = &x->attack};
+    x->l = (tally_learner){.rule = &x->rule, .clip = &x->clip};
     expect_ok(tally_attack_open(&x->attack, attack, c));
     expect_ok(tally_learner_open(&x->l, &x->f, rule, clip, 7));
+    byzantine_wrap(&x->l, &x->attack);
     expect_ok(tally_attack_prepare(&x->attack, &x->f.layout, 7));
     expect_ok(tally_learner_prepare(&x->l, false));
 }
@@ -68,6 +70,7 @@ static void begin(fixture *x, tally_comm *c, const char *rule, const char *clip,
 static void end(fixture *x)
 {
     tally_learner_close(&x->l);
+    tally_attack_close(&x->attack);
     tally_layout_close(&x->f.layout);
 }
 

@@ -265,7 +265,7 @@ static tally_status train(tally_run *run)
 
     t->after = run->after_step;
     run->after_step = after_step;
-    tally_status status = tally_trainer_lockstep.train(run);
+    tally_status status = lockstep_train_with_defaults(run);
     run->after_step = t->after;
     return status;
 }

@@ -261,7 +261,7 @@ static tally_status open(tally_run *run)
 
 static tally_status train(tally_run *run)
 {
-    return tally_trainer_lockstep.train(run);
+    return lockstep_train_with_defaults(run);
 }
 
 const tally_trainer_ops tally_trainer_meta = {

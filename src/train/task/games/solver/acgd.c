@@ -26,7 +26,7 @@ static tally_status direct(game_loop *l)
     const size_t n = l->game->layout->length;
     tally_real *xi = l->room, *rate = xi + n, *v = l->run->trainer_state.at[1];
     const double b = l->o->memory,
-                 all = l->t.rate * sqrt(1 - pow(b, (double)l->t.number));
+                 all = l->loop.t.rate * sqrt(1 - pow(b, (double)l->loop.t.number));
 
     TALLY_TRY(game_gradient(l, l->at, xi));
     for (size_t i = 0; i < n; i++) {

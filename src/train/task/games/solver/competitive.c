@@ -67,7 +67,7 @@ tally_status game_compete(game_loop *l, const tally_real *rate, const tally_real
                           tally_real *p, tally_real *room)
 {
     const tally_span x = l->game->player[0].span, y = l->game->player[1].span;
-    const tally_real unit = (tally_real)(-1 / l->t.rate);
+    const tally_real unit = (tally_real)(-1 / l->loop.t.rate);
     tally_real *b = room + l->game->layout->length, *rest = b + l->game->layout->length;
     pair c = {.l = l, .rate = rate, .v = room, .first = x.first, .n = x.count};
     tally_linear system = {.n = x.count,

@@ -21,7 +21,7 @@ static tally_status direct(game_loop *l)
 
     TALLY_TRY(game_gradient(l, l->at, l->d));
     for (size_t i = 0; i < n; i++)
-        v[i] = l->at[i] - (tally_real)l->t.rate * l->d[i];
+        v[i] = l->at[i] - (tally_real)l->loop.t.rate * l->d[i];
     return game_gradient(l, v, l->d);
 }
 

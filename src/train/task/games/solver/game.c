@@ -16,8 +16,6 @@
 
 #include "base/status.h"
 #include "comm/collective/in_order.h"
-#include "comm/monitor/trace.h"
-#include "train/batch.h"
 #include "train/trainer.h"
 
 #include <math.h>
@@ -59,74 +57,36 @@ static const game_solver *const solvers[] = {&game_gda,        &game_extragradie
 
 /* ---- what solvers ask for ---- */
 
-/* propose and exchange, last span first. */
-static tally_status send(game_loop *l, uint64_t number)
-{
-    tally_run *run = l->run;
-    tally_exchange *x = &run->exchange;
-
-    for (size_t k = run->plan_count; k-- > 0;) {
-        tally_view v = {0};
-
-        trainer_agreement_look(&l->agreement, run->plan[k], l->learner->g);
-        if (x->ops->offer) x->ops->offer(x, k, &v);
-        TALLY_TRY(tally_learner_propose(l->learner, &l->t, run->plan[k], &v));
-        TALLY_TRY(x->ops->start(x, k, number, v));
-    }
-    return TALLY_OK;
-}
-
 tally_status game_gradient(game_loop *l, const tally_real *at, tally_real *xi)
 {
-    tally_run *run = l->run;
-    uint64_t number = run->step * l->solver->gradients + l->asked;
-    tally_score again = {0};
+    train_loop *loop = &l->loop;
+    uint64_t round = loop->step * l->solver->gradients + l->asked;
+    tally_score ignored = {0}; /* only the first gradient of a step is scored */
+    tally_real *g;
 
-    TALLY_TRY(tally_learner_gradient(l->learner, &l->t, at, l->s, l->g,
+    TALLY_TRY(gradient_sync_begin(&loop->sync, round, loop->t.rate, &g));
+    TALLY_TRY(tally_learner_gradient(loop->learner, &loop->t, at, l->s, g,
                                      (tally_listener){0},
-                                     l->asked++ ? &again : &l->score));
-    TALLY_TRY(
-        trainer_timing_turn_to_comm(&l->timing, &run->spent.encode, &run->spent.wait));
-    TALLY_TRY(send(l, number));
-    for (size_t k = run->plan_count; k-- > 0;) {
-        tally_view agreed = {0};
-
-        TALLY_TRY(run->exchange.ops->finish(&run->exchange, k, &agreed));
-        tally_view_numbers(agreed, run->plan[k], xi);
-    }
-    trainer_timing_turn_away(&l->timing, "gradient");
-    return TALLY_OK;
+                                     l->asked++ ? &ignored : &loop->score));
+    return gradient_sync_finish_into(&loop->sync, xi);
 }
 
 tally_status game_mixed(game_loop *l, size_t i, const tally_real *v, tally_real *to)
 {
     const tally_span s = l->game->player[i].span;
-    tally_spent *spent = &l->run->spent;
+    comm_timer *timer = l->loop.sync.timer;
 
     l->products++;
     TALLY_TRY(tally_game_mixed(&l->run->net, i, l->at, l->s, v, to));
     if (l->run->comm->size == 1) return TALLY_OK;
-    TALLY_TRY(trainer_timing_turn_to_comm(&l->timing, &spent->encode, &spent->wait));
+    TALLY_TRY(comm_timer_enter(timer, COMM_MEET));
     TALLY_TRY(tally_sharded_start(&l->sum, to + s.first, to + s.first, s.count));
     TALLY_TRY(tally_sharded_wait(&l->sum));
-    trainer_timing_turn_away(&l->timing, "gradient");
+    comm_timer_leave(timer, "gradient");
     return TALLY_OK;
 }
 
 /* ---- one step ---- */
-
-/* How the step went on all ranks. */
-static tally_status agree(game_loop *l, step_verdict *verdict)
-{
-    tally_spent *spent = &l->run->spent;
-
-    TALLY_TRY(trainer_timing_turn_to_comm(&l->timing, &spent->encode, &spent->wait));
-    TALLY_TRY(trainer_agreement_tell(&l->agreement, &l->score, l->d));
-    trainer_timing_await_reports(&l->timing);
-    tally_status status = trainer_agreement_hear(&l->agreement, verdict);
-    trainer_timing_turn_away(&l->timing, "apply");
-    return status;
-}
 
 static double distance(const game_loop *l)
 {
@@ -157,36 +117,28 @@ static void hold_others(const game_loop *l)
         if (i < p->span.first || i >= p->span.first + p->span.count) l->d[i] = 0;
 }
 
-static tally_status take_step(game_loop *l)
+static tally_status take_step(train_loop *loop)
 {
-    tally_run *run = l->run;
-    const tally_span all = {0, run->f->layout.length};
-    step_verdict verdict = {0};
+    game_loop *l = (game_loop *)loop;
+    const tally_run *run = l->run;
+    const tally_span all = {0, l->game->layout->length};
 
-    trainer_timing_begin_step(&l->timing, run->step + 1);
-    trainer_agreement_begin(&l->agreement);
-    l->score = (tally_score){0};
+    train_loop_begin_step(loop, true);
     l->asked = l->products = 0;
     l->residual = (double)NAN;
-    l->s = trainer_batch(run, run->step, run->comm->rank, false, l->rows);
-    l->t = (tally_step){.number = run->step + 1,
-                        .rate = tally_schedule_rate(&run->schedule, run->step),
-                        .share = (double)l->s.count * l->s.weight};
-    run->exchange.rate = l->t.rate;
-    TALLY_TRY(tally_learner_place(l->learner, &l->t, &l->at));
-    trainer_timing_begin_gradient(&l->timing, l->s, true);
+    l->s = train_loop_batch(loop, loop->step, false);
+    TALLY_TRY(train_loop_begin_gradient(loop, l->s, false, &l->at));
     TALLY_TRY(l->solver->direct(l));
     hold_others(l);
-    trainer_timing_end_gradient(&l->timing, &l->agreement.mine);
-    TALLY_TRY(agree(l, &verdict));
-    TALLY_TRY(
-        tally_learner_apply(l->learner, &l->t, all, (tally_view){.values = l->d}));
-    trainer_timing_end_step(&l->timing, verdict.ready, l->agreement.all);
-    run->step++;
+    train_loop_end_gradient(loop);
+    TALLY_TRY(train_loop_agree(loop, l->d));
+    TALLY_TRY(tally_learner_apply(loop->learner, &loop->t, all,
+                                  (tally_view){.values = l->d}));
+    train_loop_end_step(loop);
     TALLY_TRY(tell(l));
-    if (run->step % run->steps_per_epoch == 0 || run->step == run->steps)
-        TALLY_TRY(tally_agree(run->comm, game_write_samples(l)));
-    return run->after_step(run, &verdict.score, l->t.rate, verdict.stop);
+    if (run->step % run->steps_per_epoch != 0 && run->step != run->steps)
+        return TALLY_OK;
+    return tally_agree(loop->comm, game_write_samples(l));
 }
 
 /* ---- the loop ---- */
@@ -217,49 +169,34 @@ static const tally_player *find_player(const tally_game *game, const char *name)
     return NULL;
 }
 
-static tally_status open_loop(game_loop *l)
+static tally_status open_loop(train_loop *loop)
 {
-    tally_run *run = l->run;
-    size_t length = run->f->layout.length,
+    game_loop *l = (game_loop *)loop;
+    size_t length = l->game->layout->length,
            room = l->solver->room ? l->solver->room(l) : 0;
 
-    TALLY_TRY(trainer_timing_open(&l->timing, run, l->o->flops, 0));
+    loop->syncs_per_step = l->solver->gradients;
+    loop->learner->comm = loop->comm;
+    loop->sync.buffer = tally_allocate(length, sizeof *loop->sync.buffer);
     l->d = tally_allocate(length, sizeof *l->d);
-    l->g = tally_allocate(length, sizeof *l->g);
     l->room = tally_allocate(room * length + 1, sizeof *l->room);
-    l->rows = tally_allocate(run->sampler.batch + 1, sizeof *l->rows);
-    if (!l->d || !l->g || !l->room || !l->rows)
+    if (!l->d || !loop->sync.buffer || !l->room)
         return TALLY_FAIL(MEMORY, "no memory for %zu vectors of %zu weights", room + 2,
                           length);
-    l->learner->comm = run->comm;
-    TALLY_TRY(tally_learner_prepare(l->learner, run->exchange.ops->form == TALLY_BITS));
-    if (l->solver->is_whole)
-        TALLY_TRY(tally_sharded_open(&l->sum, run->comm, TALLY_MIX, SUM_NUMBER,
-                                     sizeof(tally_real), sizeof(tally_real), length,
-                                     tally_add_in_order, run->comm));
-    return trainer_agreement_open(&l->agreement, run);
+    if (!l->solver->is_whole) return TALLY_OK;
+    return tally_sharded_open(&l->sum, loop->comm, TALLY_MIX, SUM_NUMBER,
+                              sizeof(tally_real), sizeof(tally_real), length,
+                              tally_add_in_order, loop->comm);
 }
 
-static void close_loop(game_loop *l)
+static void close_loop(train_loop *loop)
 {
-    trainer_agreement_close(&l->agreement);
-    trainer_timing_close(&l->timing);
+    game_loop *l = (game_loop *)loop;
+
     if (l->sum.task.comm) tally_sharded_close(&l->sum);
+    free(loop->sync.buffer);
     free(l->d);
-    free(l->g);
     free(l->room);
-    free(l->rows);
-}
-
-static tally_status keep_books(const game_loop *l, uint64_t first)
-{
-    tally_run *run = l->run;
-    const size_t each = l->solver->gradients;
-    tally_ledger *ledger = &run->result.ledger;
-
-    TALLY_TRY(tally_agree(run->comm, tally_exchange_ledger(&run->exchange, first * each,
-                                                           run->step * each, ledger)));
-    return tally_ledger_gather(ledger, run->comm);
 }
 
 static void say_distance(const tally_run *run, double before, double after)
@@ -275,26 +212,18 @@ static void say_distance(const tally_run *run, double before, double after)
 
 static tally_status train(tally_run *run)
 {
+    static const train_loop_ops ops = {open_loop, close_loop, take_step};
     const tally_game *game = tally_game_of(&run->net);
     game_loop l = {.run = run,
                    .o = options_of(run),
                    .solver = choose(run, game),
                    .game = game,
-                   .alone = find_player(game, options_of(run)->player),
-                   .learner = run->learner};
-    uint64_t first = run->step;
+                   .alone = find_player(game, options_of(run)->player)};
     double before = distance(&l);
-    tally_status status = tally_agree(run->comm, open_loop(&l));
 
-    if (!status) status = tally_comm_set_clock(run->comm);
-    while (status == TALLY_OK && run->step < run->steps)
-        status = take_step(&l);
-    tally_trace_do(run->comm, "finish");
-    if (status == TALLY_OK || status == TALLY_STOPPED) trainer_timing_tell(&l.timing);
-    if (status == TALLY_OK) status = keep_books(&l, first);
-    if (status == TALLY_OK) say_distance(run, before, distance(&l));
-    close_loop(&l);
-    return status;
+    TALLY_TRY(train_loop_run(&l.loop, &ops, run, (train_speed){.flops = l.o->flops}));
+    say_distance(run, before, distance(&l));
+    return TALLY_OK;
 }
 
 /* ---- opening ---- */

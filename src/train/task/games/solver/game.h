@@ -6,9 +6,7 @@
 #include "tally/run.h"
 
 #include "kernels/linalg/solver.h"
-#include "train/learner/learner.h"
-#include "train/loop/agreement.h"
-#include "train/loop/timing.h"
+#include "train/loop/loop.h"
 #include "train/task/games/game.h"
 
 typedef struct game_options {
@@ -38,26 +36,20 @@ extern const game_solver game_gda, game_extragradient, game_optimistic, game_cgd
 
 /* One rank's loop. */
 struct game_loop {
+    train_loop loop;
     tally_run *run; /* borrowed, as all but what is owned */
     const game_options *o;
     const game_solver *solver;
     const tally_game *game;
     const tally_player *alone; /* who moves while the others stay; NULL: all move */
-    tally_learner *learner;
-    tally_step t;
     tally_samples s;
-    tally_score score;    /* of the first gradient of a step */
     const tally_real *at; /* the weights that a step begins with */
     tally_real *d;        /* owned: the result */
-    tally_real *g;        /* owned: this rank's gradient */
     tally_real *room;     /* owned: of the solver */
-    uint64_t *rows;       /* owned */
     size_t asked;         /* gradients of this step so far */
     size_t products;      /* of this step */
     double residual;      /* of the system that it solved; NAN: none */
     tally_sharded sum;    /* of products */
-    trainer_timing timing;
-    trainer_agreement agreement;
 };
 
 /* xi <- each player's gradient of its own loss at those weights, as the ranks agree on it by

@@ -21,7 +21,7 @@ static tally_status direct(game_loop *l)
     const size_t n = l->game->layout->length;
 
     TALLY_TRY(game_gradient(l, l->at, d));
-    if (l->t.number == 1) memcpy(last, d, n * sizeof *d);
+    if (l->loop.t.number == 1) memcpy(last, d, n * sizeof *d);
     for (size_t i = 0; i < n; i++) {
         tally_real xi = d[i];
 

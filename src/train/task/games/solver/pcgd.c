@@ -28,7 +28,7 @@ static tally_status multiply(void *context, const tally_real *v, tally_real *y)
     for (size_t i = 0; i < l->game->count; i++)
         TALLY_TRY(game_mixed(l, i, v, y));
     for (size_t i = 0; i < l->game->layout->length; i++)
-        y[i] = v[i] + (tally_real)l->t.rate * y[i];
+        y[i] = v[i] + (tally_real)l->loop.t.rate * y[i];
     return TALLY_OK;
 }
 

@@ -1,0 +1,54 @@
+/* byzantine.c — wraps a learner in an attack, for studies of robustness.
+ *
+ *     honest      g -> clip -> propose, bucket by bucket -> send
+ *     attacked    g -> clip -> propose, whole -> attack -> send
+ *
+ * An attack that reads the honest ranks' proposals is collective, so all ranks are wrapped,
+ * and not only the Byzantine ones. */
+
+#include "train/learner/byzantine.h"
+
+#include "base/clock.h"
+
+/* CPU time of this thread; simulated ranks declare theirs instead. */
+static double cpu_seconds(const tally_attack *a)
+{
+    return a->comm->ops->spend ? 0 : tally_thread_seconds();
+}
+
+/* A straggler is slower by a factor on this time. */
+static tally_status timed_gradient(tally_learner *l, const tally_real *at,
+                                   tally_samples s, tally_listener listener,
+                                   tally_score *score)
+{
+    double begin = cpu_seconds(l->attack);
+
+    TALLY_TRY(l->f->ops->gradient(l->f, at, s, l->g, listener, score));
+    l->attack->worked += l->declared + cpu_seconds(l->attack) - begin;
+    return TALLY_OK;
+}
+
+static tally_status attack(tally_learner *l, const tally_step *t)
+{
+    TALLY_TRY(tally_attack_say(l->attack, t->number - 1, l->g, &l->g));
+    l->attack->worked = 0;
+    return TALLY_OK;
+}
+
+static const learner_wrapper delays = {.gradient = timed_gradient, .submit = attack},
+                             falsifies = {.gradient = timed_gradient,
+                                          .submit = attack,
+                                          .needs_proposal = true},
+                             deferred = {.gradient = timed_gradient};
+
+void byzantine_wrap(tally_learner *l, tally_attack *a)
+{
+    if (!a || !a->ops) return;
+    l->attack = a;
+    l->wrapper = a->ops->lie || a->ops->insight != TALLY_OWN ? &falsifies : &delays;
+}
+
+void byzantine_defer(tally_learner *l)
+{
+    if (l->wrapper) l->wrapper = &deferred;
+}

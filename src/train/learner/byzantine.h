@@ -1,0 +1,16 @@
+/* byzantine.h — wraps a learner in an attack, for studies of robustness. */
+
+#ifndef TALLY_TRAIN_LEARNER_BYZANTINE_H
+#define TALLY_TRAIN_LEARNER_BYZANTINE_H
+
+#include "train/learner/learner.h"
+
+/* From now on the attack changes or delays what l sends.  The attack is borrowed; NULL, or
+ * one without ops, leaves l honest. */
+void byzantine_wrap(tally_learner *l, tally_attack *attack);
+
+/* l takes local steps whose gradients are never sent.  They stay honest, and their time
+ * counts towards the delay of the next learner that sends under the same attack. */
+void byzantine_defer(tally_learner *l);
+
+#endif

@@ -1,0 +1,263 @@
+/* loop.c — what the loops in which all ranks count the same steps have in common.
+ *
+ * This file is all that these loops know of a tally_run.  After the first step nothing
+ * allocates. */
+
+#include "train/loop/loop.h"
+
+#include "base/status.h"
+#include "comm/monitor/trace.h"
+#include "train/batch.h"
+#include "train/local/mix.h"
+#include "train/trainer.h"
+
+#include <stdlib.h>
+
+/* ---- a step ---- */
+
+bool train_loop_is_observed(const train_loop *l)
+{
+    return tally_trainer_shows(l->run, l->step + 1);
+}
+
+tally_samples train_loop_batch(train_loop *l, uint64_t step, bool alone)
+{
+    double rate_factor;
+
+    l->run->sampler.joined = trainer_batch_joined(l->run, step, &rate_factor);
+    return trainer_batch(l->run, step, l->comm->rank, alone, l->rows);
+}
+
+/* Under a batch schedule, several steps make one update, and the updates are counted. */
+static double *updates_of(const tally_run *run)
+{
+    return run->trainer_state.count && trainer_batch_grows(run)
+               ? run->trainer_state.at[0]
+               : NULL;
+}
+
+void train_loop_begin_step(train_loop *l, bool agrees)
+{
+    const tally_run *run = l->run;
+    const double *updates = updates_of(run);
+    double rate_factor;
+
+    step_timing_begin_step(&l->timing, l->step + 1);
+    if (agrees) step_agreement_begin(&l->agreement, l->step);
+    l->agrees = agrees;
+    l->verdict = (step_verdict){0};
+    l->merged = trainer_batch_joined(run, l->step, &rate_factor);
+    l->t = (tally_step){.number = (updates ? (uint64_t)*updates : l->step) + 1,
+                        .rate =
+                            tally_schedule_rate(&run->schedule, l->step) * rate_factor};
+}
+
+tally_status train_loop_begin_gradient(train_loop *l, tally_samples s, bool overlaps,
+                                       const tally_real **at)
+{
+    double seconds = trainer_batch_seconds(l->run, s, l->flops);
+
+    l->t.share = l->run->estimator.agrees ? 1 : (double)s.count * s.weight;
+    l->learner->declared = l->timing.nap + seconds;
+    TALLY_TRY(tally_learner_place(l->learner, &l->t, at));
+    step_timing_begin_gradient(&l->timing, seconds, overlaps);
+    return TALLY_OK;
+}
+
+tally_status train_loop_send_ready(void *loop, tally_span s)
+{
+    train_loop *l = loop;
+
+    step_timing_backward(&l->timing,
+                         (double)s.count / (double)l->learner->f->layout.length);
+    tally_trace_about(l->comm->trace, s.first);
+    return gradient_sync_ready(&l->sync, s.first);
+}
+
+static tally_status propose(void *loop, tally_span bucket, tally_view *v)
+{
+    train_loop *l = loop;
+
+    step_agreement_check(&l->agreement, bucket, l->learner->g);
+    return tally_learner_propose(l->learner, &l->t, bucket, v);
+}
+
+void train_loop_end_gradient(train_loop *l)
+{
+    step_timing_end_gradient(&l->timing, l->agrees ? &l->agreement.mine : NULL);
+}
+
+/* An optimizer that evaluates a batch again still needs the current one. */
+static tally_status prefetch(train_loop *l)
+{
+    tally_objective *f = l->learner->f;
+    uint64_t next = l->step + l->merged;
+
+    if (l->comm->size == 1 || !l->ops->batch || !f->ops->fetch ||
+        next == l->run->steps || l->learner->rule->ops->asks)
+        return TALLY_OK;
+    double begin = step_timing_begin_prefetch(&l->timing);
+    TALLY_TRY(f->ops->fetch(f, l->ops->batch(l, next)));
+    step_timing_end_prefetch(&l->timing, begin);
+    return TALLY_OK;
+}
+
+/* Logs the loss of the step that failed, and leaves no message pending.  The divergence
+ * stays the error, whatever fails here. */
+static void end_diverged(train_loop *l)
+{
+    const tally_score *score = &l->verdict.score;
+    tally_run *run = l->run;
+    tally_error error;
+
+    tally_error_save(&error);
+    run->step++;
+    run->metric(run, "train/loss", score->loss_sum / (double)score->count);
+    run->step--;
+    if (l->ops->drain) l->ops->drain(l);
+    tally_error_restore(&error);
+}
+
+tally_status train_loop_agree(train_loop *l, const tally_real *g)
+{
+    comm_timer *timer = &l->timing.comm;
+
+    TALLY_TRY(comm_timer_enter(timer, COMM_MEET));
+    TALLY_TRY(step_agreement_start(&l->agreement, &l->score, l->learner->w, g,
+                                   l->run->enough));
+    comm_timer_leave(timer, NULL);
+    l->score = (tally_score){0};
+    TALLY_TRY(prefetch(l));
+    step_timing_await_reports(&l->timing);
+    TALLY_TRY(comm_timer_enter(timer, COMM_RECEIVE));
+    tally_status status = step_agreement_wait(&l->agreement, &l->verdict);
+    comm_timer_leave(timer, NULL);
+    l->run->result.lost_values = l->agreement.census.count;
+    if (status == TALLY_DIVERGED) end_diverged(l);
+    return status;
+}
+
+tally_status train_loop_mix(train_loop *l)
+{
+    if (!l->mix->ops->mix) return TALLY_OK;
+    TALLY_TRY(comm_timer_enter(&l->timing.comm, COMM_SEND));
+    TALLY_TRY(tally_mix_weights(l->mix, l->t.number, l->learner->w));
+    comm_timer_leave(&l->timing.comm, NULL);
+    return TALLY_OK;
+}
+
+void train_loop_end_step(train_loop *l)
+{
+    tally_run *run = l->run;
+    double *updates = updates_of(run);
+
+    step_timing_end_step(&l->timing, l->verdict.ready,
+                         l->agrees ? l->agreement.all : NULL);
+    if (updates) *updates += 1;
+    run->joined = l->merged;
+    run->step += l->merged;
+}
+
+/* ---- the loop ---- */
+
+tally_status train_loop_open_state(tally_run *run)
+{
+    static const tally_slot slots[] = {
+        {"updates", TALLY_SHARED, TALLY_ONCE},
+        TALLY_END
+    };
+
+    if (!trainer_batch_grows(run)) return TALLY_OK;
+    return tally_state_open(&run->trainer_state, slots, &run->f->layout);
+}
+
+static void borrow(train_loop *l, tally_run *run, train_speed speed)
+{
+    l->run = run;
+    l->comm = run->comm;
+    l->learner = run->learner;
+    l->mix = &run->mix;
+    l->sampler = run->f->source ? &run->sampler : NULL;
+    l->sync = (gradient_sync){.exchange = &run->exchange,
+                              .produce = propose,
+                              .context = l,
+                              .timer = &l->timing.comm};
+    l->syncs_per_step = 1;
+    l->flops = speed.flops;
+    l->timing = (step_timing){.comm = {.comm = run->comm},
+                              .spent = &run->spent,
+                              .observer = &run->observer,
+                              .delayed = &run->attack.lingered,
+                              .nap = speed.nap};
+    l->agreement = (step_agreement){.comm = run->comm,
+                                    .layout = &run->f->layout,
+                                    .exchange = &run->exchange,
+                                    .observer = &run->observer,
+                                    .check_every = run->options->census};
+}
+
+static tally_status open_loop(train_loop *l)
+{
+    const tally_run *run = l->run;
+    uint64_t count =
+        run->sampler.batch * (trainer_batch_grows(run) ? run->steps_per_epoch : 1);
+
+    TALLY_TRY(l->ops->open(l));
+    TALLY_TRY(step_timing_open(&l->timing, run->options->patience));
+    l->rows = tally_allocate(count, sizeof *l->rows);
+    if (!l->rows)
+        return TALLY_FAIL(MEMORY, "no memory for a batch of %llu samples",
+                          (unsigned long long)count);
+    TALLY_TRY(tally_learner_prepare(l->learner, run->exchange.ops->form == TALLY_BITS));
+    return step_agreement_open(&l->agreement);
+}
+
+/* How often the exchange has been used so far. */
+static uint64_t count_syncs(const train_loop *l)
+{
+    return tally_mix_rounds(l->mix, l->run->step) * l->syncs_per_step;
+}
+
+static tally_status take_steps(train_loop *l)
+{
+    tally_run *run = l->run;
+
+    TALLY_TRY(tally_comm_set_clock(l->comm));
+    while (run->step < run->steps) {
+        l->step = run->step;
+        TALLY_TRY(l->ops->step(l));
+        TALLY_TRY(run->after_step(run, &l->verdict.score, l->t.rate, l->verdict.stop));
+    }
+    return TALLY_OK;
+}
+
+static tally_status train(train_loop *l)
+{
+    tally_result *result = &l->run->result;
+    uint64_t first = count_syncs(l);
+    tally_status status = take_steps(l);
+
+    tally_trace_do(l->comm, "finish");
+    if (status == TALLY_OK || status == TALLY_STOPPED)
+        step_timing_summarize(&l->timing, result);
+    if (status) return status;
+    TALLY_TRY(
+        tally_agree(l->comm, tally_exchange_ledger(l->sync.exchange, first,
+                                                   count_syncs(l), &result->ledger)));
+    return tally_ledger_gather(&result->ledger, l->comm);
+}
+
+tally_status train_loop_run(train_loop *l, const train_loop_ops *ops, tally_run *run,
+                            train_speed speed)
+{
+    l->ops = ops;
+    borrow(l, run, speed);
+    tally_status status = tally_agree(l->comm, open_loop(l));
+
+    if (!status) status = train(l);
+    step_agreement_close(&l->agreement);
+    step_timing_close(&l->timing);
+    free(l->rows);
+    ops->close(l);
+    return status;
+}

@@ -1,0 +1,109 @@
+/* synchronous.c — synchronous data-parallel training.
+ *
+ *     for step = 1, 2, ...
+ *         g_r <- grad f(w; batch(step, r))       on each rank r
+ *         g   <- exchange(g_0, g_1, ...)         usually their sum
+ *         w   <- optimizer(w, g)
+ *
+ * A bucket of g_r is sent as soon as the backward pass has completed it, last layer first,
+ * and a bucket of g is applied as soon as it arrives.  Clipping by a norm needs the whole
+ * vector, and turns off the overlap on its side of the exchange.  With gradient
+ * accumulation, the objective reports buckets during its last micro-batch.
+ *
+ * The weights are reproducible, bit for bit, for the same seed, ranks and threads, if the
+ * exchange is. */
+
+#include "train/synchronous/synchronous.h"
+
+#include "train/learner/batch_statistics.h"
+#include "train/learner/shared_weights.h"
+
+#include <stdlib.h>
+
+typedef struct synchronous {
+    train_loop loop;
+    learner_peers peers; /* for sums inside a gradient, as in synchronized batch norm */
+} synchronous;
+
+static tally_samples batch(train_loop *l, uint64_t step)
+{
+    const tally_sampler *sampler = l->sampler;
+    tally_samples s = train_loop_batch(l, step, false);
+
+    if (l->comm->size == 1) return s;
+    s.peers = &((synchronous *)l)->peers.all;
+    s.most = !sampler          ? 1
+             : sampler->shards ? sampler->batch
+                               : tally_sampler_count(sampler, step, 0);
+    return s;
+}
+
+/* Computes g_r and sends it. */
+static tally_status send_gradient(train_loop *l)
+{
+    const tally_samples s = batch(l, l->step);
+    const bool overlaps = tally_learner_overlaps(l->learner);
+    const tally_listener listener = {overlaps ? train_loop_send_ready : NULL, l};
+    const tally_real *w;
+    tally_real *g;
+
+    TALLY_TRY(gradient_sync_begin(&l->sync, l->step, l->t.rate, &g));
+    TALLY_TRY(train_loop_begin_gradient(l, s, overlaps, &w));
+    TALLY_TRY(tally_learner_gradient(l->learner, &l->t, w, s, g, listener, &l->score));
+    TALLY_TRY(gradient_sync_ready(&l->sync, 0));
+    train_loop_end_gradient(l);
+    return TALLY_OK;
+}
+
+static tally_status apply(void *loop, tally_span part, tally_view g)
+{
+    train_loop *l = loop;
+
+    return tally_learner_apply(l->learner, &l->t, part, g);
+}
+
+static tally_status step(train_loop *l)
+{
+    train_loop_begin_step(l, true);
+    TALLY_TRY(send_gradient(l));
+    TALLY_TRY(train_loop_agree(l, l->learner->g));
+    TALLY_TRY(gradient_sync_finish(&l->sync, apply, l));
+    TALLY_TRY(learner_household_meet(l->learner));
+    TALLY_TRY(train_loop_mix(l)); /* a program may register a mix without local steps */
+    train_loop_end_step(l);
+    return TALLY_OK;
+}
+
+static tally_status drain(train_loop *l)
+{
+    return gradient_sync_finish(&l->sync, NULL, NULL);
+}
+
+static tally_status open_synchronous(train_loop *l)
+{
+    size_t length = l->learner->f->layout.length;
+    tally_real *shared;
+
+    learner_peers_open(&((synchronous *)l)->peers, l->comm);
+    l->learner->comm = l->comm;
+    TALLY_TRY(tally_exchange_room(l->sync.exchange, &shared));
+    if (shared) return TALLY_OK;
+    l->sync.buffer = tally_allocate(length + 1, sizeof *l->sync.buffer);
+    if (l->sync.buffer) return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory for the gradient of %zu weights", length);
+}
+
+static void close_synchronous(train_loop *l)
+{
+    learner_peers_close(&((synchronous *)l)->peers);
+    free(l->sync.buffer);
+}
+
+tally_status synchronous_train(tally_run *run, train_speed speed)
+{
+    static const train_loop_ops ops = {open_synchronous, close_synchronous, step, batch,
+                                       drain};
+    synchronous s = {0};
+
+    return train_loop_run(&s.loop, &ops, run, speed);
+}

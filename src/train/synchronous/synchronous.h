@@ -1,0 +1,11 @@
+/* synchronous.h — synchronous data-parallel training. */
+
+#ifndef TALLY_TRAIN_SYNCHRONOUS_SYNCHRONOUS_H
+#define TALLY_TRAIN_SYNCHRONOUS_SYNCHRONOUS_H
+
+#include "train/loop/loop.h"
+
+/* Collective. */
+tally_status synchronous_train(tally_run *run, train_speed speed);
+
+#endif
