@@ -46,7 +46,7 @@ for codec in natural qsgd sign; do # whose messages cannot say NaN, with and wit
     ranks 2 train --data digits --rate 1e30 --exchange gather --codec "$codec" --quiet 2>"$work/err"
     code=$?
     [ "$code" -eq 7 ] || fail "exit $code of diverged $codec: $(cat "$work/err")"
-    grep -q "what rank [01] says is lost: codec $codec" "$work/err" || fail "diverged $codec: $(cat "$work/err")"
+    grep -q "the vector that rank [01] sends cannot be encoded: compressor $codec" "$work/err" || fail "diverged $codec: $(cat "$work/err")"
 done
 
 # Large features have large gradients: what half precision cannot hold is named, and its remedy helps.

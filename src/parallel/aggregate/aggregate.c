@@ -17,14 +17,15 @@ static const tally_about *const members[] = {
 const tally_family tally_aggregate_family = {
     .name = "aggregate",
     .flag = "--aggregate",
-    .brief = "the ranks' vectors, of which some may lie, to one",
+    .brief = "aggregation rule: combines the ranks' vectors, of which some may be "
+             "Byzantine",
     .members = members,
 };
 
 tally_status tally_register_aggregate(const tally_aggregate_ops *ops)
 {
     if (!ops->needs || !ops->combine)
-        return TALLY_FAIL(OPTION, "aggregate %s lacks needs or combine",
+        return TALLY_FAIL(OPTION, "aggregate %s must define needs and combine",
                           ops->about.name);
     return tally_family_register(&tally_aggregate_family, &ops->about);
 }

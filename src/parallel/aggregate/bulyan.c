@@ -19,7 +19,8 @@ typedef struct bulyan {
 } bulyan;
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, bulyan, f, "1", "[0, 1e6]", "ranks that may lie"),
+    TALLY_OPTION(COUNT, bulyan, f, "1", "[0, 1e6]",
+                 "number of Byzantine ranks to tolerate"),
     TALLY_END,
 };
 
@@ -35,7 +36,7 @@ static tally_status check(const tally_aggregate *a)
 
     if (a->n >= 4 * o->f + 3) return TALLY_OK;
     return TALLY_FAIL(OPTION,
-                      "aggregate bulyan: n=%zu rows with f=%llu, needs n >= 4 f + 3",
+                      "aggregate bulyan: n=%zu inputs with f=%llu, needs n >= 4 f + 3",
                       a->n, (unsigned long long)o->f);
 }
 
@@ -134,8 +135,8 @@ static tally_status combine(tally_aggregate *a, const tally_rows *rows,
 
 const tally_aggregate_ops tally_aggregate_bulyan = {
     .about = {.name = "bulyan",
-              .brief = "rows that Krum chooses, then values nearest to their median",
-              .paper = "El Mhamdi et al. 2018, arXiv:1802.07927",
+              .brief =
+                  "Bulyan: Krum selection, then the mean of values nearest the median", .paper = "El Mhamdi et al. 2018, arXiv:1802.07927",
               .options = options,
               .options_size = sizeof(bulyan)},
     .needs = "n >= 4 f + 3",

@@ -22,9 +22,9 @@ typedef struct centered_clip {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, centered_clip, tau, "10", "(0, inf)",
-                 "the longest step towards a row"),
+                 "clipping radius around the current estimate"),
     TALLY_OPTION(COUNT, centered_clip, passes, "1", "[1, 1000]",
-                 "passes over the rows"),
+                 "number of clipping iterations"),
     TALLY_END,
 };
 
@@ -85,12 +85,12 @@ static void remember(tally_aggregate *a, tally_span s, const tally_real *v)
 
 const tally_aggregate_ops tally_aggregate_centered_clip = {
     .about = {.name = "centered_clip",
-              .brief = "from the last result, a bounded step towards every row",
+              .brief = "centered clipping around the previous step's result",
               .paper = "Karimireddy et al. 2020, arXiv:2012.10333",
               .options = options,
               .options_size = sizeof(centered_clip),
               .slots = slots},
-    .needs = "n >= 1; robust while liars < n / 2",
+    .needs = "n >= 1; robust with fewer than n / 2 Byzantine ranks",
     .sums = sums,
     .robust = true,
     .combine = combine,

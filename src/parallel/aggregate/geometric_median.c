@@ -19,9 +19,9 @@ typedef struct geometric_median {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, geometric_median, rounds, "8", "[1, 1000]",
-                 "rounds of the iteration"),
+                 "number of Weiszfeld iterations"),
     TALLY_OPTION(REAL, geometric_median, nu, "1e-6", "(0, inf)",
-                 "distances below it count as it"),
+                 "smoothing: the lower bound on a distance"),
     TALLY_END,
 };
 
@@ -57,11 +57,11 @@ static tally_status combine(tally_aggregate *a, const tally_rows *rows,
 
 const tally_aggregate_ops tally_aggregate_geometric_median = {
     .about = {.name = "geometric_median",
-              .brief = "the point whose distances to the rows have the least sum",
-              .paper = "Pillutla et al. 2019, arXiv:1912.13445",
+              .brief =
+                  "geometric median: minimizes the sum of distances to the vectors", .paper = "Pillutla et al. 2019, arXiv:1912.13445",
               .options = options,
               .options_size = sizeof(geometric_median)},
-    .needs = "n >= 1; robust while liars < n / 2",
+    .needs = "n >= 1; robust with fewer than n / 2 Byzantine ranks",
     .sums = sums,
     .robust = true,
     .combine = combine,

@@ -18,7 +18,8 @@ typedef struct krum {
 } krum;
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, krum, f, "1", "[0, 1e6]", "ranks that may lie"),
+    TALLY_OPTION(COUNT, krum, f, "1", "[0, 1e6]",
+                 "number of Byzantine ranks to tolerate"),
     TALLY_END,
 };
 
@@ -28,8 +29,8 @@ static tally_status check(const tally_aggregate *a)
 
     if (a->n > 2 * o->f + 2) return TALLY_OK;
     return TALLY_FAIL(OPTION,
-                      "aggregate krum: n=%zu rows with f=%llu, needs n > 2 f + 2", a->n,
-                      (unsigned long long)o->f);
+                      "aggregate krum: n=%zu inputs with f=%llu, needs n > 2 f + 2",
+                      a->n, (unsigned long long)o->f);
 }
 
 static tally_sums sums(const tally_aggregate *a)
@@ -52,7 +53,7 @@ static tally_status combine(tally_aggregate *a, const tally_rows *rows,
 
 const tally_aggregate_ops tally_aggregate_krum = {
     .about = {.name = "krum",
-              .brief = "the one row that has the nearest neighbours",
+              .brief = "Krum: the vector that is closest to its nearest neighbours",
               .paper = "Blanchard et al. 2017",
               .options = options,
               .options_size = sizeof(krum)},

@@ -25,9 +25,9 @@ static tally_status combine(tally_aggregate *a, const tally_rows *rows,
 
 const tally_aggregate_ops tally_aggregate_majority = {
     .about = {.name = "majority",
-              .brief = "the sign that most ranks have",
+              .brief = "majority vote on the sign of each coordinate",
               .paper = "Bernstein et al. 2018, arXiv:1810.05291"},
-    .needs = "n >= 1; robust while liars < n / 2",
+    .needs = "n >= 1; robust with fewer than n / 2 Byzantine ranks",
     .robust = true,
     .combine = combine,
 };

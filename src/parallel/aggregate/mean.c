@@ -24,7 +24,7 @@ static tally_status combine(tally_aggregate *a, const tally_rows *rows,
 }
 
 const tally_aggregate_ops tally_aggregate_mean = {
-    .about = {.name = "mean", .brief = "the mean of all ranks", .paper = ""},
+    .about = {.name = "mean", .brief = "mean over all ranks", .paper = ""},
     .needs = "n >= 1",
     .combine = combine,
 };

@@ -26,9 +26,9 @@ static tally_status combine(tally_aggregate *a, const tally_rows *rows,
 
 const tally_aggregate_ops tally_aggregate_median = {
     .about = {.name = "median",
-              .brief = "the middle value of each coordinate",
+              .brief = "coordinate-wise median",
               .paper = "Yin et al. 2018, arXiv:1803.01498"},
-    .needs = "n >= 1; robust while liars < n / 2",
+    .needs = "n >= 1; robust with fewer than n / 2 Byzantine ranks",
     .robust = true,
     .combine = combine,
 };

@@ -17,9 +17,10 @@ typedef struct multi_krum {
 } multi_krum;
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, multi_krum, f, "1", "[0, 1e6]", "ranks that may lie"),
+    TALLY_OPTION(COUNT, multi_krum, f, "1", "[0, 1e6]",
+                 "number of Byzantine ranks to tolerate"),
     TALLY_OPTION(COUNT, multi_krum, q, "0", "[0, 1e6]",
-                 "rows that are averaged; 0: n - f"),
+                 "number of vectors to average; 0: n - f"),
     TALLY_END,
 };
 
@@ -29,13 +30,13 @@ static tally_status check(const tally_aggregate *a)
 
     if (a->n <= 2 * o->f + 2)
         return TALLY_FAIL(
-            OPTION, "aggregate multi_krum: n=%zu rows with f=%llu, needs n > 2 f + 2",
+            OPTION, "aggregate multi_krum: n=%zu inputs with f=%llu, needs n > 2 f + 2",
             a->n, (unsigned long long)o->f);
     if (o->q > a->n - o->f)
         return TALLY_FAIL(
             OPTION,
-            "aggregate multi_krum: q=%llu of n=%zu rows with f=%llu, needs "
-            "q <= n - f",
+            "aggregate multi_krum: q=%llu of n=%zu inputs with f=%llu, needs q <= n "
+            "- f",
             (unsigned long long)o->q, a->n, (unsigned long long)o->f);
     return TALLY_OK;
 }
@@ -73,7 +74,7 @@ static tally_status combine(tally_aggregate *a, const tally_rows *rows,
 
 const tally_aggregate_ops tally_aggregate_multi_krum = {
     .about = {.name = "multi_krum",
-              .brief = "the mean of the rows that have the nearest neighbours",
+              .brief = "Multi-Krum: the mean of the vectors with the best Krum scores",
               .paper = "Blanchard et al. 2017",
               .options = options,
               .options_size = sizeof(multi_krum)},

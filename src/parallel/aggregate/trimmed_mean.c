@@ -16,7 +16,7 @@ typedef struct trimmed_mean {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, trimmed_mean, b, "1", "[0, 1e6]",
-                 "values dropped at either end; at least as many as lie"),
+                 "values trimmed at each end; at least the number of Byzantine ranks"),
     TALLY_END,
 };
 
@@ -26,8 +26,8 @@ static tally_status check(const tally_aggregate *a)
 
     if (2 * o->b < a->n) return TALLY_OK;
     return TALLY_FAIL(OPTION,
-                      "aggregate trimmed_mean: b=%llu of n=%zu rows leaves none, needs "
-                      "n > 2 b",
+                      "aggregate trimmed_mean: b=%llu of n=%zu inputs leaves none, "
+                      "needs n > 2 b",
                       (unsigned long long)o->b, a->n);
 }
 
@@ -54,11 +54,11 @@ static tally_status combine(tally_aggregate *a, const tally_rows *rows,
 
 const tally_aggregate_ops tally_aggregate_trimmed_mean = {
     .about = {.name = "trimmed_mean",
-              .brief = "the mean of each coordinate without its extremes",
+              .brief = "coordinate-wise trimmed mean",
               .paper = "Yin et al. 2018, arXiv:1803.01498",
               .options = options,
               .options_size = sizeof(trimmed_mean)},
-    .needs = "n > 2 b, b >= liars",
+    .needs = "n > 2 b, b >= Byzantine ranks",
     .robust = true,
     .check = check,
     .combine = combine,

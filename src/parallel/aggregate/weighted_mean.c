@@ -16,7 +16,7 @@ typedef struct weighted_mean {
 
 static const tally_option options[] = {
     TALLY_OPTION(SIZES, weighted_mean, weights, "none", "[0, 1e9]",
-                 "a weight for each rank, 2x1x1; none: all equal"),
+                 "one weight per rank, such as 2x1x1; none: all equal"),
     TALLY_END,
 };
 
@@ -34,7 +34,7 @@ static tally_status check(const tally_aggregate *a)
     const tally_sizes *w = &((const weighted_mean *)a->options)->weights;
 
     if (w->count && w->count != a->n)
-        return TALLY_FAIL(OPTION, "aggregate weighted_mean: %zu weights for %zu rows",
+        return TALLY_FAIL(OPTION, "aggregate weighted_mean: %zu weights for %zu inputs",
                           w->count, a->n);
     if (!(total(w, a->n) > 0))
         return TALLY_FAIL(OPTION, "aggregate weighted_mean: every weight is 0");
@@ -55,11 +55,11 @@ static tally_status combine(tally_aggregate *a, const tally_rows *rows,
 
 const tally_aggregate_ops tally_aggregate_weighted_mean = {
     .about = {.name = "weighted_mean",
-              .brief = "a mean in which some ranks weigh more",
+              .brief = "weighted mean, with one weight per rank",
               .paper = "",
               .options = options,
               .options_size = sizeof(weighted_mean)},
-    .needs = "as many weights as rows, one at least above 0",
+    .needs = "one weight per input, at least one of them positive",
     .check = check,
     .combine = combine,
 };

@@ -20,7 +20,7 @@ typedef struct alie {
 static const tally_option options[] = {
     TALLY_LIARS(alie),
     TALLY_OPTION(REAL, alie, z, "0", "(-inf, inf)",
-                 "deviations from the mean; 0: the paper's for n and f"),
+                 "standard deviations from the mean; 0: the paper's value for n and f"),
     TALLY_END,
 };
 
@@ -63,7 +63,7 @@ static void lie(tally_attack *a, uint64_t step, tally_real *said)
 
 const tally_attack_ops tally_attack_alie = {
     .about = {.name = "alie",
-              .brief = "a little off the mean of the honest, which is enough",
+              .brief = "A Little Is Enough: a small shift from the honest ranks' mean",
               .paper = "Baruch et al. 2019, arXiv:1902.06156",
               .options = options,
               .options_size = sizeof(alie)},

@@ -20,7 +20,7 @@ static const tally_about *const members[] = {
 const tally_family tally_attack_family = {
     .name = "attack",
     .flag = "--attack",
-    .brief = "what ranks that lie say, for studies; none: nobody lies",
+    .brief = "simulated Byzantine attack, for robustness studies; none: no attack",
     .members = members,
 };
 
@@ -29,7 +29,7 @@ tally_status tally_register_attack(const tally_attack_ops *ops)
     const tally_option *first = ops->about.options;
 
     if (!first || !first->name || strcmp(first->name, "ranks") != 0 || first->offset)
-        return TALLY_FAIL(OPTION, "attack %s does not begin with the option ranks",
+        return TALLY_FAIL(OPTION, "attack %s must have ranks as its first option",
                           ops->about.name);
     return tally_family_register(&tally_attack_family, &ops->about);
 }
@@ -54,13 +54,18 @@ static tally_status check_ranks(tally_attack *a)
         a->liars += is_liar(a, r);
     for (size_t i = 0; i < ranks->count; i++)
         if (ranks->at[i] >= (uint64_t)a->comm->size)
-            return TALLY_FAIL(OPTION, "attack %s: there is no rank %llu among %d", name,
-                              (unsigned long long)ranks->at[i], a->comm->size);
+            return TALLY_FAIL(
+                OPTION, "attack %s: rank %llu does not exist in a job of %d ranks",
+                name, (unsigned long long)ranks->at[i], a->comm->size);
     if (a->liars == 0)
-        return TALLY_FAIL(OPTION, "attack %s: nobody lies; say who, such as ranks=0x2",
+        return TALLY_FAIL(OPTION,
+                          "attack %s: no Byzantine ranks are given; name them, such "
+                          "as ranks=0x2",
                           name);
     if (a->liars == (size_t)a->comm->size)
-        return TALLY_FAIL(OPTION, "attack %s: all %d ranks lie, expected one honest",
+        return TALLY_FAIL(OPTION,
+                          "attack %s: all %d ranks are Byzantine; at least one must "
+                          "be honest",
                           name, a->comm->size);
     return TALLY_OK;
 }
@@ -92,7 +97,7 @@ tally_status tally_attack_prepare(tally_attack *a, const tally_layout *layout,
     if (looks) a->mean = tally_allocate(a->length, sizeof *a->mean);
     if (looks) a->deviation = tally_allocate(a->length, sizeof *a->deviation);
     if (!a->said || (looks && (!a->mean || !a->deviation)))
-        return TALLY_FAIL(MEMORY, "no memory for lies of %zu values", a->length);
+        return TALLY_FAIL(MEMORY, "no memory for an attack on %zu values", a->length);
     if (!looks) return TALLY_OK;
     return tally_sum_open(&a->sum, a->comm, TALLY_CONTROL, SUM_NUMBER, TALLY_SUM_RING,
                           a->length);
@@ -127,7 +132,9 @@ static tally_status fetch_flipped(const tally_source *s, tally_split split,
 }
 
 static const tally_source_ops flipped = {
-    .about = {.name = "flipped", .brief = "labels as a liar sees them", .paper = ""},
+    .about = {.name = "flipped",
+              .brief = "a data source with the labels of a Byzantine rank",
+              .paper = ""},
     .fetch = fetch_flipped,
 };
 

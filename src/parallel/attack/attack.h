@@ -11,6 +11,7 @@
 
 /* The option that every attack begins with. */
 #define TALLY_LIARS(type)                                                              \
-    TALLY_OPTION(SIZES, type, ranks, "none", "[0, 1e6]", "the ranks that lie, 3x4")
+    TALLY_OPTION(SIZES, type, ranks, "none", "[0, 1e6]",                               \
+                 "the Byzantine ranks, such as 3x4")
 
 #endif

@@ -19,8 +19,10 @@ typedef struct bit_flip {
 
 static const tally_option options[] = {
     TALLY_LIARS(bit_flip),
-    TALLY_OPTION(REAL, bit_flip, chance, "1", "[0, 1]", "that a message is spoilt"),
-    TALLY_OPTION(COUNT, bit_flip, bits, "1", "[1, 1e6]", "bits flipped in it"),
+    TALLY_OPTION(REAL, bit_flip, chance, "1", "[0, 1]",
+                 "probability that a message is corrupted"),
+    TALLY_OPTION(COUNT, bit_flip, bits, "1", "[1, 1e6]",
+                 "bits flipped per corrupted message"),
     TALLY_END,
 };
 
@@ -40,7 +42,7 @@ static void tamper(tally_attack *a, uint64_t step, void *bytes, size_t size)
 
 const tally_attack_ops tally_attack_bit_flip = {
     .about = {.name = "bit_flip",
-              .brief = "bits of messages turned over on their way",
+              .brief = "flips random bits of messages in transit",
               .paper = "",
               .options = options,
               .options_size = sizeof(bit_flip)},

@@ -18,8 +18,10 @@ typedef struct gaussian {
 
 static const tally_option options[] = {
     TALLY_LIARS(gaussian),
-    TALLY_OPTION(REAL, gaussian, deviation, "1", "[0, inf)", "of each value"),
-    TALLY_OPTION(FLAG, gaussian, add, "false", NULL, "added to the honest value"),
+    TALLY_OPTION(REAL, gaussian, deviation, "1", "[0, inf)",
+                 "standard deviation of the noise"),
+    TALLY_OPTION(FLAG, gaussian, add, "false", NULL,
+                 "add the noise to the gradient instead of replacing it"),
     TALLY_END,
 };
 
@@ -39,7 +41,7 @@ static void lie(tally_attack *a, uint64_t step, tally_real *said)
 
 const tally_attack_ops tally_attack_gaussian = {
     .about = {.name = "gaussian",
-              .brief = "noise instead of a gradient, or on top of it",
+              .brief = "Gaussian noise, instead of the gradient or added to it",
               .paper = "Blanchard et al. 2017",
               .options = options,
               .options_size = sizeof(gaussian)},

@@ -17,7 +17,8 @@ typedef struct ipm {
 
 static const tally_option options[] = {
     TALLY_LIARS(ipm),
-    TALLY_OPTION(REAL, ipm, epsilon, "0.1", "(0, inf)", "how far against the mean"),
+    TALLY_OPTION(REAL, ipm, epsilon, "0.1", "(0, inf)",
+                 "factor on the negated honest mean"),
     TALLY_END,
 };
 
@@ -32,8 +33,8 @@ static void lie(tally_attack *a, uint64_t step, tally_real *said)
 
 const tally_attack_ops tally_attack_ipm = {
     .about = {.name = "ipm",
-              .brief = "against the mean of the honest",
-              .paper = "Xie et al. 2019, arXiv:1903.03936",
+              .brief =
+                  "inner-product manipulation: the negated mean of the honest ranks", .paper = "Xie et al. 2019, arXiv:1903.03936",
               .options = options,
               .options_size = sizeof(ipm)},
     .insight = TALLY_MOMENTS,

@@ -15,7 +15,7 @@ static const tally_option options[] = {TALLY_LIARS(label_flip), TALLY_END};
 
 const tally_attack_ops tally_attack_label_flip = {
     .about = {.name = "label_flip",
-              .brief = "gradients of wrong labels",
+              .brief = "computes gradients on flipped labels",
               .paper = "Karimireddy et al. 2020, arXiv:2006.09365",
               .options = options,
               .options_size = sizeof(label_flip)},

@@ -18,7 +18,7 @@ typedef struct mimic {
 
 static const tally_option options[] = {
     TALLY_LIARS(mimic),
-    TALLY_OPTION(COUNT, mimic, of, "0", "[0, 1e6]", "the rank that is copied"),
+    TALLY_OPTION(COUNT, mimic, of, "0", "[0, 1e6]", "the rank to copy"),
     TALLY_END,
 };
 
@@ -28,7 +28,8 @@ static tally_status check(const tally_attack *a)
 
     if (o->of >= (uint64_t)a->comm->size)
         return TALLY_FAIL(OPTION,
-                          "attack mimic: there is no rank %llu among %d to copy",
+                          "attack mimic: rank %llu does not exist in a job of %d "
+                          "ranks",
                           (unsigned long long)o->of, a->comm->size);
     return TALLY_OK;
 }
@@ -46,7 +47,7 @@ static void lie(tally_attack *a, uint64_t step, tally_real *said)
 
 const tally_attack_ops tally_attack_mimic = {
     .about = {.name = "mimic",
-              .brief = "what one honest rank says",
+              .brief = "copies the vector of one honest rank",
               .paper = "Karimireddy et al. 2020, arXiv:2006.09365",
               .options = options,
               .options_size = sizeof(mimic)},

@@ -14,7 +14,7 @@ typedef struct not_a_number {
 
 static const tally_option options[] = {
     TALLY_LIARS(not_a_number),
-    TALLY_OPTION(CHOICE, not_a_number, value, "nan", "nan|inf", "what is said"),
+    TALLY_OPTION(CHOICE, not_a_number, value, "nan", "nan|inf", "the value to send"),
     TALLY_END,
 };
 
@@ -30,7 +30,7 @@ static void lie(tally_attack *a, uint64_t step, tally_real *said)
 
 const tally_attack_ops tally_attack_nan = {
     .about = {.name = "nan",
-              .brief = "NaN, or infinities",
+              .brief = "sends NaN or infinity",
               .paper = "",
               .options = options,
               .options_size = sizeof(not_a_number)},

@@ -17,7 +17,8 @@ typedef struct replay {
 
 static const tally_option options[] = {
     TALLY_LIARS(replay),
-    TALLY_OPTION(COUNT, replay, age, "100", "[1, 1e9]", "steps until something new"),
+    TALLY_OPTION(COUNT, replay, age, "100", "[1, 1e9]",
+                 "steps before the stored vector is replaced"),
     TALLY_END,
 };
 
@@ -37,7 +38,7 @@ static void lie(tally_attack *a, uint64_t step, tally_real *said)
 
 const tally_attack_ops tally_attack_replay = {
     .about = {.name = "replay",
-              .brief = "what was said before, again and again",
+              .brief = "resends an old vector",
               .paper = "",
               .options = options,
               .options_size = sizeof(replay),

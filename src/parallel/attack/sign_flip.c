@@ -17,7 +17,8 @@ typedef struct sign_flip {
 
 static const tally_option options[] = {
     TALLY_LIARS(sign_flip),
-    TALLY_OPTION(REAL, sign_flip, factor, "1", "(0, inf)", "how loud"),
+    TALLY_OPTION(REAL, sign_flip, factor, "1", "(0, inf)",
+                 "factor on the negated vector"),
     TALLY_END,
 };
 
@@ -32,7 +33,7 @@ static void lie(tally_attack *a, uint64_t step, tally_real *said)
 
 const tally_attack_ops tally_attack_sign_flip = {
     .about = {.name = "sign_flip",
-              .brief = "the opposite, times a factor",
+              .brief = "sends the negated vector, times a factor",
               .paper = "Bernstein et al. 2018, arXiv:1810.05291",
               .options = options,
               .options_size = sizeof(sign_flip)},

@@ -22,10 +22,11 @@ typedef struct straggler {
 static const tally_option options[] = {
     TALLY_LIARS(straggler),
     TALLY_OPTION(REAL, straggler, seconds, NULL, "[0, 3600]",
-                 "how much later; 0.01 unless it or factor is given"),
+                 "delay in seconds; 0.01 unless this or factor is given"),
     TALLY_OPTION(REAL, straggler, factor, "1", "[1, 1e6]",
-                 "how many times as long a gradient takes"),
-    TALLY_OPTION(REAL, straggler, chance, "1", "[0, 1]", "that a step is late"),
+                 "slowdown: factor on the time of a gradient"),
+    TALLY_OPTION(REAL, straggler, chance, "1", "[0, 1]",
+                 "probability that a step is delayed"),
     TALLY_END,
 };
 
@@ -43,7 +44,7 @@ static double delay(const tally_attack *a, uint64_t step)
 
 const tally_attack_ops tally_attack_straggler = {
     .about = {.name = "straggler",
-              .brief = "honest, but late",
+              .brief = "sends correct values, but late",
               .paper = "",
               .options = options,
               .options_size = sizeof(straggler)},

@@ -49,7 +49,7 @@ tally_status tally_plan(const tally_layout *layout, size_t bytes, tally_span **s
 
     if (values < least) values = least;
     *spans = calloc(2 * SPANS_MOST, sizeof **spans);
-    if (!*spans) return TALLY_FAIL(MEMORY, "no memory for the plan of the exchange");
+    if (!*spans) return TALLY_FAIL(MEMORY, "no memory for the gradient buckets");
     for (size_t t = layout->count; t-- > 0;) {
         size_t start = t ? round_up(layout->tensors[t].span.first) : 0;
 

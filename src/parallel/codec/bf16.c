@@ -65,7 +65,7 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
 
 const tally_codec_ops tally_codec_bf16 = {
     .about = {.name = "bf16",
-              .brief = "the upper half of a float, rounded to even",
+              .brief = "bfloat16, rounded to nearest even",
               .paper = "Kalamkar et al. 2019, arXiv:1905.12322"},
     .bytes = "2 n",
     .bound = bound,

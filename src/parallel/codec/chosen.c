@@ -6,9 +6,10 @@
 #include "parallel/codec/chosen.h"
 
 const tally_option tally_chosen_options[] = {
-    TALLY_OPTION(REAL, codec_chosen, k, "0.1", "(0, 1]", "share of the values sent"),
+    TALLY_OPTION(REAL, codec_chosen, k, "0.1", "(0, 1]",
+                 "fraction of the values to send"),
     TALLY_OPTION(FLAG, codec_chosen, scale, "false", NULL,
-                 "divide by the share: unbiased, and then without error feedback"),
+                 "divide by k, which is unbiased and turns error feedback off"),
     TALLY_END,
 };
 

@@ -12,7 +12,7 @@ static const tally_about *const *const compiled[] = TALLY_EACH_ISA(tally_codec_m
 const tally_family tally_codec_family = {
     .name = "codec",
     .flag = "--codec",
-    .brief = "numbers to few bytes, and back",
+    .brief = "gradient compressor: encodes a vector in fewer bytes",
     .members = tally_codec_members,
 };
 
@@ -20,7 +20,8 @@ tally_status tally_register_codec(const tally_codec_ops *ops)
 {
     if (!ops->bytes || !ops->bound || !ops->distortion || !ops->encode || !ops->decode)
         return TALLY_FAIL(OPTION,
-                          "codec %s lacks bytes, bound, distortion, encode or decode",
+                          "compressor %s must define bytes, bound, distortion, "
+                          "encode and decode",
                           ops->about.name);
     return tally_family_register(&tally_codec_family, &ops->about);
 }
@@ -72,8 +73,8 @@ tally_status tally_codec_decode(tally_codec *k, tally_piece piece, const void *b
     assert(piece.count <= k->most && (uintptr_t)bytes % 8 == 0);
     if (k->ops->variable ? size > bound : size != bound)
         return TALLY_FAIL(FORMAT,
-                          "codec %s: a message of %zu bytes for %zu values, expected "
-                          "%s%zu",
+                          "compressor %s: a message of %zu bytes for %zu values, "
+                          "expected %s%zu",
                           k->ops->about.name, size, piece.count,
                           k->ops->variable ? "at most " : "", bound);
     if (piece.count == 0) return TALLY_OK;
@@ -101,6 +102,8 @@ size_t tally_codec_share(double share, size_t count)
 tally_status tally_codec_check_scale(const tally_codec *k, size_t block, double scale)
 {
     if (isfinite(scale) && scale >= 0) return TALLY_OK;
-    return TALLY_FAIL(FORMAT, "codec %s: scale %zu is %g, expected a finite one >= 0",
+    return TALLY_FAIL(FORMAT,
+                      "compressor %s: scale %zu is %g, expected a finite value "
+                      ">= 0",
                       k->ops->about.name, block, scale);
 }

@@ -19,7 +19,7 @@ typedef struct codec_fp16 {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, codec_fp16, scale, "1", "(0, inf)",
-                 "what values are multiplied by on the way; a power of two"),
+                 "factor applied before conversion; a power of two"),
     TALLY_END,
 };
 
@@ -30,7 +30,10 @@ static tally_status open(tally_codec *k)
 
     if (frexp(scale, &exponent) != 0.5 || exponent < -100 || exponent > 100)
         return TALLY_FAIL(
-            OPTION, "codec fp16: scale=%g is not a power of two within 2^100", scale);
+            OPTION,
+            "compressor fp16: scale=%g is not a power of two between 2^-100 "
+            "and 2^100",
+            scale);
     return TALLY_OK;
 }
 
@@ -126,7 +129,7 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
 
 const tally_codec_ops tally_codec_fp16 = {
     .about = {.name = "fp16",
-              .brief = "half precision, rounded to even",
+              .brief = "half precision, rounded to nearest even",
               .paper = "IEEE 754 binary16; Micikevicius et al. 2017, arXiv:1710.03740",
               .options = options,
               .options_size = sizeof(codec_fp16)},

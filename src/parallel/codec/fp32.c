@@ -46,7 +46,7 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
 
 const tally_codec_ops tally_codec_fp32 = {
     .about = {.name = "fp32",
-              .brief = "single precision, as it is",
+              .brief = "single precision, uncompressed",
               .paper = "IEEE 754 binary32"},
     .bytes = "4 n",
     .bound = bound,

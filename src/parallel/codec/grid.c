@@ -30,15 +30,15 @@ typedef struct codec_grid {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, codec_grid, bits, "8", "[1, 16]",
-                 "bits a value: 2^bits levels"),
+                 "bits per value, for 2^bits levels"),
     TALLY_OPTION(COUNT, codec_grid, levels, "0", "[0, 65536]",
-                 "how many levels instead; 0: by bits"),
+                 "number of levels, instead of bits; 0: use bits"),
     TALLY_OPTION(REAL, codec_grid, low, "-1", "(-inf, inf)", "the lowest level"),
     TALLY_OPTION(REAL, codec_grid, high, "1", "(-inf, inf)", "the highest level"),
     TALLY_OPTION(FLAG, codec_grid, power, "false", NULL,
-                 "raise the step to a power of two"),
+                 "round the spacing of the levels up to a power of two"),
     TALLY_OPTION(TEXT, codec_grid, set, NULL, NULL,
-                 "the levels one by one, ascending, such as -1x0x0.5x4"),
+                 "explicit levels in ascending order, such as -1x0x0.5x4"),
     TALLY_END,
 };
 
@@ -77,9 +77,12 @@ static tally_status list_levels(levels *l, const char *set)
     for (;; at++) {
         if (!read_level(&at, &level))
             return TALLY_FAIL(OPTION,
-                              "codec grid: set=%s is not numbers with x between", set);
+                              "compressor grid: set=%s is not a list of numbers "
+                              "separated by x",
+                              set);
         if (l->count && !(level > l->listed[l->count - 1]))
-            return TALLY_FAIL(OPTION, "codec grid: set=%s does not ascend", set);
+            return TALLY_FAIL(OPTION,
+                              "compressor grid: set=%s is not in ascending order", set);
         l->listed[l->count++] = level;
         if (!*at) return TALLY_OK;
     }
@@ -109,17 +112,18 @@ static tally_status open(tally_codec *k)
     } else {
         l->count = o->levels ? (size_t)o->levels : (size_t)1 << o->bits;
         if (!(o->low < o->high))
-            return TALLY_FAIL(OPTION, "codec grid: low=%g is not below high=%g", o->low,
-                              o->high);
+            return TALLY_FAIL(OPTION, "compressor grid: low=%g is not below high=%g",
+                              o->low, o->high);
     }
     if (l->count < 2 || l->count > 65536)
-        return TALLY_FAIL(OPTION, "codec grid: %zu levels, expected 2 to 65536",
+        return TALLY_FAIL(OPTION, "compressor grid: %zu levels, expected 2 to 65536",
                           l->count);
     l->bits = tally_packed_bits(l->count);
     l->low = o->low;
     l->step = (o->high - o->low) / (double)(l->count - 1);
     if (!o->set && !(isfinite(l->step) && l->low + l->step > l->low))
-        return TALLY_FAIL(OPTION, "codec grid: %zu levels do not fit from %g to %g",
+        return TALLY_FAIL(OPTION,
+                          "compressor grid: %zu levels do not fit between %g and %g",
                           l->count, o->low, o->high);
     if (o->power) raise_to_power(l, o->low, o->high);
     return TALLY_OK;
@@ -231,20 +235,23 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
         tally_unpack_codes(from + tally_packed_bytes(at, l->bits), n, l->bits, code);
         size_t bad = tally_code_beyond(code, n, (unsigned)l->count - 1);
         if (bad < n)
-            return TALLY_FAIL(FORMAT, "codec grid: value %zu has code %u of %zu levels",
-                              at + bad, code[bad], l->count);
+            return TALLY_FAIL(
+                FORMAT,
+                "compressor grid: value %zu has code %u, but there are %zu "
+                "levels",
+                at + bad, code[bad], l->count);
         values_of(l, code, n, v + at);
     }
     if (!tally_packed_clear(from, piece.count, l->bits))
-        return TALLY_FAIL(FORMAT, "codec grid: bits are set beyond the %zu values",
+        return TALLY_FAIL(FORMAT, "compressor grid: bits are set beyond the %zu values",
                           piece.count);
     return TALLY_OK;
 }
 
 const tally_codec_ops tally_codec_grid = {
     .about = {.name = "grid",
-              .brief = "the nearest of fixed levels, 1 to 16 bits a value",
-              .paper = "Wang et al. 2021 (pdADMM-G-Q), arXiv:2105.09837",
+              .brief =
+                  "quantization to the nearest fixed level, 1 to 16 bits per value", .paper = "Wang et al. 2021 (pdADMM-G-Q), arXiv:2105.09837",
               .options = options,
               .options_size = sizeof(codec_grid)},
     .bytes = "ceil(n ceil(log2 levels) / 8)",

@@ -34,6 +34,7 @@ tally_status tally_memory_keep(tally_codec *k, tally_piece piece, const void *me
         finite &= isfinite(memory[i]) != 0;
     }
     if (finite) return TALLY_OK;
-    return TALLY_FAIL(FORMAT, "codec %s: what a message leaves out is not finite",
+    return TALLY_FAIL(FORMAT,
+                      "compressor %s: the error-feedback residual is not finite",
                       k->ops->about.name);
 }

@@ -100,19 +100,20 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
         tally_unpack_codes(from + tally_packed_bytes(at, BITS), n, BITS, code);
         size_t bad = find_endless(code, n);
         if (bad < n)
-            return TALLY_FAIL(FORMAT, "codec natural: value %zu is not finite",
+            return TALLY_FAIL(FORMAT, "compressor natural: value %zu is not finite",
                               at + bad);
         values_of(code, n, v + at);
     }
     if (!tally_packed_clear(from, piece.count, BITS))
-        return TALLY_FAIL(FORMAT, "codec natural: bits are set beyond the %zu values",
+        return TALLY_FAIL(FORMAT,
+                          "compressor natural: bits are set beyond the %zu values",
                           piece.count);
     return TALLY_OK;
 }
 
 const tally_codec_ops tally_codec_natural = {
     .about = {.name = "natural",
-              .brief = "the power of two below or above, 9 bits a value",
+              .brief = "natural compression: random rounding to a power of two, 9 bits",
               .paper = "Horvath et al. 2019, arXiv:1905.10988"},
     .bytes = "ceil(9 n / 8)",
     .bound = bound,

@@ -28,12 +28,13 @@ typedef struct codec_qsgd {
 enum { EUCLIDEAN, GREATEST };
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, codec_qsgd, levels, "7", "[1, 32767]",
-                 "levels above zero: 1 is 2 bits, 7 is 4, 127 is 8"),
+    TALLY_OPTION(
+        COUNT, codec_qsgd, levels, "7", "[1, 32767]",
+        "positive quantization levels: 1 needs 2 bits, 7 needs 4, 127 needs 8"),
     TALLY_OPTION(COUNT, codec_qsgd, bucket, "512", "[1, 1e12]",
-                 "values that share a norm"),
+                 "number of values that share a norm"),
     TALLY_OPTION(CHOICE, codec_qsgd, norm, "2", "2|inf",
-                 "Euclidean, or the greatest absolute value"),
+                 "the norm of a bucket: Euclidean, or the largest absolute value"),
     TALLY_END,
 };
 
@@ -154,9 +155,9 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
         tally_unpack_codes(from + tally_packed_bytes(at, bits), n, bits, code);
         size_t bad = tally_code_beyond(code, n, most);
         if (bad < n)
-            return TALLY_FAIL(FORMAT,
-                              "codec qsgd: value %zu has code %u, expected 0 to %u",
-                              at + bad, code[bad], most);
+            return TALLY_FAIL(
+                FORMAT, "compressor qsgd: value %zu has code %u, expected 0 to %u",
+                at + bad, code[bad], most);
         for (size_t i = 0, run; i < n; i += run) {
             run = tally_codec_run(at + i, n - i, bucket);
             values_of(code + i, run, (double)norm[(at + i) / bucket], (double)o->levels,
@@ -164,14 +165,14 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
         }
     }
     if (!tally_packed_clear(from, piece.count, bits))
-        return TALLY_FAIL(FORMAT, "codec qsgd: bits are set beyond the %zu values",
+        return TALLY_FAIL(FORMAT, "compressor qsgd: bits are set beyond the %zu values",
                           piece.count);
     return TALLY_OK;
 }
 
 const tally_codec_ops tally_codec_qsgd = {
     .about = {.name = "qsgd",
-              .brief = "levels of a bucket's norm, chosen by a coin",
+              .brief = "QSGD: stochastic quantization relative to each bucket's norm",
               .paper = "Alistarh et al. 2016, arXiv:1610.02132",
               .options = options,
               .options_size = sizeof(codec_qsgd)},

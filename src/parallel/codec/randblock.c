@@ -53,7 +53,7 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
 
 const tally_codec_ops tally_codec_randblock = {
     .about = {.name = "randblock",
-              .brief = "one block at a random place, the same for all ranks",
+              .brief = "one contiguous block at a random offset, the same on all ranks",
               .paper = "Vogels et al. 2019, arXiv:1905.13727",
               .options = tally_chosen_options,
               .options_size = sizeof(codec_chosen),

@@ -32,7 +32,7 @@ static tally_status open(tally_codec *k)
     TALLY_TRY(tally_chosen_open(k));
     if (d) d->place = tally_allocate(tally_chosen_count(k, k->most), sizeof *d->place);
     if (!d || !d->place)
-        return TALLY_FAIL(MEMORY, "no memory for places among %zu values", k->most);
+        return TALLY_FAIL(MEMORY, "no memory for indices into %zu values", k->most);
     return TALLY_OK;
 }
 
@@ -90,7 +90,7 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
 
 const tally_codec_ops tally_codec_randk = {
     .about = {.name = "randk",
-              .brief = "values at random places, the same for all ranks",
+              .brief = "random-k sparsification, with the same indices on all ranks",
               .paper = "Stich et al. 2018, arXiv:1809.07599",
               .options = tally_chosen_options,
               .options_size = sizeof(codec_chosen),

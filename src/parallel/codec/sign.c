@@ -28,9 +28,9 @@ enum { MEAN, NORM };
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, codec_sign, block, "4096", "[1, 1e12]",
-                 "values that share a scale"),
+                 "number of values that share a scale"),
     TALLY_OPTION(CHOICE, codec_sign, scale, "mean", "mean|norm",
-                 "mean of absolute values, or root of the mean square"),
+                 "the scale of a block: mean absolute value, or root mean square"),
     TALLY_END,
 };
 
@@ -97,7 +97,7 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
 
     (void)size;
     if (piece.count % 64 && bits[words - 1] >> piece.count % 64)
-        return TALLY_FAIL(FORMAT, "codec sign: bits are set beyond the %zu values",
+        return TALLY_FAIL(FORMAT, "compressor sign: bits are set beyond the %zu values",
                           piece.count);
     for (size_t at = 0, b = 0; at < piece.count; at += block, b++) {
         size_t end = piece.count - at < block ? piece.count : at + block;
@@ -111,7 +111,7 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
 
 const tally_codec_ops tally_codec_sign = {
     .about = {.name = "sign",
-              .brief = "one bit a value, and a scale for each block",
+              .brief = "scaled sign: one bit per value, and one scale per block",
               .paper = "Karimireddy et al. 2019, arXiv:1901.09847",
               .options = options,
               .options_size = sizeof(codec_sign),

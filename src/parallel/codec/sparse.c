@@ -44,16 +44,17 @@ tally_status tally_sparse_read(const tally_codec *k, const void *bytes, size_t c
         memcpy(&x, from + j * sizeof x, sizeof x);
         if (i < least || i >= n)
             return TALLY_FAIL(FORMAT,
-                              "codec %s: entry %zu stands at %zu, expected %zu to %zu",
+                              "compressor %s: entry %zu has index %zu, expected %zu to "
+                              "%zu",
                               k->ops->about.name, j, i, least, n - 1);
         if (!isfinite(x))
-            return TALLY_FAIL(FORMAT, "codec %s: entry %zu is not finite",
+            return TALLY_FAIL(FORMAT, "compressor %s: entry %zu is not finite",
                               k->ops->about.name, j);
         v[i] = (tally_real)x;
         least = i + 1;
     }
     if (!tally_unpack_ended(&unpacker))
-        return TALLY_FAIL(FORMAT, "codec %s: bits are set beyond the %zu entries",
+        return TALLY_FAIL(FORMAT, "compressor %s: bits are set beyond the %zu entries",
                           k->ops->about.name, c);
     return TALLY_OK;
 }

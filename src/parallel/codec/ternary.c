@@ -28,9 +28,9 @@ typedef struct codec_ternary {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, codec_ternary, clip, "2.5", "[0, inf)",
-                 "deviations that values are clipped to; 0: not clipped"),
+                 "clip values to this many standard deviations; 0: no clipping"),
     TALLY_OPTION(COUNT, codec_ternary, block, "1024", "[1, 1e12]",
-                 "values that share a scale"),
+                 "number of values that share a scale"),
     TALLY_END,
 };
 
@@ -158,13 +158,13 @@ static tally_status check_trits(const unsigned char *from, size_t count)
     for (size_t j = 0; greatest > 242 && j < bytes; j++)
         if (from[j] > 242)
             return TALLY_FAIL(FORMAT,
-                              "codec ternary: byte %zu is %u, expected 0 to 242", j,
-                              (unsigned)from[j]);
+                              "compressor ternary: byte %zu is %u, expected 0 to 242",
+                              j, (unsigned)from[j]);
     for (size_t i = (bytes - 1) * TRITS; i < count; i++)
         rest /= 3;
     if (rest)
-        return TALLY_FAIL(FORMAT, "codec ternary: trits are set beyond the %zu values",
-                          count);
+        return TALLY_FAIL(
+            FORMAT, "compressor ternary: trits are set beyond the %zu values", count);
     return TALLY_OK;
 }
 
@@ -194,8 +194,8 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
 
 const tally_codec_ops tally_codec_ternary = {
     .about = {.name = "ternary",
-              .brief = "-s, 0 or s by a coin, five values to a byte",
-              .paper = "Wen et al. 2017 (TernGrad), arXiv:1705.07878",
+              .brief =
+                  "TernGrad: stochastic rounding to -s, 0 or s, five values per byte", .paper = "Wen et al. 2017 (TernGrad), arXiv:1705.07878",
               .options = options,
               .options_size = sizeof(codec_ternary)},
     .bytes = "4 ceil(n / block) + ceil(n / 5)",

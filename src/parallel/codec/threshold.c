@@ -30,9 +30,9 @@ typedef struct codec_threshold {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, codec_threshold, threshold, "0.001", "[0, inf)",
-                 "values above it are sent"),
+                 "values of larger magnitude are sent"),
     TALLY_OPTION(REAL, codec_threshold, most, "0.1", "(0, 1]",
-                 "share of the values that a message holds at most"),
+                 "largest fraction of the values in one message"),
     TALLY_END,
 };
 
@@ -207,8 +207,8 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
     if (size < sizeof c || c > most_of(k, piece.count) ||
         size != sizeof c + tally_sparse_bytes(c, piece.count))
         return TALLY_FAIL(FORMAT,
-                          "codec threshold: a message of %zu bytes says it has %llu "
-                          "entries of %zu values, at most %zu",
+                          "compressor threshold: a message of %zu bytes declares "
+                          "%llu entries for %zu values, expected at most %zu",
                           size, (unsigned long long)c, piece.count,
                           most_of(k, piece.count));
     return tally_sparse_read(k, (const uint64_t *)bytes + 1, c, piece.count, v);
@@ -216,8 +216,8 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
 
 const tally_codec_ops tally_codec_threshold = {
     .about = {.name = "threshold",
-              .brief = "every value above a threshold, and where it stands",
-              .paper = "Strom 2015; Dutta et al. 2019, arXiv:1911.08250",
+              .brief =
+                  "sparsification: the values above a threshold, with their indices", .paper = "Strom 2015; Dutta et al. 2019, arXiv:1911.08250",
               .options = options,
               .options_size = sizeof(codec_threshold)},
     .bytes = "8 + 4 c + ceil(c ceil(log2 n) / 8), c <= ceil(most n)",

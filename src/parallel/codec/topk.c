@@ -26,7 +26,8 @@ typedef struct codec_topk {
 } codec_topk;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, codec_topk, k, "0.01", "(0, 1]", "share of the values sent"),
+    TALLY_OPTION(REAL, codec_topk, k, "0.01", "(0, 1]",
+                 "fraction of the values to send"),
     TALLY_END,
 };
 
@@ -51,7 +52,7 @@ static tally_status open(tally_codec *k)
     r->bin = tally_allocate(BINS, sizeof *r->bin);
     r->index = tally_allocate(kept_of(k, k->most), sizeof *r->index);
     if (!r->bin || !r->index)
-        return TALLY_FAIL(MEMORY, "no memory for the greatest of %zu values", k->most);
+        return TALLY_FAIL(MEMORY, "no memory for the top k of %zu values", k->most);
     return TALLY_OK;
 }
 
@@ -143,8 +144,8 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
 
 const tally_codec_ops tally_codec_topk = {
     .about = {.name = "topk",
-              .brief = "the greatest values, and where they stand",
-              .paper = "Aji, Heafield 2017, arXiv:1704.05021; Stich 2018, 1809.07599",
+              .brief =
+                  "top-k sparsification: the largest magnitudes, with their indices", .paper = "Aji, Heafield 2017, arXiv:1704.05021; Stich 2018, 1809.07599",
               .options = options,
               .options_size = sizeof(codec_topk)},
     .bytes = "4 c + ceil(c ceil(log2 n) / 8), c = ceil(k n)",

@@ -19,7 +19,7 @@ typedef struct codec_two_bit {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, codec_two_bit, threshold, "0.01", "(0, inf)",
-                 "the step that is sent, and what a value must reach"),
+                 "the magnitude that a value must reach, which is also what is sent"),
     TALLY_END,
 };
 
@@ -69,22 +69,22 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
         tally_unpack_codes(from + tally_packed_bytes(at, BITS), n, BITS, code);
         size_t bad = tally_code_beyond(code, n, DOWN);
         if (bad < n)
-            return TALLY_FAIL(FORMAT,
-                              "codec two_bit: value %zu has code 3, expected "
-                              "0 to 2",
-                              at + bad);
+            return TALLY_FAIL(
+                FORMAT, "compressor two_bit: value %zu has code 3, expected 0 to 2",
+                at + bad);
         for (size_t i = 0; i < n; i++)
             v[at + i] = code[i] == UP ? t : code[i] == DOWN ? -t : 0;
     }
     if (!tally_packed_clear(from, piece.count, BITS))
-        return TALLY_FAIL(FORMAT, "codec two_bit: bits are set beyond the %zu values",
+        return TALLY_FAIL(FORMAT,
+                          "compressor two_bit: bits are set beyond the %zu values",
                           piece.count);
     return TALLY_OK;
 }
 
 const tally_codec_ops tally_codec_two_bit = {
     .about = {.name = "two_bit",
-              .brief = "a fixed step up, down or none, 2 bits a value",
+              .brief = "2-bit quantization to -threshold, 0 or threshold",
               .paper = "Strom 2015; MXNet",
               .options = options,
               .options_size = sizeof(codec_two_bit),

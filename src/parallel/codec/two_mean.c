@@ -25,7 +25,7 @@ typedef struct codec_two_mean {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, codec_two_mean, block, "1024", "[1, 1e12]",
-                 "values that share the two means"),
+                 "number of values that share the two means"),
     TALLY_END,
 };
 
@@ -90,7 +90,8 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
 
     (void)size;
     if (piece.count % 64 && bits[words - 1] >> piece.count % 64)
-        return TALLY_FAIL(FORMAT, "codec two_mean: bits are set beyond the %zu values",
+        return TALLY_FAIL(FORMAT,
+                          "compressor two_mean: bits are set beyond the %zu values",
                           piece.count);
     for (size_t at = 0, b = 0; at < piece.count; at += block, b++, mean += 2) {
         size_t end = piece.count - at < block ? piece.count : at + block;
@@ -105,8 +106,8 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
 
 const tally_codec_ops tally_codec_two_mean = {
     .about = {.name = "two_mean",
-              .brief = "one bit a value, and the mean of either side of zero",
-              .paper = "Seide et al. 2014 (CNTK's 1-bit SGD)",
+              .brief =
+                  "1-bit SGD: signs, and the means of the positive and negative values", .paper = "Seide et al. 2014 (CNTK's 1-bit SGD)",
               .options = options,
               .options_size = sizeof(codec_two_mean),
               .brings = "rule=sgd"},

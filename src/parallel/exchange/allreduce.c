@@ -29,7 +29,8 @@ typedef struct allreduce {
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, allreduce, algorithm, "auto",
                  "auto|native|ring|halving|tree|shm|hier",
-                 "who sums: the comm's own, ours, or what is fastest by a table"),
+                 "all-reduce algorithm; native: that of MPI; auto: chosen by size "
+                 "and topology"),
     TALLY_END,
 };
 
@@ -152,16 +153,16 @@ static void close(tally_exchange *x)
 
 const tally_exchange_ops tally_exchange_allreduce = {
     .about = {.name = "allreduce",
-              .brief = "full-precision sum over ranks",
+              .brief = "full-precision all-reduce",
               .paper = "Patarasuk and Yuan 2009; Rabenseifner 2004; Thakur et al. 2005",
               .options = options,
               .options_size = sizeof(allreduce)},
     .bytes =
         "ring, halving   2 (n - 1) / n 4 d, in whole values; halving: n = 2^k\n"
-        "tree            4 d for each child, and once to the parent\n"
+        "tree            4 d to each child, and once to the parent\n"
         "native, shm     modelled as ring\n"
-        "hier            the ring's inside a node; on its 1 / m of the values the\n"
-        "                ring's of k nodes of m ranks",
+        "hier            a ring within each of k nodes of m ranks, then a ring between\n"
+        "                nodes on 1 / m of the values",
     .form = TALLY_NUMBERS,
     .open = open,
     .start = start,

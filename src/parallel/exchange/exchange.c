@@ -18,7 +18,7 @@ static const tally_about *const members[] = {
 const tally_family tally_exchange_family = {
     .name = "exchange",
     .flag = "--exchange",
-    .brief = "how every rank's gradient becomes the one they agree on",
+    .brief = "gradient synchronization: how the ranks combine their gradients",
     .members = members,
 };
 

@@ -62,17 +62,18 @@ enum { NONE, ERROR, DGC, AUTO_MEMORY };
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, gather, form, "auto", "sharded|all|sum|auto",
-                 "who aggregates: owners of shards, everyone, or the sum on its way"),
+                 "where to aggregate: on shard owners, on every rank, or in an "
+                 "all-reduce"),
     TALLY_OPTION(CHOICE, gather, back, "full", "full|coded",
-                 "what an owner answers: floats, or through the codec too"),
+                 "replies of shard owners: full precision, or compressed too"),
     TALLY_OPTION(CHOICE, gather, memory, "auto", "none|error|dgc|auto",
-                 "what becomes of what a message leaves out"),
+                 "error feedback: how the compression residual is kept"),
     TALLY_OPTION(REAL, gather, beta, "0.9", "[0, 1)",
-                 "momentum before compression, memory=dgc"),
+                 "momentum applied before compression, for memory=dgc"),
     TALLY_OPTION(COUNT, gather, bucket, "1", "[1, 1e6]",
-                 "ranks averaged at random before the aggregate sees them"),
-    TALLY_OPTION(COUNT, gather, warmup, "0", NULL,
-                 "steps that send floats first, before the codec"),
+                 "bucketing: average random groups of this many ranks before "
+                 "aggregating"),
+    TALLY_OPTION(COUNT, gather, warmup, "0", NULL, "initial steps without compression"),
     TALLY_END,
 };
 
@@ -248,7 +249,9 @@ static int choose_form(const tally_exchange *x)
 /* The codec's sentence says what is not finite. */
 static tally_status lost(const parcel *p, const char *does)
 {
-    return TALLY_FAIL(DIVERGED, "step %llu: what rank %d %s is lost: %s",
+    return TALLY_FAIL(DIVERGED,
+                      "step %llu: the vector that rank %d %s cannot be encoded: "
+                      "%s",
                       (unsigned long long)p->step + 1, p->x->comm->rank, does,
                       tally_error_sentence());
 }
@@ -281,7 +284,7 @@ static tally_status keep_memory(parcel *p, tally_span part, const void *message,
                                             p->v + part.first, error, velocity);
 
     if (status != TALLY_FORMAT) return status;
-    if (!x->aggregator.ops->robust) return lost(p, "says");
+    if (!x->aggregator.ops->robust) return lost(p, "sends");
     tally_error_clear();
     memset(error, 0, part.count * sizeof *error);
     if (velocity) memset(velocity, 0, part.count * sizeof *velocity);
@@ -398,10 +401,10 @@ static tally_status read_row(parcel *p, tally_span part, int r)
         return TALLY_OK;
     }
     /* One that is lost itself says so, whosever message it reads first. */
-    if (status == TALLY_FORMAT && !is_finite(p)) return lost(p, "says");
+    if (status == TALLY_FORMAT && !is_finite(p)) return lost(p, "sends");
     if (status)
         return tally_fail(status, __FILE__, __LINE__, __func__,
-                          "message of rank %d: %s", r, tally_error_sentence());
+                          "message from rank %d: %s", r, tally_error_sentence());
     for (size_t i = 0; i < part.count; i++)
         row[i] *= (tally_real)x->comm->size;
     return TALLY_OK;
@@ -434,7 +437,7 @@ static tally_status keep_owner(parcel *p, tally_piece piece, size_t bytes)
         tally_memory_keep(p->back_codec, piece, p->answer, bytes, p->rate, o->result,
                           o->owner + piece.first, NULL);
 
-    return status == TALLY_FORMAT ? lost(p, "answers") : status;
+    return status == TALLY_FORMAT ? lost(p, "returns") : status;
 }
 
 /* Answers everyone, and itself what the others will read. */
@@ -725,16 +728,16 @@ static void close(tally_exchange *x)
 
 const tally_exchange_ops tally_exchange_gather = {
     .about = {.name = "gather",
-              .brief = "any codec and any aggregate, with error memory",
+              .brief = "any compressor with any aggregation rule, with error feedback",
               .paper = "Karimireddy 2019, arXiv:1901.09847; Lin 2017, 1712.01887",
               .options = options,
               .options_size = sizeof(gather),
               .slots = slots},
     .bytes =
-        "B(c), R(c): bytes of c values by the codec, and of an answer (4 c, or\n"
-        "coded); s(q) = values of rank q's shard, ceil(d / n) at most\n"
-        "form=sharded  sum over q != r of B(s(q)) + (n - 1) R(s(r)), and 8 bytes a\n"
-        "              partial sum to each other rank where the aggregate has any\n"
+        "B(c), R(c): bytes of c compressed values, and of a reply (4 c, or\n"
+        "compressed); s(q) = values of rank q's shard, ceil(d / n) at most\n"
+        "form=sharded  sum over q != r of B(s(q)) + (n - 1) R(s(r)), and 8 bytes per\n"
+        "              partial sum to each other rank if the aggregate has any\n"
         "form=all      (n - 1) B(d)\n"
         "form=sum      an all-reduce of B(d) / 4 values",
     .form = TALLY_NUMBERS,

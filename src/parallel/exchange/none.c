@@ -41,9 +41,9 @@ static void close(tally_exchange *x)
 
 const tally_exchange_ops tally_exchange_none = {
     .about = {.name = "none",
-              .brief = "nothing: for estimators that agree by a few numbers",
-              .paper = ""},
-    .bytes = "0; the estimator's own numbers are not counted",
+              .brief =
+                  "no gradient exchange: for estimators that exchange a few scalars", .paper = ""},
+    .bytes = "0; the estimator's scalars are not counted",
     .form = TALLY_NUMBERS,
     .open = open,
     .start = start,

@@ -66,8 +66,8 @@ static void close(tally_exchange *x)
 
 const tally_exchange_ops tally_exchange_ordered = {
     .about = {.name = "ordered",
-              .brief = "full-precision sum in rank order: the same bits everywhere",
-              .paper = ""},
+              .brief =
+                  "full-precision sum in rank order: the same bits on any transport", .paper = ""},
     .bytes =
         "4 (d - s) + 4 (n - 1) s, s = values of the rank's shard, ceil(d / n) at most",
     .form = TALLY_NUMBERS,

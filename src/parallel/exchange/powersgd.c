@@ -38,9 +38,10 @@ typedef struct powersgd {
 } powersgd;
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, powersgd, rank, "4", "[1, 1024]", "columns of the factors"),
+    TALLY_OPTION(COUNT, powersgd, rank, "4", "[1, 1024]",
+                 "rank of the low-rank approximation"),
     TALLY_OPTION(FLAG, powersgd, warm, "true", NULL,
-                 "start from the factor of the step before, not from chance"),
+                 "warm start from the previous step's factor instead of a random one"),
     TALLY_END,
 };
 
@@ -367,13 +368,13 @@ static void close(tally_exchange *x)
 
 const tally_exchange_ops tally_exchange_powersgd = {
     .about = {.name = "powersgd",
-              .brief = "sums of low-rank factors, with error memory",
+              .brief = "PowerSGD: all-reduce of low-rank factors, with error feedback",
               .paper = "Vogels et al. 2019, arXiv:1905.13727",
               .options = options,
               .options_size = sizeof(powersgd),
               .slots = slots},
-    .bytes = "two all-reduces: of rank x rows values a matrix and of every value that\n"
-             "is sent as it is, and of rank x columns values a matrix",
+    .bytes = "two all-reduces: rank x rows values per matrix plus all uncompressed\n"
+             "values, then rank x columns values per matrix",
     .form = TALLY_NUMBERS,
     .whole = true,
     .open = open,

@@ -62,13 +62,13 @@ enum { TIE_COIN, TIE_PLUS, TIE_PREVIOUS, TIE_ZERO };
 static const tally_option options[] = {
     TALLY_OPTION(
         CHOICE, vote, form, "sharded", "sharded|server|hier",
-        "who counts: every rank a shard, rank 0, or nodes and then their sums"),
+        "where votes are counted: one shard per rank, on rank 0, or per node first"),
     TALLY_OPTION(CHOICE, vote, zero, "coin", "coin|plus|minus|skip",
-                 "what a zero ballot says"),
+                 "how a value of exactly zero votes; coin: a random sign"),
     TALLY_OPTION(CHOICE, vote, tie, "coin", "coin|plus|previous|zero",
-                 "what a tied vote becomes"),
+                 "the result of a tie; coin: a random sign"),
     TALLY_OPTION(SIZES, vote, weights, "none", "[0, 1e9]",
-                 "a weight for each rank's ballot, 2x1x1; none: all equal"),
+                 "one voting weight per rank, such as 2x1x1; none: all equal"),
     TALLY_END,
 };
 
@@ -360,7 +360,7 @@ static tally_status open_box(tally_exchange *x, size_t k)
     box->bits = calloc((size_t)p->here.size, sizeof *box->bits);
     if ((two_up && !box->up) || (two_down && !box->down) || !box->minus || !box->tie ||
         !box->bits)
-        return TALLY_FAIL(MEMORY, "no memory for %zu words of ballots", words);
+        return TALLY_FAIL(MEMORY, "no memory for %zu words of votes", words);
     TALLY_TRY(vote_terms_open(&box->terms, &o->weights, p->here.size,
                               (size_t)p->there.size * p->planes));
     TALLY_TRY(tally_sharded_open_among(&box->sharded, x->comm, p->here, x->channel,
@@ -399,7 +399,8 @@ static tally_status add_weights(const tally_exchange *x, uint64_t *total,
     if (*total == 0) return TALLY_FAIL(OPTION, "exchange vote: every weight is 0");
     if (*total > WEIGHT_MOST)
         return TALLY_FAIL(OPTION,
-                          "exchange vote: the weights add up to %llu, at most %llu",
+                          "exchange vote: the weights add up to %llu, expected at "
+                          "most %llu",
                           (unsigned long long)*total, (unsigned long long)WEIGHT_MOST);
     for (int k = 0; t && k < t->count; k++) {
         uint64_t sum = 0;
@@ -469,7 +470,7 @@ static tally_status open(tally_exchange *x)
     if (o->tie == TIE_ZERO) p->live = tally_allocate(words, sizeof *p->live);
     if (!p->boxes || !p->bits || (o->zero != ZERO_PLUS && !p->mask) ||
         (o->tie == TIE_ZERO && !p->live))
-        return TALLY_FAIL(MEMORY, "no memory for ballots on %zu weights",
+        return TALLY_FAIL(MEMORY, "no memory for votes on %zu weights",
                           x->layout->length);
     p->verdict = x->state.at[0];
     p->coins =
@@ -527,7 +528,7 @@ static void close(tally_exchange *x)
 
 const tally_exchange_ops tally_exchange_vote = {
     .about = {.name = "vote",
-              .brief = "majority vote over signs, one bit a coordinate",
+              .brief = "signSGD majority vote, one bit per coordinate",
               .paper = "Bernstein et al. 2018, arXiv:1810.05291",
               .options = options,
               .options_size = sizeof(vote),

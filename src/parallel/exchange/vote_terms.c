@@ -22,7 +22,7 @@ tally_status vote_terms_open(vote_terms *t, const tally_sizes *weights, int memb
     }
     each *= 2 * (size_t)members;
     t->at = calloc(each > most ? each : most, sizeof *t->at);
-    if (!t->at) return TALLY_FAIL(MEMORY, "no memory for the terms of a vote");
+    if (!t->at) return TALLY_FAIL(MEMORY, "no memory for the settings of a vote");
     return TALLY_OK;
 }
 

@@ -4,6 +4,6 @@
 
 const tally_shards_ops tally_shards_dealt = {
     .about = {.name = "dealt",
-              .brief = "each step's rows go to all alike",
+              .brief = "IID: each step's batch is split evenly among the ranks",
               .paper = ""},
 };

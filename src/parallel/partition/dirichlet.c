@@ -16,7 +16,7 @@ typedef struct dirichlet {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, dirichlet, alpha, "0.1", "(0, inf)",
-                 "how even: 0.1 hardly, 1 a little, 100 almost"),
+                 "Dirichlet concentration: 0.1 is very skewed, 100 nearly uniform"),
     TALLY_END,
 };
 
@@ -44,8 +44,8 @@ static tally_status assign(const void *o, const shards_assignment *a)
 
 const tally_shards_ops tally_shards_dirichlet = {
     .about = {.name = "dirichlet",
-              .brief = "each class lies with few ranks",
-              .paper = "Hsu, Qi, Brown 2019, arXiv:1909.06335",
+              .brief =
+                  "non-IID: each class is spread over the ranks by a Dirichlet sample", .paper = "Hsu, Qi, Brown 2019, arXiv:1909.06335",
               .options = options,
               .options_size = sizeof(dirichlet)},
     .assign = assign,

@@ -13,7 +13,7 @@ typedef struct labels {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, labels, k, "2", "[1, 1e6]",
-                 "pieces of one class for each rank"),
+                 "number of single-class pieces per rank"),
     TALLY_END,
 };
 
@@ -36,7 +36,7 @@ static tally_status assign(const void *o, const shards_assignment *a)
 
 const tally_shards_ops tally_shards_labels = {
     .about = {.name = "labels",
-              .brief = "each rank has rows of a few classes",
+              .brief = "non-IID: each rank has samples of a few classes",
               .paper = "McMahan et al. 2016, arXiv:1602.05629",
               .options = options,
               .options_size = sizeof(labels)},

@@ -24,7 +24,7 @@ static const tally_about *const members[] = {
 const tally_family tally_shards_family = {
     .name = "shards",
     .flag = "--shards",
-    .brief = "whose training rows are whose",
+    .brief = "data partition: which rank owns which training samples",
     .members = members,
 };
 
@@ -121,7 +121,7 @@ static tally_status assign(const tally_shards_ops *ops, const void *options,
 {
     int32_t *shuffled = malloc(2 * a->rows * sizeof *shuffled);
     tally_status status =
-        shuffled ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %zu rows", a->rows);
+        shuffled ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %zu samples", a->rows);
 
     for (size_t k = 0; shuffled && k < a->rows; k++)
         shuffled[k] = label[row_at(a, k)];
@@ -151,7 +151,7 @@ static tally_status partition(tally_shards *shards, const tally_shards_ops *ops,
         calloc(shards->ranks * shards->classes, sizeof *shards->histogram);
     tally_status status = label && shards->histogram
                               ? TALLY_OK
-                              : TALLY_FAIL(MEMORY, "no memory for %zu rows", a.rows);
+                              : TALLY_FAIL(MEMORY, "no memory for %zu samples", a.rows);
     if (!status && label) status = read_labels(s, p, label);
     if (!status && label)
         status = assign(ops, options, &a, shards->count, owner, label);
@@ -170,7 +170,7 @@ static tally_status list_own_rows(tally_shards *shards, int rank, const int32_t 
 
     shards->mine = calloc(shards->count[rank] + 1, sizeof *shards->mine);
     if (!shards->mine)
-        return TALLY_FAIL(MEMORY, "no memory for the rows of rank %d", rank);
+        return TALLY_FAIL(MEMORY, "no memory for the samples of rank %d", rank);
     for (size_t i = 0; i < rows; i++)
         if (owner[i] == rank) shards->mine[next++] = i;
     return TALLY_OK;
@@ -192,7 +192,7 @@ static tally_status list_all_rows(tally_shards *shards, const int32_t *owner,
         shards->mine[next[owner[i]]++] = i;
     free(next);
     return allocated ? TALLY_OK
-                     : TALLY_FAIL(MEMORY, "no memory for the rows of %zu owners",
+                     : TALLY_FAIL(MEMORY, "no memory for the samples of %zu owners",
                                   shards->ranks);
 }
 
@@ -208,7 +208,7 @@ static tally_status open_all(tally_shards *shards, const tally_shards_ops *ops,
     shards->count = calloc(shards->ranks, sizeof *shards->count);
     tally_status status = owner && shards->count
                               ? TALLY_OK
-                              : TALLY_FAIL(MEMORY, "no memory for %zu rows", rows);
+                              : TALLY_FAIL(MEMORY, "no memory for %zu samples", rows);
     if (!status && owner && c->rank == 0)
         status = partition(shards, ops, options, s, p, owner);
     status = tally_agree(c, status);
@@ -234,7 +234,8 @@ tally_status tally_shards_open(const char *spec, uint64_t owners, tally_comm *c,
     tally_shards *shards = ops->assign ? calloc(1, sizeof *shards) : NULL;
     tally_status status = TALLY_OK;
     if (ops->assign && !(s && s->ops && s->ops->fetch))
-        status = TALLY_FAIL(OPTION, "shards %s needs data with rows", about->name);
+        status = TALLY_FAIL(OPTION, "shards %s needs a data source with samples",
+                            about->name);
     else if (ops->assign && !shards)
         status = TALLY_FAIL(MEMORY, "no memory for shards");
     if (ops->assign) status = tally_agree(c, status);

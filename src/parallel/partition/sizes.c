@@ -12,7 +12,7 @@ typedef struct sizes {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, sizes, alpha, "1", "(0, inf)",
-                 "how even: 0.1 hardly, 1 a little, 100 almost"),
+                 "Dirichlet concentration: 0.1 is very skewed, 100 nearly uniform"),
     TALLY_END,
 };
 
@@ -32,7 +32,7 @@ static tally_status assign(const void *o, const shards_assignment *a)
 
 const tally_shards_ops tally_shards_sizes = {
     .about = {.name = "sizes",
-              .brief = "some ranks have more rows than others",
+              .brief = "quantity skew: ranks have different numbers of samples",
               .paper = "",
               .options = options,
               .options_size = sizeof(sizes)},

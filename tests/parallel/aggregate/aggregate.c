@@ -317,5 +317,5 @@ Test(aggregate, a_program_adds_its_own)
     };
 
     expect_fail(tally_register_aggregate(&empty), OPTION,
-                "aggregate empty lacks needs");
+                "aggregate empty must define needs");
 }

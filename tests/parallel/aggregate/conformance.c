@@ -248,15 +248,15 @@ static void accept(const char *spec, size_t n, size_t bucket)
 
 Test(aggregate, too_few_rows_are_refused_with_the_inequality)
 {
-    refuse("krum:f=3", 8, "n=8 rows with f=3, needs n > 2 f + 2");
+    refuse("krum:f=3", 8, "n=8 inputs with f=3, needs n > 2 f + 2");
     accept("krum:f=3", 9, 1);
     refuse("multi_krum:f=3", 8, "needs n > 2 f + 2");
     refuse("multi_krum:f=2,q=8", 9, "needs q <= n - f");
-    refuse("bulyan:f=2", 10, "n=10 rows with f=2, needs n >= 4 f + 3");
+    refuse("bulyan:f=2", 10, "n=10 inputs with f=2, needs n >= 4 f + 3");
     accept("bulyan:f=2", 11, 1);
-    refuse("trimmed_mean:b=4", 8, "b=4 of n=8 rows leaves none, needs n > 2 b");
+    refuse("trimmed_mean:b=4", 8, "b=4 of n=8 inputs leaves none, needs n > 2 b");
     accept("trimmed_mean:b=4", 9, 1);
-    refuse("weighted_mean:weights=1x2", 3, "2 weights for 3 rows");
+    refuse("weighted_mean:weights=1x2", 3, "2 weights for 3 inputs");
     refuse("weighted_mean:weights=0x0", 2, "every weight is 0");
     refuse("kurm", 9, "did you mean krum?");
     accept("krum:f=1", 10, 2); /* five buckets */

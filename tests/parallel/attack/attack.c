@@ -292,11 +292,12 @@ Test(attack, options_that_make_no_sense_are_refused)
         .about = {.name = "empty", .brief = "nothing", .paper = ""}
     };
 
-    refuse("sign_flip", "nobody lies");
-    refuse("sign_flip:ranks=7", "there is no rank 7 among 7");
-    refuse("zero:ranks=0x1x2x3x4x5x6", "all 7 ranks lie");
-    refuse("mimic:ranks=1,of=9", "no rank 9 among 7 to copy");
+    refuse("sign_flip", "no Byzantine ranks are given");
+    refuse("sign_flip:ranks=7", "rank 7 does not exist in a job of 7 ranks");
+    refuse("zero:ranks=0x1x2x3x4x5x6", "all 7 ranks are Byzantine");
+    refuse("mimic:ranks=1,of=9",
+           "attack mimic: rank 9 does not exist in a job of 7 ranks");
     refuse("sing_flip:ranks=1", "did you mean sign_flip?");
     expect_fail(tally_register_attack(&empty), OPTION,
-                "attack empty does not begin with the option ranks");
+                "attack empty must have ranks as its first option");
 }

@@ -54,7 +54,8 @@ Test(codec, a_program_adds_its_own)
     expect_ok(tally_register_codec(&silence));
     expect_fail(tally_register_codec(&silence), OPTION,
                 "compressor silence is already there");
-    expect_fail(tally_register_codec(&empty), OPTION, "codec empty lacks bytes");
+    expect_fail(tally_register_codec(&empty), OPTION,
+                "compressor empty must define bytes");
     expect_ok(tally_codec_open(&k, "silence", 3, 1, 0));
     expect_ok(tally_codec_round(&k, (tally_piece){.count = 3}, v, room));
     cr_assert(eq(int, (int)v[2], 0));
@@ -71,6 +72,6 @@ Test(codec, what_makes_no_sense_is_refused)
     tally_codec_close(&k);
     expect_ok(tally_codec_open(&k, "fp32", 3, 1, 0));
     expect_fail(tally_codec_decode(&k, (tally_piece){.count = 3}, bytes, 8, v), FORMAT,
-                "codec fp32: a message of 8 bytes for 3 values, expected 12");
+                "compressor fp32: a message of 8 bytes for 3 values, expected 12");
     tally_codec_close(&k);
 }

@@ -104,7 +104,7 @@ Test(grid, refuses_codes_and_bits_that_are_none)
 
     open_grid(&k, "grid:levels=22,low=-1,high=20");
     expect_fail(tally_codec_decode(&k, (tally_piece){.count = 1}, beyond, 1, &v),
-                FORMAT, "value 0 has code 22 of 22 levels");
+                FORMAT, "value 0 has code 22, but there are 22 levels");
     expect_fail(tally_codec_decode(&k, (tally_piece){.count = 1}, padding, 1, &v),
                 FORMAT, "bits are set beyond the 1 values");
     tally_codec_close(&k);
@@ -124,8 +124,8 @@ Test(grid, options_that_make_no_sense_are_refused)
     refuse("grid:bits=17", "bits=17 is not in [1, 16]");
     refuse("grid:levels=1", "1 levels, expected 2 to 65536");
     refuse("grid:set=1", "1 levels, expected 2 to 65536");
-    refuse("grid:set=1x2x", "is not numbers");
-    refuse("grid:set=-1.1x0.3x1e-9", "does not ascend");
-    refuse("grid:set=1xnan", "is not numbers");
+    refuse("grid:set=1x2x", "is not a list of numbers");
+    refuse("grid:set=-1.1x0.3x1e-9", "is not in ascending order");
+    refuse("grid:set=1xnan", "is not a list of numbers");
     refuse("grid:bits=16,low=1,high=1.0000000000000002", "do not fit");
 }

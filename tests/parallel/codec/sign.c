@@ -99,7 +99,7 @@ Test(sign, refuses_scales_and_bits_that_are_none)
     expect_ok(tally_codec_encode(&k, piece, v, room, &size));
     cr_assert(eq(sz, size, 12));
     expect_fail(tally_codec_decode(&k, piece, room, size, v), FORMAT,
-                "codec sign: scale 0 is nan");
+                "compressor sign: scale 0 is nan");
     memcpy(&room[1], &scale, sizeof scale);
     expect_fail(tally_codec_decode(&k, piece, room, size, v), FORMAT, "scale 0 is -1");
     memset(&room[1], 0, sizeof scale);

@@ -76,7 +76,7 @@ Test(threshold, refuses_a_length_that_is_not_its_own)
     uint64_t bytes[2] = {1};
 
     expect_fail(pass_back("threshold", bytes, 7, 100), FORMAT, "a message of 7 bytes");
-    expect_fail(pass_back("threshold", bytes, 8, 100), FORMAT, "says it has 1 entries");
+    expect_fail(pass_back("threshold", bytes, 8, 100), FORMAT, "declares 1 entries");
     bytes[0] = UINT64_MAX / 4;
     expect_fail(pass_back("threshold", bytes, 16, 100), FORMAT, "at most 10");
     bytes[0] = 1;

@@ -67,10 +67,10 @@ Test(topk, refuses_entries_that_cannot_be)
     memcpy(bytes, x, sizeof x);
     bytes[1] = 0x0505;
     expect_fail(pass_back("topk:k=0.0133", bytes, 10, 150), FORMAT,
-                "entry 1 stands at 5, expected 6 to 149");
+                "entry 1 has index 5, expected 6 to 149");
     bytes[1] = 0x9605;
     expect_fail(pass_back("topk:k=0.0133", bytes, 10, 150), FORMAT,
-                "entry 1 stands at 150");
+                "entry 1 has index 150");
     bytes[1] = 0x0605;
     expect_ok(pass_back("topk:k=0.0133", bytes, 10, 150));
     x[1] = INFINITY;

@@ -314,7 +314,7 @@ Test(gather, a_refused_message_ends_a_mean)
                .tampers = 1};
 
     expect_fail(tally_launch("sim:ranks=3", take_steps, &y), FORMAT,
-                "message of rank 1: codec qsgd: scale 0 is");
+                "message from rank 1: compressor qsgd: scale 0 is");
 }
 
 static tally_status memory_is_finite(const tally_exchange *x, const double *said,
@@ -341,7 +341,8 @@ Test(gather, a_rank_with_memory_and_a_nan_is_dropped_once_or_diverges)
     expect_ok(tally_launch("sim:ranks=5", take_steps, &y));
     y.aggregate = "mean";
     expect_fail(tally_launch("sim:ranks=5", take_steps, &y), DIVERGED,
-                "step 4: what rank 2 says is lost: codec topk: entry ");
+                "step 4: the vector that rank 2 sends cannot be encoded: "
+                "compressor topk: entry ");
 }
 
 /* Codecs that have a message for it would repeat it for ever. */
@@ -360,8 +361,9 @@ Test(gather, a_nan_that_a_codec_can_say_is_not_remembered)
 
         expect_ok(tally_launch("sim:ranks=5", take_steps, &y));
         y.aggregate = "mean";
-        expect_fail(tally_launch("sim:ranks=5", take_steps, &y), DIVERGED,
-                    "step 4: what rank 2 says is lost: codec");
+        expect_fail(
+            tally_launch("sim:ranks=5", take_steps, &y), DIVERGED,
+            "step 4: the vector that rank 2 sends cannot be encoded: compressor");
     }
 }
 

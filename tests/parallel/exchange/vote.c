@@ -313,7 +313,7 @@ Test(vote, refuses_weights_that_decide_nothing)
     expect_fail(tally_launch("sim:ranks=3", open_with, none), OPTION,
                 "every weight is 0");
     expect_fail(tally_launch("sim:ranks=3", open_with, heavy), OPTION,
-                "add up to 3000000000, at most 2147483648");
+                "add up to 3000000000, expected at most 2147483648");
 }
 
 /* ---- bytes ---- */
