@@ -51,7 +51,7 @@ for how in "async --codec fp32" "async --codec sign" "easgd:every=3" "downpour:p
     [ -n "$real" ] && [ "$real" = "$simulated" ] || fail "$how: $real, replayed $simulated"
 done
 
-expect 2 "leaves none to work" "$TALLY" train $small --comm self --strategy async
+expect 2 "leaves no workers" "$TALLY" train $small --comm self --strategy async
 
 # Only Open MPI lets a job outlive a rank.  As mpiexec, version 4 calls itself OpenRTE.
 if [[ -z $MPIEXEC ]] || ! ${MPIEXEC%% *} --version 2>&1 | grep -qE "Open MPI|OpenRTE"; then
@@ -114,7 +114,7 @@ victim=$(rank_process 3)
 kill -STOP "$victim"
 said "worker rank 3 has been silent"
 kill -CONT "$victim"
-said "rank 3 speaks again"
+said "rank 3 has responded again"
 kill -USR1 "$(rank_process 0)"
 wait $job
 said "stopped by a signal"
@@ -135,7 +135,7 @@ is_reading() { reader=${reader:-$(rank_process 2)} && readlink /proc/"$reader"/f
 await is_reading
 kill -9 "$reader"
 wait $job
-said "some rank is gone or cannot be reached, and the run ends"
+said "a rank has failed or is unreachable, and the run ends"
 
 start --epochs 100000
 kill -9 "$(rank_process 0)"

@@ -26,51 +26,58 @@
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, admm_options, method, "pdadmm", "pdadmm|dladmm|mdlam",
-                 "all layers at once, or a sweep through them"),
+                 "update all layers in parallel, or sweep through them in turn"),
     TALLY_OPTION(REAL, admm_options, nu, NULL, "(0, inf)",
-                 "weight of |z - W p - b|^2 and |q - f(z)|^2; none: 0.01, of dladmm "
-                 "0.001; mdlam has rho there"),
+                 "penalty on |z - W p - b|^2 and |q - f(z)|^2; default 0.01, for "
+                 "dladmm 0.001; mdlam uses rho"),
     TALLY_OPTION(REAL, admm_options, rho, NULL, "(0, inf)",
-                 "weight of the constraint; above 4 nu pdadmm never rises; none: 0.05, "
-                 "of dladmm and mdlam 0.001"),
+                 "constraint penalty; pdadmm is monotone above 4 nu; default 0.05, "
+                 "for dladmm and mdlam 0.001"),
     TALLY_OPTION(REAL, admm_options, mu, NULL, "[0, inf)",
-                 "ridge: mu/2 |W|^2; none: 0.1, of dladmm 0, of mdlam 0.05"),
+                 "L2 regularization mu/2 |W|^2; default 0.1, for dladmm 0, for mdlam "
+                 "0.05"),
     TALLY_OPTION(SIZES, admm_options, grow, "2x5x10", "[1, 1024]",
-                 "pdadmm: layers of each stage, before all; none: all at once"),
+                 "pdadmm: layers in each growth stage before the full model; none: "
+                 "no stages"),
     TALLY_OPTION(SIZES, admm_options, iterations, "100x50x100", "[1, 1000000000]",
-                 "of each stage; the last stands for all that follow"),
+                 "iterations per stage; the last value applies to all later stages"),
     TALLY_OPTION(CHOICE, admm_options, quantize, "none", "none|p|pq|q",
-                 "pdadmm: what lies on a grid and travels as codes"),
-    TALLY_OPTION(COUNT, admm_options, bits, "8", "[1, 16]", "of a code: 2^bits levels"),
+                 "pdadmm: which variables are quantized and sent as codes"),
+    TALLY_OPTION(COUNT, admm_options, bits, "8", "[1, 16]",
+                 "bits per quantized value, for 2^bits levels"),
     TALLY_OPTION(COUNT, admm_options, levels, "0", "[0, 65536]",
-                 "how many levels instead, such as 22 from -1 to 20; 0: by bits"),
+                 "number of levels, instead of bits, such as 22 from -1 to 20; 0: "
+                 "use bits"),
     TALLY_OPTION(REAL, admm_options, low, "0", "(-inf, inf)", "the lowest level"),
     TALLY_OPTION(REAL, admm_options, high, "3.984375", "(-inf, inf)",
                  "the highest level"),
     TALLY_OPTION(REAL, admm_options, deviation, NULL, "[0, inf)",
-                 "of the first W and b; 0: as the model draws them; none: 0.1, of "
-                 "dladmm 0"),
+                 "standard deviation of the initial W and b; 0: the model's own; "
+                 "default 0.1, for dladmm 0"),
     TALLY_OPTION(REAL, admm_options, first, NULL, "[0, inf)",
-                 "of the first W of layer 1; 0: deviation; none: 0.01, of dladmm and "
-                 "mdlam 0"),
+                 "standard deviation of the initial W of layer 1; 0: use deviation; "
+                 "default 0.01, for dladmm and mdlam 0"),
     TALLY_OPTION(
         CHOICE, admm_options, step, "exact", "exact|double",
-        "length: by the curvature along the gradient, or doubled until it fits"),
+        "step size: from the curvature along the gradient, or by backtracking"),
     TALLY_OPTION(CHOICE, admm_options, variant, "spec", "spec|released",
-                 "released: as the authors' program steps, chooses z and raises rho"),
-    TALLY_OPTION(REAL, admm_options, eps, "0.001", "(0, inf)",
-                 "mdlam: |a - f(z)| at most; if wider than eps_least, halved every "
-                 "iteration"),
+                 "released: follow the authors' code for the steps, z and the growth "
+                 "of rho"),
+    TALLY_OPTION(
+        REAL, admm_options, eps, "0.001", "(0, inf)",
+        "mdlam: bound on |a - f(z)|, halved every iteration down to eps_least"),
     TALLY_OPTION(REAL, admm_options, eps_least, "0.001", "(0, inf)",
-                 "mdlam: down to this"),
+                 "mdlam: the smallest eps"),
     TALLY_OPTION(COUNT, admm_options, refresh, "50", "[1, 1000000000]",
-                 "iterations after which W p is computed anew"),
+                 "iterations between full recomputations of W p"),
     TALLY_OPTION(COUNT, admm_options, every, "10", "[1, 1000000000]",
-                 "iterations an epoch: then metrics, evaluation and a checkpoint"),
+                 "iterations per epoch, after which come metrics, evaluation and a "
+                 "checkpoint"),
     TALLY_OPTION(FLAG, admm_options, check, "false", NULL,
-                 "verify at run time what the papers prove; names layer and step"),
+                 "check the papers' invariants at run time; a failure names layer "
+                 "and step"),
     TALLY_OPTION(REAL, admm_options, flops, "1e11", "(0, inf)",
-                 "a rank's speed in FLOP/s; read by simulated comms only"),
+                 "speed of a rank in FLOP/s; used only with simulated ranks"),
     TALLY_END,
 };
 
@@ -121,8 +128,8 @@ static tally_status deal_ranks(admm *a, const tally_run *run, size_t layers)
     a->group = run->comm->rank / a->team_size;
     if ((uint64_t)a->team_size > run->sampler.train_count)
         return TALLY_FAIL(OPTION,
-                          "trainer admm: %d ranks share a layer, but there are %llu "
-                          "training rows",
+                          "trainer admm: %d ranks share a layer, but there are only "
+                          "%llu training samples",
                           a->team_size, (unsigned long long)run->sampler.train_count);
     return TALLY_OK;
 }
@@ -342,9 +349,10 @@ static tally_status connect(loop *l, tally_run *run)
         TALLY_TRY(tally_comm_split(run->comm, a->group, run->comm->rank, &a->team));
         TALLY_TRY(admm_open_team(a));
         if (a->team->cramped && run->comm->rank == 0 && run->observer.warned)
-            run->observer.warned(run->observer.context,
-                                 "the sums of a team go by messages: there is no room "
-                                 "for them in shared memory (/dev/shm)");
+            run->observer.warned(
+                run->observer.context,
+                "ranks that share a layer sum by messages: there is no "
+                "room in shared memory (/dev/shm)");
     }
     TALLY_TRY(admm_open_reports(&l->reports, a));
     l->stage = admm_stage_at(&l->plan, run->step);
@@ -380,8 +388,8 @@ static tally_status train(tally_run *run)
 
 const tally_trainer_ops tally_trainer_admm = {
     .about = {.name = "admm",
-              .brief = "layers alternate without a gradient, on many ranks at once",
-              .paper = "Wang et al. 2021, arXiv:2105.09837",
+              .brief =
+                  "ADMM: gradient-free alternating updates, with layers in parallel", .paper = "Wang et al. 2021, arXiv:2105.09837",
               .options = options,
               .options_size = sizeof(admm_options),
               .brings = "gamlp.init=uniform"},

@@ -128,7 +128,8 @@ static tally_status check_dual(const admm *a, const admm_layer *l)
                                                fabs((double)l->p_above[i]));
 
         if (fabs(is - should) > room * size + 1e-30) /* below: denormal */
-            return no_identity(a, l, "u, which nu (q - f(z)) should be,", is, should);
+            return no_identity(a, l, "u, which should equal nu (q - f(z)),", is,
+                               should);
     }
     return TALLY_OK;
 }
@@ -166,8 +167,9 @@ tally_status admm_check_output(const admm *a, const admm_layer *l, double scale,
 
             if (fabs(is - should) >
                 room * (1 + fabs(most) + scale * (fabs((double)z[j]) + fabs(m))))
-                return no_identity(
-                    a, l, "scale (z - m), which Y - softmax(z) should be,", is, should);
+                return no_identity(a, l,
+                                   "scale (z - m), which should equal Y - softmax(z),",
+                                   is, should);
         }
     }
     return TALLY_OK;
@@ -179,8 +181,9 @@ tally_status admm_check_layer(admm *a, const admm_layer *l)
     bool q = a->o->quantize == ADMM_Q || a->o->quantize == ADMM_PQ;
 
     if (p && l->index > 1)
-        TALLY_TRY(check_grid(a, l, "p, which lies on a grid,", l->p, a->n * l->in));
+        TALLY_TRY(
+            check_grid(a, l, "p, which should lie on the grid,", l->p, a->n * l->in));
     if (!l->q) return TALLY_OK;
     if (!q) return check_dual(a, l);
-    return check_grid(a, l, "q, which lies on a grid,", l->q, a->n * l->out);
+    return check_grid(a, l, "q, which should lie on the grid,", l->q, a->n * l->out);
 }

@@ -41,7 +41,7 @@ static tally_status open_pass(pass *p, const admm *a)
         enough = enough && p->out[k] && p->label[k];
     }
     if (!enough || !p->x || !p->y)
-        return TALLY_FAIL(MEMORY, "no memory to evaluate %d rows", ROWS_AT_A_TIME);
+        return TALLY_FAIL(MEMORY, "no memory to evaluate %d samples", ROWS_AT_A_TIME);
     return tally_loss_open(&p->loss, "cross_entropy");
 }
 

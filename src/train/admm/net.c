@@ -15,8 +15,8 @@ static tally_status refuse_layer(const tally_layer *l)
 {
     return TALLY_FAIL(
         UNSUPPORTED,
-        "trainer admm: layer %s has no closed form for its z; expected "
-        "dense layers with relu, leaky_relu, step or nothing between them",
+        "trainer admm: layer %s has no closed-form update for z; expected dense "
+        "layers with relu, leaky_relu, step or no activation between them",
         l->name);
 }
 
@@ -28,7 +28,7 @@ static tally_status check_run(const tally_run *run)
     if (run->source.labels > 1)
         return TALLY_FAIL(
             UNSUPPORTED,
-            "trainer admm learns one label a sample, not the %zu of data %s",
+            "trainer admm supports one label per sample, not the %zu of data %s",
             run->source.labels, run->source.ops->about.name);
     if (strncmp(run->options->loss, "cross_entropy", 13) != 0)
         return TALLY_FAIL(UNSUPPORTED,
@@ -49,8 +49,8 @@ static tally_status read_activation(const tally_run *run, const tally_layer *l,
     if (l->ops->slope || o->method == ADMM_PDADMM) return TALLY_OK;
     return TALLY_FAIL(
         UNSUPPORTED,
-        "trainer admm: layer %s has no slope, and only method pdadmm solves "
-        "for what is below it",
+        "trainer admm: layer %s has no usable derivative, which only method pdadmm "
+        "supports",
         l->name);
 }
 

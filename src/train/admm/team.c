@@ -23,7 +23,7 @@ tally_status admm_open_team(admm *a)
         if (l->out > widest) widest = l->out;
     }
     a->team_sums = tally_allocate(widest, sizeof *a->team_sums);
-    if (!a->team_sums) return TALLY_FAIL(MEMORY, "no memory for sums over a team");
+    if (!a->team_sums) return TALLY_FAIL(MEMORY, "no memory for the sums of a layer");
     TALLY_TRY(tally_sum_open(&a->sum, a->team, TALLY_EXCHANGE, GRADIENT_NUMBER,
                              TALLY_SUM_AUTO, longest));
     return tally_gather_open(&a->scalar_sums, a->team, TALLY_EXCHANGE, SCALARS_NUMBER,

@@ -50,9 +50,9 @@ typedef struct hogwild {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, hogwild, flops, "1e11", "(0, inf)",
-                 "a rank's speed in FLOP/s; read by simulated comms only"),
+                 "speed of a rank in FLOP/s; used only with simulated ranks"),
     TALLY_OPTION(REAL, hogwild, nap, "0", "[0, 3600]",
-                 "seconds of sleep before each gradient, to stand for computing"),
+                 "seconds to sleep before each gradient, to emulate computation"),
     TALLY_END,
 };
 
@@ -240,7 +240,7 @@ static tally_status reject_gradient(worker *h)
     if (__atomic_add_fetch(&h->state->rejected_in_a_row, 1, __ATOMIC_RELAXED) < limit)
         return TALLY_OK;
     return TALLY_FAIL(DIVERGED,
-                      "%llu gradients in a row were not finite; try a lower --rate, "
+                      "%llu gradients in a row were not finite; try a lower --lr, "
                       "--warmup or --clip norm:max=1",
                       (unsigned long long)limit);
 }
@@ -386,10 +386,11 @@ static tally_status wait_for_summaries(worker *h)
         if (which >= 0 || done != seen) since = tally_now(c);
         seen = done;
         if (tally_now(c) - since > limit)
-            return TALLY_FAIL(NETWORK,
-                              "%d of %d ranks have added no gradient for %.3g s: with "
-                              "trainer hogwild a run does not go on without them",
-                              left, c->size, limit);
+            return TALLY_FAIL(
+                NETWORK,
+                "%d of %d ranks have added no gradient for %.3g s: trainer "
+                "hogwild cannot continue without them",
+                left, c->size, limit);
     }
     return TALLY_OK;
 }
@@ -576,7 +577,7 @@ static tally_status open(tally_run *run)
 
 const tally_trainer_ops tally_trainer_hogwild = {
     .about = {.name = "hogwild",
-              .brief = "one node's ranks move shared weights without a lock",
+              .brief = "Hogwild!: lock-free updates of shared weights on one node",
               .paper = "Recht et al. 2011, Hogwild!",
               .options = options,
               .options_size = sizeof(hogwild)},

@@ -46,9 +46,9 @@ static tally_status read_line(tally_arrivals *a, const char *path, const char *l
             event.kind = (tally_arrival_kind)k;
             if (event.worker >= 0 && event.worker < workers) return add(a, event);
         }
-    return TALLY_FAIL(FORMAT,
-                      "%s: line %zu is not push, lost or back and a worker below %d",
-                      path, a->count + 2, workers);
+    return TALLY_FAIL(
+        FORMAT, "%s: line %zu: expected push, lost or back, and a worker below %d",
+        path, a->count + 2, workers);
 }
 
 static tally_status read_all(tally_arrivals *a, const char *path, FILE *file,

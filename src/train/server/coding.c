@@ -58,7 +58,7 @@ tally_status tally_coding_open(tally_coding *c, const tally_run *run, size_t lon
     TALLY_TRY(tally_codec_open(&c->up, o->codec, longest, o->seed, rank));
     TALLY_TRY(tally_codec_open(&c->down, o->codec, slice, o->seed, size + rank));
     c->room = tally_allocate(slice + 1, sizeof *c->room);
-    if (!c->room) return TALLY_FAIL(MEMORY, "no memory to code %zu values", slice);
+    if (!c->room) return TALLY_FAIL(MEMORY, "no memory to encode %zu values", slice);
     return TALLY_OK;
 }
 

@@ -104,24 +104,22 @@ tally_status tally_store_give_up(tally_store *s, tally_client *p)
     if (!can_lose_worker(s))
         return TALLY_FAIL(
             NETWORK,
-            "worker rank %d has been silent for %.3g s; with %d servers that %s a "
-            "run does not go on without it (servers=1 does)",
+            "worker rank %d has been silent for %.3g s; with %d servers that %s the "
+            "run cannot continue without it (with servers=1 it can)",
             p->rank, tally_store_patience(s), s->servers,
-            s->consistency->need ? "gather gradients" : "work too");
+            s->consistency->need ? "aggregate gradients" : "are also workers");
     tally_store_lose(s, p);
     s->changed = true;
     TALLY_TRY(announce_loss(s, p, false));
     TALLY_TRY(record_event(s, TALLY_LOST, p));
-    snprintf(
-        message, sizeof message,
-        "worker rank %d has been silent for %.3g s: it counts as lost, and its rows "
-        "go to the others",
-        p->rank, tally_store_patience(s));
+    snprintf(message, sizeof message,
+             "worker rank %d has been silent for %.3g s: it counts as lost, and its "
+             "samples go to the other workers",
+             p->rank, tally_store_patience(s));
     tally_store_warn(s, message);
     if (tally_store_present(s) == 0)
         return TALLY_FAIL(NETWORK,
-                          "every worker has been silent for %.3g s: nobody is left to "
-                          "compute",
+                          "every worker has been silent for %.3g s: no worker is left",
                           tally_store_patience(s));
     return TALLY_OK;
 }
@@ -147,7 +145,7 @@ tally_status tally_store_take_back(tally_store *s, tally_client *p)
 
     tally_store_welcome(s, p);
     TALLY_TRY(announce_loss(s, p, true));
-    snprintf(message, sizeof message, "rank %d speaks again and goes on working",
+    snprintf(message, sizeof message, "rank %d has responded again and rejoins the run",
              p->rank);
     tally_store_warn(s, message);
     return record_event(s, TALLY_BACK, p);

@@ -25,22 +25,22 @@ const char *tally_store_find_fault(const tally_store *s, const tally_client *p)
 {
     const tally_push *push = &p->push;
 
-    if (!p->complete) return "has a piece or a note of another length";
-    if (p->garbled) return "is nothing that the codec writes";
+    if (!p->complete) return "has a part or a header of the wrong length";
+    if (p->garbled) return "cannot be decoded by the compressor";
     if (push->layout != tally_layout_hash(&s->run->f->layout))
-        return "is of another model";
+        return "is for a different model";
     if (tally_store_coordinates(s) && push->ticket != p->ticket)
-        return "is of rows that it was not given";
+        return "is for samples that were not assigned to it";
     if (!tally_tickets_has(&s->tickets, push->ticket))
-        return "is of rows that there are not";
-    if (push->version > s->version) return "is of weights that there are not yet";
-    if (!p->finite) return "holds values that are not finite";
+        return "is for samples that do not exist";
+    if (push->version > s->version) return "is for a future version of the weights";
+    if (!p->finite) return "has values that are not finite";
     if (!tally_store_buffers_are_finite(s, p)) return "has buffers that are not finite";
     if (!isfinite(push->score.loss_sum)) return "has a loss that is not finite";
     if (push->score.count > labels_most(s) || push->score.correct > push->score.count)
-        return "has a score of more rows than it was given";
+        return "reports more samples than were assigned to it";
     if (!is_time(push->computing) || !is_time(push->starved) || !is_time(push->waiting))
-        return "has times that cannot be";
+        return "reports invalid times";
     return NULL;
 }
 
@@ -49,7 +49,7 @@ tally_status tally_store_refuse(tally_store *s, tally_client *p, const char *fau
     uint64_t most = REFUSALS_MOST * (uint64_t)s->count;
     char sentence[256];
 
-    snprintf(sentence, sizeof sentence, "push %llu of rank %d %s: refused",
+    snprintf(sentence, sizeof sentence, "push %llu of rank %d %s: rejected",
              (unsigned long long)p->clock, p->rank, fault);
     if (p->tale->refused++ < 3) tally_store_warn(s, sentence);
     s->tale->refused++;
@@ -57,13 +57,12 @@ tally_status tally_store_refuse(tally_store *s, tally_client *p, const char *fau
     if (++s->in_vain >= most)
         return TALLY_FAIL(
             DIVERGED,
-            "%llu pushes in a row were refused, the last as push %llu of "
-            "rank %d %s; try a lower --rate, --warmup or --clip norm:max=1",
+            "%llu pushes in a row were rejected; the last, push %llu of rank %d, %s; "
+            "try a lower --lr, --warmup or --clip norm:max=1",
             (unsigned long long)most, (unsigned long long)p->clock, p->rank, fault);
     if (tally_store_coordinates(s)) p->push.ticket = p->ticket;
     if (!tally_tickets_has(&s->tickets, p->push.ticket))
-        return TALLY_FAIL(NETWORK, "%s; no server but the first can go on then",
-                          sentence);
+        return TALLY_FAIL(NETWORK, "%s; only server 0 can recover from that", sentence);
     if (s->consistency->need) return tally_store_gather_nothing(s, p);
     tally_tickets_settle(&s->tickets, p->push.ticket);
     return TALLY_OK;
@@ -75,6 +74,6 @@ tally_status tally_store_check_updates(const tally_store *s)
         return TALLY_OK;
     return TALLY_FAIL(
         DIVERGED,
-        "no update was applied: server %d refused all %llu pushes; the last one %s",
+        "no update was applied: server %d rejected all %llu pushes; the last one %s",
         s->index, (unsigned long long)s->tale->refused, s->fault);
 }

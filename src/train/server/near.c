@@ -54,7 +54,8 @@ static void warn(const tally_run *run)
     char sentence[512];
 
     snprintf(sentence, sizeof sentence,
-             "gradients and weights go by messages inside the node too: %s",
+             "gradients and weights use messages instead of shared memory within the "
+             "node: %s",
              tally_error_sentence());
     if (o->warned) o->warned(o->context, sentence);
 }

@@ -22,16 +22,16 @@ tally_status tally_store_replay(tally_store *s)
         if ((next->kind == TALLY_BACK) == works)
             return TALLY_FAIL(
                 MISMATCH,
-                "the recording does not fit this run: its event %zu is of "
-                "worker %d, which has nothing to push then",
+                "the recording does not match this run: its event %zu is for worker "
+                "%d, which has nothing to push at that point",
                 s->arrivals.next + 1, next->worker);
         TALLY_TRY(apply_event(s, next->kind, p));
         TALLY_TRY(tally_store_answer(s));
     }
     if (tally_store_anyone_works(s))
         return TALLY_FAIL(MISMATCH,
-                          "the recording ends after %zu events, this run does "
-                          "not: it was of fewer steps, or was stopped",
+                          "the recording ends after %zu events, before this run "
+                          "does: it had fewer steps, or was stopped",
                           s->arrivals.count);
     return TALLY_OK;
 }

@@ -24,29 +24,31 @@ enum { NEAR_SHARED, NEAR_MESSAGES };
 static const tally_option options[] = {
     TALLY_OPTION(
         TEXT, tally_server, servers, "1", NULL,
-        "ranks that only serve, the first ones; or all: each serves and works"),
+        "number of dedicated server ranks, from rank 0; all: every rank serves and "
+        "works"),
     TALLY_OPTION(REAL, tally_server, flops, "1e11", "(0, inf)",
-                 "a rank's speed in FLOP/s; read by simulated comms only"),
+                 "speed of a rank in FLOP/s; used only with simulated ranks"),
     TALLY_OPTION(REAL, tally_server, nap, "0", "[0, 3600]",
-                 "seconds of sleep before each gradient, to stand for computing"),
+                 "seconds to sleep before each gradient, to emulate computation"),
     TALLY_OPTION(CHOICE, tally_server, near, "shared", "shared|messages",
-                 "how ranks of a node pass gradients and weights"),
+                 "transport for gradients and weights within a node"),
     TALLY_OPTION(CHOICE, tally_server, damp, "none", "none|inverse|polynomial|hinge",
-                 "how the rate falls with the staleness of a gradient"),
+                 "how the learning rate is reduced for stale gradients"),
     TALLY_OPTION(REAL, tally_server, power, "0.5", "(0, inf)",
                  "damp=polynomial: the exponent; damp=hinge: the slope"),
     TALLY_OPTION(COUNT, tally_server, after, "4", NULL,
-                 "damp=hinge: staleness up to which nothing is damped"),
+                 "damp=hinge: the staleness up to which there is no damping"),
     TALLY_OPTION(CHOICE, tally_server, compensate, "none", "none|constant|adaptive",
-                 "DC-ASGD: bring gradients forward to where the weights are now"),
+                 "DC-ASGD: delay compensation of stale gradients"),
     TALLY_OPTION(REAL, tally_server, lambda, "0.04", "[0, inf)",
-                 "how far; the paper has 0.04 when constant, 2 when adaptive"),
+                 "compensation strength; the paper uses 0.04 (constant) and 2 "
+                 "(adaptive)"),
     TALLY_OPTION(REAL, tally_server, keep, "0.95", "[0, 1)",
-                 "compensate=adaptive: share of the old mean square kept"),
+                 "compensate=adaptive: decay of the running mean square"),
     TALLY_OPTION(TEXT, tally_server, record, NULL, NULL,
-                 "a file to write the order of arrival to; servers=1"),
+                 "file in which to record the order of arrival; needs servers=1"),
     TALLY_OPTION(TEXT, tally_server, replay, NULL, NULL,
-                 "a file with an order of arrival to follow; servers=1"),
+                 "file with a recorded order of arrival to replay; needs servers=1"),
     TALLY_END,
 };
 
@@ -95,8 +97,8 @@ static tally_status roles(tally_run *run)
     if (servers >= size)
         return TALLY_FAIL(
             OPTION,
-            "trainer server: servers=%ld of %d rank%s leaves none to work; "
-            "start more ranks, or use servers=all",
+            "trainer server: servers=%ld of %d rank%s leaves no workers; start more "
+            "ranks, or use servers=all",
             servers, size, size == 1 ? "" : "s");
     run->holders = (int)servers;
     run->workers = size - (int)servers;
@@ -165,11 +167,12 @@ static tally_status train(tally_run *run)
 }
 
 const tally_trainer_ops tally_trainer_server = {
-    .about = {.name = "server",
-              .brief = "workers push gradients to servers, which move the weights",
-              .paper = "Li et al. 2014, Scaling Distributed Machine Learning (OSDI)",
-              .options = options,
-              .options_size = sizeof(tally_server)},
+    .about =
+        {.name = "server",
+                .brief =
+             "parameter server: workers push gradients, servers update the weights", .paper = "Li et al. 2014, Scaling Distributed Machine Learning (OSDI)",
+                .options = options,
+                .options_size = sizeof(tally_server)},
     .traits = TALLY_STEPS_BY_RULE | TALLY_LOSES_RANKS | TALLY_HAS_CONSISTENCY,
     .roles = roles,
     .open = open,

@@ -47,7 +47,8 @@ tally_status tally_server_stats_open(tally_run *run)
     run->result.tale = tale;
     if (tale) tale->worker = calloc((size_t)run->workers, sizeof *tale->worker);
     if (!tale || !tale->worker)
-        return TALLY_FAIL(MEMORY, "no memory for a tale of %d workers", run->workers);
+        return TALLY_FAIL(MEMORY, "no memory for the statistics of %d workers",
+                          run->workers);
     tale->count = (size_t)run->workers;
     return TALLY_OK;
 }
@@ -84,8 +85,8 @@ static void tell_of_worker(const tally_run *run, const tally_worker_tale *w)
     double all = w->computing + w->waiting;
 
     say(run,
-        "rank %d: %llu pushes, %.3g ms of computing each, %.0f %% of its time waiting, "
-        "staleness %.2f%s",
+        "rank %d: %llu pushes, %.3g ms of computing each, %.0f %% of its time "
+        "waiting, staleness %.2f%s",
         w->rank, (unsigned long long)w->pushes, 1000 * per_push(w, w->computing),
         all > 0 ? 100 * w->waiting / all : 0,
         w->pushes ? w->staleness / (double)w->pushes : 0, w->lost ? "; lost" : "");
@@ -119,7 +120,7 @@ tally_status tally_server_stats_report(const tally_run *run)
     if (run->comm->rank != 0 || !run->observer.said) return TALLY_OK;
     say(run,
         "%llu pushes: staleness %.2f on average, at most %llu; %llu dropped, %llu "
-        "refused; %llu of %zu workers lost, %llu came back",
+        "rejected; %llu of %zu workers lost, %llu rejoined",
         (unsigned long long)t->pushes,
         t->pushes ? t->staleness_sum / (double)t->pushes : 0,
         (unsigned long long)t->staleness_most, (unsigned long long)t->dropped,
@@ -127,8 +128,8 @@ tally_status tally_server_stats_report(const tally_run *run)
         (unsigned long long)t->returned);
     if (t->bytes_pushed)
         say(run,
-            "server 0 got %.3g MB of pushes and sent %.3g MB of weights, codec %s; idle "
-            "%.0f %%",
+            "server 0 received %.3g MB of pushes and sent %.3g MB of weights, "
+            "compressor %s; idle %.0f %%",
             (double)t->bytes_pushed / 1e6, (double)t->bytes_replied / 1e6,
             run->options->codec, 100 * t->idle);
     for (size_t m = 0; m < t->count && m < WORKERS_TOLD; m++)

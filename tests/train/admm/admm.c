@@ -296,7 +296,7 @@ static void expect_refused(const char *model, const char *trainer, const char *m
 Test(admm, what_has_no_closed_form_is_refused)
 {
     expect_refused("mlp:hidden=8,activation=tanh", "admm", NULL,
-                   "layer tanh1 has no closed form");
+                   "layer tanh1 has no closed-form update");
     expect_refused("mlp:hidden=8", "admm", "loss=squared", "expected cross_entropy");
     expect_refused("mlp:hidden=8", "admm", "penalty=l2", "mu is its own");
     expect_refused("mlp:hidden=8", "admm:quantize=p,low=4", NULL, "low=4");

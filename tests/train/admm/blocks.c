@@ -259,7 +259,7 @@ static tally_status spoil(small *s)
     expect_ok(admm_check_layer(a, l));
     l->u[3] += 1;
     expect_fail(admm_check_layer(a, l), DIVERGED,
-                "check: iteration 5, layer 2: u, which nu (q - f(z)) should be,");
+                "check: iteration 5, layer 2: u, which should equal nu (q - f(z)),");
     l->u[3] -= 1;
     admm_check_begin(a, l);
     l->w[2] += 5;
@@ -291,7 +291,8 @@ static tally_status spoil_grid(small *s)
 
     expect_ok(admm_pdadmm.iterate(&s->a, 0));
     l->p[1] += (tally_real)0.001;
-    expect_fail(admm_check_layer(&s->a, l), DIVERGED, "p, which lies on a grid,");
+    expect_fail(admm_check_layer(&s->a, l), DIVERGED,
+                "p, which should lie on the grid,");
     return TALLY_OK;
 }
 

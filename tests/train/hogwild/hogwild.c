@@ -146,7 +146,7 @@ Test(hogwild, gradients_that_stay_not_finite_end_the_run)
                 .delay = same_speed};
 
     expect_fail(errand_run(&e, "sim:ranks=4,node=0"), DIVERGED,
-                "32 gradients in a row were not finite; try a lower --rate");
+                "32 gradients in a row were not finite; try a lower --lr");
     errand_close(&e);
 }
 

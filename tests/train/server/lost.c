@@ -93,9 +93,10 @@ Test(lost, with_several_servers_some_runs_end)
                 .delay = one_is_gone};
 
     expect_fail(errand_run(&e, "sim:ranks=5"), NETWORK,
-                "worker rank 3 has been silent for 2 s; with 2 servers that gather");
+                "worker rank 3 has been silent for 2 s; with 2 servers that aggregate");
     e.settings = "trainer=server:servers=all batch=2 epochs=4 patience=2";
-    expect_fail(errand_run(&e, "sim:ranks=5"), NETWORK, "with 5 servers that work too");
+    expect_fail(errand_run(&e, "sim:ranks=5"), NETWORK,
+                "with 5 servers that are also workers");
     errand_close(&e);
 }
 
@@ -161,6 +162,6 @@ Test(lost, with_nobody_left_the_run_ends)
                 .settings = "trainer=server batch=2 epochs=4 patience=2",
                 .delay = all_are_gone};
 
-    expect_fail(errand_run(&e, "sim:ranks=4"), NETWORK, "nobody is left to compute");
+    expect_fail(errand_run(&e, "sim:ranks=4"), NETWORK, "no worker is left");
     errand_close(&e);
 }

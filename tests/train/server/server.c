@@ -12,7 +12,7 @@ static void expect_refused(const char *settings, const char *comm, const char *w
 Test(server, roles_that_cannot_be_are_refused)
 {
     expect_refused("trainer=server", "self",
-                   "servers=1 of 1 rank leaves none to work; start more ranks, or use "
+                   "servers=1 of 1 rank leaves no workers; start more ranks, or use "
                    "servers=all");
     expect_refused("trainer=server:servers=4", "sim:ranks=4", "servers=4 of 4 ranks");
     expect_refused("trainer=server:servers=0", "sim:ranks=4",
@@ -113,6 +113,6 @@ Test(server, when_nothing_useful_comes_the_run_ends)
                 .settings = "trainer=server batch=1 epochs=2000 rate=1e30 rule=sgd"};
 
     expect_fail(errand_run(&e, "sim:ranks=3"), DIVERGED,
-                "pushes in a row were refused");
+                "pushes in a row were rejected");
     errand_close(&e);
 }

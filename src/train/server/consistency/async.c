@@ -23,7 +23,7 @@ static bool may_start(const tally_store *s, const tally_client *p)
 
 const tally_consistency_ops tally_consistency_async = {
     .about = {.name = "async",
-              .brief = "nobody waits: each gradient is applied when it arrives",
+              .brief = "asynchronous SGD: each gradient is applied when it arrives",
               .paper = "Dean et al. 2012, Large Scale Distributed Deep Networks"},
     .arrive = arrive,
     .may_start = may_start,

@@ -17,7 +17,8 @@ typedef struct backup {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, backup, need, "0", NULL,
-                 "gradients that make a step, at most all; 0: all but one"),
+                 "gradients needed per step, at most the number of workers; 0: all "
+                 "but one"),
     TALLY_END,
 };
 
@@ -41,11 +42,12 @@ static bool may_start(const tally_store *s, const tally_client *p)
 }
 
 const tally_consistency_ops tally_consistency_backup = {
-    .about = {.name = "backup",
-              .brief = "the first n gradients of a step count, late ones are dropped",
-              .paper = "Chen et al. 2016, arXiv:1604.00981",
-              .options = options,
-              .options_size = sizeof(backup)},
+    .about =
+        {.name = "backup",
+                .brief =
+             "backup workers: a step uses the first n gradients and drops the rest", .paper = "Chen et al. 2016, arXiv:1604.00981",
+                .options = options,
+                .options_size = sizeof(backup)},
     .need = need,
     .arrive = arrive,
     .may_start = may_start,

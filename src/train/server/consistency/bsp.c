@@ -28,7 +28,7 @@ static bool may_start(const tally_store *s, const tally_client *p)
 
 const tally_consistency_ops tally_consistency_bsp = {
     .about = {.name = "bsp",
-              .brief = "all wait for all: the gradients of a step are one update",
+              .brief = "bulk synchronous: one update from the gradients of all workers",
               .paper = "Valiant 1990"},
     .need = need,
     .arrive = arrive,

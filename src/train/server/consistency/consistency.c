@@ -11,6 +11,6 @@ static const tally_about *const members[] = {
 const tally_family tally_consistency_family = {
     .name = "consistency",
     .flag = "--consistency",
-    .brief = "whom a worker of trainer server waits for, and what it does meanwhile",
+    .brief = "consistency model of the parameter server: when workers wait",
     .members = members,
 };

@@ -22,9 +22,10 @@ typedef struct downpour {
 } downpour;
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, downpour, push, "5", "[1, 1e6]", "gradients in a push"),
+    TALLY_OPTION(COUNT, downpour, push, "5", "[1, 1e6]",
+                 "gradients accumulated per push"),
     TALLY_OPTION(COUNT, downpour, pull, "5", "[1, 1e6]",
-                 "gradients between two pulls, a multiple of push"),
+                 "gradients between pulls; a multiple of push"),
     TALLY_END,
 };
 
@@ -39,8 +40,7 @@ static tally_status check(const tally_run *run)
 
     if (o->pull % o->push == 0) return TALLY_OK;
     return TALLY_FAIL(OPTION,
-                      "consistency downpour: pull=%llu is not a multiple of push=%llu, "
-                      "with which a pull comes",
+                      "consistency downpour: pull=%llu must be a multiple of push=%llu",
                       (unsigned long long)o->pull, (unsigned long long)o->push);
 }
 
@@ -91,8 +91,8 @@ static const tally_local_ops local = {
 
 const tally_consistency_ops tally_consistency_downpour = {
     .about = {.name = "downpour",
-              .brief = "several gradients a push, and several pushes a pull",
-              .paper = "Dean et al. 2012, Large Scale Distributed Deep Networks",
+              .brief =
+                  "Downpour SGD: several gradients per push, several pushes per pull", .paper = "Dean et al. 2012, Large Scale Distributed Deep Networks",
               .options = options,
               .options_size = sizeof(downpour)},
     .check = check,

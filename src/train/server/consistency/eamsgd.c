@@ -19,11 +19,11 @@ typedef struct eamsgd {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, eamsgd, every, "10", "[1, 1e6]",
-                 "gradients of a worker between two elastic steps"),
+                 "local steps between elastic updates"),
     TALLY_OPTION(REAL, eamsgd, moving, "0.9", "(0, 1]",
-                 "how far all workers together move the center"),
+                 "moving rate of the center, summed over all workers"),
     TALLY_OPTION(REAL, eamsgd, momentum, "0.9", "[0, 1)",
-                 "delta; the paper has 0.99, with a low rate"),
+                 "momentum (delta); the paper uses 0.99 with a low learning rate"),
     TALLY_END,
 };
 
@@ -83,7 +83,7 @@ static const tally_local_ops local = {
 
 const tally_consistency_ops tally_consistency_eamsgd = {
     .about = {.name = "eamsgd",
-              .brief = "easgd with Nesterov's momentum on the workers",
+              .brief = "elastic averaging SGD with Nesterov momentum on the workers",
               .paper = "Zhang et al. 2015, arXiv:1412.6651",
               .options = options,
               .options_size = sizeof(eamsgd)},

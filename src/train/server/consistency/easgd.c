@@ -26,9 +26,9 @@ typedef struct easgd {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, easgd, every, "10", "[1, 1e6]",
-                 "gradients of a worker between two elastic steps"),
+                 "local steps between elastic updates"),
     TALLY_OPTION(REAL, easgd, moving, "0.9", "(0, 1]",
-                 "how far all workers together move the center"),
+                 "moving rate of the center, summed over all workers"),
     TALLY_END,
 };
 
@@ -95,7 +95,7 @@ static const tally_local_ops local = {
 
 const tally_consistency_ops tally_consistency_easgd = {
     .about = {.name = "easgd",
-              .brief = "workers with weights of their own, tied to a center",
+              .brief = "elastic averaging SGD: local weights, pulled towards a center",
               .paper = "Zhang et al. 2015, arXiv:1412.6651",
               .options = options,
               .options_size = sizeof(easgd)},

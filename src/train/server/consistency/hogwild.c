@@ -3,8 +3,9 @@
 #include "train/server/server.h"
 
 const tally_consistency_ops tally_consistency_hogwild = {
-    .about = {.name = "hogwild",
-              .brief = "no server: one node's ranks move shared weights without a lock",
-              .paper = "Recht et al. 2011, Hogwild!"},
+    .about =
+        {.name = "hogwild",
+                .brief =
+             "Hogwild!: no server; lock-free updates of shared weights on one node", .paper = "Recht et al. 2011, Hogwild!"},
     .trainer = &tally_trainer_hogwild,
 };

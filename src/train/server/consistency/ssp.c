@@ -19,7 +19,8 @@ typedef struct ssp {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, ssp, bound, "2", "[0, 1e9]",
-                 "clocks that a worker may be ahead of the slowest; 0: bsp"),
+                 "staleness bound: clocks that a worker may be ahead of the slowest; "
+                 "0: bsp"),
     TALLY_END,
 };
 
@@ -44,8 +45,8 @@ static bool may_start(const tally_store *s, const tally_client *p)
 
 const tally_consistency_ops tally_consistency_ssp = {
     .about = {.name = "ssp",
-              .brief = "nobody runs ahead of the slowest by more than bound clocks",
-              .paper = "Ho et al. 2013, Stale Synchronous Parallel Parameter Server",
+              .brief =
+                  "stale synchronous parallel: a bounded lead over the slowest worker", .paper = "Ho et al. 2013, Stale Synchronous Parallel Parameter Server",
               .options = options,
               .options_size = sizeof(ssp)},
     .becomes = becomes,

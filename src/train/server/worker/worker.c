@@ -129,8 +129,9 @@ static tally_status look_for_silence(const worker *w)
 
         if (silent < most || !is_awaited(c)) continue;
         return TALLY_FAIL(NETWORK,
-                          "server rank %d has been silent for %.3g s: it is gone, and "
-                          "the run ends; go on from its last checkpoint with --resume",
+                          "server rank %d has been silent for %.3g s: it counts as "
+                          "lost, and the run ends; continue from the last checkpoint "
+                          "with --resume",
                           s, silent);
     }
     return TALLY_OK;

@@ -57,7 +57,7 @@ static tally_status open_coding(worker *w)
     if (good && tally_coding_remembers(&w->coding))
         good = (w->memory = tally_allocate(w->run->f->layout.length,
                                            sizeof *w->memory)) != NULL;
-    return good ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory to code gradients");
+    return good ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory to encode gradients");
 }
 
 static void close_coding(worker *w)

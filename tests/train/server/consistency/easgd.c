@@ -189,7 +189,7 @@ static void expect_refused(const char *settings, const char *words)
 Test(local, what_does_not_go_together_is_refused)
 {
     expect_refused("trainer=server consistency=downpour:push=3,pull=4",
-                   "pull=4 is not a multiple of push=3");
+                   "pull=4 must be a multiple of push=3");
     expect_refused("trainer=server:damp=inverse consistency=easgd",
                    "leave out damp and compensate");
     expect_refused("trainer=server consistency=easgd codec=sign", "is for gradients");
