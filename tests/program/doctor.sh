@@ -105,16 +105,16 @@ finds warning memory "btl_vader_single_copy_mechanism=none" "btl_vader_single_co
 
 if [ "$cores" -ge 2 ]; then
     examine 8 "$launcher" --bind-to core -x OPENBLAS_NUM_THREADS=2 -n 1 "$TALLY" doctor
-    finds wrong binding "bound to 1 of $cores processors and has 2 threads" "--map-by slot:PE=2"
+    finds wrong binding "bound to 1 of $cores CPUs and has 2 threads" "--map-by slot:PE=2"
     examine 0 env -u OPENBLAS_NUM_THREADS "$launcher" --bind-to core -n 1 "$TALLY" doctor
-    finds warning binding "bound to 1 of $cores processors and starts as many threads" "--map-by slot:PE=$cores"
+    finds warning binding "bound to 1 of $cores CPUs and starts as many threads" "--map-by slot:PE=$cores"
     examine 0 "$launcher" --bind-to none -n 2 "$TALLY" doctor
-    finds warning binding "may each use all $cores processors" "--bind-to core"
+    finds warning binding "may migrate among all $cores CPUs" "--bind-to core"
 fi
 if command -v objcopy >/dev/null && [ "$cores" -ge 2 ]; then
     another "$work/tally"
     examine 8 "$launcher" --cpu-set 0 --bind-to none -n 1 "$TALLY" doctor : -n 1 "$work/tally" doctor
     finds wrong build "rank 1 runs another build of tally" "copy .*/tally"
-    finds wrong binding "2 ranks are bound to 1 of $cores processors" "--map-by slot:PE=1"
+    finds wrong binding "2 ranks are bound to 1 of $cores CPUs" "--map-by slot:PE=1"
 fi
 finish

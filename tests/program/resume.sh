@@ -54,7 +54,7 @@ half=$(ranks 2 train --resume "$work/run" --quiet --json | field final_weights_x
 # refused, with what to do.
 rm -rf "$work/run"
 ranks 2 train $small --steps 17 --out "$work/run" >/dev/null || fail "run on two ranks"
-expect 8 "batch x accumulate x ranks = 64" ranks 3 train --resume "$work/run"
+expect 8 "batch-size x --accumulate x ranks = 64" ranks 3 train --resume "$work/run"
 expect 8 "resume with --validate 0" ranks 2 train --resume "$work/run" --validate 9
 ranks 1 train --resume "$work/run" --batch 64 --epochs 2 --json >"$work/out" 2>"$work/err" ||
     fail "resume on one rank: $(cat "$work/err")"
@@ -97,12 +97,12 @@ if [ -n "$MPIEXEC" ]; then
     done
     onward="$TALLY train $small --steps 2 --start first"
     # shellcheck disable=SC2086
-    expect 8 "rank 1 has read other first weights from first (.*) than rank 0" timeout 60 \
+    expect 8 "rank 1 has read different initial weights from first (.*) than rank 0" timeout 60 \
         $MPIEXEC -n 1 -wdir "$work/disk1" $onward : -n 1 -wdir "$work/disk2" $onward
 fi
 printf 'x' | dd of="$newest/weights.safetensors" bs=1 seek=1000 conv=notrunc 2>/dev/null
 ranks 2 train --resume "$work/run" --steps 25 --json 2>"$work/err" >"$work/out" || fail "resume past an altered checkpoint"
-grep -q "left aside" "$work/err" || fail "nothing said of the altered checkpoint: $(cat "$work/err")"
+grep -q "skipped newer checkpoints" "$work/err" || fail "nothing said of the altered checkpoint: $(cat "$work/err")"
 grep -q "resumed from step 20" "$work/err" || fail "not resumed from step 20: $(cat "$work/err")"
 
 # A signal: the step is finished, a checkpoint written, the code is 75.

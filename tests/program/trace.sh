@@ -116,7 +116,7 @@ python3 "$check" "$work/stopped.json" || fail "the trace of a run that was stopp
 # Whatever is in the way is told by all ranks together, before anything is written.
 mkdir "$work/folder"
 touch "$work/file"
-expect 3 "trace=$work/folder is there and no regular file" ranks 2 train $small --out "$work/none" --trace "$work/folder"
+expect 3 "trace=$work/folder exists and is not a regular file" ranks 2 train $small --out "$work/none" --trace "$work/folder"
 expect 3 "cannot create $work/file/a.json.partial" ranks 2 train $small --out "$work/none" --trace "$work/file/a.json"
 expect 3 "cannot create $work/nowhere/a.json.partial" "$TALLY" train $small $sim --out "$work/none" --trace "$work/nowhere/a.json"
 expect 3 "trace=/dev/null is there" "$TALLY" train $small --out "$work/none" --trace /dev/null

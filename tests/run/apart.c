@@ -147,7 +147,7 @@ static tally_status load_strangers(tally_comm *c, void *top)
     uint64_t step, skipped;
 
     return refused(example_load(c, below(top, c->rank ? "b" : "a"), &step, &skipped),
-                   TALLY_FILE, "belongs to another run than that of rank 0");
+                   TALLY_FILE, "belongs to a different run than that of rank 0");
 }
 
 static tally_status load_without_first(tally_comm *c, void *top)
@@ -155,7 +155,7 @@ static tally_status load_without_first(tally_comm *c, void *top)
     uint64_t step, skipped;
 
     return refused(example_load(c, path_of(top, c->rank), &step, &skipped), TALLY_FILE,
-                   "holds a checkpoint of step 2 here, and none on the disk of rank 0");
+                   "holds a checkpoint of step 2 here, but none on the disk of rank 0");
 }
 
 Test(apart, no_run_starts_anew_over_checkpoints_that_rank_0_lacks)

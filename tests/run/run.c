@@ -66,7 +66,8 @@ Test(run, ranks_with_other_options_are_refused_and_named)
                 .other_rank = 1};
 
     expect_fail(errand_run(&e, "sim:ranks=3"), MISMATCH,
-                "rank 1 has seed=7, rank 0 has seed=1; start all ranks alike");
+                "rank 1 has seed=7, rank 0 has seed=1; start all ranks with "
+                "the same options");
     for (int r = 0; r < 3; r++) {
         cr_assert(eq(int, (int)e.rank[r].status, (int)TALLY_MISMATCH));
         cr_assert(eq(str, e.rank[r].sentence, e.rank[0].sentence));
@@ -105,7 +106,7 @@ Test(run, replicas_that_drifted_apart_are_told_at_the_checkpoint)
                 .use = train_from_elsewhere};
 
     expect_fail(errand_run(&e, "sim:ranks=4"), MISMATCH,
-                "after step 3 rank 2 holds other weights than rank 0");
+                "after step 3 rank 2 holds different weights than rank 0");
     for (int r = 0; r < 4; r++) {
         cr_assert(eq(str, e.rank[r].sentence, e.rank[0].sentence));
         cr_assert(strncmp(e.rank[r].sentence, "after step", 10) == 0, "\"%s\"",
@@ -178,7 +179,7 @@ Test(run, a_replica_that_was_corrupted_is_named_with_its_tensor)
     errand e = {.settings = compared, .rows = 20, .use = train_with_a_corruption};
 
     expect_fail(errand_run(&e, "sim:ranks=4"), MISMATCH,
-                "after step 4 rank 2 holds other weights than rank 0, first in b");
+                "after step 4 rank 2 holds different weights than rank 0, first in b");
     for (int r = 0; r < 4; r++)
         cr_assert(eq(str, e.rank[r].sentence, e.rank[0].sentence));
     errand_close(&e);
@@ -203,7 +204,7 @@ Test(run, a_corrupted_replica_takes_over_what_most_hold)
     expect_ok(errand_run(&e, "sim:ranks=4"));
     for (int r = 0; r < 4; r++)
         cr_assert(memcmp(e.rank[r].w, undisturbed, sizeof undisturbed) == 0);
-    cr_assert(strstr(sentence, "after step 4 rank 2 holds other weights") != NULL,
+    cr_assert(strstr(sentence, "after step 4 rank 2 holds different weights") != NULL,
               "\"%s\"", sentence);
     errand_close(&e);
 }

@@ -164,15 +164,16 @@ static tally_status match_one(const tally_array *a, const char *path,
         return TALLY_FAIL(MISMATCH, "%s has no %s, which this run needs", path,
                           a->name);
     if (strcmp(a->dtype, found->dtype) != 0)
-        return TALLY_FAIL(MISMATCH, "%s: %s is %s there and %s in this run", path,
+        return TALLY_FAIL(MISMATCH, "%s: %s is %s in the file and %s in this run", path,
                           a->name, found->dtype, a->dtype);
     if (a->dimensions == found->dimensions &&
         memcmp(a->shape, found->shape, a->dimensions * sizeof *a->shape) == 0)
         return TALLY_OK;
     print_shape(a, shape, sizeof shape);
     print_shape(found, found_shape, sizeof found_shape);
-    return TALLY_FAIL(MISMATCH, "%s: %s has the shape %s there and %s in this run",
-                      path, a->name, found_shape, shape);
+    return TALLY_FAIL(MISMATCH,
+                      "%s: %s has the shape %s in the file and %s in this run", path,
+                      a->name, found_shape, shape);
 }
 
 static bool has(const tally_arrays *a, const char *name)
@@ -227,7 +228,7 @@ tally_status tally_arrays_match(const tally_arrays *a, const char *path,
     }
     for (size_t i = 0; i < file->count; i++)
         if (!has(a, file->arrays[i].name) && !may_skip(a, file->arrays[i].name))
-            return TALLY_FAIL(MISMATCH, "%s holds %s, which this run does not have",
+            return TALLY_FAIL(MISMATCH, "%s contains %s, which this run does not have",
                               path, file->arrays[i].name);
     return TALLY_OK;
 }

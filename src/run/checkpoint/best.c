@@ -101,8 +101,8 @@ static void report_early_stop(const tally_run *run)
 
     if (!run->observer.said || run->comm->rank != 0) return;
     snprintf(message, sizeof message,
-             "stopped early: %llu epochs without a lower validation loss than %.4g, of "
-             "step %llu%s",
+             "stopped early: the validation loss has not improved for %llu epochs; "
+             "the best is %.4g, at step %llu%s",
              (unsigned long long)run->options->early_stop, run->best_loss,
              (unsigned long long)run->best_step,
              run->folder ? "; that checkpoint is in best/" : "");

@@ -189,7 +189,8 @@ static tally_status read_files(tally_manifest *m, const char *path, const json_t
     if (!json_is_array(files))
         return TALLY_FAIL(FORMAT, "%s: \"files\" is not an array", path);
     m->files = calloc(json_array_size(files) + 1, sizeof *m->files);
-    if (!m->files) return TALLY_FAIL(MEMORY, "%s: no memory for its list", path);
+    if (!m->files)
+        return TALLY_FAIL(MEMORY, "%s: no memory for its list of files", path);
     for (; m->count < json_array_size(files); m->count++) {
         const json_t *file = json_array_get(files, m->count);
         tally_listed *to = &m->files[m->count];
@@ -210,7 +211,7 @@ static tally_status read_manifest(tally_manifest *m, const char *path,
 
     if (!read_count(json, "format", &format) || format != FORMAT)
         return TALLY_FAIL(FORMAT,
-                          "%s is of format %" PRIu64 ", not %d: a newer Tally wrote it",
+                          "%s has format %" PRIu64 ", not %d: a newer Tally wrote it",
                           path, format, FORMAT);
     if (!read_count(json, "step", &m->step) || !read_count(json, "ranks", &m->ranks) ||
         !read_hash(json, "layout", &m->layout_hash) ||
@@ -228,7 +229,9 @@ tally_status tally_manifest_parse(tally_manifest *m, const char *path, const cha
 
     *m = (tally_manifest){0};
     if (!tally_checked_json_verify(text, n))
-        return TALLY_FAIL(CORRUPT, "%s: its last line is not the checksum of the rest",
+        return TALLY_FAIL(CORRUPT,
+                          "%s is corrupt: its last line is not the checksum of the "
+                          "rest",
                           path);
     json_t *json = json_loadb(text, n, JSON_REJECT_DUPLICATES, &error);
     if (!json) return TALLY_FAIL(FORMAT, "%s:%d: %s", path, error.line, error.text);

@@ -38,8 +38,8 @@ static tally_status check_newer(const json_t *json, const char *path)
 {
     if (format_of(json) <= TALLY_RUN_FORMAT) return TALLY_OK;
     return TALLY_FAIL(FORMAT,
-                      "%s: \"format\" is %s, of a newer Tally; this one reads up to "
-                      "\"%s%d\"",
+                      "%s: \"format\" is %s, from a newer Tally; this one reads up "
+                      "to \"%s%d\"",
                       path, json_string_value(json_object_get(json, "format")),
                       format_prefix, TALLY_RUN_FORMAT);
 }
@@ -52,9 +52,8 @@ static tally_status check(const json_t *json, const char *path, const char *text
     TALLY_TRY(check_newer(json, path));
     if (!tally_checked_json_verify(text, n) && had_checksum(text))
         return TALLY_FAIL(CORRUPT,
-                          "%s is not what was written: its checksum does not hold; "
-                          "bring it back, or remove it to take the copy in the newest "
-                          "checkpoint",
+                          "%s is corrupt: its checksum does not match; restore it, "
+                          "or remove it to use the copy in the newest checkpoint",
                           path);
     if (format_of(json) == 0)
         return TALLY_FAIL(FORMAT, "%s: \"format\" is %s, not \"%s%d\"", path,
@@ -71,7 +70,7 @@ tally_status tally_description_parse(json_t **description, const char *path,
     json_t *json = json_loadb(text, n, JSON_REJECT_DUPLICATES, &error);
     tally_status status = json || had_checksum(text)
                               ? check(json, path, text, n)
-                              : TALLY_FAIL(FORMAT, "%s:%d: this is not JSON: %s", path,
+                              : TALLY_FAIL(FORMAT, "%s:%d: invalid JSON: %s", path,
                                            error.line, error.text);
 
     *description = status ? NULL : json;
@@ -179,12 +178,12 @@ tally_status tally_description_read(json_t **description, const char *path)
     if (*description) return TALLY_OK;
     if (tally_description_is_embedded(path))
         return TALLY_FAIL(FILE,
-                          "%s has weights alone, and does not say for which model and "
-                          "data: --like RUN names a run that does",
+                          "%s contains only weights, without a description of the "
+                          "model and data: give a matching run with --like RUN",
                           path);
     return TALLY_FAIL(FILE,
-                      "%s holds no run: there is no manifest.json; name a folder that "
-                      "tally train --out has made",
+                      "%s holds no run: there is no manifest.json; give a folder "
+                      "made by tally train --output",
                       path);
 }
 

@@ -128,8 +128,8 @@ static tally_status check_content(const tally_folder *f, bool resume)
                           f->path);
     if (!resume && holds)
         return TALLY_FAIL(BUSY,
-                          "%s holds a run already: go on with --resume %s, or choose "
-                          "another --out",
+                          "%s already holds a run: continue it with --resume %s, or "
+                          "choose another --output",
                           f->path, f->path);
     return TALLY_OK;
 }
@@ -274,8 +274,8 @@ static tally_status take_description(tally_folder *f, const char *text)
     if (f->description && json_object_set_new(f->description, "run", json_string(run)))
         return TALLY_FAIL(MEMORY, "no memory for the manifest of %s", f->path);
     if (f->description) return TALLY_OK;
-    return TALLY_FAIL(FORMAT, "the manifest of %s is not JSON: line %d: %s", f->path,
-                      error.line, error.text);
+    return TALLY_FAIL(FORMAT, "the manifest of %s is not valid JSON: line %d: %s",
+                      f->path, error.line, error.text);
 }
 
 static tally_status write_description(const tally_folder *f)

@@ -74,9 +74,7 @@ static tally_status read_file(loaded_file *file, const char *folder,
                           file->path, length, listed->stamp.bytes);
     TALLY_TRY(tally_checkpoint_read(file->path, (size_t)length, &file->bytes, &n));
     if (XXH3_64bits(file->bytes, n) != listed->stamp.xxh3)
-        return TALLY_FAIL(CORRUPT,
-                          "%s is not what was written: its checksum does not "
-                          "hold",
+        return TALLY_FAIL(CORRUPT, "%s is corrupt: its checksum does not match",
                           file->path);
     void *bytes = file->bytes;
     TALLY_TRY(tally_pool_join(file->pool, listed->stamp.xxh3, &bytes));
@@ -139,7 +137,7 @@ static tally_status match_weights(const loaded *l, const tally_layout *layout,
     if (l->manifest.layout_hash != tally_layout_hash(layout))
         return TALLY_FAIL(
             MISMATCH,
-            "%s has the tensors of this run in another order, or of other "
+            "%s has the tensors of this run in a different order or of different "
             "kinds",
             l->weights.path);
     return TALLY_OK;
@@ -154,8 +152,9 @@ static tally_status match_run(const loaded *l, const tally_folder *f)
     return TALLY_FAIL(
         MISMATCH,
         "the checkpoint of step %" PRIu64
-        " is of another run than %s/manifest.json: bring back that of its "
-        "own, or begin a run with its weights, --start %s --out DIR",
+        " belongs to a different run than %s/manifest.json: restore the matching "
+        "manifest, or start a new run from its weights with --init-from %s --output "
+        "DIR",
         l->manifest.step, f->path, f->path);
 }
 
@@ -169,17 +168,16 @@ static tally_status match_ranks(const loaded *l, bool kept, const tally_arrays *
     if (ranks == (uint64_t)size) return TALLY_OK;
     if (kept)
         return TALLY_FAIL(MISMATCH,
-                          "the checkpoint is of %" PRIu64
-                          " rank%s, this run has %d, and its trainer goes on with as "
-                          "many as it had: resume with %" PRIu64,
+                          "the checkpoint was written by %" PRIu64
+                          " rank%s and this run has %d, but its trainer needs the "
+                          "same number: resume with %" PRIu64,
                           ranks, tally_text_plural(ranks), size, ranks);
     for (size_t i = 0; i < l->manifest.count; i++)
         held = held || strncmp(l->manifest.files[i].name, "rank-", 5) == 0;
     if (!held) return TALLY_OK;
     return TALLY_FAIL(MISMATCH,
-                      "the checkpoint holds %s of %" PRIu64
-                      " rank%s, each its own; this run has %d rank%s: resume with "
-                      "%" PRIu64,
+                      "the checkpoint holds per-rank %s for %" PRIu64
+                      " rank%s; this run has %d rank%s: resume with %" PRIu64,
                       own->count ? own->at[0].name : "state", ranks,
                       tally_text_plural(ranks), size, tally_text_plural((uint64_t)size),
                       ranks);
@@ -222,7 +220,7 @@ static tally_status match(target *t, const loaded *l, const tally_checkpoint *wh
         what->data_hash != l->manifest.data_hash)
         return TALLY_FAIL(MISMATCH,
                           "the checkpoint of step %" PRIu64
-                          " was trained on other data (hash %016" PRIx64
+                          " was trained on different data (hash %016" PRIx64
                           ", this run has %016" PRIx64 ")",
                           l->manifest.step, l->manifest.data_hash, what->data_hash);
     TALLY_TRY(match_ranks(l, what->keeps_ranks, &t->own, c->size));
@@ -263,8 +261,8 @@ static tally_status check_lost(const tally_folder *f, const uint64_t *steps,
     return TALLY_FAIL(
         FILE,
         "%s holds a checkpoint of step %" PRIu64
-        " here, and none on the disk of rank 0: bring them back there, or "
-        "remove these to start anew",
+        " here, but none on the disk of rank 0: restore them there, or remove these "
+        "to start over",
         f->path, steps[0]);
 }
 
@@ -296,9 +294,9 @@ static tally_status check_same(tally_comm *c, tally_status mine, const loaded *l
 
     TALLY_TRY(tally_broadcast(c, 0, &first, sizeof first));
     if (mine == TALLY_OK && first && first != l->manifest.xxh3)
-        mine = TALLY_FAIL(CORRUPT,
-                          "step %" PRIu64 " belongs to another run than that of rank 0",
-                          l->manifest.step);
+        mine = TALLY_FAIL(
+            CORRUPT, "step %" PRIu64 " belongs to a different run than that of rank 0",
+            l->manifest.step);
     return tally_agree(c, mine);
 }
 
@@ -315,11 +313,10 @@ static tally_status refuse(tally_folder *f, tally_status status)
 
     if (!tally_error_agreed() || (status != TALLY_FILE && status != TALLY_FORMAT))
         return status;
-    snprintf(
-        sentence, sizeof sentence,
-        "%.700s; nothing was changed: try again, or move that checkpoint away to go "
-        "on from the one before",
-        tally_error_sentence());
+    snprintf(sentence, sizeof sentence,
+             "%.700s; nothing was changed: try again, or move that checkpoint away to "
+             "resume from the previous one",
+             tally_error_sentence());
     return tally_agree(
         f->comm, tally_fail(status, __FILE__, __LINE__, __func__, "%s", sentence));
 }
@@ -355,7 +352,7 @@ static tally_status find_whole(tally_folder *f, const uint64_t *steps, size_t co
         add_reason(r);
     }
     tally_status none =
-        TALLY_FAIL(FILE, "%s holds no whole checkpoint (%" PRIu64 " are not): %s",
+        TALLY_FAIL(FILE, "%s holds no intact checkpoint (%" PRIu64 " damaged): %s",
                    f->path, r->count, tally_error_sentence());
     return tally_agree(f->comm, none); /* all know already; now the failure says so */
 }

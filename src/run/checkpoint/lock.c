@@ -28,8 +28,8 @@
 static tally_status fail_busy(const char *folder)
 {
     return TALLY_FAIL(BUSY,
-                      "another run is using %s: wait for its end, or choose another "
-                      "--out",
+                      "another run is using %s: wait for it to end, or choose "
+                      "another --output",
                       folder);
 }
 
@@ -40,7 +40,7 @@ static tally_status bind_socket(tally_lock *l, const char *folder)
     struct stat s;
 
     if (stat(folder, &s) != 0)
-        return TALLY_FAIL(FILE, "cannot look at %s: %s", folder, strerror(errno));
+        return TALLY_FAIL(FILE, "cannot stat %s: %s", folder, strerror(errno));
     int length =
         snprintf(address.sun_path + 1, sizeof address.sun_path - 1, "tally-run-%jx-%jx",
                  (uintmax_t)s.st_dev, (uintmax_t)s.st_ino);
@@ -104,13 +104,13 @@ tally_status tally_lock_check(const tally_lock *l, const char *folder)
     if (exists && l->fallback)
         return TALLY_FAIL(
             BUSY,
-            "another run has taken %s over: its file system has no locks, "
-            "so the run that started last goes on",
+            "another run has taken over %s: its file system has no locks, so the run "
+            "that started last continues",
             folder);
     return TALLY_FAIL(
         FILE,
-        "%s is gone or was moved, or another folder stands there: its lock "
-        "is not the one that this run holds",
+        "%s was deleted, moved or replaced: its lock file is not the one that this "
+        "run holds",
         folder);
 }
 

@@ -81,7 +81,7 @@ static tally_status check_weights(tally_run *run, const tally_real *w)
     if (bad) {
         step_overflow_hint(&run->exchange, codec, sizeof codec);
         status = TALLY_FAIL(
-            DIVERGED, "after step %llu %s holds a weight that is not finite%s",
+            DIVERGED, "after step %llu %s has a weight that is not finite%s",
             (unsigned long long)run->step, run->f->layout.tensors[bad - 1].name, codec);
     }
     TALLY_TRY(tally_agree(run->crew, status));
@@ -98,9 +98,9 @@ static tally_status check_buffers(const tally_run *run, const tally_real *buffer
     if (kept->length == 0) return TALLY_OK;
     uint32_t bad = first_bad_tensor(kept, buffers);
     if (bad)
-        status = TALLY_FAIL(
-            DIVERGED, "after step %llu buffer %s holds a value that is not finite",
-            (unsigned long long)run->step, kept->tensors[bad - 1].name);
+        status = TALLY_FAIL(DIVERGED,
+                            "after step %llu buffer %s has a value that is not finite",
+                            (unsigned long long)run->step, kept->tensors[bad - 1].name);
     return tally_agree(run->crew, status);
 }
 
@@ -219,14 +219,15 @@ static tally_status check_position(const tally_run *run)
     if (!run->f->source) return TALLY_OK;
     if (samples < expected || samples > expected)
         return TALLY_FAIL(MISMATCH,
-                          "a step of the checkpoint has %.0f samples, one of this run "
-                          "%.0f: resume with batch x accumulate x ranks = %.0f",
+                          "the checkpoint has a global batch size of %.0f, this run "
+                          "%.0f: resume with --batch-size x --accumulate x ranks = "
+                          "%.0f",
                           samples, expected, samples);
     if (validate < held_out || validate > held_out)
         return TALLY_FAIL(
             MISMATCH,
-            "the checkpoint was trained with %.0f rows held out, this run "
-            "holds out %.0f: resume with --validate %.0f",
+            "the checkpoint was trained with %.0f validation samples, this run has "
+            "%.0f: resume with --validate %.0f",
             validate, held_out, validate);
     return TALLY_OK;
 }
@@ -248,8 +249,8 @@ static tally_status check_recorded(const tally_run *run, uint64_t loaded)
     TALLY_TRY(tally_file_look(checkpoint, &exists, NULL));
     if (exists) return TALLY_OK;
     return TALLY_FAIL(FILE,
-                      "%s is missing, and %s tells of it: bring it back, or move the "
-                      "metrics away to go on from step %llu",
+                      "%s is missing, but %s records it: restore it, or move the "
+                      "metrics file away to resume from step %llu",
                       checkpoint, metrics, (unsigned long long)loaded);
 }
 
@@ -272,9 +273,9 @@ static tally_status warn_of_lr_jump(const tally_run *run)
     char message[512];
     snprintf(
         message, sizeof message,
-        "the schedule now ends at step %llu, not %llu: the rate goes up again, from "
-        "%.3g to %.3g, %.3g times as much; --schedule constant --rate %.3g goes on "
-        "as it ended",
+        "the schedule now ends at step %llu, not %llu: the learning rate rises "
+        "again, from %.3g to %.3g (%.3g times); to continue at the final rate, use "
+        "--schedule constant --lr %.3g",
         (unsigned long long)run->steps, (unsigned long long)run->planned, before, now,
         now / before, before);
     run->observer.warned(run->observer.context, message);
@@ -298,7 +299,7 @@ tally_status tally_policy_resume(tally_run *run)
     }
     TALLY_TRY(tally_agree(run->crew, check_position(run)));
     run->step = what.step;
-    if (skipped) tally_policy_warn(run, "newer checkpoints left aside", why);
+    if (skipped) tally_policy_warn(run, "skipped newer checkpoints", why);
     report(run, "resumed from step %llu of %llu%s", (unsigned long long)run->step,
            (unsigned long long)run->steps,
            run->step < run->steps

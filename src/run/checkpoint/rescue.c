@@ -64,11 +64,13 @@ tally_status tally_rescue(tally_run *run, const tally_checkpoint *what)
     status = save_beside(run, what);
     if (status)
         snprintf(message, sizeof message,
-                 "%.400s; the state of step %llu could not be saved beside it: %.400s",
+                 "%.400s; the state of step %llu could not be saved in a new folder: "
+                 "%.400s",
                  lost.sentence, (unsigned long long)what->step, tally_error_sentence());
     else
         snprintf(message, sizeof message,
-                 "%.400s; the state of step %llu is saved: go on with --resume %.400s",
+                 "%.400s; the state of step %llu is saved: continue with --resume "
+                 "%.400s",
                  lost.sentence, (unsigned long long)what->step,
                  tally_folder_path(run->folder));
     return tally_error_adopt(TALLY_FAIL(FILE, "%s", message), message);

@@ -134,8 +134,7 @@ static tally_status save_shared(const tally_run *run,
         write_arrays(&state, write_arrays(&weights, bytes + sizeof h));
         status = tally_snapshots_save_shared(run->comm, run->step + 1, bytes, size);
     } else if (!status) {
-        status =
-            TALLY_FAIL(MEMORY, "no memory for a copy of %zu bytes (--guard)", size);
+        status = TALLY_FAIL(MEMORY, "no memory for a snapshot of %zu bytes", size);
     }
     tally_arrays_close(&weights);
     tally_arrays_close(&state);
@@ -170,12 +169,11 @@ static void report_recovery(const tally_run *run)
         !tally_snapshots_record_step(run->comm, run->step, &stats) ||
         run->comm->rank != 0 || !run->observer.said)
         return;
-    snprintf(
-        message, sizeof message,
-        "%d of %d processes are left and have all ranks: they go on from step %llu, of "
-        "%llu, %.2f s after the loss",
-        stats.alive, stats.total, step - 1, (unsigned long long)stats.last_step,
-        stats.seconds);
+    snprintf(message, sizeof message,
+             "%d of %d processes are left and have taken over all ranks: resumed from "
+             "step %llu after reaching %llu, %.2f s after the loss",
+             stats.alive, stats.total, step - 1, (unsigned long long)stats.last_step,
+             stats.seconds);
     run->observer.said(run->observer.context, message);
 }
 
@@ -214,8 +212,9 @@ static tally_status restore(tally_run *run, const tally_snapshot *common,
             tally_arrays_of_state(&mine, checkpoint.parts, checkpoint.part_count, true);
     if (!status && (own->size != size_of(&mine) ||
                     common->size != sizeof *h + size_of(&weights) + size_of(&shared)))
-        status = TALLY_FAIL(MISMATCH, "what was kept of step %llu is not of this run",
-                            (unsigned long long)h->step);
+        status =
+            TALLY_FAIL(MISMATCH, "the snapshot of step %llu does not match this run",
+                       (unsigned long long)h->step);
     if (!status) {
         read_arrays(&shared, read_arrays(&weights, bytes + sizeof *h));
         read_arrays(&mine, own->bytes);

@@ -100,7 +100,7 @@ static void name_flag(const tally_crowd *c, tally_launcher launcher, char *text,
     case TALLY_OTHER_LAUNCHER:
         break;
     }
-    snprintf(text, most, "let it use more of them (taskset -c), or use --threads 1");
+    snprintf(text, most, "allow it more CPUs (taskset -c), or use --threads 1");
 }
 
 static tally_crowd crowd_of(const tally_binding *all, int ranks, int r)
@@ -119,8 +119,8 @@ bool tally_binding_starves(const tally_binding *all, int ranks, tally_launcher l
         advice->rank = r;
         name_flag(&c, launcher, advice->fix, sizeof advice->fix);
         snprintf(advice->said, sizeof advice->said,
-                 "rank %d is bound to %zu of %zu processors and has %llu threads", r,
-                 own, c.allowed, (unsigned long long)all[r].threads);
+                 "rank %d is bound to %zu of %zu CPUs and has %llu threads", r, own,
+                 c.allowed, (unsigned long long)all[r].threads);
         return true;
     }
     for (int r = 0; r < ranks; r++) {
@@ -130,8 +130,8 @@ bool tally_binding_starves(const tally_binding *all, int ranks, tally_launcher l
         advice->rank = r;
         name_flag(&c, launcher, advice->fix, sizeof advice->fix);
         snprintf(advice->said, sizeof advice->said,
-                 "%d ranks are bound to %zu of %zu processors, the others are idle",
-                 c.ranks, c.bound, c.allowed);
+                 "%d ranks are bound to %zu of %zu CPUs, the others are idle", c.ranks,
+                 c.bound, c.allowed);
         return true;
     }
     return false;
@@ -159,7 +159,7 @@ bool tally_binding_collides(const tally_binding *all, int ranks,
             name_flag(&c, launcher, advice->fix, sizeof advice->fix);
             tally_units_print(&all[r].place.bound, units, sizeof units);
             snprintf(advice->said, sizeof advice->said,
-                     "ranks %d and %d are bound to the same processor%s %s", q, r,
+                     "ranks %d and %d are bound to the same CPU%s %s", q, r,
                      own > 1 ? "s" : "", units);
             return true;
         }
@@ -177,12 +177,11 @@ bool tally_binding_idles(const tally_binding *all, int ranks, tally_launcher lau
         c.most_threads = c.allowed / c.bound; /* for each core that it has now */
         advice->rank = r;
         name_flag(&c, launcher, advice->fix, sizeof advice->fix);
-        snprintf(
-            advice->said, sizeof advice->said,
-            "%d rank%s bound to %zu of %zu processors and start%s as many threads: "
-            "the others are idle",
-            c.ranks, c.ranks > 1 ? "s are" : " is", c.bound, c.allowed,
-            c.ranks > 1 ? "" : "s");
+        snprintf(advice->said, sizeof advice->said,
+                 "%d rank%s bound to %zu of %zu CPUs and start%s as many threads: the "
+                 "other CPUs are idle",
+                 c.ranks, c.ranks > 1 ? "s are" : " is", c.bound, c.allowed,
+                 c.ranks > 1 ? "" : "s");
         return true;
     }
     return false;
@@ -200,7 +199,7 @@ bool tally_binding_wanders(const tally_binding *all, int ranks, tally_launcher l
         advice->rank = r;
         name_flag(&c, launcher, advice->fix, sizeof advice->fix);
         snprintf(advice->said, sizeof advice->said,
-                 "%d ranks may each use all %zu processors, and wander", c.ranks,
+                 "%d ranks are not bound and may migrate among all %zu CPUs", c.ranks,
                  c.allowed);
         return true;
     }

@@ -75,7 +75,7 @@ static bool contrast_programs(const identity *all, int r, char *sentence, size_t
 
     if (a->version == b->version && a->build == b->build) return false;
     snprintf(sentence, most,
-             "%s runs another %s of tally (%016llx) than %s (%016llx); start all "
+             "%s runs a different %s of tally (%016llx) than %s (%016llx); start all "
              "ranks with the same program",
              name_rank(all, r, 0, who), a->version != b->version ? "version" : "build",
              (unsigned long long)(a->build ^ a->version), name_rank(all, 0, r, whom),
@@ -94,19 +94,19 @@ static bool contrast(const identity *all, int r, char *sentence, size_t most)
     name_rank(all, r, 0, who);
     name_rank(all, 0, r, whom);
     if (a->layout != b->layout) {
-        what = "another model";
+        what = "a different model";
         unit = "weights";
         mine = a->weights, theirs = b->weights, hash = a->layout, other = b->layout;
     } else if (a->data != b->data) {
-        what = "other data";
-        unit = "training rows";
+        what = "different data";
+        unit = "training samples";
         mine = a->rows, theirs = b->rows, hash = a->data, other = b->data;
     } else {
         return false;
     }
     snprintf(sentence, most,
-             "%s has %s (%llu %s, %016llx) than %s (%llu %s, %016llx); start all ranks "
-             "alike",
+             "%s has %s (%llu %s, %016llx) than %s (%llu %s, %016llx); start all "
+             "ranks with the same model and data",
              who, what, mine, unit, hash, whom, theirs, unit, other);
     return true;
 }
@@ -120,8 +120,8 @@ static void contrast_starts(const identity *all, int r, const char *path,
 
     snprintf(
         sentence, most,
-        "%s has read other first weights from %s (%016llx) than %s (%016llx); give "
-        "all ranks the same checkpoint",
+        "%s has read different initial weights from %s (%016llx) than %s (%016llx); "
+        "give all ranks the same checkpoint",
         name_rank(all, r, 0, who), path, (unsigned long long)all[r].start,
         name_rank(all, 0, r, whom), (unsigned long long)all[0].start);
 }
@@ -176,7 +176,9 @@ static void contrast_options(const identity *all, int r, const char *mine,
         quote(other, at, b);
         break;
     }
-    snprintf(sentence, most, "%s has %s=%s, %s has %s=%s; start all ranks alike",
+    snprintf(sentence, most,
+             "%s has %s=%s, %s has %s=%s; start all ranks with the same "
+             "options",
              name_rank(all, r, 0, who), o->name ? o->name : "option", a,
              name_rank(all, 0, r, whom), o->name ? o->name : "option", b);
 }

@@ -115,13 +115,15 @@ static tally_status settle(tally_run *run, const uint64_t *hash, bool repair)
     list_ranks(hash, run->crew->size, right, ranks);
     const char *tensor = first < run->f->layout.count
                              ? run->f->layout.tensors[first].name
-                             : "none, which cannot be";
-    snprintf(sentence, sizeof sentence,
-             "after step %llu %s hold%s other weights than rank %d, first in %s%s",
-             (unsigned long long)run->step, ranks,
-             strchr(ranks, ' ') - ranks == 4 ? "s" : "", right, tensor,
-             repair ? "; the weights and the shared state of that rank take their place"
-                    : "; --resync broadcast would go on with those of most");
+                             : "an unknown tensor";
+    snprintf(
+        sentence, sizeof sentence,
+        "after step %llu %s hold%s different weights than rank %d, first in %s%s",
+        (unsigned long long)run->step, ranks,
+        strchr(ranks, ' ') - ranks == 4 ? "s" : "", right, tensor,
+        repair
+            ? "; they are replaced by the weights and shared state of that rank"
+            : "; --resync broadcast would continue with the weights of the majority");
     if (!repair)
         return tally_error_adopt(TALLY_FAIL(MISMATCH, "%s", sentence), sentence);
     if (run->comm->rank == 0 && run->observer.warned)

@@ -15,8 +15,8 @@ static void report_wait(void *context, tally_comm *c, int peer, int tag, double 
     if (peer >= 0) snprintf(who, sizeof who, "rank %d", peer);
     snprintf(
         message, sizeof message,
-        "rank %d has waited %.3g s for %s in step %llu (%s); it may be slow, stopped or "
-        "gone",
+        "rank %d has waited %.3g s for %s in step %llu (%s); it may be slow, stopped "
+        "or dead",
         c->rank, seconds, who, (unsigned long long)*m->step + 1,
         tag / 4096 == TALLY_EXCHANGE ? "exchange" : "control");
     m->observer->warned(m->observer->context, message);

@@ -29,7 +29,8 @@ void tally_warn_checkpoints_without_output(const tally_run *run)
         !run->observer.warned)
         return;
     snprintf(message, sizeof message,
-             "checkpoint-every=%llu keeps nothing without --out: say where, --out DIR",
+             "--checkpoint-every %llu saves nothing without an output folder: add "
+             "--output DIR",
              (unsigned long long)o->checkpoint_every);
     run->observer.warned(run->observer.context, message);
 }
@@ -46,8 +47,8 @@ void tally_report_shared_cores(const tally_run *run)
         c->rank != 0 || (size_t)c->node_size <= cores)
         return;
     snprintf(message, sizeof message,
-             "attack %s: %d ranks share %zu core%s, so a factor is of a gradient's "
-             "processor time and of --trainer.nap, which a late rank sleeps through",
+             "attack %s: %d ranks share %zu core%s, so factor applies to a "
+             "gradient's CPU time plus --trainer.nap, and a delayed rank sleeps",
              a->ops->about.name, c->node_size, cores, tally_text_plural(cores));
     run->observer.said(run->observer.context, message);
 }
@@ -59,12 +60,11 @@ void tally_warn_small_shared_memory(const tally_run *run)
     if (!run->comm->cramped || !tally_trainer_has(run->trainer, TALLY_EXCHANGES) ||
         !run->observer.warned || run->comm->rank != 0)
         return;
-    snprintf(
-        message, sizeof message,
-        "%s has no room for the sums of these ranks, which go by messages instead: "
-        "make it larger (mount -o remount,size=2g %s; of a container "
-        "--shm-size=2g)",
-        tally_library_shared(path), path);
+    snprintf(message, sizeof message,
+             "%s has no room for the all-reduce in shared memory, so it uses messages "
+             "instead: enlarge it (mount -o remount,size=2g %s; for a container, "
+             "--shm-size=2g)",
+             tally_library_shared(path), path);
     run->observer.warned(run->observer.context, message);
 }
 
@@ -74,8 +74,8 @@ void tally_warn_no_file_locks(const tally_run *run, const char *path)
 
     if (!tally_folder_is_unlocked(run->folder) || !run->observer.warned) return;
     snprintf(message, sizeof message,
-             "%s is on a file system without locks (flock): a second run there, from "
-             "another machine, would end this one",
+             "%s is on a file system without locks (flock): a second run in it from "
+             "another machine would end this one",
              path);
     run->observer.warned(run->observer.context, message);
 }

@@ -128,7 +128,7 @@ void chrome_open(chrome_file *f, const char *fresh, double zero, const char *fac
     f->zero = zero;
     f->status = tally_file_create(&f->file, fresh);
     if (!facts && !f->status)
-        f->status = TALLY_FAIL(MEMORY, "no memory for the head of %s", fresh);
+        f->status = TALLY_FAIL(MEMORY, "no memory for the header of %s", fresh);
     put(f, "{\"displayTimeUnit\":\"ms\",\"otherData\":");
     flush(f);
     if (!f->status) f->status = tally_file_write(&f->file, facts, strlen(facts));

@@ -59,7 +59,8 @@ static tally_status add(tally_run *run, const char *spec, size_t length)
     char one[512];
 
     if (p->count == TALLY_PROBES_MOST || length >= sizeof one)
-        return TALLY_FAIL(OPTION, "probe %.100s... is too long, or one too many", spec);
+        return TALLY_FAIL(
+            OPTION, "probe %.100s... is too long, or there are too many probes", spec);
     snprintf(one, sizeof one, "%.*s", (int)length, spec);
     TALLY_TRY(
         tally_family_open(&tally_probe_family, one, &about, &p->at[p->count].options));
@@ -68,7 +69,7 @@ static tally_status add(tally_run *run, const char *spec, size_t length)
     for (size_t i = 0; i + 1 < p->count; i++)
         if (p->at[i].ops == ops)
             return TALLY_FAIL(OPTION,
-                              "probe %s is named twice: its figures would be, too",
+                              "probe %s is given twice: its metric names would collide",
                               about->name);
     if (ops->follows && !p->state.count)
         TALLY_TRY(tally_state_open(&p->state, slots, &run->f->layout));
@@ -120,7 +121,7 @@ static tally_status choose_rows(tally_run *run, size_t i)
     if (config->rows && config->rows < count) count = config->rows;
     p->at[i].rows = calloc(count, sizeof *p->at[i].rows);
     if (!p->at[i].rows)
-        return TALLY_FAIL(MEMORY, "no memory for the numbers of %" PRIu64 " rows",
+        return TALLY_FAIL(MEMORY, "no memory for the indices of %" PRIu64 " samples",
                           count);
     all.batch = count;
     all.size = 1;

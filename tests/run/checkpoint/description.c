@@ -40,20 +40,20 @@ Test(description, format_1_opens_for_ever)
 
 Test(description, what_is_none_gets_a_sentence)
 {
-    expect_fail(parse("{"), FORMAT, "a:1: this is not JSON");
+    expect_fail(parse("{"), FORMAT, "a:1: invalid JSON");
     expect_fail(parse("[]"), FORMAT, "a: \"format\" is missing, not \"tally run 2\"");
     expect_fail(parse("{\"format\": \"tally run 1\"}"), FORMAT,
                 "\"options\" is not an object");
-    expect_fail(
-        parse("{\"format\": \"tally run 9\", \"options\": {}}"), FORMAT,
-        "is tally run 9, of a newer Tally; this one reads up to \"tally run 2\"");
+    expect_fail(parse("{\"format\": \"tally run 9\", \"options\": {}}"), FORMAT,
+                "is tally run 9, from a newer Tally; this one reads up to "
+                "\"tally run 2\"");
 }
 
 Test(description, a_newer_format_is_named_though_its_seal_holds)
 {
     char *text = sealed("tally run 10");
 
-    expect_fail(parse(text), FORMAT, "is tally run 10, of a newer Tally");
+    expect_fail(parse(text), FORMAT, "is tally run 10, from a newer Tally");
     free(text);
 }
 
@@ -81,7 +81,7 @@ Test(description, every_flipped_bit_and_every_cut_of_format_2_is_found)
     }
     while (n > strlen("{\n  \"format\": \"tally run 2")) {
         text[--n] = '\0';
-        expect_fail(parse(text), CORRUPT, "a is not what was written");
+        expect_fail(parse(text), CORRUPT, "a is corrupt");
     }
     free(text);
 }
@@ -150,7 +150,7 @@ static tally_status load_other(tally_comm *c, void *out)
     uint64_t step, skipped;
 
     return refused(example_load(c, out, &step, &skipped), TALLY_MISMATCH,
-                   "the checkpoint of step 1 is of another run than");
+                   "the checkpoint of step 1 belongs to a different run than");
 }
 
 Test(description, a_manifest_of_another_run_ends_a_resume)

@@ -130,7 +130,7 @@ Test(folder, a_folder_with_a_run_is_refused_with_advice)
     const char *top = example_directory();
     char advice[300];
 
-    snprintf(advice, sizeof advice, "go on with --resume %s", top);
+    snprintf(advice, sizeof advice, "continue it with --resume %s", top);
     expect_ok(tally_launch("self", describe, (void *)top));
     expect_fail(tally_launch("sim:ranks=2", open_and_close, (void *)top), BUSY, advice);
     unlink(below(top, "manifest.json"));

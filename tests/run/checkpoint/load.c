@@ -110,7 +110,7 @@ static tally_status tell_why(tally_comm *c, void *out)
         status = tally_folder_load(folder, &e.what, &skipped, little, sizeof little);
     if (!status) status = tally_folder_load(folder, &e.what, &skipped, why, sizeof why);
     if (!status && (skipped != 1 || !strstr(why, "rank 1") ||
-                    !strstr(why, "rank-00001.safetensors is not what was written")))
+                    !strstr(why, "rank-00001.safetensors is corrupt")))
         status = TALLY_FAIL(DIVERGED, "why: %s", why);
     tally_folder_close(folder);
     example_close(&e);
@@ -143,7 +143,7 @@ static tally_status expect_none(tally_comm *c, void *out)
     uint64_t step, skipped;
 
     TALLY_TRY(refused(example_load(c, out, &step, &skipped), TALLY_FILE,
-                      "holds no whole checkpoint (2 are not)"));
+                      "holds no intact checkpoint (2 damaged)"));
     return skipped == 2 ? TALLY_OK : TALLY_FAIL(DIVERGED, "not two were skipped");
 }
 
@@ -313,18 +313,19 @@ Test(load, a_checkpoint_of_another_run_is_refused_by_name)
 {
     const char *top = example_directory();
     attempt attempts[] = {
-        {top, change_nothing, TALLY_OK,       NULL                                 },
-        {top, ignore_data,    TALLY_OK,       NULL                                 },
+        {top, change_nothing, TALLY_OK,       NULL              },
+        {top, ignore_data,    TALLY_OK,       NULL              },
         {top, rename_tensor,  TALLY_MISMATCH,
-         "has no dense9.bias, which this run needs"                                },
+         "has no dense9.bias, which this run needs"             },
         {top, reshape_tensor, TALLY_MISMATCH,
-         "dense1.weight has the shape [7, 11] there and [11, 7]"                   },
-        {top, change_kind,    TALLY_MISMATCH, "in another order, or of other kinds"},
+         "dense1.weight has the shape [7, 11] there and [11, 7]"},
+        {top, change_kind,    TALLY_MISMATCH,
+         "in a different order or of different kinds"           },
         {top, change_data,    TALLY_MISMATCH,
-         "was trained on other data (hash 000000000000dada"                        },
-        {top, rename_part,    TALLY_MISMATCH, "has no other.m"                     },
-        {top, rename_own,     TALLY_MISMATCH, "has no other.e"                     },
-        {top, drop_exchange,  TALLY_MISMATCH, "holds exchange."                    },
+         "was trained on different data (hash 000000000000dada" },
+        {top, rename_part,    TALLY_MISMATCH, "has no other.m"  },
+        {top, rename_own,     TALLY_MISMATCH, "has no other.e"  },
+        {top, drop_exchange,  TALLY_MISMATCH, "holds exchange." },
     };
 
     expect_ok(tally_launch("sim:ranks=2", save_two, (void *)top));
@@ -368,7 +369,7 @@ Test(load, state_of_each_rank_needs_as_many_ranks)
 {
     const char *top = example_directory();
     attempt a = {top, change_nothing, TALLY_MISMATCH,
-                 "holds exchange.e of 4 ranks, each its own; this run has 2 ranks: "
+                 "holds per-rank exchange.e for 4 ranks; this run has 2 ranks: "
                  "resume with 4"};
 
     expect_ok(tally_launch("sim:ranks=4", save_two, (void *)top));
@@ -390,7 +391,8 @@ Test(load, a_trainer_that_keeps_its_ranks_needs_as_many)
     expect_ok(tally_launch("sim:ranks=4", save_two, (void *)top));
     expect_ok(tally_launch("sim:ranks=4", try_load, &a));
     a.status = TALLY_MISMATCH;
-    a.words = "is of 4 ranks, this run has 2, and its trainer goes on with as many";
+    a.words = "was written by 4 ranks and this run has 2, but its trainer "
+              "needs the same number";
     expect_ok(tally_launch("sim:ranks=2", try_load, &a));
     example_remove(top);
 }

@@ -102,7 +102,7 @@ static void expect_rescue(tally_status (*use)(errand *e, tally_run *r))
 
     e.use = use;
     snprintf(saved, sizeof saved,
-             "the state of step 2 is saved: go on with --resume %s.rescued", out);
+             "the state of step 2 is saved: continue with --resume %s.rescued", out);
     expect_fail(errand_run(&e, "sim:ranks=2"), FILE, saved);
     errand_close(&e);
     expect_steps(below(top, "out.rescued"), 1, (uint64_t[]){2});
@@ -169,9 +169,9 @@ Test(keep, checkpoints_that_metrics_tell_of_end_a_resume)
     open_folders();
     train(out, 4);
     example_remove(below(out, "checkpoints/step-000000000004"));
-    expect_fail(go_on(out, 6), FILE, "step-000000000004 is missing, and");
+    expect_fail(go_on(out, 6), FILE, "step-000000000004 is missing, but");
     example_remove(below(out, "checkpoints/step-000000000002"));
-    expect_fail(go_on(out, 6), FILE, "to go on from step 0");
+    expect_fail(go_on(out, 6), FILE, "to resume from step 0");
     cr_assert(tally_file_exists(below(out, "metrics.jsonl")));
     unlink(below(out, "metrics.jsonl"));
     expect_ok(go_on(out, 6));
@@ -201,7 +201,7 @@ Test(keep, a_checkpoint_of_a_newer_format_ends_a_resume)
     expect_ok(tally_checked_json_print(json, &text));
     put(below(out, newest_manifest), text);
     expect_fail(go_on(out, 6), FORMAT,
-                "manifest.json is of format 9, not 1: a newer Tally wrote it; nothing "
+                "manifest.json has format 9, not 1: a newer Tally wrote it; nothing "
                 "was changed");
     expect_steps(out, 2, (uint64_t[]){4, 2});
     free(text);

@@ -79,10 +79,10 @@ Test(binding, several_threads_on_one_core_starve)
     tally_binding two[] = {bound(1, 0, 2, 4, 2), bound(1, 2, 1, 4, 2)};
 
     expect_starved(one, 1, TALLY_OPEN_MPI, 0,
-                   "rank 0 is bound to 1 of 2 processors and has 2 threads: start with "
+                   "rank 0 is bound to 1 of 2 CPUs and has 2 threads: start with "
                    "mpirun --bind-to core --map-by slot:PE=2");
     expect_starved(two, 2, TALLY_HYDRA, 1,
-                   "rank 1 is bound to 1 of 4 processors and has 2 threads: start with "
+                   "rank 1 is bound to 1 of 4 CPUs and has 2 threads: start with "
                    "mpiexec -bind-to core:2");
 }
 
@@ -91,15 +91,14 @@ Test(binding, ranks_on_one_core_beside_idle_ones_starve)
     tally_binding all[] = {bound(1, 0, 1, 4, 1), bound(1, 0, 1, 4, 1)};
 
     expect_starved(all, 2, TALLY_OPEN_MPI, 0,
-                   "2 ranks are bound to 1 of 4 processors, the others are idle: start "
+                   "2 ranks are bound to 1 of 4 CPUs, the others are idle: start "
                    "with mpirun --bind-to core --map-by slot:PE=1");
     expect_starved(all, 2, TALLY_SRUN, 0,
-                   "2 ranks are bound to 1 of 4 processors, the others are idle: start "
+                   "2 ranks are bound to 1 of 4 CPUs, the others are idle: start "
                    "with srun --cpus-per-task=1");
-    expect_starved(
-        all, 2, TALLY_NO_LAUNCHER, 0,
-        "2 ranks are bound to 1 of 4 processors, the others are idle: let it "
-        "use more of them (taskset -c), or use --threads 1");
+    expect_starved(all, 2, TALLY_NO_LAUNCHER, 0,
+                   "2 ranks are bound to 1 of 4 CPUs, the others are idle: allow "
+                   "it more CPUs (taskset -c), or use --threads 1");
 }
 
 Test(binding, ranks_that_do_not_fit_are_told_to_roam)
@@ -108,7 +107,7 @@ Test(binding, ranks_that_do_not_fit_are_told_to_roam)
                            bound(1, 0, 1, 2, 1)};
 
     expect_starved(all, 3, TALLY_OPEN_MPI, 0,
-                   "3 ranks are bound to 1 of 2 processors, the others are idle: start "
+                   "3 ranks are bound to 1 of 2 CPUs, the others are idle: start "
                    "with mpirun --bind-to none --oversubscribe");
 }
 
@@ -120,7 +119,7 @@ Test(binding, machines_are_judged_apart)
 
     expect_fed(all, 2);
     expect_starved(second, 3, TALLY_OPEN_MPI, 1,
-                   "2 ranks are bound to 1 of 2 processors, the others are idle: start "
+                   "2 ranks are bound to 1 of 2 CPUs, the others are idle: start "
                    "with mpirun --bind-to core --map-by slot:PE=1");
 }
 
@@ -139,7 +138,7 @@ Test(binding, units_above_64_count)
     tally_binding all[] = {bound(1, 100, 1, 128, 2)};
 
     expect_starved(all, 1, TALLY_OPEN_MPI, 0,
-                   "rank 0 is bound to 1 of 128 processors and has 2 threads: start "
+                   "rank 0 is bound to 1 of 128 CPUs and has 2 threads: start "
                    "with mpirun --bind-to core --map-by slot:PE=2");
 }
 
@@ -155,7 +154,7 @@ Test(binding, ranks_on_the_same_core_collide_though_the_machine_is_not_full)
     expect_fed(all, 3);
     cr_assert(tally_binding_collides(all, 3, TALLY_OPEN_MPI, &advice));
     cr_assert(eq(int, advice.rank, 0));
-    cr_assert(eq(str, advice.said, "ranks 0 and 1 are bound to the same processor 0"));
+    cr_assert(eq(str, advice.said, "ranks 0 and 1 are bound to the same CPU 0"));
     cr_assert(
         eq(str, advice.fix, "start with mpirun --bind-to core --map-by slot:PE=1"));
     cr_assert(not(tally_binding_collides(apart, 3, TALLY_OPEN_MPI, &advice)));
@@ -171,7 +170,7 @@ Test(binding, unbound_ranks_wander_where_they_fit)
 
     cr_assert(tally_binding_wanders(all, 2, TALLY_SRUN, &advice));
     cr_assert(
-        eq(str, advice.said, "2 ranks may each use all 4 processors, and wander"));
+        eq(str, advice.said, "2 ranks are not bound and may migrate among all 4 CPUs"));
     cr_assert(eq(str, advice.fix, "start with srun --cpus-per-task=2"));
     cr_assert(not(tally_binding_wanders(many, 2, TALLY_SRUN, &advice)));
     cr_assert(not(tally_binding_wanders(one, 2, TALLY_SRUN, &advice)));
@@ -184,10 +183,9 @@ Test(binding, half_a_machine_is_idle_when_nobody_said_how_many_threads)
     tally_advice advice;
 
     cr_assert(tally_binding_idles(all, 2, TALLY_OPEN_MPI, &advice));
-    cr_assert(
-        eq(str, advice.said,
-           "2 ranks are bound to 2 of 8 processors and start as many threads: the "
-           "others are idle"));
+    cr_assert(eq(str, advice.said,
+                 "2 ranks are bound to 2 of 8 CPUs and start as many "
+                 "threads: the other CPUs are idle"));
     cr_assert(
         eq(str, advice.fix, "start with mpirun --bind-to core --map-by slot:PE=4"));
     cr_assert(not(tally_binding_idles(most, 1, TALLY_OPEN_MPI, &advice)));

@@ -52,7 +52,7 @@ Test(mix, that_hides_a_difference_is_found_out)
     errand e = {.rows = 8, .settings = "mix=silent steps=6 batch=2 replica_every=1"};
 
     expect_ok(tally_register_mix(&silent));
-    expect_fail(errand_run(&e, "sim:ranks=3"), MISMATCH, "hold other weights than");
+    expect_fail(errand_run(&e, "sim:ranks=3"), MISMATCH, "hold different weights than");
     errand_close(&e);
 }
 
