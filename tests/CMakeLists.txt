@@ -123,7 +123,7 @@ if(MPI_C_FOUND)
   tally_mpi_test(mpi_stalls RANKS 2 COMMAND mpi_cases stalls IN sanitize)
   tally_mpi_test(mpi_stalls_shared RANKS 2 COMMAND mpi_cases stalls_shared IN sanitize)
   tally_mpi_test(mpi_stuck RANKS 3 COMMAND mpi_cases stuck IN sanitize
-    SAYS "rank 2 has not come to collective 2, \"barrier of 0 bytes.* and computes")
+    SAYS "rank 2 has not reached collective 2, \"barrier of 0 bytes.* and is computing")
   tally_mpi_test(mpi_limit RANKS 2 COMMAND mpi_cases limit IN sanitize
     SAYS "heard nothing from rank 1 for 0.3 s")
   tally_mpi_test(mpi_unequal RANKS 3 COMMAND mpi_cases unequal IN sanitize
@@ -136,7 +136,7 @@ if(MPI_C_FOUND)
   tally_mpi_test(mpi_self RANKS 2 COMMAND mpi_cases all self IN sanitize
     SAYS "FAIL MISMATCH: the launcher started 2 processes")
   tally_mpi_test(mpi_last_words RANKS 3 COMMAND mpi_cases last_words IN sanitize
-    SAYS "rank 2 ends the run; what each rank did.* 1 .*waits .*barrier of 0 bytes")
+    SAYS "rank 2 ends the run; what each rank did.* 1 .*waiting .*barrier of 0 bytes")
 
   # Without mpirun, but with the signs of another MPI's: a singleton that must not train.
   tally_check(mpi_singleton COMMAND mpi_cases all mpi NEEDS mpi_cases IN sanitize mpich

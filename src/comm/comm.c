@@ -165,8 +165,8 @@ static tally_status give_up(const tally_request *r, double lasted)
     if (r->peer >= 0) snprintf(who, sizeof who, "rank %d", r->peer);
     return TALLY_FAIL(
         NETWORK,
-        "heard nothing from %s for %.3g s: some rank is gone or cannot be "
-        "reached, and the run ends",
+        "no message from %s for %.3g s: a rank has failed or is unreachable, and the "
+        "run ends",
         who, lasted);
 }
 
@@ -288,7 +288,8 @@ void tally_comm_close(tally_comm *sub)
 tally_status tally_share(tally_comm *c, size_t bytes, tally_window **w)
 {
     if (!c->ops->share)
-        return TALLY_FAIL(UNSUPPORTED, "ranks of comm %s share no memory",
+        return TALLY_FAIL(UNSUPPORTED,
+                          "comm %s does not support shared memory between ranks",
                           c->ops->about.name);
     tally_progress_enter(c);
     tally_tell_wait(c, TALLY_ANY, TALLY_TAG(TALLY_CONTROL, TALLY_OWN_SHARE));

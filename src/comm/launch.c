@@ -17,7 +17,7 @@ static const tally_about *const members[] = {
 const tally_family tally_comm_family = {
     .name = "comm",
     .flag = "--comm",
-    .brief = "how ranks send messages to each other",
+    .brief = "the transport that carries messages between ranks",
     .members = members,
 };
 
@@ -60,8 +60,8 @@ static tally_status find(const char *spec, const tally_about **about, void **opt
 #ifndef TALLY_HAS_MPI
     if (strcmp(spec, "mpi") == 0 || strncmp(spec, "mpi:", 4) == 0)
         return TALLY_FAIL(UNSUPPORTED,
-                          "comm mpi: this build of Tally has no MPI; build "
-                          "it with -DTALLY_MPI=ON");
+                          "comm mpi: this build of Tally has no MPI; rebuild it with "
+                          "-DTALLY_MPI=ON");
 #endif
     return tally_family_open(&tally_comm_family, spec, about, options);
 }
@@ -88,11 +88,12 @@ static tally_status open_from(tally_comm **c, const char *spec, const void *from
     TALLY_TRY(find(spec, &about, &options));
     const tally_comm_ops *ops = (const tally_comm_ops *)(const void *)about;
     tally_status status =
-        ops->open ? ops->open(options, from, c)
-                  : TALLY_FAIL(UNSUPPORTED,
-                               "comm %s runs its ranks itself: start them with "
-                               "tally_launch, or open self or mpi",
-                               about->name);
+        ops->open
+            ? ops->open(options, from, c)
+            : TALLY_FAIL(UNSUPPORTED,
+                         "comm %s starts its own ranks: use tally_launch, or open "
+                         "comm self or mpi",
+                         about->name);
     if (status) {
         tally_options_close(about, options);
         return status;

@@ -14,7 +14,7 @@ static tally_status allocate(tally_nodes **nodes, int size)
     if (!t || !all) {
         free(t);
         free(all);
-        return TALLY_FAIL(MEMORY, "no memory for the places of %d ranks", size);
+        return TALLY_FAIL(MEMORY, "no memory for the placement of %d ranks", size);
     }
     *t = (tally_nodes){.node = all,
                        .place = all + size,

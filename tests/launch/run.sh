@@ -202,7 +202,7 @@ cat >"$work/stays" <<'END'
 #!/bin/bash
 [ "$1" = --version ] && { echo "mpirun (Open MPI) 4.1.4"; exit; }
 trap '' TERM
-echo "tally: rank 1 does not answer; the run ends (--timeout)" >&2
+echo "tally: rank 1 does not respond; the run ends (--timeout)" >&2
 sleep 50
 END
 chmod +x "$work/stays"

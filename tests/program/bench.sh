@@ -352,8 +352,8 @@ if [ -n "$MPIEXEC" ]; then
     wait_for "^ranks" "$work/out"
     kill -STOP "${benches[0]}"
     kill -USR2 "${benches[1]}"
-    wait_for "which it started last" "$work/err"
-    grep -q "does not answer (stopped)" "$work/err" || fail "SIGUSR2: $(cat "$work/err")"
+    wait_for "last collective started" "$work/err"
+    grep -q "does not respond (stopped)" "$work/err" || fail "SIGUSR2: $(cat "$work/err")"
     kill -CONT "${benches[0]}"
     kill "$job"
     wait "$job"
@@ -363,12 +363,12 @@ if [ -n "$MPIEXEC" ]; then
         # shellcheck disable=SC2086
         begin $topic --timeout 0.5
         kill -USR2 "${benches[0]}"
-        wait_for "which it started last" "$work/err"
+        wait_for "last collective started" "$work/err"
         kill -STOP "${benches[1]}"
         wait "$job"
         code=$?
         [ "$code" -eq 6 ] || fail "exit $code of bench $topic: $(cat "$work/err")"
-        grep -q "rank 1 does not answer (stopped); rank 0 has waited .*the run ends (--timeout)" "$work/err" ||
+        grep -q "rank 1 does not respond (stopped); rank 0 has waited .*the run ends (--timeout)" "$work/err" ||
             fail "bench $topic: $(cat "$work/err")"
     done
 fi

@@ -17,19 +17,19 @@ as_two() {
 
 # ---- unequal starts ----
 
-expect 8 "rank 1 has batch=16, rank 0 has batch=32; start all ranks alike" \
+expect 8 "rank 1 has batch=16, rank 0 has batch=32; start all ranks with the same options" \
     as_two "$TALLY" --batch 16
 expect 8 "rank 1 has clip=norm:.*max=1.*, rank 0 has clip=none; start all" \
     as_two "$TALLY" --clip norm:max=1
 
 if "$launcher" --version 2>&1 | grep -qE "Open MPI|OpenRTE"; then
-    expect 8 "rank 1: the launcher started 2 processes, but comm self runs in one" \
+    expect 8 "rank 1: the launcher started 2 processes, but comm self runs in a single process" \
         as_two "$TALLY" --comm self
 fi
 
 if command -v objcopy >/dev/null; then
     another "$work/tally"
-    expect 8 "rank 1 runs another build of tally (.*) than rank 0 (.*)" \
+    expect 8 "rank 1 runs a different build of tally (.*) than rank 0 (.*)" \
         as_two "$work/tally"
 fi
 cp "$TALLY" "$work/copy"
@@ -62,7 +62,7 @@ ends() {
 begin --timeout 3
 kill -STOP "$(rank_process 1)"
 kill -USR1 "$(rank_process 2)" # would end it, if rank 1 answered
-ends 6 "^tally: rank 1 does not answer (stopped); .*, step [0-9].*\"$" "warning: rank 1 does not answer (stopped)" "in \".*\"; the run ends" "    1 .*no answer: stopped" "    2 .*waits"
+ends 6 "^tally: rank 1 does not respond (stopped); .*, step [0-9].*\"$" "warning: rank 1 does not respond (stopped)" "in \".*\"; the run ends" "    1 .*no response: stopped" "    2 .*waiting"
 
 begin
 kill -USR2 "$(rank_process 2)"
@@ -98,8 +98,8 @@ job=$!
 has_read() { reader=${reader:-$(rank_process 0)} && awk '/^rchar/ { exit !($2 > 1e7) }' "/proc/$reader/io"; }
 await has_read
 kill -STOP "$reader"
-ends 6 "rank 1: heard nothing from rank 0 for 2 s"
+ends 6 "rank 1: no message from rank 0 for 2 s"
 
-expect 6 "rank 0 on .*: MPI_Init has not come back for 1 s" \
+expect 6 "rank 0 on .*: MPI_Init has not returned after 1 s" \
     timeout 60 $MPIEXEC -n 2 bash "$work/never" "$TALLY" $run --comm mpi:start=1
 finish

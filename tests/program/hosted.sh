@@ -47,5 +47,5 @@ for options in "--rule adam --clip norm" "--rule nesterov:form=convex --prox sof
 done
 
 expect 2 "comm sim has 3" "$TALLY" train $run --ranks 12 --comm sim:ranks=3
-[ -z "$MPIEXEC" ] || expect 2 "2 ranks cannot be shared out over 3 processes" ranks 3 train $run --ranks 2
+[ -z "$MPIEXEC" ] || expect 2 "2 ranks cannot be spread over 3 processes" ranks 3 train $run --ranks 2
 finish

@@ -78,7 +78,7 @@ timeout 100 "$cluster" mpirun -n 4 "$TALLY" train ${wide/--quiet/} --steps 10000
 await logged "^epoch"
 stopped=$(process tally 3)
 kill -STOP "$stopped"
-await logged "rank 2 on $CLUSTER-3 does not answer"
+await logged "rank 2 on $CLUSTER-3 does not respond"
 kill -CONT "$stopped"
 kill -USR1 "$(process tally 1)"
 wait $!

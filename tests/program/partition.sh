@@ -118,7 +118,7 @@ signal STOP 0
 await logged "a lost process still holds the lock"
 ! logged "processes are left" || fail "the others train while process 0 has the folder"
 signal CONT 0
-ends 0 13 "has given this process up"
+ends 0 13 "has excluded this process"
 continues 1 "2 of 3 processes are left" "process 0 stopped"
 
 # No side has a quorum: the run fails, although mpirun exits with 0.

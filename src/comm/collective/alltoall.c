@@ -62,14 +62,14 @@ tally_status tally_alltoall_open(tally_alltoall *a, tally_comm *c,
         .advance = advance,
         .requests = a->requests,
         .request_count = a->requests ? 2 * size : 0,
-        .what = "letters between",
+        .what = "all-to-all between",
         .unit = "ranks", /* the longest letter may be another on each */
         .tag = a->tag,
         .amount = size,
         .done = true,
     };
     if (!a->inbox || !a->letter || !a->bytes || !a->requests)
-        return TALLY_FAIL(MEMORY, "no memory for letters of %zu bytes from %d ranks",
+        return TALLY_FAIL(MEMORY, "no memory for messages of %zu bytes from %d ranks",
                           most, c->size);
     return tally_task_open(&a->task);
 }

@@ -232,7 +232,7 @@ static tally_status open_vigils(tally_in_place *m)
                                .request_count = 1,
                                .in_order = true,
                                .spins = true,
-                               .what = k < m->count ? "sum of" : "meeting before",
+                               .what = k < m->count ? "sum of" : "barrier before",
                                .unit = k < m->count ? "values" : "spans",
                                .tag = m->tag + (k < m->count ? 2 * (int)k : 1),
                                .amount = k < m->count ? m->spans[k].count : m->count,

@@ -185,14 +185,14 @@ tally_status tally_sharded_open_among(tally_sharded *s, tally_comm *c,
         .requests = s->requests,
         .request_count = s->requests ? 4 * size : 0,
         .in_order = true,
-        .what = "agreement on",
+        .what = "sharded reduction of",
         .unit = "units",
         .tag = s->tag,
         .of_some = group.size < c->size,
         .done = true,
     };
     if (!s->inbox || !s->ballots || !s->requests)
-        return TALLY_FAIL(MEMORY, "no memory for the ballots of %d ranks on %zu units",
+        return TALLY_FAIL(MEMORY, "no memory for the inputs of %d ranks of %zu units",
                           group.size, block);
     return tally_task_open(&s->task);
 }

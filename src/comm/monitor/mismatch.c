@@ -63,13 +63,15 @@ static void tell_difference(const memory *all, uint64_t number, int rank,
                             char (*texts)[TALLY_ACT_TEXT], char *sentence, size_t most)
 {
     if (!number) {
-        snprintf(sentence, most, "ranks called different collectives, more than %d ago",
+        snprintf(sentence, most,
+                 "ranks called different collectives, more than %d "
+                 "collectives ago",
                  TALLY_TRAIL_MOST);
         return;
     }
     snprintf(sentence, most,
-             "collective %llu is not the same on all ranks: rank %d has \"%s\" "
-             "(%016llx), rank 0 has \"%s\" (%016llx)",
+             "collective %llu is not the same on all ranks: rank %d called \"%s\" "
+             "(%016llx), rank 0 called \"%s\" (%016llx)",
              (unsigned long long)number, rank, texts[rank],
              (unsigned long long)signature_of(&all[rank], number), texts[0],
              (unsigned long long)signature_of(&all[0], number));

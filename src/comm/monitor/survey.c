@@ -131,8 +131,8 @@ static tally_status tell_mismatch(const tally_survey *s, int a, int b, uint64_t 
     name_rank(s, b, whom);
     snprintf(
         sentence, most,
-        "collective %llu is not the same on all ranks: %s has \"%s\" (%016llx), %s "
-        "has \"%s\" (%016llx)",
+        "collective %llu is not the same on all ranks: %s called \"%s\" (%016llx), %s "
+        "called \"%s\" (%016llx)",
         (unsigned long long)number, who, s->rows[a].acts[ka].text,
         (unsigned long long)s->rows[a].acts[ka].signature, whom,
         s->rows[b].acts[kb].text, (unsigned long long)s->rows[b].acts[kb].signature);
@@ -180,7 +180,7 @@ static const char *fate_of(const tally_survey *s)
         stopped &= s->fates[r] == TALLY_STOPPED_SHORT;
         gone &= s->fates[r] == TALLY_GONE;
     }
-    return stopped ? "stopped" : gone ? "gone" : "stopped, gone or cut off";
+    return stopped ? "stopped" : gone ? "dead" : "stopped, dead or unreachable";
 }
 
 /* For how long rank r has waited, and where. */
@@ -193,7 +193,7 @@ static void describe_wait(const tally_survey *s, int r, char text[160])
     if (!row->apart)
         snprintf(text + used, 160 - used, "in \"%s\"", row->acts[0].text);
     else if (row->peer >= 0)
-        snprintf(text + used, 160 - used, "for a message of rank %d", row->peer);
+        snprintf(text + used, 160 - used, "for a message from rank %d", row->peer);
     else
         snprintf(text + used, 160 - used, "for a message");
 }
@@ -205,7 +205,7 @@ static tally_status tell_silent(const tally_survey *s, char *sentence, size_t mo
 
     name_ranks(s, is_silent, who, sizeof who);
     if (waiter >= 0) describe_wait(s, waiter, wait);
-    snprintf(sentence, most, "%s %s not answer (%s)%s%s", who,
+    snprintf(sentence, most, "%s %s not respond (%s)%s%s", who,
              silent > 1 ? "do" : "does", fate_of(s), waiter >= 0 ? "; " : "", wait);
     return TALLY_NETWORK;
 }
@@ -256,12 +256,12 @@ static tally_status tell_late(const tally_survey *s, char *sentence, size_t most
         first++;
     name_ranks(s, is_late, who, sizeof who);
     snprintf(sentence, most,
-             "%s %s not come to collective %llu, \"%s\", and %s; rank %d has waited "
+             "%s %s not reached collective %llu, \"%s\", and %s; rank %d has waited "
              "%.3g s",
              who, late > 1 ? "have" : "has", (unsigned long long)next, text_of(s, next),
-             !is_waiting(s, first) ? late > 1 ? "compute" : "computes"
-             : late > 1            ? "wait elsewhere"
-                                   : "waits elsewhere",
+             !is_waiting(s, first) ? late > 1 ? "are computing" : "is computing"
+             : late > 1            ? "are waiting elsewhere"
+                                   : "is waiting elsewhere",
              waiter, s->rows[waiter].waited);
     return TALLY_NETWORK;
 }
@@ -280,11 +280,12 @@ static tally_status tell_chain(const tally_survey *s, int waiter, char *sentence
     for (int r = 0; is_waiting(s, at) && r < s->size; r++)
         if (!is_waiting(s, r)) at = r;
     if (is_waiting(s, at)) {
-        snprintf(sentence, most, "all ranks wait, %s: messages do not arrive", wait);
+        snprintf(sentence, most, "all ranks are waiting, %s: messages are not arriving",
+                 wait);
         return TALLY_NETWORK;
     }
     name_rank(s, at, who);
-    snprintf(sentence, most, "%s computes while %s", who, wait);
+    snprintf(sentence, most, "%s is computing while %s", who, wait);
     return TALLY_NETWORK;
 }
 
@@ -293,7 +294,7 @@ tally_status tally_survey_judge(const tally_survey *s, char *sentence, size_t mo
     int first = first_answer(s), other, waiter = longest_waiter(s);
     uint64_t number = first >= 0 ? find_mismatch(s, first, &other) : 0;
 
-    snprintf(sentence, most, "no rank waits for another");
+    snprintf(sentence, most, "no rank is waiting for another");
     if (number) return tell_mismatch(s, first, other, number, sentence, most);
     if (count(s, is_silent)) return tell_silent(s, sentence, most);
     if (waiter < 0) return TALLY_OK;
@@ -337,17 +338,17 @@ static void describe(const tally_survey *s, int r, char text[64])
 
     if (is_silent(s, r))
         snprintf(text, 64, "%s",
-                 s->fates[r] == TALLY_STOPPED_SHORT ? "no answer: stopped"
-                 : s->fates[r] == TALLY_GONE        ? "no answer: gone"
-                                                    : "no answer");
+                 s->fates[r] == TALLY_STOPPED_SHORT ? "no response: stopped"
+                 : s->fates[r] == TALLY_GONE        ? "no response: dead"
+                                                    : "no response");
     else if (row->ends)
-        snprintf(text, 64, "ends the run");
+        snprintf(text, 64, "ending the run");
     else if (!row->waits)
-        snprintf(text, 64, "computes, %.3g s", row->idle);
+        snprintf(text, 64, "computing, %.3g s", row->idle);
     else if (row->peer >= 0)
-        snprintf(text, 64, "waits %.3g s for rank %d", row->waited, row->peer);
+        snprintf(text, 64, "waiting %.3g s for rank %d", row->waited, row->peer);
     else
-        snprintf(text, 64, "waits %.3g s", row->waited);
+        snprintf(text, 64, "waiting %.3g s", row->waited);
 }
 
 static bool add_line(const tally_survey *s, int r, char *text, size_t most,
@@ -383,7 +384,7 @@ void tally_survey_print(const tally_survey *s, char *text, size_t most)
     int told = 0;
 
     tally_text_append(text, most, &used, "  %5s  %-16s %12s  %-28s %s\n", "rank",
-                      "host", "collective", "now", "which it started last");
+                      "host", "collective", "state", "last collective started");
     for (int round = 0; round < 2; round++)
         for (int r = 0; r < s->size && told < LINES_MOST; r++) {
             bool matters =

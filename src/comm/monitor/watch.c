@@ -486,10 +486,11 @@ static void tell(tally_watch *w, purpose why, bool moves)
     if (why == LEAVE && all_answer(w)) return;
     if (why == END && !status) return; /* long, but nobody waits for it */
     if (why == REPORT && status == TALLY_NETWORK && (moves || tally_survey_moves(&s)))
-        snprintf(sentence, sizeof sentence, "no rank has waited long for another");
+        snprintf(sentence, sizeof sentence,
+                 "no rank has been waiting long for another");
     if (why == LAST)
         snprintf(sentence, sizeof sentence,
-                 "rank %d ends the run; what each rank does:", w->rank);
+                 "rank %d ends the run; the state of each rank:", w->rank);
     snprintf(w->text, TEXT_MOST, "tally: %s%s\n", sentence,
              why == END ? "; the run ends (--timeout)" : "");
     if (why != LEAVE) tally_survey_print(&s, w->text, TEXT_MOST);
@@ -649,10 +650,12 @@ static tally_status start(tally_comm *c, tally_watch *w)
 {
     TALLY_TRY(meet(c, w));
     if (pipe2(w->bell, O_CLOEXEC | O_NONBLOCK) != 0)
-        return TALLY_FAIL(MEMORY, "no pipe for a watch: %s", strerror(errno));
+        return TALLY_FAIL(MEMORY, "cannot create a pipe for the watchdog: %s",
+                          strerror(errno));
     int code = tally_thread_start(&w->thread, NULL, watch, w);
     if (code)
-        return TALLY_FAIL(MEMORY, "cannot start a thread to watch: %s", strerror(code));
+        return TALLY_FAIL(MEMORY, "cannot start the watchdog thread: %s",
+                          strerror(code));
     w->has_thread = true;
     return TALLY_OK;
 }
@@ -671,7 +674,7 @@ tally_status tally_watch_open(tally_comm *c, const tally_watch_terms *terms)
         return TALLY_OK;
     }
     tally_watch *w = calloc(1, sizeof *w);
-    if (!w) return TALLY_FAIL(MEMORY, "no memory to watch a rank");
+    if (!w) return TALLY_FAIL(MEMORY, "no memory for the watchdog");
     w->hooks = &hooks;
     w->comm = c;
     w->users = 1;

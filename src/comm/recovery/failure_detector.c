@@ -237,9 +237,9 @@ static tally_status check_paths(tally_datagrams *channel, tally_comm *c)
 
     if (status != TALLY_NETWORK || !tally_error_agreed()) return status;
     snprintf(message, sizeof message,
-             "%.400s, and --guard needs them for its heartbeats: allow a range of UDP "
-             "ports in the firewall and set " TALLY_UDP_PORTS "=FIRST-LAST, or leave "
-             "--guard out",
+             "%.400s, and --snapshot-every needs them for its heartbeats: allow a "
+             "range of UDP ports in the firewall and set " TALLY_UDP_PORTS
+             "=FIRST-LAST, or omit --snapshot-every",
              tally_error_sentence());
     return tally_error_adopt(status, message);
 }

@@ -161,8 +161,8 @@ static void stop_as_excluded(tally_membership *m, int by)
     char message[160];
 
     snprintf(message, sizeof message,
-             "process %d has given this process up: it did not answer for %g s "
-             "(--patience)",
+             "process %d has excluded this process, which did not respond for %g s "
+             "(--stall-timeout)",
              by, m->config.timeout);
     m->stopped = true;
     m->config.ops->stop(m->config.context, TALLY_ABORTED, message);
@@ -173,8 +173,8 @@ static void stop_without_quorum(tally_membership *m, const process_set *absent)
     char message[256];
 
     snprintf(message, sizeof message,
-             "no quorum: only %d of %d processes answered within %g s (--patience); "
-             "the others may be running beyond a network partition",
+             "no quorum: only %d of %d processes responded within %g s "
+             "(--stall-timeout); the others may be running beyond a network partition",
              count_outside(m, absent), count_outside(m, &m->lost), m->config.timeout);
     broadcast(m, absent, NO_QUORUM);
     m->stopped = true;

@@ -328,8 +328,8 @@ static void stop(void *context, tally_status status, const char *message)
 {
     const tally_recovery *rec = context;
 
-    dprintf(STDERR_FILENO, "tally: process %d ends (--guard): %s\n", rec->base->rank,
-            message);
+    dprintf(STDERR_FILENO, "tally: process %d exits (--snapshot-every): %s\n",
+            rec->base->rank, message);
     _exit((int)status);
 }
 
@@ -360,8 +360,10 @@ tally_status tally_recovery_open(tally_recovery *rec, tally_comm *base, int rank
     begin_epoch(rec);
     if (!fault_tolerant || base->size == 1) return TALLY_OK;
     if (ranks > MAX_RANKS)
-        return tally_agree(base, TALLY_FAIL(OPTION, "--guard supports %d ranks, not %d",
-                                            MAX_RANKS, ranks));
+        return tally_agree(
+            base,
+            TALLY_FAIL(OPTION, "--snapshot-every supports at most %d ranks, not %d",
+                       MAX_RANKS, ranks));
     rec->max_tag = tally_library_max_tag();
     TALLY_TRY(tally_agree(base, tally_mux_check_tags(1, rec->max_tag)));
     const tally_failure_detector_config config = {timeout, record_loss, stop, rec};

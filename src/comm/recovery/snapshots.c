@@ -54,7 +54,7 @@ static tally_status put(tally_host_process *proc, uint64_t step, int rank, void 
 {
     if (tally_snapshot_store_put(&proc->recovery->store, step, rank, bytes, size))
         return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory to keep what ranks go on from");
+    return TALLY_FAIL(MEMORY, "no memory for a snapshot");
 }
 
 tally_status tally_snapshots_save_shared(const tally_comm *c, uint64_t step,
@@ -113,7 +113,8 @@ tally_status tally_snapshots_receive_replica(tally_host_process *proc,
     void *buffer = malloc(size + 1);
     tally_request unused;
 
-    if (!buffer) return TALLY_FAIL(MEMORY, "no memory for a copy of %zu bytes", size);
+    if (!buffer)
+        return TALLY_FAIL(MEMORY, "no memory for a snapshot of %zu bytes", size);
     if (data) return put(proc, step, envelope->from, memcpy(buffer, data, size), size);
     tally_letter *letter = tally_letter_open(&proc->requests, &unused);
     if (!letter) {

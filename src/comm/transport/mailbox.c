@@ -114,7 +114,7 @@ tally_status tally_letter_finish(tally_desk *desk, tally_request *r, tally_note 
     r->active = false;
     return TALLY_FAIL(NETWORK,
                       "the message of %zu bytes from rank %d (tag %d) does not fit "
-                      "into %zu",
+                      "into a receive buffer of %zu bytes",
                       note->bytes, note->peer, note->tag, r->bytes);
 }
 

@@ -132,8 +132,8 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
     if (deadline <= now(c)) return TALLY_OK;
     if (isinf(deadline))
         return TALLY_FAIL(DEADLOCK,
-                          "rank 0 waits to receive from itself (tag %d), and nobody "
-                          "else can send",
+                          "rank 0 waits to receive from itself (tag %d), and no "
+                          "other rank can send",
                           waiting->tag);
     sleep_until(deadline);
     return TALLY_OK;

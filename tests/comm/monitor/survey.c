@@ -60,7 +60,7 @@ Test(survey, a_rank_that_computes_while_all_wait_for_it_is_named)
 
     set(&s);
     expect(&s, TALLY_NETWORK,
-           "rank 1 on north computes while rank 3 has waited 8 s in \"sum 57\"");
+           "rank 1 on north is computing while rank 3 has waited 8 s in \"sum 57\"");
 }
 
 Test(survey, the_chain_of_who_waits_for_whom_is_followed)
@@ -72,21 +72,21 @@ Test(survey, the_chain_of_who_waits_for_whom_is_followed)
     s.rows[2].peer = 0;
     s.rows[0].peer = 1;
     expect(&s, TALLY_NETWORK,
-           "rank 1 on north computes while rank 3 has waited 8 s in \"sum 57\"");
+           "rank 1 on north is computing while rank 3 has waited 8 s in \"sum 57\"");
     s.rows[1].waits = 1;
     s.rows[1].peer = 3;
     s.rows[1].waited = 1;
-    expect(
-        &s, TALLY_NETWORK,
-        "all ranks wait, rank 3 has waited 8 s in \"sum 57\": messages do not arrive");
+    expect(&s, TALLY_NETWORK,
+           "all ranks are waiting, rank 3 has waited 8 s in \"sum 57\": "
+           "messages are not arriving");
     s.rows[3].apart = 1; /* from collectives: the last one has ended */
     expect(&s, TALLY_NETWORK,
-           "all ranks wait, rank 3 has waited 8 s for a message of rank 2: messages do "
-           "not arrive");
+           "all ranks are waiting, rank 3 has waited 8 s for a message "
+           "from rank 2: messages are not arriving");
     s.rows[3].peer = -1;
-    expect(
-        &s, TALLY_NETWORK,
-        "all ranks wait, rank 3 has waited 8 s for a message: messages do not arrive");
+    expect(&s, TALLY_NETWORK,
+           "all ranks are waiting, rank 3 has waited 8 s for a message: "
+           "messages are not arriving");
 }
 
 Test(survey, who_has_started_less_is_late)
@@ -96,14 +96,14 @@ Test(survey, who_has_started_less_is_late)
     set(&s);
     hold_back(&s, 2);
     s.rows[2].waits = 0;
-    expect(
-        &s, TALLY_NETWORK,
-        "rank 2 on south has not come to collective 57, \"sum 57\", and computes; rank "
-        "3 has waited 8 s");
+    expect(&s, TALLY_NETWORK,
+           "rank 2 on south has not reached collective 57, \"sum 57\", "
+           "and is computing; rank 3 has waited 8 s");
     hold_back(&s, 0);
     expect(&s, TALLY_NETWORK,
-           "rank 0 on north and rank 2 on south have not come to collective 57, \"sum "
-           "57\", and wait elsewhere; rank 3 has waited 8 s");
+           "rank 0 on north and rank 2 on south have not reached "
+           "collective 57, \"sum 57\", and are waiting elsewhere; rank 3 has "
+           "waited 8 s");
 }
 
 Test(survey, who_does_not_answer_is_named_before_who_is_late)
@@ -114,15 +114,14 @@ Test(survey, who_does_not_answer_is_named_before_who_is_late)
     hold_back(&s, 2);
     s.rows[2].waits = 0;
     s.rows[3].answered = 0;
-    expect(
-        &s, TALLY_NETWORK,
-        "rank 3 on south does not answer (stopped, gone or cut off); rank 0 has waited "
-        "5 s in \"sum 57\"");
+    expect(&s, TALLY_NETWORK,
+           "rank 3 on south does not respond (stopped, dead or unreachable); "
+           "rank 0 has waited 5 s in \"sum 57\"");
     s.fates[3] = TALLY_GONE;
     memcpy(s.hosts[2], "north", 6);
     memcpy(s.hosts[3], "north", 6);
     expect(&s, TALLY_NETWORK,
-           "rank 3 does not answer (gone); rank 0 has waited 5 s in \"sum 57\"");
+           "rank 3 does not respond (dead); rank 0 has waited 5 s in \"sum 57\"");
 }
 
 Test(survey, unequal_collectives_come_first_and_name_who_is_alone)
@@ -134,10 +133,10 @@ Test(survey, unequal_collectives_come_first_and_name_who_is_alone)
     s.rows[0].acts[1].signature = OTHER;
     s.rows[0].acts[0].signature = OTHER + 1;
     snprintf(s.rows[0].acts[1].text, TALLY_ACT_TEXT, "broadcast 56");
-    expect(
-        &s, TALLY_MISMATCH,
-        "collective 56 is not the same on all ranks: rank 0 on north has \"broadcast "
-        "56\" (00000000000000c8), rank 1 on north has \"sum 56\" (000000000000009c)");
+    expect(&s, TALLY_MISMATCH,
+           "collective 56 is not the same on all ranks: rank 0 on north "
+           "called \"broadcast 56\" (00000000000000c8), rank 1 on north "
+           "called \"sum 56\" (000000000000009c)");
 }
 
 Test(survey, nobody_is_held_up_where_nobody_waits)
@@ -148,7 +147,7 @@ Test(survey, nobody_is_held_up_where_nobody_waits)
     for (int r = 0; r < RANKS; r++)
         s.rows[r].waits = 0;
     hold_back(&s, 2);
-    expect(&s, TALLY_OK, "no rank waits for another");
+    expect(&s, TALLY_OK, "no rank is waiting for another");
 }
 
 Test(survey, a_run_moves_when_nobody_has_waited_long)
@@ -222,8 +221,8 @@ Test(survey, the_table_has_a_line_a_rank_and_stays_in_its_room)
     const char *first = strstr(text, "    1  north"),
                *last = strstr(text, "    3  south");
     cr_assert(first && last && first < last, "%s", text);
-    cr_assert(strstr(text, "no answer: stopped") &&
-                  strstr(text, "waits 8 s for rank 1"),
+    cr_assert(strstr(text, "no response: stopped") &&
+                  strstr(text, "waiting 8 s for rank 1"),
               "%s", text);
     cr_assert(strstr(text, " 57  sum 57\n") && strstr(text, " 54  sum 54\n") &&
                   !strstr(text, " 53  sum 53\n"),
@@ -231,7 +230,7 @@ Test(survey, the_table_has_a_line_a_rank_and_stays_in_its_room)
     s.rows[1].ends = 1;
     text[0] = '\0';
     tally_survey_print(&survey, text, sizeof text);
-    cr_assert(strstr(text, "ends the run") != NULL, "%s", text);
+    cr_assert(strstr(text, "ending the run") != NULL, "%s", text);
 
     for (size_t most = 1; most < 900; most++) {
         char small[900] = "";

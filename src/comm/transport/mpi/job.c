@@ -76,9 +76,9 @@ static void set_alarm(tally_alarm **a, double seconds, const char *call)
     tally_launcher_rank(getenv, &rank);
     gethostname(host, sizeof host - 1);
     snprintf(message, sizeof message,
-             "rank %llu on %s: %s has not come back for %.0f s: of the %llu processes "
-             "that the launcher started some have not called it; they run something "
-             "else, are stopped, or cannot be reached (--comm mpi:start=%.0f)",
+             "rank %llu on %s: %s has not returned after %.0f s: some of the %llu "
+             "launched processes have not called it; they run another program, are "
+             "stopped, or are unreachable (--comm mpi:start=%.0f)",
              (unsigned long long)rank, host, call, seconds, count, seconds);
     if (rank > 0 && seconds > 0) seconds += 1;
     tally_alarm_open(a, seconds, TALLY_NETWORK, message);
@@ -95,8 +95,9 @@ static tally_status initialise(double seconds, bool *owns_mpi, int *level)
     *owns_mpi = false;
     MPI_Finalized(&finished);
     if (finished)
-        return TALLY_FAIL(UNSUPPORTED, "MPI was finalized in this process already and "
-                                       "cannot start again");
+        return TALLY_FAIL(UNSUPPORTED,
+                          "MPI was already finalized in this process and cannot be "
+                          "initialized again");
     MPI_Initialized(&started);
     if (started) {
         code = MPI_Query_thread(level);
@@ -110,15 +111,15 @@ static tally_status initialise(double seconds, bool *owns_mpi, int *level)
         if (*owns_mpi) code = return_errors();
         if (*owns_mpi) tally_slice_shorten();
     }
-    return code == MPI_SUCCESS ? TALLY_OK : mpi_failed(code, "starting MPI");
+    return code == MPI_SUCCESS ? TALLY_OK : mpi_failed(code, "initializing MPI");
 }
 
 static tally_status check_level(int level)
 {
     if (level >= MPI_THREAD_SERIALIZED || SIMULATED) return TALLY_OK;
     return TALLY_FAIL(UNSUPPORTED,
-                      "this MPI was started with thread level %d, but comm mpi "
-                      "needs MPI_THREAD_SERIALIZED (%d)",
+                      "MPI was initialized with thread level %d, but comm mpi needs "
+                      "MPI_THREAD_SERIALIZED (%d)",
                       level, (int)MPI_THREAD_SERIALIZED);
 }
 
@@ -138,7 +139,7 @@ static tally_status duplicate(tally_comm *c, MPI_Comm parent, mpi_state *s)
     int code = MPI_Comm_dup(parent, &s->comm);
 
     return code == MPI_SUCCESS ? mpi_state_open(c, s)
-                               : mpi_failed(code, "copying a communicator");
+                               : mpi_failed(code, "duplicating a communicator");
 }
 
 /* *skip_finalize: the other ranks may never reach another collective.  There is no
@@ -216,13 +217,14 @@ static tally_status initialise_for_open(const mpi_options *o, const void *from,
 
     MPI_Initialized(&started);
     if (from && !started)
-        return TALLY_FAIL(UNSUPPORTED, "a communicator was given, but MPI has not "
-                                       "started: call MPI_Init_thread first");
+        return TALLY_FAIL(UNSUPPORTED,
+                          "a communicator was given, but MPI is not initialized: "
+                          "call MPI_Init_thread first");
     TALLY_TRY(initialise(o->start, owns_mpi, &level));
     if (*owns_mpi) {
         finalize_timeout = o->start;
         if (atexit(finalize_at_exit))
-            return TALLY_FAIL(MEMORY, "no memory to end MPI later");
+            return TALLY_FAIL(MEMORY, "no memory to register MPI_Finalize");
     }
     return o->progress == PROGRESS_THREAD ? check_level(level) : TALLY_OK;
 }

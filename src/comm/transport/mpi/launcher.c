@@ -118,11 +118,12 @@ tally_status tally_launcher_check(tally_variables get, const char *comm,
     if (strcmp(comm, "mpi") == 0)
         return TALLY_FAIL(MISMATCH,
                           "the launcher started %s%llu processes, but MPI sees %llu "
-                          "rank%s: they are of different MPIs; launch with the mpirun "
-                          "of the same MPI, or srun --mpi=pmix",
+                          "rank%s: the launcher and the library are from different "
+                          "MPI installations; use the mpirun of the same MPI, or "
+                          "srun --mpi=pmix",
                           more, n, seen, tally_text_plural(processes));
     return TALLY_FAIL(MISMATCH,
-                      "the launcher started %s%llu processes, but comm %s runs in one: "
-                      "launch one process, or use comm mpi",
+                      "the launcher started %s%llu processes, but comm %s runs in a "
+                      "single process: launch one process, or use --comm mpi",
                       more, n, comm);
 }

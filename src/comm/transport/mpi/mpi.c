@@ -38,16 +38,15 @@ static const size_t megabyte = (size_t)1 << 20;
 
 static const tally_option options_table[] = {
     TALLY_OPTION(CHOICE, mpi_options, native, "blocking", "blocking|nonblocking",
-                 "the native sum is MPI_Allreduce when it starts, or MPI_Iallreduce"),
+                 "the native all-reduce: MPI_Allreduce (blocking) or MPI_Iallreduce"),
     TALLY_OPTION(
         CHOICE, mpi_options, progress, "auto", "auto|poll|thread",
-        "who moves messages during the gradient: the rank between layers, or a "
-        "thread (auto: between hosts)"),
+        "progress during the backward pass: poll between layers, or a thread (auto: "
+        "between hosts)"),
     TALLY_OPTION(REAL, mpi_options, nap, "100e-6", "[0, 1]",
-                 "seconds that the thread rests between two looks"),
+                 "seconds that the progress thread sleeps between polls"),
     TALLY_OPTION(REAL, mpi_options, start, "300", "[0, inf)",
-                 "seconds that MPI may take to start, and to end, with all ranks; "
-                 "0: any time"),
+                 "timeout in seconds for MPI start-up and shutdown; 0: none"),
     TALLY_END,
 };
 
@@ -260,7 +259,8 @@ static tally_status reserve(const tally_comm *c, size_t n)
     seat *s = c->inner;
     size_t room = n > c->waited_room ? n : c->waited_room;
 
-    if (n > INT_MAX) return TALLY_FAIL(UNSUPPORTED, "MPI tests no %zu messages", n);
+    if (n > INT_MAX)
+        return TALLY_FAIL(UNSUPPORTED, "cannot test %zu requests in one MPI call", n);
     if (n <= s->tested_capacity) return TALLY_OK;
     MPI_Request *more = realloc(s->tested, room * sizeof *more);
     if (!more) return TALLY_FAIL(MEMORY, "no memory to test %zu messages", n);
@@ -352,7 +352,7 @@ static tally_status isum(tally_comm *c, tally_real *v, size_t n, tally_request *
     else if (code == MPI_SUCCESS)
         code = MPI_Iallreduce(MPI_IN_PLACE, v, (int)n, type, MPI_SUM, comm, &request);
     put(r, request);
-    if (code != MPI_SUCCESS) return mpi_failed(code, "summing over all ranks");
+    if (code != MPI_SUCCESS) return mpi_failed(code, "the all-reduce");
     return TALLY_OK;
 }
 
@@ -379,7 +379,7 @@ static tally_status gather_hosts(tally_comm *c, seat *s)
     if (code == MPI_SUCCESS)
         code = MPI_Allreduce(&leads, &c->nodes, 1, MPI_INT, MPI_SUM, s->comm);
     return code == MPI_SUCCESS ? TALLY_OK
-                               : mpi_failed(code, "asking MPI for its hosts");
+                               : mpi_failed(code, "querying the hosts of the ranks");
 }
 
 tally_status mpi_state_open(tally_comm *c, mpi_state *s)
@@ -394,7 +394,7 @@ tally_status mpi_state_open(tally_comm *c, mpi_state *s)
     if (code == MPI_SUCCESS) code = MPI_Comm_set_errhandler(s->node, MPI_ERRORS_RETURN);
     if (code == MPI_SUCCESS) code = MPI_Comm_rank(s->node, &c->node_rank);
     if (code == MPI_SUCCESS) code = MPI_Comm_size(s->node, &c->node_size);
-    if (code != MPI_SUCCESS) return mpi_failed(code, "asking MPI for its ranks");
+    if (code != MPI_SUCCESS) return mpi_failed(code, "querying the communicator");
     c->inner = s;
     return gather_hosts(c, s);
 }
@@ -435,7 +435,7 @@ static tally_status split(tally_comm *c, int color, int key, tally_comm **sub)
     *made = (tally_comm){.ops = c->ops, .options = c->options};
     int code = MPI_Comm_split(comm_of(c), color, key, &s->comm);
     if (code != MPI_SUCCESS)
-        status = mpi_failed(code, "splitting the ranks");
+        status = mpi_failed(code, "splitting the communicator");
     else
         status = mpi_state_open(made, s);
     if (status) {
@@ -513,19 +513,21 @@ static tally_status open_window(tally_comm *c, MPI_Win *window, tally_window *w)
         c->cramped = true;
         return TALLY_FAIL(
             MEMORY,
-            "%s has no room for %zu bytes that ranks share: make it larger "
-            "(mount -o remount,size=2g %s; of a container --shm-size=2g)",
+            "%s has no room for %zu bytes of shared memory: enlarge it (mount -o "
+            "remount,size=2g %s; for a container, --shm-size=2g)",
             tally_library_shared(path), w->bytes, path);
     }
     if (code == MPI_SUCCESS)
         code = MPI_Win_allocate_shared(bytes, 1, MPI_INFO_NULL, s->node, &base, window);
     if (code == MPI_SUCCESS)
         code = MPI_Win_shared_query(*window, 0, &bytes, &unit, &base);
-    if (code != MPI_SUCCESS) return mpi_failed(code, "sharing memory on this node");
+    if (code != MPI_SUCCESS)
+        return mpi_failed(code, "allocating shared memory on this node");
     w->base = base + (64 - (uintptr_t)base % 64) % 64;
     if (c->node_rank == 0) memset(w->base, 0, w->bytes);
     code = MPI_Barrier(s->node);
-    if (code != MPI_SUCCESS) return mpi_failed(code, "sharing memory on this node");
+    if (code != MPI_SUCCESS)
+        return mpi_failed(code, "allocating shared memory on this node");
     return TALLY_OK;
 }
 
@@ -588,7 +590,7 @@ static void abort_all(tally_comm *c, int code)
 
 const tally_comm_ops tally_comm_mpi = {
     .about = {.name = "mpi",
-              .brief = "ranks as processes of an MPI job",
+              .brief = "MPI: one rank per process",
               .paper = "",
               .options = options_table,
               .options_size = sizeof(mpi_options)},

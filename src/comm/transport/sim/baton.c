@@ -187,6 +187,7 @@ tally_status tally_baton_run(tally_baton *b)
     for (int i = 0; i < started; i++)
         pthread_join(b->runners[i].thread, NULL);
     if (started < wanted)
-        return TALLY_FAIL(MEMORY, "cannot start %d threads: only %d", wanted, started);
+        return TALLY_FAIL(MEMORY, "cannot start %d threads: only %d started", wanted,
+                          started);
     return TALLY_OK;
 }

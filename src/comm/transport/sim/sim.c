@@ -35,18 +35,19 @@ enum { FREE_TESTS = 1000 };
 static const double test_seconds = 1e-6;
 
 static const tally_option options_table[] = {
-    TALLY_OPTION(COUNT, sim, ranks, "4", "[1, 4096]", "how many ranks"),
-    TALLY_OPTION(COUNT, sim, node, "1", "[0, 4096]", "ranks on a node; 0: all on one"),
+    TALLY_OPTION(COUNT, sim, ranks, "4", "[1, 4096]", "number of simulated ranks"),
+    TALLY_OPTION(COUNT, sim, node, "1", "[0, 4096]",
+                 "ranks per node; 0: all on one node"),
     TALLY_OPTION(REAL, sim, alpha, "50e-6", "[0, inf)",
-                 "seconds a message takes between nodes, besides its bytes"),
+                 "latency between nodes, in seconds per message"),
     TALLY_OPTION(REAL, sim, beta, "8e-9", "[0, inf)",
-                 "seconds a byte takes between nodes"),
+                 "inverse bandwidth between nodes, in seconds per byte"),
     TALLY_OPTION(REAL, sim, alpha_node, "0.5e-6", "[0, inf)",
-                 "seconds a message takes inside a node, besides its bytes"),
+                 "latency within a node, in seconds per message"),
     TALLY_OPTION(REAL, sim, beta_node, "1e-10", "[0, inf)",
-                 "seconds a byte takes inside a node"),
+                 "inverse bandwidth within a node, in seconds per byte"),
     TALLY_OPTION(FLAG, sim, rendezvous, "false", NULL,
-                 "a send is done only when a receive meets it"),
+                 "a send completes only when a receive matches it"),
     TALLY_END,
 };
 
@@ -271,8 +272,8 @@ static void report_deadlock(void *context)
         if (told == waiting - 1 && describe(w, i, w->deadlock, room, &used)) told++;
     }
     if (told < waiting)
-        tally_text_append(w->deadlock, sizeof w->deadlock, &used, ", and %d more wait",
-                          waiting - told);
+        tally_text_append(w->deadlock, sizeof w->deadlock, &used,
+                          ", and %d more are waiting", waiting - told);
 }
 
 /* ---- the ranks ---- */
@@ -378,8 +379,8 @@ static tally_status launch(const void *options, tally_body body, void *context)
 
 const tally_comm_ops tally_comm_sim = {
     .about = {.name = "sim",
-              .brief = "ranks as threads under a virtual clock",
-              .paper = "",
+              .brief =
+                  "simulated ranks: threads with a virtual clock and a network model", .paper = "",
               .options = options_table,
               .options_size = sizeof(sim)},
     .launch = launch,

@@ -27,11 +27,13 @@ static const size_t max_buffered_bytes = (size_t)1 << 16; /* per local send */
 
 static const tally_option options_table[] = {
     TALLY_OPTION(COUNT, tally_hosted_options, ranks, "0", "[0, 4096]",
-                 "how many ranks all processes have together; 0: one each"),
+                 "total number of virtual ranks; 0: one per process"),
     TALLY_OPTION(FLAG, tally_hosted_options, guard, "false", NULL,
-                 "the others take over the ranks of a process that is lost"),
+                 "fault tolerance: the other processes take over the ranks of a lost "
+                 "one"),
     TALLY_OPTION(REAL, tally_hosted_options, patience, "5", "(0, inf)",
-                 "seconds of silence after which a process is lost that has not ended"),
+                 "heartbeat timeout: seconds of silence after which a process counts "
+                 "as lost"),
     TALLY_END,
 };
 
@@ -402,8 +404,8 @@ static tally_status launch(const void *options, tally_body body, void *context)
 
 const tally_comm_ops tally_comm_hosted = {
     .about = {.name = "hosted",
-              .brief = "several ranks in each process; the same bits on any number",
-              .paper = "",
+              .brief = "virtual ranks, several per process: the same bits on any "
+                       "process count", .paper = "",
               .options = options_table,
               .options_size = sizeof(tally_hosted_options)},
     .launch = launch,

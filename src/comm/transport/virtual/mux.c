@@ -414,8 +414,8 @@ tally_status tally_mux_check_tags(int epoch, int max_tag)
 
     if (needed <= max_tag) return TALLY_OK;
     return TALLY_FAIL(UNSUPPORTED,
-                      "--guard needs message tags up to %d to continue without %d of "
-                      "its processes, and this MPI has MPI_TAG_UB = %d",
+                      "--snapshot-every needs message tags up to %d to continue "
+                      "without %d of its processes, and this MPI has MPI_TAG_UB = %d",
                       needed, epoch, max_tag);
 }
 

@@ -157,7 +157,7 @@ static void run_threads(tally_host_process *proc)
     if (started < proc->rank_count) {
         tally_virtual_rank *first = &proc->ranks[started];
 
-        first->status = TALLY_FAIL(MEMORY, "cannot start %d threads: only %d",
+        first->status = TALLY_FAIL(MEMORY, "cannot start %d threads: only %d started",
                                    proc->rank_count, started);
         tally_error_save(&first->error);
         pthread_mutex_lock(&proc->lock);
@@ -191,7 +191,7 @@ static void abort_on_loss(void *context, int process)
     tally_host_process *proc = context;
     char reason[64];
 
-    snprintf(reason, sizeof reason, "process %d is gone", process);
+    snprintf(reason, sizeof reason, "process %d was lost", process);
     pthread_mutex_lock(&proc->lock);
     tally_scheduler_abort(proc, reason);
     pthread_mutex_unlock(&proc->lock);
@@ -219,8 +219,8 @@ static tally_status too_few_ranks(int ranks, int processes)
 {
     tally_status status = TALLY_FAIL(
         OPTION,
-        "%d rank%s cannot be shared out over %d processes: start %d at most, "
-        "or ask for more ranks",
+        "%d rank%s cannot be spread over %d processes: start at most %d, or raise "
+        "--ranks",
         ranks, tally_text_plural((uint64_t)ranks), processes, ranks);
 
     return tally_error_adopt(status, tally_error_sentence()); /* same on all */

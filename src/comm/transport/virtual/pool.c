@@ -47,7 +47,7 @@ tally_status tally_pool_join(const tally_comm *c, uint64_t key, void **block)
     if (p) p->users++;
     pthread_mutex_unlock(&proc->lock);
     if (!p)
-        return TALLY_FAIL(MEMORY, "no memory for what %d ranks share",
+        return TALLY_FAIL(MEMORY, "no memory for data shared by %d ranks",
                           proc->rank_count);
     if (p->block != *block) free(*block);
     *block = p->block;

@@ -149,7 +149,8 @@ static tally_status find_vectors(tally_sum *s)
         while (receive && (receive->context != 0 || receive->tag != s->tag + 1))
             receive = receive->next;
         if (!receive)
-            return TALLY_FAIL(ABORTED, "rank %d has left a sum", proc->first_rank + i);
+            return TALLY_FAIL(ABORTED, "rank %d has abandoned an all-reduce",
+                              proc->first_rank + i);
         if (receive->bytes != s->n * sizeof *s->v)
             return TALLY_FAIL(MISMATCH, "rank %d sums %zu values, rank %d sums %zu",
                               proc->first_rank, s->n, proc->first_rank + i,

@@ -52,7 +52,8 @@ Test(launcher, singletons_are_refused)
                 "the launcher started 4 processes, but MPI sees 1 rank:");
     expect_fail(tally_launcher_check(get, "mpi", 2), MISMATCH, "MPI sees 2 ranks");
     expect_fail(tally_launcher_check(get, "self", 1), MISMATCH,
-                "the launcher started 4 processes, but comm self runs in one");
+                "the launcher started 4 processes, but comm self runs in a "
+                "single process");
     expect_fail(tally_launcher_check(get, "sim", 1), MISMATCH, "comm sim");
 }
 

@@ -306,7 +306,7 @@ Test(sim, a_deadlock_says_who_waits_for_whom)
 Test(sim, a_report_of_many_is_cut)
 {
     expect_fail(tally_launch("sim:ranks=200", all_wait_for_the_next, NULL), DEADLOCK,
-                " more wait");
+                " more are waiting");
     cr_assert(strstr(tally_error_sentence(), "rank 9 waits") != NULL);
 }
 
