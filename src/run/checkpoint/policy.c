@@ -207,9 +207,26 @@ tally_status tally_policy_save(tally_run *run)
     return tally_metrics_flush(run->metrics);
 }
 
+/* Names the checkpoint's number of ranks if that alone would restore its batch size. */
+static tally_status fail_batch_size(const tally_run *run, double samples,
+                                    uint64_t ranks)
+{
+    char advice[128] = "";
+
+    if (run->workers == run->crew->size &&
+        run->sampler.batch * ranks == (uint64_t)samples)
+        snprintf(advice, sizeof advice,
+                 ", such as with tally launch -n %llu or --ranks %llu",
+                 (unsigned long long)ranks, (unsigned long long)ranks);
+    return TALLY_FAIL(MISMATCH,
+                      "the checkpoint has a global batch size of %.0f, this run %.0f: "
+                      "resume with --batch-size x --accumulate x ranks = %.0f%s",
+                      samples, step_samples(run), samples, advice);
+}
+
 /* A checkpoint's step identifies a position in the data only for the same global batch
  * size and validation set. */
-static tally_status check_position(const tally_run *run)
+static tally_status check_position(const tally_run *run, uint64_t ranks)
 {
     const tally_config *o = run->options;
     double samples = *(const double *)run->state.at[STEP_SAMPLES];
@@ -218,11 +235,7 @@ static tally_status check_position(const tally_run *run)
 
     if (!run->f->source) return TALLY_OK;
     if (samples < expected || samples > expected)
-        return TALLY_FAIL(MISMATCH,
-                          "the checkpoint has a global batch size of %.0f, this run "
-                          "%.0f: resume with --batch-size x --accumulate x ranks = "
-                          "%.0f",
-                          samples, expected, samples);
+        return fail_batch_size(run, samples, ranks);
     if (validate < held_out || validate > held_out)
         return TALLY_FAIL(
             MISMATCH,
@@ -297,7 +310,7 @@ tally_status tally_policy_resume(tally_run *run)
                tally_folder_path(run->folder));
         return TALLY_OK;
     }
-    TALLY_TRY(tally_agree(run->crew, check_position(run)));
+    TALLY_TRY(tally_agree(run->crew, check_position(run, what.ranks)));
     run->step = what.step;
     if (skipped) tally_policy_warn(run, "skipped newer checkpoints", why);
     report(run, "resumed from step %llu of %llu%s", (unsigned long long)run->step,
