@@ -53,13 +53,13 @@ TALLY_GRAPHS=$scratch/none expect 1 "no package registry has graphs" "$script" g
     "$scratch/graph"
 mkdir "$scratch/wrong"
 echo x >"$scratch/wrong/cora.npz"
-TALLY_GRAPHS=$scratch/wrong expect 1 "not right to the byte" "$script" graph \
+TALLY_GRAPHS=$scratch/wrong expect 1 "with a wrong checksum" "$script" graph \
     "$scratch/graph"
 [[ ! -e $scratch/graph ]]
 if [[ -d $graphs ]]; then
     expect 0 "holds the graphs: --data graph:" "$script" graph "$scratch/graph"
     [[ $(find "$scratch/graph" -name '*.npz' | wc -l) == 10 ]]
-    expect 0 "all ten files right" "$script" graph "$scratch/graph"
+    expect 0 "all ten checksums match" "$script" graph "$scratch/graph"
 else
     echo "skipped: there is no $graphs to copy graphs from"
 fi

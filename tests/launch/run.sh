@@ -117,7 +117,7 @@ for words in "-n 0 true" "-n x true" "-n 2" "-n" "--mca a"; do
         failures=$((failures + 1))
     fi
 done
-MPIEXEC=$work/none "$run" -n 1 true 2>&1 | grep -q "is no program" || failures=$((failures + 1))
+MPIEXEC=$work/none "$run" -n 1 true 2>&1 | grep -q "was not found" || failures=$((failures + 1))
 
 # explains WORDS TEXT [VARIABLE=VALUE]: an mpirun that says TEXT and fails, of hosts that the user names; the
 # last line is launch/run's, its code the launcher's.
@@ -135,9 +135,9 @@ explains() {
 explains "the hosts offer fewer slots than -n 4" "There are not enough slots available in the system to satisfy the 4"
 explains "host node9 cannot be reached: Connection timed out; try: ssh node9 true" \
     "ssh: connect to host node9 port 22: Connection timed out"
-explains "host nod cannot be reached: its name is not known" \
+explains "host nod cannot be reached: its name does not resolve" \
     "ssh: Could not resolve hostname nod: Name or service not known"
-explains "host b cannot be reached: ssh wants a password" "me@b: Permission denied (publickey,password)."
+explains "host b cannot be reached: ssh needs a password" "me@b: Permission denied (publickey,password)."
 explains "ssh does not know the key of a host" "Host key verification failed."
 explains "daemon did not start there" "ORTE was unable to reliably start one or more daemons."
 explains "daemon did not start there" "bash: line 1: prted: command not found"
@@ -208,7 +208,7 @@ END
 chmod +x "$work/stays"
 said=$(LAUNCH_GRACE=1 MPIEXEC=$work/stays timeout 30 "$run" --host a,b true 2>&1)
 code=$?
-[[ $code == 6 && $said == *"mpirun waits for a host that is gone"* ]] || {
+[[ $code == 6 && $said == *"mpirun is still waiting for a lost host"* ]] || {
     echo "FAIL: of an mpirun that stays: $code, $said" >&2
     failures=$((failures + 1))
 }

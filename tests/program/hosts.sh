@@ -19,7 +19,7 @@ await test ! -e "/tmp/cluster-k$$"
 ! ip netns list | grep "^k$$-" || fail "a cluster is left though its owner was killed"
 "$cluster" bytes >/dev/null || fail "another one went with it"
 CLUSTER=k$$ CLUSTER_OWNER=nobody "$cluster" up 1 2>"$work/err" && fail "a cluster that nobody owns"
-grep -q "CLUSTER_OWNER=nobody is no process" "$work/err" || fail "of its owner: $(<"$work/err")"
+grep -q "CLUSTER_OWNER=nobody is not a running process" "$work/err" || fail "of its owner: $(<"$work/err")"
 
 # One that fails half way leaves nothing behind.
 mkdir "$work/bin"
