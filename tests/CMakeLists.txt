@@ -119,15 +119,15 @@ if(MPI_C_FOUND)
   tally_mpi_test(mpi_host RANKS 2 COMMAND mpi_host IN sanitize)
   tally_mpi_test(mpi_host_single RANKS 2 COMMAND mpi_host single IN sanitize)
   tally_mpi_test(mpi_host_away RANKS 2 COMMAND mpi_host away IN sanitize
-    SAYS "rank 0 on .*: MPI_Comm_dup has not come back for 1 s")
+    SAYS "rank 0 on .*: MPI_Comm_dup has not returned after 1 s")
   tally_mpi_test(mpi_stalls RANKS 2 COMMAND mpi_cases stalls IN sanitize)
   tally_mpi_test(mpi_stalls_shared RANKS 2 COMMAND mpi_cases stalls_shared IN sanitize)
   tally_mpi_test(mpi_stuck RANKS 3 COMMAND mpi_cases stuck IN sanitize
     SAYS "rank 2 has not reached collective 2, \"barrier of 0 bytes.* and is computing")
   tally_mpi_test(mpi_limit RANKS 2 COMMAND mpi_cases limit IN sanitize
-    SAYS "heard nothing from rank 1 for 0.3 s")
+    SAYS "no message from rank 1 for 0.3 s")
   tally_mpi_test(mpi_unequal RANKS 3 COMMAND mpi_cases unequal IN sanitize
-    SAYS "collective 2 is not the same on all ranks: rank 1 has \"barrier of 0 bytes")
+    SAYS "collective 2 is not the same on all ranks: rank 1 called \"barrier of 0 bytes")
   tally_mpi_test(mpi_no_room RANKS 2 COMMAND mpi_cases no_room IN sanitize)
   tally_mpi_test(mpi_fails_alone RANKS 3 COMMAND mpi_cases fails_alone IN sanitize
     SAYS "FAIL FILE: rank 2 fails alone")
@@ -136,7 +136,7 @@ if(MPI_C_FOUND)
   tally_mpi_test(mpi_self RANKS 2 COMMAND mpi_cases all self IN sanitize
     SAYS "FAIL MISMATCH: the launcher started 2 processes")
   tally_mpi_test(mpi_last_words RANKS 3 COMMAND mpi_cases last_words IN sanitize
-    SAYS "rank 2 ends the run; what each rank did.* 1 .*waiting .*barrier of 0 bytes")
+    SAYS "rank 2 ends the run. the state of each rank.* 1 .*waiting .*barrier of 0 bytes")
 
   # Without mpirun, but with the signs of another MPI's: a singleton that must not train.
   tally_check(mpi_singleton COMMAND mpi_cases all mpi NEEDS mpi_cases IN sanitize mpich

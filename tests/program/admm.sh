@@ -88,7 +88,7 @@ refuse 2 "did you mean quantize" --trainer admm:quantise=p
 refuse 2 "grow=0 is not a list of sizes" --trainer admm:grow=0
 refuse 2 "low=4 is not below high" --trainer admm:quantize=p,low=4
 refuse 2 "1 levels, expected 2" --trainer admm:quantize=q,levels=1
-refuse 2 "9 ranks share a layer, but there are 7" --strategy mdlam --validate 1430 --comm sim:ranks=9
+refuse 2 "9 ranks share a layer, but there are only 7" --strategy mdlam --validate 1430 --comm sim:ranks=9
 refuse 10 "layer tanh1 has no closed-form update" --model mlp:activation=tanh
 refuse 10 "expected cross_entropy" --loss squared
 refuse 10 "mu is its own" --penalty l2

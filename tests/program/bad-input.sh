@@ -31,7 +31,7 @@ expect 3 "$work/file/f" ranks 2 train --quiet --out "$work/file/f/run"
 
 # A folder that holds a run, and one that is in use.
 ranks 2 train $small --steps 3 --out "$work/run" >/dev/null 2>&1 || fail "a run of three steps"
-expect 9 "holds a run" ranks 2 train --quiet --out "$work/run"
+expect 9 "already holds a run" ranks 2 train --quiet --out "$work/run"
 expect 3 "$work/none" ranks 2 train --resume "$work/none"
 "$TALLY" train --data digits --epochs 100000 --quiet --out "$work/busy" 2>/dev/null &
 pid=$!

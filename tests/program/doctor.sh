@@ -114,7 +114,7 @@ fi
 if command -v objcopy >/dev/null && [ "$cores" -ge 2 ]; then
     another "$work/tally"
     examine 8 "$launcher" --cpu-set 0 --bind-to none -n 1 "$TALLY" doctor : -n 1 "$work/tally" doctor
-    finds wrong build "rank 1 runs another build of tally" "copy .*/tally"
+    finds wrong build "rank 1 runs a different build of tally" "copy .*/tally"
     finds wrong binding "2 ranks are bound to 1 of $cores CPUs" "--map-by slot:PE=1"
 fi
 finish

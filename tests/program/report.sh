@@ -352,7 +352,7 @@ head -n 3 votes/metrics.jsonl >young/metrics.jsonl
 echo '{"step":3,"name":"train/lo' >>young/metrics.jsonl
 expect 4 "young/metrics.jsonl:4: " "$TALLY" report young
 echo '{"format": "tally run 9", "options": {}}' >young/manifest.json
-expect 4 'is tally run 9, of a newer Tally' "$TALLY" report young
+expect 4 'is tally run 9, from a newer Tally' "$TALLY" report young
 echo '{"format": ' >young/manifest.json
 expect 4 "young/manifest.json:" "$TALLY" report young
 

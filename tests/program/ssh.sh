@@ -43,7 +43,7 @@ near=$(ranks 2 train $(options "$work") --epochs 4 | field final_weights_xxh3)
 # ---- one host is not like the other ----
 
 "$cluster" exec 2 sed -i '1s/c0/c1/' "$work/own/points.csv"
-expect 8 "rank 1 on $CLUSTER-2 has other data .* than rank 0 on $CLUSTER-1" $on_two train $(options "$work/own")
+expect 8 "rank 1 on $CLUSTER-2 has different data .* than rank 0 on $CLUSTER-1" $on_two train $(options "$work/own")
 "$cluster" exec 2 rm "$work/own/points.csv"
 expect 3 "cannot open $work/own/points.csv: No such file" $on_two train $(options "$work/own")
 timeout 60 "$cluster" mpirun -n 2 "$TALLY" doctor --out "$work/own/runs" >"$work/out" 2>"$work/err"

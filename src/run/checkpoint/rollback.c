@@ -170,8 +170,9 @@ static void report_recovery(const tally_run *run)
         run->comm->rank != 0 || !run->observer.said)
         return;
     snprintf(message, sizeof message,
-             "%d of %d processes are left and have taken over all ranks: resumed from "
-             "step %llu after reaching %llu, %.2f s after the loss",
+             "%d of %d processes are left and have taken over all ranks: "
+             "continuing from step %llu after reaching %llu, %.2f s after "
+             "the loss",
              stats.alive, stats.total, step - 1, (unsigned long long)stats.last_step,
              stats.seconds);
     run->observer.said(run->observer.context, message);
