@@ -5,11 +5,13 @@
 
 include(CheckCCompilerFlag)
 set(isa_sources src/kernels/conv/direct.c src/kernels/conv/direct_bf16.c src/kernels/conv/winograd.c
-  src/kernels/bits/bits_kernels.c src/kernels/gemm/bf16_loops.c src/kernels/gemm/streaming.c src/kernels/vector/finite.c src/kernels/linalg/orthogonalize.c
+  src/kernels/bits/bits_kernels.c src/kernels/gemm/bf16_loops.c src/kernels/gemm/streaming.c src/kernels/vector/finite.c
+  src/kernels/vector/activation.c src/kernels/linalg/orthogonalize.c
   src/optim/optimizer/two_moments.c src/optim/optimizer/bounds.c src/optim/optimizer/signs.c src/optim/optimizer/multiplicative.c
   src/optim/optimizer/quasi_newton.c src/optim/optimizer/dense.c src/train/admm/loops.c
   src/kernels/random/random_run.c src/parallel/codec/coins.c src/parallel/codec/pack.c)
-set(isa_names tally_direct_loops tally_direct_bf16 tally_winograd_loops
+set(isa_names tally_activation_forward tally_activation_backward
+  tally_direct_loops tally_direct_bf16 tally_winograd_loops
   tally_bits_kernels tally_bf16_table tally_stream_nt tally_finite_all tally_orthogonalize
   tally_two_moments_apply tally_two_moments_weights_of tally_two_moments_slots
   tally_bounds_apply tally_signs_apply

@@ -39,7 +39,7 @@ tally_check(data_sums FOLDER data COMMAND sha256sum --check --quiet --strict SHA
 tally_check(get_data COMMAND ${tests_dir}/data/get-data.sh ${PROJECT_SOURCE_DIR}/launch/get-data)
 
 # ---- graph ----
-tally_test(graph graph/numbers.c graph/derive.c graph/plan.c graph/trial.c graph/golden.c graph/op/conformance.c
+tally_test(graph graph/numbers.c graph/derive.c graph/fuse.c graph/plan.c graph/trial.c graph/golden.c graph/op/conformance.c
   graph/op/mask.c graph/op/attend.c IN double)
 
 # ---- model ----

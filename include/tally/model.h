@@ -71,7 +71,8 @@ struct tally_layer {
     tally_span span;  /* of its tensors; count 0: it has none */
     size_t tensor[2]; /* indices into layout->tensors */
     const tally_layout *layout;
-    const tally_layer *epilogue; /* the layer that follows, in_place; NULL: none */
+    const tally_layer
+        *epilogue; /* in_place; a net leaves it NULL and fuses its graph */
     /* Of one row; `in` and `out` are their values.  shape may set `to` instead of out. */
     tally_shape from, to;
     tally_shape also;                         /* what tally_layer_reads found */

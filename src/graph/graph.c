@@ -6,6 +6,8 @@
 
 #include "graph/graph.h"
 
+#include "graph/op/op.h"
+
 #include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -52,6 +54,11 @@ void tally_graph_round_by(tally_graph *g, tally_rounding *round, const void *opt
     assert(g->count == 0 && g->compute == TALLY_COMPUTE_FLOAT);
     g->round = round;
     g->round_options = options;
+}
+
+bool tally_graph_reduces_precision(const tally_graph *g)
+{
+    return g->round || g->compute != TALLY_COMPUTE_FLOAT;
 }
 
 void tally_graph_name(tally_graph *g, const char *who)
@@ -194,6 +201,24 @@ tally_node *tally_node_now(tally_node *n)
     while (n->instead)
         n = n->instead;
     return n;
+}
+
+/* By address, because a program may give its own operation any name. */
+bool tally_node_is(const tally_node *n, const tally_operation *op)
+{
+    static const tally_about *const *const compiled[] =
+        TALLY_EACH_ISA(tally_op_members);
+
+    return n->op && n->result == 0 &&
+           (n->op == op || &n->op->about == tally_isa_twin(&op->about, compiled));
+}
+
+tally_node *tally_definition(tally_graph *g, const tally_node *y)
+{
+    tally_node *to[TALLY_RESULTS_MOST] = {NULL};
+
+    if (!g->status) y->op->define(g, y, to);
+    return g->status ? g->nothing : to[0];
 }
 
 bool tally_expand(tally_graph *g, tally_node *y)

@@ -17,6 +17,9 @@ struct tally_graph {
     tally_compute compute;
     tally_rounding *round; /* NULL: products read what there is */
     const void *round_options;
+    /* Derivatives beyond the first will be taken: layers use primitive operations in the
+     * place of kernels that would be expanded anyway. */
+    bool higher_order;
     tally_status status; /* the first error */
     const char *who;     /* borrowed; NULL: nobody */
     tally_node **nodes;  /* each result of each operation, by number; the first owns */
@@ -44,6 +47,15 @@ tally_node *tally_node_now(tally_node *n);
  * when it has none; the graph then has an error. */
 bool tally_expand(tally_graph *g, tally_node *y);
 
+/* Whether n is the first result of op, compiled for any instruction set. */
+bool tally_node_is(const tally_node *n, const tally_operation *op);
+
+/* The first result of the kernel y in simpler operations; y itself is unchanged. */
+tally_node *tally_definition(tally_graph *g, const tally_node *y);
+
+/* Whether matrix multiplications round their inputs below tally_real. */
+bool tally_graph_reduces_precision(const tally_graph *g);
+
 /* An operation with products of its own.  Where products read other numbers than c->compute
  * says (tally_graph_round_by) its definition stands in its place. */
 tally_node *tally_multiplying(tally_graph *g, const tally_operation *op,
@@ -69,10 +81,8 @@ bool tally_shape_join(const tally_shape *a, const tally_shape *b, tally_shape *j
 /* x summed along what `shape` has not, and repeated along what x has not. */
 tally_node *tally_fit(tally_graph *g, tally_node *x, const tally_shape *shape);
 
-/* pool, which is a max_pool, of relu(x) in one pass. */
-tally_node *tally_relu_pool(tally_graph *g, const tally_node *pool, tally_node *x);
-
-/* relu(x) in one pass with the batch norm that x is, or is a sum with; NULL: x is none. */
-tally_node *tally_norm_relu(tally_graph *g, tally_node *x);
+/* Merges adjacent operations into fused kernels (fuse.c).  Call it after the forward pass
+ * is built and before it is differentiated.  Every node keeps its value. */
+void tally_graph_fuse(tally_graph *g);
 
 #endif

@@ -124,41 +124,6 @@ tally_node *tally_relu(tally_graph *g, tally_node *x)
     return tally_mul(g, x, tally_positive(g, x));
 }
 
-/* The same operation for any instruction set. */
-static bool is_a(const tally_node *x, const tally_operation *op)
-{
-    return strcmp(x->op->about.name, op->about.name) == 0 && x->result == 0;
-}
-
-tally_node *tally_relu_pool(tally_graph *g, const tally_node *pool, tally_node *x)
-{
-    if (g->status) return g->nothing;
-    tally_max_pool_options o = *(const tally_max_pool_options *)pool->options;
-
-    o.rectifies = 1;
-    return tally_apply(g, pool->op, &o, 1, &x);
-}
-
-tally_node *tally_norm_relu(tally_graph *g, tally_node *x)
-{
-    tally_node *norm = x, *other = NULL;
-
-    if (g->status) return g->nothing;
-    if (is_a(x, &tally_op_add) && tally_shape_equal(&x->x[0]->shape, &x->x[1]->shape)) {
-        bool second = !is_a(x->x[0], &tally_op_batch_norm);
-
-        norm = x->x[second];
-        other = x->x[!second];
-    }
-    if (!is_a(norm, &tally_op_batch_norm)) return NULL;
-    tally_batch_norm_options o = *(const tally_batch_norm_options *)norm->options;
-    tally_node *of[] = {norm->x[0], norm->x[1], norm->x[2], norm + 1,
-                        norm + 2,   norm + 3,   other};
-
-    o.ending = other ? TALLY_ENDS_IN_SUM : TALLY_ENDS_IN_RELU;
-    return tally_apply(g, &tally_op_norm_relu, &o, other ? 7 : 6, of);
-}
-
 /* (1 + tanh(x / 2)) / 2, of which no derivative overflows. */
 tally_node *tally_logistic(tally_graph *g, tally_node *x)
 {
@@ -193,11 +158,8 @@ tally_node *tally_multiplying(tally_graph *g, const tally_operation *op,
                               tally_node *const *x)
 {
     tally_node *y = tally_apply(g, op, options, operands, x);
-    tally_node *to[TALLY_RESULTS_MOST] = {NULL};
 
-    if (g->status || !g->round) return y;
-    op->define(g, y, to);
-    return to[0];
+    return g->round ? tally_definition(g, y) : y;
 }
 
 /* What a product reads of x: what two products read is rounded once. */

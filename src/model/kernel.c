@@ -106,10 +106,8 @@ static void derive_forward(tally_graph *g, tally_node *y, tally_node *const *dy,
 {
     const tally_layer *l = ((const chosen *)y->options)->l;
     tally_node *x = y->x[0], *own = y->operands > 1 ? y->x[1] : NULL;
-    tally_node *dz[2] = {dy[0]};
 
-    if (l->epilogue) pull_back(g, l->epilogue, y, y, NULL, dy[0], dz);
-    pull_back(g, l, x, y, own, dz[0], dx);
+    pull_back(g, l, x, y, own, dy[0], dx);
 }
 
 static const tally_operation forward = {

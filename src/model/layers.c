@@ -84,25 +84,13 @@ tally_status tally_layer_shares(tally_layer *l, const char *name, const char *te
     for (size_t i = 0; l->net && &l->net->layers[i] != l; i++)
         if (strcmp(l->net->layers[i].name, name) == 0) of = &l->net->layers[i];
     snprintf(whole, sizeof whole, "%s.%s", name, tensor);
-    for (size_t i = 0; of && !of->ops->forward && i < of->tensors; i++) {
+    for (size_t i = 0; of && !tally_layer_has_callbacks(of) && i < of->tensors; i++) {
         *t = &l->layout->tensors[of->first_tensor + i];
         l->shared = of->first_tensor + i + 1;
         if (strcmp((*t)->name, whole) == 0) return TALLY_OK;
     }
     return TALLY_FAIL(OPTION, "layer %s: no layer before it has a %s to share", l->name,
                       whole);
-}
-
-tally_compute tally_layer_compute(const tally_layer *l)
-{
-    return l->net ? l->net->compute : TALLY_COMPUTE_FLOAT;
-}
-
-/* Whether its definition computes in the place of forward and backward. */
-static bool gives_way(const tally_layer *l)
-{
-    return l->ops->multiplies && l->net &&
-           (l->net->rounds || l->net->compute != TALLY_COMPUTE_FLOAT);
 }
 
 /* A layer whose output only the next one reads. */
@@ -112,15 +100,6 @@ static bool is_read_once(const tally_net *net, size_t i)
         for (size_t r = 0; r < 2; r++)
             if (net->layers[k].reads[r] == i + 1) return false;
     return net->layers[i + 1].reads[0] == i + 1;
-}
-
-/* Lets layers that can apply the one that follows do so. */
-static void join(tally_net *net)
-{
-    for (size_t i = 0; i + 1 < net->count; i++)
-        if (net->layers[i].ops->takes_epilogue && !gives_way(&net->layers[i]) &&
-            net->layers[i + 1].ops->in_place && is_read_once(net, i))
-            net->layers[i].epilogue = &net->layers[i + 1];
 }
 
 /* A picture of one channel is height × width × 1; other samples are so many values. */
@@ -151,7 +130,6 @@ tally_status tally_net_build(tally_net *net, const char *model, const tally_sour
     if (width != wanted)
         return TALLY_FAIL(MISMATCH, "model %.300s ends with %zu outputs, expected %zu",
                           model, width, wanted);
-    join(net);
     return TALLY_OK;
 }
 
@@ -251,20 +229,13 @@ static tally_node *compute(const tally_layer *l, tally_graph *g, tally_node *x,
     return tally_layer_apply(g, l, x, w);
 }
 
-/* A relu after a batch norm, or after a sum with one, takes all of it in one pass. */
-static tally_node *join_relu(const tally_layer *l, tally_graph *g, tally_node *x)
+/* Callbacks give only a first derivative, and multiply only in tally_real. */
+static bool runs_callbacks(const tally_layer *l, const tally_graph *g,
+                           const net_weights *w)
 {
-    return strcmp(l->ops->about.name, "relu") == 0 ? tally_norm_relu(g, x) : NULL;
-}
-
-/* Whether layer i is a max_pool of a relu that nobody else reads: one pass, too, unless the
- * relu has gone into another. */
-static bool pools_relu(const tally_net *net, size_t i)
-{
-    const tally_layer *l = &net->layers[i];
-
-    return i > 0 && strcmp(l->ops->about.name, "max_pool") == 0 &&
-           strcmp(l[-1].ops->about.name, "relu") == 0 && is_read_once(net, i - 1);
+    return tally_layer_has_callbacks(l) && !g->higher_order &&
+           !(l->ops->multiplies && tally_graph_reduces_precision(g)) &&
+           !(w->prefers_define && l->ops->define);
 }
 
 static tally_node *read_samples(const tally_net *net, tally_graph *g, tally_node *x)
@@ -281,6 +252,7 @@ static bool open_weights(const tally_net *net, net_weights *w)
     size_t most = net->layout->count + 1;
 
     *w = (net_weights){.moves = w->moves,
+                       .prefers_define = w->prefers_define,
                        .reads = w->reads,
                        .node = calloc(most, sizeof(tally_node *)),
                        .offset = calloc(most, sizeof *w->offset),
@@ -313,31 +285,23 @@ tally_node *tally_net_nodes(const tally_net *net, tally_graph *g, bool exact,
     if (!open_weights(net, w))
         return tally_graph_refuse(g, TALLY_MEMORY, "no memory for %zu layers",
                                   net->count);
+    g->higher_order = exact;
     w->y[0] = read_samples(net, g, w->reads);
     for (size_t i = 0, known = 0; i < net->count; i++, known = w->count) {
         const tally_layer *l = &net->layers[i];
         tally_node *const *x = w->y, **y = &w->y[i + 1];
-        bool computes = l->ops->forward && !exact && !gives_way(l);
 
         snprintf(who, sizeof who, "layer %s", l->name);
         tally_graph_name(g, who);
-        tally_node *joined = computes ? join_relu(l, g, x[l->reads[0]]) : NULL;
-
-        if (joined)
-            *y = joined;
-        else if (computes && i > 0 && net->layers[i - 1].epilogue == l)
-            *y = x[i]; /* the layer before has applied it */
-        else if (computes)
+        if (runs_callbacks(l, g, w))
             *y = compute(l, g, x[l->reads[0]], w);
         else
             *y = define(l, g, (tally_node *[]){x[l->reads[0]], x[l->reads[1]]}, w);
-        if (!exact && pools_relu(net, i) && x[i] != x[i - 1] && !g->status &&
-            strcmp(x[i]->op->about.name, "forward") == 0)
-            *y = tally_relu_pool(g, *y, x[i]->x[0]);
         for (size_t k = known; k < w->count; k++)
             w->layer[k] = i;
         if (w->moves && known < w->count) *y = move(net, g, i, *y, &w->moved[i]);
     }
     tally_graph_name(g, NULL);
+    tally_graph_fuse(g);
     return w->y[net->count];
 }

@@ -148,8 +148,8 @@ static tally_status plan(network *n, ask what)
     tally_graph *g = n->graph[what] = tally_graph_open(modes[what]);
 
     if (!g) return TALLY_FAIL(MEMORY, "no memory for a graph");
-    if (!exact) tally_graph_compute_in(g, n->net.compute);
-    if (!exact && n->net.rounds)
+    if (!exact) tally_graph_compute_in(g, n->precision.ops->compute);
+    if (!exact && n->precision.ops->round)
         tally_graph_round_by(g, n->precision.ops->round, n->precision.options);
     tally_node *z = part_rows(n, g, tally_net_nodes(&n->net, g, exact, &w));
     tally_node *loss = add_loss(n, g, what, z);
@@ -395,8 +395,6 @@ static tally_status open_network(tally_objective *f, const char *precision,
     n->labels = f->source->labels ? f->source->labels : 1;
     TALLY_TRY(tally_loss_open(&n->loss, loss));
     TALLY_TRY(tally_precision_open(&n->precision, precision));
-    n->net.compute = n->precision.ops->compute;
-    n->net.rounds = n->precision.ops->round != NULL;
     TALLY_TRY(tally_net_build(&n->net, model, f->source));
     TALLY_TRY(tally_memory_check((double)f->layout.length * sizeof(tally_real),
                                  "the %.1f million weights of the model",

@@ -18,18 +18,18 @@ struct tally_net {
     tally_layout *layout, *kept; /* the objective's: of weights, and of buffers */
     tally_layer *layers;         /* owned */
     size_t count;
-    tally_compute compute; /* what products read */
-    bool rounds;           /* and it is rounded first */
-    tally_shape samples;   /* as the first layer reads them */
-    tally_shape planes;    /* pictures of several channels, as the source has them; else
+    tally_shape samples; /* as the first layer reads them */
+    tally_shape planes;  /* pictures of several channels, as the source has them; else
                             count 0 */
-    size_t labels;         /* of each row */
+    size_t labels;       /* of each row */
 };
 
 /* The weights that a graph reads, in the order of the layers, and what these make. */
 typedef struct net_weights {
     bool
         moves; /* set before: the output of each layer with weights is moved by noise */
+    bool
+        prefers_define; /* set before: callbacks run only for layers without `define` */
     tally_node *reads; /* set before: rows × values, instead of the batch; else NULL */
     tally_node **node; /* owned, as is all below */
     size_t *offset;    /* in the flat vector */
@@ -41,14 +41,13 @@ typedef struct net_weights {
 
 void tally_net_weights_close(net_weights *w);
 
-/* The net's output for the rows of a batch.  By the layers' kernels where they have them;
- * exact: all by definition, for derivatives beyond the first.  What does not fit, or has
- * no definition, is the graph's error. */
+/* Adds the forward pass to g, fuses it, and returns the output for a batch.  exact:
+ * derivatives beyond the first will be taken.  A shape mismatch or a missing definition
+ * becomes the graph's error. */
 tally_node *tally_net_nodes(const tally_net *net, tally_graph *g, bool exact,
                             net_weights *w);
 
-/* Adds the layers of a model, a spec, and lets those that can apply the one that follows
- * do so. */
+/* Adds the layers of the model that a spec names. */
 tally_status tally_net_build(tally_net *net, const char *model, const tally_source *s);
 
 /* Tells of each layer's part of a gradient that is whole, last layer first. */

@@ -8,7 +8,10 @@
  * 2010 (init=glorot).
  * d = out (in + 1); 2 batch in out operations for each of the three products. */
 
-#include "kernels/gemm/gemm.h"
+#include "graph/op/dense.h"
+
+#include "graph/graph.h"
+#include "graph/op/op.h"
 #include "model/layer/init.h"
 #include "model/layer/layer.h"
 
@@ -67,58 +70,6 @@ static tally_status init(const tally_layer *l, uint64_t seed, tally_real *w)
     return TALLY_OK;
 }
 
-static void add_row(const tally_real *restrict row, size_t n, tally_real *restrict to)
-{
-    for (size_t i = 0; i < n; i++)
-        to[i] += row[i];
-}
-
-/* One pass over y: a row is in the first cache when the bias and what follows reach it.
- */
-static void forward(const tally_layer *l, const tally_real *w, const tally_real *x,
-                    size_t batch, tally_real *y)
-{
-    const tally_real *weight = w + l->span.first, *bias = weight + l->out * l->in;
-    const tally_layer *next = l->epilogue;
-
-    tally_gemm_nt((tally_product){batch, l->out, l->in}, x, weight, false, y);
-    for (size_t i = 0; i < batch; i++) {
-        tally_real *row = y + i * l->out;
-
-        add_row(bias, l->out, row);
-        if (next) next->ops->forward(next, w, row, 1, row);
-    }
-}
-
-/* sums[j] <- sum over i of dy[i][j] */
-static void sum_columns(const tally_real *dy, size_t rows, size_t columns,
-                        tally_real *sums)
-{
-    memset(sums, 0, columns * sizeof *sums);
-    for (size_t i = 0; i < rows; i++)
-        add_row(dy + i * columns, columns, sums);
-}
-
-static void weigh(const tally_layer *l, const tally_real *x, const tally_real *dy,
-                  size_t batch, tally_real *g)
-{
-    tally_real *weight = g + l->span.first, *bias = weight + l->out * l->in;
-
-    tally_gemm_tn((tally_product){l->out, l->in, batch}, dy, x, false, weight);
-    sum_columns(dy, batch, l->out, bias);
-}
-
-static void backward(const tally_layer *l, const tally_real *w, const tally_real *x,
-                     const tally_real *y, const tally_real *dy, size_t batch,
-                     tally_real *dx, tally_real *g)
-{
-    (void)y;
-    if (g) weigh(l, x, dy, batch, g);
-    if (dx)
-        tally_gemm_nn((tally_product){batch, l->in, l->out}, dy, w + l->span.first,
-                      false, dx);
-}
-
 /* The layer whose tensors come first in the vector has nobody below that needs dx. */
 static double flops(const tally_layer *l, size_t batch)
 {
@@ -127,12 +78,43 @@ static double flops(const tally_layer *l, size_t batch)
     return 2 * products * (double)batch * (double)l->in * (double)l->out;
 }
 
+static const tally_activation identity = {.kind = TALLY_ACTIVATION_IDENTITY};
+
 static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *const *x,
                           tally_node *const *w)
 {
-    tally_node *rows = tally_layer_rows(l, g, x[0]);
+    tally_node *y =
+        tally_apply(g, &tally_op_dense, &identity, 3,
+                    (tally_node *[]){tally_layer_rows(l, g, x[0]), w[0], w[1]});
 
-    return tally_add(g, tally_matmul_nt(g, rows, w[0]), w[1]);
+    return g->higher_order || tally_graph_reduces_precision(g) ? tally_definition(g, y)
+                                                               : y;
+}
+
+/* The kernels of that operation, for callers that run a layer without a graph. */
+
+static void forward(const tally_layer *l, const tally_real *w, const tally_real *x,
+                    size_t batch, tally_real *y)
+{
+    const tally_real *weight = w + l->span.first;
+
+    tally_dense_forward((tally_product){batch, l->out, l->in}, x, weight,
+                        weight + l->out * l->in, &identity, y);
+    if (l->epilogue) l->epilogue->ops->forward(l->epilogue, w, y, batch, y);
+}
+
+static void backward(const tally_layer *l, const tally_real *w, const tally_real *x,
+                     const tally_real *y, const tally_real *dy, size_t batch,
+                     tally_real *dx, tally_real *g)
+{
+    const size_t first = l->span.first;
+
+    (void)y;
+    if (g)
+        tally_dense_weight_gradient((tally_product){batch, l->out, l->in}, x, dy,
+                                    g + first, g + first + l->out * l->in);
+    if (dx)
+        tally_gemm_nn((tally_product){batch, l->in, l->out}, dy, w + first, false, dx);
 }
 
 const tally_layer_ops tally_layer_dense = {

@@ -77,6 +77,15 @@ void tally_layer_close(tally_layer *l)
     *l = (tally_layer){0};
 }
 
+bool tally_layer_has_callbacks(const tally_layer *l)
+{
+    const tally_about *const *built_in = compiled[tally_isa_used()];
+
+    while (*built_in && *built_in != &l->ops->about)
+        built_in++;
+    return l->ops->forward && !(*built_in && l->ops->define);
+}
+
 tally_status tally_layer_keep_shape(tally_layer *l, tally_layout *layout)
 {
     (void)layout;

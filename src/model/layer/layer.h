@@ -34,8 +34,9 @@ void tally_layer_fill_buffers(const tally_layer *l, tally_real *buffers);
 void tally_layer_draw(const tally_layer *l, size_t i, uint64_t seed, double deviation,
                       tally_real *w);
 
-/* What the products of its net read, but for those of derivatives beyond the first. */
-tally_compute tally_layer_compute(const tally_layer *l);
+/* Whether a graph runs the layer through `forward` and `backward`.  Those of a built-in
+ * layer only expose the kernels of the operations that its `define` uses. */
+bool tally_layer_has_callbacks(const tally_layer *l);
 
 /* x as one vector a row, whatever its shape: a view. */
 tally_node *tally_layer_rows(const tally_layer *l, tally_graph *g, tally_node *x);

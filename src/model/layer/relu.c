@@ -1,43 +1,11 @@
-/* relu.c — what is negative becomes zero.
+/* relu.c — rectified linear unit, max(x, 0).
  *
  *     y = max(x, 0),  dx = dy where y > 0, else 0
  *
  * Nair and Hinton, Rectified Linear Units Improve Restricted Boltzmann Machines, 2010.
  * No weights.  A NaN passes through, so that divergence stays visible. */
 
-#include "kernels/vector/lanes.h"
-#include "model/layer/layer.h"
-
-static void forward(const tally_layer *l, const tally_real *w, const tally_real *x,
-                    size_t batch, tally_real *y)
-{
-    size_t n = batch * l->in;
-
-    (void)w;
-    for (size_t i = 0; i < n; i += TALLY_LANES) {
-        tally_lanes v = tally_lanes_load(x + i, n - i);
-
-        v = tally_lanes_choose(v <= 0, (tally_lanes){0}, v);
-        tally_lanes_store(v, y + i, n - i);
-    }
-}
-
-static void backward(const tally_layer *l, const tally_real *w, const tally_real *x,
-                     const tally_real *y, const tally_real *dy, size_t batch,
-                     tally_real *dx, tally_real *g)
-{
-    size_t n = batch * l->in;
-
-    (void)w, (void)x, (void)g;
-    if (!dx) return;
-    for (size_t i = 0; i < n; i += TALLY_LANES) {
-        tally_lanes passed = tally_lanes_load(dy + i, n - i);
-        tally_lanes v = tally_lanes_load(y + i, n - i);
-
-        passed = tally_lanes_choose(v > 0, passed, (tally_lanes){0});
-        tally_lanes_store(passed, dx + i, n - i);
-    }
-}
+#include "model/layer/activation.h"
 
 static tally_real slope_of(const tally_layer *l)
 {
@@ -45,21 +13,20 @@ static tally_real slope_of(const tally_layer *l)
     return 0;
 }
 
-static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *const *x,
-                          tally_node *const *w)
+static tally_activation activation_of(const tally_layer *l)
 {
-    (void)l, (void)w;
-    return tally_relu(g, x[0]);
+    (void)l;
+    return (tally_activation){.kind = TALLY_ACTIVATION_RELU};
 }
 
 const tally_layer_ops tally_layer_relu = {
     .about = {.name = "relu",
-              .brief = "what is negative becomes zero",
+              .brief = "rectified linear unit, max(x, 0)",
               .paper = "Nair and Hinton 2010"},
     .shape = tally_layer_keep_shape,
-    .forward = forward,
-    .backward = backward,
+    .forward = activation_forward,
+    .backward = activation_backward,
     .in_place = true,
     .slope = slope_of,
-    .define = define,
+    .define = activation_define,
 };

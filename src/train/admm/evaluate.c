@@ -57,19 +57,17 @@ static void close_pass(pass *p)
 }
 
 /* p->x <- the layers of the model that are this rank's, of p->x.  A layer with weights is
- * the next of a->layers; what follows belongs to it, and may be applied by it. */
+ * the next of a->layers; what follows belongs to it. */
 static void forward(pass *p, const admm *a, const tally_run *run, size_t rows)
 {
     size_t own = 0; /* layers with weights so far */
-    const tally_layer *applied = NULL;
     size_t count;
     const tally_layer *l = tally_net_layers(&run->net, &count), *end = l + count;
 
     for (; l < end; l++) {
         if (l->span.count > 0) own++;
-        if (a->layers[own - 1].owner != a->group || l == applied) continue;
+        if (a->layers[own - 1].owner != a->group) continue;
         l->ops->forward(l, run->w, p->x, rows, p->y);
-        applied = l->epilogue;
         tally_real *swap = p->x;
         p->x = p->y;
         p->y = swap;

@@ -6,6 +6,7 @@
 #include "graph/op/op.h"
 #include "graph/trial.h"
 #include "kernels/machine/isa.h"
+#include "kernels/vector/activation.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 
@@ -114,10 +115,36 @@ static tally_node *norm(tally_graph *g, tally_node *const *x)
     return tally_apply(g, &tally_op_batch_norm, &o, 3, x);
 }
 
-TRIAL(norm_relu, tally_norm_relu(g, norm(g, x)))
-TRIAL(norm_add_relu, tally_norm_relu(g, tally_add(g, norm(g, x), x[3])))
+static tally_node *activate(tally_graph *g, tally_activation_kind kind, tally_node *x)
+{
+    const tally_activation a = {kind, kind == TALLY_ACTIVATION_LEAKY_RELU ? 0.25 : 0};
+    tally_node *y = tally_apply(g, &tally_op_activation, &a, 1, &x);
+
+    tally_graph_fuse(g);
+    return y;
+}
+
+static tally_node *fully_connect(tally_graph *g, tally_node *const *x)
+{
+    return tally_apply(g, &tally_op_dense, &(tally_activation){0}, 3, x);
+}
+
+TRIAL(relu_kernel, activate(g, TALLY_ACTIVATION_RELU, x[0]))
+TRIAL(leaky_relu_kernel, activate(g, TALLY_ACTIVATION_LEAKY_RELU, x[0]))
+TRIAL(tanh_kernel, activate(g, TALLY_ACTIVATION_TANH, x[0]))
+TRIAL(sigmoid_kernel, activate(g, TALLY_ACTIVATION_SIGMOID, x[0]))
+TRIAL(gelu_kernel, activate(g, TALLY_ACTIVATION_GELU, x[0]))
+TRIAL(gelu_tanh_kernel, activate(g, TALLY_ACTIVATION_GELU_TANH, x[0]))
+TRIAL(silu_kernel, activate(g, TALLY_ACTIVATION_SILU, x[0]))
+TRIAL(softplus_kernel, activate(g, TALLY_ACTIVATION_SOFTPLUS, x[0]))
+TRIAL(step_kernel, tally_mul(g, x[0], activate(g, TALLY_ACTIVATION_STEP, x[0])))
+TRIAL(dense, fully_connect(g, x))
+TRIAL(dense_tanh, activate(g, TALLY_ACTIVATION_TANH, fully_connect(g, x)))
+TRIAL(norm_relu, activate(g, TALLY_ACTIVATION_RELU, norm(g, x)))
+TRIAL(norm_add_relu, activate(g, TALLY_ACTIVATION_RELU, tally_add(g, norm(g, x), x[3])))
 /* z has a slope of its own, beside that by way of the norm. */
-TRIAL(norm_add_relu_twice, tally_norm_relu(g, tally_add(g, norm(g, x), x[0])))
+TRIAL(norm_add_relu_twice,
+      activate(g, TALLY_ACTIVATION_RELU, tally_add(g, norm(g, x), x[0])))
 TRIAL(group_norm,
       tally_apply(g, &tally_op_group_norm, &(tally_group_norm_options){1e-2, 2}, 3, x))
 
@@ -167,6 +194,17 @@ static const trial trials[] = {
     {"positive", positive, {ROWS(1, 4)}},
     {"positive", relu, {ROWS(1, 4)}},
     {"rounded", rounded, {ROWS(1, 4)}},
+    {"activation", relu_kernel, {ROWS(1, 4)}},
+    {"activation", leaky_relu_kernel, {ROWS(1, 4)}},
+    {"activation", tanh_kernel, {ROWS(1, 4)}},
+    {"activation", sigmoid_kernel, {ROWS(1, 4)}},
+    {"activation", step_kernel, {ROWS(1, 4)}},
+    {"activation", gelu_kernel, {ROWS(1, 4)}},
+    {"activation", gelu_tanh_kernel, {ROWS(1, 4)}},
+    {"activation", silu_kernel, {ROWS(1, 4)}},
+    {"activation_back", softplus_kernel, {ROWS(1, 19)}},
+    {"dense", dense, {ROWS(1, 4), FIXED(3, 4), FIXED(3)}},
+    {"dense_back", dense_tanh, {ROWS(1, 3), FIXED(5, 3), FIXED(5)}},
     {"matmul", matmul, {ROWS(1, 4), FIXED(4, 2)}},
     {"matmul", matmul, {ROWS(1, 2, 4), FIXED(4, 3)}},
     {"matmul", matmul, {ROWS(1, 2, 4), ROWS(1, 4, 3)}},
