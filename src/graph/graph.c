@@ -217,8 +217,11 @@ tally_node *tally_definition(tally_graph *g, const tally_node *y)
 {
     tally_node *to[TALLY_RESULTS_MOST] = {NULL};
 
-    if (!g->status) y->op->define(g, y, to);
-    return g->status ? g->nothing : to[0];
+    if (g->status) return g->nothing;
+    y->op->define(g, y, to);
+    if (!g->status && to[0] && to[0] != y) return to[0];
+    return tally_graph_refuse(g, TALLY_UNSUPPORTED, "operation %s has no definition",
+                              y->op->about.name);
 }
 
 bool tally_expand(tally_graph *g, tally_node *y)

@@ -1,4 +1,4 @@
-/* kv_cache.h — a net of texts that reads token by token, and remembers those before. */
+/* kv_cache.h — incremental decoding of a language model with a KV cache. */
 
 #ifndef TALLY_MODEL_KV_CACHE_H
 #define TALLY_MODEL_KV_CACHE_H
@@ -7,15 +7,24 @@
 
 typedef struct tally_token_reader tally_token_reader;
 
-/* r <- the net f, which is borrowed until r is closed.  TALLY_UNSUPPORTED where places see
- * each other by another layer than attention. */
-tally_status tally_token_reader_open(tally_token_reader **r, const tally_objective *f);
+/* Opens an empty cache for the network f, which is borrowed until the cache is closed.
+ * Returns TALLY_UNSUPPORTED if f combines positions other than by causal attention. */
+tally_status tally_token_reader_open(tally_token_reader **cache,
+                                     const tally_objective *f);
 
-/* z <- what f says comes after the token at `place`: f->source->classes values.  The tokens
- * at [0, place) were read before this one, one by one. */
-tally_status tally_token_reader_read(tally_token_reader *r, const tally_real *w,
-                                     size_t place, uint32_t token, tally_real *z);
+/* Runs the model on count >= 1 tokens at the positions from `position` on, and writes the
+ * logits that follow the last one: f->source->classes values.  All earlier positions must
+ * be in the cache; later ones are dropped from it.  Matrix multiplications are in
+ * tally_real, whatever the precision of f. */
+tally_status tally_kv_cache_decode(tally_token_reader *cache, const tally_real *w,
+                                   size_t position, const uint32_t *tokens,
+                                   size_t count, tally_real *logits);
 
-void tally_token_reader_close(tally_token_reader *r);
+/* The same for one token. */
+tally_status tally_token_reader_read(tally_token_reader *cache, const tally_real *w,
+                                     size_t position, uint32_t token,
+                                     tally_real *logits);
+
+void tally_token_reader_close(tally_token_reader *cache);
 
 #endif

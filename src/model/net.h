@@ -12,7 +12,7 @@
 #include "model/loss/loss.h"
 
 /* What a pass of a net brings: inputs by slot. */
-enum { NET_SAMPLES, NET_WEIGHTS, NET_DIRECTION, NET_TARGETS, NET_HEADS };
+enum { NET_SAMPLES, NET_WEIGHTS, NET_DIRECTION, NET_TARGETS, NET_HEADS, NET_SLOTS };
 
 struct tally_net {
     tally_layout *layout, *kept; /* the objective's: of weights, and of buffers */

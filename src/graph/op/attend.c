@@ -10,26 +10,36 @@
  * their square.
  *
  * Operand: rows × places × (q, k, v of all heads).  Results: y, and l of each row, place
- * and head. */
+ * and head.
+ *
+ * With a KV cache (capacity > 0) the rows are consecutive tokens of one sequence, each of
+ * length 1.  Two more operands hold their positions and the cache.  The operation appends
+ * their keys and values to the cache, and attends to all positions up to each token.  This
+ * mode has no derivative. */
+
+#include "graph/op/attend.h"
 
 #include "graph/op/heads.h"
+#include "kernels/gemm/gemm.h"
 #include "kernels/vector/exp_negative.h"
 
 #include <math.h>
 
+enum { QKV, POSITIONS, CACHE };
+
 static void shape(tally_graph *g, tally_node *y)
 {
-    const size_t *heads = y->options;
+    const size_t heads = ((const tally_attend_options *)y->options)->heads;
     const tally_shape *x = &y->x[0]->shape;
 
-    if (x->count != 3 || !x->set || x->size[2] % (3 * *heads) != 0) {
+    if (x->count != 3 || !x->set || x->size[2] % (3 * heads) != 0) {
         tally_graph_refuse(g, TALLY_MISMATCH, "%zu heads do not share %zu values",
-                           *heads, x->size[x->count - 1]);
+                           heads, x->size[x->count - 1]);
         return;
     }
     y[0].shape = y[1].shape = *x;
     y[0].shape.size[2] = x->size[2] / 3;
-    y[1].shape.size[2] = *heads;
+    y[1].shape.size[2] = heads;
 }
 
 /* s[0..n) <- exp(s - its largest), and 0 in [n, end); returns the logarithm of what they
@@ -61,71 +71,139 @@ static double exponentials(tally_real *s, size_t n, size_t end, tally_real *sum)
     return (double)most + log((double)*sum);
 }
 
-/* What one head works in: its matrices, a strip of scores and one of results. */
-typedef struct room {
-    tally_real *q, *k, *v, *s, *y;
-} room;
+/* The matrices of one head.  k and v are in the workspace, or in the KV cache. */
+typedef struct workspace {
+    tally_real *q, *k, *v; /* k is transposed: width × stride */
+    tally_real *s, *y;     /* the scores and the output of one block of queries */
+    size_t stride;         /* of the rows of k and s */
+    size_t start;          /* the position of the first query */
+} workspace;
 
-static room cut(const tally_heads *h, tally_real *at)
+static size_t stride_of(const tally_call *c, const tally_heads *h)
 {
-    size_t matrix = h->deep * h->padded;
+    const tally_attend_options *o = c->options;
 
-    return (room){at, at + matrix, at + 2 * matrix, at + 3 * matrix,
-                  at + 3 * matrix + TALLY_QUERIES * h->deep};
+    return o->capacity ? tally_attend_padded(o->capacity) : h->deep;
 }
 
-static size_t room_for(const tally_call *c)
+static workspace workspace_of(const tally_call *c, const tally_heads *h)
+{
+    const size_t matrix = h->deep * h->padded;
+    tally_real *q = c->room, *y = q + 3 * matrix;
+
+    return (workspace){.q = q,
+                       .k = q + matrix,
+                       .v = q + 2 * matrix,
+                       .y = y,
+                       .s = y + TALLY_QUERIES * h->padded,
+                       .stride = stride_of(c, h)};
+}
+
+static size_t workspace_bytes(const tally_call *c)
 {
     tally_heads h = tally_heads_of(c);
 
-    return (3 * h.deep * h.padded + TALLY_QUERIES * (h.deep + h.padded)) *
+    return (3 * h.deep * h.padded + TALLY_QUERIES * (stride_of(c, &h) + h.padded)) *
            sizeof(tally_real);
 }
 
-/* Places [first, first + TALLY_QUERIES) of one head.  y, l: of its first place. */
-static void attend(const tally_heads *h, const room *r, size_t first, tally_real *y,
-                   tally_real *l)
+/* c <- a b for any number of rows; a is row-major. */
+static void multiply(tally_product p, const tally_real *a, size_t row_a,
+                     const tally_real *b, size_t row_b, tally_real *c, size_t row_c)
 {
-    size_t end = first + TALLY_QUERIES, left = h->places - first;
+    const size_t tiled = p.rows / 8 * 8;
 
-    tally_multiply(TALLY_QUERIES, end, h->width,
-                   (tally_factor){r->q + first * h->padded, h->padded, 1}, r->k,
-                   h->deep, false, r->s, h->deep);
-    for (size_t i = 0; i < TALLY_QUERIES && i < left; i++) {
-        tally_real sum, *s = r->s + i * h->deep;
-        double all = exponentials(s, first + i + 1, end, &sum);
+    tally_multiply(tiled, p.columns, p.inner, (tally_factor){a, row_a, 1}, b, row_b,
+                   false, c, row_c);
+    for (size_t i = tiled; i < p.rows; i++) {
+        const tally_factor row = {a + i * row_a, row_a, 1};
+        size_t j = 0;
 
-        if (l) l[(first + i) * h->heads] = (tally_real)all;
+        for (; j + 4 * TALLY_LANES <= p.columns; j += 4 * TALLY_LANES)
+            tally_tile(1, 4, p.inner, row, b + j, row_b, false, c + i * row_c + j,
+                       row_c);
+        for (; j < p.columns; j += TALLY_LANES)
+            tally_tile(1, 1, p.inner, row, b + j, row_b, false, c + i * row_c + j,
+                       row_c);
+    }
+}
+
+/* The block of queries from `first` on, of one head.  y and l point to query 0. */
+static void attend(const tally_heads *h, const workspace *r, size_t first,
+                   tally_real *y, tally_real *l)
+{
+    const size_t left = h->places - first;
+    const size_t count = left < TALLY_QUERIES ? left : TALLY_QUERIES;
+    const size_t keys = r->start + first + count, end = tally_attend_padded(keys);
+
+    multiply((tally_product){count, end, h->width}, r->q + first * h->padded, h->padded,
+             r->k, r->stride, r->s, r->stride);
+    for (size_t i = 0; i < count; i++) {
+        tally_real sum, *s = r->s + i * r->stride;
+        double log_sum = exponentials(s, r->start + first + i + 1, end, &sum);
+
+        if (l) l[(first + i) * h->heads] = (tally_real)log_sum;
         for (size_t j = 0; j < end; j++)
             s[j] /= sum;
     }
-    tally_multiply(TALLY_QUERIES, h->padded, end, (tally_factor){r->s, h->deep, 1},
-                   r->v, h->padded, false, r->y, h->padded);
-    for (size_t i = 0; i < TALLY_QUERIES && i < left; i++)
+    multiply((tally_product){count, h->padded, keys}, r->s, r->stride, r->v, h->padded,
+             r->y, h->padded);
+    for (size_t i = 0; i < count; i++)
         memcpy(y + (first + i) * h->heads * h->width, r->y + i * h->padded,
                h->width * sizeof *y);
 }
 
+/* Points r at the cache of a head, and appends the keys k and values v of this call. */
+static void append(const tally_call *c, tally_heads h, size_t head, const tally_real *k,
+                   const tally_real *v, workspace *r)
+{
+    const size_t step = 3 * h.heads * h.width;
+
+    r->start = (size_t)c->x[POSITIONS]->at[0];
+    r->k = c->x[CACHE]->at + head * tally_attend_head_cache(c->options, h.width);
+    r->v = r->k + h.width * r->stride;
+    for (size_t i = 0; i < h.places; i++)
+        for (size_t d = 0; d < h.width; d++)
+            r->k[d * r->stride + r->start + i] = k[i * step + d];
+    h.deep = h.places; /* no padding after the last position */
+    tally_head_copy(&h, v, step, 1, r->v + r->start * h.padded);
+}
+
 static tally_status run(const tally_call *c)
 {
+    const tally_attend_options *o = c->options;
     tally_heads h = tally_heads_of(c);
-    room r = cut(&h, c->room);
+    workspace r = workspace_of(c, &h);
     size_t all = h.heads * h.width, step = 3 * all;
 
-    for (size_t row = 0; row < h.rows; row++)
+    for (size_t row = 0; row < h.rows && h.places > 0; row++)
         for (size_t head = 0; head < h.heads; head++) {
-            const tally_real *x = c->x[0]->at + row * h.places * step + head * h.width;
+            const tally_real *x =
+                c->x[QKV]->at + row * h.places * step + head * h.width;
             tally_real *y = c->y[0]->at + row * h.places * all + head * h.width;
             tally_real *l = c->y[1]->at;
 
             if (l) l += row * h.places * h.heads + head;
             tally_head_copy(&h, x, step, (tally_real)(1 / sqrt((double)h.width)), r.q);
-            tally_head_turn(&h, x + all, step, r.k);
-            tally_head_copy(&h, x + 2 * all, step, 1, r.v);
+            if (o->capacity) {
+                append(c, h, head, x + all, x + 2 * all, &r);
+            } else {
+                tally_head_turn(&h, x + all, step, r.k);
+                tally_head_copy(&h, x + 2 * all, step, 1, r.v);
+            }
             for (size_t i = 0; i < h.places; i += TALLY_QUERIES)
                 attend(&h, &r, i, y, l);
         }
     return TALLY_OK;
+}
+
+/* Makes the graph fail if y has a KV cache. */
+static bool refuses_cache(tally_graph *g, const tally_node *y)
+{
+    if (!((const tally_attend_options *)y->options)->capacity) return false;
+    tally_graph_refuse(g, TALLY_UNSUPPORTED,
+                       "attention with a KV cache has no derivative or definition");
+    return true;
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
@@ -133,6 +211,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 {
     tally_node *x[] = {y->x[0], y, y + 1, dy[0]};
 
+    if (refuses_cache(g, y)) return;
     if (dy[1]) {
         tally_graph_refuse(g, TALLY_UNSUPPORTED,
                            "the statistics of attention have no derivative");
@@ -154,7 +233,8 @@ static tally_node *part_of(tally_graph *g, tally_node *x, size_t heads, size_t p
 
 static void define(tally_graph *g, const tally_node *y, tally_node **to)
 {
-    const size_t heads = *(const size_t *)y->options;
+    if (refuses_cache(g, y)) return;
+    const size_t heads = ((const tally_attend_options *)y->options)->heads;
     tally_node *q = part_of(g, y->x[0], heads, 0), *k = part_of(g, y->x[0], heads, 1);
     tally_node *v = part_of(g, y->x[0], heads, 2), *s = tally_matmul_nt(g, q, k);
 
@@ -174,11 +254,11 @@ static void define(tally_graph *g, const tally_node *y, tally_node **to)
 const tally_operation tally_op_attend = {
     .about = {.name = "attend",
               .brief = "each place takes in what it asks for of those before",
-              .options_size = sizeof(size_t)},
+              .options_size = sizeof(tally_attend_options)},
     .results = 2,
     .shape = shape,
     .run = run,
     .gradient = gradient,
     .define = define,
-    .room = room_for,
+    .room = workspace_bytes,
 };

@@ -137,7 +137,7 @@ static void define(tally_graph *g, const tally_node *dx, tally_node **to)
 const tally_operation tally_op_attend_back = {
     .about = {.name = "attend_back",
               .brief = "the slopes of attend",
-              .options_size = sizeof(size_t)},
+              .options_size = sizeof(tally_attend_options)},
     .run = run,
     .define = define,
     .room = room_for,

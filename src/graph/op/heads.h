@@ -12,11 +12,10 @@
 #define TALLY_GRAPH_OP_HEADS_H
 
 #include "graph/op/across.h"
+#include "graph/op/attend.h"
 #include "graph/op/each.h"
 
 #include <string.h>
-
-enum { TALLY_QUERIES = 16 }; /* of a strip */
 
 typedef struct tally_heads {
     size_t rows, places, heads, width; /* of a head */
@@ -26,15 +25,17 @@ typedef struct tally_heads {
 static inline tally_heads tally_heads_of(const tally_call *c)
 {
     const tally_shape *s = &c->x[0]->shape;
-    size_t heads = *(const size_t *)c->options, width = s->size[2] / 3 / heads;
+    const tally_attend_options *o = c->options;
+    size_t width = s->size[2] / 3 / o->heads;
+    /* With a KV cache the rows are the positions of one sequence. */
+    size_t rows = o->capacity ? 1 : s->size[0], length = s->size[o->capacity ? 0 : 1];
 
-    return (tally_heads){s->size[0],
-                         s->size[1],
-                         heads,
+    return (tally_heads){rows,
+                         length,
+                         o->heads,
                          width,
                          (width + TALLY_STRIDE - 1) / TALLY_STRIDE * TALLY_STRIDE,
-                         (s->size[1] + TALLY_QUERIES - 1) / TALLY_QUERIES *
-                             TALLY_QUERIES};
+                         tally_attend_padded(length)};
 }
 
 /* to <- one head where it lies, `step` values from place to place. */

@@ -92,6 +92,7 @@ typedef struct tally_group_norm_options {
 typedef struct tally_rotate_options {
     size_t head, count; /* width of a head, and values that are turned */
     size_t back;        /* 1: the other way */
+    size_t has_offset;  /* 1: a second operand holds the first position of each row */
 } tally_rotate_options;
 
 /* rows × down × across × taps × channels, and back. */

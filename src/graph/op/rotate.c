@@ -7,7 +7,8 @@
  * arXiv:2104.09864, equation 34, with halves of a head for pairs.  A product of two
  * heads turned so depends on how far their places are apart, and on nothing else.
  * `back` turns the other way, which is the transpose.  Only the first `count` values of
- * a place are turned, others are copied: queries and keys, but not values. */
+ * a place are turned, others are copied: queries and keys, but not values.
+ * With `has_offset`, the positions of a row start at the value of a second operand. */
 
 #include "graph/op/op.h"
 
@@ -25,31 +26,38 @@ static void turn(const tally_real *x, size_t half, const tally_real *restrict co
     }
 }
 
-/* Angles of a place are the same in every row and head. */
+static void find_angles(const tally_rotate_options *o, double position,
+                        tally_real *cosine, tally_real *sine)
+{
+    for (size_t i = 0; i < o->head / 2; i++) {
+        double u = position * pow(1e4, -2.0 * (double)i / (double)o->head);
+
+        cosine[i] = (tally_real)cos(u);
+        sine[i] = (tally_real)(o->back ? -sin(u) : sin(u));
+    }
+}
+
+/* All heads share the angles of a position, and without offsets so do all rows. */
 static tally_status run(const tally_call *c)
 {
     const tally_rotate_options *o = c->options;
     const tally_shape *s = &c->x[0]->shape;
-    size_t width = s->size[s->count - 1], places = s->size[s->count - 2];
-    size_t half = o->head / 2, step = places * width;
+    size_t width = s->size[s->count - 1], length = s->size[s->count - 2];
+    size_t half = o->head / 2, rows = c->x[0]->count / (length * width);
     tally_real *cosine = c->room, *sine = cosine + half;
 
-    for (size_t place = 0; place < places; place++) {
-        for (size_t i = 0; i < half; i++) {
-            double u = (double)place * pow(1e4, -2.0 * (double)i / (double)o->head);
+    for (size_t t = 0; t < length; t++)
+        for (size_t row = 0; row < rows; row++) {
+            const tally_real *x = c->x[0]->at + (row * length + t) * width;
+            tally_real *y = c->y[0]->at + (row * length + t) * width;
+            double offset = o->has_offset ? (double)c->x[1]->at[row] : 0;
 
-            cosine[i] = (tally_real)cos(u);
-            sine[i] = (tally_real)(o->back ? -sin(u) : sin(u));
-        }
-        for (size_t at = place * width; at < c->x[0]->count; at += step) {
-            const tally_real *x = c->x[0]->at + at;
-            tally_real *y = c->y[0]->at + at;
-
+            if (row == 0 || o->has_offset)
+                find_angles(o, offset + (double)t, cosine, sine);
             for (size_t k = 0; k < o->count; k += o->head)
                 turn(x + k, half, cosine, sine, y + k);
             memmove(y + o->count, x + o->count, (width - o->count) * sizeof *y);
         }
-    }
     return TALLY_OK;
 }
 
@@ -64,7 +72,8 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
     tally_rotate_options o = *(const tally_rotate_options *)y->options;
 
     o.back = !o.back;
-    dx[0] = tally_apply(g, &tally_op_rotate, &o, 1, dy);
+    dx[0] = tally_apply(g, &tally_op_rotate, &o, y->operands,
+                        (tally_node *[]){dy[0], y->x[1]});
 }
 
 const tally_operation tally_op_rotate = {

@@ -7,14 +7,17 @@
  * `rotary` queries and keys are turned by their place first: Su et al., 2021,
  * arXiv:2104.09864.  The operations are graph/op/attend.c and rotate.c. */
 
-#include "model/layer/attention.h"
-
 #include "graph/op/affine.h"
+#include "graph/op/attend.h"
 #include "model/layer/layer.h"
 
 #include <string.h>
 
-typedef tally_attention attention;
+typedef struct attention {
+    uint64_t heads;
+    bool rotary;
+    double deviation, out_deviation;
+} attention;
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, attention, heads, "4", "[1, 65536]",
@@ -28,12 +31,7 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-enum {
-    IN = TALLY_ATTENTION_IN,
-    IN_BIAS = TALLY_ATTENTION_IN_BIAS,
-    OUT = TALLY_ATTENTION_OUT,
-    OUT_BIAS = TALLY_ATTENTION_OUT_BIAS
-};
+enum { IN, IN_BIAS, OUT, OUT_BIAS }; /* its tensors */
 
 static tally_status shape(tally_layer *l, tally_layout *layout)
 {
@@ -85,10 +83,12 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
     tally_node *all = tally_affine(g, x[0], w[IN], w[IN_BIAS], false);
 
     if (o->rotary)
-        all =
-            tally_apply(g, &tally_op_rotate,
-                        &(tally_rotate_options){width / heads, 2 * width, 0}, 1, &all);
-    tally_node *y = tally_multiplying(g, &tally_op_attend, &heads, 1, &all);
+        all = tally_apply(
+            g, &tally_op_rotate,
+            &(tally_rotate_options){.head = width / heads, .count = 2 * width}, 1,
+            &all);
+    tally_node *y = tally_multiplying(g, &tally_op_attend,
+                                      &(tally_attend_options){.heads = heads}, 1, &all);
 
     return tally_affine(g, y, w[OUT], w[OUT_BIAS], false);
 }

@@ -1,11 +1,13 @@
 /* What attention needs grows with the length of a text, and not with its square. */
 
+#include "graph/op/attend.h"
+
 #include "graph/op/op.h"
 #include "support/expect.h"
 
 static size_t room_of(const tally_operation *op, size_t places)
 {
-    const size_t heads = 4;
+    const tally_attend_options heads = {.heads = 4};
     const tally_values x = {.shape = tally_shape_of(3, (size_t[]){2, places, 3 * 64})};
     const tally_values *list = &x;
 

@@ -3,6 +3,7 @@
 
 #include "graph/graph.h"
 #include "graph/op/affine.h"
+#include "graph/op/attend.h"
 #include "graph/op/op.h"
 #include "graph/trial.h"
 #include "kernels/machine/isa.h"
@@ -154,10 +155,12 @@ TRIAL(gather, tally_apply(g, &tally_op_gather, NULL, 2,
 TRIAL(affine, tally_affine(g, x[0], x[1], x[2], false))
 TRIAL(affine_gelu, tally_affine(g, x[0], x[1], x[2], true))
 TRIAL(lower, tally_apply(g, &tally_op_lower, &(double){0.5}, 1, x))
-TRIAL(rotate, tally_apply(g, &tally_op_rotate, &(tally_rotate_options){4, 8, 0}, 1, x))
+TRIAL(rotate,
+      tally_apply(g, &tally_op_rotate, &(tally_rotate_options){4, 8, 0, 0}, 1, x))
 TRIAL(layer_norm, tally_apply(g, &tally_op_layer_norm, &(double){1e-2}, 3, x))
-TRIAL(attend, tally_apply(g, &tally_op_attend, &(size_t){2}, 1, x))
-TRIAL(attend_alone, tally_apply(g, &tally_op_attend, &(size_t){1}, 1, x))
+TRIAL(attend, tally_apply(g, &tally_op_attend, &(tally_attend_options){2, 0}, 1, x))
+TRIAL(attend_alone,
+      tally_apply(g, &tally_op_attend, &(tally_attend_options){1, 0}, 1, x))
 
 /* What rounds nothing, so that differences are right. */
 static void keep(const void *options, const tally_real *x, size_t n, tally_real *to)
