@@ -14,13 +14,14 @@ static const tally_about *const members[] = {
 const tally_family tally_clip_family = {
     .name = "clip",
     .flag = "--clip",
-    .brief = "a bound on the gradient; none: no bound",
+    .brief = "gradient clipping; none: no clipping",
     .members = members,
 };
 
 tally_status tally_register_clip(const tally_clip_ops *ops)
 {
-    if (!ops->bound) return TALLY_FAIL(OPTION, "clip %s has no bound", ops->about.name);
+    if (!ops->bound)
+        return TALLY_FAIL(OPTION, "clip %s lacks the callback bound", ops->about.name);
     return tally_family_register(&tally_clip_family, &ops->about);
 }
 

@@ -23,10 +23,11 @@ typedef struct clip_norm {
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, clip_norm, scope, "agreed", "agreed|local",
-                 "bound what the ranks agreed on, or each rank's own gradient"),
-    TALLY_OPTION(REAL, clip_norm, max, "1", "(0, inf)", "the greatest norm left alone"),
+                 "clip the aggregated gradient (agreed) or each rank's local "
+                 "gradient"),
+    TALLY_OPTION(REAL, clip_norm, max, "1", "(0, inf)", "maximum gradient norm"),
     TALLY_OPTION(CHOICE, clip_norm, order, "2", "2|inf",
-                 "Euclidean, or the greatest absolute value"),
+                 "norm type: Euclidean, or the largest absolute value"),
     TALLY_END};
 
 static tally_status bound(const tally_clip *c, tally_real *v, size_t length,
@@ -45,7 +46,7 @@ static tally_status bound(const tally_clip *c, tally_real *v, size_t length,
 
 const tally_clip_ops tally_clip_norm = {
     .about = {.name = "norm",
-              .brief = "shortens a gradient whose norm is too great",
+              .brief = "clips the gradient by its norm",
               .paper = "arXiv:1211.5063",
               .options = options,
               .options_size = sizeof(clip_norm)},

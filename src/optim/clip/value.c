@@ -19,9 +19,10 @@ typedef struct clip_value {
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, clip_value, scope, "agreed", "agreed|local",
-                 "bound what the ranks agreed on, or each rank's own gradient"),
+                 "clip the aggregated gradient (agreed) or each rank's local "
+                 "gradient"),
     TALLY_OPTION(REAL, clip_value, max, "1", "(0, inf)",
-                 "the greatest absolute value left alone"),
+                 "maximum absolute value of a gradient element"),
     TALLY_END};
 
 static tally_status bound(const tally_clip *c, tally_real *v, size_t length,
@@ -42,7 +43,7 @@ static tally_status bound(const tally_clip *c, tally_real *v, size_t length,
 
 const tally_clip_ops tally_clip_value = {
     .about = {.name = "value",
-              .brief = "holds every value within bounds",
+              .brief = "clips each element of the gradient",
               .paper = "Mikolov 2012",
               .options = options,
               .options_size = sizeof(clip_value)},

@@ -5,16 +5,18 @@
 tally_status estimator_blocks_open(tally_estimator *e, const tally_detour *how)
 {
     if (!tally_is_net(e->of))
-        return TALLY_FAIL(UNSUPPORTED,
-                          "estimator %s looks into the layers of a network, and "
-                          "objective %s is none",
-                          e->ops->about.name, e->of->ops->name);
+        return TALLY_FAIL(
+            UNSUPPORTED,
+            "estimator %s needs a network with layers, and objective %s is "
+            "not one",
+            e->ops->about.name, e->of->ops->name);
     if (how->forward && e->of->kept.length > 0)
-        return TALLY_FAIL(UNSUPPORTED,
-                          "estimator %s asks each row how its loss follows, and the "
-                          "model has %s, by which rows move each other: choose a model "
-                          "without, or estimator local",
-                          e->ops->about.name, e->of->kept.tensors[0].name);
+        return TALLY_FAIL(
+            UNSUPPORTED,
+            "estimator %s needs per-sample losses, but the model has %s, "
+            "which couples the samples of a batch: choose a model without "
+            "it, or estimator local",
+            e->ops->about.name, e->of->kept.tensors[0].name);
     return tally_net_plan_detour(e->of, how);
 }
 

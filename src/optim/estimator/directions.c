@@ -20,8 +20,8 @@ tally_status estimator_directions_open(estimator_directions *d,
     *d = (estimator_directions){.count = (size_t)count};
     if (e->of->kept.length > 0)
         return TALLY_FAIL(UNSUPPORTED,
-                          "estimator %s takes no gradient, and %s moves by gradients "
-                          "alone: choose a model without",
+                          "estimator %s does not backpropagate, but %s is updated only "
+                          "by backpropagation: choose a model without it",
                           e->ops->about.name, e->of->kept.tensors[0].name);
     d->slope = tally_allocate(d->count, sizeof *d->slope);
     d->u = tally_allocate(length, sizeof *d->u);

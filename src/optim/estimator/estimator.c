@@ -13,14 +13,15 @@ static const tally_about *const members[] = {
 const tally_family tally_estimator_family = {
     .name = "estimator",
     .flag = "--estimator",
-    .brief = "how a gradient is obtained",
+    .brief = "gradient estimator",
     .members = members,
 };
 
 tally_status tally_register_estimator(const tally_estimator_ops *ops)
 {
     if (!ops->gradient)
-        return TALLY_FAIL(OPTION, "estimator %s has no gradient", ops->about.name);
+        return TALLY_FAIL(OPTION, "estimator %s lacks the callback gradient",
+                          ops->about.name);
     return tally_family_register(&tally_estimator_family, &ops->about);
 }
 

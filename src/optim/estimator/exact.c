@@ -8,6 +8,6 @@
 
 const tally_estimator_ops tally_estimator_exact = {
     .about = {.name = "exact",
-              .brief = "that of the samples of a step",
+              .brief = "mini-batch gradient by backpropagation",
               .paper = "Robbins and Monro 1951"},
 };

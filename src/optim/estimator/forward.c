@@ -30,13 +30,15 @@ enum { ACTIVITY, WEIGHT, DIRECTION };
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, forward, of, "activity", "activity|weight|direction",
-                 "what is moved to see how the loss follows: what layers make, the "
-                 "weights, or the weights along what local losses say"),
+                 "what is perturbed: activations, weights, or weights along the "
+                 "gradient of local losses"),
     TALLY_OPTION(CHOICE, forward, losses, "model", "model|block|patch|group",
-                 "of=activity: the model's alone, or local ones as of estimator local"),
-    TALLY_OPTION(COUNT, forward, groups, "8", "[1, 65536]", "losses=group: how many"),
+                 "of=activity: the model's loss only, or local losses as in "
+                 "estimator local"),
+    TALLY_OPTION(COUNT, forward, groups, "8", "[1, 65536]",
+                 "losses=group: number of groups"),
     TALLY_OPTION(COUNT, forward, directions, "1", "[1, 65536]",
-                 "of=weight: along which slopes are taken, each step"),
+                 "of=weight: random directions per step"),
     TALLY_END,
 };
 
@@ -102,8 +104,8 @@ static void close(tally_estimator *e)
 
 const tally_estimator_ops tally_estimator_forward = {
     .about = {.name = "forward",
-              .brief = "from slopes that forward passes find, without a backward one",
-              .paper = "arXiv:2210.03310",
+              .brief =
+                  "forward gradient: directional derivatives, without a backward pass", .paper = "arXiv:2210.03310",
               .options = options,
               .options_size = sizeof(forward),
               .brings = "rule=adam rate=0.001"},

@@ -17,12 +17,11 @@ typedef struct local {
 } local;
 
 static const tally_option options[] = {
-    TALLY_OPTION(
-        CHOICE, local, loss, "block", "block|patch|group",
-        "of a block's whole output, of each place of a picture, or of each group "
-        "of features"),
+    TALLY_OPTION(CHOICE, local, loss, "block", "block|patch|group",
+                 "one local loss per block, per image position, or per group of "
+                 "features"),
     TALLY_OPTION(COUNT, local, groups, "8", "[1, 65536]",
-                 "loss=group: how many, of as many features or channels each"),
+                 "loss=group: number of equally sized groups of features or channels"),
     TALLY_END,
 };
 
@@ -38,7 +37,7 @@ static tally_status open(tally_estimator *e)
 
 const tally_estimator_ops tally_estimator_local = {
     .about = {.name = "local",
-              .brief = "each block of layers has a loss of its own",
+              .brief = "greedy local learning: each block of layers has its own loss",
               .paper = "arXiv:2210.03310",
               .options = options,
               .options_size = sizeof(local),

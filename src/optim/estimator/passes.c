@@ -23,14 +23,13 @@ tally_status estimator_shard_open(estimator_shard *own, const tally_estimator *e
     *own = (estimator_shard){0};
     if (!p)
         return TALLY_FAIL(UNSUPPORTED,
-                          "estimator %s looks back at rows of data, and the objective "
-                          "has none",
+                          "estimator %s needs a data set, and the objective has none",
                           e->ops->about.name);
     own->count = (size_t)tally_sampler_share(p, TALLY_TRAIN, e->rank);
     own->most = (size_t)tally_sampler_share(p, TALLY_TRAIN, 0);
     own->weight = 1 / (double)p->train_count;
     own->rows = tally_allocate(own->count, sizeof *own->rows);
-    if (!own->rows) return TALLY_FAIL(MEMORY, "no memory for %zu rows", own->count);
+    if (!own->rows) return TALLY_FAIL(MEMORY, "no memory for %zu samples", own->count);
     tally_sampler_rows(p, TALLY_TRAIN, e->rank, 0, own->count, own->rows);
     qsort(own->rows, own->count, sizeof *own->rows, by_row);
     return tally_buffers_allocate(e->of, &own->buffers);

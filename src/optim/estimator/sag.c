@@ -26,7 +26,7 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
 
 const tally_estimator_ops tally_estimator_sag = {
     .about = {.name = "sag",
-              .brief = "the mean of what each row said last",
+              .brief = "SAG: the mean of the last gradient of every sample",
               .paper = "arXiv:1309.2388",
               .slots = estimator_table_slots,
               .brings = "rule=sgd rate=0.05"},

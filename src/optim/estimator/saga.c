@@ -28,8 +28,8 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
 
 const tally_estimator_ops tally_estimator_saga = {
     .about = {.name = "saga",
-              .brief = "of each row, less what it said last, plus the mean of what all "
-                       "said last", .paper = "arXiv:1407.0202",
+              .brief = "SAGA: variance reduction with a table of per-sample gradients",
+              .paper = "arXiv:1407.0202",
               .slots = estimator_table_slots,
               .brings = "rule=sgd rate=0.05"},
     .traits = TALLY_REMEMBERS | TALLY_OWNS_ROWS,

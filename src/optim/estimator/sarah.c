@@ -21,8 +21,7 @@ typedef struct sarah {
 } sarah;
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, sarah, every, "1", "[1, 1e9]",
-                 "epochs between gradients of all rows"),
+    TALLY_OPTION(COUNT, sarah, every, "1", "[1, 1e9]", "epochs between full gradients"),
     TALLY_END,
 };
 
@@ -91,8 +90,8 @@ static void close(tally_estimator *e)
 
 const tally_estimator_ops tally_estimator_sarah = {
     .about = {.name = "sarah",
-              .brief =
-                  "that of all rows, carried along by what samples say of each step", .paper = "arXiv:1703.00102",
+              .brief = "SARAH: a full gradient, updated recursively with mini-batch "
+                       "differences", .paper = "arXiv:1703.00102",
               .options = options,
               .options_size = sizeof(sarah),
               .slots = slots,

@@ -23,7 +23,7 @@ typedef struct svrg {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, svrg, every, "2", "[1, 1e9]",
-                 "epochs between snapshots, each a gradient of all rows"),
+                 "epochs between snapshots, each of which computes a full gradient"),
     TALLY_END,
 };
 
@@ -98,9 +98,8 @@ static void close(tally_estimator *e)
 
 const tally_estimator_ops tally_estimator_svrg = {
     .about = {.name = "svrg",
-              .brief =
-                  "of the samples, less what they said at a snapshot, plus what all "
-                  "said there", .paper = "Johnson and Zhang 2013",
+              .brief = "SVRG: variance reduction with the full gradient at a snapshot",
+              .paper = "Johnson and Zhang 2013",
               .options = options,
               .options_size = sizeof(svrg),
               .slots = slots,

@@ -40,9 +40,9 @@ static tally_status take_room(tally_estimator *e, inner *x)
         !tally_state_resize(&e->state, TABLE, rows * length))
         return TALLY_OK;
     return TALLY_FAIL(MEMORY,
-                      "estimator %s keeps a gradient of %zu weights for each of %zu "
-                      "rows, %.3g GB, and there is no such memory: more ranks have "
-                      "fewer rows each, and estimator svrg needs two vectors",
+                      "estimator %s stores a gradient of %zu weights for each of %zu "
+                      "samples, %.3g GB, which does not fit in memory: use more "
+                      "ranks, or estimator svrg, which needs two vectors",
                       name, length, rows,
                       1e-9 * (double)rows * (double)length * (double)sizeof *x->sum);
 }
@@ -55,8 +55,9 @@ tally_status estimator_table_open(tally_estimator *e)
     if (e->of->kept.length > 0)
         return TALLY_FAIL(
             UNSUPPORTED,
-            "estimator %s asks row by row, and the model has %s, which is "
-            "of a batch: choose a model without, or estimator svrg",
+            "estimator %s needs per-sample gradients, but the model has "
+            "%s, which depends on the whole batch: choose a model without "
+            "it, or estimator svrg",
             e->ops->about.name, e->of->kept.tensors[0].name);
     TALLY_TRY(estimator_shard_open(&x->own, e));
     return take_room(e, x);

@@ -25,11 +25,11 @@ enum { CENTRAL, FORWARD };
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, zeroth, directions, "1", "[1, 65536]",
-                 "along which the loss is looked at, each step"),
+                 "random directions per step"),
     TALLY_OPTION(REAL, zeroth, distance, "1e-3", "(0, inf)",
-                 "to where it is looked at, in weights"),
+                 "finite-difference step in weight space"),
     TALLY_OPTION(CHOICE, zeroth, difference, "central", "central|forward",
-                 "on both sides, or on one and where the weights are"),
+                 "central or one-sided finite differences"),
     TALLY_END,
 };
 
@@ -114,8 +114,8 @@ static void close(tally_estimator *e)
 
 const tally_estimator_ops tally_estimator_zeroth = {
     .about = {.name = "zeroth",
-              .brief = "from values of the loss alone, along random directions",
-              .paper = "Nesterov and Spokoiny 2017",
+              .brief = "zeroth-order: finite differences of the loss along random "
+                       "directions", .paper = "Nesterov and Spokoiny 2017",
               .options = options,
               .options_size = sizeof(zeroth),
               .brings = "exchange=none rule=adam rate=0.003"},

@@ -13,15 +13,15 @@
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, tally_bounds, beta1, "0.9", "[0, 1)",
-                 "share of the old mean kept"),
+                 "decay rate of the first moment"),
     TALLY_OPTION(REAL, tally_bounds, beta2, "0.999", "[0, 1)",
-                 "share of the old mean square kept"),
+                 "decay rate of the second moment"),
     TALLY_OPTION(REAL, tally_bounds, epsilon, "1e-8", "(0, inf)",
-                 "added to the root mean square"),
+                 "added to the denominator for numerical stability"),
     TALLY_OPTION(REAL, tally_bounds, final, "100", "(0, inf)",
-                 "the rate at the end, in units of the rate"),
+                 "final (SGD) learning rate, as a multiple of --lr"),
     TALLY_OPTION(REAL, tally_bounds, gamma, "0.001", "(0, inf)",
-                 "how fast the bounds close on it"),
+                 "convergence speed of the bounds"),
     TALLY_OPTION(REAL, tally_bounds, l2, "0", "[0, inf)",
                  "L2 penalty, added to the gradient"),
     TALLY_OPTION(REAL, tally_bounds, decay, "0", "[0, inf)", "decoupled weight decay"),
@@ -35,7 +35,7 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_adabound = {
     .about = {.name = "adabound",
-              .brief = "Adam whose rates close on that of SGD",
+              .brief = "AdaBound: Adam with step-size bounds that converge to SGD",
               .paper = "arXiv:1902.09843",
               .options = options,
               .options_size = sizeof(tally_bounds),

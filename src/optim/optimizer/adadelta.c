@@ -23,9 +23,9 @@ typedef struct adadelta {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, adadelta, rho, "0.9", "[0, 1)",
-                 "share of the old mean squares kept"),
+                 "decay rate of the squared gradients and squared updates"),
     TALLY_OPTION(REAL, adadelta, epsilon, "1e-6", "(0, inf)",
-                 "added to both mean squares"),
+                 "added to both running averages for numerical stability"),
     TALLY_OPTION(REAL, adadelta, l2, "0", "[0, inf)",
                  "L2 penalty, added to the gradient"),
     TALLY_OPTION(REAL, adadelta, decay, "0", "[0, inf)", "decoupled weight decay"),
@@ -73,7 +73,7 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_adadelta = {
     .about = {.name = "adadelta",
-              .brief = "steps in proportion to earlier steps",
+              .brief = "Adadelta: step sizes adapted from earlier updates",
               .paper = "arXiv:1212.5701",
               .options = options,
               .options_size = sizeof(adadelta),

@@ -21,11 +21,11 @@ typedef struct adagrad {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, adagrad, initial, "0", "[0, inf)",
-                 "the sum of squares before the first step"),
+                 "initial value of the sum of squared gradients"),
     TALLY_OPTION(REAL, adagrad, rate_decay, "0", "[0, inf)",
-                 "the rate is divided by 1 + (t - 1) rate_decay"),
+                 "the learning rate is divided by 1 + (t - 1) rate_decay"),
     TALLY_OPTION(REAL, adagrad, epsilon, "1e-10", "(0, inf)",
-                 "added to the root of the sum"),
+                 "added to the denominator for numerical stability"),
     TALLY_OPTION(REAL, adagrad, l2, "0", "[0, inf)",
                  "L2 penalty, added to the gradient"),
     TALLY_OPTION(REAL, adagrad, decay, "0", "[0, inf)", "decoupled weight decay"),
@@ -77,8 +77,8 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_adagrad = {
     .about = {.name = "adagrad",
-              .brief = "a rate for each weight, falling with its squared gradients",
-              .paper = "Duchi, Hazan and Singer 2011",
+              .brief = "AdaGrad: per-weight learning rates from the sum of squared "
+                       "gradients", .paper = "Duchi, Hazan and Singer 2011",
               .options = options,
               .options_size = sizeof(adagrad),
               .slots = slots},

@@ -14,18 +14,18 @@
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, tally_two_moments, beta1, "0.9", "[0, 1)",
-                 "share of the old mean kept"),
+                 "decay rate of the first moment"),
     TALLY_OPTION(REAL, tally_two_moments, beta2, "0.999", "[0, 1)",
-                 "share of the old mean square kept"),
+                 "decay rate of the second moment"),
     TALLY_OPTION(REAL, tally_two_moments, epsilon, "1e-8", "(0, inf)",
-                 "added to the root mean square"),
+                 "added to the denominator for numerical stability"),
     TALLY_OPTION(REAL, tally_two_moments, l2, "0", "[0, inf)",
                  "L2 penalty, added to the gradient"),
     TALLY_END};
 
 const tally_rule_ops tally_rule_adam = {
     .about = {.name = "adam",
-              .brief = "mean gradient over its root mean square",
+              .brief = "Adam: adaptive estimates of the first and second moments",
               .paper = "arXiv:1412.6980",
               .options = options,
               .options_size = sizeof(tally_two_moments),

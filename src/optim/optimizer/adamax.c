@@ -20,11 +20,12 @@ typedef struct adamax {
 } adamax;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, adamax, beta1, "0.9", "[0, 1)", "share of the old mean kept"),
+    TALLY_OPTION(REAL, adamax, beta1, "0.9", "[0, 1)",
+                 "decay rate of the first moment"),
     TALLY_OPTION(REAL, adamax, beta2, "0.999", "[0, 1)",
-                 "share of the old maximum kept"),
+                 "decay rate of the infinity norm"),
     TALLY_OPTION(REAL, adamax, epsilon, "1e-8", "(0, inf)",
-                 "added to the absolute value"),
+                 "added to the absolute gradient for numerical stability"),
     TALLY_OPTION(REAL, adamax, l2, "0", "[0, inf)",
                  "L2 penalty, added to the gradient"),
     TALLY_OPTION(REAL, adamax, decay, "0", "[0, inf)", "decoupled weight decay"),
@@ -82,7 +83,7 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_adamax = {
     .about = {.name = "adamax",
-              .brief = "mean gradient over its fading maximum",
+              .brief = "AdaMax: Adam with the infinity norm",
               .paper = "arXiv:1412.6980",
               .options = options,
               .options_size = sizeof(adamax),

@@ -12,18 +12,18 @@
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, tally_two_moments, beta1, "0.9", "[0, 1)",
-                 "share of the old mean kept"),
+                 "decay rate of the first moment"),
     TALLY_OPTION(REAL, tally_two_moments, beta2, "0.999", "[0, 1)",
-                 "share of the old mean square kept"),
+                 "decay rate of the second moment"),
     TALLY_OPTION(REAL, tally_two_moments, epsilon, "1e-8", "(0, inf)",
-                 "added to the root mean square"),
+                 "added to the denominator for numerical stability"),
     TALLY_OPTION(REAL, tally_two_moments, decay, "0.01", "[0, inf)",
                  "decoupled weight decay"),
     TALLY_END};
 
 const tally_rule_ops tally_rule_adamw = {
     .about = {.name = "adamw",
-              .brief = "Adam with decoupled weight decay",
+              .brief = "AdamW: Adam with decoupled weight decay",
               .paper = "arXiv:1711.05101",
               .options = options,
               .options_size = sizeof(tally_two_moments),

@@ -20,11 +20,11 @@
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, tally_two_moments, beta1, "0.9", "[0, 1)",
-                 "share of the old mean kept"),
+                 "decay rate of the first moment"),
     TALLY_OPTION(REAL, tally_two_moments, beta2, "0.999", "[0, 1)",
-                 "share of the old mean square kept"),
+                 "decay rate of the second moment"),
     TALLY_OPTION(REAL, tally_two_moments, epsilon, "1e-8", "(0, inf)",
-                 "added to the root"),
+                 "added to the denominator for numerical stability"),
     TALLY_OPTION(REAL, tally_two_moments, l2, "0", "[0, inf)",
                  "L2 penalty, added to the gradient"),
     TALLY_OPTION(REAL, tally_two_moments, decay, "0", "[0, inf)",
@@ -70,7 +70,7 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_amsgrad = {
     .about = {.name = "amsgrad",
-              .brief = "Adam over the greatest mean square so far",
+              .brief = "AMSGrad: Adam with the running maximum of the second moment",
               .paper = "arXiv:1904.09237",
               .options = options,
               .options_size = sizeof(tally_two_moments),

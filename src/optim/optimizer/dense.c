@@ -18,10 +18,11 @@ tally_status tally_dense_open(tally_rule *r)
     size_t n = r->layout->length;
 
     if (n > LENGTH_MOST)
-        return TALLY_FAIL(OPTION,
-                          "rule %s keeps a number for each pair of weights, and there "
-                          "are %zu weights: take lbfgs, or a model of at most %d",
-                          r->ops->about.name, n, LENGTH_MOST);
+        return TALLY_FAIL(
+            OPTION,
+            "optimizer %s stores a dense inverse Hessian, and the model "
+            "has %zu weights: use lbfgs, or a model of at most %d weights",
+            r->ops->about.name, n, LENGTH_MOST);
     TALLY_TRY(tally_state_resize(&r->state, H, n * n));
     return tally_quasi_newton_open(r);
 }

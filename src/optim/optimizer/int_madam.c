@@ -26,9 +26,9 @@ typedef struct int_madam {
 static const tally_option options[] = {
     TALLY_MULTIPLICATIVE_OPTIONS,
     TALLY_OPTION(COUNT, int_madam, levels, "4096", "[2, 1048576]",
-                 "sizes that a weight may have"),
+                 "number of magnitudes that a weight can take"),
     TALLY_OPTION(REAL, int_madam, unit, "0.001", "[1e-5, 1]",
-                 "logarithm of the ratio of two sizes next to each other"),
+                 "logarithm of the ratio between adjacent magnitudes"),
     TALLY_END};
 
 /* k <- ln(most / |w|) */
@@ -109,7 +109,7 @@ static const tally_slot slots[] = {TALLY_MULTIPLICATIVE_SLOTS, TALLY_END};
 
 const tally_rule_ops tally_rule_int_madam = {
     .about = {.name = "int_madam",
-              .brief = "Madam whose weights are a sign and a whole number",
+              .brief = "integer Madam: each weight is a sign and an integer level",
               .paper = "arXiv:2006.14560",
               .options = options,
               .options_size = sizeof(int_madam),

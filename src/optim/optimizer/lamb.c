@@ -20,13 +20,13 @@
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, tally_two_moments, beta1, "0.9", "[0, 1)",
-                 "share of the old mean kept"),
+                 "decay rate of the first moment"),
     TALLY_OPTION(REAL, tally_two_moments, beta2, "0.999", "[0, 1)",
-                 "share of the old mean square kept"),
+                 "decay rate of the second moment"),
     TALLY_OPTION(REAL, tally_two_moments, epsilon, "1e-6", "(0, inf)",
-                 "added to the root mean square"),
+                 "added to the denominator for numerical stability"),
     TALLY_OPTION(REAL, tally_two_moments, decay, "0.01", "[0, inf)",
-                 "weight decay, in the step"),
+                 "weight decay, added to the update before the trust ratio"),
     TALLY_END};
 
 enum { BLOCK = 256 };
@@ -109,7 +109,7 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
 
 const tally_rule_ops tally_rule_lamb = {
     .about = {.name = "lamb",
-              .brief = "Adam whose steps are in proportion to each tensor",
+              .brief = "LAMB: Adam with layer-wise trust ratios, for large batches",
               .paper = "arXiv:1904.00962",
               .options = options,
               .options_size = sizeof(tally_two_moments),

@@ -21,12 +21,13 @@ typedef struct lars {
 } lars;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, lars, beta, "0.9", "[0, 1)", "share of the old steps kept"),
+    TALLY_OPTION(REAL, lars, beta, "0.9", "[0, 1)", "momentum factor"),
     TALLY_OPTION(REAL, lars, trust, "0.001", "(0, inf)",
-                 "length of a step at rate 1, as a share of a tensor's"),
-    TALLY_OPTION(REAL, lars, decay, "0.0001", "[0, inf)", "weight decay, in the step"),
+                 "trust coefficient: update norm / weight norm at learning rate 1"),
+    TALLY_OPTION(REAL, lars, decay, "0.0001", "[0, inf)",
+                 "weight decay, added to the gradient before the trust ratio"),
     TALLY_OPTION(REAL, lars, free, "0.01", "[0, inf)",
-                 "of the rate, for tensors without decay"),
+                 "learning-rate factor for tensors without weight decay"),
     TALLY_END};
 
 static double local_rate(const lars *o, const tally_tensor *x, const tally_real *g,
@@ -68,8 +69,8 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_lars = {
     .about = {.name = "lars",
-              .brief = "momentum whose steps are in proportion to each tensor",
-              .paper = "arXiv:1708.03888",
+              .brief =
+                  "LARS: momentum SGD with layer-wise trust ratios, for large batches", .paper = "arXiv:1708.03888",
               .options = options,
               .options_size = sizeof(lars),
               .slots = slots,

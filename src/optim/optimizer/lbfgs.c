@@ -24,10 +24,11 @@ typedef struct lbfgs {
     uint64_t history;
 } lbfgs;
 
-static const tally_option options[] = {
-    TALLY_QUASI_NEWTON_OPTIONS,
-    TALLY_OPTION(COUNT, lbfgs, history, "10", "[1, 100]", "steps remembered"),
-    TALLY_END};
+static const tally_option options[] = {TALLY_QUASI_NEWTON_OPTIONS,
+                                       TALLY_OPTION(COUNT, lbfgs, history, "10",
+                                                    "[1, 100]",
+                                                    "number of curvature pairs stored"),
+                                       TALLY_END};
 
 static tally_status open(tally_rule *r)
 {
@@ -127,7 +128,7 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_lbfgs = {
     .about = {.name = "lbfgs",
-              .brief = "Newton's direction from the last steps, with a line search",
+              .brief = "L-BFGS: limited-memory quasi-Newton with a line search",
               .paper = "Liu and Nocedal 1989",
               .options = options,
               .options_size = sizeof(lbfgs),

@@ -18,8 +18,9 @@ typedef struct lion {
 } lion;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, lion, beta1, "0.9", "[0, 1)", "share of momentum in the step"),
-    TALLY_OPTION(REAL, lion, beta2, "0.99", "[0, 1)", "share of old momentum kept"),
+    TALLY_OPTION(REAL, lion, beta1, "0.9", "[0, 1)",
+                 "weight of the momentum in the update"),
+    TALLY_OPTION(REAL, lion, beta2, "0.99", "[0, 1)", "decay rate of the momentum"),
     TALLY_OPTION(REAL, lion, decay, "0", "[0, inf)", "decoupled weight decay"),
     TALLY_END};
 
@@ -59,7 +60,7 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_lion = {
     .about = {.name = "lion",
-              .brief = "the sign of momentum and the newest gradient",
+              .brief = "Lion: the sign of an interpolated momentum",
               .paper = "arXiv:2302.06675",
               .options = options,
               .options_size = sizeof(lion),

@@ -39,7 +39,7 @@ static const tally_slot slots[] = {TALLY_MULTIPLICATIVE_SLOTS, TALLY_END};
 
 const tally_rule_ops tally_rule_lns_madam = {
     .about = {.name = "lns_madam",
-              .brief = "Madam whose steps are whole numbers of a logarithmic grid",
+              .brief = "LNS-Madam: Madam with integer steps on a logarithmic grid",
               .paper = "arXiv:2106.13914",
               .options = options,
               .options_size = sizeof(tally_multiplicative),

@@ -20,10 +20,9 @@ typedef struct local_momentum {
 } local_momentum;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, local_momentum, beta, "0.9", "[0, 1)",
-                 "share of the old momentum kept"),
+    TALLY_OPTION(REAL, local_momentum, beta, "0.9", "[0, 1)", "momentum factor"),
     TALLY_OPTION(REAL, local_momentum, decay, "0", "[0, inf)",
-                 "decoupled weight decay, after the exchange"),
+                 "decoupled weight decay, applied after gradient synchronization"),
     TALLY_END};
 
 static tally_status propose(tally_rule *r, const tally_step *t, tally_span s,
@@ -60,7 +59,7 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_local_momentum = {
     .about = {.name = "local_momentum",
-              .brief = "a momentum that each rank keeps and sends",
+              .brief = "worker momentum: each rank keeps and sends its own momentum",
               .paper = "arXiv:2012.10333; arXiv:1905.10936",
               .options = options,
               .options_size = sizeof(local_momentum),

@@ -36,7 +36,7 @@ static const tally_slot slots[] = {TALLY_MULTIPLICATIVE_SLOTS, TALLY_END};
 
 const tally_rule_ops tally_rule_madam = {
     .about = {.name = "madam",
-              .brief = "weights multiplied, each by its own factor: little to tune",
+              .brief = "Madam: multiplicative weight updates that need little tuning",
               .paper = "arXiv:2006.14560",
               .options = options,
               .options_size = sizeof(tally_multiplicative),

@@ -38,21 +38,23 @@ typedef struct moments {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, moments, beta1, "0.9", "[0, 1)",
-                 "share of the old gradients kept; 0: the newest alone"),
+                 "decay rate of the first moment; 0: the current gradient only"),
     TALLY_OPTION(REAL, moments, beta2, "0.999", "[0, 1)",
-                 "share of the old squares kept"),
+                 "decay rate of the second moment"),
     TALLY_OPTION(CHOICE, moments, mean, "ema", "ema|sum",
-                 "of gradients: a running mean, or a sum that beta1 fades"),
+                 "first moment: exponential moving average, or a sum decayed by "
+                 "beta1"),
     TALLY_OPTION(CHOICE, moments, square, "ema", "ema|sum",
-                 "of squares: a running mean, or the sum of all"),
+                 "second moment: exponential moving average, or the sum over "
+                 "all steps"),
     TALLY_OPTION(FLAG, moments, greatest, "false", NULL,
-                 "over the greatest mean square so far"),
+                 "use the running maximum of the second moment, as AMSGrad does"),
     TALLY_OPTION(FLAG, moments, corrected, "true", NULL,
-                 "running means forget that they began at 0"),
+                 "apply bias correction to the moving averages"),
     TALLY_OPTION(REAL, moments, power, "0.5", "[0, 1]",
-                 "of the squares: 0.5 is a root, 0 leaves them out"),
+                 "exponent of the second moment; 0.5: square root, 0: no adaptation"),
     TALLY_OPTION(REAL, moments, epsilon, "1e-8", "(0, inf)",
-                 "added to that power of the squares"),
+                 "added to the denominator for numerical stability"),
     TALLY_OPTION(REAL, moments, l2, "0", "[0, inf)",
                  "L2 penalty, added to the gradient"),
     TALLY_OPTION(REAL, moments, decay, "0", "[0, inf)", "decoupled weight decay"),
@@ -128,7 +130,7 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_moments = {
     .about = {.name = "moments",
-              .brief = "gradients over their squares, with every part an option",
+              .brief = "generalized Adam: each component is an option",
               .paper = "",
               .options = options,
               .options_size = sizeof(moments),

@@ -28,10 +28,11 @@ typedef struct momentum {
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, momentum, form, "buffer", "buffer|velocity|ema|heavyball",
-                 "what is remembered, and where the rate enters"),
-    TALLY_OPTION(REAL, momentum, beta, "0.9", "[0, 1)", "share of the old kept"),
+                 "formulation: what the buffer holds, and where the learning "
+                 "rate enters"),
+    TALLY_OPTION(REAL, momentum, beta, "0.9", "[0, 1)", "momentum factor"),
     TALLY_OPTION(REAL, momentum, damp, "0", "[0, 1]",
-                 "share of a new gradient left out, form=buffer"),
+                 "dampening of the new gradient, for form=buffer"),
     TALLY_OPTION(REAL, momentum, l2, "0", "[0, inf)",
                  "L2 penalty, added to the gradient"),
     TALLY_OPTION(REAL, momentum, decay, "0", "[0, inf)", "decoupled weight decay"),
@@ -42,7 +43,7 @@ static tally_status open(tally_rule *r)
     const momentum *o = r->options;
 
     if (o->damp > 0 && o->form != BUFFER)
-        return TALLY_FAIL(OPTION, "rule momentum: damp=%g is for form=buffer alone",
+        return TALLY_FAIL(OPTION, "optimizer momentum: damp=%g requires form=buffer",
                           o->damp);
     return TALLY_OK;
 }
@@ -120,7 +121,7 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_momentum = {
     .about = {.name = "momentum",
-              .brief = "steps that remember, in four forms",
+              .brief = "SGD with heavy-ball momentum, in four formulations",
               .paper = "Polyak 1964",
               .options = options,
               .options_size = sizeof(momentum),

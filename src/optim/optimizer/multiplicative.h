@@ -14,13 +14,14 @@ typedef struct tally_multiplicative {
 
 #define TALLY_MULTIPLICATIVE_OPTIONS                                                   \
     TALLY_OPTION(REAL, tally_multiplicative, beta, "0.999", "[0, 1)",                  \
-                 "share of the old mean square kept"),                                 \
+                 "decay rate of the second moment"),                                   \
         TALLY_OPTION(REAL, tally_multiplicative, clip, "10", "(0, inf)",               \
-                     "the greatest gradient, in root mean squares"),                   \
+                     "clipping threshold of the normalized gradient"),                 \
         TALLY_OPTION(REAL, tally_multiplicative, bound, "3", "(0, inf)",               \
-                     "the greatest weight, in first root mean squares of its tensor"), \
+                     "maximum weight, as a multiple of its tensor's initial RMS"),     \
         TALLY_OPTION(REAL, tally_multiplicative, zeros, "0.1", "(0, inf)",             \
-                     "size of weights that would start at 0, where they would stay")
+                     "initial magnitude of zero weights, which multiplication "        \
+                     "cannot change")
 
 /* Slots 0 and 1: "v", and "most" for each tensor. */
 #define TALLY_MULTIPLICATIVE_SLOTS                                                     \

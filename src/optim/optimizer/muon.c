@@ -27,10 +27,9 @@ typedef struct muon {
 } muon;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, muon, beta, "0.95", "[0, 1)", "share of the old kept"),
-    TALLY_OPTION(FLAG, muon, nesterov, "true", NULL, "momentum that looks ahead"),
-    TALLY_OPTION(COUNT, muon, rounds, "5", "[1, 100]",
-                 "of the iteration that makes matrices orthogonal"),
+    TALLY_OPTION(REAL, muon, beta, "0.95", "[0, 1)", "momentum factor"),
+    TALLY_OPTION(FLAG, muon, nesterov, "true", NULL, "use Nesterov momentum"),
+    TALLY_OPTION(COUNT, muon, rounds, "5", "[1, 100]", "Newton-Schulz iterations"),
     TALLY_OPTION(REAL, muon, decay, "0", "[0, inf)", "decoupled weight decay"),
     TALLY_END};
 
@@ -76,7 +75,7 @@ static tally_status open(tally_rule *r)
     size_t longest = 0, side = 0;
     room *x = r->inner = calloc(1, sizeof *x);
 
-    if (!x) return TALLY_FAIL(MEMORY, "no memory for rule muon");
+    if (!x) return TALLY_FAIL(MEMORY, "no memory for optimizer muon");
     x->spans = calloc(layout->count, sizeof *x->spans);
     for (size_t k = 0; k < layout->count && x->spans; k++) {
         const tally_tensor *t = &layout->tensors[k];
@@ -90,7 +89,7 @@ static tally_status open(tally_rule *r)
     x->gram = tally_allocate(side * side, sizeof *x->gram);
     x->cubed = tally_allocate(side * side, sizeof *x->cubed);
     if (x->spans && x->x && x->next && x->gram && x->cubed) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for matrices of rule muon");
+    return TALLY_FAIL(MEMORY, "no memory for the matrices of optimizer muon");
 }
 
 /* next <- a x + (b G + c G^2) x with G = x x', or the same from the right with x' x. */
@@ -182,8 +181,8 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_muon = {
     .about = {.name = "muon",
-              .brief = "momentum made orthogonal, its products dealt over the ranks",
-              .paper = "arXiv:2502.16982",
+              .brief =
+                  "Muon: orthogonalized momentum, computed in parallel over the ranks", .paper = "arXiv:2502.16982",
               .options = options,
               .options_size = sizeof(muon),
               .slots = slots,

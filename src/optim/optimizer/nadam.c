@@ -25,13 +25,13 @@ typedef struct nadam {
 } nadam;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, nadam, beta1, "0.9", "[0, 1)", "share of the old mean kept"),
+    TALLY_OPTION(REAL, nadam, beta1, "0.9", "[0, 1)", "decay rate of the first moment"),
     TALLY_OPTION(REAL, nadam, beta2, "0.999", "[0, 1)",
-                 "share of the old mean square kept"),
+                 "decay rate of the second moment"),
     TALLY_OPTION(REAL, nadam, psi, "0.004", "[0, inf)",
-                 "how fast the momentum grows from beta1 / 2 to beta1"),
+                 "momentum decay: how fast momentum grows from beta1 / 2 to beta1"),
     TALLY_OPTION(REAL, nadam, epsilon, "1e-8", "(0, inf)",
-                 "added to the root mean square"),
+                 "added to the denominator for numerical stability"),
     TALLY_OPTION(REAL, nadam, l2, "0", "[0, inf)", "L2 penalty, added to the gradient"),
     TALLY_OPTION(REAL, nadam, decay, "0", "[0, inf)", "decoupled weight decay"),
     TALLY_END};
@@ -59,7 +59,7 @@ static double product_at(sequence *q, const nadam *o, uint64_t t)
 static tally_status open(tally_rule *r)
 {
     r->inner = calloc(1, sizeof(sequence));
-    return r->inner ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for rule nadam");
+    return r->inner ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for optimizer nadam");
 }
 
 static void close(tally_rule *r)
@@ -127,7 +127,7 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_nadam = {
     .about = {.name = "nadam",
-              .brief = "Adam that looks ahead as Nesterov does",
+              .brief = "NAdam: Adam with Nesterov momentum",
               .paper = "Dozat 2016",
               .options = options,
               .options_size = sizeof(nadam),

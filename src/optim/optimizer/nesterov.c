@@ -31,9 +31,10 @@ typedef struct nesterov {
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, nesterov, form, "buffer", "buffer|lookahead|ema|convex",
-                 "what is remembered, and where the gradient is taken"),
+                 "formulation: what the buffer holds, and where the gradient is "
+                 "evaluated"),
     TALLY_OPTION(REAL, nesterov, beta, "0.9", "[0, 1)",
-                 "share of the old kept; form=convex has its own"),
+                 "momentum factor; form=convex has its own schedule"),
     TALLY_OPTION(REAL, nesterov, l2, "0", "[0, inf)",
                  "L2 penalty, added to the gradient"),
     TALLY_OPTION(REAL, nesterov, decay, "0", "[0, inf)", "decoupled weight decay"),
@@ -59,7 +60,7 @@ static double beta_at(sequence *q, uint64_t k)
 static tally_status open(tally_rule *r)
 {
     r->inner = calloc(1, sizeof(sequence));
-    return r->inner ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for rule nesterov");
+    return r->inner ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for optimizer nesterov");
 }
 
 static void close(tally_rule *r)
@@ -136,7 +137,7 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_nesterov = {
     .about = {.name = "nesterov",
-              .brief = "momentum that looks ahead, in four forms",
+              .brief = "SGD with Nesterov momentum, in four formulations",
               .paper = "Nesterov 1983; Sutskever et al. 2013",
               .options = options,
               .options_size = sizeof(nesterov),

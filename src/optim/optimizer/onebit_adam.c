@@ -31,16 +31,16 @@ typedef struct onebit_adam {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, onebit_adam, beta1, "0.9", "[0, 1)",
-                 "share of the old mean kept"),
+                 "decay rate of the first moment"),
     TALLY_OPTION(REAL, onebit_adam, beta2, "0.999", "[0, 1)",
-                 "share of the old mean square kept"),
+                 "decay rate of the second moment"),
     TALLY_OPTION(REAL, onebit_adam, epsilon, "1e-8", "(0, inf)",
-                 "added to the root mean square"),
+                 "added to the denominator for numerical stability"),
     TALLY_OPTION(REAL, onebit_adam, floor, "0.5", "[0, inf)",
-                 "share of the mean root that a root counts as at least"),
+                 "lower bound of sqrt(v), as a fraction of its mean"),
     TALLY_OPTION(REAL, onebit_adam, decay, "0", "[0, inf)", "decoupled weight decay"),
     TALLY_OPTION(COUNT, onebit_adam, warmup, "200", "[1, 1e12]",
-                 "steps until v is frozen"),
+                 "steps until the variance v is frozen"),
     TALLY_END};
 
 enum { MEAN, SQUARE, ROOT };
@@ -132,8 +132,8 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
 
 const tally_rule_ops tally_rule_onebit_adam = {
     .about = {.name = "onebit_adam",
-              .brief = "Adam with a frozen variance, for one-bit momenta",
-              .paper = "Tang et al. 2021, arXiv:2102.02888, algorithm 1",
+              .brief =
+                  "1-bit Adam: frozen variance, for momentum compressed to one bit", .paper = "Tang et al. 2021, arXiv:2102.02888, algorithm 1",
               .options = options,
               .options_size = sizeof(onebit_adam),
               .slots = slots,

@@ -35,7 +35,8 @@ tally_status tally_quasi_newton_open(tally_rule *r)
 {
     r->inner = tally_allocate(r->layout->length, 4 * sizeof(tally_real));
     if (r->inner) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for the steps of rule %s", r->ops->about.name);
+    return TALLY_FAIL(MEMORY, "no memory for the state of optimizer %s",
+                      r->ops->about.name);
 }
 
 void tally_quasi_newton_close(tally_rule *r)

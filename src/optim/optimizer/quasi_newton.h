@@ -23,7 +23,7 @@ typedef struct tally_quasi_newton {
 
 #define TALLY_QUASI_NEWTON_OPTIONS                                                     \
     TALLY_OPTION(CHOICE, tally_quasi_newton, search, "wolfe", "wolfe|none",            \
-                 "how far to go: strong Wolfe conditions, or as the rate says")
+                 "line search: strong Wolfe conditions, or none (step by --lr)")
 
 /* Their first slot: how many pairs they have learned from. */
 #define TALLY_QUASI_NEWTON_SLOT                                                        \

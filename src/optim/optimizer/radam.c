@@ -23,11 +23,11 @@
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, tally_two_moments, beta1, "0.9", "[0, 1)",
-                 "share of the old mean kept"),
+                 "decay rate of the first moment"),
     TALLY_OPTION(REAL, tally_two_moments, beta2, "0.999", "[0, 1)",
-                 "share of the old mean square kept"),
+                 "decay rate of the second moment"),
     TALLY_OPTION(REAL, tally_two_moments, epsilon, "1e-8", "(0, inf)",
-                 "added to the root before its correction"),
+                 "added to the denominator, before bias correction"),
     TALLY_OPTION(REAL, tally_two_moments, l2, "0", "[0, inf)",
                  "L2 penalty, added to the gradient"),
     TALLY_OPTION(REAL, tally_two_moments, decay, "0", "[0, inf)",
@@ -99,7 +99,7 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
 
 const tally_rule_ops tally_rule_radam = {
     .about = {.name = "radam",
-              .brief = "Adam that trusts its root mean square by degrees",
+              .brief = "RAdam: Adam with a rectified adaptive learning rate",
               .paper = "arXiv:1908.03265",
               .options = options,
               .options_size = sizeof(tally_two_moments),

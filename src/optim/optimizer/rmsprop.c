@@ -29,15 +29,14 @@ typedef struct rmsprop {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, rmsprop, rho, "0.99", "[0, 1)",
-                 "share of the old mean square kept"),
-    TALLY_OPTION(REAL, rmsprop, beta, "0", "[0, 1)",
-                 "momentum: share of the old step kept"),
+                 "decay rate of the second moment"),
+    TALLY_OPTION(REAL, rmsprop, beta, "0", "[0, 1)", "momentum factor"),
     TALLY_OPTION(FLAG, rmsprop, centred, "false", NULL,
-                 "by the deviation from the mean gradient"),
+                 "normalize by the gradient's variance instead of its second moment"),
     TALLY_OPTION(CHOICE, rmsprop, start, "zero", "zero|square",
-                 "what v is before the first step, or after it"),
+                 "initial second moment: zero, or the first squared gradient"),
     TALLY_OPTION(REAL, rmsprop, epsilon, "1e-8", "(0, inf)",
-                 "added to the root mean square"),
+                 "added to the denominator for numerical stability"),
     TALLY_OPTION(REAL, rmsprop, l2, "0", "[0, inf)",
                  "L2 penalty, added to the gradient"),
     TALLY_OPTION(REAL, rmsprop, decay, "0", "[0, inf)", "decoupled weight decay"),
@@ -121,7 +120,7 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_rmsprop = {
     .about = {.name = "rmsprop",
-              .brief = "the gradient over its running root mean square",
+              .brief = "RMSprop: the gradient divided by its running root mean square",
               .paper = "Tieleman and Hinton 2012; arXiv:1308.0850",
               .options = options,
               .options_size = sizeof(rmsprop),

@@ -23,11 +23,13 @@ typedef struct rprop {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, rprop, grow, "1.2", "[1, inf)",
-                 "what a kept sign makes of a step"),
+                 "step-size factor when the gradient keeps its sign"),
     TALLY_OPTION(REAL, rprop, shrink, "0.5", "(0, 1]",
-                 "what a turned sign makes of a step"),
-    TALLY_OPTION(REAL, rprop, least, "1e-5", "(0, 1]", "the shortest step, in rates"),
-    TALLY_OPTION(REAL, rprop, most, "10", "[1, inf)", "the longest step, in rates"),
+                 "step-size factor when the gradient changes sign"),
+    TALLY_OPTION(REAL, rprop, least, "1e-5", "(0, 1]",
+                 "minimum step size, as a multiple of --lr"),
+    TALLY_OPTION(REAL, rprop, most, "10", "[1, inf)",
+                 "maximum step size, as a multiple of --lr"),
     TALLY_END};
 
 static tally_status open(tally_rule *r)
@@ -86,7 +88,7 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_rprop = {
     .about = {.name = "rprop",
-              .brief = "signs, with a step for each weight that learns its length",
+              .brief = "Rprop: sign updates with an adaptive step size per weight",
               .paper = "Riedmiller and Braun 1993",
               .options = options,
               .options_size = sizeof(rprop),

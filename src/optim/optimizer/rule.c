@@ -12,13 +12,15 @@ static const tally_about *const *const compiled[] = TALLY_EACH_ISA(tally_rule_me
 const tally_family tally_rule_family = {
     .name = "rule",
     .flag = "--rule",
-    .brief = "how an agreed vector moves the weights",
+    .brief = "optimizer: updates the weights from the aggregated gradient",
     .members = tally_rule_members,
 };
 
 tally_status tally_register_rule(const tally_rule_ops *ops)
 {
-    if (!ops->apply) return TALLY_FAIL(OPTION, "rule %s has no apply", ops->about.name);
+    if (!ops->apply)
+        return TALLY_FAIL(OPTION, "optimizer %s lacks the callback apply",
+                          ops->about.name);
     return tally_family_register(&tally_rule_family, &ops->about);
 }
 

@@ -42,7 +42,7 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
 
 const tally_rule_ops tally_rule_sgd = {
     .about = {.name = "sgd",
-              .brief = "a step against the gradient",
+              .brief = "stochastic gradient descent",
               .paper = "Robbins and Monro 1951",
               .options = options,
               .options_size = sizeof(sgd)},

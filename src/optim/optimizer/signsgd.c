@@ -33,7 +33,7 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
 
 const tally_rule_ops tally_rule_signsgd = {
     .about = {.name = "signsgd",
-              .brief = "the sign of the gradient",
+              .brief = "signSGD: the sign of the gradient",
               .paper = "arXiv:1802.04434",
               .options = options,
               .options_size = sizeof(signsgd),

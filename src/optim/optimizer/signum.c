@@ -22,7 +22,7 @@ typedef struct signum {
 } signum;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, signum, beta, "0.9", "[0, 1)", "share of the old momentum kept"),
+    TALLY_OPTION(REAL, signum, beta, "0.9", "[0, 1)", "momentum factor"),
     TALLY_OPTION(REAL, signum, decay, "0", "[0, inf)",
                  "decoupled weight decay, after the vote"),
     TALLY_END};
@@ -105,7 +105,7 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_signum = {
     .about = {.name = "signum",
-              .brief = "the sign of a momentum kept by each rank",
+              .brief = "Signum: the sign of each rank's local momentum",
               .paper = "arXiv:1810.05291; arXiv:1802.04434",
               .options = options,
               .options_size = sizeof(signum),

@@ -24,13 +24,13 @@ typedef struct swats {
 } swats;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, swats, beta1, "0.9", "[0, 1)", "share of the old mean kept"),
+    TALLY_OPTION(REAL, swats, beta1, "0.9", "[0, 1)", "decay rate of the first moment"),
     TALLY_OPTION(REAL, swats, beta2, "0.999", "[0, 1)",
-                 "share of the old mean square kept"),
+                 "decay rate of the second moment"),
     TALLY_OPTION(REAL, swats, epsilon, "1e-9", "(0, inf)",
-                 "added to the root before its correction"),
+                 "added to the denominator, before bias correction"),
     TALLY_OPTION(REAL, swats, close, "1e-9", "(0, inf)",
-                 "how near a rate for SGD is to its mean when the rule turns to it"),
+                 "tolerance of the test that switches from Adam to SGD"),
     TALLY_END};
 
 enum { MEAN, SQUARE, RATE, SGD, BLOCK = 256 };
@@ -128,7 +128,7 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
 
 const tally_rule_ops tally_rule_swats = {
     .about = {.name = "swats",
-              .brief = "Adam first, then momentum at the rate that Adam found",
+              .brief = "SWATS: starts with Adam, then switches to momentum SGD",
               .paper = "arXiv:1712.07628",
               .options = options,
               .options_size = sizeof(swats),

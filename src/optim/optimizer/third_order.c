@@ -34,13 +34,13 @@ typedef struct third_order {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, third_order, still, "1e-4", "(0, inf)",
-                 "norm of a gradient below which a way out is sought"),
+                 "gradient norm below which an escape direction is sought"),
     TALLY_OPTION(REAL, third_order, reach, "1", "(0, inf)",
-                 "length of the first step tried along it"),
+                 "length of the first trial step along the escape direction"),
     TALLY_OPTION(COUNT, third_order, draws, "4", "[1, 1000]",
-                 "random directions to begin from"),
+                 "number of random starting directions"),
     TALLY_OPTION(COUNT, third_order, rounds, "20", "[1, 1000]",
-                 "products with the Hessian that refine each, at most"),
+                 "maximum Hessian-vector products to refine each direction"),
     TALLY_END};
 
 /* r->inner: vectors as long as the weights. */
@@ -56,7 +56,7 @@ static tally_status open(tally_rule *r)
 
     if (!x || !all) {
         free(all);
-        return TALLY_FAIL(MEMORY, "no memory for rule third_order");
+        return TALLY_FAIL(MEMORY, "no memory for optimizer third_order");
     }
     *x = (room){all, all + n, all + 2 * n, all + 3 * n, all + 4 * n};
     return TALLY_OK;
@@ -215,8 +215,8 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
 
 const tally_rule_ops tally_rule_third_order = {
     .about = {.name = "third_order",
-              .brief = "gradient descent that leaves saddles, also flat ones",
-              .paper = "arXiv:1602.05908",
+              .brief =
+                  "gradient descent that escapes saddle points, also degenerate ones", .paper = "arXiv:1602.05908",
               .options = options,
               .options_size = sizeof(third_order)},
     .whole = true,

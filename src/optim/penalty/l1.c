@@ -16,10 +16,10 @@ typedef struct l1 {
     double strength;
 } l1;
 
-static const tally_option options[] = {
-    TALLY_OPTION(REAL, l1, strength, "1e-4", "[0, inf)",
-                 "what a sum of absolute values costs"),
-    TALLY_END};
+static const tally_option options[] = {TALLY_OPTION(REAL, l1, strength, "1e-4",
+                                                    "[0, inf)",
+                                                    "coefficient of the L1 penalty"),
+                                       TALLY_END};
 
 static tally_real sign(tally_real x)
 {
@@ -50,7 +50,7 @@ static double add(const void *opened, tally_span s, double share,
 
 const tally_penalty_ops tally_penalty_l1 = {
     .about = {.name = "l1",
-              .brief = "the sum of absolute values: few large weights",
+              .brief = "L1 regularization: the sum of absolute weights",
               .paper = "Tibshirani 1996",
               .options = options,
               .options_size = sizeof(l1)},

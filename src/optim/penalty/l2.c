@@ -16,9 +16,10 @@ typedef struct l2 {
     double strength;
 } l2;
 
-static const tally_option options[] = {
-    TALLY_OPTION(REAL, l2, strength, "1e-4", "[0, inf)", "what a sum of squares costs"),
-    TALLY_END};
+static const tally_option options[] = {TALLY_OPTION(REAL, l2, strength, "1e-4",
+                                                    "[0, inf)",
+                                                    "coefficient of the L2 penalty"),
+                                       TALLY_END};
 
 static double add(const void *opened, tally_span s, double share,
                   const tally_real *restrict w, tally_real *restrict g)
@@ -44,7 +45,7 @@ static double add(const void *opened, tally_span s, double share,
 
 const tally_penalty_ops tally_penalty_l2 = {
     .about = {.name = "l2",
-              .brief = "half the sum of squares: small weights",
+              .brief = "L2 regularization: half the sum of squared weights",
               .paper = "Hoerl and Kennard 1970",
               .options = options,
               .options_size = sizeof(l2)},

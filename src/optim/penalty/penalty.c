@@ -13,13 +13,14 @@ static const tally_about *const members[] = {
 const tally_family tally_penalty_family = {
     .name = "penalty",
     .flag = "--penalty",
-    .brief = "what is minimised beside the loss; none: nothing",
+    .brief = "regularization term added to the loss; none: no penalty",
     .members = members,
 };
 
 tally_status tally_register_penalty(const tally_penalty_ops *ops)
 {
-    if (!ops->add) return TALLY_FAIL(OPTION, "penalty %s has no add", ops->about.name);
+    if (!ops->add)
+        return TALLY_FAIL(OPTION, "penalty %s lacks the callback add", ops->about.name);
     return tally_family_register(&tally_penalty_family, &ops->about);
 }
 

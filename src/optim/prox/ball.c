@@ -18,7 +18,8 @@ typedef struct ball {
 
 static const tally_option options[] = {
     TALLY_PROX_OF(ball, "row"),
-    TALLY_OPTION(REAL, ball, radius, "3", "(0, inf)", "the greatest norm"), TALLY_END};
+    TALLY_OPTION(REAL, ball, radius, "3", "(0, inf)", "maximum norm of a group"),
+    TALLY_END};
 
 static void shorten(const void *opened, double rate, size_t count, size_t stride,
                     tally_real *w)
@@ -34,7 +35,7 @@ static void shorten(const void *opened, double rate, size_t count, size_t stride
 
 const tally_prox_ops tally_prox_ball = {
     .about = {.name = "ball",
-              .brief = "no neuron's weights have a norm above a bound",
+              .brief = "max-norm constraint on the weights of each neuron",
               .paper = "arXiv:1207.0580",
               .options = options,
               .options_size = sizeof(ball)},

@@ -32,7 +32,7 @@ static void each(const void *opened, double rate, size_t count, tally_real *w)
 
 const tally_prox_ops tally_prox_box = {
     .about = {.name = "box",
-              .brief = "every weight stays between two bounds",
+              .brief = "box constraint: clamps every weight between two bounds",
               .paper = "arXiv:1701.07875",
               .options = options,
               .options_size = sizeof(box)},

@@ -16,9 +16,9 @@ typedef struct elastic {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, elastic, l1, "1e-4", "[0, inf)",
-                 "what a sum of absolute values costs"),
+                 "coefficient of the L1 penalty"),
     TALLY_OPTION(REAL, elastic, l2, "1e-4", "[0, inf)",
-                 "what half a sum of squares costs"),
+                 "coefficient of the L2 penalty"),
     TALLY_END};
 
 static void each(const void *opened, double rate, size_t count, tally_real *w)
@@ -36,7 +36,7 @@ static void each(const void *opened, double rate, size_t count, tally_real *w)
 
 const tally_prox_ops tally_prox_elastic = {
     .about = {.name = "elastic",
-              .brief = "exact zeros, and all weights shorter",
+              .brief = "elastic net: soft thresholding and shrinkage",
               .paper = "Zou and Hastie 2005",
               .options = options,
               .options_size = sizeof(elastic)},

@@ -14,11 +14,11 @@ typedef struct group {
     double strength;
 } group;
 
-static const tally_option options[] = {TALLY_PROX_OF(group, "column"),
-                                       TALLY_OPTION(REAL, group, strength, "1e-4",
-                                                    "[0, inf)",
-                                                    "what a sum of norms costs"),
-                                       TALLY_END};
+static const tally_option options[] = {
+    TALLY_PROX_OF(group, "column"),
+    TALLY_OPTION(REAL, group, strength, "1e-4", "[0, inf)",
+                 "coefficient of the sum of group norms"),
+    TALLY_END};
 
 static void shorten(const void *opened, double rate, size_t count, size_t stride,
                     tally_real *w)
@@ -33,7 +33,7 @@ static void shorten(const void *opened, double rate, size_t count, size_t stride
 
 const tally_prox_ops tally_prox_group = {
     .about = {.name = "group",
-              .brief = "whole neurons or inputs become 0",
+              .brief = "group lasso: sets whole neurons or inputs to zero",
               .paper = "Yuan and Lin 2006",
               .options = options,
               .options_size = sizeof(group)},

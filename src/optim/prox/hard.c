@@ -14,10 +14,10 @@ typedef struct hard {
     double strength;
 } hard;
 
-static const tally_option options[] = {
-    TALLY_OPTION(REAL, hard, strength, "1e-5", "[0, inf)",
-                 "what a weight that is not 0 costs"),
-    TALLY_END};
+static const tally_option options[] = {TALLY_OPTION(REAL, hard, strength, "1e-5",
+                                                    "[0, inf)",
+                                                    "coefficient of the L0 penalty"),
+                                       TALLY_END};
 
 static void each(const void *opened, double rate, size_t count, tally_real *w)
 {
@@ -30,7 +30,7 @@ static void each(const void *opened, double rate, size_t count, tally_real *w)
 
 const tally_prox_ops tally_prox_hard = {
     .about = {.name = "hard",
-              .brief = "small weights are cut, the others stay as they are",
+              .brief = "hard thresholding: sets small weights to zero",
               .paper = "Blumensath and Davies 2008",
               .options = options,
               .options_size = sizeof(hard)},

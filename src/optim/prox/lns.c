@@ -21,9 +21,10 @@ typedef struct lns {
 } lns;
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, lns, bits, "12", "[2, 16]", "of a weight, its sign among them"),
+    TALLY_OPTION(COUNT, lns, bits, "12", "[2, 16]",
+                 "bits per weight, including the sign"),
     TALLY_OPTION(COUNT, lns, factor, "128", "[1, 4096]",
-                 "weights from one to its double"),
+                 "grid points per factor of two"),
     TALLY_END};
 
 enum { BLOCK = 256 };
@@ -70,7 +71,7 @@ static void each(const void *opened, double rate, size_t count, tally_real *w)
 
 const tally_prox_ops tally_prox_lns = {
     .about = {.name = "lns",
-              .brief = "weights of few bits: a sign and a logarithm",
+              .brief = "quantizes weights to a logarithmic number system",
               .paper = "arXiv:2106.13914",
               .options = options,
               .options_size = sizeof(lns)},

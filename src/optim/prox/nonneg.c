@@ -19,7 +19,7 @@ static void each(const void *options, double rate, size_t count, tally_real *w)
 
 const tally_prox_ops tally_prox_nonneg = {
     .about = {.name = "nonneg",
-              .brief = "no weight is below 0",
+              .brief = "non-negativity constraint on the weights",
               .paper = "Lee and Seung 1999"},
     .each = each,
 };

@@ -14,14 +14,16 @@ static const tally_about *const members[] = {
 const tally_family tally_prox_family = {
     .name = "prox",
     .flag = "--prox",
-    .brief = "what is done to weights after each step; none: nothing",
+    .brief = "proximal operator applied to the weights after each step; "
+             "none: off",
     .members = members,
 };
 
 tally_status tally_register_prox(const tally_prox_ops *ops)
 {
     if (!ops->each == !ops->group)
-        return TALLY_FAIL(OPTION, "prox %s needs one of each and group",
+        return TALLY_FAIL(OPTION,
+                          "prox %s needs exactly one of the callbacks each and group",
                           ops->about.name);
     return tally_family_register(&tally_prox_family, &ops->about);
 }

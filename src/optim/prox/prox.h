@@ -12,7 +12,7 @@
 /* What the options of a group begin with. */
 #define TALLY_PROX_OF(type, initial)                                                   \
     TALLY_OPTION(CHOICE, type, of, initial, "row|column|tensor",                       \
-                 "what belongs together: weights of one output, of one input, or all")
+                 "a group: the weights of one output, of one input, or of the tensor")
 
 /* The norm of a group. */
 double tally_prox_norm(size_t count, size_t stride, const tally_real *w);

@@ -18,7 +18,7 @@ typedef struct simplex {
 
 static const tally_option options[] = {
     TALLY_PROX_OF(simplex, "row"),
-    TALLY_OPTION(REAL, simplex, sum, "10", "(0, inf)", "what weights add up to"),
+    TALLY_OPTION(REAL, simplex, sum, "10", "(0, inf)", "sum of the weights of a group"),
     TALLY_END};
 
 static double threshold(double wanted, size_t count, size_t stride, const tally_real *w)
@@ -58,7 +58,7 @@ static void project(const void *opened, double rate, size_t count, size_t stride
 
 const tally_prox_ops tally_prox_simplex = {
     .about = {.name = "simplex",
-              .brief = "a neuron's weights are shares of a sum",
+              .brief = "projects the weights of each neuron onto a simplex",
               .paper = "Michelot 1986",
               .options = options,
               .options_size = sizeof(simplex)},

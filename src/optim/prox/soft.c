@@ -16,10 +16,10 @@ typedef struct soft {
     double strength;
 } soft;
 
-static const tally_option options[] = {
-    TALLY_OPTION(REAL, soft, strength, "1e-4", "[0, inf)",
-                 "what a sum of absolute values costs"),
-    TALLY_END};
+static const tally_option options[] = {TALLY_OPTION(REAL, soft, strength, "1e-4",
+                                                    "[0, inf)",
+                                                    "coefficient of the L1 penalty"),
+                                       TALLY_END};
 
 static void each(const void *opened, double rate, size_t count, tally_real *w)
 {
@@ -35,7 +35,7 @@ static void each(const void *opened, double rate, size_t count, tally_real *w)
 
 const tally_prox_ops tally_prox_soft = {
     .about = {.name = "soft",
-              .brief = "L1 penalty by its closed form: exact zeros",
+              .brief = "soft thresholding: the L1 proximal operator, gives exact zeros",
               .paper = "Beck and Teboulle 2009",
               .options = options,
               .options_size = sizeof(soft)},

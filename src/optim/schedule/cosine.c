@@ -17,7 +17,7 @@ typedef struct cosine {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, cosine, least, "0", "[0, 1]",
-                 "share of the base rate at the end"),
+                 "final learning rate, as a fraction of --lr"),
     TALLY_END};
 
 static double factor(const void *opened, uint64_t t, uint64_t steps)
@@ -31,7 +31,7 @@ static double factor(const void *opened, uint64_t t, uint64_t steps)
 
 const tally_schedule_ops tally_schedule_cosine = {
     .about = {.name = "cosine",
-              .brief = "half a cosine down to a fraction of the rate",
+              .brief = "cosine annealing to a fraction of the learning rate",
               .paper = "arXiv:1608.03983",
               .options = options,
               .options_size = sizeof(cosine)},

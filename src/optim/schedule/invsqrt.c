@@ -19,7 +19,7 @@ typedef struct invsqrt {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, invsqrt, after, "0", "[0, 1e12]",
-                 "steps that count as taken before, such as those of the warm-up"),
+                 "offset added to the step number, such as the warm-up steps"),
     TALLY_END};
 
 static double factor(const void *opened, uint64_t t, uint64_t steps)
@@ -33,7 +33,7 @@ static double factor(const void *opened, uint64_t t, uint64_t steps)
 
 const tally_schedule_ops tally_schedule_invsqrt = {
     .about = {.name = "invsqrt",
-              .brief = "falls with the square root of the step's number",
+              .brief = "decay with the inverse square root of the step number",
               .paper = "Zinkevich 2003; arXiv:1706.03762",
               .options = options,
               .options_size = sizeof(invsqrt)},

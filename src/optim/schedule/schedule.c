@@ -28,14 +28,15 @@ static const tally_about *const members[] = {
 const tally_family tally_schedule_family = {
     .name = "schedule",
     .flag = "--schedule",
-    .brief = "the rate over time",
+    .brief = "learning-rate schedule",
     .members = members,
 };
 
 tally_status tally_register_schedule(const tally_schedule_ops *ops)
 {
     if (!ops->factor)
-        return TALLY_FAIL(OPTION, "schedule %s has no factor", ops->about.name);
+        return TALLY_FAIL(OPTION, "schedule %s lacks the callback factor",
+                          ops->about.name);
     return tally_family_register(&tally_schedule_family, &ops->about);
 }
 
@@ -46,7 +47,8 @@ tally_status tally_schedule_open(tally_schedule *s, const char *spec, double rat
 
     *s = (tally_schedule){.rate = rate, .warmup = warmup, .steps = steps};
     if (!(rate >= 0 && isfinite(rate)))
-        return TALLY_FAIL(OPTION, "schedule: rate=%g is not in [0, inf)", rate);
+        return TALLY_FAIL(OPTION, "schedule: learning rate %g is not in [0, inf)",
+                          rate);
     if (warmup > steps)
         return TALLY_FAIL(OPTION,
                           "schedule: warmup=%llu is longer than the run of %llu step%s",

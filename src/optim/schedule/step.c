@@ -13,8 +13,9 @@ typedef struct step {
 } step;
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, step, every, "1000", "[1, inf)", "steps between two drops"),
-    TALLY_OPTION(REAL, step, factor, "0.1", "(0, 1]", "what a drop leaves of the rate"),
+    TALLY_OPTION(COUNT, step, every, "1000", "[1, inf)", "steps between two decays"),
+    TALLY_OPTION(REAL, step, factor, "0.1", "(0, 1]",
+                 "factor applied to the learning rate at each decay"),
     TALLY_END};
 
 static double factor(const void *opened, uint64_t t, uint64_t steps)
@@ -27,7 +28,7 @@ static double factor(const void *opened, uint64_t t, uint64_t steps)
 
 const tally_schedule_ops tally_schedule_step = {
     .about = {.name = "step",
-              .brief = "a drop after every so many steps",
+              .brief = "step decay at a fixed interval",
               .paper = "",
               .options = options,
               .options_size = sizeof(step)},

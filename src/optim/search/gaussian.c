@@ -24,9 +24,9 @@ typedef struct gaussian {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, gaussian, first, "0", "[0, inf)",
-                 "trials by chance before there is a model; 0: 2 and 1 a range"),
+                 "initial random trials; 0: 2 plus the number of ranges"),
     TALLY_OPTION(REAL, gaussian, xi, "0.01", "[0, inf)",
-                 "improvement that does not count, in deviations of the losses"),
+                 "exploration margin, in standard deviations of the losses"),
     TALLY_END};
 
 enum { DRAWN = 600, NEAR = 200, STEPS = 30 };
@@ -188,8 +188,8 @@ static tally_status propose(tally_search *s, size_t i)
 
 const tally_search_ops tally_search_gaussian = {
     .about = {.name = "gaussian",
-              .brief = "where a Gaussian process expects the most improvement",
-              .paper = "Snoek et al. 2012, arXiv:1206.2944",
+              .brief =
+                  "Bayesian optimization: Gaussian process with expected improvement", .paper = "Snoek et al. 2012, arXiv:1206.2944",
               .options = options,
               .options_size = sizeof(gaussian)},
     .propose = propose,

@@ -66,8 +66,10 @@ static tally_status factorise(tally_gp *p)
         p->factor[i * n + i] = 1 + p->noise;
     }
     TALLY_TRY(tally_cholesky(n, p->factor, &definite));
-    return definite ? TALLY_OK
-                    : TALLY_FAIL(DIVERGED, "trials are too much alike for a model");
+    return definite
+               ? TALLY_OK
+               : TALLY_FAIL(DIVERGED,
+                            "the trials are too similar to fit a Gaussian process");
 }
 
 static tally_status solve(tally_gp *p)

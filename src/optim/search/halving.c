@@ -17,9 +17,10 @@ typedef struct halving {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, halving, first, "1", "[1, inf)",
-                 "epochs before a trial is judged for the first time"),
+                 "epochs before the first pruning decision"),
     TALLY_OPTION(COUNT, halving, eta, "3", "[2, inf)",
-                 "one in so many goes on, for as many times the epochs"),
+                 "reduction factor: 1 in eta trials continues, for eta times "
+                 "the epochs"),
     TALLY_END};
 
 static tally_status propose(tally_search *s, size_t i)
@@ -67,8 +68,8 @@ static bool goes_on(tally_search *s, size_t i, uint64_t epoch, double loss)
 
 const tally_search_ops tally_search_halving = {
     .about = {.name = "halving",
-              .brief = "by chance; the worse ones end early",
-              .paper = "Li et al. 2020, arXiv:1810.05934",
+              .brief =
+                  "successive halving: random trials, the worst of which stop early", .paper = "Li et al. 2020, arXiv:1810.05934",
               .options = options,
               .options_size = sizeof(halving)},
     .propose = propose,

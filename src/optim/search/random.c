@@ -13,7 +13,7 @@ static tally_status propose(tally_search *s, size_t i)
 
 const tally_search_ops tally_search_random = {
     .about = {.name = "random",
-              .brief = "each trial by chance",
+              .brief = "random search",
               .paper = "Bergstra and Bengio 2012, Random Search for Hyper-Parameter "
                        "Optimization"},
     .propose = propose,

@@ -21,14 +21,14 @@ static tally_status read_words(tally_range *r, const char *text)
     snprintf(r->words, sizeof r->words, "%s", text);
     while (tally_option_word(text, r->count, &length)) {
         if (length == 0 || length >= TALLY_CHOSEN_MOST)
-            return TALLY_FAIL(OPTION, "%s=%s: a word is empty or too long", r->name,
+            return TALLY_FAIL(OPTION, "%s=%s: a value is empty or too long", r->name,
                               text);
         r->count++;
     }
     if (r->count > 1 && strlen(text) < sizeof r->words) return TALLY_OK;
     return TALLY_FAIL(OPTION,
-                      "%s=%s varies nothing: say %s=LOW..HIGH, or words such as "
-                      "rule=adam|sgd",
+                      "%s=%s varies nothing: give %s=LOW..HIGH, or values such as "
+                      "optimizer=adam|sgd",
                       r->name, text, r->name);
 }
 
@@ -48,11 +48,12 @@ static tally_status read_ends(tally_range *r, const char *text, const char *dots
 {
     if (!read_number(text, (size_t)(dots - text), r->whole, &r->low) ||
         !read_number(dots + 2, strlen(dots + 2), r->whole, &r->high))
-        return TALLY_FAIL(OPTION, "%s=%s is no range of %s, such as %s", r->name, text,
-                          r->whole ? "whole numbers" : "numbers",
+        return TALLY_FAIL(OPTION, "%s=%s is not a range of %s, such as %s", r->name,
+                          text, r->whole ? "integers" : "numbers",
                           r->whole ? "batch=32..512" : "rate=1e-4..1");
     if (!(r->low < r->high))
-        return TALLY_FAIL(OPTION, "%s=%s: the second end must be above the first",
+        return TALLY_FAIL(OPTION,
+                          "%s=%s: the upper bound must be greater than the lower bound",
                           r->name, text);
     r->by_logarithm = r->low > 0 && r->high / r->low > many_powers;
     return TALLY_OK;
@@ -64,8 +65,9 @@ tally_status tally_range_read(tally_range *r, const char *text, bool whole)
 
     *r = (tally_range){.whole = whole};
     if (length == 0 || text[length] == '\0' || length >= sizeof r->name)
-        return TALLY_FAIL(OPTION, "vary %s: say an option and its range, such as %s",
-                          text, "rate=1e-4..1");
+        return TALLY_FAIL(OPTION,
+                          "vary %s: expected an option and its range, such as %s", text,
+                          "rate=1e-4..1");
     if (strlen(text) >= sizeof r->text)
         return TALLY_FAIL(OPTION, "vary %.40s...: the range is too long", text);
     memcpy(r->name, text, length);

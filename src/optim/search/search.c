@@ -15,7 +15,7 @@ static const tally_about *const members[] = {
 const tally_family tally_search_family = {
     .name = "search",
     .flag = "--search",
-    .brief = "how tally tune chooses what it tries next",
+    .brief = "hyperparameter search method of tally tune",
     .members = members,
 };
 

@@ -25,11 +25,11 @@ typedef struct condition {
 static const tally_option options[] = {
     TALLY_PROBE_OPTIONS("1000"),
     TALLY_OPTION(COUNT, condition, steps, "30", "[2, 1000]",
-                 "products with each of the two matrices"),
+                 "Lanczos steps for each of the two matrices"),
     TALLY_OPTION(COUNT, condition, part, "10", "[1, 1e6]",
-                 "samples of a gradient that is squared, as a batch of a rule"),
+                 "samples per mini-batch gradient in Adam's second moment"),
     TALLY_OPTION(REAL, condition, epsilon, "1e-8", "(0, inf)",
-                 "added to the root of the mean square"),
+                 "added to the denominator of Adam's preconditioner"),
     TALLY_END,
 };
 
@@ -113,8 +113,8 @@ static tally_status measure(const void *options_, tally_surface *s,
 
 const tally_probe_ops tally_probe_condition = {
     .about = {.name = "condition",
-              .brief = "how uneven the loss bends, without and with Adam's step sizes",
-              .paper = "",
+              .brief = "condition number of the Hessian, without and with Adam's "
+                       "preconditioner", .paper = "",
               .options = options,
               .options_size = sizeof(condition)},
     .measure = measure,

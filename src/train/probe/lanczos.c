@@ -53,11 +53,10 @@ static tally_status make_room(probe_lanczos *l, tally_surface *s, size_t steps)
     l->value = l->beta + steps;
     l->weight = l->value + steps;
     l->vector = l->weight + steps;
-    TALLY_TRY(tally_agree(s->comm, l->alpha ? TALLY_OK
-                                            : TALLY_FAIL(MEMORY,
-                                                         "no memory for %zu "
-                                                         "steps of Lanczos",
-                                                         steps)));
+    TALLY_TRY(tally_agree(
+        s->comm, l->alpha
+                     ? TALLY_OK
+                     : TALLY_FAIL(MEMORY, "no memory for %zu Lanczos steps", steps)));
     return tally_surface_room(s, steps + 1, &l->basis);
 }
 

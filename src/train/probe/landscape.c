@@ -25,10 +25,11 @@ typedef struct landscape {
 static const tally_option options[] = {
     TALLY_PROBE_OPTIONS("1000"),
     TALLY_OPTION(COUNT, landscape, directions, "1", "[1, 2]",
-                 "a curve, or a surface over two directions"),
-    TALLY_OPTION(COUNT, landscape, points, "21", "[3, 1001]", "in each direction"),
+                 "1: a curve; 2: a surface"),
+    TALLY_OPTION(COUNT, landscape, points, "21", "[3, 1001]",
+                 "grid points per direction"),
     TALLY_OPTION(REAL, landscape, reach, "1", "(0, inf)",
-                 "how far to each side; 1: as far as the weights are from 0"),
+                 "extent to each side, relative to the norm of the weights"),
     TALLY_END,
 };
 
@@ -151,7 +152,7 @@ static tally_status measure(const void *options_, tally_surface *s,
 
 const tally_probe_ops tally_probe_landscape = {
     .about = {.name = "landscape",
-              .brief = "the loss along one or two random directions",
+              .brief = "loss landscape along one or two random directions",
               .paper = "Li et al. 2018, arXiv:1712.09913",
               .options = options,
               .options_size = sizeof(landscape)},

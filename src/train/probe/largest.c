@@ -19,7 +19,8 @@ typedef struct largest {
 
 static const tally_option options[] = {
     TALLY_PROBE_OPTIONS("1000"),
-    TALLY_OPTION(COUNT, largest, steps, "30", "[2, 1000]", "products with the Hessian"),
+    TALLY_OPTION(COUNT, largest, steps, "30", "[2, 1000]",
+                 "Lanczos steps (Hessian-vector products)"),
     TALLY_END,
 };
 
@@ -46,7 +47,7 @@ static tally_status measure(const void *options_, tally_surface *s,
 
 const tally_probe_ops tally_probe_largest = {
     .about = {.name = "largest",
-              .brief = "the Hessian's largest eigenvalue, and its smallest",
+              .brief = "largest and smallest eigenvalue of the Hessian",
               .paper = "Lanczos 1950",
               .options = options,
               .options_size = sizeof(largest)},

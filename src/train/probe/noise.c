@@ -25,7 +25,7 @@ typedef struct noise {
 static const tally_option options[] = {
     TALLY_PROBE_OPTIONS("1000"),
     TALLY_OPTION(COUNT, noise, part, "10", "[1, 1e6]",
-                 "samples of a gradient that is compared with others"),
+                 "samples per mini-batch gradient"),
     TALLY_END,
 };
 
@@ -63,10 +63,11 @@ static tally_status measure(const void *options_, tally_surface *s,
     sums x = {.length = s->f->layout.length};
 
     if (parts < 2)
-        return TALLY_FAIL(OPTION,
-                          "probe noise compares gradients of %llu samples, and there "
-                          "are %zu samples: raise rows, or lower part",
-                          (unsigned long long)o->part, s->count);
+        return TALLY_FAIL(
+            OPTION,
+            "probe noise compares gradients of %llu samples each, but has "
+            "only %zu samples: increase rows or decrease part",
+            (unsigned long long)o->part, s->count);
     TALLY_TRY(tally_surface_room(s, 1, &x.g));
     tally_status status = probe_parts_visit(s, o->part, see, &x);
     if (!status) status = tally_surface_add(s, x.g);
@@ -78,7 +79,7 @@ static tally_status measure(const void *options_, tally_surface *s,
 
 const tally_probe_ops tally_probe_noise = {
     .about = {.name = "noise",
-              .brief = "how much gradients differ: the batch that is worth its price",
+              .brief = "gradient noise scale, which estimates the critical batch size",
               .paper = "McCandlish et al. 2018, arXiv:1812.06162",
               .options = options,
               .options_size = sizeof(noise)},

@@ -13,7 +13,7 @@ static const tally_about *const members[] = {
 const tally_family tally_probe_family = {
     .name = "probe",
     .flag = "--probe",
-    .brief = "what is measured of the loss around the weights, several joined by +",
+    .brief = "loss-landscape and Hessian diagnostics; join several with +",
     .members = members,
 };
 
@@ -21,8 +21,8 @@ tally_status tally_register_probe(const tally_probe_ops *ops)
 {
     if (!ops->measure || ops->about.options_size < sizeof(tally_probe_terms))
         return TALLY_FAIL(OPTION,
-                          "probe %s has no measure, or options that do not begin with "
-                          "those of all probes",
+                          "probe %s lacks the callback measure, or its options do not "
+                          "begin with those common to all probes",
                           ops->about.name);
     return tally_family_register(&tally_probe_family, &ops->about);
 }

@@ -24,7 +24,7 @@ typedef struct regret {
 static const tally_option options[] = {
     TALLY_PROBE_OPTIONS("0"),
     TALLY_OPTION(COUNT, regret, search, "20", "[0, 1e6]",
-                 "steps of L-BFGS towards the best weights"),
+                 "L-BFGS steps to find the best fixed weights"),
     TALLY_END,
 };
 
@@ -88,7 +88,7 @@ static tally_status measure(const void *options_, tally_surface *s,
 
 const tally_probe_ops tally_probe_regret = {
     .about = {.name = "regret",
-              .brief = "what the run has lost against the best fixed weights",
+              .brief = "regret: cumulative loss relative to the best fixed weights",
               .paper = "Zinkevich 2003",
               .options = options,
               .options_size = sizeof(regret)},

@@ -24,9 +24,9 @@ typedef struct sharpness {
 static const tally_option options[] = {
     TALLY_PROBE_OPTIONS("1000"),
     TALLY_OPTION(REAL, sharpness, epsilon, "1e-3", "(0, 1]",
-                 "how far each weight may move, as a share of its size and 1"),
+                 "half-width of the box, relative to |w| + 1"),
     TALLY_OPTION(COUNT, sharpness, steps, "10", "[1, 1000]",
-                 "corners of the box that are looked at"),
+                 "number of box corners evaluated"),
     TALLY_END,
 };
 
@@ -67,8 +67,8 @@ static tally_status measure(const void *options_, tally_surface *s,
 
 const tally_probe_ops tally_probe_sharpness = {
     .about = {.name = "sharpness",
-              .brief = "how far the loss rises in a small box, at least",
-              .paper = "Keskar et al. 2016, arXiv:1609.04836",
+              .brief =
+                  "sharpness: a lower bound on the loss increase within a small box", .paper = "Keskar et al. 2016, arXiv:1609.04836",
               .options = options,
               .options_size = sizeof(sharpness)},
     .measure = measure,

@@ -23,8 +23,9 @@ typedef struct smoothness {
 static const tally_option options[] = {
     TALLY_PROBE_OPTIONS("1000"),
     TALLY_OPTION(REAL, smoothness, reach, "0.1", "(0, inf)",
-                 "the longest step, as a rate of plain gradient descent"),
-    TALLY_OPTION(COUNT, smoothness, points, "8", "[1, 1000]", "steps that are tried"),
+                 "longest step, as a learning rate of plain gradient descent"),
+    TALLY_OPTION(COUNT, smoothness, points, "8", "[1, 1000]",
+                 "number of step lengths evaluated"),
     TALLY_END,
 };
 
@@ -86,8 +87,8 @@ static tally_status measure(const void *options_, tally_surface *s,
 
 const tally_probe_ops tally_probe_smoothness = {
     .about = {.name = "smoothness",
-              .brief = "how much the gradient changes along itself",
-              .paper = "Santurkar et al. 2018, arXiv:1805.11604",
+              .brief =
+                  "smoothness: change of the gradient along the gradient direction", .paper = "Santurkar et al. 2018, arXiv:1805.11604",
               .options = options,
               .options_size = sizeof(smoothness)},
     .measure = measure,

@@ -25,11 +25,12 @@ typedef struct spectrum {
 static const tally_option options[] = {
     TALLY_PROBE_OPTIONS("1000"),
     TALLY_OPTION(COUNT, spectrum, steps, "30", "[2, 1000]",
-                 "products for each sample: the more, the sharper"),
+                 "Lanczos steps per start vector; more give a finer density"),
     TALLY_OPTION(COUNT, spectrum, samples, "4", "[1, 1000]",
-                 "vectors to begin at, whose densities are averaged"),
+                 "random start vectors whose densities are averaged"),
     TALLY_OPTION(REAL, spectrum, blur, "0.01", "(0, 1]",
-                 "width of an eigenvalue in the picture, as a share of their range"),
+                 "width of the smoothing kernel, as a fraction of the "
+                 "eigenvalue range"),
     TALLY_END,
 };
 
@@ -145,7 +146,7 @@ static tally_status measure(const void *options_, tally_surface *s,
 
 const tally_probe_ops tally_probe_spectrum = {
     .about = {.name = "spectrum",
-              .brief = "how the Hessian's eigenvalues are spread",
+              .brief = "eigenvalue density of the Hessian",
               .paper = "Ghorbani et al. 2019, arXiv:1901.10159",
               .options = options,
               .options_size = sizeof(spectrum)},

@@ -26,9 +26,9 @@ typedef struct stability {
 static const tally_option options[] = {
     TALLY_PROBE_OPTIONS("1000"),
     TALLY_OPTION(COUNT, stability, steps, "30", "[2, 1000]",
-                 "products that the largest eigenvalue takes"),
+                 "Lanczos steps for the largest eigenvalue"),
     TALLY_OPTION(COUNT, stability, samples, "32", "[0, 1e6]",
-                 "whose own Hessians are compared; 0: none"),
+                 "number of per-sample Hessians compared; 0: none"),
     TALLY_END,
 };
 
@@ -123,7 +123,7 @@ static tally_status measure(const void *options_, tally_surface *s,
 
 const tally_probe_ops tally_probe_stability = {
     .about = {.name = "stability",
-              .brief = "whether the rate lets SGD stay where it is",
+              .brief = "linear stability of SGD at the current learning rate",
               .paper = "Wu et al. 2018",
               .options = options,
               .options_size = sizeof(stability)},

@@ -24,9 +24,10 @@ typedef struct trace {
 static const tally_option options[] = {
     TALLY_PROBE_OPTIONS("1000"),
     TALLY_OPTION(COUNT, trace, samples, "32", "[1, 1e6]",
-                 "products that the estimate is the mean of"),
+                 "Hessian-vector products averaged in the estimate"),
     TALLY_OPTION(FLAG, trace, exact, "false", NULL,
-                 "a product for each weight instead: for small nets"),
+                 "exact trace, one Hessian-vector product per weight: for small "
+                 "models"),
     TALLY_END,
 };
 
@@ -80,7 +81,7 @@ static tally_status measure(const void *options_, tally_surface *s,
 
 const tally_probe_ops tally_probe_trace = {
     .about = {.name = "trace",
-              .brief = "the sum of the Hessian's eigenvalues",
+              .brief = "trace of the Hessian",
               .paper = "Hutchinson 1989",
               .options = options,
               .options_size = sizeof(trace)},

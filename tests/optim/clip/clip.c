@@ -153,5 +153,6 @@ Test(clip, what_makes_no_sense_is_refused)
     tally_clip_close(&c);
     expect_fail(tally_clip_open(&c, "nrm"), OPTION, "did you mean norm?");
     tally_clip_close(&c);
-    expect_fail(tally_register_clip(&empty), OPTION, "clip empty has no bound");
+    expect_fail(tally_register_clip(&empty), OPTION,
+                "clip empty lacks the callback bound");
 }

@@ -146,9 +146,8 @@ Test(estimator, what_looks_into_layers_wants_a_network)
         const char *const names[] = {"local", "forward"};
         tally_estimator e = {0};
 
-        expect_fail(
-            tally_estimator_open(&e, names[i], &f), UNSUPPORTED,
-            "looks into the layers of a network, and objective parabola is none");
+        expect_fail(tally_estimator_open(&e, names[i], &f), UNSUPPORTED,
+                    "needs a network with layers, and objective parabola is not one");
         tally_estimator_close(&e);
     }
     tally_layout_close(&f.layout);

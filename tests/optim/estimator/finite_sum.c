@@ -207,7 +207,7 @@ Test(finite_sum, what_has_no_rows_is_refused)
         tally_estimator e = {0};
 
         expect_fail(tally_estimator_open(&e, names[i], &f), UNSUPPORTED,
-                    "looks back at rows of data, and the objective has none");
+                    "needs a data set, and the objective has none");
         tally_estimator_close(&e);
     }
     tally_layout_close(&f.layout);

@@ -280,7 +280,7 @@ Test(slopes, running_means_would_never_move)
 
         expect_ok(tally_net_open(&f, "resnet", "cross_entropy", &s, 2));
         expect_fail(tally_estimator_open(&e, names[i], &f), UNSUPPORTED,
-                    "moves by gradients alone: choose a model without");
+                    "is updated only by backpropagation: choose a model without");
         tally_estimator_close(&e);
         tally_objective_close(&f);
     }

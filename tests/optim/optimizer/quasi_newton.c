@@ -203,6 +203,6 @@ Test(bfgs, refuses_a_model_whose_matrix_would_not_fit)
     tally_rule r;
 
     expect_ok(tally_layout_add(&layout, "x", TALLY_WEIGHT, 1, &many));
-    expect_fail(tally_rule_open(&r, "bfgs", &layout), OPTION, "take lbfgs");
+    expect_fail(tally_rule_open(&r, "bfgs", &layout), OPTION, "use lbfgs");
     tally_layout_close(&layout);
 }

@@ -40,7 +40,7 @@ Test(rule, damping_belongs_to_one_form_of_momentum)
     tally_rule r;
 
     expect_fail(tally_rule_open(&r, "momentum:form=ema,damp=0.1", &layout), OPTION,
-                "damp=0.1 is for form=buffer alone");
+                "damp=0.1 requires form=buffer");
     tally_rule_close(&r);
     tally_layout_close(&layout);
 }
@@ -102,7 +102,8 @@ Test(rule, a_program_adds_its_own)
     tally_layout layout = one_tensor(1);
     tally_rule r;
 
-    expect_fail(tally_register_rule(&empty), OPTION, "rule empty has no apply");
+    expect_fail(tally_register_rule(&empty), OPTION,
+                "optimizer empty lacks the callback apply");
     expect_ok(tally_register_rule(&still));
     expect_fail(tally_register_rule(&still), OPTION, "optimizer still is already there");
     expect_ok(tally_rule_open(&r, "still", &layout));

@@ -88,7 +88,8 @@ Test(penalty, what_makes_no_sense_is_refused)
     expect_fail(tally_penalty_open(&p, "l1:strength=-1"), OPTION,
                 "strength=-1 is not in [0, inf)");
     tally_penalty_close(&p);
-    expect_fail(tally_register_penalty(&empty), OPTION, "penalty empty has no add");
+    expect_fail(tally_register_penalty(&empty), OPTION,
+                "penalty empty lacks the callback add");
 }
 
 /* ---- an objective with a penalty ---- */

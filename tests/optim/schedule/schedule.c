@@ -186,11 +186,12 @@ Test(schedule, what_makes_no_sense_is_refused)
                 "did you mean cosine?");
     tally_schedule_close(&s);
     expect_fail(tally_schedule_open(&s, "constant", -1, 0, 1), OPTION,
-                "rate=-1 is not in [0, inf)");
-    expect_fail(tally_schedule_open(&s, "constant", NAN, 0, 1), OPTION, "rate=");
+                "learning rate -1 is not in [0, inf)");
+    expect_fail(tally_schedule_open(&s, "constant", NAN, 0, 1), OPTION,
+                "learning rate");
     expect_fail(tally_schedule_open(&s, "constant", 1, 9, 8), OPTION,
                 "warmup=9 is longer than the run of 8 steps");
-    expect_fail(tally_register_schedule(&empty), OPTION, "has no factor");
+    expect_fail(tally_register_schedule(&empty), OPTION, "lacks the callback factor");
 }
 
 static double half(const void *options, uint64_t step, uint64_t steps)

@@ -75,11 +75,12 @@ Test(range, what_is_none_is_refused)
     tally_range r;
 
     expect_fail(tally_range_read(&r, "rate", false), OPTION,
-                "say an option and its range");
+                "expected an option and its range");
     expect_fail(tally_range_read(&r, "rate=1", false), OPTION, "varies nothing");
-    expect_fail(tally_range_read(&r, "rate=1..0", false), OPTION, "above the first");
+    expect_fail(tally_range_read(&r, "rate=1..0", false), OPTION,
+                "greater than the lower bound");
     expect_fail(tally_range_read(&r, "rate=a..b", false), OPTION,
-                "no range of numbers");
-    expect_fail(tally_range_read(&r, "batch=1.5..3", true), OPTION, "whole numbers");
+                "not a range of numbers");
+    expect_fail(tally_range_read(&r, "batch=1.5..3", true), OPTION, "integers");
     expect_fail(tally_range_read(&r, "rule=adam||sgd", false), OPTION, "empty");
 }

@@ -206,7 +206,7 @@ Test(bowls, noise_needs_samples_to_compare)
 {
     trial t = {.ops = &tally_probe_noise};
 
-    expect_fail(tally_launch("self", on_rank, &t), OPTION, "there are 1 samples");
+    expect_fail(tally_launch("self", on_rank, &t), OPTION, "has only 1 samples");
 }
 
 /* How wrong a quadratic model is one step away: not at all. */
@@ -251,5 +251,5 @@ Test(bowls, a_probe_of_ones_own_is_registered)
     expect_figure(&t, "wrong", 0);
     expect_ok(tally_register_probe(&own));
     expect_ok(tally_family_find(&tally_probe_family, "own", &about));
-    expect_fail(tally_register_probe(&bare), OPTION, "options that do not begin");
+    expect_fail(tally_register_probe(&bare), OPTION, "options do not begin");
 }
