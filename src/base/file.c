@@ -102,8 +102,9 @@ static tally_status read_all(int descriptor, const char *path, char *bytes, size
             return TALLY_FAIL(FILE, "cannot read %s at byte %zu: %s", path, used,
                               strerror(errno));
         if (done == 0)
-            return TALLY_FAIL(FILE, "%s ends at byte %zu while being read, of %zu",
-                              path, used, n);
+            return TALLY_FAIL(
+                FILE, "%s ended at byte %zu while being read, expected %zu bytes", path,
+                used, n);
         used += (size_t)done;
     }
     bytes[n] = '\0';
@@ -116,8 +117,7 @@ static tally_status read_open(int descriptor, const char *path, size_t most,
     struct stat facts;
 
     if (fstat(descriptor, &facts) != 0)
-        return TALLY_FAIL(FILE, "cannot ask for the size of %s: %s", path,
-                          strerror(errno));
+        return TALLY_FAIL(FILE, "cannot get the size of %s: %s", path, strerror(errno));
     if (!S_ISREG(facts.st_mode))
         return TALLY_FAIL(FILE, "%s is not a regular file", path);
     if ((uint64_t)facts.st_size > most)
@@ -161,7 +161,7 @@ tally_status tally_file_look(const char *path, bool *there, uint64_t *bytes)
     *there = stat(path, &facts) == 0;
     if (*there && bytes) *bytes = (uint64_t)facts.st_size;
     if (*there || errno == ENOENT || errno == ENOTDIR) return TALLY_OK;
-    return TALLY_FAIL(FILE, "cannot look for %s: %s", path, strerror(errno));
+    return TALLY_FAIL(FILE, "cannot stat %s: %s", path, strerror(errno));
 }
 
 /* ---- directories ---- */

@@ -144,10 +144,10 @@ tally_status tally_memory_check(double bytes, const char *what, ...)
     va_end(arguments);
     if (bytes > allowed)
         return TALLY_FAIL(MEMORY,
-                          "%s take %.3g GB; ulimit -%c allows this process %.3g",
+                          "%s take %.3g GB; ulimit -%c allows this process %.3g GB",
                           subject, 1e-9 * bytes, flag, 1e-9 * allowed);
     if (ranks > 1) snprintf(each, sizeof each, " on each of %d ranks", ranks);
     return TALLY_FAIL(
-        MEMORY, "%s take %.3g GB%s; this machine or its cgroup has %.3g%s", subject,
+        MEMORY, "%s take %.3g GB%s; this machine or its cgroup has %.3g GB%s", subject,
         1e-9 * bytes, each, 1e-9 * (fits ? left : limit), fits ? " left" : "");
 }

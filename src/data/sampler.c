@@ -43,23 +43,26 @@ tally_status tally_sampler_open(tally_sampler *p, const tally_source *s, uint64_
 
     *p = (tally_sampler){0};
     if (validate > 0 && s->validate_count > 0)
-        return TALLY_FAIL(OPTION,
-                          "validate=%llu, but the data has %zu validation rows of its "
-                          "own, expected 0",
-                          held, s->validate_count);
-    if (validate > 0 && s->overlaps)
         return TALLY_FAIL(
             OPTION,
-            "validate=%llu rows of a text that overlaps them all would be "
-            "learned, too; --data.validate 0.05 holds a part of it out",
-            held);
+            "validate=%llu, but the data has its own validation set of %zu "
+            "samples, expected 0",
+            held, s->validate_count);
+    if (validate > 0 && s->overlaps)
+        return TALLY_FAIL(OPTION,
+                          "validate=%llu: the samples of this text overlap, so "
+                          "validation samples would also be trained on; use "
+                          "--data.validate 0.05 to hold out a part of the text",
+                          held);
     if (validate >= s->train_count)
-        return TALLY_FAIL(OPTION, "validate=%llu leaves none of the %llu training rows",
+        return TALLY_FAIL(OPTION,
+                          "validate=%llu leaves none of the %llu training samples",
                           held, rows);
     if (size < 1)
         return TALLY_FAIL(OPTION, "a sampler for %d ranks, expected 1 or more", size);
     if (batch > SIZE_MAX / (uint64_t)size)
-        return TALLY_FAIL(OPTION, "batch=%llu for %d ranks is not in [0, 2^64 / ranks)",
+        return TALLY_FAIL(OPTION,
+                          "batch size %llu for %d ranks is not in [0, 2^64 / ranks)",
                           each, size);
     if (batch == 0) batch = train / (uint64_t)size + (train % (uint64_t)size != 0);
     *p = (tally_sampler){.seed = seed,

@@ -3,7 +3,7 @@
  *     {"label": {"name": "species", "words": ["Adelie", "Gentoo"]},
  *      "columns": [{"name": "bill", "from": 43.9, "by": 5.45, "empty": 43.9},
  *                  {"name": "island", "words": ["Biscoe", "Dream"]},
- *                  {"name": "id", "ignored": "it numbers the rows"}],
+ *                  {"name": "id", "ignored": "row index"}],
  *      "at": 0, "named": true, "exact": false, "fills": false}
  *
  * A label without words is a number that is predicted.  Words that are whole numbers
@@ -99,7 +99,7 @@ static tally_status read_words(tally_labels *l, const json_t *words)
                         .most = n,
                         .words = true,
                         .closed = true};
-    if (!l->at) return TALLY_FAIL(MEMORY, "no memory for %zu words", n);
+    if (!l->at) return TALLY_FAIL(MEMORY, "no memory for %zu categories", n);
     for (; l->count < n; l->count++) {
         const json_t *word = json_array_get(words, l->count);
         tally_label *to = &l->at[l->count];
@@ -108,9 +108,10 @@ static tally_status read_words(tally_labels *l, const json_t *words)
         to->number = json_number_value(word);
         if (json_is_number(word)) continue;
         if (!json_is_string(word))
-            return TALLY_FAIL(FORMAT, "schema: a word is neither text nor a number");
+            return TALLY_FAIL(FORMAT,
+                              "schema: a category is neither text nor a number");
         to->text = strdup(json_string_value(word));
-        if (!to->text) return TALLY_FAIL(MEMORY, "no memory for a word");
+        if (!to->text) return TALLY_FAIL(MEMORY, "no memory for a category");
     }
     return TALLY_OK;
 }
@@ -142,7 +143,7 @@ static tally_status read_schema(tally_schema *schema, const json_t *json)
     size_t n = json_array_size(columns);
 
     if (n == 0)
-        return TALLY_FAIL(FORMAT, "the model was trained on no table with columns");
+        return TALLY_FAIL(FORMAT, "the model was not trained on a table with columns");
     schema->label = (size_t)json_integer_value(json_object_get(json, "at"));
     schema->named = json_is_true(json_object_get(json, "named"));
     schema->exact = json_is_true(json_object_get(json, "exact"));
@@ -166,7 +167,7 @@ tally_status tally_schema_parse(tally_schema *schema, const char *text)
     json_decref(json);
     if (!status &&
         (tally_schema_features(schema) == 0 || schema->target.kind == TALLY_IGNORED))
-        return TALLY_FAIL(FORMAT, "schema: it has no features, or no label");
+        return TALLY_FAIL(FORMAT, "schema: the features or the label are missing");
     return status;
 }
 

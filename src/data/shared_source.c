@@ -45,7 +45,7 @@ tally_status tally_shared_source_attach(tally_shared_source *c, tally_source *s)
     s->schema = c->source.schema ? strdup(c->source.schema) : NULL;
     if (c->source.schema && !s->schema) {
         *s = (tally_source){0};
-        return TALLY_FAIL(MEMORY, "no memory for what the data means");
+        return TALLY_FAIL(MEMORY, "no memory for the schema of the data");
     }
     s->ops = &c->ops;
     c->users++;

@@ -17,7 +17,7 @@ static const tally_about *const members[] = {
 const tally_family tally_source_family = {
     .name = "data",
     .flag = "--data",
-    .brief = "where samples come from",
+    .brief = "data set",
     .members = members,
 };
 
@@ -121,7 +121,7 @@ static tally_status borrow(tally_source *s, const char *spec, const json_t *json
     const tally_about *about;
 
     if (strcmp(text_of(json, "data"), spec) != 0)
-        return TALLY_FAIL(OPTION, "another rank of this machine has other data");
+        return TALLY_FAIL(OPTION, "another rank on this machine has different data");
     TALLY_TRY(tally_family_open(&tally_source_family, spec, &about, &s->options));
     s->ops = (const void *)about;
     s->schema = strdup(text_of(json, "schema"));

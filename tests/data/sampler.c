@@ -270,15 +270,15 @@ Test(sampler, impossible_wishes_are_refused)
     tally_sampler p;
 
     expect_fail(tally_sampler_open(&p, &s, 0, 10, 1, 1), OPTION,
-                "validate=10 leaves none of the 10 training rows");
+                "validate=10 leaves none of the 10 training samples");
     expect_fail(tally_sampler_open(&p, &s, 0, 11, 1, 1), OPTION, "validate=11");
-    expect_fail(tally_sampler_open(&p, &s, 0, 0, UINT64_MAX, 2), OPTION, "batch=");
+    expect_fail(tally_sampler_open(&p, &s, 0, 0, UINT64_MAX, 2), OPTION, "batch size");
     expect_fail(tally_sampler_open(&p, &s, 0, 0, 1, 0), OPTION, "0 ranks");
     expect_ok(tally_sampler_open(&p, &s, 0, 9, UINT64_MAX, 1));
     cr_assert(eq(u64, tally_sampler_steps(&p), 1));
     s.train_count = 0;
     expect_fail(tally_sampler_open(&p, &s, 0, 0, 1, 1), OPTION,
-                "none of the 0 training rows");
+                "none of the 0 training samples");
 }
 
 /* Each row comes as often as any other, within six deviations; none twice in a step. */

@@ -39,8 +39,8 @@ done
 
 above 0.5 "$(train "$cora" gamlp:layers=10,init=he | field validate_accuracy)" \
     "validation accuracy at 10 layers"
-expect 2 "500 validation rows of its own" \
+expect 2 "its own validation set of 500 samples" \
     "$TALLY" train --data "$cora" --model gamlp --validate 5
-expect 4 "holds no adj_data" \
+expect 4 "has no adj_data" \
     "$TALLY" train --data "graph:file=$graphs/cora_split.npz" --model gamlp
 finish

@@ -24,8 +24,8 @@ options="--data pictures:dir=photos,size=16 --model resnet:depth=8 --augment cro
     --batch 32 --threads 1 --seed 3"
 # shellcheck disable=SC2086
 ranks 2 train $options --steps 60 --out whole --json >json 2>err || fail "train: $(cat err)"
-grep -q "799 pictures of 10 classes, class 0 class 1" err || fail "$(cat err)"
-for words in "left out: class 3/half.png (it is damaged" "1 file is neither PNG nor JPEG: .DS_Store" "no pictures in empty"; do
+grep -q "799 images of 10 classes, class 0 class 1" err || fail "$(cat err)"
+for words in "skipped: class 3/half.png (corrupt file" "1 file is neither PNG nor JPEG: .DS_Store" "no images in empty"; do
     grep -qF "$words" err || fail "\"$words\" is not in $(cat err)"
 done
 accuracy=$(field test_accuracy <json)
@@ -38,7 +38,7 @@ half=$(ranks 2 train --resume half --steps 60 --quiet --json | field final_weigh
 # Files, and folders of them; what has no picture is named.
 "$TALLY" predict whole photos/class\ 3/löwe/*.png | grep -q "^photos/class 3/löwe/DSC 3.png,class" || fail "a name"
 "$TALLY" predict whole photos/class\ 3/*.png "photos/class 4" -o answers.csv 2>err || fail "predict: $(cat err)"
-grep -q "left out: photos/class 3/half.png: it is damaged" err || fail "$(cat err)"
+grep -q "left out: photos/class 3/half.png: corrupt file" err || fail "$(cat err)"
 grep -q "rows; 1 file without a picture" err || fail "$(cat err)"
 [ "$(head -n 1 answers.csv)" = picture,predicted,probability ] || fail "$(head -n 2 answers.csv)"
 expect 4 "there is no picture" "$TALLY" predict whole photos/.DS_Store

@@ -11,7 +11,7 @@ awk 'BEGIN {
 }' >"$work/train.csv"
 "$TALLY" train --data "csv:train=$work/train.csv,label=kind" --model softmax --validate 12 --epochs 40 --early-stop 3 \
     --threads 1 --out "$work/run" 2>"$work/err" || fail "train: $(cat "$work/err")"
-grep -q "60 rows, 3 classes: a b c, 2 features: size colour (2 values); left out: id (it numbers the rows)" "$work/err" ||
+grep -q "60 rows, 3 classes: a b c, 2 features: size colour (2 values); dropped: id (row index)" "$work/err" ||
     fail "not told what was understood: $(cat "$work/err")"
 rm "$work/train.csv"
 

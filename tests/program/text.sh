@@ -46,7 +46,7 @@ done
 set -o pipefail
 "$TALLY" generate chars --tokens 1000000000 --quiet 2>err | head -c 100 >out || fail "a pipe that closes: $(cat err)"
 [ -s err ] && fail "a pipe that closes: $(cat err)"
-expect 4 "\"x\" is none of the" "$TALLY" generate chars --prompt "x"
+expect 4 "\"x\" is not among the" "$TALLY" generate chars --prompt "x"
 expect 2 "temperature=-1 is not in" "$TALLY" generate chars --temperature -1
 expect 2 "did you mean tokens" "$TALLY" generate chars --token 5
 expect 2 "needs a run folder" "$TALLY" generate

@@ -86,7 +86,7 @@ Test(run, an_option_that_is_wrong_on_one_rank_stops_all)
                 .other_rank = 2};
 
     expect_fail(errand_run(&e, "sim:ranks=3"), OPTION,
-                "rank 2: validate=10 leaves none of the 10 training rows");
+                "rank 2: validate=10 leaves none of the 10 training samples");
     for (int r = 0; r < 3; r++)
         cr_assert(eq(int, (int)e.rank[r].status, (int)TALLY_OPTION));
     errand_close(&e);

@@ -27,7 +27,7 @@ static const tally_about *const members[] = {
 const tally_family tally_augment_family = {
     .name = "augment",
     .flag = "--augment",
-    .brief = "how training samples are changed, several joined by +; none: not at all",
+    .brief = "data augmentation; join several with +; none: off",
     .members = members,
 };
 
@@ -50,15 +50,13 @@ static tally_status check(const tally_augment_ops *ops, const tally_source *s)
 
     if (ops->takes_pictures && s->shape[0] * s->shape[1] * s->shape[2] != s->features)
         return TALLY_FAIL(
-            OPTION,
-            "augment %s changes pictures, and the samples are none: leave "
-            "it out",
-            name);
+            OPTION, "augment %s needs images, and the data has none: remove it", name);
     if (ops->mix && s->labels > 1)
-        return TALLY_FAIL(OPTION,
-                          "augment %s mixes samples of one label each, and these have "
-                          "%zu: leave it out",
-                          name, s->labels);
+        return TALLY_FAIL(
+            OPTION,
+            "augment %s needs one label per sample, and the data has %zu: "
+            "remove it",
+            name, s->labels);
     return TALLY_OK;
 }
 

@@ -18,7 +18,7 @@ typedef struct crop {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, crop, pad, "0", "[0, 65535]",
-                 "pixels that it moves at most; 0: an eighth of the height"),
+                 "maximum shift in pixels; 0: an eighth of the height"),
     TALLY_END,
 };
 
@@ -52,7 +52,7 @@ static void change(const void *opened, const tally_augment_rng *luck,
 
 const tally_augment_ops tally_augment_crop = {
     .about = {.name = "crop",
-              .brief = "pictures moved by some pixels",
+              .brief = "random crop: shifts images by a few pixels",
               .paper = "He et al. 2015, arXiv:1512.03385",
               .options = options,
               .options_size = sizeof(crop)},

@@ -19,9 +19,10 @@ typedef struct cutmix {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, cutmix, alpha, "1", "[0.001, 1000]",
-                 "1: any area alike; small: nearly nothing or nearly all"),
+                 "Beta(alpha, alpha) of the area; 1: uniform; small: nearly "
+                 "none or all"),
     TALLY_OPTION(REAL, cutmix, chance, "0.5", "[0, 1]",
-                 "share of the samples in question"),
+                 "probability that a sample is mixed"),
     TALLY_END,
 };
 
@@ -68,7 +69,7 @@ static double mix(const void *opened, const tally_augment_rng *luck,
 const tally_augment_ops tally_augment_cutmix = {
     .about = {.name = "cutmix",
               .brief =
-                  "a rectangle of another picture, whose label counts for its area", .paper = "arXiv:1905.04899",
+                  "CutMix: pastes a rectangle of another image, mixes labels by area", .paper = "arXiv:1905.04899",
               .options = options,
               .options_size = sizeof(cutmix)},
     .takes_pictures = true,

@@ -12,7 +12,7 @@ typedef struct flip {
 } flip;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, flip, chance, "0.5", "[0, 1]", "how often"),
+    TALLY_OPTION(REAL, flip, chance, "0.5", "[0, 1]", "probability of a flip"),
     TALLY_END,
 };
 
@@ -35,7 +35,7 @@ static void change(const void *opened, const tally_augment_rng *luck,
 
 const tally_augment_ops tally_augment_flip = {
     .about = {.name = "flip",
-              .brief = "pictures in a mirror, by chance; not for digits",
+              .brief = "random horizontal flip; not for digits",
               .paper = "Krizhevsky et al. 2012",
               .options = options,
               .options_size = sizeof(flip)},

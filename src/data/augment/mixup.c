@@ -16,9 +16,10 @@ typedef struct mixup {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, mixup, alpha, "0.2", "[0.001, 1000]",
-                 "small: most samples nearly as they are; 1: any share alike"),
+                 "Beta(alpha, alpha) of the mixing weight; 1: uniform; small: "
+                 "mild mixing"),
     TALLY_OPTION(REAL, mixup, chance, "1", "[0, 1]",
-                 "share of the samples in question"),
+                 "probability that a sample is mixed"),
     TALLY_END,
 };
 
@@ -44,8 +45,8 @@ static double mix(const void *opened, const tally_augment_rng *luck,
 
 const tally_augment_ops tally_augment_mixup = {
     .about = {.name = "mixup",
-              .brief = "between two samples, and between their labels",
-              .paper = "arXiv:1710.09412",
+              .brief =
+                  "mixup: interpolates between two samples and between their labels", .paper = "arXiv:1710.09412",
               .options = options,
               .options_size = sizeof(mixup)},
     .mix = mix,

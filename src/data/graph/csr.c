@@ -52,10 +52,11 @@ static tally_status find_parts(const tally_npz *z, const char *prefix,
         snprintf(key, sizeof key, "%s_%s", prefix, names[i]);
         TALLY_TRY(tally_npz_find(z, key, &part[i], &found));
         if (!found)
-            return TALLY_FAIL(FORMAT,
-                              "%s holds no %s; expected a graph as in gnn-benchmark, "
-                              "adj_* and attr_* as sparse rows and labels",
-                              z->name, key);
+            return TALLY_FAIL(
+                FORMAT,
+                "%s has no %s; expected a graph as in gnn-benchmark: adj_* and "
+                "attr_* in CSR format, and labels",
+                z->name, key);
         if (part[i].dimensions != 1)
             return TALLY_FAIL(FORMAT, "%s has %zu dimensions, expected 1", part[i].name,
                               part[i].dimensions);

@@ -32,26 +32,25 @@ static const tally_option options[] = {
     TALLY_OPTION(TEXT, graph_options, file, NULL, NULL,
                  "the graph, as an .npz of gnn-benchmark; required"),
     TALLY_OPTION(TEXT, graph_options, split, NULL, NULL,
-                 "an .npz with train_idx, val_idx and test_idx; without it nodes are "
-                 "drawn"),
+                 "an .npz with train_idx, val_idx and test_idx; default: a "
+                 "random split"),
     TALLY_OPTION(COUNT, graph_options, hops, "4", "[0, 64]",
                  "K: a sample is H, S H, ..., S^K H at its node"),
     TALLY_OPTION(CHOICE, graph_options, features, "raw", "raw|row",
-                 "H as in the file, or each row divided by its Euclidean length"),
+                 "H as in the file, or with each row normalized to Euclidean norm 1"),
     TALLY_OPTION(COUNT, graph_options, memory, "512", "[0, 1e9]",
-                 "MiB of rows kept ready, training rows first; others are made when "
-                 "fetched"),
-    TALLY_OPTION(
-        TEXT, graph_options, cache, NULL, NULL,
-        "a folder to keep propagated features in; without it they are made anew"),
+                 "MiB of precomputed samples, training set first; the rest is "
+                 "computed on demand"),
+    TALLY_OPTION(TEXT, graph_options, cache, NULL, NULL,
+                 "folder that caches the propagated features; default: no cache"),
     TALLY_OPTION(COUNT, graph_options, per_class, "20", "[1, 1e9]",
-                 "without split: training nodes of each class"),
+                 "without split: training nodes per class"),
     TALLY_OPTION(COUNT, graph_options, validate, "1000", "[0, 1e9]",
                  "without split: validation nodes"),
     TALLY_OPTION(COUNT, graph_options, test, "1000", "[0, 1e9]",
                  "without split: test nodes"),
     TALLY_OPTION(COUNT, graph_options, seed, "1", NULL,
-                 "without split: of the draw; the run has another for all else"),
+                 "without split: seed of the random split, independent of --seed"),
     TALLY_END,
 };
 
@@ -100,7 +99,7 @@ static tally_status plan_memory(tally_hops *h, const graph_options *o, uint64_t 
 
     if (values > INT32_MAX)
         return TALLY_FAIL(OPTION,
-                          "data graph: %llu features at %zu hops make %llu values a "
+                          "data graph: %llu features at %zu hops make %llu values per "
                           "sample, expected at most %d",
                           (unsigned long long)columns, h->hops,
                           (unsigned long long)values, INT32_MAX);
@@ -151,8 +150,8 @@ static void describe(tally_source *s, const samples *g, uint64_t bytes,
                      const char *said)
 {
     snprintf(s->note, sizeof s->note,
-             "%zu nodes, %zu edges; %zu of %zu rows of %zu features ready, %llu MiB on "
-             "each rank at most%s%s",
+             "%zu nodes, %zu edges; %zu of %zu samples of %zu features "
+             "precomputed, at most %llu MiB per rank%s%s",
              g->graph.nodes, g->graph.edges, g->hops.kept, g->hops.count, s->features,
              (unsigned long long)(bytes / mebi + 1), *said ? "; " : "", said);
 }
@@ -205,7 +204,8 @@ static tally_status fetch(const tally_source *s, tally_split split,
     for (size_t i = 0; i < n; i++) {
         if (rows[i] >= g->split.count[split])
             return TALLY_FAIL(
-                OPTION, "data graph: there is no row %llu, expected less than %zu",
+                OPTION,
+                "data graph: sample %llu is out of range, expected less than %zu",
                 (unsigned long long)rows[i], g->split.count[split]);
         size_t row = first + (size_t)rows[i];
 
@@ -229,8 +229,8 @@ static void close(tally_source *s)
 
 const tally_source_ops tally_source_graph = {
     .about = {.name = "graph",
-              .brief = "nodes of a graph, with the features of their neighbourhoods",
-              .paper = "arXiv:2105.09837",
+              .brief = "node classification on a graph, with propagated neighborhood "
+                       "features", .paper = "arXiv:2105.09837",
               .options = options,
               .options_size = sizeof(graph_options)},
     .open = open,

@@ -57,7 +57,7 @@ static tally_status read_bytes(int file, const char *path, void *to, size_t n)
         if (got < 0 && errno == EINTR) continue;
         if (got <= 0)
             return TALLY_FAIL(FILE, "cannot read %s: %s", path,
-                              got < 0 ? strerror(errno) : "it ends early");
+                              got < 0 ? strerror(errno) : "unexpected end of file");
         at += got;
         n -= (size_t)got;
     }
@@ -80,7 +80,7 @@ static tally_status read_open(tally_hops *h, int file, const char *path, uint64_
     TALLY_TRY(read_bytes(file, path, h->middle_rows, middle));
     TALLY_TRY(describe(h, key, &should));
     if (memcmp(&has, &should, sizeof has) != 0)
-        return TALLY_FAIL(CORRUPT, "the checksum of %s does not hold", path);
+        return TALLY_FAIL(CORRUPT, "the checksum of %s does not match", path);
     return TALLY_OK;
 }
 
@@ -98,7 +98,7 @@ static void look(tally_hops *h, const char *path, uint64_t key, bool *found, cha
     if (file >= 0) close(file);
     *found = status == TALLY_OK;
     if (status)
-        snprintf(said, most, "%s: the features are made again", tally_error_sentence());
+        snprintf(said, most, "%s: the features are recomputed", tally_error_sentence());
     tally_error_clear();
 }
 

@@ -19,10 +19,11 @@ static tally_status check_edges(const tally_npz *z, const tally_csr *edges)
                           z->name, edges->rows, edges->columns);
     for (size_t k = 0; k < edges->first[edges->rows]; k++)
         if (edges->value[k] < 1 || edges->value[k] > 1)
-            return TALLY_FAIL(FORMAT,
-                              "%s: value %zu of adj_data is %g, expected 1: weights of "
-                              "edges are not read",
-                              z->name, k, (double)edges->value[k]);
+            return TALLY_FAIL(
+                FORMAT,
+                "%s: value %zu of adj_data is %g, expected 1: edge weights are "
+                "not supported",
+                z->name, k, (double)edges->value[k]);
     return TALLY_OK;
 }
 
@@ -48,8 +49,7 @@ static tally_status read_labels(tally_edges *g, const tally_npz *z)
 
     TALLY_TRY(tally_npz_find(z, "labels", &a, &found));
     if (!found)
-        return TALLY_FAIL(FORMAT, "%s holds no labels, expected one of each node",
-                          z->name);
+        return TALLY_FAIL(FORMAT, "%s holds no labels, expected one per node", z->name);
     if (a.dimensions != 1 || a.count != g->nodes)
         return TALLY_FAIL(FORMAT, "%s: %zu labels in %zu dimensions, expected %zu in 1",
                           z->name, a.count, a.dimensions, g->nodes);
@@ -84,7 +84,7 @@ tally_status tally_graph_parse(tally_edges *g, const tally_npz *z)
     if (g->features.rows != g->nodes)
         return TALLY_FAIL(
             FORMAT,
-            "%s: attr_shape has %zu rows, expected one of each of the %zu "
+            "%s: attr_shape has %zu rows, expected one for each of the %zu "
             "nodes",
             z->name, g->features.rows, g->nodes);
     TALLY_TRY(read_labels(g, z));

@@ -94,7 +94,7 @@ static tally_status check_mask(const tally_npz *z, size_t nodes, int split,
     if (!found) return TALLY_OK;
     if (a.dimensions != 1 || a.count != nodes)
         return TALLY_FAIL(FORMAT,
-                          "%s has %zu values, expected one of each of %zu nodes",
+                          "%s has %zu values, expected one for each of %zu nodes",
                           a.name, a.count, nodes);
     for (size_t i = 0; i < nodes; i++) {
         int64_t value;

@@ -197,7 +197,7 @@ static tally_status note(writer *w, tally_image_stats *f, bool foreign)
 
     f->state = foreign ? TALLY_IMAGE_UNSUPPORTED : TALLY_IMAGE_DAMAGED;
     if (foreign) return TALLY_OK;
-    if (!grown) return TALLY_FAIL(MEMORY, "no memory for a sentence");
+    if (!grown) return TALLY_FAIL(MEMORY, "no memory for an error message");
     w->text = grown;
     memcpy(w->text + w->used, why, n);
     f->why = (uint32_t)w->used;
@@ -223,8 +223,8 @@ static tally_status decode(tally_image_decoder *r, const char *path, writer *w,
 static tally_status refuse(const char *path)
 {
     return TALLY_FAIL(FILE,
-                      "cannot write %s: %s; cache=DIR says where else decoded pictures "
-                      "may be kept",
+                      "cannot write %s: %s; set cache=DIR to store decoded images "
+                      "elsewhere",
                       path, strerror(errno));
 }
 
@@ -269,7 +269,7 @@ static tally_status write_block(writer *w, const tally_image_cache *c,
     w->facts = calloc(b->count, sizeof *w->facts);
     w->pixels = malloc(tally_image_bytes(&c->form));
     if (!w->hash || !w->facts || !w->pixels || XXH3_64bits_reset(w->hash) != XXH_OK)
-        return TALLY_FAIL(MEMORY, "no memory for %zu pictures", b->count);
+        return TALLY_FAIL(MEMORY, "no memory for %zu images", b->count);
     TALLY_TRY(write_pixels(w, c, b, l, r, path, late));
     return *late ? TALLY_OK : write_rest(w, c, b, path);
 }
@@ -334,8 +334,8 @@ static tally_status open_block(tally_image_cache *c, tally_image_block *b,
         TALLY_TRY(make(c, b, l, r, path));
         c->made = true;
     }
-    return TALLY_FAIL(FILE, "%s does not stay as it is written: is the disk damaged?",
-                      path);
+    return TALLY_FAIL(
+        FILE, "%s differs from what was just written; the disk may be faulty", path);
 }
 
 /* The numbers below n in an order that other processes do not have. */

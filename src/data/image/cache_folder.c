@@ -51,8 +51,8 @@ static tally_status choose(char folder[TALLY_PATH_MOST])
                          (long)geteuid()));
     if (is_own(folder)) return TALLY_OK;
     return TALLY_FAIL(FILE,
-                      "there is no place for decoded pictures, neither in ~/.cache nor "
-                      "in %s: cache=DIR says where",
+                      "cannot create a cache for decoded images in ~/.cache or in "
+                      "%s: set cache=DIR",
                       folder);
 }
 
@@ -79,12 +79,11 @@ tally_status tally_cache_folder_check(const char *folder, size_t pictures, size_
     if (statvfs(folder, &disk) != 0) return TALLY_OK; /* writing will tell */
     double has = (double)disk.f_bavail * (double)disk.f_frsize;
     if (needs < has) return TALLY_OK;
-    return TALLY_FAIL(
-        FILE,
-        "%zu decoded pictures take %.1f GB, and %s has %.1f GB left; "
-        "cache=DIR says where else they may be kept, and size=N makes them "
-        "smaller",
-        pictures, 1e-9 * needs, folder, 1e-9 * has);
+    return TALLY_FAIL(FILE,
+                      "%zu decoded images take %.1f GB, and %s has %.1f GB left; set "
+                      "cache=DIR to store them elsewhere, or size=N to make them "
+                      "smaller",
+                      pictures, 1e-9 * needs, folder, 1e-9 * has);
 }
 
 void tally_cache_folder_touch(int file, const struct stat *facts)

@@ -66,11 +66,10 @@ tally_status tally_cifar_check(const char *folder)
 
     if (!has(folder, "data_batch_1", path) && !has(folder, "file.txt~", path))
         return TALLY_OK;
-    return TALLY_FAIL(
-        FORMAT,
-        "%s is of CIFAR's version for Python, expected the binary one, which "
-        "is beside it on the same page",
-        path);
+    return TALLY_FAIL(FORMAT,
+                      "%s belongs to the Python version of CIFAR; download the "
+                      "binary version from the same page",
+                      path);
 }
 
 /* ---- classes ---- */
@@ -103,12 +102,12 @@ static tally_status name_classes(const kind *k, const char *folder, bool coarse,
 
     if (classes == 0)
         return TALLY_FAIL(OPTION,
-                          "data pictures: coarse is for CIFAR-100, and %s has "
-                          "CIFAR-10",
+                          "data images: coarse is for CIFAR-100, and %s has CIFAR-10",
                           folder);
     if (schema->classes && schema->classes != classes)
-        return TALLY_FAIL(FORMAT, "%s has %zu classes, and the model knows %zu", folder,
-                          classes, schema->classes);
+        return TALLY_FAIL(FORMAT,
+                          "%s has %zu classes, but the model was trained with %zu",
+                          folder, classes, schema->classes);
     if (schema->classes) return TALLY_OK;
     if (has(folder, coarse ? k->coarse_names : k->names, path))
         return read_names(path, classes, schema);
@@ -132,7 +131,8 @@ static tally_status map(tally_cifar *c, size_t i, const char *path, size_t recor
     close(file);
     if (!good)
         return TALLY_FAIL(FORMAT,
-                          "%s has %lld bytes, expected records of %zu: is it whole?",
+                          "%s has %lld bytes, expected records of %zu bytes; the file "
+                          "may be truncated",
                           path, (long long)facts.st_size, record);
     if (at == MAP_FAILED)
         return TALLY_FAIL(FILE, "cannot map %s: %s", path, strerror(why));

@@ -84,7 +84,7 @@ static tally_status add_file(tally_image_list *l, const FTSENT *entry, int32_t c
     size_t n = strlen(name) + 1;
 
     if (l->used + n > UINT32_MAX)
-        return TALLY_FAIL(UNSUPPORTED, "%s has more than 4 GB of names", l->root);
+        return TALLY_FAIL(UNSUPPORTED, "%s has more than 4 GB of file names", l->root);
     if (l->used + n > l->room) {
         size_t room = 2 * (l->used + n) + 4096;
         char *grown = realloc(l->names, room);

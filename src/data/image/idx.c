@@ -21,19 +21,19 @@ typedef struct idx {
 } idx;
 
 static const tally_option options[] = {
-    TALLY_OPTION(TEXT, idx, dir, NULL, NULL, "the folder; required"),
+    TALLY_OPTION(TEXT, idx, dir, NULL, NULL, "folder with the IDX files; required"),
     TALLY_OPTION(TEXT, idx, train_images, NULL, NULL,
-                 "file in it, when not train-images-idx3-ubyte[.gz]"),
+                 "training images in dir; default: train-images-idx3-ubyte[.gz]"),
     TALLY_OPTION(TEXT, idx, train_labels, NULL, NULL,
-                 "file in it, when not train-labels-idx1-ubyte[.gz]"),
+                 "training labels in dir; default: train-labels-idx1-ubyte[.gz]"),
     TALLY_OPTION(TEXT, idx, test_images, NULL, NULL,
-                 "file in it, when not t10k-images-idx3-ubyte[.gz]"),
+                 "test images in dir; default: t10k-images-idx3-ubyte[.gz]"),
     TALLY_OPTION(TEXT, idx, test_labels, NULL, NULL,
-                 "file in it, when not t10k-labels-idx1-ubyte[.gz]"),
+                 "test labels in dir; default: t10k-labels-idx1-ubyte[.gz]"),
     TALLY_OPTION(COUNT, idx, classes, "0", "[0, 256]",
                  "number of classes; 0: the largest training label + 1"),
     TALLY_OPTION(COUNT, idx, limit, "0", NULL,
-                 "training rows that count, the first ones; 0: all"),
+                 "use only the first N training samples; 0: all"),
     TALLY_OPTION(CHOICE, idx, scale, "standard", TALLY_SCALES, TALLY_SCALE_HELP),
     TALLY_END,
 };
@@ -55,7 +55,7 @@ static tally_status check_folder(const char *dir)
     if (stat(dir, &facts) != 0 || !S_ISDIR(facts.st_mode))
         return TALLY_FAIL(FILE,
                           "data idx: dir=%s is not a folder; tally get-data mnist "
-                          "makes data/mnist",
+                          "creates data/mnist",
                           dir);
     return TALLY_OK;
 }
@@ -128,7 +128,7 @@ static tally_status open(tally_source *s)
 
 const tally_source_ops tally_source_idx = {
     .about = {.name = "idx",
-              .brief = "labelled pictures from four IDX files, such as MNIST",
+              .brief = "labelled images from four IDX files, such as MNIST",
               .paper = "LeCun, Cortes and Burges, the IDX file format, 1998",
               .options = options,
               .options_size = sizeof(idx)},

@@ -52,12 +52,13 @@ static tally_status check_magic(const char *name, const uint8_t *b, size_t count
                           "wrong byte order, expected 00 00 %02x %02x",
                           name, b[0], b[1], b[1], b[0]);
     if (b[0] || b[1])
-        return TALLY_FAIL(FORMAT,
-                          "%s: bytes 0 to 3 are %02x %02x %02x %02x, which is no IDX, "
-                          "expected 00 00 08 and the number of dimensions",
-                          name, b[0], b[1], b[2], b[3]);
+        return TALLY_FAIL(
+            FORMAT,
+            "%s: bytes 0 to 3 are %02x %02x %02x %02x, which is not an IDX "
+            "header, expected 00 00 08 and the number of dimensions",
+            name, b[0], b[1], b[2], b[3]);
     if (!type_name(b[2]))
-        return TALLY_FAIL(FORMAT, "%s: byte 2 is %02x, no type of IDX, expected 08",
+        return TALLY_FAIL(FORMAT, "%s: byte 2 is %02x, not an IDX type, expected 08",
                           name, b[2]);
     if (b[2] != UNSIGNED_BYTE)
         return TALLY_FAIL(FORMAT, "%s: byte 2 is %02x, %s, expected 08, unsigned bytes",
@@ -107,17 +108,17 @@ tally_status tally_idx_parse(tally_idx *idx, const char *name, const uint8_t *by
             name, count, idx->offset);
     TALLY_TRY(read_shape(idx, name, bytes, &total));
     if (count - idx->offset < total)
-        return TALLY_FAIL(FORMAT,
-                          "%s ends at byte %zu, %zu bytes short: its dimensions demand "
-                          "%zu after the header of %zu",
-                          name, count, total - (count - idx->offset), total,
-                          idx->offset);
+        return TALLY_FAIL(
+            FORMAT,
+            "%s ends at byte %zu, %zu bytes short: its dimensions require "
+            "%zu after the header of %zu",
+            name, count, total - (count - idx->offset), total, idx->offset);
     if (count - idx->offset > total)
-        return TALLY_FAIL(FORMAT,
-                          "%s: %zu bytes too many from byte %zu: its dimensions demand "
-                          "%zu after the header of %zu",
-                          name, count - idx->offset - total, idx->offset + total, total,
-                          idx->offset);
+        return TALLY_FAIL(
+            FORMAT,
+            "%s: %zu bytes too many from byte %zu: its dimensions require "
+            "%zu after the header of %zu",
+            name, count - idx->offset - total, idx->offset + total, total, idx->offset);
     idx->values = bytes + idx->offset;
     return TALLY_OK;
 }

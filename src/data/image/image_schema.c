@@ -56,10 +56,10 @@ static tally_status read_mean(tally_image_schema *schema, const json_t *mean)
 
     if (!mean) return TALLY_OK;
     if (json_array_size(mean) != pixels)
-        return TALLY_FAIL(FORMAT, "schema: a mean of %zu pixels for pictures of %zu",
+        return TALLY_FAIL(FORMAT, "schema: the mean image has %zu pixels, expected %zu",
                           json_array_size(mean), pixels);
     schema->mean = tally_allocate(pixels, sizeof *schema->mean);
-    if (!schema->mean) return TALLY_FAIL(MEMORY, "no memory for the mean picture");
+    if (!schema->mean) return TALLY_FAIL(MEMORY, "no memory for the mean image");
     for (size_t k = 0; k < pixels; k++)
         schema->mean[k] = (tally_real)json_number_value(json_array_get(mean, k));
     return TALLY_OK;
@@ -89,8 +89,8 @@ static tally_status read(tally_image_schema *schema, const json_t *json)
         json_int_t n = json_integer_value(json_array_get(shape, i));
 
         if (n < 1 || n > INT32_MAX)
-            return TALLY_FAIL(FORMAT, "schema: a picture has no channels, height and "
-                                      "width");
+            return TALLY_FAIL(
+                FORMAT, "schema: the image shape (channels, height, width) is missing");
         schema->shape[i] = (size_t)n;
     }
     schema->from = json_number_value(json_object_get(json, "from"));
@@ -98,8 +98,7 @@ static tally_status read(tally_image_schema *schema, const json_t *json)
     schema->white = json_number_value(json_object_get(json, "white"));
     if (!(schema->by > 0))
         return TALLY_FAIL(FORMAT,
-                          "schema: pictures are divided by %g, expected more "
-                          "than 0",
+                          "schema: the pixel divisor is %g, expected more than 0",
                           schema->by);
     TALLY_TRY(read_mean(schema, json_object_get(json, "mean")));
     const char *fit = json_string_value(json_object_get(json, "fit"));

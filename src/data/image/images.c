@@ -92,7 +92,7 @@ static tally_status check_shapes(const tally_images *p, const size_t train[3])
     shape_of(&p->idx[TALLY_TEST_IMAGES], test);
     if (memcmp(train, test, sizeof test) != 0)
         return TALLY_FAIL(
-            FORMAT, "%s: pictures are %zux%zux%zu, expected %zux%zux%zu as in %s",
+            FORMAT, "%s: images are %zux%zux%zu, expected %zux%zux%zu as in %s",
             p->file[TALLY_TEST_IMAGES].name, test[0], test[1], test[2], train[0],
             train[1], train[2], p->file[TALLY_TRAIN_IMAGES].name);
     return TALLY_OK;
@@ -131,10 +131,11 @@ static tally_status learn_scale(tally_images *p, size_t pixels, int scale,
     if (scale == TALLY_SCALE_STANDARD) measure(images->values, pixels, to);
     if (scale == TALLY_SCALE_UNIT || scale == TALLY_SCALE_CENTRED) to->by = white;
     if (to->by <= 0)
-        return TALLY_FAIL(OPTION,
-                          "scale=standard divides by the deviation of the pixels of "
-                          "%s, which are all %u; expected scale=unit or scale=none",
-                          p->file[TALLY_TRAIN_IMAGES].name, images->values[0]);
+        return TALLY_FAIL(
+            OPTION,
+            "scale=standard divides by the standard deviation of the "
+            "pixels of %s, which are all %u; use scale=unit or scale=none",
+            p->file[TALLY_TRAIN_IMAGES].name, images->values[0]);
     return TALLY_OK;
 }
 
@@ -145,7 +146,7 @@ static tally_status learn_means(tally_images *p, size_t pictures, size_t feature
     tally_real *mean = tally_allocate(features, sizeof *mean);
 
     p->schema.mean = mean;
-    if (!mean) return TALLY_FAIL(MEMORY, "no memory for the mean picture");
+    if (!mean) return TALLY_FAIL(MEMORY, "no memory for the mean image");
     for (size_t k = 0; k < features; k++) {
         uint64_t sum = 0;
 
@@ -165,8 +166,7 @@ static tally_status check_mean(const tally_images *p, const size_t shape[3],
     if (!p->schema.mean || memcmp(shape, want, sizeof p->schema.shape) == 0)
         return TALLY_OK;
     return TALLY_FAIL(FORMAT,
-                      "%s: pictures are %zux%zux%zu, expected %zux%zux%zu as in "
-                      "training",
+                      "%s: images are %zux%zux%zu, expected %zux%zux%zu as in training",
                       name, shape[0], shape[1], shape[2], want[0], want[1], want[2]);
 }
 
@@ -249,11 +249,11 @@ tally_status tally_images_open_bare(tally_source *s)
 
     TALLY_TRY(tally_image_schema_parse(&p->schema, s->schema));
     if (p->schema.classes == 0)
-        return TALLY_FAIL(OPTION, "%s has pictures, and the model was trained on none",
-                          f->name);
+        return TALLY_FAIL(
+            OPTION, "%s has images, but the model was not trained on images", f->name);
     TALLY_TRY(tally_idx_parse(idx, f->name, f->bytes, f->count));
     if (idx->dimensions != 3 && idx->dimensions != 4)
-        return TALLY_FAIL(FORMAT, "%s has %zu dimensions, expected pictures: 3 or 4",
+        return TALLY_FAIL(FORMAT, "%s has %zu dimensions, expected 3 or 4 for images",
                           f->name, idx->dimensions);
     shape_of(idx, s->shape);
     TALLY_TRY(check_mean(p, s->shape, f->name));
@@ -295,10 +295,9 @@ tally_status tally_images_fetch(const tally_source *s, tally_split split,
             if (labels) ask_for(labels + rows[i + ahead], 1);
         }
         if (rows[i] >= count)
-            return TALLY_FAIL(OPTION,
-                              "data %s: there is no row %llu, expected less "
-                              "than %zu",
-                              s->ops->about.name, (unsigned long long)rows[i], count);
+            return TALLY_FAIL(
+                OPTION, "data %s: sample %llu is out of range, expected less than %zu",
+                s->ops->about.name, (unsigned long long)rows[i], count);
         tally_image_convert(p->value, p->schema.mean, pixels + rows[i] * s->features,
                             s->features, x + i * s->features);
         label[i] = labels ? labels[rows[i]] : 0;

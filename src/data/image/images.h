@@ -12,8 +12,8 @@
 /* The words of an option `scale`, in the order of tally_scale. */
 #define TALLY_SCALES "standard|unit|none|centred"
 #define TALLY_SCALE_HELP                                                               \
-    "standard: (x - mean) / deviation of all training pixels; unit: x / white; "       \
-    "centred: that, less its mean over the training pictures"
+    "standard: (x - mean) / std of all training pixels; unit: x / "                    \
+    "maximum value; centred: unit, minus the mean training image"
 
 typedef enum tally_scale {
     TALLY_SCALE_STANDARD,

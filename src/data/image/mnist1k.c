@@ -39,7 +39,7 @@ static tally_status open(tally_source *s)
 
 const tally_source_ops tally_source_mnist1k = {
     .about = {.name = "mnist1k",
-              .brief = "1,000 pictures of MNIST, 28 x 28, built in",
+              .brief = "1,000 MNIST images, 28 x 28, built in",
               .paper = "LeCun et al., Proceedings of the IEEE 86, 1998",
               .options = options,
               .options_size = sizeof(mnist1k)},

@@ -29,22 +29,21 @@ typedef struct options_of {
 
 static const tally_option options[] = {
     TALLY_OPTION(TEXT, options_of, dir, NULL, NULL,
-                 "a folder with a folder for each class; required"),
+                 "folder with one subfolder per class; required"),
     TALLY_OPTION(SIZES, options_of, size, "32", "[1, 4096]",
-                 "pixels of a side, or height x width, that each picture gets"),
+                 "size to which images are resized: one side, or height x width"),
     TALLY_OPTION(CHOICE, options_of, fit, "crop", TALLY_IMAGE_FITS,
-                 "where the sides differ: the middle of a picture, or all of it"),
-    TALLY_OPTION(CHOICE, options_of, colour, "rgb", "grey|rgb",
-                 "channels: one or three"),
+                 "if the aspect ratio differs: center crop, or stretch"),
+    TALLY_OPTION(CHOICE, options_of, colour, "rgb", "grey|rgb", "one channel or three"),
     TALLY_OPTION(REAL, options_of, test, "0.1", "[0, 1)",
-                 "share of each class that tests, where dir has no train and test"),
+                 "fraction of each class used for testing, unless dir has train "
+                 "and test"),
     TALLY_OPTION(FLAG, options_of, coarse, "false", NULL,
-                 "the 20 classes of CIFAR-100 instead of its 100"),
+                 "use the 20 superclasses of CIFAR-100 instead of its 100 classes"),
     TALLY_OPTION(TEXT, options_of, cache, NULL, NULL,
-                 "folder for decoded pictures, when not ~/.cache/tally/pictures"),
-    TALLY_OPTION(
-        CHOICE, options_of, scale, "standard", "standard|unit|none",
-        "standard: (x - mean) / deviation of all training pixels; unit: x / 255"),
+                 "cache folder for decoded images; default: ~/.cache/tally/pictures"),
+    TALLY_OPTION(CHOICE, options_of, scale, "standard", "standard|unit|none",
+                 "standard: (x - mean) / std of all training pixels; unit: x / 255"),
     TALLY_END,
 };
 
@@ -63,18 +62,20 @@ static tally_status check_options(const options_of *o)
     struct stat facts;
 
     if (!o->dir)
-        return TALLY_FAIL(OPTION, "data pictures: dir is required, a folder with a "
-                                  "folder for each class, such as pictures:dir=photos");
+        return TALLY_FAIL(
+            OPTION, "data images: dir is required: a folder with one subfolder per "
+                    "class, such as images:dir=photos");
     if (stat(o->dir, &facts) != 0)
-        return TALLY_FAIL(FILE, "data pictures: cannot read dir=%s: %s", o->dir,
+        return TALLY_FAIL(FILE, "data images: cannot read dir=%s: %s", o->dir,
                           strerror(errno));
     if (!S_ISDIR(facts.st_mode))
-        return TALLY_FAIL(FILE, "data pictures: dir=%s is not a folder", o->dir);
+        return TALLY_FAIL(FILE, "data images: dir=%s is not a folder", o->dir);
     if (o->size.count != 1 && o->size.count != 2)
-        return TALLY_FAIL(OPTION,
-                          "data pictures: size has %zu numbers, expected one, or "
-                          "height x width such as 24x32",
-                          o->size.count);
+        return TALLY_FAIL(
+            OPTION,
+            "data images: size has %zu numbers, expected one, or height x "
+            "width such as 24x32",
+            o->size.count);
     return TALLY_OK;
 }
 
@@ -121,8 +122,7 @@ static tally_status open_cifar(tally_source *s, const tally_image_format *form)
 
     if (memcmp(form->shape, shape, sizeof shape) != 0)
         return TALLY_FAIL(OPTION,
-                          "%s has the pictures of CIFAR, which are 3x32x32, not "
-                          "%zux%zux%zu",
+                          "%s has CIFAR images, which are 3x32x32, not %zux%zux%zu",
                           o->dir, form->shape[0], form->shape[1], form->shape[2]);
     return tally_cifar_open(&p->cifar, &p->sets, o->dir, o->coarse, &p->schema);
 }
@@ -138,11 +138,11 @@ static tally_status learn_scale(pictures *p, const options_of *o, size_t feature
         tally_image_schema_standard(to, train->count * features, p->sets.sum,
                                     p->sets.squares);
     if (to->by > 0) return TALLY_OK;
-    return TALLY_FAIL(
-        OPTION,
-        "scale=standard divides by the deviation of the pixels of %s, which "
-        "are all the same; expected scale=unit or scale=none",
-        o->dir);
+    return TALLY_FAIL(OPTION,
+                      "scale=standard divides by the standard deviation of the "
+                      "pixels of %s, which are all the same; use scale=unit or "
+                      "scale=none",
+                      o->dir);
 }
 
 static tally_status open(tally_source *s)
@@ -151,7 +151,7 @@ static tally_status open(tally_source *s)
     pictures *p = calloc(1, sizeof *p);
 
     s->inner = p;
-    if (!p) return TALLY_FAIL(MEMORY, "no memory for pictures");
+    if (!p) return TALLY_FAIL(MEMORY, "no memory for images");
     TALLY_TRY(check_options(o));
     TALLY_TRY(tally_cifar_check(o->dir));
     TALLY_TRY(tally_image_schema_parse(&p->schema, s->schema));
@@ -186,10 +186,10 @@ static tally_status fetch(const tally_source *s, tally_split split,
     const tally_image_samples *of = &p->sets.of[split];
     for (size_t i = 0; i < n; i++, x += s->features) {
         if (rows[i] >= of->count)
-            return TALLY_FAIL(OPTION,
-                              "data pictures: there is no row %llu, expected less than "
-                              "%zu",
-                              (unsigned long long)rows[i], of->count);
+            return TALLY_FAIL(
+                OPTION,
+                "data images: sample %llu is out of range, expected less than %zu",
+                (unsigned long long)rows[i], of->count);
         tally_image_convert(p->value, p->schema.mean, of->pixels[rows[i]], s->features,
                             x);
         label[i] = of->label[rows[i]];
@@ -212,8 +212,8 @@ static void close(tally_source *s)
 
 const tally_source_ops tally_source_pictures = {
     .about = {.name = "pictures",
-              .brief =
-                  "PNG and JPEG files, a folder for each class; or CIFAR-10 and -100", .paper = "",
+              .brief = "PNG and JPEG images in one folder per class; or CIFAR-10 and "
+                       "CIFAR-100", .paper = "",
               .options = options,
               .options_size = sizeof(options_of),
               .brings = "model=resnet:depth=8"},

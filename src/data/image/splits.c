@@ -24,7 +24,7 @@ static tally_status reserve(tally_image_samples *r)
     const uint8_t **pixels = realloc(r->pixels, room * sizeof *pixels);
     if (pixels) r->pixels = pixels;
     int32_t *label = pixels ? realloc(r->label, room * sizeof *label) : NULL;
-    if (!label) return TALLY_FAIL(MEMORY, "no memory for %zu pictures", room);
+    if (!label) return TALLY_FAIL(MEMORY, "no memory for %zu images", room);
     r->label = label;
     r->room = room;
     return TALLY_OK;
@@ -128,8 +128,7 @@ static tally_status find_classes(const division *d, const tally_image_schema *sc
             is->count[TALLY_TRAIN] + is->count[TALLY_VALIDATE] + is->count[TALLY_TEST])
             return TALLY_FAIL(
                 FORMAT,
-                "%s has pictures of the class %s, which the model does not "
-                "know",
+                "%s has images of class %s, which the model was not trained with",
                 d->l->root, d->l->class[i]);
     }
     return TALLY_OK;
@@ -140,18 +139,19 @@ static tally_status refuse_classes(const division *d, const tally_image_schema *
     const char *root = d->l->root;
 
     if (d->of[d->l->classes].count[TALLY_TRAIN])
+        return TALLY_FAIL(FORMAT,
+                          "%s has images but no class folders, expected one folder per "
+                          "class, such as %s/cat and %s/dog",
+                          root, root, root);
+    if (schema->classes == 1)
         return TALLY_FAIL(
             FORMAT,
-            "%s has its pictures side by side, expected a folder for each "
-            "class, such as %s/cat and %s/dog",
-            root, root, root);
-    if (schema->classes == 1)
-        return TALLY_FAIL(FORMAT,
-                          "%s has pictures in one folder alone, %s, expected one for "
-                          "each class; are they in %s/%s?",
-                          root, schema->name[0], root, schema->name[0]);
+            "%s has images in only one folder, %s, expected one folder per "
+            "class; are they in %s/%s?",
+            root, schema->name[0], root, schema->name[0]);
     return TALLY_FAIL(FORMAT,
-                      "%s has no PNG or JPEG, expected a folder of them for each class",
+                      "%s has no PNG or JPEG files, expected one folder of images "
+                      "per class",
                       root);
 }
 
@@ -166,8 +166,7 @@ static tally_status name_classes(const division *d, tally_image_schema *schema)
         if (!is->count[TALLY_TRAIN] &&
             (is->count[TALLY_VALIDATE] || is->count[TALLY_TEST]))
             return TALLY_FAIL(FORMAT,
-                              "%s has pictures of the class %s to be tested with, and "
-                              "none to learn from",
+                              "%s has test images of class %s, but no training images",
                               d->l->root, d->l->class[i]);
         if (!is->count[TALLY_TRAIN]) continue;
         is->label = (int32_t)schema->classes;

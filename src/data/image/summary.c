@@ -69,7 +69,7 @@ static void add_left_out(text *t, const tally_image_list *l, const tally_image_c
            foreign = count_files(c, TALLY_IMAGE_UNSUPPORTED);
 
     if (damaged) {
-        ADD(t, "; left out:");
+        ADD(t, "; skipped:");
         add_files(t, l, c, TALLY_IMAGE_DAMAGED, DAMAGED);
         if (damaged > DAMAGED) ADD(t, " and %zu more", damaged - DAMAGED);
     }
@@ -93,7 +93,7 @@ static void add_empty(text *t, const tally_image_list *l,
         for (size_t k = 0; k < schema->classes; k++)
             is_class |= strcmp(schema->name[k], l->class[i]) == 0;
         if (is_class || found++ >= LISTED) continue;
-        ADD(t, "%s%.40s", found == 1 ? "; no pictures in " : ", ", l->class[i]);
+        ADD(t, "%s%.40s", found == 1 ? "; no images in " : ", ", l->class[i]);
     }
 }
 
@@ -106,13 +106,13 @@ void tally_image_splits_summary(const tally_image_splits *s, const tally_image_l
            tests = s->of[TALLY_TEST].count;
 
     *to = '\0';
-    ADD(&t, "%zu pictures", trains + validates + tests);
+    ADD(&t, "%zu images", trains + validates + tests);
     add_classes(&t, schema);
     ADD(&t, ": %zu train", trains);
-    if (validates) ADD(&t, ", %zu validate", validates);
+    if (validates) ADD(&t, ", %zu validation", validates);
     ADD(&t, ", %zu test", tests);
     add_left_out(&t, l, c);
     add_empty(&t, l, schema);
-    ADD(&t, "; decoded in %s", c->folder);
+    ADD(&t, "; cached in %s", c->folder);
     tally_printable_make(to);
 }

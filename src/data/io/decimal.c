@@ -68,7 +68,7 @@ const char *tally_decimal(const char *text, double *value)
 {
     const double most = sizeof(tally_real) == sizeof(float) ? (double)FLT_MAX : DBL_MAX;
 
-    if (!is_decimal(text)) return "is no decimal number";
+    if (!is_decimal(text)) return "is not a decimal number";
     if (!tally_text_real(text, value) || fabs(*value) > most) return "is out of range";
     return NULL;
 }

@@ -68,7 +68,7 @@ static size_t first_room(const uint8_t *bytes, size_t count)
 static tally_status grow(tally_data_file *f, size_t *room)
 {
     if (*room >= TALLY_DATA_FILE_MOST)
-        return TALLY_FAIL(FORMAT, "%s unpacks to more than %llu bytes", f->name,
+        return TALLY_FAIL(FORMAT, "%s decompresses to more than %llu bytes", f->name,
                           (unsigned long long)TALLY_DATA_FILE_MOST);
     size_t more = smaller(*room * 2, TALLY_DATA_FILE_MOST);
     uint8_t *grown =
@@ -85,16 +85,16 @@ static tally_status refuse(const tally_data_file *f, int code, const char *words
                            size_t used)
 {
     if (code == Z_MEM_ERROR)
-        return TALLY_FAIL(MEMORY, "%s: no memory to unpack it", f->name);
+        return TALLY_FAIL(MEMORY, "%s: no memory to decompress it", f->name);
     if (words && strcmp(words, "incorrect data check") == 0)
         return TALLY_FAIL(
-            FORMAT, "%s: the CRC-32 at byte %zu is not that of the unpacked bytes",
+            FORMAT, "%s: the CRC-32 at byte %zu does not match the decompressed data",
             f->name, used - 4);
     if (words && strcmp(words, "incorrect length check") == 0)
-        return TALLY_FAIL(FORMAT,
-                          "%s: the length at byte %zu is not %zu, what was unpacked",
-                          f->name, used - 4, f->count);
-    return TALLY_FAIL(FORMAT, "%s: gzip breaks off at byte %zu: %s", f->name, used,
+        return TALLY_FAIL(
+            FORMAT, "%s: the length at byte %zu is not %zu, the decompressed size",
+            f->name, used - 4, f->count);
+    return TALLY_FAIL(FORMAT, "%s: corrupt gzip data at byte %zu: %s", f->name, used,
                       words ? words : "no deflate data");
 }
 
@@ -168,7 +168,7 @@ static tally_status unpack(tally_data_file *f, const uint8_t *bytes, size_t coun
         return TALLY_FAIL(MEMORY, "%s: no memory for %zu bytes", f->name, room);
     if (unpack_at_once(f, bytes, count, room)) return TALLY_OK;
     if (inflateInit2(&z, 16 + MAX_WBITS) != Z_OK)
-        return TALLY_FAIL(MEMORY, "%s: no memory to unpack it", f->name);
+        return TALLY_FAIL(MEMORY, "%s: no memory to decompress it", f->name);
     tally_status status = run_inflate(f, &z, bytes, count, room);
     inflateEnd(&z);
     return status;
@@ -181,7 +181,7 @@ tally_status tally_data_file_check(const char *path, int file, uint64_t *size)
     struct stat facts;
 
     if (fstat(file, &facts) != 0)
-        return TALLY_FAIL(FILE, "cannot look at %s: %s", path, strerror(errno));
+        return TALLY_FAIL(FILE, "cannot stat %s: %s", path, strerror(errno));
     if (S_ISDIR(facts.st_mode))
         return TALLY_FAIL(FILE, "%s is a folder, expected a file", path);
     if (!S_ISREG(facts.st_mode))

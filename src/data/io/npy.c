@@ -154,7 +154,7 @@ static tally_status read_type(reader *r, tally_npy *a)
 
     skip_blanks(r);
     if (r->at < r->end && *r->at == '[')
-        return TALLY_FAIL(FORMAT, "%s holds structures, expected plain numbers",
+        return TALLY_FAIL(FORMAT, "%s holds a structured array, expected plain numbers",
                           r->name);
     TALLY_TRY(read_string(r, &text, &length));
     if (length < 2 || !strchr("<>|=", *text))
@@ -168,7 +168,7 @@ static tally_status read_type(reader *r, tally_npy *a)
         return TALLY_FAIL(FORMAT, "%s holds values '%.*s', %s; expected numbers",
                           r->name, (int)length, text, kind_name(a->kind));
     if (!is_size(a->kind, a->size) || (*text == '|' && a->size > 1))
-        return TALLY_FAIL(FORMAT, "%s: the type '%.*s' is no number that is read",
+        return TALLY_FAIL(FORMAT, "%s: the type '%.*s' is not a supported numeric type",
                           r->name, (int)length, text);
     return TALLY_OK;
 }
@@ -233,8 +233,8 @@ static tally_status find_header(const char *name, const uint8_t *b, size_t count
                                 size_t *first, size_t *length)
 {
     if (count < VERSION || memcmp(b, "\x93NUMPY", MAGIC) != 0)
-        return TALLY_FAIL(FORMAT,
-                          "%s does not start as an array of NumPy, 93 \"NUMPY\"", name);
+        return TALLY_FAIL(
+            FORMAT, "%s does not start with the NumPy signature, 93 \"NUMPY\"", name);
     if (b[6] < 1 || b[6] > 3 || b[7] != 0)
         return TALLY_FAIL(FORMAT,
                           "%s is an array of version %u.%u, expected 1.0, 2.0 or 3.0",
@@ -256,7 +256,7 @@ static tally_status check_booleans(const tally_npy *a)
 {
     for (size_t i = 0; a->kind == 'b' && i < a->count; i++)
         if (a->values[i] > 1)
-            return TALLY_FAIL(FORMAT, "%s: value %zu is %u, no boolean", a->name, i,
+            return TALLY_FAIL(FORMAT, "%s: value %zu is %u, not a boolean", a->name, i,
                               a->values[i]);
     return TALLY_OK;
 }
@@ -280,7 +280,7 @@ tally_status tally_npy_parse(tally_npy *a, const char *name, const uint8_t *byte
     size_t left = count - first - length;
     if (left != a->count * a->size)
         return TALLY_FAIL(FORMAT,
-                          "%s has %zu bytes of values, its type and shape demand %zu",
+                          "%s has %zu bytes of values, its type and shape require %zu",
                           name, left, a->count * a->size);
     a->values = bytes + first + length;
     TALLY_TRY(check_booleans(a));

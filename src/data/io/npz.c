@@ -48,20 +48,21 @@ static tally_status check_entry(const tally_npz *z, const zip_stat_t *e)
     if ((e->valid & needed) != needed)
         return TALLY_FAIL(FORMAT, "%s: an entry lacks its name or sizes", z->name);
     if (!is_key(e->name, &length))
-        return TALLY_FAIL(FORMAT,
-                          "%s holds \"%.64s\", expected arrays such as "
-                          "adj_data.npy alone",
-                          z->name, e->name);
+        return TALLY_FAIL(
+            FORMAT, "%s holds \"%.64s\", expected only arrays such as adj_data.npy",
+            z->name, e->name);
     if (e->encryption_method != ZIP_EM_NONE)
         return TALLY_FAIL(FORMAT, "%s: %.64s is encrypted", z->name, e->name);
     if (e->comp_method != ZIP_CM_STORE && e->comp_method != ZIP_CM_DEFLATE)
-        return TALLY_FAIL(FORMAT,
-                          "%s: %.64s is packed by method %u, expected 0 (stored) or 8 "
-                          "(deflated)",
-                          z->name, e->name, e->comp_method);
+        return TALLY_FAIL(
+            FORMAT,
+            "%s: %.64s is compressed by method %u, expected 0 (stored) or "
+            "8 (deflated)",
+            z->name, e->name, e->comp_method);
     if (e->size / DEFLATE_RATIO_MOST > e->comp_size)
         return TALLY_FAIL(
-            FORMAT, "%s: %.64s unpacks %llu bytes to %llu, expected at most %d : 1",
+            FORMAT,
+            "%s: %.64s decompresses %llu bytes to %llu, expected at most %d : 1",
             z->name, e->name, (unsigned long long)e->comp_size,
             (unsigned long long)e->size, DEFLATE_RATIO_MOST);
     return TALLY_OK;
@@ -90,15 +91,16 @@ static tally_status read_bytes(tally_npz_member *m, zip_file_t *file)
     while ((got = used < m->count ? zip_fread(file, m->bytes + used, m->count - used)
                                   : zip_fread(file, &beyond, 1)) > 0) {
         if (used == m->count)
-            return TALLY_FAIL(FORMAT, "%s unpacks to more than the %zu bytes announced",
+            return TALLY_FAIL(FORMAT,
+                              "%s decompresses to more than the %zu bytes declared",
                               m->name, m->count);
         used += (size_t)got;
     }
     if (got < 0)
-        return TALLY_FAIL(FORMAT, "%s cannot be unpacked after byte %zu: %s", m->name,
-                          used, zip_file_strerror(file));
+        return TALLY_FAIL(FORMAT, "%s cannot be decompressed after byte %zu: %s",
+                          m->name, used, zip_file_strerror(file));
     if (used < m->count)
-        return TALLY_FAIL(FORMAT, "%s unpacks to %zu bytes, expected %zu", m->name,
+        return TALLY_FAIL(FORMAT, "%s decompresses to %zu bytes, expected %zu", m->name,
                           used, m->count);
     return TALLY_OK;
 }
@@ -114,7 +116,7 @@ static tally_status read_member(tally_npz *z, zip_t *archive, uint64_t i,
                           zip_strerror(archive));
     TALLY_TRY(check_entry(z, &entry));
     if (entry.size > TALLY_DATA_FILE_MOST - *total)
-        return TALLY_FAIL(FORMAT, "%s unpacks to more than %llu bytes", z->name,
+        return TALLY_FAIL(FORMAT, "%s decompresses to more than %llu bytes", z->name,
                           (unsigned long long)TALLY_DATA_FILE_MOST);
     *total += entry.size;
     z->count++;
@@ -125,7 +127,7 @@ static tally_status read_member(tally_npz *z, zip_t *archive, uint64_t i,
         return TALLY_FAIL(MEMORY, "%s: no memory for %zu bytes", m->name, m->count);
     zip_file_t *file = zip_fopen_index(archive, i, 0);
     if (!file)
-        return TALLY_FAIL(FORMAT, "%s cannot be unpacked: %s", m->name,
+        return TALLY_FAIL(FORMAT, "%s cannot be decompressed: %s", m->name,
                           zip_strerror(archive));
     tally_status status = read_bytes(m, file);
     zip_fclose(file);
@@ -146,7 +148,7 @@ static tally_status check_keys(const tally_npz *z)
 {
     for (size_t i = 0; i < z->count; i++)
         if (member_of(z, z->members[i].key) != &z->members[i])
-            return TALLY_FAIL(FORMAT, "%s is there twice", z->members[i].name);
+            return TALLY_FAIL(FORMAT, "%s occurs twice", z->members[i].name);
     return TALLY_OK;
 }
 
@@ -171,8 +173,8 @@ static tally_status refuse(const tally_npz *z, zip_error_t *error)
     bool memory = zip_error_code_zip(error) == ZIP_ER_MEMORY;
     tally_status status =
         memory ? TALLY_FAIL(MEMORY, "%s: no memory to read it", z->name)
-               : TALLY_FAIL(FORMAT, "%s is no archive of arrays that can be read: %s",
-                            z->name, zip_error_strerror(error));
+               : TALLY_FAIL(FORMAT, "%s is not a readable .npz archive: %s", z->name,
+                            zip_error_strerror(error));
 
     zip_error_fini(error);
     return status;

@@ -55,8 +55,8 @@ static tally_status look(int file, const json_t *loan, const char *path)
     if (fstat(file, &is) != 0)
         return TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
     if ((json_int_t)is.st_ino != number || bytes <= 0 || (json_int_t)is.st_size < bytes)
-        return TALLY_FAIL(FILE, "%s is not what another rank of this machine has lent",
-                          path);
+        return TALLY_FAIL(
+            FILE, "%s is not the array that another rank on this machine shared", path);
     return TALLY_OK;
 }
 

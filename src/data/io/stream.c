@@ -105,7 +105,7 @@ static tally_status unpack(const tally_stream *s, source *r, uint8_t *to, size_t
         if (code == Z_STREAM_END)
             TALLY_TRY(next_member(s, r));
         else if (code != Z_OK && code != Z_BUF_ERROR)
-            return TALLY_FAIL(FORMAT, "%s: gzip breaks off: %s", s->name,
+            return TALLY_FAIL(FORMAT, "%s: corrupt gzip data: %s", s->name,
                               z->msg ? z->msg : "no deflate data");
     }
     *got = most - z->avail_out;
@@ -134,9 +134,7 @@ static tally_status convert(tally_stream *s, source *r, size_t *got)
     errno = 0;
     if (iconv(r->converter, &in, &in_left, &out, &out_left) == (size_t)-1 &&
         (errno == EILSEQ || (errno == EINVAL && r->raw_ended)))
-        return TALLY_FAIL(FORMAT,
-                          "%s: byte %02x is no text in %s; encoding=NAME says which it "
-                          "is",
+        return TALLY_FAIL(FORMAT, "%s: byte %02x is not valid %s; set encoding=NAME",
                           s->name, (unsigned)(uint8_t)*in, s->from);
     memmove(r->raw, in, in_left);
     r->raw_used = in_left;
@@ -170,8 +168,8 @@ static tally_status open_converter(tally_stream *s, source *r, const char *encod
     r->converter = iconv_open("UTF-8", encoding);
     if (r->converter == (iconv_t)-1)
         return TALLY_FAIL(OPTION,
-                          "encoding=%s is not known; expected a name such as "
-                          "windows-1252, that `iconv -l` lists",
+                          "encoding=%s is unknown; expected a name that `iconv -l` "
+                          "lists, such as windows-1252",
                           encoding);
     s->from = encoding;
     r->raw = malloc(r->room);
@@ -197,7 +195,7 @@ static tally_status fill(tally_stream *s, source *r)
         char *grown = realloc(s->at, s->used + 2 * BLOCK);
 
         if (!grown)
-            return TALLY_FAIL(MEMORY, "%s: no memory for a window of %zu bytes",
+            return TALLY_FAIL(MEMORY, "%s: no memory for a buffer of %zu bytes",
                               s->name, s->used + 2 * BLOCK);
         s->at = grown;
         r->room = s->used + 2 * BLOCK;
@@ -265,7 +263,7 @@ static tally_status open_unpacker(tally_stream *s, source *r)
 
     if (s->used < 2 || b[0] != 0x1f || b[1] != 0x8b) return TALLY_OK;
     if (inflateInit2(&r->unpacker, 16 + MAX_WBITS) != Z_OK)
-        return TALLY_FAIL(MEMORY, "%s: no memory to unpack it", s->name);
+        return TALLY_FAIL(MEMORY, "%s: no memory to decompress it", s->name);
     r->packed = true;
     memcpy(r->in, s->at, s->used);
     r->unpacker.next_in = r->in;
@@ -286,7 +284,7 @@ static tally_status begin(tally_stream *s, source *r, const char *encoding)
     size_t got = 0;
 
     s->at = malloc(2 * BLOCK);
-    if (!s->at) return TALLY_FAIL(MEMORY, "%s: no memory for a window", s->name);
+    if (!s->at) return TALLY_FAIL(MEMORY, "%s: no memory for a buffer", s->name);
     r->room = 2 * BLOCK;
     /* A pipe gives little at a time; this much tells what it is. */
     do {

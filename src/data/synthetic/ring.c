@@ -17,13 +17,15 @@ typedef struct ring {
 } ring;
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, ring, modes, "8", "[2, 1000]", "Gaussians, one for each class"),
-    TALLY_OPTION(REAL, ring, radius, "2", "(0, 1e6]", "how far they are from 0"),
-    TALLY_OPTION(REAL, ring, deviation, "0.1", "[0, 1e6]", "of each of them"),
-    TALLY_OPTION(COUNT, ring, train, "10000", "[1, 1e15]", "training rows"),
-    TALLY_OPTION(COUNT, ring, test, "2000", "[0, 1e15]", "test rows"),
+    TALLY_OPTION(COUNT, ring, modes, "8", "[2, 1000]",
+                 "number of Gaussians, one per class"),
+    TALLY_OPTION(REAL, ring, radius, "2", "(0, 1e6]", "radius of the circle"),
+    TALLY_OPTION(REAL, ring, deviation, "0.1", "[0, 1e6]",
+                 "standard deviation of each Gaussian"),
+    TALLY_OPTION(COUNT, ring, train, "10000", "[1, 1e15]", "training samples"),
+    TALLY_OPTION(COUNT, ring, test, "2000", "[0, 1e15]", "test samples"),
     TALLY_OPTION(COUNT, ring, seed, "1", NULL,
-                 "of the data; the run has another for all else"),
+                 "seed of the data, independent of --seed"),
     TALLY_END,
 };
 
@@ -53,9 +55,10 @@ static tally_status fetch(const tally_source *s, tally_split split,
         double e[2], turn;
 
         if (rows[i] >= count)
-            return TALLY_FAIL(OPTION,
-                              "data ring: there is no row %llu, expected less than %zu",
-                              (unsigned long long)rows[i], count);
+            return TALLY_FAIL(
+                OPTION,
+                "data ring: sample %llu is out of range, expected less than %zu",
+                (unsigned long long)rows[i], count);
         turn = tally_random_uniform(o->seed, TALLY_FOR_RING, step, 2);
         label[i] = (int32_t)(turn * (double)o->modes);
         turn = 2 * M_PI * label[i] / (double)o->modes;
@@ -68,7 +71,7 @@ static tally_status fetch(const tally_source *s, tally_split split,
 
 const tally_source_ops tally_source_ring = {
     .about = {.name = "ring",
-              .brief = "Gaussians on a circle, made up row by row",
+              .brief = "synthetic Gaussians on a circle",
               .paper = "",
               .options = options,
               .options_size = sizeof(ring)},

@@ -23,11 +23,11 @@ typedef struct sinusoids {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, sinusoids, per_task, "20", "[1, 1e6]",
-                 "samples of each task, next to each other"),
-    TALLY_OPTION(COUNT, sinusoids, tasks, "50000", "[1, 1e9]", "to train on"),
-    TALLY_OPTION(COUNT, sinusoids, test_tasks, "1000", "[0, 1e9]", "to test on"),
+                 "samples per task, stored consecutively"),
+    TALLY_OPTION(COUNT, sinusoids, tasks, "50000", "[1, 1e9]", "training tasks"),
+    TALLY_OPTION(COUNT, sinusoids, test_tasks, "1000", "[0, 1e9]", "test tasks"),
     TALLY_OPTION(COUNT, sinusoids, seed, "1", NULL,
-                 "of the data; the run has another for all else"),
+                 "seed of the data, independent of --seed"),
     TALLY_END,
 };
 
@@ -61,10 +61,11 @@ static tally_status fetch(const tally_source *s, tally_split split,
 
     for (size_t i = 0; i < n; i++) {
         if (rows[i] >= count)
-            return TALLY_FAIL(OPTION,
-                              "data sinusoids: there is no row %llu, expected less "
-                              "than %zu",
-                              (unsigned long long)rows[i], count);
+            return TALLY_FAIL(
+                OPTION,
+                "data sinusoids: sample %llu is out of range, expected less "
+                "than %zu",
+                (unsigned long long)rows[i], count);
         uint64_t task = rows[i] / o->per_task * 2 + (split == TALLY_TEST);
         double a = draw(o, task, AMPLITUDE, 0.1, 5),
                p = draw(o, task, PHASE, 0, 3.14159265358979323846);
@@ -77,7 +78,7 @@ static tally_status fetch(const tally_source *s, tally_split split,
 
 const tally_source_ops tally_source_sinusoids = {
     .about = {.name = "sinusoids",
-              .brief = "sine waves, a few samples of each",
+              .brief = "few-shot regression of sine waves, for meta-learning",
               .paper = "arXiv:1703.03400",
               .options = options,
               .options_size = sizeof(sinusoids),

@@ -22,15 +22,15 @@ typedef struct synthetic {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, synthetic, features, "20", "[1, 2147483647]",
-                 "values of a sample"),
+                 "features per sample"),
     TALLY_OPTION(COUNT, synthetic, classes, "3", "[2, 2147483647]",
-                 "clusters, one for each class"),
-    TALLY_OPTION(COUNT, synthetic, train, "10000", "[1, 1e15]", "training rows"),
-    TALLY_OPTION(COUNT, synthetic, test, "2000", "[0, 1e15]", "test rows"),
+                 "number of clusters, one per class"),
+    TALLY_OPTION(COUNT, synthetic, train, "10000", "[1, 1e15]", "training samples"),
+    TALLY_OPTION(COUNT, synthetic, test, "2000", "[0, 1e15]", "test samples"),
     TALLY_OPTION(REAL, synthetic, noise, "1", "[0, 1e6]",
-                 "deviation within a cluster; centres have 1"),
+                 "standard deviation within a cluster; that of the centers is 1"),
     TALLY_OPTION(COUNT, synthetic, seed, "1", NULL,
-                 "of the data; the run has another for all else"),
+                 "seed of the data, independent of --seed"),
     TALLY_END,
 };
 
@@ -86,10 +86,11 @@ static tally_status fetch(const tally_source *s, tally_split split,
 
     for (size_t i = 0; i < n; i++) {
         if (rows[i] >= count)
-            return TALLY_FAIL(OPTION,
-                              "data synthetic: there is no row %llu, expected less "
-                              "than %zu",
-                              (unsigned long long)rows[i], count);
+            return TALLY_FAIL(
+                OPTION,
+                "data synthetic: sample %llu is out of range, expected less "
+                "than %zu",
+                (unsigned long long)rows[i], count);
         uint64_t step = step_of(split, rows[i]);
 
         label[i] = label_of(o, step);
@@ -100,7 +101,7 @@ static tally_status fetch(const tally_source *s, tally_split split,
 
 const tally_source_ops tally_source_synthetic = {
     .about = {.name = "synthetic",
-              .brief = "Gaussian clusters, made up row by row",
+              .brief = "synthetic Gaussian clusters",
               .paper = "",
               .options = options,
               .options_size = sizeof(synthetic)},

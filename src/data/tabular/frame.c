@@ -190,8 +190,8 @@ static tally_status choose(tally_column *c, const measures *m, size_t i, double 
     if (isfinite(c->from) && isfinite(c->empty) && isfinite(c->by) && c->by > 0x1p-500)
         return TALLY_OK;
     return TALLY_FAIL(OPTION,
-                      "column %s is too large or too small to be scaled; expected "
-                      "scale=none, or ignore=%s",
+                      "column %s is too large or too small to be scaled; use "
+                      "scale=none or ignore=%s",
                       c->name, c->name);
 }
 
@@ -296,7 +296,7 @@ tally_status tally_frame_borrow(tally_frame *f, const json_t *loan)
     TALLY_TRY(tally_shared_array_attach(&f->pages, json_object_get(loan, "pages")));
     f->cell = f->pages.at;
     if (f->width == 0 || f->count > f->pages.bytes / sizeof *f->cell / f->width)
-        return TALLY_FAIL(FORMAT, "rows that another rank has lent are cut short");
+        return TALLY_FAIL(FORMAT, "the table shared by another rank is truncated");
     f->place = malloc((f->place_count + 1) * sizeof *f->place);
     f->base = malloc(f->width * sizeof *f->base);
     f->order = calloc(f->place_count + 1, sizeof *f->order);

@@ -13,8 +13,8 @@
 /* The words of an option `scale`, in the order of tally_table_scale. */
 #define TALLY_TABLE_SCALES "none|standard|unit"
 #define TALLY_TABLE_SCALE_HELP                                                         \
-    "per feature, over the training rows: standard: (x - mean) / deviation, unit: "    \
-    "x / largest magnitude"
+    "per feature, over the training set: standard: (x - mean) / "                      \
+    "std, unit: x / largest magnitude"
 
 typedef enum tally_table_scale {
     TALLY_TABLE_NONE,

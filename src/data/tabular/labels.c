@@ -70,11 +70,12 @@ static tally_status read_label(const tally_labels *l, tally_place place, char *t
     }
     if (!is_whole(number) && l->words)
         return tally_refuse(place,
-                            "label %s is not whole, so it names no class; target=%zu "
-                            "predicts the number",
+                            "label %s is not an integer, so it is not a class; use "
+                            "target=%zu for regression",
                             text, place.at);
     if (!is_whole(number))
-        return tally_refuse(place, "label %s is not whole, so it names no class", text);
+        return tally_refuse(place, "label %s is not an integer, so it is not a class",
+                            text);
     label->number = number;
     return TALLY_OK;
 }
@@ -111,10 +112,12 @@ tally_status tally_labels_take(tally_labels *l, tally_place place, const char *t
     TALLY_TRY(read_label(l, place, copy, &label));
     size_t i = find(l, &label, &found);
     if (!found && l->closed)
-        return tally_refuse(place, "label %s is none of the %zu of the training file",
-                            text, l->count);
+        return tally_refuse(
+            place, "label %s is not among the %zu classes of the training file", text,
+            l->count);
     if (!found && l->count == l->most)
-        return tally_refuse(place, "label %s is one more than classes_most=%zu allows",
+        return tally_refuse(place,
+                            "label %s exceeds the limit of classes_most=%zu classes",
                             text, l->most);
     if (!found) TALLY_TRY(insert(l, i, label));
     *id = l->at[i].id;

@@ -11,13 +11,13 @@
 static const tally_option options[] = {
     TALLY_OPTION(TEXT, tally_libsvm, train, NULL, NULL, "the training file; required"),
     TALLY_OPTION(TEXT, tally_libsvm, test, NULL, NULL,
-                 "the test file; without it there are no test figures"),
+                 "the test file; without it there are no test metrics"),
     TALLY_OPTION(COUNT, tally_libsvm, features, "0", "[0, 2147483647]",
                  "number of features; 0: the largest index of the training file"),
     TALLY_OPTION(FLAG, tally_libsvm, zero_based, "false", NULL,
                  "indices count from 0 instead of 1"),
     TALLY_OPTION(COUNT, tally_libsvm, classes_most, "1000", "[2, 65536]",
-                 "more distinct labels are an error"),
+                 "maximum number of distinct labels; more are an error"),
     TALLY_OPTION(CHOICE, tally_libsvm, scale, "auto", TALLY_TABLE_SCALES "|auto",
                  TALLY_TABLE_SCALE_HELP "; auto: unit up to 65,536 features"),
     TALLY_END,
@@ -37,7 +37,7 @@ static tally_status open(tally_source *s)
 
 const tally_source_ops tally_source_libsvm = {
     .about = {.name = "libsvm",
-              .brief = "sparse rows from text in the format of LIBSVM",
+              .brief = "sparse features in the LIBSVM text format",
               .paper = "Chang and Lin, LIBSVM, 2011",
               .options = options,
               .options_size = sizeof(tally_libsvm)},

@@ -40,7 +40,7 @@ static tally_status check_bytes(const cursor *c)
                             "the line has more than %zu characters", line_most);
     for (const uint8_t *p = c->first; p < c->end && *p != '#'; p++)
         if ((*p < ' ' && *p != '\t') || *p > '~')
-            return tally_refuse(place_of(c, p), "byte %02x is no ASCII text", *p);
+            return tally_refuse(place_of(c, p), "byte %02x is not ASCII text", *p);
     return TALLY_OK;
 }
 
@@ -73,7 +73,7 @@ static tally_status read_index(const cursor *c, tally_place place, const char *t
 
     if (*text == '-') return tally_refuse(place, "index %s is negative", text);
     if (!is_digits(text))
-        return tally_refuse(place, "\"%s\" is no index, expected digits", text);
+        return tally_refuse(place, "\"%s\" is not an index, expected digits", text);
     for (const char *p = text; *p && index <= INT32_MAX; p++)
         index = 10 * index + (uint64_t)(*p - '0');
     if (index > INT32_MAX)
@@ -87,7 +87,7 @@ static tally_status read_index(const cursor *c, tally_place place, const char *t
         return tally_refuse(place, "index %s is beyond the %zu features%s", text,
                             c->in->features,
                             c->in->known ? " that the model was trained with"
-                                         : "; features=N makes room");
+                                         : "; set features=N to allow more");
     return TALLY_OK;
 }
 
@@ -106,7 +106,7 @@ static tally_status read_entry(cursor *c, tally_place place, char *word, size_t 
     *colon = '\0';
     TALLY_TRY(read_index(c, place, word, &column));
     if (column < *next)
-        return tally_refuse(place, "index %s does not ascend: %zu came before", word,
+        return tally_refuse(place, "index %s is not ascending: it follows %zu", word,
                             *next - 1 + !c->zero_based);
     place.at += (size_t)(colon + 1 - word);
     const char *wrong = tally_decimal(colon + 1, &value);

@@ -79,8 +79,9 @@ static tally_status refuse_keys(const tally_npz *z)
                                z->members[i].key))
             break;
     return TALLY_FAIL(FORMAT,
-                      "%s has the arrays %s; expected x and y, data and target or "
-                      "features and labels, of all rows or with _train and _test",
+                      "%s has the arrays %s; expected x and y, data and target, or "
+                      "features and labels, optionally with the suffixes _train and "
+                      "_test",
                       z->name, list);
 }
 
@@ -128,7 +129,7 @@ static tally_status check_labels(const tally_matrix *a)
 
     if (y->dimensions == 0 || y->count != rows)
         return TALLY_FAIL(FORMAT,
-                          "%s has %zu values for %zu rows, expected a label each",
+                          "%s has %zu values for %zu rows, expected one label per row",
                           y->name, y->count, rows);
     if (rows == a->rows) return TALLY_OK;
     return TALLY_FAIL(FORMAT, "%s has %zu labels, and there are %zu rows in %s",
@@ -140,8 +141,7 @@ static tally_status measure(tally_matrix *a)
     const tally_npy *x = &a->x;
 
     if (x->dimensions == 0)
-        return TALLY_FAIL(FORMAT, "%s is one number, expected rows and columns",
-                          x->name);
+        return TALLY_FAIL(FORMAT, "%s is a scalar, expected rows and columns", x->name);
     a->rows = x->shape[0];
     a->features = x->count ? x->count / a->rows : 0;
     a->columns = a->features + (a->y.values != NULL);
@@ -172,8 +172,7 @@ tally_status tally_matrix_open(tally_matrix *a, tally_stream *s, tally_matrix_pa
 {
     *a = (tally_matrix){0};
     if (is_workbook(s))
-        return TALLY_FAIL(FORMAT, "%s is a workbook of Excel; save it as CSV there",
-                          s->name);
+        return TALLY_FAIL(FORMAT, "%s is an Excel workbook; export it as CSV", s->name);
     TALLY_TRY(tally_stream_whole(s));
     const uint8_t *bytes = (const uint8_t *)s->at;
     a->is_whole = *s->at != 'P';

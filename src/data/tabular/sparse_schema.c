@@ -71,8 +71,7 @@ static tally_status read(const json_t *json, size_t *features, tally_labels *cla
     const json_t *from = json_object_get(json, "from");
 
     if (n < 1 || n > INT32_MAX)
-        return TALLY_FAIL(FORMAT,
-                          "the model was not trained on rows in the format of LIBSVM");
+        return TALLY_FAIL(FORMAT, "the model was not trained on LIBSVM data");
     *features = (size_t)n;
     TALLY_TRY(read_classes(json_object_get(json, "classes"), classes));
     if (!from) return TALLY_OK;

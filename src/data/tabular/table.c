@@ -191,8 +191,8 @@ static tally_status scale_table(table *t, size_t n)
     if (scale_zeros(t, n) && scale_rows(&t->train, &t->scale) &&
         scale_rows(&t->test, &t->scale))
         return TALLY_OK;
-    return TALLY_FAIL(OPTION, "features are too large or too small to be scaled; "
-                              "expected scale=none");
+    return TALLY_FAIL(
+        OPTION, "features are too large or too small to be scaled; use scale=none");
 }
 
 /* ---- reading ---- */
@@ -317,7 +317,7 @@ tally_status tally_table_fetch(const tally_source *s, tally_split split,
     for (size_t i = 0; i < n; i++) {
         if (rows[i] >= r->count)
             return TALLY_FAIL(
-                OPTION, "data %s: there is no row %llu, expected less than %zu",
+                OPTION, "data %s: sample %llu is out of range, expected less than %zu",
                 s->ops->about.name, (unsigned long long)rows[i], r->count);
         tally_real *to = x + i * s->features;
 

@@ -26,7 +26,7 @@ tally_status tally_bpe_add(tally_bpe *b, uint32_t left, uint32_t right, uint32_t
         size_t room = b->room ? 2 * b->room : 1024;
         uint32_t *grown = realloc(b->joined, room * sizeof *grown);
 
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu pairs", room);
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu merges", room);
         b->joined = grown;
         b->room = room;
     }

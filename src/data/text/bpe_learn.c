@@ -72,7 +72,7 @@ static tally_status count_piece(pieces *p, const char *at, size_t n)
         size_t room = p->room ? 2 * p->room : 4096;
         piece *grown = realloc(p->at, room * sizeof *grown);
 
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu words", room);
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu categories", room);
         p->at = grown;
         p->room = room;
     }
@@ -95,7 +95,7 @@ static tally_status find_pair(learning *l, uint64_t key, uint32_t *found)
         size_t room = l->pair_room ? 2 * l->pair_room : 4096;
         pair *grown = realloc(l->pairs, room * sizeof *grown);
 
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu pairs", room);
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu merges", room);
         l->pairs = grown;
         l->pair_room = room;
     }
@@ -151,7 +151,8 @@ static tally_status lay_out(learning *l, const tally_bpe *b, const pieces *p)
 {
     l->at = p->bytes < nowhere ? malloc((p->bytes + 1) * sizeof *l->at) : NULL;
     if (!l->at)
-        return TALLY_FAIL(MEMORY, "no memory to learn tokens from %zu different words",
+        return TALLY_FAIL(MEMORY,
+                          "no memory to train the tokenizer on %zu distinct words",
                           p->hashes.count);
     for (size_t k = 0; k < p->hashes.count; k++) {
         const piece *of = &p->at[k];
@@ -191,7 +192,7 @@ static tally_status sort_places(learning *l, uint32_t of, size_t *count)
             size_t room = l->sorted_room ? 2 * l->sorted_room : 4096;
             uint32_t *grown = realloc(l->sorted, room * sizeof *grown);
 
-            if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu places", room);
+            if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu positions", room);
             l->sorted = grown;
             l->sorted_room = room;
         }

@@ -42,8 +42,7 @@ static tally_status read_file(tally_stream *s, const char *path, const char *enc
 {
     TALLY_TRY(tally_stream_open(s, path, encoding));
     if (s->binary)
-        return TALLY_FAIL(FORMAT, "%s is an archive or an array, expected a text",
-                          path);
+        return TALLY_FAIL(FORMAT, "%s is an archive or an array, expected text", path);
     TALLY_TRY(tally_stream_whole(s));
     char *at = s->at + s->skip;
     *text = (tally_passage){at, settle_lines(at, s->used - s->skip)};
@@ -220,7 +219,8 @@ static tally_status borrow(tally_corpus *c, const json_t *loan)
         c->used += (size_t)count;
     }
     if (c->used * c->width != c->pages.bytes)
-        return TALLY_FAIL(FORMAT, "another rank of this machine has lent another text");
+        return TALLY_FAIL(FORMAT,
+                          "another rank on this machine shared a different text");
     return TALLY_OK;
 }
 

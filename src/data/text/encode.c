@@ -22,11 +22,10 @@ static tally_status refuse_character(const tally_tokens *t, const char *name,
         snprintf(shown, sizeof shown, "byte %02x", (unsigned)(unsigned char)*at);
     else
         snprintf(shown, sizeof shown, "\"%.*s\"", (int)n, at);
-    return TALLY_FAIL(
-        FORMAT,
-        "%s: %s is none of the %zu characters that training had; models with "
-        "tokens=bytes or bpe know all",
-        name, shown, t->count);
+    return TALLY_FAIL(FORMAT,
+                      "%s: %s is not among the %zu characters of the vocabulary; a "
+                      "model with tokens=bytes or bpe accepts any text",
+                      name, shown, t->count);
 }
 
 static tally_status encode_characters(const tally_tokens *t, const char *name,
@@ -94,7 +93,7 @@ static tally_status find(known *k, const char *at, size_t n, size_t *found, bool
     if (*found < k->room) return TALLY_OK;
     size_t room = k->room ? 2 * k->room : 4096;
     piece *grown = realloc(k->at, room * sizeof *grown);
-    if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu words", room);
+    if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu categories", room);
     k->at = grown;
     k->room = room;
     return TALLY_OK;

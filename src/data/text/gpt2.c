@@ -34,10 +34,9 @@ static tally_status order_words(const char *name, json_t *json, const char **wor
         json_int_t i = json_is_integer(number) ? json_integer_value(number) : -1;
 
         if (i < 0 || i >= (json_int_t)count || words[i])
-            return TALLY_FAIL(FORMAT,
-                              "%s: the number of \"%.40s\" is not one of its own "
-                              "from 0 to %zu",
-                              name, word, count - 1);
+            return TALLY_FAIL(
+                FORMAT, "%s: the ID of \"%.40s\" is not a unique integer from 0 to %zu",
+                name, word, count - 1);
         words[i] = word;
     }
     return TALLY_OK;
@@ -69,8 +68,8 @@ static tally_status read_words(tally_tokens *t, const char *name, tally_passage 
     tally_status status = TALLY_OK;
 
     if (!json)
-        status = TALLY_FAIL(FORMAT, "%s:%d: this is not JSON: %s", name, error.line,
-                            error.text);
+        status =
+            TALLY_FAIL(FORMAT, "%s:%d: invalid JSON: %s", name, error.line, error.text);
     else if (count == 0)
         status = TALLY_FAIL(FORMAT, "%s holds no tokens", name);
     else if (!words)
@@ -146,10 +145,14 @@ static tally_status read_pair(tally_tokens *t, by_bytes *x, tally_passage line,
     uint32_t first = find(x, t, room, a), second = find(x, t, room + a, both - a),
              joined = find(x, t, room, both);
     if (!gap || first == t->count || second == t->count || joined == t->count)
-        return TALLY_FAIL(FORMAT, "%s:%zu: this is no pair of tokens that is a token",
+        return TALLY_FAIL(FORMAT,
+                          "%s:%zu: invalid merge: both parts and the result must be in "
+                          "the vocabulary",
                           name, number);
     if (!x->made[first] || !x->made[second])
-        return TALLY_FAIL(FORMAT, "%s:%zu: a pair before its parts", name, number);
+        return TALLY_FAIL(FORMAT,
+                          "%s:%zu: a merge precedes the merges that create its parts",
+                          name, number);
     x->made[joined] = true;
     return tally_bpe_add(&t->bpe, first, second, joined);
 }

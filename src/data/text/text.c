@@ -21,24 +21,23 @@
 enum { LENGTH = 64 }; /* where nobody says */
 
 static const tally_option options[] = {
-    TALLY_OPTION(TEXT, tally_text, file, NULL, NULL, "the text; required"),
+    TALLY_OPTION(TEXT, tally_text, file, NULL, NULL, "the text file; required"),
     TALLY_OPTION(TEXT, tally_text, test, NULL, NULL,
-                 "another one for the test; not set: the last tenth of file"),
+                 "the test file; default: the last tenth of file"),
     TALLY_OPTION(REAL, tally_text, validate, "0", "[0, 0.5]",
-                 "share of file, before that tenth, that is held out for validation"),
+                 "fraction of file held out for validation, before the test part"),
     TALLY_OPTION(CHOICE, tally_text, tokens, "chars", TALLY_TOKENS,
-                 "what a token is; bpe: bytes, and what often stands together"),
+                 "tokenizer: characters, bytes, or byte pair encoding"),
     TALLY_OPTION(COUNT, tally_text, vocabulary, "0", "[0, 1000000]",
-                 "tokens of bpe, the 256 bytes among them; 0: 1024"),
+                 "vocabulary size for bpe, including the 256 bytes; 0: 1024"),
     TALLY_OPTION(TEXT, tally_text, bpe, NULL, NULL,
-                 "a folder with the vocab.json and merges.txt of GPT-2, for tokens"),
+                 "folder with a GPT-2 tokenizer: vocab.json and merges.txt"),
     TALLY_OPTION(COUNT, tally_text, length, "0", "[0, 1000000]",
-                 "tokens of a row; 0: as many as the model reads, or 64"),
+                 "sequence length in tokens; 0: the model's context length, or 64"),
     TALLY_OPTION(COUNT, tally_text, stride, "0", "[0, 1000000]",
-                 "tokens from one training row to the next; 0: length; 1: rows begin "
-                 "anywhere"),
+                 "tokens between the starts of training sequences; 0: length"),
     TALLY_OPTION(TEXT, tally_text, encoding, NULL, NULL,
-                 "of the text, such as windows-1252; not set: UTF-8, or what it shows"),
+                 "text encoding, such as windows-1252; default: UTF-8, or detected"),
     TALLY_END,
 };
 
@@ -108,15 +107,15 @@ static tally_status check_rows(const tally_source *s)
     } parts[] = {
         {!s->train_count,                       o->file, "training"  },
         {o->validate > 0 && !s->validate_count, o->file, "validation"},
-        {o->test && !s->test_count,             o->test, "the test"  },
+        {o->test && !s->test_count,             o->test, "testing"   },
     };
 
     for (int i = 0; i < 3; i++)
         if (parts[i].lacks)
             return TALLY_FAIL(
                 FORMAT,
-                "%s has %zu tokens for %s, expected more than the %zu of a "
-                "row; length=N makes rows shorter",
+                "%s has %zu tokens for %s, expected more than the sequence "
+                "length %zu; set a smaller length=N",
                 parts[i].file, t->corpus.part[i].count, parts[i].what, s->features);
     return TALLY_OK;
 }
@@ -127,11 +126,13 @@ static tally_status check_options(const tally_text *o)
         return TALLY_FAIL(OPTION,
                           "data text: file is required, such as text:file=FILE");
     if (o->vocabulary && (o->tokens != TALLY_BY_PAIRS || o->bpe))
-        return TALLY_FAIL(OPTION, "data text: vocabulary is for tokens=bpe");
+        return TALLY_FAIL(OPTION, "data text: vocabulary requires tokens=bpe");
     if (o->vocabulary && o->vocabulary < 256)
-        return TALLY_FAIL(
-            OPTION, "data text: vocabulary=%" PRIu64 " has no room for the 256 bytes",
-            o->vocabulary);
+        return TALLY_FAIL(OPTION,
+                          "data text: vocabulary=%" PRIu64
+                          " is too small for the 256 byte "
+                          "tokens",
+                          o->vocabulary);
     return TALLY_OK;
 }
 
@@ -140,15 +141,14 @@ static void note(tally_source *s)
     const tally_corpus *c = &((const text *)s->inner)->corpus;
     int used =
         snprintf(s->note, sizeof s->note,
-                 "%zu tokens of %.3g bytes, %zu different ones; rows of %zu", c->used,
-                 (double)c->bytes / (double)c->used, s->classes, s->features);
+                 "%zu tokens of %.3g bytes, vocabulary size %zu, sequence length %zu",
+                 c->used, (double)c->bytes / (double)c->used, s->classes, s->features);
 
     if (c->broken)
-        snprintf(
-            s->note + used, sizeof s->note - (size_t)used,
-            "; %zu bytes are no UTF-8 and stay what they are, unless encoding says "
-            "what they mean, such as windows-1252",
-            c->broken);
+        snprintf(s->note + used, sizeof s->note - (size_t)used,
+                 "; %zu bytes are not UTF-8 and are kept unchanged; set "
+                 "encoding, such as windows-1252, to convert them",
+                 c->broken);
 }
 
 static tally_status open(tally_source *s)
@@ -177,9 +177,11 @@ static tally_status find_row(const tally_source *s, tally_split split, uint64_t 
 
     if (split == TALLY_VALIDATE && !s->validate_count) split = TALLY_TRAIN;
     if (row >= rows_in(s, split))
-        return TALLY_FAIL(
-            OPTION, "data text: there is no row %" PRIu64 ", expected less than %zu",
-            row, rows_in(s, split));
+        return TALLY_FAIL(OPTION,
+                          "data text: sample %" PRIu64
+                          " is out of range, expected less "
+                          "than %zu",
+                          row, rows_in(s, split));
     *first = t->corpus.part[split].first + (size_t)row * t->stride[split];
     return TALLY_OK;
 }
@@ -229,7 +231,7 @@ static tally_status borrow(tally_source *s, const char *loan)
 
 const tally_source_ops tally_source_text = {
     .about = {.name = "text",
-              .brief = "a text whose next characters, bytes or words are to be told",
+              .brief = "a text file for language modeling (next-token prediction)",
               .paper = "",
               .options = options,
               .options_size = sizeof(tally_text),
@@ -250,7 +252,7 @@ tally_status tally_text_length(const char *data, size_t *length)
     bool is_text = about == &tally_source_text.about;
     if (is_text) *length = length_of(opened);
     tally_options_close(about, opened);
-    return is_text ? TALLY_OK : TALLY_FAIL(OPTION, "data %.300s is no text", data);
+    return is_text ? TALLY_OK : TALLY_FAIL(OPTION, "data %.300s is not text", data);
 }
 
 tally_status tally_text_fit(const char *data, size_t length, char *fit, size_t most)

@@ -206,7 +206,7 @@ static tally_status read_character(tally_tokens *t, const json_t *word)
         code = TALLY_CHARACTERS;
     }
     if (code >= TALLY_CHARACTERS || t->number[code])
-        return TALLY_FAIL(FORMAT, "schema: token %zu is no character of its own",
+        return TALLY_FAIL(FORMAT, "schema: token %zu is not a unique character",
                           t->count);
     return add_character(t, code);
 }
@@ -216,7 +216,8 @@ static tally_status read_word(tally_tokens *t, const json_t *word)
     size_t n = json_string_length(word);
     char *bytes = n ? malloc(n) : NULL;
 
-    if (n == 0) return TALLY_FAIL(FORMAT, "schema: token %zu is no text", t->count);
+    if (n == 0)
+        return TALLY_FAIL(FORMAT, "schema: token %zu is not a string", t->count);
     if (!bytes) return TALLY_FAIL(MEMORY, "no memory for a token");
     n = tally_alphabet_read(json_string_value(word), n, bytes);
     if (n == 1) t->bpe.byte[(unsigned char)*bytes] = (uint32_t)t->count;
@@ -251,7 +252,7 @@ static bool is_joined(const tally_tokens *t, const json_int_t of[3])
 static tally_status read_pairs(tally_tokens *t, const json_t *pairs)
 {
     if (t->count == 0 || !has_all_bytes(t))
-        return TALLY_FAIL(FORMAT, "schema: a byte has no token of its own");
+        return TALLY_FAIL(FORMAT, "schema: a byte has no token");
     for (size_t i = 0; i < json_array_size(pairs); i += 3) {
         json_int_t of[3];
 
@@ -261,7 +262,7 @@ static tally_status read_pairs(tally_tokens *t, const json_t *pairs)
             of[k] = json_is_integer(number) ? json_integer_value(number) : -1;
         }
         if (!is_joined(t, of))
-            return TALLY_FAIL(FORMAT, "schema: pair %zu does not become its token",
+            return TALLY_FAIL(FORMAT, "schema: merge %zu does not produce its token",
                               i / 3);
         TALLY_TRY(
             tally_bpe_add(&t->bpe, (uint32_t)of[0], (uint32_t)of[1], (uint32_t)of[2]));
@@ -276,7 +277,7 @@ static tally_status read_kind(tally_tokens *t, const char *name)
         t->kind = (tally_token_kind)i;
         return TALLY_OK;
     }
-    return TALLY_FAIL(FORMAT, "schema: this is none of a text");
+    return TALLY_FAIL(FORMAT, "schema: the model was not trained on text");
 }
 
 static tally_status read(tally_tokens *t, const json_t *json)
@@ -292,7 +293,7 @@ static tally_status read(tally_tokens *t, const json_t *json)
         TALLY_TRY(t->kind == TALLY_BY_PAIRS ? read_word(t, word)
                                             : read_character(t, word));
     }
-    if (t->count == 0) return TALLY_FAIL(FORMAT, "schema: there is no token");
+    if (t->count == 0) return TALLY_FAIL(FORMAT, "schema: the vocabulary is empty");
     if (t->kind == TALLY_BY_CHARACTERS) return TALLY_OK;
     return read_pairs(t, json_object_get(json, "pairs"));
 }

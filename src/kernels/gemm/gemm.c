@@ -370,7 +370,7 @@ bool tally_gemm_describe(char *text, size_t most)
         snprintf(onednn, sizeof onednn, ", oneDNN %s (%s)", version,
                  tally_onednn_pays()              ? "AVX-512"
                  : tally_isa_best() == TALLY_AVX2 ? "AVX2"
-                                                  : "idle: no AVX2");
+                                                  : "unused: no AVX2");
     int length =
         snprintf(text, most, "%.*s (%s)%s", words, blas, tally_gemm_core(), onednn);
 

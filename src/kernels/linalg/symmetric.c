@@ -15,9 +15,9 @@
 static tally_status explain(lapack_int answer, const char *what)
 {
     if (answer == LAPACK_WORK_MEMORY_ERROR)
-        return TALLY_FAIL(MEMORY, "no memory to find %s", what);
-    return TALLY_FAIL(DIVERGED,
-                      "a matrix holds values that are not finite: it has no %s", what);
+        return TALLY_FAIL(MEMORY, "no memory to compute the %s", what);
+    return TALLY_FAIL(DIVERGED, "a matrix has non-finite values: cannot compute its %s",
+                      what);
 }
 
 tally_status tally_tridiagonal(size_t n, double *diagonal, double *beside,

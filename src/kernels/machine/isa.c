@@ -64,7 +64,7 @@ tally_status tally_isa_check(void)
     if (asked == TALLY_ISAS)
         return TALLY_FAIL(OPTION, "TALLY_ISA=%s is not portable, avx2 or avx512", name);
     if (asked > best)
-        return TALLY_FAIL(OPTION, "TALLY_ISA=%s: this processor has %s at best", name,
+        return TALLY_FAIL(OPTION, "TALLY_ISA=%s: this CPU supports at most %s", name,
                           names[best]);
     return TALLY_OK;
 }

@@ -225,7 +225,7 @@ bool tally_topology_describe(char *text, size_t most)
     const double gib = 1024.0 * 1024 * 1024;
     int length = snprintf(
         text, most, "%zu core%s, %s, %.0f GiB", m->cores, tally_text_plural(m->cores),
-        m->processor[0] ? m->processor : "unknown processor", (double)m->memory / gib);
+        m->processor[0] ? m->processor : "unknown CPU", (double)m->memory / gib);
 
     return length >= 0 && (size_t)length < most;
 }

@@ -270,11 +270,10 @@ Test(augment, what_cannot_be_is_refused_in_a_sentence)
     a.source.shape[0] = 0;
     expect_fail(tally_augment_open(&change, "crop", &a.source,
                                    (tally_partners){&a.sampler, 0}, 4),
-                OPTION, "augment crop changes pictures, and the samples are none");
+                OPTION, "augment crop needs images, and the data has none");
     a.source.labels = 7;
     expect_fail(tally_augment_open(&change, "mixup", &a.source,
                                    (tally_partners){&a.sampler, 0}, 4),
-                OPTION,
-                "augment mixup mixes samples of one label each, and these have 7");
+                OPTION, "augment mixup needs one label per sample, and the data has 7");
     free(a.x);
 }

@@ -144,9 +144,10 @@ Test(graph, memory_is_told_and_too_wide_samples_are_refused)
 
     archive_write_small();
     expect_ok(tally_source_open(&s, small_spec("")));
-    cr_assert(strstr(s.note, "4 nodes, 2 edges; 4 of 4 rows of 10 features ready") !=
-                  NULL,
-              "%s", s.note);
+    cr_assert(
+        strstr(s.note, "4 nodes, 2 edges; 4 of 4 samples of 10 features precomputed") !=
+            NULL,
+        "%s", s.note);
     tally_source_close(&s);
     memcpy(arrays, small_graph, sizeof arrays);
     arrays[7] = (array){
@@ -154,7 +155,7 @@ Test(graph, memory_is_told_and_too_wide_samples_are_refused)
     };
     archive_write("graph.npz", arrays, SMALL_GRAPH_ARRAYS, 1);
     expect_fail(tally_source_open(&s, small_spec(",hops=1")), OPTION,
-                "2000000000 features at 1 hops make 4000000000 values a sample");
+                "2000000000 features at 1 hops make 4000000000 values per sample");
 }
 
 /* 2,001 nodes without an edge or a feature that is not 0. */
@@ -215,7 +216,7 @@ Test(graph, validation_rows_are_its_own)
     expect_ok(tally_source_open(&s, small_spec("")));
     expect_fail(
         tally_sampler_open(&p, &s, 1, 1, 2, 1), OPTION,
-        "validate=1, but the data has 1 validation rows of its own, expected 0");
+        "validate=1, but the data has its own validation set of 1 samples, expected 0");
     expect_ok(tally_sampler_open(&p, &s, 1, 0, 2, 1));
     cr_assert(p.train_count == 2 && p.validate_count == 1 && p.test_count == 1);
     tally_sampler_rows(&p, TALLY_VALIDATE, 0, 0, 1, &row);
@@ -279,7 +280,7 @@ Test(graph, a_cache_gives_the_same_rows)
     archive_write_small();
     for (int pass = 0; pass < 2; pass++) {
         check_small(cached(""));
-        expect_note(small_spec(cached("")), "made again", false);
+        expect_note(small_spec(cached("")), "are recomputed", false);
     }
     cache_name();
     scratch_remove(cache_name());
@@ -325,13 +326,13 @@ Test(graph, a_damaged_cache_is_made_again_with_a_sentence)
     for (long at = -1; at <= 40; at += 41) {
         flip_byte(cache_name(), at);
         expect_note(small_spec(cached("")),
-                    "does not hold: the features are made again", true);
+                    "does not match: the features are recomputed", true);
         check_small(cached(""));
-        expect_note(small_spec(cached("")), "made again", false);
+        expect_note(small_spec(cached("")), "are recomputed", false);
     }
     cr_assert(truncate(scratch_path(cache_name()), 60) == 0);
     expect_note(small_spec(cached("")), "is not a file of", true);
-    expect_note(small_spec(cached("")), "made again", false);
+    expect_note(small_spec(cached("")), "are recomputed", false);
 }
 
 Test(graph, other_options_have_another_cache)
@@ -418,8 +419,8 @@ static const struct malformed {
     array with;
     const char *words;
 } malformed[] = {
-    {{"adj_data", "<f4", 4, NULL},                              "holds no adj_data"             },
-    {{"attr_data", "<f4", 3, NULL},                             "holds no attr_data"            },
+    {{"adj_data", "<f4", 4, NULL},                              "has no adj_data"               },
+    {{"attr_data", "<f4", 3, NULL},                             "has no attr_data"              },
     {{"labels", "<i8", 4, NULL},                                "holds no labels"               },
     {{"train_idx", "<i8", 2, NULL},                             "holds no train_idx"            },
     {{"adj_data", "<f4", 4, (const double[]){1, 1, 2, 1}},      "value 2 of adj_data is 2"      },
@@ -508,7 +509,7 @@ Test(graph, masks_must_agree_with_the_indices)
     arrays[3].count = 3;
     archive_write("split.npz", arrays, 4, 1);
     expect_fail(tally_source_open(&s, small_spec("")), FORMAT,
-                "val_mask has 3 values, expected one of each of 4 nodes");
+                "val_mask has 3 values, expected one for each of 4 nodes");
 }
 
 /* ---- Cora ---- */

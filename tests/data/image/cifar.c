@@ -39,7 +39,7 @@ Test(cifar, is_read_where_it_is)
     tally_source s;
 
     scratch_write("data_batch_1", "pickled", 7);
-    expect_fail(open_with(&s, ""), FORMAT, "CIFAR's version for Python");
+    expect_fail(open_with(&s, ""), FORMAT, "the Python version of CIFAR");
     scratch_remove("data_batch_1");
     write_records("data_batch_1.bin", 1, 10, 0);
     write_records("data_batch_2.bin", 1, 10, 50);
@@ -55,7 +55,7 @@ Test(cifar, is_read_where_it_is)
     cr_assert(eq(int, (int)x[3071], 55));
     tally_source_close(&s);
     image_truncate(scratch_path("test_batch.bin"), 3000);
-    expect_fail(open_with(&s, ",size=32"), FORMAT, "is it whole?");
+    expect_fail(open_with(&s, ",size=32"), FORMAT, "may be truncated");
 }
 
 Test(cifar, of_100_classes_has_20_coarse_ones)

@@ -85,7 +85,7 @@ Test(idx, the_first_rows_alone_may_count)
     cr_assert(eq(sz, s.test_count, SMALL_TEST));
     expect_ok(s.ops->fetch(&s, TALLY_TRAIN, (uint64_t[]){1}, 1, x, label));
     expect_fail(s.ops->fetch(&s, TALLY_TRAIN, (uint64_t[]){2}, 1, x, label), OPTION,
-                "row 2");
+                "sample 2");
     tally_source_close(&s);
     cr_assert(ne(u64, hash_of(",limit=2"), hash_of("")));
     cr_assert(ne(u64, hash_of(",limit=2"), hash_of(",limit=3")));
@@ -205,11 +205,11 @@ static const struct malformed {
     {IMAGES, 51, 0x00000803, {6, 2, 3}, "ends at byte 51, 1 bytes short"         },
     {IMAGES, 53, 0x00000803, {6, 2, 3}, "1 bytes too many from byte 52"          },
     {IMAGES, 52, 0x03080000, {6, 2, 3}, "03 08 00 00, an IDX header in the wrong"},
-    {IMAGES, 52, 0x01000803, {6, 2, 3}, "01 00 08 03, which is no IDX"           },
-    {IMAGES, 52, 0x00010803, {6, 2, 3}, "00 01 08 03, which is no IDX"           },
-    {IMAGES, 52, 0x504b0304, {6, 2, 3}, "50 4b 03 04, which is no IDX"           },
-    {IMAGES, 52, 0x00000703, {6, 2, 3}, "byte 2 is 07, no type of IDX"           },
-    {IMAGES, 52, 0x00000a03, {6, 2, 3}, "byte 2 is 0a, no type of IDX"           },
+    {IMAGES, 52, 0x01000803, {6, 2, 3}, "01 00 08 03, which is not an IDX"       },
+    {IMAGES, 52, 0x00010803, {6, 2, 3}, "00 01 08 03, which is not an IDX"       },
+    {IMAGES, 52, 0x504b0304, {6, 2, 3}, "50 4b 03 04, which is not an IDX"       },
+    {IMAGES, 52, 0x00000703, {6, 2, 3}, "byte 2 is 07, not an IDX type"          },
+    {IMAGES, 52, 0x00000a03, {6, 2, 3}, "byte 2 is 0a, not an IDX type"          },
     {IMAGES, 52, 0x00000903, {6, 2, 3}, "byte 2 is 09, signed bytes, expected 08"},
     {IMAGES, 52, 0x00000b03, {6, 2, 3}, "16-bit integers"                        },
     {IMAGES, 52, 0x00000c03, {6, 2, 3}, "32-bit integers"                        },
@@ -223,8 +223,8 @@ static const struct malformed {
     {IMAGES, 14, 0x00000801, {6, 0, 0}, "byte 3 is 1 dimensions, expected 3"     },
     {IMAGES, 24, 0x00000802, {6, 2, 0}, "byte 3 is 2 dimensions, expected 3"     },
     {IMAGES, 46, 0x00000803, {5, 2, 3}, "byte 4: 6 labels, expected 5, the"      },
-    {IMAGES, 40, 0x00000803, {6, 2, 2}, "pictures are 1x2x3, expected 1x2x2"     },
-    {IMAGES, 52, 0x00000803, {6, 3, 2}, "pictures are 1x2x3, expected 1x3x2"     },
+    {IMAGES, 40, 0x00000803, {6, 2, 2}, "images are 1x2x3, expected 1x2x2"       },
+    {IMAGES, 52, 0x00000803, {6, 3, 2}, "images are 1x2x3, expected 1x3x2"       },
     {LABELS, 13, 0x00000801, {5, 0, 0}, "byte 4: 5 labels, expected 6"           },
     {LABELS, 18, 0x00000802, {6, 1, 0}, "byte 3 is 2 dimensions, expected 1"     },
     {LABELS, 14, 0x00000901, {6, 0, 0}, "byte 2 is 09, signed bytes"             },
@@ -407,10 +407,10 @@ Test(idx, pictures_to_be_answered_need_no_labels)
     turned[15] = 2;
     scratch_write("exam", turned, sizeof turned);
     expect_fail(answer(&new, "exam", s.schema), FORMAT,
-                "pictures are 1x3x2, expected 1x2x3 as in training");
+                "images are 1x3x2, expected 1x2x3 as in training");
     expect_fail(answer(&new, "exam", "{\"features\": 6, \"classes\": [1, 2]}"), OPTION,
-                "has pictures, and the model was trained on none");
+                "has images, but the model was not trained on images");
     expect_fail(answer(&new, "t10k-labels-idx1-ubyte", s.schema), FORMAT,
-                "has 1 dimensions, expected pictures");
+                "has 1 dimensions, expected 3 or 4 for images");
     tally_source_close(&s);
 }

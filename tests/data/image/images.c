@@ -103,7 +103,7 @@ Test(images, pixels_all_the_same_have_no_standard_scale)
     memcpy(same, small_train_images, 16);
     memset(same + 16, 77, sizeof same - 16);
     expect_fail(open_with(&s, same, sizeof same, TALLY_SCALE_STANDARD, 255), OPTION,
-                "which are all 77; expected scale=unit");
+                "which are all 77; use scale=unit");
     tally_images_close(&s);
     expect_ok(open_with(&s, same, sizeof same, TALLY_SCALE_UNIT, 255));
     tally_images_close(&s);
@@ -125,7 +125,7 @@ Test(images, four_dimensions_name_the_channels)
     images[11] = 3; /* 6 pictures of 3 channels, 2 x 1: the test set has 1 x 2 x 3 */
     images[19] = 1;
     expect_fail(open_with(&s, images, sizeof images, TALLY_SCALE_NONE, 255), FORMAT,
-                "pictures are 1x2x3, expected 3x2x1");
+                "images are 1x2x3, expected 3x2x1");
     tally_images_close(&s);
 }
 
@@ -140,10 +140,10 @@ Test(images, rows_past_the_end_are_refused)
     expect_ok(tally_images_fetch(&s, TALLY_TRAIN, &row, 1, x, &label));
     expect_ok(tally_images_fetch(&s, TALLY_VALIDATE, &row, 1, x, &label));
     expect_fail(tally_images_fetch(&s, TALLY_TEST, &row, 1, x, &label), OPTION,
-                "there is no row 3, expected less than 3");
+                "sample 3 is out of range, expected less than 3");
     row = SMALL_TRAIN;
     expect_fail(tally_images_fetch(&s, TALLY_TRAIN, &row, 1, x, &label), OPTION,
-                "there is no row 6");
+                "sample 6 is out of range");
     expect_ok(tally_images_fetch(&s, TALLY_TRAIN, NULL, 0, NULL, NULL));
     tally_images_close(&s);
 }

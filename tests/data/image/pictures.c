@@ -120,10 +120,10 @@ Test(pictures, a_folder_as_people_have_it_is_trained_and_told)
     cr_assert(eq(sz, s.train_count + s.test_count, 20));
     cr_assert(ge(sz, s.test_count, 2));
     expect_words(s.note,
-                 (const char *[]){"20 pictures of 2 classes, lovely cats l\xc3\xb6wen",
-                                  "left out: lovely cats/half.jpg (it is damaged",
+                 (const char *[]){"20 images of 2 classes, lovely cats l\xc3\xb6wen",
+                                  "skipped: lovely cats/half.jpg (corrupt file",
                                   "2 files are neither PNG nor JPEG: .DS_Store",
-                                  "no pictures in birds", NULL});
+                                  "no images in birds", NULL});
     expect_words(s.schema, (const char *[]){"\"lovely cats\"", "\"fit\"", NULL});
     tally_source_close(&s);
 }
@@ -135,7 +135,7 @@ Test(pictures, folders_that_are_no_classes_are_refused_with_what_to_do)
     make_folder("photos");
     expect_fail(open_as(&s, "", NULL), FORMAT, "has no PNG or JPEG");
     paint("photos/1.png", 1);
-    expect_fail(open_as(&s, "", NULL), FORMAT, "has its pictures side by side");
+    expect_fail(open_as(&s, "", NULL), FORMAT, "has images but no class folders");
     unlink(path_of("photos/1.png"));
     make_folder("photos/all");
     paint("photos/all/1.png", 1);
@@ -316,7 +316,7 @@ Test(pictures, that_have_no_room_are_refused_before_any_is_decoded)
 {
     expect_ok(tally_cache_folder_check(root, 1, 1));
     expect_fail(tally_cache_folder_check(root, (size_t)1 << 40, 1 << 20), FILE,
-                "cache=DIR says where else");
+                "set cache=DIR to store");
 }
 
 /* ---- other pictures, for a model that is there ---- */
@@ -339,6 +339,6 @@ Test(pictures, come_to_a_model_as_those_did_that_it_learned_from)
     cr_assert(eq(int, label, 1));
     tally_source_close(&other);
     cr_assert(rename(path_of("cat"), path_of("photos/horse")) == 0);
-    expect_fail(open_as(&other, "", s.schema), FORMAT, "the class horse");
+    expect_fail(open_as(&other, "", s.schema), FORMAT, "class horse");
     tally_source_close(&s);
 }

@@ -45,7 +45,7 @@ Test(decimal, whatever_else_is_refused)
         double value;
         const char *wrong = tally_decimal(bad[i], &value);
 
-        cr_assert(wrong && strcmp(wrong, "is no decimal number") == 0, "%s", bad[i]);
+        cr_assert(wrong && strcmp(wrong, "is not a decimal number") == 0, "%s", bad[i]);
     }
 }
 

@@ -143,8 +143,10 @@ Test(npz, what_is_no_archive_is_refused)
 {
     tally_npz z;
 
-    expect_fail(unpack((const uint8_t *)"PK", 2), FORMAT, "x.npz is no archive");
-    expect_fail(unpack((const uint8_t *)"\x93NUMPY", 6), FORMAT, "x.npz is no archive");
+    expect_fail(unpack((const uint8_t *)"PK", 2), FORMAT,
+                "x.npz is not a readable .npz archive");
+    expect_fail(unpack((const uint8_t *)"\x93NUMPY", 6), FORMAT,
+                "x.npz is not a readable .npz archive");
     expect_fail(tally_npz_read(&z, scratch_path("none")), FILE, "cannot open");
     tally_npz_close(&z);
     expect_fail(tally_npz_read(&z, scratch_path("")), FILE, "is a folder");
@@ -164,7 +166,7 @@ Test(npz, an_array_that_is_none_is_refused_when_asked_for)
     archive_write_files("a.npz", name, 1, (const uint8_t *)"hello", 5);
     expect_ok(tally_npz_read(&z, scratch_path("a.npz")));
     expect_fail(tally_npz_find(&z, "x", &a, &found), FORMAT,
-                "a.npz: x does not start as an array of NumPy");
+                "a.npz: x does not start with the NumPy signature");
     tally_npz_close(&z);
 }
 

@@ -34,9 +34,9 @@ Test(synthetic, the_last_of_many_rows_can_be_fetched)
         s.ops->fetch(&s, TALLY_TRAIN, (uint64_t[]){999999999999999}, 1, x, &label));
     expect_fail(
         s.ops->fetch(&s, TALLY_TRAIN, (uint64_t[]){1000000000000000}, 1, x, &label),
-        OPTION, "there is no row 1000000000000000");
+        OPTION, "sample 1000000000000000 is out of range");
     expect_fail(s.ops->fetch(&s, TALLY_TEST, (uint64_t[]){2000}, 1, x, &label), OPTION,
-                "there is no row 2000, expected less than 2000");
+                "sample 2000 is out of range, expected less than 2000");
     tally_source_close(&s);
 }
 

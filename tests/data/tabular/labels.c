@@ -48,17 +48,17 @@ Test(labels, what_names_no_class_is_refused)
     int32_t id;
 
     expect_fail(tally_labels_take(&l, place, "0.5", &id), FORMAT,
-                "rows: line 2, field 1: label 0.5 is not whole");
-    expect_fail(tally_labels_take(&l, place, "1e17", &id), FORMAT, "is not whole");
+                "rows: line 2, field 1: label 0.5 is not an integer");
+    expect_fail(tally_labels_take(&l, place, "1e17", &id), FORMAT, "is not an integer");
     expect_fail(tally_labels_take(&l, place, "1e999", &id), FORMAT, "is out of range");
     expect_fail(tally_labels_take(&l, place, "", &id), FORMAT, "the label is empty");
     take(&l, "a");
     take(&l, "b");
     expect_fail(tally_labels_take(&l, place, "c", &id), FORMAT,
-                "label c is one more than classes_most=2 allows");
+                "label c exceeds the limit of classes_most=2 classes");
     l.words = false;
     expect_fail(tally_labels_take(&l, place, "a", &id), FORMAT,
-                "label a is no decimal number");
+                "label a is not a decimal number");
     tally_labels_close(&l);
 }
 
@@ -69,7 +69,7 @@ Test(labels, a_closed_set_takes_no_more)
 
     expect_ok(tally_labels_end(&l, rows, 2));
     expect_fail(tally_labels_take(&l, place, "3", &id), FORMAT,
-                "label 3 is none of the 2 of the training file");
+                "label 3 is not among the 2 classes of the training file");
     tally_labels_close(&l);
 }
 

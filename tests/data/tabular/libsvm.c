@@ -120,8 +120,9 @@ Test(libsvm, the_test_file_may_have_fewer_columns)
     tally_source_close(&s);
     write_text("test", "1 1:1\n2 4:1\n");
     write_text("train", "1 1:1 3:1\n2 2:1\n");
-    expect_fail(tally_source_open(&s, spec(more)), FORMAT,
-                "test: line 2, column 3: index 4 is beyond the 3 features; features=N");
+    expect_fail(
+        tally_source_open(&s, spec(more)), FORMAT,
+        "test: line 2, column 3: index 4 is beyond the 3 features; set features=N");
     strcat(more, ",features=4");
     expect_ok(tally_source_open(&s, spec(more)));
     cr_assert(eq(sz, s.features, 4));
@@ -129,7 +130,7 @@ Test(libsvm, the_test_file_may_have_fewer_columns)
     write_text("test", "1 1:1\n3 1:1\n");
     expect_fail(
         tally_source_open(&s, spec(more)), FORMAT,
-        "test: line 2, column 1: label 3 is none of the 2 of the training file");
+        "test: line 2, column 1: label 3 is not among the 2 classes of the training file");
 }
 
 Test(libsvm, indices_from_0_are_read_on_request_only)
@@ -214,10 +215,10 @@ Test(libsvm, another_file_is_read_by_the_schema_of_the_first)
     tally_source_close(&other);
     write_text("train", "2 1:30\n");
     expect_fail(tally_source_open_as(&other, spec(""), s.schema), FORMAT,
-                "label 2 is none of the 2 of the training file");
+                "label 2 is not among the 2 classes of the training file");
     write_text("train", "a,b,y\n1,2,u\n3,4,v\n");
     expect_fail(tally_source_open_as(&other, "csv:train=x", s.schema), FORMAT,
-                "the model was trained on no table with columns");
+                "the model was not trained on a table with columns");
     tally_source_close(&s);
 }
 
@@ -234,7 +235,7 @@ Test(libsvm, what_cannot_be_scaled_is_said)
 #ifdef TALLY_DOUBLE
     write_text("train", "1 1:-1.7e308\n2 1:1.7e308\n");
     expect_fail(tally_source_open(&s, spec(",scale=standard")), OPTION,
-                "too large or too small to be scaled; expected scale=none");
+                "too large or too small to be scaled; use scale=none");
 #endif
 }
 
@@ -247,34 +248,34 @@ static const struct malformed {
     {"1 -1:1\n",                      "line 1, column 3: index -1 is negative"                  },
     {"1 2147483648:1\n",              "column 3: index 2147483648 is more than 2147483647"      },
     {"1 99999999999999999999999:1\n", "is more than 2147483647"                                 },
-    {"1 2:1 1:1\n",                   "line 1, column 7: index 1 does not ascend: 2 came before"},
-    {"2 1:1\n1 3:1 3:1\n",            "line 2, column 7: index 3 does not ascend: 3 came"       },
+    {"1 2:1 1:1\n",                   "line 1, column 7: index 1 is not ascending: it follows 2"},
+    {"2 1:1\n1 3:1 3:1\n",            "line 2, column 7: index 3 is not ascending: it follows 3"},
     {"1 1\n",                         "column 3: \"1\" has no ':', expected index:value"        },
     {"1 1:\n",                        "column 3: \"1:\" lacks its value"                        },
     {"1 :1\n",                        "column 3: \":1\" lacks its index"                        },
     {"1 1 :1\n",                      "column 3: \"1\" has no ':'"                              },
     {"1 1: 1\n",                      "column 3: \"1:\" lacks its value"                        },
-    {"1 1:1:1\n",                     "column 5: value 1:1 is no decimal number"                },
-    {"1 1:x\n",                       "column 5: value x is no decimal number"                  },
-    {"1 1:1x\n",                      "column 5: value 1x is no decimal number"                 },
-    {"1 1:0x1\n",                     "value 0x1 is no decimal number"                          },
-    {"1 1:nan\n",                     "value nan is no decimal number"                          },
-    {"1 1:inf\n",                     "value inf is no decimal number"                          },
-    {"1 1:-Infinity\n",               "value -Infinity is no decimal number"                    },
-    {"1 1:1,5\n",                     "value 1,5 is no decimal number"                          },
+    {"1 1:1:1\n",                     "column 5: value 1:1 is not a decimal number"             },
+    {"1 1:x\n",                       "column 5: value x is not a decimal number"               },
+    {"1 1:1x\n",                      "column 5: value 1x is not a decimal number"              },
+    {"1 1:0x1\n",                     "value 0x1 is not a decimal number"                       },
+    {"1 1:nan\n",                     "value nan is not a decimal number"                       },
+    {"1 1:inf\n",                     "value inf is not a decimal number"                       },
+    {"1 1:-Infinity\n",               "value -Infinity is not a decimal number"                 },
+    {"1 1:1,5\n",                     "value 1,5 is not a decimal number"                       },
     {"1 12:1e999\n",                  "line 1, column 6: value 1e999 is out of range"           },
-    {"1 a:1\n",                       "column 3: \"a\" is no index, expected digits"            },
-    {"1 +1:1\n",                      "\"+1\" is no index"                                      },
-    {"1 1.0:1\n",                     "\"1.0\" is no index"                                     },
-    {"1 1:1 qid:3\n",                 "column 7: \"qid\" is no index"                           },
-    {"1 qid:x 1:1\n",                 "column 3: \"qid\" is no index"                           },
-    {"x 1:1\n",                       "line 1, column 1: label x is no decimal number"          },
-    {"0x1 1:1\n",                     "label 0x1 is no decimal number"                          },
-    {"nan 1:1\n",                     "label nan is no decimal number"                          },
-    {"0.5 1:1\n",                     "label 0.5 is not whole"                                  },
-    {"1:1 2:1\n",                     "column 1: label 1:1 is no decimal number"                },
-    {"1# no blank\n",                 "column 1: label 1# is no decimal number"                 },
-    {"1 1:1\x0b 2:1\n",               "byte 0b is no ASCII text"                                },
+    {"1 a:1\n",                       "column 3: \"a\" is not an index, expected digits"        },
+    {"1 +1:1\n",                      "\"+1\" is not an index"                                  },
+    {"1 1.0:1\n",                     "\"1.0\" is not an index"                                 },
+    {"1 1:1 qid:3\n",                 "column 7: \"qid\" is not an index"                       },
+    {"1 qid:x 1:1\n",                 "column 3: \"qid\" is not an index"                       },
+    {"x 1:1\n",                       "line 1, column 1: label x is not a decimal number"       },
+    {"0x1 1:1\n",                     "label 0x1 is not a decimal number"                       },
+    {"nan 1:1\n",                     "label nan is not a decimal number"                       },
+    {"0.5 1:1\n",                     "label 0.5 is not an integer"                             },
+    {"1:1 2:1\n",                     "column 1: label 1:1 is not a decimal number"             },
+    {"1# no blank\n",                 "column 1: label 1# is not a decimal number"              },
+    {"1 1:1\x0b 2:1\n",               "byte 0b is not ASCII text"                               },
     {"1\n2\n",                        "no row has a feature"                                    },
     {"1 1:1\n1 1:2\n",                "all rows have the same label"                            },
     {"\n\n",                          "holds no rows"                                           },
@@ -303,7 +304,7 @@ Test(libsvm, bytes_that_are_no_text_are_refused)
 
     scratch_write("train", "1 1:1\0\n2 1:1\n", 14);
     expect_fail(tally_source_open(&s, spec("")), FORMAT,
-                "line 1, column 6: byte 00 is no ASCII text");
+                "line 1, column 6: byte 00 is not ASCII text");
     scratch_write("train", "", 0);
     expect_fail(tally_source_open(&s, spec("")), FORMAT, "is empty");
 }
@@ -336,15 +337,16 @@ Test(libsvm, files_and_options_are_checked)
     expect_fail(tally_source_open(&s, "libsvm:train=/no/such"), FILE, "/no/such");
     write_text("train", "1 1:1\n2 1:1\n3 1:1\n");
     expect_fail(tally_source_open(&s, spec(",test=/no/such")), FILE, "/no/such");
-    expect_fail(tally_source_open(&s, spec(",classes_most=2")), FORMAT,
-                "line 3, column 1: label 3 is one more than classes_most=2 allows");
+    expect_fail(
+        tally_source_open(&s, spec(",classes_most=2")), FORMAT,
+        "line 3, column 1: label 3 exceeds the limit of classes_most=2 classes");
     expect_fail(tally_source_open(&s, spec(",features=2147483648")), OPTION,
                 "features=2147483648 is not in");
     expect_ok(tally_source_open(&s, spec("")));
     expect_fail(s.ops->fetch(&s, TALLY_TRAIN, (uint64_t[]){3}, 1, NULL, NULL), OPTION,
-                "data libsvm: there is no row 3, expected less than 3");
+                "data libsvm: sample 3 is out of range, expected less than 3");
     expect_fail(s.ops->fetch(&s, TALLY_TEST, (uint64_t[]){0}, 1, NULL, NULL), OPTION,
-                "there is no row 0, expected less than 0");
+                "sample 0 is out of range, expected less than 0");
     tally_source_close(&s);
 }
 

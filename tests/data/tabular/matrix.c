@@ -156,10 +156,10 @@ Test(matrix, a_number_is_predicted_when_it_is_the_target)
     tally_source s;
 
     archive_write("a.npz", arrays, 2, 0);
-    expect_fail(opened(&s, "a.npz", ""), FORMAT, "target=3 predicts the number");
+    expect_fail(opened(&s, "a.npz", ""), FORMAT, "use target=3 for regression");
     expect_ok(opened(&s, "a.npz", ",target=y"));
     cr_assert(eq(sz, s.classes, 1));
-    cr_assert(strstr(s.note, "the number in column 3, mean -0.5") != NULL, "%s",
+    cr_assert(strstr(s.note, "regression target in column 3, mean -0.5") != NULL, "%s",
               s.note);
     tally_source_close(&s);
 }
@@ -184,10 +184,10 @@ Test(matrix, other_arrays_are_refused_in_a_sentence)
     refuse_header("{'descr': '<U2', 'fortran_order': False, 'shape': (1, 1)}\n",
                   "text");
     refuse_header("{'descr': '<f8', 'fortran_order': False, 'shape': ()}\n",
-                  "is one number, expected rows and columns");
+                  "is a scalar, expected rows and columns");
     refuse_header(
         "{'descr': '<f8', 'fortran_order': False, 'shape': (99999999999, 9)}\n",
-        "its type and shape demand");
+        "its type and shape require");
 }
 
 Test(matrix, labels_are_as_many_as_rows)

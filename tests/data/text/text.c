@@ -55,7 +55,7 @@ Test(text, rows_follow_each_other_and_labels_are_what_comes_next)
     expect_row(&s, TALLY_TEST, 0, "ghij");
     cr_assert(s.label_bytes[TALLY_TEST] == 1);
     expect_fail(s.ops->fetch(&s, TALLY_TEST, &(uint64_t){1}, 1, NULL, NULL), OPTION,
-                "there is no row 1");
+                "sample 1 is out of range");
     tally_source_close(&s);
 }
 
@@ -124,7 +124,7 @@ Test(text, reads_the_same_whatever_it_was_saved_as)
 
     write_text("clean", clean);
     uint64_t hash = hash_of("clean", ",length=3", note);
-    cr_assert(strstr(note, "no UTF-8") == NULL);
+    cr_assert(strstr(note, "not UTF-8") == NULL);
     snprintf(room, sizeof room, "\xef\xbb\xbf%s", clean);
     write_text("mark", room);
     cr_assert(eq(u64, hash_of("mark", ",length=3", NULL), hash));
@@ -150,18 +150,19 @@ Test(text, says_what_it_cannot_know)
 
     scratch_write("old", room, save(room, "", 1, false, false));
     hash_of("old", ",length=3", note);
-    cr_assert(strstr(note, "3 bytes are no UTF-8") != NULL);
+    cr_assert(strstr(note, "3 bytes are not UTF-8") != NULL);
     cr_assert(strstr(note, "encoding") != NULL);
     write_text("short", "abc");
-    expect_fail(opened(&s, "short", ""), FORMAT, "length=N makes rows shorter");
+    expect_fail(opened(&s, "short", ""), FORMAT, "set a smaller length=N");
     write_text("empty", "");
     expect_fail(opened(&s, "empty", ""), FORMAT, "empty");
     expect_fail(opened(&s, "nowhere", ""), FILE, "nowhere");
     expect_fail(tally_source_open(&s, "text"), OPTION, "file is required");
-    expect_fail(opened(&s, "old", ",vocabulary=300"), OPTION, "for tokens=bpe");
-    expect_fail(opened(&s, "old", ",tokens=bpe,vocabulary=100"), OPTION, "256 bytes");
+    expect_fail(opened(&s, "old", ",vocabulary=300"), OPTION, "requires tokens=bpe");
+    expect_fail(opened(&s, "old", ",tokens=bpe,vocabulary=100"), OPTION,
+                "256 byte tokens");
     scratch_write("array", "\x93NUMPY\x01\x00", 8);
-    expect_fail(opened(&s, "array", ""), FORMAT, "expected a text");
+    expect_fail(opened(&s, "array", ""), FORMAT, "expected text");
 }
 
 /* ---- a run's vocabulary ---- */
@@ -182,7 +183,7 @@ Test(text, is_read_by_the_vocabulary_of_the_run_that_goes_on)
     tally_source_close(&other);
     snprintf(spec, sizeof spec, "text:file=%s,length=3", scratch_path("v"));
     expect_fail(tally_source_open_as(&other, spec, s.schema), FORMAT,
-                "\"x\" is none of the 10 characters");
+                "\"x\" is not among the 10 characters");
     tally_source_close(&s);
 }
 

@@ -191,11 +191,11 @@ Test(tokens, that_do_not_fit_together_are_refused)
     tally_tokens t;
 
     expect_fail(read_files(&t, more, "h e\nt h\n"), FORMAT,
-                "merges.txt:2: this is no pair");
+                "merges.txt:2: invalid merge");
     tally_tokens_close(&t);
     expect_fail(read_files(&t, more, "t he\nh e\n"), FORMAT,
-                "merges.txt:1: a pair before its parts");
+                "merges.txt:1: a merge precedes");
     tally_tokens_close(&t);
-    expect_fail(tally_gpt2_parse(&t, names, bad), FORMAT, "the number of \"a\"");
+    expect_fail(tally_gpt2_parse(&t, names, bad), FORMAT, "the ID of \"a\"");
     tally_tokens_close(&t);
 }

@@ -33,7 +33,7 @@ Test(isa, more_than_the_processor_has_is_refused)
     if (tally_isa_best() == TALLY_AVX512)
         expect_ok(tally_isa_check());
     else
-        expect_fail(tally_isa_check(), OPTION, "at best");
+        expect_fail(tally_isa_check(), OPTION, "supports at most");
     cr_assert(eq(int, tally_isa_used(), tally_isa_best()));
 }
 

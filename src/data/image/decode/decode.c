@@ -42,7 +42,7 @@ static tally_status reserve(tally_image_decoder *r, size_t n)
 {
     if (n <= r->room) return TALLY_OK;
     uint8_t *grown = realloc(r->bytes, n);
-    if (!grown) return TALLY_FAIL(MEMORY, "no memory for a picture of %zu bytes", n);
+    if (!grown) return TALLY_FAIL(MEMORY, "no memory for an image of %zu bytes", n);
     r->bytes = grown;
     r->room = n;
     return TALLY_OK;
@@ -63,11 +63,11 @@ static tally_status read_file(tally_image_decoder *r, int file, const char *path
     TALLY_TRY(reserve(r, FIRST));
     TALLY_TRY(read_some(file, path, r->bytes, FIRST, n));
     *foreign = *n < FIRST || !is_picture(r->bytes);
-    if (*foreign) return TALLY_FAIL(FORMAT, "it is neither PNG nor JPEG");
+    if (*foreign) return TALLY_FAIL(FORMAT, "neither PNG nor JPEG");
     if (fstat(file, &facts) != 0)
         return TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
     if ((uint64_t)facts.st_size > bytes_most)
-        return TALLY_FAIL(FORMAT, "it has more than %d MB", (int)(bytes_most >> 20));
+        return TALLY_FAIL(FORMAT, "larger than %d MB", (int)(bytes_most >> 20));
     size_t size = (size_t)facts.st_size > FIRST ? (size_t)facts.st_size : FIRST;
     TALLY_TRY(reserve(r, size + END_MARK));
     TALLY_TRY(read_some(file, path, r->bytes + FIRST, size - FIRST, &rest));

@@ -128,7 +128,7 @@ tally_status tally_jpeg_read(const uint8_t *bytes, size_t n, tally_resample *to)
 {
     reader *r = calloc(1, sizeof *r);
 
-    if (!r) return TALLY_FAIL(MEMORY, "no memory for a picture");
+    if (!r) return TALLY_FAIL(MEMORY, "no memory for an image");
     r->to = to;
     r->jpeg.err = jpeg_std_error(&r->errors);
     r->jpeg.client_data = r;
@@ -136,7 +136,7 @@ tally_status tally_jpeg_read(const uint8_t *bytes, size_t n, tally_resample *to)
     r->errors.emit_message = hear;
     bool good = succeeds(r, bytes, n);
     tally_status status =
-        good ? r->status : TALLY_FAIL(FORMAT, "it is damaged: %s", r->why);
+        good ? r->status : TALLY_FAIL(FORMAT, "corrupt file: %s", r->why);
     jpeg_destroy_decompress(&r->jpeg);
     free(r);
     return status;

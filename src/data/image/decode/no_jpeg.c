@@ -8,6 +8,6 @@ tally_status tally_jpeg_read(const uint8_t *bytes, size_t n, tally_resample *to)
     (void)n;
     (void)to;
     return TALLY_FAIL(UNSUPPORTED,
-                      "it is a JPEG, and this Tally was built without "
-                      "libjpeg: install libjpeg62-turbo-dev and build again");
+                      "cannot decode JPEG: Tally was built without libjpeg; install "
+                      "libjpeg62-turbo-dev and rebuild");
 }

@@ -7,6 +7,7 @@ tally_status tally_png_read(const uint8_t *bytes, size_t n, tally_resample *to)
     (void)bytes;
     (void)n;
     (void)to;
-    return TALLY_FAIL(UNSUPPORTED, "it is a PNG, and this Tally was built without "
-                                   "libpng: install libpng-dev and build again");
+    return TALLY_FAIL(UNSUPPORTED,
+                      "cannot decode PNG: Tally was built without libpng; install "
+                      "libpng-dev and rebuild");
 }

@@ -44,7 +44,7 @@ static void give(png_structp png, png_bytep to, size_t n)
 {
     reader *r = png_get_io_ptr(png);
 
-    if (n > r->left) png_error(png, "the file ends early");
+    if (n > r->left) png_error(png, "unexpected end of file");
     memcpy(to, r->bytes, n);
     r->bytes += n;
     r->left -= n;
@@ -86,7 +86,7 @@ static void read_rows(reader *r, size_t height, size_t width, int passes)
 
     r->rows = calloc(passes > 1 ? height : 1, stride);
     if (!r->rows) {
-        r->status = TALLY_FAIL(MEMORY, "no memory for a picture");
+        r->status = TALLY_FAIL(MEMORY, "no memory for an image");
         return;
     }
     for (int pass = 1; pass < passes; pass++)
@@ -132,7 +132,7 @@ tally_status tally_png_read(const uint8_t *bytes, size_t n, tally_resample *to)
 {
     reader *r = calloc(1, sizeof *r);
 
-    if (!r) return TALLY_FAIL(MEMORY, "no memory for a picture");
+    if (!r) return TALLY_FAIL(MEMORY, "no memory for an image");
     r->to = to;
     r->bytes = bytes;
     r->left = n;
@@ -140,10 +140,10 @@ tally_status tally_png_read(const uint8_t *bytes, size_t n, tally_resample *to)
     r->info = r->png ? png_create_info_struct(r->png) : NULL;
     tally_status status = TALLY_OK;
     if (!r->info)
-        status = TALLY_FAIL(MEMORY, "no memory for a picture");
+        status = TALLY_FAIL(MEMORY, "no memory for an image");
     else
         status =
-            succeeds(r) ? r->status : TALLY_FAIL(FORMAT, "it is damaged: %s", r->why);
+            succeeds(r) ? r->status : TALLY_FAIL(FORMAT, "corrupt file: %s", r->why);
     png_destroy_read_struct(&r->png, &r->info, NULL);
     free(r->rows);
     free(r);

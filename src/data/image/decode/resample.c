@@ -71,7 +71,7 @@ static tally_status aim_all(tally_taps *t, size_t size, size_t places, double sh
 
     t->places = places;
     t->most = (size_t)ceil(2 * r) + 2;
-    if (!reserve_taps(t)) return TALLY_FAIL(MEMORY, "no memory for a picture");
+    if (!reserve_taps(t)) return TALLY_FAIL(MEMORY, "no memory for an image");
     for (size_t i = 0; i < places; i++)
         aim(t, i, size, from + ((double)i + 0.5) * s, r);
     return TALLY_OK;
@@ -87,7 +87,8 @@ tally_status tally_resample_begin(tally_resample *r, size_t height, size_t width
                                   int orientation)
 {
     if (height == 0 || width == 0 || (double)height * (double)width > pixels_most)
-        return TALLY_FAIL(FORMAT, "it has %zu x %zu pixels, expected 1 to %.0f million",
+        return TALLY_FAIL(FORMAT,
+                          "the image has %zu x %zu pixels, expected 1 to %.0f million",
                           width, height, pixels_most / 1e6);
     r->orientation = orientation >= 1 && orientation <= 8 ? orientation : 1;
     r->row = r->low = 0;
@@ -101,7 +102,7 @@ tally_status tally_resample_begin(tally_resample *r, size_t height, size_t width
     const size_t line = 3 * across, sum = line * down;
     r->line = grow(r->line, &r->line_room, line, sizeof *r->line);
     r->sum = grow(r->sum, &r->sum_room, sum, sizeof *r->sum);
-    if (!r->line || !r->sum) return TALLY_FAIL(MEMORY, "no memory for a picture");
+    if (!r->line || !r->sum) return TALLY_FAIL(MEMORY, "no memory for an image");
     memset(r->sum, 0, sum * sizeof *r->sum);
     return TALLY_OK;
 }

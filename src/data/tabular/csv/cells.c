@@ -140,7 +140,7 @@ tally_status tally_cell_string(const tally_cell *c, tally_place place, bool exac
         return tally_refuse(place, "the field has more than %d characters",
                             TALLY_WORD_MOST - 1);
     if (strlen(word) < c->n && memchr(c->at, '\0', c->n))
-        return tally_refuse(place, "a byte 00, expected text");
+        return tally_refuse(place, "a NUL byte, expected text");
     if (exact) return TALLY_OK;
     if (!is_ascii(word) && !compose(word)) {
         read_as_windows(word);

@@ -25,37 +25,35 @@
 static const tally_option options[] = {
     TALLY_OPTION(TEXT, tally_csv, train, NULL, NULL, "the training file; required"),
     TALLY_OPTION(TEXT, tally_csv, test, NULL, NULL,
-                 "the test file; without it there are no test figures"),
+                 "the test file; without it there are no test metrics"),
     TALLY_OPTION(TEXT, tally_csv, label, NULL, NULL,
-                 "the column with the classes: its name, or its number from 1"),
+                 "column with the class labels: its name, or its number from 1"),
     TALLY_OPTION(TEXT, tally_csv, target, NULL, NULL,
-                 "instead of label: the column with a number to predict"),
+                 "instead of label: column with the regression target"),
     TALLY_OPTION(TEXT, tally_csv, ignore, NULL, NULL,
-                 "columns to leave out, such as id+name"),
+                 "columns to drop, such as id+name"),
     TALLY_OPTION(TEXT, tally_csv, words, NULL, NULL,
-                 "columns whose numbers are names, such as zip+month"),
+                 "numeric columns to treat as categorical, such as zip+month"),
     TALLY_OPTION(TEXT, tally_csv, missing, NULL, NULL,
-                 "cells that stand for no value, such as unknown+-999; not set: NA, ?, "
-                 "nan and their like"),
+                 "values that mean missing, such as unknown+-999; default: NA, "
+                 "?, nan and similar"),
     TALLY_OPTION(FLAG, tally_csv, fill, "false", NULL,
-                 "complete rows that lack a value by the column's mean, instead of "
-                 "leaving them out"),
+                 "impute missing values with the column mean instead of "
+                 "dropping their rows"),
     TALLY_OPTION(CHOICE, tally_csv, header, "auto", TALLY_HEADERS,
-                 "whether a line names the columns"),
+                 "whether the file has a header line"),
     TALLY_OPTION(CHOICE, tally_csv, separator, "auto", TALLY_SEPARATORS,
-                 "what stands between fields; space: any number of blanks"),
-    TALLY_OPTION(CHOICE, tally_csv, point, "auto", TALLY_POINTS,
-                 "what begins the decimals of a number"),
+                 "field separator; space: any number of blanks"),
+    TALLY_OPTION(CHOICE, tally_csv, point, "auto", TALLY_POINTS, "decimal separator"),
     TALLY_OPTION(TEXT, tally_csv, encoding, NULL, NULL,
-                 "of the text, such as windows-1251; not set: UTF-8, or what it shows"),
+                 "text encoding, such as windows-1251; default: UTF-8, or detected"),
     TALLY_OPTION(COUNT, tally_csv, classes_most, "1000", "[2, 65536]",
-                 "more distinct labels are an error"),
-    TALLY_OPTION(
-        CHOICE, tally_csv, alike, "auto", TALLY_SIMILAR_CHOICES,
-        "labels that differ in letter case or a last mark alone; auto: an error "
-        "where one is rare"),
+                 "maximum number of distinct labels; more are an error"),
+    TALLY_OPTION(CHOICE, tally_csv, alike, "auto", TALLY_SIMILAR_CHOICES,
+                 "labels that differ only in case or trailing punctuation; one: "
+                 "merge; apart: keep; auto: an error if one is rare"),
     TALLY_OPTION(COUNT, tally_csv, words_most, "100", "[1, 65536]",
-                 "a column with more distinct words is left out"),
+                 "a categorical column with more distinct values is dropped"),
     TALLY_OPTION(CHOICE, tally_csv, scale, "standard", TALLY_TABLE_SCALES,
                  TALLY_TABLE_SCALE_HELP),
     TALLY_END,
@@ -73,7 +71,7 @@ static tally_status sort_words(tally_frame *f, size_t place, tally_labels *l)
 {
     int32_t *order = malloc((l->count + 1) * sizeof *order);
 
-    if (!order) return TALLY_FAIL(MEMORY, "no memory for %zu words", l->count);
+    if (!order) return TALLY_FAIL(MEMORY, "no memory for %zu categories", l->count);
     for (size_t i = 0; i < l->count; i++)
         order[i] = (int32_t)i;
     tally_frame_renumber(f, place, order);
@@ -89,9 +87,9 @@ static void judge(const tally_column *c, size_t rows, size_t missing, char why[4
 
     why[0] = '\0';
     if (words && words == c->words.most)
-        snprintf(why, 48, "more than %zu different words", words - 1);
+        snprintf(why, 48, "more than %zu distinct values", words - 1);
     else if (words > OWN_WORDS && 2 * words > rows)
-        snprintf(why, 48, "most rows have a word of their own");
+        snprintf(why, 48, "most rows have a unique value");
     else if (2 * missing > rows)
         snprintf(why, 48, "%zu rows have no value", missing);
 }
@@ -124,10 +122,11 @@ static tally_status check_target(const tally_schema *schema, const tally_frame *
         return TALLY_FAIL(FORMAT, "%s: no row has a value for %s, the label", file,
                           schema->target.name);
     if (f->count == 0)
-        return TALLY_FAIL(FORMAT,
-                          "%s holds no rows with a value in every column; fill=true "
-                          "completes them, ignore=NAME leaves a column out",
-                          file);
+        return TALLY_FAIL(
+            FORMAT,
+            "%s has no row without missing values; fill=true imputes them, "
+            "ignore=NAME drops a column",
+            file);
     if (tally_schema_features(schema) == 0)
         return TALLY_FAIL(FORMAT, "%s: no column is left as a feature", file);
     if (schema->target.kind == TALLY_CATEGORY && schema->target.words.count < 2)
@@ -174,8 +173,7 @@ static tally_status check_known(const tally_schema *schema, tally_frame *f,
     if (f->count == 0) return TALLY_FAIL(FORMAT, "%s holds no rows", file);
     if (lacks_any(schema, a)) tally_frame_leave_out(f, schema);
     if (f->count == 0)
-        return TALLY_FAIL(FORMAT, "%s holds no rows with a value in every column",
-                          file);
+        return TALLY_FAIL(FORMAT, "%s has no row without missing values", file);
     return TALLY_OK;
 }
 
@@ -231,8 +229,9 @@ static tally_status check_options(const tally_csv *o)
         return TALLY_FAIL(OPTION,
                           "data csv: train is required, such as csv:train=FILE");
     if (o->label && o->target)
-        return TALLY_FAIL(OPTION, "data csv: label is for classes and target for a "
-                                  "number: give one of them");
+        return TALLY_FAIL(OPTION,
+                          "data csv: label is for classification and target for "
+                          "regression: give only one");
     return TALLY_OK;
 }
 
@@ -305,9 +304,9 @@ static tally_status fetch(const tally_source *s, tally_split split,
 
     for (size_t i = 0; i < n; i++) {
         if (rows[i] >= f->count)
-            return TALLY_FAIL(OPTION,
-                              "data csv: there is no row %llu, expected less than %zu",
-                              (unsigned long long)rows[i], f->count);
+            return TALLY_FAIL(
+                OPTION, "data csv: sample %llu is out of range, expected less than %zu",
+                (unsigned long long)rows[i], f->count);
         tally_frame_sample(f, &t->schema, (size_t)rows[i], x + i * s->features,
                            &label[i]);
     }
@@ -327,12 +326,11 @@ static void close(tally_source *s)
 }
 
 const tally_source_ops tally_source_csv = {
-    .about =
-        {.name = "csv",
-                .brief =
-             "a table with a column to predict, as delimited text or arrays of NumPy", .paper = "RFC 4180",
-                .options = options,
-                .options_size = sizeof(tally_csv)},
+    .about = {.name = "csv",
+              .brief = "a table in CSV or other delimited text, or in NumPy arrays",
+              .paper = "RFC 4180",
+              .options = options,
+              .options_size = sizeof(tally_csv)},
     .open = open,
     .fetch = fetch,
     .close = close,

@@ -47,8 +47,8 @@ static tally_status refuse_name(const tally_dialect *f, const char *file,
 
     if (!f->name)
         return TALLY_FAIL(OPTION,
-                          "%s: there is no column %s: no line names the columns, so "
-                          "numbers from 1 to %zu do",
+                          "%s: there is no column %s: the file has no header, so use a "
+                          "number from 1 to %zu",
                           file, name, f->columns);
     for (size_t k = 0; k < f->columns; k++)
         tally_text_nearer(name, f->name[k], &nearest);
@@ -59,8 +59,8 @@ static tally_status refuse_name(const tally_dialect *f, const char *file,
     if (nearest)
         return TALLY_FAIL(OPTION, "%s: there is no column %s; did you mean %s?", file,
                           name, nearest);
-    return TALLY_FAIL(OPTION, "%s: there is no column %s; there are %s", file, name,
-                      list);
+    return TALLY_FAIL(OPTION, "%s: there is no column %s; the columns are %s", file,
+                      name, list);
 }
 
 /* *found <- the column of that name, in any letter case when just one fits; else the
@@ -79,8 +79,8 @@ static tally_status find_column(const tally_dialect *f, const char *file,
     if (same || similar) return TALLY_OK;
     if (!tally_text_count(name, &number)) return refuse_name(f, file, name);
     if (number < 1 || number > f->columns)
-        return TALLY_FAIL(OPTION, "%s: label=%s is no column, expected 1 to %zu", file,
-                          name, f->columns);
+        return TALLY_FAIL(OPTION, "%s: label=%s is not a column, expected 1 to %zu",
+                          file, name, f->columns);
     *found = (size_t)number - 1;
     return TALLY_OK;
 }
@@ -104,13 +104,13 @@ static bool is_name_of_numbers(const char *name)
 /* Why a column is no feature; NULL: it is one. */
 static const char *reason(const tally_csv *o, const tally_dialect *f, size_t k)
 {
-    if (lists(o->ignore, f, k)) return "as asked";
+    if (lists(o->ignore, f, k)) return "listed in ignore";
     if (f->notation.exact) return NULL;
     if (f->empty[k]) return "no values";
     if (f->counts[k] &&
         (f->name ? is_name_of_numbers(f->name[k]) : k == 0 && f->seen >= COUNTED_LEAST))
-        return "it numbers the rows";
-    if (k == 0 && f->name && !*f->name[0] && !f->number[0]) return "it names the rows";
+        return "row index";
+    if (k == 0 && f->name && !*f->name[0] && !f->number[0]) return "row identifier";
     return NULL;
 }
 
@@ -169,9 +169,8 @@ static tally_status find_label(const tally_dialect *f, const tally_csv *o,
         return TALLY_OK;
     if (label) return find_column(f, file, label, found);
     return TALLY_FAIL(OPTION,
-                      "data csv: label is required: the name of the column with "
-                      "the classes, or its number from 1; target=NAME predicts "
-                      "a number");
+                      "data csv: label is required: the name of the column with the "
+                      "classes, or its number from 1; use target=NAME for regression");
 }
 
 tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,

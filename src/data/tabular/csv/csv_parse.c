@@ -71,21 +71,22 @@ static tally_status refuse_number(const tally_csv_reader *r, const tally_csv_slo
     if (c->n == 0)
         return tally_refuse(place_of(r, s), "it is empty, expected a number");
     if (r->schema->exact)
-        return tally_refuse(place_of(r, s), "\"%.*s\" is no decimal number", n, c->at);
+        return tally_refuse(place_of(r, s), "\"%.*s\" is not a decimal number", n,
+                            c->at);
     if (s->column == r->schema->count)
         return tally_refuse(place_of(r, s),
-                            "\"%.*s\" is no number, and target=%s predicts one; "
-                            "label=%s is for classes",
+                            "\"%.*s\" is not a number, but target=%s is a regression "
+                            "target; use label=%s for classes",
                             n, c->at, key, key);
     if (!r->learns)
         return tally_refuse(place_of(r, s),
-                            "\"%.*s\" is no number, as column %s has in training; "
-                            "missing=%.*s takes it for no value",
+                            "\"%.*s\" is not a number, but column %s was numeric in "
+                            "training; missing=%.*s treats it as missing",
                             n, c->at, key, n, c->at);
     return tally_refuse(place_of(r, s),
-                        "\"%.*s\" is no number, as others in column %s are; "
-                        "missing=%.*s takes it for no value, words=%s takes the column "
-                        "for words, ignore=%s leaves it out",
+                        "\"%.*s\" is not a number, but column %s is numeric; "
+                        "missing=%.*s treats it as missing, words=%s makes the column "
+                        "categorical, ignore=%s drops it",
                         n, c->at, key, n, c->at, key, key);
 }
 
@@ -101,9 +102,10 @@ static tally_status refuse_class(const tally_csv_reader *r, const tally_csv_slot
         if (!tally_text_append(list, sizeof list, &used, "%s%s", i ? ", " : "", name))
             break;
     }
-    return tally_refuse(place_of(r, s),
-                        "label %s is none of the %zu of the training file: %s", word,
-                        l->count, list);
+    return tally_refuse(
+        place_of(r, s),
+        "label %s is not among the %zu classes of the training file: %s", word,
+        l->count, list);
 }
 
 /* ---- cells ---- */

@@ -58,7 +58,7 @@ static void list_missing(text *t, const tally_schema *schema, const size_t *miss
             }
         }
         if (best == 0) return;
-        ADD(t, "%s%s", shown ? ", " : "no value for ",
+        ADD(t, "%s%s", shown ? ", " : "missing ",
             at < schema->count     ? name_of(schema, at, number)
             : *schema->target.name ? schema->target.name
                                    : "the label");
@@ -73,7 +73,7 @@ static void list_classes(text *t, const tally_schema *schema)
     char name[TALLY_WORD_MOST];
 
     if (schema->target.kind == TALLY_NUMBER) {
-        ADD(t, "; predicts the number %s%s, mean %.4g, deviation %.4g",
+        ADD(t, "; regression target %s%s, mean %.4g, std %.4g",
             *schema->target.name ? "" : "in ", name_of(schema, schema->label, name),
             schema->target.empty, schema->target.by);
         return;
@@ -106,7 +106,7 @@ static void list_features(text *t, const tally_schema *schema)
 
 static void list_ignored(text *t, const tally_schema *schema)
 {
-    const char *before = "; left out: ";
+    const char *before = "; dropped: ";
     char number[32];
 
     for (size_t k = 0; k < schema->count; k++) {
@@ -127,7 +127,7 @@ void tally_csv_describe_table(char *to, size_t most, const tally_schema *schema,
     if (kept == account->rows)
         ADD(&t, "%zu rows", kept);
     else
-        ADD(&t, "%zu of %zu rows (%zu left out: ", kept, account->rows,
+        ADD(&t, "%zu of %zu rows (%zu dropped: ", kept, account->rows,
             account->rows - kept);
     if (kept != account->rows) {
         list_missing(&t, schema, account->missing, account->rows - kept);
@@ -135,14 +135,14 @@ void tally_csv_describe_table(char *to, size_t most, const tally_schema *schema,
     }
     list_classes(&t, schema);
     list_features(&t, schema);
-    if (account->nameless) ADD(&t, "; no line names the columns");
+    if (account->nameless) ADD(&t, "; no header");
     if (account->above || account->below)
-        ADD(&t, "; %zu line%s around the names passed over",
+        ADD(&t, "; %zu line%s around the header skipped",
             account->above + account->below,
             tally_text_plural(account->above + account->below));
     if (account->foreign)
-        ADD(&t, "; some text is no UTF-8 and read as windows-1252; encoding=NAME says "
-                "what it is");
+        ADD(&t, "; some text is not UTF-8 and was read as windows-1252; set "
+                "encoding=NAME to override");
     list_ignored(&t, schema);
     for (char *p = to; *p; p++)
         if ((unsigned char)*p < ' ' || *p == 0x7f) *p = '?';

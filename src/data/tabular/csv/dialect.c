@@ -178,8 +178,8 @@ static tally_status find_point(tally_dialect *f, const grid *g, const tally_stre
     if (!points.sure && (commas.sure || (!points.open && f->separator == ';')))
         return TALLY_OK;
     return TALLY_FAIL(FORMAT,
-                      "%s: line %zu: the comma in %.*s may begin decimals or set "
-                      "thousands apart; point=comma or point=point says which",
+                      "%s: line %zu: the comma in %.*s may be a decimal or a "
+                      "thousands separator; set point=comma or point=point",
                       s->name, commas.line, (int)commas.example->n, commas.example->at);
 }
 
@@ -419,7 +419,7 @@ tally_status tally_dialect_detect(tally_dialect *f, const tally_stream *s,
     grid *g = calloc(1, sizeof *g);
 
     *f = (tally_dialect){0};
-    if (!g) return TALLY_FAIL(MEMORY, "%s: no memory to look at it", s->name);
+    if (!g) return TALLY_FAIL(MEMORY, "%s: no memory to detect its format", s->name);
     tally_status status = find(f, g, s, wishes);
     free(g->cell);
     free(g);

@@ -11,7 +11,7 @@
  * for s390x. */
 
 #if __BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__
-#    error "records.c and words.c look at eight bytes at a time, lowest first"
+#    error "records.c and cells.c read eight bytes at a time, little-endian"
 #endif
 
 #include "data/tabular/csv/records.h"
@@ -126,7 +126,7 @@ static tally_status take_quoted(tally_records *r, const char **p, const char *en
     if (!last || (last + 1 == end && !ended)) {
         if (end - first > TALLY_CELL_MOST) return add(r, first, SIZE_MAX, false);
         if (ended)
-            return tally_refuse(place_of(r), "the quote that opens it is never closed");
+            return tally_refuse(place_of(r), "the opening quote is never closed");
         *p = NULL;
         return TALLY_OK;
     }

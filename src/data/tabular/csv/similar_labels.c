@@ -60,12 +60,12 @@ tally_status tally_similar_labels_resolve(tally_labels *classes, const tally_fra
         if (RARE * (one < other ? one : other) > (one < other ? other : one)) break;
         tally_labels_name(classes, pair[few], rare);
         tally_labels_name(classes, pair[1 - few], common);
-        return TALLY_FAIL(
-            FORMAT,
-            "%s: label %s, of %zu row%s, looks like %s, of %zu; alike=one "
-            "takes them for one class, alike=apart for two",
-            file, rare, few ? other : one, tally_text_plural(few ? other : one), common,
-            few ? one : other);
+        return TALLY_FAIL(FORMAT,
+                          "%s: label %s (%zu row%s) looks like %s (%zu); alike=one "
+                          "merges them, alike=apart keeps both classes",
+                          file, rare, few ? other : one,
+                          tally_text_plural(few ? other : one), common,
+                          few ? one : other);
     }
     return TALLY_OK;
 }

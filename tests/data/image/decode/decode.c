@@ -199,12 +199,12 @@ Test(picture, what_breaks_off_is_damaged_and_what_lacks_its_end_alone_is_not)
     image_truncate(scratch_path("x"), size - 2);
     expect_ok(read_as(form, pixels));
     image_truncate(scratch_path("x"), size / 2);
-    expect_fail(read_as(form, pixels), FORMAT, "it is damaged");
+    expect_fail(read_as(form, pixels), FORMAT, "corrupt file");
     image_truncate(scratch_path("x"), 20);
-    expect_fail(read_as(form, pixels), FORMAT, "it is damaged");
+    expect_fail(read_as(form, pixels), FORMAT, "corrupt file");
     image_write_png(scratch_path("x"), &png);
     image_truncate(scratch_path("x"), 1000);
-    expect_fail(read_as(form, pixels), FORMAT, "it is damaged: the file ends early");
+    expect_fail(read_as(form, pixels), FORMAT, "corrupt file: unexpected end of file");
     scratch_write("x", "no picture", 10);
     expect_fail(read_as(form, pixels), FORMAT, "neither PNG nor JPEG");
     scratch_write("x", "", 0);

@@ -146,7 +146,7 @@ Test(csv, a_code_page_is_asked_for_by_name)
     cr_assert(strstr(s.note, "\xd0\xb4\xd0\xb0") != NULL, "%s", s.note);
     tally_source_close(&s);
     expect_fail(tally_source_open(&s, spec(",label=y,encoding=klingon")), OPTION,
-                "encoding=klingon is not known");
+                "encoding=klingon is unknown");
 }
 
 Test(csv, packed_files_are_the_same_data)
@@ -183,7 +183,7 @@ Test(csv, words_become_a_feature_each)
     tally_source_close(&s);
     s = opened("a,y,c\n1,u,red\n2,v,blue\n3,v,green\n", ",label=y,words_most=2");
     cr_assert(eq(sz, s.features, 1));
-    cr_assert(strstr(s.note, "left out: c (more than 2 different words)") != NULL, "%s",
+    cr_assert(strstr(s.note, "dropped: c (more than 2 distinct values)") != NULL, "%s",
               s.note);
     tally_source_close(&s);
 }
@@ -208,7 +208,7 @@ Test(csv, a_rare_spelling_of_a_class_is_asked_about)
 
     write_text("train", text);
     expect_fail(tally_source_open(&s, spec(",label=y")), FORMAT,
-                "label U, of 1 row, looks like u, of 4; alike=one takes them for one");
+                "label U (1 row) looks like u (4); alike=one merges them");
     s = opened(text, ",label=y,alike=one,scale=none");
     cr_assert(eq(sz, s.classes, 2));
     expect_row(&s, TALLY_TRAIN, 4, (double[]){5}, 0);
@@ -239,7 +239,7 @@ Test(csv, rows_without_a_value_are_left_out_or_filled)
     tally_source s = opened(text, ",label=y");
 
     cr_assert(eq(sz, s.train_count, 2));
-    cr_assert(strstr(s.note, "2 of 3 rows (1 left out: no value for a)") != NULL, "%s",
+    cr_assert(strstr(s.note, "2 of 3 rows (1 dropped: missing a)") != NULL, "%s",
               s.note);
     tally_source_close(&s);
     s = opened(text, ",label=y,fill=true,scale=none");
@@ -259,7 +259,7 @@ Test(csv, a_number_is_a_target_in_parts_of_its_deviation)
     expect_row(&s, TALLY_TRAIN, 1, (double[]){2}, one);
     tally_source_close(&s);
     expect_fail(tally_source_open(&s, spec(",target=price,label=a")), OPTION,
-                "give one of them");
+                "give only one");
 }
 
 /* ---- a schema, and other files under it ---- */
@@ -283,8 +283,9 @@ Test(csv, another_file_is_read_by_the_schema_of_the_first)
     expect_fail(tally_source_open_as(&other, spec(""), s.schema), FORMAT,
                 "there is no column b");
     write_text("train", "a,colour,b,y\n1,red,4,w\n");
-    expect_fail(tally_source_open_as(&other, spec(""), s.schema), FORMAT,
-                "line 2, field 4: label w is none of the 2 of the training file: u, v");
+    expect_fail(
+        tally_source_open_as(&other, spec(""), s.schema), FORMAT,
+        "line 2, field 4: label w is not among the 2 classes of the training file: u, v");
     tally_source_close(&s);
 }
 
@@ -323,19 +324,19 @@ Test(csv, data_of_runs_without_a_schema_is_read_as_then)
 static const struct refused {
     const char *text, *words;
 } refused[] = {
-    {"a,b,y\n1,2\n3,4,v\n",            "line 2 has 2 fields, expected 3"              },
-    {"a,b,y\n1,2,u,4\n3,4,v\n",        "line 2 has more than 3 fields"                },
-    {"a,b,y\n1,about 2,u\n3,4,v\n",    "line 2, field 2: \"about 2\" is no number"    },
-    {"a,b,y\n1,inf,u\n3,4,v\n5,6,v\n", "missing=inf takes it for no value, words=b"   },
-    {"a,b,y\n1,1e999,u\n3,4,v\n",      "line 2, field 2: \"1e999\" is no number"      },
-    {"a,b,y\n1,2,0.5\n3,4,0.7\n",      "label 0.5 is not whole"                       },
-    {"a,b,y\n1,\"2\"3,u\n3,4,v\n",     "line 2, field 2: text after the closing quote"},
-    {"a,b,y\n1,\"2,u\n3,4,v\n",        "line 2, field 2: the quote that opens it is"  },
-    {"a,y,y\n1,2,u\n",                 "2 columns are named y"                        },
-    {"a,b,y\n",                        "holds no rows"                                },
-    {"a,b,y\n1,2,u\n3,4,u\n",          "all rows have the same label"                 },
-    {"a,b,y\n1,2,\n3,4,\n",            "no row has a value for y, the label"          },
-    {"b\ty\n1,234\tu\n2,345\tv\n",     "may begin decimals or set thousands apart; po"},
+    {"a,b,y\n1,2\n3,4,v\n",            "line 2 has 2 fields, expected 3"                  },
+    {"a,b,y\n1,2,u,4\n3,4,v\n",        "line 2 has more than 3 fields"                    },
+    {"a,b,y\n1,about 2,u\n3,4,v\n",    "line 2, field 2: \"about 2\" is not a number"     },
+    {"a,b,y\n1,inf,u\n3,4,v\n5,6,v\n", "missing=inf treats it as missing, words=b"        },
+    {"a,b,y\n1,1e999,u\n3,4,v\n",      "line 2, field 2: \"1e999\" is not a number"       },
+    {"a,b,y\n1,2,0.5\n3,4,0.7\n",      "label 0.5 is not an integer"                      },
+    {"a,b,y\n1,\"2\"3,u\n3,4,v\n",     "line 2, field 2: text after the closing quote"    },
+    {"a,b,y\n1,\"2,u\n3,4,v\n",        "line 2, field 2: the opening quote is"            },
+    {"a,y,y\n1,2,u\n",                 "2 columns are named y"                            },
+    {"a,b,y\n",                        "holds no rows"                                    },
+    {"a,b,y\n1,2,u\n3,4,u\n",          "all rows have the same label"                     },
+    {"a,b,y\n1,2,\n3,4,\n",            "no row has a value for y, the label"              },
+    {"b\ty\n1,234\tu\n2,345\tv\n",     "may be a decimal or a thousands separator; set po"},
 };
 
 Test(csv, what_cannot_be_read_is_refused_with_its_place)
@@ -375,7 +376,7 @@ Test(csv, what_is_beyond_a_limit_is_refused)
     free(text);
     write_text("train", "a,y\n1,u\n2,v\n3,w\n");
     expect_fail(tally_source_open(&s, spec(",label=y,classes_most=2")), FORMAT,
-                "line 4, field 2: label w is one more than classes_most=2 allows");
+                "line 4, field 2: label w exceeds the limit of classes_most=2 classes");
 }
 
 Test(csv, options_are_checked)
@@ -388,13 +389,13 @@ Test(csv, options_are_checked)
     expect_fail(tally_source_open(&s, spec(",label=kid")), OPTION,
                 "did you mean kind?");
     expect_fail(tally_source_open(&s, spec(",label=species")), OPTION,
-                "there is no column species; there are a, b, kind");
+                "there is no column species; the columns are a, b, kind");
     expect_fail(tally_source_open(&s, spec(",label=kind,ignore=q")), OPTION,
                 "there is no column q");
     expect_fail(tally_source_open(&s, spec(",label=4")), OPTION,
-                "label=4 is no column, expected 1 to 3");
+                "label=4 is not a column, expected 1 to 3");
     expect_fail(tally_source_open(&s, spec(",label=y,header=false")), OPTION,
-                "there is no column y: no line names the columns");
+                "there is no column y: the file has no header");
     expect_fail(tally_source_open(&s, "csv:train=/no/such,label=y"), FILE, "/no/such");
 }
 
@@ -460,7 +461,7 @@ Test(csv, what_is_no_longer_lent_is_refused)
     write_text("train", "a,kind\n1.5,yes\n-2,no\n");
     expect_ok(tally_source_open_lending(&owner, spec(",label=kind"), NULL, &loan));
     expect_fail(tally_source_borrow(&other, spec(",label=kind,scale=none"), loan),
-                OPTION, "other data");
+                OPTION, "different data");
     tally_source_close(&owner);
     expect_fail(tally_source_borrow(&other, spec(",label=kind"), loan), FILE, "/proc/");
     free(loan);
