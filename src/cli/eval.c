@@ -4,7 +4,6 @@
  * the weights from its newest good checkpoint, or from the one checkpoint that
  * --checkpoint names.  Any number of ranks share the rows. */
 
-#include "model/adversarial/adversary.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/predictions.h"
@@ -14,6 +13,7 @@
 #include "tools/console/help.h"
 #include "tools/console/json.h"
 #include "tools/console/weights.h"
+#include "model/adversarial/adversary.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -23,36 +23,23 @@ tally_status custom_net_open(custom_net *n, tally_objective *f, const char *mode
     n->batch = batch;
     TALLY_TRY(tally_loss_open(&n->loss, loss));
     TALLY_TRY(tally_net_build(&n->net, model, &as));
-    TALLY_TRY(net_samples_open(&n->rows, s, batch));
-    f->buffers = tally_allocate(f->kept.length, sizeof *f->buffers);
-    if (!f->buffers)
-        return TALLY_FAIL(MEMORY, "no memory for %zu running values", f->kept.length);
-    for (size_t i = 0; i < n->net.count; i++)
-        tally_layer_fill_buffers(&n->net.layers[i], f->buffers);
+    TALLY_TRY(tally_loader_open(&n->loader, s, batch));
+    TALLY_TRY(tally_net_allocate_buffers(&n->net, &f->buffers));
     return TALLY_OK;
 }
 
 void custom_net_close(custom_net *n)
 {
-    for (size_t i = 0; i < n->net.count; i++)
-        tally_layer_close(&n->net.layers[i]);
-    free(n->net.layers);
+    tally_net_close(&n->net);
     tally_loss_close(&n->loss);
-    net_samples_close(&n->rows);
+    tally_loader_close(&n->loader);
 }
 
 tally_status custom_net_init(custom_net *n, tally_objective *f, uint64_t seed,
                              tally_real *w)
 {
     n->seed = seed;
-    memset(w, 0, f->layout.length * sizeof *w);
-    for (size_t i = 0; i < n->net.count; i++) {
-        const tally_layer *layer = &n->net.layers[i];
-
-        if (layer->ops->init) TALLY_TRY(layer->ops->init(layer, seed, w));
-        tally_layer_fill_buffers(layer, f->buffers);
-    }
-    return TALLY_OK;
+    return tally_net_init(&n->net, seed, w, f->buffers);
 }
 
 tally_status custom_plan_open(custom_plan *p, custom_net *n, tally_mode mode,
@@ -76,22 +63,16 @@ void custom_plan_close(custom_plan *p)
 tally_status custom_plan_run(custom_plan *p, custom_net *n, tally_objective *f,
                              tally_samples s, const custom_pass *pass)
 {
-    for (size_t first = 0; first < s.count; first += n->batch) {
-        size_t count = s.count - first < n->batch ? s.count - first : n->batch;
-        tally_graph_pass one = {.count = {count},
-                                .buffers = f->buffers,
-                                .classes = n->rows.label,
-                                .adds = first > 0,
-                                .weight = s.weight,
-                                .score = pass->score,
-                                .rows = s.rows + first,
-                                .seed = n->seed,
-                                .step = s.step};
+    for (size_t i = 0; i * n->batch < s.count; i++) {
+        tally_batch batch;
 
-        TALLY_TRY(net_samples_fetch(&n->rows, s, first, count, false));
+        TALLY_TRY(tally_loader_load(&n->loader, s, i, false, &batch));
+        tally_graph_pass one = net_pass_of(&batch, f->buffers, n->seed);
+
         memcpy(one.input, pass->input, sizeof one.input);
         memcpy(one.output, pass->output, sizeof one.output);
-        one.input[NET_SAMPLES] = n->rows.x;
+        one.input[NET_SAMPLES] = batch.x;
+        one.score = pass->score;
         TALLY_TRY(tally_graph_plan_run(p->plan, &one));
     }
     return TALLY_OK;

@@ -4,13 +4,12 @@
 #define TALLY_MODEL_CUSTOM_H
 
 #include "model/net.h"
-#include "model/samples.h"
 
 /* The parts of an objective f: its layout, kept and buffers are those of f. */
 typedef struct custom_net {
     tally_net net;
     tally_loss loss;
-    net_samples rows;
+    tally_loader loader;
     size_t batch; /* rows at a time */
     uint64_t seed;
 } custom_net;

@@ -133,6 +133,53 @@ tally_status tally_net_build(tally_net *net, const char *model, const tally_sour
     return TALLY_OK;
 }
 
+void tally_net_close(tally_net *net)
+{
+    for (size_t i = 0; i < net->count; i++)
+        tally_layer_close(&net->layers[i]);
+    free(net->layers);
+}
+
+tally_status tally_net_allocate_buffers(const tally_net *net, tally_real **buffers)
+{
+    *buffers = tally_allocate(net->kept->length, sizeof **buffers);
+    if (!*buffers)
+        return TALLY_FAIL(MEMORY, "no memory for %zu buffer values", net->kept->length);
+    for (size_t i = 0; i < net->count; i++)
+        tally_layer_fill_buffers(&net->layers[i], *buffers);
+    return TALLY_OK;
+}
+
+tally_status tally_net_init(const tally_net *net, uint64_t seed, tally_real *w,
+                            tally_real *buffers)
+{
+    memset(w, 0, net->layout->length * sizeof *w);
+    for (size_t i = 0; i < net->count; i++) {
+        const tally_layer *layer = &net->layers[i];
+
+        if (layer->ops->init) TALLY_TRY(layer->ops->init(layer, seed, w));
+        tally_layer_fill_buffers(layer, buffers);
+    }
+    return TALLY_OK;
+}
+
+tally_graph_pass net_pass_of(const tally_batch *batch, tally_real *buffers,
+                             uint64_t seed)
+{
+    tally_graph_pass pass = {.buffers = buffers,
+                             .classes = batch->label,
+                             .adds = batch->index > 0,
+                             .weight = batch->samples.weight,
+                             .rows = batch->samples.rows,
+                             .seed = seed,
+                             .step = batch->samples.step};
+
+    pass.count[0] = batch->samples.count;
+    pass.input[NET_SAMPLES] = batch->x;
+    pass.input[NET_TARGETS] = batch->target;
+    return pass;
+}
+
 tally_status tally_net_announce(const tally_net *net, tally_listener l)
 {
     for (size_t i = net->count; i-- > 0 && l.ready;)

@@ -61,14 +61,9 @@ bool net_scaling_next(tally_loss_scale how, bool in_range,
     return (double)*scale >= how.least;
 }
 
-double net_scaling_begin(const net_scaling *s, const tally_objective *f)
-{
-    memcpy(s->before, f->buffers, f->kept.length * sizeof *s->before);
-    return (double)f->buffers[s->first + SCALING_SCALE];
-}
-
-tally_status net_scaling_end(net_scaling *s, tally_objective *f,
-                             const tally_peers *peers, tally_real *g, bool *again)
+/* Divides g by the scale and updates the scale.  *again: g overflowed on some rank. */
+static tally_status unscale(const net_scaling *s, tally_objective *f,
+                            const tally_peers *peers, tally_real *g, bool *again)
 {
     const size_t length = f->layout.length;
     tally_real *now = f->buffers + s->first;
@@ -86,5 +81,22 @@ tally_status net_scaling_end(net_scaling *s, tally_objective *f,
                           s->how.least);
     for (size_t i = 0; i < length; i++)
         g[i] *= back;
+    return TALLY_OK;
+}
+
+tally_status net_scaling_gradient(net_scaling *scaling, net_gradient *gradient,
+                                  tally_objective *f, const tally_real *w,
+                                  tally_samples s, tally_real *g, tally_score *score)
+{
+    const tally_score before = *score;
+    const double weight = s.weight;
+
+    for (bool again = true; again;) {
+        *score = before;
+        memcpy(scaling->before, f->buffers, f->kept.length * sizeof *f->buffers);
+        s.weight = weight * (double)f->buffers[scaling->first + SCALING_SCALE];
+        TALLY_TRY(gradient(f, w, s, g, (tally_listener){0}, score));
+        TALLY_TRY(unscale(scaling, f, s.peers, g, &again));
+    }
     return TALLY_OK;
 }

@@ -31,12 +31,19 @@ void net_scaling_reset(const net_scaling *s, tally_real *buffers);
 bool net_scaling_next(tally_loss_scale how, bool in_range,
                       tally_real now[SCALING_VALUES]);
 
-/* Returns what the next gradient is to be taken times. */
-double net_scaling_begin(const net_scaling *s, const tally_objective *f);
+static inline bool net_scaling_is_on(const net_scaling *s)
+{
+    return s->before != NULL;
+}
 
-/* g <- g / scale.  *again: on some rank it was out of range, the buffers are as they
- * were, and all ranks take it once more with a smaller scale. */
-tally_status net_scaling_end(net_scaling *s, tally_objective *f,
-                             const tally_peers *peers, tally_real *g, bool *again);
+typedef tally_status net_gradient(tally_objective *f, const tally_real *w,
+                                  tally_samples s, tally_real *g, tally_listener l,
+                                  tally_score *score);
+
+/* g <- `gradient` of the scaled loss, divided by the scale.  If it overflows on any rank,
+ * all ranks restore their buffers and score, and repeat it with a smaller scale. */
+tally_status net_scaling_gradient(net_scaling *scaling, net_gradient *gradient,
+                                  tally_objective *f, const tally_real *w,
+                                  tally_samples s, tally_real *g, tally_score *score);
 
 #endif

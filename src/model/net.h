@@ -6,8 +6,7 @@
 #include "tally/model.h"
 #include "tally/precision.h"
 
-#include "data/augment/augment.h"
-#include "model/adversarial/adversary.h"
+#include "data/loader.h"
 #include "model/layer/layer.h"
 #include "model/loss/loss.h"
 
@@ -50,19 +49,46 @@ tally_node *tally_net_nodes(const tally_net *net, tally_graph *g, bool exact,
 /* Adds the layers of the model that a spec names. */
 tally_status tally_net_build(tally_net *net, const char *model, const tally_source *s);
 
+/* Frees the layers. */
+void tally_net_close(tally_net *net);
+
+/* *buffers <- net->kept->length values, initialized; the caller frees them. */
+tally_status tally_net_allocate_buffers(const tally_net *net, tally_real **buffers);
+
+/* Initializes the weights and buffers.  Tensors that belong to no layer become 0. */
+tally_status tally_net_init(const tally_net *net, uint64_t seed, tally_real *w,
+                            tally_real *buffers);
+
+/* A pass over a batch on one rank.  The caller adds weights and outputs. */
+tally_graph_pass net_pass_of(const tally_batch *batch, tally_real *buffers,
+                             uint64_t seed);
+
 /* Tells of each layer's part of a gradient that is whole, last layer first. */
 tally_status tally_net_announce(const tally_net *net, tally_listener l);
 
 /* Of a gradient of so many rows. */
 tally_cost tally_net_cost(const tally_net *net, size_t rows);
 
-/* Lets the gradients of a net that is open learn from changed samples: several members of
- * the family augment, joined by +. */
+/* ---- net.c: for an objective that tally_net_open has opened ---- */
+
+/* Enables augmentation in the network's data loader: see tally_loader_augment. */
 tally_status tally_net_augment(tally_objective *f, const char *spec,
                                tally_partners partners);
 
-/* From now on a moves what gradients are of, and scores where it says so; borrowed. */
-void tally_net_oppose(tally_objective *f, tally_adversary *a);
+/* Called between loading a batch and computing its loss or gradient at w; it may modify
+ * batch->x.  Hessian products and directional derivatives do not call it. */
+typedef struct tally_batch_hook {
+    tally_status (*apply)(void *context, tally_objective *f, const tally_real *w,
+                          bool training, const tally_batch *batch);
+    void *context;
+} tally_batch_hook;
+
+void tally_net_set_hook(tally_objective *f, tally_batch_hook hook);
+
+/* dx <- the gradient of the loss with respect to batch.x.  Buffers do not change.
+ * Collective if the batch has peers. */
+tally_status tally_net_input_gradient(tally_objective *f, const tally_real *w,
+                                      bool training, tally_batch batch, tally_real *dx);
 
 /* ---- kernel.c: what layers and losses compute themselves, as nodes ---- */
 

@@ -9,9 +9,9 @@
 #include "tally/run.h"
 
 #include "data/augment/augment.h"
-#include "model/adversarial/adversary.h"
 #include "optim/search/search.h"
 #include "parallel/partition/shards.h"
+#include "model/adversarial/adversary.h"
 
 const tally_family *const tally_families[] = {
     &tally_comm_family,        &tally_source_family,

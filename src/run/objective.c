@@ -9,11 +9,11 @@
 
 #include "tally/tally.h"
 
-#include "model/adversarial/adversary.h"
 #include "model/forward_gradient.h"
 #include "model/net.h"
 #include "run/config/config.h"
 #include "run/config/validation.h"
+#include "model/adversarial/adversarial_training.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -90,7 +90,6 @@ static tally_status open_augment(tally_run *run)
                              (tally_partners){&run->sampler, run->comm->rank});
 }
 
-/* Who moves samples does it inside the net, which knows how its loss moves with them. */
 static tally_status open_adversary(tally_run *run)
 {
     const tally_config *o = run->options;
@@ -107,7 +106,7 @@ static tally_status open_adversary(tally_run *run)
     TALLY_TRY(
         tally_adversary_open(run->adversary, o->adversary, run->f->source, o->batch));
     run->adversary->seed = o->seed;
-    tally_net_oppose(run->f, run->adversary);
+    tally_adversary_attach(run->adversary, run->f);
     return TALLY_OK;
 }
 

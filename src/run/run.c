@@ -12,7 +12,6 @@
 #include "comm/monitor/watch.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/isa.h"
-#include "model/adversarial/adversary.h"
 #include "optim/penalty/penalty.h"
 #include "parallel/buckets/plan.h"
 #include "parallel/partition/shards.h"
@@ -40,6 +39,7 @@
 #include "train/batch.h"
 #include "train/learner/byzantine.h"
 #include "train/local/mix.h"
+#include "model/adversarial/adversary.h"
 #include "train/trainer.h"
 
 #include <math.h>

@@ -1,53 +1,42 @@
-/* adversarial_training.c — samples that are moved against the net that reads them.
+/* adversarial_training.c — trains and evaluates a network on adversarial examples.
  *
- * The adversary asks, as often as it likes, how the loss moves with the samples; the net
- * answers by a graph of its own. */
+ * A batch hook hands each batch to the adversary, which perturbs it in place and may ask
+ * the network for the input gradient any number of times. */
 
 #include "model/adversarial/adversarial_training.h"
 
-#include "graph/graph.h"
 #include "model/net.h"
 
-typedef struct question {
-    tally_graph_plan *plan;
-    const tally_graph_pass *pass; /* of these samples */
-} question;
+typedef struct attacked_batch {
+    tally_objective *f;
+    const tally_real *w;
+    bool training;
+    const tally_batch *batch;
+} attacked_batch;
 
-/* Pictures of several channels are turned before a layer reads them. */
-void net_oppose_nodes(tally_graph *g, tally_node *loss, tally_node *y)
+static tally_status input_gradient(void *context, tally_real *dx)
 {
-    tally_node *dx;
+    const attacked_batch *b = context;
 
-    if (g->status) return;
-    if (y->operands > 0) y = y->x[0];
-    tally_gradient(g, loss, NULL, 1, &y, &dx);
-    tally_output(g, dx, 0, 0);
+    return tally_net_input_gradient(b->f, b->w, b->training, *b->batch, dx);
 }
 
-static tally_status answer(void *context, const tally_real *x, tally_real *slope)
+static tally_status perturb(void *context, tally_objective *f, const tally_real *w,
+                            bool training, const tally_batch *batch)
 {
-    const question *q = context;
-    tally_graph_pass pass = *q->pass;
+    tally_adversary *a = context;
+    attacked_batch attacked = {f, w, training, batch};
+    const tally_victim victim = {.x = batch->x,
+                                 .count = batch->samples.count,
+                                 .rows = batch->samples.rows,
+                                 .step = batch->samples.step,
+                                 .ask = input_gradient,
+                                 .context = &attacked};
 
-    pass.input[NET_SAMPLES] = x;
-    pass.output[0] = slope;
-    pass.output[1] = NULL;
-    pass.adds = false;
-    pass.listener = (tally_listener){0};
-    pass.score = NULL;
-    return tally_graph_plan_run(q->plan, &pass);
+    return training || a->scores ? tally_adversary_move(a, &victim) : TALLY_OK;
 }
 
-tally_status net_oppose(tally_adversary *a, tally_graph_plan *plan,
-                        const tally_graph_pass *pass, tally_real *x)
+void tally_adversary_attach(tally_adversary *a, tally_objective *f)
 {
-    question q = {plan, pass};
-    const tally_victim victim = {.x = x,
-                                 .count = pass->count[0],
-                                 .rows = pass->rows,
-                                 .step = pass->step,
-                                 .ask = answer,
-                                 .context = &q};
-
-    return tally_adversary_move(a, &victim);
+    tally_net_set_hook(f, (tally_batch_hook){perturb, a});
 }

@@ -1,17 +1,14 @@
-/* adversarial_training.h — samples that are moved against the net that reads them. */
+/* adversarial_training.h — trains and evaluates a network on adversarial examples. */
 
 #ifndef TALLY_MODEL_ADVERSARIAL_ADVERSARIAL_TRAINING_H
 #define TALLY_MODEL_ADVERSARIAL_ADVERSARIAL_TRAINING_H
 
-#include "tally/graph.h"
+#include "tally/objective.h"
 
 #include "model/adversarial/adversary.h"
 
-/* Output 0: how the loss moves with the samples.  y: what the first layer reads. */
-void net_oppose_nodes(tally_graph *g, tally_node *loss, tally_node *y);
-
-/* x <- the samples of a pass, moved by a; plan: of the nodes above. */
-tally_status net_oppose(tally_adversary *a, tally_graph_plan *plan,
-                        const tally_graph_pass *pass, tally_real *x);
+/* From now on `a` perturbs the training batches of the network f, and its evaluation
+ * batches while a->scores is set.  f borrows a. */
+void tally_adversary_attach(tally_adversary *a, tally_objective *f);
 
 #endif

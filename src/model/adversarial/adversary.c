@@ -107,7 +107,7 @@ tally_status tally_adversary_climb(tally_adversary *a, size_t count, double way,
     const tally_real step = (tally_real)(way * a->unit),
                      most = (tally_real)(eps * a->unit);
 
-    TALLY_TRY(a->victim->ask(a->victim->context, a->x, a->slope));
+    TALLY_TRY(a->victim->ask(a->victim->context, a->slope));
     for (size_t i = 0; i < count * a->features; i++) {
         const size_t k = i % a->features;
         tally_real least = a->clean[i] - most, greatest = a->clean[i] + most,

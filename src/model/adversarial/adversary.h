@@ -31,8 +31,8 @@ typedef struct tally_victim {
     const uint64_t
         *rows; /* their numbers, and the step: what chance is a function of */
     uint64_t step;
-    /* slope <- how the loss changes with x. */
-    tally_status (*ask)(void *context, const tally_real *x, tally_real *slope);
+    /* dx <- the gradient of the loss with respect to x, at its current values. */
+    tally_status (*ask)(void *context, tally_real *dx);
     void *context;
 } tally_victim;
 

@@ -16,11 +16,11 @@
 #include "base/text.h"
 #include "data/augment/augment.h"
 #include "data/text/text.h"
-#include "model/adversarial/adversary.h"
 #include "model/model.h"
 #include "run/config/names.h"
 #include "run/config/players.h"
 #include "run/config/precedence.h"
+#include "model/adversarial/adversary.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,9 +2,9 @@
 
 #include "tally/tally.h"
 
-#include "model/adversarial/adversary.h"
 #include "support/arrays.h"
 #include "support/expect.h"
+#include "model/adversarial/adversary.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -14,9 +14,8 @@
 enum { SAMPLES = 12 };
 
 /* The loss of sample i is <slope_i, x_i>: its slope is the same everywhere. */
-static tally_status ask(void *context, const tally_real *x, tally_real *slope)
+static tally_status ask(void *context, tally_real *slope)
 {
-    (void)x;
     memcpy(slope, context, SAMPLES * 64 * sizeof *slope);
     return TALLY_OK;
 }

@@ -8,8 +8,8 @@
  * More rows than `batch` are cut into pieces, whose results add up.  What rows bring of
  * noise is a function of seed, step and row, so neither ranks nor pieces change it. */
 
+#include "data/loader.h"
 #include "kernels/random/random.h"
-#include "model/samples.h"
 #include "train/task/games/game.h"
 
 #include <stdlib.h>
@@ -27,7 +27,7 @@ typedef struct play {
     uint64_t seed;
     tally_graph *graph[ASKS]; /* owned, as is all below */
     tally_graph_plan *plan[ASKS];
-    net_samples rows; /* where the game reads any */
+    tally_loader loader; /* if the game has a data source */
     tally_real *noise;
 } play;
 
@@ -142,7 +142,7 @@ static tally_status run(play *p, size_t ask, const tally_real *w, const tally_re
         size_t left = s.count - first, count = left < p->batch ? left : p->batch;
         tally_graph_pass pass = {
             .count = {count                       },
-            .input = { [GAME_SAMPLES] = p->rows.x,
+            .input = { [GAME_SAMPLES] = p->loader.x,
                       [GAME_WEIGHTS] = w,
                       [GAME_DIRECTION] = v,
                       [GAME_NOISE] = p->noise,
@@ -156,7 +156,10 @@ static tally_status run(play *p, size_t ask, const tally_real *w, const tally_re
         };
 
         if (p->game.source) {
-            TALLY_TRY(net_samples_fetch(&p->rows, s, first, count, ask != VALUE));
+            tally_batch batch;
+
+            TALLY_TRY(tally_loader_load(&p->loader, s, first / p->batch, ask != VALUE,
+                                        &batch));
             if (p->noise) draw_noise(p, s.rows + first, count, s);
         }
         TALLY_TRY(tally_graph_plan_run(p->plan[ask], &pass));
@@ -219,7 +222,7 @@ static void close(tally_objective *f)
     }
     if (p->game.ops && p->game.ops->close) p->game.ops->close(&p->game);
     if (p->game.ops) tally_options_close(&p->game.ops->about, p->game.options);
-    net_samples_close(&p->rows);
+    tally_loader_close(&p->loader);
     free(p->noise);
     free(p);
 }
@@ -292,7 +295,7 @@ static tally_status open_play(tally_objective *f, const char *spec, size_t batch
     if (p->game.count < 2 || (p->game.ops->opposed && p->game.count != 2))
         return TALLY_FAIL(OPTION, "game %s has %zu players, expected %s", about->name,
                           p->game.count, p->game.ops->opposed ? "2" : "2 or more");
-    if (f->source) TALLY_TRY(net_samples_open(&p->rows, f->source, batch));
+    if (f->source) TALLY_TRY(tally_loader_open(&p->loader, f->source, batch));
     if (f->source && p->game.noise) {
         p->noise = tally_allocate(batch * p->game.noise, sizeof *p->noise);
         if (!p->noise)

@@ -1,0 +1,236 @@
+/* graphs.c — the graphs of a network: one for each quantity that it can compute.
+ *
+ *     loss(w) = weight × sum over samples of loss(net(x, w), label)
+ *
+ * Every graph starts with the same forward pass, and the table `recipes` says what
+ * follows.  Rumelhart, Hinton and Williams, Learning representations by back-propagating
+ * errors, 1986; Pearlmutter, Fast Exact Multiplication by the Hessian, 1994.
+ *
+ * State: a plan and its activations for each quantity that has been used. */
+
+#include "model/graphs.h"
+
+#include "graph/graph.h"
+
+#include <stdlib.h>
+
+enum { RESULT, UNUSED }; /* output slots; the second forces the loss to be scored */
+
+/* A graph whose forward pass is built. */
+typedef struct builder {
+    net_graphs *n;
+    tally_graph *g;
+    net_weights w;
+    tally_node *logits; /* one row for each label */
+    bool soft_targets;
+    tally_node **scratch; /* 3 × w.count */
+} builder;
+
+/* ---- losses ---- */
+
+static tally_node *labels(const builder *b)
+{
+    return tally_classes_each(b->g, b->n->net.labels);
+}
+
+/* The probability of each class, or the regression target. */
+static tally_node *target(const builder *b)
+{
+    const size_t classes = b->n->classes;
+
+    if (b->soft_targets)
+        return tally_input(b->g, NET_TARGETS, 0, tally_rows_of(1, &classes));
+    tally_node *one_hot = tally_one_hot(b->g, labels(b), classes);
+
+    return classes == 1 ? tally_times(b->g, one_hot, TALLY_TARGET_UNIT) : one_hot;
+}
+
+/* The loss by its definition, which has derivatives of any order. */
+static tally_node *defined_loss(const builder *b, bool scored)
+{
+    tally_node *t = target(b), *each = tally_loss_rows(b->g, &b->n->loss, b->logits, t);
+
+    if (scored)
+        tally_output(b->g, tally_loss_tell(b->g, each, b->logits, t), UNUSED, 0);
+    return tally_mul(b->g, tally_weight(b->g), tally_sum_over(b->g, each, TALLY_ALL));
+}
+
+/* The loss by its kernel, which accepts only hard labels and always adds to the score. */
+static tally_node *loss(const builder *b, bool scored)
+{
+    if (b->soft_targets) return defined_loss(b, scored);
+    return tally_loss_apply(b->g, &b->n->loss, b->logits, labels(b));
+}
+
+/* ---- quantities ---- */
+
+/* Last layer first, so that its part can be sent while earlier layers are computed. */
+static void output_per_weight(const builder *b, tally_node *const *nodes)
+{
+    for (size_t i = b->w.count; i-- > 0;)
+        tally_output(b->g, nodes[i], RESULT, b->w.offset[i]);
+}
+
+static tally_node **direction(const builder *b)
+{
+    for (size_t i = 0; i < b->w.count; i++)
+        b->scratch[i] =
+            tally_input(b->g, NET_DIRECTION, b->w.offset[i], b->w.node[i]->shape);
+    return b->scratch;
+}
+
+static void add_loss(const builder *b)
+{
+    tally_output(b->g, loss(b, true), RESULT, 0);
+}
+
+static void add_gradient(const builder *b)
+{
+    tally_gradient(b->g, loss(b, true), NULL, b->w.count, b->w.node, b->scratch);
+    output_per_weight(b, b->scratch);
+}
+
+static void add_hessian_product(const builder *b)
+{
+    const size_t count = b->w.count;
+    tally_node *f = defined_loss(b, false), **v = direction(b);
+    tally_node **dw = v + count, **product = dw + count;
+
+    tally_gradient(b->g, f, NULL, count, b->w.node, dw);
+    tally_tangent(b->g, count, dw, count, b->w.node, v, product);
+    output_per_weight(b, product);
+}
+
+static void add_directional_derivative(const builder *b)
+{
+    tally_node *f = defined_loss(b, false), *derivative;
+
+    tally_tangent(b->g, 1, &f, b->w.count, b->w.node, direction(b), &derivative);
+    tally_output(b->g, derivative, RESULT, 0);
+}
+
+static void add_blockwise_gradient(const builder *b)
+{
+    net_graphs *n = b->n;
+    tally_node *f = loss(b, true);
+
+    if (!b->soft_targets) tally_output(b->g, f, UNUSED, 0);
+    tally_detour_nodes(b->g, &n->blockwise, &n->net, &b->w, &n->loss, b->logits,
+                       target(b), &n->heads);
+}
+
+static void add_input_gradient(const builder *b)
+{
+    tally_node *x = b->w.y[0], *dx;
+
+    if (x->operands > 0) x = x->x[0]; /* before the permutation to channels-last */
+    tally_gradient(b->g, loss(b, false), NULL, 1, &x, &dx);
+    tally_output(b->g, dx, RESULT, 0);
+}
+
+/* Higher-order graphs compute in tally_real, whatever the precision of the network. */
+static const struct recipe {
+    void (*add)(const builder *b);
+    tally_mode mode;
+    bool higher_order, perturbs;
+} recipes[NET_QUANTITIES] = {
+  /* clang-format off */
+    [NET_LOSS] = {add_loss, TALLY_EVALUATES},
+    [NET_GRADIENT] = {add_gradient, TALLY_TRAINS},
+    [NET_HESSIAN_PRODUCT] = {add_hessian_product, TALLY_PROBES, .higher_order = true},
+    [NET_DIRECTIONAL_DERIVATIVE] = {add_directional_derivative, TALLY_PROBES,
+                                    .higher_order = true},
+    [NET_LOCAL_GRADIENT] = {add_blockwise_gradient, TALLY_TRAINS},
+    [NET_FORWARD_GRADIENT] = {add_blockwise_gradient, TALLY_TRAINS,
+                              .higher_order = true, .perturbs = true},
+    [NET_INPUT_GRADIENT_TRAIN] = {add_input_gradient, TALLY_PROBES},
+    [NET_INPUT_GRADIENT_EVAL] = {add_input_gradient, TALLY_EVALUATES},
+  /* clang-format on */
+};
+
+/* ---- planning and running ---- */
+
+/* A network with one label for each sample keeps the shape of its output. */
+static tally_node *row_per_label(const builder *b, tally_node *z)
+{
+    tally_shape shape = tally_rows_of(1, &b->n->classes);
+
+    shape.size[0] = b->n->net.labels;
+    return shape.size[0] > 1 ? tally_reshape(b->g, z, shape) : z;
+}
+
+static void build(net_graphs *n, tally_graph *g, const struct recipe *r)
+{
+    builder b = {.n = n,
+                 .g = g,
+                 .w = {.moves = r->perturbs},
+                 .soft_targets = n->soft_targets && r->mode != TALLY_EVALUATES};
+
+    if (!r->higher_order) {
+        tally_graph_compute_in(g, n->precision.ops->compute);
+        if (n->precision.ops->round)
+            tally_graph_round_by(g, n->precision.ops->round, n->precision.options);
+    }
+    b.logits = row_per_label(&b, tally_net_nodes(&n->net, g, r->higher_order, &b.w));
+    b.scratch = calloc(3 * b.w.count + 1, sizeof(tally_node *));
+    if (!b.scratch)
+        tally_graph_refuse(g, TALLY_MEMORY, "no memory for %zu tensors", b.w.count);
+    else if (!g->status)
+        r->add(&b);
+    free(b.scratch);
+    tally_net_weights_close(&b.w);
+}
+
+tally_status net_graphs_plan(net_graphs *n, net_quantity quantity)
+{
+    if (n->plan[quantity]) return TALLY_OK;
+    net_graphs_release(n, quantity);
+    tally_graph *g = n->graph[quantity] = tally_graph_open(recipes[quantity].mode);
+
+    if (!g) return TALLY_FAIL(MEMORY, "no memory for a graph");
+    build(n, g, &recipes[quantity]);
+    TALLY_TRY(tally_graph_plan_open(&n->plan[quantity], g, n->batch_size));
+    return TALLY_OK;
+}
+
+void net_graphs_release(net_graphs *n, net_quantity quantity)
+{
+    tally_graph_plan_close(n->plan[quantity]);
+    tally_graph_close(n->graph[quantity]);
+    n->plan[quantity] = NULL;
+    n->graph[quantity] = NULL;
+}
+
+tally_status net_graphs_run(net_graphs *n, const net_call *call,
+                            const tally_batch *batch, tally_real *buffers)
+{
+    tally_graph_pass pass = net_pass_of(batch, buffers, n->seed);
+    const tally_peers *peers = batch->samples.peers;
+    tally_real unused = 0;
+
+    TALLY_TRY(net_graphs_plan(n, call->quantity));
+    pass.input[NET_WEIGHTS] = call->w;
+    pass.input[NET_DIRECTION] = call->direction;
+    pass.input[NET_HEADS] = n->heads.at;
+    pass.output[RESULT] = call->result;
+    pass.output[UNUSED] = &unused;
+    pass.weight /= (double)n->net.labels;
+    pass.score = call->score;
+    if (batch->is_last) pass.listener = call->listener;
+    if (peers) {
+        pass.sum = peers->sum;
+        pass.context = peers->context;
+    }
+    TALLY_TRY(tally_graph_plan_run(n->plan[call->quantity], &pass));
+    return TALLY_OK;
+}
+
+void net_graphs_close(net_graphs *n)
+{
+    for (net_quantity i = 0; i < NET_QUANTITIES; i++)
+        net_graphs_release(n, i);
+    tally_net_close(&n->net);
+    tally_loss_close(&n->loss);
+    tally_precision_close(&n->precision);
+    free(n->heads.at);
+}

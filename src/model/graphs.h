@@ -1,0 +1,58 @@
+/* graphs.h — the graphs of a network: one for each quantity that it can compute. */
+
+#ifndef TALLY_MODEL_GRAPHS_H
+#define TALLY_MODEL_GRAPHS_H
+
+#include "data/loader.h"
+#include "model/forward_gradient.h"
+#include "model/net.h"
+
+typedef enum net_quantity {
+    NET_LOSS,
+    NET_GRADIENT,
+    NET_HESSIAN_PRODUCT,
+    NET_DIRECTIONAL_DERIVATIVE,
+    NET_LOCAL_GRADIENT,       /* backpropagation within blocks of layers */
+    NET_FORWARD_GRADIENT,     /* estimated by perturbing activations */
+    NET_INPUT_GRADIENT_TRAIN, /* with dropout and batch statistics */
+    NET_INPUT_GRADIENT_EVAL,
+    NET_QUANTITIES
+} net_quantity;
+
+typedef struct net_graphs {
+    tally_net net;
+    tally_loss loss;
+    tally_precision precision;
+    size_t batch_size; /* the most samples in one pass */
+    size_t classes;
+    uint64_t seed;     /* of dropout masks */
+    bool soft_targets; /* training batches have class probabilities, as from mixup */
+    tally_detour blockwise;
+    net_heads heads;
+    tally_graph *graph[NET_QUANTITIES];     /* owned, as are the plans */
+    tally_graph_plan *plan[NET_QUANTITIES]; /* NULL: not planned */
+} net_graphs;
+
+/* The arguments of a pass, other than its batch. */
+typedef struct net_call {
+    net_quantity quantity;
+    const tally_real *w;
+    const tally_real *direction; /* of a Hessian product or directional derivative */
+    tally_real *result;          /* summed over the micro-batches of a request */
+    tally_listener listener;     /* notified during the last micro-batch */
+    tally_score *score;          /* added to; may be NULL */
+} net_call;
+
+/* Builds and plans the graph of a quantity, unless that is done. */
+tally_status net_graphs_plan(net_graphs *n, net_quantity quantity);
+
+/* Frees the plan of a quantity and its activations. */
+void net_graphs_release(net_graphs *n, net_quantity quantity);
+
+/* Runs one micro-batch, and plans first if necessary.  Collective if the batch has peers. */
+tally_status net_graphs_run(net_graphs *n, const net_call *call,
+                            const tally_batch *batch, tally_real *buffers);
+
+void net_graphs_close(net_graphs *n);
+
+#endif
