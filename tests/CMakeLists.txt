@@ -182,7 +182,7 @@ tally_test(learner train/learner/learner.c train/learner/shared_weights.c train/
 tally_test(meta train/task/meta/meta.c train/task/meta/golden.c train/task/meta/tasks.c train/task/meta/trial.c
   train/task/multitask/multitask.c train/task/bilevel/bilevel.c IN double)
 tally_test(trainer train/batch.c parallel/buckets/plan.c train/synchronous/report.c train/synchronous/census.c train/synchronous/straggler.c train/synchronous/lockstep.c train/trainer.c IN double)
-tally_test(game train/task/games/solver/game.c model/adversarial/conformance.c train/task/games/conformance.c train/task/games/gan.c IN double)
+tally_test(game train/task/games/solver/game.c train/task/adversarial/conformance.c train/task/games/conformance.c train/task/games/gan.c IN double)
 tally_test(admm train/admm/admm.c train/admm/golden.c train/admm/blocks.c
   train/admm/loops.c train/admm/small.c IN double)
 tally_test(policy train/task/rl/environment/conformance.c train/task/rl/policy.c train/task/rl/trial.c train/task/rl/action.c

@@ -13,7 +13,7 @@
 #include "tools/console/help.h"
 #include "tools/console/json.h"
 #include "tools/console/weights.h"
-#include "model/adversarial/adversary.h"
+#include "train/task/adversarial/adversary.h"
 
 #include <math.h>
 #include <stdio.h>

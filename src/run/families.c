@@ -11,7 +11,7 @@
 #include "data/augment/augment.h"
 #include "optim/search/search.h"
 #include "parallel/partition/shards.h"
-#include "model/adversarial/adversary.h"
+#include "train/task/adversarial/adversary.h"
 
 const tally_family *const tally_families[] = {
     &tally_comm_family,        &tally_source_family,

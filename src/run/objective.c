@@ -13,7 +13,7 @@
 #include "model/net.h"
 #include "run/config/config.h"
 #include "run/config/validation.h"
-#include "model/adversarial/adversarial_training.h"
+#include "train/task/adversarial/adversarial_training.h"
 
 #include <stdio.h>
 #include <stdlib.h>

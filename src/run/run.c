@@ -39,7 +39,7 @@
 #include "train/batch.h"
 #include "train/learner/byzantine.h"
 #include "train/local/mix.h"
-#include "model/adversarial/adversary.h"
+#include "train/task/adversarial/adversary.h"
 #include "train/trainer.h"
 
 #include <math.h>

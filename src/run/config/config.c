@@ -20,7 +20,7 @@
 #include "run/config/names.h"
 #include "run/config/players.h"
 #include "run/config/precedence.h"
-#include "model/adversarial/adversary.h"
+#include "train/task/adversarial/adversary.h"
 
 #include <stdio.h>
 #include <stdlib.h>

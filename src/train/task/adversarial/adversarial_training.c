@@ -3,7 +3,7 @@
  * A batch hook hands each batch to the adversary, which perturbs it in place and may ask
  * the network for the input gradient any number of times. */
 
-#include "model/adversarial/adversarial_training.h"
+#include "train/task/adversarial/adversarial_training.h"
 
 #include "model/net.h"
 

@@ -8,7 +8,7 @@
  * each step. */
 
 #include "kernels/random/random.h"
-#include "model/adversarial/adversary.h"
+#include "train/task/adversarial/adversary.h"
 
 #include <math.h>
 #include <stddef.h>

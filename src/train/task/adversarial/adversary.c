@@ -3,7 +3,7 @@
  *     x <- clip(x + way sign(d loss / d x)),   |x_i - clean_i| <= eps,  black <= x_i <= white
  */
 
-#include "model/adversarial/adversary.h"
+#include "train/task/adversarial/adversary.h"
 
 #include "data/image/image_schema.h"
 
@@ -13,7 +13,7 @@
 
 static const tally_about *const members[] = {
 #define ADVERSARY(name) &tally_adversary_##name.about,
-#include "model/adversarial/list.def"
+#include "train/task/adversarial/list.def"
 #undef ADVERSARY
     NULL};
 

@@ -4,8 +4,8 @@
  * scale the model reads it in; of samples that are no pictures, in the units that the model
  * reads.  Pixels stay pixels. */
 
-#ifndef TALLY_MODEL_ADVERSARIAL_ADVERSARY_H
-#define TALLY_MODEL_ADVERSARIAL_ADVERSARY_H
+#ifndef TALLY_TRAIN_TASK_ADVERSARIAL_ADVERSARY_H
+#define TALLY_TRAIN_TASK_ADVERSARIAL_ADVERSARY_H
 
 #include "tally/source.h"
 
@@ -19,7 +19,7 @@ typedef struct tally_adversary_ops {
 } tally_adversary_ops;
 
 #define ADVERSARY(name) extern const tally_adversary_ops tally_adversary_##name;
-#include "model/adversarial/list.def"
+#include "train/task/adversarial/list.def"
 #undef ADVERSARY
 
 extern const tally_family tally_adversary_family;

@@ -5,7 +5,7 @@
  * Goodfellow, Shlens and Szegedy, Explaining and Harnessing Adversarial Examples, 2014,
  * arXiv:1412.6572.  One gradient by the samples. */
 
-#include "model/adversarial/adversary.h"
+#include "train/task/adversarial/adversary.h"
 
 #include <stddef.h>
 

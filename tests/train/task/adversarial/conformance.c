@@ -4,7 +4,7 @@
 
 #include "support/arrays.h"
 #include "support/expect.h"
-#include "model/adversarial/adversary.h"
+#include "train/task/adversarial/adversary.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -1,11 +1,11 @@
 /* adversarial_training.h — trains and evaluates a network on adversarial examples. */
 
-#ifndef TALLY_MODEL_ADVERSARIAL_ADVERSARIAL_TRAINING_H
-#define TALLY_MODEL_ADVERSARIAL_ADVERSARIAL_TRAINING_H
+#ifndef TALLY_TRAIN_TASK_ADVERSARIAL_ADVERSARIAL_TRAINING_H
+#define TALLY_TRAIN_TASK_ADVERSARIAL_ADVERSARIAL_TRAINING_H
 
 #include "tally/objective.h"
 
-#include "model/adversarial/adversary.h"
+#include "train/task/adversarial/adversary.h"
 
 /* From now on `a` perturbs the training batches of the network f, and its evaluation
  * batches while a->scores is set.  f borrows a. */
