@@ -34,7 +34,7 @@
 #include "run/metrics/probes.h"
 #include "run/metrics/timeline.h"
 #include "run/objective.h"
-#include "run/observe.h"
+#include "run/training/observe.h"
 #include "run/weights/import.h"
 #include "train/batch.h"
 #include "train/learner/byzantine.h"

@@ -2,7 +2,7 @@
 
 #include "tally/tally.h"
 
-#include "run/observe.h"
+#include "run/training/observe.h"
 #include "support/arrays.h"
 #include "support/errand.h"
 #include "support/expect.h"

@@ -9,7 +9,7 @@
 #include "data/augment/augment.h"
 #include "run/checkpoint/policy.h"
 #include "run/metrics/probe_output.h"
-#include "run/observe.h"
+#include "run/training/observe.h"
 #include "train/learner/learner.h"
 #include "train/probe/surface.h"
 

@@ -4,7 +4,7 @@
 #include "tally/tally.h"
 
 #include "run/example.h"
-#include "run/observe.h"
+#include "run/training/observe.h"
 #include "support/expect.h"
 #include "train/pace.h"
 

@@ -1,7 +1,7 @@
 /* conformance.c — what every mix promises, checked over every member. */
 
 #include "run/example.h"
-#include "run/observe.h"
+#include "run/training/observe.h"
 #include "support/errand.h"
 #include "support/expect.h"
 #include "train/local/mix.h"

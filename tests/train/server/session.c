@@ -5,7 +5,7 @@
 #include "model/buffers.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/example.h"
-#include "run/observe.h"
+#include "run/training/observe.h"
 #include "support/errand.h"
 #include "support/expect.h"
 

@@ -2,7 +2,7 @@
 
 #include "train/task/rl/trial.h"
 
-#include "run/observe.h"
+#include "run/training/observe.h"
 #include "support/errand.h"
 #include "support/expect.h"
 

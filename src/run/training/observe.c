@@ -4,7 +4,7 @@
  * says otherwise.  They take the same branches, since the score, the step and the stop flag
  * they decide by are the same on each. */
 
-#include "run/observe.h"
+#include "run/training/observe.h"
 
 #include "base/clock.h"
 #include "base/status.h"
