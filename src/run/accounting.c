@@ -21,6 +21,11 @@ job_counters job_counters_of(const tally_run *run)
     return (job_counters){run->metrics, run->step, run->comm, &run->mix, &run->spent};
 }
 
+tally_status run_log(tally_run *run, const char *name, double value)
+{
+    return run->metrics ? tally_metric(run->metrics, name, run->step, value) : TALLY_OK;
+}
+
 /* The metric is NAME/INDEX, or NAME. */
 static tally_status log_value(const job_counters *c, const char *name, int index,
                               double value)

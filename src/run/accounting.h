@@ -16,6 +16,9 @@ typedef struct job_counters {
 
 job_counters job_counters_of(const tally_run *run);
 
+/* The initial value of run->metric: logs a value at the run's current step.  Local. */
+tally_status run_log(tally_run *run, const char *name, double value);
+
 /* Logs the seconds and bytes of this process so far.  Local. */
 tally_status job_counters_log(const job_counters *c);
 

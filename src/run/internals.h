@@ -9,11 +9,14 @@
 #include "tally/run.h"
 
 #include "run/health/stall.h"
+#include "run/training/hooks.h"
 #include "train/learner/learner.h"
 
 typedef struct run_internals {
     tally_learner learner; /* first: run->learner points here */
     stall_monitor stall;
+    step_hook *hooks; /* the first of the list */
+    step_hook observe;
     uint64_t nonzero_scalars; /* bit i: scalar slot i of the optimizer was last not 0 */
 } run_internals;
 

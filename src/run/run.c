@@ -15,6 +15,7 @@
 #include "optim/penalty/penalty.h"
 #include "parallel/buckets/plan.h"
 #include "parallel/partition/shards.h"
+#include "run/accounting.h"
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/manifest.h"
 #include "run/checkpoint/policy.h"
@@ -388,8 +389,8 @@ static tally_status open_own(tally_run *run, tally_status status)
 tally_status tally_run_open(tally_run *run, tally_comm *comm)
 {
     run->comm = comm;
-    run->after_step = tally_observe_step;
-    run->metric = tally_observe_metric;
+    run->after_step = run_hooks_call;
+    run->metric = run_log;
     run_internals *internals = calloc(1, sizeof *internals);
     run->learner = internals ? &internals->learner : NULL;
     tally_status status = internals ? tally_config_resolve(run)
@@ -403,6 +404,8 @@ tally_status tally_run_open(tally_run *run, tally_comm *comm)
         tally_memory_share(comm->ops->spend ? comm->size : comm->node_size);
     }
     TALLY_TRY(tally_agree(comm, open_own(run, status)));
+    internals->observe.call = tally_observe_hook;
+    run_hooks_add(run, &internals->observe);
     const job_outline job = job_outline_of(run);
     TALLY_TRY(tally_identity_check(&job, run->options->start && !run->resume ? run->w
                                                                              : NULL));

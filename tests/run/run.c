@@ -2,7 +2,7 @@
 
 #include "tally/tally.h"
 
-#include "run/training/observe.h"
+#include "run/training/hooks.h"
 #include "support/arrays.h"
 #include "support/errand.h"
 #include "support/expect.h"
@@ -121,7 +121,7 @@ static tally_status corrupt_then_observe(tally_run *run, const tally_score *scor
 {
     if (run->step == 4 && run->comm->rank == 2) run->w[250] += 1;
     if (run->step == 4 && run->comm->rank == 2) run->w[550] += 1;
-    return tally_observe_step(run, score, rate, stop);
+    return run_hooks_call(run, score, rate, stop);
 }
 
 static tally_status train_with_a_corruption(errand *e, tally_run *run)
@@ -139,7 +139,7 @@ static tally_status call_another(tally_run *run, const tally_score *score, doubl
 
     TALLY_TRY(tally_broadcast(run->comm, 0, bytes,
                               run->step == 3 && run->comm->rank == 1 ? 16 : 8));
-    return tally_observe_step(run, score, rate, stop);
+    return run_hooks_call(run, score, rate, stop);
 }
 
 static tally_status train_apart(errand *e, tally_run *run)

@@ -1,19 +1,15 @@
-/* observe.h — what happens around the steps: metrics, evaluation, checkpoints. */
+/* observe.h — what a run does after each step: metrics, checkpoints, validation. */
 
-#ifndef TALLY_RUN_OBSERVE_H
-#define TALLY_RUN_OBSERVE_H
+#ifndef TALLY_RUN_TRAINING_OBSERVE_H
+#define TALLY_RUN_TRAINING_OBSERVE_H
 
-#include "tally/run.h"
+#include "run/training/hooks.h"
 
-/* run->after_step: see tally/run.h.  Collective. */
-tally_status tally_observe_step(tally_run *run, const tally_score *score, double rate,
-                                bool stop);
+/* The hook that every run has; it reads no context.  Collective over the holders. */
+tally_status tally_observe_hook(void *context, const step_event *event);
 
-/* Whether something that happens every so many steps, or with 0 once an epoch, happens after
- * this one.  Local. */
+/* Whether something that happens every so many steps (0: once an epoch) is due after this
+ * step.  Local. */
 bool tally_observe_due(const tally_run *run, uint64_t every);
-
-/* run->metric: see tally/run.h.  Local. */
-tally_status tally_observe_metric(tally_run *run, const char *name, double value);
 
 #endif

@@ -5,6 +5,8 @@
 
 #include "tally/collective.h"
 
+#include "run/training/hooks.h"
+
 #include <math.h>
 #include <stdlib.h>
 
@@ -22,8 +24,6 @@ typedef struct toil {
 
 /* Looks at a run after each of its steps. */
 typedef struct meter {
-    tally_status (*then)(tally_run *run, const tally_score *score, double rate,
-                         bool stop);
     const bench_target *target;
     bench_arrival arrival;
     uint64_t before; /* bytes sent before the first step */
@@ -59,12 +59,11 @@ static toil toil_before(const tally_run *run)
     return before;
 }
 
-static tally_status after_step(tally_run *run, const tally_score *score, double rate,
-                               bool stop)
+static tally_status after_step(void *context, const step_event *event)
 {
-    meter *m = run->observer.context;
+    meter *m = context;
+    tally_run *run = event->run;
 
-    TALLY_TRY(m->then(run, score, rate, stop));
     if (!m->seen) {
         m->seen = true;
         m->step = run->step;
@@ -189,13 +188,12 @@ tally_status bench_account_take(tally_run *run, tally_comm *c,
                                 const bench_target *target, bench_account *account)
 {
     meter m = {.target = target};
+    step_hook hook = {.call = after_step, .context = &m};
 
     TALLY_TRY(tally_run_open(run, c));
     if (target) TALLY_TRY(bench_target_check(target, run));
     m.before = bytes_of(run);
-    m.then = run->after_step;
-    run->observer.context = &m;
-    run->after_step = after_step;
+    run_hooks_add(run, &hook);
     tally_status status = tally_run_train(run);
     if (status != TALLY_STOPPED || !run->enough) TALLY_TRY(status);
     tally_error_clear();

@@ -10,6 +10,7 @@
 
 #include "base/status.h"
 #include "run/config/config.h"
+#include "run/training/hooks.h"
 #include "tools/tune/tune.h"
 
 #include <math.h>
@@ -19,8 +20,7 @@ typedef struct trial {
     tune_group *group;
     tune_order order;
     tune_report report;
-    tally_status (*after_step)(tally_run *run, const tally_score *score, double rate,
-                               bool stop); /* the run's own */
+    step_hook hook;
 } trial;
 
 static tally_status ask(const tune_group *g, const tune_report *report,
@@ -59,12 +59,11 @@ static tally_status judge(trial *t, tally_run *run)
     return TALLY_OK;
 }
 
-static tally_status after_step(tally_run *run, const tally_score *score, double rate,
-                               bool stop)
+static tally_status after_step(void *context, const step_event *event)
 {
-    trial *t = run->observer.context;
+    trial *t = context;
+    tally_run *run = event->run;
 
-    TALLY_TRY(t->after_step(run, score, rate, stop));
     if (t->group->desk) TALLY_TRY(tune_desk_serve(t->group->desk, false));
     if (run->step == run->steps || run->step % run->steps_per_epoch != 0)
         return TALLY_OK;
@@ -75,10 +74,9 @@ static tally_status after_step(tally_run *run, const tally_score *score, double 
 static tally_status train(trial *t, tally_run *run, tally_comm *c)
 {
     TALLY_TRY(tune_settings_take(run, t->group->plan, t->order.at, t->group->validate));
-    run->observer.context = t;
     TALLY_TRY(tally_run_open(run, c));
-    t->after_step = run->after_step;
-    run->after_step = after_step;
+    t->hook = (step_hook){.call = after_step, .context = t};
+    run_hooks_add(run, &t->hook);
     TALLY_TRY(tally_run_train(run));
     take_result(t, run);
     return TALLY_OK;

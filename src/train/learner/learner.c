@@ -225,9 +225,3 @@ tally_status tally_learner_snapshot(tally_learner *l, tally_comm *c, bool differ
     *w = l->mean;
     return average(c, l->mean, length);
 }
-
-tally_status tally_learner_score(tally_learner *l, const tally_real *w, tally_samples s,
-                                 tally_score *score)
-{
-    return l->f->ops->value(l->f, w, s, score);
-}

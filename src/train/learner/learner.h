@@ -104,8 +104,4 @@ tally_status tally_learner_apply(tally_learner *l, const tally_step *t, tally_sp
 tally_status tally_learner_snapshot(tally_learner *l, tally_comm *c, bool different,
                                     tally_real **w);
 
-/* Adds the loss of these samples at w to *score.  Local. */
-tally_status tally_learner_score(tally_learner *l, const tally_real *w, tally_samples s,
-                                 tally_score *score);
-
 #endif

@@ -3,8 +3,8 @@
 
 #include "tally/tally.h"
 
+#include "run/accounting.h"
 #include "run/example.h"
-#include "run/training/observe.h"
 #include "support/expect.h"
 #include "train/pace.h"
 
@@ -48,7 +48,7 @@ static tally_status keep_metric(tally_run *r, const char *name, double value)
     if (r->comm->rank != 0 || r->step > STEPS_MOST) return TALLY_OK;
     if (strcmp(name, "admm/lagrangian") == 0) t->lagrangian[r->step - 1] = value;
     if (strcmp(name, "admm/residual") == 0) t->residual[r->step - 1] = value;
-    return tally_observe_metric(r, name, value);
+    return run_log(r, name, value);
 }
 
 static tally_status train(tally_run *r, tally_comm *comm, trial *t)

@@ -2,7 +2,7 @@
 
 #include "train/local/bowls.h"
 
-#include "run/training/observe.h"
+#include "run/training/hooks.h"
 #include "support/errand.h"
 #include "support/expect.h"
 
@@ -60,7 +60,7 @@ static tally_status look(tally_run *job, const tally_score *score, double rate,
                          bool stop)
 {
     memcpy(bowls_seen[job->step][job->comm->rank], job->w, sizeof bowls_seen[0][0]);
-    return tally_observe_step(job, score, rate, stop);
+    return run_hooks_call(job, score, rate, stop);
 }
 
 static tally_status descend(tally_comm *c, void *settings)

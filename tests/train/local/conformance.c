@@ -1,7 +1,7 @@
 /* conformance.c — what every mix promises, checked over every member. */
 
 #include "run/example.h"
-#include "run/training/observe.h"
+#include "run/training/hooks.h"
 #include "support/errand.h"
 #include "support/expect.h"
 #include "train/local/mix.h"
@@ -121,7 +121,7 @@ Test(mix_conformance, ranks_apart_learn_and_end_alike)
 static tally_status stop_after_eleven(tally_run *part, const tally_score *score,
                                       double rate, bool stop)
 {
-    return tally_observe_step(part, score, rate, stop || part->step == 11);
+    return run_hooks_call(part, score, rate, stop || part->step == 11);
 }
 
 static tally_status train_a_part(errand *e, tally_run *part)

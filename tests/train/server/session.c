@@ -5,7 +5,7 @@
 #include "model/buffers.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/example.h"
-#include "run/training/observe.h"
+#include "run/training/hooks.h"
 #include "support/errand.h"
 #include "support/expect.h"
 
@@ -28,7 +28,7 @@ static tally_status step_and_evaluate(tally_run *r, const tally_score *score,
 {
     tally_score unused;
 
-    TALLY_TRY(tally_observe_step(r, score, rate, stop));
+    TALLY_TRY(run_hooks_call(r, score, rate, stop));
     /* A long evaluation, in which a server goes on serving. */
     for (int k = 0; r->breathe && k < 8; k++) {
         tally_spend(r->comm, 1e-3);

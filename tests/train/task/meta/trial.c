@@ -4,7 +4,7 @@
 
 #include "tally/tally.h"
 
-#include "run/training/observe.h"
+#include "run/accounting.h"
 #include "support/arrays.h"
 #include "support/errand.h"
 #include "support/expect.h"
@@ -20,7 +20,7 @@ static tally_status keep_metric(tally_run *r, const char *name, double value)
 
     if (r->comm->rank == 0 && sscanf(name, "adapted/loss/%d", &point) == 1)
         t->curve[point] = value;
-    return tally_observe_metric(r, name, value);
+    return run_log(r, name, value);
 }
 
 static tally_status train(tally_run *r, tally_comm *comm, trial *t)

@@ -2,7 +2,7 @@
 
 #include "train/task/rl/trial.h"
 
-#include "run/training/observe.h"
+#include "run/accounting.h"
 #include "support/errand.h"
 #include "support/expect.h"
 
@@ -13,7 +13,7 @@ static tally_status keep_metric(tally_run *r, const char *name, double value)
     if (r->comm->rank != 0 || r->step > TRIAL_STEPS) return TALLY_OK;
     if (strcmp(name, "policy/return") == 0) t->earned[r->step - 1] = value;
     if (strcmp(name, "policy/kl") == 0) t->kl[r->step - 1] = value;
-    return tally_observe_metric(r, name, value);
+    return run_log(r, name, value);
 }
 
 static tally_status train(tally_run *r, tally_comm *comm, trial *t)

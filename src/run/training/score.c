@@ -1,0 +1,135 @@
+/* score.c — evaluates a run's weights on the validation or the test set.
+ *
+ * The samples are divided among the ranks that hold weights.  Their scores are added in
+ * rank order, so that each of them gets the same bits. */
+
+#include "run/training/score.h"
+
+#include "comm/monitor/trace.h"
+#include "run/accounting.h"
+#include "run/checkpoint/policy.h"
+#include "run/evaluation.h"
+#include "run/metrics/metrics.h"
+#include "train/learner/learner.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Samples in one call of the objective; fewer if the trainer must poll in between. */
+enum { CHUNK = 1024, CHUNK_BETWEEN_POLLS = 128 };
+
+static tally_status score_own_samples(tally_run *run, const tally_real *w,
+                                      tally_split split, tally_score *score)
+{
+    uint64_t rows[CHUNK];
+    tally_sampler sampler = run->sampler; /* a copy for the holders, not the workers */
+
+    sampler.size = run->crew->size;
+    uint64_t count = tally_sampler_share(&sampler, split, run->crew->rank);
+    uint64_t chunk = run->breathe ? CHUNK_BETWEEN_POLLS : CHUNK;
+    for (uint64_t first = 0; first < count; first += chunk) {
+        size_t n = (size_t)(count - first < chunk ? count - first : chunk);
+
+        tally_sampler_rows(&sampler, split, run->crew->rank, first, n, rows);
+        tally_samples s = {.split = split, .rows = rows, .count = n, .weight = 1};
+        TALLY_TRY(run->f->ops->value(run->f, w, s, score));
+        if (run->breathe) TALLY_TRY(run->breathe(run));
+    }
+    return TALLY_OK;
+}
+
+/* Uses the mean of the ranks' weights and buffers. */
+static tally_status score_locally(tally_run *run, tally_split split, tally_score *score)
+{
+    tally_real *w;
+
+    TALLY_TRY(tally_policy_weights(run, &w));
+    if (!run->f->source) return TALLY_OK;
+    rank_buffers_swap(&run->learner->buffers);
+    tally_status status = score_own_samples(run, w, split, score);
+    rank_buffers_swap(&run->learner->buffers);
+    return status;
+}
+
+static tally_status score_split(tally_run *run, tally_split split, tally_score *score)
+{
+    tally_score mine = {0}, *all = calloc((size_t)run->crew->size, sizeof *all);
+    tally_status status =
+        tally_agree(run->crew, all ? score_locally(run, split, &mine)
+                                   : TALLY_FAIL(MEMORY, "no memory for the scores"));
+
+    *score = (tally_score){0};
+    if (!status) status = tally_gather_all(run->crew, &mine, sizeof mine, all);
+    for (int r = 0; all && !status && r < run->crew->size; r++) {
+        score->loss_sum += all[r].loss_sum;
+        score->correct += all[r].correct;
+        score->count += all[r].count;
+    }
+    free(all);
+    return status;
+}
+
+tally_status tally_run_score(tally_run *run, tally_split split, tally_score *score)
+{
+    double begin = tally_trace_enter(run->comm);
+    tally_status status = (run->score ? run->score : score_split)(run, split, score);
+
+    tally_trace_leave(run->comm, "evaluate", begin);
+    return status;
+}
+
+/* ---- results and metrics ---- */
+
+enum { NAME_MOST = 64 };
+
+static const char *metric_name(tally_split split, const char *what,
+                               char name[NAME_MOST])
+{
+    snprintf(name, NAME_MOST, "%s/%s", split == TALLY_TEST ? "test" : "validate", what);
+    return name;
+}
+
+static tally_status log_result(tally_run *run, tally_split split, double loss,
+                               double accuracy)
+{
+    double bits = tally_verdict_bits(run, split, loss);
+    char name[NAME_MOST];
+
+    TALLY_TRY(run_log(run, metric_name(split, "loss", name), loss));
+    if (!isnan(bits)) {
+        TALLY_TRY(run_log(run, metric_name(split, "bits_per_byte", name), bits));
+        TALLY_TRY(run_log(run, metric_name(split, "perplexity", name), exp(loss)));
+    }
+    if (!run->f->classifies) return TALLY_OK;
+    return run_log(run, metric_name(split, "accuracy", name), accuracy);
+}
+
+tally_status run_evaluate(tally_run *run, tally_split split)
+{
+    tally_result *r = &run->result;
+    double *loss = split == TALLY_TEST ? &r->test_loss : &r->validate_loss;
+    double *accuracy = split == TALLY_TEST ? &r->test_accuracy : &r->validate_accuracy;
+    tally_score score;
+
+    TALLY_TRY(tally_run_score(run, split, &score));
+    *loss = *accuracy = (double)NAN;
+    if (!score.count) return TALLY_OK;
+    *loss = score.loss_sum / (double)score.count;
+    if (run->f->classifies) *accuracy = (double)score.correct / (double)score.count;
+    return log_result(run, split, *loss, *accuracy);
+}
+
+tally_status run_evaluate_again(tally_run *run, tally_split split)
+{
+    tally_metrics *metrics = run->metrics;
+    char name[NAME_MOST];
+    bool logged;
+
+    TALLY_TRY(tally_metrics_hold(metrics, metric_name(split, "loss", name), run->step,
+                                 &logged));
+    if (logged) run->metrics = NULL;
+    tally_status status = run_evaluate(run, split);
+    run->metrics = metrics;
+    return status;
+}

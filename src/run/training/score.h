@@ -1,0 +1,15 @@
+/* score.h — evaluates a run's weights on the validation or the test set. */
+
+#ifndef TALLY_RUN_TRAINING_SCORE_H
+#define TALLY_RUN_TRAINING_SCORE_H
+
+#include "tally/run.h"
+
+/* Puts the loss and accuracy of TALLY_VALIDATE or TALLY_TEST into run->result, and logs
+ * them.  Collective over the holders. */
+tally_status run_evaluate(tally_run *run, tally_split split);
+
+/* The same, but logs nothing if the metrics have that result for this step already. */
+tally_status run_evaluate_again(tally_run *run, tally_split split);
+
+#endif

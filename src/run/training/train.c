@@ -1,0 +1,107 @@
+/* train.c — tally_run_train: calls the trainer, then evaluates and completes the records. */
+
+#include "tally/run.h"
+
+#include "base/clock.h"
+#include "base/status.h"
+#include "comm/monitor/trace.h"
+#include "comm/monitor/watch.h"
+#include "model/buffers.h"
+#include "run/accounting.h"
+#include "run/checkpoint/policy.h"
+#include "run/checkpoint/rollback.h"
+#include "run/health/warnings.h"
+#include "run/metrics/metrics.h"
+#include "run/metrics/timeline.h"
+#include "run/training/score.h"
+#include "train/learner/learner.h"
+
+#include <math.h>
+#include <string.h>
+
+static tally_status begin(tally_run *run)
+{
+    tally_result *result = &run->result;
+    const job_counters counters = job_counters_of(run);
+
+    result->validate_accuracy = result->validate_loss = (double)NAN;
+    result->test_accuracy = result->test_loss = result->train_loss = (double)NAN;
+    result->start_seconds = tally_process_seconds();
+    tally_watch_step(run->comm, run->step + 1);
+    if (run->step < run->steps) TALLY_TRY(job_counters_log(&counters));
+    return tally_rollback_save(run, true);
+}
+
+static tally_status log_totals(tally_run *run, uint64_t steps)
+{
+    const job_counters counters = job_counters_of(run);
+
+    if (tally_trainer_has(run->trainer, TALLY_LOSES_RANKS))
+        return job_counters_log_server(&counters, run->result.tale);
+    return job_counters_log_ranks(&counters, steps, &run->result);
+}
+
+/* A run that is resumed at its end has logged these results before, unless it was killed
+ * during the evaluation. */
+static tally_status evaluate_at_end(tally_run *run, uint64_t steps)
+{
+    tally_status (*evaluate)(tally_run *, tally_split) =
+        steps ? run_evaluate : run_evaluate_again;
+
+    TALLY_TRY(evaluate(run, TALLY_TEST));
+    if (run->sampler.validate_count && isnan(run->result.validate_loss))
+        TALLY_TRY(evaluate(run, TALLY_VALIDATE));
+    return tally_metrics_flush(run->metrics);
+}
+
+/* Ranks with different weights or buffers end with those that were evaluated and saved. */
+static tally_status adopt_final_weights(tally_run *run)
+{
+    tally_real *w;
+
+    if (!tally_mix_differs(&run->mix, run->step) && !run->f->kept.length)
+        return TALLY_OK;
+    TALLY_TRY(tally_policy_weights(run, &w));
+    if (w != run->w) memcpy(run->w, w, run->f->layout.length * sizeof *w);
+    tally_buffers_restore(run->f, run->learner->buffers.mean);
+    return TALLY_OK;
+}
+
+static tally_status train_and_evaluate(tally_run *run)
+{
+    uint64_t first = run->step;
+
+    TALLY_TRY(begin(run));
+    TALLY_TRY(run->trainer->train(run));
+    tally_trace_do(run->comm, "finish");
+    run->result.steps = run->step;
+    if (!run->crew) return TALLY_OK;
+    TALLY_TRY(log_totals(run, run->step - first));
+    TALLY_TRY(evaluate_at_end(run, run->step - first));
+    TALLY_TRY(adopt_final_weights(run));
+    return tally_policy_check_folder(run);
+}
+
+/* After a failure that all ranks have agreed on, collectives still work. */
+static bool can_communicate(const tally_run *run, tally_status status)
+{
+    bool ends_well = status == TALLY_OK || status == TALLY_STOPPED;
+    bool agreed = status == TALLY_OK || tally_error_agreed();
+
+    return !run->comm->ragged && agreed &&
+           (ends_well || !tally_trainer_has(run->trainer, TALLY_LOSES_RANKS));
+}
+
+tally_status tally_run_train(tally_run *run)
+{
+    tally_status status = train_and_evaluate(run);
+    tally_error error;
+
+    if (!status) tally_report_sparsity(run);
+    if (!can_communicate(run, status)) return status;
+    tally_error_save(&error);
+    tally_status written = tally_timeline_write(run->timeline);
+    if (!status) return written;
+    tally_error_restore(&error);
+    return status;
+}
