@@ -80,6 +80,30 @@ typedef struct tally_slot {
     tally_extent extent;
 } tally_slot;
 
+/* A member declares in `brings` how it combines with the other options of a run, one
+ * clause a line:
+ *
+ *     [if CONDITION...] VERB WORD... [: REASON]
+ *
+ *     implies OPTION=VALUE   a default, dropped if it conflicts; the verb may be left out
+ *     provides CAPABILITY    any name that other members may need or reject
+ *     needs WORD             the run is refused unless the word is true
+ *     rejects WORD           the run is refused if it is
+ *     reads OPTION           a changed option that no member reads is an error or a warning
+ *     ignores OPTION[.KEY]   a warning if it was changed
+ *     uses KEY               a warning if it was changed and the condition does not hold
+ *
+ * A word is a capability that a selected member provides; an option (as in tally_config),
+ * OPTION.KEY, OPTION.* or the member's own .KEY, if it differs from its default;
+ * given:OPTION; several_ranks; or own_objective.  A condition is KEY=A|B about the
+ * member's own options, or, except for provides, reads and uses, a word; ! negates it.
+ * The reason goes into the error message; after a semicolon it says what to do.
+ *
+ *     .brings = "rule=sgd rate=0.05\n"
+ *               "if form=fast rejects local_steps: it needs equal weights on all ranks"
+ *
+ * What follows from a member's traits and callbacks need not be declared;
+ * `tally info compatibility` lists all clauses. */
 typedef struct tally_about {
     const char *name;            /* file name = registry name = symbol */
     const char *brief;           /* one line, no full stop */
@@ -87,9 +111,7 @@ typedef struct tally_about {
     const tally_option *options; /* ends with TALLY_END; NULL: no options */
     size_t options_size;         /* of the struct they fill */
     const tally_slot *slots;     /* ends with TALLY_END; NULL: no state */
-    const char *brings; /* of a codec, an exchange, a rule or an estimator: what it
-                           learns with where nobody says, as "rule=sgd rate=0.001";
-                           NULL */
+    const char *brings;          /* its declaration, see above; NULL: none */
 } tally_about;
 
 typedef struct tally_family {

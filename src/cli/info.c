@@ -124,6 +124,8 @@ static void print_exchange(const tally_about *about)
 
 static void print_member(const tally_family *family, const tally_about *about)
 {
+    char defaults[256];
+
     printf("%s %s: %s\n", tally_family_label(family),
            tally_member_label(family, about->name), about->brief);
     if (about->paper && about->paper[0]) printf("%s\n", about->paper);
@@ -133,11 +135,8 @@ static void print_member(const tally_family *family, const tally_about *about)
     if (family == &tally_aggregate_family)
         printf("\nRequires, with n ranks\n  %s\n",
                ((const tally_aggregate_ops *)(const void *)about)->needs);
-    if (about->brings) {
-        fputs("\nImplied defaults\n  ", stdout);
-        cli_words_defaults(stdout, about->brings);
-        putchar('\n');
-    }
+    if (cli_words_defaults(about, defaults, sizeof defaults))
+        printf("\nImplied defaults\n  %s\n", defaults);
     if (about->options && about->options->name) {
         puts("\nOptions: name, kind, default, range, meaning");
         print_options(about);

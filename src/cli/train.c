@@ -9,6 +9,7 @@
 #include "comm/transport/mpi/launcher.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
+#include "run/config/validation.h"
 #include "run/footprint.h"
 #include "run/predictions.h"
 #include "tools/console/arguments.h"
@@ -25,9 +26,10 @@
 typedef struct job {
     cli_failure *failure;
     bool help, help_all, dry, json, quiet;
-    const char *resume; /* a run folder; NULL */
-    json_t *options;    /* resolved; owned */
-    tally_status asked; /* of reading the words; agreed on once there are ranks */
+    const char *resume;     /* a run folder; NULL */
+    const tally_run *given; /* what the words say, resolved, not opened */
+    json_t *options;        /* its options; owned */
+    tally_status asked;     /* of reading the words; agreed on once there are ranks */
 } job;
 
 /* out is the folder itself when a run goes on, wherever it was moved to, comm what it
@@ -105,13 +107,41 @@ static void print_options(const job *j)
         printf("%s = %s\n", name, json_string_value(value));
 }
 
+/* Here it is still known which options the user gave and which ones they imply. */
+static tally_status check(const job *j, const tally_comm *c)
+{
+    TALLY_TRY(tally_config_check(j->given, c->size));
+    return tally_config_check_comm(j->given->options, c);
+}
+
+static bool is_no_output(const char *name)
+{
+    return strcmp(name, "out") != 0 && strcmp(name, "trace") != 0;
+}
+
+/* A dry run reads and writes no data, weights or run folder.  A run that needs none of
+ * them is also set up, which finds the errors that depend on the model and the data. */
+static tally_status dry_run(const job *j, tally_run *run, tally_comm *c)
+{
+    const tally_config *o = j->given->options;
+
+    if (!j->resume && !o->start &&
+        tally_spec_provides(&tally_source_family, o->data, "built_in_data")) {
+        TALLY_TRY(tally_config_take(run, j->options, is_no_output));
+        tally_footprint_allow(run);
+        TALLY_TRY(tally_run_open(run, c));
+    }
+    if (c->rank == 0) print_options(j);
+    return TALLY_OK;
+}
+
 static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progress *p)
 {
     cli_facts facts;
 
     TALLY_TRY(cli_meet(c, j->asked));
-    if (j->dry && c->rank == 0) print_options(j);
-    if (j->dry) return TALLY_OK;
+    TALLY_TRY(tally_agree(c, check(j, c)));
+    if (j->dry) return dry_run(j, run, c);
     TALLY_TRY(tally_config_take(run, j->options, NULL));
     tally_footprint_allow(run);
     run->resume = j->resume;
@@ -175,6 +205,7 @@ static tally_status start(job *j, const cli_grammar *grammar, int count,
     tally_status status;
 
     tally_await_signals();
+    j->given = &run;
     j->asked = cli_arguments_read(grammar, count, words, &run);
     if (j->help || j->help_all) {
         tally_config_close(&run);

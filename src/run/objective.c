@@ -12,7 +12,6 @@
 #include "model/forward_gradient.h"
 #include "model/net.h"
 #include "run/config/config.h"
-#include "run/config/validation.h"
 #include "train/task/adversarial/adversarial_training.h"
 
 #include <stdio.h>
@@ -75,17 +74,6 @@ static tally_status open_augment(tally_run *run)
     const char *spec = run->options->augment;
 
     if (strcmp(spec, "none") == 0) return TALLY_OK;
-    if (run->objective)
-        return TALLY_FAIL(
-            OPTION,
-            "augment %s changes what a network reads, and the objective is "
-            "one of your own: leave it out",
-            spec);
-    if (run->trainer->objective)
-        return TALLY_FAIL(OPTION,
-                          "augment %s changes samples of trainer lockstep, not %s: "
-                          "leave it out",
-                          spec, run->trainer->about.name);
     return tally_net_augment(&run->net, spec,
                              (tally_partners){&run->sampler, run->comm->rank});
 }
@@ -132,32 +120,11 @@ static tally_status check_slopes(const tally_run *run)
     return TALLY_OK;
 }
 
-/* Before the estimator is opened: one that remembers rows takes its share of them by rank,
- * which only makes sense where every rank computes every step. */
-static tally_status check_estimator(const tally_run *run)
-{
-    const tally_config *o = run->options;
-    const tally_about *about;
-    char name[TALLY_NAME_MOST];
-
-    snprintf(name, sizeof name, "%.*s", (int)strcspn(o->estimator, ":"), o->estimator);
-    TALLY_TRY(tally_family_find(&tally_estimator_family, name, &about));
-    const tally_estimator_ops *ops = (const void *)about;
-    bool together = ops->traits & TALLY_REMEMBERS;
-
-    if (!ops->gradient ||
-        tally_trainer_has(run->trainer, together ? TALLY_LEARNS : TALLY_STEPS_BY_RULE))
-        return TALLY_OK;
-    return TALLY_FAIL(OPTION, "estimator %s is for trainer lockstep%s, not %s", name,
-                      together ? "" : " or server", o->trainer);
-}
-
 static tally_status open_estimator(tally_run *run)
 {
     const tally_config *o = run->options;
     tally_estimator *e = &run->estimator;
 
-    TALLY_TRY(check_estimator(run));
     e->sampler = run->f->source ? &run->sampler : NULL;
     e->rank = run->comm->rank;
     e->seed = o->seed;
@@ -176,7 +143,6 @@ tally_status tally_run_minimise(tally_run *run, const tally_saved_schema *earlie
     const tally_config *o = run->options;
 
     run->f = run->objective ? run->objective : &run->net;
-    TALLY_TRY(tally_choices_check_game(run));
     if (!run->objective)
         TALLY_TRY(run->trainer->objective ? run->trainer->objective(run)
                                           : open_net(run));

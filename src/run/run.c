@@ -37,7 +37,6 @@
 #include "run/objective.h"
 #include "run/training/observe.h"
 #include "run/weights/import.h"
-#include "train/batch.h"
 #include "train/learner/byzantine.h"
 #include "train/local/mix.h"
 #include "train/task/adversarial/adversary.h"
@@ -116,15 +115,13 @@ static tally_status open_schedule(tally_run *run)
     double rate = o->rate * tally_scaling_factor(scaling, batch, o->rate_reference);
 
     if (scaling != TALLY_SCALING_NONE && !run->f->source)
-        return TALLY_FAIL(OPTION,
-                          "rate-scaling needs data: without, there is no batch");
+        return TALLY_FAIL(
+            OPTION,
+            "--rate-scaling needs data: an objective without data has no batch size");
     TALLY_TRY(
         tally_schedule_open(&run->schedule, o->schedule, rate, o->warmup, run->steps));
     if (scaling != TALLY_SCALING_NONE) run->schedule.start = o->rate;
-    TALLY_TRY(tally_schedule_open(&run->growth, o->batch_schedule, 1, 0, run->steps));
-    if (has(run, TALLY_LEARNS) || !trainer_batch_grows(run)) return TALLY_OK;
-    return TALLY_FAIL(OPTION, "batch-schedule %s is for trainer lockstep, not %s",
-                      run->growth.ops->about.name, run->trainer->about.name);
+    return tally_schedule_open(&run->growth, o->batch_schedule, 1, 0, run->steps);
 }
 
 static tally_status open_trainer(tally_run *run)
@@ -182,6 +179,8 @@ static tally_status open_first(tally_run *run, tally_saved_schema *earlier)
     TALLY_TRY(tally_isa_check());
     TALLY_TRY(begin_learner(run));
     TALLY_TRY(open_trainer(run));
+    TALLY_TRY(tally_config_check(run, run->comm->size));
+    TALLY_TRY(tally_config_check_comm(run->options, run->comm));
     if (!run->objective) TALLY_TRY(tally_config_fit(run));
     return tally_saved_schema_find(earlier, run);
 }
@@ -255,10 +254,6 @@ static tally_status open_groups(const tally_run *run, tally_comm **group,
     tally_comm *c = run->comm;
 
     if (!groups) return TALLY_OK;
-    if ((unsigned long long)c->size % groups)
-        return TALLY_FAIL(OPTION,
-                          "groups=%llu: %d ranks make no %llu groups of one size",
-                          groups, c->size, groups);
     int each = c->size / (int)groups;
     TALLY_TRY(tally_comm_split(c, c->rank / each, c->rank, group));
     return tally_comm_split(c, c->rank % each, c->rank, across);
@@ -282,14 +277,7 @@ static tally_status open_mix(tally_run *run)
     if (!status) status = tally_mix_open_in(&run->mix, o->mix, &terms);
     run->mix.group = group;
     run->mix.across = across;
-    TALLY_TRY(status);
-    if (o->groups && strncmp(o->mix, "outer", 5) != 0)
-        return TALLY_FAIL(OPTION, "groups=%llu is for mix outer, not %s",
-                          (unsigned long long)o->groups, o->mix);
-    if (o->groups && run->attack.ops)
-        return TALLY_FAIL(OPTION, "attack %s is for ranks, not for groups of them",
-                          run->attack.ops->about.name);
-    return TALLY_OK;
+    return status;
 }
 
 static tally_status open_exchange(tally_run *run)
@@ -298,16 +286,8 @@ static tally_status open_exchange(tally_run *run)
     tally_exchange *x = &run->exchange;
     const tally_attack *a = &run->attack;
 
-    bool only_late = a->ops && a->ops->delay && !a->ops->lie && !a->ops->tamper;
-    bool loses_ranks = has(run, TALLY_LOSES_RANKS);
-
-    if (a->ops && !has(run, TALLY_LEARNS) && !(loses_ranks && only_late))
-        return TALLY_FAIL(OPTION, "attack %s is for trainer lockstep, not %s",
-                          a->ops->about.name, run->trainer->about.name);
-    if (loses_ranks) {
-        TALLY_TRY(tally_choices_check(run));
+    if (has(run, TALLY_LOSES_RANKS))
         return tally_attack_prepare(&run->attack, &run->f->layout, o->seed);
-    }
     x->codec = o->codec;
     x->aggregate = o->aggregate;
     TALLY_TRY(open_mix(run));
@@ -319,11 +299,6 @@ static tally_status open_exchange(tally_run *run)
     }
     TALLY_TRY(tally_exchange_open(x, o->exchange, run->mix.comm, &run->f->layout,
                                   run->plan, run->plan_count, o->seed));
-    if (a->ops && a->ops->tamper && !x->ops->codes)
-        return TALLY_FAIL(OPTION,
-                          "attack %s spoils messages of exchange gather, not %s",
-                          a->ops->about.name, x->ops->about.name);
-    TALLY_TRY(tally_choices_check(run));
     run->estimator.agrees = x->ops->keeps;
     if (x->ops->keeps && run->penalty.ops) tally_penalise_whole(&run->penalised);
     return tally_attack_prepare(&run->attack, &run->f->layout, o->seed);
@@ -421,7 +396,7 @@ tally_status tally_run_open(tally_run *run, tally_comm *comm)
     TALLY_TRY(tally_timeline_open(&run->timeline, &job));
     if (has(run, TALLY_LEARNS)) TALLY_TRY(open_shards(run));
     TALLY_TRY(tally_agree(comm, open_exchange(run)));
-    TALLY_TRY(tally_agree(comm, tally_unused_warn(run)));
+    tally_unused_warn(run);
     tally_warn_small_shared_memory(run);
     TALLY_TRY(tally_agree(comm, open_crew(run)));
     return open_kept(run);

@@ -70,7 +70,7 @@ from=$(ranks 2 $drawn --start "$work/net" 2>"$work/err" | field final_weights_xx
 expect 2 "would not read --start" ranks 2 train $few --start "$work/net"
 
 # What steps without a rule do not read is told, and what they are is.
-expect 0 "not read by this trainer: --rule, --rate, --epochs\$" "$TALLY" train --strategy pdadmm --steps 2 \
+expect 0 "not read by this trainer: --optimizer, --lr, --epochs\$" "$TALLY" train --strategy pdadmm --steps 2 \
     --rule.beta 0.5 --rate 0.3 --epochs 3 --out "$work/unread"
 grep -q "; trainer admm:method=pdadmm\$" "$work/err" || fail "no trainer: $(cat "$work/err")"
 grep -q "rate" "$work/unread/metrics.jsonl" && fail "a rate"
@@ -90,6 +90,6 @@ refuse 2 "low=4 is not below high" --trainer admm:quantize=p,low=4
 refuse 2 "1 levels, expected 2" --trainer admm:quantize=q,levels=1
 refuse 2 "9 ranks share a layer, but there are only 7" --strategy mdlam --validate 1430 --comm sim:ranks=9
 refuse 10 "layer tanh1 has no closed-form update" --model mlp:activation=tanh
-refuse 10 "expected cross_entropy" --loss squared
-refuse 10 "mu is its own" --penalty l2
+refuse 2 "loss mse cannot be used with --trainer admm" --loss squared
+refuse 2 "ADMM has its own, mu" --penalty l2
 finish

@@ -6,15 +6,15 @@ expect 2 "did you mean --batch" ranks 2 train --bacth 3
 expect 2 "did you mean adam" ranks 2 train --rule adm
 expect 2 "is not in \[0, 1)" ranks 2 train --rule adam:beta2=1.5
 expect 2 "has no option" ranks 2 train --exchange vote:ties=coin
-expect 2 "consistency ssp:.* is for trainer server, not lockstep" ranks 2 train --consistency ssp
+expect 2 "consistency ssp cannot be used with --trainer lockstep .*use --trainer server" ranks 2 train --consistency ssp
 for spec in --exchange=vote --aggregate=median; do
-    expect 2 "${spec#--*=}.* is for trainer lockstep, not server" ranks 2 train --trainer server "$spec"
-    expect 2 "${spec#--*=}.* is for trainer lockstep, not admm" ranks 2 train --strategy pdadmm "$spec"
+    expect 2 "${spec#--*=} cannot be used with --trainer server; use --trainer lockstep" ranks 2 train --trainer server "$spec"
+    expect 2 "${spec#--*=} cannot be used with --trainer admm .set by --strategy pdadmm" ranks 2 train --strategy pdadmm "$spec"
 done
-expect 2 "codec sign.* is for trainer lockstep or server, not admm" ranks 2 train --trainer admm --codec sign
-expect 2 "precision int8 is for trainer lockstep or server, not admm: leave --precision out" ranks 2 train --trainer admm --precision int8
-expect 2 "codec sign.* is for exchange gather, not vote: leave --codec out" ranks 2 train --exchange vote --codec sign
-expect 2 "vote:aggregate=median: .*aggregate median.* is for exchange gather" ranks 2 bench train --compare vote:aggregate=median,pdadmm
+expect 2 "codec sign cannot be used with --trainer admm; use --trainer lockstep --exchange gather" ranks 2 train --trainer admm --codec sign
+expect 2 "precision int8 cannot be used with --trainer admm; .* remove --precision" ranks 2 train --trainer admm --precision int8
+expect 2 "codec sign cannot be used with --exchange vote; use --exchange gather, or remove --codec" ranks 2 train --exchange vote --codec sign
+expect 2 "vote:aggregate=median: .*aggregate median .*use --exchange gather" ranks 2 bench train --compare vote:aggregate=median,pdadmm
 expect 2 "dir is required" ranks 2 train --data idx
 expect 3 "is not a folder" ranks 2 train --data "idx:dir=$work/nowhere"
 expect 2 "validate" ranks 2 train --validate 100000
@@ -65,10 +65,10 @@ grep -q "^test accuracy [0-9.]* %, loss not finite on [0-9]* samples, weights of
 ranks 8 train --data digits --batch 1 --steps 3 --quiet --json >"$work/out" 2>"$work/err" || fail "8 ranks: $(cat "$work/err")"
 
 # Losses alone are of samples as they are.
-expect 2 "outer adam.* is for mix outer, not none: leave --outer out" "$TALLY" train --data mnist1k --outer adam --quiet
-expect 2 "augment flip.* is for estimator exact, not zeroth" "$TALLY" train --data mnist1k --model softmax \
+expect 2 "outer adam .*use --mix outer, or remove --outer" "$TALLY" train --data mnist1k --outer adam --quiet
+expect 2 "estimator zeroth cannot be used with --augment flip" "$TALLY" train --data mnist1k --model softmax \
     --estimator zeroth --augment flip --quiet
-expect 2 "would pass over what cross_entropy:smoothing=0.1" "$TALLY" train --data mnist1k --model softmax \
+expect 2 "zeroth cannot be used with --loss cross_entropy:smoothing=0.1" "$TALLY" train --data mnist1k --model softmax \
     --estimator zeroth --loss cross_entropy:smoothing=0.1 --quiet
 
 # Processes that do not know of each other.

@@ -52,5 +52,5 @@ logged "2 of 3 processes are left" || fail "nothing said of process 1: $(<"$work
 [ -n "$whole" ] && [ "$(field final_weights_xxh3 <"$work/out")" = "$whole" ] ||
     fail "other weights without process 1: $(tail -n 5 "$work/err")"
 
-expect 2 "leave --guard out" "$TALLY" train $training --guard 10 --comm sim:ranks=6
+expect 2 "snapshot-every cannot be used with --comm sim" "$TALLY" train $training --guard 10 --comm sim:ranks=6
 finish

@@ -43,8 +43,8 @@ done
 for attack in sign_flip gaussian alie label_flip; do
     tiny --estimator zeroth --attack $attack:ranks=1 --replica-every 1 >out || fail "zeroth with attack $attack"
 done
-expect 2 "attack sign_flip .* exchange none" tiny --estimator zeroth --exchange none --attack sign_flip:ranks=1
-expect 2 "mix outer .* exchange none" tiny --estimator zeroth --exchange none --mix outer
+expect 2 "exchange none .*attack sign_flip" tiny --estimator zeroth --exchange none --attack sign_flip:ranks=1
+expect 2 "exchange none .*mix outer" tiny --estimator zeroth --exchange none --mix outer
 
 # ---- options that were ignored ----
 
@@ -53,14 +53,14 @@ for options in "--shards sizes" "--shards labels --mix federated:clients=6,every
     holds "a != b" "$(tiny $options | field test_loss)" "$(tiny $options --sampling uniform | field test_loss)" \
         "sampling with $options"
 done
-expect 2 "groups=3 is for mix outer" tiny --trainer server --groups 3
+expect 2 "groups 3 .*use --trainer lockstep --mix outer" tiny --trainer server --groups 3
 expect 0 "warning: not read by this trainer: --sampling" tiny --trainer admm --sampling uniform
 expect 0 "warning: --early-stop has no effect" tiny --early-stop 2
 expect 0 "warning: --rate-reference has no effect" tiny --rate-reference 8
 expect 0 "pull=0.5 has no effect with method=fedavg" tiny --mix federated:pull=0.5
 expect 0 "passes=1 has no effect without --shards" tiny --mix federated:passes=1
 expect 0 "power=2 has no effect with damp=none" tiny --trainer server:power=2
-expect 0 "l2=0.1 has no effect with consistency eamsgd" tiny --trainer server --consistency eamsgd --rule sgd:l2=0.1
+expect 0 "l2=0.1 has no effect with --consistency eamsgd" tiny --trainer server --consistency eamsgd --rule sgd:l2=0.1
 expect 0 "dropout1 has no effect" tiny --model mlp:hidden=4,dropout=0.5 --estimator zeroth
 for options in "--mix federated:method=fedprox,pull=0.5" "--trainer admm --model gamlp:hidden=4"; do
     # shellcheck disable=SC2086

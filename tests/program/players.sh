@@ -22,7 +22,7 @@ weights train "$work/run.ini" --trainer game --data ring --steps 3 --threads 1 -
 
 "$TALLY" "${gan[@]}" --data sinusoids --dry-run | grep -q '^model = mlp:hidden=40' &&
     fail "data bring a model to a game"
-expect 2 "is of no player" "$TALLY" "${gan[@]}" --model $judge
+expect 2 "each player has its own model" "$TALLY" "${gan[@]}" --model $judge
 expect 2 "3 models are given" "$TALLY" "${gan[@]}" --model mlp --model mlp --model mlp
 expect 2 "no player critic; it has discriminator, generator" "$TALLY" "${gan[@]}" --model critic=mlp
 expect 2 "no players have models" "$TALLY" train --model generator=mlp

@@ -22,7 +22,7 @@ grep -qE '^episode ended after [0-9]+ steps; return of player 1: [0-9]+$' out ||
 expect 2 "play needs a run folder" "$TALLY" play --seed 2
 expect 2 "speed=0 is not in" "$TALLY" play half --speed 0
 expect 3 "nowhere holds no run" "$TALLY" play nowhere
-expect 2 "is for trainer policy" "$TALLY" train --data digits --environment tiger
+expect 2 "use --trainer policy" "$TALLY" train --data digits --environment tiger
 "$TALLY" train --data digits --steps 2 --quiet --out digits
 expect 2 "digits was not trained by reinforcement" "$TALLY" play digits
 finish

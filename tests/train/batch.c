@@ -52,6 +52,6 @@ Test(batch, other_trainers_have_no_such_schedule)
                             "batch_schedule=step:every=5"};
 
     expect_fail(errand_run(&e, "sim:ranks=2"), OPTION,
-                "batch-schedule step is for trainer lockstep, not server");
+                "step:every=5 cannot be used with --trainer server");
     errand_close(&e);
 }

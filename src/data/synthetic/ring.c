@@ -74,7 +74,8 @@ const tally_source_ops tally_source_ring = {
               .brief = "synthetic Gaussians on a circle",
               .paper = "",
               .options = options,
-              .options_size = sizeof(ring)},
+              .options_size = sizeof(ring),
+              .brings = "provides built_in_data"},
     .open = open,
     .fetch = fetch,
 };

@@ -76,13 +76,16 @@ static tally_status fetch(const tally_source *s, tally_split split,
     return TALLY_OK;
 }
 
+static const char declaration[] = "model=mlp:hidden=40x40,activation=tanh rule=adam\n"
+                                  "provides built_in_data";
+
 const tally_source_ops tally_source_sinusoids = {
     .about = {.name = "sinusoids",
               .brief = "few-shot regression of sine waves, for meta-learning",
               .paper = "arXiv:1703.03400",
               .options = options,
               .options_size = sizeof(sinusoids),
-              .brings = "model=mlp:hidden=40x40,activation=tanh rule=adam"},
+              .brings = declaration},
     .open = open,
     .fetch = fetch,
 };

@@ -104,7 +104,8 @@ const tally_source_ops tally_source_synthetic = {
               .brief = "synthetic Gaussian clusters",
               .paper = "",
               .options = options,
-              .options_size = sizeof(synthetic)},
+              .options_size = sizeof(synthetic),
+              .brings = "provides built_in_data"},
     .open = open,
     .fetch = fetch,
 };

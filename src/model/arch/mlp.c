@@ -121,11 +121,15 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
     return TALLY_OK;
 }
 
+static const char declaration[] = "if activation=leaky_relu uses slope\n"
+                                  "if activation=gelu uses form";
+
 const tally_model_ops tally_model_mlp = {
     .about = {.name = "mlp",
               .brief = "dense layers with an activation between them",
               .paper = "Rumelhart et al. 1986",
               .options = options,
-              .options_size = sizeof(mlp)},
+              .options_size = sizeof(mlp),
+              .brings = declaration},
     .build = build,
 };

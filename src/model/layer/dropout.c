@@ -34,7 +34,8 @@ const tally_layer_ops tally_layer_dropout = {
               .brief = "while training, each value is 0 by chance",
               .paper = "Srivastava et al. 2014",
               .options = options,
-              .options_size = sizeof(dropout)},
+              .options_size = sizeof(dropout),
+              .brings = "provides training_noise"},
     .shape = tally_layer_keep_shape,
     .define = define,
 };

@@ -40,7 +40,8 @@ const tally_layer_ops tally_layer_stochastic_depth = {
               .brief = "while training, what a block adds is left out by chance",
               .paper = "arXiv:1603.09382",
               .options = options,
-              .options_size = sizeof(stochastic_depth)},
+              .options_size = sizeof(stochastic_depth),
+              .brings = "provides training_noise"},
     .shape = tally_layer_keep_shape,
     .define = define,
 };

@@ -102,13 +102,22 @@ static void close(tally_estimator *e)
     free(e->inner);
 }
 
+static const char declaration[] =
+    "rule=adam rate=0.001\n"
+    "if of=activity uses losses\n"
+    "if losses=group uses groups\n"
+    "if of=weight uses directions\n"
+    "rejects loss_scaling: the loss scale follows a backward pass\n"
+    "if several_ranks !of=weight rejects no_messages: each rank would keep its own "
+    "gradient";
+
 const tally_estimator_ops tally_estimator_forward = {
     .about = {.name = "forward",
               .brief =
                   "forward gradient: directional derivatives, without a backward pass", .paper = "arXiv:2210.03310",
               .options = options,
               .options_size = sizeof(forward),
-              .brings = "rule=adam rate=0.001"},
+              .brings = declaration},
     .traits = TALLY_AGREES,
     .open = open,
     .gradient = gradient,

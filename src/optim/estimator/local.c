@@ -35,13 +35,16 @@ static tally_status open(tally_estimator *e)
                            .seed = e->seed});
 }
 
+static const char declaration[] = "rate=0.01\n"
+                                  "if loss=group uses groups";
+
 const tally_estimator_ops tally_estimator_local = {
     .about = {.name = "local",
               .brief = "greedy local learning: each block of layers has its own loss",
               .paper = "arXiv:2210.03310",
               .options = options,
               .options_size = sizeof(local),
-              .brings = "rate=0.01"},
+              .brings = declaration},
     .open = open,
     .gradient = estimator_blocks_gradient,
 };

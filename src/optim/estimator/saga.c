@@ -26,12 +26,16 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
     return estimator_notify(e, l);
 }
 
+static const char declaration[] =
+    "rule=sgd rate=0.05\n"
+    "rejects loss_scaling: the loss scale follows the gradient of a whole batch";
+
 const tally_estimator_ops tally_estimator_saga = {
     .about = {.name = "saga",
               .brief = "SAGA: variance reduction with a table of per-sample gradients",
               .paper = "arXiv:1407.0202",
               .slots = estimator_table_slots,
-              .brings = "rule=sgd rate=0.05"},
+              .brings = declaration},
     .traits = TALLY_REMEMBERS | TALLY_OWNS_ROWS,
     .open = estimator_table_open,
     .gradient = gradient,

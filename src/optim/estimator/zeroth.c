@@ -112,13 +112,19 @@ static void close(tally_estimator *e)
     free(x);
 }
 
+static const char declaration[] =
+    "rule=adam rate=0.003\n"
+    "if synchronous !task !mix !false_gradients !corrupt_messages implies "
+    "exchange=none\n"
+    "rejects loss_scaling: the loss scale follows a backward pass";
+
 const tally_estimator_ops tally_estimator_zeroth = {
     .about = {.name = "zeroth",
               .brief = "zeroth-order: finite differences of the loss along random "
                        "directions", .paper = "Nesterov and Spokoiny 2017",
               .options = options,
               .options_size = sizeof(zeroth),
-              .brings = "exchange=none rule=adam rate=0.003"},
+              .brings = declaration},
     .traits = TALLY_AGREES | TALLY_TAKES_NO_SLOPE,
     .open = open,
     .gradient = gradient,

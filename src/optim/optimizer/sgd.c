@@ -45,6 +45,7 @@ const tally_rule_ops tally_rule_sgd = {
               .brief = "stochastic gradient descent",
               .paper = "Robbins and Monro 1951",
               .options = options,
-              .options_size = sizeof(sgd)},
+              .options_size = sizeof(sgd),
+              .brings = "provides plain_sgd"},
     .apply = apply,
 };

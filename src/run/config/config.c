@@ -1,7 +1,7 @@
 /* config.c — settings by name, from several origins, resolved to one set of options.
  *
  *     settings   (origin, name, value) in the order they came; each checked as it comes
- *     member     of a family, and the rate: precedence.c says whose word counts
+ *     member     of a family, and the rate: precedence.c and implied.c decide
  *     options    the member's defaults, then the pairs of that spec, then the keys
  *                ("rule.beta2") whose origin is not lower than the spec's
  *
@@ -17,6 +17,7 @@
 #include "data/augment/augment.h"
 #include "data/text/text.h"
 #include "model/model.h"
+#include "run/config/implied.h"
 #include "run/config/names.h"
 #include "run/config/players.h"
 #include "run/config/precedence.h"
@@ -49,7 +50,7 @@ static tally_status settings_open(tally_run *run)
 
 static tally_status settings_add(settings *s, const char *name, const char *value)
 {
-    setting fresh = {s->origin, strdup(s->where), strdup(name), strdup(value)};
+    setting fresh = {s->origin, strdup(s->where), strdup(name), strdup(value), ""};
 
     if (s->count == s->room) {
         size_t room = s->room ? 2 * s->room : 16;
@@ -95,6 +96,7 @@ void tally_config_close(tally_run *run)
     free(s->at);
     free(s->where);
     tally_options_close(&tally_config_about, s->resolved);
+    tally_selection_close(&s->selection);
     free(s);
     run->config = NULL;
     run->options = NULL;
@@ -259,6 +261,9 @@ tally_status tally_run_set(tally_run *run, const char *name, const char *value)
     value = tally_config_canonical(field, value, canonical);
     TALLY_TRY(at_place(s->where, check(field, name, value)));
     TALLY_TRY(settings_add(s, field, value));
+    if (s->origin > TALLY_FROM_MANIFEST && !strchr(name, '.') == !strchr(field, '.'))
+        snprintf(s->at[s->count - 1].flag, sizeof s->at->flag, "%.*s",
+                 (int)strcspn(name, "."), name);
     return TALLY_OK;
 }
 
@@ -293,23 +298,26 @@ static tally_status set_keys(const settings *s, const tally_option *o,
     return TALLY_OK;
 }
 
-/* Opens a model with the defaults that the trainer brings, under the pairs of its spec. */
-static tally_status open_model(const settings *s, const char *spec,
+/* Opens a model with the defaults that the trainer implies ("gamlp.init=uniform"), under
+ * the pairs of its spec. */
+static tally_status open_model(const tally_about *trainer, const char *spec,
                                const tally_about **about, void **opened)
 {
     const char *pairs = strchr(spec, ':');
-    char joined[2 * TALLY_SPEC_MOST], room[TALLY_BROUGHT_MOST];
+    char joined[2 * TALLY_SPEC_MOST], key[2 * NAME_MOST];
     size_t used = 0, count = 0;
 
     tally_text_append(joined, sizeof joined, &used, "%.*s", (int)strcspn(spec, ":"),
                       spec);
     TALLY_TRY(tally_family_find(&tally_model_family, joined, about));
     for (const tally_option *o = (*about)->options; o && o->name; o++) {
-        const char *value = tally_settings_model_key(s, (*about)->name, o->name, room);
+        snprintf(key, sizeof key, "%s.%s", (*about)->name, o->name);
+        const tally_substring value = tally_implied_default(trainer, key);
 
-        if (value)
-            tally_text_append(joined, sizeof joined, &used, "%c%s=%s",
-                              count++ ? ',' : ':', o->name, value);
+        if (value.at)
+            tally_text_append(joined, sizeof joined, &used, "%c%s=%.*s",
+                              count++ ? ',' : ':', o->name, (int)value.length,
+                              value.at);
     }
     if (pairs && pairs[1])
         tally_text_append(joined, sizeof joined, &used, ",%s", pairs + 1);
@@ -327,8 +335,9 @@ static tally_status resolve_member(const settings *s, const tally_option *o,
     tally_status status;
     size_t used = strlen(text);
 
-    if (family == &tally_model_family)
-        TALLY_TRY(open_model(s, spec, &about, &opened));
+    if (family == &tally_model_family && s->selection.count)
+        TALLY_TRY(open_model(tally_selection_option(&s->selection, "trainer")->member,
+                             spec, &about, &opened));
     else if (!is_word(family, spec))
         TALLY_TRY(tally_family_open(family, spec, &about, &opened));
     status = set_keys(s, o, from, about, opened);
@@ -345,15 +354,15 @@ static tally_status resolve_member(const settings *s, const tally_option *o,
     return status;
 }
 
-static tally_status resolve_family(const settings *s, const tally_option *o, char *text,
-                                   size_t most)
+static tally_status resolve_family(const settings *s, const tally_option *o,
+                                   const char *otherwise, char *text, size_t most)
 {
     char spec[TALLY_SPEC_MOST], one[TALLY_SPEC_MOST];
     const char *left = spec;
     tally_origin from;
 
     text[0] = '\0';
-    TALLY_TRY(tally_settings_spec(s, o, spec, &from));
+    TALLY_TRY(tally_settings_spec(s, o, otherwise, spec, &from));
     while (left) {
         take_member(tally_settings_family(o->name), &left, one);
         TALLY_TRY(resolve_member(s, o, from, one, text, most));
@@ -370,58 +379,99 @@ bool tally_config_is_default(const char *name, const char *value)
     while (o->name && strcmp(o->name, name) != 0)
         o++;
     return o->name && tally_settings_family(name) &&
-           resolve_family(&nothing, o, text, sizeof text) == TALLY_OK &&
+           resolve_family(&nothing, o, o->initial, text, sizeof text) == TALLY_OK &&
            strcmp(text, value) == 0;
 }
 
 bool tally_config_says(const tally_run *run, const char *name)
 {
-    const settings *s = run->config;
-    size_t n = strlen(name);
-
-    for (size_t i = 0; s && i < s->count; i++) {
-        const char *said = s->at[i].name;
-
-        if (strncmp(said, name, n) == 0 && (!said[n] || said[n] == '.')) return true;
-    }
-    return false;
+    return run->config && tally_settings_given(run->config, name);
 }
 
-static tally_status resolve(const settings *s, tally_config *config)
+static tally_status select_members(settings *s, tally_choice *c, const char *specs)
 {
-    for (const tally_option *o = tally_config_about.options; o->name; o++) {
-        char text[TALLY_SPEC_MOST], room[TALLY_BROUGHT_MOST];
-        const char *value = text;
+    bool changed = !tally_config_is_default(c->option->name, specs);
+    char one[TALLY_SPEC_MOST];
 
-        if (tally_settings_family(o->name))
-            TALLY_TRY(resolve_family(s, o, text, sizeof text));
-        else
-            value = tally_settings_value(s, o, room);
-        if (value)
-            TALLY_TRY(
-                tally_options_set(who, &tally_config_about, config, o->name, value));
+    while (specs) {
+        take_member(tally_settings_family(c->option->name), &specs, one);
+        TALLY_TRY(tally_selection_set(&s->selection, c, one, changed));
     }
+    return TALLY_OK;
+}
+
+/* config has the option's default before, and its value afterwards. */
+static tally_status resolve_option(settings *s, const tally_dropped *dropped,
+                                   tally_choice *c, tally_config *config)
+{
+    const tally_option *o = c->option;
+    char text[TALLY_SPEC_MOST], implied[TALLY_IMPLIED_MOST];
+    char initial[TALLY_OPTION_TEXT_MOST];
+    const char *value = tally_settings_value(s, o);
+
+    if (!value) value = tally_implied_value(&s->selection, dropped, c, implied);
+    if (!value) return TALLY_OK;
+    if (tally_settings_family(o->name)) {
+        TALLY_TRY(resolve_family(s, o, value, text, sizeof text));
+        TALLY_TRY(tally_options_set(who, &tally_config_about, config, o->name, text));
+        return select_members(s, c, text);
+    }
+    tally_options_get(&tally_config_about, config, o->name, initial);
+    TALLY_TRY(tally_options_set(who, &tally_config_about, config, o->name, value));
+    tally_options_get(&tally_config_about, config, o->name, text);
+    return tally_selection_set(&s->selection, c, text, strcmp(text, initial) != 0);
+}
+
+static tally_status resolve_options(settings *s, const tally_dropped *dropped,
+                                    tally_config *config)
+{
+    tally_choice *c;
+
+    for (c = s->selection.at; c < s->selection.at + s->selection.count; c++) {
+        const setting *given = tally_settings_given(s, c->option->name);
+
+        c->given = given != NULL;
+        if (given) snprintf(c->flag, sizeof c->flag, "%s", given->flag);
+        c->strategy = tally_settings_strategy(s, c->option->name);
+    }
+    for (size_t i = 0; (c = tally_implied_order(&s->selection, i)); i++)
+        TALLY_TRY(resolve_option(s, dropped, c, config));
+    return TALLY_OK;
+}
+
+/* A failure leaves the options as they were.  The number of ranks is not known yet:
+ * implied defaults must suit any. */
+static tally_status resolve(tally_run *run, const tally_dropped *dropped)
+{
+    const tally_facts facts = {.several_ranks = true, .own_objective = run->objective};
+    settings *s = run->config;
+    settings next = *s;
+    void *fresh = NULL;
+    tally_status status = tally_selection_open(&next.selection, facts);
+
+    if (!status) status = tally_options_open(who, &tally_config_about, NULL, &fresh);
+    if (!status) status = resolve_options(&next, dropped, fresh);
+    tally_selection_close(status ? &next.selection : &s->selection);
+    tally_options_close(&tally_config_about, status ? fresh : s->resolved);
+    if (status) return status;
+    s->selection = next.selection;
+    run->options = s->resolved = fresh;
     return TALLY_OK;
 }
 
 tally_status tally_config_resolve(tally_run *run)
 {
-    void *fresh;
+    tally_dropped dropped = {0};
 
     TALLY_TRY(settings_open(run));
     settings *s = run->config;
     TALLY_TRY(tally_players_assign(s));
     TALLY_TRY(tally_config_detect_data(s));
-    TALLY_TRY(tally_options_open(who, &tally_config_about, NULL, &fresh));
-    tally_status status = resolve(s, fresh);
-    if (status) {
-        tally_options_close(&tally_config_about, fresh);
-        return status;
-    }
-    tally_options_close(&tally_config_about, s->resolved);
-    s->resolved = fresh;
-    run->options = s->resolved;
-    return TALLY_OK;
+    do
+        TALLY_TRY(resolve(run, &dropped));
+    while (tally_implied_drop(&s->selection, &dropped));
+    return tally_implied_restore(&s->selection, &dropped) ? resolve(run, &dropped)
+                                                          : TALLY_OK;
 }
 
 tally_status tally_config_hold(tally_run *run, bool *fits)

@@ -34,13 +34,24 @@ static bool is_model(const setting *x, bool named)
            named == (tally_players_model(x->value) != x->value);
 }
 
+static bool trainer_plays(const settings *s)
+{
+    const setting *chosen = tally_settings_winner(s, "trainer");
+    const tally_about *trainer =
+        chosen ? tally_spec_member(&tally_trainer_family, chosen->value) : NULL;
+    const tally_substring game = {"game", strlen("game")};
+
+    return trainer &&
+           tally_declaration_has(trainer->brings, TALLY_READS, game, trainer, NULL);
+}
+
 static tally_status find_cast(const settings *s, cast *c)
 {
     const setting *chosen = tally_settings_winner(s, "game");
     const tally_game_ops *game;
     size_t used = 0;
 
-    if (!chosen || !tally_settings_play(s)) return TALLY_OK;
+    if (!chosen || !trainer_plays(s)) return TALLY_OK;
     TALLY_TRY(tally_game_find(chosen->value, &game));
     c->game = game->about.name;
     for (const tally_option *o = game->about.options; o && o->name; o++) {

@@ -1,19 +1,22 @@
-/* precedence.h — of all that was said about an option, what counts. */
+/* precedence.h — which of the settings of an option counts. */
 
 #ifndef TALLY_RUN_CONFIG_PRECEDENCE_H
 #define TALLY_RUN_CONFIG_PRECEDENCE_H
 
 #include "run/config/config.h"
+#include "run/config/selection.h"
 
 typedef struct setting {
     tally_origin origin;
     char *where, *name, *value; /* owned; name: "rate", "rule", "rule.beta2" */
+    char flag[32];              /* the option as it was spelled, without a key */
 } setting;
 
 /* What run->config points to. */
 typedef struct settings {
-    tally_config *resolved; /* owned; NULL before the first resolve */
-    setting *at;            /* owned */
+    tally_config *resolved;    /* owned; NULL before the first resolve */
+    tally_selection selection; /* the same, with members and their declarations */
+    setting *at;               /* owned */
     size_t count, room;
     tally_origin origin; /* of the settings to come */
     char *where;         /* owned */
@@ -30,22 +33,19 @@ const char *tally_settings_flag(const char *name);
 /* The setting of that name which wins, or NULL. */
 const setting *tally_settings_winner(const settings *s, const char *name);
 
-/* Whether the trainer is game. */
-bool tally_settings_play(const settings *s);
+/* The last setting of the option or of one of its keys, or NULL. */
+const setting *tally_settings_given(const settings *s, const char *name);
 
-/* spec <- that of a family, before its keys; *from: the origin below which keys are
- * void. */
+/* The name of the strategy that decides the option, or NULL. */
+const char *tally_settings_strategy(const settings *s, const char *name);
+
+/* spec <- that of a family, before its keys, or `otherwise` when nothing sets it; *from:
+ * the origin below which keys are void. */
 tally_status tally_settings_spec(const settings *s, const tally_option *o,
-                                 char spec[TALLY_SPEC_MOST], tally_origin *from);
+                                 const char *otherwise, char spec[TALLY_SPEC_MOST],
+                                 tally_origin *from);
 
-enum { TALLY_BROUGHT_MOST = 128 }; /* bytes of a value that a member brings */
-
-/* The value of an option that is no family, maybe in room; NULL: it has none. */
-const char *tally_settings_value(const settings *s, const tally_option *o,
-                                 char room[TALLY_BROUGHT_MOST]);
-
-/* The default that the trainer brings for a key of that model, in room, or NULL. */
-const char *tally_settings_model_key(const settings *s, const char *model,
-                                     const char *key, char room[TALLY_BROUGHT_MOST]);
+/* The value that a setting or the strategy gives to an option, or NULL. */
+const char *tally_settings_value(const settings *s, const tally_option *o);
 
 #endif

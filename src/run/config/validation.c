@@ -1,253 +1,185 @@
-/* validation.c — options that do not go together: a choice that nobody would read is a mistake,
- * and is told with what would read it. */
+/* validation.c — whether the options of a run can be combined.
+ *
+ * This file knows no member.  It evaluates their declarations (tally/option.h), and words
+ * the first conflict with the options that the user gave and the members that would fit. */
 
 #include "run/config/validation.h"
 
+#include "base/text.h"
 #include "comm/recovery/snapshots.h"
-#include "run/config/config.h"
 #include "run/config/precedence.h"
-#include "train/local/mix.h"
-#include "train/trainer.h"
+#include "run/config/traits.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
-static tally_status refuse(const char *option, const char *spec, const char *reader,
-                           const char *instead)
-{
-    if (tally_config_is_default(option, spec)) return TALLY_OK;
-    char flag[32];
+/* ---- finding a conflict ---- */
 
-    snprintf(flag, sizeof flag, "%s", tally_settings_flag(option));
-    for (char *p = flag; *p; p++)
-        if (*p == '_') *p = '-';
-    return TALLY_FAIL(OPTION, "%s %s is for %s, not %s: leave --%s out, or take %s",
-                      flag, spec, reader, instead, flag, reader);
+static bool is_violated(const tally_selection *s, const tally_choice *c,
+                        tally_verb verb, tally_conflict *conflict)
+{
+    tally_clause clause;
+    tally_substring word;
+
+    for (const char *text = c->declaration;
+         c->read && tally_selection_next(s, c, &text, verb, &clause);)
+        while (tally_substring_next(&clause.words, &word)) {
+            const tally_choice *other = tally_selection_find(s, c, word);
+
+            *conflict = (tally_conflict){verb, c, other, word, clause.reason};
+            if ((other != NULL) == (verb == TALLY_REJECTS)) return true;
+        }
+    return false;
 }
 
-static tally_status check_agreement(const tally_run *run)
+static bool is_unread(const tally_choice *c, tally_conflict *conflict)
 {
-    const tally_estimator *e = &run->estimator;
-    const tally_attack_ops *a = run->attack.ops;
+    const char *name = c->option->name;
 
-    if (!run->exchange.ops->keeps || run->comm->size == 1) return TALLY_OK;
-    if (a && a->lie)
-        return TALLY_FAIL(
-            OPTION,
-            "attack %s changes the gradient that a rank sends, and exchange "
-            "none sends nothing: take --exchange allreduce or gather",
-            a->about.name);
-    if (tally_mix_apart(&run->mix))
-        return TALLY_FAIL(OPTION,
-                          "mix %s averages weights by the exchange, and exchange none "
-                          "sends nothing: leave --exchange out",
-                          run->mix.ops->about.name);
-    if (e->traits & TALLY_AGREES) return TALLY_OK;
-    return TALLY_FAIL(
-        OPTION,
-        "exchange none leaves each rank with its own gradient: it is for "
-        "estimators whose ranks agree by a few numbers, such as zeroth, not "
-        "%s",
-        e->ops->about.name);
+    *conflict = (tally_conflict){
+        .kind = TALLY_READS, .subject = c, .word = {name, strlen(name)}
+    };
+    return c->changed && !c->read && tally_option_use_of(name) == TALLY_UNREAD_FAILS;
 }
 
-/* *plain <- whether a spec changes nothing that its member has by default. */
-static tally_status is_plain(const tally_family *family, const char *spec, bool *plain)
+/* Rejections come first: they name two options and mostly give a reason. */
+bool tally_conflict_find(const tally_selection *s, tally_conflict *conflict)
 {
-    const tally_about *about;
-    void *options, *defaults;
-    char is[TALLY_SPEC_MOST], was[TALLY_SPEC_MOST];
+    for (size_t i = 0; i < s->count; i++)
+        if (is_violated(s, &s->at[i], TALLY_REJECTS, conflict)) return true;
+    for (size_t i = 0; i < s->count; i++)
+        if (is_unread(&s->at[i], conflict)) return true;
+    for (size_t i = 0; i < s->count; i++)
+        if (is_violated(s, &s->at[i], TALLY_NEEDS, conflict)) return true;
+    return false;
+}
 
-    *plain = false;
-    TALLY_TRY(tally_family_open(family, spec, &about, &options));
-    tally_status status = tally_options_print(about, options, is, sizeof is);
-    if (!status) status = tally_options_open(about->name, about, NULL, &defaults);
-    if (!status) {
-        status = tally_options_print(about, defaults, was, sizeof was);
-        tally_options_close(about, defaults);
+/* ---- wording it ---- */
+
+/* The first member for option c that would read or provide `word`, or NULL. */
+static const tally_about *first_with(const tally_choice *c, tally_verb verb,
+                                     tally_substring word)
+{
+    const tally_family *family = tally_settings_family(c->option->name);
+    const tally_about *member;
+
+    for (size_t i = 0; family && (member = tally_family_at(family, i)); i++) {
+        char *text = NULL;
+        bool found =
+            !tally_traits_declare(c->option->name, false, member, NULL, &text) &&
+            tally_declaration_has(text, verb, word, member, NULL);
+
+        free(text);
+        if (found) return member;
     }
-    tally_options_close(about, options);
-    *plain = !status && strcmp(is, was) == 0;
-    return status;
+    return NULL;
 }
 
-/* An estimator that takes no slope sees losses alone: those of samples as they are. */
-static tally_status check_values(const tally_run *run)
+/* Returns the option whose member is the reason that nothing reads or provides `word`,
+ * and appends to `remedy` what would: " --trainer lockstep --exchange gather".  It follows
+ * up to `depth` options that are not read themselves. */
+static const tally_choice *find_cause(const tally_selection *s, tally_verb verb,
+                                      tally_substring word, int depth,
+                                      char remedy[TALLY_CHOICE_TEXT_MOST])
+{
+    for (const tally_choice *c = s->at; depth > 0 && c < s->at + s->count; c++) {
+        const tally_about *member = first_with(c, verb, word);
+        const tally_substring name = {c->option->name, strlen(c->option->name)};
+        char flag[TALLY_FLAG_MOST];
+
+        if (!member) continue;
+        const tally_choice *cause =
+            c->read ? c : find_cause(s, TALLY_READS, name, depth - 1, remedy);
+        size_t used = strlen(remedy);
+
+        tally_text_append(remedy, TALLY_CHOICE_TEXT_MOST, &used, " %s %s",
+                          tally_choice_flag(c, flag), member->name);
+        return cause;
+    }
+    return tally_selection_option(s, "trainer");
+}
+
+/* Whether the user can remove the option. */
+static bool is_removable(const tally_choice *c)
+{
+    return c->given && c->changed;
+}
+
+/* text <- what to do, unless the reason says it after a semicolon. */
+static void advise(const tally_conflict *conflict, const char *remedy, char *text,
+                   size_t most)
+{
+    const tally_substring reason = conflict->reason;
+    const tally_choice *other = conflict->other;
+    char flag[TALLY_FLAG_MOST];
+    size_t used = 0;
+    size_t count = 0;
+
+    text[0] = '\0';
+    if (reason.length)
+        tally_text_append(text, most, &used, ": %.*s", (int)reason.length, reason.at);
+    if (reason.length && memchr(reason.at, ';', reason.length)) return;
+    if (remedy[0] && ++count) tally_text_append(text, most, &used, "; use%s", remedy);
+    if (other && other != conflict->subject && is_removable(other))
+        tally_text_append(text, most, &used, "%s remove %s", count++ ? ", or" : ";",
+                          tally_choice_flag(other, flag));
+    if (other != conflict->subject && is_removable(conflict->subject))
+        tally_text_append(text, most, &used, "%s %s",
+                          remedy[0] ? ", or remove"
+                          : count   ? " or"
+                                    : "; remove",
+                          tally_choice_flag(conflict->subject, flag));
+}
+
+static tally_status refuse(const tally_selection *s, const tally_conflict *conflict)
+{
+    char first[TALLY_CHOICE_TEXT_MOST];
+    char second[TALLY_CHOICE_TEXT_MOST];
+    char remedy[TALLY_CHOICE_TEXT_MOST] = "";
+    char advice[2 * TALLY_CHOICE_TEXT_MOST];
+    const tally_choice *a = conflict->subject;
+    const tally_choice *b = conflict->other;
+
+    if (!b)
+        b = find_cause(s, conflict->kind == TALLY_NEEDS ? TALLY_PROVIDES : TALLY_READS,
+                       conflict->word, 3, remedy);
+    advise(conflict, remedy, advice, sizeof advice);
+    if (a == b)
+        return TALLY_FAIL(OPTION, "%s is not supported%s",
+                          tally_choice_describe(a, first), advice);
+    return TALLY_FAIL(OPTION, "%s cannot be used with %s%s",
+                      tally_choice_describe(a, first), tally_choice_describe(b, second),
+                      advice);
+}
+
+tally_status tally_config_check(const tally_run *run, int ranks)
 {
     const tally_config *o = run->options;
-    const char *name = run->estimator.ops->about.name;
-    bool plain;
+    tally_selection s = ((const settings *)run->config)->selection;
+    tally_conflict conflict;
 
-    TALLY_TRY(refuse("augment", o->augment, "estimator exact", name));
-    TALLY_TRY(refuse("adversary", o->adversary, "estimator exact", name));
-    TALLY_TRY(is_plain(&tally_loss_family, o->loss, &plain));
-    if (plain) return TALLY_OK;
-    return TALLY_FAIL(
-        OPTION,
-        "estimator %s looks at the plain loss, and would pass over what %s "
-        "changes while training: take estimator exact, or loss %.*s",
-        name, o->loss, (int)strcspn(o->loss, ":"), o->loss);
-}
-
-/* Estimators and batches that want the same samples of all ranks, or them once. */
-static tally_status check_estimates(const tally_run *run)
-{
-    const tally_config *o = run->options;
-    unsigned traits = run->estimator.traits;
-
-    if (run->sampler.shards) {
-        TALLY_TRY(
-            refuse("batch_schedule", o->batch_schedule, "shards dealt", o->shards));
-        if (traits & TALLY_OWNS_ROWS)
-            TALLY_TRY(refuse("estimator", o->estimator, "shards dealt", o->shards));
-    }
-    if (traits & TALLY_TAKES_NO_SLOPE && !run->objective) TALLY_TRY(check_values(run));
-    if (!tally_mix_apart(&run->mix)) return TALLY_OK;
-    if (traits & TALLY_REMEMBERS)
-        TALLY_TRY(refuse("estimator", o->estimator, "mix none", o->mix));
-    return refuse("batch_schedule", o->batch_schedule, "mix none", o->mix);
-}
-
-/* A game has models and losses of its own. */
-tally_status tally_choices_check_game(const tally_run *run)
-{
-    const tally_config *o = run->options;
-    const char *name = run->trainer->about.name;
-
-    if (strcmp(name, "game") != 0) return refuse("game", o->game, "trainer game", name);
-    if (!run->sourceless && !tally_config_is_default("model", o->model))
-        return TALLY_FAIL(
-            OPTION,
-            "model %s is of no player: give --model once for each, or say "
-            "whose it is, as in --model generator=mlp",
-            o->model);
-    TALLY_TRY(refuse("loss", o->loss, "trainer lockstep", name));
-    TALLY_TRY(refuse("compute", o->compute, "trainer lockstep", name));
-    TALLY_TRY(refuse("augment", o->augment, "trainer lockstep", name));
-    return refuse("estimator", o->estimator, "trainer lockstep", name);
-}
-
-/* Heavy ball takes all that the weights moved since its last step for its momentum. */
-static tally_status check_momentum(const tally_run *run)
-{
-    if (run->trainer != &tally_trainer_hogwild || run->comm->size == 1 ||
-        !strstr(run->options->rule, "form=heavyball"))
-        return TALLY_OK;
-    return TALLY_FAIL(OPTION,
-                      "with trainer hogwild, momentum:form=heavyball would repeat "
-                      "the steps of all other ranks: take form=velocity");
-}
-
-static tally_status check_ranks(const tally_run *run)
-{
-    unsigned long long wanted = run->options->ranks;
-    const tally_comm *c = run->comm;
-
-    if (!wanted || wanted == (unsigned long long)c->size) return TALLY_OK;
-    return TALLY_FAIL(
-        OPTION,
-        "--ranks asks for %llu ranks, and comm %s has %d: leave --comm out, "
-        "or give it as many",
-        wanted, c->ops->about.name, c->size);
-}
-
-static tally_status check_guard(const tally_run *run)
-{
-    if (!run->options->guard) return TALLY_OK;
-    if (tally_trainer_has(run->trainer, TALLY_LOSES_RANKS))
-        return TALLY_FAIL(
-            OPTION,
-            "trainer %s goes on without ranks that are lost: leave --guard "
-            "out, and start it by tally launch --survive",
-            run->trainer->about.name);
-    if (tally_snapshots_enabled(run->comm)) return TALLY_OK;
-    return TALLY_FAIL(OPTION,
-                      "comm %s ends when a process is lost: leave --guard out, or "
-                      "--comm",
-                      run->comm->ops->about.name);
-}
-
-/* What members beyond the library's read nobody knows. */
-tally_status tally_choices_check(const tally_run *run)
-{
-    const tally_config *o = run->options;
-    const tally_exchange_ops *x = run->exchange.ops; /* NULL: not needed */
-    const char *name = run->trainer->about.name;
-    bool learns = tally_trainer_has(run->trainer, TALLY_LEARNS),
-         steps = tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE);
-
-    TALLY_TRY(check_ranks(run));
-    TALLY_TRY(check_guard(run));
-    TALLY_TRY(check_momentum(run));
-    if (!steps) {
-        const char *reader = "trainer lockstep or server";
-
-        TALLY_TRY(refuse("augment", o->augment, reader, name));
-        TALLY_TRY(refuse("adversary", o->adversary, reader, name));
-        TALLY_TRY(refuse("loss", o->loss, reader, name));
-        TALLY_TRY(refuse("compute", o->compute, reader, name));
-    }
-    if (!learns) TALLY_TRY(refuse("mix", o->mix, "trainer lockstep", name));
-    if (!learns && o->groups)
-        return TALLY_FAIL(OPTION, "groups=%llu is for mix outer, not trainer %s",
-                          (unsigned long long)o->groups, name);
-    if (!learns) TALLY_TRY(refuse("shards", o->shards, "trainer lockstep", name));
-    if (!run->mix.outer.ops)
-        TALLY_TRY(refuse("outer", o->outer, "mix outer",
-                         run->mix.ops ? run->mix.ops->about.name : name));
-    if (!learns) TALLY_TRY(refuse("probe", o->probe, "trainer lockstep", name));
-    if (!learns) TALLY_TRY(refuse("prox", o->prox, "trainer lockstep", name));
-    if (!learns && steps && run->rule.ops->asks)
+    s.facts.several_ranks = ranks > 1;
+    s.facts.no_data = run->sourceless;
+    if (tally_conflict_find(&s, &conflict)) return refuse(&s, &conflict);
+    if (o->groups && (uint64_t)ranks % o->groups)
         return TALLY_FAIL(OPTION,
-                          "rule %s looks at a step's samples more than once, which "
-                          "trainer lockstep lets it do, not %s",
-                          run->rule.ops->about.name, name);
-    if (run->rule.ops->asks && !tally_config_is_default("estimator", o->estimator))
-        return TALLY_FAIL(
-            OPTION,
-            "rule %s compares exact gradients, which estimator %s does not "
-            "give: leave --estimator out",
-            run->rule.ops->about.name, o->estimator);
-    TALLY_TRY(check_estimates(run));
-    if (run->sourceless) {
-        TALLY_TRY(refuse("data", o->data, "trainer lockstep", name));
-        TALLY_TRY(refuse("model", o->model, "trainer lockstep", name));
-        TALLY_TRY(refuse("penalty", o->penalty, "trainer lockstep", name));
-    }
-    if (strcmp(name, "policy") != 0)
-        TALLY_TRY(refuse("environment", o->environment, "trainer policy", name));
-    /* Of the chosen trainer: its consistency may have put another in its place. */
-    if (!tally_trainer_spec_has(o->trainer, TALLY_HAS_CONSISTENCY))
-        TALLY_TRY(refuse("consistency", o->consistency, "trainer server", name));
-    if (!tally_trainer_has(run->trainer, TALLY_EXCHANGES)) {
-        const char *reader = "trainer lockstep";
+                          "--groups %llu does not divide the number of ranks, %d",
+                          (unsigned long long)o->groups, ranks);
+    return TALLY_OK;
+}
 
-        TALLY_TRY(refuse("exchange", o->exchange, reader, name));
-        TALLY_TRY(refuse("aggregate", o->aggregate, reader, name));
-        return steps ? TALLY_OK
-                     : refuse("codec", o->codec, "trainer lockstep or server", name);
-    }
-    if (tally_mix_apart(&run->mix) && !run->mix.ops->rounds) {
-        const tally_attack_ops *a = run->attack.ops;
-
-        if (a && (a->lie || a->tamper))
-            return TALLY_FAIL(OPTION, "attack %s is for mix none or outer, not %s",
-                              a->about.name, o->mix);
-        TALLY_TRY(refuse("exchange", o->exchange, "mix none or outer", o->mix));
-        return refuse("aggregate", o->aggregate, "mix none or outer", o->mix);
-    }
-    if (run->rule.ops->asks && run->mix.group)
+tally_status tally_config_check_comm(const tally_config *o, const tally_comm *c)
+{
+    if (o->ranks && o->ranks != (uint64_t)c->size)
         return TALLY_FAIL(OPTION,
-                          "rule %s looks at a step's samples more than once, which "
-                          "ranks cannot do in groups: leave --groups out",
-                          run->rule.ops->about.name);
-    if (run->rule.ops->asks && x->form == TALLY_BITS)
+                          "--ranks asks for %llu ranks, but --comm %s has %d; remove "
+                          "--comm, or give it as many ranks",
+                          (unsigned long long)o->ranks, c->ops->about.name, c->size);
+    if (o->guard && !tally_snapshots_enabled(c))
         return TALLY_FAIL(OPTION,
-                          "rule %s compares gradients, of which exchange %s agrees on "
-                          "the signs alone: take exchange allreduce",
-                          run->rule.ops->about.name, x->about.name);
-    TALLY_TRY(check_agreement(run));
-    if (x->codes || !learns) return TALLY_OK;
-    TALLY_TRY(refuse("codec", o->codec, "exchange gather", x->about.name));
-    return refuse("aggregate", o->aggregate, "exchange gather", x->about.name);
+                          "--snapshot-every cannot be used with --comm %s, which ends "
+                          "when a process is lost; remove one of them",
+                          c->ops->about.name);
+    return TALLY_OK;
 }

@@ -1,16 +1,29 @@
-/* validation.h — whether the options of a run go together. */
+/* validation.h — whether the options of a run can be combined. */
 
 #ifndef TALLY_RUN_CONFIG_VALIDATION_H
 #define TALLY_RUN_CONFIG_VALIDATION_H
 
 #include "tally/run.h"
 
-/* Once trainer, rule, mix and exchange are there, as far as the trainer has them.  Returns
- * TALLY_OPTION.  Local. */
-tally_status tally_choices_check(const tally_run *run);
+#include "run/config/selection.h"
 
-/* Before there is anything to minimise: whether --game is read, and with it nothing that a
- * game would not read.  Local. */
-tally_status tally_choices_check_game(const tally_run *run);
+typedef struct tally_conflict {
+    /* TALLY_READS: nothing reads the subject.  TALLY_NEEDS: nothing provides `word`.
+     * TALLY_REJECTS: the subject rejects `other`. */
+    tally_verb kind;
+    const tally_choice *subject, *other;
+    tally_substring word, reason;
+} tally_conflict;
+
+/* Finds the first conflict among the declarations; false when there is none.  It depends
+ * on the selection alone. */
+bool tally_conflict_find(const tally_selection *s, tally_conflict *conflict);
+
+/* Returns TALLY_OPTION for a conflict among the resolved options of `run`, which need not
+ * be open, on that many ranks.  Reads no data and changes nothing.  Local. */
+tally_status tally_config_check(const tally_run *run, int ranks);
+
+/* Returns TALLY_OPTION when the comm is not what the options ask for.  Local. */
+tally_status tally_config_check_comm(const tally_config *o, const tally_comm *c);
 
 #endif

@@ -98,6 +98,8 @@ static void exchange(FILE *to, const tally_about *about)
 
 static void member(FILE *to, const tally_family *family, const tally_about *about)
 {
+    char defaults[256];
+
     fprintf(to, "## %s\n\n%s.\n\n", tally_member_label(family, about->name),
             about->brief);
     if (about->paper && about->paper[0]) fprintf(to, "Source: %s.\n\n", about->paper);
@@ -107,11 +109,8 @@ static void member(FILE *to, const tally_family *family, const tally_about *abou
     if (family == &tally_aggregate_family)
         fprintf(to, "Requires, with n ranks: %s.\n\n",
                 ((const tally_aggregate_ops *)(const void *)about)->needs);
-    if (about->brings) {
-        fputs("Implied defaults: `", to);
-        cli_words_defaults(to, about->brings);
-        fputs("`.\n\n", to);
-    }
+    if (cli_words_defaults(about, defaults, sizeof defaults))
+        fprintf(to, "Implied defaults: `%s`.\n\n", defaults);
     if (about->options && about->options->name) options(to, about, false);
     if (about->slots && about->slots->name) state(to, about);
 }

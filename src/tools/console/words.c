@@ -3,6 +3,7 @@
 #include "tools/console/words.h"
 
 #include "base/aliases.h"
+#include "base/declaration.h"
 #include "base/option.h"
 #include "base/printable.h"
 #include "base/text.h"
@@ -96,17 +97,25 @@ const char *cli_words_flag(const tally_family *family, char flag[TALLY_LABEL_MOS
     return flag;
 }
 
-void cli_words_defaults(FILE *to, const char *brings)
+const char *cli_words_defaults(const tally_about *about, char *text, size_t most)
 {
-    while (*brings) {
-        size_t key = strcspn(brings, "="), pair = strcspn(brings, " ");
-        char option[TALLY_LABEL_MOST], label[TALLY_LABEL_MOST];
+    char option[TALLY_LABEL_MOST], label[TALLY_LABEL_MOST];
+    tally_clause clause;
+    tally_substring pair;
+    size_t used = 0;
 
-        snprintf(option, sizeof option, "%.*s", (int)key, brings);
-        fprintf(to, "%s%.*s", tally_flag_label(option, label),
-                (int)(pair - key) + (brings[pair] == ' '), brings + key);
-        brings += pair + strspn(brings + pair, " ");
-    }
+    for (const char *at = about->brings;
+         tally_clause_next(&at, TALLY_IMPLIES, &clause);)
+        while (!clause.conditions.length &&
+               tally_substring_next(&clause.words, &pair)) {
+            size_t key = strcspn(pair.at, "= \n");
+
+            snprintf(option, sizeof option, "%.*s", (int)key, pair.at);
+            tally_text_append(text, most, &used, "%s%s%.*s", used ? " " : "",
+                              tally_flag_label(option, label), (int)(pair.length - key),
+                              pair.at + key);
+        }
+    return used ? text : NULL;
 }
 
 const char *cli_words_default(const tally_option *option)

@@ -20,8 +20,9 @@ void cli_words_range(const tally_option *option, char *text, size_t most);
 /* flag <- "--optimizer"; "" for a family that no flag chooses from, such as layer. */
 const char *cli_words_flag(const tally_family *family, char flag[TALLY_LABEL_MOST]);
 
-/* Prints the defaults that a member implies, by their standard names: "lr=0.001". */
-void cli_words_defaults(FILE *to, const char *brings);
+/* text <- the defaults that a member always implies, by their standard names: "lr=0.001".
+ * Returns text, or NULL when there are none. */
+const char *cli_words_defaults(const tally_about *about, char *text, size_t most);
 
 /* The default of an option as it is shown; NULL: it has none. */
 const char *cli_words_default(const tally_option *option);

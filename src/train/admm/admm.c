@@ -386,13 +386,20 @@ static tally_status train(tally_run *run)
     return status;
 }
 
+static const char declaration[] =
+    "gamlp.init=uniform\n"
+    "if quantize=p|pq|q uses bits levels low high\n"
+    "if method=mdlam uses eps eps_least\n"
+    "rejects own_objective: ADMM solves for the layers of --model\n"
+    "rejects penalty: ADMM has its own, mu";
+
 const tally_trainer_ops tally_trainer_admm = {
     .about = {.name = "admm",
               .brief =
                   "ADMM: gradient-free alternating updates, with layers in parallel", .paper = "Wang et al. 2021, arXiv:2105.09837",
               .options = options,
               .options_size = sizeof(admm_options),
-              .brings = "gamlp.init=uniform"},
+              .brings = declaration},
     .traits = TALLY_KEEPS_RANKS, /* each has its layers and rows */
     .open = open,
     .train = train,

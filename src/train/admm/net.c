@@ -22,19 +22,11 @@ static tally_status refuse_layer(const tally_layer *l)
 
 static tally_status check_run(const tally_run *run)
 {
-    if (run->f != &run->net)
-        return TALLY_FAIL(UNSUPPORTED, "trainer admm needs a model and data, and no "
-                                       "penalty: mu is its own");
     if (run->source.labels > 1)
         return TALLY_FAIL(
             UNSUPPORTED,
             "trainer admm supports one label per sample, not the %zu of data %s",
             run->source.labels, run->source.ops->about.name);
-    if (strncmp(run->options->loss, "cross_entropy", 13) != 0)
-        return TALLY_FAIL(UNSUPPORTED,
-                          "trainer admm: loss %s, expected cross_entropy: the last z "
-                          "is solved for",
-                          run->options->loss);
     return TALLY_OK;
 }
 

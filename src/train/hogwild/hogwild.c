@@ -568,19 +568,22 @@ static tally_status open(tally_run *run)
             "trainer hogwild shares weights in memory: it is for the ranks "
             "of one node, not of %d",
             run->comm->nodes);
-    if (strcmp(run->options->codec, "fp32") != 0)
-        return TALLY_FAIL(OPTION,
-                          "trainer hogwild sends nothing: codec %s is for messages",
-                          run->options->codec);
     return TALLY_OK;
 }
+
+static const char declaration[] =
+    "provides shared_weights\n"
+    "rejects codec: ranks share the weights in memory and send nothing\n"
+    "if several_ranks rejects displacement_momentum: the momentum would repeat the "
+    "steps of all other ranks; use form=velocity";
 
 const tally_trainer_ops tally_trainer_hogwild = {
     .about = {.name = "hogwild",
               .brief = "Hogwild!: lock-free updates of shared weights on one node",
               .paper = "Recht et al. 2011, Hogwild!",
               .options = options,
-              .options_size = sizeof(hogwild)},
+              .options_size = sizeof(hogwild),
+              .brings = declaration},
     .traits = TALLY_STEPS_BY_RULE | TALLY_LOSES_RANKS,
     .roles = roles,
     .open = open,

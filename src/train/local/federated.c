@@ -471,6 +471,10 @@ static void close(tally_mix *m)
     free(p);
 }
 
+static const char declaration[] = "rule=sgd\n"
+                                  "if method=fedprox uses pull\n"
+                                  "if !shards ignores .passes: without --shards";
+
 const tally_mix_ops tally_mix_federated = {
     .about = {.name = "federated",
               .brief = "rounds in which some ranks work, each on its own rows",
@@ -478,7 +482,7 @@ const tally_mix_ops tally_mix_federated = {
               .options = options,
               .options_size = sizeof(federated),
               .slots = slots,
-              .brings = "rule=sgd"},
+              .brings = declaration},
     .open = open,
     .mix = mix,
     .differs = differs,

@@ -63,11 +63,6 @@ static tally_status check_method(const gossiper *o, const char *method)
                           "mix gossip: method=%s needs neighbours that stay: any graph "
                           "but one_peer",
                           method);
-    if (!o->method->codes && strcmp(o->codec, "fp32") != 0)
-        return TALLY_FAIL(OPTION,
-                          "codec %s is for --mix gossip:method=choco, not method=%s: "
-                          "leave --codec out, or take that",
-                          o->codec, method);
     return TALLY_OK;
 }
 
@@ -148,13 +143,20 @@ static bool differs(const tally_mix *m, uint64_t step)
     return step > 0 && m->comm->size > 1;
 }
 
+static const char declaration[] =
+    "if graph=file uses file\n"
+    "if method=choco uses pull\n"
+    "if !method=choco rejects codec: only method=choco compresses its messages; use "
+    "that method, or no compression";
+
 const tally_mix_ops tally_mix_gossip = {
     .about = {.name = "gossip",
               .brief = "each step ends with a mean over a few neighbours",
               .paper = "Lian et al. 2017, arXiv:1705.09056",
               .options = options,
               .options_size = sizeof(gossip),
-              .slots = slots},
+              .slots = slots,
+              .brings = declaration},
     .open = open,
     .mix = mix,
     .differs = differs,

@@ -262,13 +262,17 @@ static void close(tally_mix *m)
     free(p);
 }
 
+static const char declaration[] = "reads groups\n"
+                                  "if delay=1 uses pull";
+
 const tally_mix_ops tally_mix_outer = {
     .about = {.name = "outer",
               .brief = "local steps, then a step of --outer by what came of them",
               .paper = "Stich 2018, arXiv:1805.09767",
               .options = options,
               .options_size = sizeof(outer),
-              .slots = slots},
+              .slots = slots,
+              .brings = declaration},
     .open = open,
     .mix = mix,
     .differs = differs,

@@ -9,6 +9,7 @@
 
 #include "train/local/rounds.h"
 
+#include "base/declaration.h"
 #include "train/learner/byzantine.h"
 
 #include <math.h>
@@ -19,11 +20,12 @@
  * small one, step for all steps of a round: digits was learned best with ten times that. */
 static double usual_rate(const tally_rule *rule)
 {
-    const char *brings = rule->ops->about.brings;
+    const tally_about *about = &rule->ops->about;
+    const char *implied = tally_implied_default(about, "rate").at;
 
-    if (strcmp(rule->ops->about.name, "sgd") == 0) return 1;
-    if (!brings || strncmp(brings, "rate=", 5) != 0) return 0.1;
-    double rate = strtod(brings + 5, NULL);
+    if (tally_provides(about, NULL, "plain_sgd")) return 1;
+    if (!implied) return 0.1;
+    double rate = strtod(implied, NULL);
     return rate < 0.1 ? 10 * rate : rate;
 }
 
@@ -55,11 +57,6 @@ tally_status mix_rounds_open(mix_rounds *r, tally_mix *m, tally_real *x, tally_r
     };
     byzantine_wrap(&r->common, inner->attack);
     TALLY_TRY(tally_rule_open(&m->outer, m->terms.outer, m->layout));
-    if (m->outer.ops->asks || m->outer.ops->start)
-        return TALLY_FAIL(OPTION,
-                          "rule %s wants more than what came of local steps: take "
-                          "--outer momentum, or adam",
-                          m->outer.ops->about.name);
     if (isnan(rate)) r->rate = usual_rate(&m->outer);
     return tally_learner_prepare(&r->common, false);
 }

@@ -57,19 +57,10 @@ static const tally_option options[] = {
 static tally_status hand_over(tally_run *run, const tally_trainer_ops *to)
 {
     const tally_server *o = run->trainer_options;
-    const char *name = run->consistency->name;
     const tally_about *about;
     char spec[128];
     void *opened;
 
-    if (strcmp(o->servers, "1") != 0)
-        return TALLY_FAIL(OPTION, "consistency %s has no servers: leave out servers=%s",
-                          name, o->servers);
-    if (o->damp || o->compensate || o->record || o->replay)
-        return TALLY_FAIL(OPTION,
-                          "consistency %s has no server that could damp, "
-                          "compensate, record or replay",
-                          name);
     snprintf(spec, sizeof spec, "%s:flops=%.17g,nap=%.17g", to->about.name, o->flops,
              o->nap);
     TALLY_TRY(tally_family_open(&tally_trainer_family, spec, &about, &opened));
@@ -105,26 +96,11 @@ static tally_status roles(tally_run *run)
     return TALLY_OK;
 }
 
-/* What is for gradients that come alone means nothing where they are gathered. */
 static tally_status open(tally_run *run)
 {
-    const tally_server *o = run->trainer_options;
-
-    if ((o->damp || o->compensate) && tally_consistency_of(run)->need)
-        return TALLY_FAIL(
-            OPTION,
-            "trainer server: consistency %s adds gradients of the present "
-            "step, of which none is stale: leave out damp and compensate",
-            run->consistency->name);
-    if ((o->record || o->replay) && run->holders > 1)
-        return TALLY_FAIL(
-            OPTION,
-            "trainer server: record and replay are for servers=1: each of "
-            "%d servers has an order of arrival of its own",
-            run->holders);
     const tally_consistency_ops *c = tally_consistency_of(run);
+
     TALLY_TRY(tally_coding_check(run));
-    TALLY_TRY(tally_local_check(run));
     if (c->check) TALLY_TRY(c->check(run));
     return tally_recall_open(run);
 }
@@ -166,13 +142,28 @@ static tally_status train(tally_run *run)
     return status;
 }
 
+static const char declaration[] =
+    "if damp=polynomial|hinge uses power\n"
+    "if damp=hinge uses after\n"
+    "if compensate=constant|adaptive uses lambda\n"
+    "if compensate=adaptive uses keep\n"
+    "if !shared_weights rejects shared_proposal: the optimizer needs its state on "
+    "every worker; use --trainer lockstep\n"
+    "if several_ranks !servers=1 rejects whole_vector_update: the optimizer needs all "
+    "weights on one server; use servers=1\n"
+    "if several_ranks !servers=1 rejects global_clipping: the whole gradient must "
+    "reach one server; use servers=1, or clip with scope=local\n"
+    "if several_ranks !servers=1 rejects .record .replay: each server has its own "
+    "order of arrival; use servers=1";
+
 const tally_trainer_ops tally_trainer_server = {
-    .about =
-        {.name = "server",
-                .brief =
-             "parameter server: workers push gradients, servers update the weights", .paper = "Li et al. 2014, Scaling Distributed Machine Learning (OSDI)",
-                .options = options,
-                .options_size = sizeof(tally_server)},
+    .about = {.name = "server",
+              .brief = "parameter server: workers push gradients, servers update the "
+                       "the weights",
+              .paper = "Li et al. 2014, Scaling Distributed Machine Learning (OSDI)",
+              .options = options,
+              .options_size = sizeof(tally_server),
+              .brings = declaration},
     .traits = TALLY_STEPS_BY_RULE | TALLY_LOSES_RANKS | TALLY_HAS_CONSISTENCY,
     .roles = roles,
     .open = open,

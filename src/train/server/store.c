@@ -345,37 +345,6 @@ void tally_store_welcome(tally_store *s, tally_client *p)
 
 /* ---- open and close ---- */
 
-/* State that all ranks hold in lockstep, and here the servers alone. */
-static bool shares_state(const tally_rule *rule)
-{
-    for (size_t i = 0; i < rule->state.count; i++)
-        if (rule->state.slots[i].sharing == TALLY_SHARED) return true;
-    return false;
-}
-
-static tally_status check(const tally_store *s)
-{
-    const tally_run *run = s->run;
-
-    if (run->rule.ops->propose && shares_state(&run->rule))
-        return TALLY_FAIL(OPTION,
-                          "rule %s proposes from what all ranks hold, which workers do "
-                          "not: use trainer lockstep",
-                          run->rule.ops->about.name);
-    if (s->servers == 1) return TALLY_OK;
-    if (run->rule.ops->whole)
-        return TALLY_FAIL(
-            OPTION,
-            "rule %s needs the whole vector at once: trainer server takes "
-            "servers=1 with it",
-            run->rule.ops->about.name);
-    if (run->clip.ops && tally_clip_scope_of(&run->clip) == TALLY_CLIP_AGREED)
-        return TALLY_FAIL(OPTION,
-                          "clip with scope=agreed needs the whole vector at once: use "
-                          "servers=1 or scope=local");
-    return TALLY_OK;
-}
-
 /* Those of a worker on this node are in memory that it sees too. */
 static void open_vectors(tally_store *s, tally_client *p)
 {
@@ -440,7 +409,6 @@ tally_status tally_store_open(tally_store *s, tally_run *run, const tally_near *
                        .count = run->workers,
                        .first_step = run->step};
     uint64_t parts = parts_of(s);
-    TALLY_TRY(check(s));
     TALLY_TRY(open_slice(s));
     TALLY_TRY(tally_server_stats_open(run));
     s->tale = run->result.tale;

@@ -297,8 +297,8 @@ Test(admm, what_has_no_closed_form_is_refused)
 {
     expect_refused("mlp:hidden=8,activation=tanh", "admm", NULL,
                    "layer tanh1 has no closed-form update");
-    expect_refused("mlp:hidden=8", "admm", "loss=squared", "expected cross_entropy");
-    expect_refused("mlp:hidden=8", "admm", "penalty=l2", "mu is its own");
+    expect_refused("mlp:hidden=8", "admm", "loss=squared", "--loss mse cannot be used");
+    expect_refused("mlp:hidden=8", "admm", "penalty=l2", "ADMM has its own, mu");
     expect_refused("mlp:hidden=8", "admm:quantize=p,low=4", NULL, "low=4");
     expect_refused("mlp:hidden=8", "admm:nu=0", NULL, "nu=0 is not in (0, inf)");
 }

@@ -160,9 +160,9 @@ static void expect_refused(const char *settings, const char *words)
 
 Test(hogwild, what_only_servers_do_is_refused)
 {
-    expect_refused("trainer=server:servers=2 consistency=hogwild", "has no servers");
-    expect_refused("trainer=server:damp=inverse consistency=hogwild", "no server that");
-    expect_refused("trainer=hogwild codec=bf16", "sends nothing");
+    expect_refused("trainer=server:servers=2 consistency=hogwild", "are no servers");
+    expect_refused("trainer=server:damp=inverse consistency=hogwild", "are no servers");
+    expect_refused("trainer=hogwild codec=bf16", "send nothing");
     errand e = {.rows = 20, .settings = "trainer=server consistency=hogwild"};
     expect_fail(errand_run(&e, "sim:ranks=4,node=2"), OPTION,
                 "for the ranks of one node, not of 2");
@@ -186,5 +186,5 @@ Test(hogwild, is_what_the_consistency_of_that_name_chooses)
     errand_close(&a);
     errand_close(&b);
     expect_refused("trainer=hogwild consistency=ssp",
-                   "consistency ssp:bound=2 is for trainer server, not hogwild");
+                   "consistency ssp cannot be used with --trainer hogwild");
 }

@@ -158,8 +158,8 @@ Test(gossip, names_what_a_method_needs)
     e.settings = "steps=2 batch=2 mix=gossip:method=choco,graph=one_peer";
     expect_fail(errand_run(&e, "sim:ranks=3"), OPTION, "neighbours that stay");
     e.settings = "steps=2 batch=2 mix=gossip codec=sign";
-    expect_fail(errand_run(&e, "sim:ranks=3"), OPTION, "for --mix gossip:method=choco");
+    expect_fail(errand_run(&e, "sim:ranks=3"), OPTION, "only method=choco compresses");
     e.settings = "steps=2 batch=2 mix=gossip exchange=gather";
-    expect_fail(errand_run(&e, "sim:ranks=3"), OPTION, "is for mix none or outer");
+    expect_fail(errand_run(&e, "sim:ranks=3"), OPTION, "use no exchange");
     errand_close(&e);
 }

@@ -62,7 +62,7 @@ Test(mix, is_for_lockstep)
 
     expect_ok(tally_register_mix(&drifting));
     expect_fail(errand_run(&e, "sim:ranks=3"), OPTION,
-                "mix drifting is for trainer lockstep, not server");
+                "mix drifting cannot be used with --trainer server");
     errand_close(&e);
 }
 

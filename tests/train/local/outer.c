@@ -232,9 +232,9 @@ Test(outer, groups_take_each_step_together)
     for (int r = 0; r < 4; r++)
         expect_weights(&e, r, want);
     e.settings = "steps=2 mix=outer groups=3";
-    expect_fail(errand_run(&e, "sim:ranks=4"), OPTION, "make no 3 groups of one size");
+    expect_fail(errand_run(&e, "sim:ranks=4"), OPTION, "--groups 3 does not divide");
     e.settings = "steps=2 groups=2";
-    expect_fail(errand_run(&e, "sim:ranks=4"), OPTION, "is for mix outer, not none");
+    expect_fail(errand_run(&e, "sim:ranks=4"), OPTION, "use --mix outer");
     errand_close(&e);
 }
 
@@ -242,6 +242,6 @@ Test(outer, is_told_apart_from_the_rule)
 {
     errand e = {.rows = 8, .settings = "outer=momentum steps=2 batch=2"};
 
-    expect_fail(errand_run(&e, "sim:ranks=2"), OPTION, "is for mix outer, not none");
+    expect_fail(errand_run(&e, "sim:ranks=2"), OPTION, "use --mix outer");
     errand_close(&e);
 }

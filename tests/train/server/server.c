@@ -22,11 +22,11 @@ Test(server, roles_that_cannot_be_are_refused)
     expect_refused("trainer=server consistency=spp", "sim:ranks=4",
                    "did you mean ssp?");
     expect_refused("trainer=server:servers=2 clip=norm:max=1", "sim:ranks=4",
-                   "use servers=1 or scope=local");
+                   "use servers=1, or clip with scope=local");
     expect_refused("trainer=server rule=onebit_adam", "sim:ranks=4",
-                   "use trainer lockstep");
+                   "use --trainer lockstep");
     expect_refused("trainer=server:damp=inverse consistency=bsp", "sim:ranks=4",
-                   "consistency bsp adds gradients of the present step");
+                   "no gradient is stale");
 }
 
 Test(server, a_straggler_by_name_is_late_and_nothing_else)
@@ -48,7 +48,7 @@ Test(server, a_straggler_by_name_is_late_and_nothing_else)
     cr_assert(ge(u64, e.rank[0].worker[2].pushes, 7));
     errand_close(&e);
     expect_refused("trainer=server attack=sign_flip:ranks=3", "sim:ranks=5",
-                   "attack sign_flip is for trainer lockstep, not server");
+                   "sign_flip:ranks=3 cannot be used with --trainer server");
 }
 
 /* One rank serves and works: then it is plain gradient descent. */

@@ -37,11 +37,6 @@ static uint64_t turn(const void *chosen)
     return ((const eamsgd *)chosen)->every;
 }
 
-static tally_status check(const tally_run *run)
-{
-    return tally_local_wants_sgd(run);
-}
-
 static tally_status arrive(tally_store *s, tally_client *p)
 {
     return tally_elastic_arrive(s, p, options_of(s->run)->moving);
@@ -81,13 +76,17 @@ static tally_status step(tally_local *l, const tally_step *t, tally_real *g)
 static const tally_local_ops local = {
     .turn = turn, .place = place, .step = step, .say = tally_elastic_say, .own = true};
 
+static const char declaration[] =
+    "needs plain_sgd: the workers apply their own momentum\n"
+    "ignores rule.l2 rule.decay: with --consistency eamsgd; use --penalty l2";
+
 const tally_consistency_ops tally_consistency_eamsgd = {
     .about = {.name = "eamsgd",
               .brief = "elastic averaging SGD with Nesterov momentum on the workers",
               .paper = "Zhang et al. 2015, arXiv:1412.6651",
               .options = options,
-              .options_size = sizeof(eamsgd)},
-    .check = check,
+              .options_size = sizeof(eamsgd),
+              .brings = declaration},
     .local = &local,
     .arrive = arrive,
     .may_start = may_start,

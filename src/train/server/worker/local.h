@@ -31,12 +31,6 @@ struct tally_local_ops {
     bool own;
 };
 
-/* Refuses rules other than sgd, whose place these steps take. */
-tally_status tally_local_wants_sgd(const tally_run *run);
-
-/* What a consistency with local steps cannot go with. */
-tally_status tally_local_check(const tally_run *run);
-
 tally_status tally_local_open(tally_local *l, tally_run *run, tally_real *w);
 void tally_local_close(tally_local *l);
 

@@ -270,13 +270,17 @@ static tally_status train(tally_run *run)
     return status;
 }
 
+static const char declaration[] = "validate=200\n"
+                                  "if method=unroll|neumann uses inner_rate\n"
+                                  "if method=cg uses damping tolerance";
+
 const tally_trainer_ops tally_trainer_bilevel = {
     .about = {.name = "bilevel",
               .brief = "learns how much each class counts, on held-out rows",
               .paper = "arXiv:1602.02355",
               .options = options,
               .options_size = sizeof(bilevel),
-              .brings = "validate=200"},
+              .brings = declaration},
     .traits = TALLY_EXCHANGES | TALLY_STEPS_BY_RULE | TALLY_LEARNS,
     .open = open,
     .train = train,

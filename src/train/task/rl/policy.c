@@ -328,12 +328,20 @@ static tally_status train(tally_run *run)
     return status;
 }
 
+static const char declaration[] = "reads environment epochs\n"
+                                  "provides no_data\n"
+                                  "ignores validate\n"
+                                  "rejects rate_scaling\n"
+                                  "if solver=pg|copg uses rate\n"
+                                  "if solver=npg|trpo|gtrpo|trcopo uses delta";
+
 const tally_trainer_ops tally_trainer_policy = {
     .about = {.name = "policy",
               .brief = "players learn how to act in an environment, by acting",
               .paper = "Schulman et al. 2015, arXiv:1502.05477",
               .options = options,
-              .options_size = sizeof(policy_options)},
+              .options_size = sizeof(policy_options),
+              .brings = declaration},
     .roles = roles,
     .no_exchange = true, /* of its own: by sums inside a solver */
     .open = open,

@@ -140,9 +140,9 @@ Test(consistency, a_run_resumes)
 static const char *refusal(const char *name, const char *rule)
 {
     if (strcmp(name, "eamsgd") == 0 && !strstr(rule, "rule=sgd"))
-        return "it is for rule sgd, not";
+        return "the workers apply their own momentum";
     if (turn_of(name) == 10 && strstr(rule, "clip") && !strstr(rule, "local"))
-        return "use clip with scope=local";
+        return "clip with scope=local";
     return NULL;
 }
 

@@ -191,8 +191,9 @@ Test(local, what_does_not_go_together_is_refused)
     expect_refused("trainer=server consistency=downpour:push=3,pull=4",
                    "pull=4 must be a multiple of push=3");
     expect_refused("trainer=server:damp=inverse consistency=easgd",
-                   "leave out damp and compensate");
-    expect_refused("trainer=server consistency=easgd codec=sign", "is for gradients");
+                   "remove damp and compensate");
+    expect_refused("trainer=server consistency=easgd codec=sign",
+                   "weights, not gradients");
 }
 
 /* A worker that is lost in the middle of a turn costs that turn; the others do it. */

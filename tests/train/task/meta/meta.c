@@ -91,7 +91,7 @@ Test(meta, goes_with_other_ways_to_agree_and_to_deal)
 Test(meta, what_does_not_go_with_it_is_refused)
 {
     trial_refuse("trainer=meta:method=reptile,inner=1", "expected 2 or more");
-    trial_refuse("trainer=meta augment=mixup", "not meta: leave it out");
+    trial_refuse("trainer=meta augment=mixup", "cannot be used with --augment mixup");
     trial_refuse("trainer=meta:ways=9", "expected ways to train on");
     /* A file that there is wherever tests run. */
     trial_refuse("trainer=meta data=text:file=/etc/os-release",

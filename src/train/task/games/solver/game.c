@@ -232,10 +232,6 @@ static tally_status roles(tally_run *run)
 {
     const tally_game_ops *game;
 
-    if (run->objective)
-        return TALLY_FAIL(OPTION,
-                          "trainer game has players, and the objective is one of "
-                          "your own: register a game (tally/game.h) instead");
     TALLY_TRY(tally_game_find(run->options->game, &game));
     run->sourceless = !game->reads;
     if (run->sourceless) run->steps_per_epoch = EPOCH;
@@ -295,13 +291,24 @@ static tally_status open(tally_run *run)
     return tally_state_open(&run->trainer_state, solver->slots, &run->f->layout);
 }
 
+static const char declaration[] =
+    "rule=sgd\n"
+    "reads game\n"
+    "rejects own_objective: a game defines the losses of its players; register a game "
+    "(tally/game.h)\n"
+    "rejects loss compute estimator adversary: a game defines the losses and "
+    "gradients of its players\n"
+    "if !encoded_messages ignores codec aggregate\n"
+    "if solver=auto|cgd|acgd|pcgd uses tolerance products basis\n"
+    "if solver=auto|acgd uses memory epsilon";
+
 const tally_trainer_ops tally_trainer_game = {
     .about = {.name = "game",
               .brief = "several players, each with a loss of its own",
               .paper = "Schaefer, Anandkumar 2019, arXiv:1905.12103",
               .options = options,
               .options_size = sizeof(game_options),
-              .brings = "rule=sgd"},
+              .brings = declaration},
     .traits = TALLY_EXCHANGES | TALLY_STEPS_BY_RULE,
     .roles = roles,
     .open = open,

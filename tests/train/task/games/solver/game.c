@@ -486,9 +486,9 @@ Test(game, choices_that_nobody_would_read_are_refused)
         {"game:solver=cgd", "game",      "quadratic", NULL, "", "is for two players"   },
         {"game",            "rule",      "adam",      NULL, "", "leave --rule adam out"},
         {"game",            "exchange",  "vote",      NULL, "", "needs exact gradients"},
-        {"game",            "model",     "softmax",   NULL, "", "leave --model out"    },
+        {"game",            "model",     "softmax",   NULL, "", "it trains no model"   },
         {"game",            "estimator", "zeroth",    NULL, "", "estimator zeroth"     },
-        {"lockstep",        "game",      "quadratic", NULL, "", "is for trainer game"  },
+        {"lockstep",        "game",      "quadratic", NULL, "", "use --trainer game"   },
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)

@@ -1,0 +1,135 @@
+/* implied.c — the defaults that selected members imply for other options.
+ *
+ * The first source that implies a value decides.  A value that conflicts with another
+ * option is dropped, and the next source decides. */
+
+#include "run/config/implied.h"
+
+#include "run/config/traits.h"
+#include "run/config/validation.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* By priority: the more specific a choice, the better it knows. */
+static const char *const sources[] = {"data", "codec",  "exchange",  "model",
+                                      "rule", "mix",    "estimator", "game",
+                                      "task", "trainer"};
+
+/* A member implies only options after its own; the others follow these. */
+static const char *const first[] = {"trainer", "task",     "game",      "consistency",
+                                    "mix",     "attack",   "estimator", "data",
+                                    "codec",   "exchange", "model",     "rule"};
+
+enum {
+    SOURCES = sizeof sources / sizeof *sources,
+    FIRST = sizeof first / sizeof *first
+};
+
+static bool is_first(const char *name)
+{
+    for (size_t k = 0; k < FIRST; k++)
+        if (strcmp(first[k], name) == 0) return true;
+    return false;
+}
+
+tally_choice *tally_implied_order(const tally_selection *s, size_t i)
+{
+    for (size_t k = 0; k < FIRST; k++) {
+        tally_choice *c = tally_selection_option(s, first[k]);
+
+        if (c && i-- == 0) return c;
+    }
+    for (size_t k = 0; k < s->count && s->at[k].option == s->at[0].option + k; k++)
+        if (!is_first(s->at[k].option->name) && i-- == 0) return &s->at[k];
+    return NULL;
+}
+
+/* The name under which a source implies option c, or NULL.  With model averaging the
+ * ranks exchange changes of weights, so the optimizer that suits the exchange and the
+ * compressor is the outer one. */
+static const char *name_for(const tally_selection *s, const char *source,
+                            const tally_choice *c)
+{
+    bool of_exchange = strcmp(source, "codec") == 0 || strcmp(source, "exchange") == 0;
+
+    if (!of_exchange || !tally_selection_option(s, "mix")->changed)
+        return c->option->name;
+    return strcmp(c->option->name, "outer") == 0 ? "rule" : NULL;
+}
+
+static bool implies(const tally_selection *s, const tally_choice *source,
+                    const char *name, char buffer[TALLY_IMPLIED_MOST])
+{
+    tally_clause clause;
+
+    if (!source || !name || !(source->read || source->changed)) return false;
+    for (const char *text = source->declaration;
+         tally_selection_next(s, source, &text, TALLY_IMPLIES, &clause);) {
+        tally_substring value = tally_clause_value(&clause, name);
+
+        if (!value.at) continue;
+        snprintf(buffer, TALLY_IMPLIED_MOST, "%.*s", (int)value.length, value.at);
+        return true;
+    }
+    return false;
+}
+
+const char *tally_implied_value(const tally_selection *s, const tally_dropped *dropped,
+                                tally_choice *c, char buffer[TALLY_IMPLIED_MOST])
+{
+    const tally_choice *optimizer = tally_selection_option(s, "rule");
+    char name[TALLY_IMPLIED_MOST];
+
+    for (size_t k = 0; k < SOURCES; k++) {
+        c->implied_by = tally_selection_option(s, sources[k]);
+        if (!(dropped->sources[c - s->at] >> k & 1) &&
+            implies(s, c->implied_by, name_for(s, sources[k], c), buffer))
+            return buffer;
+    }
+    if (optimizer->member && optimizer->read) { /* "momentum.rate=0.01" */
+        snprintf(name, sizeof name, "%s.%s", optimizer->member->name, c->option->name);
+        c->implied_by = tally_selection_option(s, "model");
+        if (implies(s, c->implied_by, name, buffer)) return buffer;
+    }
+    c->implied_by = NULL;
+    return c->option->initial;
+}
+
+static bool drop(const tally_selection *s, const tally_choice *c,
+                 tally_dropped *dropped)
+{
+    for (size_t k = 0; c && c->implied_by && k < SOURCES; k++) {
+        uint16_t *bits = &dropped->sources[c - s->at];
+
+        if (strcmp(c->implied_by->option->name, sources[k]) != 0 || *bits >> k & 1)
+            continue;
+        *bits |= (uint16_t)(1U << k);
+        return true;
+    }
+    return false;
+}
+
+bool tally_implied_drop(const tally_selection *s, tally_dropped *dropped)
+{
+    tally_conflict conflict;
+
+    return tally_conflict_find(s, &conflict) &&
+           (drop(s, conflict.other, dropped) || drop(s, conflict.subject, dropped));
+}
+
+static bool restore(const tally_selection *s, const tally_choice *c,
+                    tally_dropped *dropped)
+{
+    if (!c || !c->option || !dropped->sources[c - s->at]) return false;
+    dropped->sources[c - s->at] = 0;
+    return true;
+}
+
+bool tally_implied_restore(const tally_selection *s, tally_dropped *dropped)
+{
+    tally_conflict conflict;
+
+    return tally_conflict_find(s, &conflict) && (restore(s, conflict.other, dropped) ||
+                                                 restore(s, conflict.subject, dropped));
+}

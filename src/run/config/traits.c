@@ -1,0 +1,307 @@
+/* traits.c — the declarations that members need not write: those of the options
+ * themselves, and those that follow from the traits and callbacks of a member.
+ *
+ * A member that a program registers is therefore checked like a built-in one, whether or
+ * not it declares anything. */
+
+#include "run/config/traits.h"
+
+#include "tally/codec.h"
+#include "tally/game.h"
+#include "tally/run.h"
+
+#include "base/declaration.h"
+#include "train/server/server.h"
+#include "train/server/worker/local.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { PARTS_MOST = 16 };
+
+typedef struct parts {
+    const char *at[PARTS_MOST];
+    size_t count;
+} parts;
+
+static void add(parts *p, bool applies, const char *text)
+{
+    assert(p->count < PARTS_MOST);
+    if (applies && text) p->at[p->count++] = text;
+}
+
+/* ---- members ---- */
+
+static void of_trainer(parts *p, const void *member, const void *keys)
+{
+    const tally_trainer_ops *t = member;
+    bool steps = tally_trainer_has(t, TALLY_STEPS_BY_RULE);
+    bool learns = tally_trainer_has(t, TALLY_LEARNS);
+    bool exchanges = tally_trainer_has(t, TALLY_EXCHANGES);
+
+    (void)keys;
+    add(p, steps,
+        "reads augment adversary loss compute estimator rule rate rate_scaling "
+        "rate_reference schedule warmup clip batch accumulate sampling bucket census "
+        "epochs");
+    add(p, learns,
+        "reads mix shards probe prox batch_schedule attack\nprovides learner");
+    add(p, exchanges, "reads exchange");
+    add(p, steps && !exchanges, "reads codec");
+    add(p, exchanges && !learns, "reads codec aggregate");
+    add(p, tally_trainer_has(t, TALLY_HAS_CONSISTENCY), "reads consistency");
+    /* Stale gradients act like momentum, so that the default momentum and learning rate
+     * diverge.  Whoever sets the rate or a key of the optimizer has chosen momentum. */
+    add(p, tally_trainer_has(t, TALLY_LOSES_RANKS),
+        "reads attack\n"
+        "rejects guard: this trainer continues without lost ranks; remove "
+        "--snapshot-every and start it with tally launch --survive\n"
+        "if !tolerates_momentum !given:rate !given:rule implies rule=sgd");
+    add(p, t->objective != NULL, "rejects augment");
+}
+
+static void of_consistency(parts *p, const void *member, const void *keys)
+{
+    const tally_consistency_ops *c = member;
+    bool averages = c->local && c->local->own;
+
+    if (c->becomes && keys) c = c->becomes(keys);
+    add(p, c->need != NULL,
+        "provides tolerates_momentum\n"
+        "rejects trainer.damp trainer.compensate: no gradient is stale; remove damp and "
+        "compensate");
+    add(p, averages,
+        "rejects trainer.damp trainer.compensate: no gradient reaches a server; remove "
+        "damp and compensate\n"
+        "rejects global_clipping: gradients are not combined; clip with scope=local\n"
+        "rejects codec: workers send weights, not gradients");
+    add(p, c->trainer != NULL,
+        "rejects trainer.servers trainer.damp trainer.compensate trainer.record "
+        "trainer.replay: there are no servers; remove servers, damp, compensate, record "
+        "and replay");
+    if (c->trainer) add(p, true, c->trainer->about.brings);
+}
+
+static void of_game(parts *p, const void *member, const void *keys)
+{
+    const tally_game_ops *game = member;
+
+    (void)keys;
+    add(p, !game->reads, "provides no_data\nignores accumulate sampling validate");
+    add(p, game->reads,
+        "rejects model: each player has its own model; give --model once per player, or "
+        "name the player, as in --model generator=mlp");
+}
+
+static void of_mix(parts *p, const void *member, const void *keys)
+{
+    const tally_mix_ops *mix = member;
+
+    (void)keys;
+    add(p, mix->apart, "provides local_steps\nrejects batch_schedule");
+    add(p, mix->rounds != NULL, "reads outer");
+    add(p, mix->apart && !mix->rounds,
+        "reads codec\n"
+        "rejects exchange aggregate false_gradients corrupt_messages: ranks send "
+        "weights to their neighbors and use no exchange");
+}
+
+static void of_attack(parts *p, const void *member, const void *keys)
+{
+    const tally_attack_ops *a = member;
+
+    (void)keys;
+    add(p, !a->delay || a->lie || a->tamper, "needs learner");
+    add(p, a->lie != NULL, "provides false_gradients");
+    add(p, a->tamper != NULL,
+        "provides corrupt_messages\n"
+        "needs encoded_messages: the attack corrupts encoded messages");
+}
+
+static void of_estimator(parts *p, const void *member, const void *keys)
+{
+    unsigned traits = ((const tally_estimator_ops *)member)->traits;
+
+    (void)keys;
+    add(p, traits & TALLY_REMEMBERS,
+        "needs learner: all ranks must take every step together\n"
+        "rejects local_steps: all ranks must take every step together");
+    add(p, traits & TALLY_OWNS_ROWS,
+        "rejects shards: the estimator assigns samples to ranks itself");
+    add(p, traits & TALLY_AGREES, "provides shared_estimate");
+    add(p, traits & TALLY_TAKES_NO_SLOPE,
+        "if !own_objective rejects augment adversary: the estimator evaluates the loss "
+        "on unchanged samples\n"
+        "if !own_objective rejects loss.*: the estimator evaluates the plain loss; "
+        "remove the options of the loss, or use --estimator exact");
+}
+
+static void of_exchange(parts *p, const void *member, const void *keys)
+{
+    const tally_exchange_ops *x = member;
+
+    (void)keys;
+    add(p, x->codes, "reads codec aggregate\nprovides encoded_messages");
+    add(p, x->form == TALLY_BITS, "provides signs_only");
+    add(p, x->keeps,
+        "provides no_messages\n"
+        "if several_ranks rejects false_gradients local_steps: this exchange sends "
+        "nothing\n"
+        "if several_ranks needs shared_estimate: each rank would keep its own gradient");
+}
+
+static void of_codec(parts *p, const void *member, const void *keys)
+{
+    (void)keys;
+    add(p, ((const tally_codec_ops *)member)->summable, "provides summable_messages");
+}
+
+/* A model with a learning rate for the default optimizer has one that is low enough. */
+static void of_model(parts *p, const void *member, const void *keys)
+{
+    (void)keys;
+    add(p, tally_implied_default(member, "momentum.rate").at != NULL,
+        "provides tolerates_momentum");
+}
+
+static void of_precision(parts *p, const void *member, const void *keys)
+{
+    (void)keys;
+    add(p, ((const tally_precision_ops *)member)->loss_scale != NULL,
+        "provides loss_scaling");
+}
+
+static bool shares_state(const tally_about *about)
+{
+    for (const tally_slot *s = about->slots; s && s->name; s++)
+        if (s->sharing == TALLY_SHARED) return true;
+    return false;
+}
+
+static void of_optimizer(parts *p, const void *member, const void *keys)
+{
+    const tally_rule_ops *rule = member;
+
+    (void)keys;
+    add(p, rule->whole, "provides whole_vector_update");
+    add(p, rule->propose && shares_state(&rule->about), "provides shared_proposal");
+    add(p, rule->asks,
+        "needs learner: the optimizer evaluates each batch more than once\n"
+        "rejects groups: the optimizer evaluates each batch more than once\n"
+        "rejects estimator signs_only: the optimizer compares exact gradients");
+}
+
+static void of_outer(parts *p, const void *member, const void *keys)
+{
+    const tally_rule_ops *rule = member;
+
+    (void)keys;
+    add(p, rule->asks || rule->start,
+        "rejects mix: an outer optimizer gets only the result of the local steps; use "
+        "--outer momentum or adam");
+}
+
+static void of_clip(parts *p, const void *member, const void *keys)
+{
+    (void)member;
+    add(p, !keys || *(const int *)keys == TALLY_CLIP_AGREED,
+        "provides global_clipping");
+}
+
+/* ---- options ---- */
+
+typedef struct option_terms {
+    const char *name;
+    tally_option_use use;
+    void (*of_member)(parts *p, const void *member, const void *keys); /* optional */
+    const char *if_changed; /* a declaration; optional */
+} option_terms;
+
+/* clang-format off */
+static const option_terms terms[] = {
+    {"trainer",        TALLY_ALWAYS_READ,  of_trainer},
+    {"game",           TALLY_UNREAD_FAILS, of_game},
+    {"environment",    TALLY_UNREAD_FAILS},
+    {"consistency",    TALLY_UNREAD_FAILS, of_consistency},
+    {"mix",            TALLY_UNREAD_FAILS, of_mix},
+    {"outer",          TALLY_UNREAD_FAILS, of_outer},
+    {"groups",         TALLY_UNREAD_FAILS, NULL,
+     "rejects attack: attacks are made by ranks, not by groups"},
+    {"shards",         TALLY_UNREAD_FAILS, NULL, "rejects batch_schedule"},
+    {"attack",         TALLY_UNREAD_FAILS, of_attack},
+    {"estimator",      TALLY_UNREAD_FAILS, of_estimator},
+    {"exchange",       TALLY_UNREAD_FAILS, of_exchange},
+    {"codec",          TALLY_UNREAD_FAILS, of_codec},
+    {"aggregate",      TALLY_UNREAD_FAILS},
+    {"data",           TALLY_ALWAYS_READ,  NULL, "rejects no_data: it uses no data set"},
+    {"model",          TALLY_ALWAYS_READ,  of_model, "rejects no_data: it trains no model"},
+    {"penalty",        TALLY_ALWAYS_READ,  NULL, "rejects no_data: it trains no model"},
+    {"augment",        TALLY_UNREAD_FAILS, NULL,
+     "rejects own_objective: augmentation changes the input of --model"},
+    {"adversary",      TALLY_UNREAD_FAILS},
+    {"loss",           TALLY_UNREAD_FAILS},
+    {"compute",        TALLY_UNREAD_FAILS, of_precision},
+    {"prox",           TALLY_UNREAD_FAILS},
+    {"probe",          TALLY_UNREAD_FAILS},
+    {"batch_schedule", TALLY_UNREAD_FAILS},
+    {"rule",           TALLY_UNREAD_WARNS, of_optimizer},
+    {"rate",           TALLY_UNREAD_WARNS},
+    {"rate_scaling",   TALLY_UNREAD_WARNS, NULL,
+     "rejects no_data: there is no batch size to scale the learning rate by"},
+    {"rate_reference", TALLY_UNREAD_WARNS},
+    {"schedule",       TALLY_UNREAD_WARNS},
+    {"warmup",         TALLY_UNREAD_WARNS},
+    {"clip",           TALLY_UNREAD_WARNS, of_clip},
+    {"batch",          TALLY_UNREAD_WARNS},
+    {"accumulate",     TALLY_UNREAD_WARNS},
+    {"sampling",       TALLY_UNREAD_WARNS},
+    {"epochs",         TALLY_UNREAD_WARNS},
+    {"bucket",         TALLY_UNREAD_WARNS},
+    {"census",         TALLY_UNREAD_WARNS},
+    {NULL,             TALLY_ALWAYS_READ},
+};
+
+/* clang-format on */
+
+static const option_terms *terms_of(const char *option)
+{
+    const option_terms *t = terms;
+
+    while (t->name && strcmp(t->name, option) != 0)
+        t++;
+    return t;
+}
+
+tally_option_use tally_option_use_of(const char *option)
+{
+    return terms_of(option)->use;
+}
+
+bool tally_option_borrows(const char *option)
+{
+    return strcmp(option, "outer") == 0 || strcmp(option, "batch_schedule") == 0;
+}
+
+tally_status tally_traits_declare(const char *option, bool changed,
+                                  const tally_about *member, const void *keys,
+                                  char **declaration)
+{
+    const option_terms *t = terms_of(option);
+    parts p = {0};
+    size_t used = 0;
+
+    if (member) add(&p, !tally_option_borrows(option), member->brings);
+    if (member && t->of_member) t->of_member(&p, member, keys);
+    add(&p, changed, t->if_changed);
+    for (size_t i = 0; i < p.count; i++)
+        used += strlen(p.at[i]) + 1;
+    char *text = *declaration = malloc(used + 1);
+    if (!text) return TALLY_FAIL(MEMORY, "out of memory for the options of a run");
+    for (size_t i = 0; i < p.count; i++) {
+        text = stpcpy(text, p.at[i]);
+        *text++ = '\n';
+    }
+    *text = '\0';
+    return TALLY_OK;
+}

@@ -1,0 +1,29 @@
+/* traits.h — the declarations (tally/option.h) that members need not write: those of the
+ * options themselves, and those that follow from the traits and callbacks of a member. */
+
+#ifndef TALLY_RUN_CONFIG_TRAITS_H
+#define TALLY_RUN_CONFIG_TRAITS_H
+
+#include "tally/option.h"
+
+/* What happens when an option is changed and no selected member reads it. */
+typedef enum tally_option_use {
+    TALLY_ALWAYS_READ,
+    TALLY_UNREAD_WARNS, /* comparisons pass the same settings to every method */
+    TALLY_UNREAD_FAILS
+} tally_option_use;
+
+tally_option_use tally_option_use_of(const char *option);
+
+/* Whether the option takes its members from the family of another option, as --outer does
+ * from the optimizers.  What they declare is about that other option. */
+bool tally_option_borrows(const char *option);
+
+/* *declaration <- everything that holds when `option` selects `member` (or NULL) with
+ * `keys` (NULL: with any); the caller frees it.  changed: that is not the default.
+ * Returns TALLY_MEMORY. */
+tally_status tally_traits_declare(const char *option, bool changed,
+                                  const tally_about *member, const void *keys,
+                                  char **declaration);
+
+#endif
