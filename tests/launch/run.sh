@@ -62,7 +62,7 @@ makes open "$work/tally eval" "" -n 1 tally eval
 makes open " ./train a" "$work/tally" -n 1 ./train a
 makes open " true train" "$work/tally" -n 1 true train
 PATH=$work:$PATH makes open " tally train" "$work/tally" -n 1 train
-MPIEXEC=$work/open "$run" -n 2 2>&1 | grep -q "^tally launch: no program is given; tally launch --help" || {
+MPIEXEC=$work/open "$run" -n 2 2>&1 | grep -q "^tally launch: no program is given; see tally launch --help" || {
     echo "FAIL: called by tally, launch/run does not go by the name tally launch" >&2
     failures=$((failures + 1))
 }
@@ -142,9 +142,9 @@ explains "ssh does not know the key of a host" "Host key verification failed."
 explains "daemon did not start there" "ORTE was unable to reliably start one or more daemons."
 explains "daemon did not start there" "bash: line 1: prted: command not found"
 explains "true cannot be started on every host" "mpirun was unable to find the specified executable file, and therefore"
-explains "true cannot be started on node7: put it in the same place" \
+explains "true cannot be started on node7: install it at the same path" \
     $'mpirun was unable to launch the specified application as it could not access\nor execute an executable:\nNode: node7'
-explains "the job has fewer tasks than -n 4: ask Slurm for them (sbatch --ntasks=4)" \
+explains "the job has fewer tasks than -n 4: request more from Slurm (sbatch --ntasks=4)" \
     "There are not enough slots available in the system to satisfy the 4" SLURM_JOB_ID=1
 
 # A signal reaches the launcher, and its code comes back.

@@ -154,7 +154,7 @@ Test(run, ranks_that_call_different_collectives_are_named_a_step_later)
     errand e = {.settings = "batch=2 steps=7", .rows = 20, .use = train_apart};
 
     expect_fail(errand_run(&e, "sim:ranks=3"), MISMATCH,
-                "rank 1 has \"broadcast of 16 bytes, control 2001, step 3\"");
+                "rank 1 called \"broadcast of 16 bytes, control 2001, step 3\"");
     const char *other =
         strstr(e.rank[0].sentence, "rank 0 has \"broadcast of 8 bytes, ");
     cr_assert(other != NULL, "\"%s\"", e.rank[0].sentence);

@@ -88,7 +88,7 @@ static tally_failure_detector *start(tally_process rest, tally_process last,
     return l;
 }
 
-Test(lifeline, notices_each_death_among_4096_processes_with_1024_descriptors,
+Test(failure_detector, notices_each_death_among_4096_processes_with_1024_descriptors,
      .timeout = 120)
 {
     tally_process rest = spawn(), last = spawn();
@@ -109,7 +109,7 @@ Test(lifeline, notices_each_death_among_4096_processes_with_1024_descriptors,
 }
 
 /* poll fails with EINVAL when it is given more entries than the limit. */
-Test(lifeline, reports_its_own_failure, .timeout = 120)
+Test(failure_detector, reports_its_own_failure, .timeout = 120)
 {
     tally_process others = spawn();
     tally_udp sink;
@@ -127,7 +127,7 @@ Test(lifeline, reports_its_own_failure, .timeout = 120)
     cr_assert_not_null(strstr(stop_message, "the failure detector has failed"));
 }
 
-Test(lifeline, a_later_process_with_the_same_pid_is_not_killed)
+Test(failure_detector, a_later_process_with_the_same_pid_is_not_killed)
 {
     tally_process child = spawn(), earlier = child;
     int status;
@@ -144,7 +144,7 @@ Test(lifeline, a_later_process_with_the_same_pid_is_not_killed)
 }
 
 /* 32767 is all that MPI promises; each loss takes as many tags again. */
-Test(lifeline, losses_beyond_the_tags_of_the_mpi_are_refused)
+Test(failure_detector, losses_beyond_the_tags_of_the_mpi_are_refused)
 {
     expect_ok(tally_mux_check_tags(0, 32767));
     expect_fail(tally_mux_check_tags(1, 32767), UNSUPPORTED, "MPI_TAG_UB = 32767");

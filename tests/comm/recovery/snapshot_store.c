@@ -22,7 +22,7 @@ static bool holds(const tally_snapshot_store *v, uint64_t step, int rank)
            *(const char *)d->bytes == (char)(10 * step + (uint64_t)rank);
 }
 
-Test(vault, keeps_the_last_two_steps_of_each_rank)
+Test(snapshot_store, keeps_the_last_two_steps_of_each_rank)
 {
     tally_snapshot_store v = {0};
     uint64_t steps[TALLY_SNAPSHOT_STEPS];
@@ -43,5 +43,5 @@ Test(vault, keeps_the_last_two_steps_of_each_rank)
     tally_snapshot_store_steps(&v, steps);
     cr_assert(steps[0] == 2 && steps[1] == 0 && !holds(&v, 3, 2) && holds(&v, 2, 2));
     tally_snapshot_store_keep_only(&v, UINT64_MAX);
-    cr_assert(v.all == NULL);
+    cr_assert(v.head == NULL);
 }

@@ -313,19 +313,19 @@ Test(load, a_checkpoint_of_another_run_is_refused_by_name)
 {
     const char *top = example_directory();
     attempt attempts[] = {
-        {top, change_nothing, TALLY_OK,       NULL              },
-        {top, ignore_data,    TALLY_OK,       NULL              },
+        {top, change_nothing, TALLY_OK,       NULL                    },
+        {top, ignore_data,    TALLY_OK,       NULL                    },
         {top, rename_tensor,  TALLY_MISMATCH,
-         "has no dense9.bias, which this run needs"             },
+         "has no dense9.bias, which this run needs"                   },
         {top, reshape_tensor, TALLY_MISMATCH,
-         "dense1.weight has the shape [7, 11] there and [11, 7]"},
+         "dense1.weight has the shape [7, 11] in the file and [11, 7]"},
         {top, change_kind,    TALLY_MISMATCH,
-         "in a different order or of different kinds"           },
+         "in a different order or of different kinds"                 },
         {top, change_data,    TALLY_MISMATCH,
-         "was trained on different data (hash 000000000000dada" },
-        {top, rename_part,    TALLY_MISMATCH, "has no other.m"  },
-        {top, rename_own,     TALLY_MISMATCH, "has no other.e"  },
-        {top, drop_exchange,  TALLY_MISMATCH, "holds exchange." },
+         "was trained on different data (hash 000000000000dada"       },
+        {top, rename_part,    TALLY_MISMATCH, "has no other.m"        },
+        {top, rename_own,     TALLY_MISMATCH, "has no other.e"        },
+        {top, drop_exchange,  TALLY_MISMATCH, "holds exchange."       },
     };
 
     expect_ok(tally_launch("sim:ranks=2", save_two, (void *)top));
