@@ -14,7 +14,6 @@
 
 #include "comm/transport/mpi/mpi.h"
 
-#include "comm/transport/mpi/library.h"
 #include "comm/transport/mpi/smpi.h"
 
 #ifdef OPEN_MPI
@@ -27,7 +26,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/statvfs.h>
 #include <time.h>
 
 /* Some 100 us inside a node, where a wait on a free core never yields; 50 us between
@@ -49,12 +47,6 @@ static const tally_option options_table[] = {
                  "timeout in seconds for MPI start-up and shutdown; 0: none"),
     TALLY_END,
 };
-
-typedef struct mpi_window { /* what is inside a window */
-    MPI_Win window;
-    bool unused; /* by this rank */
-    struct mpi_window *next;
-} shared;
 
 typedef mpi_state seat;
 
@@ -399,19 +391,9 @@ tally_status mpi_state_open(tally_comm *c, mpi_state *s)
     return gather_hosts(c, s);
 }
 
-static void free_window(shared **at)
-{
-    shared *gone = *at;
-
-    *at = gone->next;
-    MPI_Win_free(&gone->window);
-    free(gone);
-}
-
 void mpi_state_close(mpi_state *s)
 {
-    while (s->windows)
-        free_window(&s->windows);
+    mpi_windows_free(s);
     free(s->tested);
     free(s->hosts);
     if (s->node != MPI_COMM_NULL) MPI_Comm_free(&s->node);
@@ -456,115 +438,6 @@ static void close_comm(tally_comm *c)
     free(c);
 }
 
-/* ---- memory that a node shares ---- */
-
-/* Freeing a window waits for its other ranks, and leaving one must not, for they may be
- * gone.  So a window that is left stays until its ranks meet again: at the next share,
- * or when the comm closes.  Of more than 64 the oldest wait longer. */
-static int free_unused(seat *s)
-{
-    uint64_t unused = 0;
-    int i = 0;
-
-    for (const shared *w = s->windows; w && i < 64; w = w->next, i++)
-        unused |= (uint64_t)w->unused << i;
-    int code = MPI_Allreduce(MPI_IN_PLACE, &unused, 1, MPI_UINT64_T, MPI_BAND, s->node);
-    if (code != MPI_SUCCESS) return code;
-    for (shared **at = &s->windows; *at; unused >>= 1) {
-        if (unused & 1)
-            free_window(at);
-        else
-            at = &(*at)->next;
-    }
-    return MPI_SUCCESS;
-}
-
-/* Whether the node's first rank sees room for so many bytes, on all of its ranks.  Where
- * there is none Open MPI's first rank fails and leaves the others waiting, or writing to
- * the memory ends the process. */
-static int look_for_room(const seat *s, bool first, MPI_Aint bytes, bool *fits)
-{
-    char path[TALLY_SHARED_MOST];
-    struct statvfs folder;
-    int there = 1;
-
-    tally_library_shared(path);
-    if (first && statvfs(path, &folder) == 0)
-        there = (double)bytes < (double)folder.f_bavail * (double)folder.f_frsize;
-    int code = MPI_Bcast(&there, 1, MPI_INT, 0, s->node);
-    *fits = there != 0;
-    return code;
-}
-
-/* All of it belongs to the node's first rank, with room to align its start: pages are
- * mapped whole, so every rank skips the same bytes. */
-static tally_status open_window(tally_comm *c, MPI_Win *window, tally_window *w)
-{
-    seat *s = c->inner;
-    MPI_Aint bytes = c->node_rank == 0 ? (MPI_Aint)(w->bytes + 64) : 0;
-    unsigned char *base;
-    char path[TALLY_SHARED_MOST];
-    bool fits = true;
-    int unit;
-    int code = free_unused(s);
-
-    if (code == MPI_SUCCESS) code = look_for_room(s, c->node_rank == 0, bytes, &fits);
-    if (!fits) {
-        c->cramped = true;
-        return TALLY_FAIL(
-            MEMORY,
-            "%s has no room for %zu bytes of shared memory: enlarge it (mount -o "
-            "remount,size=2g %s; for a container, --shm-size=2g)",
-            tally_library_shared(path), w->bytes, path);
-    }
-    if (code == MPI_SUCCESS)
-        code = MPI_Win_allocate_shared(bytes, 1, MPI_INFO_NULL, s->node, &base, window);
-    if (code == MPI_SUCCESS)
-        code = MPI_Win_shared_query(*window, 0, &bytes, &unit, &base);
-    if (code != MPI_SUCCESS)
-        return mpi_failed(code, "allocating shared memory on this node");
-    w->base = base + (64 - (uintptr_t)base % 64) % 64;
-    if (c->node_rank == 0) memset(w->base, 0, w->bytes);
-    code = MPI_Barrier(s->node);
-    if (code != MPI_SUCCESS)
-        return mpi_failed(code, "allocating shared memory on this node");
-    return TALLY_OK;
-}
-
-static tally_status share(tally_comm *c, size_t bytes, tally_window **w)
-{
-    tally_window *made = calloc(1, sizeof *made);
-    shared *inner = calloc(1, sizeof *inner);
-    tally_status status = TALLY_OK;
-
-    if (!made || !inner) {
-        free(made);
-        free(inner);
-        return TALLY_FAIL(MEMORY, "no memory for a window");
-    }
-    *made = (tally_window){.bytes = bytes, .inner = inner};
-    status = open_window(c, &inner->window, made);
-    if (status) {
-        free(made);
-        free(inner);
-        return status;
-    }
-    seat *s = c->inner;
-    inner->next = s->windows;
-    s->windows = inner;
-    *w = made;
-    return TALLY_OK;
-}
-
-static void leave_window(tally_comm *c, tally_window *w)
-{
-    shared *inner = w->inner;
-
-    (void)c;
-    inner->unused = true;
-    free(w);
-}
-
 /* ---- time and the end ---- */
 
 static double now(tally_comm *c)
@@ -602,8 +475,8 @@ const tally_comm_ops tally_comm_mpi = {
     .abandon = abandon,
     .isum = isum,
     .split = split,
-    .share = share,
-    .unshare = leave_window,
+    .share = mpi_share,
+    .unshare = mpi_unshare,
     .host_of = host_of,
     .poll = poll,
     .spend = SIMULATED ? spend : NULL,

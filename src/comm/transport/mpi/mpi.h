@@ -1,4 +1,4 @@
-/* mpi.h — shared by the two files of the MPI communicator: mpi.c and job.c. */
+/* mpi.h — shared by the files of the MPI communicator: mpi.c, job.c and window.c. */
 
 #ifndef TALLY_COMM_TRANSPORT_MPI_MPI_H
 #define TALLY_COMM_TRANSPORT_MPI_MPI_H
@@ -38,5 +38,10 @@ tally_status mpi_open(const void *options, const void *from, tally_comm **c);
 
 /* For a communicator from mpi_open; call it before mpi_state_close.  Local. */
 void mpi_close_root(tally_comm *c);
+
+/* share and unshare of tally_comm_mpi (window.c). */
+tally_status mpi_share(tally_comm *c, size_t bytes, tally_window **w);
+void mpi_unshare(tally_comm *c, tally_window *w);
+void mpi_windows_free(mpi_state *s); /* collective over the node */
 
 #endif
