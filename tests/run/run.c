@@ -156,7 +156,7 @@ Test(run, ranks_that_call_different_collectives_are_named_a_step_later)
     expect_fail(errand_run(&e, "sim:ranks=3"), MISMATCH,
                 "rank 1 called \"broadcast of 16 bytes, control 2001, step 3\"");
     const char *other =
-        strstr(e.rank[0].sentence, "rank 0 has \"broadcast of 8 bytes, ");
+        strstr(e.rank[0].sentence, "rank 0 called \"broadcast of 8 bytes, ");
     cr_assert(other != NULL, "\"%s\"", e.rank[0].sentence);
     for (int r = 0; r < 3; r++) {
         cr_assert(eq(str, e.rank[r].sentence, e.rank[0].sentence));

@@ -15,7 +15,7 @@ enum { REDUCE_TAG = 1900, BLOCK = 4096 }; /* BLOCK: bytes */
 
 typedef struct reduction {
     tally_kind kind;
-    tally_operator op;
+    tally_operator how;
     int ranks;
 } reduction;
 
@@ -24,21 +24,21 @@ static size_t size_of(tally_kind kind)
     return kind == TALLY_FLOAT32 || kind == TALLY_INT32 ? 4 : 8;
 }
 
-/* to <- to op v, for n values of a type. */
-#define COMBINE(type)                                                                   \
-    do {                                                                                \
-        typedef type value;                                                             \
-        value *a = to;                                                                  \
-        const value *b = v;                                                             \
-                                                                                        \
-        for (size_t i = 0; i < n; i++)                                                  \
-            a[i] = op == TALLY_ADD        ? (value)(a[i] + b[i])                        \
-                   : op == TALLY_MULTIPLY ? (value)(a[i] * b[i])                        \
-                   : op == TALLY_LEAST    ? (b[i] < a[i] || b[i] != b[i] ? b[i] : a[i]) \
-                                          : (b[i] > a[i] || b[i] != b[i] ? b[i] : a[i]);   \
+/* to <- to `how` v, for n values of a type. */
+#define COMBINE(type)                                                                    \
+    do {                                                                                 \
+        typedef type value;                                                              \
+        value *a = to;                                                                   \
+        const value *b = v;                                                              \
+                                                                                         \
+        for (size_t i = 0; i < n; i++)                                                   \
+            a[i] = how == TALLY_ADD        ? (value)(a[i] + b[i])                        \
+                   : how == TALLY_MULTIPLY ? (value)(a[i] * b[i])                        \
+                   : how == TALLY_LEAST    ? (b[i] < a[i] || b[i] != b[i] ? b[i] : a[i]) \
+                                        : (b[i] > a[i] || b[i] != b[i] ? b[i] : a[i]);   \
     } while (0)
 
-static void combine_two(tally_kind kind, tally_operator op, void *to, const void *v,
+static void combine_two(tally_kind kind, tally_operator how, void *to, const void *v,
                         size_t n)
 {
     switch (kind) {
@@ -49,13 +49,13 @@ static void combine_two(tally_kind kind, tally_operator op, void *to, const void
         COMBINE(double);
         break;
     case TALLY_INT32: /* unsigned, so that overflow wraps */
-        if (op == TALLY_ADD || op == TALLY_MULTIPLY)
+        if (how == TALLY_ADD || how == TALLY_MULTIPLY)
             COMBINE(uint32_t);
         else
             COMBINE(int32_t);
         break;
     case TALLY_INT64:
-        if (op == TALLY_ADD || op == TALLY_MULTIPLY)
+        if (how == TALLY_ADD || how == TALLY_MULTIPLY)
             COMBINE(uint64_t);
         else
             COMBINE(int64_t);
@@ -77,7 +77,7 @@ static tally_status combine(void *context, const void *const *inputs, size_t fir
 
         memcpy(block, (const unsigned char *)inputs[0] + at, bytes);
         for (int k = 1; k < r->ranks; k++)
-            combine_two(r->kind, r->op, block, (const unsigned char *)inputs[k] + at,
+            combine_two(r->kind, r->how, block, (const unsigned char *)inputs[k] + at,
                         bytes / size);
         memcpy((unsigned char *)result + at, block, bytes);
     }
@@ -98,16 +98,16 @@ static tally_status sum_long_array(tally_comm *c, tally_real *v, size_t n)
 }
 
 tally_status tally_all_reduce(tally_comm *c, void *v, size_t n, tally_kind kind,
-                              tally_operator op)
+                              tally_operator how)
 {
     const tally_kind real =
         sizeof(tally_real) == sizeof(float) ? TALLY_FLOAT32 : TALLY_FLOAT64;
     const size_t size = size_of(kind), long_array = 1 << 14;
-    reduction r = {kind, op, c->size};
+    reduction r = {kind, how, c->size};
     tally_sharded s = {0};
 
     if (c->size == 1 || n == 0) return TALLY_OK;
-    if (kind == real && op == TALLY_ADD && n >= long_array)
+    if (kind == real && how == TALLY_ADD && n >= long_array)
         return sum_long_array(c, v, n);
     tally_status status =
         tally_sharded_open(&s, c, TALLY_USER, REDUCE_TAG, size, size, n, combine, &r);

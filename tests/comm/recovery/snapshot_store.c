@@ -1,4 +1,4 @@
-/* snapshot_store.c — two steps of each rank are kept, and the last one goes on. */
+/* snapshot_store.c — the store keeps two steps per rank, and can keep just one. */
 
 #include "comm/recovery/snapshot_store.h"
 
@@ -33,7 +33,7 @@ Test(snapshot_store, keeps_the_last_two_steps_of_each_rank)
         put(&v, step, TALLY_SNAPSHOT_SHARED);
         put(&v, step, 2);
     }
-    put(&v, 1, 5); /* that of a neighbour, which is late */
+    put(&v, 1, 5); /* a late replica */
     put(&v, 3, 2); /* once more */
     tally_snapshot_store_steps(&v, steps);
     cr_assert(steps[0] == 3 && steps[1] == 2);

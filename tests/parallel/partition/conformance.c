@@ -1,4 +1,5 @@
-/* conformance.c — each training row is one rank's, and the shares are what was asked for. */
+/* conformance.c — each training sample belongs to one rank, in the requested
+ * proportions. */
 
 #include "parallel/partition/shards.h"
 #include "support/expect.h"
@@ -9,17 +10,17 @@
 
 enum { RANKS = 5, ROWS = 1437 /* of digits */, CLASSES = 10 };
 
-typedef struct dealt {
+typedef struct assignment {
     const char *spec;
     unsigned owners[ROWS]; /* of each row */
     uint64_t count[RANKS];
     uint64_t histogram[RANKS][CLASSES];
     uint64_t taken[RANKS][64];
-} dealt;
+} assignment;
 
-static tally_status deal(tally_comm *c, void *context)
+static tally_status partition(tally_comm *c, void *context)
 {
-    dealt *d = context;
+    assignment *d = context;
     tally_source s;
     tally_sampler p;
 
@@ -38,13 +39,13 @@ static tally_status deal(tally_comm *c, void *context)
     return TALLY_OK;
 }
 
-static dealt *expect_dealt(const char *spec)
+static assignment *expect_partition(const char *spec)
 {
-    static dealt d;
+    static assignment d;
     uint64_t rows = 0;
 
-    d = (dealt){.spec = spec};
-    expect_ok(tally_launch("sim:ranks=5", deal, &d));
+    d = (assignment){.spec = spec};
+    expect_ok(tally_launch("sim:ranks=5", partition, &d));
     for (size_t i = 0; i < ROWS; i++)
         cr_assert(eq(uint, d.owners[i], 1));
     for (int r = 0; r < RANKS; r++) {
@@ -60,8 +61,8 @@ static dealt *expect_dealt(const char *spec)
     return &d;
 }
 
-/* Classes of which a rank has more than a hundredth of what there is. */
-static int known(const uint64_t *histogram)
+/* Counts the classes of which a rank has more than 1 % of the samples. */
+static int count_classes(const uint64_t *histogram)
 {
     int count = 0;
 
@@ -70,15 +71,15 @@ static int known(const uint64_t *histogram)
     return count;
 }
 
-Test(shards, dirichlet_deals_evenly_or_not)
+Test(shards, dirichlet_skew_follows_alpha)
 {
     int few = 0;
 
-    const dealt *d = expect_dealt("dirichlet:alpha=0.1");
+    const assignment *d = expect_partition("dirichlet:alpha=0.1");
     for (int r = 0; r < RANKS; r++)
-        few += known(d->histogram[r]);
+        few += count_classes(d->histogram[r]);
     cr_assert(lt(int, few, 30)); /* of 50 */
-    d = expect_dealt("dirichlet:alpha=1000");
+    d = expect_partition("dirichlet:alpha=1000");
     for (int r = 0; r < RANKS; r++)
         for (int c = 0; c < CLASSES; c++)
             cr_assert(epsilon_eq(dbl, (double)d->histogram[r][c], ROWS / 50.0, 8));
@@ -86,29 +87,30 @@ Test(shards, dirichlet_deals_evenly_or_not)
 
 Test(shards, labels_gives_a_few_classes_to_each)
 {
-    const dealt *d = expect_dealt("labels:k=2");
+    const assignment *d = expect_partition("labels:k=2");
 
     for (int r = 0; r < RANKS; r++)
-        cr_assert(le(int, known(d->histogram[r]), 4)); /* pieces may span two */
+        cr_assert(le(int, count_classes(d->histogram[r]), 4)); /* pieces may span two */
 }
 
 Test(shards, sizes_differ_and_classes_do_not)
 {
-    const dealt *d = expect_dealt("sizes:alpha=1");
+    const assignment *d = expect_partition("sizes:alpha=1");
     uint64_t least = ROWS, most = 0;
 
     for (int r = 0; r < RANKS; r++) {
         least = d->count[r] < least ? d->count[r] : least;
         most = d->count[r] > most ? d->count[r] : most;
-        if (d->count[r] > 200) cr_assert(eq(int, known(d->histogram[r]), CLASSES));
+        if (d->count[r] > 200)
+            cr_assert(eq(int, count_classes(d->histogram[r]), CLASSES));
     }
     cr_assert(lt(u64, 2 * least, most));
 }
 
-/* 16 steps of 4 rows: none comes twice before all came. */
+/* 16 steps of 4 samples: none repeats before all have been used. */
 Test(shards, ranks_take_their_own_rows_in_turn)
 {
-    const dealt *d = expect_dealt("dirichlet:alpha=1000");
+    const assignment *d = expect_partition("dirichlet:alpha=1000");
 
     for (int r = 0; r < RANKS; r++)
         for (int i = 0; i < 64; i++)

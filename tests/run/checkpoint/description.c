@@ -22,7 +22,7 @@ static tally_status parse(const char *text)
     return status;
 }
 
-static char *sealed(const char *format)
+static char *with_checksum(const char *format)
 {
     json_t *json = json_pack("{s:s, s:s, s:{s:s}}", "format", format, "run",
                              "00000000000000aa", "options", "seed", "5");
@@ -33,12 +33,12 @@ static char *sealed(const char *format)
     return text;
 }
 
-Test(description, format_1_opens_for_ever)
+Test(description, format_1_still_opens)
 {
     expect_ok(parse(example_description));
 }
 
-Test(description, what_is_none_gets_a_sentence)
+Test(description, invalid_text_gets_an_error_message)
 {
     expect_fail(parse("{"), FORMAT, "a:1: invalid JSON");
     expect_fail(parse("[]"), FORMAT, "a: \"format\" is missing, not \"tally run 2\"");
@@ -49,20 +49,18 @@ Test(description, what_is_none_gets_a_sentence)
                 "\"tally run 2\"");
 }
 
-Test(description, a_newer_format_is_named_though_its_seal_holds)
+Test(description, a_newer_format_is_named_though_its_checksum_matches)
 {
-    char *text = sealed("tally run 10");
+    char *text = with_checksum("tally run 10");
 
     expect_fail(parse(text), FORMAT, "is tally run 10, from a newer Tally");
     free(text);
 }
 
-/* But for the digit of the format, where 2 may become 3, every bit is known to be
- * wrong.
- */
+/* Every flipped bit is detected, except in the format's digit, where 2 may become 3. */
 Test(description, every_flipped_bit_and_every_cut_of_format_2_is_found)
 {
-    char *text = sealed("tally run 2");
+    char *text = with_checksum("tally run 2");
     size_t n = strlen(text);
     char *digit = strstr(text, "run 2") + 4;
 
@@ -132,7 +130,7 @@ Test(description, a_run_its_checkpoint_and_a_copy_of_that_are_described)
     example_remove(top);
 }
 
-/* A checkpoint of format 1's time has no copy: its folder speaks for it. */
+/* A checkpoint written with format 1 has no copy, so its folder describes it. */
 Test(description, a_checkpoint_without_one_is_described_by_its_folder)
 {
     const char *top = example_directory(),

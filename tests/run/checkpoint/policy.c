@@ -1,4 +1,4 @@
-/* policy.c — whole runs whose folder is disturbed: what they kept is there afterwards. */
+/* policy.c — runs whose folder is disturbed: their state must survive. */
 
 #include "run/checkpoint/policy.h"
 
@@ -14,7 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Of the test that runs, which has a process of its own. */
+/* Each test runs in its own process. */
 static char top[256], out[300], aside[300];
 
 static void open_folders(void)
@@ -24,12 +24,12 @@ static void open_folders(void)
     snprintf(aside, sizeof aside, "%s/aside", top);
 }
 
-static char alarm_told[1024];
+static char warning[1024];
 
-static void note_alarm(void *context, const char *sentence)
+static void record_warning(void *context, const char *sentence)
 {
     (void)context;
-    snprintf(alarm_told, sizeof alarm_told, "%s", sentence);
+    snprintf(warning, sizeof warning, "%s", sentence);
 }
 
 /* Saves at steps 2, 4, ... and at the end. */
@@ -38,7 +38,7 @@ static errand errand_in(const char *folder, int steps, char settings[512])
     snprintf(settings, 512, "batch=2 steps=%d checkpoint-every=2 rule=sgd out=%s",
              steps, folder);
     return (errand){
-        .settings = settings, .rows = 20, .observer = {.alarmed = note_alarm}};
+        .settings = settings, .rows = 20, .observer = {.alarmed = record_warning}};
 }
 
 static void train(const char *folder, int steps)
@@ -50,7 +50,7 @@ static void train(const char *folder, int steps)
     errand_close(&e);
 }
 
-static tally_status go_on(const char *folder, int steps)
+static tally_status resume(const char *folder, int steps)
 {
     char settings[512];
     errand e = errand_in(folder, steps, settings);
@@ -84,7 +84,7 @@ static tally_status unlock_and_train(errand *e, tally_run *r)
     return tally_run_train(r);
 }
 
-/* Another whole run stands there when this one wants to save. */
+/* Another complete run has replaced the folder when this one saves. */
 static tally_status replace_and_train(errand *e, tally_run *r)
 {
     (void)e;
@@ -106,10 +106,10 @@ static void expect_rescue(tally_status (*use)(errand *e, tally_run *r))
     expect_fail(errand_run(&e, "sim:ranks=2"), FILE, saved);
     errand_close(&e);
     expect_steps(below(top, "out.rescued"), 1, (uint64_t[]){2});
-    expect_ok(go_on(below(top, "out.rescued"), 4));
+    expect_ok(resume(below(top, "out.rescued"), 4));
 }
 
-Test(keep, a_folder_that_was_moved_ends_the_run_and_loses_no_state)
+Test(policy, a_folder_that_was_moved_ends_the_run_and_loses_no_state)
 {
     open_folders();
     expect_rescue(move_and_train);
@@ -118,7 +118,7 @@ Test(keep, a_folder_that_was_moved_ends_the_run_and_loses_no_state)
     example_remove(top);
 }
 
-Test(keep, a_folder_that_was_deleted_ends_the_run_and_loses_no_state)
+Test(policy, a_folder_that_was_deleted_ends_the_run_and_loses_no_state)
 {
     char *text;
     size_t n;
@@ -128,12 +128,12 @@ Test(keep, a_folder_that_was_deleted_ends_the_run_and_loses_no_state)
     cr_assert(not(tally_file_exists(out)));
     expect_ok(
         tally_file_read(below(top, "out.rescued/metrics.jsonl"), 1 << 20, &text, &n));
-    cr_assert(strstr(text, "{\"step\":0,") != NULL); /* of before it was deleted */
+    cr_assert(strstr(text, "{\"step\":0,") != NULL); /* from before the deletion */
     free(text);
     example_remove(top);
 }
 
-Test(keep, a_folder_without_the_lock_is_no_longer_written)
+Test(policy, a_folder_without_the_lock_is_no_longer_written)
 {
     open_folders();
     expect_rescue(unlock_and_train);
@@ -141,7 +141,7 @@ Test(keep, a_folder_without_the_lock_is_no_longer_written)
     example_remove(top);
 }
 
-Test(keep, a_folder_of_another_run_stays_as_it_is)
+Test(policy, a_folder_of_another_run_stays_as_it_is)
 {
     open_folders();
     train(below(aside, "other"), 8);
@@ -164,34 +164,34 @@ static void put(const char *path, const char *text)
     fclose(file);
 }
 
-Test(keep, checkpoints_that_metrics_tell_of_end_a_resume)
+Test(policy, a_missing_recorded_checkpoint_ends_a_resume)
 {
     open_folders();
     train(out, 4);
     example_remove(below(out, "checkpoints/step-000000000004"));
-    expect_fail(go_on(out, 6), FILE, "step-000000000004 is missing, but");
+    expect_fail(resume(out, 6), FILE, "step-000000000004 is missing, but");
     example_remove(below(out, "checkpoints/step-000000000002"));
-    expect_fail(go_on(out, 6), FILE, "to resume from step 0");
+    expect_fail(resume(out, 6), FILE, "to resume from step 0");
     cr_assert(tally_file_exists(below(out, "metrics.jsonl")));
     unlink(below(out, "metrics.jsonl"));
-    expect_ok(go_on(out, 6));
+    expect_ok(resume(out, 6));
     example_remove(top);
 }
 
-Test(keep, a_torn_checkpoint_is_told_of_and_set_aside)
+Test(policy, a_torn_checkpoint_is_reported_and_skipped)
 {
     open_folders();
     train(out, 4);
     put(below(out, "checkpoints/step-000000000004/weights.safetensors"), "torn");
-    expect_ok(go_on(out, 4));
-    cr_assert(strstr(alarm_told, "weights.safetensors has 4 bytes") != NULL);
+    expect_ok(resume(out, 4));
+    cr_assert(strstr(warning, "weights.safetensors has 4 bytes") != NULL);
     cr_assert(tally_file_exists(
         below(out, "checkpoints/step-000000000004.unread/weights.safetensors")));
     expect_steps(out, 2, (uint64_t[]){4, 2});
     example_remove(top);
 }
 
-Test(keep, a_checkpoint_of_a_newer_format_ends_a_resume)
+Test(policy, a_checkpoint_of_a_newer_format_ends_a_resume)
 {
     json_t *json = json_pack("{s:i, s:s}", "format", 9, "all", "is new");
     char *text;
@@ -200,7 +200,7 @@ Test(keep, a_checkpoint_of_a_newer_format_ends_a_resume)
     train(out, 4);
     expect_ok(tally_checked_json_print(json, &text));
     put(below(out, newest_manifest), text);
-    expect_fail(go_on(out, 6), FORMAT,
+    expect_fail(resume(out, 6), FORMAT,
                 "manifest.json has format 9, not 1: a newer Tally wrote it; nothing "
                 "was changed");
     expect_steps(out, 2, (uint64_t[]){4, 2});
@@ -210,13 +210,13 @@ Test(keep, a_checkpoint_of_a_newer_format_ends_a_resume)
 }
 
 /* A folder in place of a file opens, but cannot be read: so does a disk that fails. */
-Test(keep, a_checkpoint_that_cannot_be_read_ends_a_resume)
+Test(policy, a_checkpoint_that_cannot_be_read_ends_a_resume)
 {
     open_folders();
     train(out, 4);
     unlink(below(out, newest_manifest));
     expect_ok(tally_directory_make(below(out, newest_manifest)));
-    expect_fail(go_on(out, 6), FILE, "is not a regular file; nothing was changed");
+    expect_fail(resume(out, 6), FILE, "is not a regular file; nothing was changed");
     expect_steps(out, 2, (uint64_t[]){4, 2});
     example_remove(top);
 }

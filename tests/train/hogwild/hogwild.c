@@ -10,7 +10,7 @@
 enum { D = ERRAND_LENGTH };
 
 /* Alone it is plain gradient descent; w + (u - w) is u to a rounding. */
-Test(hogwild, of_one_rank_is_descent)
+Test(hogwild, with_one_rank_is_gradient_descent)
 {
     errand a = {.rows = 20,
                 .settings = "trainer=hogwild rule=adam rate=0.01 "
@@ -38,9 +38,9 @@ static double same_speed(int rank, uint64_t call)
     return 1e-3;
 }
 
-/* Ranks of one speed come by in turn: gradient i is of ticket i, and was taken at the
- * weights after gradient i - RANKS. */
-Test(hogwild, gradients_are_added_to_what_the_weights_are_by_then)
+/* Ranks of equal speed take turns: gradient i belongs to ticket i, and was computed at
+ * the weights after gradient i - RANKS. */
+Test(hogwild, stale_gradients_are_added_to_the_current_weights)
 {
     static double w[GRADIENTS + 1][D];
     double g[D], allowed = GRADIENTS * 16 * (sizeof(tally_real) == 4 ? 6e-8 : 1.2e-16);
@@ -75,7 +75,7 @@ Test(hogwild, gradients_are_added_to_what_the_weights_are_by_then)
     errand_close(&e);
 }
 
-/* As above; what a batch makes of the buffer counts for one rank of four. */
+/* As above; a batch's update of the buffer has weight 1/4. */
 Test(hogwild, running_statistics_are_those_of_all_ranks)
 {
     double b[GRADIENTS + 1] = {0};
@@ -103,17 +103,17 @@ Test(hogwild, running_statistics_are_those_of_all_ranks)
     errand_close(&e);
 }
 
-static double one_is_gone(int rank, uint64_t call)
+static double one_rank_dies(int rank, uint64_t call)
 {
     return rank == 3 && call > 1 ? 1000 : 0.5;
 }
 
-Test(hogwild, a_rank_that_is_gone_ends_the_run)
+Test(hogwild, a_dead_rank_ends_the_run)
 {
     errand e = {.rows = 40,
                 .settings = "trainer=hogwild batch=2 epochs=4 "
                             "patience=2",
-                .delay = one_is_gone};
+                .delay = one_rank_dies};
 
     expect_fail(errand_run(&e, "sim:ranks=4,node=0"), NETWORK,
                 "1 of 4 ranks have added no gradient for 8 s");

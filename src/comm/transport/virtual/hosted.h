@@ -7,7 +7,8 @@
  *     process_ring.c    the ring all-reduce, once per process
  *     pool.c            memory shared by the ranks of a process
  *
- * The base communicator (mpi, or self) has one rank per process.
+ * The base communicator (mpi, or self) has one rank per process.  A request is a
+ * tally_letter of mailbox.h, and a tally_desk is the pool that recycles them.
  *
  * Scheduling is cooperative.  At most as many ranks run as the process has cores, and a
  * rank is in one of three states:

@@ -34,6 +34,7 @@ typedef struct progress {
     int processed, sent; /* stages done; stages whose send has completed */
 } progress;
 
+/* tally_sum.house_ring, whose name is part of the public header. */
 typedef struct tally_house_ring {
     tally_host_process *process;
     int left, right;     /* leaders of the neighbouring processes */
