@@ -14,7 +14,7 @@
 enum { PATH = 4096 };
 
 /* Whether a word is in a list such as "cpu,cpuacct". */
-static bool lists(const char *list, const char *word)
+static bool list_contains(const char *list, const char *word)
 {
     size_t length = strlen(word);
 
@@ -28,13 +28,13 @@ static bool lists(const char *list, const char *word)
 }
 
 /* From the group up to the root of what is mounted at `above`. */
-static void climb(const char *above, const char *group, bool unified,
-                  tally_cgroup_visit *visit, void *context)
+static void visit_ancestors(const char *mount, const char *group, bool unified,
+                            tally_cgroup_visit *visit, void *context)
 {
     char folder[2 * PATH];
-    size_t root = strlen(above);
+    size_t root = strlen(mount);
 
-    snprintf(folder, sizeof folder, "%s%s", above, group);
+    snprintf(folder, sizeof folder, "%s%s", mount, group);
     for (;;) {
         visit(context, folder, unified);
         char *slash = strrchr(folder + root, '/');
@@ -59,12 +59,12 @@ void tally_cgroup_each(const char *root, const char *controller,
         group[strcspn(group, "\n")] = '\0';
         if (!*++list) {
             snprintf(path, sizeof path, "%s/sys/fs/cgroup", root);
-            climb(path, group, true, visit, context);
+            visit_ancestors(path, group, true, visit, context);
             snprintf(path, sizeof path, "%s/sys/fs/cgroup/unified", root);
-            climb(path, group, true, visit, context);
-        } else if (lists(list, controller)) {
+            visit_ancestors(path, group, true, visit, context);
+        } else if (list_contains(list, controller)) {
             snprintf(path, sizeof path, "%s/sys/fs/cgroup/%s", root, controller);
-            climb(path, group, false, visit, context);
+            visit_ancestors(path, group, false, visit, context);
         }
     }
     if (file) fclose(file);

@@ -25,17 +25,17 @@
 enum { PATH = 8300 }; /* a folder of a cgroup, and a name */
 
 /* What a version of cgroups calls its files. */
-typedef struct names {
-    const char *limit, *usage, *idle; /* idle: a line of memory.stat */
-} names;
+typedef struct file_names {
+    const char *limit, *usage, *inactive; /* idle: a line of memory.stat */
+} file_names;
 
-static const names version_1 = {"memory.limit_in_bytes", "memory.usage_in_bytes",
-                                "total_inactive_file "},
-                   version_2 = {"memory.max", "memory.current", "inactive_file "};
+static const file_names version_1 = {"memory.limit_in_bytes", "memory.usage_in_bytes",
+                                     "total_inactive_file "},
+                        version_2 = {"memory.max", "memory.current", "inactive_file "};
 
 typedef struct search {
-    bool left;     /* below the limit; else the limit itself */
-    uint64_t room; /* the least so far, bytes */
+    bool left;      /* below the limit; else the limit itself */
+    uint64_t bytes; /* the least so far, bytes */
 } search;
 
 static atomic_int sharers = 1;
@@ -56,10 +56,10 @@ static bool read_number(const char *path, const char *key, uint64_t *number)
 }
 
 /* What is left of a group below its limit, or the limit itself. */
-static uint64_t room_of(const char *folder, const names *n, bool left)
+static uint64_t group_bytes(const char *folder, const file_names *n, bool left)
 {
     char path[PATH];
-    uint64_t limit, used = 0, idle = 0;
+    uint64_t limit, used = 0, inactive = 0;
 
     snprintf(path, sizeof path, "%s/%s", folder, n->limit);
     if (!read_number(path, "", &limit)) return UINT64_MAX;
@@ -67,20 +67,20 @@ static uint64_t room_of(const char *folder, const names *n, bool left)
     snprintf(path, sizeof path, "%s/%s", folder, n->usage);
     read_number(path, "", &used);
     snprintf(path, sizeof path, "%s/memory.stat", folder);
-    read_number(path, n->idle, &idle);
-    used -= idle < used ? idle : used;
+    read_number(path, n->inactive, &inactive);
+    used -= inactive < used ? inactive : used;
     return limit > used ? limit - used : 0;
 }
 
-static void look(void *context, const char *folder, bool unified)
+static void visit_group(void *context, const char *folder, bool unified)
 {
     search *s = context;
-    uint64_t room = room_of(folder, unified ? &version_2 : &version_1, s->left);
+    uint64_t bytes = group_bytes(folder, unified ? &version_2 : &version_1, s->left);
 
-    if (room < s->room) s->room = room;
+    if (bytes < s->bytes) s->bytes = bytes;
 }
 
-static uint64_t room_below(const char *root, bool left)
+static uint64_t min_bytes(const char *root, bool left)
 {
     char path[PATH];
     uint64_t kib;
@@ -88,29 +88,29 @@ static uint64_t room_below(const char *root, bool left)
 
     snprintf(path, sizeof path, "%s/proc/meminfo", root);
     if (read_number(path, left ? "MemAvailable:" : "MemTotal:", &kib))
-        s.room = 1024 * kib;
-    tally_cgroup_each(root, "memory", look, &s);
-    return s.room;
+        s.bytes = 1024 * kib;
+    tally_cgroup_each(root, "memory", visit_group, &s);
+    return s.bytes;
 }
 
 uint64_t tally_memory_limit_below(const char *root)
 {
-    return room_below(root, false);
+    return min_bytes(root, false);
 }
 
 uint64_t tally_memory_left_below(const char *root)
 {
-    return room_below(root, true);
+    return min_bytes(root, true);
 }
 
 uint64_t tally_memory_limit(void)
 {
-    return room_below("", false);
+    return min_bytes("", false);
 }
 
 uint64_t tally_memory_left(void)
 {
-    return room_below("", true);
+    return min_bytes("", true);
 }
 
 void tally_memory_share(int ranks)

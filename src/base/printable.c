@@ -29,7 +29,7 @@ static size_t decode(const unsigned char *s, uint32_t *c)
     return too_long || surrogate || *c > 0x10ffff ? 0 : n;
 }
 
-static bool is_shown(uint32_t c)
+static bool is_printable(uint32_t c)
 {
     if (c < 0x20 || (c >= 0x7f && c < 0xa0)) return false;
     if (c == 0x61c || c == 0x200e || c == 0x200f) return false;
@@ -43,7 +43,7 @@ size_t tally_printable_next(const char *s, bool *shown)
     uint32_t c = 0;
     size_t n = decode((const unsigned char *)s, &c);
 
-    *shown = n > 0 && is_shown(c);
+    *shown = n > 0 && is_printable(c);
     return n ? n : 1;
 }
 

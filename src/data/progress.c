@@ -9,7 +9,7 @@
 #include <string.h>
 #include <time.h>
 
-static const double every = 10; /* seconds */
+static const double interval = 10; /* seconds */
 
 static _Thread_local tally_progress *listener;
 
@@ -27,13 +27,13 @@ void tally_progress_listen(tally_progress *p)
     if (listener) listener->last = now();
 }
 
-void tally_progress_report(size_t done, size_t of, const char *what)
+void tally_progress_report(size_t done, size_t total, const char *what)
 {
-    char sentence[256];
+    char message[256];
 
-    if (!listener || now() - listener->last < every) return;
+    if (!listener || now() - listener->last < interval) return;
     listener->last = now();
-    snprintf(sentence, sizeof sentence, "data %.*s: %zu of %zu %s",
-             (int)strcspn(listener->source, ":"), listener->source, done, of, what);
-    listener->tell(listener->context, sentence);
+    snprintf(message, sizeof message, "data %.*s: %zu of %zu %s",
+             (int)strcspn(listener->source, ":"), listener->source, done, total, what);
+    listener->tell(listener->context, message);
 }

@@ -6,7 +6,7 @@
 #include <stddef.h>
 
 typedef struct tally_progress {
-    void (*tell)(void *context, const char *sentence); /* NULL: nobody listens */
+    void (*tell)(void *context, const char *message); /* NULL: nobody listens */
     void *context;
     const char *source; /* as --data has it */
     double last;        /* when it was told, or the listening began; seconds */
@@ -16,6 +16,6 @@ typedef struct tally_progress {
 void tally_progress_listen(tally_progress *p);
 
 /* "data pictures: 900 of 20000 files are decoded", every ten seconds at most. */
-void tally_progress_report(size_t done, size_t of, const char *what);
+void tally_progress_report(size_t done, size_t total, const char *what);
 
 #endif

@@ -37,7 +37,7 @@ size_t tally_schema_classes(const tally_schema *schema)
 /* ---- to JSON ---- */
 
 /* NULL when a word is no UTF-8, as those of an exact schema may be. */
-static json_t *words_to_json(const tally_labels *l)
+static json_t *categories_to_json(const tally_labels *l)
 {
     json_t *words = json_array();
 
@@ -55,7 +55,7 @@ static json_t *column_to_json(const tally_column *c)
         return json_pack("{s:s, s:s}", "name", c->name, "ignored", c->why);
     if (c->kind == TALLY_CATEGORY)
         return json_pack("{s:s, s:o}", "name", c->name, "words",
-                         words_to_json(&c->words));
+                         categories_to_json(&c->words));
     return json_pack("{s:s, s:f, s:f, s:f}", "name", c->name, "from", c->from, "by",
                      c->by, "empty", c->empty);
 }
@@ -90,7 +90,7 @@ static bool read_number(const json_t *json, const char *key, double *to)
     return json_is_number(value);
 }
 
-static tally_status read_words(tally_labels *l, const json_t *words)
+static tally_status read_categories(tally_labels *l, const json_t *words)
 {
     size_t n = json_array_size(words);
 
@@ -130,7 +130,7 @@ static tally_status read_column(tally_column *c, const json_t *json)
         return TALLY_OK;
     }
     c->kind = words ? TALLY_CATEGORY : TALLY_NUMBER;
-    if (words) return read_words(&c->words, words);
+    if (words) return read_categories(&c->words, words);
     if (!read_number(json, "from", &c->from) || !read_number(json, "by", &c->by) ||
         !read_number(json, "empty", &c->empty) || !(c->by < 0 || c->by > 0))
         return TALLY_FAIL(FORMAT, "schema: column %s lacks from, by or empty", name);

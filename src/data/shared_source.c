@@ -16,7 +16,7 @@ struct tally_shared_source {
     size_t users;
 };
 
-static void leave(tally_source *s)
+static void release(tally_source *s)
 {
     tally_shared_source *c = ((const tally_shared_source *)(const void *)s->ops)->self;
 
@@ -32,7 +32,7 @@ tally_shared_source *tally_shared_source_create(tally_source *s)
 
     if (!c) return NULL;
     *c = (tally_shared_source){.ops = *s->ops, .self = c, .source = *s};
-    c->ops.close = leave;
+    c->ops.close = release;
     if (tally_shared_source_attach(c, s) == TALLY_OK) return c;
     *s = c->source;
     free(c);

@@ -86,7 +86,7 @@ static tally_status open_all(tally_augment *a, const char *spec)
         TALLY_TRY(add(a, spec, length));
         if (!next) break;
     }
-    a->room = tally_allocate(features, sizeof *a->room);
+    a->scratch = tally_allocate(features, sizeof *a->scratch);
     if (a->mixes) {
         a->partner = tally_allocate(a->most, sizeof *a->partner);
         a->label = tally_allocate(a->most, sizeof *a->label);
@@ -94,7 +94,7 @@ static tally_status open_all(tally_augment *a, const char *spec)
                        ? NULL
                        : tally_allocate(a->most * features, sizeof *a->other);
     }
-    if (!a->room || (a->mixes && (!a->partner || !a->label || !a->other)))
+    if (!a->scratch || (a->mixes && (!a->partner || !a->label || !a->other)))
         return TALLY_FAIL(MEMORY, "no memory to mix %zu samples", a->most);
     return TALLY_OK;
 }
@@ -116,14 +116,14 @@ void tally_augment_close(tally_augment *a)
         tally_options_close(&a->at[k].ops->about, a->at[k].options);
     free(a->partner);
     free(a->other);
-    free(a->room);
+    free(a->scratch);
     free(a->label);
     *a = (tally_augment){0};
 }
 
 /* ---- changing ---- */
 
-static uint64_t key_of(const tally_augment *a, uint64_t step, size_t k)
+static uint64_t rng_key(const tally_augment *a, uint64_t step, size_t k)
 {
     return tally_random(a->partners.sampler->seed, TALLY_FOR_SAMPLES, step, k);
 }
@@ -136,8 +136,8 @@ static const size_t *shape_of(const tally_source *s, size_t line[3])
     return s->shape[0] * s->shape[1] * s->shape[2] == s->features ? s->shape : line;
 }
 
-static void change(const tally_augment *a, uint64_t step, const uint64_t *rows,
-                   size_t n, tally_real *x)
+static void transform(const tally_augment *a, uint64_t step, const uint64_t *rows,
+                      size_t n, tally_real *x)
 {
     const size_t features = a->source->features;
     size_t line[3];
@@ -145,18 +145,18 @@ static void change(const tally_augment *a, uint64_t step, const uint64_t *rows,
 
     for (size_t k = 0; k < a->count; k++) {
         const tally_augment_ops *ops = a->at[k].ops;
-        tally_augment_rng luck = {.key = key_of(a, step, k)};
+        tally_augment_rng rng = {.key = rng_key(a, step, k)};
 
-        for (size_t i = 0; ops->change && i < n; i++) {
-            luck.row = rows[i];
-            ops->change(a->at[k].options, &luck, shape, x + i * features, a->room);
+        for (size_t i = 0; ops->transform && i < n; i++) {
+            rng.row = rows[i];
+            ops->transform(a->at[k].options, &rng, shape, x + i * features, a->scratch);
         }
     }
 }
 
 /* A training row for each row, by the last number of its luck. */
 static tally_status fetch_partners(tally_augment *a, uint64_t step,
-                                   tally_augment_rng luck, const uint64_t *rows,
+                                   tally_augment_rng rng, const uint64_t *rows,
                                    size_t n)
 {
     const tally_shards *own = a->partners.sampler->shards;
@@ -165,46 +165,46 @@ static tally_status fetch_partners(tally_augment *a, uint64_t step,
 
     all.size = 1;
     for (size_t i = 0; i < n; i++) {
-        luck.row = rows[i];
+        rng.row = rows[i];
         uint64_t other =
-            (uint64_t)(tally_augment_rng_uniform(&luck, UINT64_MAX) * count);
+            (uint64_t)(tally_augment_rng_uniform(&rng, UINT64_MAX) * count);
 
         if (own) other = own->mine[other];
         tally_sampler_rows(&all, TALLY_TRAIN, 0, other, 1, &a->partner[i]);
     }
     TALLY_TRY(a->source->ops->fetch(a->source, TALLY_TRAIN, a->partner, n, a->other,
                                     a->label));
-    change(a, step, a->partner, n, a->other);
+    transform(a, step, a->partner, n, a->other);
     return TALLY_OK;
 }
 
 /* target <- target + share of a label. */
-static void count_label(const tally_augment *a, double share, int32_t label,
-                        tally_real *target)
+static void add_label(const tally_augment *a, double lambda, int32_t label,
+                      tally_real *target)
 {
     if (a->source->classes == 1)
-        *target += (tally_real)(share * label * TALLY_TARGET_UNIT);
+        *target += (tally_real)(lambda * label * TALLY_TARGET_UNIT);
     else
-        target[label] += (tally_real)share;
+        target[label] += (tally_real)lambda;
 }
 
 static tally_status mix(tally_augment *a, size_t k, uint64_t step, const uint64_t *rows,
                         size_t n, tally_real *x, tally_real *target)
 {
     const size_t features = a->source->features, classes = a->source->classes;
-    tally_augment_rng luck = {.key = key_of(a, step, k)};
+    tally_augment_rng rng = {.key = rng_key(a, step, k)};
     size_t line[3];
     const size_t *shape = shape_of(a->source, line);
 
-    TALLY_TRY(fetch_partners(a, step, luck, rows, n));
+    TALLY_TRY(fetch_partners(a, step, rng, rows, n));
     for (size_t i = 0; i < n; i++, target += classes) {
-        luck.row = rows[i];
-        double share = a->at[k].ops->mix(a->at[k].options, &luck, shape,
-                                         a->other + i * features, x + i * features);
+        rng.row = rows[i];
+        double lambda = a->at[k].ops->mix(a->at[k].options, &rng, shape,
+                                          a->other + i * features, x + i * features);
 
         for (size_t j = 0; j < classes; j++)
-            target[j] *= (tally_real)share;
-        count_label(a, 1 - share, a->label[i], target);
+            target[j] *= (tally_real)lambda;
+        add_label(a, 1 - lambda, a->label[i], target);
     }
     return TALLY_OK;
 }
@@ -216,14 +216,14 @@ void tally_augment_label(const tally_augment *a, size_t n, const int32_t *label,
 
     memset(target, 0, n * classes * sizeof *target);
     for (size_t i = 0; i < n; i++)
-        count_label(a, 1, label[i], target + i * classes);
+        add_label(a, 1, label[i], target + i * classes);
 }
 
 tally_status tally_augment_samples(tally_augment *a, uint64_t step,
                                    const uint64_t *rows, size_t n, tally_real *x,
                                    const int32_t *label, tally_real *target)
 {
-    change(a, step, rows, n, x);
+    transform(a, step, rows, n, x);
     if (!a->mixes) return TALLY_OK;
     tally_augment_label(a, n, label, target);
     for (size_t k = 0; k < a->count; k++)

@@ -23,9 +23,9 @@ typedef struct tally_augment_ops {
     /* One of these.  x: a sample of channels × height × width, or 1 × 1 × features.
      * change: room has as many values.  mix: the sample `other` gets a part of x; returns
      * the share that x keeps, which its label then counts. */
-    void (*change)(const void *options, const tally_augment_rng *luck,
-                   const size_t shape[3], tally_real *x, tally_real *room);
-    double (*mix)(const void *options, const tally_augment_rng *luck,
+    void (*transform)(const void *options, const tally_augment_rng *rng,
+                      const size_t shape[3], tally_real *x, tally_real *scratch);
+    double (*mix)(const void *options, const tally_augment_rng *rng,
                   const size_t shape[3], const tally_real *other, tally_real *x);
 } tally_augment_ops;
 
@@ -38,11 +38,11 @@ extern const tally_family tally_augment_family;
 /* ---- what mixes samples, once chance has spoken ---- */
 
 /* x <- share x + (1 - share) other. */
-void tally_mixup_blend(double share, const tally_real *other, size_t n, tally_real *x);
+void tally_mixup_blend(double lambda, const tally_real *other, size_t n, tally_real *x);
 
 /* Pastes a rectangle of `other` into x, 1 - share of the picture unless its border cuts
  * some off; centre: row and column of its middle.  Returns the share that x keeps. */
-double tally_cutmix_paste(double share, const size_t centre[2], const size_t shape[3],
+double tally_cutmix_paste(double lambda, const size_t centre[2], const size_t shape[3],
                           const tally_real *other, tally_real *x);
 
 /* ---- several at once ---- */
@@ -68,7 +68,7 @@ typedef struct tally_augment {
     tally_partners partners;
     size_t most;       /* rows at a time */
     uint64_t *partner; /* owned, as are the next three */
-    tally_real *other, *room;
+    tally_real *other, *scratch;
     int32_t *label;
 } tally_augment;
 

@@ -23,7 +23,7 @@ static const tally_option options[] = {
 };
 
 /* i + by, held in [0, size). */
-static size_t hold(size_t i, long by, size_t size)
+static size_t clamp_index(size_t i, long by, size_t size)
 {
     long at = (long)i + by;
 
@@ -31,22 +31,22 @@ static size_t hold(size_t i, long by, size_t size)
     return (size_t)at < size ? (size_t)at : size - 1;
 }
 
-static void change(const void *opened, const tally_augment_rng *luck,
-                   const size_t shape[3], tally_real *x, tally_real *room)
+static void transform(const void *opened, const tally_augment_rng *rng,
+                      const size_t shape[3], tally_real *x, tally_real *scratch)
 {
     const crop *o = opened;
     const size_t height = shape[1], width = shape[2];
     double pad = (double)(o->pad ? o->pad : height / 8 + (height < 8));
-    long down = (long)(tally_augment_rng_uniform(luck, 0) * (2 * pad + 1)) - (long)pad;
-    long right = (long)(tally_augment_rng_uniform(luck, 1) * (2 * pad + 1)) - (long)pad;
+    long down = (long)(tally_augment_rng_uniform(rng, 0) * (2 * pad + 1)) - (long)pad;
+    long right = (long)(tally_augment_rng_uniform(rng, 1) * (2 * pad + 1)) - (long)pad;
 
-    memcpy(room, x, shape[0] * height * width * sizeof *x);
-    for (size_t channel = 0; channel < shape[0]; channel++, room += height * width)
+    memcpy(scratch, x, shape[0] * height * width * sizeof *x);
+    for (size_t channel = 0; channel < shape[0]; channel++, scratch += height * width)
         for (size_t i = 0; i < height; i++, x += width) {
-            const tally_real *from = room + hold(i, down, height) * width;
+            const tally_real *from = scratch + clamp_index(i, down, height) * width;
 
             for (size_t j = 0; j < width; j++)
-                x[j] = from[hold(j, right, width)];
+                x[j] = from[clamp_index(j, right, width)];
         }
 }
 
@@ -57,5 +57,5 @@ const tally_augment_ops tally_augment_crop = {
               .options = options,
               .options_size = sizeof(crop)},
     .takes_pictures = true,
-    .change = change,
+    .transform = transform,
 };

@@ -27,7 +27,7 @@ static const tally_option options[] = {
 };
 
 /* A side of `part` of `size` around `centre`, cut off at the border. */
-static tally_span cut(double part, size_t centre, size_t size)
+static tally_span clip_side(double part, size_t centre, size_t size)
 {
     size_t half = (size_t)((double)size * part) / 2;
     size_t first = centre > half ? centre - half : 0;
@@ -36,12 +36,12 @@ static tally_span cut(double part, size_t centre, size_t size)
     return (tally_span){first, end - first};
 }
 
-double tally_cutmix_paste(double share, const size_t centre[2], const size_t shape[3],
+double tally_cutmix_paste(double lambda, const size_t centre[2], const size_t shape[3],
                           const tally_real *other, tally_real *x)
 {
     const size_t height = shape[1], width = shape[2];
-    tally_span rows = cut(sqrt(1 - share), centre[0], height);
-    tally_span columns = cut(sqrt(1 - share), centre[1], width);
+    tally_span rows = clip_side(sqrt(1 - lambda), centre[0], height);
+    tally_span columns = clip_side(sqrt(1 - lambda), centre[1], width);
 
     for (size_t channel = 0; channel < shape[0]; channel++)
         for (size_t i = rows.first; i < rows.first + rows.count; i++) {
@@ -52,17 +52,17 @@ double tally_cutmix_paste(double share, const size_t centre[2], const size_t sha
     return 1 - (double)(rows.count * columns.count) / (double)(height * width);
 }
 
-static double mix(const void *opened, const tally_augment_rng *luck,
+static double mix(const void *opened, const tally_augment_rng *rng,
                   const size_t shape[3], const tally_real *other, tally_real *x)
 {
     const cutmix *o = opened;
 
-    if (tally_augment_rng_uniform(luck, 0) >= o->chance) return 1;
+    if (tally_augment_rng_uniform(rng, 0) >= o->chance) return 1;
     const size_t centre[] = {
-        (size_t)(tally_augment_rng_uniform(luck, 1) * (double)shape[1]),
-        (size_t)(tally_augment_rng_uniform(luck, 2) * (double)shape[2])};
+        (size_t)(tally_augment_rng_uniform(rng, 1) * (double)shape[1]),
+        (size_t)(tally_augment_rng_uniform(rng, 2) * (double)shape[2])};
 
-    return tally_cutmix_paste(tally_augment_rng_beta(luck, o->alpha), centre, shape,
+    return tally_cutmix_paste(tally_augment_rng_beta(rng, o->alpha), centre, shape,
                               other, x);
 }
 

@@ -16,14 +16,14 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static void change(const void *opened, const tally_augment_rng *luck,
-                   const size_t shape[3], tally_real *x, tally_real *room)
+static void transform(const void *opened, const tally_augment_rng *rng,
+                      const size_t shape[3], tally_real *x, tally_real *scratch)
 {
     const flip *o = opened;
     const size_t width = shape[2];
 
-    (void)room;
-    if (tally_augment_rng_uniform(luck, 0) >= o->chance) return;
+    (void)scratch;
+    if (tally_augment_rng_uniform(rng, 0) >= o->chance) return;
     for (size_t line = 0; line < shape[0] * shape[1]; line++, x += width)
         for (size_t i = 0; i < width / 2; i++) {
             tally_real left = x[i];
@@ -40,5 +40,5 @@ const tally_augment_ops tally_augment_flip = {
               .options = options,
               .options_size = sizeof(flip)},
     .takes_pictures = true,
-    .change = change,
+    .transform = transform,
 };

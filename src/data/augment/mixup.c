@@ -23,24 +23,24 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-void tally_mixup_blend(double share, const tally_real *other, size_t n, tally_real *x)
+void tally_mixup_blend(double lambda, const tally_real *other, size_t n, tally_real *x)
 {
-    const tally_real own = (tally_real)share, rest = (tally_real)(1 - share);
+    const tally_real own = (tally_real)lambda, rest = (tally_real)(1 - lambda);
 
     for (size_t i = 0; i < n; i++)
         x[i] = own * x[i] + rest * other[i];
 }
 
-static double mix(const void *opened, const tally_augment_rng *luck,
+static double mix(const void *opened, const tally_augment_rng *rng,
                   const size_t shape[3], const tally_real *other, tally_real *x)
 {
     const mixup *o = opened;
 
-    if (tally_augment_rng_uniform(luck, 0) >= o->chance) return 1;
-    double share = tally_augment_rng_beta(luck, o->alpha);
+    if (tally_augment_rng_uniform(rng, 0) >= o->chance) return 1;
+    double lambda = tally_augment_rng_beta(rng, o->alpha);
 
-    tally_mixup_blend(share, other, shape[0] * shape[1] * shape[2], x);
-    return share;
+    tally_mixup_blend(lambda, other, shape[0] * shape[1] * shape[2], x);
+    return lambda;
 }
 
 const tally_augment_ops tally_augment_mixup = {

@@ -36,13 +36,13 @@ enum {
     BLOCK = 256, /* files on average */
     BLOCK_MOST = 4 * BLOCK,
     KILOBYTES_MOST = 16 << 10, /* some photographs: a fifth of a second */
-    LOOKS = 16
+    POLL_EVERY = 16
 };
 
-typedef struct ending {
+typedef struct trailer {
     char magic[16];
     uint64_t key, count, text, checksum;
-} ending;
+} trailer;
 
 static const char magic[16] = "tally pictures 1"; /* without a NUL */
 
@@ -59,21 +59,23 @@ tally_image_stats tally_image_measure(const uint8_t *pixels, size_t n)
 
 /* ---- blocks ---- */
 
-static uint64_t hash_form(const tally_image_format *form)
+static uint64_t hash_format(const tally_image_format *format)
 {
-    enum { WAY = 1 }; /* another one when the same file becomes other pixels */
+    enum {
+        DECODER_VERSION = 1
+    }; /* another one when the same file becomes other pixels */
 
-    const uint64_t says[] = {WAY, form->shape[0], form->shape[1], form->shape[2],
-                             form->stretch};
+    const uint64_t fields[] = {DECODER_VERSION, format->shape[0], format->shape[1],
+                               format->shape[2], format->stretch};
 
-    return XXH3_64bits(says, sizeof says);
+    return XXH3_64bits(fields, sizeof fields);
 }
 
 /* Cuts the list; every process does it alike. */
-static tally_status cut(tally_image_cache *c, const tally_image_list *l)
+static tally_status split_into_blocks(tally_image_cache *c, const tally_image_list *l)
 {
-    size_t room = 0, first = 0, kilobytes = 0;
-    uint64_t key = hash_form(&c->form);
+    size_t capacity = 0, first = 0, kilobytes = 0;
+    uint64_t key = hash_format(&c->format);
 
     for (size_t i = 0; i < l->count; i++) {
         const char *name = tally_image_list_name(l, i);
@@ -85,23 +87,23 @@ static tally_status cut(tally_image_cache *c, const tally_image_list *l)
         if (hash % BLOCK && i + 1 - first < BLOCK_MOST && kilobytes < KILOBYTES_MOST &&
             i + 1 < l->count)
             continue;
-        if (c->count == room) {
-            room = 2 * room + 16;
-            tally_image_block *grown = realloc(c->block, room * sizeof *grown);
+        if (c->count == capacity) {
+            capacity = 2 * capacity + 16;
+            tally_image_block *grown = realloc(c->block, capacity * sizeof *grown);
 
-            if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu blocks", room);
+            if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu blocks", capacity);
             c->block = grown;
         }
         c->block[c->count++] =
             (tally_image_block){.first = first, .count = i + 1 - first, .key = key};
         first = i + 1;
         kilobytes = 0;
-        key = hash_form(&c->form);
+        key = hash_format(&c->format);
     }
     return TALLY_OK;
 }
 
-static tally_status name_block(const tally_image_cache *c, const tally_image_block *b,
+static tally_status block_path(const tally_image_cache *c, const tally_image_block *b,
                                char *path)
 {
     return tally_path(path, "%s/%016llx.pictures", c->folder,
@@ -109,28 +111,28 @@ static tally_status name_block(const tally_image_cache *c, const tally_image_blo
 }
 
 /* Where the facts begin. */
-static size_t pixels_of(const tally_image_cache *c, const tally_image_block *b)
+static size_t stats_offset(const tally_image_cache *c, const tally_image_block *b)
 {
-    return (b->count * tally_image_bytes(&c->form) + 7) / 8 * 8;
+    return (b->count * tally_image_bytes(&c->format) + 7) / 8 * 8;
 }
 
 /* ---- reading ---- */
 
 /* Whether what is mapped is that block, whole. */
-static bool is_whole(const tally_image_cache *c, tally_image_block *b)
+static bool is_valid(const tally_image_cache *c, tally_image_block *b)
 {
-    const size_t pixels = pixels_of(c, b), facts = b->count * sizeof *b->facts;
-    ending end;
+    const size_t pixels = stats_offset(c, b), stats = b->count * sizeof *b->stats;
+    trailer end;
 
-    if (b->bytes < pixels + facts + sizeof end) return false;
+    if (b->bytes < pixels + stats + sizeof end) return false;
     const size_t inside = b->bytes - sizeof end;
     memcpy(&end, b->at + inside, sizeof end);
     if (memcmp(end.magic, magic, sizeof magic) != 0 || end.key != b->key ||
-        end.count != b->count || end.text != inside - pixels - facts ||
+        end.count != b->count || end.text != inside - pixels - stats ||
         end.checksum != XXH3_64bits(b->at, inside))
         return false;
-    b->facts = (const void *)(b->at + pixels);
-    b->text = (const char *)b->at + pixels + facts;
+    b->stats = (const void *)(b->at + pixels);
+    b->text = (const char *)b->at + pixels + stats;
     return true;
 }
 
@@ -142,26 +144,26 @@ static void unmap(tally_image_block *b)
 
 /* *found: false where there is none, or was a damaged one.  Looking at all of it leaves it in
  * memory as the system's own, not as that of this process. */
-static tally_status look(const tally_image_cache *c, tally_image_block *b,
-                         const char *path, bool *found)
+static tally_status map_block(const tally_image_cache *c, tally_image_block *b,
+                              const char *path, bool *found)
 {
     int file = open(path, O_RDONLY | O_CLOEXEC);
-    struct stat facts = {0};
+    struct stat stats = {0};
 
     *found = false;
     if (file < 0 && errno == ENOENT) return TALLY_OK;
     if (file < 0) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
-    if (fstat(file, &facts) == 0 && facts.st_size > 0) {
-        b->bytes = (size_t)facts.st_size;
+    if (fstat(file, &stats) == 0 && stats.st_size > 0) {
+        b->bytes = (size_t)stats.st_size;
         b->at = mmap(NULL, b->bytes, PROT_READ, MAP_SHARED, file, 0);
         if (b->at == MAP_FAILED) b->at = NULL;
     }
     int why = errno;
-    tally_cache_folder_touch(file, &facts);
+    tally_cache_folder_touch(file, &stats);
     close(file);
-    if (!b->at && facts.st_size > 0)
+    if (!b->at && stats.st_size > 0)
         return TALLY_FAIL(FILE, "cannot map %s: %s", path, strerror(why));
-    *found = b->at && is_whole(c, b);
+    *found = b->at && is_valid(c, b);
     if (*found) madvise(b->at, b->bytes, MADV_DONTNEED);
     if (*found) return TALLY_OK;
     unmap(b);
@@ -176,7 +178,7 @@ static tally_status look(const tally_image_cache *c, tally_image_block *b,
 typedef struct writer {
     FILE *file;
     XXH3_state_t *hash;
-    tally_image_stats *facts; /* owned, as are the next two */
+    tally_image_stats *stats; /* owned, as are the next two */
     uint8_t *pixels;          /* of the picture at hand */
     char *text;
     size_t used;
@@ -189,14 +191,14 @@ static bool put(const writer *w, const void *bytes, size_t n)
 }
 
 /* Keeps why a picture is left out, as it will be said. */
-static tally_status note(writer *w, tally_image_stats *f, bool foreign)
+static tally_status record_failure(writer *w, tally_image_stats *f, bool unsupported)
 {
     const char *why = tally_error_sentence();
     size_t n = strlen(why) + 1;
-    char *grown = foreign ? w->text : realloc(w->text, w->used + n);
+    char *grown = unsupported ? w->text : realloc(w->text, w->used + n);
 
-    f->state = foreign ? TALLY_IMAGE_UNSUPPORTED : TALLY_IMAGE_DAMAGED;
-    if (foreign) return TALLY_OK;
+    f->state = unsupported ? TALLY_IMAGE_UNSUPPORTED : TALLY_IMAGE_DAMAGED;
+    if (unsupported) return TALLY_OK;
     if (!grown) return TALLY_FAIL(MEMORY, "no memory for an error message");
     w->text = grown;
     memcpy(w->text + w->used, why, n);
@@ -208,19 +210,19 @@ static tally_status note(writer *w, tally_image_stats *f, bool foreign)
 static tally_status decode(tally_image_decoder *r, const char *path, writer *w,
                            tally_image_stats *f)
 {
-    const size_t n = tally_image_bytes(&r->to.form);
-    bool foreign;
-    tally_status status = tally_image_decode(r, path, w->pixels, &foreign);
+    const size_t n = tally_image_bytes(&r->to.format);
+    bool unsupported;
+    tally_status status = tally_image_decode(r, path, w->pixels, &unsupported);
 
     if (status && status != TALLY_FORMAT) return status;
     if (status) memset(w->pixels, 0, n);
     *f = tally_image_measure(w->pixels, n);
-    status = status ? note(w, f, foreign) : TALLY_OK;
+    status = status ? record_failure(w, f, unsupported) : TALLY_OK;
     if (!status) tally_error_clear();
     return status;
 }
 
-static tally_status refuse(const char *path)
+static tally_status write_error(const char *path)
 {
     return TALLY_FAIL(FILE,
                       "cannot write %s: %s; set cache=DIR to store decoded images "
@@ -230,17 +232,18 @@ static tally_status refuse(const char *path)
 
 static tally_status write_pixels(writer *w, const tally_image_cache *c,
                                  const tally_image_block *b, const tally_image_list *l,
-                                 tally_image_decoder *r, const char *path, bool *late)
+                                 tally_image_decoder *r, const char *path,
+                                 bool *superseded)
 {
-    const size_t n = tally_image_bytes(&c->form);
+    const size_t n = tally_image_bytes(&c->format);
     char name[TALLY_PATH_MOST];
 
-    for (size_t i = 0; i < b->count && !*late; i++) {
+    for (size_t i = 0; i < b->count && !*superseded; i++) {
         TALLY_TRY(
             tally_path(name, "%s/%s", l->root, tally_image_list_name(l, b->first + i)));
-        TALLY_TRY(decode(r, name, w, &w->facts[i]));
-        if (!put(w, w->pixels, n)) return refuse(path);
-        *late = i % LOOKS == 0 && tally_file_exists(path);
+        TALLY_TRY(decode(r, name, w, &w->stats[i]));
+        if (!put(w, w->pixels, n)) return write_error(path);
+        *superseded = i % POLL_EVERY == 0 && tally_file_exists(path);
     }
     return TALLY_OK;
 }
@@ -249,32 +252,33 @@ static tally_status write_rest(const writer *w, const tally_image_cache *c,
                                const tally_image_block *b, const char *path)
 {
     static const uint8_t zeros[8];
-    const size_t gap = pixels_of(c, b) - b->count * tally_image_bytes(&c->form);
-    ending end = {.key = b->key, .count = b->count, .text = w->used};
+    const size_t gap = stats_offset(c, b) - b->count * tally_image_bytes(&c->format);
+    trailer end = {.key = b->key, .count = b->count, .text = w->used};
 
     memcpy(end.magic, magic, sizeof magic);
-    bool good = put(w, zeros, gap) && put(w, w->facts, b->count * sizeof *w->facts) &&
+    bool good = put(w, zeros, gap) && put(w, w->stats, b->count * sizeof *w->stats) &&
                 put(w, w->text ? w->text : "", w->used);
     end.checksum = XXH3_64bits_digest(w->hash);
     good = good && fwrite(&end, 1, sizeof end, w->file) == sizeof end &&
            fflush(w->file) == 0;
-    return good ? TALLY_OK : refuse(path);
+    return good ? TALLY_OK : write_error(path);
 }
 
 static tally_status write_block(writer *w, const tally_image_cache *c,
                                 const tally_image_block *b, const tally_image_list *l,
-                                tally_image_decoder *r, const char *path, bool *late)
+                                tally_image_decoder *r, const char *path,
+                                bool *superseded)
 {
     w->hash = XXH3_createState();
-    w->facts = calloc(b->count, sizeof *w->facts);
-    w->pixels = malloc(tally_image_bytes(&c->form));
-    if (!w->hash || !w->facts || !w->pixels || XXH3_64bits_reset(w->hash) != XXH_OK)
+    w->stats = calloc(b->count, sizeof *w->stats);
+    w->pixels = malloc(tally_image_bytes(&c->format));
+    if (!w->hash || !w->stats || !w->pixels || XXH3_64bits_reset(w->hash) != XXH_OK)
         return TALLY_FAIL(MEMORY, "no memory for %zu images", b->count);
-    TALLY_TRY(write_pixels(w, c, b, l, r, path, late));
-    return *late ? TALLY_OK : write_rest(w, c, b, path);
+    TALLY_TRY(write_pixels(w, c, b, l, r, path, superseded));
+    return *superseded ? TALLY_OK : write_rest(w, c, b, path);
 }
 
-static uint64_t draw(void)
+static uint64_t random_number(void)
 {
     uint64_t number = (uint64_t)getpid();
 
@@ -282,23 +286,25 @@ static uint64_t draw(void)
 }
 
 /* Beside its place, and then there; unless someone else has been quicker. */
-static tally_status make(const tally_image_cache *c, const tally_image_block *b,
-                         const tally_image_list *l, tally_image_decoder *r,
-                         const char *path)
+static tally_status create_block(const tally_image_cache *c, const tally_image_block *b,
+                                 const tally_image_list *l, tally_image_decoder *r,
+                                 const char *path)
 {
-    char fresh[TALLY_PATH_MOST];
+    char temporary[TALLY_PATH_MOST];
     writer w = {0};
-    bool late = false;
+    bool superseded = false;
 
-    TALLY_TRY(tally_path(fresh, "%s.%llx", path, (unsigned long long)draw()));
-    w.file = fopen(fresh, "wbxe");
-    tally_status status =
-        w.file ? write_block(&w, c, b, l, r, path, &late) : refuse(fresh);
-    if (w.file && fclose(w.file) != 0 && !status) status = refuse(fresh);
-    if (!status && !late && rename(fresh, path) != 0) status = refuse(path);
-    if (w.file && (status || late)) unlink(fresh);
+    TALLY_TRY(
+        tally_path(temporary, "%s.%llx", path, (unsigned long long)random_number()));
+    w.file = fopen(temporary, "wbxe");
+    tally_status status = w.file ? write_block(&w, c, b, l, r, path, &superseded)
+                                 : write_error(temporary);
+    if (w.file && fclose(w.file) != 0 && !status) status = write_error(temporary);
+    if (!status && !superseded && rename(temporary, path) != 0)
+        status = write_error(path);
+    if (w.file && (status || superseded)) unlink(temporary);
     XXH3_freeState(w.hash);
-    free(w.facts);
+    free(w.stats);
     free(w.pixels);
     free(w.text);
     return status;
@@ -307,16 +313,16 @@ static tally_status make(const tally_image_cache *c, const tally_image_block *b,
 /* ---- all of them ---- */
 
 /* Before the first one is made. */
-static tally_status check_room(const tally_image_cache *c)
+static tally_status check_disk_space(const tally_image_cache *c)
 {
     char path[TALLY_PATH_MOST];
     size_t missing = 0;
 
     for (size_t i = 0; i < c->count; i++) {
-        TALLY_TRY(name_block(c, &c->block[i], path));
+        TALLY_TRY(block_path(c, &c->block[i], path));
         if (!tally_file_exists(path)) missing += c->block[i].count;
     }
-    return tally_cache_folder_check(c->folder, missing, tally_image_bytes(&c->form));
+    return tally_cache_folder_check(c->folder, missing, tally_image_bytes(&c->format));
 }
 
 /* One that is damaged may be removed by several, and a new one with it. */
@@ -326,12 +332,12 @@ static tally_status open_block(tally_image_cache *c, tally_image_block *b,
     char path[TALLY_PATH_MOST];
     bool found;
 
-    TALLY_TRY(name_block(c, b, path));
-    for (int turn = 0; turn < 4; turn++) {
-        TALLY_TRY(look(c, b, path, &found));
+    TALLY_TRY(block_path(c, b, path));
+    for (int attempt = 0; attempt < 4; attempt++) {
+        TALLY_TRY(map_block(c, b, path, &found));
         if (found) return TALLY_OK;
-        if (!c->made) TALLY_TRY(check_room(c));
-        TALLY_TRY(make(c, b, l, r, path));
+        if (!c->made) TALLY_TRY(check_disk_space(c));
+        TALLY_TRY(create_block(c, b, l, r, path));
         c->made = true;
     }
     return TALLY_FAIL(
@@ -342,11 +348,11 @@ static tally_status open_block(tally_image_cache *c, tally_image_block *b,
 static size_t *shuffle(size_t n)
 {
     size_t *order = calloc(n + 1, sizeof *order);
-    uint64_t chance = draw();
+    uint64_t random_state = random_number();
 
     for (size_t i = 0; order && i < n; i++) {
-        chance = XXH3_64bits_withSeed(&i, sizeof i, chance);
-        size_t other = chance % (i + 1);
+        random_state = XXH3_64bits_withSeed(&i, sizeof i, random_state);
+        size_t other = random_state % (i + 1);
 
         order[i] = i;
         order[i] = order[other];
@@ -357,17 +363,17 @@ static size_t *shuffle(size_t n)
 
 static tally_status open_blocks(tally_image_cache *c, const tally_image_list *l)
 {
-    tally_image_decoder reader = {.to.form = c->form};
+    tally_image_decoder decoder = {.to.format = c->format};
     size_t *order = shuffle(c->count);
     tally_status status = TALLY_OK;
 
     if (!order) return TALLY_FAIL(MEMORY, "no memory for %zu blocks", c->count);
     for (size_t i = 0, done = 0; i < c->count && !status; i++) {
-        status = open_block(c, &c->block[order[i]], l, &reader);
+        status = open_block(c, &c->block[order[i]], l, &decoder);
         done += c->block[order[i]].count;
         tally_progress_report(done, l->count, "files are decoded");
     }
-    tally_image_decoder_close(&reader);
+    tally_image_decoder_close(&decoder);
     free(order);
     if (c->made) tally_cache_folder_evict(c->folder);
     return status;
@@ -375,11 +381,11 @@ static tally_status open_blocks(tally_image_cache *c, const tally_image_list *l)
 
 tally_status tally_image_cache_open(tally_image_cache *c, const char *folder,
                                     const tally_image_list *l,
-                                    const tally_image_format *form)
+                                    const tally_image_format *format)
 {
-    *c = (tally_image_cache){.form = *form};
+    *c = (tally_image_cache){.format = *format};
     TALLY_TRY(tally_cache_folder_open(c->folder, folder));
-    TALLY_TRY(cut(c, l));
+    TALLY_TRY(split_into_blocks(c, l));
     return open_blocks(c, l);
 }
 

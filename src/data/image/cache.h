@@ -27,13 +27,13 @@ typedef struct tally_image_block {
     uint64_t key;
     uint8_t *at; /* mapped: the pixels of each file, facts, text, and an ending */
     size_t bytes;
-    const tally_image_stats *facts;
+    const tally_image_stats *stats;
     const char *text;
 } tally_image_block;
 
 typedef struct tally_image_cache {
     char folder[4096];
-    tally_image_format form;
+    tally_image_format format;
     tally_image_block *block; /* owned */
     size_t count;
     bool made; /* one of them, just now */
@@ -49,7 +49,7 @@ typedef struct tally_image_cache {
  * TALLY_UNSUPPORTED: a library that this build lacks. */
 tally_status tally_image_cache_open(tally_image_cache *c, const char *folder,
                                     const tally_image_list *l,
-                                    const tally_image_format *form);
+                                    const tally_image_format *format);
 
 void tally_image_cache_close(tally_image_cache *c);
 

@@ -20,17 +20,18 @@
 static const double day = 24 * 60 * 60, kept_days = 60;
 
 /* In a folder for all, nobody else may have put it there. */
-static bool is_own(const char *folder)
+static bool is_private(const char *folder)
 {
-    struct stat facts;
+    struct stat info;
 
-    return (mkdir(folder, 0700) == 0 || errno == EEXIST) &&
-           lstat(folder, &facts) == 0 && S_ISDIR(facts.st_mode) &&
-           facts.st_uid == geteuid() && (facts.st_mode & (S_IWGRP | S_IWOTH)) == 0;
+    return (mkdir(folder, 0700) == 0 || errno == EEXIST) && lstat(folder, &info) == 0 &&
+           S_ISDIR(info.st_mode) && info.st_uid == geteuid() &&
+           (info.st_mode & (S_IWGRP | S_IWOTH)) == 0;
 }
 
 /* folder <- root/name, made if need be; whether it can be written. */
-static bool suits(char folder[TALLY_PATH_MOST], const char *root, const char *name)
+static bool is_writable(char folder[TALLY_PATH_MOST], const char *root,
+                        const char *name)
 {
     bool good =
         root && *root == '/' && tally_path(folder, "%s/%s", root, name) == TALLY_OK &&
@@ -44,12 +45,12 @@ static tally_status choose(char folder[TALLY_PATH_MOST])
 {
     const char *temporary = getenv("TMPDIR");
 
-    if (suits(folder, getenv("XDG_CACHE_HOME"), "tally/pictures") ||
-        suits(folder, getenv("HOME"), ".cache/tally/pictures"))
+    if (is_writable(folder, getenv("XDG_CACHE_HOME"), "tally/pictures") ||
+        is_writable(folder, getenv("HOME"), ".cache/tally/pictures"))
         return TALLY_OK;
     TALLY_TRY(tally_path(folder, "%s/tally-%ld", temporary ? temporary : "/tmp",
                          (long)geteuid()));
-    if (is_own(folder)) return TALLY_OK;
+    if (is_private(folder)) return TALLY_OK;
     return TALLY_FAIL(FILE,
                       "cannot create a cache for decoded images in ~/.cache or in "
                       "%s: set cache=DIR",
@@ -59,36 +60,36 @@ static tally_status choose(char folder[TALLY_PATH_MOST])
 /* What has the name of a block, and is older than it may be. */
 static bool is_stale(const char *path, const char *name)
 {
-    static const char ending[] = ".pictures";
-    const size_t digits = 16, length = digits + sizeof ending - 1;
-    struct stat facts;
+    static const char suffix[] = ".pictures";
+    const size_t digits = 16, length = digits + sizeof suffix - 1;
+    struct stat info;
 
     if (strspn(name, "0123456789abcdef") != digits ||
-        strncmp(name + digits, ending, sizeof ending - 1) != 0 ||
-        stat(path, &facts) != 0 || !S_ISREG(facts.st_mode))
+        strncmp(name + digits, suffix, sizeof suffix - 1) != 0 ||
+        stat(path, &info) != 0 || !S_ISREG(info.st_mode))
         return false;
-    bool whole = name[length] == '\0';
-    return difftime(time(NULL), facts.st_mtim.tv_sec) > (whole ? kept_days : 1) * day;
+    bool complete = name[length] == '\0';
+    return difftime(time(NULL), info.st_mtim.tv_sec) > (complete ? kept_days : 1) * day;
 }
 
-tally_status tally_cache_folder_check(const char *folder, size_t pictures, size_t bytes)
+tally_status tally_cache_folder_check(const char *folder, size_t images, size_t bytes)
 {
-    double needs = (double)pictures * (double)bytes;
+    double needed = (double)images * (double)bytes;
     struct statvfs disk;
 
     if (statvfs(folder, &disk) != 0) return TALLY_OK; /* writing will tell */
-    double has = (double)disk.f_bavail * (double)disk.f_frsize;
-    if (needs < has) return TALLY_OK;
+    double available = (double)disk.f_bavail * (double)disk.f_frsize;
+    if (needed < available) return TALLY_OK;
     return TALLY_FAIL(FILE,
                       "%zu decoded images take %.1f GB, and %s has %.1f GB left; set "
                       "cache=DIR to store them elsewhere, or size=N to make them "
                       "smaller",
-                      pictures, 1e-9 * needs, folder, 1e-9 * has);
+                      images, 1e-9 * needed, folder, 1e-9 * available);
 }
 
-void tally_cache_folder_touch(int file, const struct stat *facts)
+void tally_cache_folder_touch(int file, const struct stat *info)
 {
-    if (difftime(time(NULL), facts->st_mtim.tv_sec) > day) futimens(file, NULL);
+    if (difftime(time(NULL), info->st_mtim.tv_sec) > day) futimens(file, NULL);
 }
 
 void tally_cache_folder_evict(const char *folder)
@@ -105,9 +106,10 @@ void tally_cache_folder_evict(const char *folder)
     if (directory) closedir(directory);
 }
 
-tally_status tally_cache_folder_open(char folder[TALLY_PATH_MOST], const char *asked)
+tally_status tally_cache_folder_open(char folder[TALLY_PATH_MOST],
+                                     const char *requested)
 {
-    if (!asked) return choose(folder);
-    TALLY_TRY(tally_path(folder, "%s", asked));
+    if (!requested) return choose(folder);
+    TALLY_TRY(tally_path(folder, "%s", requested));
     return tally_directory_make(folder);
 }

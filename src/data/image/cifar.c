@@ -23,21 +23,21 @@
 
 enum { PIXELS = 3 * 32 * 32, TEXT_MOST = 1 << 16 };
 
-typedef struct kind {
+typedef struct variant {
     const char *file[TALLY_CIFAR_FILES]; /* the last one tests */
     const char *names, *coarse_names;
     size_t labels; /* bytes of them in a record; the last one is the class */
     size_t classes, coarse_classes;
-} kind;
+} variant;
 
-static const kind ten = {
+static const variant cifar10 = {
     .file = {"data_batch_1.bin", "data_batch_2.bin", "data_batch_3.bin",
              "data_batch_4.bin", "data_batch_5.bin", "test_batch.bin"},
     .names = "batches.meta.txt",
     .labels = 1,
     .classes = 10,
 };
-static const kind hundred = {
+static const variant cifar100 = {
     .file = {[0] = "train.bin", [TALLY_CIFAR_FILES - 1] = "test.bin"},
     .names = "fine_label_names.txt",
     .coarse_names = "coarse_label_names.txt",
@@ -47,7 +47,7 @@ static const kind hundred = {
 };
 
 /* Whether folder has the file; path <- where. */
-static bool has(const char *folder, const char *name, char path[TALLY_PATH_MOST])
+static bool has_file(const char *folder, const char *name, char path[TALLY_PATH_MOST])
 {
     return name && tally_path(path, "%s/%s", folder, name) == TALLY_OK &&
            tally_file_exists(path);
@@ -57,14 +57,15 @@ bool tally_cifar_is_in(const char *folder)
 {
     char path[TALLY_PATH_MOST];
 
-    return has(folder, ten.file[0], path) || has(folder, hundred.file[0], path);
+    return has_file(folder, cifar10.file[0], path) ||
+           has_file(folder, cifar100.file[0], path);
 }
 
 tally_status tally_cifar_check(const char *folder)
 {
     char path[TALLY_PATH_MOST];
 
-    if (!has(folder, "data_batch_1", path) && !has(folder, "file.txt~", path))
+    if (!has_file(folder, "data_batch_1", path) && !has_file(folder, "file.txt~", path))
         return TALLY_OK;
     return TALLY_FAIL(FORMAT,
                       "%s belongs to the Python version of CIFAR; download the "
@@ -94,7 +95,7 @@ static tally_status read_names(const char *path, size_t classes,
 }
 
 /* Files without names beside them count their classes. */
-static tally_status name_classes(const kind *k, const char *folder, bool coarse,
+static tally_status name_classes(const variant *k, const char *folder, bool coarse,
                                  tally_image_schema *schema)
 {
     size_t classes = coarse ? k->coarse_classes : k->classes;
@@ -109,7 +110,7 @@ static tally_status name_classes(const kind *k, const char *folder, bool coarse,
                           "%s has %zu classes, but the model was trained with %zu",
                           folder, classes, schema->classes);
     if (schema->classes) return TALLY_OK;
-    if (has(folder, coarse ? k->coarse_names : k->names, path))
+    if (has_file(folder, coarse ? k->coarse_names : k->names, path))
         return read_names(path, classes, schema);
     schema->classes = classes;
     return TALLY_OK;
@@ -142,7 +143,7 @@ static tally_status map(tally_cifar *c, size_t i, const char *path, size_t recor
 }
 
 static tally_status add_records(const tally_cifar *c, size_t i, const char *path,
-                                const kind *k, bool coarse, size_t classes,
+                                const variant *k, bool coarse, size_t classes,
                                 tally_image_splits *s)
 {
     const size_t record = k->labels + PIXELS;
@@ -167,11 +168,11 @@ tally_status tally_cifar_open(tally_cifar *c, tally_image_splits *s, const char 
                               bool coarse, tally_image_schema *schema)
 {
     char path[TALLY_PATH_MOST];
-    const kind *k = has(folder, ten.file[0], path) ? &ten : &hundred;
+    const variant *k = has_file(folder, cifar10.file[0], path) ? &cifar10 : &cifar100;
 
     TALLY_TRY(name_classes(k, folder, coarse, schema));
     for (size_t i = 0; i < TALLY_CIFAR_FILES; i++) {
-        if (!has(folder, k->file[i], path)) continue;
+        if (!has_file(folder, k->file[i], path)) continue;
         TALLY_TRY(map(c, i, path, k->labels + PIXELS));
         TALLY_TRY(add_records(c, i, path, k, coarse, schema->classes, s));
     }

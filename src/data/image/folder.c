@@ -22,15 +22,16 @@
 /* ---- classes ---- */
 
 /* *class <- that of a folder; macOS spells an umlaut as two characters, others as one. */
-static tally_status take_class(tally_image_list *l, const char *folder, int32_t *class)
+static tally_status intern_class(tally_image_list *l, const char *folder,
+                                 int32_t *class)
 {
     char name[TALLY_WORD_MOST], cell[TALLY_WORD_MOST + 16] = "";
-    bool foreign;
+    bool unsupported;
 
     snprintf(cell, TALLY_WORD_MOST, "%s", folder);
     TALLY_TRY(tally_cell_string(&(tally_cell){.at = cell, .n = (uint32_t)strlen(cell)},
                                 (tally_place){folder, "letter", 1, 1}, false, name,
-                                &foreign));
+                                &unsupported));
     for (size_t i = l->classes; i-- > 0;)
         if (strcmp(l->class[i], name) == 0) {
             *class = (int32_t)i;
@@ -44,34 +45,35 @@ static tally_status take_class(tally_image_list *l, const char *folder, int32_t 
     return TALLY_OK;
 }
 
-typedef struct place {
+typedef struct class_entry {
     char *name;
-    int32_t was;
-} place;
+    int32_t old_index;
+} class_entry;
 
-static int compare_places(const void *a, const void *b)
+static int compare_classes(const void *a, const void *b)
 {
-    return strcmp(((const place *)a)->name, ((const place *)b)->name);
+    return strcmp(((const class_entry *)a)->name, ((const class_entry *)b)->name);
 }
 
 /* They came in the order of folders, set by set. */
 static tally_status sort_classes(tally_image_list *l)
 {
-    place *sorted = calloc(l->classes + 1, sizeof *sorted);
-    int32_t *is = calloc(l->classes + 1, sizeof *is);
+    class_entry *sorted = calloc(l->classes + 1, sizeof *sorted);
+    int32_t *new_index = calloc(l->classes + 1, sizeof *new_index);
 
     for (size_t i = 0; sorted && i < l->classes; i++)
-        sorted[i] = (place){l->class[i], (int32_t)i};
-    if (sorted) qsort(sorted, l->classes, sizeof *sorted, compare_places);
-    for (size_t i = 0; sorted && is && i < l->classes; i++) {
+        sorted[i] = (class_entry){l->class[i], (int32_t)i};
+    if (sorted) qsort(sorted, l->classes, sizeof *sorted, compare_classes);
+    for (size_t i = 0; sorted && new_index && i < l->classes; i++) {
         l->class[i] = sorted[i].name;
-        is[sorted[i].was] = (int32_t)i;
+        new_index[sorted[i].old_index] = (int32_t)i;
     }
-    for (size_t i = 0; sorted && is && i < l->count; i++)
-        if (l->file[i].class != TALLY_NO_CLASS) l->file[i].class = is[l->file[i].class];
-    bool good = sorted && is;
+    for (size_t i = 0; sorted && new_index && i < l->count; i++)
+        if (l->file[i].class != TALLY_NO_CLASS)
+            l->file[i].class = new_index[l->file[i].class];
+    bool good = sorted && new_index;
     free(sorted);
-    free(is);
+    free(new_index);
     return good ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for classes");
 }
 
@@ -85,29 +87,29 @@ static tally_status add_file(tally_image_list *l, const FTSENT *entry, int32_t c
 
     if (l->used + n > UINT32_MAX)
         return TALLY_FAIL(UNSUPPORTED, "%s has more than 4 GB of file names", l->root);
-    if (l->used + n > l->room) {
-        size_t room = 2 * (l->used + n) + 4096;
-        char *grown = realloc(l->names, room);
+    if (l->used + n > l->capacity) {
+        size_t capacity = 2 * (l->used + n) + 4096;
+        char *grown = realloc(l->names, capacity);
 
         if (!grown) return TALLY_FAIL(MEMORY, "no memory for the names of files");
         l->names = grown;
-        l->room = room;
+        l->capacity = capacity;
     }
-    if (l->count == l->file_room) {
-        size_t room = 2 * l->count + 256;
-        tally_image_file *grown = realloc(l->file, room * sizeof *grown);
+    if (l->count == l->file_capacity) {
+        size_t capacity = 2 * l->count + 256;
+        tally_image_file *grown = realloc(l->file, capacity * sizeof *grown);
 
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu files", room);
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu files", capacity);
         l->file = grown;
-        l->file_room = room;
+        l->file_capacity = capacity;
     }
-    const struct stat *facts = entry->fts_statp;
-    const int64_t written[] = {facts->st_size, facts->st_mtim.tv_sec,
-                               facts->st_mtim.tv_nsec, facts->st_ctim.tv_sec,
-                               facts->st_ctim.tv_nsec};
+    const struct stat *info = entry->fts_statp;
+    const int64_t written[] = {info->st_size, info->st_mtim.tv_sec,
+                               info->st_mtim.tv_nsec, info->st_ctim.tv_sec,
+                               info->st_ctim.tv_nsec};
     l->file[l->count++] =
         (tally_image_file){.name = (uint32_t)l->used,
-                           .kilobytes = (uint32_t)(facts->st_size >> 10),
+                           .kilobytes = (uint32_t)(info->st_size >> 10),
                            .stamp = XXH3_64bits(written, sizeof written),
                            .class = class,
                            .set = set};
@@ -116,15 +118,15 @@ static tally_status add_file(tally_image_list *l, const FTSENT *entry, int32_t c
     return TALLY_OK;
 }
 
-static tally_status take_entry(tally_image_list *l, FTS *tree, FTSENT *entry,
-                               tally_split set, int32_t *class)
+static tally_status visit_entry(tally_image_list *l, FTS *tree, FTSENT *entry,
+                                tally_split set, int32_t *class)
 {
     switch (entry->fts_info) {
     case FTS_D:
         if (entry->fts_level > 0 && entry->fts_name[0] == '.')
             fts_set(tree, entry, FTS_SKIP);
         else if (entry->fts_level == 1)
-            return take_class(l, entry->fts_name, class);
+            return intern_class(l, entry->fts_name, class);
         return TALLY_OK;
     case FTS_F:
         return add_file(l, entry, entry->fts_level == 1 ? TALLY_NO_CLASS : *class, set);
@@ -154,7 +156,7 @@ static tally_status read_set(tally_image_list *l, const char *folder, tally_spli
     FTSENT *entry;
 
     while (!status && (entry = fts_read(tree)))
-        status = take_entry(l, tree, entry, set, &class);
+        status = visit_entry(l, tree, entry, set, &class);
     if (tree) fts_close(tree);
     free(path);
     return status;
@@ -165,28 +167,29 @@ static tally_status read_set(tally_image_list *l, const char *folder, tally_spli
 /* path <- root/name; whether it is a folder. */
 static bool find_folder(const char *root, const char *name, char path[4096])
 {
-    struct stat facts;
+    struct stat info;
 
-    return snprintf(path, 4096, "%s/%s", root, name) < 4096 &&
-           stat(path, &facts) == 0 && S_ISDIR(facts.st_mode);
+    return snprintf(path, 4096, "%s/%s", root, name) < 4096 && stat(path, &info) == 0 &&
+           S_ISDIR(info.st_mode);
 }
 
 /* Sets have folders when there is one to train with and one to test with; where one is
  * for both validation and test, it is the test. */
 static tally_status read_sets(tally_image_list *l)
 {
-    static const char *const checks[] = {"val", "valid", "validation", NULL};
-    char train[4096], test[4096], check[4096];
+    static const char *const validation_names[] = {"val", "valid", "validation", NULL};
+    char train[4096], test[4096], validation[4096];
     bool tests = find_folder(l->root, "test", test), validates = false;
 
-    for (const char *const *name = checks; *name && !validates; name++)
-        validates = find_folder(l->root, *name, check);
+    for (const char *const *name = validation_names; *name && !validates; name++)
+        validates = find_folder(l->root, *name, validation);
     if (!find_folder(l->root, "train", train) || (!tests && !validates))
         return read_set(l, l->root, TALLY_TRAIN);
     l->has_set[TALLY_TRAIN] = l->has_set[TALLY_TEST] = true;
     l->has_set[TALLY_VALIDATE] = tests && validates;
     TALLY_TRY(read_set(l, train, TALLY_TRAIN));
-    if (validates) TALLY_TRY(read_set(l, check, tests ? TALLY_VALIDATE : TALLY_TEST));
+    if (validates)
+        TALLY_TRY(read_set(l, validation, tests ? TALLY_VALIDATE : TALLY_TEST));
     return tests ? read_set(l, test, TALLY_TEST) : TALLY_OK;
 }
 

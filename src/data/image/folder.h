@@ -19,9 +19,9 @@ typedef struct tally_image_file {
 typedef struct tally_image_list {
     char *root;
     char *names;
-    size_t used, room;
+    size_t used, capacity;
     tally_image_file *file; /* in the order of their paths, set by set */
-    size_t count, file_room;
+    size_t count, file_capacity;
     char **class; /* sorted: names in UTF-8 */
     size_t classes;
     bool has_set[3]; /* there are folders for them; else all files are in TALLY_TRAIN */

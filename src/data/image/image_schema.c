@@ -124,10 +124,10 @@ tally_status tally_image_schema_parse(tally_image_schema *schema, const char *te
 void tally_image_schema_standard(tally_image_schema *schema, size_t n, uint64_t sum,
                                  uint64_t squares)
 {
-    wide spread = (wide)n * squares - (wide)sum * sum;
+    wide numerator = (wide)n * squares - (wide)sum * sum;
 
     schema->from = (double)sum / (double)n;
-    schema->by = sqrt((double)spread) / (double)n;
+    schema->by = sqrt((double)numerator) / (double)n;
 }
 
 void tally_image_schema_values(const tally_image_schema *schema, tally_real value[256])

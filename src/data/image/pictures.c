@@ -19,56 +19,57 @@
 #include <string.h>
 #include <sys/stat.h>
 
-typedef struct options_of {
+typedef struct image_options {
     char *dir, *cache;
     tally_sizes size;
     int fit, colour, scale;
     double test;
     bool coarse;
-} options_of;
+} image_options;
 
 static const tally_option options[] = {
-    TALLY_OPTION(TEXT, options_of, dir, NULL, NULL,
+    TALLY_OPTION(TEXT, image_options, dir, NULL, NULL,
                  "folder with one subfolder per class; required"),
-    TALLY_OPTION(SIZES, options_of, size, "32", "[1, 4096]",
+    TALLY_OPTION(SIZES, image_options, size, "32", "[1, 4096]",
                  "size to which images are resized: one side, or height x width"),
-    TALLY_OPTION(CHOICE, options_of, fit, "crop", TALLY_IMAGE_FITS,
+    TALLY_OPTION(CHOICE, image_options, fit, "crop", TALLY_IMAGE_FITS,
                  "if the aspect ratio differs: center crop, or stretch"),
-    TALLY_OPTION(CHOICE, options_of, colour, "rgb", "grey|rgb", "one channel or three"),
-    TALLY_OPTION(REAL, options_of, test, "0.1", "[0, 1)",
+    TALLY_OPTION(CHOICE, image_options, colour, "rgb", "grey|rgb",
+                 "one channel or three"),
+    TALLY_OPTION(REAL, image_options, test, "0.1", "[0, 1)",
                  "fraction of each class used for testing, unless dir has train "
                  "and test"),
-    TALLY_OPTION(FLAG, options_of, coarse, "false", NULL,
+    TALLY_OPTION(FLAG, image_options, coarse, "false", NULL,
                  "use the 20 superclasses of CIFAR-100 instead of its 100 classes"),
-    TALLY_OPTION(TEXT, options_of, cache, NULL, NULL,
+    TALLY_OPTION(TEXT, image_options, cache, NULL, NULL,
                  "cache folder for decoded images; default: ~/.cache/tally/pictures"),
-    TALLY_OPTION(CHOICE, options_of, scale, "standard", "standard|unit|none",
+    TALLY_OPTION(CHOICE, image_options, scale, "standard", "standard|unit|none",
                  "standard: (x - mean) / std of all training pixels; unit: x / 255"),
     TALLY_END,
 };
 
-typedef struct pictures {
+typedef struct image_source {
     tally_image_cache cache; /* one of these two has the pixels */
     tally_cifar cifar;
-    tally_image_splits sets;
+    tally_image_splits splits;
     tally_image_schema schema;
     tally_real value[256]; /* of each byte, scaled */
-} pictures;
+} image_source;
 
 /* ---- what is wanted ---- */
 
-static tally_status check_options(const options_of *o)
+static tally_status check_options(const image_options *o)
 {
-    struct stat facts;
+    struct stat info;
 
     if (!o->dir)
         return TALLY_FAIL(
             OPTION, "data images: dir is required: a folder with one subfolder per "
                     "class, such as images:dir=photos");
-    if (stat(o->dir, &facts) != 0)
+    if (stat(o->dir, &info) != 0)
         return TALLY_FAIL(FILE, "data images: cannot read dir=%s: %s", o->dir,
                           strerror(errno));
-    if (!S_ISDIR(facts.st_mode))
+    if (!S_ISDIR(info.st_mode))
         return TALLY_FAIL(FILE, "data images: dir=%s is not a folder", o->dir);
     if (o->size.count != 1 && o->size.count != 2)
         return TALLY_FAIL(
@@ -80,63 +81,63 @@ static tally_status check_options(const options_of *o)
 }
 
 /* Pictures that a model has not seen come to it as those did that it has. */
-static tally_image_format choose_form(const options_of *o,
-                                      const tally_image_schema *schema)
+static tally_image_format choose_format(const image_options *o,
+                                        const tally_image_schema *schema)
 {
-    tally_image_format form = {
+    tally_image_format format = {
         .shape = {o->colour ? 3 : 1, o->size.at[0], o->size.at[o->size.count - 1]},
         .stretch = o->fit == TALLY_FIT_STRETCH
     };
 
-    if (schema->classes) memcpy(form.shape, schema->shape, sizeof form.shape);
+    if (schema->classes) memcpy(format.shape, schema->shape, sizeof format.shape);
     if (schema->fit != TALLY_FIT_UNKNOWN)
-        form.stretch = schema->fit == TALLY_FIT_STRETCH;
-    return form;
+        format.stretch = schema->fit == TALLY_FIT_STRETCH;
+    return format;
 }
 
 /* ---- opening ---- */
 
-static tally_status open_folder(tally_source *s, const tally_image_format *form)
+static tally_status open_folder(tally_source *s, const tally_image_format *format)
 {
-    const options_of *o = s->options;
-    pictures *p = s->inner;
+    const image_options *o = s->options;
+    image_source *p = s->inner;
     tally_image_list list;
     tally_status status = tally_image_list_read(&list, o->dir);
 
-    if (!status) status = tally_image_cache_open(&p->cache, o->cache, &list, form);
+    if (!status) status = tally_image_cache_open(&p->cache, o->cache, &list, format);
     if (!status)
-        status = tally_image_splits_fill(&p->sets, &list, &p->cache, o->test,
+        status = tally_image_splits_fill(&p->splits, &list, &p->cache, o->test,
                                          &p->schema, s->unlabelled);
     if (!status)
-        tally_image_splits_summary(&p->sets, &list, &p->cache, &p->schema, s->note,
+        tally_image_splits_summary(&p->splits, &list, &p->cache, &p->schema, s->note,
                                    sizeof s->note);
     tally_image_list_close(&list);
     return status;
 }
 
-static tally_status open_cifar(tally_source *s, const tally_image_format *form)
+static tally_status open_cifar(tally_source *s, const tally_image_format *format)
 {
     static const size_t shape[] = {3, 32, 32};
-    const options_of *o = s->options;
-    pictures *p = s->inner;
+    const image_options *o = s->options;
+    image_source *p = s->inner;
 
-    if (memcmp(form->shape, shape, sizeof shape) != 0)
+    if (memcmp(format->shape, shape, sizeof shape) != 0)
         return TALLY_FAIL(OPTION,
                           "%s has CIFAR images, which are 3x32x32, not %zux%zux%zu",
-                          o->dir, form->shape[0], form->shape[1], form->shape[2]);
-    return tally_cifar_open(&p->cifar, &p->sets, o->dir, o->coarse, &p->schema);
+                          o->dir, format->shape[0], format->shape[1], format->shape[2]);
+    return tally_cifar_open(&p->cifar, &p->splits, o->dir, o->coarse, &p->schema);
 }
 
-static tally_status learn_scale(pictures *p, const options_of *o, size_t features)
+static tally_status fit_scale(image_source *p, const image_options *o, size_t features)
 {
     tally_image_schema *to = &p->schema;
-    const tally_image_samples *train = &p->sets.of[TALLY_TRAIN];
+    const tally_image_samples *train = &p->splits.of[TALLY_TRAIN];
 
     to->from = 0;
     to->by = o->scale == TALLY_SCALE_UNIT ? 255 : 1;
     if (o->scale == TALLY_SCALE_STANDARD)
-        tally_image_schema_standard(to, train->count * features, p->sets.sum,
-                                    p->sets.squares);
+        tally_image_schema_standard(to, train->count * features, p->splits.sum,
+                                    p->splits.squares);
     if (to->by > 0) return TALLY_OK;
     return TALLY_FAIL(OPTION,
                       "scale=standard divides by the standard deviation of the "
@@ -147,8 +148,8 @@ static tally_status learn_scale(pictures *p, const options_of *o, size_t feature
 
 static tally_status open(tally_source *s)
 {
-    const options_of *o = s->options;
-    pictures *p = calloc(1, sizeof *p);
+    const image_options *o = s->options;
+    image_source *p = calloc(1, sizeof *p);
 
     s->inner = p;
     if (!p) return TALLY_FAIL(MEMORY, "no memory for images");
@@ -156,20 +157,21 @@ static tally_status open(tally_source *s)
     TALLY_TRY(tally_cifar_check(o->dir));
     TALLY_TRY(tally_image_schema_parse(&p->schema, s->schema));
     const bool known = p->schema.classes > 0;
-    tally_image_format form = choose_form(o, &p->schema);
-    TALLY_TRY(tally_cifar_is_in(o->dir) ? open_cifar(s, &form) : open_folder(s, &form));
-    s->features = tally_image_bytes(&form);
-    if (!known) TALLY_TRY(learn_scale(p, o, s->features));
+    tally_image_format format = choose_format(o, &p->schema);
+    TALLY_TRY(tally_cifar_is_in(o->dir) ? open_cifar(s, &format)
+                                        : open_folder(s, &format));
+    s->features = tally_image_bytes(&format);
+    if (!known) TALLY_TRY(fit_scale(p, o, s->features));
     tally_image_schema_values(&p->schema, p->value);
-    memcpy(s->shape, form.shape, sizeof s->shape);
-    memcpy(p->schema.shape, form.shape, sizeof form.shape);
+    memcpy(s->shape, format.shape, sizeof s->shape);
+    memcpy(p->schema.shape, format.shape, sizeof format.shape);
     if (!known) p->schema.fit = o->fit;
     p->schema.white = 255;
     s->classes = p->schema.classes;
-    s->train_count = p->sets.of[TALLY_TRAIN].count;
-    s->validate_count = p->sets.of[TALLY_VALIDATE].count;
-    s->test_count = p->sets.of[TALLY_TEST].count;
-    s->hash = p->sets.hash;
+    s->train_count = p->splits.of[TALLY_TRAIN].count;
+    s->validate_count = p->splits.of[TALLY_VALIDATE].count;
+    s->test_count = p->splits.of[TALLY_TEST].count;
+    s->hash = p->splits.hash;
     free(s->schema);
     s->schema = tally_image_schema_print(&p->schema);
     return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for classes");
@@ -180,10 +182,10 @@ static tally_status open(tally_source *s)
 static tally_status fetch(const tally_source *s, tally_split split,
                           const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
 {
-    const pictures *p = s->inner;
+    const image_source *p = s->inner;
 
     if (split == TALLY_VALIDATE && !s->validate_count) split = TALLY_TRAIN;
-    const tally_image_samples *of = &p->sets.of[split];
+    const tally_image_samples *of = &p->splits.of[split];
     for (size_t i = 0; i < n; i++, x += s->features) {
         if (rows[i] >= of->count)
             return TALLY_FAIL(
@@ -199,10 +201,10 @@ static tally_status fetch(const tally_source *s, tally_split split,
 
 static void close(tally_source *s)
 {
-    pictures *p = s->inner;
+    image_source *p = s->inner;
 
     if (!p) return;
-    tally_image_splits_close(&p->sets);
+    tally_image_splits_close(&p->splits);
     tally_image_cache_close(&p->cache);
     tally_cifar_close(&p->cifar);
     tally_image_schema_close(&p->schema);
@@ -215,7 +217,7 @@ const tally_source_ops tally_source_pictures = {
               .brief = "PNG and JPEG images in one folder per class; or CIFAR-10 and "
                        "CIFAR-100", .paper = "",
               .options = options,
-              .options_size = sizeof(options_of),
+              .options_size = sizeof(image_options),
               .brings = "model=resnet:depth=8"},
     .open = open,
     .fetch = fetch,

@@ -15,35 +15,35 @@
 #include <string.h>
 #include <xxhash.h>
 
-enum { TELLING = 5 /* pictures of a class, one of which tests in any case */ };
+enum { MIN_FOR_TEST = 5 /* pictures of a class, one of which tests in any case */ };
 
 static tally_status reserve(tally_image_samples *r)
 {
-    if (r->count < r->room) return TALLY_OK;
-    size_t room = r->room + r->room / 2 + 256;
-    const uint8_t **pixels = realloc(r->pixels, room * sizeof *pixels);
+    if (r->count < r->capacity) return TALLY_OK;
+    size_t capacity = r->capacity + r->capacity / 2 + 256;
+    const uint8_t **pixels = realloc(r->pixels, capacity * sizeof *pixels);
     if (pixels) r->pixels = pixels;
-    int32_t *label = pixels ? realloc(r->label, room * sizeof *label) : NULL;
-    if (!label) return TALLY_FAIL(MEMORY, "no memory for %zu images", room);
+    int32_t *label = pixels ? realloc(r->label, capacity * sizeof *label) : NULL;
+    if (!label) return TALLY_FAIL(MEMORY, "no memory for %zu images", capacity);
     r->label = label;
-    r->room = room;
+    r->capacity = capacity;
     return TALLY_OK;
 }
 
 tally_status tally_image_splits_add(tally_image_splits *s, tally_split set,
                                     const uint8_t *pixels, int32_t label,
-                                    const tally_image_stats *facts)
+                                    const tally_image_stats *stats)
 {
     tally_image_samples *r = &s->of[set];
-    const uint64_t is[] = {facts->hash, (uint64_t)label, (uint64_t)set};
+    const uint64_t is[] = {stats->hash, (uint64_t)label, (uint64_t)set};
 
     TALLY_TRY(reserve(r));
     r->pixels[r->count] = pixels;
     r->label[r->count++] = label;
     s->hash = XXH3_64bits_withSeed(is, sizeof is, s->hash);
     if (set != TALLY_TRAIN) return TALLY_OK;
-    s->sum += facts->sum;
-    s->squares += facts->squares;
+    s->sum += stats->sum;
+    s->squares += stats->squares;
     return TALLY_OK;
 }
 
@@ -66,13 +66,13 @@ typedef struct class
     int32_t label;
 } class;
 
-typedef struct division {
+typedef struct splitter {
     const tally_image_list *l;
     const tally_image_cache *c;
     class *of; /* owned; as those of the list, and one for what lies beside them */
-} division;
+} splitter;
 
-static void count(const division *d)
+static void count(const splitter *d)
 {
     for (size_t i = 0; i <= d->l->classes; i++)
         d->of[i].lowest = UINT64_MAX;
@@ -83,9 +83,9 @@ static void count(const division *d)
             const tally_image_file *f = &d->l->file[b->first + k];
             class *is =
                 &d->of[f->class == TALLY_NO_CLASS ? d->l->classes : (size_t)f->class];
-            uint64_t hash = b->facts[k].hash;
+            uint64_t hash = b->stats[k].hash;
 
-            if (b->facts[k].state != TALLY_IMAGE_GOOD) continue;
+            if (b->stats[k].state != TALLY_IMAGE_GOOD) continue;
             is->count[f->set]++;
             if (f->set != TALLY_TRAIN) continue;
             if (hash < is->lowest) is->lowest = hash;
@@ -94,15 +94,15 @@ static void count(const division *d)
     }
 }
 
-static void bound(const division *d, double share)
+static void bound(const splitter *d, double fraction)
 {
-    for (size_t i = 0; i < d->l->classes && share > 0; i++) {
+    for (size_t i = 0; i < d->l->classes && fraction > 0; i++) {
         class *is = &d->of[i];
 
-        is->bound = share < 1 ? (uint64_t)ldexp(share, 64) : UINT64_MAX;
-        if (is->count[TALLY_TRAIN] >= TELLING && is->bound <= is->lowest)
+        is->bound = fraction < 1 ? (uint64_t)ldexp(fraction, 64) : UINT64_MAX;
+        if (is->count[TALLY_TRAIN] >= MIN_FOR_TEST && is->bound <= is->lowest)
             is->bound = is->lowest + 1;
-        if (share < 1 && is->bound > is->highest) is->bound = is->highest;
+        if (fraction < 1 && is->bound > is->highest) is->bound = is->highest;
     }
 }
 
@@ -118,7 +118,7 @@ static int32_t find_class(const tally_image_schema *schema, const char *name)
 }
 
 /* Those of an earlier run. */
-static tally_status find_classes(const division *d, const tally_image_schema *schema)
+static tally_status find_classes(const splitter *d, const tally_image_schema *schema)
 {
     for (size_t i = 0; i < d->l->classes; i++) {
         class *is = &d->of[i];
@@ -134,7 +134,8 @@ static tally_status find_classes(const division *d, const tally_image_schema *sc
     return TALLY_OK;
 }
 
-static tally_status refuse_classes(const division *d, const tally_image_schema *schema)
+static tally_status report_too_few_classes(const splitter *d,
+                                           const tally_image_schema *schema)
 {
     const char *root = d->l->root;
 
@@ -156,7 +157,7 @@ static tally_status refuse_classes(const division *d, const tally_image_schema *
 }
 
 /* Folders with something to learn from. */
-static tally_status name_classes(const division *d, tally_image_schema *schema)
+static tally_status name_classes(const splitter *d, tally_image_schema *schema)
 {
     schema->name = calloc(d->l->classes + 1, sizeof *schema->name);
     if (!schema->name) return TALLY_FAIL(MEMORY, "no memory for classes");
@@ -174,14 +175,14 @@ static tally_status name_classes(const division *d, tally_image_schema *schema)
         if (!schema->name[schema->classes++])
             return TALLY_FAIL(MEMORY, "no memory for classes");
     }
-    return schema->classes < 2 ? refuse_classes(d, schema) : TALLY_OK;
+    return schema->classes < 2 ? report_too_few_classes(d, schema) : TALLY_OK;
 }
 
 /* ---- rows ---- */
 
-static tally_status add_all(tally_image_splits *s, const division *d, bool unlabelled)
+static tally_status add_all(tally_image_splits *s, const splitter *d, bool unlabelled)
 {
-    const size_t n = tally_image_bytes(&d->c->form);
+    const size_t n = tally_image_bytes(&d->c->format);
 
     for (size_t i = 0; i < d->c->count; i++) {
         const tally_image_block *b = &d->c->block[i];
@@ -191,27 +192,27 @@ static tally_status add_all(tally_image_splits *s, const division *d, bool unlab
             const class *is = f->class == TALLY_NO_CLASS ? NULL : &d->of[f->class];
             tally_split set = f->set;
 
-            if (b->facts[k].state != TALLY_IMAGE_GOOD || (!is && !unlabelled)) continue;
-            if (is && !d->l->has_set[TALLY_TEST] && b->facts[k].hash < is->bound)
+            if (b->stats[k].state != TALLY_IMAGE_GOOD || (!is && !unlabelled)) continue;
+            if (is && !d->l->has_set[TALLY_TEST] && b->stats[k].hash < is->bound)
                 set = TALLY_TEST;
             TALLY_TRY(tally_image_splits_add(s, set, b->at + k * n,
-                                             unlabelled ? 0 : is->label, &b->facts[k]));
+                                             unlabelled ? 0 : is->label, &b->stats[k]));
         }
     }
     return TALLY_OK;
 }
 
 tally_status tally_image_splits_fill(tally_image_splits *s, const tally_image_list *l,
-                                     const tally_image_cache *c, double share,
+                                     const tally_image_cache *c, double fraction,
                                      tally_image_schema *schema, bool unlabelled)
 {
-    division d = {.l = l, .c = c, .of = calloc(l->classes + 1, sizeof *d.of)};
+    splitter d = {.l = l, .c = c, .of = calloc(l->classes + 1, sizeof *d.of)};
     tally_status status = TALLY_OK;
 
     if (!d.of) return TALLY_FAIL(MEMORY, "no memory for %zu classes", l->classes);
     count(&d);
     if (!unlabelled) {
-        bound(&d, share);
+        bound(&d, fraction);
         status = schema->classes ? find_classes(&d, schema) : name_classes(&d, schema);
     }
     if (!status) status = add_all(s, &d, unlabelled);

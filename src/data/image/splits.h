@@ -9,7 +9,7 @@
 typedef struct tally_image_samples {
     const uint8_t **pixels; /* owned; each borrowed from where it is mapped */
     int32_t *label;         /* owned */
-    size_t count, room;
+    size_t count, capacity;
 } tally_image_samples;
 
 typedef struct tally_image_splits {
@@ -20,7 +20,7 @@ typedef struct tally_image_splits {
 
 tally_status tally_image_splits_add(tally_image_splits *s, tally_split set,
                                     const uint8_t *pixels, int32_t label,
-                                    const tally_image_stats *facts);
+                                    const tally_image_stats *stats);
 
 /* All good pictures of a folder.
  *
@@ -30,7 +30,7 @@ tally_status tally_image_splits_add(tally_image_splits *s, tally_split set,
  *
  * Returns TALLY_FORMAT where the folders are no classes, or TALLY_MEMORY. */
 tally_status tally_image_splits_fill(tally_image_splits *s, const tally_image_list *l,
-                                     const tally_image_cache *c, double share,
+                                     const tally_image_cache *c, double fraction,
                                      tally_image_schema *schema, bool unlabelled);
 
 /* What was understood of the folder, and which files were left out, in a sentence. */

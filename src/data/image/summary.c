@@ -36,7 +36,7 @@ static size_t count_files(const tally_image_cache *c, tally_image_state state)
 
     for (size_t i = 0; i < c->count; i++)
         for (size_t k = 0; k < c->block[i].count; k++)
-            n += c->block[i].facts[k].state == (uint32_t)state;
+            n += c->block[i].stats[k].state == (uint32_t)state;
     return n;
 }
 
@@ -52,10 +52,10 @@ static void add_files(text *t, const tally_image_list *l, const tally_image_cach
         for (size_t k = 0; k < b->count && left; k++) {
             const char *name = tally_image_list_name(l, b->first + k);
 
-            if (b->facts[k].state != (uint32_t)state) continue;
+            if (b->stats[k].state != (uint32_t)state) continue;
             if (state == TALLY_IMAGE_DAMAGED)
                 ADD(t, "%s%.80s (%.60s)", left < most ? ", " : " ", name,
-                    b->text + b->facts[k].why);
+                    b->text + b->stats[k].why);
             else
                 ADD(t, " %.80s", name);
             left--;
@@ -66,18 +66,18 @@ static void add_files(text *t, const tally_image_list *l, const tally_image_cach
 static void add_left_out(text *t, const tally_image_list *l, const tally_image_cache *c)
 {
     size_t damaged = count_files(c, TALLY_IMAGE_DAMAGED),
-           foreign = count_files(c, TALLY_IMAGE_UNSUPPORTED);
+           unsupported = count_files(c, TALLY_IMAGE_UNSUPPORTED);
 
     if (damaged) {
         ADD(t, "; skipped:");
         add_files(t, l, c, TALLY_IMAGE_DAMAGED, DAMAGED);
         if (damaged > DAMAGED) ADD(t, " and %zu more", damaged - DAMAGED);
     }
-    if (foreign) {
-        ADD(t, "; %zu file%s neither PNG nor JPEG:", foreign,
-            foreign == 1 ? " is" : "s are");
+    if (unsupported) {
+        ADD(t, "; %zu file%s neither PNG nor JPEG:", unsupported,
+            unsupported == 1 ? " is" : "s are");
         add_files(t, l, c, TALLY_IMAGE_UNSUPPORTED, LISTED);
-        if (foreign > LISTED) ADD(t, " ...");
+        if (unsupported > LISTED) ADD(t, " ...");
     }
 }
 

@@ -46,31 +46,32 @@ json_t *tally_shared_array_export(const tally_shared_array *p)
                      (json_int_t)p->bytes);
 }
 
-static tally_status look(int file, const json_t *loan, const char *path)
+static tally_status check_identity(int file, const json_t *handle, const char *path)
 {
-    json_int_t number = json_integer_value(json_object_get(loan, "number"));
-    json_int_t bytes = json_integer_value(json_object_get(loan, "bytes"));
-    struct stat is;
+    json_int_t number = json_integer_value(json_object_get(handle, "number"));
+    json_int_t bytes = json_integer_value(json_object_get(handle, "bytes"));
+    struct stat info;
 
-    if (fstat(file, &is) != 0)
+    if (fstat(file, &info) != 0)
         return TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
-    if ((json_int_t)is.st_ino != number || bytes <= 0 || (json_int_t)is.st_size < bytes)
+    if ((json_int_t)info.st_ino != number || bytes <= 0 ||
+        (json_int_t)info.st_size < bytes)
         return TALLY_FAIL(
             FILE, "%s is not the array that another rank on this machine shared", path);
     return TALLY_OK;
 }
 
-tally_status tally_shared_array_attach(tally_shared_array *p, const json_t *loan)
+tally_status tally_shared_array_attach(tally_shared_array *p, const json_t *handle)
 {
     char path[64];
 
     snprintf(path, sizeof path, "/proc/%lld/fd/%lld",
-             (long long)json_integer_value(json_object_get(loan, "process")),
-             (long long)json_integer_value(json_object_get(loan, "file")));
+             (long long)json_integer_value(json_object_get(handle, "process")),
+             (long long)json_integer_value(json_object_get(handle, "file")));
     int file = open(path, O_RDONLY | O_CLOEXEC);
     if (file < 0) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
-    tally_status status = look(file, loan, path);
-    size_t bytes = (size_t)json_integer_value(json_object_get(loan, "bytes"));
+    tally_status status = check_identity(file, handle, path);
+    size_t bytes = (size_t)json_integer_value(json_object_get(handle, "bytes"));
     void *at = status ? MAP_FAILED : mmap(NULL, bytes, PROT_READ, MAP_SHARED, file, 0);
     if (!status && at == MAP_FAILED)
         status = TALLY_FAIL(FILE, "cannot map %s: %s", path, strerror(errno));

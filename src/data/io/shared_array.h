@@ -23,7 +23,7 @@ json_t *tally_shared_array_export(const tally_shared_array *p);
 
 /* p <- those of another process, to be read.  TALLY_FILE where they cannot be reached, as
  * from another container. */
-tally_status tally_shared_array_attach(tally_shared_array *p, const json_t *loan);
+tally_status tally_shared_array_attach(tally_shared_array *p, const json_t *handle);
 
 void tally_shared_array_close(tally_shared_array *p);
 

@@ -22,20 +22,20 @@
 #include <zlib.h>
 
 /* RAW bytes become a BLOCK of UTF-8 at most. */
-enum { BLOCK = 1 << 20, RAW = BLOCK / 4, PACKED = 1 << 17, LOOKED_AT = 512 };
+enum { BLOCK = 1 << 20, RAW = BLOCK / 4, COMPRESSED = 1 << 17, SNIFF_BYTES = 512 };
 
 typedef struct source {
     int file; /* -1: memory */
     const uint8_t *memory;
     size_t left;
-    bool packed, drained; /* gzip; nothing is left to unpack */
-    z_stream unpacker;
-    uint8_t in[PACKED]; /* of the unpacker */
-    uint8_t *raw;       /* owned; bytes that wait for the converter */
+    bool compressed, drained; /* gzip; nothing is left to unpack */
+    z_stream inflater;
+    uint8_t in[COMPRESSED]; /* of the unpacker */
+    uint8_t *raw;           /* owned; bytes that wait for the converter */
     size_t raw_used;
     bool raw_ended;
     iconv_t converter; /* (iconv_t)-1: none */
-    size_t room;       /* of the window */
+    size_t capacity;   /* of the window */
     uint64_t total;    /* bytes read of the file, for sentences */
     XXH3_state_t *hash;
 } source;
@@ -70,23 +70,23 @@ static tally_status next_member(const tally_stream *s, source *r)
 {
     size_t got = 0;
 
-    if (r->unpacker.avail_in == 0) {
+    if (r->inflater.avail_in == 0) {
         TALLY_TRY(read_file(s, r, r->in, sizeof r->in, &got));
-        r->unpacker.next_in = r->in;
-        r->unpacker.avail_in = (uInt)got;
+        r->inflater.next_in = r->in;
+        r->inflater.avail_in = (uInt)got;
     }
-    r->drained = r->unpacker.avail_in == 0;
+    r->drained = r->inflater.avail_in == 0;
     if (r->drained) return TALLY_OK;
-    if (*r->unpacker.next_in != 0x1f)
+    if (*r->inflater.next_in != 0x1f)
         return TALLY_FAIL(FORMAT, "%s: garbage follows its gzip member", s->name);
-    inflateReset(&r->unpacker);
+    inflateReset(&r->inflater);
     return TALLY_OK;
 }
 
-static tally_status unpack(const tally_stream *s, source *r, uint8_t *to, size_t most,
-                           size_t *got)
+static tally_status decompress(const tally_stream *s, source *r, uint8_t *to,
+                               size_t most, size_t *got)
 {
-    z_stream *z = &r->unpacker;
+    z_stream *z = &r->inflater;
 
     z->next_out = to;
     z->avail_out = (uInt)most;
@@ -115,7 +115,8 @@ static tally_status unpack(const tally_stream *s, source *r, uint8_t *to, size_t
 static tally_status read_bytes(const tally_stream *s, source *r, uint8_t *to,
                                size_t most, size_t *got)
 {
-    return r->packed ? unpack(s, r, to, most, got) : read_file(s, r, to, most, got);
+    return r->compressed ? decompress(s, r, to, most, got)
+                         : read_file(s, r, to, most, got);
 }
 
 /* ---- encodings ---- */
@@ -123,7 +124,7 @@ static tally_status read_bytes(const tally_stream *s, source *r, uint8_t *to,
 static tally_status convert(tally_stream *s, source *r, size_t *got)
 {
     char *in = (char *)r->raw, *out = s->at + s->used;
-    size_t in_left, out_left = r->room - s->used - TALLY_STREAM_ZEROS,
+    size_t in_left, out_left = r->capacity - s->used - TALLY_STREAM_ZEROS,
                     before = out_left, more = 0;
 
     if (!r->raw_ended && r->raw_used < RAW) {
@@ -145,7 +146,7 @@ static tally_status convert(tally_stream *s, source *r, size_t *got)
 
 /* What a text without a name for its encoding is, by its mark or by its zeros: every
  * other byte of plain text in UTF-16 is one. */
-static const char *guess(const uint8_t *b, size_t n)
+static const char *detect_encoding(const uint8_t *b, size_t n)
 {
     size_t zeros[2] = {0};
 
@@ -153,7 +154,7 @@ static const char *guess(const uint8_t *b, size_t n)
     if (n >= 4 && memcmp(b, "\0\0\xfe\xff", 4) == 0) return "UTF-32";
     if (n >= 2 && (memcmp(b, "\xff\xfe", 2) == 0 || memcmp(b, "\xfe\xff", 2) == 0))
         return "UTF-16";
-    if (n > LOOKED_AT) n = LOOKED_AT;
+    if (n > SNIFF_BYTES) n = SNIFF_BYTES;
     for (size_t i = 0; i < n; i++)
         zeros[i % 2] += b[i] == 0;
     if (zeros[1] > n / 4 && zeros[0] == 0) return "UTF-16LE";
@@ -172,7 +173,7 @@ static tally_status open_converter(tally_stream *s, source *r, const char *encod
                           "lists, such as windows-1252",
                           encoding);
     s->from = encoding;
-    r->raw = malloc(r->room);
+    r->raw = malloc(r->capacity);
     if (!r->raw) return TALLY_FAIL(MEMORY, "%s: no memory to convert it", s->name);
     memcpy(r->raw, s->at, s->used);
     r->raw_used = s->used;
@@ -191,14 +192,14 @@ static tally_status fill(tally_stream *s, source *r)
 {
     size_t got = 0;
 
-    if (r->room - s->used < BLOCK + TALLY_STREAM_ZEROS) {
+    if (r->capacity - s->used < BLOCK + TALLY_STREAM_ZEROS) {
         char *grown = realloc(s->at, s->used + 2 * BLOCK);
 
         if (!grown)
             return TALLY_FAIL(MEMORY, "%s: no memory for a buffer of %zu bytes",
                               s->name, s->used + 2 * BLOCK);
         s->at = grown;
-        r->room = s->used + 2 * BLOCK;
+        r->capacity = s->used + 2 * BLOCK;
     }
     if (r->converter != (iconv_t)-1) {
         TALLY_TRY(convert(s, r, &got));
@@ -224,12 +225,12 @@ tally_status tally_stream_move(tally_stream *s, size_t done)
 /* What a file of unknown size may still take is judged each time it has doubled. */
 tally_status tally_stream_whole(tally_stream *s)
 {
-    double judged = (double)s->size;
+    double checked = (double)s->size;
 
-    TALLY_TRY(tally_memory_check(judged, "the bytes of %s", s->name));
+    TALLY_TRY(tally_memory_check(checked, "the bytes of %s", s->name));
     while (!s->ended) {
-        if ((double)s->used > judged) {
-            judged = 2 * (double)s->used;
+        if ((double)s->used > checked) {
+            checked = 2 * (double)s->used;
             TALLY_TRY(tally_memory_check((double)s->used, "more bytes of %s", s->name));
         }
         TALLY_TRY(tally_stream_move(s, 0));
@@ -257,17 +258,17 @@ uint64_t tally_stream_hash(tally_stream *s)
 
 /* ---- open and close ---- */
 
-static tally_status open_unpacker(tally_stream *s, source *r)
+static tally_status open_inflater(tally_stream *s, source *r)
 {
     const uint8_t *b = (const uint8_t *)s->at;
 
     if (s->used < 2 || b[0] != 0x1f || b[1] != 0x8b) return TALLY_OK;
-    if (inflateInit2(&r->unpacker, 16 + MAX_WBITS) != Z_OK)
+    if (inflateInit2(&r->inflater, 16 + MAX_WBITS) != Z_OK)
         return TALLY_FAIL(MEMORY, "%s: no memory to decompress it", s->name);
-    r->packed = true;
+    r->compressed = true;
     memcpy(r->in, s->at, s->used);
-    r->unpacker.next_in = r->in;
-    r->unpacker.avail_in = (uInt)s->used;
+    r->inflater.next_in = r->in;
+    r->inflater.avail_in = (uInt)s->used;
     s->used = 0;
     return fill(s, r);
 }
@@ -285,18 +286,19 @@ static tally_status begin(tally_stream *s, source *r, const char *encoding)
 
     s->at = malloc(2 * BLOCK);
     if (!s->at) return TALLY_FAIL(MEMORY, "%s: no memory for a buffer", s->name);
-    r->room = 2 * BLOCK;
+    r->capacity = 2 * BLOCK;
     /* A pipe gives little at a time; this much tells what it is. */
     do {
-        TALLY_TRY(read_file(s, r, (uint8_t *)s->at + s->used, PACKED - s->used, &got));
+        TALLY_TRY(
+            read_file(s, r, (uint8_t *)s->at + s->used, COMPRESSED - s->used, &got));
         s->used += got;
-    } while (got > 0 && s->used < PACKED);
+    } while (got > 0 && s->used < COMPRESSED);
     memset(s->at + s->used, 0, TALLY_STREAM_ZEROS);
     if (s->used == 0)
         return TALLY_FAIL(FORMAT, "%s is empty, expected data from byte 0", s->name);
-    TALLY_TRY(open_unpacker(s, r));
+    TALLY_TRY(open_inflater(s, r));
     s->binary = is_binary(s);
-    if (!encoding) encoding = guess((const uint8_t *)s->at, s->used);
+    if (!encoding) encoding = detect_encoding((const uint8_t *)s->at, s->used);
     if (encoding && !s->binary) TALLY_TRY(open_converter(s, r, encoding));
     if (s->used >= 3 && memcmp(s->at, "\xef\xbb\xbf", 3) == 0) s->skip = 3;
     return s->ended ? TALLY_OK : fill(s, r);
@@ -325,7 +327,7 @@ tally_status tally_stream_open(tally_stream *s, const char *path, const char *en
         return TALLY_FAIL(FILE, "cannot open %s: %s", s->name, strerror(errno));
     if (!standard) TALLY_TRY(tally_data_file_check(path, r->file, &s->size));
     TALLY_TRY(begin(s, r, encoding));
-    if (r->packed || s->from) s->size = 0;
+    if (r->compressed || s->from) s->size = 0;
     return TALLY_OK;
 }
 
@@ -346,7 +348,7 @@ void tally_stream_close(tally_stream *s)
 
     if (r) {
         if (r->file >= 0) close(r->file);
-        if (r->packed) inflateEnd(&r->unpacker);
+        if (r->compressed) inflateEnd(&r->inflater);
         if (r->converter != (iconv_t)-1) iconv_close(r->converter);
         XXH3_freeState(r->hash);
         free(r->raw);

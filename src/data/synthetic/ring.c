@@ -33,14 +33,14 @@ static tally_status open(tally_source *s)
 {
     const ring *o = s->options;
     const double sizes[] = {o->radius, o->deviation};
-    const uint64_t facts[] = {o->modes, o->train, o->test, o->seed,
-                              XXH3_64bits(sizes, sizeof sizes)};
+    const uint64_t identity[] = {o->modes, o->train, o->test, o->seed,
+                                 XXH3_64bits(sizes, sizeof sizes)};
 
     s->features = 2;
     s->classes = (size_t)o->modes;
     s->train_count = (size_t)o->train;
     s->test_count = (size_t)o->test;
-    s->hash = XXH3_64bits(facts, sizeof facts);
+    s->hash = XXH3_64bits(identity, sizeof identity);
     return TALLY_OK;
 }
 
@@ -52,19 +52,19 @@ static tally_status fetch(const tally_source *s, tally_split split,
 
     for (size_t i = 0; i < n; i++) {
         uint64_t step = 2 * rows[i] + (split == TALLY_TEST);
-        double e[2], turn;
+        double e[2], angle;
 
         if (rows[i] >= count)
             return TALLY_FAIL(
                 OPTION,
                 "data ring: sample %llu is out of range, expected less than %zu",
                 (unsigned long long)rows[i], count);
-        turn = tally_random_uniform(o->seed, TALLY_FOR_RING, step, 2);
-        label[i] = (int32_t)(turn * (double)o->modes);
-        turn = 2 * M_PI * label[i] / (double)o->modes;
+        angle = tally_random_uniform(o->seed, TALLY_FOR_RING, step, 2);
+        label[i] = (int32_t)(angle * (double)o->modes);
+        angle = 2 * M_PI * label[i] / (double)o->modes;
         tally_random_normal(o->seed, TALLY_FOR_RING, step, 0, e);
-        x[2 * i] = (tally_real)(o->radius * cos(turn) + o->deviation * e[0]);
-        x[2 * i + 1] = (tally_real)(o->radius * sin(turn) + o->deviation * e[1]);
+        x[2 * i] = (tally_real)(o->radius * cos(angle) + o->deviation * e[0]);
+        x[2 * i + 1] = (tally_real)(o->radius * sin(angle) + o->deviation * e[1]);
     }
     return TALLY_OK;
 }

@@ -37,17 +37,17 @@ enum { AMPLITUDE, PHASE, SAMPLES };
 static tally_status open(tally_source *s)
 {
     const sinusoids *o = s->options;
-    const uint64_t facts[] = {o->per_task, o->tasks, o->test_tasks, o->seed};
+    const uint64_t identity[] = {o->per_task, o->tasks, o->test_tasks, o->seed};
 
     s->features = s->classes = 1;
     s->train_count = (size_t)(o->tasks * o->per_task);
     s->test_count = (size_t)(o->test_tasks * o->per_task);
-    s->hash = XXH3_64bits(facts, sizeof facts);
+    s->hash = XXH3_64bits(identity, sizeof identity);
     return TALLY_OK;
 }
 
-static double draw(const sinusoids *o, uint64_t task, uint64_t index, double from,
-                   double to)
+static double uniform(const sinusoids *o, uint64_t task, uint64_t index, double from,
+                      double to)
 {
     return from + (to - from) *
                       tally_random_uniform(o->seed, TALLY_FOR_SYNTHETIC, task, index);
@@ -67,10 +67,10 @@ static tally_status fetch(const tally_source *s, tally_split split,
                 "than %zu",
                 (unsigned long long)rows[i], count);
         uint64_t task = rows[i] / o->per_task * 2 + (split == TALLY_TEST);
-        double a = draw(o, task, AMPLITUDE, 0.1, 5),
-               p = draw(o, task, PHASE, 0, 3.14159265358979323846);
+        double a = uniform(o, task, AMPLITUDE, 0.1, 5),
+               p = uniform(o, task, PHASE, 0, 3.14159265358979323846);
 
-        x[i] = (tally_real)draw(o, task, SAMPLES + rows[i] % o->per_task, -5, 5);
+        x[i] = (tally_real)uniform(o, task, SAMPLES + rows[i] % o->per_task, -5, 5);
         label[i] = (int32_t)lrint(a * sin((double)x[i] - p) / TALLY_TARGET_UNIT);
     }
     return TALLY_OK;

@@ -46,31 +46,32 @@ static tally_real *resize(tally_frame *f, size_t bytes)
 }
 
 /* Pages of 2 MiB: there are a thousand times fewer of them to ask for. */
-static bool grow(tally_frame *f, size_t room)
+static bool grow(tally_frame *f, size_t capacity)
 {
     size_t most = SIZE_MAX / sizeof *f->cell / f->width;
-    tally_real *grown = room > most ? NULL : resize(f, room * f->width * sizeof *grown);
+    tally_real *grown =
+        capacity > most ? NULL : resize(f, capacity * f->width * sizeof *grown);
     uintptr_t page = (uintptr_t)grown & ~(uintptr_t)4095;
 
     if (!grown) return false;
     f->cell = grown;
-    f->room = room;
-    if (room * f->width * sizeof *grown >= HUGE)
-        madvise((void *)(page + 4096), room * f->width * sizeof *grown - 4096,
+    f->capacity = capacity;
+    if (capacity * f->width * sizeof *grown >= HUGE)
+        madvise((void *)(page + 4096), capacity * f->width * sizeof *grown - 4096,
                 MADV_HUGEPAGE);
     return true;
 }
 
 void tally_frame_expect(tally_frame *f, size_t rows)
 {
-    if (rows > f->room) grow(f, rows);
+    if (rows > f->capacity) grow(f, rows);
 }
 
 tally_status tally_frame_room(tally_frame *f, tally_real **row)
 {
-    size_t more = f->room + f->room / 2 + 256;
+    size_t more = f->capacity + f->capacity / 2 + 256;
 
-    if (f->count == f->room && !grow(f, more))
+    if (f->count == f->capacity && !grow(f, more))
         return TALLY_FAIL(MEMORY, "no memory for %zu rows of %zu values", more,
                           f->width);
     *row = f->cell + f->count * f->width;
@@ -83,17 +84,17 @@ void tally_frame_renumber(tally_frame *f, size_t i, int32_t *order)
 }
 
 /* The number of the word that a row keeps in place i. */
-static int32_t word_at(const tally_frame *f, size_t i, tally_real kept)
+static int32_t category_at(const tally_frame *f, size_t i, tally_real stored)
 {
-    int32_t word = (int32_t)kept;
+    int32_t category = (int32_t)stored;
 
-    return f->order[i] && word >= 0 ? f->order[i][word] : word;
+    return f->order[i] && category >= 0 ? f->order[i][category] : category;
 }
 
 /* ---- missing values ---- */
 
-static bool is_whole(const tally_frame *f, const tally_schema *schema,
-                     const tally_real *row)
+static bool is_complete(const tally_frame *f, const tally_schema *schema,
+                        const tally_real *row)
 {
     if (isnan(row[f->width - 1])) return false;
     for (size_t c = 0; c < schema->count && !schema->fills; c++)
@@ -104,28 +105,29 @@ static bool is_whole(const tally_frame *f, const tally_schema *schema,
 
 void tally_frame_leave_out(tally_frame *f, const tally_schema *schema)
 {
-    size_t kept = 0;
+    size_t stored = 0;
 
     for (size_t r = 0; r < f->count; r++) {
         tally_real *row = f->cell + r * f->width;
 
-        if (!is_whole(f, schema, row)) continue;
-        if (kept < r) memcpy(f->cell + kept * f->width, row, f->width * sizeof *row);
-        kept++;
+        if (!is_complete(f, schema, row)) continue;
+        if (stored < r)
+            memcpy(f->cell + stored * f->width, row, f->width * sizeof *row);
+        stored++;
     }
-    f->count = kept;
+    f->count = stored;
 }
 
 /* ---- scaling ---- */
 
 /* Of each place in a row. */
-typedef struct measures {
+typedef struct column_stats {
     double *sum, *squares, *least, *most, *count;
-} measures;
+} column_stats;
 
 /* A NAN is no more than anything, and itself not equal to itself: no branch is needed,
  * and a row is a few vectors. */
-static void add_row(const measures *m, const tally_real *row, size_t n)
+static void add_row(const column_stats *m, const tally_real *row, size_t n)
 {
     double *restrict sum = m->sum, *restrict least = m->least, *restrict most = m->most,
                      *restrict count = m->count;
@@ -141,21 +143,21 @@ static void add_row(const measures *m, const tally_real *row, size_t n)
     }
 }
 
-static void add_squares(const measures *m, const tally_real *row, size_t n)
+static void add_squares(const column_stats *m, const tally_real *row, size_t n)
 {
     double *restrict squares = m->squares;
     const double *restrict mean = m->sum;
 
     for (size_t i = 0; i < n; i++) {
-        double away = (double)row[i] - mean[i];
+        double deviation = (double)row[i] - mean[i];
 
-        squares[i] += isnan(away) ? 0 : away * away;
+        squares[i] += isnan(deviation) ? 0 : deviation * deviation;
     }
 }
 
 /* Sums first, then the squares of distances from the mean: their difference would
  * cancel. */
-static void measure_all(const tally_frame *f, const measures *m)
+static void measure_all(const tally_frame *f, const column_stats *m)
 {
     const size_t n = f->width;
 
@@ -172,8 +174,8 @@ static void measure_all(const tally_frame *f, const measures *m)
 }
 
 /* Of the column at place i. */
-static tally_status choose(tally_column *c, const measures *m, size_t i, double base,
-                           int scale)
+static tally_status fit_scale(tally_column *c, const column_stats *m, size_t i,
+                              double base, int scale)
 {
     bool constant = !(m->least[i] < m->most[i]);
     double largest = fmax(fabs(base + m->least[i]), fabs(base + m->most[i]));
@@ -199,7 +201,7 @@ tally_status tally_frame_measure(const tally_frame *f, tally_schema *schema, int
 {
     const size_t n = f->width;
     double *all = calloc(n, 5 * sizeof *all);
-    const measures m = {all, all + n, all + 2 * n, all + 3 * n, all + 4 * n};
+    const column_stats m = {all, all + n, all + 2 * n, all + 3 * n, all + 4 * n};
     tally_status status = TALLY_OK;
 
     if (!all) return TALLY_FAIL(MEMORY, "no memory to scale %zu columns", n);
@@ -208,24 +210,24 @@ tally_status tally_frame_measure(const tally_frame *f, tally_schema *schema, int
         size_t i = f->place[c];
 
         if (schema->column[c].kind == TALLY_NUMBER)
-            status = choose(&schema->column[c], &m, i, f->base[i], scale);
+            status = fit_scale(&schema->column[c], &m, i, f->base[i], scale);
     }
     if (!status && schema->target.kind == TALLY_NUMBER)
         status =
-            choose(&schema->target, &m, n - 1, f->base[n - 1], TALLY_TABLE_STANDARD);
+            fit_scale(&schema->target, &m, n - 1, f->base[n - 1], TALLY_TABLE_STANDARD);
     free(all);
     return status;
 }
 
 /* ---- samples ---- */
 
-static int32_t label_of(const tally_frame *f, const tally_column *c, tally_real kept)
+static int32_t label_of(const tally_frame *f, const tally_column *c, tally_real stored)
 {
     size_t i = f->width - 1;
 
-    if (isnan(kept)) return 0;
-    if (c->kind == TALLY_CATEGORY) return word_at(f, i, kept);
-    double units = ((double)kept + f->base[i] - c->from) / c->by / TALLY_TARGET_UNIT;
+    if (isnan(stored)) return 0;
+    if (c->kind == TALLY_CATEGORY) return category_at(f, i, stored);
+    double units = ((double)stored + f->base[i] - c->from) / c->by / TALLY_TARGET_UNIT;
     return (int32_t)lrint(fmax(fmin(units, INT32_MAX), INT32_MIN));
 }
 
@@ -236,15 +238,16 @@ void tally_frame_sample(const tally_frame *f, const tally_schema *schema, size_t
 
     for (size_t k = 0; k < schema->count; k++) {
         const tally_column *c = &schema->column[k];
-        tally_real kept = row[f->place[k]];
+        tally_real stored = row[f->place[k]];
 
         if (c->kind == TALLY_IGNORED) continue;
         if (c->kind == TALLY_CATEGORY) {
             memset(x, 0, c->words.count * sizeof *x);
-            if (kept >= 0) x[word_at(f, f->place[k], kept)] = 1;
+            if (stored >= 0) x[category_at(f, f->place[k], stored)] = 1;
             x += c->words.count;
         } else {
-            double value = isnan(kept) ? c->empty : (double)kept + f->base[f->place[k]];
+            double value =
+                isnan(stored) ? c->empty : (double)stored + f->base[f->place[k]];
 
             *x++ = (tally_real)((value - c->from) / c->by);
         }
@@ -254,7 +257,7 @@ void tally_frame_sample(const tally_frame *f, const tally_schema *schema, size_t
 
 /* ---- rows that lie in another process ---- */
 
-static void settle_words(tally_frame *f)
+static void finalize_categories(tally_frame *f)
 {
     for (size_t r = 0; r < f->count; r++)
         for (size_t i = 0; i < f->width; i++) {
@@ -273,7 +276,7 @@ json_t *tally_frame_lend(tally_frame *f)
     json_t *pages = tally_shared_array_export(&f->pages), *place, *base;
 
     if (!pages) return NULL;
-    settle_words(f);
+    finalize_categories(f);
     place = json_array();
     base = json_array();
     for (size_t c = 0; c < f->place_count; c++)
@@ -284,16 +287,16 @@ json_t *tally_frame_lend(tally_frame *f)
                      (json_int_t)f->count, "place", place, "base", base);
 }
 
-tally_status tally_frame_borrow(tally_frame *f, const json_t *loan)
+tally_status tally_frame_borrow(tally_frame *f, const json_t *handle)
 {
-    const json_t *place = json_object_get(loan, "place");
-    const json_t *base = json_object_get(loan, "base");
+    const json_t *place = json_object_get(handle, "place");
+    const json_t *base = json_object_get(handle, "base");
 
     *f = (tally_frame){.count =
-                           (size_t)json_integer_value(json_object_get(loan, "rows")),
+                           (size_t)json_integer_value(json_object_get(handle, "rows")),
                        .width = json_array_size(base),
                        .place_count = json_array_size(place)};
-    TALLY_TRY(tally_shared_array_attach(&f->pages, json_object_get(loan, "pages")));
+    TALLY_TRY(tally_shared_array_attach(&f->pages, json_object_get(handle, "pages")));
     f->cell = f->pages.at;
     if (f->width == 0 || f->count > f->pages.bytes / sizeof *f->cell / f->width)
         return TALLY_FAIL(FORMAT, "the table shared by another rank is truncated");

@@ -27,7 +27,7 @@ typedef enum tally_table_scale {
  * file has none; a category is the number of its word, or -1 for a word that training
  * did not have. */
 typedef struct tally_frame {
-    size_t count, room, width;
+    size_t count, capacity, width;
     tally_real *cell; /* count × width; owned, unless it lies in `pages` */
     double *base;     /* owned; of each value: what it is kept less of */
     int32_t **order;  /* owned, as are its lists: of each value that is a word, the
@@ -49,9 +49,9 @@ tally_status tally_frame_room(tally_frame *f, tally_real **row);
  * each whole one are kept as distances from the first. */
 static inline tally_real tally_frame_keep(tally_frame *f, size_t i, double value)
 {
-    const double whole_most = sizeof(tally_real) == sizeof(float) ? 0x1p24 : 0x1p53;
+    const double exact_limit = sizeof(tally_real) == sizeof(float) ? 0x1p24 : 0x1p53;
 
-    if (isnan(f->base[i])) f->base[i] = fabs(value) >= whole_most ? value : 0;
+    if (isnan(f->base[i])) f->base[i] = fabs(value) >= exact_limit ? value : 0;
     return (tally_real)(value - f->base[i]);
 }
 
@@ -77,7 +77,7 @@ void tally_frame_sample(const tally_frame *f, const tally_schema *schema, size_t
 json_t *tally_frame_lend(tally_frame *f);
 
 /* f <- the rows of another process.  TALLY_FILE, TALLY_FORMAT or TALLY_MEMORY. */
-tally_status tally_frame_borrow(tally_frame *f, const json_t *loan);
+tally_status tally_frame_borrow(tally_frame *f, const json_t *handle);
 
 void tally_frame_close(tally_frame *f);
 

@@ -37,14 +37,14 @@ static const struct pair {
 enum { PAIRS = sizeof pairs / sizeof *pairs };
 
 /* The key "x_train" in any letter case; NULL: the archive has none. */
-static const char *find_key(const tally_npz *z, const char *stem, const char *ending)
+static const char *find_key(const tally_npz *z, const char *stem, const char *suffix)
 {
     size_t n = strlen(stem);
 
     for (size_t i = 0; i < z->count; i++) {
         const char *key = z->members[i].key;
 
-        if (strncasecmp(key, stem, n) == 0 && strcasecmp(key + n, ending) == 0)
+        if (strncasecmp(key, stem, n) == 0 && strcasecmp(key + n, suffix) == 0)
             return key;
     }
     return NULL;
@@ -53,23 +53,23 @@ static const char *find_key(const tally_npz *z, const char *stem, const char *en
 /* The keys of a part; x: NULL: it has none. */
 static struct pair find_pair(const tally_npz *z, tally_matrix_part part)
 {
-    static const char *const endings[][3] = {
+    static const char *const suffixes[][3] = {
         [TALLY_PART_TRAIN] = {"",      "_train", NULL    },
         [TALLY_PART_TEST] = {"",      "_test",  "_train"},
         [TALLY_PART_OTHER] = {"_test", NULL,     NULL    }
     };
 
-    for (size_t e = 0; e < 3 && endings[part][e]; e++) {
+    for (size_t e = 0; e < 3 && suffixes[part][e]; e++) {
         for (size_t i = 0; i < PAIRS; i++) {
-            const char *x = find_key(z, pairs[i].x, endings[part][e]);
+            const char *x = find_key(z, pairs[i].x, suffixes[part][e]);
 
-            if (x) return (struct pair){x, find_key(z, pairs[i].y, endings[part][e])};
+            if (x) return (struct pair){x, find_key(z, pairs[i].y, suffixes[part][e])};
         }
     }
     return (struct pair){0};
 }
 
-static tally_status refuse_keys(const tally_npz *z)
+static tally_status report_unknown_keys(const tally_npz *z)
 {
     char list[200] = "";
     size_t used = 0;
@@ -93,7 +93,7 @@ static tally_status find_arrays(tally_matrix *a, tally_matrix_part part)
 
     a->is_whole = z->count == 1 && !keys.x;
     if (a->is_whole) return tally_npz_find(z, z->members[0].key, &a->x, &found);
-    if (!keys.x) return refuse_keys(z);
+    if (!keys.x) return report_unknown_keys(z);
     TALLY_TRY(tally_npz_find(z, keys.x, &a->x, &found));
     if (keys.y) TALLY_TRY(tally_npz_find(z, keys.y, &a->y, &found));
     a->key = keys.y;
@@ -104,20 +104,21 @@ static tally_status find_arrays(tally_matrix *a, tally_matrix_part part)
 /* ---- their shape ---- */
 
 /* Value (i, j, k, ...) of a sample is j, k, ... places from its first one. */
-static void place_columns(tally_matrix *a)
+static void set_offsets(tally_matrix *a)
 {
     const tally_npy *x = &a->x;
 
     a->step = x->column_major ? 1 : a->features;
     for (size_t c = 0; c < a->features; c++) {
-        size_t left = c, beside = a->features;
+        size_t left = c, inner = a->features;
 
         a->place[c] = x->column_major ? 0 : c;
-        for (size_t k = 1, apart = a->rows; x->column_major && k < x->dimensions; k++) {
-            beside /= x->shape[k];
-            a->place[c] += left / beside * apart;
-            left %= beside;
-            apart *= x->shape[k];
+        for (size_t k = 1, stride = a->rows; x->column_major && k < x->dimensions;
+             k++) {
+            inner /= x->shape[k];
+            a->place[c] += left / inner * stride;
+            left %= inner;
+            stride *= x->shape[k];
         }
     }
 }
@@ -155,7 +156,7 @@ static tally_status measure(tally_matrix *a)
     a->text = calloc(a->columns, TEXT);
     if (!a->place || !a->text)
         return TALLY_FAIL(MEMORY, "no memory for %zu columns", a->columns);
-    place_columns(a);
+    set_offsets(a);
     return TALLY_OK;
 }
 

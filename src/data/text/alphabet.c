@@ -14,7 +14,7 @@
 
 enum { SHOWN = 188, OTHERS = 0x100 };
 
-static bool is_shown(size_t byte)
+static bool is_printable(size_t byte)
 {
     return (byte > 0x20 && byte < 0x7f) || (byte > 0xa0 && byte != 0xad);
 }
@@ -24,7 +24,7 @@ unsigned char tally_alphabet_byte(size_t i)
     bool shown = i < SHOWN;
     size_t left = shown ? i : i - SHOWN, byte = 0;
 
-    while (is_shown(byte) != shown || left-- > 0)
+    while (is_printable(byte) != shown || left-- > 0)
         byte++;
     return (unsigned char)byte;
 }
@@ -34,9 +34,9 @@ static uint32_t letter(unsigned char byte)
 {
     uint32_t before = 0;
 
-    if (is_shown(byte)) return byte;
+    if (is_printable(byte)) return byte;
     for (size_t b = 0; b < byte; b++)
-        before += !is_shown(b);
+        before += !is_printable(b);
     return OTHERS + before;
 }
 
@@ -67,7 +67,7 @@ size_t tally_alphabet_read(const char *text, size_t n, char *to)
     while (text < end) {
         size_t length = tally_character_next(text, end, &code);
 
-        if (code < OTHERS && is_shown(code)) {
+        if (code < OTHERS && is_printable(code)) {
             to[used++] = (char)code;
         } else if (code >= OTHERS && code < OTHERS + 256 - SHOWN) {
             to[used++] = (char)tally_alphabet_byte(SHOWN + code - OTHERS);

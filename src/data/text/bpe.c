@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-static const uint32_t nothing = UINT32_MAX; /* no neighbour; no token any more */
+static const uint32_t none = UINT32_MAX; /* no neighbour; no token any more */
 
 static uint64_t key_of(uint32_t left, uint32_t right)
 {
@@ -22,13 +22,13 @@ tally_status tally_bpe_add(tally_bpe *b, uint32_t left, uint32_t right, uint32_t
 {
     size_t at;
 
-    if (b->pairs.count == b->room) {
-        size_t room = b->room ? 2 * b->room : 1024;
-        uint32_t *grown = realloc(b->joined, room * sizeof *grown);
+    if (b->pairs.count == b->capacity) {
+        size_t capacity = b->capacity ? 2 * b->capacity : 1024;
+        uint32_t *grown = realloc(b->joined, capacity * sizeof *grown);
 
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu merges", room);
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu merges", capacity);
         b->joined = grown;
-        b->room = room;
+        b->capacity = capacity;
     }
     TALLY_TRY(tally_hash_map_insert(&b->pairs, key_of(left, right), &at));
     b->joined[at] = joined;
@@ -37,77 +37,78 @@ tally_status tally_bpe_add(tally_bpe *b, uint32_t left, uint32_t right, uint32_t
 
 /* ---- a piece ---- */
 
-static tally_status make_room(tally_bpe_workspace *j, size_t n)
+static tally_status reserve(tally_bpe_workspace *j, size_t n)
 {
-    if (n <= j->room) return TALLY_OK;
-    if (n >= nothing)
+    if (n <= j->capacity) return TALLY_OK;
+    if (n >= none)
         return TALLY_FAIL(FORMAT, "a word of %zu bytes, expected less than 4 GB", n);
-    size_t room = n < 64 ? 64 : n;
-    uint32_t *all = malloc(3 * room * sizeof *all);
+    size_t capacity = n < 64 ? 64 : n;
+    uint32_t *all = malloc(3 * capacity * sizeof *all);
     if (!all) return TALLY_FAIL(MEMORY, "no memory for a word of %zu bytes", n);
     free(j->token);
     j->token = all;
-    j->next = all + room;
-    j->before = all + 2 * room;
-    j->room = room;
+    j->next = all + capacity;
+    j->before = all + 2 * capacity;
+    j->capacity = capacity;
     return TALLY_OK;
 }
 
 /* The token at i and the one behind it take their turn, if they are a pair. */
-static tally_status propose(const tally_bpe *b, tally_bpe_workspace *j, uint32_t i)
+static tally_status push_candidate(const tally_bpe *b, tally_bpe_workspace *j,
+                                   uint32_t i)
 {
-    uint32_t next = i == nothing ? nothing : j->next[i];
+    uint32_t next = i == none ? none : j->next[i];
 
-    if (next == nothing) return TALLY_OK;
+    if (next == none) return TALLY_OK;
     size_t pair = tally_hash_map_find(&b->pairs, key_of(j->token[i], j->token[next]));
     return pair == b->pairs.count
                ? TALLY_OK
-               : tally_heap_push(&j->turns, (tally_heap_entry){pair, i});
+               : tally_heap_push(&j->queue, (tally_heap_entry){pair, i});
 }
 
 /* Whether they still are the pair that they were when it was proposed. */
-static bool holds(const tally_bpe *b, const tally_bpe_workspace *j,
-                  tally_heap_entry turn)
+static bool is_current(const tally_bpe *b, const tally_bpe_workspace *j,
+                       tally_heap_entry entry)
 {
-    uint32_t i = (uint32_t)turn.second, next = j->next[i];
+    uint32_t i = (uint32_t)entry.second, next = j->next[i];
 
-    return j->token[i] != nothing && next != nothing &&
-           key_of(j->token[i], j->token[next]) == b->pairs.key[turn.first];
+    return j->token[i] != none && next != none &&
+           key_of(j->token[i], j->token[next]) == b->pairs.key[entry.first];
 }
 
-static void join(const tally_bpe *b, tally_bpe_workspace *j, tally_heap_entry turn)
+static void merge(const tally_bpe *b, tally_bpe_workspace *j, tally_heap_entry entry)
 {
-    uint32_t i = (uint32_t)turn.second, gone = j->next[i], next = j->next[gone];
+    uint32_t i = (uint32_t)entry.second, removed = j->next[i], next = j->next[removed];
 
-    j->token[i] = b->joined[turn.first];
-    j->token[gone] = nothing;
+    j->token[i] = b->joined[entry.first];
+    j->token[removed] = none;
     j->next[i] = next;
-    if (next != nothing) j->before[next] = i;
+    if (next != none) j->before[next] = i;
 }
 
 tally_status tally_bpe_merge(const tally_bpe *b, const char *piece, size_t n,
                              tally_bpe_workspace *j)
 {
-    tally_heap_entry turn;
+    tally_heap_entry entry;
 
-    TALLY_TRY(make_room(j, n));
+    TALLY_TRY(reserve(j, n));
     for (uint32_t i = 0; i < n; i++) {
         j->token[i] = b->byte[(unsigned char)piece[i]];
-        j->next[i] = i + 1 < n ? i + 1 : nothing;
-        j->before[i] = i ? i - 1 : nothing;
+        j->next[i] = i + 1 < n ? i + 1 : none;
+        j->before[i] = i ? i - 1 : none;
     }
     for (uint32_t i = 0; i < n; i++)
-        TALLY_TRY(propose(b, j, i));
-    while (tally_heap_pop(&j->turns, &turn)) {
-        uint32_t i = (uint32_t)turn.second;
+        TALLY_TRY(push_candidate(b, j, i));
+    while (tally_heap_pop(&j->queue, &entry)) {
+        uint32_t i = (uint32_t)entry.second;
 
-        if (!holds(b, j, turn)) continue;
-        join(b, j, turn);
-        TALLY_TRY(propose(b, j, j->before[i]));
-        TALLY_TRY(propose(b, j, i));
+        if (!is_current(b, j, entry)) continue;
+        merge(b, j, entry);
+        TALLY_TRY(push_candidate(b, j, j->before[i]));
+        TALLY_TRY(push_candidate(b, j, i));
     }
     j->count = 0;
-    for (uint32_t i = 0; n && i != nothing; i = j->next[i])
+    for (uint32_t i = 0; n && i != none; i = j->next[i])
         j->token[j->count++] = j->token[i];
     return TALLY_OK;
 }
@@ -115,7 +116,7 @@ tally_status tally_bpe_merge(const tally_bpe *b, const char *piece, size_t n,
 void tally_bpe_workspace_close(tally_bpe_workspace *j)
 {
     free(j->token);
-    tally_heap_close(&j->turns);
+    tally_heap_close(&j->queue);
     *j = (tally_bpe_workspace){0};
 }
 

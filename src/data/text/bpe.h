@@ -12,7 +12,7 @@ typedef struct tally_bpe {
     tally_hash_map
         pairs;        /* left << 32 | right, in the order in which they were learned */
     uint32_t *joined; /* owned; the token that pair k becomes */
-    size_t room;
+    size_t capacity;
 } tally_bpe;
 
 /* One more pair, which comes after all others.  TALLY_MEMORY. */
@@ -22,8 +22,8 @@ tally_status tally_bpe_add(tally_bpe *b, uint32_t left, uint32_t right,
 /* What pieces of a text are joined in; zeroed, and used again for the next one. */
 typedef struct tally_bpe_workspace {
     uint32_t *token, *next, *before; /* owned; room of each */
-    size_t count, room;              /* token[0..count): what became of the piece */
-    tally_heap turns;
+    size_t count, capacity;          /* token[0..count): what became of the piece */
+    tally_heap queue;
 } tally_bpe_workspace;
 
 /* The tokens of one piece.  TALLY_FORMAT when it is too long, TALLY_MEMORY. */

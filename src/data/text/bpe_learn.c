@@ -18,31 +18,31 @@
 #include <string.h>
 #include <xxhash.h>
 
-static const uint32_t nowhere = UINT32_MAX;
+static const uint32_t none = UINT32_MAX;
 
-typedef struct place {
+typedef struct position {
     uint32_t token; /* nowhere: it is part of the one before it */
     uint32_t left, right;
     uint32_t before, after; /* of the same pair, which begins here */
     uint32_t pair;          /* nowhere: nothing follows in the piece */
     uint64_t weight;        /* how often the piece is in the text */
-} place;
+} position;
 
 typedef struct pair {
     uint64_t count;
     uint32_t first; /* of its places */
 } pair;
 
-typedef struct learning {
-    place *at; /* owned, as is all below */
-    size_t count, room;
+typedef struct trainer {
+    position *at; /* owned, as is all below */
+    size_t count, capacity;
     tally_hash_map keys; /* of pairs: left << 32 | right */
     pair *pairs;
-    size_t pair_room;
-    tally_heap turns; /* first: 2^64 - 1 - count, second: the key */
+    size_t pair_capacity;
+    tally_heap queue; /* first: 2^64 - 1 - count, second: the key */
     uint32_t *sorted; /* places of the pair at hand */
-    size_t sorted_room;
-} learning;
+    size_t sorted_capacity;
+} trainer;
 
 /* ---- distinct pieces ---- */
 
@@ -55,7 +55,7 @@ typedef struct piece {
 typedef struct pieces {
     tally_hash_map hashes;
     piece *at; /* owned */
-    size_t room, bytes;
+    size_t capacity, bytes;
 } pieces;
 
 /* Two pieces of one hash, which nobody will see, take neighbouring numbers. */
@@ -68,13 +68,13 @@ static tally_status count_piece(pieces *p, const char *at, size_t n)
         TALLY_TRY(tally_hash_map_insert(&p->hashes, hash, &i));
         if (i == known || (p->at[i].n == n && memcmp(p->at[i].at, at, n) == 0)) break;
     }
-    if (i == p->room) {
-        size_t room = p->room ? 2 * p->room : 4096;
-        piece *grown = realloc(p->at, room * sizeof *grown);
+    if (i == p->capacity) {
+        size_t capacity = p->capacity ? 2 * p->capacity : 4096;
+        piece *grown = realloc(p->at, capacity * sizeof *grown);
 
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu categories", room);
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu categories", capacity);
         p->at = grown;
-        p->room = room;
+        p->capacity = capacity;
     }
     if (i == known) {
         p->at[i] = (piece){at, n, 0};
@@ -86,70 +86,70 @@ static tally_status count_piece(pieces *p, const char *at, size_t n)
 
 /* ---- places and their pairs ---- */
 
-static tally_status find_pair(learning *l, uint64_t key, uint32_t *found)
+static tally_status find_pair(trainer *l, uint64_t key, uint32_t *found)
 {
     size_t known = l->keys.count, i;
 
     TALLY_TRY(tally_hash_map_insert(&l->keys, key, &i));
-    if (i == l->pair_room) {
-        size_t room = l->pair_room ? 2 * l->pair_room : 4096;
-        pair *grown = realloc(l->pairs, room * sizeof *grown);
+    if (i == l->pair_capacity) {
+        size_t capacity = l->pair_capacity ? 2 * l->pair_capacity : 4096;
+        pair *grown = realloc(l->pairs, capacity * sizeof *grown);
 
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu merges", room);
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu merges", capacity);
         l->pairs = grown;
-        l->pair_room = room;
+        l->pair_capacity = capacity;
     }
-    if (i == known) l->pairs[i] = (pair){0, nowhere};
+    if (i == known) l->pairs[i] = (pair){0, none};
     *found = (uint32_t)i;
     return TALLY_OK;
 }
 
 /* The pair that begins at i counts. */
-static tally_status enter(learning *l, uint32_t i)
+static tally_status link_pair(trainer *l, uint32_t i)
 {
-    place *p = &l->at[i];
+    position *p = &l->at[i];
 
-    p->pair = nowhere;
-    if (p->right == nowhere) return TALLY_OK;
+    p->pair = none;
+    if (p->right == none) return TALLY_OK;
     uint64_t key = (uint64_t)p->token << 32 | l->at[p->right].token;
     TALLY_TRY(find_pair(l, key, &p->pair));
     pair *of = &l->pairs[p->pair];
-    p->before = nowhere;
+    p->before = none;
     p->after = of->first;
-    if (of->first != nowhere) l->at[of->first].before = i;
+    if (of->first != none) l->at[of->first].before = i;
     of->first = i;
     of->count += p->weight;
     return TALLY_OK;
 }
 
 /* It does not count any more. */
-static void leave(learning *l, uint32_t i)
+static void unlink_pair(trainer *l, uint32_t i)
 {
-    place *p = &l->at[i];
+    position *p = &l->at[i];
 
-    if (p->pair == nowhere) return;
+    if (p->pair == none) return;
     pair *of = &l->pairs[p->pair];
-    if (p->before == nowhere)
+    if (p->before == none)
         of->first = p->after;
     else
         l->at[p->before].after = p->after;
-    if (p->after != nowhere) l->at[p->after].before = p->before;
+    if (p->after != none) l->at[p->after].before = p->before;
     of->count -= p->weight;
-    p->pair = nowhere;
+    p->pair = none;
 }
 
-static tally_status take_turn(learning *l, uint32_t i)
+static tally_status enqueue(trainer *l, uint32_t i)
 {
     const pair *of = &l->pairs[i];
 
     if (of->count < 2) return TALLY_OK;
-    return tally_heap_push(&l->turns,
+    return tally_heap_push(&l->queue,
                            (tally_heap_entry){UINT64_MAX - of->count, l->keys.key[i]});
 }
 
-static tally_status lay_out(learning *l, const tally_bpe *b, const pieces *p)
+static tally_status lay_out(trainer *l, const tally_bpe *b, const pieces *p)
 {
-    l->at = p->bytes < nowhere ? malloc((p->bytes + 1) * sizeof *l->at) : NULL;
+    l->at = p->bytes < none ? malloc((p->bytes + 1) * sizeof *l->at) : NULL;
     if (!l->at)
         return TALLY_FAIL(MEMORY,
                           "no memory to train the tokenizer on %zu distinct words",
@@ -160,16 +160,16 @@ static tally_status lay_out(learning *l, const tally_bpe *b, const pieces *p)
         for (size_t i = 0; i < of->n; i++, l->count++) {
             uint32_t here = (uint32_t)l->count;
 
-            l->at[here] = (place){.token = b->byte[(unsigned char)of->at[i]],
-                                  .left = i ? here - 1 : nowhere,
-                                  .right = i + 1 < of->n ? here + 1 : nowhere,
-                                  .weight = of->count};
+            l->at[here] = (position){.token = b->byte[(unsigned char)of->at[i]],
+                                     .left = i ? here - 1 : none,
+                                     .right = i + 1 < of->n ? here + 1 : none,
+                                     .weight = of->count};
         }
     }
     for (uint32_t i = 0; i < l->count; i++)
-        TALLY_TRY(enter(l, i));
+        TALLY_TRY(link_pair(l, i));
     for (uint32_t i = 0; i < l->keys.count; i++)
-        TALLY_TRY(take_turn(l, i));
+        TALLY_TRY(enqueue(l, i));
     return TALLY_OK;
 }
 
@@ -184,17 +184,18 @@ static int compare(const void *a, const void *b)
 
 /* l->sorted <- the places of a pair, from left to right: a run of one token is joined
  * so. */
-static tally_status sort_places(learning *l, uint32_t of, size_t *count)
+static tally_status sort_positions(trainer *l, uint32_t of, size_t *count)
 {
     *count = 0;
-    for (uint32_t i = l->pairs[of].first; i != nowhere; i = l->at[i].after) {
-        if (*count == l->sorted_room) {
-            size_t room = l->sorted_room ? 2 * l->sorted_room : 4096;
-            uint32_t *grown = realloc(l->sorted, room * sizeof *grown);
+    for (uint32_t i = l->pairs[of].first; i != none; i = l->at[i].after) {
+        if (*count == l->sorted_capacity) {
+            size_t capacity = l->sorted_capacity ? 2 * l->sorted_capacity : 4096;
+            uint32_t *grown = realloc(l->sorted, capacity * sizeof *grown);
 
-            if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu positions", room);
+            if (!grown)
+                return TALLY_FAIL(MEMORY, "no memory for %zu positions", capacity);
             l->sorted = grown;
-            l->sorted_room = room;
+            l->sorted_capacity = capacity;
         }
         l->sorted[(*count)++] = i;
     }
@@ -203,49 +204,49 @@ static tally_status sort_places(learning *l, uint32_t of, size_t *count)
 }
 
 /* x a b y -> x c y, a being at i. */
-static tally_status join(learning *l, uint32_t i, uint32_t token)
+static tally_status merge(trainer *l, uint32_t i, uint32_t token)
 {
-    place *a = &l->at[i], *b = &l->at[a->right];
+    position *a = &l->at[i], *b = &l->at[a->right];
 
-    if (a->left != nowhere) leave(l, a->left);
-    leave(l, i);
-    leave(l, a->right);
+    if (a->left != none) unlink_pair(l, a->left);
+    unlink_pair(l, i);
+    unlink_pair(l, a->right);
     a->token = token;
-    b->token = nowhere;
+    b->token = none;
     a->right = b->right;
-    if (a->right != nowhere) l->at[a->right].left = i;
-    if (a->left != nowhere) TALLY_TRY(enter(l, a->left));
-    return enter(l, i);
+    if (a->right != none) l->at[a->right].left = i;
+    if (a->left != none) TALLY_TRY(link_pair(l, a->left));
+    return link_pair(l, i);
 }
 
-static tally_status join_all(learning *l, uint32_t of, uint32_t token)
+static tally_status merge_all(trainer *l, uint32_t of, uint32_t token)
 {
     uint32_t known = (uint32_t)l->keys.count;
     size_t count;
 
-    TALLY_TRY(sort_places(l, of, &count));
+    TALLY_TRY(sort_positions(l, of, &count));
     for (size_t k = 0; k < count; k++)
-        if (l->at[l->sorted[k]].pair == of) TALLY_TRY(join(l, l->sorted[k], token));
+        if (l->at[l->sorted[k]].pair == of) TALLY_TRY(merge(l, l->sorted[k], token));
     for (uint32_t i = known; i < l->keys.count; i++) /* no other has become more */
-        TALLY_TRY(take_turn(l, i));
+        TALLY_TRY(enqueue(l, i));
     return TALLY_OK;
 }
 
-static tally_status learn(learning *l, tally_bpe *b, size_t tokens)
+static tally_status learn(trainer *l, tally_bpe *b, size_t tokens)
 {
-    tally_heap_entry turn;
+    tally_heap_entry entry;
 
-    while (256 + b->pairs.count < tokens && tally_heap_pop(&l->turns, &turn)) {
-        uint32_t of = (uint32_t)tally_hash_map_find(&l->keys, turn.second),
+    while (256 + b->pairs.count < tokens && tally_heap_pop(&l->queue, &entry)) {
+        uint32_t of = (uint32_t)tally_hash_map_find(&l->keys, entry.second),
                  token = (uint32_t)(256 + b->pairs.count);
 
-        if (l->pairs[of].count != UINT64_MAX - turn.first) {
-            TALLY_TRY(take_turn(l, of)); /* it has become less since */
+        if (l->pairs[of].count != UINT64_MAX - entry.first) {
+            TALLY_TRY(enqueue(l, of)); /* it has become less since */
             continue;
         }
-        TALLY_TRY(tally_bpe_add(b, (uint32_t)(turn.second >> 32), (uint32_t)turn.second,
-                                token));
-        TALLY_TRY(join_all(l, of, token));
+        TALLY_TRY(tally_bpe_add(b, (uint32_t)(entry.second >> 32),
+                                (uint32_t)entry.second, token));
+        TALLY_TRY(merge_all(l, of, token));
     }
     return TALLY_OK;
 }
@@ -263,7 +264,7 @@ static tally_status count_pieces(pieces *p, const char *text, size_t n)
 
 tally_status tally_bpe_learn(tally_bpe *b, const char *text, size_t n, size_t tokens)
 {
-    learning l = {0};
+    trainer l = {0};
     pieces p = {0};
     tally_status status = count_pieces(&p, text, n);
 
@@ -275,6 +276,6 @@ tally_status tally_bpe_learn(tally_bpe *b, const char *text, size_t n, size_t to
     free(l.pairs);
     free(l.sorted);
     tally_hash_map_close(&l.keys);
-    tally_heap_close(&l.turns);
+    tally_heap_close(&l.queue);
     return status;
 }

@@ -65,14 +65,16 @@ static const char *skip(const char *p, const char *end, kind k, const char **las
 }
 
 /* Bytes of an ending such as 's or 're; 0: there is none. */
-static size_t ending(const char *p, const char *end)
+static size_t contraction(const char *p, const char *end)
 {
-    static const char *const endings[] = {"'s", "'t", "'re", "'ve", "'m", "'ll", "'d"};
+    static const char *const contractions[] = {"'s", "'t",  "'re", "'ve",
+                                               "'m", "'ll", "'d"};
 
-    for (size_t i = 0; *p == '\'' && i < sizeof endings / sizeof *endings; i++) {
-        size_t n = strlen(endings[i]);
+    for (size_t i = 0; *p == '\'' && i < sizeof contractions / sizeof *contractions;
+         i++) {
+        size_t n = strlen(contractions[i]);
 
-        if (n <= (size_t)(end - p) && memcmp(p, endings[i], n) == 0) return n;
+        if (n <= (size_t)(end - p) && memcmp(p, contractions[i], n) == 0) return n;
     }
     return 0;
 }
@@ -80,7 +82,7 @@ static size_t ending(const char *p, const char *end)
 size_t tally_piece_next(const char *p, const char *end)
 {
     const char *word = p + (*p == ' ' && p + 1 < end), *last = p;
-    size_t n = ending(p, end);
+    size_t n = contraction(p, end);
     uint32_t code;
 
     if (n) return n;

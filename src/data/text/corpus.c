@@ -21,7 +21,7 @@ enum { VOCABULARY = 1024 }; /* where nobody says */
 /* ---- files ---- */
 
 /* \r\n and \r become \n; returns how many bytes are left. */
-static size_t settle_lines(char *text, size_t n)
+static size_t normalize_newlines(char *text, size_t n)
 {
     char *to = memchr(text, '\r', n), before = '\0';
 
@@ -45,12 +45,12 @@ static tally_status read_file(tally_stream *s, const char *path, const char *enc
         return TALLY_FAIL(FORMAT, "%s is an archive or an array, expected text", path);
     TALLY_TRY(tally_stream_whole(s));
     char *at = s->at + s->skip;
-    *text = (tally_passage){at, settle_lines(at, s->used - s->skip)};
+    *text = (tally_passage){at, normalize_newlines(at, s->used - s->skip)};
     return TALLY_OK;
 }
 
 /* at, or where the character begins that it is in. */
-static size_t settle(tally_passage text, size_t at)
+static size_t character_start(tally_passage text, size_t at)
 {
     size_t first = at;
 
@@ -61,20 +61,21 @@ static size_t settle(tally_passage text, size_t at)
 }
 
 /* What is trained on, validated and tested, by split. */
-static void divide(const tally_text *o, tally_passage text, tally_passage other,
-                   tally_passage part[3])
+static void split_text(const tally_text *o, tally_passage text, tally_passage other,
+                       tally_passage part[3])
 {
-    size_t test =
-               o->test ? text.n : settle(text, text.n / 10 * 9 + text.n % 10 * 9 / 10),
+    size_t test = o->test
+                      ? text.n
+                      : character_start(text, text.n / 10 * 9 + text.n % 10 * 9 / 10),
            held_out = (size_t)(o->validate * (double)text.n),
-           train = settle(text, test - (held_out < test ? held_out : test));
+           train = character_start(text, test - (held_out < test ? held_out : test));
 
     part[TALLY_TRAIN] = (tally_passage){text.at, train};
     part[TALLY_VALIDATE] = (tally_passage){text.at + train, test - train};
     part[TALLY_TEST] = o->test ? other : (tally_passage){text.at + test, text.n - test};
 }
 
-static size_t count_broken(tally_passage text)
+static size_t count_invalid(tally_passage text)
 {
     const char *p = text.at, *end = p + text.n;
     size_t count = 0;
@@ -104,7 +105,7 @@ static size_t width_of(const tally_tokens *t)
     return t->count <= 1 << 8 ? 1 : t->count <= 1 << 16 ? 2 : 4;
 }
 
-static void take(void *context, const uint32_t *token, size_t n)
+static void append_tokens(void *context, const uint32_t *token, size_t n)
 {
     tally_corpus *c = context;
     uint8_t *bytes = c->at;
@@ -127,7 +128,7 @@ uint32_t tally_corpus_token(const tally_corpus *c, size_t i)
 }
 
 /* Room for a token a byte: what is not used costs nothing. */
-static tally_status make_room(tally_corpus *c, bool lends)
+static tally_status reserve(tally_corpus *c, bool lends)
 {
     c->width = width_of(&c->tokens);
     if (lends && tally_shared_array_grow(&c->pages, c->bytes * c->width))
@@ -142,15 +143,15 @@ static tally_status encode(tally_corpus *c, const tally_text *o, bool lends,
 {
     for (size_t i = 0; i < 3; i++)
         c->bytes += part[i].n;
-    TALLY_TRY(make_room(c, lends));
+    TALLY_TRY(reserve(c, lends));
     for (size_t i = 0; i < 3; i++) {
         const char *name = i == TALLY_TEST && o->test ? o->test : o->file;
 
         c->part[i].first = c->used;
         TALLY_TRY(tally_tokens_encode(&c->tokens, name, part[i],
-                                      (tally_token_sink){take, c}));
+                                      (tally_token_sink){append_tokens, c}));
         c->part[i].count = c->used - c->part[i].first;
-        c->broken += count_broken(part[i]);
+        c->broken += count_invalid(part[i]);
     }
     if (c->pages.at && tally_shared_array_grow(&c->pages, c->used * c->width))
         c->at = c->pages.at;
@@ -165,7 +166,7 @@ static tally_status read(tally_corpus *c, const tally_text *o, const char *schem
 
     TALLY_TRY(read_file(&from[0], o->file, o->encoding, &text));
     if (o->test && !same) TALLY_TRY(read_file(&from[1], o->test, o->encoding, &other));
-    divide(o, text, same ? text : other, part);
+    split_text(o, text, same ? text : other, part);
     TALLY_TRY(find_tokens(c, o, schema, part));
     return encode(c, o, lends, part);
 }
@@ -196,20 +197,20 @@ char *tally_corpus_lend(const tally_corpus *c)
     json_t *pages = tally_shared_array_export(&c->pages);
 
     if (!pages) return NULL;
-    json_t *loan = json_pack("{s:o, s:[I, I, I]}", "pages", pages, "parts",
-                             (json_int_t)c->part[0].count, (json_int_t)c->part[1].count,
-                             (json_int_t)c->part[2].count);
-    char *text = loan ? json_dumps(loan, JSON_COMPACT) : NULL;
+    json_t *handle = json_pack(
+        "{s:o, s:[I, I, I]}", "pages", pages, "parts", (json_int_t)c->part[0].count,
+        (json_int_t)c->part[1].count, (json_int_t)c->part[2].count);
+    char *text = handle ? json_dumps(handle, JSON_COMPACT) : NULL;
 
-    json_decref(loan);
+    json_decref(handle);
     return text;
 }
 
-static tally_status borrow(tally_corpus *c, const json_t *loan)
+static tally_status borrow(tally_corpus *c, const json_t *handle)
 {
-    const json_t *parts = json_object_get(loan, "parts");
+    const json_t *parts = json_object_get(handle, "parts");
 
-    TALLY_TRY(tally_shared_array_attach(&c->pages, json_object_get(loan, "pages")));
+    TALLY_TRY(tally_shared_array_attach(&c->pages, json_object_get(handle, "pages")));
     c->at = c->pages.at;
     c->width = width_of(&c->tokens);
     for (size_t i = 0; i < 3; i++) {
@@ -224,10 +225,11 @@ static tally_status borrow(tally_corpus *c, const json_t *loan)
     return TALLY_OK;
 }
 
-tally_status tally_corpus_borrow(tally_corpus *c, const char *schema, const char *loan)
+tally_status tally_corpus_borrow(tally_corpus *c, const char *schema,
+                                 const char *handle)
 {
     TALLY_TRY(tally_tokens_parse(&c->tokens, schema));
-    json_t *json = json_loads(loan, 0, NULL);
+    json_t *json = json_loads(handle, 0, NULL);
     tally_status status = borrow(c, json);
     json_decref(json);
     return status;

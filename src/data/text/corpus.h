@@ -34,7 +34,8 @@ uint32_t tally_corpus_token(const tally_corpus *c, size_t i);
 char *tally_corpus_lend(const tally_corpus *c);
 
 /* c <- that of another process. */
-tally_status tally_corpus_borrow(tally_corpus *c, const char *schema, const char *loan);
+tally_status tally_corpus_borrow(tally_corpus *c, const char *schema,
+                                 const char *handle);
 
 void tally_corpus_close(tally_corpus *c);
 

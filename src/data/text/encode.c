@@ -11,10 +11,10 @@
 #include <string.h>
 #include <xxhash.h>
 
-enum { CHUNK = 4096, KNOWN_MOST = 1 << 20 }; /* tokens at a time; pieces kept */
+enum { CHUNK = 4096, MAX_CACHED = 1 << 20 }; /* tokens at a time; pieces kept */
 
-static tally_status refuse_character(const tally_tokens *t, const char *name,
-                                     const char *at, size_t n, uint32_t code)
+static tally_status report_unknown_character(const tally_tokens *t, const char *name,
+                                             const char *at, size_t n, uint32_t code)
 {
     char shown[16];
 
@@ -38,7 +38,7 @@ static tally_status encode_characters(const tally_tokens *t, const char *name,
     while (p < end) {
         size_t n = tally_character_next(p, end, &code);
 
-        if (!t->number[code]) return refuse_character(t, name, p, n, code);
+        if (!t->number[code]) return report_unknown_character(t, name, p, n, code);
         chunk[used++] = t->number[code] - 1;
         p += n;
         if (used < CHUNK && p < end) continue;
@@ -70,44 +70,45 @@ typedef struct piece {
     size_t first, count; /* its tokens */
 } piece;
 
-typedef struct known {
+typedef struct piece_cache {
     tally_hash_map hashes;
     piece *at; /* owned */
-    size_t room;
+    size_t capacity;
     uint32_t *token; /* owned; of all pieces */
-    size_t used, token_room;
-} known;
+    size_t used, token_capacity;
+} piece_cache;
 
 /* *found <- the place of a piece; *fresh: it has no tokens yet. */
-static tally_status find(known *k, const char *at, size_t n, size_t *found, bool *fresh)
+static tally_status find(piece_cache *k, const char *at, size_t n, size_t *found,
+                         bool *is_new)
 {
     size_t before = k->hashes.count;
 
     for (uint64_t hash = XXH3_64bits(at, n);; hash++) {
         TALLY_TRY(tally_hash_map_insert(&k->hashes, hash, found));
-        *fresh = *found == before;
-        if (*fresh) break;
+        *is_new = *found == before;
+        if (*is_new) break;
         if (k->at[*found].n == n && memcmp(k->at[*found].at, at, n) == 0)
             return TALLY_OK;
     }
-    if (*found < k->room) return TALLY_OK;
-    size_t room = k->room ? 2 * k->room : 4096;
-    piece *grown = realloc(k->at, room * sizeof *grown);
-    if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu categories", room);
+    if (*found < k->capacity) return TALLY_OK;
+    size_t capacity = k->capacity ? 2 * k->capacity : 4096;
+    piece *grown = realloc(k->at, capacity * sizeof *grown);
+    if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu categories", capacity);
     k->at = grown;
-    k->room = room;
+    k->capacity = capacity;
     return TALLY_OK;
 }
 
-static tally_status keep(known *k, piece *p, const tally_bpe_workspace *j)
+static tally_status store_tokens(piece_cache *k, piece *p, const tally_bpe_workspace *j)
 {
-    if (j->count > k->token_room - k->used) {
-        size_t room = 2 * (k->used + j->count) + CHUNK;
-        uint32_t *grown = realloc(k->token, room * sizeof *grown);
+    if (j->count > k->token_capacity - k->used) {
+        size_t capacity = 2 * (k->used + j->count) + CHUNK;
+        uint32_t *grown = realloc(k->token, capacity * sizeof *grown);
 
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu tokens", room);
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu tokens", capacity);
         k->token = grown;
-        k->token_room = room;
+        k->token_capacity = capacity;
     }
     memcpy(k->token + k->used, j->token, j->count * sizeof *k->token);
     p->first = k->used;
@@ -116,29 +117,30 @@ static tally_status keep(known *k, piece *p, const tally_bpe_workspace *j)
     return TALLY_OK;
 }
 
-static void forget(known *k)
+static void clear_cache(piece_cache *k)
 {
     tally_hash_map_close(&k->hashes);
     k->used = 0;
 }
 
-static tally_status encode_pairs(const tally_tokens *t, tally_passage passage,
-                                 tally_token_sink to, known *k, tally_bpe_workspace *j)
+static tally_status encode_bpe(const tally_tokens *t, tally_passage passage,
+                               tally_token_sink to, piece_cache *k,
+                               tally_bpe_workspace *j)
 {
     const char *p = passage.at, *end = p + passage.n;
 
     while (p < end) {
         size_t n = tally_piece_next(p, end), at;
-        bool fresh = false;
+        bool is_new = false;
 
-        TALLY_TRY(find(k, p, n, &at, &fresh));
-        if (fresh) {
+        TALLY_TRY(find(k, p, n, &at, &is_new));
+        if (is_new) {
             k->at[at] = (piece){.at = p, .n = n};
             TALLY_TRY(tally_bpe_merge(&t->bpe, p, n, j));
-            TALLY_TRY(keep(k, &k->at[at], j));
+            TALLY_TRY(store_tokens(k, &k->at[at], j));
         }
         to.take(to.context, k->token + k->at[at].first, k->at[at].count);
-        if (k->hashes.count == KNOWN_MOST) forget(k);
+        if (k->hashes.count == MAX_CACHED) clear_cache(k);
         p += n;
     }
     return TALLY_OK;
@@ -147,7 +149,7 @@ static tally_status encode_pairs(const tally_tokens *t, tally_passage passage,
 tally_status tally_tokens_encode(const tally_tokens *t, const char *name,
                                  tally_passage passage, tally_token_sink to)
 {
-    known k = {0};
+    piece_cache k = {0};
     tally_bpe_workspace j = {0};
 
     if (passage.n == 0) return TALLY_OK; /* passage.at may be NULL then */
@@ -156,7 +158,7 @@ tally_status tally_tokens_encode(const tally_tokens *t, const char *name,
         encode_bytes(t, passage, to);
         return TALLY_OK;
     }
-    tally_status status = encode_pairs(t, passage, to, &k, &j);
+    tally_status status = encode_bpe(t, passage, to, &k, &j);
     tally_hash_map_close(&k.hashes);
     free(k.at);
     free(k.token);

@@ -134,16 +134,16 @@ static uint32_t find(const by_bytes *x, const tally_tokens *t, const char *bytes
 
 /* "\u0120t he": line[0..n), with room for as many bytes. */
 static tally_status read_pair(tally_tokens *t, by_bytes *x, tally_passage line,
-                              char *room, const char *name, size_t number)
+                              char *buffer, const char *name, size_t number)
 {
     const char *gap = memchr(line.at, ' ', line.n);
     size_t left = gap ? (size_t)(gap - line.at) : line.n;
-    size_t a = tally_alphabet_read(line.at, left, room);
+    size_t a = tally_alphabet_read(line.at, left, buffer);
     size_t both = a;
 
-    if (gap) both += tally_alphabet_read(gap + 1, line.n - left - 1, room + a);
-    uint32_t first = find(x, t, room, a), second = find(x, t, room + a, both - a),
-             joined = find(x, t, room, both);
+    if (gap) both += tally_alphabet_read(gap + 1, line.n - left - 1, buffer + a);
+    uint32_t first = find(x, t, buffer, a), second = find(x, t, buffer + a, both - a),
+             joined = find(x, t, buffer, both);
     if (!gap || first == t->count || second == t->count || joined == t->count)
         return TALLY_FAIL(FORMAT,
                           "%s:%zu: invalid merge: both parts and the result must be in "
@@ -161,9 +161,9 @@ static tally_status read_pairs(tally_tokens *t, by_bytes *x, const char *name,
                                tally_passage file)
 {
     const char *p = file.at, *end = p + file.n;
-    char *room = malloc(file.n + 1);
+    char *buffer = malloc(file.n + 1);
     tally_status status =
-        room ? make_index(x, t) : TALLY_FAIL(MEMORY, "no memory to read %s", name);
+        buffer ? make_index(x, t) : TALLY_FAIL(MEMORY, "no memory to read %s", name);
 
     for (size_t number = 1; p < end && !status; number++) {
         const char *stop = memchr(p, '\n', (size_t)(end - p));
@@ -172,10 +172,10 @@ static tally_status read_pairs(tally_tokens *t, by_bytes *x, const char *name,
 
         if (n > 0 && p[n - 1] == '\r') n--;
         if (n > 0 && !comments)
-            status = read_pair(t, x, (tally_passage){p, n}, room, name, number);
+            status = read_pair(t, x, (tally_passage){p, n}, buffer, name, number);
         p = stop ? stop + 1 : end;
     }
-    free(room);
+    free(buffer);
     return status;
 }
 

@@ -11,7 +11,7 @@
 /* Zeroed, it is empty. */
 typedef struct tally_hash_map {
     uint64_t *key; /* owned; in the order in which they came */
-    size_t count, room;
+    size_t count, capacity;
     uint32_t *slot; /* owned; 1 + the place of a key; 0: nothing */
     size_t slots;   /* a power of 2 */
 } tally_hash_map;

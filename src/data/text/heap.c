@@ -13,31 +13,31 @@ static bool precedes(tally_heap_entry a, tally_heap_entry b)
     return a.first != b.first ? a.first < b.first : a.second < b.second;
 }
 
-tally_status tally_heap_push(tally_heap *h, tally_heap_entry turn)
+tally_status tally_heap_push(tally_heap *h, tally_heap_entry entry)
 {
     size_t i = h->count;
 
-    if (h->count == h->room) {
-        size_t room = h->room ? 2 * h->room : 64;
-        tally_heap_entry *grown = realloc(h->at, room * sizeof *grown);
+    if (h->count == h->capacity) {
+        size_t capacity = h->capacity ? 2 * h->capacity : 64;
+        tally_heap_entry *grown = realloc(h->at, capacity * sizeof *grown);
 
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for a heap of %zu", room);
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for a heap of %zu", capacity);
         h->at = grown;
-        h->room = room;
+        h->capacity = capacity;
     }
-    for (; i > 0 && precedes(turn, h->at[(i - 1) / 2]); i = (i - 1) / 2)
+    for (; i > 0 && precedes(entry, h->at[(i - 1) / 2]); i = (i - 1) / 2)
         h->at[i] = h->at[(i - 1) / 2];
-    h->at[i] = turn;
+    h->at[i] = entry;
     h->count++;
     return TALLY_OK;
 }
 
-bool tally_heap_pop(tally_heap *h, tally_heap_entry *turn)
+bool tally_heap_pop(tally_heap *h, tally_heap_entry *entry)
 {
     size_t i = 0;
 
     if (h->count == 0) return false;
-    *turn = h->at[0];
+    *entry = h->at[0];
     tally_heap_entry last = h->at[--h->count];
     for (size_t child = 1; child < h->count; child = 2 * i + 1) {
         child += child + 1 < h->count && precedes(h->at[child + 1], h->at[child]);

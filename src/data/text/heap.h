@@ -16,13 +16,13 @@ typedef struct tally_heap_entry {
 /* Zeroed, it is empty. */
 typedef struct tally_heap {
     tally_heap_entry *at; /* owned */
-    size_t count, room;
+    size_t count, capacity;
 } tally_heap;
 
-tally_status tally_heap_push(tally_heap *h, tally_heap_entry turn); /* TALLY_MEMORY */
+tally_status tally_heap_push(tally_heap *h, tally_heap_entry entry); /* TALLY_MEMORY */
 
 /* Removes the first one; false: there is none. */
-bool tally_heap_pop(tally_heap *h, tally_heap_entry *turn);
+bool tally_heap_pop(tally_heap *h, tally_heap_entry *entry);
 
 void tally_heap_close(tally_heap *h);
 

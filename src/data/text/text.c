@@ -51,7 +51,7 @@ static size_t length_of(const tally_text *o)
     return o->length ? (size_t)o->length : LENGTH;
 }
 
-static size_t rows_in(const tally_source *s, tally_split split)
+static size_t samples_in(const tally_source *s, tally_split split)
 {
     const text *t = s->inner;
     size_t n = t->corpus.part[split].count;
@@ -59,7 +59,7 @@ static size_t rows_in(const tally_source *s, tally_split split)
     return n > s->features ? (n - s->features - 1) / t->stride[split] + 1 : 0;
 }
 
-static void count_rows(tally_source *s)
+static void count_samples(tally_source *s)
 {
     const tally_text *o = s->options;
     text *t = s->inner;
@@ -68,9 +68,9 @@ static void count_rows(tally_source *s)
     s->classes = t->corpus.tokens.count;
     for (int i = 0; i < 3; i++)
         t->stride[i] = i == TALLY_TRAIN && o->stride ? (size_t)o->stride : s->features;
-    s->train_count = rows_in(s, TALLY_TRAIN);
-    s->validate_count = rows_in(s, TALLY_VALIDATE);
-    s->test_count = rows_in(s, TALLY_TEST);
+    s->train_count = samples_in(s, TALLY_TRAIN);
+    s->validate_count = samples_in(s, TALLY_VALIDATE);
+    s->test_count = samples_in(s, TALLY_TEST);
     s->overlaps = t->stride[TALLY_TRAIN] < s->features;
 }
 
@@ -79,7 +79,7 @@ static double count_label_bytes(const tally_source *s, tally_split split)
 {
     const text *t = s->inner;
     const tally_corpus *c = &t->corpus;
-    size_t rows = rows_in(s, split), first = c->part[split].first + 1,
+    size_t rows = samples_in(s, split), first = c->part[split].first + 1,
            n = rows ? (rows - 1) * t->stride[split] + s->features : 0, bytes = 0;
 
     for (size_t i = 0; i < n; i++)
@@ -89,14 +89,14 @@ static double count_label_bytes(const tally_source *s, tally_split split)
 
 static void measure(tally_source *s)
 {
-    count_rows(s);
+    count_samples(s);
     for (int i = 0; i < 3; i++)
         s->label_bytes[i] = count_label_bytes(s, (tally_split)i);
     if (!s->validate_count)
         s->label_bytes[TALLY_VALIDATE] = s->label_bytes[TALLY_TRAIN];
 }
 
-static tally_status check_rows(const tally_source *s)
+static tally_status check_samples(const tally_source *s)
 {
     const tally_text *o = s->options;
     const text *t = s->inner;
@@ -136,7 +136,7 @@ static tally_status check_options(const tally_text *o)
     return TALLY_OK;
 }
 
-static void note(tally_source *s)
+static void summarize(tally_source *s)
 {
     const tally_corpus *c = &((const text *)s->inner)->corpus;
     int used =
@@ -161,8 +161,8 @@ static tally_status open(tally_source *s)
     TALLY_TRY(check_options(s->options));
     TALLY_TRY(tally_corpus_read(&t->corpus, s->options, s->schema, s->lends));
     measure(s);
-    TALLY_TRY(check_rows(s));
-    note(s);
+    TALLY_TRY(check_samples(s));
+    summarize(s);
     s->hash = XXH3_64bits_withSeed(c->at, c->used * c->width, s->train_count);
     free(s->schema);
     s->schema = tally_tokens_print(&c->tokens);
@@ -170,18 +170,18 @@ static tally_status open(tally_source *s)
 }
 
 /* Where a row begins; TALLY_OPTION: there is no such row. */
-static tally_status find_row(const tally_source *s, tally_split split, uint64_t row,
-                             size_t *first)
+static tally_status find_sample(const tally_source *s, tally_split split, uint64_t row,
+                                size_t *first)
 {
     const text *t = s->inner;
 
     if (split == TALLY_VALIDATE && !s->validate_count) split = TALLY_TRAIN;
-    if (row >= rows_in(s, split))
+    if (row >= samples_in(s, split))
         return TALLY_FAIL(OPTION,
                           "data text: sample %" PRIu64
                           " is out of range, expected less "
                           "than %zu",
-                          row, rows_in(s, split));
+                          row, samples_in(s, split));
     *first = t->corpus.part[split].first + (size_t)row * t->stride[split];
     return TALLY_OK;
 }
@@ -193,7 +193,7 @@ static tally_status fetch(const tally_source *s, tally_split split,
     size_t first = 0;
 
     for (size_t i = 0; i < n; i++, x += s->features, label += s->features) {
-        TALLY_TRY(find_row(s, split, rows[i], &first));
+        TALLY_TRY(find_sample(s, split, rows[i], &first));
         for (size_t k = 0; k < s->features; k++) {
             x[k] = (tally_real)tally_corpus_token(c, first + k);
             label[k] = (int32_t)tally_corpus_token(c, first + k + 1);
@@ -218,13 +218,13 @@ static char *lend(const tally_source *s)
     return tally_corpus_lend(&((const text *)s->inner)->corpus);
 }
 
-static tally_status borrow(tally_source *s, const char *loan)
+static tally_status borrow(tally_source *s, const char *handle)
 {
     text *t = calloc(1, sizeof *t);
 
     s->inner = t;
     if (!t) return TALLY_FAIL(MEMORY, "no memory for a text");
-    TALLY_TRY(tally_corpus_borrow(&t->corpus, s->schema, loan));
+    TALLY_TRY(tally_corpus_borrow(&t->corpus, s->schema, handle));
     measure(s);
     return TALLY_OK;
 }

@@ -21,21 +21,21 @@ tally_status tally_tokens_add(tally_tokens *t, const char *bytes, size_t n)
 {
     size_t used = t->count ? t->end[t->count - 1] : 0;
 
-    if (t->count == t->room) {
-        size_t room = t->room ? 2 * t->room : 512;
-        size_t *grown = realloc(t->end, room * sizeof *grown);
+    if (t->count == t->capacity) {
+        size_t capacity = t->capacity ? 2 * t->capacity : 512;
+        size_t *grown = realloc(t->end, capacity * sizeof *grown);
 
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu tokens", room);
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu tokens", capacity);
         t->end = grown;
-        t->room = room;
+        t->capacity = capacity;
     }
-    if (n > t->text_room - used) {
-        size_t room = 2 * (used + n) + 1024;
-        char *grown = realloc(t->text, room);
+    if (n > t->text_capacity - used) {
+        size_t capacity = 2 * (used + n) + 1024;
+        char *grown = realloc(t->text, capacity);
 
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu bytes", room);
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu bytes", capacity);
         t->text = grown;
-        t->text_room = room;
+        t->text_capacity = capacity;
     }
     memcpy(t->text + used, bytes, n);
     t->end[t->count++] = used + n;
@@ -52,7 +52,7 @@ tally_passage tally_token_text(const tally_tokens *t, uint32_t token)
 /* ---- to learn ---- */
 
 /* bytes <- a character as it stands in a text; returns its length. */
-static size_t spell(uint32_t c, char bytes[4])
+static size_t encode_utf8(uint32_t c, char bytes[4])
 {
     size_t n = c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
 
@@ -71,7 +71,7 @@ static tally_status add_character(tally_tokens *t, uint32_t code)
     char bytes[4];
 
     t->number[code] = (uint32_t)t->count + 1;
-    return tally_tokens_add(t, bytes, spell(code, bytes));
+    return tally_tokens_add(t, bytes, encode_utf8(code, bytes));
 }
 
 static tally_status open_numbers(tally_tokens *t)
@@ -109,7 +109,7 @@ static tally_status add_bytes(tally_tokens *t)
 }
 
 /* Adds what a pair becomes. */
-static tally_status add_joined(tally_tokens *t, uint32_t left, uint32_t right)
+static tally_status add_merged(tally_tokens *t, uint32_t left, uint32_t right)
 {
     tally_passage a = tally_token_text(t, left), b = tally_token_text(t, right);
     char *both = malloc(a.n + b.n);
@@ -133,20 +133,20 @@ tally_status tally_tokens_learn(tally_tokens *t, tally_token_kind kind, size_t m
     for (size_t i = 0; i < t->bpe.pairs.count; i++) {
         uint64_t pair = t->bpe.pairs.key[i];
 
-        TALLY_TRY(add_joined(t, (uint32_t)(pair >> 32), (uint32_t)pair));
+        TALLY_TRY(add_merged(t, (uint32_t)(pair >> 32), (uint32_t)pair));
     }
     return TALLY_OK;
 }
 
 /* ---- to JSON ---- */
 
-static json_t *word_to_json(const tally_tokens *t, uint32_t token, char *room)
+static json_t *word_to_json(const tally_tokens *t, uint32_t token, char *buffer)
 {
     tally_passage text = tally_token_text(t, token);
     uint32_t code;
 
     if (t->kind == TALLY_BY_PAIRS)
-        return json_stringn(room, tally_alphabet_write(text.at, text.n, room));
+        return json_stringn(buffer, tally_alphabet_write(text.at, text.n, buffer));
     tally_character_next(text.at, text.at + text.n, &code);
     if (code == 0 || code >= TALLY_BROKEN)
         return json_integer((unsigned char)text.at[0]);
@@ -155,12 +155,12 @@ static json_t *word_to_json(const tally_tokens *t, uint32_t token, char *room)
 
 static json_t *words_to_json(const tally_tokens *t)
 {
-    char *room = malloc(2 * t->text_room + 1);
-    json_t *words = room ? json_array() : NULL;
+    char *buffer = malloc(2 * t->text_capacity + 1);
+    json_t *words = buffer ? json_array() : NULL;
 
     for (uint32_t i = 0; words && i < t->count; i++)
-        json_array_append_new(words, word_to_json(t, i, room));
-    free(room);
+        json_array_append_new(words, word_to_json(t, i, buffer));
+    free(buffer);
     return words;
 }
 
@@ -237,7 +237,7 @@ static bool has_all_bytes(const tally_tokens *t)
 }
 
 /* Whether joined is what stands there when right follows left. */
-static bool is_joined(const tally_tokens *t, const json_int_t of[3])
+static bool is_concatenation(const tally_tokens *t, const json_int_t of[3])
 {
     for (int i = 0; i < 3; i++)
         if (of[i] < 0 || of[i] >= (json_int_t)t->count) return false;
@@ -261,7 +261,7 @@ static tally_status read_pairs(tally_tokens *t, const json_t *pairs)
 
             of[k] = json_is_integer(number) ? json_integer_value(number) : -1;
         }
-        if (!is_joined(t, of))
+        if (!is_concatenation(t, of))
             return TALLY_FAIL(FORMAT, "schema: merge %zu does not produce its token",
                               i / 3);
         TALLY_TRY(

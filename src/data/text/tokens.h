@@ -24,7 +24,7 @@ typedef struct tally_tokens {
     size_t *end;      /* owned; where those of token i end */
     uint32_t *number; /* owned; by characters: 1 + the token of each code; 0: none */
     tally_bpe bpe;
-    size_t room, text_room;
+    size_t capacity, text_capacity;
 } tally_tokens;
 
 typedef struct tally_passage {

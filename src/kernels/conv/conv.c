@@ -24,13 +24,15 @@
 #include <string.h>
 
 enum {
-    LINE = 16,              /* values of a cache line, at most */
-    VIEWS = 4,              /* of dy at a time: all that a stride of 2 has */
-    WORTH_SHARING = 1 << 20 /* products: a thread takes a few microseconds to wake */
+    LINE = 16, /* values of a cache line, at most */
+    VIEWS = 4, /* of dy at a time: all that a stride of 2 has */
+    PARALLEL_THRESHOLD =
+        1 << 20 /* products: a thread takes a few microseconds to wake */
 };
 
 static const tally_direct_table *const tables[] = TALLY_EACH_ISA(&tally_direct_loops);
-static const tally_direct_table *const halves[] = TALLY_EACH_ISA(&tally_direct_bf16);
+static const tally_direct_table *const bf16_tables[] =
+    TALLY_EACH_ISA(&tally_direct_bf16);
 static const tally_winograd_table *const winograds[] =
     TALLY_EACH_ISA(&tally_winograd_loops);
 
@@ -65,7 +67,7 @@ static size_t count_weights(const tally_conv *c)
 /* Of one thread: a framed picture, and the same in words; panels, the bias in panels, slopes
  * to be added, and a rounded picture of dy. */
 typedef struct scratch {
-    tally_real *picture, *words, *panels, *bias, *slopes, *dy;
+    tally_real *image, *words, *panels, *bias, *gradients, *dy;
     tally_conv_mode form;
 } scratch;
 
@@ -81,11 +83,11 @@ static size_t round_up(size_t n, size_t to)
 
 /* Returns the values of a thread's scratch.  The panels of dx have no more weights than
  * all taps have, whose outputs are channels. */
-static size_t share_room(const tally_conv *c, tally_real *room, scratch *s)
+static size_t lay_out_scratch(const tally_conv *c, tally_real *room, scratch *s)
 {
     tally_conv_view x = tally_conv_view_x(c);
     tally_conv_view dy = tally_conv_view_dy(c, (size_t[]){0, 0});
-    size_t picture =
+    size_t image =
         round_up(most(tally_conv_padded_size(&x), tally_conv_padded_size(&dy)), LINE);
     size_t outs = c->out / c->groups, channels = c->x.channels / c->groups;
     size_t panels =
@@ -96,22 +98,22 @@ static size_t share_room(const tally_conv *c, tally_real *room, scratch *s)
         panels += c->x.size[0] * most(x.loops.x[1], c->out) * TALLY_PANEL * TALLY_PANEL;
     panels = most(panels, winograd()->room(c));
     size_t bias = c->groups * round_up(outs, TALLY_PANEL);
-    size_t slopes = round_up(count_weights(c) + c->out, LINE);
+    size_t gradients = round_up(count_weights(c) + c->out, LINE);
 
     if (s) {
-        s->picture = room;
-        s->words = s->picture + picture;
-        s->panels = s->words + picture;
+        s->image = room;
+        s->words = s->image + image;
+        s->panels = s->words + image;
         s->bias = s->panels + panels;
-        s->slopes = s->bias + bias;
-        s->dy = s->slopes + slopes;
+        s->gradients = s->bias + bias;
+        s->dy = s->gradients + gradients;
     }
-    return 2 * picture + panels + bias + slopes + round_up(count_out(c), LINE);
+    return 2 * image + panels + bias + gradients + round_up(count_out(c), LINE);
 }
 
 size_t tally_conv_workspace(const tally_conv *c)
 {
-    return tally_gemm_thread_count() * share_room(c, NULL, NULL);
+    return tally_gemm_thread_count() * lay_out_scratch(c, NULL, NULL);
 }
 
 /* ---- one picture after the other, on one thread ---- */
@@ -121,7 +123,7 @@ static const tally_direct_table *loops(void)
     return tables[tally_isa_best()];
 }
 
-static bool multiplies_pairs(void)
+static bool has_native_bf16(void)
 {
 #ifdef TALLY_BF16_LOOPS
     return __builtin_cpu_supports("avx512bf16");
@@ -132,19 +134,19 @@ static bool multiplies_pairs(void)
 
 tally_conv_mode tally_conv_bf16_mode(void)
 {
-    return multiplies_pairs() ? TALLY_CONV_PAIRED : TALLY_CONV_ROUNDED;
+    return has_native_bf16() ? TALLY_CONV_PAIRED : TALLY_CONV_ROUNDED;
 }
 
 static const tally_direct_table *loops_of(tally_conv_mode form)
 {
     if (form != TALLY_CONV_PAIRED) return loops();
 #ifdef TALLY_BF16_LOOPS
-    if (multiplies_pairs()) return &tally_direct_bf16_native;
+    if (has_native_bf16()) return &tally_direct_bf16_native;
 #endif
-    return halves[tally_isa_best()];
+    return bf16_tables[tally_isa_best()];
 }
 
-static void choose_form(const tally_conv *c, tally_conv_mode form, tally_conv_view *v)
+static void choose_mode(const tally_conv *c, tally_conv_mode form, tally_conv_view *v)
 {
     if (form == TALLY_CONV_PAIRED && tally_conv_pair(c, v)) return;
     v->form = form == TALLY_CONV_PLAIN ? form : TALLY_CONV_ROUNDED;
@@ -152,23 +154,24 @@ static void choose_form(const tally_conv *c, tally_conv_mode form, tally_conv_vi
 }
 
 /* Of `count` pictures of n values, the one after picture i. */
-static tally_prefetch after(const tally_real *pictures, size_t n, size_t i,
-                            size_t count)
+static tally_prefetch next_image(const tally_real *images, size_t n, size_t i,
+                                 size_t count)
 {
-    return (tally_prefetch){pictures, (i + 1) * n, i + 1 < count ? (i + 2) * n : 0};
+    return (tally_prefetch){images, (i + 1) * n, i + 1 < count ? (i + 2) * n : 0};
 }
 
 /* One group of one picture, without the lines that are zeros. */
-static void see(const tally_conv_view *v, tally_prefetch ahead[2], const tally_real *x,
-                const tally_real *w, const tally_real *bias, tally_real *y)
+static void convolve_group(const tally_conv_view *v, tally_prefetch ahead[2],
+                           const tally_real *x, const tally_real *w,
+                           const tally_real *bias, tally_real *y)
 {
     tally_direct d = v->loops;
 
     d.ahead = ahead;
-    for (size_t i = 0; i < v->loops.places[0]; i += d.places[0]) {
+    for (size_t i = 0; i < v->loops.positions[0]; i += d.positions[0]) {
         tally_span runs;
 
-        d.places[0] = tally_conv_uniform_rows(v, i, &runs);
+        d.positions[0] = tally_conv_uniform_rows(v, i, &runs);
         d.runs[0] = runs.count;
         loops_of(v->form)->convolve(&d, x + i * d.x[0] + runs.first * d.run[0],
                                     w + runs.first * d.runs[1] * d.length * TALLY_PANEL,
@@ -184,28 +187,30 @@ static void convolve(const tally_conv *c, const tally_conv_view *v,
     size_t outs = v->loops.outs, panels = tally_conv_panels(v, 1);
 
     for (size_t g = 0; g < c->groups; g++)
-        see(v, ahead, x + v->x + g * v->reads, w + g * panels,
-            bias ? bias + g * round_up(outs, TALLY_PANEL) : NULL, y + v->y + g * outs);
+        convolve_group(v, ahead, x + v->x + g * v->reads, w + g * panels,
+                       bias ? bias + g * round_up(outs, TALLY_PANEL) : NULL,
+                       y + v->y + g * outs);
 }
 
-static void find_y(const tally_conv *c, size_t count, const scratch *s,
-                   const tally_real *x, const tally_real *w, const tally_real *bias,
-                   tally_real *y)
+static void compute_y(const tally_conv *c, size_t count, const scratch *s,
+                      const tally_real *x, const tally_real *w, const tally_real *bias,
+                      tally_real *y)
 {
     tally_conv_view v = tally_conv_view_x(c);
     size_t outs = v.loops.outs, panels = round_up(outs, TALLY_PANEL);
 
-    choose_form(c, s->form, &v);
-    tally_conv_clear_padding(&v, s->picture);
+    choose_mode(c, s->form, &v);
+    tally_conv_clear_padding(&v, s->image);
     memset(s->bias, 0, c->groups * panels * sizeof *s->bias);
     for (size_t o = 0; o < c->out && bias; o++)
-        for (size_t i = 0; i < v.abreast; i++)
+        for (size_t i = 0; i < v.fused; i++)
             s->bias[o / outs * panels + i * outs + o % outs] = bias[o];
     tally_conv_pack(c, &v, w, s->panels);
     for (size_t i = 0, in = count_in(c), out = count_out(c); i < count; i++) {
-        tally_prefetch ahead[] = {after(x, in, i, count), after(y, out, i, count)};
+        tally_prefetch ahead[] = {next_image(x, in, i, count),
+                                  next_image(y, out, i, count)};
 
-        convolve(c, &v, ahead, tally_conv_pad(&v, x + i * in, s->picture), s->panels,
+        convolve(c, &v, ahead, tally_conv_pad(&v, x + i * in, s->image), s->panels,
                  bias ? s->bias : NULL, y + i * out);
     }
 }
@@ -221,68 +226,69 @@ static size_t view_dy(const tally_conv *c, tally_conv_mode form, size_t first,
         kinds[i] = c->x.stride[i] < c->x.in[i] ? c->x.stride[i] : c->x.in[i];
     for (size_t k = first; k < kinds[0] * kinds[1] && n < VIEWS; k++, n++) {
         v[n] = tally_conv_view_dy(c, (size_t[]){k / kinds[1], k % kinds[1]});
-        choose_form(c, form, &v[n]);
+        choose_mode(c, form, &v[n]);
     }
     return n;
 }
 
-static void find_dx(const tally_conv *c, size_t count, const scratch *s,
-                    const tally_real *w, const tally_real *dy, tally_real *dx)
+static void compute_dx(const tally_conv *c, size_t count, const scratch *s,
+                       const tally_real *w, const tally_real *dy, tally_real *dx)
 {
     const size_t in = count_in(c), out = count_out(c);
     tally_real *panels[VIEWS + 1] = {s->panels};
     tally_conv_view v[VIEWS];
 
     for (size_t first = 0, n; (n = view_dy(c, s->form, first, v)) > 0; first += n) {
-        tally_conv_clear_padding(v, s->picture);
+        tally_conv_clear_padding(v, s->image);
         for (size_t k = 0; k < n; k++) {
             tally_conv_pack(c, &v[k], w, panels[k]);
             panels[k + 1] = panels[k] + tally_conv_panels(&v[k], c->groups);
         }
         for (size_t i = 0; i < count; i++) {
-            const tally_real *seen = tally_conv_pad(v, dy + i * out, s->picture);
-            tally_prefetch ahead[] = {after(dy, out, i, count),
-                                      after(dx, in, i, count)};
+            const tally_real *padded = tally_conv_pad(v, dy + i * out, s->image);
+            tally_prefetch ahead[] = {next_image(dy, out, i, count),
+                                      next_image(dx, in, i, count)};
 
             for (size_t k = 0; k < n; k++)
-                convolve(c, &v[k], ahead, seen, panels[k], NULL, dx + i * in);
+                convolve(c, &v[k], ahead, padded, panels[k], NULL, dx + i * in);
         }
     }
 }
 
 /* The slopes of one picture: x in its frame, and dy. */
-static void weigh(const tally_conv *c, const tally_conv_view *v, tally_conv_mode form,
-                  const tally_real *x, const tally_real *dy, tally_real *dw)
+static void weight_gradient(const tally_conv *c, const tally_conv_view *v,
+                            tally_conv_mode form, const tally_real *x,
+                            const tally_real *dy, tally_real *dw)
 {
     size_t panels = tally_conv_panels(v, 1);
 
     for (size_t g = 0; g < c->groups; g++)
-        loops_of(form)->weigh(&v->loops, x + g * v->reads, dy + g * v->loops.outs,
-                              dw + g * panels);
+        loops_of(form)->weight_gradient(&v->loops, x + g * v->reads,
+                                        dy + g * v->loops.outs, dw + g * panels);
 }
 
 /* The same of two places at a time: each value of x has a word with that which the next
  * place sees there, and dy one for each two places of a line. */
-static void weigh_pairs(const tally_conv *c, const tally_conv_view *v, const scratch *s,
-                        const tally_real *x)
+static void weight_gradient_paired(const tally_conv *c, const tally_conv_view *v,
+                                   const scratch *s, const tally_real *x)
 {
     const tally_direct_table *l = loops_of(TALLY_CONV_PAIRED);
     tally_conv_view w = *v;
-    size_t line = v->loops.places[1] * c->out, pair = 2 * c->out;
+    size_t line = v->loops.positions[1] * c->out, pair = 2 * c->out;
     tally_real *to = s->dy;
 
-    for (size_t i = 0; i < v->loops.places[0]; i++)
+    for (size_t i = 0; i < v->loops.positions[0]; i++)
         for (size_t j = 0; j < line; j += pair, to += c->out)
             l->pair(s->dy + i * line + j, line - j < pair ? c->out : pair, c->out, to);
     l->pair(x, tally_conv_padded_size(v), v->loops.x[1], s->words);
-    w.loops.places[1] = (v->loops.places[1] + 1) / 2;
+    w.loops.positions[1] = (v->loops.positions[1] + 1) / 2;
     w.loops.x[1] *= 2;
-    w.loops.y[0] = w.loops.places[1] * c->out;
-    weigh(c, &w, TALLY_CONV_PAIRED, s->words, s->dy, s->panels);
+    w.loops.y[0] = w.loops.positions[1] * c->out;
+    weight_gradient(c, &w, TALLY_CONV_PAIRED, s->words, s->dy, s->panels);
 }
 
-static void find_dw(const tally_conv *c, size_t count, const scratch *s,
-                    const tally_real *x, const tally_real *dy, tally_real *dw)
+static void compute_dw(const tally_conv *c, size_t count, const scratch *s,
+                       const tally_real *x, const tally_real *dy, tally_real *dw)
 {
     tally_conv_view v = tally_conv_view_x(c);
     bool paired = s->form == TALLY_CONV_PAIRED && sizeof(tally_real) == sizeof(float);
@@ -291,26 +297,26 @@ static void find_dw(const tally_conv *c, size_t count, const scratch *s,
     v.loops.ahead = ahead;
     if (s->form != TALLY_CONV_PLAIN) v.form = TALLY_CONV_ROUNDED;
     if (!paired) tally_conv_fuse_positions(c, loops()->lanes, &v);
-    tally_conv_clear_padding(&v, s->picture);
+    tally_conv_clear_padding(&v, s->image);
     memset(s->panels, 0, tally_conv_panels(&v, c->groups) * sizeof *s->panels);
     for (size_t i = 0; i < count; i++) {
-        const tally_real *seen = tally_conv_pad(&v, x + i * count_in(c), s->picture);
-        const tally_real *due = dy + i * count_out(c);
+        const tally_real *padded = tally_conv_pad(&v, x + i * count_in(c), s->image);
+        const tally_real *output_gradient = dy + i * count_out(c);
 
-        ahead[0] = after(x, count_in(c), i, count);
-        ahead[1] = after(dy, count_out(c), i, count);
+        ahead[0] = next_image(x, count_in(c), i, count);
+        ahead[1] = next_image(dy, count_out(c), i, count);
         if (v.form == TALLY_CONV_ROUNDED)
-            due = tally_bf16_rounded(due, count_out(c), s->dy);
+            output_gradient = tally_bf16_rounded(output_gradient, count_out(c), s->dy);
         if (paired)
-            weigh_pairs(c, &v, s, seen);
+            weight_gradient_paired(c, &v, s, padded);
         else
-            weigh(c, &v, v.form, seen, due, s->panels);
+            weight_gradient(c, &v, v.form, padded, output_gradient, s->panels);
     }
     tally_conv_unpack(c, &v, s->panels, dw);
 }
 
-static void find_dbias(const tally_conv *c, size_t count, const tally_real *dy,
-                       tally_real *dbias)
+static void compute_dbias(const tally_conv *c, size_t count, const tally_real *dy,
+                          tally_real *dbias)
 {
     tally_conv_view v = tally_conv_view_x(c);
 
@@ -334,9 +340,9 @@ typedef struct job {
 static scratch scratch_of(const job *j, size_t p)
 {
     scratch s;
-    size_t each = share_room(j->c, NULL, NULL);
+    size_t each = lay_out_scratch(j->c, NULL, NULL);
 
-    share_room(j->c, j->all.room + p * each, &s);
+    lay_out_scratch(j->c, j->all.room + p * each, &s);
     s.form = j->all.form;
     return s;
 }
@@ -350,7 +356,7 @@ static void do_part(void *context, size_t p)
     size_t count = j->all.count * (p + 1) / j->parts - first;
     size_t in = first * count_in(c), out = first * count_out(c);
     scratch s = scratch_of(j, p);
-    tally_real *dw = p > 0 ? s.slopes : j->dw;
+    tally_real *dw = p > 0 ? s.gradients : j->dw;
 
     if (s.form == TALLY_CONV_PLAIN && winograd()->room(c) > 0) {
         tally_conv_batch b = {count, s.panels, s.form};
@@ -359,20 +365,20 @@ static void do_part(void *context, size_t p)
         if (j->dx) winograd()->data(c, b, j->w, j->dy + out, j->dx + in);
         if (j->dw) winograd()->weights(c, b, j->x + in, j->dy + out, dw);
     } else {
-        if (j->y) find_y(c, count, &s, j->x + in, j->w, j->bias, j->y + out);
-        if (j->dx) find_dx(c, count, &s, j->w, j->dy + out, j->dx + in);
-        if (j->dw) find_dw(c, count, &s, j->x + in, j->dy + out, dw);
+        if (j->y) compute_y(c, count, &s, j->x + in, j->w, j->bias, j->y + out);
+        if (j->dx) compute_dx(c, count, &s, j->w, j->dy + out, j->dx + in);
+        if (j->dw) compute_dw(c, count, &s, j->x + in, j->dy + out, dw);
     }
     if (j->dbias)
-        find_dbias(c, count, j->dy + out,
-                   p > 0 ? s.slopes + count_weights(c) : j->dbias);
+        compute_dbias(c, count, j->dy + out,
+                      p > 0 ? s.gradients + count_weights(c) : j->dbias);
 }
 
-static void share_out(job *j)
+static void run_parallel(job *j)
 {
     double terms = (double)j->all.count * (double)count_out(j->c) *
                    (double)tally_conv_fan_in(j->c);
-    size_t threads = terms < WORTH_SHARING ? 1 : tally_gemm_thread_count();
+    size_t threads = terms < PARALLEL_THRESHOLD ? 1 : tally_gemm_thread_count();
 
     j->parts = threads < j->all.count ? threads : 1;
     if (j->parts > 1)
@@ -384,13 +390,13 @@ static void share_out(job *j)
 void tally_conv_forward(const tally_conv *c, tally_conv_batch b, const tally_real *x,
                         const tally_real *w, const tally_real *bias, tally_real *y)
 {
-    share_out(&(job){.c = c, .all = b, .x = x, .w = w, .bias = bias, .y = y});
+    run_parallel(&(job){.c = c, .all = b, .x = x, .w = w, .bias = bias, .y = y});
 }
 
 void tally_conv_data(const tally_conv *c, tally_conv_batch b, const tally_real *w,
                      const tally_real *dy, tally_real *dx)
 {
-    share_out(&(job){.c = c, .all = b, .w = w, .dy = dy, .dx = dx});
+    run_parallel(&(job){.c = c, .all = b, .w = w, .dy = dy, .dx = dx});
 }
 
 static void add(const tally_real *restrict v, size_t n, tally_real *restrict sum)
@@ -404,11 +410,11 @@ void tally_conv_weights(const tally_conv *c, tally_conv_batch b, const tally_rea
 {
     job j = {.c = c, .all = b, .x = x, .dy = dy, .dw = dw, .dbias = dbias};
 
-    share_out(&j);
+    run_parallel(&j);
     for (size_t p = 1; p < j.parts; p++) {
         scratch s = scratch_of(&j, p);
 
-        if (dw) add(s.slopes, count_weights(c), dw);
-        if (dbias) add(s.slopes + count_weights(c), c->out, dbias);
+        if (dw) add(s.gradients, count_weights(c), dw);
+        if (dbias) add(s.gradients + count_weights(c), c->out, dbias);
     }
 }

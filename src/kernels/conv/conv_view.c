@@ -23,7 +23,7 @@ static const tally_bf16_loops *loops(void)
 
 /* ---- along one axis ---- */
 
-static void see_x(const tally_conv *c, int i, tally_conv_view *v)
+static void map_x_axis(const tally_conv *c, int i, tally_conv_view *v)
 {
     const tally_sliding *s = &c->x;
 
@@ -31,7 +31,7 @@ static void see_x(const tally_conv *c, int i, tally_conv_view *v)
     v->at[i] = s->pad[i];
     v->frame[i] = s->in[i] + 2 * s->pad[i];
     v->taps[i] = (tally_conv_taps){s->size[i], 0, 1};
-    v->loops.places[i] = tally_sliding_out(s, i);
+    v->loops.positions[i] = tally_sliding_out(s, i);
     v->loops.x[i] = s->stride[i];
     v->loops.y[i] = 1;
     v->loops.run[i] = s->dilation[i];
@@ -39,7 +39,7 @@ static void see_x(const tally_conv *c, int i, tally_conv_view *v)
 
 /* Pixel j sees dy at (j + pad) / stride at the latest, and through the last tap so many
  * earlier. */
-static void frame_dy(const tally_sliding *s, int i, tally_conv_view *v)
+static void pad_dy(const tally_sliding *s, int i, tally_conv_view *v)
 {
     size_t back = (s->size[i] - 1) * s->dilation[i] / s->stride[i];
     size_t least = s->pad[i] / s->stride[i];
@@ -52,16 +52,16 @@ static void frame_dy(const tally_sliding *s, int i, tally_conv_view *v)
 
 /* The taps k for which j + pad - k dilation is a multiple of the stride, the last first:
  * it sees the first line.  Returns what that is for pixel `first`. */
-static size_t see_dy(const tally_conv *c, int i, size_t first, tally_conv_view *v)
+static size_t map_dy_axis(const tally_conv *c, int i, size_t first, tally_conv_view *v)
 {
     size_t stride = c->x.stride[i], dilation = c->x.dilation[i], size = c->x.size[i];
-    size_t place = first + c->x.pad[i], tap = 0, next = 1;
+    size_t position = first + c->x.pad[i], tap = 0, next = 1;
 
-    frame_dy(&c->x, i, v);
-    v->loops.places[i] = (c->x.in[i] - first + stride - 1) / stride;
+    pad_dy(&c->x, i, v);
+    v->loops.positions[i] = (c->x.in[i] - first + stride - 1) / stride;
     v->loops.x[i] = 1;
     v->loops.y[i] = stride;
-    while (tap < size && tap * dilation % stride != place % stride)
+    while (tap < size && tap * dilation % stride != position % stride)
         tap++;
     if (tap == size) return 0; /* it sees nothing */
     while (next * dilation % stride != 0)
@@ -70,7 +70,7 @@ static size_t see_dy(const tally_conv *c, int i, size_t first, tally_conv_view *
 
     v->taps[i] = (tally_conv_taps){count, last, -next};
     v->loops.run[i] = next * dilation / stride;
-    return v->at[i] + place / stride - last * dilation / stride;
+    return v->at[i] + position / stride - last * dilation / stride;
 }
 
 /* ---- both ---- */
@@ -90,7 +90,7 @@ static void count_values(const tally_conv *c, size_t outs, size_t width,
     d->runs[1] = joined ? 1 : v->taps[1].count;
     d->outs = outs / c->groups;
     d->panel = d->runs[0] * d->runs[1] * d->length * TALLY_PANEL;
-    v->abreast = 1;
+    v->fused = 1;
     v->move = d->x[0];
     v->reach = d->run[0];
     d->x[0] *= line;
@@ -106,8 +106,8 @@ tally_conv_view tally_conv_view_x(const tally_conv *c)
     tally_conv_view v = {.channels = c->x.channels};
 
     for (int i = 0; i < 2; i++)
-        see_x(c, i, &v);
-    count_values(c, c->out, v.loops.places[1], &v);
+        map_x_axis(c, i, &v);
+    count_values(c, c->out, v.loops.positions[1], &v);
     v.read = c->x.size[0] * c->x.size[1];
     v.write = tally_conv_fan_in(c);
     return v;
@@ -119,7 +119,7 @@ tally_conv_view tally_conv_view_dy(const tally_conv *c, const size_t first[2])
     size_t start[2];
 
     for (int i = 0; i < 2; i++)
-        start[i] = see_dy(c, i, first[i], &v);
+        start[i] = map_dy_axis(c, i, first[i], &v);
     v.top = start[0];
     v.x = (start[0] * v.frame[1] + start[1]) * v.channels;
     v.y = (first[0] * c->x.in[1] + first[1]) * c->x.channels;
@@ -135,11 +135,11 @@ size_t tally_conv_uniform_rows(const tally_conv_view *v, size_t line, tally_span
     size_t begin = v->at[0], end = begin + v->in[0];
 
     *runs = (tally_span){0, all};
-    if (all == 0) return v->loops.places[0] - line;
+    if (all == 0) return v->loops.positions[0] - line;
     size_t last = top + (all - 1) * v->reach;
 
     if (top >= begin && last < end) { /* and so do those down to the last line */
-        size_t more = (end - 1 - last) / v->move, left = v->loops.places[0] - line;
+        size_t more = (end - 1 - last) / v->move, left = v->loops.positions[0] - line;
 
         return more + 1 < left ? more + 1 : left;
     }
@@ -177,13 +177,13 @@ void tally_conv_fuse_positions(const tally_conv *c, size_t lanes, tally_conv_vie
 
     if (c->groups > 1 || d->runs[1] != 1 || d->y[1] != d->outs || d->x[1] >= d->length)
         return;
-    while (n > 1 && d->places[1] % n > 0)
+    while (n > 1 && d->positions[1] % n > 0)
         n--;
     if (n < 2) return;
-    v->abreast = n;
+    v->fused = n;
     d->length += (n - 1) * d->x[1];
     d->panel = d->runs[0] * d->length * TALLY_PANEL;
-    d->places[1] /= n;
+    d->positions[1] /= n;
     d->x[1] *= n;
     d->y[1] *= n;
     d->outs *= n;
@@ -194,7 +194,7 @@ size_t tally_conv_padded_size(const tally_conv_view *v)
     return v->frame[0] * v->frame[1] * v->channels;
 }
 
-static bool has_frame(const tally_conv_view *v)
+static bool needs_copy(const tally_conv_view *v)
 {
     return v->form != TALLY_CONV_PLAIN || v->frame[0] != v->in[0] ||
            v->frame[1] != v->in[1];
@@ -202,7 +202,7 @@ static bool has_frame(const tally_conv_view *v)
 
 void tally_conv_clear_padding(const tally_conv_view *v, tally_real *frame)
 {
-    if (has_frame(v)) memset(frame, 0, tally_conv_padded_size(v) * sizeof *frame);
+    if (needs_copy(v)) memset(frame, 0, tally_conv_padded_size(v) * sizeof *frame);
 }
 
 const tally_real *tally_conv_pad(const tally_conv_view *v, const tally_real *x,
@@ -211,7 +211,7 @@ const tally_real *tally_conv_pad(const tally_conv_view *v, const tally_real *x,
     size_t line = v->in[1] * v->channels;
     void *all = frame;
 
-    if (!has_frame(v)) return x;
+    if (!needs_copy(v)) return x;
     for (size_t i = 0; i < v->in[0]; i++) {
         size_t to = ((v->at[0] + i) * v->frame[1] + v->at[1]) * v->channels;
 
@@ -237,12 +237,12 @@ size_t tally_conv_panels(const tally_conv_view *v, size_t groups)
 static inline void each_weight(const tally_conv *c, const tally_conv_view *v,
                                size_t which, const tally_real *from, tally_real *to,
                                void (*copy)(const tally_real *from, tally_real *to,
-                                            size_t weight, size_t place))
+                                            size_t weight, size_t position))
 {
     const tally_conv_taps *down = &v->taps[0], *across = &v->taps[1];
-    size_t groups = c->groups, outs = v->loops.outs / v->abreast;
-    size_t apart = v->loops.x[1] / v->abreast * TALLY_PANEL,
-           place = which * (apart + outs);
+    size_t groups = c->groups, outs = v->loops.outs / v->fused;
+    size_t apart = v->loops.x[1] / v->fused * TALLY_PANEL,
+           position = which * (apart + outs);
     size_t group = c->out / groups * tally_conv_fan_in(c);
 
     for (size_t g = 0; g < groups; g++)
@@ -252,23 +252,24 @@ static inline void each_weight(const tally_conv *c, const tally_conv_view *v,
                 size_t column = across->first + i % across->count * across->next;
                 size_t tap = g * group + line * c->x.size[1] + column;
 
-                for (size_t r = 0; r < v->reads; r++, place += TALLY_PANEL)
+                for (size_t r = 0; r < v->reads; r++, position += TALLY_PANEL)
                     for (size_t k = o; k < outs && k < o + TALLY_PANEL; k++)
-                        copy(from, to, tap + r * v->read + k * v->write, place + k - o);
-                if ((i + 1) % across->count == 0) place += (v->abreast - 1) * apart;
+                        copy(from, to, tap + r * v->read + k * v->write,
+                             position + k - o);
+                if ((i + 1) % across->count == 0) position += (v->fused - 1) * apart;
             }
 }
 
-static inline void put_in(const tally_real *w, tally_real *panels, size_t weight,
-                          size_t place)
+static inline void pack_one(const tally_real *w, tally_real *panels, size_t weight,
+                            size_t position)
 {
-    panels[place] = w[weight];
+    panels[position] = w[weight];
 }
 
-static inline void take_out(const tally_real *panels, tally_real *w, size_t weight,
-                            size_t place)
+static inline void unpack_one(const tally_real *panels, tally_real *w, size_t weight,
+                              size_t position)
 {
-    w[weight] += panels[place];
+    w[weight] += panels[position];
 }
 
 /* Lines of a panel in pairs, each over the first of the two. */
@@ -292,8 +293,8 @@ void tally_conv_pack(const tally_conv *c, const tally_conv_view *v, const tally_
     size_t values = tally_conv_panels(v, c->groups) * (paired ? 2 : 1);
 
     memset(panels, 0, values * sizeof *panels);
-    for (size_t i = 0; i < v->abreast; i++)
-        each_weight(c, v, i, w, panels, put_in);
+    for (size_t i = 0; i < v->fused; i++)
+        each_weight(c, v, i, w, panels, pack_one);
     if (v->form != TALLY_CONV_PLAIN) tally_bf16_rounded(panels, values, panels);
     if (paired) join_pairs(panels, values);
 }
@@ -302,6 +303,6 @@ void tally_conv_unpack(const tally_conv *c, const tally_conv_view *v,
                        const tally_real *panels, tally_real *w)
 {
     memset(w, 0, c->out * tally_conv_fan_in(c) * sizeof *w);
-    for (size_t i = 0; i < v->abreast; i++)
-        each_weight(c, v, i, panels, w, take_out);
+    for (size_t i = 0; i < v->fused; i++)
+        each_weight(c, v, i, panels, w, unpack_one);
 }

@@ -22,7 +22,7 @@ typedef struct tally_conv_view {
     tally_direct loops; /* of one group */
     tally_conv_taps taps[2];
     size_t reads, read, write; /* weights of one tap: how many are read; steps in w */
-    size_t abreast;            /* neighbouring places that the loops take as one */
+    size_t fused;              /* neighbouring places that the loops take as one */
 } tally_conv_view;
 
 /* How y sees x; and how the pixels first[], first[] + stride, ... of x see dy, in the

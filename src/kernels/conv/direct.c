@@ -7,10 +7,10 @@ static void sum(const tally_direct *d, const tally_real *dy, tally_real *dbias)
     for (size_t o = 0; o < d->outs; o += TALLY_LANES) {
         tally_lanes all = tally_lanes_load(dbias + o, d->outs - o);
 
-        for (size_t i = 0; i < d->places[0]; i++) {
+        for (size_t i = 0; i < d->positions[0]; i++) {
             tally_lanes line = {0};
 
-            for (size_t j = 0; j < d->places[1]; j++)
+            for (size_t j = 0; j < d->positions[1]; j++)
                 line +=
                     tally_lanes_load(dy + i * d->y[0] + j * d->y[1] + o, d->outs - o);
             all += line;
@@ -19,5 +19,7 @@ static void sum(const tally_direct *d, const tally_real *dy, tally_real *dbias)
     }
 }
 
-const tally_direct_table tally_direct_loops = {
-    .convolve = convolve, .weigh = weigh, .sum = sum, .lanes = TALLY_LANES};
+const tally_direct_table tally_direct_loops = {.convolve = convolve,
+                                               .weight_gradient = weight_gradient,
+                                               .sum = sum,
+                                               .lanes = TALLY_LANES};

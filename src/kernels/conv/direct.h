@@ -17,7 +17,7 @@ enum { TALLY_PANEL = 16 };
 
 /* Pairs are vertical first. */
 typedef struct tally_direct {
-    size_t places[2];
+    size_t positions[2];
     size_t x[2], y[2]; /* values from line to line, and from place to place */
     size_t runs[2], length;
     size_t run[2]; /* values from run to run */
@@ -31,8 +31,8 @@ typedef struct tally_direct_table {
     void (*convolve)(const tally_direct *d, const tally_real *x, const tally_real *w,
                      const tally_real *bias, tally_real *y);
     /* dw[r][k][o] <- dw[r][k][o] + sum over places i of x[i + r][k] dy[i][o] */
-    void (*weigh)(const tally_direct *d, const tally_real *x, const tally_real *dy,
-                  tally_real *dw);
+    void (*weight_gradient)(const tally_direct *d, const tally_real *x,
+                            const tally_real *dy, tally_real *dw);
     /* dbias[o] <- dbias[o] + sum over places i of dy[i][o] */
     void (*sum)(const tally_direct *d, const tally_real *dy, tally_real *dbias);
     /* Of halves alone: words of v[i] and v[i + step], which is 0 from n on. */

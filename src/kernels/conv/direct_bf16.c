@@ -5,7 +5,7 @@
  * Processors with AVX512_BF16 have one instruction for both products; others take a word
  * apart first. */
 
-#define TALLY_HALVES
+#define TALLY_DIRECT_BF16
 
 #include "kernels/conv/direct_loops.h"
 
@@ -22,4 +22,4 @@ static void pair(const tally_real *v, size_t n, size_t step, tally_real *to)
 }
 
 const tally_direct_table tally_direct_bf16 = {
-    .convolve = convolve, .weigh = weigh, .pair = pair};
+    .convolve = convolve, .weight_gradient = weight_gradient, .pair = pair};

@@ -27,9 +27,9 @@ enum {
     NEIGHBOURS = 12, /* weights of one run, which share a pointer */
     LINE_TILE = 14,  /* places of one line, likewise */
     TILE_MOST = 14,
-    STRETCH = 8,          /* values of a run between two moves of the pointers */
-    FETCHED = 3,          /* lines of the cache, for each line of runs or of places */
-    NEAR_BYTES = 20 << 10 /* what stays in the first cache */
+    UNROLL = 8,         /* values of a run between two moves of the pointers */
+    PREFETCH_LINES = 3, /* lines of the cache, for each line of runs or of places */
+    L1_BYTES = 20 << 10 /* what stays in the first cache */
 };
 
 /* The sums that registers hold: of `count` places or weights, `wide` registers each, with
@@ -37,10 +37,10 @@ enum {
 typedef struct tile {
     size_t count, wide, outs;
     size_t
-        apart; /* values between what they see, by one pointer; 0: each has its own */
+        stride; /* values between what they see, by one pointer; 0: each has its own */
 } tile;
 
-#ifndef TALLY_HALVES
+#ifndef TALLY_DIRECT_BF16
 #    define fuse multiply_add
 #elif defined(__AVX512BF16__)
 /* Both products of each word, and c. */
@@ -113,14 +113,14 @@ INLINE size_t in_panels(const tally_direct *d, size_t o)
 }
 
 /* The values that each of a tile sees at k go into all outputs. */
-INLINE void add_products(tile s, const tally_real *const *seen, size_t k,
+INLINE void add_products(tile s, const tally_real *const *input, size_t k,
                          const tally_lanes *by, tally_lanes sum[][WIDE_MOST])
 {
-    const tally_real *first = s.apart ? pinned(seen[0] + k) : NULL;
+    const tally_real *first = s.stride ? pinned(input[0] + k) : NULL;
 
     UNROLLED
     for (size_t t = 0; t < s.count; t++) {
-        tally_lanes v = repeat(s.apart ? first[t * s.apart] : seen[t][k]);
+        tally_lanes v = repeat(s.stride ? first[t * s.stride] : input[t][k]);
 
         for (size_t o = 0; o < s.wide; o++)
             sum[t][o] = fuse(v, by[o], sum[t][o]);
@@ -129,41 +129,41 @@ INLINE void add_products(tile s, const tally_real *const *seen, size_t k,
 
 /* ---- outputs ---- */
 
-INLINE void add_weight(const tally_direct *d, tile s, const tally_real *const *seen,
+INLINE void add_weight(const tally_direct *d, tile s, const tally_real *const *input,
                        size_t k, const tally_real *w, tally_lanes sum[][WIDE_MOST])
 {
     tally_lanes by[WIDE_MOST];
 
     for (size_t o = 0; o < s.wide; o++)
         by[o] = load(w + in_panels(d, o));
-    add_products(s, seen, k, by, sum);
+    add_products(s, input, k, by, sum);
 }
 
 /* What the places see of one run, `at` values after their starts, from which `seen` is
  * *moved values away. */
-INLINE void add_run(const tally_direct *d, tile s, const tally_real **seen,
+INLINE void add_run(const tally_direct *d, tile s, const tally_real **input,
                     size_t *moved, size_t at, const tally_real *w,
                     tally_lanes sum[][WIDE_MOST])
 {
     size_t end = at + d->length;
 
     /* Written out, a stretch takes more than 16 registers. */
-    for (; WIDE == 1 && !s.apart && at + STRETCH <= end; at += STRETCH) {
+    for (; WIDE == 1 && !s.stride && at + UNROLL <= end; at += UNROLL) {
         UNROLLED
         for (size_t t = 0; t < s.count; t++)
-            seen[t] = pinned(seen[t] + (ptrdiff_t)(at - *moved));
+            input[t] = pinned(input[t] + (ptrdiff_t)(at - *moved));
         *moved = at;
         UNROLLED
-        for (size_t k = 0; k < STRETCH; k++, w += TALLY_PANEL)
-            add_weight(d, s, seen, k, w, sum);
+        for (size_t k = 0; k < UNROLL; k++, w += TALLY_PANEL)
+            add_weight(d, s, input, k, w, sum);
     }
     for (; at < end; at++, w += TALLY_PANEL)
-        add_weight(d, s, seen, at - *moved, w, sum);
+        add_weight(d, s, input, at - *moved, w, sum);
 }
 
-INLINE void sum_up(const tally_direct *d, tile s, const tally_real **seen,
-                   const tally_real *w, const tally_real *bias,
-                   tally_lanes sum[][WIDE_MOST])
+INLINE void accumulate(const tally_direct *d, tile s, const tally_real **input,
+                       const tally_real *w, const tally_real *bias,
+                       tally_lanes sum[][WIDE_MOST])
 {
     size_t moved = 0;
 
@@ -172,9 +172,9 @@ INLINE void sum_up(const tally_direct *d, tile s, const tally_real **seen,
         for (size_t o = 0; o < s.wide; o++)
             sum[t][o] = bias ? load(bias + o * TALLY_LANES) : (tally_lanes){0};
     for (size_t i = 0; i < d->runs[0]; i++) {
-        if (d->length >= STRETCH) tally_prefetch_next(d->ahead, FETCHED * s.wide);
+        if (d->length >= UNROLL) tally_prefetch_next(d->ahead, PREFETCH_LINES * s.wide);
         for (size_t j = 0; j < d->runs[1]; j++, w += d->length * TALLY_PANEL)
-            add_run(d, s, seen, &moved, i * d->run[0] + j * d->run[1], w, sum);
+            add_run(d, s, input, &moved, i * d->run[0] + j * d->run[1], w, sum);
     }
 }
 
@@ -197,33 +197,33 @@ INLINE void store_tile(tile s, tally_lanes sum[][WIDE_MOST], tally_real *const *
 
 /* The next `count` places from *at on, which moves past them; behind the last it is taken
  * again, and computed again. */
-INLINE void take_places(const tally_direct *d, size_t count, size_t at[2],
-                        const tally_real *x, tally_real *y, const tally_real **seen,
-                        tally_real **to)
+INLINE void next_positions(const tally_direct *d, size_t count, size_t at[2],
+                           const tally_real *x, tally_real *y, const tally_real **input,
+                           tally_real **to)
 {
     const tally_real *from = x + at[0] * d->x[0] + at[1] * d->x[1];
-    tally_real *place = y + at[0] * d->y[0] + at[1] * d->y[1];
+    tally_real *position = y + at[0] * d->y[0] + at[1] * d->y[1];
 
-    if (at[1] + count <= d->places[1]) { /* all of one line */
+    if (at[1] + count <= d->positions[1]) { /* all of one line */
         for (size_t t = 0; t < count; t++) {
-            seen[t] = from + t * d->x[1];
-            to[t] = place + t * d->y[1];
+            input[t] = from + t * d->x[1];
+            to[t] = position + t * d->y[1];
         }
         at[1] += count;
-        if (at[1] == d->places[1]) at[0]++, at[1] = 0;
+        if (at[1] == d->positions[1]) at[0]++, at[1] = 0;
         return;
     }
     for (size_t t = 0; t < count; t++) {
-        seen[t] = from;
-        to[t] = place;
-        if (++at[1] < d->places[1]) {
+        input[t] = from;
+        to[t] = position;
+        if (++at[1] < d->positions[1]) {
             from += d->x[1];
-            place += d->y[1];
-        } else if (at[0] + 1 < d->places[0]) {
+            position += d->y[1];
+        } else if (at[0] + 1 < d->positions[0]) {
             at[1] = 0;
             at[0]++;
             from = x + at[0] * d->x[0];
-            place = y + at[0] * d->y[0];
+            position = y + at[0] * d->y[0];
         } else {
             at[1]--;
         }
@@ -235,21 +235,23 @@ INLINE void convolve_tile(const tally_direct *d, tile s, size_t at[2],
                           const tally_real *x, const tally_real *w,
                           const tally_real *bias, tally_real *y)
 {
-    const tally_real *seen[TILE_MOST];
+    const tally_real *input[TILE_MOST];
     tally_real *to[TILE_MOST];
     tally_lanes sum[TILE_MOST][WIDE_MOST];
 
-    take_places(d, s.count, at, x, y, seen, to);
-    sum_up(d, s, seen, w, bias, sum);
+    next_positions(d, s.count, at, x, y, input, to);
+    accumulate(d, s, input, w, bias, sum);
     store_tile(s, sum, to);
 }
 
 /* All places.  Some tiles are one short, so that the last is full: 49 are 7 times 7. */
-INLINE void convolve_places(const tally_direct *d, tile s, const tally_real *x,
-                            const tally_real *w, const tally_real *bias, tally_real *y)
+INLINE void convolve_positions(const tally_direct *d, tile s, const tally_real *x,
+                               const tally_real *w, const tally_real *bias,
+                               tally_real *y)
 {
-    size_t places = d->places[0] * d->places[1], at[2] = {0, 0};
-    size_t tiles = (places + s.count - 1) / s.count, spare = tiles * s.count - places;
+    size_t positions = d->positions[0] * d->positions[1], at[2] = {0, 0};
+    size_t tiles = (positions + s.count - 1) / s.count,
+           spare = tiles * s.count - positions;
 
     for (size_t i = 0; i < tiles; i++)
         if (i < spare && s.count > 4)
@@ -262,14 +264,14 @@ INLINE void convolve_places(const tally_direct *d, tile s, const tally_real *x,
 INLINE void convolve_lines(const tally_direct *d, tile s, const tally_real *x,
                            const tally_real *w, const tally_real *bias, tally_real *y)
 {
-    for (size_t i = 0; i < d->places[0]; i++)
-        for (size_t j = 0; j < d->places[1]; j += s.count) {
-            size_t first = least(j, d->places[1] - s.count), step = d->y[1];
-            const tally_real *seen = x + i * d->x[0] + first * s.apart;
+    for (size_t i = 0; i < d->positions[0]; i++)
+        for (size_t j = 0; j < d->positions[1]; j += s.count) {
+            size_t first = least(j, d->positions[1] - s.count), step = d->y[1];
+            const tally_real *input = x + i * d->x[0] + first * s.stride;
             tally_real *to[TILE_MOST];
             tally_lanes sum[TILE_MOST][WIDE_MOST];
 
-            sum_up(d, s, &seen, w, bias, sum);
+            accumulate(d, s, &input, w, bias, sum);
             UNROLLED
             for (size_t t = 0; t < s.count; t++)
                 to[t] = y + i * d->y[0] + (first + t) * step;
@@ -282,16 +284,16 @@ INLINE void convolve_lines(const tally_direct *d, tile s, const tally_real *x,
 static void convolve_narrow(const tally_direct *d, size_t outs, const tally_real *x,
                             const tally_real *w, const tally_real *bias, tally_real *y)
 {
-    size_t apart = d->places[1] >= LINE_TILE ? d->x[1] : 0;
+    size_t stride = d->positions[1] >= LINE_TILE ? d->x[1] : 0;
 
-    if (apart == 1)
+    if (stride == 1)
         convolve_lines(d, (tile){LINE_TILE, 1, outs, 1}, x, w, bias, y);
-    else if (apart == 2)
+    else if (stride == 2)
         convolve_lines(d, (tile){LINE_TILE, 1, outs, 2}, x, w, bias, y);
-    else if (apart == 3)
+    else if (stride == 3)
         convolve_lines(d, (tile){LINE_TILE, 1, outs, 3}, x, w, bias, y);
     else
-        convolve_places(d, (tile){NARROW_TILE, 1, outs}, x, w, bias, y);
+        convolve_positions(d, (tile){NARROW_TILE, 1, outs}, x, w, bias, y);
 }
 
 /* How many outputs, from `first` on, are taken together. */
@@ -311,19 +313,20 @@ static void convolve(const tally_direct *d, const tally_real *x, const tally_rea
 
         outs = outs_from(d, first);
         if (outs == OUTS_MOST)
-            convolve_places(d, (tile){TILE, WIDE_MOST, OUTS_MOST}, x, v, b, y + first);
+            convolve_positions(d, (tile){TILE, WIDE_MOST, OUTS_MOST}, x, v, b,
+                               y + first);
         else if (WIDE == 1 || outs <= TALLY_LANES)
             convolve_narrow(d, outs, x, v, b, y + first);
         else
-            convolve_places(d, (tile){TILE, WIDE, outs}, x, v, b, y + first);
+            convolve_positions(d, (tile){TILE, WIDE, outs}, x, v, b, y + first);
     }
 }
 
 /* ---- slopes of weights ---- */
 
 /* Adds those of a tile of weights to dw, where the first lies; of the `fresh` ones alone. */
-INLINE void weigh_tile(const tally_direct *d, tile s, const tally_real *const *seen,
-                       const tally_real *dy, tally_span fresh, tally_real *dw)
+INLINE void gradient_tile(const tally_direct *d, tile s, const tally_real *const *input,
+                          const tally_real *dy, tally_span fresh, tally_real *dw)
 {
     tally_lanes sum[TILE_MOST][WIDE_MOST];
 
@@ -331,17 +334,17 @@ INLINE void weigh_tile(const tally_direct *d, tile s, const tally_real *const *s
     for (size_t t = 0; t < s.count; t++)
         for (size_t o = 0; o < s.wide; o++)
             sum[t][o] = (tally_lanes){0};
-    for (size_t i = 0; i < d->places[0]; i++) {
-        const tally_real *due = dy + i * d->y[0];
-        size_t start = i * d->x[0], end = start + d->places[1] * d->x[1];
+    for (size_t i = 0; i < d->positions[0]; i++) {
+        const tally_real *dy_at = dy + i * d->y[0];
+        size_t start = i * d->x[0], end = start + d->positions[1] * d->x[1];
 
-        if (d->length >= STRETCH) tally_prefetch_next(d->ahead, FETCHED);
-        for (size_t j = start; j < end; j += d->x[1], due += d->y[1]) {
+        if (d->length >= UNROLL) tally_prefetch_next(d->ahead, PREFETCH_LINES);
+        for (size_t j = start; j < end; j += d->x[1], dy_at += d->y[1]) {
             tally_lanes by[WIDE_MOST];
 
             for (size_t o = 0; o < s.wide; o++)
-                by[o] = load_some(due, o, s.outs);
-            add_products(s, seen, j, by, sum);
+                by[o] = load_some(dy_at, o, s.outs);
+            add_products(s, input, j, by, sum);
         }
     }
     UNROLLED
@@ -355,8 +358,8 @@ INLINE void weigh_tile(const tally_direct *d, tile s, const tally_real *const *s
 }
 
 /* Tiles of neighbours in a run, which is no shorter; the last reaches back. */
-INLINE void weigh_runs(const tally_direct *d, tile s, const tally_real *x,
-                       const tally_real *dy, tally_real *dw)
+INLINE void gradient_runs(const tally_direct *d, tile s, const tally_real *x,
+                          const tally_real *dy, tally_real *dw)
 {
     for (size_t r = 0; r < d->runs[0] * d->runs[1]; r++) {
         const tally_real *run =
@@ -364,21 +367,21 @@ INLINE void weigh_runs(const tally_direct *d, tile s, const tally_real *x,
 
         for (size_t k = 0; k < d->length; k += s.count) {
             size_t first = least(k, d->length - s.count);
-            const tally_real *seen = run + first;
+            const tally_real *input = run + first;
 
-            weigh_tile(d, s, &seen, dy, (tally_span){k - first, s.count},
-                       dw + (r * d->length + first) * TALLY_PANEL);
+            gradient_tile(d, s, &input, dy, (tally_span){k - first, s.count},
+                          dw + (r * d->length + first) * TALLY_PANEL);
         }
     }
 }
 
 /* What the next `count` weights see of x, from *at on: a line of runs, a run and a value in
  * it.  Behind the last it is taken again. */
-INLINE void take_weights(const tally_direct *d, size_t count, size_t at[3],
-                         const tally_real *x, const tally_real **seen)
+INLINE void next_weights(const tally_direct *d, size_t count, size_t at[3],
+                         const tally_real *x, const tally_real **input)
 {
     for (size_t t = 0; t < count; t++) {
-        seen[t] = x + at[0] * d->run[0] + at[1] * d->run[1] + at[2];
+        input[t] = x + at[0] * d->run[0] + at[1] * d->run[1] + at[2];
         if (at[2] + 1 < d->length) {
             at[2]++;
         } else if (at[1] + 1 < d->runs[1]) {
@@ -392,17 +395,17 @@ INLINE void take_weights(const tally_direct *d, size_t count, size_t at[3],
 }
 
 /* Tiles of weights from any runs. */
-INLINE void weigh_across(const tally_direct *d, tile s, const tally_real *x,
-                         const tally_real *dy, tally_real *dw)
+INLINE void gradient_across(const tally_direct *d, tile s, const tally_real *x,
+                            const tally_real *dy, tally_real *dw)
 {
     size_t weights = d->runs[0] * d->runs[1] * d->length, at[3] = {0, 0, 0};
 
     for (size_t first = 0; first < weights; first += s.count) {
-        const tally_real *seen[TILE_MOST];
+        const tally_real *input[TILE_MOST];
 
-        take_weights(d, s.count, at, x, seen);
-        weigh_tile(d, s, seen, dy, (tally_span){0, weights - first},
-                   dw + first * TALLY_PANEL);
+        next_weights(d, s.count, at, x, input);
+        gradient_tile(d, s, input, dy, (tally_span){0, weights - first},
+                      dw + first * TALLY_PANEL);
     }
 }
 
@@ -414,43 +417,43 @@ INLINE bool suits_neighbours(size_t length)
     return length >= NEIGHBOURS && 5 * twice <= length;
 }
 
-INLINE void weigh_weights(const tally_direct *d, tile s, const tally_real *x,
-                          const tally_real *dy, tally_real *dw)
+INLINE void gradient_tiles(const tally_direct *d, tile s, const tally_real *x,
+                           const tally_real *dy, tally_real *dw)
 {
     if (WIDE == 1 && suits_neighbours(d->length))
-        weigh_runs(d, (tile){NEIGHBOURS, s.wide, s.outs, 1}, x, dy, dw);
+        gradient_runs(d, (tile){NEIGHBOURS, s.wide, s.outs, 1}, x, dy, dw);
     else
-        weigh_across(d, s, x, dy, dw);
+        gradient_across(d, s, x, dy, dw);
 }
 
-static void weigh_lines(const tally_direct *d, const tally_real *x,
-                        const tally_real *dy, tally_real *dw)
+static void gradient_rows(const tally_direct *d, const tally_real *x,
+                          const tally_real *dy, tally_real *dw)
 {
     for (size_t first = 0, outs; first < d->outs; first += outs) {
         tally_real *to = dw + first / TALLY_PANEL * d->panel;
 
         outs = outs_from(d, first);
         if (outs == OUTS_MOST)
-            weigh_weights(d, (tile){TILE, WIDE_MOST, OUTS_MOST}, x, dy + first, to);
+            gradient_tiles(d, (tile){TILE, WIDE_MOST, OUTS_MOST}, x, dy + first, to);
         else if (WIDE == 1 || outs <= TALLY_LANES)
-            weigh_weights(d, (tile){NARROW_TILE, 1, outs}, x, dy + first, to);
+            gradient_tiles(d, (tile){NARROW_TILE, 1, outs}, x, dy + first, to);
         else
-            weigh_weights(d, (tile){TILE, WIDE, outs}, x, dy + first, to);
+            gradient_tiles(d, (tile){TILE, WIDE, outs}, x, dy + first, to);
     }
 }
 
 /* Each tile reads all places: as many lines of them at a time as stay near. */
-static void weigh(const tally_direct *d, const tally_real *x, const tally_real *dy,
-                  tally_real *dw)
+static void weight_gradient(const tally_direct *d, const tally_real *x,
+                            const tally_real *dy, tally_real *dw)
 {
     size_t each = least(d->x[1], OUTS_MOST) + least(d->y[1], OUTS_MOST);
-    size_t parts = 1 + d->places[0] * d->places[1] * each * sizeof *x / NEAR_BYTES;
-    size_t lines = (d->places[0] + parts - 1) / parts;
+    size_t parts = 1 + d->positions[0] * d->positions[1] * each * sizeof *x / L1_BYTES;
+    size_t lines = (d->positions[0] + parts - 1) / parts;
     tally_direct part = *d;
 
-    for (size_t i = 0; i < d->places[0]; i += lines) {
-        part.places[0] = least(lines, d->places[0] - i);
-        weigh_lines(&part, x + i * d->x[0], dy + i * d->y[0], dw);
+    for (size_t i = 0; i < d->positions[0]; i += lines) {
+        part.positions[0] = least(lines, d->positions[0] - i);
+        gradient_rows(&part, x + i * d->x[0], dy + i * d->y[0], dw);
     }
 }
 

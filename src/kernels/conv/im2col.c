@@ -20,37 +20,38 @@ size_t tally_sliding_out(const tally_sliding *s, int axis)
 
 /* A line of the window's taps at one place: `beyond` of them see nothing, `count` see x
  * from `at` on, and `after` see nothing again. */
-typedef struct seen {
+typedef struct tap_row {
     size_t beyond, count, after;
     size_t at;
-} seen;
+} tap_row;
 
 /* What output line `line` sees: place by place, tap line by tap line. */
-typedef struct gaze {
+typedef struct row_window {
     const tally_sliding *s;
     tally_span down;
     size_t top; /* the row of pictures, counted over all, that tap line 0 sees */
-} gaze;
+} row_window;
 
-static gaze look_along(const tally_sliding *s, size_t line, size_t height)
+static row_window window_of(const tally_sliding *s, size_t line, size_t height)
 {
     size_t top;
 
     assert(height > 0); /* it has lines */
     tally_span down = tally_sliding_taps(s, 0, line % height, &top);
 
-    return (gaze){s, down, line / height * s->in[0] + top};
+    return (row_window){s, down, line / height * s->in[0] + top};
 }
 
-static seen look(const gaze *g, tally_span across, size_t left, size_t k)
+static tap_row taps_of(const row_window *g, tally_span across, size_t left, size_t k)
 {
     const tally_sliding *s = g->s;
     size_t y = g->top + k * s->dilation[0], x = left + across.first * s->dilation[1];
 
     if (k - g->down.first >= g->down.count || across.count == 0)
-        return (seen){s->size[1], 0, 0, 0};
-    return (seen){across.first, across.count, s->size[1] - across.first - across.count,
-                  (y * s->in[1] + x) * s->channels};
+        return (tap_row){s->size[1], 0, 0, 0};
+    return (tap_row){across.first, across.count,
+                     s->size[1] - across.first - across.count,
+                     (y * s->in[1] + x) * s->channels};
 }
 
 static tally_real *fill(tally_real value, size_t n, tally_real *p)
@@ -80,11 +81,11 @@ void tally_im2col(const tally_sliding *s, tally_span lines, tally_span channels,
     size_t n = channels.count, step = s->dilation[1] * s->channels;
 
     for (size_t i = 0; i < lines.count * width; i++) {
-        gaze g = look_along(s, lines.first + i / width, height);
+        row_window g = window_of(s, lines.first + i / width, height);
         tally_span across = tally_sliding_taps(s, 1, i % width, &left);
 
         for (size_t k = 0; k < s->size[0]; k++) {
-            seen v = look(&g, across, left, k);
+            tap_row v = taps_of(&g, across, left, k);
 
             p = fill(beyond, v.beyond * n, p);
             p = copy(x + v.at + channels.first, v.count, n, step, p);
@@ -106,11 +107,11 @@ void tally_col2im(const tally_sliding *s, tally_span lines, tally_span channels,
     size_t n = channels.count, step = s->dilation[1] * s->channels;
 
     for (size_t i = 0; i < lines.count * width; i++) {
-        gaze g = look_along(s, lines.first + i / width, height);
+        row_window g = window_of(s, lines.first + i / width, height);
         tally_span across = tally_sliding_taps(s, 1, i % width, &left);
 
         for (size_t k = 0; k < s->size[0]; k++, p += s->size[1] * n) {
-            seen v = look(&g, across, left, k);
+            tap_row v = taps_of(&g, across, left, k);
             tally_real *to = x + v.at + channels.first;
 
             for (size_t j = 0; j < v.count; j++)

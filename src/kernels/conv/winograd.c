@@ -25,7 +25,7 @@ enum {
     WIDE_MOST = WIDE == 1 ? 2 : WIDE,
     ROWS =
         WIDE == 1 ? 12 : 12 / WIDE + (WIDE > 12), /* tiles whose sums registers hold */
-    SLOPES = WIDE == 1 ? 8 : 8 / WIDE + (WIDE > 8), /* channels, likewise */
+    GRADIENT_ROWS = WIDE == 1 ? 8 : 8 / WIDE + (WIDE > 8), /* channels, likewise */
     TILES = 24,
     PLANES = POINTS * POINTS,
     WINDOW = TAPS * TAPS,
@@ -45,28 +45,28 @@ static square packed(size_t side)
 /* ---- pictures and their tiles ---- */
 
 /* Tiles begin `pad` pixels before their places. */
-typedef struct pictures {
+typedef struct images {
     size_t size[2], channels, pad[2];
-} pictures;
+} images;
 
 /* Pictures x are seen by the places y. */
 typedef struct tiling {
-    pictures x, y;
+    images x, y;
     size_t count[2], all;
 } tiling;
 
-typedef struct spot { /* of a tile's first place */
-    size_t picture, line, column;
-} spot;
+typedef struct origin { /* of a tile's first place */
+    size_t image, line, column;
+} origin;
 
 /* back: dy is seen by dx. */
 static tiling tiling_of(const tally_conv *c, size_t count, bool back)
 {
-    pictures in = {
+    images in = {
         .size = {c->x.in[0], c->x.in[1]},
           .channels = c->x.channels
     };
-    pictures out = {
+    images out = {
         .size = {tally_sliding_out(&c->x, 0), tally_sliding_out(&c->x, 1)},
         .channels = c->out
     };
@@ -80,47 +80,47 @@ static tiling tiling_of(const tally_conv *c, size_t count, bool back)
     return t;
 }
 
-static spot spot_of(const tiling *t, size_t tile)
+static origin origin_of(const tiling *t, size_t tile)
 {
     size_t line = tile / t->count[1];
 
-    return (spot){line / t->count[0], line % t->count[0] * OUTS,
-                  tile % t->count[1] * OUTS};
+    return (origin){line / t->count[0], line % t->count[0] * OUTS,
+                    tile % t->count[1] * OUTS};
 }
 
-static spot next_spot(const tiling *t, spot s)
+static origin next_origin(const tiling *t, origin s)
 {
     if (s.column + OUTS < t->y.size[1])
-        return (spot){s.picture, s.line, s.column + OUTS};
-    if (s.line + OUTS < t->y.size[0]) return (spot){s.picture, s.line + OUTS, 0};
-    return (spot){s.picture + 1, 0, 0};
+        return (origin){s.image, s.line, s.column + OUTS};
+    if (s.line + OUTS < t->y.size[0]) return (origin){s.image, s.line + OUTS, 0};
+    return (origin){s.image + 1, 0, 0};
 }
 
 /* Whether pixel (i, j) of a tile is one of its picture, and where; arithmetic wraps. */
-INLINE bool has(const pictures *p, spot s, size_t i, size_t j)
+INLINE bool is_inside(const images *p, origin s, size_t i, size_t j)
 {
     return s.line + i - p->pad[0] < p->size[0] && s.column + j - p->pad[1] < p->size[1];
 }
 
-INLINE size_t pixel(const pictures *p, spot s, size_t i, size_t j)
+INLINE size_t pixel(const images *p, origin s, size_t i, size_t j)
 {
-    size_t line = s.picture * p->size[0] + s.line + i - p->pad[0];
+    size_t line = s.image * p->size[0] + s.line + i - p->pad[0];
 
     return (line * p->size[1] + s.column + j - p->pad[1]) * p->channels;
 }
 
 /* Values of the pictures up to the last line that the first `tiles` tiles see. */
-static size_t reach(const tiling *t, const pictures *p, size_t tiles)
+static size_t reach(const tiling *t, const images *p, size_t tiles)
 {
-    spot s = spot_of(t, least(tiles, t->all) - 1);
-    size_t lines = s.picture * p->size[0] + least(s.line + POINTS, p->size[0]);
+    origin s = origin_of(t, least(tiles, t->all) - 1);
+    size_t lines = s.image * p->size[0] + least(s.line + POINTS, p->size[0]);
 
     return lines * p->size[1] * p->channels;
 }
 
 /* What the tiles from `first` on see that those before them have not. */
-static tally_prefetch news(const tiling *t, const pictures *p, const tally_real *v,
-                           size_t first)
+static tally_prefetch upcoming(const tiling *t, const images *p, const tally_real *v,
+                               size_t first)
 {
     return (tally_prefetch){v, first ? reach(t, p, first) : 0,
                             reach(t, p, first + TILES)};
@@ -132,43 +132,43 @@ INLINE size_t in_tiles(size_t channel)
 }
 
 /* tile <- M x M^T of `side` by `side` pixels, which are 0 beyond the picture. */
-INLINE void take_tile(void (*by)(const tally_lanes *, tally_lanes *), size_t side,
-                      pictures p, spot s, const tally_real *x, tally_real *tile)
+INLINE void transform_tile(void (*by)(const tally_lanes *, tally_lanes *), size_t side,
+                           images p, origin s, const tally_real *x, tally_real *tile)
 {
     for (size_t k = 0; k < p.channels; k += TALLY_LANES) {
-        _Alignas(64) tally_real seen[PLANES * TALLY_LANES];
+        _Alignas(64) tally_real patch[PLANES * TALLY_LANES];
 
         UNROLLED
         for (size_t i = 0; i < side; i++)
             for (size_t j = 0; j < side; j++)
-                store(has(&p, s, i, j) ? load(x + pixel(&p, s, i, j) + k)
-                                       : (tally_lanes){0},
-                      seen + (i * side + j) * TALLY_LANES);
-        on_both_sides(by, seen, packed(side), tile + in_tiles(k), in_stack);
+                store(is_inside(&p, s, i, j) ? load(x + pixel(&p, s, i, j) + k)
+                                             : (tally_lanes){0},
+                      patch + (i * side + j) * TALLY_LANES);
+        on_both_sides(by, patch, packed(side), tile + in_tiles(k), in_stack);
     }
 }
 
-static void take_x(const tiling *t, tally_span tiles, const tally_real *x,
-                   tally_real *v)
+static void transform_x(const tiling *t, tally_span tiles, const tally_real *x,
+                        tally_real *v)
 {
-    spot s = spot_of(t, tiles.first);
+    origin s = origin_of(t, tiles.first);
 
-    for (size_t i = 0; i < tiles.count; i++, s = next_spot(t, s))
-        take_tile(by_bt, POINTS, t->x, s, x, v + i * PANEL);
+    for (size_t i = 0; i < tiles.count; i++, s = next_origin(t, s))
+        transform_tile(by_bt, POINTS, t->x, s, x, v + i * PANEL);
 }
 
-static void take_dy(const tiling *t, tally_span tiles, const tally_real *dy,
-                    tally_real *m)
+static void transform_dy(const tiling *t, tally_span tiles, const tally_real *dy,
+                         tally_real *m)
 {
-    spot s = spot_of(t, tiles.first);
+    origin s = origin_of(t, tiles.first);
 
-    for (size_t i = 0; i < tiles.count; i++, s = next_spot(t, s))
-        take_tile(by_a, OUTS, t->y, s, dy, m + i * PANEL);
+    for (size_t i = 0; i < tiles.count; i++, s = next_origin(t, s))
+        transform_tile(by_a, OUTS, t->y, s, dy, m + i * PANEL);
 }
 
 /* y <- A^T tile A + bias, where the picture has places. */
-INLINE void give_tile(pictures p, spot s, const tally_real *tile,
-                      const tally_real *bias, tally_real *y)
+INLINE void output_tile(images p, origin s, const tally_real *tile,
+                        const tally_real *bias, tally_real *y)
 {
     for (size_t k = 0; k < p.channels; k += TALLY_LANES) {
         _Alignas(64) tally_real sum[OUTS * OUTS * TALLY_LANES];
@@ -177,7 +177,7 @@ INLINE void give_tile(pictures p, spot s, const tally_real *tile,
         on_both_sides(by_at, tile + in_tiles(k), in_stack, sum, packed(OUTS));
         UNROLLED
         for (size_t i = 0; i < (size_t)OUTS * OUTS; i++)
-            if (has(&p, s, i / OUTS, i % OUTS))
+            if (is_inside(&p, s, i / OUTS, i % OUTS))
                 store(load(sum + i * TALLY_LANES) + b,
                       y + pixel(&p, s, i / OUTS, i % OUTS) + k);
     }
@@ -203,7 +203,7 @@ static size_t in_windows(const tiling *t, size_t out, size_t channel)
 }
 
 /* U <- G w G^T.  back: turned round, with channels and outputs exchanged. */
-static void take_w(const tiling *t, const tally_real *w, bool back, tally_real *u)
+static void transform_w(const tiling *t, const tally_real *w, bool back, tally_real *u)
 {
     size_t by_out = back ? 1 : t->x.channels, by_channel = back ? t->y.channels : 1;
     tally_real taps[WINDOW * TALLY_LANES];
@@ -220,7 +220,7 @@ static void take_w(const tiling *t, const tally_real *w, bool back, tally_real *
 }
 
 /* dw <- G^T dU G */
-static void give_dw(const tiling *t, const tally_real *du, tally_real *dw)
+static void output_dw(const tiling *t, const tally_real *du, tally_real *dw)
 {
     tally_real taps[WINDOW * TALLY_LANES];
 
@@ -308,13 +308,13 @@ INLINE void multiply(stage *g, size_t wide, const tally_real *v, const tally_rea
 }
 
 /* dU <- dU + V^T dM, likewise. */
-INLINE void weigh(stage *g, size_t wide, const tally_real *v, tally_real *du,
-                  const tally_real *dm)
+INLINE void weight_gradient(stage *g, size_t wide, const tally_real *v, tally_real *du,
+                            const tally_real *dm)
 {
-    const block s = {SLOPES, wide, g->t.x.channels * PANEL};
-    tally_lanes sum[SLOPES][WIDE_MOST];
+    const block s = {GRADIENT_ROWS, wide, g->t.x.channels * PANEL};
+    tally_lanes sum[GRADIENT_ROWS][WIDE_MOST];
 
-    for (size_t k = 0; k < g->t.x.channels; k += SLOPES) {
+    for (size_t k = 0; k < g->t.x.channels; k += GRADIENT_ROWS) {
         clear_sums(s, sum);
         tally_prefetch_next(g->ahead, TILES / 4);
         for (size_t i = 0; i < g->tiles; i++)
@@ -324,7 +324,7 @@ INLINE void weigh(stage *g, size_t wide, const tally_real *v, tally_real *du,
 }
 
 /* One of the two for all points and outputs. */
-INLINE void each_point(stage *g, bool slopes)
+INLINE void each_point(stage *g, bool gradients)
 {
     const size_t outs = g->t.y.channels, most = (size_t)WIDE_MOST * TALLY_LANES;
 
@@ -335,10 +335,10 @@ INLINE void each_point(stage *g, bool slopes)
             tally_real *v = g->v + p * PLANE, *m = g->m + p * PLANE + in_tiles(o);
             bool whole = WIDE > 1 || o + most <= outs;
 
-            if (slopes && whole) weigh(g, WIDE_MOST, v, u, m);
-            if (slopes && !whole) weigh(g, WIDE, v, u, m);
-            if (!slopes && whole) multiply(g, WIDE_MOST, v, u, m);
-            if (!slopes && !whole) multiply(g, WIDE, v, u, m);
+            if (gradients && whole) weight_gradient(g, WIDE_MOST, v, u, m);
+            if (gradients && !whole) weight_gradient(g, WIDE, v, u, m);
+            if (!gradients && whole) multiply(g, WIDE_MOST, v, u, m);
+            if (!gradients && !whole) multiply(g, WIDE, v, u, m);
         }
 }
 
@@ -377,15 +377,15 @@ static void convolve(stage *g, const tally_real *x, const tally_real *bias,
     /* Rows beyond the last tile are multiplied too. */
     if (t->all < TILES) memset(g->v, 0, in_tiles(t->x.channels) * sizeof *g->v);
     for (size_t first = 0; first < t->all; first += TILES) {
-        spot s = spot_of(t, first);
+        origin s = origin_of(t, first);
 
         g->tiles = least(TILES, t->all - first);
-        g->ahead[0] = news(t, &t->x, x, first + TILES);
-        g->ahead[1] = news(t, &t->y, y, first);
-        take_x(t, (tally_span){first, g->tiles}, x, g->v);
+        g->ahead[0] = upcoming(t, &t->x, x, first + TILES);
+        g->ahead[1] = upcoming(t, &t->y, y, first);
+        transform_x(t, (tally_span){first, g->tiles}, x, g->v);
         each_point(g, false);
-        for (size_t i = 0; i < g->tiles; i++, s = next_spot(t, s))
-            give_tile(t->y, s, g->m + i * PANEL, bias, y);
+        for (size_t i = 0; i < g->tiles; i++, s = next_origin(t, s))
+            output_tile(t->y, s, g->m + i * PANEL, bias, y);
     }
 }
 
@@ -394,7 +394,7 @@ static void forward(const tally_conv *c, tally_conv_batch b, const tally_real *x
 {
     stage g = stage_of(c, b, false);
 
-    take_w(&g.t, w, false, g.u);
+    transform_w(&g.t, w, false, g.u);
     convolve(&g, x, bias, y);
 }
 
@@ -403,7 +403,7 @@ static void data(const tally_conv *c, tally_conv_batch b, const tally_real *w,
 {
     stage g = stage_of(c, b, true);
 
-    take_w(&g.t, w, true, g.u);
+    transform_w(&g.t, w, true, g.u);
     convolve(&g, dy, NULL, dx);
 }
 
@@ -416,13 +416,13 @@ static void weights(const tally_conv *c, tally_conv_batch b, const tally_real *x
     memset(g.u, 0, POINTS * in_planes(t).down * sizeof *g.u);
     for (size_t first = 0; first < t->all; first += TILES) {
         g.tiles = least(TILES, t->all - first);
-        g.ahead[0] = news(t, &t->x, x, first + TILES);
-        g.ahead[1] = news(t, &t->y, dy, first + TILES);
-        take_x(t, (tally_span){first, g.tiles}, x, g.v);
-        take_dy(t, (tally_span){first, g.tiles}, dy, g.m);
+        g.ahead[0] = upcoming(t, &t->x, x, first + TILES);
+        g.ahead[1] = upcoming(t, &t->y, dy, first + TILES);
+        transform_x(t, (tally_span){first, g.tiles}, x, g.v);
+        transform_dy(t, (tally_span){first, g.tiles}, dy, g.m);
         each_point(&g, true);
     }
-    give_dw(t, g.u, dw);
+    output_dw(t, g.u, dw);
 }
 
 const tally_winograd_table tally_winograd_loops = {room, forward, data, weights};

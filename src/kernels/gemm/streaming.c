@@ -31,18 +31,18 @@ enum {
 };
 
 /* Where one thread multiplies. */
-typedef struct room {
-    struct room *next;
+typedef struct workspace {
+    struct workspace *next;
     atomic_bool busy;
     float *a;    /* owned: DEEP × WIDE */
     float *sums; /* behind it: BLOCK × WIDE */
-} room;
+} workspace;
 
-static _Atomic(room *) rooms;
+static _Atomic(workspace *) workspaces;
 
-static room *make_room(void)
+static workspace *create_workspace(void)
 {
-    room *r = calloc(1, sizeof *r);
+    workspace *r = calloc(1, sizeof *r);
 
     if (!r) return NULL;
     r->a = tally_allocate((DEEP + BLOCK) * WIDE, sizeof *r->a);
@@ -52,21 +52,21 @@ static room *make_room(void)
     }
     r->sums = r->a + DEEP * WIDE;
     atomic_init(&r->busy, true);
-    r->next = atomic_load(&rooms);
-    while (!atomic_compare_exchange_weak(&rooms, &r->next, r))
+    r->next = atomic_load(&workspaces);
+    while (!atomic_compare_exchange_weak(&workspaces, &r->next, r))
         continue;
     return r;
 }
 
 /* Held by the caller, who clears `busy`; NULL when memory runs out. */
-static room *take_room(void)
+static workspace *acquire_workspace(void)
 {
-    for (room *r = atomic_load(&rooms); r; r = r->next) {
+    for (workspace *r = atomic_load(&workspaces); r; r = r->next) {
         bool idle = false;
 
         if (atomic_compare_exchange_strong(&r->busy, &idle, true)) return r;
     }
-    return make_room();
+    return create_workspace();
 }
 
 static size_t least(size_t a, size_t b)
@@ -80,7 +80,7 @@ static __mmask16 first_lanes(size_t count)
 }
 
 /* v[i] lane j <- v[j] lane i: pairs of rows, then of pairs, then whole quarters. */
-static inline void turn_square(__m512 v[LANES])
+static inline void transpose_16x16(__m512 v[LANES])
 {
     __m512 t[LANES];
 
@@ -112,13 +112,13 @@ static inline void turn_square(__m512 v[LANES])
 }
 
 /* rows × columns floats, each row `row` after the one before. */
-typedef struct sheet {
+typedef struct matrix {
     const float *at;
     size_t rows, columns, row;
-} sheet;
+} matrix;
 
 /* to <- from turned (+ to when add); a row of `to` has `row` floats. */
-static void turn(sheet from, bool add, float *to, size_t row)
+static void turn(matrix from, bool add, float *to, size_t row)
 {
     __m512 v[LANES];
 
@@ -132,7 +132,7 @@ static void turn(sheet from, bool add, float *to, size_t row)
                            ? _mm512_maskz_loadu_ps(first_lanes(columns),
                                                    from.at + (i + k) * from.row + j)
                            : _mm512_setzero_ps();
-            turn_square(v);
+            transpose_16x16(v);
             for (size_t k = 0; k < columns; k++) {
                 float *at = to + (j + k) * row + i;
 
@@ -147,7 +147,7 @@ static void turn(sheet from, bool add, float *to, size_t row)
 /* sums[i][] <- sum over k of b[i][k] a[k][], in so many registers a row.  Compiled once
  * for each number of them.  Meanwhile the next rows are fetched, from `next` on: the
  * processor would wait at the start of each. */
-static inline __attribute__((always_inline)) void multiply(int registers, size_t deep,
+static inline __attribute__((always_inline)) void multiply(int registers, size_t depth,
                                                            const float *const b[TALL],
                                                            const float *next,
                                                            const float *a, float *sums)
@@ -157,7 +157,7 @@ static inline __attribute__((always_inline)) void multiply(int registers, size_t
     for (int i = 0; i < TALL; i++)
         for (int j = 0; j < registers; j++)
             sum[i][j] = _mm512_setzero_ps();
-    for (size_t k = 0; k < deep; k++) {
+    for (size_t k = 0; k < depth; k++) {
         __builtin_prefetch(next + k * TALL, 0, 2);
         for (int i = 0; i < TALL; i++)
             for (int j = 0; j < registers; j++)
@@ -172,7 +172,7 @@ static inline __attribute__((always_inline)) void multiply(int registers, size_t
 
 /* r->sums <- b r->a for at most BLOCK rows of b.  Where they are no multiple of TALL
  * the last one stands for those that are missing.  left: rows with those of later blocks. */
-static void multiply_block(sheet b, size_t left, size_t width, const room *r)
+static void multiply_block(matrix b, size_t left, size_t width, const workspace *r)
 {
     for (size_t i = 0; i < b.rows; i += TALL) {
         const float *row[TALL];
@@ -201,25 +201,26 @@ static void multiply_block(sheet b, size_t left, size_t width, const room *r)
 
 /* What columns [k, k + deep) of a and b add to c, for WIDE rows of a from `first` on.
  */
-static void multiply_panel(const tally_gemm *g, size_t first, size_t k, const room *r)
+static void multiply_panel(const tally_gemm *g, size_t first, size_t k,
+                           const workspace *r)
 {
-    size_t width = least(WIDE, g->p.rows - first), deep = least(DEEP, g->p.inner - k);
+    size_t width = least(WIDE, g->p.rows - first), depth = least(DEEP, g->p.inner - k);
 
-    turn((sheet){g->a + first * g->row_a + k, width, deep, g->row_a}, false, r->a,
+    turn((matrix){g->a + first * g->row_a + k, width, depth, g->row_a}, false, r->a,
          WIDE);
     for (size_t j = 0; j < g->p.columns; j += BLOCK) {
         size_t rows = least(BLOCK, g->p.columns - j);
 
-        multiply_block((sheet){g->b + j * g->row_b + k, rows, deep, g->row_b},
+        multiply_block((matrix){g->b + j * g->row_b + k, rows, depth, g->row_b},
                        g->p.columns - j, width, r);
-        turn((sheet){r->sums, rows, width, WIDE}, g->add || k > 0,
+        turn((matrix){r->sums, rows, width, WIDE}, g->add || k > 0,
              g->c + first * g->row_c + j, g->row_c);
     }
 }
 
 bool tally_stream_nt(const tally_gemm *g)
 {
-    room *r = g->turn == TALLY_NT && g->p.inner > 0 ? take_room() : NULL;
+    workspace *r = g->turn == TALLY_NT && g->p.inner > 0 ? acquire_workspace() : NULL;
 
     if (!r) return false;
     for (size_t k = 0; k < g->p.inner; k += DEEP)

@@ -13,9 +13,9 @@
 #include <math.h>
 
 tally_status tally_cg(tally_linear *l, const tally_real *b, tally_real *x,
-                      tally_real *room)
+                      tally_real *workspace)
 {
-    tally_real *r = room, *p = r + l->n, *ap = p + l->n;
+    tally_real *r = workspace, *p = r + l->n, *ap = p + l->n;
     double rr, bb, next, pap;
 
     TALLY_TRY(tally_linear_begin(l, b, x, r, &rr, &bb));

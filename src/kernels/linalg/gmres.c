@@ -33,10 +33,10 @@ static void scale(size_t n, double length, tally_real *v)
 }
 
 /* What is left of a vector when all but rounding is gone. */
-static const double nothing = sizeof(tally_real) == sizeof(double) ? 1e-14 : 1e-6;
+static const double negligible = sizeof(tally_real) == sizeof(double) ? 1e-14 : 1e-6;
 
 /* v_k+1 <- A v_k less what v_0 ... v_k say of it, of length 1; 0 when they say all. */
-static tally_status grow(tally_linear *l, arnoldi *a, size_t k)
+static tally_status arnoldi_step(tally_linear *l, arnoldi *a, size_t k)
 {
     tally_real *next = a->v + (k + 1) * l->n;
     double part[TALLY_GMRES_MOST], *h = a->h[k], length, whole;
@@ -46,7 +46,7 @@ static tally_status grow(tally_linear *l, arnoldi *a, size_t k)
     TALLY_TRY(tally_linear_dots(l, next, 1, next, &whole));
     for (size_t i = 0; i <= k; i++)
         h[i] = 0;
-    for (int twice = 0; twice < 2; twice++) {
+    for (int pass = 0; pass < 2; pass++) {
         TALLY_TRY(tally_linear_dots(l, a->v, k + 1, next, part));
         for (size_t i = 0; i <= k; i++) {
             tally_linear_add(l->n, -part[i], a->v + i * l->n, next);
@@ -54,13 +54,13 @@ static tally_status grow(tally_linear *l, arnoldi *a, size_t k)
         }
     }
     TALLY_TRY(tally_linear_dots(l, next, 1, next, &length));
-    h[k + 1] = length > nothing * nothing * whole ? sqrt(length) : 0;
+    h[k + 1] = length > negligible * negligible * whole ? sqrt(length) : 0;
     scale(l->n, h[k + 1], next);
     return TALLY_OK;
 }
 
 /* Turns column k as those before it, and then its last value into 0. */
-static void turn(arnoldi *a, size_t k)
+static void apply_givens(arnoldi *a, size_t k)
 {
     double *h = a->h[k];
 
@@ -80,7 +80,7 @@ static void turn(arnoldi *a, size_t k)
 }
 
 /* x <- x + V y; a column without a length of its own says nothing. */
-static void move(const tally_linear *l, const arnoldi *a, tally_real *x)
+static void update_solution(const tally_linear *l, const arnoldi *a, tally_real *x)
 {
     double y[TALLY_GMRES_MOST];
 
@@ -95,9 +95,9 @@ static void move(const tally_linear *l, const arnoldi *a, tally_real *x)
 }
 
 tally_status tally_gmres(tally_linear *l, const tally_real *b, tally_real *x,
-                         size_t basis, tally_real *room)
+                         size_t basis, tally_real *workspace)
 {
-    arnoldi a = {.v = room};
+    arnoldi a = {.v = workspace};
     double rr, bb, left;
 
     assert(basis > 0 && basis <= TALLY_GMRES_MOST);
@@ -108,11 +108,11 @@ tally_status tally_gmres(tally_linear *l, const tally_real *b, tally_real *x,
         scale(l->n, left, a.v);
         a.rest[0] = left;
         for (a.count = 0; left > goal && a.count < basis && l->products < l->most;) {
-            TALLY_TRY(grow(l, &a, a.count));
-            turn(&a, a.count++);
+            TALLY_TRY(arnoldi_step(l, &a, a.count));
+            apply_givens(&a, a.count++);
             left = fabs(a.rest[a.count]);
         }
-        move(l, &a, x);
+        update_solution(l, &a, x);
         if (!(left > goal) || l->products >= l->most) break;
         TALLY_TRY(l->product(l->context, x, a.v));
         l->products++;

@@ -9,28 +9,28 @@
 
 #include <math.h>
 
-enum { STRIPE = 2048 };
+enum { BLOCK = 2048 };
 
 /* to <- to - part from */
-static void take(size_t n, tally_real part, const tally_real *restrict from,
-                 tally_real *restrict to)
+static void subtract(size_t n, tally_real part, const tally_real *restrict from,
+                     tally_real *restrict to)
 {
     for (size_t i = 0; i < n; i++)
         to[i] -= part * from[i];
 }
 
 void tally_orthogonalize(const tally_real *q, size_t count, size_t n, double least,
-                         tally_real *v, double *share)
+                         tally_real *v, double *coefficient)
 {
     for (size_t j = 0; j < count; j++)
-        share[j] = 0;
-    for (size_t i = 0; i < n; i += STRIPE)
+        coefficient[j] = 0;
+    for (size_t i = 0; i < n; i += BLOCK)
         for (size_t j = 0; j < count; j++)
-            share[j] +=
-                tally_dot(q + j * n + i, v + i, n - i < STRIPE ? n - i : STRIPE);
-    for (size_t i = 0; i < n; i += STRIPE)
+            coefficient[j] +=
+                tally_dot(q + j * n + i, v + i, n - i < BLOCK ? n - i : BLOCK);
+    for (size_t i = 0; i < n; i += BLOCK)
         for (size_t j = 0; j < count; j++)
-            if (!(fabs(share[j]) < least))
-                take(n - i < STRIPE ? n - i : STRIPE, (tally_real)share[j],
-                     q + j * n + i, v + i);
+            if (!(fabs(coefficient[j]) < least))
+                subtract(n - i < BLOCK ? n - i : BLOCK, (tally_real)coefficient[j],
+                         q + j * n + i, v + i);
 }

@@ -11,7 +11,7 @@
  * q      count vectors of length 1 and n values each, one after the other
  * share  room for count numbers */
 typedef void tally_orthogonalize_fn(const tally_real *q, size_t count, size_t n,
-                                    double least, tally_real *v, double *share);
+                                    double least, tally_real *v, double *coefficient);
 
 /* One for each instruction set: see kernels/machine/isa.h. */
 tally_orthogonalize_fn tally_orthogonalize, tally_orthogonalize_avx2,

@@ -31,7 +31,7 @@ typedef struct tally_linear {
  * What is not reached after l->most products is no failure: see l->residual.  Returns what
  * the callbacks do.  Collective where these are. */
 tally_status tally_cg(tally_linear *l, const tally_real *b, tally_real *x,
-                      tally_real *room);
+                      tally_real *workspace);
 
 enum { TALLY_GMRES_MOST = 64 };
 
@@ -40,7 +40,7 @@ enum { TALLY_GMRES_MOST = 64 };
  * basis  directions that are remembered, 1 to TALLY_GMRES_MOST; then it starts again
  * room   (basis + 1) n values */
 tally_status tally_gmres(tally_linear *l, const tally_real *b, tally_real *x,
-                         size_t basis, tally_real *room);
+                         size_t basis, tally_real *workspace);
 
 /* ---- for the solvers ---- */
 

@@ -20,13 +20,13 @@ static tally_status explain(lapack_int answer, const char *what)
                       what);
 }
 
-tally_status tally_tridiagonal(size_t n, double *diagonal, double *beside,
+tally_status tally_tridiagonal(size_t n, double *diagonal, double *off_diagonal,
                                double *vectors)
 {
     assert(n > 0 && n <= INT_MAX);
     lapack_int size = (lapack_int)n;
-    lapack_int answer =
-        LAPACKE_dstevd(LAPACK_COL_MAJOR, 'V', size, diagonal, beside, vectors, size);
+    lapack_int answer = LAPACKE_dstevd(LAPACK_COL_MAJOR, 'V', size, diagonal,
+                                       off_diagonal, vectors, size);
 
     return answer == 0 ? TALLY_OK : explain(answer, "eigenvalues");
 }
@@ -41,10 +41,10 @@ tally_status tally_cholesky(size_t n, double *a, bool *definite)
     return answer >= 0 ? TALLY_OK : explain(answer, "Cholesky factor");
 }
 
-void tally_solve_lower(size_t n, const double *l, bool turned, double *b)
+void tally_solve_lower(size_t n, const double *l, bool transposed, double *b)
 {
     lapack_int size = (lapack_int)n;
 
-    LAPACKE_dtrtrs_work(LAPACK_COL_MAJOR, 'U', turned ? 'N' : 'T', 'N', size, 1, l,
+    LAPACKE_dtrtrs_work(LAPACK_COL_MAJOR, 'U', transposed ? 'N' : 'T', 'N', size, 1, l,
                         size, b, size);
 }

@@ -13,7 +13,7 @@
  * vectors   n x n values: row i becomes the eigenvector of eigenvalue i, of length 1
  *
  * Returns TALLY_DIVERGED when a value is not finite.  Local. */
-tally_status tally_tridiagonal(size_t n, double *diagonal, double *beside,
+tally_status tally_tridiagonal(size_t n, double *diagonal, double *off_diagonal,
                                double *vectors);
 
 /* Replaces the lower triangle of a (n x n, row by row) by that of L, a = L L^T, and
@@ -23,6 +23,6 @@ tally_status tally_cholesky(size_t n, double *a, bool *definite);
 
 /* Solves L x = b in place, or L^T x = b when turned: one after the other they solve
  * a x = b.  l is what tally_cholesky left.  Local. */
-void tally_solve_lower(size_t n, const double *l, bool turned, double *b);
+void tally_solve_lower(size_t n, const double *l, bool transposed, double *b);
 
 #endif

@@ -22,7 +22,7 @@ static void look_up(const char *name, void *function)
     memcpy(function, &found, sizeof found);
 }
 
-static void look(void)
+static void find_runtime(void)
 {
     look_up("omp_set_num_threads", &set);
     if (set) look_up("omp_get_max_threads", &count);
@@ -30,7 +30,7 @@ static void look(void)
 
 int tally_openmp_threads(int threads)
 {
-    pthread_once(&once, look);
+    pthread_once(&once, find_runtime);
     if (!count || threads == 0) return 0;
     int before = count();
     if (before != threads) set(threads);

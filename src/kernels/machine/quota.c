@@ -27,7 +27,7 @@ static int read_numbers(const char *folder, const char *name, double to[2])
     return count;
 }
 
-static void look(void *context, const char *folder, bool unified)
+static void visit_group(void *context, const char *folder, bool unified)
 {
     double *least = context, quota[2], period[2];
 
@@ -45,7 +45,7 @@ double tally_quota_below(const char *root)
 {
     double least = (double)INFINITY;
 
-    tally_cgroup_each(root, "cpu", look, &least);
+    tally_cgroup_each(root, "cpu", visit_group, &least);
     return least;
 }
 

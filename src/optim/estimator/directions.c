@@ -23,18 +23,18 @@ tally_status estimator_directions_open(estimator_directions *d,
                           "estimator %s does not backpropagate, but %s is updated only "
                           "by backpropagation: choose a model without it",
                           e->ops->about.name, e->of->kept.tensors[0].name);
-    d->slope = tally_allocate(d->count, sizeof *d->slope);
+    d->derivative = tally_allocate(d->count, sizeof *d->derivative);
     d->u = tally_allocate(length, sizeof *d->u);
-    d->room = tally_allocate(length, sizeof *d->room);
-    if (d->slope && d->u && d->room) return TALLY_OK;
+    d->scratch = tally_allocate(length, sizeof *d->scratch);
+    if (d->derivative && d->u && d->scratch) return TALLY_OK;
     return TALLY_FAIL(MEMORY, "no memory for a direction of %zu weights", length);
 }
 
 void estimator_directions_close(estimator_directions *d)
 {
-    free(d->slope);
+    free(d->derivative);
     free(d->u);
-    free(d->room);
+    free(d->scratch);
     *d = (estimator_directions){0};
 }
 
@@ -42,16 +42,16 @@ void estimator_directions_close(estimator_directions *d)
 static void draw_signs(uint64_t seed, uint64_t step, size_t number, size_t n,
                        tally_real *u)
 {
-    uint64_t coins[64], first = (uint64_t)number << 40;
-    const size_t most = 64 * sizeof coins / sizeof *coins;
+    uint64_t bits[64], first = (uint64_t)number << 40;
+    const size_t most = 64 * sizeof bits / sizeof *bits;
 
     for (size_t i = 0; i < n; i += most, first += 64) {
         size_t here = n - i < most ? n - i : most;
 
         tally_random_run(seed, TALLY_FOR_DIRECTIONS, step, first, (here + 63) / 64,
-                         coins);
+                         bits);
         for (size_t k = 0; k < here; k++)
-            u[i + k] = (tally_real)(1 - 2 * (int)(coins[k / 64] >> k % 64 & 1));
+            u[i + k] = (tally_real)(1 - 2 * (int)(bits[k / 64] >> k % 64 & 1));
     }
 }
 
@@ -65,7 +65,7 @@ static void draw(const tally_estimator *e, const estimator_directions *d, uint64
 }
 
 tally_status estimator_directions_estimate(tally_estimator *e, estimator_directions *d,
-                                           estimator_derivative *slope,
+                                           estimator_derivative *derivative,
                                            const tally_real *at, tally_samples s,
                                            tally_real *g, tally_listener l)
 {
@@ -73,13 +73,13 @@ tally_status estimator_directions_estimate(tally_estimator *e, estimator_directi
 
     for (size_t j = 0; j < d->count; j++) {
         draw(e, d, s.step, j);
-        TALLY_TRY(slope(e, at, s, &d->slope[j]));
+        TALLY_TRY(derivative(e, at, s, &d->derivative[j]));
     }
     if (e->agrees && s.peers)
-        TALLY_TRY(s.peers->sum(s.peers->context, d->slope, d->count));
+        TALLY_TRY(s.peers->sum(s.peers->context, d->derivative, d->count));
     memset(g, 0, length * sizeof *g);
     for (size_t j = 0; j < d->count; j++) {
-        tally_real c = (tally_real)(d->slope[j] / (double)d->count);
+        tally_real c = (tally_real)(d->derivative[j] / (double)d->count);
 
         if (d->count > 1) draw(e, d, s.step, j);
         for (size_t i = 0; i < length; i++)

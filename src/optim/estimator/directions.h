@@ -12,9 +12,9 @@
 
 typedef struct estimator_directions {
     size_t count;
-    double *slope;    /* owned, as are the next two */
-    tally_real *u;    /* the direction under way */
-    tally_real *room; /* as long, for the caller */
+    double *derivative;  /* owned, as are the next two */
+    tally_real *u;       /* the direction under way */
+    tally_real *scratch; /* as long, for the caller */
 } estimator_directions;
 
 /* count: of directions a step.  TALLY_UNSUPPORTED for a model that keeps running means:
@@ -25,11 +25,11 @@ void estimator_directions_close(estimator_directions *d);
 
 /* d->slope <- that of s->weight times the sum of the losses at `at`, along d->u. */
 typedef tally_status estimator_derivative(tally_estimator *e, const tally_real *at,
-                                          tally_samples s, double *slope);
+                                          tally_samples s, double *derivative);
 
 /* g as above, announced to l. */
 tally_status estimator_directions_estimate(tally_estimator *e, estimator_directions *d,
-                                           estimator_derivative *slope,
+                                           estimator_derivative *derivative,
                                            const tally_real *at, tally_samples s,
                                            tally_real *g, tally_listener l);
 

@@ -97,10 +97,10 @@ static tally_cost cost(const tally_objective *f, tally_samples s)
 }
 
 static tally_status along(tally_objective *f, const tally_real *w, tally_samples s,
-                          const tally_real *v, tally_real *product, double *slope)
+                          const tally_real *v, tally_real *product, double *derivative)
 {
     return product ? tally_hessian_product(inside(f), w, s, v, product)
-                   : tally_slope_along(inside(f), w, s, v, slope);
+                   : tally_slope_along(inside(f), w, s, v, derivative);
 }
 
 static void forget(tally_objective *f)

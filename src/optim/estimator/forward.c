@@ -59,12 +59,12 @@ static tally_status open(tally_estimator *e)
                              : estimator_directions_open(d, e, o->directions);
 }
 
-static tally_status slope(tally_estimator *e, const tally_real *at, tally_samples s,
-                          double *slope)
+static tally_status derivative(tally_estimator *e, const tally_real *at,
+                               tally_samples s, double *derivative)
 {
     const estimator_directions *d = e->inner;
 
-    return tally_slope_along(e->of, at, s, d->u, slope);
+    return tally_slope_along(e->of, at, s, d->u, derivative);
 }
 
 /* v is of this rank's samples, as is what comes of it. */
@@ -75,7 +75,7 @@ static tally_status project(tally_estimator *e, const tally_real *at, tally_samp
     double c, square = 0;
 
     TALLY_TRY(estimator_blocks_gradient(e, at, s, d->u, (tally_listener){0}, score));
-    TALLY_TRY(slope(e, at, s, &c));
+    TALLY_TRY(derivative(e, at, s, &c));
     for (size_t i = 0; i < e->of->layout.length; i++)
         square += (double)d->u[i] * (double)d->u[i];
     tally_real factor = square > 0 ? (tally_real)(c / square) : 0;
@@ -92,7 +92,7 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
     if (o->of == ACTIVITY) return estimator_blocks_gradient(e, at, s, g, l, score);
     if (o->of == DIRECTION) return project(e, at, s, g, l, score);
     TALLY_TRY(e->of->ops->value(e->of, at, s, score));
-    return estimator_directions_estimate(e, e->inner, slope, at, s, g, l);
+    return estimator_directions_estimate(e, e->inner, derivative, at, s, g, l);
 }
 
 static void close(tally_estimator *e)

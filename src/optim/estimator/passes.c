@@ -53,9 +53,9 @@ tally_samples estimator_shard_samples(const estimator_shard *own, tally_samples 
 
 double estimator_period(const tally_estimator *e, uint64_t step, uint64_t epochs)
 {
-    uint64_t stretch = step / tally_sampler_steps(e->sampler) / epochs;
+    uint64_t period = step / tally_sampler_steps(e->sampler) / epochs;
 
-    return (double)stretch + 1;
+    return (double)period + 1;
 }
 
 /* ---- passes ---- */
@@ -74,7 +74,7 @@ tally_status estimator_shard_gradient(const tally_estimator *e, estimator_shard 
 
 /* One gradient under way; [0, low) still lacks what is known. */
 typedef struct passage {
-    const tally_real *known;
+    const tally_real *correction;
     tally_real *kept, *g;
     size_t low;
     tally_listener listener;
@@ -82,8 +82,8 @@ typedef struct passage {
 
 static void finish_down_to(passage *p, size_t first)
 {
-    for (size_t i = first; p->known && i < p->low; i++)
-        p->g[i] += p->known[i];
+    for (size_t i = first; p->correction && i < p->low; i++)
+        p->g[i] += p->correction[i];
     if (p->kept && first < p->low)
         memcpy(p->kept + first, p->g + first, (p->low - first) * sizeof *p->g);
     if (first < p->low) p->low = first;
@@ -99,11 +99,11 @@ static tally_status ready(void *context, tally_span s)
 
 /* What the objective did not tell of is finished at the end. */
 tally_status estimator_last_pass(const tally_estimator *e, const tally_real *at,
-                                 tally_samples s, const tally_real *known,
+                                 tally_samples s, const tally_real *correction,
                                  tally_real *kept, tally_real *g, tally_listener l,
                                  tally_score *score)
 {
-    passage p = {known, kept, g, e->of->layout.length, l};
+    passage p = {correction, kept, g, e->of->layout.length, l};
 
     TALLY_TRY(
         e->of->ops->gradient(e->of, at, s, g, (tally_listener){ready, &p}, score));

@@ -34,7 +34,7 @@ tally_status estimator_shard_gradient(const tally_estimator *e, estimator_shard 
  * it is final, and copied to `kept` before, since whoever hears of it may write there.
  * known and kept may be the same vector, or NULL. */
 tally_status estimator_last_pass(const tally_estimator *e, const tally_real *at,
-                                 tally_samples s, const tally_real *known,
+                                 tally_samples s, const tally_real *correction,
                                  tally_real *kept, tally_real *g, tally_listener l,
                                  tally_score *score);
 

@@ -25,7 +25,7 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-enum { BEFORE, ESTIMATE, STRETCH };
+enum { BEFORE, ESTIMATE, PERIOD };
 
 static const tally_slot slots[] = {
     {"before",   TALLY_SHARED,  TALLY_EACH_WEIGHT},
@@ -36,7 +36,7 @@ static const tally_slot slots[] = {
 
 typedef struct inner {
     estimator_shard own;
-    tally_real *known; /* owned: g' - grad f(w'; batch) */
+    tally_real *correction; /* owned: g' - grad f(w'; batch) */
 } inner;
 
 static tally_status open(tally_estimator *e)
@@ -45,8 +45,8 @@ static tally_status open(tally_estimator *e)
 
     if (!x) return TALLY_FAIL(MEMORY, "no memory for estimator sarah");
     TALLY_TRY(estimator_shard_open(&x->own, e));
-    x->known = tally_allocate(e->of->layout.length, sizeof *x->known);
-    if (x->known) return TALLY_OK;
+    x->correction = tally_allocate(e->of->layout.length, sizeof *x->correction);
+    if (x->correction) return TALLY_OK;
     return TALLY_FAIL(MEMORY, "no memory for %zu weights", e->of->layout.length);
 }
 
@@ -55,19 +55,19 @@ static tally_status estimate(tally_estimator *e, const tally_real *at, tally_sam
 {
     const sarah *o = e->options;
     inner *x = e->inner;
-    double stretch = estimator_period(e, s.step, o->every),
-           *begun = e->state.at[STRETCH];
+    double period = estimator_period(e, s.step, o->every), *begun = e->state.at[PERIOD];
     tally_real *kept = e->state.at[ESTIMATE];
 
-    if (*begun < stretch) {
-        *begun = stretch;
+    if (*begun < period) {
+        *begun = period;
         return estimator_last_pass(e, at, estimator_shard_samples(&x->own, s), NULL,
                                    kept, g, l, score);
     }
-    TALLY_TRY(estimator_shard_gradient(e, &x->own, e->state.at[BEFORE], s, x->known));
+    TALLY_TRY(
+        estimator_shard_gradient(e, &x->own, e->state.at[BEFORE], s, x->correction));
     for (size_t i = 0; i < e->of->layout.length; i++)
-        x->known[i] = kept[i] - x->known[i];
-    return estimator_last_pass(e, at, s, x->known, kept, g, l, score);
+        x->correction[i] = kept[i] - x->correction[i];
+    return estimator_last_pass(e, at, s, x->correction, kept, g, l, score);
 }
 
 static tally_status gradient(tally_estimator *e, const tally_real *at, tally_samples s,
@@ -84,7 +84,7 @@ static void close(tally_estimator *e)
 
     if (!x) return;
     estimator_shard_close(&x->own);
-    free(x->known);
+    free(x->correction);
     free(x);
 }
 

@@ -27,7 +27,7 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-enum { SNAPSHOT, MEAN, STRETCH };
+enum { SNAPSHOT, MEAN, PERIOD };
 
 static const tally_slot slots[] = {
     {"snapshot", TALLY_SHARED, TALLY_EACH_WEIGHT},
@@ -38,7 +38,7 @@ static const tally_slot slots[] = {
 
 typedef struct inner {
     estimator_shard own;
-    tally_real *known; /* owned: m's share - grad f(s; batch) */
+    tally_real *correction; /* owned: m's share - grad f(s; batch) */
 } inner;
 
 static tally_status open(tally_estimator *e)
@@ -47,8 +47,8 @@ static tally_status open(tally_estimator *e)
 
     if (!x) return TALLY_FAIL(MEMORY, "no memory for estimator svrg");
     TALLY_TRY(estimator_shard_open(&x->own, e));
-    x->known = tally_allocate(e->of->layout.length, sizeof *x->known);
-    if (x->known) return TALLY_OK;
+    x->correction = tally_allocate(e->of->layout.length, sizeof *x->correction);
+    if (x->correction) return TALLY_OK;
     return TALLY_FAIL(MEMORY, "no memory for %zu weights", e->of->layout.length);
 }
 
@@ -58,13 +58,12 @@ static tally_status take_snapshot(tally_estimator *e, const tally_real *at,
 {
     const svrg *o = e->options;
     inner *x = e->inner;
-    double stretch = estimator_period(e, s.step, o->every),
-           *taken = e->state.at[STRETCH];
+    double period = estimator_period(e, s.step, o->every), *taken = e->state.at[PERIOD];
     size_t length = e->of->layout.length;
     tally_real *mean = e->state.at[MEAN];
 
-    if (*taken >= stretch) return TALLY_OK;
-    *taken = stretch;
+    if (*taken >= period) return TALLY_OK;
+    *taken = period;
     memcpy(e->state.at[SNAPSHOT], at, length * sizeof *at);
     TALLY_TRY(estimator_shard_gradient(e, &x->own, at,
                                        estimator_shard_samples(&x->own, s), mean));
@@ -75,15 +74,16 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
                              tally_real *g, tally_listener l, tally_score *score)
 {
     inner *x = e->inner;
-    tally_real *known = x->known;
+    tally_real *correction = x->correction;
     const tally_real *mean = e->state.at[MEAN],
                      share = (tally_real)((double)s.count * s.weight);
 
     TALLY_TRY(take_snapshot(e, at, s));
-    TALLY_TRY(estimator_shard_gradient(e, &x->own, e->state.at[SNAPSHOT], s, known));
+    TALLY_TRY(
+        estimator_shard_gradient(e, &x->own, e->state.at[SNAPSHOT], s, correction));
     for (size_t i = 0; i < e->of->layout.length; i++)
-        known[i] = share * mean[i] - known[i];
-    return estimator_last_pass(e, at, s, known, NULL, g, l, score);
+        correction[i] = share * mean[i] - correction[i];
+    return estimator_last_pass(e, at, s, correction, NULL, g, l, score);
 }
 
 static void close(tally_estimator *e)
@@ -92,7 +92,7 @@ static void close(tally_estimator *e)
 
     if (!x) return;
     estimator_shard_close(&x->own);
-    free(x->known);
+    free(x->correction);
     free(x);
 }
 

@@ -27,7 +27,7 @@ typedef struct inner {
     tally_real *fresh, *sum; /* owned: of one row; of the changes of a step */
 } inner;
 
-static tally_status take_room(tally_estimator *e, inner *x)
+static tally_status allocate(tally_estimator *e, inner *x)
 {
     size_t length = e->of->layout.length, rows = x->own.count;
     const char *name = e->ops->about.name;
@@ -60,7 +60,7 @@ tally_status estimator_table_open(tally_estimator *e)
             "it, or estimator svrg",
             e->ops->about.name, e->of->kept.tensors[0].name);
     TALLY_TRY(estimator_shard_open(&x->own, e));
-    return take_room(e, x);
+    return allocate(e, x);
 }
 
 void estimator_table_close(tally_estimator *e)
@@ -92,8 +92,8 @@ static tally_real *find(tally_estimator *e, uint64_t row)
 }
 
 /* sum <- sum + grad f(at; row) - table[row];  table[row] <- grad f(at; row) */
-static tally_status renew(tally_estimator *e, const tally_real *at, tally_samples row,
-                          tally_score *score)
+static tally_status update_one(tally_estimator *e, const tally_real *at,
+                               tally_samples row, tally_score *score)
 {
     inner *x = e->inner;
     const tally_real *restrict fresh = x->fresh;
@@ -109,8 +109,8 @@ static tally_status renew(tally_estimator *e, const tally_real *at, tally_sample
 }
 
 /* Each row by itself, so ranks need not take as many. */
-static tally_status renew_all(tally_estimator *e, const tally_real *at, tally_samples s,
-                              tally_score *score)
+static tally_status update_all(tally_estimator *e, const tally_real *at,
+                               tally_samples s, tally_score *score)
 {
     tally_samples row = s;
 
@@ -120,7 +120,7 @@ static tally_status renew_all(tally_estimator *e, const tally_real *at, tally_sa
     memset(((inner *)e->inner)->sum, 0, e->of->layout.length * sizeof(tally_real));
     for (size_t i = 0; i < s.count; i++) {
         row.rows = s.rows + i;
-        TALLY_TRY(renew(e, at, row, score));
+        TALLY_TRY(update_one(e, at, row, score));
     }
     return TALLY_OK;
 }
@@ -134,7 +134,7 @@ static tally_status fill(tally_estimator *e, const tally_real *at, tally_samples
 
     if (*filled > 0) return TALLY_OK;
     *filled = 1;
-    TALLY_TRY(renew_all(e, at, estimator_shard_samples(&x->own, s), &unused));
+    TALLY_TRY(update_all(e, at, estimator_shard_samples(&x->own, s), &unused));
     for (size_t i = 0; i < e->of->layout.length; i++)
         mean[i] = (tally_real)x->own.weight * x->sum[i];
     return TALLY_OK;
@@ -148,7 +148,7 @@ tally_status estimator_table_update(tally_estimator *e, const tally_real *at,
     double own = (double)x->own.count * x->own.weight;
 
     TALLY_TRY(fill(e, at, s));
-    TALLY_TRY(renew_all(e, at, s, score));
+    TALLY_TRY(update_all(e, at, s, score));
     *change = (estimator_change){
         .sum = x->sum,
         .mean = e->state.at[MEAN],

@@ -35,7 +35,8 @@ static const tally_option options[] = {
 
 typedef struct inner {
     estimator_directions d;
-    tally_score seen; /* of the step under way: where the weights are, or around them */
+    tally_score
+        score; /* of the step under way: where the weights are, or around them */
 } inner;
 
 static tally_status open(tally_estimator *e)
@@ -48,42 +49,42 @@ static tally_status open(tally_estimator *e)
 }
 
 /* *there <- the loss at `at` + far u */
-static tally_status look(tally_estimator *e, const tally_real *at, tally_samples s,
-                         double far, tally_score *there)
+static tally_status evaluate(tally_estimator *e, const tally_real *at, tally_samples s,
+                             double distance, tally_score *result)
 {
     const estimator_directions *d = &((inner *)e->inner)->d;
 
     for (size_t i = 0; i < e->of->layout.length; i++)
-        d->room[i] = at[i] + (tally_real)far * d->u[i];
-    *there = (tally_score){0};
-    return e->of->ops->value(e->of, d->room, s, there);
+        d->scratch[i] = at[i] + (tally_real)distance * d->u[i];
+    *result = (tally_score){0};
+    return e->of->ops->value(e->of, d->scratch, s, result);
 }
 
 /* What is seen on both sides stands for what is between them. */
-static tally_status look_around(tally_estimator *e, const tally_real *at,
-                                tally_samples s, double *slope)
+static tally_status central_difference(tally_estimator *e, const tally_real *at,
+                                       tally_samples s, double *derivative)
 {
     inner *x = e->inner;
     double h = ((const zeroth *)e->options)->distance;
     tally_score ahead, behind;
 
-    TALLY_TRY(look(e, at, s, h, &ahead));
-    TALLY_TRY(look(e, at, s, -h, &behind));
-    *slope = s.weight * (ahead.loss_sum - behind.loss_sum) / (2 * h);
-    x->seen.loss_sum += (ahead.loss_sum + behind.loss_sum) / (2 * (double)x->d.count);
-    x->seen.correct = ahead.correct;
-    x->seen.count = ahead.count;
+    TALLY_TRY(evaluate(e, at, s, h, &ahead));
+    TALLY_TRY(evaluate(e, at, s, -h, &behind));
+    *derivative = s.weight * (ahead.loss_sum - behind.loss_sum) / (2 * h);
+    x->score.loss_sum += (ahead.loss_sum + behind.loss_sum) / (2 * (double)x->d.count);
+    x->score.correct = ahead.correct;
+    x->score.count = ahead.count;
     return TALLY_OK;
 }
 
-static tally_status look_ahead(tally_estimator *e, const tally_real *at,
-                               tally_samples s, double *slope)
+static tally_status forward_difference(tally_estimator *e, const tally_real *at,
+                                       tally_samples s, double *derivative)
 {
     double h = ((const zeroth *)e->options)->distance;
     tally_score ahead;
 
-    TALLY_TRY(look(e, at, s, h, &ahead));
-    *slope = s.weight * (ahead.loss_sum - ((inner *)e->inner)->seen.loss_sum) / h;
+    TALLY_TRY(evaluate(e, at, s, h, &ahead));
+    *derivative = s.weight * (ahead.loss_sum - ((inner *)e->inner)->score.loss_sum) / h;
     return TALLY_OK;
 }
 
@@ -93,13 +94,13 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
     inner *x = e->inner;
     bool central = ((const zeroth *)e->options)->difference == CENTRAL;
 
-    x->seen = (tally_score){0};
-    if (!central) TALLY_TRY(e->of->ops->value(e->of, at, s, &x->seen));
+    x->score = (tally_score){0};
+    if (!central) TALLY_TRY(e->of->ops->value(e->of, at, s, &x->score));
     TALLY_TRY(estimator_directions_estimate(
-        e, &x->d, central ? look_around : look_ahead, at, s, g, l));
-    score->loss_sum += x->seen.loss_sum;
-    score->correct += x->seen.correct;
-    score->count += x->seen.count;
+        e, &x->d, central ? central_difference : forward_difference, at, s, g, l));
+    score->loss_sum += x->score.loss_sum;
+    score->correct += x->score.correct;
+    score->count += x->score.count;
     return TALLY_OK;
 }
 

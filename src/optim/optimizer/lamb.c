@@ -47,9 +47,9 @@ static void direction(const part *p, const tally_two_moments_weights *a,
         u[i] = a->step * m[i] / (sqrt(v[i]) * a->root + a->epsilon) + p->decay * w[i];
 }
 
-static void gather(size_t n, const tally_two_moments_weights *a,
-                   const tally_real *restrict g, tally_real *restrict m,
-                   tally_real *restrict v)
+static void update_moments(size_t n, const tally_two_moments_weights *a,
+                           const tally_real *restrict g, tally_real *restrict m,
+                           tally_real *restrict v)
 {
     for (size_t i = 0; i < n; i++) {
         m[i] = a->beta1 * m[i] + a->rest1 * g[i];
@@ -75,17 +75,17 @@ static void move(const tally_rule *r, const tally_two_moments_weights *a,
                  const tally_tensor *x, double rate, tally_real *w)
 {
     size_t blocks = (x->span.count + BLOCK - 1) / BLOCK;
-    double of_w = 0, of_u = 0;
+    double w_squares = 0, u_squares = 0;
     tally_real u[BLOCK];
 
     for (size_t n = 0; n < blocks && x->decays; n++) {
         part p = part_of(r, x, n, w);
 
         direction(&p, a, u);
-        of_w += tally_dot(p.w, p.w, p.n);
-        of_u += tally_dot(u, u, p.n);
+        w_squares += tally_dot(p.w, p.w, p.n);
+        u_squares += tally_dot(u, u, p.n);
     }
-    if (of_w > 0 && of_u > 0) rate *= sqrt(of_w / of_u);
+    if (w_squares > 0 && u_squares > 0) rate *= sqrt(w_squares / u_squares);
     for (size_t n = 0; n < blocks; n++) {
         part p = part_of(r, x, n, w);
 
@@ -101,7 +101,7 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
     const tally_step unit = {.number = t->number, .rate = 1};
     tally_two_moments_weights a = tally_two_moments_weights_of(r->options, &unit);
 
-    gather(s.count, &a, agreed.values, r->state.at[0], r->state.at[1]);
+    update_moments(s.count, &a, agreed.values, r->state.at[0], r->state.at[1]);
     for (size_t k = 0; k < r->layout->count; k++)
         move(r, &a, &r->layout->tensors[k], t->rate, w);
     return TALLY_OK;

@@ -33,10 +33,10 @@ static const tally_option options[] = {
 static double local_rate(const lars *o, const tally_tensor *x, const tally_real *g,
                          const tally_real *w)
 {
-    double of_w = sqrt(tally_dot(w, w, x->span.count));
-    double of_g = sqrt(tally_dot(g, g, x->span.count)) + o->decay * of_w;
+    double w_norm = sqrt(tally_dot(w, w, x->span.count));
+    double g_norm = sqrt(tally_dot(g, g, x->span.count)) + o->decay * w_norm;
 
-    return x->decays && of_w > 0 && of_g > 0 ? o->trust * of_w / of_g : o->free;
+    return x->decays && w_norm > 0 && g_norm > 0 ? o->trust * w_norm / g_norm : o->free;
 }
 
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,

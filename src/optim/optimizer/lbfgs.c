@@ -96,13 +96,13 @@ static void direct(tally_rule *r, const tally_real *g, tally_real *d)
 }
 
 static void learn(tally_rule *r, const tally_real *s, const tally_real *y,
-                  tally_real *room)
+                  tally_real *workspace)
 {
     size_t n = r->layout->length;
     double *pairs = r->state.at[PAIRS], sy = tally_dot(s, y, n);
     pair next = pair_at(r, (uint64_t)*pairs);
 
-    (void)room;
+    (void)workspace;
     if (!(sy > 1e-10)) return;
     memcpy(next.s, s, n * sizeof *s);
     memcpy(next.y, y, n * sizeof *y);

@@ -24,11 +24,11 @@ static const tally_option options[] = {
     TALLY_OPTION(REAL, lion, decay, "0", "[0, inf)", "decoupled weight decay"),
     TALLY_END};
 
-typedef struct weights {
+typedef struct coefficients {
     tally_real old1, new1, old2, new2, rate;
-} weights;
+} coefficients;
 
-static void move(const tally_stretch *p, weights a, const tally_real *restrict g,
+static void move(const tally_stretch *p, coefficients a, const tally_real *restrict g,
                  tally_real *restrict m, tally_real *restrict w)
 {
     for (size_t i = p->first; i < p->end; i++) {
@@ -44,8 +44,9 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
 {
     const lion *o = r->options;
     tally_stretches all = tally_stretches_of(r->layout, s, 0, t->rate * o->decay);
-    weights a = {(tally_real)o->beta1, (tally_real)(1 - o->beta1), (tally_real)o->beta2,
-                 (tally_real)(1 - o->beta2), (tally_real)t->rate};
+    coefficients a = {(tally_real)o->beta1, (tally_real)(1 - o->beta1),
+                      (tally_real)o->beta2, (tally_real)(1 - o->beta2),
+                      (tally_real)t->rate};
     tally_stretch p;
 
     while (tally_stretches_next(&all, &p))

@@ -32,11 +32,11 @@ tally_status tally_multiplicative_start(tally_rule *r, tally_real *w)
     return TALLY_OK;
 }
 
-typedef struct weights {
+typedef struct coefficients {
     tally_real keep, rest, root, clip;
-} weights;
+} coefficients;
 
-static void normalise(size_t n, weights a, const tally_real *restrict g,
+static void normalise(size_t n, coefficients a, const tally_real *restrict g,
                       tally_real *restrict v, tally_real *restrict h)
 {
     for (size_t i = 0; i < n; i++) {
@@ -58,9 +58,9 @@ void tally_multiplicative_walk(tally_rule *r, const tally_step *t, tally_span s,
     const tally_multiplicative *o = r->options;
     const tally_real *most = r->state.at[1];
     tally_real *v = r->state.at[0];
-    weights a = {(tally_real)o->beta, (tally_real)(1 - o->beta),
-                 (tally_real)(1 / sqrt(1 - pow(o->beta, (double)t->number))),
-                 (tally_real)o->clip};
+    coefficients a = {(tally_real)o->beta, (tally_real)(1 - o->beta),
+                      (tally_real)(1 / sqrt(1 - pow(o->beta, (double)t->number))),
+                      (tally_real)o->clip};
     tally_multiplicative_piece p;
     size_t end = s.first + s.count;
 

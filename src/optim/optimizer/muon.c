@@ -34,12 +34,12 @@ static const tally_option options[] = {
     TALLY_END};
 
 /* r->inner.  The short side of a matrix is the one with fewer rows or columns. */
-typedef struct room {
+typedef struct workspace {
     tally_real *x;            /* the matrices, as the weights lie */
     tally_real *next;         /* as long as the longest of them */
     tally_real *gram, *cubed; /* the greatest short side squared, each */
     tally_span *spans;        /* of the tensors */
-} room;
+} workspace;
 
 static size_t rows_of(const tally_tensor *t)
 {
@@ -58,7 +58,7 @@ static size_t short_side(const tally_tensor *t)
 
 static void close(tally_rule *r)
 {
-    room *x = r->inner;
+    workspace *x = r->inner;
 
     if (!x) return;
     free(x->x);
@@ -73,7 +73,7 @@ static tally_status open(tally_rule *r)
 {
     const tally_layout *layout = r->layout;
     size_t longest = 0, side = 0;
-    room *x = r->inner = calloc(1, sizeof *x);
+    workspace *x = r->inner = calloc(1, sizeof *x);
 
     if (!x) return TALLY_FAIL(MEMORY, "no memory for optimizer muon");
     x->spans = calloc(layout->count, sizeof *x->spans);
@@ -93,7 +93,7 @@ static tally_status open(tally_rule *r)
 }
 
 /* next <- a x + (b G + c G^2) x with G = x x', or the same from the right with x' x. */
-static void iterate(const tally_tensor *t, const room *r, const tally_real *x)
+static void iterate(const tally_tensor *t, const workspace *r, const tally_real *x)
 {
     static const tally_real a = (tally_real)3.4445, b = (tally_real)-4.7750,
                             c = (tally_real)2.0315;
@@ -116,18 +116,18 @@ static void iterate(const tally_tensor *t, const room *r, const tally_real *x)
 }
 
 /* One piece of dealt work: matrix k. */
-static tally_status make_orthogonal(void *of, size_t k)
+static tally_status orthogonalize(void *of, size_t k)
 {
     const tally_rule *r = of;
     const muon *o = r->options;
-    const room *inner = r->inner;
+    const workspace *inner = r->inner;
     const tally_tensor *t = &r->layout->tensors[k];
     tally_real *x = inner->x + t->span.first;
     double norm = sqrt(tally_dot(x, x, t->span.count));
-    const tally_real shorter = (tally_real)(norm > 0 ? 1 / norm : 0);
+    const tally_real scale = (tally_real)(norm > 0 ? 1 / norm : 0);
 
     for (size_t i = 0; i < t->span.count; i++)
-        x[i] *= shorter;
+        x[i] *= scale;
     for (uint64_t n = 0; n < o->rounds; n++) {
         iterate(t, inner, x);
         for (size_t i = 0; i < t->span.count; i++)
@@ -136,11 +136,11 @@ static tally_status make_orthogonal(void *of, size_t k)
     return TALLY_OK;
 }
 
-static void gather(const tally_rule *r, const tally_real *restrict g)
+static void update_momentum(const tally_rule *r, const tally_real *restrict g)
 {
     const muon *o = r->options;
     const tally_real beta = (tally_real)o->beta;
-    tally_real *restrict m = r->state.at[0], *restrict u = ((room *)r->inner)->x;
+    tally_real *restrict m = r->state.at[0], *restrict u = ((workspace *)r->inner)->x;
 
     for (size_t i = 0; i < r->layout->length; i++) {
         m[i] = beta * m[i] + g[i];
@@ -153,21 +153,21 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
 {
     const muon *o = r->options;
     const tally_layout *layout = r->layout;
-    const room *inner = r->inner;
+    const workspace *inner = r->inner;
     const tally_oracle *all = t->oracle;
 
     (void)s;
-    gather(r, agreed.values);
+    update_momentum(r, agreed.values);
     if (all)
-        TALLY_TRY(all->deal(all->context, make_orthogonal, r, layout->count,
-                            inner->spans, inner->x));
+        TALLY_TRY(all->deal(all->context, orthogonalize, r, layout->count, inner->spans,
+                            inner->x));
     for (size_t k = 0; k < layout->count; k++) {
         const tally_tensor *x = &layout->tensors[k];
-        double slim = (double)rows_of(x) / (double)columns_of(x);
-        const tally_real step = (tally_real)(t->rate * sqrt(slim > 1 ? slim : 1));
+        double aspect = (double)rows_of(x) / (double)columns_of(x);
+        const tally_real step = (tally_real)(t->rate * sqrt(aspect > 1 ? aspect : 1));
         const tally_real shrink = x->decays ? (tally_real)(t->rate * o->decay) : 0;
 
-        if (!all) TALLY_TRY(make_orthogonal(r, k));
+        if (!all) TALLY_TRY(orthogonalize(r, k));
         for (size_t i = x->span.first; i < x->span.first + x->span.count; i++)
             w[i] -= shrink * w[i] + step * inner->x[i];
     }

@@ -23,13 +23,13 @@
 #include <string.h>
 
 /* One step; vectors in r->inner. */
-typedef struct walk {
+typedef struct line_state {
     const tally_oracle *oracle;
     size_t length;
-    const tally_real *from;        /* w before the step */
-    tally_real *d, *to, *g, *room; /* `to` and g: of the last look, at t */
+    const tally_real *from;             /* w before the step */
+    tally_real *d, *to, *g, *workspace; /* `to` and g: of the last look, at t */
     double t;
-} walk;
+} line_state;
 
 tally_status tally_quasi_newton_open(tally_rule *r)
 {
@@ -44,9 +44,9 @@ void tally_quasi_newton_close(tally_rule *r)
     free(r->inner);
 }
 
-static tally_status look(void *context, double t, double *f, double *slope)
+static tally_status evaluate(void *context, double t, double *f, double *slope)
 {
-    walk *x = context;
+    line_state *x = context;
 
     for (size_t i = 0; i < x->length; i++)
         x->to[i] = x->from[i] + (tally_real)t * x->d[i];
@@ -57,7 +57,7 @@ static tally_status look(void *context, double t, double *f, double *slope)
 }
 
 /* The sum and the greatest of absolute values. */
-static void measure(const tally_real *v, size_t n, double *sum, double *most)
+static void norms(const tally_real *v, size_t n, double *sum, double *most)
 {
     *sum = *most = 0;
     for (size_t i = 0; i < n; i++) {
@@ -69,7 +69,7 @@ static void measure(const tally_real *v, size_t n, double *sum, double *most)
 }
 
 /* The slope along d, which becomes -g, and nothing known, where it hardly descends. */
-static double look_downhill(walk *x, const tally_real *g, double *pairs)
+static double ensure_descent(line_state *x, const tally_real *g, double *pairs)
 {
     size_t n = x->length;
     double slope = tally_dot(g, x->d, n), square = tally_dot(g, g, n);
@@ -81,35 +81,38 @@ static double look_downhill(walk *x, const tally_real *g, double *pairs)
     return -square;
 }
 
-static tally_status search(const tally_rule *r, walk *x, double first, double slope)
+static tally_status search(const tally_rule *r, line_state *x, double first,
+                           double slope)
 {
     const tally_quasi_newton *o = r->options;
-    const tally_line line = {look, x};
+    const tally_line line = {evaluate, x};
     tally_line_point at = {.slope = slope};
     double sum, reach;
 
-    if (o->search == TALLY_SEARCH_NONE) return look(x, first, &at.f, &at.slope);
-    measure(x->d, x->length, &sum, &reach);
+    if (o->search == TALLY_SEARCH_NONE) return evaluate(x, first, &at.f, &at.slope);
+    norms(x->d, x->length, &sum, &reach);
     TALLY_TRY(x->oracle->slope(x->oracle->context, NULL, NULL, &at.f));
     TALLY_TRY(tally_wolfe(&line, first, reach, &at));
-    if (at.t < x->t || at.t > x->t) return look(x, at.t, &at.f, &at.slope);
+    if (at.t < x->t || at.t > x->t) return evaluate(x, at.t, &at.f, &at.slope);
     return TALLY_OK;
 }
 
 tally_status tally_quasi_newton_apply(tally_rule *r, const tally_step *t,
-                                      const tally_curvature *known, const tally_real *g,
-                                      tally_real *w)
+                                      const tally_curvature *curvature,
+                                      const tally_real *g, tally_real *w)
 {
     size_t n = r->layout->length;
-    tally_real *room = r->inner;
-    walk x = {t->oracle, n, w, room, room + n, room + 2 * n, room + 3 * n, 0};
+    tally_real *workspace = r->inner;
+    line_state x = {
+        t->oracle,         n, w, workspace, workspace + n, workspace + 2 * n,
+        workspace + 3 * n, 0};
     double *pairs = r->state.at[0], first = t->rate, sum, most;
 
-    measure(g, n, &sum, &most);
+    norms(g, n, &sum, &most);
     if (!(sum > 0) || !(t->rate > 0)) return TALLY_OK;
     if (*pairs < 1) first *= fmin(1, 1 / sum);
-    known->direct(r, g, x.d);
-    double slope = look_downhill(&x, g, pairs);
+    curvature->direct(r, g, x.d);
+    double slope = ensure_descent(&x, g, pairs);
     if (slope > -1e-14) return TALLY_OK; /* nothing to gain, as in PyTorch */
     TALLY_TRY(search(r, &x, first, slope));
     if (!(x.t > 0)) {
@@ -121,6 +124,6 @@ tally_status tally_quasi_newton_apply(tally_rule *r, const tally_step *t,
         x.d[i] *= (tally_real)x.t;
         x.g[i] -= g[i];
     }
-    known->learn(r, x.d, x.g, x.room);
+    curvature->learn(r, x.d, x.g, x.workspace);
     return TALLY_OK;
 }

@@ -11,7 +11,7 @@ typedef struct tally_curvature {
     void (*direct)(tally_rule *r, const tally_real *g, tally_real *d);
     /* A step s changed the gradient by y.  room: as long. */
     void (*learn)(tally_rule *r, const tally_real *s, const tally_real *y,
-                  tally_real *room);
+                  tally_real *workspace);
 } tally_curvature;
 
 typedef enum tally_search { TALLY_SEARCH_WOLFE, TALLY_SEARCH_NONE } tally_search;

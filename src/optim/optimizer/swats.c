@@ -43,12 +43,12 @@ static const tally_slot slots[] = {
     TALLY_END
 };
 
-typedef struct weights {
+typedef struct coefficients {
     tally_real keep1, rest1, keep2, rest2, step, epsilon;
-} weights;
+} coefficients;
 
 /* p <- the step of n weights, all of them from the same index on. */
-static void step_of(size_t n, weights a, const tally_real *restrict g,
+static void step_of(size_t n, coefficients a, const tally_real *restrict g,
                     tally_real *restrict m, tally_real *restrict v,
                     tally_real *restrict p)
 {
@@ -67,12 +67,12 @@ static double move_as_adam(tally_rule *r, const tally_step *t, const tally_real 
     tally_real *m = r->state.at[MEAN], *v = r->state.at[SQUARE], p[BLOCK];
     double number = (double)t->number, size = 0, slope = 0;
     double root = sqrt(1 - pow(o->beta2, number));
-    const weights a = {(tally_real)o->beta1,
-                       (tally_real)(1 - o->beta1),
-                       (tally_real)o->beta2,
-                       (tally_real)(1 - o->beta2),
-                       (tally_real)(t->rate * root / (1 - pow(o->beta1, number))),
-                       (tally_real)o->epsilon};
+    const coefficients a = {(tally_real)o->beta1,
+                            (tally_real)(1 - o->beta1),
+                            (tally_real)o->beta2,
+                            (tally_real)(1 - o->beta2),
+                            (tally_real)(t->rate * root / (1 - pow(o->beta1, number))),
+                            (tally_real)o->epsilon};
 
     for (size_t first = 0; first < r->layout->length; first += BLOCK) {
         size_t left = r->layout->length - first, n = left < BLOCK ? left : BLOCK;

@@ -44,27 +44,27 @@ static const tally_option options[] = {
     TALLY_END};
 
 /* r->inner: vectors as long as the weights. */
-typedef struct room {
+typedef struct workspace {
     tally_real *u, *product, *other, *at, *best;
-} room;
+} workspace;
 
 static tally_status open(tally_rule *r)
 {
     size_t n = r->layout->length;
     tally_real *all = tally_allocate(n, 5 * sizeof *all);
-    room *x = r->inner = calloc(1, sizeof *x);
+    workspace *x = r->inner = calloc(1, sizeof *x);
 
     if (!x || !all) {
         free(all);
         return TALLY_FAIL(MEMORY, "no memory for optimizer third_order");
     }
-    *x = (room){all, all + n, all + 2 * n, all + 3 * n, all + 4 * n};
+    *x = (workspace){all, all + n, all + 2 * n, all + 3 * n, all + 4 * n};
     return TALLY_OK;
 }
 
 static void close(tally_rule *r)
 {
-    room *x = r->inner;
+    workspace *x = r->inner;
 
     if (x) free(x->u);
     free(x);
@@ -74,7 +74,7 @@ static void close(tally_rule *r)
 typedef struct search {
     const third_order *o;
     const tally_oracle *oracle;
-    const room *room;
+    const workspace *workspace;
     const tally_real *w;
     size_t n;
 } search;
@@ -90,9 +90,9 @@ static bool normalise(tally_real *v, size_t n)
     return true;
 }
 
-static void draw(const search *x, uint64_t step, uint64_t k)
+static void random_direction(const search *x, uint64_t step, uint64_t k)
 {
-    tally_real *u = x->room->u;
+    tally_real *u = x->workspace->u;
     double pair[2];
 
     for (size_t i = 0; i < x->n; i++) {
@@ -103,9 +103,9 @@ static void draw(const search *x, uint64_t step, uint64_t k)
 }
 
 /* Frees u of what curves up.  *curve <- <u, H u>, 0 where that is no more than noise. */
-static tally_status flatten(const search *x, double *curve)
+static tally_status remove_positive_curvature(const search *x, double *curve)
 {
-    tally_real *u = x->room->u, *hu = x->room->product;
+    tally_real *u = x->workspace->u, *hu = x->workspace->product;
     double greatest = 0;
 
     for (uint64_t k = 0; k < x->o->rounds; k++) {
@@ -125,13 +125,14 @@ static tally_status flatten(const search *x, double *curve)
 static tally_status differentiate(const search *x, double *third)
 {
     const double h = 1e-2 * x->o->reach;
-    tally_real *u = x->room->u, *up = x->room->product, *down = x->room->other;
+    tally_real *u = x->workspace->u, *up = x->workspace->product,
+               *down = x->workspace->other;
 
     for (int side = 1; side >= -1; side -= 2) {
         for (size_t i = 0; i < x->n; i++)
-            x->room->at[i] = x->w[i] + (tally_real)(side * h) * u[i];
-        TALLY_TRY(
-            x->oracle->curve(x->oracle->context, x->room->at, u, side > 0 ? up : down));
+            x->workspace->at[i] = x->w[i] + (tally_real)(side * h) * u[i];
+        TALLY_TRY(x->oracle->curve(x->oracle->context, x->workspace->at, u,
+                                   side > 0 ? up : down));
     }
     for (size_t i = 0; i < x->n; i++)
         up[i] = (tally_real)(((double)up[i] - (double)down[i]) / (2 * h));
@@ -142,7 +143,7 @@ static tally_status differentiate(const search *x, double *third)
 /* Turns u to where the third derivative falls fastest. */
 static tally_status descend_third(const search *x, double *third)
 {
-    tally_real *u = x->room->u, *slope = x->room->product;
+    tally_real *u = x->workspace->u, *slope = x->workspace->product;
 
     for (uint64_t k = 0; k < x->o->rounds; k++) {
         TALLY_TRY(differentiate(x, third));
@@ -156,29 +157,29 @@ static tally_status descend_third(const search *x, double *third)
 }
 
 /* room->best <- the way out that falls fastest; *fall <- how fast, below 0. */
-static tally_status find_way(const search *x, uint64_t step, double *fall)
+static tally_status find_escape(const search *x, uint64_t step, double *descent)
 {
     bool curved = false;
 
-    *fall = 0;
+    *descent = 0;
     for (uint64_t k = 0; k < x->o->draws; k++) {
         double rate = 0;
 
-        draw(x, step, k);
-        TALLY_TRY(flatten(x, &rate));
+        random_direction(x, step, k);
+        TALLY_TRY(remove_positive_curvature(x, &rate));
         bool curves = rate < 0;
         if (!curves && curved) continue;
         if (!curves) TALLY_TRY(descend_third(x, &rate));
-        if (curves == curved && rate >= *fall) continue;
+        if (curves == curved && rate >= *descent) continue;
         curved = curves;
-        *fall = rate;
-        memcpy(x->room->best, x->room->u, x->n * sizeof *x->room->u);
+        *descent = rate;
+        memcpy(x->workspace->best, x->workspace->u, x->n * sizeof *x->workspace->u);
     }
     return TALLY_OK;
 }
 
 /* w <- w + t best for the longest t that lowers the loss, to either side. */
-static tally_status leave(const search *x, tally_real *w)
+static tally_status escape(const search *x, tally_real *w)
 {
     double now, there;
 
@@ -188,11 +189,12 @@ static tally_status leave(const search *x, tally_real *w)
             double t = ldexp(x->o->reach, -halved);
 
             for (size_t i = 0; i < x->n; i++)
-                x->room->at[i] = w[i] + (tally_real)(side * t) * x->room->best[i];
-            TALLY_TRY(x->oracle->slope(x->oracle->context, x->room->at, x->room->other,
-                                       &there));
+                x->workspace->at[i] =
+                    w[i] + (tally_real)(side * t) * x->workspace->best[i];
+            TALLY_TRY(x->oracle->slope(x->oracle->context, x->workspace->at,
+                                       x->workspace->other, &there));
             if (!(there < now)) continue;
-            memcpy(w, x->room->at, x->n * sizeof *w);
+            memcpy(w, x->workspace->at, x->n * sizeof *w);
             return TALLY_OK;
         }
     return TALLY_OK;
@@ -204,13 +206,13 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
     const third_order *o = r->options;
     const search x = {o, t->oracle, r->inner, w, s.count};
     const tally_real rate = (tally_real)t->rate;
-    double norm = sqrt(tally_dot(agreed.values, agreed.values, s.count)), fall = 0;
+    double norm = sqrt(tally_dot(agreed.values, agreed.values, s.count)), descent = 0;
 
     for (size_t i = 0; i < s.count; i++)
         w[i] -= rate * agreed.values[i];
     if (norm > o->still || !(t->rate > 0)) return TALLY_OK;
-    TALLY_TRY(find_way(&x, t->number, &fall));
-    return fall < 0 ? leave(&x, w) : TALLY_OK;
+    TALLY_TRY(find_escape(&x, t->number, &descent));
+    return descent < 0 ? escape(&x, w) : TALLY_OK;
 }
 
 const tally_rule_ops tally_rule_third_order = {

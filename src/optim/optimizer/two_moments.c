@@ -44,10 +44,10 @@ static void move(const tally_stretch *p, tally_two_moments_weights a,
     tally_real *restrict m = mv[0], *restrict v = mv[1];
 
     for (size_t i = p->first; i < p->end; i++) {
-        tally_real slope = g[i] + p->l2 * w[i];
+        tally_real gradient = g[i] + p->l2 * w[i];
 
-        m[i] = a.beta1 * m[i] + a.rest1 * slope;
-        v[i] = a.beta2 * v[i] + a.rest2 * slope * slope;
+        m[i] = a.beta1 * m[i] + a.rest1 * gradient;
+        v[i] = a.beta2 * v[i] + a.rest2 * gradient * gradient;
         w[i] -= p->shrink * w[i] + a.step * m[i] / (sqrt(v[i]) * a.root + a.epsilon);
     }
 }

@@ -12,36 +12,36 @@
 #include <math.h>
 #include <stdbool.h>
 
-enum { LOOKS_MOST = 25 }; /* beyond the first */
+enum { MAX_EVALUATIONS = 25 }; /* beyond the first */
 
 typedef struct search {
     const tally_line *line;
     tally_line_point start;
-    int looks;
+    int evaluations;
 } search;
 
 static tally_status look(search *x, double t, tally_line_point *at)
 {
     at->t = t;
-    x->looks++;
+    x->evaluations++;
     return x->line->look(x->line->context, t, &at->f, &at->slope);
 }
 
 /* So is what is not finite. */
-static bool is_high(const search *x, const tally_line_point *at)
+static bool fails_armijo(const search *x, const tally_line_point *at)
 {
     return !(at->f <= x->start.f + 1e-4 * at->t * x->start.slope);
 }
 
-static bool is_flat(const search *x, const tally_line_point *at)
+static bool meets_curvature(const search *x, const tally_line_point *at)
 {
     return fabs(at->slope) <= -0.9 * x->start.slope;
 }
 
 /* Where the cubic with these values and slopes is lowest, within bounds; their middle
  * when it is so nowhere. */
-static double lowest(const tally_line_point *a, const tally_line_point *b, double least,
-                     double most)
+static double cubic_minimum(const tally_line_point *a, const tally_line_point *b,
+                            double least, double most)
 {
     const tally_line_point *left = a->t <= b->t ? a : b, *right = a->t <= b->t ? b : a;
     double d1 =
@@ -56,21 +56,22 @@ static double lowest(const tally_line_point *a, const tally_line_point *b, doubl
 
 /* Goes on until a minimum lies between *low, which is low enough, and *high; true in
  * *done: *low will do. */
-static tally_status enclose(search *x, double first, tally_line_point *low,
+static tally_status bracket(search *x, double first, tally_line_point *low,
                             tally_line_point *high, bool *done)
 {
     tally_line_point at;
 
     *low = x->start;
     TALLY_TRY(look(x, first, &at));
-    while (x->looks <= LOOKS_MOST) {
+    while (x->evaluations <= MAX_EVALUATIONS) {
         *high = at;
-        if (is_high(x, &at) || (x->looks > 2 && at.f >= low->f)) return TALLY_OK;
+        if (fails_armijo(x, &at) || (x->evaluations > 2 && at.f >= low->f))
+            return TALLY_OK;
         *high = *low;
         *low = at;
-        *done = is_flat(x, &at);
+        *done = meets_curvature(x, &at);
         if (*done || at.slope >= 0) return TALLY_OK;
-        double t = lowest(high, low, at.t + 0.01 * (at.t - high->t), 10 * at.t);
+        double t = cubic_minimum(high, low, at.t + 0.01 * (at.t - high->t), 10 * at.t);
 
         TALLY_TRY(look(x, t, &at));
     }
@@ -82,13 +83,13 @@ static double next_trial(const tally_line_point *low, const tally_line_point *hi
                          bool *close)
 {
     double least = fmin(low->t, high->t), most = fmax(low->t, high->t);
-    double rim = 0.1 * (most - least), t = lowest(low, high, least, most);
+    double margin = 0.1 * (most - least), t = cubic_minimum(low, high, least, most);
     bool again = *close || t >= most || t <= least;
 
-    *close = fmin(most - t, t - least) < rim;
+    *close = fmin(most - t, t - least) < margin;
     if (!*close || !again) return t;
     *close = false;
-    return most - t < t - least ? most - rim : least + rim;
+    return most - t < t - least ? most - margin : least + margin;
 }
 
 tally_status tally_wolfe(const tally_line *line, double first, double reach,
@@ -98,14 +99,15 @@ tally_status tally_wolfe(const tally_line *line, double first, double reach,
     tally_line_point high = *at, next;
     bool done = false, close = false;
 
-    TALLY_TRY(enclose(&x, first, at, &high, &done));
-    while (!done && x.looks <= LOOKS_MOST && fabs(high.t - at->t) * reach >= 1e-9) {
+    TALLY_TRY(bracket(&x, first, at, &high, &done));
+    while (!done && x.evaluations <= MAX_EVALUATIONS &&
+           fabs(high.t - at->t) * reach >= 1e-9) {
         TALLY_TRY(look(&x, next_trial(at, &high, &close), &next));
-        if (is_high(&x, &next) || next.f >= at->f) {
+        if (fails_armijo(&x, &next) || next.f >= at->f) {
             high = next;
             continue;
         }
-        done = is_flat(&x, &next);
+        done = meets_curvature(&x, &next);
         if (next.slope * (high.t - at->t) >= 0) high = *at;
         *at = next;
     }

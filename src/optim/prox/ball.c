@@ -21,16 +21,16 @@ static const tally_option options[] = {
     TALLY_OPTION(REAL, ball, radius, "3", "(0, inf)", "maximum norm of a group"),
     TALLY_END};
 
-static void shorten(const void *opened, double rate, size_t count, size_t stride,
-                    tally_real *w)
+static void shrink(const void *opened, double rate, size_t count, size_t stride,
+                   tally_real *w)
 {
     const ball *o = opened;
     double norm = tally_prox_norm(count, stride, w);
-    const tally_real keep = (tally_real)(o->radius / norm);
+    const tally_real factor = (tally_real)(o->radius / norm);
 
     (void)rate;
     for (size_t i = 0; norm > o->radius && i < count; i++)
-        w[i * stride] *= keep;
+        w[i * stride] *= factor;
 }
 
 const tally_prox_ops tally_prox_ball = {
@@ -39,5 +39,5 @@ const tally_prox_ops tally_prox_ball = {
               .paper = "arXiv:1207.0580",
               .options = options,
               .options_size = sizeof(ball)},
-    .group = shorten,
+    .group = shrink,
 };

@@ -24,13 +24,13 @@ static const tally_option options[] = {
 static void each(const void *opened, double rate, size_t count, tally_real *w)
 {
     const elastic *o = opened;
-    const tally_real near = (tally_real)(rate * o->l1);
-    const tally_real keep = (tally_real)(1 / (1 + rate * o->l2));
+    const tally_real threshold = (tally_real)(rate * o->l1);
+    const tally_real factor = (tally_real)(1 / (1 + rate * o->l2));
 
     for (size_t i = 0; i < count; i++) {
-        tally_real above = w[i] > near ? w[i] - near : 0;
+        tally_real above = w[i] > threshold ? w[i] - threshold : 0;
 
-        w[i] = keep * (w[i] < -near ? w[i] + near : above);
+        w[i] = factor * (w[i] < -threshold ? w[i] + threshold : above);
     }
 }
 

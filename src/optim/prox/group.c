@@ -20,15 +20,15 @@ static const tally_option options[] = {
                  "coefficient of the sum of group norms"),
     TALLY_END};
 
-static void shorten(const void *opened, double rate, size_t count, size_t stride,
-                    tally_real *w)
+static void shrink(const void *opened, double rate, size_t count, size_t stride,
+                   tally_real *w)
 {
     const group *o = opened;
-    double norm = tally_prox_norm(count, stride, w), less = rate * o->strength;
-    const tally_real keep = (tally_real)(norm > less ? 1 - less / norm : 0);
+    double norm = tally_prox_norm(count, stride, w), threshold = rate * o->strength;
+    const tally_real factor = (tally_real)(norm > threshold ? 1 - threshold / norm : 0);
 
     for (size_t i = 0; i < count; i++)
-        w[i * stride] *= keep;
+        w[i * stride] *= factor;
 }
 
 const tally_prox_ops tally_prox_group = {
@@ -37,5 +37,5 @@ const tally_prox_ops tally_prox_group = {
               .paper = "Yuan and Lin 2006",
               .options = options,
               .options_size = sizeof(group)},
-    .group = shorten,
+    .group = shrink,
 };

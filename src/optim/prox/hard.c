@@ -22,10 +22,10 @@ static const tally_option options[] = {TALLY_OPTION(REAL, hard, strength, "1e-5"
 static void each(const void *opened, double rate, size_t count, tally_real *w)
 {
     const hard *o = opened;
-    const tally_real bar = (tally_real)(2 * rate * o->strength);
+    const tally_real threshold = (tally_real)(2 * rate * o->strength);
 
     for (size_t i = 0; i < count; i++)
-        w[i] = w[i] * w[i] > bar ? w[i] : 0;
+        w[i] = w[i] * w[i] > threshold ? w[i] : 0;
 }
 
 const tally_prox_ops tally_prox_hard = {

@@ -24,12 +24,12 @@ static const tally_option options[] = {TALLY_OPTION(REAL, soft, strength, "1e-4"
 static void each(const void *opened, double rate, size_t count, tally_real *w)
 {
     const soft *o = opened;
-    const tally_real near = (tally_real)(rate * o->strength);
+    const tally_real threshold = (tally_real)(rate * o->strength);
 
     for (size_t i = 0; i < count; i++) {
-        tally_real above = w[i] > near ? w[i] - near : 0;
+        tally_real above = w[i] > threshold ? w[i] - threshold : 0;
 
-        w[i] = w[i] < -near ? w[i] + near : above;
+        w[i] = w[i] < -threshold ? w[i] + threshold : above;
     }
 }
 

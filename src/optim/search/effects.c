@@ -33,12 +33,12 @@ static double variance_of(const double *v, size_t n)
     return sum / (double)n;
 }
 
-static double place_of(const tally_range *r, size_t i)
+static double position_of(const tally_range *r, size_t i)
 {
-    double place = (double)i / (TALLY_EFFECT_PLACES - 1);
+    double position = (double)i / (TALLY_EFFECT_PLACES - 1);
 
-    if (!r->count) return place;
-    return (fmin(floor(place * r->count), r->count - 1) + 0.5) / r->count;
+    if (!r->count) return position;
+    return (fmin(floor(position * r->count), r->count - 1) + 0.5) / r->count;
 }
 
 /* x <- a point of the cube. */
@@ -61,7 +61,7 @@ static void find_one(const tally_search *s, const tally_gp *p, size_t d,
     for (size_t i = 0; i < TALLY_EFFECT_PLACES; i++) {
         for (size_t k = 0; k < OTHERS; k++) {
             draw(s, k, x);
-            x[d] = place_of(&s->ranges[d], i);
+            x[d] = position_of(&s->ranges[d], i);
             at[k] = tally_gp_predict(p, x, NULL);
         }
         loss[i] = mean_of(at, OTHERS);

@@ -34,13 +34,13 @@ enum { DRAWN = 600, NEAR = 200, STEPS = 30 };
 /* What a choice is made with. */
 typedef struct choice {
     const tally_search *search;
-    tally_gp process;
+    tally_gp gp;
     double best, margin; /* of the losses that the process has seen */
     size_t trial;
     uint64_t draws;
 } choice;
 
-static double chance(choice *c)
+static double next_uniform(choice *c)
 {
     return tally_random_uniform(c->search->seed, TALLY_FOR_TRIALS, c->trial,
                                 TALLY_RANGES_MOST + c->draws++);
@@ -48,7 +48,7 @@ static double chance(choice *c)
 
 static double expected_improvement(const choice *c, const double *x)
 {
-    double s, m = tally_gp_predict(&c->process, x, &s);
+    double s, m = tally_gp_predict(&c->gp, x, &s);
     double gain = c->best - m - c->margin;
 
     if (!(s > 0)) return fmax(gain, 0);
@@ -67,22 +67,22 @@ static void keep_better(const choice *c, const double *x, double *at, double *mo
 }
 
 /* x <- beside `from`, by up to `far` in each coordinate; words are drawn anew now and then. */
-static void step_aside(choice *c, const double *from, double far, double *x)
+static void perturb(choice *c, const double *from, double radius, double *x)
 {
     const tally_search *s = c->search;
 
     for (size_t d = 0; d < s->range_count; d++) {
-        double by = chance(c);
+        double by = next_uniform(c);
 
         if (s->ranges[d].count)
-            x[d] = by < far ? chance(c) : from[d];
+            x[d] = by < radius ? next_uniform(c) : from[d];
         else
-            x[d] = fmin(fmax(from[d] + far * (2 * by - 1), 0), 1);
+            x[d] = fmin(fmax(from[d] + radius * (2 * by - 1), 0), 1);
     }
 }
 
 /* Words are seen where tally_search_start will put them. */
-static void settle_words(const tally_search *s, double *x)
+static void snap_categories(const tally_search *s, double *x)
 {
     for (size_t d = 0; d < s->range_count; d++) {
         int words = s->ranges[d].count;
@@ -93,35 +93,35 @@ static void settle_words(const tally_search *s, double *x)
 
 /* Among places all over the cube, others around the best trial, and then closer and closer
  * to the best of these. */
-static void find_most(choice *c, double *at)
+static void maximize_improvement(choice *c, double *at)
 {
     const tally_search *s = c->search;
     const tally_trial *best = tally_search_best(s);
-    double x[TALLY_RANGES_MOST], most = -1, far = 0.1;
+    double x[TALLY_RANGES_MOST], most = -1, radius = 0.1;
 
     for (int i = 0; i < DRAWN; i++) {
         for (size_t d = 0; d < s->range_count; d++)
-            x[d] = chance(c);
-        settle_words(s, x);
+            x[d] = next_uniform(c);
+        snap_categories(s, x);
         keep_better(c, x, at, &most);
     }
     for (int i = 0; best && i < NEAR; i++) {
-        step_aside(c, best->at, i % 2 ? 0.1 : 0.02, x);
-        settle_words(s, x);
+        perturb(c, best->at, i % 2 ? 0.1 : 0.02, x);
+        snap_categories(s, x);
         keep_better(c, x, at, &most);
     }
     for (int i = 0; i < STEPS * (int)s->range_count; i++) {
         double before = most;
 
-        step_aside(c, at, far, x);
-        settle_words(s, x);
+        perturb(c, at, radius, x);
+        snap_categories(s, x);
         keep_better(c, x, at, &most);
-        far *= most > before ? 1.2 : 0.93;
+        radius *= most > before ? 1.2 : 0.93;
     }
 }
 
 /* Trials under way are added to the n that have ended. */
-static size_t add_stand_ins(const tally_search *s, double *x, double *y, size_t n)
+static size_t add_pending(const tally_search *s, double *x, double *y, size_t n)
 {
     size_t ended = n;
     double mean = 0;
@@ -157,9 +157,9 @@ static tally_status choose(choice *c, size_t n, double *x, double *y, double *at
 
     tally_loss_view_take(y, n);
     c->margin = o->xi * deviation(y, n, &c->best);
-    TALLY_TRY(tally_gp_fit(&c->process, x, y, n));
-    TALLY_TRY(tally_gp_condition(&c->process, x, y, add_stand_ins(s, x, y, n)));
-    find_most(c, at);
+    TALLY_TRY(tally_gp_fit(&c->gp, x, y, n));
+    TALLY_TRY(tally_gp_condition(&c->gp, x, y, add_pending(s, x, y, n)));
+    maximize_improvement(c, at);
     return TALLY_OK;
 }
 
@@ -169,18 +169,18 @@ static tally_status propose(tally_search *s, size_t i)
     uint64_t first = o->first ? o->first : 2 + s->range_count;
     double *x = calloc(s->count * s->range_count, sizeof *x),
            *y = calloc(s->count, sizeof *y);
-    choice c = {.search = s, .trial = i, .process = {.dims = s->range_count}};
+    choice c = {.search = s, .trial = i, .gp = {.dims = s->range_count}};
     tally_status status = TALLY_OK;
 
     for (size_t d = 0; d < s->range_count; d++)
-        c.process.words[d] = s->ranges[d].count > 0;
+        c.gp.words[d] = s->ranges[d].count > 0;
     tally_search_draw(s, i, s->trials[i].at);
     size_t n = x && y ? tally_search_seen(s, x, y) : 0;
     if (!x || !y)
         status = TALLY_FAIL(MEMORY, "no memory for the losses of %zu trials", s->count);
     else if (n >= first)
         status = choose(&c, n, x, y, s->trials[i].at);
-    tally_gp_close(&c.process);
+    tally_gp_close(&c.gp);
     free(x);
     free(y);
     return status;

@@ -25,7 +25,7 @@ static double kernel(const tally_gp *p, const double *x, const double *y)
     return (1 + a + a * a / 3) * exp(-a);
 }
 
-static void free_room(tally_gp *p)
+static void free_arrays(tally_gp *p)
 {
     free(p->x);
     free(p->y);
@@ -33,14 +33,14 @@ static void free_room(tally_gp *p)
     free(p->solved);
     free(p->scratch);
     p->x = p->y = p->factor = p->solved = p->scratch = NULL;
-    p->room = 0;
+    p->capacity = 0;
 }
 
-static tally_status make_room(tally_gp *p, size_t n)
+static tally_status reserve(tally_gp *p, size_t n)
 {
     assert(n > 0 && p->dims > 0);
-    if (n <= p->room) return TALLY_OK;
-    free_room(p);
+    if (n <= p->capacity) return TALLY_OK;
+    free_arrays(p);
     p->x = calloc(n * p->dims, sizeof *p->x);
     p->y = calloc(n, sizeof *p->y);
     p->factor = calloc(n * n, sizeof *p->factor);
@@ -48,7 +48,7 @@ static tally_status make_room(tally_gp *p, size_t n)
     p->scratch = calloc(n, sizeof *p->scratch);
     if (!p->x || !p->y || !p->factor || !p->solved || !p->scratch)
         return TALLY_FAIL(MEMORY, "no memory for a Gaussian process of %zu trials", n);
-    p->room = n;
+    p->capacity = n;
     return TALLY_OK;
 }
 
@@ -89,7 +89,7 @@ static tally_status solve(tally_gp *p)
 
 tally_status tally_gp_condition(tally_gp *p, const double *x, const double *y, size_t n)
 {
-    TALLY_TRY(make_room(p, n));
+    TALLY_TRY(reserve(p, n));
     p->count = n;
     p->mean = 0;
     memcpy(p->x, x, n * p->dims * sizeof *x);
@@ -117,18 +117,18 @@ double tally_gp_predict(const tally_gp *p, const double *x, double *deviation)
 
 /* ---- lengths and noise ---- */
 
-static double far_from(double x, double usual, double spread)
+static double log_normal_penalty(double x, double usual, double spread)
 {
-    double far = log(x / usual) / spread;
+    double z = log(x / usual) / spread;
 
-    return far * far / 2;
+    return z * z / 2;
 }
 
 /* - log p(y | lengths, noise) p(lengths, noise), but for a constant, with the scale that
  * makes it least. */
-static double unlikeliness(tally_gp *p)
+static double negative_log_posterior(tally_gp *p)
 {
-    double sum = far_from(p->noise, 1e-3, 3);
+    double sum = log_normal_penalty(p->noise, 1e-3, 3);
 
     if (solve(p)) {
         tally_error_clear();
@@ -138,7 +138,7 @@ static double unlikeliness(tally_gp *p)
     for (size_t i = 0; i < p->count; i++)
         sum += log(p->factor[i * p->count + i]);
     for (size_t d = 0; d < p->dims; d++)
-        sum += far_from(p->length[d], 0.5, 1);
+        sum += log_normal_penalty(p->length[d], 0.5, 1);
     return sum;
 }
 
@@ -149,7 +149,7 @@ static bool try_factor(tally_gp *p, double *at, double factor, double least,
     double before = *at;
 
     *at = fmin(fmax(before * factor, least), most);
-    double now = *at != before ? unlikeliness(p) : (double)INFINITY;
+    double now = *at != before ? negative_log_posterior(p) : (double)INFINITY;
     if (now < *best) {
         *best = now;
         return true;
@@ -180,7 +180,7 @@ tally_status tally_gp_fit(tally_gp *p, const double *x, const double *y, size_t 
     for (size_t d = 0; d < p->dims; d++)
         p->length[d] = 0.5;
     TALLY_TRY(tally_gp_condition(p, x, y, n));
-    double best = unlikeliness(p);
+    double best = negative_log_posterior(p);
     for (size_t i = 0; i < sizeof factors / sizeof *factors; i++)
         improve(p, factors[i], &best);
     return solve(p);
@@ -188,5 +188,5 @@ tally_status tally_gp_fit(tally_gp *p, const double *x, const double *y, size_t 
 
 void tally_gp_close(tally_gp *p)
 {
-    free_room(p);
+    free_arrays(p);
 }

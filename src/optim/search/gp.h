@@ -17,7 +17,7 @@
 typedef struct tally_gp {
     size_t dims;
     bool words[TALLY_RANGES_MOST];   /* coordinates that are the same or differ */
-    size_t count, room;              /* places that are known */
+    size_t count, capacity;          /* places that are known */
     double *x, *y, *factor, *solved; /* owned: places, values, L of K = L L', K^-1 y */
     double *scratch;                 /* owned: a row */
     double length[TALLY_RANGES_MOST], noise; /* noise: its variance, of the process's */

@@ -10,11 +10,12 @@
 #include <stdio.h>
 #include <string.h>
 
-static const double many_powers = 100; /* between whose ends logarithms are searched */
+static const double log_scale_ratio =
+    100; /* between whose ends logarithms are searched */
 
 /* ---- reading ---- */
 
-static tally_status read_words(tally_range *r, const char *text)
+static tally_status read_choices(tally_range *r, const char *text)
 {
     size_t length;
 
@@ -44,7 +45,7 @@ static bool read_number(const char *text, size_t length, bool whole, double *num
     return true;
 }
 
-static tally_status read_ends(tally_range *r, const char *text, const char *dots)
+static tally_status read_bounds(tally_range *r, const char *text, const char *dots)
 {
     if (!read_number(text, (size_t)(dots - text), r->whole, &r->low) ||
         !read_number(dots + 2, strlen(dots + 2), r->whole, &r->high))
@@ -55,7 +56,7 @@ static tally_status read_ends(tally_range *r, const char *text, const char *dots
         return TALLY_FAIL(OPTION,
                           "%s=%s: the upper bound must be greater than the lower bound",
                           r->name, text);
-    r->by_logarithm = r->low > 0 && r->high / r->low > many_powers;
+    r->by_logarithm = r->low > 0 && r->high / r->low > log_scale_ratio;
     return TALLY_OK;
 }
 
@@ -74,7 +75,8 @@ tally_status tally_range_read(tally_range *r, const char *text, bool whole)
     snprintf(r->text, sizeof r->text, "%s", text);
     text += length + 1;
     const char *dots = strstr(text, "..");
-    return dots && !strchr(text, '|') ? read_ends(r, text, dots) : read_words(r, text);
+    return dots && !strchr(text, '|') ? read_bounds(r, text, dots)
+                                      : read_choices(r, text);
 }
 
 /* ---- places and values ---- */
@@ -101,23 +103,24 @@ static void print_real(const tally_range *r, double x, char text[TALLY_CHOSEN_MO
         snprintf(text, TALLY_CHOSEN_MOST, "%.15g", read < r->low ? r->low : r->high);
 }
 
-void tally_range_print(const tally_range *r, double place, char text[TALLY_CHOSEN_MOST])
+void tally_range_print(const tally_range *r, double position,
+                       char text[TALLY_CHOSEN_MOST])
 {
     double x;
 
-    place = fmin(fmax(place, 0), 1);
+    position = fmin(fmax(position, 0), 1);
     if (r->count) {
         size_t length;
-        int i = (int)fmin(place * r->count, r->count - 1);
+        int i = (int)fmin(position * r->count, r->count - 1);
         const char *word = tally_option_word(r->words, i, &length);
 
         snprintf(text, TALLY_CHOSEN_MOST, "%.*s", (int)length, word);
         return;
     }
     if (r->by_logarithm)
-        x = r->low * pow(r->high / r->low, place);
+        x = r->low * pow(r->high / r->low, position);
     else
-        x = r->low + place * (r->high - r->low + r->whole);
+        x = r->low + position * (r->high - r->low + r->whole);
     if (!r->whole) {
         print_real(r, x, text);
         return;
@@ -126,7 +129,7 @@ void tally_range_print(const tally_range *r, double place, char text[TALLY_CHOSE
     snprintf(text, TALLY_CHOSEN_MOST, "%.0f", fmin(x, r->high));
 }
 
-bool tally_range_find(const tally_range *r, const char *text, double *place)
+bool tally_range_find(const tally_range *r, const char *text, double *position)
 {
     double x;
     size_t length;
@@ -134,14 +137,14 @@ bool tally_range_find(const tally_range *r, const char *text, double *place)
     for (int i = 0; i < r->count; i++) {
         const char *word = tally_option_word(r->words, i, &length);
 
-        *place = (i + 0.5) / r->count;
+        *position = (i + 0.5) / r->count;
         if (strlen(text) == length && strncmp(text, word, length) == 0) return true;
     }
     if (r->count || !tally_text_real(text, &x) || x < r->low || x > r->high)
         return false;
     if (r->by_logarithm)
-        *place = log(x / r->low) / log(r->high / r->low);
+        *position = log(x / r->low) / log(r->high / r->low);
     else
-        *place = (x - r->low + 0.5 * r->whole) / (r->high - r->low + r->whole);
+        *position = (x - r->low + 0.5 * r->whole) / (r->high - r->low + r->whole);
     return true;
 }

@@ -33,10 +33,10 @@ typedef struct tally_range {
 tally_status tally_range_read(tally_range *r, const char *text, bool whole);
 
 /* The value at a place, as a user would type it. */
-void tally_range_print(const tally_range *r, double place,
+void tally_range_print(const tally_range *r, double position,
                        char text[TALLY_CHOSEN_MOST]);
 
 /* *place <- that of a value; false when the range does not have it. */
-bool tally_range_find(const tally_range *r, const char *text, double *place);
+bool tally_range_find(const tally_range *r, const char *text, double *position);
 
 #endif

@@ -52,7 +52,7 @@ tally_status tally_search_start(tally_search *s, size_t i)
     return TALLY_OK;
 }
 
-static bool came_to_something(const tally_trial *t)
+static bool succeeded(const tally_trial *t)
 {
     return t->state == TALLY_TRIAL_ENDED && isfinite(t->loss);
 }
@@ -64,7 +64,7 @@ const tally_trial *tally_search_best(const tally_search *s)
     for (size_t i = 0; i < s->count; i++) {
         const tally_trial *t = &s->trials[i];
 
-        if (came_to_something(t) && (!best || t->loss < best->loss)) best = t;
+        if (succeeded(t) && (!best || t->loss < best->loss)) best = t;
     }
     return best;
 }
@@ -75,7 +75,7 @@ size_t tally_search_seen(const tally_search *s, double *x, double *y)
     size_t n = 0;
 
     for (size_t i = 0; i < s->count; i++)
-        if (came_to_something(&s->trials[i])) worst = fmax(worst, s->trials[i].loss);
+        if (succeeded(&s->trials[i])) worst = fmax(worst, s->trials[i].loss);
     for (size_t i = 0; i < s->count; i++) {
         const tally_trial *t = &s->trials[i];
 

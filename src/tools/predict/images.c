@@ -149,7 +149,7 @@ static tally_status open(predict_rows *r, const predict_asked *a)
     tally_image_schema_values(&p->schema, p->value);
     p->path = a->files;
     p->count = a->count;
-    tally_image_format *form = &p->reader.to.form;
+    tally_image_format *form = &p->reader.to.format;
     memcpy(form->shape, p->schema.shape, sizeof form->shape);
     form->stretch = p->schema.fit == TALLY_FIT_STRETCH;
     r->source = (tally_source){.ops = &pictures_at_hand,

@@ -37,10 +37,10 @@ static const tally_option options[] = {
 typedef struct scaled {
     tally_surface *s;
     tally_real *root; /* of P; before: sums of squares */
-    tally_real *room;
+    tally_real *scratch;
 } scaled;
 
-static void see(void *context, const tally_real *g)
+static void accumulate(void *context, const tally_real *g)
 {
     const scaled *x = context;
 
@@ -54,8 +54,8 @@ static tally_status times(void *context, const tally_real *v, tally_real *produc
     size_t n = x->s->f->layout.length;
 
     for (size_t i = 0; i < n; i++)
-        x->room[i] = x->root[i] * v[i];
-    TALLY_TRY(tally_surface_curve(x->s, x->room, product));
+        x->scratch[i] = x->root[i] * v[i];
+    TALLY_TRY(tally_surface_curve(x->s, x->scratch, product));
     for (size_t i = 0; i < n; i++)
         product[i] *= x->root[i];
     return TALLY_OK;
@@ -66,7 +66,7 @@ static tally_status prepare(const condition *o, scaled *x)
     size_t n = x->s->f->layout.length;
     double parts = (double)probe_parts(x->s, o->part);
 
-    TALLY_TRY(probe_parts_visit(x->s, o->part, see, x));
+    TALLY_TRY(probe_parts_visit(x->s, o->part, accumulate, x));
     TALLY_TRY(tally_surface_add(x->s, x->root));
     for (size_t i = 0; i < n; i++)
         x->root[i] =
@@ -74,8 +74,8 @@ static tally_status prepare(const condition *o, scaled *x)
     return TALLY_OK;
 }
 
-static tally_status rate(tally_surface *s, probe_matrix a, const tally_real *start,
-                         size_t steps, double *ratio)
+static tally_status spectral_ratio(tally_surface *s, probe_matrix a,
+                                   const tally_real *start, size_t steps, double *ratio)
 {
     double most = 0, mean = 0;
     probe_lanczos l;
@@ -101,9 +101,10 @@ static tally_status measure(const void *options_, tally_surface *s,
     TALLY_TRY(tally_surface_room(s, 3, &start));
     scaled x = {s, start + n, start + 2 * n};
     tally_surface_signs(s, 0, start);
-    tally_status status = rate(s, probe_hessian(s), start, o->steps, &plain);
+    tally_status status = spectral_ratio(s, probe_hessian(s), start, o->steps, &plain);
     if (!status) status = prepare(o, &x);
-    if (!status) status = rate(s, (probe_matrix){times, &x}, start, o->steps, &after);
+    if (!status)
+        status = spectral_ratio(s, (probe_matrix){times, &x}, start, o->steps, &after);
     free(start);
     TALLY_TRY(status);
     tally_tell(finding, "plain", plain);

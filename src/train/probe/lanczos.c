@@ -26,16 +26,18 @@
 static const double rounding =
     sizeof(tally_real) == sizeof(float) ? (double)FLT_EPSILON : DBL_EPSILON;
 
-static tally_orthogonalize_fn *const clears[] = TALLY_EACH_ISA(tally_orthogonalize);
+static tally_orthogonalize_fn *const orthogonalizers[] =
+    TALLY_EACH_ISA(tally_orthogonalize);
 
-static tally_status curve(void *context, const tally_real *v, tally_real *product)
+static tally_status hessian_product(void *context, const tally_real *v,
+                                    tally_real *product)
 {
     return tally_surface_curve(context, v, product);
 }
 
 probe_matrix probe_hessian(tally_surface *s)
 {
-    return (probe_matrix){curve, s};
+    return (probe_matrix){hessian_product, s};
 }
 
 void probe_lanczos_close(probe_lanczos *l)
@@ -46,7 +48,7 @@ void probe_lanczos_close(probe_lanczos *l)
 }
 
 /* One block of numbers; one of vectors. */
-static tally_status make_room(probe_lanczos *l, tally_surface *s, size_t steps)
+static tally_status allocate(probe_lanczos *l, tally_surface *s, size_t steps)
 {
     l->alpha = calloc(steps, (steps + 4) * sizeof *l->alpha);
     l->beta = l->alpha + steps;
@@ -61,7 +63,7 @@ static tally_status make_room(probe_lanczos *l, tally_surface *s, size_t steps)
 }
 
 /* q <- q / length */
-static void shorten(tally_real *q, size_t n, double length)
+static void normalize(tally_real *q, size_t n, double length)
 {
     const tally_real factor = (tally_real)(1 / length);
 
@@ -72,18 +74,18 @@ static void shorten(tally_real *q, size_t n, double length)
 
 /* r <- r less what it has in common with q_1, ..., q_count; returns the square of its
  * length, which was `square` before. */
-static double clear(probe_lanczos *l, size_t count, size_t n, double square,
-                    tally_real *r)
+static double reorthogonalize(probe_lanczos *l, size_t count, size_t n, double square,
+                              tally_real *r)
 {
     const double least = rounding * sqrt(square);
 
-    clears[tally_isa_used()](l->basis, count, n, least, r, l->vector);
+    orthogonalizers[tally_isa_used()](l->basis, count, n, least, r, l->vector);
     return tally_dot(r, r, n);
 }
 
 /* next <- what A q_j has that none of q_1, ..., q_j has; *ends: nothing. */
 static tally_status step(probe_lanczos *l, probe_matrix a, size_t n, size_t j,
-                         bool *ends)
+                         bool *breakdown)
 {
     const tally_real *q = l->basis + j * n, *before = j ? q - n : q;
     tally_real *next = l->basis + (j + 1) * n;
@@ -92,15 +94,16 @@ static tally_status step(probe_lanczos *l, probe_matrix a, size_t n, size_t j,
     double alpha = tally_dot(q, next, n), beta = j ? l->beta[j - 1] : 0;
     for (size_t i = 0; i < n; i++)
         next[i] -= (tally_real)alpha * q[i] + (tally_real)beta * before[i];
-    double square = tally_dot(next, next, n), left = clear(l, j + 1, n, square, next);
+    double square = tally_dot(next, next, n),
+           left = reorthogonalize(l, j + 1, n, square, next);
     double scale = sqrt(alpha * alpha + beta * beta + square);
-    if (left < square / 2) left = clear(l, j + 1, n, left, next);
+    if (left < square / 2) left = reorthogonalize(l, j + 1, n, left, next);
     l->alpha[j] = alpha;
     l->beta[j] = sqrt(left);
-    shorten(next, n, l->beta[j]);
+    normalize(next, n, l->beta[j]);
     l->steps = j + 1;
     /* What rounding leaves of nothing. */
-    *ends = l->beta[j] <= 8 * rounding * scale;
+    *breakdown = l->beta[j] <= 8 * rounding * scale;
     return TALLY_OK;
 }
 
@@ -122,17 +125,17 @@ tally_status probe_lanczos_open(probe_lanczos *l, tally_surface *s, probe_matrix
 {
     size_t n = s->f->layout.length;
     tally_status status;
-    bool ends = false;
+    bool breakdown = false;
 
     if (steps > n) steps = n;
     *l = (probe_lanczos){0};
-    status = make_room(l, s, steps);
+    status = allocate(l, s, steps);
     if (!status) {
         memcpy(l->basis, start, n * sizeof *start);
-        shorten(l->basis, n, sqrt(tally_dot(start, start, n)));
+        normalize(l->basis, n, sqrt(tally_dot(start, start, n)));
     }
-    for (size_t j = 0; j < steps && !ends && !status; j++)
-        status = step(l, a, n, j, &ends);
+    for (size_t j = 0; j < steps && !breakdown && !status; j++)
+        status = step(l, a, n, j, &breakdown);
     if (!status) status = solve(l);
     if (status) probe_lanczos_close(l);
     return status;

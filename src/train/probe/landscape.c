@@ -36,7 +36,7 @@ static const tally_option options[] = {
 /* A purpose's number for normal deviates, apart from those of signs. */
 static const uint64_t normal_numbers = (uint64_t)1 << 32;
 
-static void draw(uint64_t seed, uint64_t number, tally_span s, tally_real *d)
+static void draw_normal(uint64_t seed, uint64_t number, tally_span s, tally_real *d)
 {
     for (size_t i = s.first; i < s.first + s.count; i++) {
         double pair[2];
@@ -48,7 +48,7 @@ static void draw(uint64_t seed, uint64_t number, tally_span s, tally_real *d)
 }
 
 /* d of a filter gets the length of its weights. */
-static void match(const tally_real *w, tally_span filter, tally_real *d)
+static void normalize_filter(const tally_real *w, tally_span filter, tally_real *d)
 {
     const tally_real *of = w + filter.first;
     tally_real *to = d + filter.first;
@@ -60,7 +60,7 @@ static void match(const tally_real *w, tally_span filter, tally_real *d)
 }
 
 /* d is 0 before. */
-static void direct(const tally_surface *s, uint64_t number, tally_real *d)
+static void make_direction(const tally_surface *s, uint64_t number, tally_real *d)
 {
     const tally_layout *layout = &s->f->layout;
 
@@ -70,21 +70,22 @@ static void direct(const tally_surface *s, uint64_t number, tally_real *d)
         size_t each = tensor->span.count / filters;
 
         if (tensor->kind != TALLY_WEIGHT || each == 0) continue;
-        draw(s->seed, number, tensor->span, d);
+        draw_normal(s->seed, number, tensor->span, d);
         for (size_t k = 0; k < filters; k++)
-            match(s->w, (tally_span){tensor->span.first + k * each, each}, d);
+            normalize_filter(s->w, (tally_span){tensor->span.first + k * each, each},
+                             d);
     }
 }
 
 /* Between -reach and reach. */
-static double place(const landscape *o, uint64_t i)
+static double coordinate(const landscape *o, uint64_t i)
 {
     return o->reach * (2.0 * (double)i / (double)(o->points - 1) - 1);
 }
 
 /* v: two directions, and room. */
-static tally_status look(const landscape *o, tally_surface *s, tally_real *v,
-                         tally_finding *finding)
+static tally_status evaluate_grid(const landscape *o, tally_surface *s, tally_real *v,
+                                  tally_finding *finding)
 {
     size_t n = s->f->layout.length, width = o->directions + 1;
     uint64_t across = o->directions == 2 ? o->points : 1;
@@ -93,7 +94,7 @@ static tally_status look(const landscape *o, tally_surface *s, tally_real *v,
 
     for (uint64_t j = 0; j < across; j++)
         for (uint64_t i = 0; i < o->points; i++, cell += width) {
-            double a = place(o, i), b = across > 1 ? place(o, j) : 0;
+            double a = coordinate(o, i), b = across > 1 ? coordinate(o, j) : 0;
 
             for (size_t k = 0; k < n; k++)
                 at[k] = s->w[k] + (tally_real)a * v[k] + (tally_real)b * v[n + k];
@@ -117,7 +118,7 @@ static tally_status make_table(const landscape *o, tally_finding *finding)
     return TALLY_FAIL(MEMORY, "no memory for %zu points", finding->rows);
 }
 
-static void tell(const landscape *o, double here, tally_finding *finding)
+static void report(const landscape *o, double here, tally_finding *finding)
 {
     double least = (double)INFINITY, most = -(double)INFINITY;
 
@@ -142,11 +143,11 @@ static tally_status measure(const void *options_, tally_surface *s,
     TALLY_TRY(tally_agree(s->comm, make_table(o, finding)));
     TALLY_TRY(tally_surface_room(s, 3, &v));
     for (uint64_t k = 0; k < o->directions; k++)
-        direct(s, k, v + k * s->f->layout.length);
+        make_direction(s, k, v + k * s->f->layout.length);
     tally_status status = tally_surface_loss(s, s->w, &here);
-    if (!status) status = look(o, s, v, finding);
+    if (!status) status = evaluate_grid(o, s, v, finding);
     free(v);
-    if (!status) tell(o, here, finding);
+    if (!status) report(o, here, finding);
     return status;
 }
 

@@ -35,7 +35,7 @@ typedef struct sums {
     double squares;
 } sums;
 
-static void see(void *context, const tally_real *g)
+static void accumulate(void *context, const tally_real *g)
 {
     sums *x = context;
 
@@ -44,7 +44,7 @@ static void see(void *context, const tally_real *g)
         x->g[i] += g[i];
 }
 
-static void tell(const sums *x, double parts, double each, tally_finding *finding)
+static void report(const sums *x, double parts, double each, tally_finding *finding)
 {
     double mean = tally_dot(x->g, x->g, x->length) / (parts * parts);
     double scatter = each * (x->squares - parts * mean) / (parts - 1);
@@ -69,10 +69,10 @@ static tally_status measure(const void *options_, tally_surface *s,
             "only %zu samples: increase rows or decrease part",
             (unsigned long long)o->part, s->count);
     TALLY_TRY(tally_surface_room(s, 1, &x.g));
-    tally_status status = probe_parts_visit(s, o->part, see, &x);
+    tally_status status = probe_parts_visit(s, o->part, accumulate, &x);
     if (!status) status = tally_surface_add(s, x.g);
     if (!status) status = tally_surface_sum(s, &x.squares, 1);
-    if (!status) tell(&x, (double)parts, (double)o->part, finding);
+    if (!status) report(&x, (double)parts, (double)o->part, finding);
     free(x.g);
     return status;
 }

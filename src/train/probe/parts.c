@@ -13,7 +13,7 @@ size_t probe_parts(const tally_surface *s, size_t each)
 }
 
 static tally_status visit(tally_surface *s, size_t each, tally_real *g,
-                          void (*see)(void *, const tally_real *), void *context)
+                          void (*accumulate)(void *, const tally_real *), void *context)
 {
     const tally_comm *c = s->comm;
     tally_span mine = tally_shard(probe_parts(s, each), c->rank, c->size);
@@ -25,13 +25,13 @@ static tally_status visit(tally_surface *s, size_t each, tally_real *g,
 
         TALLY_TRY(
             s->f->ops->gradient(s->f, s->w, part, g, (tally_listener){0}, &score));
-        see(context, g);
+        accumulate(context, g);
     }
     return TALLY_OK;
 }
 
 tally_status probe_parts_visit(tally_surface *s, size_t each,
-                               void (*see)(void *context, const tally_real *g),
+                               void (*accumulate)(void *context, const tally_real *g),
                                void *context)
 {
     tally_real *g = tally_allocate(s->f->layout.length, sizeof *g), *buffers = NULL;
@@ -40,7 +40,7 @@ tally_status probe_parts_visit(tally_surface *s, size_t each,
 
     if (!status) {
         tally_buffers_save(s->f, buffers);
-        status = visit(s, each, g, see, context);
+        status = visit(s, each, g, accumulate, context);
         tally_buffers_restore(s->f, buffers);
     }
     free(buffers);

@@ -10,7 +10,7 @@ size_t probe_parts(const tally_surface *s, size_t each);
 
 /* Calls `see` with the mean gradient of each part that is this rank's.  Collective. */
 tally_status probe_parts_visit(tally_surface *s, size_t each,
-                               void (*see)(void *context, const tally_real *g),
+                               void (*accumulate)(void *context, const tally_real *g),
                                void *context);
 
 #endif

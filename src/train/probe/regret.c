@@ -29,15 +29,15 @@ static const tally_option options[] = {
 };
 
 /* What the rule asks, beyond the gradient it was given. */
-typedef struct guide {
+typedef struct oracle_state {
     tally_surface *s;
     double loss; /* where that gradient was taken */
-} guide;
+} oracle_state;
 
-static tally_status slope(void *context, const tally_real *at, tally_real *g,
-                          double *loss)
+static tally_status evaluate(void *context, const tally_real *at, tally_real *g,
+                             double *loss)
 {
-    guide *x = context;
+    oracle_state *x = context;
 
     if (at) return tally_surface_slope(x->s, at, g, loss);
     *loss = x->loss;
@@ -49,8 +49,8 @@ static tally_status descend(const regret *o, tally_surface *s, tally_rule *rule,
                             tally_real *w, double *least)
 {
     size_t n = s->f->layout.length;
-    guide x = {.s = s};
-    const tally_oracle oracle = {.slope = slope, .context = &x};
+    oracle_state x = {.s = s};
+    const tally_oracle oracle = {.slope = evaluate, .context = &x};
 
     for (uint64_t k = 0;; k++) {
         const tally_step t = {.number = k + 1, .rate = 1, .oracle = &oracle};

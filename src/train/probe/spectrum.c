@@ -91,7 +91,8 @@ static double density(const nodes *n, double x, double width)
     return sum / (width * sqrt(2 * M_PI));
 }
 
-static tally_status draw(const nodes *n, double blur, tally_finding *finding)
+static tally_status tabulate_density(const nodes *n, double blur,
+                                     tally_finding *finding)
 {
     double range = fmax(n->most - n->least, 1e-9), width = blur * range;
 
@@ -110,7 +111,7 @@ static tally_status draw(const nodes *n, double blur, tally_finding *finding)
     return TALLY_OK;
 }
 
-static tally_status tell(const spectrum *o, const nodes *n, tally_finding *finding)
+static tally_status report(const spectrum *o, const nodes *n, tally_finding *finding)
 {
     double samples = (double)o->samples, trace = n->sum / samples, below = 0;
     double variance = fmax(n->squares / samples - trace * trace, 0) / (samples - 1);
@@ -122,7 +123,7 @@ static tally_status tell(const spectrum *o, const nodes *n, tally_finding *findi
     tally_tell(finding, "trace", trace);
     tally_tell(finding, "error", samples > 1 ? sqrt(variance) : (double)NAN);
     tally_tell(finding, "negative", below);
-    return draw(n, o->blur, finding);
+    return tabulate_density(n, o->blur, finding);
 }
 
 static tally_status measure(const void *options_, tally_surface *s,
@@ -139,7 +140,7 @@ static tally_status measure(const void *options_, tally_surface *s,
 
     status = tally_agree(s->comm, status);
     if (!status) status = collect(o, s, &n);
-    if (!status) status = tell(o, &n, finding);
+    if (!status) status = report(o, &n, finding);
     free(n.value);
     return status;
 }

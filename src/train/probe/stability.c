@@ -38,7 +38,7 @@ enum { SPREAD_STEPS = 10 };
 typedef struct spread {
     tally_surface *s;
     size_t count;
-    tally_real *mean, *room, *twice; /* H v; two vectors */
+    tally_real *mean, *scratch, *twice; /* H v; two vectors */
 } spread;
 
 static void add(size_t n, double times, const tally_real *restrict u,
@@ -53,7 +53,7 @@ static tally_status times(void *context, const tally_real *v, tally_real *produc
     const spread *x = context;
     tally_surface *s = x->s;
     size_t n = s->f->layout.length;
-    double share = 1 / (double)x->count;
+    double weight = 1 / (double)x->count;
     tally_span mine = tally_shard(x->count, s->comm->rank, s->comm->size);
 
     memset(x->mean, 0, n * sizeof *v);
@@ -61,16 +61,16 @@ static tally_status times(void *context, const tally_real *v, tally_real *produc
     for (size_t i = mine.first; i < mine.first + mine.count; i++) {
         tally_samples one = tally_surface_part(s, i, 1);
 
-        TALLY_TRY(tally_hessian_product(s->f, s->w, one, v, x->room));
-        add(n, share, x->room, x->mean);
-        TALLY_TRY(tally_hessian_product(s->f, s->w, one, x->room, x->twice));
-        add(n, share, x->twice, product);
+        TALLY_TRY(tally_hessian_product(s->f, s->w, one, v, x->scratch));
+        add(n, weight, x->scratch, x->mean);
+        TALLY_TRY(tally_hessian_product(s->f, s->w, one, x->scratch, x->twice));
+        add(n, weight, x->twice, product);
     }
     TALLY_TRY(tally_surface_add(s, x->mean));
     tally_samples all = tally_surface_part(s, mine.first, mine.count);
-    all.weight = share;
-    TALLY_TRY(tally_hessian_product(s->f, s->w, all, x->mean, x->room));
-    add(n, -1, x->room, product);
+    all.weight = weight;
+    TALLY_TRY(tally_hessian_product(s->f, s->w, all, x->mean, x->scratch));
+    add(n, -1, x->scratch, product);
     return tally_surface_add(s, product);
 }
 
@@ -86,7 +86,7 @@ static tally_status largest(tally_surface *s, probe_matrix a, const tally_real *
 }
 
 /* By how much SGD's batches are better than single samples. */
-static double relief(const tally_surface *s)
+static double variance_reduction(const tally_surface *s)
 {
     double rows = (double)s->f->source->train_count;
 
@@ -99,7 +99,7 @@ static tally_status measure(const void *options_, tally_surface *s,
 {
     const stability *o = options_;
     size_t n = s->f->layout.length;
-    double bend = 0, square = 0;
+    double curvature = 0, square = 0;
     tally_real *start;
 
     TALLY_TRY(tally_surface_room(s, 4, &start));
@@ -108,16 +108,17 @@ static tally_status measure(const void *options_, tally_surface *s,
     bool spreads = s->rows && x.count > 1 && !s->f->kept.length;
 
     tally_surface_signs(s, 0, start);
-    tally_status status = largest(s, probe_hessian(s), start, o->steps, &bend);
+    tally_status status = largest(s, probe_hessian(s), start, o->steps, &curvature);
     if (!status && spreads)
         status = largest(s, (probe_matrix){times, &x}, start, SPREAD_STEPS, &square);
     free(start);
     TALLY_TRY(status);
-    tally_tell(finding, "largest", bend);
-    tally_tell(finding, "descent", s->rate * bend / 2);
+    tally_tell(finding, "largest", curvature);
+    tally_tell(finding, "descent", s->rate * curvature / 2);
     if (!spreads) return TALLY_OK;
     tally_tell(finding, "spread", sqrt(fmax(square, 0)));
-    tally_tell(finding, "noise", s->rate * sqrt(fmax(square, 0) / relief(s)));
+    tally_tell(finding, "noise",
+               s->rate * sqrt(fmax(square, 0) / variance_reduction(s)));
     return TALLY_OK;
 }
 

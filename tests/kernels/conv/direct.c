@@ -17,7 +17,7 @@ static const tally_direct_table *const tables[] = TALLY_EACH_ISA(&tally_direct_l
 static tally_direct describe(size_t outs, size_t move)
 {
     return (tally_direct){
-        .places = {LINES,         PLACES},
+        .positions = {LINES,         PLACES},
         .x = {LINE,          move  },
         .y = {PLACES * outs, outs  },
         .runs = {RUNS,          1     },
@@ -70,7 +70,7 @@ static void check(const tally_direct_table *loops, size_t outs, size_t move)
             }
         }
     loops->convolve(&d, x, w, bias, y);
-    loops->weigh(&d, x, dy, dw);
+    loops->weight_gradient(&d, x, dy, dw);
     loops->sum(&d, dy, dbias);
     double bound = 46 * 46 * REAL_EPSILON; /* factors are at most 1 */
 

@@ -40,35 +40,35 @@ static tally_status read_some(int file, const char *path, uint8_t *to, size_t n,
 
 static tally_status reserve(tally_image_decoder *r, size_t n)
 {
-    if (n <= r->room) return TALLY_OK;
+    if (n <= r->capacity) return TALLY_OK;
     uint8_t *grown = realloc(r->bytes, n);
     if (!grown) return TALLY_FAIL(MEMORY, "no memory for an image of %zu bytes", n);
     r->bytes = grown;
-    r->room = n;
+    r->capacity = n;
     return TALLY_OK;
 }
 
-static bool is_picture(const uint8_t first[FIRST])
+static bool has_signature(const uint8_t first[FIRST])
 {
     return memcmp(first, png, sizeof png) == 0 || memcmp(first, jpeg, sizeof jpeg) == 0;
 }
 
 /* The whole file, *n bytes, unless its first ones are of neither kind. */
 static tally_status read_file(tally_image_decoder *r, int file, const char *path,
-                              size_t *n, bool *foreign)
+                              size_t *n, bool *unsupported)
 {
-    struct stat facts;
+    struct stat info;
     size_t rest;
 
     TALLY_TRY(reserve(r, FIRST));
     TALLY_TRY(read_some(file, path, r->bytes, FIRST, n));
-    *foreign = *n < FIRST || !is_picture(r->bytes);
-    if (*foreign) return TALLY_FAIL(FORMAT, "neither PNG nor JPEG");
-    if (fstat(file, &facts) != 0)
+    *unsupported = *n < FIRST || !has_signature(r->bytes);
+    if (*unsupported) return TALLY_FAIL(FORMAT, "neither PNG nor JPEG");
+    if (fstat(file, &info) != 0)
         return TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
-    if ((uint64_t)facts.st_size > bytes_most)
+    if ((uint64_t)info.st_size > bytes_most)
         return TALLY_FAIL(FORMAT, "larger than %d MB", (int)(bytes_most >> 20));
-    size_t size = (size_t)facts.st_size > FIRST ? (size_t)facts.st_size : FIRST;
+    size_t size = (size_t)info.st_size > FIRST ? (size_t)info.st_size : FIRST;
     TALLY_TRY(reserve(r, size + END_MARK));
     TALLY_TRY(read_some(file, path, r->bytes + FIRST, size - FIRST, &rest));
     *n += rest;
@@ -76,15 +76,15 @@ static tally_status read_file(tally_image_decoder *r, int file, const char *path
 }
 
 tally_status tally_image_decode(tally_image_decoder *r, const char *path,
-                                uint8_t *pixels, bool *foreign)
+                                uint8_t *pixels, bool *unsupported)
 {
     /* Not blocking, so that a FIFO in place of a file is found out, not waited for. */
     int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     size_t n = 0;
 
-    *foreign = false;
+    *unsupported = false;
     if (file < 0) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
-    tally_status status = read_file(r, file, path, &n, foreign);
+    tally_status status = read_file(r, file, path, &n, unsupported);
     close(file);
     TALLY_TRY(status);
     if (r->bytes[0] == png[0]) {
@@ -105,7 +105,7 @@ bool tally_image_is_file(const char *path)
 
     if (file < 0) return false;
     bool good = read_some(file, path, first, FIRST, &n) == TALLY_OK && n == FIRST &&
-                is_picture(first);
+                has_signature(first);
     close(file);
     tally_error_clear();
     return good;
@@ -116,5 +116,5 @@ void tally_image_decoder_close(tally_image_decoder *r)
     tally_resample_close(&r->to);
     free(r->bytes);
     r->bytes = NULL;
-    r->room = 0;
+    r->capacity = 0;
 }

@@ -9,7 +9,7 @@
 typedef struct tally_image_decoder {
     tally_resample to;
     uint8_t *bytes; /* owned; of the file */
-    size_t room;
+    size_t capacity;
 } tally_image_decoder;
 
 /* pixels[0 .. channels × height × width) <- the picture in the file: planes, upright.
@@ -19,7 +19,7 @@ typedef struct tally_image_decoder {
  * keeps it from being read, such as a disk, is no fault of the file: TALLY_FILE and the
  * like, with its name. */
 tally_status tally_image_decode(tally_image_decoder *r, const char *path,
-                                uint8_t *pixels, bool *foreign);
+                                uint8_t *pixels, bool *unsupported);
 
 /* Whether a file begins as PNG or JPEG do. */
 bool tally_image_is_file(const char *path);

@@ -12,12 +12,12 @@
 
 enum { TIFF_HEADER = 8, ENTRY = 12, ORIENTATION = 0x0112, SHORT = 3 };
 
-static uint32_t number(const uint8_t *at, size_t bytes, bool low_first)
+static uint32_t number(const uint8_t *at, size_t bytes, bool little_endian)
 {
     uint32_t n = 0;
 
     for (size_t i = 0; i < bytes; i++)
-        n = n << 8 | at[low_first ? bytes - 1 - i : i];
+        n = n << 8 | at[little_endian ? bytes - 1 - i : i];
     return n;
 }
 
@@ -25,19 +25,19 @@ int tally_exif_orientation(const uint8_t *tiff, size_t n)
 {
     if (n < TIFF_HEADER || (memcmp(tiff, "II", 2) != 0 && memcmp(tiff, "MM", 2) != 0))
         return 1;
-    bool low_first = *tiff == 'I';
-    size_t at = number(tiff + 4, 4, low_first);
+    bool little_endian = *tiff == 'I';
+    size_t at = number(tiff + 4, 4, little_endian);
     if (at > n - 2) return 1;
-    size_t entries = number(tiff + at, 2, low_first);
+    size_t entries = number(tiff + at, 2, little_endian);
 
     at += 2;
     for (size_t i = 0; i < entries && n - at >= ENTRY; i++, at += ENTRY) {
         const uint8_t *entry = tiff + at;
 
-        if (number(entry, 2, low_first) != ORIENTATION ||
-            number(entry + 2, 2, low_first) != SHORT)
+        if (number(entry, 2, little_endian) != ORIENTATION ||
+            number(entry + 2, 2, little_endian) != SHORT)
             continue;
-        uint32_t is = number(entry + 8, 2, low_first);
+        uint32_t is = number(entry + 8, 2, little_endian);
         return is >= 1 && is <= 8 ? (int)is : 1;
     }
     return 1;

@@ -21,7 +21,7 @@
 typedef struct reader {
     struct jpeg_decompress_struct jpeg;
     struct jpeg_error_mgr errors;
-    jmp_buf back;
+    jmp_buf jump;
     char why[JMSG_LENGTH_MAX];
     tally_resample *to;
     tally_status status;
@@ -29,24 +29,24 @@ typedef struct reader {
 
 /* ---- what is wrong ---- */
 
-static void leave(j_common_ptr jpeg)
+static void on_error(j_common_ptr jpeg)
 {
     reader *r = jpeg->client_data;
 
     r->errors.format_message(jpeg, r->why);
-    longjmp(r->back, 1);
+    longjmp(r->jump, 1);
 }
 
-static bool is_damage(int code)
+static bool is_corruption(int code)
 {
     return code == JWRN_HIT_MARKER || code == JWRN_HUFF_BAD_CODE ||
            code == JWRN_JPEG_EOF || code == JWRN_MUST_RESYNC ||
            code == JWRN_ARITH_BAD_CODE || code == JWRN_NOT_SEQUENTIAL;
 }
 
-static void hear(j_common_ptr jpeg, int level)
+static void on_message(j_common_ptr jpeg, int level)
 {
-    if (level < 0 && is_damage(jpeg->err->msg_code)) leave(jpeg);
+    if (level < 0 && is_corruption(jpeg->err->msg_code)) on_error(jpeg);
 }
 
 /* ---- what comes before the pixels ---- */
@@ -64,9 +64,10 @@ static int orientation_of(const struct jpeg_decompress_struct *jpeg)
 
 /* Four inks are made red, green and blue here; all else the library converts. */
 static void choose_output(struct jpeg_decompress_struct *jpeg,
-                          const tally_image_format *form)
+                          const tally_image_format *format)
 {
-    size_t most = form->shape[1] > form->shape[2] ? form->shape[1] : form->shape[2],
+    size_t most = format->shape[1] > format->shape[2] ? format->shape[1]
+                                                      : format->shape[2],
            least = jpeg->image_height < jpeg->image_width ? jpeg->image_height
                                                           : jpeg->image_width;
 
@@ -76,15 +77,15 @@ static void choose_output(struct jpeg_decompress_struct *jpeg,
 }
 
 /* Adobe's programs, which are those that write inks, write what is left of white. */
-static void mix_inks(uint8_t *row, size_t width, bool adobe)
+static void cmyk_to_rgb(uint8_t *row, size_t width, bool adobe)
 {
     uint8_t *rgb = row;
 
-    for (const uint8_t *ink = row; width--; ink += 4, rgb += 3) {
-        unsigned black = adobe ? ink[3] : 255U - ink[3];
+    for (const uint8_t *cmyk = row; width--; cmyk += 4, rgb += 3) {
+        unsigned black = adobe ? cmyk[3] : 255U - cmyk[3];
 
         for (size_t c = 0; c < 3; c++)
-            rgb[c] = (uint8_t)((adobe ? ink[c] : 255U - ink[c]) * black / 255);
+            rgb[c] = (uint8_t)((adobe ? cmyk[c] : 255U - cmyk[c]) * black / 255);
     }
 }
 
@@ -99,7 +100,7 @@ static void decode(reader *r, const uint8_t *bytes, size_t n)
     jpeg_mem_src(jpeg, bytes, n);
     jpeg_read_header(jpeg, TRUE);
     jpeg->scale_num = jpeg->scale_denom = 1;
-    choose_output(jpeg, &r->to->form);
+    choose_output(jpeg, &r->to->format);
     jpeg_calc_output_dimensions(jpeg);
     r->status = tally_resample_begin(r->to, jpeg->output_height, jpeg->output_width,
                                      orientation_of(jpeg));
@@ -112,14 +113,14 @@ static void decode(reader *r, const uint8_t *bytes, size_t n)
     while (jpeg->output_scanline < jpeg->output_height) {
         jpeg_read_scanlines(jpeg, row, 1);
         if (jpeg->out_color_space == JCS_CMYK)
-            mix_inks(*row, jpeg->output_width, jpeg->saw_Adobe_marker);
+            cmyk_to_rgb(*row, jpeg->output_width, jpeg->saw_Adobe_marker);
         tally_resample_row(r->to, *row);
     }
 }
 
-static bool succeeds(reader *r, const uint8_t *bytes, size_t n)
+static bool try_decode(reader *r, const uint8_t *bytes, size_t n)
 {
-    if (setjmp(r->back)) return false;
+    if (setjmp(r->jump)) return false;
     decode(r, bytes, n);
     return true;
 }
@@ -132,9 +133,9 @@ tally_status tally_jpeg_read(const uint8_t *bytes, size_t n, tally_resample *to)
     r->to = to;
     r->jpeg.err = jpeg_std_error(&r->errors);
     r->jpeg.client_data = r;
-    r->errors.error_exit = leave;
-    r->errors.emit_message = hear;
-    bool good = succeeds(r, bytes, n);
+    r->errors.error_exit = on_error;
+    r->errors.emit_message = on_message;
+    bool good = try_decode(r, bytes, n);
     tally_status status =
         good ? r->status : TALLY_FAIL(FORMAT, "corrupt file: %s", r->why);
     jpeg_destroy_decompress(&r->jpeg);

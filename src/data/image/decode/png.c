@@ -17,7 +17,7 @@
 typedef struct reader {
     png_structp png;
     png_infop info;
-    jmp_buf back;
+    jmp_buf jump;
     char why[128];
     const uint8_t *bytes;
     size_t left; /* of them */
@@ -26,12 +26,12 @@ typedef struct reader {
     tally_status status;
 } reader;
 
-static void leave(png_structp png, png_const_charp why)
+static void on_error(png_structp png, png_const_charp why)
 {
     reader *r = png_get_error_ptr(png);
 
     snprintf(r->why, sizeof r->why, "%s", why);
-    longjmp(r->back, 1);
+    longjmp(r->jump, 1);
 }
 
 static void ignore(png_structp png, png_const_charp why)
@@ -40,7 +40,7 @@ static void ignore(png_structp png, png_const_charp why)
     (void)why;
 }
 
-static void give(png_structp png, png_bytep to, size_t n)
+static void read_bytes(png_structp png, png_bytep to, size_t n)
 {
     reader *r = png_get_io_ptr(png);
 
@@ -68,15 +68,15 @@ static int orientation_of(const uint8_t *png, size_t n)
 }
 
 /* Red, green, blue and how much of it covers the page, to three bytes a pixel. */
-static void lay_on_white(uint8_t *row, size_t width)
+static void blend_on_white(uint8_t *row, size_t width)
 {
     uint8_t *rgb = row;
 
     for (const uint8_t *from = row; width--; from += 4, rgb += 3) {
-        unsigned cover = from[3];
+        unsigned alpha = from[3];
 
         for (size_t c = 0; c < 3; c++)
-            rgb[c] = (uint8_t)((from[c] * cover + 255 * (255 - cover) + 127) / 255);
+            rgb[c] = (uint8_t)((from[c] * alpha + 255 * (255 - alpha) + 127) / 255);
     }
 }
 
@@ -96,7 +96,7 @@ static void read_rows(reader *r, size_t height, size_t width, int passes)
         uint8_t *row = r->rows + (passes > 1 ? y * stride : 0);
 
         png_read_row(r->png, row, NULL);
-        lay_on_white(row, width);
+        blend_on_white(row, width);
         tally_resample_row(r->to, row);
     }
 }
@@ -106,7 +106,7 @@ static void decode(reader *r)
     png_structp png = r->png;
     const int orientation = orientation_of(r->bytes, r->left);
 
-    png_set_read_fn(png, r, give);
+    png_set_read_fn(png, r, read_bytes);
     png_read_info(png, r->info);
     size_t height = png_get_image_height(png, r->info),
            width = png_get_image_width(png, r->info);
@@ -121,9 +121,9 @@ static void decode(reader *r)
     read_rows(r, height, width, passes);
 }
 
-static bool succeeds(reader *r)
+static bool try_decode(reader *r)
 {
-    if (setjmp(r->back)) return false;
+    if (setjmp(r->jump)) return false;
     decode(r);
     return true;
 }
@@ -136,14 +136,14 @@ tally_status tally_png_read(const uint8_t *bytes, size_t n, tally_resample *to)
     r->to = to;
     r->bytes = bytes;
     r->left = n;
-    r->png = png_create_read_struct(PNG_LIBPNG_VER_STRING, r, leave, ignore);
+    r->png = png_create_read_struct(PNG_LIBPNG_VER_STRING, r, on_error, ignore);
     r->info = r->png ? png_create_info_struct(r->png) : NULL;
     tally_status status = TALLY_OK;
     if (!r->info)
         status = TALLY_FAIL(MEMORY, "no memory for an image");
     else
         status =
-            succeeds(r) ? r->status : TALLY_FAIL(FORMAT, "corrupt file: %s", r->why);
+            try_decode(r) ? r->status : TALLY_FAIL(FORMAT, "corrupt file: %s", r->why);
     png_destroy_read_struct(&r->png, &r->info, NULL);
     free(r->rows);
     free(r);

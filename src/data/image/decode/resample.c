@@ -17,33 +17,33 @@
 
 static const double pixels_most = 0x1p28; /* nobody's camera has as many */
 
-size_t tally_image_bytes(const tally_image_format *form)
+size_t tally_image_bytes(const tally_image_format *format)
 {
-    return form->shape[0] * form->shape[1] * form->shape[2];
+    return format->shape[0] * format->shape[1] * format->shape[2];
 }
 
 /* The array at `at`, with room for n at least; NULL without memory: it is freed then. */
-static void *grow(void *at, size_t *room, size_t n, size_t size)
+static void *grow(void *at, size_t *capacity, size_t n, size_t size)
 {
-    if (n <= *room) return at;
+    if (n <= *capacity) return at;
     void *grown = realloc(at, n * size);
     if (!grown) free(at);
-    *room = grown ? n : 0;
+    *capacity = grown ? n : 0;
     return grown;
 }
 
 static bool reserve_taps(tally_taps *t)
 {
-    const size_t n = t->places;
+    const size_t n = t->outputs;
 
-    t->first = grow(t->first, &t->first_room, n, sizeof *t->first);
-    t->count = grow(t->count, &t->count_room, n, sizeof *t->count);
-    t->weight = grow(t->weight, &t->weight_room, n * t->most, sizeof *t->weight);
+    t->first = grow(t->first, &t->first_capacity, n, sizeof *t->first);
+    t->count = grow(t->count, &t->count_capacity, n, sizeof *t->count);
+    t->weight = grow(t->weight, &t->weight_capacity, n * t->most, sizeof *t->weight);
     return t->first && t->count && t->weight;
 }
 
 /* Place i of t: the triangle around c, inside of [0, size). */
-static void aim(tally_taps *t, size_t i, size_t size, double c, double r)
+static void set_taps(tally_taps *t, size_t i, size_t size, double c, double r)
 {
     float *weight = t->weight + i * t->most;
     size_t end = (size_t)fmin(ceil(c + r), (double)size);
@@ -64,21 +64,22 @@ static void aim(tally_taps *t, size_t i, size_t size, double c, double r)
 }
 
 /* `places` from the middle `share` of a side. */
-static tally_status aim_all(tally_taps *t, size_t size, size_t places, double share)
+static tally_status set_all_taps(tally_taps *t, size_t size, size_t outputs,
+                                 double fraction)
 {
-    double s = share * (double)size / (double)places, r = fmax(1, s),
-           from = (1 - share) / 2 * (double)size;
+    double s = fraction * (double)size / (double)outputs, r = fmax(1, s),
+           from = (1 - fraction) / 2 * (double)size;
 
-    t->places = places;
+    t->outputs = outputs;
     t->most = (size_t)ceil(2 * r) + 2;
     if (!reserve_taps(t)) return TALLY_FAIL(MEMORY, "no memory for an image");
-    for (size_t i = 0; i < places; i++)
-        aim(t, i, size, from + ((double)i + 0.5) * s, r);
+    for (size_t i = 0; i < outputs; i++)
+        set_taps(t, i, size, from + ((double)i + 0.5) * s, r);
     return TALLY_OK;
 }
 
 /* From 5 on rows are columns. */
-static bool lies(const tally_resample *r)
+static bool is_transposed(const tally_resample *r)
 {
     return r->orientation >= 5;
 }
@@ -92,16 +93,16 @@ tally_status tally_resample_begin(tally_resample *r, size_t height, size_t width
                           width, height, pixels_most / 1e6);
     r->orientation = orientation >= 1 && orientation <= 8 ? orientation : 1;
     r->row = r->low = 0;
-    size_t down = r->form.shape[lies(r) ? 2 : 1],
-           across = r->form.shape[lies(r) ? 1 : 2];
+    size_t down = r->format.shape[is_transposed(r) ? 2 : 1],
+           across = r->format.shape[is_transposed(r) ? 1 : 2];
     double tall = (double)height / (double)down, wide = (double)width / (double)across,
-           less = r->form.stretch ? 0 : fmin(tall, wide);
+           less = r->format.stretch ? 0 : fmin(tall, wide);
 
-    TALLY_TRY(aim_all(&r->down, height, down, less > 0 ? less / tall : 1));
-    TALLY_TRY(aim_all(&r->across, width, across, less > 0 ? less / wide : 1));
+    TALLY_TRY(set_all_taps(&r->down, height, down, less > 0 ? less / tall : 1));
+    TALLY_TRY(set_all_taps(&r->across, width, across, less > 0 ? less / wide : 1));
     const size_t line = 3 * across, sum = line * down;
-    r->line = grow(r->line, &r->line_room, line, sizeof *r->line);
-    r->sum = grow(r->sum, &r->sum_room, sum, sizeof *r->sum);
+    r->line = grow(r->line, &r->line_capacity, line, sizeof *r->line);
+    r->sum = grow(r->sum, &r->sum_capacity, sum, sizeof *r->sum);
     if (!r->line || !r->sum) return TALLY_FAIL(MEMORY, "no memory for an image");
     memset(r->sum, 0, sum * sizeof *r->sum);
     return TALLY_OK;
@@ -109,7 +110,7 @@ tally_status tally_resample_begin(tally_resample *r, size_t height, size_t width
 
 static void shrink_row(const tally_taps *t, const uint8_t *rgb, float *line)
 {
-    for (size_t i = 0; i < t->places; i++, line += 3) {
+    for (size_t i = 0; i < t->outputs; i++, line += 3) {
         const uint8_t *from = rgb + 3 * t->first[i];
         const float *weight = t->weight + i * t->most;
         float red = 0, green = 0, blue = 0;
@@ -128,13 +129,13 @@ static void shrink_row(const tally_taps *t, const uint8_t *rgb, float *line)
 void tally_resample_row(tally_resample *r, const uint8_t *rgb)
 {
     const tally_taps *t = &r->down;
-    const size_t row = r->row++, values = 3 * r->across.places;
+    const size_t row = r->row++, values = 3 * r->across.outputs;
 
-    while (r->low < t->places && t->first[r->low] + t->count[r->low] <= row)
+    while (r->low < t->outputs && t->first[r->low] + t->count[r->low] <= row)
         r->low++;
-    if (r->low == t->places || t->first[r->low] > row) return;
+    if (r->low == t->outputs || t->first[r->low] > row) return;
     shrink_row(&r->across, rgb, r->line);
-    for (size_t i = r->low; i < t->places && t->first[i] <= row; i++) {
+    for (size_t i = r->low; i < t->outputs && t->first[i] <= row; i++) {
         const float weight = t->weight[i * t->most + row - t->first[i]];
         float *sum = r->sum + i * values;
 
@@ -148,10 +149,11 @@ void tally_resample_row(tally_resample *r, const uint8_t *rgb)
 static const float *find(const tally_resample *r, size_t y, size_t x)
 {
     const int o = r->orientation;
-    size_t a = o == 3 || o == 4 || o == 7 || o == 8 ? r->form.shape[1] - 1 - y : y,
-           b = o == 2 || o == 3 || o == 6 || o == 7 ? r->form.shape[2] - 1 - x : x;
+    size_t a = o == 3 || o == 4 || o == 7 || o == 8 ? r->format.shape[1] - 1 - y : y,
+           b = o == 2 || o == 3 || o == 6 || o == 7 ? r->format.shape[2] - 1 - x : x;
 
-    return r->sum + 3 * (lies(r) ? b * r->across.places + a : a * r->across.places + b);
+    return r->sum + 3 * (is_transposed(r) ? b * r->across.outputs + a
+                                          : a * r->across.outputs + b);
 }
 
 static uint8_t byte_of(float x)
@@ -161,15 +163,15 @@ static uint8_t byte_of(float x)
 
 void tally_resample_end(const tally_resample *r, uint8_t *pixels)
 {
-    const size_t height = r->form.shape[1], width = r->form.shape[2],
+    const size_t height = r->format.shape[1], width = r->format.shape[2],
                  plane = height * width;
 
     for (size_t i = 0; i < plane; i++) {
         const float *rgb = find(r, i / width, i % width);
 
-        if (r->form.shape[0] == 1) /* ITU-R BT.601 */
+        if (r->format.shape[0] == 1) /* ITU-R BT.601 */
             pixels[i] = byte_of(0.299F * rgb[0] + 0.587F * rgb[1] + 0.114F * rgb[2]);
-        for (size_t c = 0; c < 3 && r->form.shape[0] == 3; c++)
+        for (size_t c = 0; c < 3 && r->format.shape[0] == 3; c++)
             pixels[c * plane + i] = byte_of(rgb[c]);
     }
 }
@@ -187,5 +189,5 @@ void tally_resample_close(tally_resample *r)
     close_taps(&r->down);
     free(r->line);
     free(r->sum);
-    *r = (tally_resample){.form = r->form};
+    *r = (tally_resample){.format = r->format};
 }

@@ -15,27 +15,27 @@ typedef struct tally_image_format {
     bool stretch;    /* all of it, whatever its sides; else the middle, as it is */
 } tally_image_format;
 
-size_t tally_image_bytes(const tally_image_format *form);
+size_t tally_image_bytes(const tally_image_format *format);
 
 /* Where the places of one side come from: place i is the sum of weight[i * most + k]
  * times that of first[i] + k, k < count[i]. */
 typedef struct tally_taps {
-    size_t places, most;
+    size_t outputs, most;
     size_t *first, *count; /* owned, as is weight */
     float *weight;
-    size_t first_room, count_room, weight_room;
+    size_t first_capacity, count_capacity, weight_capacity;
 } tally_taps;
 
 /* Zeroed but for the form, it is ready; it keeps its memory from picture to picture. */
 typedef struct tally_resample {
-    tally_image_format form;
+    tally_image_format format;
     int orientation; /* of the picture at hand, as Exif has it: 1 to 8 */
     size_t row;      /* that comes next */
     size_t low;      /* places down the side that are done */
     tally_taps across, down;
     float *line,
         *sum; /* owned; a row, and all rows, of the new size: 3 values a pixel */
-    size_t line_room, sum_room;
+    size_t line_capacity, sum_capacity;
 } tally_resample;
 
 /* Begins a picture that is stored so.  TALLY_FORMAT: it is too large, or empty. */

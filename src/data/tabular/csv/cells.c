@@ -34,31 +34,31 @@ static bool is_ascii(const char *text)
 }
 
 /* In place, in UTF-8; false when it is none, or does not fit. */
-static bool normalise(const UNormalizer2 *form, char word[TALLY_WORD_MOST])
+static bool normalise(const UNormalizer2 *form, char string[TALLY_WORD_MOST])
 {
     UChar wide[TALLY_WORD_MOST], normal[4 * TALLY_WORD_MOST];
     char back[TALLY_WORD_MOST] = "";
     UErrorCode code = U_ZERO_ERROR;
     int32_t n;
 
-    u_strFromUTF8(wide, TALLY_WORD_MOST, &n, word, -1, &code);
+    u_strFromUTF8(wide, TALLY_WORD_MOST, &n, string, -1, &code);
     n = unorm2_normalize(form, wide, n, normal, 4 * TALLY_WORD_MOST, &code);
     u_strToUTF8(back, TALLY_WORD_MOST, NULL, normal, n, &code);
     if (U_FAILURE(code) || code == U_STRING_NOT_TERMINATED_WARNING) return false;
-    memcpy(word, back, sizeof back);
+    memcpy(string, back, sizeof back);
     return true;
 }
 
-static bool compose(char word[TALLY_WORD_MOST])
+static bool compose(char string[TALLY_WORD_MOST])
 {
     UErrorCode code = U_ZERO_ERROR;
     const UNormalizer2 *form = unorm2_getNFCInstance(&code);
 
-    return U_SUCCESS(code) && normalise(form, word);
+    return U_SUCCESS(code) && normalise(form, string);
 }
 
 /* Bytes of the character at p when it is well-formed UTF-8; else 0. */
-static size_t character(const char *p)
+static size_t utf8_length(const char *p)
 {
     const unsigned char *b = (const unsigned char *)p;
     size_t n = b[0] < 0x80   ? 1
@@ -75,23 +75,23 @@ static size_t character(const char *p)
 
 /* Bytes that are no UTF-8 become letters of the code page that Windows has in the West;
  * the five that mean nothing there, '?'. */
-static void read_as_windows(char word[TALLY_WORD_MOST])
+static void from_windows_1252(char string[TALLY_WORD_MOST])
 {
-    char copy[TALLY_WORD_MOST], *in = copy, *out = word;
-    size_t room = TALLY_WORD_MOST - 4;
+    char copy[TALLY_WORD_MOST], *in = copy, *out = string;
+    size_t space = TALLY_WORD_MOST - 4;
     iconv_t converter = iconv_open("UTF-8", "WINDOWS-1252");
 
     if (converter == (iconv_t)-1) return;
-    snprintf(copy, sizeof copy, "%s", word);
-    while (*in && room > 4) {
-        size_t n = character(in), one = 1;
+    snprintf(copy, sizeof copy, "%s", string);
+    while (*in && space > 4) {
+        size_t n = utf8_length(in), one = 1;
 
-        for (size_t i = 0; i < n; i++, room--)
+        for (size_t i = 0; i < n; i++, space--)
             *out++ = *in++;
-        if (n == 0 && iconv(converter, &in, &one, &out, &room) == (size_t)-1) {
+        if (n == 0 && iconv(converter, &in, &one, &out, &space) == (size_t)-1) {
             *out++ = '?';
             in++;
-            room--;
+            space--;
         }
     }
     *out = '\0';
@@ -106,57 +106,57 @@ static size_t blank_at(const char *p)
     return strncmp(p, "\xc2\xa0", 2) == 0 ? 2 : 0;
 }
 
-static void trim(char *word)
+static void trim(char *string)
 {
-    size_t n = strlen(word), first = 0;
+    size_t n = strlen(string), first = 0;
 
     while (n > 0 &&
-           (blank_at(word + n - 1) == 1 || (n > 1 && blank_at(word + n - 2) == 2)))
-        n -= blank_at(word + n - 1) == 1 ? 1 : 2;
-    while (first < n && blank_at(word + first))
-        first += blank_at(word + first);
-    memmove(word, word + first, n - first);
-    word[n - first] = '\0';
+           (blank_at(string + n - 1) == 1 || (n > 1 && blank_at(string + n - 2) == 2)))
+        n -= blank_at(string + n - 1) == 1 ? 1 : 2;
+    while (first < n && blank_at(string + first))
+        first += blank_at(string + first);
+    memmove(string, string + first, n - first);
+    string[n - first] = '\0';
 }
 
 /* The bytes of a cell, each doubled quote once; false when they do not fit. */
-static bool copy_cell(const tally_cell *c, char word[TALLY_WORD_MOST])
+static bool copy_cell(const tally_cell *c, char string[TALLY_WORD_MOST])
 {
     size_t used = 0;
 
     for (uint32_t i = 0; i < c->n; i++) {
         if (used == TALLY_WORD_MOST - 1) return false;
-        word[used++] = c->at[i];
+        string[used++] = c->at[i];
         i += c->doubled && c->at[i] == '"';
     }
-    word[used] = '\0';
+    string[used] = '\0';
     return true;
 }
 
 tally_status tally_cell_string(const tally_cell *c, tally_place place, bool exact,
-                               char word[TALLY_WORD_MOST], bool *foreign)
+                               char string[TALLY_WORD_MOST], bool *transcoded)
 {
-    if (!copy_cell(c, word))
+    if (!copy_cell(c, string))
         return tally_refuse(place, "the field has more than %d characters",
                             TALLY_WORD_MOST - 1);
-    if (strlen(word) < c->n && memchr(c->at, '\0', c->n))
+    if (strlen(string) < c->n && memchr(c->at, '\0', c->n))
         return tally_refuse(place, "a NUL byte, expected text");
     if (exact) return TALLY_OK;
-    if (!is_ascii(word) && !compose(word)) {
-        read_as_windows(word);
-        compose(word);
-        *foreign = true;
+    if (!is_ascii(string) && !compose(string)) {
+        from_windows_1252(string);
+        compose(string);
+        *transcoded = true;
     }
-    trim(word);
+    trim(string);
     return TALLY_OK;
 }
 
-void tally_string_fold(const char *word, char key[TALLY_WORD_MOST])
+void tally_string_fold(const char *string, char key[TALLY_WORD_MOST])
 {
     UErrorCode code = U_ZERO_ERROR;
     const UNormalizer2 *form = unorm2_getNFKCCasefoldInstance(&code);
 
-    snprintf(key, TALLY_WORD_MOST, "%s", word);
+    snprintf(key, TALLY_WORD_MOST, "%s", string);
     if (is_ascii(key) || U_FAILURE(code) || !normalise(form, key))
         for (char *p = key; *p; p++)
             *p = (char)tolower((unsigned char)*p);
@@ -169,7 +169,7 @@ void tally_string_fold(const char *word, char key[TALLY_WORD_MOST])
 /* ---- no value ---- */
 
 /* As R, pandas, spreadsheets, SAS and the archive at Irvine write it. */
-static const char *const usual[] = {
+static const char *const default_missing[] = {
     "NA",       "N/A",    "n/a",     "#N/A",    "<NA>",  "NaN",    "nan",
     "-nan",     "NULL",   "null",    "None",    "?",     "-",      "--",
     ".",        "#NULL!", "#DIV/0!", "#VALUE!", "#REF!", "#NAME?", "#NUM!",
@@ -192,8 +192,8 @@ bool tally_cell_is_missing(const tally_cell *c, const tally_notation *n)
     if (n->exact) return false;
     if (n->missing) return is_one_of(c->at, c->n, n->missing);
     if (c->n > 8 || isdigit((unsigned char)*c->at)) return false;
-    for (const char *const *word = usual; *word; word++)
-        if (strlen(*word) == c->n && memcmp(*word, c->at, c->n) == 0) return true;
+    for (const char *const *string = default_missing; *string; string++)
+        if (strlen(*string) == c->n && memcmp(*string, c->at, c->n) == 0) return true;
     return false;
 }
 
@@ -206,7 +206,7 @@ static const double power[EXACT_POWER + 1] = {
     1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22};
 
 /* How many digits the eight bytes at p begin with; *value <- their number. */
-static size_t take_digits(const char *p, uint64_t *value)
+static size_t parse_digits(const char *p, uint64_t *value)
 {
     uint64_t v;
 
@@ -231,16 +231,16 @@ static bool read_short(const char *p, const char *end, char point, double *value
     bool negative = *p == '-';
 
     p += negative;
-    size_t before = take_digits(p, &whole);
+    size_t before = parse_digits(p, &whole);
     p += before;
     if (before == 0 || before == 8 || p > end) return false;
     if (p == end) {
         *value = negative ? -(double)whole : (double)whole;
         return true;
     }
-    size_t behind = take_digits(p + 1, &part);
-    if (*p != point || behind == 0 || p + 1 + behind != end) return false;
-    double x = ((double)whole * power[behind] + (double)part) / power[behind];
+    size_t decimals = parse_digits(p + 1, &part);
+    if (*p != point || decimals == 0 || p + 1 + decimals != end) return false;
+    double x = ((double)whole * power[decimals] + (double)part) / power[decimals];
     *value = negative ? -x : x;
     return true;
 }
@@ -250,25 +250,25 @@ static bool read_plain(const char *p, const char *end, char point, double *value
 {
     bool negative = p < end && *p == '-';
     uint64_t whole = 0;
-    size_t digits = 0, behind = 0;
-    bool pointed = false;
+    size_t digits = 0, decimals = 0;
+    bool seen_point = false;
 
     for (p += p < end && (*p == '-' || *p == '+'); p < end; p++) {
         bool is_digit = (unsigned char)(*p - '0') < 10;
 
-        if (is_digit ? ++digits > DIGITS_MOST : pointed || *p != point) return false;
+        if (is_digit ? ++digits > DIGITS_MOST : seen_point || *p != point) return false;
         if (is_digit) whole = 10 * whole + (uint64_t)(*p - '0');
-        behind += is_digit && pointed;
-        pointed = pointed || !is_digit;
+        decimals += is_digit && seen_point;
+        seen_point = seen_point || !is_digit;
     }
     if (digits == 0 || whole > UINT64_C(1) << 53) return false;
-    double x = (double)whole / power[behind];
+    double x = (double)whole / power[decimals];
     *value = negative ? -x : x;
     return true;
 }
 
 /* Groups of three digits with `apart` between them, before the point: 1,234,567.8 */
-static bool join_thousands(char *text, char point, char apart)
+static bool strip_thousands(char *text, char point, char separator)
 {
     size_t n = strspn(text, "+-"), to;
     char *p = text + n;
@@ -276,8 +276,8 @@ static bool join_thousands(char *text, char point, char apart)
     if (strspn(p, "0123456789") < 1 || strspn(p, "0123456789") > 3) return false;
     p += strspn(p, "0123456789");
     to = (size_t)(p - text);
-    if (*p != apart) return false;
-    while (*p == apart) {
+    if (*p != separator) return false;
+    while (*p == separator) {
         if (strspn(p + 1, "0123456789") != 3) return false;
         memmove(text + to, p + 1, 3);
         to += 3;
@@ -304,7 +304,7 @@ static bool read_any(const tally_cell *c, const tally_notation *n, double *value
     }
     if (!n->exact) {
         trim(text);
-        join_thousands(text, n->point, n->point == '.' ? ',' : '.');
+        strip_thousands(text, n->point, n->point == '.' ? ',' : '.');
     }
     char *point = n->point == '.' ? NULL : strchr(text, n->point);
     if (n->point != '.' && strchr(text, '.')) return false;

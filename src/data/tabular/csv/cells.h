@@ -17,11 +17,11 @@ typedef struct tally_notation {
  * *foreign: it was none, and was read as windows-1252.  Returns TALLY_FORMAT when it
  * has a byte 00 or more than TALLY_WORD_MOST - 1 bytes. */
 tally_status tally_cell_string(const tally_cell *c, tally_place place, bool exact,
-                               char word[TALLY_WORD_MOST], bool *foreign);
+                               char string[TALLY_WORD_MOST], bool *transcoded);
 
 /* key <- the same for words that differ in letter case, width or punctuation at their
  * ends alone. */
-void tally_string_fold(const char *word, char key[TALLY_WORD_MOST]);
+void tally_string_fold(const char *string, char key[TALLY_WORD_MOST]);
 
 /* Whether a cell stands for no value. */
 bool tally_cell_is_missing(const tally_cell *c, const tally_notation *n);

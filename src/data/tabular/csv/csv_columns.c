@@ -16,10 +16,10 @@
 #include <string.h>
 #include <strings.h>
 
-enum { COUNTED_LEAST = 8 }; /* rows in order that are no chance */
+enum { MIN_INDEX_ROWS = 8 }; /* rows in order that are no chance */
 
 /* Whether a list "id+name" has a column, by its name or its number from 1. */
-static bool lists(const char *list, const tally_dialect *f, size_t k)
+static bool list_has_column(const char *list, const tally_dialect *f, size_t k)
 {
     char item[TALLY_WORD_MOST];
     uint64_t number;
@@ -38,8 +38,8 @@ static bool lists(const char *list, const tally_dialect *f, size_t k)
 /* ---- names ---- */
 
 /* Says which names there are, to whoever asked for another. */
-static tally_status refuse_name(const tally_dialect *f, const char *file,
-                                const char *name)
+static tally_status report_unknown_name(const tally_dialect *f, const char *file,
+                                        const char *name)
 {
     const char *nearest = NULL;
     char list[400] = "";
@@ -77,7 +77,7 @@ static tally_status find_column(const tally_dialect *f, const char *file,
         return TALLY_FAIL(FORMAT, "%s: %zu columns are named %s", file,
                           same ? same : similar, name);
     if (same || similar) return TALLY_OK;
-    if (!tally_text_count(name, &number)) return refuse_name(f, file, name);
+    if (!tally_text_count(name, &number)) return report_unknown_name(f, file, name);
     if (number < 1 || number > f->columns)
         return TALLY_FAIL(OPTION, "%s: label=%s is not a column, expected 1 to %zu",
                           file, name, f->columns);
@@ -88,7 +88,7 @@ static tally_status find_column(const tally_dialect *f, const char *file,
 /* ---- of a training file ---- */
 
 /* Names under which programs write the number of a row. */
-static bool is_name_of_numbers(const char *name)
+static bool is_index_name(const char *name)
 {
     static const char *const names[] = {"",           "x",        "#",      "no",
                                         "nr",         "row",      "index",  "number",
@@ -102,13 +102,13 @@ static bool is_name_of_numbers(const char *name)
 }
 
 /* Why a column is no feature; NULL: it is one. */
-static const char *reason(const tally_csv *o, const tally_dialect *f, size_t k)
+static const char *drop_reason(const tally_csv *o, const tally_dialect *f, size_t k)
 {
-    if (lists(o->ignore, f, k)) return "listed in ignore";
+    if (list_has_column(o->ignore, f, k)) return "listed in ignore";
     if (f->notation.exact) return NULL;
     if (f->empty[k]) return "no values";
-    if (f->counts[k] &&
-        (f->name ? is_name_of_numbers(f->name[k]) : k == 0 && f->seen >= COUNTED_LEAST))
+    if (f->is_index[k] &&
+        (f->name ? is_index_name(f->name[k]) : k == 0 && f->seen >= MIN_INDEX_ROWS))
         return "row index";
     if (k == 0 && f->name && !*f->name[0] && !f->number[0]) return "row identifier";
     return NULL;
@@ -117,8 +117,9 @@ static const char *reason(const tally_csv *o, const tally_dialect *f, size_t k)
 static tally_status describe_column(tally_column *c, const tally_csv *o,
                                     const tally_dialect *f, size_t k)
 {
-    const char *why = reason(o, f, k);
-    bool number = f->notation.exact || (f->number[k] && !lists(o->words, f, k));
+    const char *why = drop_reason(o, f, k);
+    bool number =
+        f->notation.exact || (f->number[k] && !list_has_column(o->words, f, k));
 
     c->kind = why ? TALLY_IGNORED : number ? TALLY_NUMBER : TALLY_CATEGORY;
     c->by = 1;
@@ -174,20 +175,20 @@ static tally_status find_label(const tally_dialect *f, const tally_csv *o,
 }
 
 tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,
-                                const tally_dialect *form, const char *file)
+                                const tally_dialect *dialect, const char *file)
 {
-    TALLY_TRY(find_label(form, o, file, &schema->label));
-    TALLY_TRY(check_list(o->ignore, form, file));
-    TALLY_TRY(check_list(o->words, form, file));
-    schema->column = calloc(form->columns + 1, sizeof *schema->column);
+    TALLY_TRY(find_label(dialect, o, file, &schema->label));
+    TALLY_TRY(check_list(o->ignore, dialect, file));
+    TALLY_TRY(check_list(o->words, dialect, file));
+    schema->column = calloc(dialect->columns + 1, sizeof *schema->column);
     if (!schema->column)
-        return TALLY_FAIL(MEMORY, "no memory for %zu columns", form->columns);
-    schema->named = form->name != NULL;
+        return TALLY_FAIL(MEMORY, "no memory for %zu columns", dialect->columns);
+    schema->named = dialect->name != NULL;
     schema->fills = o->fill;
-    while (schema->count < form->columns) {
+    while (schema->count < dialect->columns) {
         tally_column *c = &schema->column[schema->count++];
 
-        TALLY_TRY(describe_column(c, o, form, schema->count - 1));
+        TALLY_TRY(describe_column(c, o, dialect, schema->count - 1));
     }
     return describe_label(schema, o);
 }
@@ -208,13 +209,13 @@ static tally_status match_name(const tally_dialect *f, const tally_column *c,
 static tally_status match_position(const tally_dialect *f, const tally_schema *schema,
                                    size_t column, const char *file, size_t *cell)
 {
-    bool bare = f->columns + 1 == schema->count;
+    bool unlabelled_file = f->columns + 1 == schema->count;
 
-    if (f->columns != schema->count && !bare)
+    if (f->columns != schema->count && !unlabelled_file)
         return TALLY_FAIL(FORMAT,
                           "%s has %zu columns, expected %zu as in the training file",
                           file, f->columns, schema->count);
-    *cell = column - (bare && column > schema->label);
+    *cell = column - (unlabelled_file && column > schema->label);
     return TALLY_OK;
 }
 
@@ -230,7 +231,7 @@ static tally_status match_label(const tally_dialect *f, const tally_schema *sche
 }
 
 tally_status tally_csv_match(tally_csv_slot *slot, size_t *count,
-                             const tally_dialect *form, const tally_schema *schema,
+                             const tally_dialect *dialect, const tally_schema *schema,
                              const tally_frame *f, bool labelled, const char *file)
 {
     *count = 0;
@@ -239,14 +240,14 @@ tally_status tally_csv_match(tally_csv_slot *slot, size_t *count,
         size_t cell = 0;
 
         if (c->kind == TALLY_IGNORED) continue;
-        if (schema->named && form->name && *c->name)
-            TALLY_TRY(match_name(form, c, file, &cell));
+        if (schema->named && dialect->name && *c->name)
+            TALLY_TRY(match_name(dialect, c, file, &cell));
         else
-            TALLY_TRY(match_position(form, schema, i, file, &cell));
+            TALLY_TRY(match_position(dialect, schema, i, file, &cell));
         slot[(*count)++] = (tally_csv_slot){cell, f->place[i], i};
     }
     if (!labelled) return TALLY_OK;
     tally_csv_slot *last = &slot[(*count)++];
     *last = (tally_csv_slot){0, f->width - 1, schema->count};
-    return match_label(form, schema, file, &last->cell);
+    return match_label(dialect, schema, file, &last->cell);
 }

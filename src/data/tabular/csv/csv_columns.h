@@ -24,13 +24,13 @@ typedef struct tally_csv_slot {
  * set before.  Returns TALLY_OPTION when there is no column of a name that was asked
  * for, TALLY_FORMAT or TALLY_MEMORY. */
 tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,
-                                const tally_dialect *form, const char *file);
+                                const tally_dialect *dialect, const char *file);
 
 /* slot[0..*count) <- the cells that are read of a file, its columns found by name, or
  * by position where training had no names; there is room for one more than the schema's
  * columns.  TALLY_FORMAT names what is not there. */
 tally_status tally_csv_match(tally_csv_slot *slot, size_t *count,
-                             const tally_dialect *form, const tally_schema *schema,
+                             const tally_dialect *dialect, const tally_schema *schema,
                              const tally_frame *f, bool labelled, const char *file);
 
 #endif

@@ -318,7 +318,7 @@ static tally_status find_form(tally_csv_reader *r, const tally_csv *o)
     r->account = (tally_csv_account){.above = r->form.above,
                                      .below = r->form.below,
                                      .nameless = !r->form.name,
-                                     .foreign = r->form.foreign};
+                                     .foreign = r->form.transcoded};
     r->records = (tally_records){.name = r->stream->name,
                                  .separator = r->form.separator,
                                  .exact = schema->exact,

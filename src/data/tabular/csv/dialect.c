@@ -17,7 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { RECORDS = 1000, CELLS = 1 << 18, HEADS = 40 };
+enum { RECORDS = 1000, CELLS = 1 << 18, HEADER_CANDIDATES = 40 };
 
 static const char point_of[] = {'.', '.', ','}; /* by the index in TALLY_POINTS */
 static const char separators[] = {'\0', ',', ';', '\t', ' ', '|'};
@@ -27,8 +27,8 @@ typedef struct grid {
     size_t count;
     size_t first[RECORDS + 1]; /* of a record, among the cells */
     size_t line[RECORDS];
-    tally_cell *cell;   /* owned */
-    size_t room, bytes; /* bytes: where the next record starts */
+    tally_cell *cell;       /* owned */
+    size_t capacity, bytes; /* bytes: where the next record starts */
 } grid;
 
 static size_t width(const grid *g, size_t i)
@@ -46,13 +46,13 @@ static tally_status append(grid *g, const tally_records *r)
     size_t used = g->first[g->count];
 
     if (r->count == 0) return TALLY_OK;
-    if (used + r->count > g->room) {
-        size_t room = 2 * (used + r->count);
-        tally_cell *grown = realloc(g->cell, room * sizeof *grown);
+    if (used + r->count > g->capacity) {
+        size_t capacity = 2 * (used + r->count);
+        tally_cell *grown = realloc(g->cell, capacity * sizeof *grown);
 
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu cells", room);
+        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu cells", capacity);
         g->cell = grown;
-        g->room = room;
+        g->capacity = capacity;
     }
     memcpy(g->cell + used, r->cell, r->count * sizeof *r->cell);
     g->line[g->count++] = r->line;
@@ -60,7 +60,8 @@ static tally_status append(grid *g, const tally_records *r)
     return TALLY_OK;
 }
 
-static tally_status cut(grid *g, const tally_stream *s, char separator, bool exact)
+static tally_status split_records(grid *g, const tally_stream *s, char separator,
+                                  bool exact)
 {
     tally_records r = {
         .name = s->name, .separator = separator, .exact = exact, .next_line = 1};
@@ -88,7 +89,7 @@ static double agreement(const grid *g, size_t *fields)
     size_t best = 0, first = g->count;
 
     *fields = 1;
-    for (size_t i = 0; i < g->count && i < HEADS; i++) {
+    for (size_t i = 0; i < g->count && i < HEADER_CANDIDATES; i++) {
         size_t same = 0;
 
         for (size_t k = i; k < g->count; k++)
@@ -112,10 +113,11 @@ static char choose_separator(grid *g, const tally_stream *s, bool exact)
         size_t fields;
 
         if (candidates[i] == ' ' && best >= 0.5) break;
-        if (cut(g, s, candidates[i], exact)) continue; /* a quote at odds with it */
-        double share = agreement(g, &fields);
-        if (share > best + 1e-9) {
-            best = share;
+        if (split_records(g, s, candidates[i], exact))
+            continue; /* a quote at odds with it */
+        double fraction = agreement(g, &fields);
+        if (fraction > best + 1e-9) {
+            best = fraction;
             chosen = candidates[i];
         }
     }
@@ -126,7 +128,7 @@ static char choose_separator(grid *g, const tally_stream *s, bool exact)
 
 /* [+-] digits MARK digits; *open: three digits follow, so the mark may set thousands
  * apart. */
-static bool has_mark(const tally_cell *c, char mark, bool *open)
+static bool has_mark(const tally_cell *c, char mark, bool *ambiguous)
 {
     const char *p = c->at, *end = c->at + c->n;
 
@@ -136,29 +138,29 @@ static bool has_mark(const tally_cell *c, char mark, bool *open)
         p++;
     if (p == first || p == end || *p != mark) return false;
     const char *after = p + 1;
-    *open = p - first <= 3 && end - after == 3;
+    *ambiguous = p - first <= 3 && end - after == 3;
     for (p = after; p < end && isdigit((unsigned char)*p); p++)
         ;
     return p == end && p > after;
 }
 
 /* Numbers with one mark, and an example. */
-typedef struct marked {
-    size_t sure, open, line;
+typedef struct mark_counts {
+    size_t certain, ambiguous, line;
     const tally_cell *example;
-} marked;
+} mark_counts;
 
-static marked count_marks(const grid *g, char mark)
+static mark_counts count_marks(const grid *g, char mark)
 {
-    marked m = {0};
+    mark_counts m = {0};
 
     for (size_t i = 0; i < g->count; i++) {
         for (size_t k = 0; k < width(g, i); k++) {
-            bool open;
+            bool ambiguous;
 
-            if (!has_mark(cell_of(g, i, k), mark, &open)) continue;
-            m.sure += !open;
-            m.open += open;
+            if (!has_mark(cell_of(g, i, k), mark, &ambiguous)) continue;
+            m.certain += !ambiguous;
+            m.ambiguous += ambiguous;
             m.example = cell_of(g, i, k);
             m.line = g->line[i];
         }
@@ -169,13 +171,14 @@ static marked count_marks(const grid *g, char mark)
 /* In a file of semicolons the comma is the point: that is why there are semicolons. */
 static tally_status find_point(tally_dialect *f, const grid *g, const tally_stream *s)
 {
-    marked commas = count_marks(g, ','), points = count_marks(g, '.');
+    mark_counts commas = count_marks(g, ','), points = count_marks(g, '.');
 
     f->notation.point = '.';
-    if (f->separator == ',' || !commas.example || (!commas.sure && points.sure))
+    if (f->separator == ',' || !commas.example || (!commas.certain && points.certain))
         return TALLY_OK;
     f->notation.point = ',';
-    if (!points.sure && (commas.sure || (!points.open && f->separator == ';')))
+    if (!points.certain &&
+        (commas.certain || (!points.ambiguous && f->separator == ';')))
         return TALLY_OK;
     return TALLY_FAIL(FORMAT,
                       "%s: line %zu: the comma in %.*s may be a decimal or a "
@@ -186,9 +189,9 @@ static tally_status find_point(tally_dialect *f, const grid *g, const tally_stre
 /* ---- the columns ---- */
 
 /* Of a column below the record `first`. */
-static void judge_column(tally_dialect *f, const grid *g, size_t first, size_t k)
+static void infer_column(tally_dialect *f, const grid *g, size_t first, size_t k)
 {
-    size_t numbers = 0, words = 0, steps = 0, rows = 0;
+    size_t numbers = 0, strings = 0, steps = 0, rows = 0;
     double value = 0, before = 0, start = 0;
 
     for (size_t i = first; i < g->count; i++) {
@@ -197,23 +200,23 @@ static void judge_column(tally_dialect *f, const grid *g, size_t first, size_t k
         if (tally_cell_is_missing(c, &f->notation)) continue;
         bool is = tally_cell_number(c, &f->notation, &value);
         numbers += is;
-        words += !is;
+        strings += !is;
         if (rows++ == 0)
             start = value;
         else
             steps += is && value - before >= 1 && value - before <= 1;
         before = value;
     }
-    f->number[k] = numbers > 0 && numbers >= words;
+    f->number[k] = numbers > 0 && numbers >= strings;
     f->empty[k] = rows == 0;
-    f->counts[k] = words == 0 && rows > 1 && steps == rows - 1 && start >= 0 &&
-                   start <= 1 && (start <= 0 || start >= 1);
+    f->is_index[k] = strings == 0 && rows > 1 && steps == rows - 1 && start >= 0 &&
+                     start <= 1 && (start <= 0 || start >= 1);
 }
 
 /* Whether a record has words over more than half of the columns of numbers. */
-static bool has_words(const tally_dialect *f, const grid *g, size_t i)
+static bool has_strings(const tally_dialect *f, const grid *g, size_t i)
 {
-    size_t words = 0, of = 0;
+    size_t strings = 0, of = 0;
     double value;
 
     for (size_t k = 0; k < f->columns && k < width(g, i); k++) {
@@ -221,21 +224,21 @@ static bool has_words(const tally_dialect *f, const grid *g, size_t i)
 
         if (!f->number[k]) continue;
         of++;
-        words += c->n > 0 && !tally_cell_number(c, &f->notation, &value) &&
-                 !tally_cell_is_missing(c, &f->notation);
+        strings += c->n > 0 && !tally_cell_number(c, &f->notation, &value) &&
+                   !tally_cell_is_missing(c, &f->notation);
     }
-    return 2 * words > of;
+    return 2 * strings > of;
 }
 
 /* ---- the names ---- */
 
 static tally_status read_name(const tally_cell *c, const grid *g, size_t i, size_t k,
                               const char *file, bool exact, char name[TALLY_WORD_MOST],
-                              bool *foreign)
+                              bool *transcoded)
 {
     tally_place place = {file, "field", g->line[i], k + 1};
 
-    return tally_cell_string(c, place, exact, name, foreign);
+    return tally_cell_string(c, place, exact, name, transcoded);
 }
 
 /* How many of the names we look for are in a record, in any letter case. */
@@ -243,12 +246,12 @@ static size_t matches(const grid *g, size_t i, const tally_dialect_options *w,
                       char (*wanted)[TALLY_WORD_MOST])
 {
     char name[TALLY_WORD_MOST], key[TALLY_WORD_MOST];
-    bool foreign, seen[TALLY_DIALECT_MAX_NAMES] = {0};
+    bool transcoded, seen[TALLY_DIALECT_MAX_NAMES] = {0};
     size_t count = 0;
 
     for (size_t k = 0; k < width(g, i) && count < w->name_count; k++) {
         if (cell_of(g, i, k)->n >= TALLY_WORD_MOST ||
-            read_name(cell_of(g, i, k), g, i, k, "", false, name, &foreign))
+            read_name(cell_of(g, i, k), g, i, k, "", false, name, &transcoded))
             continue;
         tally_string_fold(name, key);
         for (size_t n = 0; n < w->name_count; n++) {
@@ -268,7 +271,8 @@ static size_t find_named(const grid *g, const tally_dialect_options *w)
 
     for (size_t n = 0; n < w->name_count; n++)
         tally_string_fold(w->names[n], wanted[n]);
-    for (size_t i = 0; i < g->count && i < HEADS && best < w->name_count; i++) {
+    for (size_t i = 0; i < g->count && i < HEADER_CANDIDATES && best < w->name_count;
+         i++) {
         size_t here = matches(g, i, w, wanted);
 
         if (here > best) {
@@ -304,21 +308,21 @@ static tally_status is_distinct(const grid *g, size_t i, bool *distinct)
 
 /* Columns of words alone do not tell: names differ from each other, and from what is
  * below them. */
-static tally_status is_apart(const tally_dialect *f, const grid *g, size_t i,
-                             bool *apart)
+static tally_status looks_like_header(const tally_dialect *f, const grid *g, size_t i,
+                                      bool *is_header)
 {
-    *apart = g->count > i + 2;
-    for (size_t k = 0; k < f->columns && *apart; k++)
-        *apart = !f->number[k];
-    for (size_t r = i + 1; r < g->count && *apart; r++)
-        for (size_t k = 0; k < width(g, i) && k < width(g, r) && *apart; k++)
-            *apart = compare_cells(cell_of(g, r, k), cell_of(g, i, k)) != 0;
-    return *apart ? is_distinct(g, i, apart) : TALLY_OK;
+    *is_header = g->count > i + 2;
+    for (size_t k = 0; k < f->columns && *is_header; k++)
+        *is_header = !f->number[k];
+    for (size_t r = i + 1; r < g->count && *is_header; r++)
+        for (size_t k = 0; k < width(g, i) && k < width(g, r) && *is_header; k++)
+            *is_header = compare_cells(cell_of(g, r, k), cell_of(g, i, k)) != 0;
+    return *is_header ? is_distinct(g, i, is_header) : TALLY_OK;
 }
 
 /* f->name <- those of record i; one less than columns leaves the first without. */
-static tally_status take_names(tally_dialect *f, const grid *g, size_t i,
-                               const char *file)
+static tally_status read_header(tally_dialect *f, const grid *g, size_t i,
+                                const char *file)
 {
     bool bare_end = f->empty[f->columns - 1]; /* a separator ends each row */
     size_t shift = width(g, i) + 1 == f->columns && !bare_end;
@@ -336,7 +340,7 @@ static tally_status take_names(tally_dialect *f, const grid *g, size_t i,
                 c.n--;
             }
             TALLY_TRY(
-                read_name(&c, g, i, k, file, f->notation.exact, name, &f->foreign));
+                read_name(&c, g, i, k, file, f->notation.exact, name, &f->transcoded));
         }
         if (!(f->name[k] = strdup(name)))
             return TALLY_FAIL(MEMORY, "no memory for the name of a column");
@@ -351,25 +355,26 @@ static size_t find_table(const tally_dialect *f, const grid *g)
 
     while (i + 1 < g->count && width(g, i) != f->columns)
         i++;
-    if (i > 0 && width(g, i - 1) + 1 == f->columns && has_words(f, g, i - 1)) i--;
+    if (i > 0 && width(g, i - 1) + 1 == f->columns && has_strings(f, g, i - 1)) i--;
     return i;
 }
 
-static tally_status find_names(tally_dialect *f, const grid *g, const tally_stream *s,
-                               const tally_dialect_options *w)
+static tally_status find_header(tally_dialect *f, const grid *g, const tally_stream *s,
+                                const tally_dialect_options *w)
 {
     size_t top = find_table(f, g), named = find_named(g, w), i = top;
     bool has = w->header == TALLY_HEADER_TRUE;
 
     if (w->header == TALLY_HEADER_AUTO) {
-        has = named < g->count || has_words(f, g, top);
-        if (!has) TALLY_TRY(is_apart(f, g, top, &has));
+        has = named < g->count || has_strings(f, g, top);
+        if (!has) TALLY_TRY(looks_like_header(f, g, top, &has));
         if (named < g->count) i = named;
     }
     f->above = f->first = i;
     if (!has) return TALLY_OK;
-    TALLY_TRY(take_names(f, g, i, s->name));
-    for (i++; i + 1 < g->count && w->header == TALLY_HEADER_AUTO && has_words(f, g, i);
+    TALLY_TRY(read_header(f, g, i, s->name));
+    for (i++;
+         i + 1 < g->count && w->header == TALLY_HEADER_AUTO && has_strings(f, g, i);
          i++)
         f->below++;
     f->first = i;
@@ -381,9 +386,9 @@ static tally_status find_names(tally_dialect *f, const grid *g, const tally_stre
 static tally_status allocate(tally_dialect *f)
 {
     f->number = calloc(f->columns, sizeof *f->number);
-    f->counts = calloc(f->columns, sizeof *f->counts);
+    f->is_index = calloc(f->columns, sizeof *f->is_index);
     f->empty = calloc(f->columns, sizeof *f->empty);
-    if (!f->number || !f->counts || !f->empty)
+    if (!f->number || !f->is_index || !f->empty)
         return TALLY_FAIL(MEMORY, "no memory for %zu columns", f->columns);
     return TALLY_OK;
 }
@@ -395,7 +400,7 @@ static tally_status find(tally_dialect *f, grid *g, const tally_stream *s,
 
     f->separator = separators[w->separator];
     if (!f->separator) f->separator = choose_separator(g, s, exact);
-    TALLY_TRY(cut(g, s, f->separator, exact));
+    TALLY_TRY(split_records(g, s, f->separator, exact));
     if (g->count == 0) return TALLY_FAIL(FORMAT, "%s holds no rows", s->name);
     agreement(g, &f->columns);
     if (exact) f->columns = width(g, 0);
@@ -404,23 +409,23 @@ static tally_status find(tally_dialect *f, grid *g, const tally_stream *s,
     if (w->point == 0 && !exact) TALLY_TRY(find_point(f, g, s));
     TALLY_TRY(allocate(f));
     for (size_t k = 0; k < f->columns; k++)
-        judge_column(f, g, g->count > 1, k);
-    TALLY_TRY(find_names(f, g, s, w));
+        infer_column(f, g, g->count > 1, k);
+    TALLY_TRY(find_header(f, g, s, w));
     for (size_t k = 0; k < f->columns; k++)
-        judge_column(f, g, f->first, k);
+        infer_column(f, g, f->first, k);
     f->seen = g->count - f->first;
     f->bytes = g->bytes;
     return TALLY_OK;
 }
 
 tally_status tally_dialect_detect(tally_dialect *f, const tally_stream *s,
-                                  const tally_dialect_options *wishes)
+                                  const tally_dialect_options *options)
 {
     grid *g = calloc(1, sizeof *g);
 
     *f = (tally_dialect){0};
     if (!g) return TALLY_FAIL(MEMORY, "%s: no memory to detect its format", s->name);
-    tally_status status = find(f, g, s, wishes);
+    tally_status status = find(f, g, s, options);
     free(g->cell);
     free(g);
     return status;
@@ -442,7 +447,7 @@ void tally_dialect_close(tally_dialect *f)
         free(f->name[k]);
     free(f->name);
     free(f->number);
-    free(f->counts);
+    free(f->is_index);
     free(f->empty);
     *f = (tally_dialect){0};
 }

@@ -33,9 +33,9 @@ typedef struct tally_dialect {
     size_t above, below; /* of these: titles above the names, units below them */
     bool *number;        /* owned; whether most of a column's cells in the beginning are
                             numbers */
-    bool *counts;        /* owned; whether it numbers the rows: 1, 2, 3, ... */
+    bool *is_index;      /* owned; whether it numbers the rows: 1, 2, 3, ... */
     bool *empty;         /* owned; whether no cell has a value */
-    bool foreign;        /* a name was no UTF-8 */
+    bool transcoded;     /* a name was no UTF-8 */
     size_t label;        /* the column with the labels when nobody names it, from 1; 0:
                             it must be named */
     const char *label_name;   /* borrowed; another name for it; NULL: none */
@@ -45,7 +45,7 @@ typedef struct tally_dialect {
 /* Looks at the first window of s.  Where the text leaves it open, TALLY_FORMAT with the
  * option that settles it; f must be closed also then. */
 tally_status tally_dialect_detect(tally_dialect *f, const tally_stream *s,
-                                  const tally_dialect_options *wishes);
+                                  const tally_dialect_options *options);
 
 /* f <- that of so many columns of numbers without names. */
 tally_status tally_dialect_numeric(tally_dialect *f, size_t columns);

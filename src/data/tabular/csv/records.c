@@ -37,18 +37,18 @@ static tally_status add_slowly(tally_records *r, const char *at, size_t n, bool 
     if (r->count >= TALLY_CELLS_MOST)
         return TALLY_FAIL(FORMAT, "%s: line %zu has more than %d columns", r->name,
                           r->line, TALLY_CELLS_MOST);
-    size_t room = 2 * r->room + 64;
-    tally_cell *grown = realloc(r->cell, room * sizeof *grown);
-    if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu cells", room);
+    size_t capacity = 2 * r->capacity + 64;
+    tally_cell *grown = realloc(r->cell, capacity * sizeof *grown);
+    if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu cells", capacity);
     r->cell = grown;
-    r->room = room;
+    r->capacity = capacity;
     r->cell[r->count++] = (tally_cell){at, (uint32_t)n, doubled};
     return TALLY_OK;
 }
 
 static inline tally_status add(tally_records *r, const char *at, size_t n, bool doubled)
 {
-    if (n > TALLY_CELL_MOST || r->count == r->room)
+    if (n > TALLY_CELL_MOST || r->count == r->capacity)
         return add_slowly(r, at, n, doubled);
     r->cell[r->count++] = (tally_cell){at, (uint32_t)n, doubled};
     return TALLY_OK;
@@ -68,7 +68,7 @@ static const char *skip_blanks(const tally_records *r, const char *p)
 }
 
 static const uint64_t ones = UINT64_C(0x0101010101010101),
-                      tops = UINT64_C(0x8080808080808080);
+                      high_bits = UINT64_C(0x8080808080808080);
 
 /* The top bit of each byte that is below 14 or the separator, as line ends are; those
  * above the lowest one set may be wrong. */
@@ -78,7 +78,7 @@ static uint64_t find_ends(const char *p, uint64_t separators)
 
     memcpy(&v, p, sizeof v);
     other = v ^ separators;
-    return (((v - 14 * ones) & ~v) | ((other - ones) & ~other)) & tops;
+    return (((v - 14 * ones) & ~v) | ((other - ones) & ~other)) & high_bits;
 }
 
 /* The end of a plain cell: eight bytes at a time, so that its length costs no branch.
@@ -103,7 +103,7 @@ static const char *skip_plain(const tally_records *r, const char *p, const char 
     }
 }
 
-static tally_status take_plain(tally_records *r, const char **p, const char *end)
+static tally_status parse_plain(tally_records *r, const char **p, const char *end)
 {
     const char *first = *p, *last = *p = skip_plain(r, first, end);
 
@@ -113,8 +113,8 @@ static tally_status take_plain(tally_records *r, const char **p, const char *end
 }
 
 /* *p stands on the quote; NULL: the window ends inside. */
-static tally_status take_quoted(tally_records *r, const char **p, const char *end,
-                                bool ended)
+static tally_status parse_quoted(tally_records *r, const char **p, const char *end,
+                                 bool ended)
 {
     const char *first = *p + 1, *last = first;
     bool doubled = false;
@@ -158,9 +158,9 @@ tally_status tally_records_split(tally_records *r, const char *p, const char *en
         if (r->separator == ' ' && r->count && (*p == '\n' || *p == '\r' || p == end))
             ; /* blanks at the end of a line */
         else if (*p == '"')
-            TALLY_TRY(take_quoted(r, &p, end, last));
+            TALLY_TRY(parse_quoted(r, &p, end, last));
         else
-            TALLY_TRY(take_plain(r, &p, end));
+            TALLY_TRY(parse_plain(r, &p, end));
         if (!p || (p == end && !last)) {
             r->next_line = r->line;
             return TALLY_OK;

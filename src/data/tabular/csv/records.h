@@ -23,7 +23,7 @@ typedef struct tally_records {
     size_t next_line;
     size_t count;     /* of its cells */
     tally_cell *cell; /* owned */
-    size_t room;
+    size_t capacity;
 } tally_records;
 
 /* Splits the record at p; *next <- behind its end, or NULL when text[p, end) breaks off

@@ -26,15 +26,15 @@ static size_t rows_of(const tally_frame *f, int32_t class)
 }
 
 /* Class `from` is class `to` from now on, and those behind it move up. */
-static void merge(tally_labels *l, const tally_frame *f, size_t words, size_t from,
-                  size_t to)
+static void merge(tally_labels *l, const tally_frame *f, size_t original_count,
+                  size_t from, size_t to)
 {
     int32_t *order = f->order[f->width - 1];
     size_t last = l->count - 1;
 
     free(l->at[from].text);
     memmove(l->at + from, l->at + from + 1, (last - from) * sizeof *l->at);
-    for (size_t i = 0; i < words; i++) {
+    for (size_t i = 0; i < original_count; i++) {
         if ((size_t)order[i] == from) order[i] = (int32_t)to;
         order[i] -= (size_t)order[i] > from;
     }
@@ -47,14 +47,14 @@ tally_status tally_similar_labels_resolve(tally_labels *classes, const tally_fra
                                           int alike, const char *file)
 {
     char rare[TALLY_WORD_MOST], common[TALLY_WORD_MOST];
-    size_t pair[2], words = classes->count;
+    size_t pair[2], original_count = classes->count;
 
     while (alike != TALLY_SIMILAR_KEEP && tally_labels_alike(classes, pair)) {
         size_t one = rows_of(f, (int32_t)pair[0]), other = rows_of(f, (int32_t)pair[1]);
         size_t few = one < other ? 0 : 1;
 
         if (alike == TALLY_SIMILAR_MERGE) {
-            merge(classes, f, words, pair[few], pair[1 - few]);
+            merge(classes, f, original_count, pair[few], pair[1 - few]);
             continue;
         }
         if (RARE * (one < other ? one : other) > (one < other ? other : one)) break;

@@ -12,7 +12,7 @@ TestSuite(picture, .init = scratch_open, .fini = scratch_close);
 /* pixels <- the file "x" at the size and channels of form. */
 static tally_status read_as(tally_image_format form, uint8_t *pixels)
 {
-    tally_image_decoder r = {.to.form = form};
+    tally_image_decoder r = {.to.format = form};
     bool foreign;
     tally_status status = tally_image_decode(&r, scratch_path("x"), pixels, &foreign);
 
