@@ -1,10 +1,10 @@
-/* cgroup.c — the control groups that this process is in, of both versions.
+/* cgroup.c — the control groups (v1 and v2) of this process.
  *
  *     version 2    "0::/a/b" in /proc/self/cgroup         /sys/fs/cgroup/a/b
  *     version 1    "4:cpu,cpuacct:/a/b"                   /sys/fs/cgroup/cpu/a/b
  *
  * Where both are mounted, version 2 is in /sys/fs/cgroup/unified.  Inside a container
- * /a/b may not be there: then what is mounted as the root is the container's own. */
+ * /a/b may not exist: the mounted root is then the container's own group. */
 
 #include "base/cgroup.h"
 
@@ -27,7 +27,7 @@ static bool list_contains(const char *list, const char *word)
     }
 }
 
-/* From the group up to the root of what is mounted at `above`. */
+/* Visits the group and its ancestors, up to the root of the hierarchy at `mount`. */
 static void visit_ancestors(const char *mount, const char *group, bool unified,
                             tally_cgroup_visit *visit, void *context)
 {

@@ -1,13 +1,13 @@
-/* memory.c — how much memory there is, and whether something fits.
+/* memory.c — memory limits, and a check that an allocation fits.
  *
  *     machine      /proc/meminfo: MemTotal, MemAvailable
  *     process      ulimit -v and -d
  *     cgroup v2    memory.max, memory.current
  *     cgroup v1    memory.limit_in_bytes, memory.usage_in_bytes
  *
- * The least of the group and of all above it counts (cgroup.h).  Pages of files that
- * nobody needs (inactive_file) count as used, but are given back when memory runs
- * short. */
+ * The smallest limit of the group and its ancestors applies (cgroup.h).  Inactive page
+ * cache (inactive_file) is reported as used, but the kernel reclaims it when memory
+ * runs short. */
 
 #include "base/memory.h"
 
@@ -22,11 +22,11 @@
 #include <string.h>
 #include <sys/resource.h>
 
-enum { PATH = 8300 }; /* a folder of a cgroup, and a name */
+enum { PATH = 8300 }; /* a cgroup folder plus a file name */
 
-/* What a version of cgroups calls its files. */
+/* The file names of one cgroup version. */
 typedef struct file_names {
-    const char *limit, *usage, *inactive; /* idle: a line of memory.stat */
+    const char *limit, *usage, *inactive; /* inactive: a key in memory.stat */
 } file_names;
 
 static const file_names version_1 = {"memory.limit_in_bytes", "memory.usage_in_bytes",
@@ -34,13 +34,14 @@ static const file_names version_1 = {"memory.limit_in_bytes", "memory.usage_in_b
                         version_2 = {"memory.max", "memory.current", "inactive_file "};
 
 typedef struct search {
-    bool left;      /* below the limit; else the limit itself */
-    uint64_t bytes; /* the least so far, bytes */
+    bool left;      /* find the free memory, not the limit */
+    uint64_t bytes; /* minimum so far */
 } search;
 
 static atomic_int sharers = 1;
 
-/* The number behind `key` at the start of a line; false when there is none ("max"). */
+/* Reads the number after `key` at the start of a line; false if there is none
+ * ("max"). */
 static bool read_number(const char *path, const char *key, uint64_t *number)
 {
     char line[256];
@@ -55,7 +56,7 @@ static bool read_number(const char *path, const char *key, uint64_t *number)
     return found;
 }
 
-/* What is left of a group below its limit, or the limit itself. */
+/* The group's limit or, with `left`, the free memory under it. */
 static uint64_t group_bytes(const char *folder, const file_names *n, bool left)
 {
     char path[PATH];
@@ -118,7 +119,7 @@ void tally_memory_share(int ranks)
     atomic_store(&sharers, ranks > 1 ? ranks : 1);
 }
 
-/* The lower of the limits on this process's address space and data; *flag: of ulimit. */
+/* The lower of the limits on address space and data; *flag <- its ulimit flag. */
 static double process_limit(char *flag)
 {
     struct rlimit space = {RLIM_INFINITY, RLIM_INFINITY}, data = space;

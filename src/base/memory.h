@@ -1,7 +1,7 @@
-/* memory.h — how much memory there is, and whether something fits, before it is taken.
+/* memory.h — memory limits, and a check that an allocation fits before it is made.
  *
- * The system promises more than it has, and kills who uses it: so asking for memory
- * says nothing.  Local; any thread may ask. */
+ * Linux overcommits memory and later kills the process that touches it, so a successful
+ * malloc proves nothing.  Local; thread-safe. */
 
 #ifndef TALLY_BASE_MEMORY_H
 #define TALLY_BASE_MEMORY_H
@@ -10,23 +10,23 @@
 
 #include <stdint.h>
 
-/* Bytes that this process and its neighbours in its cgroup may have together: of the
- * machine, or less where a cgroup (version 1 or 2) says so. */
+/* Total bytes for all processes of this cgroup: physical memory, or the limit of the
+ * cgroup (v1 or v2) if that is lower. */
 uint64_t tally_memory_limit(void);
 
-/* Bytes that could be had now, without what others use. */
+/* Bytes that are available now. */
 uint64_t tally_memory_left(void);
 
-/* The same of a system whose /proc and /sys are below root. */
+/* The same for a system whose /proc and /sys are under root. */
 uint64_t tally_memory_limit_below(const char *root);
 uint64_t tally_memory_left_below(const char *root);
 
-/* Ranks that take as much as this one does from the same memory; 1 until it is said. */
+/* Sets how many ranks allocate equal amounts from this memory; the default is 1. */
 void tally_memory_share(int ranks);
 
-/* TALLY_MEMORY when so many bytes on each of those ranks are more than the limit, or on
- * this one more than is left or than ulimit allows.  what: begins the sentence, in printf
- * form: "activations of 32 rows" take .... */
+/* Returns TALLY_MEMORY if `bytes` on each of those ranks exceed the limit, or exceed
+ * the free memory or the ulimit of this one.  what: printf format of a plural subject
+ * for the error message, such as "activations of 32 samples". */
 tally_status tally_memory_check(double bytes, const char *what, ...) TALLY_PRINTF(2, 3);
 
 #endif

@@ -1,10 +1,10 @@
-/* printable.c — text from elsewhere as it may be shown.
+/* printable.c — sanitizes untrusted text for display.
  *
- *     00..1F, 7F         C0 controls: ESC begins the commands of a terminal
+ *     00..1F, 7F         C0 controls: ESC starts a terminal escape sequence
  *     U+0080..U+009F     C1 controls: U+009B is ESC [
- *     U+200E..200F, 061C, 202A..202E, 2066..2069    turn the direction of text
- *     U+2028, U+2029     begin a line
- *     U+FEFF, U+FFFE, U+FFFF, broken UTF-8          are no characters
+ *     U+200E..200F, 061C, 202A..202E, 2066..2069    bidirectional controls
+ *     U+2028, U+2029     line and paragraph separators
+ *     U+FEFF, U+FFFE, U+FFFF, broken UTF-8          not characters
  *
  * The Unicode Standard 15, sections 3.9 (well-formed UTF-8) and 23. */
 
@@ -13,7 +13,7 @@
 #include <stdint.h>
 #include <string.h>
 
-/* Bytes of the well-formed character at s, and its number; 0: there is none. */
+/* Decodes the character at s into *c and returns its length; 0 if it is ill-formed. */
 static size_t decode(const unsigned char *s, uint32_t *c)
 {
     size_t n = *s < 0x80 ? 1 : *s < 0xc2 ? 0 : *s < 0xe0 ? 2 : *s < 0xf0 ? 3 : 4;

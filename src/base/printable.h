@@ -1,5 +1,5 @@
-/* printable.h — text from elsewhere (file names, hosts, what a file holds) as it may be
- * shown. */
+/* printable.h — sanitizes untrusted text (file names, host names, file contents) for
+ * display. */
 
 #ifndef TALLY_BASE_PRINTABLE_H
 #define TALLY_BASE_PRINTABLE_H
@@ -7,13 +7,12 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The bytes that belong together at *s, at least 1.  *shown: they are a character of
- * UTF-8 that stands for itself, and not one that moves the cursor, begins a command of
- * a terminal (C0 and C1 controls), breaks the line, or turns the direction of what
- * follows. */
+/* Returns the length in bytes of the character at s, at least 1.  *shown: it is valid
+ * UTF-8 and printable, so not a C0 or C1 control, a line separator or a bidirectional
+ * control. */
 size_t tally_printable_next(const char *s, bool *shown);
 
-/* Each that is not becomes a "?", in place. */
+/* Replaces every unprintable character by "?", in place. */
 void tally_printable_make(char *text);
 
 #endif

@@ -1,7 +1,6 @@
-/* progress.c — what is said while a source takes long to open.
+/* progress.c — progress messages while a data source takes long to open.
  *
- * A source has no way to those who wait for it, and need not know them: they are of the
- * thread. */
+ * The listener is thread-local, so a source needs no reference to its caller. */
 
 #include "data/progress.h"
 

@@ -1,4 +1,4 @@
-/* schema.c — what the columns and classes of a table mean, as JSON and back.
+/* schema.c — the columns and classes of a table, to and from JSON.
  *
  *     {"label": {"name": "species", "words": ["Adelie", "Gentoo"]},
  *      "columns": [{"name": "bill", "from": 43.9, "by": 5.45, "empty": 43.9},
@@ -6,8 +6,8 @@
  *                  {"name": "id", "ignored": "row index"}],
  *      "at": 0, "named": true, "exact": false, "fills": false}
  *
- * A label without words is a number that is predicted.  Words that are whole numbers
- * are numbers here too. */
+ * A label without "words" (categories) is a regression target.  Integer categories are
+ * stored as JSON numbers. */
 
 #include "data/schema.h"
 
@@ -36,7 +36,7 @@ size_t tally_schema_classes(const tally_schema *schema)
 
 /* ---- to JSON ---- */
 
-/* NULL when a word is no UTF-8, as those of an exact schema may be. */
+/* NULL if a category is not UTF-8, which an exact schema allows. */
 static json_t *categories_to_json(const tally_labels *l)
 {
     json_t *words = json_array();
@@ -80,7 +80,7 @@ char *tally_schema_print(const tally_schema *schema)
     return text;
 }
 
-/* ---- and back ---- */
+/* ---- from JSON ---- */
 
 static bool read_number(const json_t *json, const char *key, double *to)
 {

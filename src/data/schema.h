@@ -1,5 +1,5 @@
-/* schema.h — what the columns and classes of a table mean, learned from one file and
- * kept for all others. */
+/* schema.h — the columns and classes of a table, inferred from the training file and
+ * applied to all others. */
 
 #ifndef TALLY_DATA_SCHEMA_H
 #define TALLY_DATA_SCHEMA_H
@@ -10,38 +10,40 @@
 typedef enum tally_column_kind {
     TALLY_IGNORED,
     TALLY_NUMBER,  /* one feature */
-    TALLY_CATEGORY /* a feature for each of its words, 1 or 0 */
+    TALLY_CATEGORY /* one-hot: a feature per category */
 } tally_column_kind;
 
 typedef struct tally_column {
-    char *name; /* owned; "": it has none */
+    char *name; /* owned; "": unnamed */
     tally_column_kind kind;
-    char why[48];       /* it is ignored */
+    char why[48];       /* reason for ignoring it */
     double from, by;    /* a number x becomes (x - from) / by */
-    double empty;       /* what a cell without a value becomes, before that */
-    tally_labels words; /* owned; of a category */
+    double empty;       /* replaces a missing value, before scaling */
+    tally_labels words; /* owned; the categories */
 } tally_column;
 
 typedef struct tally_schema {
     size_t count;
     tally_column *column; /* owned; in the order of the training file */
-    bool named;           /* by a line of the file; else columns are told by position */
-    bool exact;           /* cells mean what they say, blanks and NA too */
-    bool fills;   /* a row that lacks a value is completed; else it is left out */
-    size_t label; /* the position of the label's column; it is ignored there */
-    tally_column target; /* what it is: TALLY_CATEGORY: its words are the classes */
+    bool named;   /* the file has a header; otherwise columns match by position */
+    bool exact;   /* cells are literal: no trimming, no NA */
+    bool fills;   /* impute missing values; otherwise drop their rows */
+    size_t label; /* index of the label column, which is TALLY_IGNORED in `column` */
+    tally_column
+        target; /* the label; if TALLY_CATEGORY, its categories are the classes */
 } tally_schema;
 
 /* Features of a sample. */
 size_t tally_schema_features(const tally_schema *schema);
 
-/* 1 when a number is predicted. */
+/* 1 for regression. */
 size_t tally_schema_classes(const tally_schema *schema);
 
-/* As JSON, owned by the caller; NULL without memory, or where a word is no UTF-8. */
+/* The caller frees the JSON text; NULL if out of memory or if a category is not
+ * UTF-8. */
 char *tally_schema_print(const tally_schema *schema);
 
-/* schema <- what such a text says; it must be closed also after a failure.  Returns
+/* Parses text into schema, which must be closed also after a failure.  Returns
  * TALLY_FORMAT or TALLY_MEMORY. */
 tally_status tally_schema_parse(tally_schema *schema, const char *text);
 

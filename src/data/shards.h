@@ -1,4 +1,5 @@
-/* shards.h — which training rows are a rank's own.  Who made them: parallel/partition/shards.h. */
+/* shards.h — the partition of the training set over ranks.  parallel/partition/shards.h
+ * creates it. */
 
 #ifndef TALLY_DATA_SHARDS_H
 #define TALLY_DATA_SHARDS_H
@@ -6,22 +7,23 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Whose rows a rank takes that stands for several owners, and at which of its steps. */
+/* For a rank that simulates several owners (clients): the current owner and its
+ * step. */
 typedef struct tally_shards_turn {
     size_t owner;
     uint64_t step;
 } tally_shards_turn;
 
 typedef struct tally_shards {
-    void *room;      /* owned: where this struct lies */
-    size_t ranks;    /* that have rows of their own, or other owners */
-    uint64_t *count; /* owned: rows of each */
-    uint64_t *mine;  /* owned: those of this rank, numbers of the rows in use */
-    /* Owned; where ranks stand for others, NULL else: `mine` has the rows of all, one owner
-     * after the other, each from first[owner] on. */
+    void *room;      /* owned: the allocation that holds this struct */
+    size_t ranks;    /* number of owners: ranks, or simulated clients */
+    uint64_t *count; /* owned: samples per owner */
+    uint64_t *mine; /* owned: this rank's samples, as indices into the samples in use */
+    /* Owned; NULL unless ranks simulate clients.  `mine` then holds the samples of all
+     * owners, each starting at first[owner]. */
     uint64_t *first;
-    tally_shards_turn *turn; /* now: set by whoever knows */
-    /* Owned, on rank 0: rows of each rank by class. */
+    tally_shards_turn *turn; /* the current owner, set by the trainer */
+    /* Owned, on rank 0: samples per rank and class. */
     size_t classes;
     uint64_t *histogram;
 } tally_shards;

@@ -1,8 +1,9 @@
-/* shared_source.c — one open source for simulated ranks, which are threads of one process.
+/* shared_source.c — one open source for simulated ranks, which are threads of one
+ * process.
  *
- * Rows are only read, so that a thousand ranks need them once.  Each user has a source of
- * its own whose table is that of the member but for `close`.  Only one simulated rank runs
- * at a time: nothing is locked. */
+ * Samples are read-only, so all ranks share one copy.  Each user has its own
+ * tally_source, whose ops are the member's except for `close`.  Only one simulated rank
+ * runs at a time, so there are no locks. */
 
 #include "data/shared_source.h"
 
@@ -10,7 +11,8 @@
 #include <string.h>
 
 struct tally_shared_source {
-    tally_source_ops ops; /* of the users; first, so that it leads here */
+    tally_source_ops
+        ops; /* the users' ops; first, so that s->ops leads to this struct */
     tally_shared_source *self;
     tally_source source;
     size_t users;
@@ -20,7 +22,7 @@ static void release(tally_source *s)
 {
     tally_shared_source *c = ((const tally_shared_source *)(const void *)s->ops)->self;
 
-    s->ops = NULL; /* nothing else of it is this user's */
+    s->ops = NULL; /* this user owns nothing else in it */
     if (--c->users) return;
     tally_source_close(&c->source);
     free(c);

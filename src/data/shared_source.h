@@ -7,11 +7,12 @@
 
 typedef struct tally_shared_source tally_shared_source;
 
-/* Makes s, which is open, the first of its users; NULL without memory: s stays as it
- * was.  tally_source_close ends the use, and the last one closes the source. */
+/* Makes the open source s the first user.  Returns NULL, with s unchanged, if out of
+ * memory.  tally_source_close releases a user; the last one closes the source. */
 tally_shared_source *tally_shared_source_create(tally_source *s);
 
-/* *s <- the same source; while another uses it.  Returns TALLY_MEMORY. */
+/* *s <- another user of the source, which must still have one.  Returns
+ * TALLY_MEMORY. */
 tally_status tally_shared_source_attach(tally_shared_source *c, tally_source *s);
 
 #endif

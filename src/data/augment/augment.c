@@ -1,12 +1,13 @@
-/* augment.c — the family of augmentations, and several of them at once.
+/* augment.c — the family of augmentations, and their composition.
  *
- *     "crop+flip+mixup:alpha=0.2"     first what changes a sample by itself, in this
- *                                     order, then what mixes it with another one
+ *     "crop+flip+mixup:alpha=0.2"     single-sample transforms first, in this order,
+ *                                     then those that mix two samples
  *
- * The other one is any training row that is not held out (of a rank's own, where ranks
- * have rows of their own), changed by itself as it would be in this step.  All chance is a function of the seed, the step, the row and the
- * place in the spec (luck.c): no state, and nothing that ranks or pieces of a batch
- * could alter. */
+ * The mixing partner is any training sample outside the validation set (from the rank's
+ * own partition if the data is partitioned), transformed as it would be in this step.
+ * Random numbers depend only on the seed, the step, the sample and the position in the
+ * spec (rng.c), so there is no state, and the result does not depend on the number of
+ * ranks or on how a batch is split. */
 
 #include "data/augment/augment.h"
 
@@ -31,7 +32,7 @@ const tally_family tally_augment_family = {
     .members = members,
 };
 
-/* A + in a number, as in 1e+5, joins nothing. */
+/* A + inside a number, as in 1e+5, is not a separator. */
 const char *tally_augment_next(const char *spec, size_t *length)
 {
     const char *end = strchr(spec, '+');
@@ -121,14 +122,14 @@ void tally_augment_close(tally_augment *a)
     *a = (tally_augment){0};
 }
 
-/* ---- changing ---- */
+/* ---- applying ---- */
 
 static uint64_t rng_key(const tally_augment *a, uint64_t step, size_t k)
 {
     return tally_random(a->partners.sampler->seed, TALLY_FOR_SAMPLES, step, k);
 }
 
-/* Pictures keep their shape; other samples are one line. */
+/* Images keep their shape; other samples are 1 × 1 × features. */
 static const size_t *shape_of(const tally_source *s, size_t line[3])
 {
     line[0] = line[1] = 1;
@@ -154,7 +155,7 @@ static void transform(const tally_augment *a, uint64_t step, const uint64_t *row
     }
 }
 
-/* A training row for each row, by the last number of its luck. */
+/* Fetches a partner for each sample, chosen by the last number of its random stream. */
 static tally_status fetch_partners(tally_augment *a, uint64_t step,
                                    tally_augment_rng rng, const uint64_t *rows,
                                    size_t n)
@@ -178,7 +179,7 @@ static tally_status fetch_partners(tally_augment *a, uint64_t step,
     return TALLY_OK;
 }
 
-/* target <- target + share of a label. */
+/* target <- target + lambda label. */
 static void add_label(const tally_augment *a, double lambda, int32_t label,
                       tally_real *target)
 {

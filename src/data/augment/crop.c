@@ -1,11 +1,11 @@
-/* crop.c — a picture moved by some pixels, whose border fills what it leaves.
+/* crop.c — random crop: shifts an image by a few pixels and replicates its border.
  *
- *     y[i, j] = x[i + a, j + b],  a, b uniform in {-pad, ..., pad},  indices held inside
+ *     y[i, j] = x[i + a, j + b],  a, b uniform in {-pad, ..., pad},  indices clamped
  *
- * He et al., Deep Residual Learning for Image Recognition, 2015, arXiv:1512.03385, section
- * 4.2: a window of the old size in a picture that is padded by 4 of 32 pixels.  They pad
- * with zeros, which scaled pixels have in the middle of their range; here the border is
- * repeated. */
+ * He et al., Deep Residual Learning for Image Recognition, 2015, arXiv:1512.03385,
+ * section 4.2: a crop of the original size from a 32-pixel image padded by 4.  They pad
+ * with zeros, which is mid-range for standardized pixels; here the border is
+ * replicated. */
 
 #include "data/augment/augment.h"
 
@@ -22,7 +22,7 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-/* i + by, held in [0, size). */
+/* i + by, clamped to [0, size). */
 static size_t clamp_index(size_t i, long by, size_t size)
 {
     long at = (long)i + by;

@@ -1,11 +1,11 @@
-/* cutmix.c — a rectangle of another picture, whose label counts for its area.
+/* cutmix.c — CutMix: pastes a rectangle of another image and mixes the labels by area.
  *
- *     share ~ Beta(a, a),  sides sqrt(1 - share) of the picture's,  any centre
- *     labels: share' y[i] + (1 - share') y[j],  1 - share' = the area that is inside
+ *     lambda ~ Beta(a, a),  sides sqrt(1 - lambda) of the image's,  uniform center
+ *     label = lambda' y[i] + (1 - lambda') y[j],  1 - lambda' = the area after clipping
  *
- * Yun et al., CutMix: Regularization Strategy to Train Strong Classifiers with Localizable
- * Features, 2019, arXiv:1905.04899, equations 1 and 2; the clipped area as in their
- * program.  j as in mixup.c. */
+ * Yun et al., CutMix: Regularization Strategy to Train Strong Classifiers with
+ * Localizable Features, 2019, arXiv:1905.04899, equations 1 and 2; the clipped area
+ * follows their code.  j is chosen as in mixup.c. */
 
 #include "data/augment/augment.h"
 
@@ -26,7 +26,7 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-/* A side of `part` of `size` around `centre`, cut off at the border. */
+/* The interval of length part × size around `centre`, clipped at the border. */
 static tally_span clip_side(double part, size_t centre, size_t size)
 {
     size_t half = (size_t)((double)size * part) / 2;

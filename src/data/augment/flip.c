@@ -1,4 +1,4 @@
-/* flip.c — a picture seen in a mirror, left and right exchanged.
+/* flip.c — random horizontal flip.
  *
  * Krizhevsky, Sutskever and Hinton, ImageNet Classification with Deep Convolutional
  * Neural Networks, 2012, section 4.1.  Not for letters and digits. */

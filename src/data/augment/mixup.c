@@ -1,10 +1,11 @@
-/* mixup.c — between two samples, and between their labels.
+/* mixup.c — mixup: interpolates between two samples and between their labels.
  *
- *     x = share x[i] + (1 - share) x[j],  the same of the labels,  share ~ Beta(a, a)
+ *     x = lambda x[i] + (1 - lambda) x[j],  labels likewise,  lambda ~ Beta(a, a)
  *
  * Zhang, Cisse, Dauphin and Lopez-Paz, mixup: Beyond Empirical Risk Minimization, 2017,
- * arXiv:1710.09412, equation 1 and section 2.  j is any training row, and each sample
- * has a share of its own; their program mixes a batch with itself, by one share. */
+ * arXiv:1710.09412, equation 1 and section 2.  j is any training sample, and each
+ * sample has its own lambda; their code mixes a batch with itself, with a single
+ * lambda. */
 
 #include "data/augment/augment.h"
 

@@ -1,4 +1,4 @@
-/* rng.c — random numbers that belong to one change of one sample. */
+/* rng.c — the random stream of one transform of one sample. */
 
 #include "data/augment/augment.h"
 #include "kernels/random/gamma.h"

@@ -1,18 +1,17 @@
-/* cache.c — the pictures of a folder, decoded once and mapped from disk.
+/* cache.c — the images of a folder, decoded once and memory-mapped from disk.
  *
- *     FOLDER/KEY.pictures: pixels of each file | facts of each | sentences | ending
- *     ending: "tally pictures 1" | key | files | bytes of sentences | XXH3-64 of all before
+ *     FOLDER/KEY.pictures: pixels of each file | their stats | error messages | trailer
+ *     trailer: "tally pictures 1" | key | files | message bytes | XXH3-64 of the rest
  *
- * A block is some 256 files, next to each other in the order of their names, or fewer large
- * ones; it ends behind a name whose hash says so, and KEY hashes names, sizes and times, so
- * that a new picture makes a block or two anew and not all behind it.
+ * A block holds about 256 files that are consecutive by name, or fewer large ones.  The
+ * hash of a name decides where a block ends (content-defined chunking), and KEY hashes
+ * names, sizes and times, so a new image invalidates only a block or two.
  *
- * Each process goes through the blocks in an order of its own, maps those that are there,
- * and makes those that are not: so the ranks of a run, of one machine or of several that
- * share the folder, and runs that start together, divide the work without a word.  Now and
- * then two make the same block; the later one notices, or replaces it by its equal.  A
- * block gets its name when it is whole.  Nobody waits for anybody, and who is killed
- * leaves nothing that others would take for pictures. */
+ * Each process visits the blocks in its own random order, maps those that exist and
+ * creates the others.  Ranks and runs that share the cache folder thus divide the work
+ * without communicating.  If two create the same block, the later one notices, or
+ * replaces it by an identical file.  A block is renamed into place when it is complete,
+ * so nobody waits and a killed process leaves no partial block. */
 
 #include "data/image/cache.h"
 
@@ -35,7 +34,7 @@
 enum {
     BLOCK = 256, /* files on average */
     BLOCK_MOST = 4 * BLOCK,
-    KILOBYTES_MOST = 16 << 10, /* some photographs: a fifth of a second */
+    KILOBYTES_MOST = 16 << 10, /* a few photographs: about 0.2 s of decoding */
     POLL_EVERY = 16
 };
 
@@ -63,7 +62,7 @@ static uint64_t hash_format(const tally_image_format *format)
 {
     enum {
         DECODER_VERSION = 1
-    }; /* another one when the same file becomes other pixels */
+    }; /* increase when the same file decodes to other pixels */
 
     const uint64_t fields[] = {DECODER_VERSION, format->shape[0], format->shape[1],
                                format->shape[2], format->stretch};
@@ -71,7 +70,7 @@ static uint64_t hash_format(const tally_image_format *format)
     return XXH3_64bits(fields, sizeof fields);
 }
 
-/* Cuts the list; every process does it alike. */
+/* Splits the list into blocks; every process gets the same result. */
 static tally_status split_into_blocks(tally_image_cache *c, const tally_image_list *l)
 {
     size_t capacity = 0, first = 0, kilobytes = 0;
@@ -110,7 +109,7 @@ static tally_status block_path(const tally_image_cache *c, const tally_image_blo
                       (unsigned long long)b->key);
 }
 
-/* Where the facts begin. */
+/* Offset of the stats: the size of the pixels, rounded up to 8 bytes. */
 static size_t stats_offset(const tally_image_cache *c, const tally_image_block *b)
 {
     return (b->count * tally_image_bytes(&c->format) + 7) / 8 * 8;
@@ -118,7 +117,7 @@ static size_t stats_offset(const tally_image_cache *c, const tally_image_block *
 
 /* ---- reading ---- */
 
-/* Whether what is mapped is that block, whole. */
+/* Whether the mapping holds this block, complete and with a valid checksum. */
 static bool is_valid(const tally_image_cache *c, tally_image_block *b)
 {
     const size_t pixels = stats_offset(c, b), stats = b->count * sizeof *b->stats;
@@ -142,8 +141,8 @@ static void unmap(tally_image_block *b)
     b->at = NULL;
 }
 
-/* *found: false where there is none, or was a damaged one.  Looking at all of it leaves it in
- * memory as the system's own, not as that of this process. */
+/* *found: false if the file is missing or was corrupt.  After the checksum the pages
+ * stay in the page cache, but not in the resident set of this process. */
 static tally_status map_block(const tally_image_cache *c, tally_image_block *b,
                               const char *path, bool *found)
 {
@@ -179,7 +178,7 @@ typedef struct writer {
     FILE *file;
     XXH3_state_t *hash;
     tally_image_stats *stats; /* owned, as are the next two */
-    uint8_t *pixels;          /* of the picture at hand */
+    uint8_t *pixels;          /* of the current image */
     char *text;
     size_t used;
 } writer;
@@ -190,7 +189,7 @@ static bool put(const writer *w, const void *bytes, size_t n)
            fwrite(bytes, 1, n, w->file) == n;
 }
 
-/* Keeps why a picture is left out, as it will be said. */
+/* Records why an image is skipped, for the summary. */
 static tally_status record_failure(writer *w, tally_image_stats *f, bool unsupported)
 {
     const char *why = tally_error_sentence();
@@ -285,7 +284,7 @@ static uint64_t random_number(void)
     return getrandom(&number, sizeof number, 0) < 0 ? (uint64_t)getpid() : number;
 }
 
-/* Beside its place, and then there; unless someone else has been quicker. */
+/* Writes a temporary file and renames it, unless another process finishes first. */
 static tally_status create_block(const tally_image_cache *c, const tally_image_block *b,
                                  const tally_image_list *l, tally_image_decoder *r,
                                  const char *path)
@@ -310,9 +309,9 @@ static tally_status create_block(const tally_image_cache *c, const tally_image_b
     return status;
 }
 
-/* ---- all of them ---- */
+/* ---- all blocks ---- */
 
-/* Before the first one is made. */
+/* Called before the first block is created. */
 static tally_status check_disk_space(const tally_image_cache *c)
 {
     char path[TALLY_PATH_MOST];
@@ -325,7 +324,8 @@ static tally_status check_disk_space(const tally_image_cache *c)
     return tally_cache_folder_check(c->folder, missing, tally_image_bytes(&c->format));
 }
 
-/* One that is damaged may be removed by several, and a new one with it. */
+/* Retries, because several processes may remove a corrupt block, and a new one with
+ * it. */
 static tally_status open_block(tally_image_cache *c, tally_image_block *b,
                                const tally_image_list *l, tally_image_decoder *r)
 {
@@ -344,7 +344,7 @@ static tally_status open_block(tally_image_cache *c, tally_image_block *b,
         FILE, "%s differs from what was just written; the disk may be faulty", path);
 }
 
-/* The numbers below n in an order that other processes do not have. */
+/* A permutation of [0, n) that differs between processes. */
 static size_t *shuffle(size_t n)
 {
     size_t *order = calloc(n + 1, sizeof *order);

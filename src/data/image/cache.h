@@ -1,4 +1,4 @@
-/* cache.h — the pictures of a folder, decoded once and mapped from disk. */
+/* cache.h — the images of a folder, decoded once and memory-mapped from disk. */
 
 #ifndef TALLY_DATA_IMAGE_CACHE_H
 #define TALLY_DATA_IMAGE_CACHE_H
@@ -12,20 +12,20 @@ typedef enum tally_image_state {
     TALLY_IMAGE_UNSUPPORTED /* the file is neither PNG nor JPEG */
 } tally_image_state;
 
-/* What is known of the pixels of a picture, and of a file that has none. */
+/* Statistics of an image's pixels, or the reason why a file has none. */
 typedef struct tally_image_stats {
     uint64_t hash, sum, squares;
     uint32_t state;
-    uint32_t why; /* it is damaged: a sentence at that place of the block's text */
+    uint32_t why; /* if damaged: offset of the error message in the block's text */
 } tally_image_stats;
 
 tally_image_stats tally_image_measure(const uint8_t *pixels, size_t n);
 
-/* Some files of a list, next to each other; as it is on disk. */
+/* Consecutive files of a list, as stored on disk. */
 typedef struct tally_image_block {
     size_t first, count;
     uint64_t key;
-    uint8_t *at; /* mapped: the pixels of each file, facts, text, and an ending */
+    uint8_t *at; /* mapped: the pixels of each file, stats, text, trailer */
     size_t bytes;
     const tally_image_stats *stats;
     const char *text;
@@ -36,17 +36,17 @@ typedef struct tally_image_cache {
     tally_image_format format;
     tally_image_block *block; /* owned */
     size_t count;
-    bool made; /* one of them, just now */
+    bool made; /* this process has created a block */
 } tally_image_cache;
 
-/* Opens what is in the cache, and decodes what is not.  Processes that open the same at
- * one time share the work, also those of other machines or runs.
+/* Maps the cached images and decodes the missing ones.  Processes that open the same
+ * folder at the same time share the work, also across machines and runs.
  *
- * folder  NULL: that of the user
- * l       borrowed until it returns
+ * folder  NULL: the user's default cache
+ * l       borrowed until the call returns
  *
- * It must be closed also after a failure.  Returns TALLY_FILE, TALLY_MEMORY or
- * TALLY_UNSUPPORTED: a library that this build lacks. */
+ * Close c also after a failure.  Returns TALLY_FILE, TALLY_MEMORY, or TALLY_UNSUPPORTED
+ * if this build lacks a decoder. */
 tally_status tally_image_cache_open(tally_image_cache *c, const char *folder,
                                     const tally_image_list *l,
                                     const tally_image_format *format);

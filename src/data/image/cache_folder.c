@@ -1,9 +1,8 @@
-/* cache_folder.c — the folder in which decoded pictures are kept.
+/* cache_folder.c — the folder that caches decoded images.
  *
- * It is the user's own, not that of the pictures, which may be read-only or another's.
- * Hosts that share a home share it, others have one each.  Whatever has not been opened
- * for 60 days is removed, and after a day what a killed process left unfinished: all of it
- * can be made again. */
+ * It belongs to the user, because the data folder may be read-only or someone else's.
+ * Hosts that share a home directory share it.  Blocks unused for 60 days are removed,
+ * and temporary files of killed processes after a day; all can be recreated. */
 
 #include "data/image/cache_folder.h"
 
@@ -19,7 +18,7 @@
 
 static const double day = 24 * 60 * 60, kept_days = 60;
 
-/* In a folder for all, nobody else may have put it there. */
+/* In a shared temporary folder, another user might have created it. */
 static bool is_private(const char *folder)
 {
     struct stat info;
@@ -29,7 +28,7 @@ static bool is_private(const char *folder)
            (info.st_mode & (S_IWGRP | S_IWOTH)) == 0;
 }
 
-/* folder <- root/name, made if need be; whether it can be written. */
+/* folder <- root/name, created if necessary.  Returns whether it is writable. */
 static bool is_writable(char folder[TALLY_PATH_MOST], const char *root,
                         const char *name)
 {
@@ -57,7 +56,7 @@ static tally_status choose(char folder[TALLY_PATH_MOST])
                       folder);
 }
 
-/* What has the name of a block, and is older than it may be. */
+/* Whether the file is named like a block and has expired. */
 static bool is_stale(const char *path, const char *name)
 {
     static const char suffix[] = ".pictures";
@@ -77,7 +76,8 @@ tally_status tally_cache_folder_check(const char *folder, size_t images, size_t 
     double needed = (double)images * (double)bytes;
     struct statvfs disk;
 
-    if (statvfs(folder, &disk) != 0) return TALLY_OK; /* writing will tell */
+    if (statvfs(folder, &disk) != 0)
+        return TALLY_OK; /* a write will report the error */
     double available = (double)disk.f_bavail * (double)disk.f_frsize;
     if (needed < available) return TALLY_OK;
     return TALLY_FAIL(FILE,

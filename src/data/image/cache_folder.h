@@ -1,4 +1,4 @@
-/* cache_folder.h — the folder in which decoded pictures are kept. */
+/* cache_folder.h — the folder that caches decoded images. */
 
 #ifndef TALLY_DATA_IMAGE_CACHE_FOLDER_H
 #define TALLY_DATA_IMAGE_CACHE_FOLDER_H
@@ -7,19 +7,20 @@
 
 #include <sys/stat.h>
 
-/* folder <- what was asked for, or else, with NULL, the first that can be written of
- * $XDG_CACHE_HOME/tally/pictures, ~/.cache/tally/pictures and one of the user in $TMPDIR or /tmp.  It is
- * there then.  TALLY_FILE. */
+/* Creates the cache folder and returns its path: `requested` or, if that is NULL, the
+ * first writable one of $XDG_CACHE_HOME/tally/pictures, ~/.cache/tally/pictures and a
+ * private folder in $TMPDIR or /tmp.  Returns TALLY_FILE. */
 tally_status tally_cache_folder_open(char folder[TALLY_PATH_MOST],
                                      const char *requested);
 
-/* TALLY_FILE when so many pictures more, of so many bytes each, have no room there. */
+/* Returns TALLY_FILE if the disk has no space for `images` more images of `bytes`
+ * each. */
 tally_status tally_cache_folder_check(const char *folder, size_t images, size_t bytes);
 
-/* Says that an open file of it is in use, as far as that can be written. */
+/* Marks an open cache file as recently used, if permissions allow. */
 void tally_cache_folder_touch(int file, const struct stat *info);
 
-/* Removes what nobody has used for long. */
+/* Removes expired files. */
 void tally_cache_folder_evict(const char *folder);
 
 #endif

@@ -1,12 +1,12 @@
-/* cifar.c — CIFAR-10 and CIFAR-100, as their binary files have them.
+/* cifar.c — CIFAR-10 and CIFAR-100, in their binary format.
  *
  *     CIFAR-10     data_batch_1.bin ... data_batch_5.bin, test_batch.bin
  *                  record = class, 3 x 32 x 32 pixels         batches.meta.txt
  *     CIFAR-100    train.bin, test.bin
  *                  record = coarse class, class, pixels       fine_label_names.txt
  *
- * Krizhevsky, Learning Multiple Layers of Features from Tiny Images, 2009.  The pixels are
- * planes already, so that they are read where the files are mapped. */
+ * Krizhevsky, Learning Multiple Layers of Features from Tiny Images, 2009.  The pixels
+ * are already planar, so they are read directly from the mapped files. */
 
 #include "data/image/cifar.h"
 
@@ -24,9 +24,9 @@
 enum { PIXELS = 3 * 32 * 32, TEXT_MOST = 1 << 16 };
 
 typedef struct variant {
-    const char *file[TALLY_CIFAR_FILES]; /* the last one tests */
+    const char *file[TALLY_CIFAR_FILES]; /* the last one is the test set */
     const char *names, *coarse_names;
-    size_t labels; /* bytes of them in a record; the last one is the class */
+    size_t labels; /* label bytes per record; the last one is the class */
     size_t classes, coarse_classes;
 } variant;
 
@@ -46,7 +46,7 @@ static const variant cifar100 = {
     .coarse_classes = 20,
 };
 
-/* Whether folder has the file; path <- where. */
+/* Whether the file exists in folder; path <- its path. */
 static bool has_file(const char *folder, const char *name, char path[TALLY_PATH_MOST])
 {
     return name && tally_path(path, "%s/%s", folder, name) == TALLY_OK &&
@@ -75,7 +75,7 @@ tally_status tally_cifar_check(const char *folder)
 
 /* ---- classes ---- */
 
-/* The lines of a file of names into schema. */
+/* Reads one class name per line into schema. */
 static tally_status read_names(const char *path, size_t classes,
                                tally_image_schema *schema)
 {
@@ -94,7 +94,7 @@ static tally_status read_names(const char *path, size_t classes,
                       schema->classes, classes);
 }
 
-/* Files without names beside them count their classes. */
+/* Without a file of names, classes are numbered. */
 static tally_status name_classes(const variant *k, const char *folder, bool coarse,
                                  tally_image_schema *schema)
 {

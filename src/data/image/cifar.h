@@ -1,4 +1,4 @@
-/* cifar.h — CIFAR-10 and CIFAR-100, as their binary files have them. */
+/* cifar.h — CIFAR-10 and CIFAR-100, in their binary format. */
 
 #ifndef TALLY_DATA_IMAGE_CIFAR_H
 #define TALLY_DATA_IMAGE_CIFAR_H
@@ -14,19 +14,18 @@ typedef struct tally_cifar {
     } file[TALLY_CIFAR_FILES];
 } tally_cifar;
 
-/* Whether a folder has such files. */
+/* Whether a folder holds CIFAR files. */
 bool tally_cifar_is_in(const char *folder);
 
-/* TALLY_FORMAT where it has those for Python instead. */
+/* Returns TALLY_FORMAT if the folder holds the Python version instead. */
 tally_status tally_cifar_check(const char *folder);
 
-/* s, which is empty, <- all that the folder has; the pixels stay in c.
+/* Fills the empty s with the images of the folder; c owns the pixels.
  *
- * coarse  the 20 classes of CIFAR-100, not its 100
- * schema  its classes must be those, when it has any; else it gets them
+ * coarse  use the 20 superclasses of CIFAR-100
+ * schema  its classes must match, if it has any; otherwise they are set
  *
- * c must be closed also after a failure.  Returns TALLY_FILE, TALLY_FORMAT or
- * TALLY_MEMORY. */
+ * Close c also after a failure.  Returns TALLY_FILE, TALLY_FORMAT or TALLY_MEMORY. */
 tally_status tally_cifar_open(tally_cifar *c, tally_image_splits *s, const char *folder,
                               bool coarse, tally_image_schema *schema);
 

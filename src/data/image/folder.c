@@ -1,11 +1,11 @@
-/* folder.c — the files of a folder that has a folder a class.
+/* folder.c — lists the files of a folder that has one subfolder per class.
  *
  *     photos/cat/1.jpg  photos/dog/a/2.png         classes cat and dog
- *     photos/train/cat/1.jpg  photos/test/cat/...  the same in two sets; val: a third
+ *     photos/train/cat/1.jpg  photos/test/cat/...  two splits; val is a third
  *
- * Whatever lies below a class's folder belongs to it.  Folders whose names begin with a
- * dot are passed over: programs keep copies there.  Links are followed, once around.
- * Paths are sorted by their bytes, so that every rank has the same order. */
+ * All files below a class folder belong to the class.  Hidden folders are skipped,
+ * because programs keep copies there.  Symbolic links are followed, except in cycles.
+ * Paths are sorted bytewise, so that every rank has the same order. */
 
 #include "data/image/folder.h"
 
@@ -21,7 +21,8 @@
 
 /* ---- classes ---- */
 
-/* *class <- that of a folder; macOS spells an umlaut as two characters, others as one. */
+/* *class <- the index of a folder's class.  The name is normalized, since macOS
+ * decomposes accents. */
 static tally_status intern_class(tally_image_list *l, const char *folder,
                                  int32_t *class)
 {
@@ -55,7 +56,7 @@ static int compare_classes(const void *a, const void *b)
     return strcmp(((const class_entry *)a)->name, ((const class_entry *)b)->name);
 }
 
-/* They came in the order of folders, set by set. */
+/* Classes were numbered in the order of discovery, split by split. */
 static tally_status sort_classes(tally_image_list *l)
 {
     class_entry *sorted = calloc(l->classes + 1, sizeof *sorted);
@@ -135,7 +136,7 @@ static tally_status visit_entry(tally_image_list *l, FTS *tree, FTSENT *entry,
     case FTS_NS:
         return TALLY_FAIL(FILE, "cannot read %s: %s", entry->fts_path,
                           strerror(entry->fts_errno));
-    default: /* a folder's end, a link to nowhere or in a circle, a socket */
+    default: /* the end of a folder, a dangling or cyclic link, a socket */
         return TALLY_OK;
     }
 }
@@ -162,7 +163,7 @@ static tally_status read_set(tally_image_list *l, const char *folder, tally_spli
     return status;
 }
 
-/* ---- sets ---- */
+/* ---- splits ---- */
 
 /* path <- root/name; whether it is a folder. */
 static bool find_folder(const char *root, const char *name, char path[4096])
@@ -173,8 +174,8 @@ static bool find_folder(const char *root, const char *name, char path[4096])
            S_ISDIR(info.st_mode);
 }
 
-/* Sets have folders when there is one to train with and one to test with; where one is
- * for both validation and test, it is the test. */
+/* The folder has its own splits if it has train and one of test and val; val without
+ * test serves as the test set. */
 static tally_status read_sets(tally_image_list *l)
 {
     static const char *const validation_names[] = {"val", "valid", "validation", NULL};

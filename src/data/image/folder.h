@@ -1,4 +1,4 @@
-/* folder.h — the files of a folder that has a folder a class. */
+/* folder.h — lists the files of a folder that has one subfolder per class. */
 
 #ifndef TALLY_DATA_IMAGE_FOLDER_H
 #define TALLY_DATA_IMAGE_FOLDER_H
@@ -8,10 +8,10 @@
 enum { TALLY_NO_CLASS = -1 };
 
 typedef struct tally_image_file {
-    uint32_t name;      /* its path below the folder begins there in names */
-    uint32_t kilobytes; /* of the file */
-    uint64_t stamp;     /* another one when the file has been written again */
-    int32_t class;      /* TALLY_NO_CLASS: it lies beside the folders */
+    uint32_t name;      /* offset in names of the path relative to the root */
+    uint32_t kilobytes; /* file size */
+    uint64_t stamp;     /* changes when the file is rewritten */
+    int32_t class;      /* TALLY_NO_CLASS: outside the class folders */
     tally_split set;
 } tally_image_file;
 
@@ -20,15 +20,15 @@ typedef struct tally_image_list {
     char *root;
     char *names;
     size_t used, capacity;
-    tally_image_file *file; /* in the order of their paths, set by set */
+    tally_image_file *file; /* sorted by path within each split */
     size_t count, file_capacity;
     char **class; /* sorted: names in UTF-8 */
     size_t classes;
-    bool has_set[3]; /* there are folders for them; else all files are in TALLY_TRAIN */
+    bool
+        has_set[3]; /* the split has a folder; if none has, all files are TALLY_TRAIN */
 } tally_image_list;
 
-/* It must be closed also after a failure.  Returns TALLY_FILE, TALLY_FORMAT or
- * TALLY_MEMORY. */
+/* Close l also after a failure.  Returns TALLY_FILE, TALLY_FORMAT or TALLY_MEMORY. */
 tally_status tally_image_list_read(tally_image_list *l, const char *root);
 
 const char *tally_image_list_name(const tally_image_list *l, size_t i);

@@ -1,10 +1,8 @@
-/* image_schema.c — how pictures are scaled and how many classes they have, as JSON
- * and back.
+/* image_schema.c — the shape, scaling and classes of images, to and from JSON.
  *
  *     {"picture": [1, 28, 28], "classes": [0, 1, ...], "from": 33.3, "by": 78.6,
  *      "white": 255, "mean": [0, 0.01, ...]}
- *     {"picture": [3, 32, 32], "classes": ["cat", "dog"], "fit": "crop", ...}
- */
+ *     {"picture": [3, 32, 32], "classes": ["cat", "dog"], "fit": "crop", ...} */
 
 #include "data/image/image_schema.h"
 
@@ -13,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* n S2 <= 255^2 n^2 leaves 64 bits behind from n = 2^24 pixels on. */
+/* n S2 <= 255^2 n^2 overflows 64 bits from n = 2^24 pixels on. */
 __extension__ typedef unsigned __int128 wide;
 
 static const char *const fits[] = {
@@ -65,7 +63,7 @@ static tally_status read_mean(tally_image_schema *schema, const json_t *mean)
     return TALLY_OK;
 }
 
-/* Numbers count up; words are what they are. */
+/* Numeric classes are their indices; strings are class names. */
 static tally_status read_classes(tally_image_schema *schema, const json_t *classes)
 {
     schema->classes = json_array_size(classes);

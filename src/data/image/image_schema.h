@@ -1,5 +1,4 @@
-/* image_schema.h — how pictures are scaled and how many classes they have, as JSON
- * and back. */
+/* image_schema.h — the shape, scaling and classes of images, to and from JSON. */
 
 #ifndef TALLY_DATA_IMAGE_IMAGE_SCHEMA_H
 #define TALLY_DATA_IMAGE_IMAGE_SCHEMA_H
@@ -8,41 +7,41 @@
 
 #include <stdint.h>
 
-/* A pixel x becomes (x - from) / by, less its mean over the training pictures. */
+/* A pixel x becomes (x - from) / by, minus its mean over the training images. */
 typedef struct tally_image_schema {
     size_t shape[3];        /* channels, height, width */
-    size_t classes;         /* 0: it is not known */
+    size_t classes;         /* 0: unknown */
     double from, by, white; /* white: the largest value of a pixel; 0 is black */
-    tally_real *mean;       /* owned, of each pixel, scaled; NULL: 0 */
-    char **name;            /* owned, of each class; NULL: they are numbers */
-    int fit; /* how files with one picture each become that shape: a tally_image_fit */
+    tally_real *mean;       /* owned; the scaled mean image; NULL: 0 */
+    char **name;            /* owned; class names; NULL: classes are numbers */
+    int fit; /* how image files are resized to that shape: a tally_image_fit */
 } tally_image_schema;
 
-/* In the order of its words in an option. */
+/* In the order of the option's choices. */
 #define TALLY_IMAGE_FITS "crop|stretch"
 
 typedef enum tally_image_fit {
-    TALLY_FIT_CROP,    /* their middle */
-    TALLY_FIT_STRETCH, /* all of them */
-    TALLY_FIT_UNKNOWN  /* nobody has said: the training pictures came otherwise */
+    TALLY_FIT_CROP,    /* center crop */
+    TALLY_FIT_STRETCH, /* ignore the aspect ratio */
+    TALLY_FIT_UNKNOWN  /* the training images did not come from image files */
 } tally_image_fit;
 
-/* Owned by the caller; NULL without memory. */
+/* The caller frees the text; NULL if out of memory. */
 char *tally_image_schema_print(const tally_image_schema *schema);
 
-/* schema <- what such a text says; classes is 0 when it is NULL or of other data.  It must
- * be closed also after a failure.  Returns TALLY_FORMAT or TALLY_MEMORY. */
+/* Parses text into schema; classes is 0 if text is NULL or describes other data.  Close
+ * schema also after a failure.  Returns TALLY_FORMAT or TALLY_MEMORY. */
 tally_status tally_image_schema_parse(tally_image_schema *schema, const char *text);
 
-/* from <- the mean, by <- the deviation of n pixels, of which these are the sum and the
- * sum of squares. */
+/* from <- the mean, by <- the standard deviation of n pixels, given their sum and sum
+ * of squares. */
 void tally_image_schema_standard(tally_image_schema *schema, size_t n, uint64_t sum,
                                  uint64_t squares);
 
-/* value[i] <- a pixel of i, scaled, without the mean picture. */
+/* value[i] <- the scaled value of byte i, before the mean image is subtracted. */
 void tally_image_schema_values(const tally_image_schema *schema, tally_real value[256]);
 
-/* x <- n pixels by such values, less the mean picture (NULL: none). */
+/* x <- n pixels looked up in `value`, minus the mean image (NULL: none). */
 void tally_image_convert(const tally_real value[256], const tally_real *mean,
                          const uint8_t *pixels, size_t n, tally_real *x);
 

@@ -1,12 +1,12 @@
-/* pictures.c — PNG and JPEG files, a folder for each class; or CIFAR's binary files.
+/* pictures.c — PNG and JPEG files, one folder per class; or CIFAR's binary files.
  *
- *     pictures:dir=photos,size=32     photos/cat/1.jpg, photos/dog/2.png, ...
- *     pictures:dir=cifar-10-batches-bin
+ *     images:dir=photos,size=32     photos/cat/1.jpg, photos/dog/2.png, ...
+ *     images:dir=cifar-10-batches-bin
  *
- * Each becomes bytes of one form, planes of `size`, which are kept on disk and mapped
- * (picture/cache.c).  The ranks of a machine read the same pages, so that a process has
- * memory of its own for a place and a class of each picture alone.  A batch is converted
- * through a table of 256 values, as in images.c. */
+ * Each image is decoded to planar bytes of `size`, cached on disk and memory-mapped
+ * (cache.c).  The ranks of a machine share those pages, so a process needs only a
+ * pointer and a label per image.  A batch is converted through a lookup table of 256
+ * values, as in images.c. */
 
 #include "data/image/cifar.h"
 #include "data/image/images.h"
@@ -49,14 +49,14 @@ static const tally_option options[] = {
 };
 
 typedef struct image_source {
-    tally_image_cache cache; /* one of these two has the pixels */
+    tally_image_cache cache; /* one of these two owns the pixels */
     tally_cifar cifar;
     tally_image_splits splits;
     tally_image_schema schema;
-    tally_real value[256]; /* of each byte, scaled */
+    tally_real value[256]; /* scaled value of each byte */
 } image_source;
 
-/* ---- what is wanted ---- */
+/* ---- options ---- */
 
 static tally_status check_options(const image_options *o)
 {
@@ -80,7 +80,7 @@ static tally_status check_options(const image_options *o)
     return TALLY_OK;
 }
 
-/* Pictures that a model has not seen come to it as those did that it has. */
+/* A saved schema overrides the options, so that new images match those of training. */
 static tally_image_format choose_format(const image_options *o,
                                         const tally_image_schema *schema)
 {
@@ -177,7 +177,7 @@ static tally_status open(tally_source *s)
     return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for classes");
 }
 
-/* ---- rows ---- */
+/* ---- samples ---- */
 
 static tally_status fetch(const tally_source *s, tally_split split,
                           const uint64_t *rows, size_t n, tally_real *x, int32_t *label)

@@ -1,10 +1,10 @@
-/* splits.c — pictures with their classes: those that train, validate and test.
+/* splits.c — assigns labeled images to the training, validation and test sets.
  *
- *     a picture tests when  hash(its pixels) < bound of its class,  bound = share 2^64
+ *     test image  <=>  hash(pixels) < bound of its class,  bound = fraction 2^64
  *
- * So copies of a picture are on one side, whatever they are called, and a picture stays on
- * its side when others come.  The bound of a small class moves until there is at least one
- * on either side. */
+ * Duplicates thus land in the same set, whatever their names, and an image stays in its
+ * set when others are added.  The bound of a small class is adjusted so that both sets
+ * get at least one image. */
 
 #include "data/image/splits.h"
 
@@ -15,7 +15,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-enum { MIN_FOR_TEST = 5 /* pictures of a class, one of which tests in any case */ };
+enum { MIN_FOR_TEST = 5 /* a class with this many images always has a test image */ };
 
 static tally_status reserve(tally_image_samples *r)
 {
@@ -61,7 +61,7 @@ void tally_image_splits_close(tally_image_splits *s)
 typedef struct class
 {
     size_t count[3];
-    uint64_t lowest, highest; /* hash of a training picture */
+    uint64_t lowest, highest; /* hashes of its training images */
     uint64_t bound;
     int32_t label;
 } class;
@@ -69,7 +69,7 @@ typedef struct class
 typedef struct splitter {
     const tally_image_list *l;
     const tally_image_cache *c;
-    class *of; /* owned; as those of the list, and one for what lies beside them */
+    class *of; /* owned; one per class of the list, and one for files without a class */
 } splitter;
 
 static void count(const splitter *d)
@@ -106,7 +106,7 @@ static void bound(const splitter *d, double fraction)
     }
 }
 
-/* The class of that name, or of that number where they have no names. */
+/* The class with that name, or with that number if classes have no names. */
 static int32_t find_class(const tally_image_schema *schema, const char *name)
 {
     uint64_t number;
@@ -117,7 +117,7 @@ static int32_t find_class(const tally_image_schema *schema, const char *name)
     return counts && number < schema->classes ? (int32_t)number : TALLY_NO_CLASS;
 }
 
-/* Those of an earlier run. */
+/* Maps folders to the classes of an earlier run. */
 static tally_status find_classes(const splitter *d, const tally_image_schema *schema)
 {
     for (size_t i = 0; i < d->l->classes; i++) {
@@ -156,7 +156,7 @@ static tally_status report_too_few_classes(const splitter *d,
                       root);
 }
 
-/* Folders with something to learn from. */
+/* The classes are the folders that have training images. */
 static tally_status name_classes(const splitter *d, tally_image_schema *schema)
 {
     schema->name = calloc(d->l->classes + 1, sizeof *schema->name);
@@ -178,7 +178,7 @@ static tally_status name_classes(const splitter *d, tally_image_schema *schema)
     return schema->classes < 2 ? report_too_few_classes(d, schema) : TALLY_OK;
 }
 
-/* ---- rows ---- */
+/* ---- samples ---- */
 
 static tally_status add_all(tally_image_splits *s, const splitter *d, bool unlabelled)
 {

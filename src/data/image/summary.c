@@ -1,10 +1,10 @@
-/* summary.c — what was understood of a folder of pictures, in a sentence:
+/* summary.c — a one-line summary of an image folder:
  *
- *     940 pictures of 3 classes, cat dog löwe: 846 train, 94 test; left out: dog/7.jpg (it
- *     is damaged: ...), 2 files that are neither PNG nor JPEG: .DS_Store dog/notes.txt;
- *     bird has no pictures
+ *     940 images of 2 classes, cat dog: 846 train, 94 test; skipped: dog/7.jpg (corrupt
+ *     file: ...); 2 files are neither PNG nor JPEG: .DS_Store dog/notes.txt; no images
+ *     in bird
  *
- * Lists are cut where there is more to say than room. */
+ * Long lists are truncated. */
 
 #include "base/printable.h"
 #include "base/text.h"
@@ -40,7 +40,7 @@ static size_t count_files(const tally_image_cache *c, tally_image_state state)
     return n;
 }
 
-/* The first of them; those that are damaged with the reason. */
+/* Lists the first `most` files in that state, corrupt ones with the reason. */
 static void add_files(text *t, const tally_image_list *l, const tally_image_cache *c,
                       tally_image_state state, size_t most)
 {
@@ -81,7 +81,7 @@ static void add_left_out(text *t, const tally_image_list *l, const tally_image_c
     }
 }
 
-/* Folders that are no class, since nothing in them can be learned from. */
+/* Lists folders that are not classes because they have no images. */
 static void add_empty(text *t, const tally_image_list *l,
                       const tally_image_schema *schema)
 {

@@ -1,8 +1,8 @@
-/* shared_array.c — an array that other processes of the machine can read where it lies.
+/* shared_array.c — an array that other processes of the machine can map without a copy.
  *
- * It is a file without a name (memfd_create), which grows as an array does: pages move, not
- * bytes.  Others open it as /proc/PID/fd/N, so that neither /dev/shm nor its size matter.
- * Its number in the file system tells whether that is still the same file. */
+ * It is an anonymous file (memfd_create) that grows by remapping pages.  Other
+ * processes open it as /proc/PID/fd/N, so neither /dev/shm nor its size matters.  The
+ * inode number confirms that it is still the same file. */
 
 #include "data/io/shared_array.h"
 

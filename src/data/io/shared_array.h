@@ -1,4 +1,5 @@
-/* shared_array.h — an array that other processes of the machine can read where it lies. */
+/* shared_array.h — an array that other processes of the machine can map without a
+ * copy. */
 
 #ifndef TALLY_DATA_IO_SHARED_ARRAY_H
 #define TALLY_DATA_IO_SHARED_ARRAY_H
@@ -11,18 +12,19 @@
 typedef struct tally_shared_array {
     void *at;
     size_t bytes;
-    int file; /* the memory as a file, + 1; 0: there is none */
+    int file; /* file descriptor + 1; 0: none */
 } tally_shared_array;
 
-/* Makes it that large and keeps what it holds; false without memory, or on a system that
- * has no such files: nothing has changed then. */
+/* Resizes the array and keeps its contents.  Returns false, with nothing changed, if
+ * memory is short or the system has no memfd. */
 bool tally_shared_array_grow(tally_shared_array *p, size_t bytes);
 
-/* Where another process finds it while it is open here; NULL without memory. */
+/* A handle with which another process can attach while p is open; NULL if out of
+ * memory. */
 json_t *tally_shared_array_export(const tally_shared_array *p);
 
-/* p <- those of another process, to be read.  TALLY_FILE where they cannot be reached, as
- * from another container. */
+/* Maps another process's array read-only.  Returns TALLY_FILE if it is unreachable, for
+ * example from another container. */
 tally_status tally_shared_array_attach(tally_shared_array *p, const json_t *handle);
 
 void tally_shared_array_close(tally_shared_array *p);

@@ -1,10 +1,10 @@
-/* stream.c — a text file of any size, seen through a window that moves over it.
+/* stream.c — reads a text file of any size through a sliding window.
  *
  *     file or memory -> [gzip -> bytes] -> [another encoding -> UTF-8] -> window
  *
- * A window holds a block and what the block before it left over, so reading takes the
- * same memory whatever the size of the file.  gzip by RFC 1952, members one after the
- * other included, since pigz and bgzip write them. */
+ * The window holds one block plus the unconsumed rest of the previous one, so memory
+ * does not depend on the file size.  gzip follows RFC 1952, including concatenated
+ * members, which pigz and bgzip write. */
 
 #define ZLIB_CONST
 #include "data/io/stream.h"
@@ -21,22 +21,22 @@
 #include <xxhash.h>
 #include <zlib.h>
 
-/* RAW bytes become a BLOCK of UTF-8 at most. */
+/* RAW input bytes convert to at most BLOCK bytes of UTF-8. */
 enum { BLOCK = 1 << 20, RAW = BLOCK / 4, COMPRESSED = 1 << 17, SNIFF_BYTES = 512 };
 
 typedef struct source {
     int file; /* -1: memory */
     const uint8_t *memory;
     size_t left;
-    bool compressed, drained; /* gzip; nothing is left to unpack */
+    bool compressed, drained; /* gzip; its input is exhausted */
     z_stream inflater;
-    uint8_t in[COMPRESSED]; /* of the unpacker */
-    uint8_t *raw;           /* owned; bytes that wait for the converter */
+    uint8_t in[COMPRESSED]; /* input of the inflater */
+    uint8_t *raw;           /* owned; input of the converter */
     size_t raw_used;
     bool raw_ended;
     iconv_t converter; /* (iconv_t)-1: none */
     size_t capacity;   /* of the window */
-    uint64_t total;    /* bytes read of the file, for sentences */
+    uint64_t total;    /* bytes read from the file, for error messages */
     XXH3_state_t *hash;
 } source;
 
@@ -65,7 +65,7 @@ static tally_status read_file(const tally_stream *s, source *r, uint8_t *to,
     return TALLY_OK;
 }
 
-/* A member has ended: another one, or nothing, may follow. */
+/* After a gzip member, another member or the end of the file must follow. */
 static tally_status next_member(const tally_stream *s, source *r)
 {
     size_t got = 0;
@@ -144,8 +144,8 @@ static tally_status convert(tally_stream *s, source *r, size_t *got)
     return TALLY_OK;
 }
 
-/* What a text without a name for its encoding is, by its mark or by its zeros: every
- * other byte of plain text in UTF-16 is one. */
+/* Detects UTF-16 and UTF-32 by the byte-order mark, or UTF-16 by its zeros: every other
+ * byte of ASCII text is 0. */
 static const char *detect_encoding(const uint8_t *b, size_t n)
 {
     size_t zeros[2] = {0};
@@ -161,7 +161,7 @@ static const char *detect_encoding(const uint8_t *b, size_t n)
     return zeros[0] > n / 4 && zeros[1] == 0 ? "UTF-16BE" : NULL;
 }
 
-/* The first window was read as bytes; they become the converter's. */
+/* The first window was read unconverted; it becomes the converter's input. */
 static tally_status open_converter(tally_stream *s, source *r, const char *encoding)
 {
     size_t got = 0;
@@ -222,7 +222,7 @@ tally_status tally_stream_move(tally_stream *s, size_t done)
     return s->ended ? TALLY_OK : fill(s, r);
 }
 
-/* What a file of unknown size may still take is judged each time it has doubled. */
+/* If the size is unknown, memory is checked each time the window has doubled. */
 tally_status tally_stream_whole(tally_stream *s)
 {
     double checked = (double)s->size;
@@ -279,7 +279,7 @@ static bool is_binary(const tally_stream *s)
            (memcmp(s->at, "\x93NUMPY", 6) == 0 || memcmp(s->at, "PK\x03\x04", 4) == 0);
 }
 
-/* The first window: what is there decides how the rest is read. */
+/* Reads the first window, which determines compression and encoding. */
 static tally_status begin(tally_stream *s, source *r, const char *encoding)
 {
     size_t got = 0;
@@ -287,7 +287,7 @@ static tally_status begin(tally_stream *s, source *r, const char *encoding)
     s->at = malloc(2 * BLOCK);
     if (!s->at) return TALLY_FAIL(MEMORY, "%s: no memory for a buffer", s->name);
     r->capacity = 2 * BLOCK;
-    /* A pipe gives little at a time; this much tells what it is. */
+    /* A pipe delivers short reads; this much is enough to detect the format. */
     do {
         TALLY_TRY(
             read_file(s, r, (uint8_t *)s->at + s->used, COMPRESSED - s->used, &got));

@@ -1,9 +1,9 @@
-/* ring.c — Gaussians on a circle, made up row by row: what generators are tried on.
+/* ring.c — Gaussians on a circle, generated on demand: a benchmark for GANs.
  *
  *     label ~ uniform over the modes
  *     x     = radius (cos t, sin t) + deviation e,   t = 2 pi label / modes,  e ~ N(0, I)
  *
- * A generator that loses modes is seen to.  Every value is a function of (seed, row). */
+ * It makes mode collapse visible.  Every value is a function of (seed, sample). */
 
 #include "data/source.h"
 #include "kernels/random/random.h"

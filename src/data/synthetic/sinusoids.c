@@ -1,15 +1,15 @@
-/* sinusoids.c — samples of sine waves: each task has a wave of its own.
+/* sinusoids.c — few-shot regression: each task is a different sine wave.
  *
  *     y = a sin(x - p),   a ~ U[.1, 5),  p ~ U[0, pi)  of the task,   x ~ U[-5, 5)
  *
  * Finn, Abbeel and Levine, Model-Agnostic Meta-Learning for Fast Adaptation of Deep
  * Networks, 2017, arXiv:1703.03400, section 5.1.
  *
- * Row r is of task r / per_task.  Who learns from all rows alike finds little: the mean
- * over all waves.  Who learns a wave from ten samples does better (docs/meta.md).
+ * Sample r belongs to task r / per_task.  Joint training on all samples learns only the
+ * mean of all waves; a meta-learned model adapts to one wave from ten samples.
  *
- * Every value is a function of (seed, task, row): nothing is stored.  What is predicted is
- * y itself, not parts of its deviation, so that a loss is the mean squared error. */
+ * Every value is a function of (seed, task, sample): nothing is stored.  The target y
+ * is not standardized, so the loss is the mean squared error. */
 
 #include "data/source.h"
 #include "kernels/random/random.h"

@@ -1,15 +1,14 @@
-/* frame.c — rows of a table as numbers in memory, and as samples.
+/* frame.c — a table in memory, and the conversion of its rows to samples.
  *
  *     none        x
- *     standard    (x - mean) / deviation       of each column by itself, over the
- *     unit        x / largest |x|              training rows
- *     word k      0 ... 0 1 0 ... 0            one feature for each word of the column
+ *     standard    (x - mean) / std             per column, over the training rows
+ *     unit        x / largest |x|
+ *     category k  0 ... 0 1 0 ... 0            one-hot
  *
- * A column that is the same in all rows is divided by 1.  A number to be predicted is
- * always standardised.
+ * A constant column is divided by 1.  A regression target is always standardized.
  *
- * Memory: one tally_real for each cell, and no other copy: rows are scaled as they are
- * fetched.  The array grows by realloc, which moves pages, not bytes. */
+ * Memory: one tally_real per cell and no other copy, since rows are scaled when they
+ * are fetched.  The array grows by realloc, which remaps pages instead of copying. */
 
 #include "data/tabular/frame.h"
 
@@ -36,7 +35,7 @@ tally_status tally_frame_open(tally_frame *f, const tally_schema *schema)
     return TALLY_OK;
 }
 
-/* Its cells with room for so many bytes; NULL: as they were. */
+/* Resizes the cells to `bytes`; on failure returns NULL and leaves them unchanged. */
 static tally_real *resize(tally_frame *f, size_t bytes)
 {
     if (f->lends && tally_shared_array_grow(&f->pages, bytes)) return f->pages.at;
@@ -45,7 +44,7 @@ static tally_real *resize(tally_frame *f, size_t bytes)
     return realloc(f->cell, bytes);
 }
 
-/* Pages of 2 MiB: there are a thousand times fewer of them to ask for. */
+/* Requests huge pages (2 MiB), which cause far fewer page faults. */
 static bool grow(tally_frame *f, size_t capacity)
 {
     size_t most = SIZE_MAX / sizeof *f->cell / f->width;
@@ -83,7 +82,7 @@ void tally_frame_renumber(tally_frame *f, size_t i, int32_t *order)
     f->order[i] = order;
 }
 
-/* The number of the word that a row keeps in place i. */
+/* The final category number for a value stored at position i. */
 static int32_t category_at(const tally_frame *f, size_t i, tally_real stored)
 {
     int32_t category = (int32_t)stored;
@@ -120,13 +119,12 @@ void tally_frame_leave_out(tally_frame *f, const tally_schema *schema)
 
 /* ---- scaling ---- */
 
-/* Of each place in a row. */
+/* Arrays with one entry per position in a row. */
 typedef struct column_stats {
     double *sum, *squares, *least, *most, *count;
 } column_stats;
 
-/* A NAN is no more than anything, and itself not equal to itself: no branch is needed,
- * and a row is a few vectors. */
+/* Comparisons with NAN are false, so the loop needs no branch and vectorizes. */
 static void add_row(const column_stats *m, const tally_real *row, size_t n)
 {
     double *restrict sum = m->sum, *restrict least = m->least, *restrict most = m->most,
@@ -155,8 +153,7 @@ static void add_squares(const column_stats *m, const tally_real *row, size_t n)
     }
 }
 
-/* Sums first, then the squares of distances from the mean: their difference would
- * cancel. */
+/* Two passes, mean and then squared deviations, to avoid cancellation. */
 static void measure_all(const tally_frame *f, const column_stats *m)
 {
     const size_t n = f->width;
@@ -173,7 +170,7 @@ static void measure_all(const tally_frame *f, const column_stats *m)
         add_squares(m, f->cell + r * n, n);
 }
 
-/* Of the column at place i. */
+/* Sets the scaling of the column at position i. */
 static tally_status fit_scale(tally_column *c, const column_stats *m, size_t i,
                               double base, int scale)
 {
@@ -188,7 +185,7 @@ static tally_status fit_scale(tally_column *c, const column_stats *m, size_t i,
         c->from = constant ? base + m->least[i] : c->empty;
         if (!constant) c->by = sqrt(m->squares[i] / m->count[i]);
     }
-    /* Below 2^-500 the squares of distances are not exact any more, or 0. */
+    /* Below 2^-500 the squared deviations lose precision or underflow. */
     if (isfinite(c->from) && isfinite(c->empty) && isfinite(c->by) && c->by > 0x1p-500)
         return TALLY_OK;
     return TALLY_FAIL(OPTION,
@@ -255,7 +252,7 @@ void tally_frame_sample(const tally_frame *f, const tally_schema *schema, size_t
     *label = label_of(f, &schema->target, row[f->width - 1]);
 }
 
-/* ---- rows that lie in another process ---- */
+/* ---- sharing rows between processes ---- */
 
 static void finalize_categories(tally_frame *f)
 {

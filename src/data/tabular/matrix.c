@@ -1,14 +1,14 @@
-/* matrix.c — a table in arrays of NumPy: features, and labels where they are.
+/* matrix.c — a table in NumPy arrays: features and optional labels.
  *
- *     one array, .npy                  a column a feature; the last has the labels,
- *                                      unless another one is named
+ *     one array, .npy                  one column per feature; the last holds the
+ *                                      labels, unless another is named
  *     an archive, .npz, with x and y   or X and y, data and target, features and
- *                                      labels, arr_0 and arr_1, in any letter case
- *     x_train, y_train, x_test, ...    the same in two kinds
+ *                                      labels, arr_0 and arr_1, in any case
+ *     x_train, y_train, x_test, ...    the same with two splits
  *
- * What numpy.save, savez and savez_compressed write.  A sample of several dimensions is
- * laid flat, the last dimension first.  Memory: the file, and what an archive unpacks to,
- * until the rows have been taken. */
+ * These are the outputs of numpy.save, savez and savez_compressed.  A multidimensional
+ * sample is flattened in row-major order.  Memory: the file and its decompressed
+ * contents, until the rows have been copied. */
 
 #include "data/tabular/matrix.h"
 
@@ -20,10 +20,10 @@
 #include <string.h>
 #include <strings.h>
 
-/* Room for a number and what tally_cell_number looks at behind it. */
+/* Space for a number, plus the bytes that tally_cell_number reads past it. */
 enum { TEXT = 32 + TALLY_STREAM_ZEROS };
 
-/* ---- which arrays ---- */
+/* ---- selecting arrays ---- */
 
 static const struct pair {
     const char *x, *y;
@@ -50,7 +50,7 @@ static const char *find_key(const tally_npz *z, const char *stem, const char *su
     return NULL;
 }
 
-/* The keys of a part; x: NULL: it has none. */
+/* The keys of a split; x is NULL if the archive lacks it. */
 static struct pair find_pair(const tally_npz *z, tally_matrix_part part)
 {
     static const char *const suffixes[][3] = {
@@ -103,7 +103,7 @@ static tally_status find_arrays(tally_matrix *a, tally_matrix_part part)
 
 /* ---- their shape ---- */
 
-/* Value (i, j, k, ...) of a sample is j, k, ... places from its first one. */
+/* Computes the offset of each flattened feature from the first value of its sample. */
 static void set_offsets(tally_matrix *a)
 {
     const tally_npy *x = &a->x;
@@ -211,7 +211,7 @@ double tally_matrix_value(const tally_matrix *a, size_t row, size_t column)
     return tally_npy_real(from, i);
 }
 
-/* As short as it can be read again: 0.1, also where it was a float. */
+/* Prints the shortest text that round-trips: 0.1, also for a float. */
 static int print_real(char *text, double value, bool single)
 {
     int n = 0;

@@ -1,8 +1,6 @@
-/* sparse_schema.c — what the features and classes of sparse rows mean, as JSON and
- * back.
+/* sparse_schema.c — the features, classes and scaling of sparse data, to and from JSON.
  *
- *     {"features": 123, "classes": [-1, 1], "from": [0.5, ...], "by": [0.2, ...]}
- */
+ *     {"features": 123, "classes": [-1, 1], "from": [0.5, ...], "by": [0.2, ...]} */
 
 #include "data/tabular/sparse_schema.h"
 

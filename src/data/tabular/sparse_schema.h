@@ -1,25 +1,25 @@
-/* sparse_schema.h — what the features and classes of sparse rows mean, as JSON and
- * back.
- */
+/* sparse_schema.h — the features, classes and scaling of sparse data, to and from
+ * JSON. */
 
 #ifndef TALLY_DATA_TABULAR_SPARSE_SCHEMA_H
 #define TALLY_DATA_TABULAR_SPARSE_SCHEMA_H
 
 #include "data/tabular/labels.h"
 
-/* More features are not scaled unless asked for, and then not kept. */
+/* Above this many features, scaling is off by default and is not saved in the
+ * schema. */
 enum { TALLY_SPARSE_SCALED = 65536 };
 
-/* x becomes (x - from) / by, of each feature; NULL: x. */
+/* x becomes (x - from) / by, per feature; NULL: no scaling. */
 typedef struct tally_sparse_scale {
     double *from, *by; /* owned */
 } tally_sparse_scale;
 
-/* Owned by the caller; NULL without memory, or when it would be too long. */
+/* The caller frees the text; NULL if out of memory or if it would be too long. */
 char *tally_sparse_print(size_t features, const tally_labels *classes,
                          const tally_sparse_scale *scale);
 
-/* Fills all three, which are zeroed before and closed by the caller also after a
+/* Fills the three outputs.  The caller zeroes them first and releases them also after a
  * failure.  Returns TALLY_FORMAT or TALLY_MEMORY. */
 tally_status tally_sparse_parse(const char *text, size_t *features,
                                 tally_labels *classes, tally_sparse_scale *scale);

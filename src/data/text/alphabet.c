@@ -1,10 +1,11 @@
-/* alphabet.c — bytes as letters that can be seen, as GPT-2 writes them.
+/* alphabet.c — GPT-2's mapping of bytes to printable characters.
  *
  *     21..7E, A1..AC, AE..FF     the character of that code: "a" is a
  *     the 68 others, in order    U+0100, U+0101, ...: a space is U+0120
  *
- * Radford et al., Language Models are Unsupervised Multitask Learners, 2019: bytes_to_unicode
- * of their encoder.py, whose order is that of their first 256 tokens, too. */
+ * Radford et al., Language Models are Unsupervised Multitask Learners, 2019:
+ * bytes_to_unicode of their encoder.py, which also gives the order of their first 256
+ * tokens. */
 
 #include "data/text/alphabet.h"
 
@@ -29,7 +30,7 @@ unsigned char tally_alphabet_byte(size_t i)
     return (unsigned char)byte;
 }
 
-/* The code of a byte's letter. */
+/* The code point that represents a byte. */
 static uint32_t letter(unsigned char byte)
 {
     uint32_t before = 0;

@@ -1,18 +1,19 @@
-/* alphabet.h — bytes as letters that can be seen, as GPT-2 writes them. */
+/* alphabet.h — GPT-2's mapping of bytes to printable characters. */
 
 #ifndef TALLY_DATA_TEXT_ALPHABET_H
 #define TALLY_DATA_TEXT_ALPHABET_H
 
 #include <stddef.h>
 
-/* The byte of letter i of 256, in GPT-2's order. */
+/* The byte of character i of 256, in GPT-2's order. */
 unsigned char tally_alphabet_byte(size_t i);
 
-/* to <- a letter for each byte, in UTF-8, 2 n bytes at most, and a NUL; returns its length.
- */
+/* to <- one UTF-8 character per byte (at most 2 n bytes) and a NUL.  Returns the
+ * length. */
 size_t tally_alphabet_write(const char *bytes, size_t n, char *to);
 
-/* to[0..n) <- the bytes of such letters, and all else as it is; returns how many. */
+/* The inverse: decodes text[0..n) into `to`, copying unmapped characters.  Returns the
+ * length. */
 size_t tally_alphabet_read(const char *text, size_t n, char *to);
 
 #endif

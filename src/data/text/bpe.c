@@ -1,17 +1,17 @@
-/* bpe.c — byte pair encoding: the pairs that were learned, applied to a piece of text.
+/* bpe.c — byte pair encoding: applies the learned merges to one piece of text.
  *
- *     each byte is a token; while some neighbours are a known pair,
- *     those that were learned first become one token, from left to right
+ *     start with one token per byte; while adjacent tokens form a known pair,
+ *     merge the pair that was learned first, from left to right
  *
- * Sennrich, Haddow and Birch, Neural Machine Translation of Rare Words with Subword Units,
- * 2016, arXiv:1508.07909, on bytes as Radford et al. have it, 2019.
- * n log n steps for n bytes: a piece may be as long as a file. */
+ * Sennrich, Haddow and Birch, Neural Machine Translation of Rare Words with Subword
+ * Units, 2016, arXiv:1508.07909, at byte level as in Radford et al., 2019.  O(n log n)
+ * for n bytes, because a piece may be as long as a file. */
 
 #include "data/text/bpe.h"
 
 #include <stdlib.h>
 
-static const uint32_t none = UINT32_MAX; /* no neighbour; no token any more */
+static const uint32_t none = UINT32_MAX; /* no neighbor, or a merged-away token */
 
 static uint64_t key_of(uint32_t left, uint32_t right)
 {
@@ -53,7 +53,7 @@ static tally_status reserve(tally_bpe_workspace *j, size_t n)
     return TALLY_OK;
 }
 
-/* The token at i and the one behind it take their turn, if they are a pair. */
+/* Queues the token at i and its successor if they form a known pair. */
 static tally_status push_candidate(const tally_bpe *b, tally_bpe_workspace *j,
                                    uint32_t i)
 {
@@ -66,7 +66,7 @@ static tally_status push_candidate(const tally_bpe *b, tally_bpe_workspace *j,
                : tally_heap_push(&j->queue, (tally_heap_entry){pair, i});
 }
 
-/* Whether they still are the pair that they were when it was proposed. */
+/* Whether a queued merge still matches the tokens at its position. */
 static bool is_current(const tally_bpe *b, const tally_bpe_workspace *j,
                        tally_heap_entry entry)
 {

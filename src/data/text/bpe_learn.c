@@ -1,15 +1,15 @@
-/* bpe_learn.c — which pairs of tokens stand together most often in a text.
+/* bpe_learn.c — trains a byte pair encoding.
  *
- *     count every pair of neighbours, within the pieces of the text
- *     again and again: the most frequent pair (a, b) becomes the token c wherever it is,
- *         x a b y  ->  x c y,   and the pairs around it are counted anew
+ *     count all adjacent pairs within the pieces of the text
+ *     repeat: replace the most frequent pair (a, b) by a new token c everywhere,
+ *         x a b y  ->  x c y,   and update the counts of the neighboring pairs
  *
- * Sennrich, Haddow and Birch, 2016, arXiv:1508.07909, algorithm 1.  Of pairs that are as
- * frequent the one with the smaller tokens goes first.
+ * Sennrich, Haddow and Birch, 2016, arXiv:1508.07909, algorithm 1.  Ties go to the pair
+ * with the smaller tokens.
  *
- * Only distinct pieces are kept, each with how often it is there; their bytes lie in one
- * row of places.  A pair knows its places by a list through them, so that a step costs as
- * much as there are places to change.  32 bytes a place. */
+ * Only distinct pieces are stored, each with its frequency, in one array of positions.
+ * The occurrences of a pair form a linked list, so a merge costs time proportional to
+ * the positions that it changes.  32 bytes per position. */
 
 #include "data/text/bpe.h"
 #include "data/text/characters.h"
@@ -21,26 +21,26 @@
 static const uint32_t none = UINT32_MAX;
 
 typedef struct position {
-    uint32_t token; /* nowhere: it is part of the one before it */
+    uint32_t token; /* none: merged into its predecessor */
     uint32_t left, right;
-    uint32_t before, after; /* of the same pair, which begins here */
-    uint32_t pair;          /* nowhere: nothing follows in the piece */
-    uint64_t weight;        /* how often the piece is in the text */
+    uint32_t before, after; /* list of occurrences of the pair that starts here */
+    uint32_t pair;          /* none: last token of the piece */
+    uint64_t weight;        /* frequency of the piece */
 } position;
 
 typedef struct pair {
     uint64_t count;
-    uint32_t first; /* of its places */
+    uint32_t first; /* head of its list of positions */
 } pair;
 
 typedef struct trainer {
-    position *at; /* owned, as is all below */
+    position *at; /* owned, like all below */
     size_t count, capacity;
     tally_hash_map keys; /* of pairs: left << 32 | right */
     pair *pairs;
     size_t pair_capacity;
     tally_heap queue; /* first: 2^64 - 1 - count, second: the key */
-    uint32_t *sorted; /* places of the pair at hand */
+    uint32_t *sorted; /* positions of the current pair */
     size_t sorted_capacity;
 } trainer;
 
@@ -58,7 +58,7 @@ typedef struct pieces {
     size_t capacity, bytes;
 } pieces;
 
-/* Two pieces of one hash, which nobody will see, take neighbouring numbers. */
+/* A hash collision is resolved by trying the next hash value. */
 static tally_status count_piece(pieces *p, const char *at, size_t n)
 {
     uint64_t hash = XXH3_64bits(at, n);
@@ -84,7 +84,7 @@ static tally_status count_piece(pieces *p, const char *at, size_t n)
     return TALLY_OK;
 }
 
-/* ---- places and their pairs ---- */
+/* ---- positions and their pairs ---- */
 
 static tally_status find_pair(trainer *l, uint64_t key, uint32_t *found)
 {
@@ -104,7 +104,7 @@ static tally_status find_pair(trainer *l, uint64_t key, uint32_t *found)
     return TALLY_OK;
 }
 
-/* The pair that begins at i counts. */
+/* Counts the pair that starts at i. */
 static tally_status link_pair(trainer *l, uint32_t i)
 {
     position *p = &l->at[i];
@@ -122,7 +122,7 @@ static tally_status link_pair(trainer *l, uint32_t i)
     return TALLY_OK;
 }
 
-/* It does not count any more. */
+/* Removes the pair that starts at i from the counts. */
 static void unlink_pair(trainer *l, uint32_t i)
 {
     position *p = &l->at[i];
@@ -173,7 +173,7 @@ static tally_status lay_out(trainer *l, const tally_bpe *b, const pieces *p)
     return TALLY_OK;
 }
 
-/* ---- a step ---- */
+/* ---- merging ---- */
 
 static int compare(const void *a, const void *b)
 {
@@ -182,8 +182,8 @@ static int compare(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* l->sorted <- the places of a pair, from left to right: a run of one token is joined
- * so. */
+/* l->sorted <- the positions of a pair, ascending, so that a run of equal tokens merges
+ * from the left. */
 static tally_status sort_positions(trainer *l, uint32_t of, size_t *count)
 {
     *count = 0;
@@ -227,7 +227,8 @@ static tally_status merge_all(trainer *l, uint32_t of, uint32_t token)
     TALLY_TRY(sort_positions(l, of, &count));
     for (size_t k = 0; k < count; k++)
         if (l->at[l->sorted[k]].pair == of) TALLY_TRY(merge(l, l->sorted[k], token));
-    for (uint32_t i = known; i < l->keys.count; i++) /* no other has become more */
+    for (uint32_t i = known; i < l->keys.count;
+         i++) /* only new pairs can have gained */
         TALLY_TRY(enqueue(l, i));
     return TALLY_OK;
 }
@@ -241,7 +242,7 @@ static tally_status learn(trainer *l, tally_bpe *b, size_t tokens)
                  token = (uint32_t)(256 + b->pairs.count);
 
         if (l->pairs[of].count != UINT64_MAX - entry.first) {
-            TALLY_TRY(enqueue(l, of)); /* it has become less since */
+            TALLY_TRY(enqueue(l, of)); /* stale entry: its count has dropped */
             continue;
         }
         TALLY_TRY(tally_bpe_add(b, (uint32_t)(entry.second >> 32),

@@ -1,10 +1,10 @@
-/* characters.c — the characters of a text in UTF-8, and the pieces that GPT-2 cuts it into.
+/* characters.c — UTF-8 decoding, and GPT-2's pre-tokenization into pieces.
  *
  *     's|'t|'re|'ve|'m|'ll|'d| ?\p{L}+| ?\p{N}+| ?[^\s\p{L}\p{N}]+|\s+(?!\S)|\s+
  *
- * Radford et al., Language Models are Unsupervised Multitask Learners, 2019, as their
- * encoder.py has it.  What is a letter, a number or a blank is Unicode's word, by ICU.  No
- * piece ends inside a character. */
+ * Radford et al., Language Models are Unsupervised Multitask Learners, 2019, as in
+ * their encoder.py.  ICU supplies the Unicode classes of letters, numbers and white
+ * space.  No piece ends inside a character. */
 
 #include "data/text/characters.h"
 
@@ -49,7 +49,7 @@ static kind kind_of(uint32_t c)
     return u_isUWhiteSpace((UChar32)c) ? BLANK : MARK;
 }
 
-/* The end of the characters of that kind; *last: where the last of them begins. */
+/* Skips characters of kind k; *last <- the start of the last one. */
 static const char *skip(const char *p, const char *end, kind k, const char **last)
 {
     uint32_t code;
@@ -64,7 +64,7 @@ static const char *skip(const char *p, const char *end, kind k, const char **las
     return p;
 }
 
-/* Bytes of an ending such as 's or 're; 0: there is none. */
+/* Length of a contraction such as 's or 're; 0: none. */
 static size_t contraction(const char *p, const char *end)
 {
     static const char *const contractions[] = {"'s", "'t",  "'re", "'ve",
@@ -89,7 +89,7 @@ size_t tally_piece_next(const char *p, const char *end)
     tally_character_next(word, end, &code);
     kind k = kind_of(code);
     if (k != BLANK) return (size_t)(skip(word, end, k, &last) - p);
-    /* Blanks leave the last one to what follows them. */
+    /* The last white-space character goes to the following piece. */
     const char *stop = skip(p, end, BLANK, &last);
     return (size_t)((stop < end && last > p ? last : stop) - p);
 }

@@ -1,5 +1,4 @@
-/* characters.h — the characters of a text in UTF-8, and the pieces that GPT-2 cuts it
- * into. */
+/* characters.h — UTF-8 decoding, and GPT-2's pre-tokenization into pieces. */
 
 #ifndef TALLY_DATA_TEXT_CHARACTERS_H
 #define TALLY_DATA_TEXT_CHARACTERS_H
@@ -7,14 +6,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Codes below are those of Unicode; a byte b that is in no well-formed character of UTF-8
- * is one by itself, TALLY_BROKEN + b. */
+/* Codes below TALLY_BROKEN are Unicode code points.  A byte b that is not part of
+ * well-formed UTF-8 counts as the character TALLY_BROKEN + b. */
 enum { TALLY_BROKEN = 0x110000, TALLY_CHARACTERS = TALLY_BROKEN + 256 };
 
-/* Bytes of the character at p, before end, and its code: where it is not of ASCII. */
+/* Decodes the non-ASCII character at p, before end, and returns its length. */
 size_t tally_character_long(const char *p, const char *end, uint32_t *code);
 
-/* The same of any. */
+/* The same for any character. */
 static inline size_t tally_character_next(const char *p, const char *end,
                                           uint32_t *code)
 {
@@ -25,8 +24,8 @@ static inline size_t tally_character_next(const char *p, const char *end,
     return 1;
 }
 
-/* Bytes of the piece at p, before end: a word, a number or marks, each with the one space
- * before it, an English ending such as 'll, or blanks. */
+/* Length of the piece at p, before end: a word, a number or punctuation, each with one
+ * leading space; an English contraction such as 'll; or white space. */
 size_t tally_piece_next(const char *p, const char *end);
 
 #endif

@@ -1,9 +1,10 @@
-/* corpus.c — the tokens of a text, in three parts.
+/* corpus.c — a tokenized text and its three splits.
  *
- *     file -> plain UTF-8, lines that end in \n -> | train | validate | a tenth: test |
+ *     file -> plain UTF-8, newlines as \n -> | train | validate | a tenth: test |
  *
- * Tokens take 1, 2 or 4 bytes, and lie once a machine.  Parts are encoded apart: no token
- * reaches from one into the next, and pairs of tokens are learned from the first alone. */
+ * Tokens take 1, 2 or 4 bytes and are stored once per machine.  Splits are encoded
+ * separately, so no token spans two, and merges are learned from the training split
+ * only. */
 
 #include "data/text/corpus.h"
 
@@ -16,11 +17,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { VOCABULARY = 1024 }; /* where nobody says */
+enum { VOCABULARY = 1024 }; /* the default size */
 
 /* ---- files ---- */
 
-/* \r\n and \r become \n; returns how many bytes are left. */
+/* \r\n and \r become \n; returns the new length. */
 static size_t normalize_newlines(char *text, size_t n)
 {
     char *to = memchr(text, '\r', n), before = '\0';
@@ -49,7 +50,7 @@ static tally_status read_file(tally_stream *s, const char *path, const char *enc
     return TALLY_OK;
 }
 
-/* at, or where the character begins that it is in. */
+/* The start of the character that contains offset `at`. */
 static size_t character_start(tally_passage text, size_t at)
 {
     size_t first = at;
@@ -60,7 +61,7 @@ static size_t character_start(tally_passage text, size_t at)
     return first;
 }
 
-/* What is trained on, validated and tested, by split. */
+/* part <- the training, validation and test text. */
 static void split_text(const tally_text *o, tally_passage text, tally_passage other,
                        tally_passage part[3])
 {
@@ -127,7 +128,7 @@ uint32_t tally_corpus_token(const tally_corpus *c, size_t i)
     return ((const uint32_t *)c->at)[i];
 }
 
-/* Room for a token a byte: what is not used costs nothing. */
+/* Reserves one token per byte; untouched pages cost no memory. */
 static tally_status reserve(tally_corpus *c, bool lends)
 {
     c->width = width_of(&c->tokens);
@@ -190,7 +191,7 @@ void tally_corpus_close(tally_corpus *c)
     *c = (tally_corpus){0};
 }
 
-/* ---- once a machine ---- */
+/* ---- sharing between processes ---- */
 
 char *tally_corpus_lend(const tally_corpus *c)
 {

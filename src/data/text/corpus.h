@@ -1,4 +1,4 @@
-/* corpus.h — the tokens of a text, in three parts. */
+/* corpus.h — a tokenized text and its three splits. */
 
 #ifndef TALLY_DATA_TEXT_CORPUS_H
 #define TALLY_DATA_TEXT_CORPUS_H
@@ -11,29 +11,30 @@
 
 /* All owned. */
 typedef struct tally_corpus {
-    tally_tokens tokens; /* what there is */
-    tally_span part[3];  /* of the text, by tally_split */
-    size_t used;         /* tokens in all parts */
-    size_t bytes;        /* of the text in them */
-    size_t broken;       /* of those: that are no UTF-8 */
-    void *at;            /* used × width bytes, in `pages` if there are any */
+    tally_tokens tokens; /* the vocabulary */
+    tally_span part[3];  /* token ranges, by tally_split */
+    size_t used;         /* tokens in all splits */
+    size_t bytes;        /* length of the text */
+    size_t broken;       /* bytes that are not UTF-8 */
+    void *at;            /* used × width bytes; in `pages` if shared */
     size_t width;
     tally_shared_array pages;
 } tally_corpus;
 
-/* c <- the files that the options name, by the vocabulary that the schema tells, or else
- * by the one of the options.  lends: other processes are to find the tokens.  c is zeroed
- * before, and closed also after a failure.  TALLY_FILE, TALLY_FORMAT, TALLY_OPTION or
+/* Reads and tokenizes the files in the options, with the vocabulary of the schema if
+ * there is one.  lends: other processes will map the tokens.  Zero c first, and close
+ * it also after a failure.  Returns TALLY_FILE, TALLY_FORMAT, TALLY_OPTION or
  * TALLY_MEMORY. */
 tally_status tally_corpus_read(tally_corpus *c, const tally_text *o, const char *schema,
                                bool lends);
 
 uint32_t tally_corpus_token(const tally_corpus *c, size_t i);
 
-/* Where other processes of the machine find it while it is open; NULL: nowhere. */
+/* A handle with which other processes of the machine can map the open corpus, or
+ * NULL. */
 char *tally_corpus_lend(const tally_corpus *c);
 
-/* c <- that of another process. */
+/* Maps the corpus of another process. */
 tally_status tally_corpus_borrow(tally_corpus *c, const char *schema,
                                  const char *handle);
 

@@ -1,7 +1,7 @@
-/* encode.c — a passage of text as tokens.
+/* encode.c — tokenizes a passage of text.
  *
- * By pairs, each piece is joined once, however often it is there: what became of it is
- * kept beside its hash, until there are too many. */
+ * With BPE each distinct piece is merged only once: its tokens are cached under its
+ * hash, and the cache is cleared when it is full. */
 
 #include "data/text/characters.h"
 #include "data/text/tokens.h"
@@ -11,7 +11,10 @@
 #include <string.h>
 #include <xxhash.h>
 
-enum { CHUNK = 4096, MAX_CACHED = 1 << 20 }; /* tokens at a time; pieces kept */
+enum {
+    CHUNK = 4096,
+    MAX_CACHED = 1 << 20
+}; /* tokens per call of the sink; cached pieces */
 
 static tally_status report_unknown_character(const tally_tokens *t, const char *name,
                                              const char *at, size_t n, uint32_t code)
@@ -62,7 +65,7 @@ static void encode_bytes(const tally_tokens *t, tally_passage passage,
     }
 }
 
-/* ---- by pairs ---- */
+/* ---- byte pair encoding ---- */
 
 typedef struct piece {
     const char *at;
@@ -78,7 +81,7 @@ typedef struct piece_cache {
     size_t used, token_capacity;
 } piece_cache;
 
-/* *found <- the place of a piece; *fresh: it has no tokens yet. */
+/* *found <- the index of a piece in the cache; *is_new: it has no tokens yet. */
 static tally_status find(piece_cache *k, const char *at, size_t n, size_t *found,
                          bool *is_new)
 {

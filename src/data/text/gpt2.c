@@ -1,12 +1,12 @@
-/* gpt2.c — a vocabulary in the files of GPT-2.
+/* gpt2.c — reads a tokenizer in GPT-2's file format.
  *
- *     vocab.json     {"!": 0, "\"": 1, ..., "\u0120the": 262, ...}     each token's number
- *     merges.txt     #version: 0.2                                     pairs, in the order
- *                    \u0120 t                                          in which they are
- *                    h e                                               joined
+ *     vocab.json     {"!": 0, "\"": 1, ..., "\u0120the": 262, ...}     each token's ID
+ *     merges.txt     #version: 0.2                                     merges, in order
+ *                    \u0120 t                                          of priority
+ *                    h e
  *
- * The letters are those of alphabet.c.  A token that no pair becomes, such as
- * <|endoftext|>, is never read out of a text, but may be written. */
+ * Bytes are written as in alphabet.c.  A token that no merge produces, such as
+ * <|endoftext|>, never results from encoding, but can be decoded. */
 
 #include "data/text/gpt2.h"
 
@@ -22,7 +22,7 @@ static const size_t file_most = (size_t)256 << 20;
 
 /* ---- vocab.json ---- */
 
-/* words[i] <- the token of number i, borrowed from json. */
+/* words[i] <- the token with ID i, borrowed from json. */
 static tally_status order_words(const char *name, json_t *json, const char **words)
 {
     size_t count = json_object_size(json);
@@ -45,7 +45,7 @@ static tally_status order_words(const char *name, json_t *json, const char **wor
 static tally_status add_words(tally_tokens *t, const char *const *words, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        assert(words[i]); /* so many words have as many numbers, each its own */
+        assert(words[i]); /* `count` distinct IDs below count fill every entry */
         size_t n = strlen(words[i]);
         char *bytes = malloc(n + 1);
 
@@ -94,11 +94,11 @@ static tally_status check_bytes(const tally_tokens *t, const char *name)
 
 /* ---- merges.txt ---- */
 
-/* Tokens by their bytes. */
+/* An index of tokens by their bytes. */
 typedef struct by_bytes {
     tally_hash_map hashes;
-    uint32_t *token; /* owned; by place */
-    bool *made;      /* owned; a byte, or joined by a pair before */
+    uint32_t *token; /* owned; by index in hashes */
+    bool *made;      /* owned; a byte, or the result of an earlier merge */
 } by_bytes;
 
 static tally_status make_index(by_bytes *x, const tally_tokens *t)
@@ -132,7 +132,7 @@ static uint32_t find(const by_bytes *x, const tally_tokens *t, const char *bytes
     return (uint32_t)t->count;
 }
 
-/* "\u0120t he": line[0..n), with room for as many bytes. */
+/* Parses one line such as "\u0120t he".  buffer holds line.n bytes. */
 static tally_status read_pair(tally_tokens *t, by_bytes *x, tally_passage line,
                               char *buffer, const char *name, size_t number)
 {
@@ -179,7 +179,7 @@ static tally_status read_pairs(tally_tokens *t, by_bytes *x, const char *name,
     return status;
 }
 
-/* ---- both ---- */
+/* ---- both files ---- */
 
 tally_status tally_gpt2_parse(tally_tokens *t, const char *names[2],
                               const tally_passage files[2])

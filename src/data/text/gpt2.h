@@ -1,15 +1,15 @@
-/* gpt2.h — a vocabulary in the files of GPT-2. */
+/* gpt2.h — reads a tokenizer in GPT-2's file format. */
 
 #ifndef TALLY_DATA_TEXT_GPT2_H
 #define TALLY_DATA_TEXT_GPT2_H
 
 #include "data/text/tokens.h"
 
-/* t <- folder/vocab.json and folder/merges.txt; it must be closed also after a failure.
- * TALLY_FILE, TALLY_FORMAT or TALLY_MEMORY. */
+/* Reads folder/vocab.json and folder/merges.txt.  Close t also after a failure.
+ * Returns TALLY_FILE, TALLY_FORMAT or TALLY_MEMORY. */
 tally_status tally_gpt2_read(tally_tokens *t, const char *folder);
 
-/* The same of files in memory; the names begin error sentences. */
+/* The same for files in memory; the names are for error messages. */
 tally_status tally_gpt2_parse(tally_tokens *t, const char *names[2],
                               const tally_passage files[2]);
 

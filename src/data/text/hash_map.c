@@ -1,13 +1,13 @@
-/* hash_map.c — numbers of 64 bits, and which came first, second, ...
+/* hash_map.c — maps 64-bit keys to their order of insertion.
  *
- * A table of places, at most half full; a key whose slot is taken looks in the next one
- * (Knuth, The Art of Computer Programming 3, 6.4, algorithm L). */
+ * Open addressing with linear probing, at most half full (Knuth, The Art of Computer
+ * Programming 3, 6.4, algorithm L). */
 
 #include "data/text/hash_map.h"
 
 #include <stdlib.h>
 
-/* The slot that has the key, or where it belongs. */
+/* The slot that holds the key, or the empty slot where it belongs. */
 static size_t probe(const tally_hash_map *m, uint64_t key)
 {
     uint64_t mixed = key * UINT64_C(0x9e3779b97f4a7c15);

@@ -1,4 +1,4 @@
-/* heap.c — what comes first of many, while more are added.
+/* heap.c — a binary min-heap.
  *
  *     at[i] before at[2 i + 1] and at[2 i + 2]
  *

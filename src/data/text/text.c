@@ -1,10 +1,10 @@
-/* text.c — a text whose next tokens are to be told.
+/* text.c — a text for language modeling (next-token prediction).
  *
- *     row i     tokens [i stride, i stride + length)      labels: each one's successor
+ *     sample i    tokens [i stride, i stride + length)     labels: their successors
  *
- * stride = length: an epoch tells each token once.  stride = 1: a row begins at every
- * token, and the steps of a run draw from all of them, as nanoGPT does.  No row reaches
- * from the training part into what validates or tests. */
+ * With stride = length an epoch predicts each token once.  With stride = 1 a sample
+ * starts at every token and batches draw from all of them, as in nanoGPT.  No training
+ * sample extends into the validation or test split. */
 
 #include "data/text/text.h"
 
@@ -18,7 +18,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-enum { LENGTH = 64 }; /* where nobody says */
+enum { LENGTH = 64 }; /* the default sequence length */
 
 static const tally_option options[] = {
     TALLY_OPTION(TEXT, tally_text, file, NULL, NULL, "the text file; required"),
@@ -43,7 +43,7 @@ static const tally_option options[] = {
 
 typedef struct text {
     tally_corpus corpus;
-    size_t stride[3]; /* from one row of a part to the next */
+    size_t stride[3]; /* tokens between samples, per split */
 } text;
 
 static size_t length_of(const tally_text *o)
@@ -74,7 +74,7 @@ static void count_samples(tally_source *s)
     s->overlaps = t->stride[TALLY_TRAIN] < s->features;
 }
 
-/* Of the labels of all rows of a part. */
+/* Mean bytes per label token in a split. */
 static double count_label_bytes(const tally_source *s, tally_split split)
 {
     const text *t = s->inner;
@@ -169,7 +169,8 @@ static tally_status open(tally_source *s)
     return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the vocabulary");
 }
 
-/* Where a row begins; TALLY_OPTION: there is no such row. */
+/* *first <- the first token of a sample.  Returns TALLY_OPTION if it is out of
+ * range. */
 static tally_status find_sample(const tally_source *s, tally_split split, uint64_t row,
                                 size_t *first)
 {
@@ -211,7 +212,7 @@ static void close(tally_source *s)
     s->inner = NULL;
 }
 
-/* ---- once a machine ---- */
+/* ---- sharing between processes ---- */
 
 static char *lend(const tally_source *s)
 {

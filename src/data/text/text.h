@@ -1,4 +1,4 @@
-/* text.h — the options of data `text`, for what else reads them. */
+/* text.h — the options of data `text`, for other modules that read them. */
 
 #ifndef TALLY_DATA_TEXT_TEXT_H
 #define TALLY_DATA_TEXT_TEXT_H
@@ -15,11 +15,12 @@ typedef struct tally_text {
     double validate;
 } tally_text;
 
-/* *length <- tokens of a row of such data.  TALLY_OPTION where it is no text. */
+/* *length <- the sequence length of a data spec.  Returns TALLY_OPTION if it is not
+ * text. */
 tally_status tally_text_length(const char *data, size_t *length);
 
-/* fit <- the spec of some data; where that is a text whose rows have no length, they get
- * this one.  0: none.  TALLY_OPTION, or TALLY_MEMORY where it is longer than `most`. */
+/* fit <- the data spec, with `length` (0: none) filled in if it is a text without one.
+ * Returns TALLY_OPTION, or TALLY_MEMORY if the result is longer than `most`. */
 tally_status tally_text_fit(const char *data, size_t length, char *fit, size_t most);
 
 #endif

@@ -1,11 +1,11 @@
-/* tokens.c — a text as numbers, and back: the vocabulary of a model of texts.
+/* tokens.c — the vocabulary of a language model, to and from JSON.
  *
  *     chars   {"tokens": "chars", "vocabulary": ["\n", " ", "!", 233]}
  *     bytes   {"tokens": "bytes"}
  *     bpe     {"tokens": "bpe", "vocabulary": ["!", "\"", ...], "pairs": [72, 101, 256]}
  *
- * A number among characters is a byte that is no UTF-8, or 0.  Tokens of pairs are in the
- * letters of alphabet.c; three numbers are a pair: left, right, and what they become. */
+ * A number in a character vocabulary is a NUL or a byte that is not UTF-8.  BPE tokens
+ * are written as in alphabet.c, and each merge is three IDs: left, right, result. */
 
 #include "data/text/tokens.h"
 
@@ -49,9 +49,9 @@ tally_passage tally_token_text(const tally_tokens *t, uint32_t token)
     return (tally_passage){t->text + first, t->end[token] - first};
 }
 
-/* ---- to learn ---- */
+/* ---- training ---- */
 
-/* bytes <- a character as it stands in a text; returns its length. */
+/* bytes <- the UTF-8 encoding of a character; returns its length. */
 static size_t encode_utf8(uint32_t c, char bytes[4])
 {
     size_t n = c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
@@ -108,7 +108,7 @@ static tally_status add_bytes(tally_tokens *t)
     return TALLY_OK;
 }
 
-/* Adds what a pair becomes. */
+/* Adds the token that a merge produces. */
 static tally_status add_merged(tally_tokens *t, uint32_t left, uint32_t right)
 {
     tally_passage a = tally_token_text(t, left), b = tally_token_text(t, right);
@@ -190,7 +190,7 @@ char *tally_tokens_print(const tally_tokens *t)
     return text;
 }
 
-/* ---- and back ---- */
+/* ---- from JSON ---- */
 
 static tally_status read_character(tally_tokens *t, const json_t *word)
 {
@@ -236,7 +236,7 @@ static bool has_all_bytes(const tally_tokens *t)
     return true;
 }
 
-/* Whether joined is what stands there when right follows left. */
+/* Whether token of[2] is of[0] followed by of[1]. */
 static bool is_concatenation(const tally_tokens *t, const json_int_t of[3])
 {
     for (int i = 0; i < 3; i++)

@@ -1,16 +1,15 @@
-/* conv.c — convolutions, and their derivatives, as direct sums.
+/* conv.c — direct convolution and its gradients.
  *
  *     y[i] = sum over k of w[k] x[i + k],  dw[k] = sum over i of dy[i] x[i + k]
  *     dx[j] = sum over k of w[k] dy[j - k]
  *
- * The sums are those of kernels/conv/direct.h, of one picture at a time, which stays in the
- * cache.  What a window sees beyond a picture is there: the picture is copied into a frame
- * of zeros, unless no window looks out.  Weights are copied once a call, into the panels
- * that direct.h wants.
+ * The loops of kernels/conv/direct.h process one image at a time, which stays in the
+ * cache.  If the convolution pads, the image is first copied into a zero-padded frame.
+ * Weights are packed into the panels of direct.h once per call.
  *
- * Windows of 3 x 3 over many channels take fewer products: kernels/conv/winograd.c.
+ * 3 x 3 kernels over many channels use kernels/conv/winograd.c.
  *
- * Threads take pictures each, and their dW are added in order. */
+ * Threads split the images, and their dw are added in a fixed order. */
 
 #include "kernels/conv/conv.h"
 
@@ -24,10 +23,9 @@
 #include <string.h>
 
 enum {
-    LINE = 16, /* values of a cache line, at most */
-    VIEWS = 4, /* of dy at a time: all that a stride of 2 has */
-    PARALLEL_THRESHOLD =
-        1 << 20 /* products: a thread takes a few microseconds to wake */
+    LINE = 16,                   /* maximum values per cache line */
+    VIEWS = 4,                   /* views of dy per pass: all four of stride 2 */
+    PARALLEL_THRESHOLD = 1 << 20 /* multiplications that repay waking a thread */
 };
 
 static const tally_direct_table *const tables[] = TALLY_EACH_ISA(&tally_direct_loops);
@@ -46,7 +44,7 @@ size_t tally_conv_fan_in(const tally_conv *c)
     return c->x.channels / c->groups * c->x.size[0] * c->x.size[1];
 }
 
-/* Values of one picture. */
+/* Values per input image. */
 static size_t count_in(const tally_conv *c)
 {
     return c->x.in[0] * c->x.in[1] * c->x.channels;
@@ -64,8 +62,8 @@ static size_t count_weights(const tally_conv *c)
 
 /* ---- scratch ---- */
 
-/* Of one thread: a framed picture, and the same in words; panels, the bias in panels, slopes
- * to be added, and a rounded picture of dy. */
+/* Per thread: a padded image and its bf16 pairs; packed weights and bias; partial
+ * gradients; one image of dy rounded to bf16. */
 typedef struct scratch {
     tally_real *image, *words, *panels, *bias, *gradients, *dy;
     tally_conv_mode form;
@@ -81,8 +79,8 @@ static size_t round_up(size_t n, size_t to)
     return (n + to - 1) / to * to;
 }
 
-/* Returns the values of a thread's scratch.  The panels of dx have no more weights than
- * all taps have, whose outputs are channels. */
+/* Returns the size of one thread's scratch, in values.  The panels for dx need at most
+ * the weights of all taps, with the input channels as outputs. */
 static size_t lay_out_scratch(const tally_conv *c, tally_real *room, scratch *s)
 {
     tally_conv_view x = tally_conv_view_x(c);
@@ -93,7 +91,7 @@ static size_t lay_out_scratch(const tally_conv *c, tally_real *room, scratch *s)
     size_t panels =
         most(tally_conv_panels(&x, c->groups),
              c->out * c->x.size[0] * c->x.size[1] * round_up(channels, TALLY_PANEL));
-    /* Places that are abreast see up to a panel's worth of columns more. */
+    /* Fused positions read up to one panel of extra columns. */
     if (outs <= TALLY_PANEL / 2 || channels <= TALLY_PANEL / 2)
         panels += c->x.size[0] * most(x.loops.x[1], c->out) * TALLY_PANEL * TALLY_PANEL;
     panels = most(panels, winograd()->room(c));
@@ -116,7 +114,7 @@ size_t tally_conv_workspace(const tally_conv *c)
     return tally_gemm_thread_count() * lay_out_scratch(c, NULL, NULL);
 }
 
-/* ---- one picture after the other, on one thread ---- */
+/* ---- one image at a time, on one thread ---- */
 
 static const tally_direct_table *loops(void)
 {
@@ -153,14 +151,14 @@ static void choose_mode(const tally_conv *c, tally_conv_mode form, tally_conv_vi
     tally_conv_fuse_positions(c, loops()->lanes, v);
 }
 
-/* Of `count` pictures of n values, the one after picture i. */
+/* The image after image i, of `count` images with n values each. */
 static tally_prefetch next_image(const tally_real *images, size_t n, size_t i,
                                  size_t count)
 {
     return (tally_prefetch){images, (i + 1) * n, i + 1 < count ? (i + 2) * n : 0};
 }
 
-/* One group of one picture, without the lines that are zeros. */
+/* One group of one image; skips the rows that are padding. */
 static void convolve_group(const tally_conv_view *v, tally_prefetch ahead[2],
                            const tally_real *x, const tally_real *w,
                            const tally_real *bias, tally_real *y)
@@ -179,7 +177,7 @@ static void convolve_group(const tally_conv_view *v, tally_prefetch ahead[2],
     }
 }
 
-/* One picture, which x is the frame of.  w, and bias unless it is NULL: in panels. */
+/* One padded image x.  w and bias (NULL: none) are packed in panels. */
 static void convolve(const tally_conv *c, const tally_conv_view *v,
                      tally_prefetch ahead[2], const tally_real *x, const tally_real *w,
                      const tally_real *bias, tally_real *y)
@@ -215,8 +213,9 @@ static void compute_y(const tally_conv *c, size_t count, const scratch *s,
     }
 }
 
-/* Pixels that are a stride apart have one view of dy.  Some views at a time, from number
- * `first` on, so that a picture is read and written once for all; returns how many. */
+/* Pixels a stride apart share one view of dy.  Fills up to VIEWS views from number
+ * `first` on, so that one pass over an image serves them all, and returns their
+ * count. */
 static size_t view_dy(const tally_conv *c, tally_conv_mode form, size_t first,
                       tally_conv_view v[VIEWS])
 {
@@ -255,7 +254,7 @@ static void compute_dx(const tally_conv *c, size_t count, const scratch *s,
     }
 }
 
-/* The slopes of one picture: x in its frame, and dy. */
+/* Adds the weight gradient of one padded image x and its dy. */
 static void weight_gradient(const tally_conv *c, const tally_conv_view *v,
                             tally_conv_mode form, const tally_real *x,
                             const tally_real *dy, tally_real *dw)
@@ -267,8 +266,8 @@ static void weight_gradient(const tally_conv *c, const tally_conv_view *v,
                                         dy + g * v->loops.outs, dw + g * panels);
 }
 
-/* The same of two places at a time: each value of x has a word with that which the next
- * place sees there, and dy one for each two places of a line. */
+/* The same in bf16, two positions at a time: each value of x is paired with the one
+ * that the next position reads, and dy is paired along its rows. */
 static void weight_gradient_paired(const tally_conv *c, const tally_conv_view *v,
                                    const scratch *s, const tally_real *x)
 {
@@ -326,9 +325,9 @@ static void compute_dbias(const tally_conv *c, size_t count, const tally_real *d
         loops()->sum(&v.loops, dy + i * count_out(c), dbias);
 }
 
-/* ---- by all threads ---- */
+/* ---- multithreading ---- */
 
-/* Arrays that the part at hand has nothing to do with are NULL. */
+/* Arrays that the requested computation does not use are NULL. */
 typedef struct job {
     const tally_conv *c;
     tally_conv_batch all;
@@ -347,7 +346,7 @@ static scratch scratch_of(const job *j, size_t p)
     return s;
 }
 
-/* The first part leaves its slopes in their place, the others in their scratch. */
+/* Part 0 writes its gradients to the output, the others to their scratch. */
 static void do_part(void *context, size_t p)
 {
     const job *j = context;

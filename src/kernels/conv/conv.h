@@ -1,65 +1,67 @@
-/* conv.h — convolutions of pictures, their derivatives, and what they need.
+/* conv.h — 2-D convolution and its gradients.
  *
  *     y[i][o] = bias[o] + sum over taps k and channels c of w[o][c][k] x[i + k][c]
  *
- * Pictures are channels last (kernels/conv/im2col.h); w is out × channels / groups × size[0] ×
- * size[1].  Channels and outputs fall into `groups` equal parts, each with its own. The
- * three functions are each other's derivatives: the value is linear in x and in w.
+ * Images are channels-last (kernels/conv/im2col.h); w is out × channels / groups ×
+ * size[0] × size[1].  Channels and outputs are split into `groups` independent groups.
+ * The three functions are each other's derivatives, since the result is linear in x and
+ * in w.
  *
- * Each picture has the same bits whatever others there are; products are fused with sums
- * where the processor can, so its kind may matter.  Any thread may call. */
+ * The result for an image is bit-identical whatever else is in the batch.  It may
+ * depend on the CPU, because fused multiply-add is used where available.
+ * Thread-safe. */
 
 #ifndef TALLY_KERNELS_CONV_CONV_H
 #define TALLY_KERNELS_CONV_CONV_H
 
 #include "kernels/conv/im2col.h"
 
-/* All of one type: two are equal when their bytes are. */
+/* All members have one type, so there is no padding and memcmp compares two. */
 typedef struct tally_conv {
     tally_sliding x;
     size_t out, groups;
 } tally_conv;
 
-/* Of the sum <y, dy>, which is linear in x, in w and in dy, each derivative is computed
- * from the other two: which one. */
+/* <y, dy> is linear in x, w and dy, and its derivative with respect to each is computed
+ * from the other two. */
 typedef enum tally_conv_part {
-    TALLY_CONV_DATA,    /* by x */
-    TALLY_CONV_WEIGHTS, /* by w */
-    TALLY_CONV_FORWARD  /* by dy: y */
+    TALLY_CONV_DATA,    /* with respect to x */
+    TALLY_CONV_WEIGHTS, /* with respect to w */
+    TALLY_CONV_FORWARD  /* with respect to dy: y */
 } tally_conv_part;
 
-/* Weights of one output. */
+/* Weights per output channel. */
 size_t tally_conv_fan_in(const tally_conv *c);
 
-/* Values of scratch that each of the calls below wants at `room`. */
+/* Size in values of the workspace that the calls below need at `room`. */
 size_t tally_conv_workspace(const tally_conv *c);
 
-/* The numbers that are multiplied; sums are tally_real. */
+/* The type of the multiplied numbers; accumulation is in tally_real. */
 typedef enum tally_conv_mode {
     TALLY_CONV_PLAIN,
-    TALLY_CONV_ROUNDED, /* to bf16 (kernels/gemm/bf16.h) */
-    TALLY_CONV_PAIRED   /* two such in a word, where that can be */
+    TALLY_CONV_ROUNDED, /* rounded to bf16 (kernels/gemm/bf16.h) */
+    TALLY_CONV_PAIRED   /* two bf16 per word, where possible */
 } tally_conv_mode;
 
-/* The faster way to multiply bf16 numbers here. */
+/* The faster bf16 mode on this CPU. */
 tally_conv_mode tally_conv_bf16_mode(void);
 
-/* So many pictures, and scratch. */
+/* The number of images, and the workspace. */
 typedef struct tally_conv_batch {
     size_t count;
     tally_real *room;
     tally_conv_mode form;
 } tally_conv_batch;
 
-/* y <- x convolved with w, and bias unless it is NULL. */
+/* y <- x convolved with w, plus bias unless it is NULL. */
 void tally_conv_forward(const tally_conv *c, tally_conv_batch b, const tally_real *x,
                         const tally_real *w, const tally_real *bias, tally_real *y);
 
-/* dx <- the derivative of <y, dy> by x. */
+/* dx <- the gradient of <y, dy> with respect to x. */
 void tally_conv_data(const tally_conv *c, tally_conv_batch b, const tally_real *w,
                      const tally_real *dy, tally_real *dx);
 
-/* dw, dbias <- the derivatives of <y, dy> by w and by bias; either may be
+/* dw, dbias <- the gradients of <y, dy> with respect to w and bias; either may be
  * NULL. */
 void tally_conv_weights(const tally_conv *c, tally_conv_batch b, const tally_real *x,
                         const tally_real *dy, tally_real *dw, tally_real *dbias);

@@ -1,11 +1,11 @@
-/* conv_view.c — who sees what in a convolution.
+/* conv_view.c — index arithmetic, padding and weight packing for direct convolution.
  *
  *     y[i] = sum over k of w[k] x[i stride + k dilation - pad]
- *     dx[j] = sum over k of w[k] dy[(j + pad - k dilation) / stride]  where that is whole
+ *     dx[j] = sum over k of w[k] dy[(j + pad - k dilation) / stride]  if divisible
  *
  * Dumoulin and Visin, A guide to convolution arithmetic for deep learning, 2016,
- * arXiv:1603.07285.  Pixels that are a multiple of the stride apart see dy through the
- * same taps, so that dx is one convolution of dy for each of the first pixels. */
+ * arXiv:1603.07285.  Pixels that are a multiple of the stride apart read dy through the
+ * same taps, so dx is one convolution of dy per phase of the stride. */
 
 #include "kernels/conv/conv_view.h"
 
@@ -37,8 +37,8 @@ static void map_x_axis(const tally_conv *c, int i, tally_conv_view *v)
     v->loops.run[i] = s->dilation[i];
 }
 
-/* Pixel j sees dy at (j + pad) / stride at the latest, and through the last tap so many
- * earlier. */
+/* Pixel j reads dy at (j + pad) / stride at most, and `back` earlier through the last
+ * tap. */
 static void pad_dy(const tally_sliding *s, int i, tally_conv_view *v)
 {
     size_t back = (s->size[i] - 1) * s->dilation[i] / s->stride[i];
@@ -50,8 +50,9 @@ static void pad_dy(const tally_sliding *s, int i, tally_conv_view *v)
     v->frame[i] = v->at[i] + (end > v->in[i] ? end : v->in[i]);
 }
 
-/* The taps k for which j + pad - k dilation is a multiple of the stride, the last first:
- * it sees the first line.  Returns what that is for pixel `first`. */
+/* Selects the taps k for which j + pad - k dilation is a multiple of the stride, in
+ * reverse order, since the last tap reads the first row.  Returns that row for pixel
+ * `first`. */
 static size_t map_dy_axis(const tally_conv *c, int i, size_t first, tally_conv_view *v)
 {
     size_t stride = c->x.stride[i], dilation = c->x.dilation[i], size = c->x.size[i];
@@ -63,7 +64,7 @@ static size_t map_dy_axis(const tally_conv *c, int i, size_t first, tally_conv_v
     v->loops.y[i] = stride;
     while (tap < size && tap * dilation % stride != position % stride)
         tap++;
-    if (tap == size) return 0; /* it sees nothing */
+    if (tap == size) return 0; /* no tap contributes */
     while (next * dilation % stride != 0)
         next++;
     size_t count = (size - tap + next - 1) / next, last = tap + (count - 1) * next;
@@ -73,16 +74,16 @@ static size_t map_dy_axis(const tally_conv *c, int i, size_t first, tally_conv_v
     return v->at[i] + position / stride - last * dilation / stride;
 }
 
-/* ---- both ---- */
+/* ---- both axes ---- */
 
-/* From lines and columns to values: of `channels` each in the frame, of `outs` in what is
- * written, whose lines have `width` places. */
+/* Converts strides from rows and columns to values.  A pixel has `channels` values in
+ * the frame and `outs` in the output, whose rows have `width` positions. */
 static void count_values(const tally_conv *c, size_t outs, size_t width,
                          tally_conv_view *v)
 {
     tally_direct *d = &v->loops;
     size_t line = v->frame[1] * v->channels;
-    bool joined = c->groups == 1 && d->run[1] == 1; /* neighbours are one run */
+    bool joined = c->groups == 1 && d->run[1] == 1; /* adjacent taps form one run */
 
     v->reads = v->channels / c->groups;
     d->length = joined ? v->taps[1].count * v->reads : v->reads;
@@ -138,7 +139,8 @@ size_t tally_conv_uniform_rows(const tally_conv_view *v, size_t line, tally_span
     if (all == 0) return v->loops.positions[0] - line;
     size_t last = top + (all - 1) * v->reach;
 
-    if (top >= begin && last < end) { /* and so do those down to the last line */
+    if (top >= begin &&
+        last < end) { /* no padding is read from here to the bottom edge */
         size_t more = (end - 1 - last) / v->move, left = v->loops.positions[0] - line;
 
         return more + 1 < left ? more + 1 : left;
@@ -151,7 +153,7 @@ size_t tally_conv_uniform_rows(const tally_conv_view *v, size_t line, tally_span
     return 1;
 }
 
-/* ---- pictures ---- */
+/* ---- images ---- */
 
 bool tally_conv_pair(const tally_conv *c, tally_conv_view *v)
 {
@@ -232,8 +234,8 @@ size_t tally_conv_panels(const tally_conv_view *v, size_t groups)
     return groups * ((v->loops.outs + TALLY_PANEL - 1) / TALLY_PANEL) * v->loops.panel;
 }
 
-/* copy(from, to, weight, place) for each weight and its place in the panels, for one of the
- * places that are abreast. */
+/* Calls copy(from, to, weight, position) for each weight and its position in the
+ * panels, for fused position `which`. */
 static inline void each_weight(const tally_conv *c, const tally_conv_view *v,
                                size_t which, const tally_real *from, tally_real *to,
                                void (*copy)(const tally_real *from, tally_real *to,
@@ -272,7 +274,7 @@ static inline void unpack_one(const tally_real *panels, tally_real *w, size_t we
     w[weight] += panels[position];
 }
 
-/* Lines of a panel in pairs, each over the first of the two. */
+/* Packs each two rows of a panel into one row of bf16 pairs, in place. */
 static void join_pairs(tally_real *panels, size_t values)
 {
     for (size_t i = 0; i < values / 2; i++) {

@@ -1,4 +1,4 @@
-/* conv_view.h — who sees what in a convolution, said in the way of kernels/conv/direct.h. */
+/* conv_view.h — describes a convolution in the terms of kernels/conv/direct.h. */
 
 #ifndef TALLY_KERNELS_CONV_CONV_VIEW_H
 #define TALLY_KERNELS_CONV_CONV_VIEW_H
@@ -6,55 +6,57 @@
 #include "kernels/conv/conv.h"
 #include "kernels/conv/direct.h"
 
-/* Taps of the window along one axis, from `first` on and `next` apart, by arithmetic that
- * wraps: they are in the order in which they see the picture. */
+/* Kernel taps along one axis, in the order in which they read the image: from `first`
+ * in steps of `next`, which may wrap around to be negative. */
 typedef struct tally_conv_taps {
     size_t count, first, next;
 } tally_conv_taps;
 
-/* Pictures are seen in a frame of zeros: at[i] lines or columns come before them. */
+/* An image is read from a zero-padded frame, with at[i] rows or columns before it. */
 typedef struct tally_conv_view {
-    tally_conv_mode form; /* of frames and panels; pairs are of neighbouring channels */
+    tally_conv_mode form; /* of frames and panels; pairs are adjacent channels */
     size_t in[2], at[2], frame[2], channels;
-    size_t x, y; /* where the first place reads in the frame, and where it writes */
+    size_t x, y; /* offsets of the first position in the frame and in the output */
     size_t top, move,
-        reach;          /* lines: what it reads first, the next place, the next run */
+        reach; /* in rows: the first one read; steps per position and per run */
     tally_direct loops; /* of one group */
     tally_conv_taps taps[2];
-    size_t reads, read, write; /* weights of one tap: how many are read; steps in w */
-    size_t fused;              /* neighbouring places that the loops take as one */
+    size_t reads, read,
+        write;    /* per tap: channels read; input and output strides in w */
+    size_t fused; /* adjacent positions that the loops treat as one */
 } tally_conv_view;
 
-/* How y sees x; and how the pixels first[], first[] + stride, ... of x see dy, in the
- * same frame whatever `first` is. */
+/* The view of x for computing y; and the view of dy for computing the pixels first[],
+ * first[] + stride, ... of dx, whose frame does not depend on `first`. */
 tally_conv_view tally_conv_view_x(const tally_conv *c);
 tally_conv_view tally_conv_view_dy(const tally_conv *c, const size_t first[2]);
 
-/* From now on v sees pairs, and its loops count words; false: channels have no pairs. */
+/* Switches v to bf16 pairs, so that its loops count words; false if the channels cannot
+ * be paired. */
 bool tally_conv_pair(const tally_conv *c, tally_conv_view *v);
 
-/* Where outputs fill no more than half of a register of `lanes` values, v takes neighbouring
- * places as one from now on, with a wider window and the outputs of all.  Not of pairs. */
+/* If the outputs fill at most half of a register of `lanes` values, fuses adjacent
+ * positions into one with a wider kernel and all their outputs.  Not for bf16 pairs. */
 void tally_conv_fuse_positions(const tally_conv *c, size_t lanes, tally_conv_view *v);
 
-/* Empties the frame, which has room for framed values; without one pictures are seen where
- * they are. */
+/* The size of the frame in values, and its zeroing.  An image that needs no frame is
+ * read in place. */
 size_t tally_conv_padded_size(const tally_conv_view *v);
 void tally_conv_clear_padding(const tally_conv_view *v, tally_real *frame);
 
-/* The picture at x as v sees it: in its frame. */
+/* Returns the image x as v reads it, copied into the frame if necessary. */
 const tally_real *tally_conv_pad(const tally_conv_view *v, const tally_real *x,
                                  tally_real *frame);
 
-/* Lines of places from `line` on that see the same lines of the picture, and through
- * which runs: through the others they see zeros. */
+/* Returns how many output rows from `line` on use the same runs, and *runs <- those
+ * runs.  The other runs read only padding. */
 size_t tally_conv_uniform_rows(const tally_conv_view *v, size_t line, tally_span *runs);
 
-/* Values of all groups' panels; of one group, where count is 1. */
+/* Size in values of the panels of `groups` groups. */
 size_t tally_conv_panels(const tally_conv_view *v, size_t groups);
 
-/* All weights into panels, whose rest is 0, and back.  w: out × channels / groups × taps.
- */
+/* Packs the weights into zero-filled panels, and back.  w: out × channels / groups ×
+ * taps. */
 void tally_conv_pack(const tally_conv *c, const tally_conv_view *v, const tally_real *w,
                      tally_real *panels);
 void tally_conv_unpack(const tally_conv *c, const tally_conv_view *v,

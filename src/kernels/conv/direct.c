@@ -1,4 +1,4 @@
-/* direct.c — the loops of direct_loops.h on numbers of the full width. */
+/* direct.c — the loops of direct_loops.h for tally_real. */
 
 #include "kernels/conv/direct_loops.h"
 

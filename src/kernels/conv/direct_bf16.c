@@ -1,9 +1,9 @@
-/* direct_bf16.c — the loops of direct_loops.h on words of two numbers of half the width.
+/* direct_bf16.c — the loops of direct_loops.h for words of two bf16 numbers.
  *
  *     y[i][o] = bias[o] + sum over k of x[i][2k] w[2k][o] + x[i][2k + 1] w[2k + 1][o]
  *
- * Processors with AVX512_BF16 have one instruction for both products; others take a word
- * apart first. */
+ * CPUs with AVX512_BF16 have one instruction for both products; others unpack the word
+ * first. */
 
 #define TALLY_DIRECT_BF16
 

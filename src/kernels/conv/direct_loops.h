@@ -1,13 +1,13 @@
-/* direct_loops.h — the loops of direct.h: a few places, or a few weights, at a time.
+/* direct_loops.h — the loops of direct.h, over tiles of positions or of weights.
  *
- * A register holds neighbouring outputs, and a tile of places, or weights, times a panel of
- * outputs or two are as many sums as there are registers for.  One value of x goes into all
- * outputs of a tile, so that each product has a register of its own, and no patch of
- * x is ever copied: Georganas et al., Anatomy of High-Performance Deep Learning
- * Convolutions on SIMD Architectures, 2018, arXiv:1808.05567, section II.
+ * A register holds adjacent outputs, and a tile times one or two panels of outputs
+ * fills the register file with accumulators.  Each value of x is broadcast to all
+ * outputs of a tile, so no patch of x is ever copied: Georganas et al., Anatomy of
+ * High-Performance Deep Learning Convolutions on SIMD Architectures, 2018,
+ * arXiv:1808.05567, section II.
  *
- * direct.c has them for tally_real; with TALLY_HALVES, direct_halves.c has them for words of
- * two numbers of half the width. */
+ * direct.c instantiates them for tally_real, and direct_bf16.c, with TALLY_DIRECT_BF16,
+ * for words of two bf16 numbers. */
 
 #ifndef TALLY_KERNELS_CONV_DIRECT_LOOPS_H
 #define TALLY_KERNELS_CONV_DIRECT_LOOPS_H
@@ -16,34 +16,34 @@
 #include "kernels/vector/fma.h"
 
 enum {
-    WIDE = TALLY_PANEL / TALLY_LANES, /* registers of a panel */
-    /* AVX-512 has 32 registers, others 16.  With one panel each product wants a load. */
+    WIDE = TALLY_PANEL / TALLY_LANES, /* registers per panel */
+    /* AVX-512 has 32 registers, the others 16.  With one panel each FMA needs a
+     * load. */
     PANELS = WIDE == 1 ? 2 : 1,
     WIDE_MOST = PANELS * WIDE,
     OUTS_MOST = PANELS * TALLY_PANEL,
-    /* Places at a time; each wants a pointer that moves, of which there are 16. */
-    NARROW_TILE = 8, /* where outputs fill no more than a register */
+    /* Positions per tile; each needs a pointer, and there are 16 integer registers. */
+    NARROW_TILE = 8, /* if the outputs fit in one register */
     TILE = WIDE == 1 ? NARROW_TILE : 12 / WIDE + (WIDE > 12),
     NEIGHBOURS = 12, /* weights of one run, which share a pointer */
-    LINE_TILE = 14,  /* places of one line, likewise */
+    LINE_TILE = 14,  /* positions of one row, likewise */
     TILE_MOST = 14,
-    UNROLL = 8,         /* values of a run between two moves of the pointers */
-    PREFETCH_LINES = 3, /* lines of the cache, for each line of runs or of places */
-    L1_BYTES = 20 << 10 /* what stays in the first cache */
+    UNROLL = 8,         /* values of a run between pointer updates */
+    PREFETCH_LINES = 3, /* cache lines per row of runs or of positions */
+    L1_BYTES = 20 << 10 /* working set that stays in the L1 cache */
 };
 
-/* The sums that registers hold: of `count` places or weights, `wide` registers each, with
- * `outs` outputs.  Loops are compiled once for each that is used. */
+/* The accumulators: `count` positions or weights with `wide` registers each, for `outs`
+ * outputs.  The loops are specialized for every tile shape in use. */
 typedef struct tile {
     size_t count, wide, outs;
-    size_t
-        stride; /* values between what they see, by one pointer; 0: each has its own */
+    size_t stride; /* between their inputs, from one pointer; 0: a pointer each */
 } tile;
 
 #ifndef TALLY_DIRECT_BF16
 #    define fuse multiply_add
 #elif defined(__AVX512BF16__)
-/* Both products of each word, and c. */
+/* c plus both products of each word. */
 INLINE tally_lanes fuse(tally_lanes a, tally_lanes b, tally_lanes c)
 {
     return (tally_lanes)_mm512_dpbf16_ps((__m512)c, (__m512bh)a, (__m512bh)b);
@@ -59,14 +59,14 @@ INLINE tally_lanes upper(tally_lanes a)
     return (tally_lanes)((tally_lanes_mask)a & -65536);
 }
 
-/* Both products of each word, and c. */
+/* c plus both products of each word. */
 INLINE tally_lanes fuse(tally_lanes a, tally_lanes b, tally_lanes c)
 {
     return multiply_add(upper(a), upper(b), multiply_add(lower(a), lower(b), c));
 }
 #endif
 
-/* Register o of `outs` outputs.  With AVX-512 a mask costs less than asking for one. */
+/* Register o of `outs` outputs.  With AVX-512 a mask is cheaper than a branch. */
 #if defined(__AVX512F__) && !defined(TALLY_DOUBLE)
 INLINE __mmask16 mask_of(size_t outs)
 {
@@ -98,21 +98,21 @@ INLINE void store_some(tally_lanes l, tally_real *v, size_t o, size_t outs)
 }
 #endif
 
-/* The same pointer, in a register of its own: a compiler would give many one index, with
- * which Intel's processors take a load and its product as two instructions. */
+/* Forces a pointer into its own register.  The compiler would otherwise use indexed
+ * addressing, with which Intel CPUs split a load and its FMA into two micro-ops. */
 INLINE const tally_real *pinned(const tally_real *p)
 {
     __asm__("" : "+r"(p));
     return p;
 }
 
-/* Where register o of a weight lies. */
+/* Offset of register o of a weight. */
 INLINE size_t in_panels(const tally_direct *d, size_t o)
 {
     return o / WIDE * d->panel + o % WIDE * TALLY_LANES;
 }
 
-/* The values that each of a tile sees at k go into all outputs. */
+/* Broadcasts value k of each input of the tile and accumulates it into all outputs. */
 INLINE void add_products(tile s, const tally_real *const *input, size_t k,
                          const tally_lanes *by, tally_lanes sum[][WIDE_MOST])
 {
@@ -139,15 +139,15 @@ INLINE void add_weight(const tally_direct *d, tile s, const tally_real *const *i
     add_products(s, input, k, by, sum);
 }
 
-/* What the places see of one run, `at` values after their starts, from which `seen` is
- * *moved values away. */
+/* Accumulates one run, `at` values after the start of each position.  `input` has
+ * already advanced by *moved values. */
 INLINE void add_run(const tally_direct *d, tile s, const tally_real **input,
                     size_t *moved, size_t at, const tally_real *w,
                     tally_lanes sum[][WIDE_MOST])
 {
     size_t end = at + d->length;
 
-    /* Written out, a stretch takes more than 16 registers. */
+    /* Unrolling needs more than 16 registers. */
     for (; WIDE == 1 && !s.stride && at + UNROLL <= end; at += UNROLL) {
         UNROLLED
         for (size_t t = 0; t < s.count; t++)
@@ -178,8 +178,9 @@ INLINE void accumulate(const tally_direct *d, tile s, const tally_real **input,
     }
 }
 
-/* Each place's sums go where `to` says.  Without masks a part of a register is stored from
- * memory: from a copy, or the compiler would have the sums there all the while. */
+/* Stores each position's sums at `to`.  Without masks a partial register is stored
+ * through memory; the copy keeps the compiler from spilling the accumulators
+ * throughout. */
 INLINE void store_tile(tile s, tally_lanes sum[][WIDE_MOST], tally_real *const *to)
 {
     tally_lanes copy[TILE_MOST][WIDE_MOST];
@@ -195,8 +196,8 @@ INLINE void store_tile(tile s, tally_lanes sum[][WIDE_MOST], tally_real *const *
             store_some(copy[t][o], to[t], o, s.outs);
 }
 
-/* The next `count` places from *at on, which moves past them; behind the last it is taken
- * again, and computed again. */
+/* Sets pointers for the next `count` positions and advances *at.  Past the end, the
+ * last position is repeated. */
 INLINE void next_positions(const tally_direct *d, size_t count, size_t at[2],
                            const tally_real *x, tally_real *y, const tally_real **input,
                            tally_real **to)
@@ -204,7 +205,7 @@ INLINE void next_positions(const tally_direct *d, size_t count, size_t at[2],
     const tally_real *from = x + at[0] * d->x[0] + at[1] * d->x[1];
     tally_real *position = y + at[0] * d->y[0] + at[1] * d->y[1];
 
-    if (at[1] + count <= d->positions[1]) { /* all of one line */
+    if (at[1] + count <= d->positions[1]) { /* all in one row */
         for (size_t t = 0; t < count; t++) {
             input[t] = from + t * d->x[1];
             to[t] = position + t * d->y[1];
@@ -230,7 +231,7 @@ INLINE void next_positions(const tally_direct *d, size_t count, size_t at[2],
     }
 }
 
-/* The next places, for the panels at w. */
+/* Computes the next tile of positions for the panels at w. */
 INLINE void convolve_tile(const tally_direct *d, tile s, size_t at[2],
                           const tally_real *x, const tally_real *w,
                           const tally_real *bias, tally_real *y)
@@ -244,7 +245,7 @@ INLINE void convolve_tile(const tally_direct *d, tile s, size_t at[2],
     store_tile(s, sum, to);
 }
 
-/* All places.  Some tiles are one short, so that the last is full: 49 are 7 times 7. */
+/* All positions.  Some tiles are one short so that the last is full: 49 = 7 × 7. */
 INLINE void convolve_positions(const tally_direct *d, tile s, const tally_real *x,
                                const tally_real *w, const tally_real *bias,
                                tally_real *y)
@@ -260,7 +261,8 @@ INLINE void convolve_positions(const tally_direct *d, tile s, const tally_real *
             convolve_tile(d, s, at, x, w, bias, y);
 }
 
-/* All places, where a line has a tile at least; its last one reaches back. */
+/* All positions, for rows of at least one tile; a row's last tile overlaps the
+ * previous. */
 INLINE void convolve_lines(const tally_direct *d, tile s, const tally_real *x,
                            const tally_real *w, const tally_real *bias, tally_real *y)
 {
@@ -279,8 +281,8 @@ INLINE void convolve_lines(const tally_direct *d, tile s, const tally_real *x,
         }
 }
 
-/* One register of outputs.  Grey and coloured pixels make runs too short for a pointer of
- * each place to pay. */
+/* One register of outputs.  With 1 to 3 input channels, runs are too short to justify a
+ * pointer per position. */
 static void convolve_narrow(const tally_direct *d, size_t outs, const tally_real *x,
                             const tally_real *w, const tally_real *bias, tally_real *y)
 {
@@ -296,7 +298,7 @@ static void convolve_narrow(const tally_direct *d, size_t outs, const tally_real
         convolve_positions(d, (tile){NARROW_TILE, 1, outs}, x, w, bias, y);
 }
 
-/* How many outputs, from `first` on, are taken together. */
+/* How many outputs from `first` on are processed together. */
 static size_t outs_from(const tally_direct *d, size_t first)
 {
     size_t left = d->outs - first;
@@ -322,9 +324,9 @@ static void convolve(const tally_direct *d, const tally_real *x, const tally_rea
     }
 }
 
-/* ---- slopes of weights ---- */
+/* ---- weight gradients ---- */
 
-/* Adds those of a tile of weights to dw, where the first lies; of the `fresh` ones alone. */
+/* Adds the gradients of a tile of weights to dw, for those in `fresh` only. */
 INLINE void gradient_tile(const tally_direct *d, tile s, const tally_real *const *input,
                           const tally_real *dy, tally_span fresh, tally_real *dw)
 {
@@ -357,7 +359,8 @@ INLINE void gradient_tile(const tally_direct *d, tile s, const tally_real *const
         }
 }
 
-/* Tiles of neighbours in a run, which is no shorter; the last reaches back. */
+/* Tiles of adjacent weights in runs of at least one tile; the last overlaps the
+ * previous. */
 INLINE void gradient_runs(const tally_direct *d, tile s, const tally_real *x,
                           const tally_real *dy, tally_real *dw)
 {
@@ -375,8 +378,8 @@ INLINE void gradient_runs(const tally_direct *d, tile s, const tally_real *x,
     }
 }
 
-/* What the next `count` weights see of x, from *at on: a line of runs, a run and a value in
- * it.  Behind the last it is taken again. */
+/* Sets pointers into x for the next `count` weights and advances *at: row of runs, run,
+ * value.  Past the end, the last weight is repeated. */
 INLINE void next_weights(const tally_direct *d, size_t count, size_t at[3],
                          const tally_real *x, const tally_real **input)
 {
@@ -394,7 +397,7 @@ INLINE void next_weights(const tally_direct *d, size_t count, size_t at[3],
     }
 }
 
-/* Tiles of weights from any runs. */
+/* Tiles of weights that may span runs. */
 INLINE void gradient_across(const tally_direct *d, tile s, const tally_real *x,
                             const tally_real *dy, tally_real *dw)
 {
@@ -442,7 +445,7 @@ static void gradient_rows(const tally_direct *d, const tally_real *x,
     }
 }
 
-/* Each tile reads all places: as many lines of them at a time as stay near. */
+/* Every tile reads all positions, so rows are processed in blocks that fit in L1. */
 static void weight_gradient(const tally_direct *d, const tally_real *x,
                             const tally_real *dy, tally_real *dw)
 {

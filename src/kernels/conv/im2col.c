@@ -1,9 +1,9 @@
-/* im2col.c — patches of pictures as rows of a matrix, and back.
+/* im2col.c — image patches as rows of a matrix, and the transpose.
  *
- *     p[place][k][c] = x[place stride + k dilation - pad][c]
+ *     p[i][k][c] = x[i stride + k dilation - pad][c]
  *
  * Chellapilla, Puri and Simard, High Performance Convolutional Neural Networks for
- * Document Processing, 2006.  Taps that stand next to each other are copied at once. */
+ * Document Processing, 2006.  Adjacent taps are copied at once. */
 
 #include "kernels/conv/im2col.h"
 
@@ -18,25 +18,25 @@ size_t tally_sliding_out(const tally_sliding *s, int axis)
     return padded < reach ? 0 : (padded - reach) / s->stride[axis] + 1;
 }
 
-/* A line of the window's taps at one place: `beyond` of them see nothing, `count` see x
- * from `at` on, and `after` see nothing again. */
+/* One row of kernel taps at one position: `beyond` taps in the padding, `count` that
+ * read x from `at` on, and `after` in the padding again. */
 typedef struct tap_row {
     size_t beyond, count, after;
     size_t at;
 } tap_row;
 
-/* What output line `line` sees: place by place, tap line by tap line. */
+/* The vertical extent of the window for one output row. */
 typedef struct row_window {
     const tally_sliding *s;
     tally_span down;
-    size_t top; /* the row of pictures, counted over all, that tap line 0 sees */
+    size_t top; /* the input row of tap row 0, counted over all images */
 } row_window;
 
 static row_window window_of(const tally_sliding *s, size_t line, size_t height)
 {
     size_t top;
 
-    assert(height > 0); /* it has lines */
+    assert(height > 0); /* the output is not empty */
     tally_span down = tally_sliding_taps(s, 0, line % height, &top);
 
     return (row_window){s, down, line / height * s->in[0] + top};

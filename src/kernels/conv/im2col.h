@@ -1,27 +1,26 @@
-/* im2col.h — a window that slides over pictures: what convolutions and poolings share.
+/* im2col.h — the sliding window that convolution and pooling share.
  *
- * A picture is height × width × channels, channels last; pictures lie one after the
- * other.  An output line is what the window sees on its way from left to right, so that
- * n pictures have n out(0) lines of out(1) places. */
+ * An image is height × width × channels, channels last, and images are contiguous.  The
+ * output of n images has n out(0) rows of out(1) positions. */
 
 #ifndef TALLY_KERNELS_CONV_IM2COL_H
 #define TALLY_KERNELS_CONV_IM2COL_H
 
 #include "tally/layout.h"
 
-/* Pairs are vertical first.  All of one type: two are equal when their bytes are. */
+/* In arrays of two, the vertical axis comes first.  All members have one type, so
+ * memcmp compares two. */
 typedef struct tally_sliding {
-    size_t in[2]; /* height and width of a picture */
+    size_t in[2]; /* height and width of an image */
     size_t channels;
     size_t size[2], stride[2], pad[2], dilation[2];
 } tally_sliding;
 
-/* Places of the window along an axis; 0: it is larger than the padded picture. */
+/* Output size along an axis; 0 if the window is larger than the padded image. */
 size_t tally_sliding_out(const tally_sliding *s, int axis);
 
-/* The window's taps [first, first + count) along an axis that see the picture when it
- * stands at place `at`; tap k sees row, or column, *origin + k dilation, by arithmetic
- * that wraps. */
+/* The taps [first, first + count) along an axis that lie inside the image at position
+ * `at`.  Tap k reads row or column *origin + k dilation, in wrapping arithmetic. */
 static inline tally_span tally_sliding_taps(const tally_sliding *s, int axis, size_t at,
                                             size_t *origin)
 {
@@ -38,11 +37,11 @@ static inline tally_span tally_sliding_taps(const tally_sliding *s, int axis, si
     return (tally_span){first, first < end ? end - first : 0};
 }
 
-/* What the window sees, place by place: row i of p holds size[0] × size[1] × count
- * values of the channels [first, first + count), and `beyond` where it sees none.
+/* Row i of p <- the patch at position i: size[0] × size[1] × count values of the
+ * channels [first, first + count), with `beyond` for padding.
  *
- * x      pictures from the first on
- * lines  output lines; x is read for these alone
+ * x      starts at the first image
+ * lines  output rows; only their part of x is read
  * p      lines out(1) × size[0] size[1] count */
 void tally_im2col(const tally_sliding *s, tally_span lines, tally_span channels,
                   tally_real beyond, const tally_real *x, tally_real *p);

@@ -1,18 +1,18 @@
-/* winograd.c — convolutions of 3 x 3 by minimal filtering, F(4 x 4, 3 x 3).
+/* winograd.c — Winograd convolution for 3 x 3 kernels, F(4 x 4, 3 x 3).
  *
- *     U = G w G^T,  V = B^T x B            of each window, and each tile of 6 x 6 pixels
- *     y = A^T (sum over channels of U * V) A                4 x 4 places: 36 products, not 144
+ *     U = G w G^T,  V = B^T x B            per kernel, and per tile of 6 x 6 pixels
+ *     y = A^T (sum over channels of U * V) A      4 x 4 outputs: 36 products, not 144
  *     dw = G^T (sum over tiles of (A dy A^T) * V) G
  *
- * and dx is the convolution of dy with the windows turned round.  Lavin and Gray, Fast
- * Algorithms for Convolutional Neural Networks, 2015, arXiv:1509.09308.  For each of the 36
- * points the sums are a product of matrices.  TILES tiles at a time, of whichever pictures,
- * go through all three stages in the second cache:
+ * and dx is the convolution of dy with the flipped kernels.  Lavin and Gray, Fast
+ * Algorithms for Convolutional Neural Networks, 2015, arXiv:1509.09308.  For each of
+ * the 36 points the sums are a matrix multiplication.  Batches of TILES tiles, from any
+ * images, pass through all three stages in the L2 cache:
  *
  *     tiles      panels of channels × 36 × TILES × PANEL
  *     windows    36 × panels of outputs × channels × PANEL
  *
- * A value that is not finite spoils all places of its tile. */
+ * A non-finite value spreads to all outputs of its tile. */
 
 #include "kernels/conv/winograd.h"
 
@@ -21,18 +21,16 @@
 
 enum {
     PANEL = 16,
-    WIDE = PANEL / TALLY_LANES, /* registers of a panel */
+    WIDE = PANEL / TALLY_LANES, /* registers per panel */
     WIDE_MOST = WIDE == 1 ? 2 : WIDE,
-    ROWS =
-        WIDE == 1 ? 12 : 12 / WIDE + (WIDE > 12), /* tiles whose sums registers hold */
+    ROWS = WIDE == 1 ? 12 : 12 / WIDE + (WIDE > 12),       /* tiles held in registers */
     GRADIENT_ROWS = WIDE == 1 ? 8 : 8 / WIDE + (WIDE > 8), /* channels, likewise */
     TILES = 24,
     PLANES = POINTS * POINTS,
     WINDOW = TAPS * TAPS,
-    PLANE = (TILES + 1) *
-            PANEL, /* one more, or all would share a few places of the cache */
+    PLANE = (TILES + 1) * PANEL, /* padded by one to avoid cache-set conflicts */
     STACK = PLANES * PLANE,
-    WINDOWS_MOST = 128 * 128 /* of more, U is read from memory for every few tiles */
+    WINDOWS_MOST = 128 * 128 /* beyond it, U is reread from memory too often */
 };
 
 static const square in_stack = {POINTS, (size_t)POINTS *PLANE, PLANE};
@@ -42,24 +40,24 @@ static square packed(size_t side)
     return (square){side, side * TALLY_LANES, TALLY_LANES};
 }
 
-/* ---- pictures and their tiles ---- */
+/* ---- images and their tiles ---- */
 
-/* Tiles begin `pad` pixels before their places. */
+/* A tile starts `pad` pixels before its output positions. */
 typedef struct images {
     size_t size[2], channels, pad[2];
 } images;
 
-/* Pictures x are seen by the places y. */
+/* The tiling of inputs x and outputs y. */
 typedef struct tiling {
     images x, y;
     size_t count[2], all;
 } tiling;
 
-typedef struct origin { /* of a tile's first place */
+typedef struct origin { /* the first output position of a tile */
     size_t image, line, column;
 } origin;
 
-/* back: dy is seen by dx. */
+/* back: the backward pass, from dy to dx. */
 static tiling tiling_of(const tally_conv *c, size_t count, bool back)
 {
     images in = {
@@ -96,7 +94,8 @@ static origin next_origin(const tiling *t, origin s)
     return (origin){s.image + 1, 0, 0};
 }
 
-/* Whether pixel (i, j) of a tile is one of its picture, and where; arithmetic wraps. */
+/* Whether pixel (i, j) of a tile is inside its image, and its offset; arithmetic
+ * wraps. */
 INLINE bool is_inside(const images *p, origin s, size_t i, size_t j)
 {
     return s.line + i - p->pad[0] < p->size[0] && s.column + j - p->pad[1] < p->size[1];
@@ -109,7 +108,7 @@ INLINE size_t pixel(const images *p, origin s, size_t i, size_t j)
     return (line * p->size[1] + s.column + j - p->pad[1]) * p->channels;
 }
 
-/* Values of the pictures up to the last line that the first `tiles` tiles see. */
+/* Values up to the end of the last row that the first `tiles` tiles touch. */
 static size_t reach(const tiling *t, const images *p, size_t tiles)
 {
     origin s = origin_of(t, least(tiles, t->all) - 1);
@@ -118,7 +117,7 @@ static size_t reach(const tiling *t, const images *p, size_t tiles)
     return lines * p->size[1] * p->channels;
 }
 
-/* What the tiles from `first` on see that those before them have not. */
+/* The range that the batch of tiles from `first` on is the first to touch. */
 static tally_prefetch upcoming(const tiling *t, const images *p, const tally_real *v,
                                size_t first)
 {
@@ -131,7 +130,7 @@ INLINE size_t in_tiles(size_t channel)
     return channel / PANEL * STACK + channel % PANEL;
 }
 
-/* tile <- M x M^T of `side` by `side` pixels, which are 0 beyond the picture. */
+/* tile <- M x M^T of `side` by `side` pixels, which are 0 outside the image. */
 INLINE void transform_tile(void (*by)(const tally_lanes *, tally_lanes *), size_t side,
                            images p, origin s, const tally_real *x, tally_real *tile)
 {
@@ -166,7 +165,7 @@ static void transform_dy(const tiling *t, tally_span tiles, const tally_real *dy
         transform_tile(by_a, OUTS, t->y, s, dy, m + i * PANEL);
 }
 
-/* y <- A^T tile A + bias, where the picture has places. */
+/* y <- A^T tile A + bias, for positions inside the image. */
 INLINE void output_tile(images p, origin s, const tally_real *tile,
                         const tally_real *bias, tally_real *y)
 {
@@ -183,7 +182,7 @@ INLINE void output_tile(images p, origin s, const tally_real *tile,
     }
 }
 
-/* ---- windows ---- */
+/* ---- kernels ---- */
 
 static size_t count_windows(const tiling *t)
 {
@@ -202,7 +201,7 @@ static size_t in_windows(const tiling *t, size_t out, size_t channel)
     return (out / PANEL * t->x.channels + channel) * PANEL + out % PANEL;
 }
 
-/* U <- G w G^T.  back: turned round, with channels and outputs exchanged. */
+/* U <- G w G^T.  back: flipped, with input and output channels swapped. */
 static void transform_w(const tiling *t, const tally_real *w, bool back, tally_real *u)
 {
     size_t by_out = back ? 1 : t->x.channels, by_channel = back ? t->y.channels : 1;
@@ -235,9 +234,9 @@ static void output_dw(const tiling *t, const tally_real *du, tally_real *dw)
         }
 }
 
-/* ---- the products of one point ---- */
+/* ---- the matrix multiplication of one point ---- */
 
-/* `rows` by `wide` registers of sums, whose panels lie so far apart in memory. */
+/* `rows` by `wide` accumulators, whose panels are `panel` values apart in memory. */
 typedef struct block {
     size_t rows, wide, panel;
 } block;
@@ -277,7 +276,7 @@ INLINE void keep_sums(block s, tally_lanes sum[][WIDE_MOST], bool add, tally_rea
         }
 }
 
-/* U, V and M = V U, or the slopes of U and M. */
+/* U, V and M = V U, or the gradients of U and M. */
 typedef struct stage {
     tiling t;
     size_t tiles;
@@ -323,7 +322,7 @@ INLINE void weight_gradient(stage *g, size_t wide, const tally_real *v, tally_re
     }
 }
 
-/* One of the two for all points and outputs. */
+/* The multiplication or the weight gradient, for all points and outputs. */
 INLINE void each_point(stage *g, bool gradients)
 {
     const size_t outs = g->t.y.channels, most = (size_t)WIDE_MOST * TALLY_LANES;

@@ -1,13 +1,14 @@
-/* winograd.h — convolutions of 3 x 3 with a quarter of the products, for kernels/conv/conv.c. */
+/* winograd.h — 3 x 3 convolution with a quarter of the multiplications, for
+ * kernels/conv/conv.c. */
 
 #ifndef TALLY_KERNELS_CONV_WINOGRAD_H
 #define TALLY_KERNELS_CONV_WINOGRAD_H
 
 #include "kernels/conv/conv.h"
 
-/* The functions of conv.h, on one thread and of plain numbers. */
+/* The functions of conv.h, single-threaded and in tally_real. */
 typedef struct tally_winograd_table {
-    /* Values of scratch; 0: direct sums suit this convolution better. */
+    /* Workspace in values; 0 if direct convolution suits this shape better. */
     size_t (*room)(const tally_conv *c);
     void (*forward)(const tally_conv *c, tally_conv_batch b, const tally_real *x,
                     const tally_real *w, const tally_real *bias, tally_real *y);

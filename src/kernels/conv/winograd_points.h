@@ -1,10 +1,10 @@
-/* winograd_points.h — the matrices of F(4, 3), as sums of registers.
+/* winograd_points.h — the matrices of F(4, 3), applied to vector registers.
  *
  *     y = A^T ((G w) * (B^T x))          4 outputs of 3 weights and 6 inputs, by 6 products
  *
- * A and G evaluate polynomials at 0, p, -p, q, -q and infinity; B interpolates.  The powers
- * of p = 3/4 and q = 3/2 are exact, and lie closer together than those of the usual 1 and 2,
- * so less is lost by rounding. */
+ * A and G evaluate polynomials at 0, p, -p, q, -q and infinity; B interpolates.  The
+ * powers of p = 3/4 and q = 3/2 are exact, and lie closer together than those of the
+ * usual 1 and 2, which reduces rounding error. */
 
 #ifndef TALLY_KERNELS_CONV_WINOGRAD_POINTS_H
 #define TALLY_KERNELS_CONV_WINOGRAD_POINTS_H
@@ -16,7 +16,7 @@ enum { TAPS = 3, OUTS = 4, POINTS = TAPS + OUTS - 1 };
 #define P 0.75
 #define Q 1.5
 
-/* What G divides by at 0, at +-p and at +-q. */
+/* The denominators of G at 0, at +-p and at +-q. */
 #define AT_0 (P * P * Q * Q)
 #define AT_P (2 * P * P * (P * P - Q * Q))
 #define AT_Q (2 * Q * Q * (Q * Q - P * P))
@@ -82,7 +82,7 @@ INLINE void by_gt(const tally_lanes *u, tally_lanes *to)
     to[2] = axpy(P * P, even[0], axpy(Q * Q, even[1], u[5]));
 }
 
-/* A square of registers in memory: values from line to line, and from column to column. */
+/* A square of registers in memory, with its row and column strides. */
 typedef struct square {
     size_t side, down, across;
 } square;

@@ -1,5 +1,5 @@
-/* bf16.c — numbers of half the width where the processor multiplies them, else rounded
- * ones of the full width. */
+/* bf16.c — bf16 matrix multiplication: native where the CPU supports it, otherwise
+ * emulated with rounded tally_real. */
 
 #include "kernels/gemm/bf16.h"
 

@@ -1,28 +1,28 @@
-/* bf16.h — the upper half of a float: what products of half the width read.
+/* bf16.h — bfloat16, the upper half of a float, as input of matrix multiplications.
  *
- * They are there where the processor multiplies such numbers (AVX512_BF16 or AMX, by
- * oneDNN).  Elsewhere a "bf16" is a tally_real that was rounded to one, and is multiplied
- * as any other: the same mathematics, and no faster. */
+ * Values are stored in 16 bits if the CPU multiplies them (AVX512_BF16 or AMX, through
+ * oneDNN).  Otherwise a "bf16" is a tally_real rounded to that precision, which gives
+ * the same mathematics and no speedup. */
 
 #ifndef TALLY_KERNELS_GEMM_BF16_H
 #define TALLY_KERNELS_GEMM_BF16_H
 
 #include "kernels/gemm/gemm.h"
 
-/* Whether products of them are faster here. */
+/* Whether bf16 multiplication is native, and so faster, on this CPU. */
 bool tally_bf16_pays(void);
 
-/* Bytes of one: at most those of a tally_real. */
+/* Bytes per stored value; at most sizeof(tally_real). */
 size_t tally_bf16_size(void);
 
 /* to <- n values, each rounded to the nearest, ties to even; NaN stays NaN. */
 void tally_bf16_round(const tally_real *x, size_t n, void *to);
 
-/* The same as numbers of the full width: returns to. */
+/* The same rounding, stored as tally_real.  Returns to. */
 const tally_real *tally_bf16_rounded(const tally_real *x, size_t n, tally_real *to);
 
-/* c <- a b (+ c when add), as tally_gemm_nt, _nn and _tn; a and b are such numbers, sums
- * and c are not. */
+/* c <- a b (+ c when add), as tally_gemm_nt, _nn and _tn; a and b are bf16;
+ * accumulation and c are tally_real. */
 void tally_bf16_gemm(tally_turn turn, tally_product p, const void *a, const void *b,
                      bool add, tally_real *c);
 

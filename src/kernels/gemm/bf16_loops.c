@@ -1,4 +1,4 @@
-/* bf16_loops.c — floats to the nearest number of half their width.
+/* bf16_loops.c — rounds floats to the nearest bf16.
  *
  *     u -> (u + 0x7fff + (u >> 16 & 1)) >> 16,   u: the bits of the float
  *

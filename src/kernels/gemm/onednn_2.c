@@ -1,5 +1,5 @@
-/* onednn_2.c — the words of oneDNN 2, which describes an operation before the primitive
- * that computes it. */
+/* onednn_2.c — onednn_api.h for oneDNN 2, which describes an operation before it
+ * creates the primitive. */
 
 #include "kernels/gemm/onednn_api.h"
 
@@ -7,7 +7,7 @@
 
 #if DNNL_VERSION_MAJOR < 3
 
-/* Takes over what was made; `failed` is oneDNN's answer. */
+/* Keeps the new descriptor, or frees it if oneDNN returned a failure. */
 static bool keep(tally_onednn_desc *s, tally_onednn_desc made, dnnl_status_t failed)
 {
     if (failed) free(made);

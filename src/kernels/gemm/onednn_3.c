@@ -1,4 +1,4 @@
-/* onednn_3.c — the words of oneDNN 3. */
+/* onednn_3.c — onednn_api.h for oneDNN 3. */
 
 #include "kernels/gemm/onednn_api.h"
 

@@ -1,7 +1,7 @@
-/* onednn_api.h — what versions 2 and 3 of oneDNN say in different words: how memory
- * lies, and what a primitive computes.  onednn_2.c or onednn_3.c says it.
+/* onednn_api.h — one interface to the calls that differ between oneDNN 2 and 3: memory
+ * and primitive descriptors.  onednn_2.c or onednn_3.c implements it.
  *
- * All return false when oneDNN cannot, and then make nothing. */
+ * All functions return false and create nothing if oneDNN fails. */
 
 #ifndef TALLY_KERNELS_GEMM_ONEDNN_API_H
 #define TALLY_KERNELS_GEMM_ONEDNN_API_H
@@ -9,7 +9,7 @@
 #include <oneapi/dnnl/dnnl.h>
 #include <stdbool.h>
 
-/* How memory lies; a shape that is made is forgotten by its owner. */
+/* A memory descriptor; its owner destroys it. */
 #if DNNL_VERSION_MAJOR < 3
 typedef dnnl_memory_desc_t *tally_onednn_desc;
 typedef const dnnl_memory_desc_t *tally_onednn_const_desc;
@@ -18,13 +18,13 @@ typedef dnnl_memory_desc_t tally_onednn_desc;
 typedef const_dnnl_memory_desc_t tally_onednn_const_desc;
 #endif
 
-/* Values of a type, by the steps from one to the next in each dimension. */
+/* Describes an array by its type, sizes and strides. */
 bool tally_onednn_desc_strided(tally_onednn_desc *s, dnnl_data_type_t type,
                                int dimensions, const dnnl_dims_t size,
                                const dnnl_dims_t step);
 void tally_onednn_desc_destroy(tally_onednn_desc s); /* NULL is fine */
 
-/* What is computed is added to what is there. */
+/* Makes the primitive add its result to the destination. */
 bool tally_onednn_append_sum(dnnl_post_ops_t after);
 
 /* c <- a b */

@@ -1,15 +1,15 @@
-/* streaming.c — products by weights that are read where they lie.
+/* streaming.c — matrix multiplication that streams the weights without packing them.
  *
  *     c = a b^T:  c[i][j] = sum over k of a[i][k] b[j][k]
  *
- * A layer's b are its weights, and with few rows in a each of them goes into few
- * products: then the copy in panels that libraries make of both factors first shows.
- * Here 64 rows of a are copied alone, turned, so that a register holds one column of 16
- * of them.  A weight is fetched from its place and multiplied with four such registers;
- * six rows of b at a time make 24 sums, which never leave the registers.
+ * In a layer b holds the weights.  If a has few rows, each weight is used only a few
+ * times, and the packing of both operands that libraries do becomes significant.  Here
+ * only a is packed: 64 rows, transposed, so that a register holds one column of 16
+ * rows.  Each weight is read in place and multiplied with four such registers; six rows
+ * of b make 24 accumulators, which stay in registers.
  *
- * A value of c is one sum in the order of k, whatever else is computed with it: its
- * bits depend neither on the number of rows nor on that of threads.
+ * A value of c is one sum in the order of k, so its bits do not depend on the number of
+ * rows or threads.
  *
  * State: half a MiB for each thread that multiplies at the same time, until the process
  * ends. */
@@ -23,19 +23,19 @@
 #    include <stdlib.h>
 
 enum {
-    LANES = 16,  /* floats of a register */
+    LANES = 16,  /* floats per register */
     WIDE = 64,   /* rows of a at a time */
-    TALL = 6,    /* rows of b whose sums the registers hold */
-    BLOCK = 48,  /* rows of b until their sums go to c */
+    TALL = 6,    /* rows of b accumulated in registers */
+    BLOCK = 48,  /* rows of b between stores to c */
     DEEP = 2048, /* columns of both at a time */
 };
 
-/* Where one thread multiplies. */
+/* The buffers of one thread. */
 typedef struct workspace {
     struct workspace *next;
     atomic_bool busy;
     float *a;    /* owned: DEEP × WIDE */
-    float *sums; /* behind it: BLOCK × WIDE */
+    float *sums; /* follows a: BLOCK × WIDE */
 } workspace;
 
 static _Atomic(workspace *) workspaces;
@@ -58,7 +58,7 @@ static workspace *create_workspace(void)
     return r;
 }
 
-/* Held by the caller, who clears `busy`; NULL when memory runs out. */
+/* The caller releases it by clearing `busy`; NULL if out of memory. */
 static workspace *acquire_workspace(void)
 {
     for (workspace *r = atomic_load(&workspaces); r; r = r->next) {
@@ -111,13 +111,13 @@ static inline void transpose_16x16(__m512 v[LANES])
         v[i] = t[i];
 }
 
-/* rows × columns floats, each row `row` after the one before. */
+/* rows × columns floats with row stride `row`. */
 typedef struct matrix {
     const float *at;
     size_t rows, columns, row;
 } matrix;
 
-/* to <- from turned (+ to when add); a row of `to` has `row` floats. */
+/* to <- the transpose of `from` (+ to when add); `row` is the row stride of `to`. */
 static void turn(matrix from, bool add, float *to, size_t row)
 {
     __m512 v[LANES];
@@ -144,9 +144,9 @@ static void turn(matrix from, bool add, float *to, size_t row)
         }
 }
 
-/* sums[i][] <- sum over k of b[i][k] a[k][], in so many registers a row.  Compiled once
- * for each number of them.  Meanwhile the next rows are fetched, from `next` on: the
- * processor would wait at the start of each. */
+/* sums[i][] <- sum over k of b[i][k] a[k][], specialized for each number of registers
+ * per row.  Prefetches the next rows from `next` on, since the CPU would stall at the
+ * start of each. */
 static inline __attribute__((always_inline)) void multiply(int registers, size_t depth,
                                                            const float *const b[TALL],
                                                            const float *next,
@@ -170,8 +170,8 @@ static inline __attribute__((always_inline)) void multiply(int registers, size_t
             _mm512_store_ps(sums + i * WIDE + j * LANES, sum[i][j]);
 }
 
-/* r->sums <- b r->a for at most BLOCK rows of b.  Where they are no multiple of TALL
- * the last one stands for those that are missing.  left: rows with those of later blocks. */
+/* r->sums <- b r->a for at most BLOCK rows of b.  The last row is repeated to fill a
+ * multiple of TALL.  left: the remaining rows, including later blocks. */
 static void multiply_block(matrix b, size_t left, size_t width, const workspace *r)
 {
     for (size_t i = 0; i < b.rows; i += TALL) {
@@ -199,8 +199,8 @@ static void multiply_block(matrix b, size_t left, size_t width, const workspace 
     }
 }
 
-/* What columns [k, k + deep) of a and b add to c, for WIDE rows of a from `first` on.
- */
+/* Adds the contribution of columns [k, k + depth) to c, for WIDE rows from `first`
+ * on. */
 static void multiply_panel(const tally_gemm *g, size_t first, size_t k,
                            const workspace *r)
 {

@@ -5,8 +5,8 @@
  *     x <- x + a p,  r' = r - a A p
  *     p <- r' + <r', r'> / <r, r> p
  *
- * Hestenes and Stiefel, Methods of Conjugate Gradients for Solving Linear Systems, 1952.
- * One product with A and 3 vectors a step.  No preconditioner. */
+ * Hestenes and Stiefel, Methods of Conjugate Gradients for Solving Linear Systems,
+ * 1952.  One product with A and 3 vectors per step.  No preconditioner. */
 
 #include "kernels/linalg/solver.h"
 
@@ -23,7 +23,7 @@ tally_status tally_cg(tally_linear *l, const tally_real *b, tally_real *x,
 
     for (size_t i = 0; i < l->n; i++)
         p[i] = r[i];
-    while (rr > goal && l->products < l->most) { /* NaN ends it, too */
+    while (rr > goal && l->products < l->most) { /* NaN ends the loop too */
         TALLY_TRY(l->product(l->context, p, ap));
         l->products++;
         TALLY_TRY(tally_linear_dots(l, p, 1, ap, &pap));

@@ -1,15 +1,15 @@
-/* gmres.c — generalised minimal residuals: A x = b for any A that has an inverse.
+/* gmres.c — generalised minimal residuals: A x = b for any invertible A.
  *
  *     v_0 = (b - A x) / |b - A x|
  *     A V_k = V_k+1 H_k             an orthonormal basis, one product each (Arnoldi)
  *     x <- x + V_k y,  y = argmin | |r| e_0 - H_k y |
  *
  * Saad and Schultz, GMRES: A Generalized Minimal Residual Algorithm for Solving
- * Nonsymmetric Linear Systems, 1986.  H_k is turned into a triangle as it grows, so the
- * residual is known after each product.  Directions are made orthogonal twice, all at once:
- * Giraud, Langou, Rozloznik, van den Eshof, Rounding error analysis of the classical
- * Gram-Schmidt orthogonalization process, 2005.  basis + 1 vectors; when they are full it
- * starts again from x. */
+ * Nonsymmetric Linear Systems, 1986.  Givens rotations keep H_k triangular as it grows,
+ * so the residual is known after each product.  Classical Gram-Schmidt is applied
+ * twice: Giraud, Langou, Rozloznik, van den Eshof, Rounding error analysis of the
+ * classical Gram-Schmidt orthogonalization process, 2005.  basis + 1 vectors; when they
+ * are used up, it restarts from x. */
 
 #include "kernels/linalg/solver.h"
 
@@ -19,23 +19,25 @@
 typedef struct arnoldi {
     tally_real *v;                                    /* basis + 1 vectors */
     size_t count;                                     /* columns of h */
-    double h[TALLY_GMRES_MOST][TALLY_GMRES_MOST + 1]; /* by columns, turned */
+    double h[TALLY_GMRES_MOST][TALLY_GMRES_MOST + 1]; /* by columns, rotated */
     double cosine[TALLY_GMRES_MOST], sine[TALLY_GMRES_MOST];
-    double rest[TALLY_GMRES_MOST + 1]; /* |r| e_0, turned; its last: the residual */
+    double rest[TALLY_GMRES_MOST +
+                1]; /* |r| e_0, rotated; its last entry is the residual */
 } arnoldi;
 
 static void scale(size_t n, double length, tally_real *v)
 {
-    const double factor = length > 0 ? 1 / length : 0; /* no float where v is small */
+    const double factor =
+        length > 0 ? 1 / length : 0; /* in double, as it may overflow a float */
 
     for (size_t i = 0; i < n; i++)
         v[i] = (tally_real)(factor * (double)v[i]);
 }
 
-/* What is left of a vector when all but rounding is gone. */
+/* Relative norm below which a vector is only rounding error. */
 static const double negligible = sizeof(tally_real) == sizeof(double) ? 1e-14 : 1e-6;
 
-/* v_k+1 <- A v_k less what v_0 ... v_k say of it, of length 1; 0 when they say all. */
+/* v_k+1 <- A v_k, orthonormalized against v_0 ... v_k; 0 if it lies in their span. */
 static tally_status arnoldi_step(tally_linear *l, arnoldi *a, size_t k)
 {
     tally_real *next = a->v + (k + 1) * l->n;
@@ -59,7 +61,8 @@ static tally_status arnoldi_step(tally_linear *l, arnoldi *a, size_t k)
     return TALLY_OK;
 }
 
-/* Turns column k as those before it, and then its last value into 0. */
+/* Applies the earlier rotations to column k, then a new one that zeroes its last
+ * entry. */
 static void apply_givens(arnoldi *a, size_t k)
 {
     double *h = a->h[k];
@@ -79,7 +82,7 @@ static void apply_givens(arnoldi *a, size_t k)
     a->rest[k] *= a->cosine[k];
 }
 
-/* x <- x + V y; a column without a length of its own says nothing. */
+/* x <- x + V y; columns with a zero diagonal are skipped. */
 static void update_solution(const tally_linear *l, const arnoldi *a, tally_real *x)
 {
     double y[TALLY_GMRES_MOST];

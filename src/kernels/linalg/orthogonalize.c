@@ -1,7 +1,8 @@
-/* orthogonalize.c — what a vector has in common with others is taken out of it.
+/* orthogonalize.c — orthogonalizes a vector against an orthonormal basis.
  *
- * Classical Gram and Schmidt, a stripe of v at a time, which stays in the nearest cache
- * while the others stream past: twice, for no share is known before the end of v. */
+ * Classical Gram-Schmidt, on one block of v at a time, which stays in the L1 cache
+ * while the basis streams past.  It takes two passes, because the coefficients are
+ * known only at the end of v. */
 
 #include "kernels/linalg/orthogonalize.h"
 

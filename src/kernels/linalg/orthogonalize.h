@@ -1,15 +1,15 @@
-/* orthogonalize.h — vectors that are kept at right angles to each other. */
+/* orthogonalize.h — orthogonalizes a vector against an orthonormal basis. */
 
 #ifndef TALLY_KERNELS_LINALG_ORTHOGONALIZE_H
 #define TALLY_KERNELS_LINALG_ORTHOGONALIZE_H
 
 #include "tally/layout.h"
 
-/* v <- v - sum over j of <q_j, v> q_j, without shares that `least` is above: those that
- * rounding would lose.
+/* v <- v - sum over j of <q_j, v> q_j.  Coefficients below `least`, which rounding
+ * would lose, are skipped.
  *
- * q      count vectors of length 1 and n values each, one after the other
- * share  room for count numbers */
+ * q            count contiguous unit vectors of n values each
+ * coefficient  workspace for count numbers */
 typedef void tally_orthogonalize_fn(const tally_real *q, size_t count, size_t n,
                                     double least, tally_real *v, double *coefficient);
 

@@ -1,4 +1,4 @@
-/* solver.c — what solvers of A x = b have in common: the first residual, and dots. */
+/* solver.c — the initial residual and dot products, shared by the linear solvers. */
 
 #include "kernels/linalg/solver.h"
 

@@ -1,7 +1,7 @@
 /* symmetric.c — eigenvalues and factors of small symmetric matrices, by LAPACK.
  *
- * LAPACK stores columns: what it calls the upper triangle is our lower one, and an
- * eigenvector, a column to it, is a row to us.  Nothing is ever turned. */
+ * LAPACK is column-major: its upper triangle is our lower one, and its eigenvector
+ * columns are our rows.  Nothing needs to be transposed. */
 
 #include "kernels/linalg/symmetric.h"
 
@@ -10,8 +10,7 @@
 #include <assert.h>
 #include <limits.h>
 
-/* What LAPACKE answers: below 0 the argument of that number holds NaN, or memory for
- * work ran out. */
+/* A negative LAPACKE status means that an argument holds NaN or that memory ran out. */
 static tally_status explain(lapack_int answer, const char *what)
 {
     if (answer == LAPACK_WORK_MEMORY_ERROR)

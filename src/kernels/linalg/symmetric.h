@@ -6,23 +6,23 @@
 
 #include "tally/status.h"
 
-/* Eigenvalues of a tridiagonal matrix, and where their eigenvectors point.
+/* Eigenvalues and eigenvectors of a symmetric tridiagonal matrix.
  *
- * diagonal  n values; then the eigenvalues, ascending
- * beside    n - 1 values next to the diagonal; lost
- * vectors   n x n values: row i becomes the eigenvector of eigenvalue i, of length 1
+ * diagonal      n values; becomes the eigenvalues, ascending
+ * off_diagonal  n - 1 values; destroyed
+ * vectors       n x n values: row i becomes the unit eigenvector of eigenvalue i
  *
- * Returns TALLY_DIVERGED when a value is not finite.  Local. */
+ * Returns TALLY_DIVERGED if a value is not finite.  Local. */
 tally_status tally_tridiagonal(size_t n, double *diagonal, double *off_diagonal,
                                double *vectors);
 
 /* Replaces the lower triangle of a (n x n, row by row) by that of L, a = L L^T, and
- * leaves the rest.  `definite` says whether a had such a factor; if not, a is lost.
- * Returns TALLY_DIVERGED when a value is not finite.  Local. */
+ * leaves the rest.  *definite: a is positive definite; if not, a is destroyed.  Returns
+ * TALLY_DIVERGED when a value is not finite.  Local. */
 tally_status tally_cholesky(size_t n, double *a, bool *definite);
 
-/* Solves L x = b in place, or L^T x = b when turned: one after the other they solve
- * a x = b.  l is what tally_cholesky left.  Local. */
+/* Solves L x = b in place, or L^T x = b when transposed; both in turn solve a x = b.  l
+ * is the result of tally_cholesky.  Local. */
 void tally_solve_lower(size_t n, const double *l, bool transposed, double *b);
 
 #endif

@@ -1,8 +1,8 @@
-/* openmp.c — the threads that OpenMP gives to libraries which we call.
+/* openmp.c — sets the number of OpenMP threads for the libraries that Tally calls.
  *
- * oneDNN and one build of OpenBLAS take their threads from OpenMP, which counts them for
- * each calling thread apart, and starts with one a processor.  Its runtime is the one
- * that those libraries bring, if any: it is looked up, not linked. */
+ * oneDNN and one build of OpenBLAS use OpenMP, whose thread count is per calling thread
+ * and defaults to one per CPU.  The OpenMP runtime is whichever those libraries load,
+ * if any, so it is looked up with dlsym and not linked. */
 
 #include "kernels/machine/openmp.h"
 
@@ -14,7 +14,7 @@ static int (*count)(void); /* NULL: there is no OpenMP */
 static void (*set)(int threads);
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 
-/* POSIX promises that a function's address fits, C does not. */
+/* POSIX guarantees that a function's address fits in void *; ISO C does not. */
 static void look_up(const char *name, void *function)
 {
     void *found = dlsym(RTLD_DEFAULT, name);

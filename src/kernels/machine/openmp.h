@@ -1,11 +1,10 @@
-/* openmp.h — the threads that OpenMP gives to libraries which we call. */
+/* openmp.h — sets the number of OpenMP threads for the libraries that Tally calls. */
 
 #ifndef TALLY_KERNELS_MACHINE_OPENMP_H
 #define TALLY_KERNELS_MACHINE_OPENMP_H
 
-/* From now on libraries use so many threads of OpenMP for calls of this thread; returns
- * the count to put back.  Without OpenMP in this process, and with 0, nothing happens:
- * 0. */
+/* Sets the OpenMP thread count of the calling thread and returns the previous one.
+ * Does nothing and returns 0 if threads is 0 or the process has no OpenMP. */
 int tally_openmp_threads(int threads);
 
 #endif

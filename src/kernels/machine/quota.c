@@ -1,11 +1,11 @@
-/* quota.c — processor time that the control groups of this process allow.
+/* quota.c — the CPU quota of this process's control groups.
  *
  *     version 2    cpu.max              "150000 100000": microseconds of each period
  *     version 1    cpu.cfs_quota_us     150000, -1 without a limit
  *                  cpu.cfs_period_us    100000
  *
- * Who has used it up stands still until the next period: threads beyond the quota do
- * not help, and one that waits for another may wait for all of that time. */
+ * A group that has used its quota is throttled until the next period, so threads beyond
+ * the quota do not help, and a thread may wait that long for another. */
 
 #include "kernels/machine/quota.h"
 
@@ -14,7 +14,7 @@
 #include <math.h>
 #include <stdio.h>
 
-/* The numbers in a file, two at most; how many there are. */
+/* Reads up to two numbers from a file and returns their count. */
 static int read_numbers(const char *folder, const char *name, double to[2])
 {
     char path[8300];

@@ -1,18 +1,18 @@
-/* quota.h — processor time that containers, services and batch systems allow. */
+/* quota.h — the CPU quota that containers, services and batch systems set. */
 
 #ifndef TALLY_KERNELS_MACHINE_QUOTA_H
 #define TALLY_KERNELS_MACHINE_QUOTA_H
 
 #include <stddef.h>
 
-/* Processors whose time this process and its neighbours in a control group may use
- * together, such as 1.5; INFINITY without a limit.  Local. */
+/* The quota of this process's control group in CPUs, such as 1.5; INFINITY without a
+ * limit.  Local. */
 double tally_quota(void);
 
-/* The same of a system whose /proc and /sys are below root. */
+/* The same for a system whose /proc and /sys are under root. */
 double tally_quota_below(const char *root);
 
-/* Processors of `all` that can be busy within a quota: the last one part of the time. */
+/* How many of `all` CPUs the quota can keep busy, rounded up. */
 size_t tally_quota_units(double quota, size_t all);
 
 #endif

@@ -1,7 +1,7 @@
-/* gamma.c — deviates of the gamma distribution.
+/* gamma.c — samples of the gamma distribution.
  *
  *     Gamma(a) = d v,  d = a - 1/3,  v = (1 + z / sqrt(9 d))^3,  z normal, a >= 1
- *                accepted if ln u < z^2/2 + d - d v + d ln v: 19 of 20 are
+ *                accepted if ln u < z^2/2 + d - d v + d ln v: 95 % are
  *     Gamma(a) = Gamma(a + 1) u^(1/a),  a < 1
  *
  * Marsaglia and Tsang, A Simple Method for Generating Gamma Variables, 2000. */
@@ -10,7 +10,7 @@
 
 #include <math.h>
 
-enum { TRIES = 31 }; /* then the same once more, which never happens */
+enum { TRIES = 31 }; /* random numbers repeat after this many, in practice never */
 
 double tally_random_log_gamma(uint64_t seed, tally_purpose purpose, uint64_t step,
                               uint64_t first, double alpha)

@@ -1,7 +1,7 @@
-/* dot.h — the sum of a_i b_i, the same bits on every rank and instruction set.
+/* dot.h — a dot product that is bit-identical on every rank and instruction set.
  *
- * Products are made and added in double, in eight lanes whose order is fixed.  In a
- * header, so that files compiled for each instruction set (kernels/machine/isa.h) have their own. */
+ * It accumulates in double, in eight lanes with a fixed order.  In a header, so that
+ * files compiled for each instruction set (kernels/machine/isa.h) have their own. */
 
 #ifndef TALLY_KERNELS_VECTOR_DOT_H
 #define TALLY_KERNELS_VECTOR_DOT_H

@@ -1,10 +1,10 @@
-/* finite.c — looks at the bits of numbers, which vectorises where isfinite does not.
+/* finite.c — tests the bits of numbers, which vectorizes where isfinite does not.
  *
- * The magnitude of what is not finite is that of infinity or above, and reaches the
- * sign when the distance from infinity to the sign is added.
+ * A non-finite number has a magnitude at or above that of infinity, so adding the
+ * distance from infinity to the sign bit carries into that bit.
  *
- * Compiled for each instruction set: SSE2 reads 30 GB a second here (AMD Zen 5),
- * AVX-512 as much as the caches give, 60 to 120. */
+ * Compiled for each instruction set.  On AMD Zen 5, SSE2 reads 30 GB/s, and AVX-512 is
+ * limited by the caches, at 60 to 120 GB/s. */
 
 #include "kernels/vector/finite.h"
 

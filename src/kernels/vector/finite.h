@@ -1,4 +1,4 @@
-/* finite.h — whether numbers are numbers still, at the speed of memory. */
+/* finite.h — checks for infinities and NaN at memory speed. */
 
 #ifndef TALLY_KERNELS_VECTOR_FINITE_H
 #define TALLY_KERNELS_VECTOR_FINITE_H

@@ -1,7 +1,7 @@
-/* fma.h — what the inner loops of products are made of.
+/* fma.h — building blocks for the inner loops of matrix multiplication.
  *
- * Products are fused with their sums where the processor can, so bits depend on it, as
- * those of libraries do. */
+ * Fused multiply-add is used where the CPU has it, so the bits of results depend on the
+ * CPU, as with BLAS libraries. */
 
 #ifndef TALLY_KERNELS_VECTOR_FMA_H
 #define TALLY_KERNELS_VECTOR_FMA_H
@@ -10,7 +10,7 @@
 
 #define INLINE static inline __attribute__((always_inline))
 
-/* Before a loop over registers: in a loop that stays they would be memory. */
+/* Put before a loop over registers; without unrolling they would be spilled. */
 #ifdef __clang__
 #    define UNROLLED
 #else
@@ -37,7 +37,7 @@ INLINE void store(tally_lanes l, tally_real *v)
     memcpy(v, &l, sizeof l);
 }
 
-/* a b + c, rounded once where the processor can. */
+/* a b + c, with a single rounding if the CPU has FMA. */
 INLINE tally_lanes multiply_add(tally_lanes a, tally_lanes b, tally_lanes c)
 {
 #if defined(__AVX512F__) && defined(TALLY_DOUBLE)

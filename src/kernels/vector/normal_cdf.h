@@ -1,4 +1,4 @@
-/* normal_cdf.h — the normal distribution: P(x), the chance of a value below x, and its density.
+/* normal_cdf.h — the standard normal distribution function P(x) and its density.
  *
  *     P(-x) = t (a1 + a2 t + ... + a5 t^4) e^(-x^2 / 2) / 2,  t = 1 / (1 + 0.3275911 x / sqrt 2)
  *

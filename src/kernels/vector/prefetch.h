@@ -1,20 +1,21 @@
-/* prefetch.h — memory that is fetched while sums are taken of what the cache has.
+/* prefetch.h — software prefetching during compute-bound loops.
  *
- * A processor fetches ahead of what is being read, and so rests while a product works on
- * one picture; then the product waits for the next.  Loops ask for it here, line by line. */
+ * The hardware prefetcher follows the current reads, so it idles while a loop works on
+ * one cached image, and the loop then stalls on the next.  The loops therefore request
+ * the next image here, a few cache lines at a time. */
 
 #ifndef TALLY_KERNELS_VECTOR_PREFETCH_H
 #define TALLY_KERNELS_VECTOR_PREFETCH_H
 
 #include "tally/layout.h"
 
-/* Values [at, end) of an array are wanted soon. */
+/* Values [at, end) of an array will be needed soon. */
 typedef struct tally_prefetch {
     const tally_real *array;
     size_t at, end;
 } tally_prefetch;
 
-/* The next lines of each, into the second cache. */
+/* Prefetches the next `lines` cache lines of both ranges into L2. */
 static inline void tally_prefetch_next(tally_prefetch a[2], size_t lines)
 {
     const size_t line = 64 / sizeof(tally_real);

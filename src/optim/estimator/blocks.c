@@ -1,4 +1,5 @@
-/* blocks.c — estimates that a network makes itself, block by block of its layers. */
+/* blocks.c — estimators that the network computes itself, one block of layers at a
+ * time. */
 
 #include "optim/estimator/blocks.h"
 

@@ -1,4 +1,5 @@
-/* blocks.h — estimates that a network makes itself, block by block of its layers. */
+/* blocks.h — estimators that the network computes itself, one block of layers at a
+ * time. */
 
 #ifndef TALLY_OPTIM_ESTIMATOR_BLOCKS_H
 #define TALLY_OPTIM_ESTIMATOR_BLOCKS_H
@@ -7,10 +8,10 @@
 
 #include "model/forward_gradient.h"
 
-/* Returns TALLY_UNSUPPORTED when e->of is no network. */
+/* Returns TALLY_UNSUPPORTED if e->of is not a network. */
 tally_status estimator_blocks_open(tally_estimator *e, const tally_detour *how);
 
-/* The gradient of an estimator that is no more than that. */
+/* The gradient callback for such an estimator. */
 tally_status estimator_blocks_gradient(tally_estimator *e, const tally_real *at,
                                        tally_samples s, tally_real *g, tally_listener l,
                                        tally_score *score);

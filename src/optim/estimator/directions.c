@@ -1,8 +1,9 @@
-/* directions.c — gradients from a few slopes, along directions that all ranks know.
+/* directions.c — a gradient estimate from directional derivatives along shared random
+ * directions.
  *
- * Signs have covariance I, as normal deviates do, with less noise in their products
- * (Spall, Multivariate Stochastic Approximation Using a Simultaneous Perturbation Gradient
- * Approximation, 1992), and 64 of them are one random number. */
+ * Random signs have covariance I, like normal vectors, but give a lower variance
+ * (Spall, Multivariate Stochastic Approximation Using a Simultaneous Perturbation
+ * Gradient Approximation, 1992), and one random number yields 64 of them. */
 
 #include "optim/estimator/directions.h"
 
@@ -38,7 +39,7 @@ void estimator_directions_close(estimator_directions *d)
     *d = (estimator_directions){0};
 }
 
-/* u[i] <- 1 or -1 by a coin of its own. */
+/* u[i] <- an independent random sign. */
 static void draw_signs(uint64_t seed, uint64_t step, size_t number, size_t n,
                        tally_real *u)
 {

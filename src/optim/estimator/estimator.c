@@ -1,6 +1,6 @@
 /* estimator.c — the family of estimators, and an objective whose gradient is estimated.
  *
- * Its layout, buffers and all but the gradient are those of the objective inside. */
+ * The objective wraps another and forwards everything except the gradient to it. */
 
 #include "optim/estimator/estimator.h"
 

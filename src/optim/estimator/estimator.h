@@ -1,4 +1,4 @@
-/* estimator.h — the tables of the built-in estimators, one a file. */
+/* estimator.h — the tables of the built-in estimators, one per file. */
 
 #ifndef TALLY_OPTIM_ESTIMATOR_ESTIMATOR_H
 #define TALLY_OPTIM_ESTIMATOR_ESTIMATOR_H

@@ -1,8 +1,8 @@
-/* exact.c — the gradient of the samples, as the objective has it.
+/* exact.c — the objective's own mini-batch gradient.
  *
  *     g <- sum over the samples of weight grad f(at)
  *
- * Nothing stands between the objective and who asks for its gradient. */
+ * It has no callback: the objective is called directly. */
 
 #include "optim/estimator/estimator.h"
 

@@ -1,18 +1,19 @@
-/* forward.c — a gradient from slopes that forward passes find.
+/* forward.c — forward gradient: an estimate from forward-mode directional derivatives.
  *
- *     of=activity    dw <- sum over rows of c <u, dy/dw>,  c the slope of a row's loss as
- *                    the outputs y of all layers move along u         (model/activity_perturbation.c)
+ *     of=activity    dw <- sum over samples of c <u, dy/dw>,  c the derivative of a
+ *                    sample's loss as the outputs y of all layers move along u
+ *                    (model/activity_perturbation.c)
  *     of=weight      g <- mean over directions u of <grad f(w), u> u
  *     of=direction   g <- <grad f(w), v> v / |v|^2,  v the gradient of local losses
  *
- * Ren et al. 2022, arXiv:2210.03310; Baydin, Pearlmutter, Syme, Wood and Torr, Gradients
- * without Backpropagation, 2022, arXiv:2202.08587; Silver, Goyal, Danihelka, Hessel and van
- * Hasselt, Learning by Directional Gradient Descent, 2022, whose v is a truncated gradient,
- * too.  u are signs.  The first two are unbiased: the noise of weight grows with the number
- * of weights, that of activity with the outputs of a layer.  The third is exact along v and
- * blind beside it.
+ * Ren et al. 2022, arXiv:2210.03310; Baydin, Pearlmutter, Syme, Wood and Torr,
+ * Gradients without Backpropagation, 2022, arXiv:2202.08587; Silver, Goyal, Danihelka,
+ * Hessel and van Hasselt, Learning by Directional Gradient Descent, 2022, whose v is a
+ * truncated gradient, too.  u are random signs.  The first two are unbiased: the
+ * variance of `weight` grows with the number of weights, that of `activity` with the
+ * outputs of a layer.  The third is exact along v and zero orthogonal to it.
  *
- * State: none.  Slopes are exact, not differences. */
+ * State: none.  Derivatives are exact, not finite differences. */
 
 #include "optim/estimator/blocks.h"
 #include "optim/estimator/directions.h"
@@ -67,7 +68,7 @@ static tally_status derivative(tally_estimator *e, const tally_real *at,
     return tally_slope_along(e->of, at, s, d->u, derivative);
 }
 
-/* v is of this rank's samples, as is what comes of it. */
+/* v and the result depend only on this rank's samples. */
 static tally_status project(tally_estimator *e, const tally_real *at, tally_samples s,
                             tally_real *g, tally_listener l, tally_score *score)
 {

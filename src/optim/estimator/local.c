@@ -1,10 +1,11 @@
-/* local.c — each block of layers learns by a loss of its own.
+/* local.c — greedy local learning: each block of layers has its own loss.
  *
  *     g <- dL_b/dw for the weights w of block b        model/forward_gradient.c has the losses
  *
  * Ren, Kornblith, Liao and Hinton, Scaling Forward Gradient With Local Losses, 2022,
- * arXiv:2210.03310; what judges a block is fixed: Mostafa et al. 2017, arXiv:1711.06756.
- * No slope crosses a block, so a layer need not wait for those above it.
+ * arXiv:2210.03310; the auxiliary classifiers are fixed: Mostafa et al. 2017,
+ * arXiv:1711.06756.  No gradient crosses a block boundary, so a layer need not wait for
+ * those above it.
  *
  * State: none. */
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- the rows of a rank ---- */
+/* ---- the samples of a rank ---- */
 
 static int by_row(const void *a, const void *b)
 {
@@ -72,7 +72,7 @@ tally_status estimator_shard_gradient(const tally_estimator *e, estimator_shard 
     return TALLY_OK;
 }
 
-/* One gradient under way; [0, low) still lacks what is known. */
+/* A gradient in progress; [0, low) still lacks the correction. */
 typedef struct passage {
     const tally_real *correction;
     tally_real *kept, *g;
@@ -97,7 +97,7 @@ static tally_status ready(void *context, tally_span s)
     return p->listener.ready ? p->listener.ready(p->listener.context, s) : TALLY_OK;
 }
 
-/* What the objective did not tell of is finished at the end. */
+/* Whatever the objective has not reported as ready is finished at the end. */
 tally_status estimator_last_pass(const tally_estimator *e, const tally_real *at,
                                  tally_samples s, const tally_real *correction,
                                  tally_real *kept, tally_real *g, tally_listener l,

@@ -1,13 +1,13 @@
-/* sag.c — the mean of what each row said when it last came.
+/* sag.c — SAG: the mean of the last gradient of every sample.
  *
- *     table[i] <- grad f_i(w)      for the rows i of a batch
+ *     table[i] <- grad f_i(w)      for the samples i of a batch
  *     g <- mean of the table
  *
- * Schmidt, Le Roux and Bach, Minimizing Finite Sums with the Stochastic Average Gradient,
- * 2013, arXiv:1309.2388; the table begins with the gradients at the first weights.
- * Biased towards the past, and less noisy than SAGA.
+ * Schmidt, Le Roux and Bach, Minimizing Finite Sums with the Stochastic Average
+ * Gradient, 2013, arXiv:1309.2388; the table starts with the gradients at the initial
+ * weights.  Biased by stale gradients, with lower variance than SAGA.
  *
- * State: a vector a row (table.c).  One gradient of each row of a batch. */
+ * State: one vector per sample (table.c).  One gradient per sample of a batch. */
 
 #include "optim/estimator/estimator.h"
 #include "optim/estimator/passes.h"

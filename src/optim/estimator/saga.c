@@ -1,13 +1,13 @@
-/* saga.c — the noise of a row, taken away by what the row said when it last came.
+/* saga.c — SAGA: variance reduction with a table of per-sample gradients.
  *
  *     g <- mean over the batch of (grad f_i(w) - table[i]) + mean of the table
  *     table[i] <- grad f_i(w)
  *
- * Defazio, Bach and Lacoste-Julien, SAGA, 2014, arXiv:1407.0202; the table begins
- * with the gradients at the first weights.  Unbiased, and its noise goes to 0 as w comes
- * to rest: a constant rate reaches the optimum of a strongly convex F.
+ * Defazio, Bach and Lacoste-Julien, SAGA, 2014, arXiv:1407.0202; the table starts with
+ * the gradients at the initial weights.  Unbiased, and its variance goes to 0 as w
+ * converges, so a constant learning rate reaches the optimum of a strongly convex F.
  *
- * State: a vector a row (table.c).  One gradient of each row of a batch. */
+ * State: one vector per sample (table.c).  One gradient per sample of a batch. */
 
 #include "optim/estimator/estimator.h"
 #include "optim/estimator/passes.h"

@@ -1,14 +1,14 @@
-/* sarah.c — a gradient of all rows, carried along by what each batch says of a step.
+/* sarah.c — SARAH: a full gradient, updated recursively with mini-batch differences.
  *
- *     now and then   g <- grad F(w)                             of all rows
+ *     periodically   g <- grad F(w)                             full gradient
  *     each step      g <- grad f(w; batch) - grad f(w'; batch) + g'
  *
- * where w' and g' are those of the step before.  Nguyen, Liu, Scheinberg and Takac, SARAH,
- * 2017, arXiv:1703.00102, with the last iterate.  Biased within a stretch,
- * less noisy than SVRG.
+ * where w' and g' are those of the step before.  Nguyen, Liu, Scheinberg and Takac,
+ * SARAH, 2017, arXiv:1703.00102, with the last iterate.  Biased within a period, with
+ * lower variance than SVRG.
  *
- * State: 2 vectors; each rank carries its own part of g, and the parts add up.  Two
- * gradients a step and, every `every` epochs, one of each row instead. */
+ * State: 2 vectors; each rank keeps its own part of g, and the parts add up.  Two
+ * gradients per step and, every `every` epochs, a full gradient instead. */
 
 #include "optim/estimator/estimator.h"
 #include "optim/estimator/passes.h"

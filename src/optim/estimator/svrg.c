@@ -1,15 +1,16 @@
-/* svrg.c — the noise of a batch, taken away by what it was at a snapshot.
+/* svrg.c — SVRG: variance reduction with the full gradient at a snapshot.
  *
- *     now and then   s <- w,  m <- grad F(s)                    of all rows
+ *     periodically   s <- w,  m <- grad F(s)                    full gradient
  *     each step      g <- grad f(w; batch) - grad f(s; batch) + m
  *
  * Johnson and Zhang, Accelerating Stochastic Gradient Descent using Predictive Variance
- * Reduction, 2013, with the last iterate as the snapshot.  g is unbiased, and its noise
- * goes to 0 with w - s: a constant rate reaches the optimum of a strongly convex F.
+ * Reduction, 2013, with the last iterate as the snapshot.  g is unbiased, and its
+ * variance goes to 0 with w - s, so a constant learning rate reaches the optimum of a
+ * strongly convex F.
  *
- * State: 2 vectors.  Two gradients a step and, every `every` epochs, one of each row;
- * then m travels as a gradient does.  A rank adds its share of m, so that the ranks'
- * gradients add up as always. */
+ * State: 2 vectors.  Two gradients per step and, every `every` epochs, a full gradient
+ * m, which is summed over the ranks.  Each rank adds its fraction of m, so that the
+ * ranks' gradients add up as usual. */
 
 #include "optim/estimator/estimator.h"
 #include "optim/estimator/passes.h"
@@ -38,7 +39,7 @@ static const tally_slot slots[] = {
 
 typedef struct inner {
     estimator_shard own;
-    tally_real *correction; /* owned: m's share - grad f(s; batch) */
+    tally_real *correction; /* owned: this rank's fraction of m - grad f(s; batch) */
 } inner;
 
 static tally_status open(tally_estimator *e)
@@ -52,7 +53,7 @@ static tally_status open(tally_estimator *e)
     return TALLY_FAIL(MEMORY, "no memory for %zu weights", e->of->layout.length);
 }
 
-/* Where a stretch of epochs begins. */
+/* Takes a snapshot at the start of each period. */
 static tally_status take_snapshot(tally_estimator *e, const tally_real *at,
                                   tally_samples s)
 {

@@ -1,9 +1,10 @@
-/* table.c — the last gradient of each row, for estimators that replace them one by one.
+/* table.c — a table of the last gradient of every sample, for SAG and SAGA.
  *
- *     table[i] <- grad f(at; row i)        for the rows i of a step
+ *     table[i] <- grad f(at; sample i)        for the samples i of a step
  *
- * A rank keeps those of its own rows, which come to no other one, and their sum / n: the
- * ranks' parts add up, and nothing travels.  State: a vector a row. */
+ * Each rank stores the gradients of its own samples, which no other rank draws, and
+ * their sum / n.  The ranks' parts add up, so the table needs no communication.  State:
+ * one vector per sample. */
 
 #include "optim/estimator/table.h"
 
@@ -24,7 +25,7 @@ const tally_slot estimator_table_slots[] = {
 
 typedef struct inner {
     estimator_shard own;
-    tally_real *fresh, *sum; /* owned: of one row; of the changes of a step */
+    tally_real *fresh, *sum; /* owned: one sample's gradient; the changes of a step */
 } inner;
 
 static tally_status allocate(tally_estimator *e, inner *x)
@@ -108,7 +109,7 @@ static tally_status update_one(tally_estimator *e, const tally_real *at,
     return TALLY_OK;
 }
 
-/* Each row by itself, so ranks need not take as many. */
+/* One sample at a time, so ranks may have different batch sizes. */
 static tally_status update_all(tally_estimator *e, const tally_real *at,
                                tally_samples s, tally_score *score)
 {

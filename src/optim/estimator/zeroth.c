@@ -1,14 +1,14 @@
-/* zeroth.c — a gradient from values of the loss alone.
+/* zeroth.c — a zeroth-order gradient estimate from finite differences of the loss.
  *
  *     g <- mean over directions u of (f(w + h u) - f(w - h u)) / 2h  u      central
  *                                    (f(w + h u) - f(w)) / h  u             forward
  *
- * Nesterov and Spokoiny, Random Gradient-Free Minimization of Convex Functions, 2017; with
- * signs for u, as by default, Spall 1992.  Its noise grows with the number of weights, so
- * rates are small.  Ranks draw the same directions: by exchange none each sends 8 bytes a
- * direction, whatever the size of the model.
+ * Nesterov and Spokoiny, Random Gradient-Free Minimization of Convex Functions, 2017;
+ * with random signs for u, as by default, Spall 1992.  Its variance grows with the
+ * number of weights, so learning rates must be small.  Ranks draw the same directions:
+ * with exchange none each sends 8 bytes per direction, whatever the size of the model.
  *
- * State: none, but room for 2 vectors.  Two values for each direction. */
+ * State: none, but 2 scratch vectors.  Two loss evaluations per direction. */
 
 #include "optim/estimator/directions.h"
 #include "optim/estimator/estimator.h"
@@ -36,7 +36,7 @@ static const tally_option options[] = {
 typedef struct inner {
     estimator_directions d;
     tally_score
-        score; /* of the step under way: where the weights are, or around them */
+        score; /* of the current step: at the weights, or averaged around them */
 } inner;
 
 static tally_status open(tally_estimator *e)
@@ -48,7 +48,7 @@ static tally_status open(tally_estimator *e)
     return estimator_directions_open(&x->d, e, o->directions);
 }
 
-/* *there <- the loss at `at` + far u */
+/* *result <- the loss at `at` + distance u */
 static tally_status evaluate(tally_estimator *e, const tally_real *at, tally_samples s,
                              double distance, tally_score *result)
 {
@@ -60,7 +60,7 @@ static tally_status evaluate(tally_estimator *e, const tally_real *at, tally_sam
     return e->of->ops->value(e->of, d->scratch, s, result);
 }
 
-/* What is seen on both sides stands for what is between them. */
+/* The mean of both losses serves as the loss at the center. */
 static tally_status central_difference(tally_estimator *e, const tally_real *at,
                                        tally_samples s, double *derivative)
 {

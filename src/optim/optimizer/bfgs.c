@@ -1,11 +1,11 @@
-/* bfgs.c — Newton's direction by an inverse Hessian that steps teach.
+/* bfgs.c — BFGS: quasi-Newton with a dense inverse Hessian.
  *
  *     H <- (I - s y' / <s, y>) H (I - y s' / <s, y>) + s s' / <s, y>
  *     w <- w - t H g,  t by a line search: quasi_newton.c
  *
  * Broyden, Fletcher, Goldfarb and Shanno, 1970; Nocedal and Wright, Numerical
- * Optimization, 2006, equations 6.17 and 6.20 (H begins as <s, y> / <y, y>).  A pair
- * counts when <s, y> > 1e-10.
+ * Optimization, 2006, equations 6.17 and 6.20 (H starts as <s, y> / <y, y>).  A pair is
+ * used if <s, y> > 1e-10.
  * State: H, the number of weights squared; for small models. */
 
 #include "kernels/vector/dot.h"

@@ -1,4 +1,4 @@
-/* dense.c — an inverse Hessian with all its entries, for bfgs and sr1. */
+/* dense.c — a dense inverse Hessian, for bfgs and sr1. */
 
 #include "optim/optimizer/dense.h"
 

@@ -1,4 +1,4 @@
-/* dense.h — an inverse Hessian with all its entries, for bfgs and sr1. */
+/* dense.h — a dense inverse Hessian, for bfgs and sr1. */
 
 #ifndef TALLY_OPTIM_OPTIMIZER_DENSE_H
 #define TALLY_OPTIM_OPTIMIZER_DENSE_H
@@ -19,7 +19,7 @@ void tally_dense_times(const tally_rule *r, double sign, const tally_real *v,
 
 tally_real *tally_dense_row(const tally_rule *r, size_t i);
 
-/* What a tally_curvature has: d <- -H g, -g before the first pair. */
+/* The `direct` of a tally_curvature: d <- -H g, or -g before the first pair. */
 void tally_dense_direct(tally_rule *r, const tally_real *g, tally_real *d);
 
 #endif

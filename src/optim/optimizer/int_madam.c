@@ -1,13 +1,13 @@
-/* int_madam.c — Madam on whole numbers: a weight is its sign and a level k.
+/* int_madam.c — integer Madam: a weight is its sign and a level k.
  *
  *     w = sign most exp(-unit k),    k in 0 ... levels - 1
  *     v, h and most as in multiplicative.c
  *     k <- k + round(h rate / unit) sign
  *
  * Bernstein et al., Learning Compositional Functions via Multiplicative Weight Updates,
- * 2020, arXiv:2006.14560, section 5 (B-bit Madam; 4096 levels are 12 bits).  A level is
- * read off its weight; weights begin at the levels nearest to them.  A gradient below
- * unit / (2 rate) root mean squares moves nothing.
+ * 2020, arXiv:2006.14560, section 5 (B-bit Madam; 4096 levels are 12 bits).  The level
+ * is recovered from the weight; initial weights are rounded to the nearest level.  A
+ * gradient below unit / (2 rate) root mean squares has no effect.
  * State: 1 vector and a number for each tensor.  Elementwise. */
 
 #include "kernels/vector/lanes.h"
@@ -18,7 +18,7 @@
 #include <tgmath.h>
 
 typedef struct int_madam {
-    tally_multiplicative of; /* first */
+    tally_multiplicative of; /* must be first */
     uint64_t levels;
     double unit;
 } int_madam;

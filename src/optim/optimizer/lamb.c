@@ -1,15 +1,15 @@
-/* lamb.c — Adam whose steps are as long as each tensor can bear.
+/* lamb.c — LAMB: Adam with a trust ratio per tensor.
  *
  *     m, v  as in two_moments.c
  *     u     <- m^ / (sqrt(v^) + epsilon) + decay w
  *     w     <- w - rate ||w|| / ||u|| u                 norms of each tensor
  *
- * You, Li, Reddi, Hseu, Kumar, Bhojanapalli, Song, Demmel, Keutzer and Hsieh, Large Batch
- * Optimization for Deep Learning: Training BERT in 76 minutes, 2019, arXiv:1904.00962,
- * Algorithm 2 with phi(z) = z.  Where nothing decays (biases, gains), and where w or u is
- * 0, the ratio is 1, as in the authors' code.
- * State: 2 vectors.  Whole: norms are of whole tensors.  u is computed twice, for its
- * norm and for the step, which is cheaper than to keep it. */
+ * You, Li, Reddi, Hseu, Kumar, Bhojanapalli, Song, Demmel, Keutzer and Hsieh, Large
+ * Batch Optimization for Deep Learning: Training BERT in 76 minutes, 2019,
+ * arXiv:1904.00962, Algorithm 2 with phi(z) = z.  For tensors without weight decay
+ * (biases, scales), and where w or u is 0, the ratio is 1, as in the authors' code.
+ * State: 2 vectors.  Not elementwise: it needs the norms of whole tensors.  u is
+ * computed twice, for its norm and for the step, which is cheaper than storing it. */
 
 #include "kernels/vector/dot.h"
 #include "optim/optimizer/rule.h"
@@ -31,7 +31,7 @@ static const tally_option options[] = {
 
 enum { BLOCK = 256 };
 
-/* The part of a tensor at hand: all start at its first weight. */
+/* A block of a tensor; all pointers start at its first weight. */
 typedef struct part {
     size_t n;
     const tally_real *m, *v, *w;

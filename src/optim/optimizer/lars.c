@@ -1,14 +1,14 @@
-/* lars.c — momentum whose rate is each tensor's own: what its weights can bear.
+/* lars.c — LARS: momentum SGD with a learning rate per tensor.
  *
  *     local <- trust ||w|| / (||g|| + decay ||w||)       of each tensor
  *     m     <- beta m + rate local (g + decay w)
  *     w     <- w - m
  *
  * You, Gitman and Ginsburg, Large Batch Training of Convolutional Networks, 2017,
- * arXiv:1708.03888, Algorithm 1.  Norms keep step and weights in proportion, whatever the
- * batch.  Where nothing decays (biases, gains), and where w or g is 0, local is 1 times
- * `free`: the authors' code, too, leaves those tensors out.
- * State: 1 vector.  Whole: norms are of whole tensors. */
+ * arXiv:1708.03888, Algorithm 1.  The ratio keeps the update proportional to the
+ * weights at any batch size.  For tensors without weight decay (biases, scales), and
+ * where w or g is 0, local is `free`; the authors' code also excludes those tensors.
+ * State: 1 vector.  Not elementwise: it needs the norms of whole tensors. */
 
 #include "kernels/vector/dot.h"
 #include "optim/optimizer/rule.h"

@@ -1,14 +1,14 @@
-/* lbfgs.c — Newton's direction from the last few steps and what they did to the gradient.
+/* lbfgs.c — L-BFGS: limited-memory quasi-Newton.
  *
  *     H_0 = <s, y> / <y, y> of the newest pair
- *     H   = H_0 updated by each pair (s, y), oldest first: never written out, see direct
+ *     H   = H_0 updated by each pair (s, y), oldest first: implicit, see direct
  *     w <- w - t H g,  t by a line search: quasi_newton.c
  *
- * Liu and Nocedal, On the Limited Memory BFGS Method for Large Scale Optimization, 1989;
- * Nocedal and Wright, Numerical Optimization, 2006, algorithms 7.4 and 7.5.  A pair counts
- * when <s, y> > 1e-10, as in PyTorch.  At its best with all rows in each step,
+ * Liu and Nocedal, On the Limited Memory BFGS Method for Large Scale Optimization,
+ * 1989; Nocedal and Wright, Numerical Optimization, 2006, algorithms 7.4 and 7.5.  A
+ * pair is used if <s, y> > 1e-10, as in PyTorch.  It works best with full batches,
  * --accumulate 0.
- * State: 2 `history` vectors.  Whole. */
+ * State: 2 `history` vectors.  Not elementwise. */
 
 #include "kernels/vector/dot.h"
 #include "optim/optimizer/quasi_newton.h"
@@ -20,7 +20,7 @@
 enum { PAIRS, S, Y, SY, HISTORY_MOST = 100 };
 
 typedef struct lbfgs {
-    tally_quasi_newton of; /* first */
+    tally_quasi_newton of; /* must be first */
     uint64_t history;
 } lbfgs;
 
@@ -40,7 +40,7 @@ static tally_status open(tally_rule *r)
     return tally_quasi_newton_open(r);
 }
 
-/* The k-th pair that was ever learned from, k = 0, 1, ... */
+/* Curvature pair k = 0, 1, ..., in a ring buffer. */
 typedef struct pair {
     tally_real *s, *y, *sy;
 } pair;

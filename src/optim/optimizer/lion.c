@@ -1,10 +1,11 @@
-/* lion.c — the sign of a momentum that the newest gradient weighs on more.
+/* lion.c — Lion: the sign of an interpolated momentum.
  *
  *     w <- w - rate (sign(beta1 m + (1 - beta1) g) + decay w)
  *     m <- beta2 m + (1 - beta2) g
  *
  * Chen et al., Symbolic Discovery of Optimization Algorithms, 2023, arXiv:2302.06675,
- * Algorithm 2.  All weights move equally far: a third of Adam's rate or less suits it.
+ * Algorithm 2.  All weights move equally far, so use at most a third of Adam's learning
+ * rate.
  * State: 1 vector.  Elementwise. */
 
 #include "optim/optimizer/decay.h"

@@ -1,12 +1,12 @@
-/* lns_madam.c — Madam on a logarithmic grid: exponents move by whole numbers.
+/* lns_madam.c — Madam on a logarithmic grid: exponents move by integers.
  *
  *     v, h as in multiplicative.c
  *     w <- w 2^(-rate round(h) sign(w)),    then within most
  *
  * Zhao, Dai, Venkatesan, Liu, Khailany, Dally and Anandkumar, Low-Precision Training in
  * Logarithmic Number System using Multiplicative Weight Update, 2021, arXiv:2106.13914.
- * With weights that are powers of 2^rate (1/128 has 128 to an octave) a step is a whole
- * number of the grid's, and nothing is rounded again.
+ * With weights that are powers of 2^rate (1/128 gives 128 per octave) a step is an
+ * integer number of grid points, so no further rounding occurs.
  * State: 1 vector and a number for each tensor.  Elementwise. */
 
 #include "optim/optimizer/multiplicative.h"

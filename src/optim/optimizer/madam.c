@@ -1,12 +1,12 @@
-/* madam.c — weights multiplied, by a factor that a normalised gradient decides.
+/* madam.c — Madam: multiplicative updates from the normalized gradient.
  *
  *     v, h as in multiplicative.c
  *     w <- w exp(-rate h sign(w)),    then within most
  *
  * Bernstein et al., Learning Compositional Functions via Multiplicative Weight Updates,
- * 2020, arXiv:2006.14560, Algorithm 1.  Signs never change, and a step is relative to each
- * weight: that is why one rate suits many networks.  Near the end steps stay as long as
- * the rate, so let a schedule shorten them.
+ * 2020, arXiv:2006.14560, Algorithm 1.  Signs never change, and a step is relative to
+ * each weight: that is why one learning rate suits many networks.  Steps do not shrink
+ * near a minimum, so use a decaying schedule.
  * State: 1 vector and a number for each tensor.  Elementwise. */
 
 #include "optim/optimizer/multiplicative.h"

@@ -1,12 +1,13 @@
-/* multiplicative.c — what Madam and its relatives share: they multiply weights.
+/* multiplicative.c — the multiplicative update that Madam and its variants share.
  *
  *     v <- beta v + (1 - beta) g^2
  *     h <- clip(g / sqrt(v / (1 - beta^t)), -clip, clip),    0 where v is 0
  *     most = bound sqrt(mean of w_0^2)                       of each tensor
  *
- * Bernstein, Zhao, Meister, Liu, Anandkumar and Yue, Learning Compositional Functions via
- * Multiplicative Weight Updates, 2020, arXiv:2006.14560, Algorithm 1.  A product cannot
- * move a weight from 0 nor change its sign, so zeros get a size before the first step. */
+ * Bernstein, Zhao, Meister, Liu, Anandkumar and Yue, Learning Compositional Functions
+ * via Multiplicative Weight Updates, 2020, arXiv:2006.14560, Algorithm 1.
+ * Multiplication cannot move a weight from 0 or change its sign, so zeros get a
+ * magnitude before the first step. */
 
 #include "optim/optimizer/multiplicative.h"
 

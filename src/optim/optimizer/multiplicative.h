@@ -1,14 +1,14 @@
-/* multiplicative.h — what Madam and its relatives share: they multiply weights. */
+/* multiplicative.h — the multiplicative update that Madam and its variants share. */
 
 #ifndef TALLY_OPTIM_OPTIMIZER_MULTIPLICATIVE_H
 #define TALLY_OPTIM_OPTIMIZER_MULTIPLICATIVE_H
 
 #include "tally/rule.h"
 
-/* The first members of their options. */
+/* Their option structs start with this. */
 typedef struct tally_multiplicative {
     double beta, clip;
-    double bound; /* of a weight, in first root mean squares of its tensor */
+    double bound; /* maximum weight, relative to its tensor's initial RMS */
     double zeros;
 } tally_multiplicative;
 
@@ -30,26 +30,26 @@ typedef struct tally_multiplicative {
         "most", TALLY_SHARED, TALLY_EACH_TENSOR                                        \
     }
 
-/* Gives zeros a size, with signs in turn, and fills "most". */
+/* Gives zero weights a magnitude with alternating signs, and fills "most". */
 tally_status tally_multiplicative_start(tally_rule *r, tally_real *w);
 
 enum { TALLY_MULTIPLICATIVE_BLOCK = 256 };
 
-/* Some weights of one tensor, which may grow to `most`. */
+/* A block of weights of one tensor, bounded by `most`. */
 typedef struct tally_multiplicative_piece {
     size_t first, count; /* count <= TALLY_MULTIPLICATIVE_BLOCK */
     tally_real most;
     tally_real h[TALLY_MULTIPLICATIVE_BLOCK]; /* their normalised gradients */
 } tally_multiplicative_piece;
 
-/* Moves v by g and calls `move` for each piece of s. */
+/* Updates v with g and calls `move` for each block of s. */
 void tally_multiplicative_walk(tally_rule *r, const tally_step *t, tally_span s,
                                const tally_real *g, tally_real *w,
                                void (*move)(tally_rule *r, const tally_step *t,
                                             tally_multiplicative_piece *p,
                                             tally_real *w));
 
-/* w <- w exp(-sign(w) p->h), within p->most: for what h was scaled to. */
+/* w <- w exp(-sign(w) p->h), clamped to p->most.  The caller has scaled h. */
 void tally_multiplicative_scale(const tally_multiplicative_piece *p, tally_real *w);
 
 #endif

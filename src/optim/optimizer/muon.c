@@ -1,17 +1,17 @@
-/* muon.c — momentum whose matrices are made orthogonal: no direction is preferred.
+/* muon.c — Muon: momentum orthogonalized by Newton-Schulz iteration.
  *
  *     m <- beta m + g,   u = g + beta m                 (u = m with nesterov=false)
  *     X <- u / ||u||,    five times  X <- a X + b (X X') X + c (X X')^2 X
  *     w <- w - rate (sqrt(max(1, rows / columns)) X + decay w)
  *
  * Jordan et al., Muon: An Optimizer for Hidden Layers in Neural Networks, 2024;
- * arXiv:2502.16982 for decay.  The iteration brings all singular values near 1 (to between
- * 0.7 and 1.2) by products of matrices alone.  Every tensor is a matrix of shape[0] rows;
- * a bias is one of a single column, all whose weights move equally far, where the authors
- * leave such tensors to Adam.
+ * arXiv:2502.16982 for decay.  The iteration brings all singular values near 1 (to
+ * between 0.7 and 1.2) with only matrix multiplications.  Every tensor is a matrix of
+ * shape[0] rows; a bias is a single column, whereas the authors leave such tensors to
+ * Adam.
  *
- * The matrices are dealt over the ranks: each makes some of them orthogonal and sends
- * them to the others.  State: 1 vector.  Whole: matrices are. */
+ * The matrices are distributed over the ranks: each orthogonalizes some and sends them
+ * to the others.  State: 1 vector.  Not elementwise: it needs whole matrices. */
 
 #include "kernels/gemm/gemm.h"
 #include "kernels/vector/dot.h"
@@ -33,11 +33,11 @@ static const tally_option options[] = {
     TALLY_OPTION(REAL, muon, decay, "0", "[0, inf)", "decoupled weight decay"),
     TALLY_END};
 
-/* r->inner.  The short side of a matrix is the one with fewer rows or columns. */
+/* r->inner.  The short side of a matrix is the smaller of its dimensions. */
 typedef struct workspace {
-    tally_real *x;            /* the matrices, as the weights lie */
-    tally_real *next;         /* as long as the longest of them */
-    tally_real *gram, *cubed; /* the greatest short side squared, each */
+    tally_real *x;            /* the matrices, in the layout of the weights */
+    tally_real *next;         /* the size of the largest one */
+    tally_real *gram, *cubed; /* each the square of the largest short side */
     tally_span *spans;        /* of the tensors */
 } workspace;
 
@@ -115,7 +115,7 @@ static void iterate(const tally_tensor *t, const workspace *r, const tally_real 
         tally_gemm_nn((tally_product){rows, columns, side}, x, r->gram, true, r->next);
 }
 
-/* One piece of dealt work: matrix k. */
+/* One work item for the ranks: matrix k. */
 static tally_status orthogonalize(void *of, size_t k)
 {
     const tally_rule *r = of;

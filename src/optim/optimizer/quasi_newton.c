@@ -1,17 +1,17 @@
-/* quasi_newton.c — what lbfgs, bfgs and sr1 share: a direction, a line search, a pair.
+/* quasi_newton.c — the step that lbfgs, bfgs and sr1 share.
  *
- *     d <- -H g                        H: what is known of the inverse Hessian
+ *     d <- -H g                        H: the inverse Hessian approximation
  *     t <- rate, or where the strong Wolfe conditions hold (wolfe.c)
  *     s <- t d,  w <- w + s
- *     y <- grad f(w) - g               H learns from (s, y)
+ *     y <- grad f(w) - g               H is updated with (s, y)
  *
  * Nocedal and Wright, Numerical Optimization, 2006, algorithm 6.1.  Both gradients of a
- * pair, and all losses of a search, are of the step's own samples: else y would hold what
- * batches differ in.  While nothing is known the first try is min(1, 1 / |g|_1) times the
- * rate, as in PyTorch.  All that is known is dropped when a direction hardly descends, as
- * some of sr1 do, which then gives way to -g, and when no place along it is lower.
+ * pair, and all losses of a search, use the step's own batch; otherwise y would contain
+ * sampling noise.  Before the first pair the initial step is min(1, 1 / |g|_1) times
+ * the learning rate, as in PyTorch.  H is reset if the direction barely descends, which
+ * happens with sr1 (-g is used instead), or if the line search finds no lower loss.
  *
- * Each look costs a gradient of the step's samples and its exchange. */
+ * Each evaluation costs a gradient of the batch and its synchronization. */
 
 #include "optim/optimizer/quasi_newton.h"
 
@@ -27,7 +27,7 @@ typedef struct line_state {
     const tally_oracle *oracle;
     size_t length;
     const tally_real *from;             /* w before the step */
-    tally_real *d, *to, *g, *workspace; /* `to` and g: of the last look, at t */
+    tally_real *d, *to, *g, *workspace; /* `to` and g: from the last evaluation, at t */
     double t;
 } line_state;
 
@@ -56,7 +56,7 @@ static tally_status evaluate(void *context, double t, double *f, double *slope)
     return TALLY_OK;
 }
 
-/* The sum and the greatest of absolute values. */
+/* The L1 norm and the maximum norm. */
 static void norms(const tally_real *v, size_t n, double *sum, double *most)
 {
     *sum = *most = 0;
@@ -68,7 +68,8 @@ static void norms(const tally_real *v, size_t n, double *sum, double *most)
     }
 }
 
-/* The slope along d, which becomes -g, and nothing known, where it hardly descends. */
+/* Returns the directional derivative along d.  If d barely descends, it becomes -g and
+ * H is reset. */
 static double ensure_descent(line_state *x, const tally_real *g, double *pairs)
 {
     size_t n = x->length;

@@ -1,22 +1,23 @@
-/* quasi_newton.h — what lbfgs, bfgs and sr1 share: a direction, a line search, a pair. */
+/* quasi_newton.h — the step that lbfgs, bfgs and sr1 share. */
 
 #ifndef TALLY_OPTIM_OPTIMIZER_QUASI_NEWTON_H
 #define TALLY_OPTIM_OPTIMIZER_QUASI_NEWTON_H
 
 #include "tally/rule.h"
 
-/* What a rule knows of the inverse Hessian H. */
+/* An optimizer's approximation H of the inverse Hessian. */
 typedef struct tally_curvature {
-    /* d <- -H g; -g as long as nothing is known. */
+    /* d <- -H g; -g before the first pair. */
     void (*direct)(tally_rule *r, const tally_real *g, tally_real *d);
-    /* A step s changed the gradient by y.  room: as long. */
+    /* Updates H: step s changed the gradient by y.  workspace: a vector of the same
+     * length. */
     void (*learn)(tally_rule *r, const tally_real *s, const tally_real *y,
                   tally_real *workspace);
 } tally_curvature;
 
 typedef enum tally_search { TALLY_SEARCH_WOLFE, TALLY_SEARCH_NONE } tally_search;
 
-/* The first member of their options, and its option. */
+/* Their option structs start with this. */
 typedef struct tally_quasi_newton {
     int search; /* a tally_search */
 } tally_quasi_newton;
@@ -25,7 +26,7 @@ typedef struct tally_quasi_newton {
     TALLY_OPTION(CHOICE, tally_quasi_newton, search, "wolfe", "wolfe|none",            \
                  "line search: strong Wolfe conditions, or none (step by --lr)")
 
-/* Their first slot: how many pairs they have learned from. */
+/* Their first slot: the number of pairs used so far. */
 #define TALLY_QUASI_NEWTON_SLOT                                                        \
     {                                                                                  \
         "pairs", TALLY_SHARED, TALLY_ONCE                                              \

@@ -1,4 +1,4 @@
-/* swats.c — Adam that turns into momentum when it knows the rate for it.
+/* swats.c — SWATS: starts with Adam and switches to momentum SGD.
  *
  *     p   <- Adam's step;  w <- w + p
  *     c   <- <p, p> / -<p, g>           the rate at which SGD would go as far along p
@@ -6,11 +6,11 @@
  *     when c is within `close` of l / (1 - beta2^t), t > 1, that rate is L; from then on
  *     m <- beta1 m + g,  w <- w - (1 - beta1) L m
  *
- * Keskar and Socher, Improving Generalization Performance by Switching from Adam to SGD,
- * 2017, arXiv:1712.07628, Algorithm 1.  Departures: L must be above 0, and it is kept as
- * a multiple of the rate at the switch, so that a schedule goes on to act.
- * State: 2 vectors and 2 numbers, of which "sgd" is 0 before the switch.  Whole: its
- * products are of all weights. */
+ * Keskar and Socher, Improving Generalization Performance by Switching from Adam to
+ * SGD, 2017, arXiv:1712.07628, Algorithm 1.  Departures: L must be above 0, and it is
+ * kept as a multiple of the rate at the switch, so that a schedule still applies.
+ * State: 2 vectors and 2 numbers, of which "sgd" is 0 before the switch.  Not
+ * elementwise: its dot products span all weights. */
 
 #include "kernels/vector/dot.h"
 #include "optim/optimizer/rule.h"
@@ -47,7 +47,7 @@ typedef struct coefficients {
     tally_real keep1, rest1, keep2, rest2, step, epsilon;
 } coefficients;
 
-/* p <- the step of n weights, all of them from the same index on. */
+/* p <- Adam's update for n weights; all arrays start at the same index. */
 static void step_of(size_t n, coefficients a, const tally_real *restrict g,
                     tally_real *restrict m, tally_real *restrict v,
                     tally_real *restrict p)
@@ -59,7 +59,7 @@ static void step_of(size_t n, coefficients a, const tally_real *restrict g,
     }
 }
 
-/* Returns the rate at which SGD would go as far; 0 when p says nothing about it. */
+/* Takes Adam's step and returns the SGD learning rate c; 0 if it is undefined. */
 static double move_as_adam(tally_rule *r, const tally_step *t, const tally_real *g,
                            tally_real *w)
 {

@@ -1,22 +1,23 @@
-/* third_order.c — gradient descent that leaves saddles, also those without curvature.
+/* third_order.c — gradient descent that escapes saddle points, also degenerate ones.
  *
  *     |g| > still    w <- w - rate g
- *     else           a way out u of length 1, then the longest of reach, reach / 2, ...
+ *     else           a unit escape direction, then the longest of reach, reach / 2, ...
  *                    at which the loss is lower
  *
- * A way out is sought from `draws` random directions.  Each is first freed of what curves
- * up, by u <- u - H u / c with c the greatest curvature met.  If the loss curves down
- * along it, that is the way.  If it does not curve, the third derivative decides,
+ * The search starts from `draws` random directions.  Positive curvature is removed from
+ * each by u <- u - H u / c, with c the largest curvature seen.  A direction of negative
+ * curvature is an escape direction.  If the curvature is zero, the third derivative
+ * decides,
  *
  *     T(u, u, .) = (H(w + h u) u - H(w - h u) u) / 2h
- *     u <- 2 |T(u, u, .)| u - T(u, u, .), made as long as before
+ *     u <- 2 |T(u, u, .)| u - T(u, u, .), normalized
  *
- * and the way is the one along which T(u, u, u) is most negative.
+ * and the direction is the one for which T(u, u, u) is most negative.
  *
  * Anandkumar and Ge, Efficient Approaches for Escaping Higher Order Saddle Points in
- * Non-convex Optimization, 2016, arXiv:1602.05908: algorithm 2 in its parts.  Departures:
- * plain descent in the place of cubic Newton steps while there is a gradient; the subspace
- * where the Hessian vanishes is reached by products with it, never written out.
+ * Non-convex Optimization, 2016, arXiv:1602.05908: after algorithm 2.  Departures:
+ * plain descent instead of cubic Newton steps while there is a gradient; the Hessian's
+ * null space is found with Hessian-vector products, without forming the matrix.
  * State: none. */
 
 #include "kernels/random/random.h"
@@ -70,7 +71,7 @@ static void close(tally_rule *r)
     free(x);
 }
 
-/* One search for a way out. */
+/* One search for an escape direction. */
 typedef struct search {
     const third_order *o;
     const tally_oracle *oracle;
@@ -102,7 +103,8 @@ static void random_direction(const search *x, uint64_t step, uint64_t k)
     normalise(u, x->n);
 }
 
-/* Frees u of what curves up.  *curve <- <u, H u>, 0 where that is no more than noise. */
+/* Removes positive curvature from u.  *curve <- <u, H u>, or 0 if that is only
+ * noise. */
 static tally_status remove_positive_curvature(const search *x, double *curve)
 {
     tally_real *u = x->workspace->u, *hu = x->workspace->product;
@@ -140,7 +142,7 @@ static tally_status differentiate(const search *x, double *third)
     return TALLY_OK;
 }
 
-/* Turns u to where the third derivative falls fastest. */
+/* Rotates u toward the most negative third derivative. */
 static tally_status descend_third(const search *x, double *third)
 {
     tally_real *u = x->workspace->u, *slope = x->workspace->product;
@@ -156,7 +158,8 @@ static tally_status descend_third(const search *x, double *third)
     return TALLY_OK;
 }
 
-/* room->best <- the way out that falls fastest; *fall <- how fast, below 0. */
+/* workspace->best <- the steepest escape direction; *descent <- its derivative, below
+ * 0. */
 static tally_status find_escape(const search *x, uint64_t step, double *descent)
 {
     bool curved = false;

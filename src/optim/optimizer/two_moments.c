@@ -1,4 +1,4 @@
-/* two_moments.c — a step by the mean gradient over its root mean square.
+/* two_moments.c — the Adam update.
  *
  *     g <- g + l2 w
  *     m <- beta1 m + (1 - beta1) g
@@ -6,8 +6,8 @@
  *     w <- w - rate decay w - rate / (1 - beta1^t) m / (sqrt(v / (1 - beta2^t)) + eps)
  *
  * Kingma and Ba, Adam: A Method for Stochastic Optimization, 2015, arXiv:1412.6980,
- * Algorithm 1.  Both corrections are made in double, once a call, from the step's
- * number alone; one pass over g, m, v and w. */
+ * Algorithm 1.  Both bias corrections are computed in double, once per call, from the
+ * step number; one pass over g, m, v and w. */
 
 #include "optim/optimizer/two_moments.h"
 

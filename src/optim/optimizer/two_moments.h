@@ -1,4 +1,4 @@
-/* two_moments.h — the arithmetic that adam and its relatives share. */
+/* two_moments.h — the arithmetic that adam and its variants share. */
 
 #ifndef TALLY_OPTIM_OPTIMIZER_TWO_MOMENTS_H
 #define TALLY_OPTIM_OPTIMIZER_TWO_MOMENTS_H
@@ -8,14 +8,14 @@
 typedef struct tally_two_moments {
     double beta1, beta2, epsilon;
     double l2;    /* coupled: added to the gradient */
-    double decay; /* decoupled: beside the step */
+    double decay; /* decoupled weight decay */
 } tally_two_moments;
 
-/* Slots "m" and "v", for the table of a rule. */
+/* Slots "m" and "v", for an optimizer's table. */
 extern const tally_slot tally_two_moments_slots[];
 
-/* What a step multiplies by.  step: the rate with the correction of m; root: 1 /
- * sqrt(1 - beta2^t). */
+/* The coefficients of one step.  step: the learning rate with the bias correction of m;
+ * root: 1 / sqrt(1 - beta2^t). */
 typedef struct tally_two_moments_weights {
     tally_real beta1, rest1, beta2, rest2, epsilon, step, root;
 } tally_two_moments_weights;

@@ -1,11 +1,11 @@
-/* wolfe.c — how far to go along a direction: the strong Wolfe conditions.
+/* wolfe.c — a line search for the strong Wolfe conditions.
  *
- *     f(t) <= f(0) + 1e-4 t f'(0)      low enough
- *     |f'(t)| <= 0.9 |f'(0)|           flat enough
+ *     f(t) <= f(0) + 1e-4 t f'(0)      sufficient decrease
+ *     |f'(t)| <= 0.9 |f'(0)|           curvature
  *
- * Nocedal and Wright, Numerical Optimization, 2006, algorithms 3.5 (go on until a minimum
- * lies between two places) and 3.6 (close in on it), with the cubic of equation 3.59.
- * Steps are held to what PyTorch's L-BFGS allows, so that paths can be compared. */
+ * Nocedal and Wright, Numerical Optimization, 2006, algorithms 3.5 (bracketing) and 3.6
+ * (zoom), with the cubic of equation 3.59.  Steps are limited as in PyTorch's L-BFGS,
+ * so that trajectories can be compared. */
 
 #include "optim/optimizer/wolfe.h"
 
@@ -27,7 +27,7 @@ static tally_status look(search *x, double t, tally_line_point *at)
     return x->line->look(x->line->context, t, &at->f, &at->slope);
 }
 
-/* So is what is not finite. */
+/* A non-finite value fails too. */
 static bool fails_armijo(const search *x, const tally_line_point *at)
 {
     return !(at->f <= x->start.f + 1e-4 * at->t * x->start.slope);
@@ -38,8 +38,8 @@ static bool meets_curvature(const search *x, const tally_line_point *at)
     return fabs(at->slope) <= -0.9 * x->start.slope;
 }
 
-/* Where the cubic with these values and slopes is lowest, within bounds; their middle
- * when it is so nowhere. */
+/* The minimizer of the interpolating cubic, clamped to the bounds; their midpoint if it
+ * has none. */
 static double cubic_minimum(const tally_line_point *a, const tally_line_point *b,
                             double least, double most)
 {
@@ -54,8 +54,8 @@ static double cubic_minimum(const tally_line_point *a, const tally_line_point *b
     return fmin(fmax(t, least), most);
 }
 
-/* Goes on until a minimum lies between *low, which is low enough, and *high; true in
- * *done: *low will do. */
+/* Extends the step until a minimum lies between *low, which has sufficient decrease,
+ * and *high.  *done: *low meets both conditions. */
 static tally_status bracket(search *x, double first, tally_line_point *low,
                             tally_line_point *high, bool *done)
 {
@@ -78,7 +78,7 @@ static tally_status bracket(search *x, double first, tally_line_point *low,
     return TALLY_OK;
 }
 
-/* Between both, and not twice in a row within a tenth of an end. */
+/* A step inside the bracket, never twice in a row within a tenth of an end. */
 static double next_trial(const tally_line_point *low, const tally_line_point *high,
                          bool *close)
 {

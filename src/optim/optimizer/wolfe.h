@@ -1,11 +1,11 @@
-/* wolfe.h — how far to go along a direction. */
+/* wolfe.h — a line search for the strong Wolfe conditions. */
 
 #ifndef TALLY_OPTIM_OPTIMIZER_WOLFE_H
 #define TALLY_OPTIM_OPTIMIZER_WOLFE_H
 
 #include "tally/status.h"
 
-/* A function of one number, and what it is there. */
+/* A function of the step length t, with its derivative. */
 typedef struct tally_line {
     tally_status (*look)(void *context, double t, double *f, double *slope);
     void *context;
@@ -15,13 +15,13 @@ typedef struct tally_line_point {
     double t, f, slope;
 } tally_line_point;
 
-/* Moves *at, which is where t = 0 and the slope below 0, to where the strong Wolfe
- * conditions hold, or to the lowest place seen when 26 looks have not found such a one.
+/* Moves *at, which starts at t = 0 with a negative derivative, to a point that meets
+ * the strong Wolfe conditions, or to the lowest point of 26 evaluations.
  *
- * first   where to look first
- * reach   how far the point moves when t grows by 1: intervals below 1e-9 are not cut
+ * first  the initial step length
+ * reach  distance moved per unit of t; the search stops at intervals below 1e-9
  *
- * Returns what look returns. */
+ * Returns the status of line->look. */
 tally_status tally_wolfe(const tally_line *line, double first, double reach,
                          tally_line_point *at);
 

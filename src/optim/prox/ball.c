@@ -1,4 +1,4 @@
-/* ball.c — groups of weights whose norm is too great are shortened.
+/* ball.c — max-norm constraint: projects each group of weights onto a ball.
  *
  *     w_G <- w_G min(1, radius / ||w_G||)
  *
@@ -12,7 +12,7 @@
 #include <stddef.h>
 
 typedef struct ball {
-    int of; /* first */
+    int of; /* must be first */
     double radius;
 } ball;
 

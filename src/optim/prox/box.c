@@ -1,9 +1,9 @@
-/* box.c — every weight stays between two bounds.
+/* box.c — box constraint: clamps every weight.
  *
  *     w_i <- the number nearest to w_i in [least, most]
  *
- * Arjovsky, Chintala and Bottou, Wasserstein GAN, 2017, arXiv:1701.07875, bound their
- * critic so. */
+ * Arjovsky, Chintala and Bottou, Wasserstein GAN, 2017, arXiv:1701.07875, clip the
+ * weights of their critic this way. */
 
 #include "optim/prox/prox.h"
 

@@ -1,10 +1,10 @@
-/* elastic.c — exact zeros as after soft, and all weights shorter: the elastic net.
+/* elastic.c — the elastic net: soft thresholding and shrinkage.
  *
  *     P(w) = l1 sum_i |w_i| + l2 / 2 sum_i w_i^2
  *     w_i <- sign(w_i) max(|w_i| - rate l1, 0) / (1 + rate l2)
  *
- * Zou and Hastie, Regularization and Variable Selection via the Elastic Net, 2005.  With
- * l1=0 it is ridge regression by its closed form. */
+ * Zou and Hastie, Regularization and Variable Selection via the Elastic Net, 2005.
+ * With l1=0 it is ridge regression in closed form. */
 
 #include "optim/prox/prox.h"
 

@@ -1,16 +1,17 @@
-/* group.c — whole groups of weights become 0 together: neurons, or inputs.
+/* group.c — group lasso: sets whole neurons or inputs to 0.
  *
  *     P(w) = strength times the sum of the groups' norms
  *     w_G <- max(1 - rate strength / ||w_G||, 0) w_G
  *
- * Yuan and Lin, Model Selection and Estimation in Regression with Grouped Variables, 2006. */
+ * Yuan and Lin, Model Selection and Estimation in Regression with Grouped Variables,
+ * 2006. */
 
 #include "optim/prox/prox.h"
 
 #include <stddef.h>
 
 typedef struct group {
-    int of; /* first */
+    int of; /* must be first */
     double strength;
 } group;
 

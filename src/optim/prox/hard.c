@@ -1,10 +1,10 @@
-/* hard.c — small weights become exactly 0, the others stay: the prox of a count.
+/* hard.c — hard thresholding, the proximal operator of the L0 penalty.
  *
  *     P(w) = strength times the number of weights that are not 0
  *     w_i <- w_i where w_i^2 > 2 rate strength, else 0
  *
- * Blumensath and Davies, Iterative Thresholding for Sparse Approximations, 2008.  P is not
- * convex: what comes of it depends on where weights begin. */
+ * Blumensath and Davies, Iterative Thresholding for Sparse Approximations, 2008.  P is
+ * not convex, so the result depends on the initial weights. */
 
 #include "optim/prox/prox.h"
 

@@ -1,14 +1,14 @@
-/* lns.c — weights of few bits: a sign, and a whole number for the logarithm.
+/* lns.c — quantizes weights to a logarithmic number system.
  *
  *     w_i <- sign(w_i) 2^(e_i / factor)
  *     e_i  = round(factor log2 |w_i|), within (top - 2^(bits - 1), top]
  *
- * top / factor is the first whole number above log2 of the greatest |w|, so that the grid
- * stays where it is while weights grow.  Zhao, Dai, Venkatesan, Liu, Khailany, Dally and
- * Anandkumar, Low-Precision Training in Logarithmic Number System using Multiplicative
- * Weight Update, 2021, arXiv:2106.13914, section 4: updates need finer weights than
- * products do.  A step below half a distance of the grid is lost: lns_madam has none at
- * the rate 1 / factor.  0 stays 0. */
+ * top / factor is the first integer above log2 of the largest |w|, so that the grid
+ * stays where it is while weights grow.  Zhao, Dai, Venkatesan, Liu, Khailany, Dally
+ * and Anandkumar, Low-Precision Training in Logarithmic Number System using
+ * Multiplicative Weight Update, 2021, arXiv:2106.13914, section 4: updates need finer
+ * weights than matrix multiplications do.  An update below half the grid spacing is
+ * lost; lns_madam has none at learning rate 1 / factor.  0 stays 0. */
 
 #include "kernels/vector/lanes.h"
 #include "optim/prox/prox.h"

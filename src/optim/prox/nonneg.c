@@ -1,9 +1,9 @@
-/* nonneg.c — weights below 0 become 0.
+/* nonneg.c — non-negativity constraint.
  *
  *     w_i <- max(w_i, 0)
  *
- * The nearest point without negative weights, as in Lee and Seung, Learning the Parts of
- * Objects by Non-negative Matrix Factorization, 1999.  Biases stay free. */
+ * The projection onto non-negative weights, as in Lee and Seung, Learning the Parts of
+ * Objects by Non-negative Matrix Factorization, 1999.  Biases are unconstrained. */
 
 #include "optim/prox/prox.h"
 

@@ -1,4 +1,4 @@
-/* prox.c — the family of proximal steps, on the tensors that decay. */
+/* prox.c — the family of proximal operators, applied to tensors with weight decay. */
 
 #include "optim/prox/prox.h"
 

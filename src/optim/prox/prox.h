@@ -1,4 +1,4 @@
-/* prox.h — the tables of the built-in proximal steps, one a file. */
+/* prox.h — the tables of the built-in proximal operators, one per file. */
 
 #ifndef TALLY_OPTIM_PROX_PROX_H
 #define TALLY_OPTIM_PROX_PROX_H
@@ -9,7 +9,7 @@
 #include "optim/prox/list.def"
 #undef PROX
 
-/* What the options of a group begin with. */
+/* The first option of every operator that works on groups. */
 #define TALLY_PROX_OF(type, initial)                                                   \
     TALLY_OPTION(CHOICE, type, of, initial, "row|column|tensor",                       \
                  "a group: the weights of one output, of one input, or of the tensor")

@@ -1,10 +1,10 @@
-/* simplex.c — groups of weights are shares: none below 0, and together `sum`.
+/* simplex.c — projects each group of weights onto the simplex with total `sum`.
  *
  *     w_i <- max(w_i - theta, 0),  theta such that they add up to sum
  *
  * Michelot, A Finite Algorithm for Finding the Projection of a Point onto the Canonical
- * Simplex of R^n, 1986: theta from all weights, then again and again from those above the
- * last theta, until none falls out.  Needs no memory, where sorting would. */
+ * Simplex of R^n, 1986: theta from all weights, then repeatedly from those above the
+ * last theta, until none drops out.  Unlike sorting, it needs no memory. */
 
 #include "optim/prox/prox.h"
 
@@ -12,7 +12,7 @@
 #include <stddef.h>
 
 typedef struct simplex {
-    int of; /* first */
+    int of; /* must be first */
     double sum;
 } simplex;
 

@@ -1,12 +1,12 @@
-/* soft.c — small weights become exactly 0, the others come nearer: the prox of L1.
+/* soft.c — soft thresholding, the proximal operator of the L1 penalty.
  *
  *     P(w) = strength sum_i |w_i|
  *     w_i <- sign(w_i) max(|w_i| - rate strength, 0)
  *
  * Tibshirani, Regression Shrinkage and Selection via the Lasso, 1996; with gradient
- * descent, `--rule sgd`, it is ISTA, with `--rule nesterov:form=convex` FISTA: Beck and
- * Teboulle, A Fast Iterative Shrinkage-Thresholding Algorithm for Linear Inverse Problems,
- * 2009. */
+ * descent, `--optimizer sgd`, it is ISTA, with `--optimizer nesterov:form=convex`
+ * FISTA: Beck and Teboulle, A Fast Iterative Shrinkage-Thresholding Algorithm for
+ * Linear Inverse Problems, 2009. */
 
 #include "optim/prox/prox.h"
 

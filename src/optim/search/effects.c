@@ -1,9 +1,9 @@
-/* effects.c — first-order effects by the model that search gaussian has.
+/* effects.c — first-order Sobol indices from the Gaussian process of search gaussian.
  *
  *     share_d = Var_{x_d}( E[ m(x) | x_d ] ) / Var( m(x) )
  *
- * with m the mean of the process and x uniform over the cube (Sobol 1993; Hutter et al. 2014
- * do the same with a forest).  What the shares leave is what ranges do together. */
+ * with m the mean of the process and x uniform over the cube (Sobol 1993; Hutter et al.
+ * 2014 do the same with a forest).  The remaining variance is due to interactions. */
 
 #include "optim/search/effects.h"
 
@@ -41,7 +41,7 @@ static double position_of(const tally_range *r, size_t i)
     return (fmin(floor(position * r->count), r->count - 1) + 0.5) / r->count;
 }
 
-/* x <- a point of the cube. */
+/* x <- a random point of the unit cube. */
 static void draw(const tally_search *s, size_t i, double *x)
 {
     for (size_t d = 0; d < s->range_count; d++) {
@@ -52,7 +52,7 @@ static void draw(const tally_search *s, size_t i, double *x)
     }
 }
 
-/* loss <- means of m at the places of range d, over the rest of the cube. */
+/* loss <- the mean of m at each grid position of range d, over the other ranges. */
 static void find_one(const tally_search *s, const tally_gp *p, size_t d,
                      double loss[TALLY_EFFECT_PLACES])
 {

@@ -1,13 +1,12 @@
-/* gaussian.c — Bayesian optimisation: where a Gaussian process of the losses so far expects
- * the most improvement.
+/* gaussian.c — Bayesian optimisation: maximizes the expected improvement under a
+ * Gaussian process of the losses.
  *
  *     EI(x) = (f - m(x) - xi) Phi(z) + s(x) phi(z),   z = (f - m(x) - xi) / s(x)
  *
- * with f the best loss, m and s the mean and deviation at x.  Jones, Schonlau and Welch 1998;
- * Snoek et al. 2012, arXiv:1206.2944.  A trial that is under way stands there with the mean
- * of all losses, so that no other goes to the same place (Ginsbourger et al. 2010, the
- * constant liar).
- */
+ * with f the best loss, m and s the mean and standard deviation at x.  Jones, Schonlau
+ * and Welch 1998; Snoek et al. 2012, arXiv:1206.2944.  A running trial enters with the
+ * mean of all losses, so that no other is placed at the same point (Ginsbourger et al.
+ * 2010, the constant liar). */
 
 #include "kernels/random/random.h"
 #include "optim/search/gp.h"
@@ -31,11 +30,11 @@ static const tally_option options[] = {
 
 enum { DRAWN = 600, NEAR = 200, STEPS = 30 };
 
-/* What a choice is made with. */
+/* The state of one proposal. */
 typedef struct choice {
     const tally_search *search;
     tally_gp gp;
-    double best, margin; /* of the losses that the process has seen */
+    double best, margin; /* in the units of the transformed losses */
     size_t trial;
     uint64_t draws;
 } choice;
@@ -56,7 +55,7 @@ static double expected_improvement(const choice *c, const double *x)
     return gain * erfc(-z * M_SQRT1_2) / 2 + s * exp(-z * z / 2) / sqrt(2 * M_PI);
 }
 
-/* at <- x where that is better. */
+/* at <- x if its expected improvement exceeds *most. */
 static void keep_better(const choice *c, const double *x, double *at, double *most)
 {
     double gain = expected_improvement(c, x);
@@ -66,7 +65,8 @@ static void keep_better(const choice *c, const double *x, double *at, double *mo
     memcpy(at, x, c->search->range_count * sizeof *at);
 }
 
-/* x <- beside `from`, by up to `far` in each coordinate; words are drawn anew now and then. */
+/* x <- `from`, moved by up to `radius` per coordinate.  Categories are redrawn with
+ * that probability. */
 static void perturb(choice *c, const double *from, double radius, double *x)
 {
     const tally_search *s = c->search;
@@ -81,7 +81,7 @@ static void perturb(choice *c, const double *from, double radius, double *x)
     }
 }
 
-/* Words are seen where tally_search_start will put them. */
+/* Moves categorical coordinates to the centers that tally_search_start will use. */
 static void snap_categories(const tally_search *s, double *x)
 {
     for (size_t d = 0; d < s->range_count; d++) {
@@ -91,8 +91,8 @@ static void snap_categories(const tally_search *s, double *x)
     }
 }
 
-/* Among places all over the cube, others around the best trial, and then closer and closer
- * to the best of these. */
+/* Tries random points in the cube, then points around the best trial, then refines the
+ * best candidate by local search. */
 static void maximize_improvement(choice *c, double *at)
 {
     const tally_search *s = c->search;
@@ -120,7 +120,7 @@ static void maximize_improvement(choice *c, double *at)
     }
 }
 
-/* Trials under way are added to the n that have ended. */
+/* Appends the running trials to the n finished ones. */
 static size_t add_pending(const tally_search *s, double *x, double *y, size_t n)
 {
     size_t ended = n;

@@ -1,4 +1,4 @@
-/* gp.c — a Gaussian process of some hundred places. */
+/* gp.c — Gaussian process regression for a few hundred points. */
 
 #include "optim/search/gp.h"
 
@@ -52,7 +52,7 @@ static tally_status reserve(tally_gp *p, size_t n)
     return TALLY_OK;
 }
 
-/* ---- what is known ---- */
+/* ---- the posterior ---- */
 
 /* factor <- L of K = L L'. */
 static tally_status factorise(tally_gp *p)
@@ -115,7 +115,7 @@ double tally_gp_predict(const tally_gp *p, const double *x, double *deviation)
     return mean;
 }
 
-/* ---- lengths and noise ---- */
+/* ---- hyperparameters: length scales and noise ---- */
 
 static double log_normal_penalty(double x, double usual, double spread)
 {
@@ -124,8 +124,8 @@ static double log_normal_penalty(double x, double usual, double spread)
     return z * z / 2;
 }
 
-/* - log p(y | lengths, noise) p(lengths, noise), but for a constant, with the scale that
- * makes it least. */
+/* - log p(y | lengths, noise) p(lengths, noise), up to a constant, at the optimal
+ * scale. */
 static double negative_log_posterior(tally_gp *p)
 {
     double sum = log_normal_penalty(p->noise, 1e-3, 3);
@@ -142,7 +142,7 @@ static double negative_log_posterior(tally_gp *p)
     return sum;
 }
 
-/* Whether *at is better by that factor; it stays so then. */
+/* Multiplies *at by factor and keeps the change if it improves *best. */
 static bool try_factor(tally_gp *p, double *at, double factor, double least,
                        double most, double *best)
 {

@@ -1,11 +1,11 @@
-/* halving.c — successive halving: trials by chance, of which the worse ones end early.
+/* halving.c — successive halving: random trials, the worst of which stop early.
  *
- *     after epoch r eta^k    a trial goes on when it is among the best 1/eta of those
- *                            that have come there so far
+ *     after epoch r eta^k    a trial continues if it is among the best 1/eta of those
+ *                            that have reached this rung so far
  *
- * Jamieson and Talwalkar 2016, arXiv:1502.07943, without waiting for the others: Li et al.
- * 2020, arXiv:1810.05934.  A trial that goes on does so where it is: it is trained once, by
- * the schedule of a whole run. */
+ * Jamieson and Talwalkar 2016, arXiv:1502.07943, without waiting for the others: Li et
+ * al. 2020, arXiv:1810.05934.  A promoted trial is not restarted: it is trained once,
+ * with the schedule of a whole run. */
 
 #include "optim/search/search.h"
 

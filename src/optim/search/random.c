@@ -1,7 +1,7 @@
-/* random.c — each trial by chance, whatever came of the others.
+/* random.c — random search: trials are independent of each other.
  *
- * Bergstra and Bengio, Random Search for Hyper-Parameter Optimization, 2012.  Trial i is the
- * same on any number of ranks. */
+ * Bergstra and Bengio, Random Search for Hyper-Parameter Optimization, 2012.  Trial i
+ * is the same on any number of ranks. */
 
 #include "optim/search/search.h"
 

@@ -1,4 +1,4 @@
-/* range.c — values of an option, as places in [0, 1) and as text. */
+/* range.c — values of an option, as positions in [0, 1) and as text. */
 
 #include "optim/search/range.h"
 
@@ -11,7 +11,7 @@
 #include <string.h>
 
 static const double log_scale_ratio =
-    100; /* between whose ends logarithms are searched */
+    100; /* a larger high / low is searched on a log scale */
 
 /* ---- reading ---- */
 
@@ -79,9 +79,9 @@ tally_status tally_range_read(tally_range *r, const char *text, bool whole)
                                       : read_choices(r, text);
 }
 
-/* ---- places and values ---- */
+/* ---- positions and values ---- */
 
-/* Three digits of what is searched by its logarithm; of others a thousandth of the range. */
+/* Three significant digits on a log scale; otherwise a thousandth of the range. */
 static void print_real(const tally_range *r, double x, char text[TALLY_CHOSEN_MOST])
 {
     int digits = (int)ceil(3 - log10(r->high - r->low));
@@ -99,7 +99,7 @@ static void print_real(const tally_range *r, double x, char text[TALLY_CHOSEN_MO
         text[text[n - 1] == '.' ? n - 1 : n] = '\0';
     }
     tally_text_real(text, &read);
-    if (read < r->low || read > r->high) /* rounded beyond an end */
+    if (read < r->low || read > r->high) /* rounded out of the range */
         snprintf(text, TALLY_CHOSEN_MOST, "%.15g", read < r->low ? r->low : r->high);
 }
 

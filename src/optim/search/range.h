@@ -1,11 +1,12 @@
-/* range.h — what a search varies: an option of a run, and the values that it may have.
+/* range.h — one dimension of a search space: an option of a run and its possible
+ * values.
  *
- *     rate=1e-4..1       numbers, here by their logarithm: more than two powers of ten
- *     batch=32..512      whole numbers, where the option is a count
- *     rule=adam|sgd      words
+ *     lr=1e-4..1             numbers; on a log scale if they span over two decades
+ *     batch-size=32..512     integers, if the option is a count
+ *     optimizer=adam|sgd     categories
  *
- * A search sees places in [0, 1) alone.  A place and the text of its value belong to each
- * other: what is trained is what is written, and can be typed again. */
+ * A search sees only positions in [0, 1).  Positions are rounded to printable values,
+ * so the reported value is exactly the one that was trained with. */
 
 #ifndef TALLY_OPTIM_SEARCH_RANGE_H
 #define TALLY_OPTIM_SEARCH_RANGE_H
@@ -24,19 +25,19 @@ typedef struct tally_range {
     char text[640];  /* as it was typed */
     char name[64];   /* of the option */
     char words[512]; /* "adam|sgd"; "": numbers */
-    int count;       /* of words */
+    int count;       /* number of categories */
     double low, high;
     bool whole, by_logarithm;
 } tally_range;
 
-/* r <- what text says.  whole: the option takes whole numbers.  Returns TALLY_OPTION. */
+/* Parses text into r.  whole: the option takes integers.  Returns TALLY_OPTION. */
 tally_status tally_range_read(tally_range *r, const char *text, bool whole);
 
-/* The value at a place, as a user would type it. */
+/* The value at a position, as a user would type it. */
 void tally_range_print(const tally_range *r, double position,
                        char text[TALLY_CHOSEN_MOST]);
 
-/* *place <- that of a value; false when the range does not have it. */
+/* *position <- that of a value; false if it is outside the range. */
 bool tally_range_find(const tally_range *r, const char *text, double *position);
 
 #endif

@@ -1,4 +1,4 @@
-/* search.c — the family of searches, and what they share. */
+/* search.c — the family of hyperparameter searches, and their common code. */
 
 #include "optim/search/search.h"
 
@@ -87,7 +87,7 @@ size_t tally_search_seen(const tally_search *s, double *x, double *y)
     return n;
 }
 
-/* How many of them are below v[i]; of equal ones those before it. */
+/* The rank of v[i] among the values; ties go by index. */
 static size_t below(const double *v, size_t n, size_t i)
 {
     size_t count = 0;
@@ -105,7 +105,7 @@ tally_loss_view tally_loss_view_take(double *y, size_t n)
         view.least = fmin(view.least, y[i]);
     for (size_t i = 0; i < n; i++)
         if (below(y, n, i) == n / 2) view.half = y[i] - view.least;
-    if (!(view.half > 0)) view.half = 1; /* half of them are the same */
+    if (!(view.half > 0)) view.half = 1; /* the median equals the minimum */
     for (size_t i = 0; i < n; i++)
         y[i] = log1p((y[i] - view.least) / view.half);
     return view;

@@ -1,12 +1,13 @@
-/* condition.c — how uneven the Hessian bends, before and after a step size for each weight.
+/* condition.c — the conditioning of the Hessian, without and with a diagonal
+ * preconditioner.
  *
  *     plain     |t|max / mean |t|,  t: eigenvalues of H
  *     scaled    the same of P^(1/2) H P^(1/2),  P = diag(1 / (sqrt(s) + epsilon))
  *     s         mean over parts of g_p^2, of each weight: what RMSprop and Adam track
  *
- * A net's smallest eigenvalue is about 0, and |t|max / |t|min says nothing; the mean, by
- * Lanczos' weights, makes a lower bound of it that compares.  2 `steps` products and a
- * gradient of each sample. */
+ * A network's smallest eigenvalue is about 0, so |t|max / |t|min is uninformative.
+ * Dividing by the mean, from the Lanczos weights, gives a comparable lower bound.
+ * Cost: 2 `steps` Hessian-vector products and one gradient pass over the samples. */
 
 #include "train/probe/lanczos.h"
 #include "train/probe/parts.h"
@@ -17,7 +18,7 @@
 #include <stdlib.h>
 
 typedef struct condition {
-    tally_probe_terms terms; /* first */
+    tally_probe_terms terms; /* must be first */
     uint64_t steps, part;
     double epsilon;
 } condition;
@@ -36,7 +37,7 @@ static const tally_option options[] = {
 /* P^(1/2) H P^(1/2) */
 typedef struct scaled {
     tally_surface *s;
-    tally_real *root; /* of P; before: sums of squares */
+    tally_real *root; /* P^(1/2); sums of squares until prepare ends */
     tally_real *scratch;
 } scaled;
 

@@ -1,15 +1,16 @@
-/* lanczos.c — the eigenvalues of a matrix that is known by its products alone.
+/* lanczos.c — Lanczos iteration: eigenvalues from matrix-vector products.
  *
  *     r = A q_j - alpha_j q_j - beta_{j-1} q_{j-1},  alpha_j = <q_j, A q_j>
- *     r <- r less what it has in common with q_1, ..., q_j
+ *     r <- r orthogonalized against q_1, ..., q_j
  *     q_{j+1} = r / beta_j,  beta_j = |r|
  *
- * Lanczos, An Iteration Method for the Solution of the Eigenvalue Problem, 1950; Golub and
- * Welsch, Calculation of Gauss Quadrature Rules, 1969: weights are squares of the first
- * components.  r is cleared once more when that has taken half of its square: then twice is
- * enough (Parlett, The Symmetric Eigenvalue Problem, 1980).  The largest eigenvalues come
- * first, those close to the middle last.  A product, and 2 (j + 6) n to 4 (j + 5) n flops a
- * step: what rounding would lose is not taken out.  Keeps one vector a step. */
+ * Lanczos, An Iteration Method for the Solution of the Eigenvalue Problem, 1950; Golub
+ * and Welsch, Calculation of Gauss Quadrature Rules, 1969: weights are squares of the
+ * first components.  r is orthogonalized again if the first pass removed half of its
+ * squared norm; twice is enough (Parlett, The Symmetric Eigenvalue Problem, 1980).  The
+ * largest eigenvalues converge first, interior ones last.  One product and 2 (j + 6) n
+ * to 4 (j + 5) n flops per step, as components below rounding error are skipped.
+ * Stores one vector per step. */
 
 #include "train/probe/lanczos.h"
 
@@ -47,7 +48,7 @@ void probe_lanczos_close(probe_lanczos *l)
     *l = (probe_lanczos){0};
 }
 
-/* One block of numbers; one of vectors. */
+/* One allocation for the scalars, one for the vectors. */
 static tally_status allocate(probe_lanczos *l, tally_surface *s, size_t steps)
 {
     l->alpha = calloc(steps, (steps + 4) * sizeof *l->alpha);
@@ -72,8 +73,8 @@ static void normalize(tally_real *q, size_t n, double length)
         q[i] *= factor;
 }
 
-/* r <- r less what it has in common with q_1, ..., q_count; returns the square of its
- * length, which was `square` before. */
+/* Orthogonalizes r against q_1, ..., q_count and returns its squared norm, which was
+ * `square` before. */
 static double reorthogonalize(probe_lanczos *l, size_t count, size_t n, double square,
                               tally_real *r)
 {
@@ -83,7 +84,8 @@ static double reorthogonalize(probe_lanczos *l, size_t count, size_t n, double s
     return tally_dot(r, r, n);
 }
 
-/* next <- what A q_j has that none of q_1, ..., q_j has; *ends: nothing. */
+/* Computes the next basis vector from A q_j.  *breakdown: the Krylov space is
+ * exhausted. */
 static tally_status step(probe_lanczos *l, probe_matrix a, size_t n, size_t j,
                          bool *breakdown)
 {
@@ -102,7 +104,7 @@ static tally_status step(probe_lanczos *l, probe_matrix a, size_t n, size_t j,
     l->beta[j] = sqrt(left);
     normalize(next, n, l->beta[j]);
     l->steps = j + 1;
-    /* What rounding leaves of nothing. */
+    /* The remainder is only rounding error. */
     *breakdown = l->beta[j] <= 8 * rounding * scale;
     return TALLY_OK;
 }

@@ -1,4 +1,4 @@
-/* lanczos.h — the eigenvalues of a matrix that is known by its products alone. */
+/* lanczos.h — Lanczos iteration: eigenvalues from matrix-vector products. */
 
 #ifndef TALLY_TRAIN_PROBE_LANCZOS_H
 #define TALLY_TRAIN_PROBE_LANCZOS_H
@@ -14,19 +14,19 @@ typedef struct probe_matrix {
 /* The Hessian of a surface. */
 probe_matrix probe_hessian(tally_surface *s);
 
-/* A on the space of v, A v, A (A v), ... as a tridiagonal matrix, and what it says of A:
- * v' f(A) v = |v|^2 sum over i of weight[i] f(value[i]) */
+/* A restricted to the Krylov space of v, as a tridiagonal matrix, and its Gauss
+ * quadrature: v' f(A) v = |v|^2 sum over i of weight[i] f(value[i]) */
 typedef struct probe_lanczos {
-    double rounding;      /* below it values are not known */
-    size_t steps;         /* fewer than asked for where that space ended before */
-    double *alpha, *beta; /* of the matrix: its diagonal, and what stands beside it */
+    double rounding;      /* the resolution of the eigenvalues */
+    size_t steps;         /* fewer than requested after a breakdown */
+    double *alpha, *beta; /* diagonal and off-diagonal */
     double *value;        /* its eigenvalues, ascending */
     double *weight;       /* add up to 1 */
-    tally_real *basis;    /* an orthonormal one of the space, vector after vector */
-    double *vector; /* of eigenvalue i in that basis: steps numbers from i steps */
+    tally_real *basis;    /* orthonormal, one vector after another */
+    double *vector;       /* eigenvector i in that basis starts at i × steps */
 } probe_lanczos;
 
-/* start: any vector but 0, as long as the weights.  Collective. */
+/* start: any nonzero vector with the length of the weights.  Collective. */
 tally_status probe_lanczos_open(probe_lanczos *l, tally_surface *s, probe_matrix a,
                                 const tally_real *start, size_t steps);
 void probe_lanczos_close(probe_lanczos *l);

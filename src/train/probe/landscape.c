@@ -1,12 +1,13 @@
 /* landscape.c — the loss along one or two random directions.
  *
  *     f(w + a d) or f(w + a d + b e),  a and b from -reach to reach
- *     d_F <- d_F / |d_F| |w_F| for each filter F; d: normal deviates
+ *     d_F <- d_F / |d_F| |w_F| for each filter F; d: standard normal
  *
  * Li et al., Visualizing the Loss Landscape of Neural Nets, 2018, arXiv:1712.09913.  A
- * filter is what makes one output: a row of a weight tensor.  Biases and gains stay where
- * they are.  So scaled, two nets' pictures compare, however large their weights are.  The
- * net is as when it is used: running means are those of w.  A loss for each point. */
+ * filter produces one output: it is a row of a weight tensor.  Biases and scales stay
+ * fixed.  This filter normalization makes the plots of two networks comparable,
+ * whatever their weight norms.  The network is in evaluation mode, with the running
+ * statistics of w.  Cost: one loss per point. */
 
 #include "kernels/random/random.h"
 #include "kernels/vector/dot.h"
@@ -17,7 +18,7 @@
 #include <stdlib.h>
 
 typedef struct landscape {
-    tally_probe_terms terms; /* first */
+    tally_probe_terms terms; /* must be first */
     uint64_t directions, points;
     double reach;
 } landscape;
@@ -33,7 +34,7 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-/* A purpose's number for normal deviates, apart from those of signs. */
+/* Offset of the normal random streams, which keeps them apart from those of signs. */
 static const uint64_t normal_numbers = (uint64_t)1 << 32;
 
 static void draw_normal(uint64_t seed, uint64_t number, tally_span s, tally_real *d)
@@ -47,7 +48,7 @@ static void draw_normal(uint64_t seed, uint64_t number, tally_span s, tally_real
     }
 }
 
-/* d of a filter gets the length of its weights. */
+/* Scales d within a filter to the norm of its weights. */
 static void normalize_filter(const tally_real *w, tally_span filter, tally_real *d)
 {
     const tally_real *of = w + filter.first;
@@ -59,7 +60,7 @@ static void normalize_filter(const tally_real *w, tally_span filter, tally_real 
         to[i] *= (tally_real)factor;
 }
 
-/* d is 0 before. */
+/* d must be zeroed. */
 static void make_direction(const tally_surface *s, uint64_t number, tally_real *d)
 {
     const tally_layout *layout = &s->f->layout;
@@ -83,7 +84,7 @@ static double coordinate(const landscape *o, uint64_t i)
     return o->reach * (2.0 * (double)i / (double)(o->points - 1) - 1);
 }
 
-/* v: two directions, and room. */
+/* v: two directions and a scratch vector. */
 static tally_status evaluate_grid(const landscape *o, tally_surface *s, tally_real *v,
                                   tally_finding *finding)
 {

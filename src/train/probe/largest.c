@@ -1,9 +1,10 @@
 /* largest.c — the eigenvalues at both ends of the Hessian's spectrum.
  *
- *     |H v - t v| = within,  |v| = 1:   there is an eigenvalue as near as that to t
+ *     |H v - t v| = within,  |v| = 1:   an eigenvalue lies within that distance of t
  *
- * Lanczos' method, begun at signs: lanczos.c.  A power iteration would find whichever end
- * is farther from 0, by several times the products.  `steps` products. */
+ * Lanczos iteration from random signs (lanczos.c).  Power iteration would find only the
+ * end farther from 0, with several times the work.  Cost: `steps` Hessian-vector
+ * products. */
 
 #include "train/probe/lanczos.h"
 #include "train/probe/probe.h"
@@ -13,7 +14,7 @@
 #include <stdlib.h>
 
 typedef struct largest {
-    tally_probe_terms terms; /* first */
+    tally_probe_terms terms; /* must be first */
     uint64_t steps;
 } largest;
 

@@ -1,13 +1,13 @@
-/* noise.c — how much gradients of few samples differ: the batch above which more samples
- * hardly make a better step.
+/* noise.c — the gradient noise scale: the batch size above which more samples barely
+ * improve a step.
  *
  *     scale = tr(S) / |G|^2      S: covariance of one sample's gradient, G: the mean
  *     tr(S) = b sum over parts of |g_p - G|^2 / (P - 1),  g_p: mean of a part of b samples
  *     |G|^2 = |mean of g_p|^2 - tr(S) / (b P)             without the noise of the mean
  *
  * McCandlish, Kaplan, Amodei et al., An Empirical Model of Large-Batch Training, 2018,
- * arXiv:1812.06162.  Near a minimum no direction is left, and the scale
- * infinite.  A gradient of each sample. */
+ * arXiv:1812.06162.  Near a minimum G vanishes and the scale is infinite.  Cost: one
+ * gradient pass over the samples. */
 
 #include "kernels/vector/dot.h"
 #include "train/probe/parts.h"
@@ -18,7 +18,7 @@
 #include <stdlib.h>
 
 typedef struct noise {
-    tally_probe_terms terms; /* first */
+    tally_probe_terms terms; /* must be first */
     uint64_t part;
 } noise;
 
@@ -31,7 +31,7 @@ static const tally_option options[] = {
 
 typedef struct sums {
     size_t length;
-    tally_real *g; /* of all gradients */
+    tally_real *g; /* sum of all gradients */
     double squares;
 } sums;
 

@@ -1,4 +1,4 @@
-/* parts.c — gradients of a few samples at a time, dealt to the ranks. */
+/* parts.c — mini-batch gradients, distributed over the ranks. */
 
 #include "train/probe/parts.h"
 

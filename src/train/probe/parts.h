@@ -1,4 +1,4 @@
-/* parts.h — gradients of a few samples at a time, dealt to the ranks. */
+/* parts.h — mini-batch gradients, distributed over the ranks. */
 
 #ifndef TALLY_TRAIN_PROBE_PARTS_H
 #define TALLY_TRAIN_PROBE_PARTS_H
@@ -8,7 +8,8 @@
 /* How many parts of `each` samples there are; at least 1. */
 size_t probe_parts(const tally_surface *s, size_t each);
 
-/* Calls `see` with the mean gradient of each part that is this rank's.  Collective. */
+/* Calls `accumulate` with the mean gradient of each of this rank's parts.
+ * Collective. */
 tally_status probe_parts_visit(tally_surface *s, size_t each,
                                void (*accumulate)(void *context, const tally_real *g),
                                void *context);

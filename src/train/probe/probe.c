@@ -1,4 +1,4 @@
-/* probe.c — the family of probes, and what they tell. */
+/* probe.c — the family of probes, and the reporting of their results. */
 
 #include "train/probe/probe.h"
 

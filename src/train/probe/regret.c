@@ -1,12 +1,13 @@
-/* regret.c — what a run has lost against the best weights that never move.
+/* regret.c — the regret of a run against the best fixed weights.
  *
  *     R_T = sum over t of f_t(w_t) - T min over w of f(w)
  *
- * f_t(w_t) is the loss of a step's samples before it moved the weights; f, of the training
- * rows, stands for the mean of all f_t: after whole epochs it is.  Zinkevich, Online Convex
- * Programming and Generalized Infinitesimal Gradient Ascent, 2003: online gradient descent
- * at rates D / (G sqrt(t)) has R_T <= 1.5 G D sqrt(T) where f is convex.  The minimum is
- * approached by L-BFGS from where the run is, so the figure is a lower bound. */
+ * f_t(w_t) is the loss of a step's batch before the update; the training loss f stands
+ * for the mean of all f_t, which is exact after whole epochs.  Zinkevich, Online Convex
+ * Programming and Generalized Infinitesimal Gradient Ascent, 2003: online gradient
+ * descent with learning rates D / (G sqrt(t)) has R_T <= 1.5 G D sqrt(T) where f is
+ * convex.  The minimum is approached by L-BFGS from the current weights, so the figure
+ * is a lower bound. */
 
 #include "tally/rule.h"
 
@@ -17,7 +18,7 @@
 #include <string.h>
 
 typedef struct regret {
-    tally_probe_terms terms; /* first */
+    tally_probe_terms terms; /* must be first */
     uint64_t search;
 } regret;
 
@@ -28,10 +29,10 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-/* What the rule asks, beyond the gradient it was given. */
+/* Answers the optimizer's requests for further losses and gradients. */
 typedef struct oracle_state {
     tally_surface *s;
-    double loss; /* where that gradient was taken */
+    double loss; /* at the current weights */
 } oracle_state;
 
 static tally_status evaluate(void *context, const tally_real *at, tally_real *g,
@@ -44,7 +45,7 @@ static tally_status evaluate(void *context, const tally_real *at, tally_real *g,
     return TALLY_OK;
 }
 
-/* w: weights, a gradient, and room.  *least <- the lowest loss on the way. */
+/* w: weights, a gradient and a scratch vector.  *least <- the lowest loss seen. */
 static tally_status descend(const regret *o, tally_surface *s, tally_rule *rule,
                             tally_real *w, double *least)
 {

@@ -4,11 +4,11 @@
  *     C: |z_i| <= epsilon (|w_i| + 1)
  *
  * Keskar et al., On Large-Batch Training for Deep Learning, 2016, arXiv:1609.04836,
- * definition 2.1 with A = I.  A maximum is not found but approached, so the figure is a
- * lower bound.  They take 10 iterations of L-BFGS-B; here each step goes to the corner of
- * the box that the gradient points to (Frank and Wolfe's method for a maximum), and the
- * highest place seen counts.  Rescaling layers changes it, though not what the net says.
- * steps + 1 gradients. */
+ * definition 2.1 with A = I.  The maximum is only approximated, so the figure is a
+ * lower bound.  They take 10 iterations of L-BFGS-B; here each step goes to the corner
+ * of the box that the gradient points to (Frank and Wolfe's method for a maximum), and
+ * the highest loss seen counts.  Rescaling layers changes it, though not the network's
+ * function.  Cost: steps + 1 gradients. */
 
 #include "train/probe/probe.h"
 
@@ -16,7 +16,7 @@
 #include <stdlib.h>
 
 typedef struct sharpness {
-    tally_probe_terms terms; /* first */
+    tally_probe_terms terms; /* must be first */
     double epsilon;
     uint64_t steps;
 } sharpness;

@@ -1,12 +1,11 @@
-/* smoothness.c — how much the gradient changes on the way that it points to.
+/* smoothness.c — the change of the gradient along the gradient direction.
  *
  *     change   max over r of |grad f(w - r g) - g| / (r |g|),  g = grad f(w)
- *     spread   largest less smallest f(w - r g)
+ *     spread   largest minus smallest f(w - r g)
  *     r        `points` rates up to `reach`
  *
  * Santurkar et al., How Does Batch Normalization Help Optimization?, 2018,
- * arXiv:1805.11604: a small change lets steps be long.  points + 1
- * gradients. */
+ * arXiv:1805.11604: a small change permits large steps.  Cost: points + 1 gradients. */
 
 #include "kernels/vector/dot.h"
 #include "train/probe/probe.h"
@@ -15,7 +14,7 @@
 #include <stdlib.h>
 
 typedef struct smoothness {
-    tally_probe_terms terms; /* first */
+    tally_probe_terms terms; /* must be first */
     double reach;
     uint64_t points;
 } smoothness;
@@ -41,7 +40,7 @@ static tally_status make_table(const smoothness *o, tally_finding *finding)
     return TALLY_FAIL(MEMORY, "no memory for %zu points", finding->rows);
 }
 
-/* g, where to look, and the gradient there. */
+/* g: space for three vectors: the gradient, a trial point and its gradient. */
 static tally_status walk(const smoothness *o, tally_surface *s, tally_real *g,
                          tally_finding *finding)
 {

@@ -1,12 +1,13 @@
-/* spectrum.c — how the Hessian's eigenvalues are spread, without any of them.
+/* spectrum.c — the Hessian's eigenvalue density, by stochastic Lanczos quadrature.
  *
  *     density(x) = mean over k, sum over i of w_ki N(x; t_ki, s^2)
  *
- * t_ki and w_ki are values and weights of Lanczos' method begun at signs v_k, each a coin:
- * n times the sum over w f(t) estimates the trace of f(H), of which f(t) = t is told, with
- * the error of its mean.  Ghorbani, Krishnan and Xiao, An Investigation into Neural Net
- * Optimization via Hessian Eigenvalue Density, 2019, arXiv:1901.10159; Yao et al.,
- * PyHessian, 2019, arXiv:1912.07145.  `samples` times `steps` products. */
+ * t_ki and w_ki are the nodes and weights of Lanczos iteration from random signs v_k.
+ * n times the sum over w f(t) estimates the trace of f(H), which is reported for f(t) =
+ * t with its standard error.  Ghorbani, Krishnan and Xiao, An Investigation into Neural
+ * Net Optimization via Hessian Eigenvalue Density, 2019, arXiv:1901.10159; Yao et al.,
+ * PyHessian, 2019, arXiv:1912.07145.  Cost: `samples` times `steps` Hessian-vector
+ * products. */
 
 #include "train/probe/lanczos.h"
 #include "train/probe/probe.h"
@@ -17,7 +18,7 @@
 #include <stdlib.h>
 
 typedef struct spectrum {
-    tally_probe_terms terms; /* first */
+    tally_probe_terms terms; /* must be first */
     uint64_t steps, samples;
     double blur;
 } spectrum;
@@ -36,19 +37,19 @@ static const tally_option options[] = {
 
 enum { POINTS = 200 };
 
-/* All values and weights, those of each sample after the others. */
+/* The quadrature nodes and weights of all start vectors, concatenated. */
 typedef struct nodes {
     double *value, *weight; /* owned: one block */
     size_t count;
     double least, most;
-    double sum, squares; /* of the samples' traces */
+    double sum, squares; /* of the trace estimates */
 } nodes;
 
 static void add(nodes *n, const probe_lanczos *l, size_t length, double samples)
 {
     double trace = 0;
 
-    assert(n->value); /* all ranks have agreed that it is there */
+    assert(n->value); /* all ranks have confirmed the allocation */
     for (size_t i = 0; i < l->steps; i++) {
         n->value[n->count] = l->value[i];
         n->weight[n->count++] = l->weight[i] / samples;

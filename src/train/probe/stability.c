@@ -1,14 +1,14 @@
-/* stability.c — whether a rule would stay where it is.
+/* stability.c — the linear stability of SGD at the current weights.
  *
  *     gradient descent   rate a <= 2                a: largest eigenvalue of H
  *     SGD, too           rate s <= sqrt(B (N - 1) / (N - B))
- *                        s^2: that of mean of H_i^2 - H^2, how unlike samples bend
+ *                        s^2: that of mean of H_i^2 - H^2 (non-uniformity)
  *
  * Wu, Ma and E, How SGD Selects the Global Minima in Over-parameterized Learning: A
- * Dynamical Stability Perspective, 2018; B of N samples a step.
- * Told as rate a / 2 and rate s / sqrt(...): above 1 plain SGD leaves a minimum.  Momentum
- * beta moves the first edge to 2 (1 + beta).
- * `steps` products; for s, 10 times two products with each of `samples` samples. */
+ * Dynamical Stability Perspective, 2018; B of N samples per step.  Reported as rate a /
+ * 2 and rate s / sqrt(...): above 1 plain SGD leaves a minimum.  Momentum beta moves
+ * the first bound to 2 (1 + beta).  Cost: `steps` Hessian-vector products; for s, 10
+ * times two products with each of `samples` samples. */
 
 #include "train/probe/lanczos.h"
 #include "train/probe/probe.h"
@@ -19,7 +19,7 @@
 #include <string.h>
 
 typedef struct stability {
-    tally_probe_terms terms; /* first */
+    tally_probe_terms terms; /* must be first */
     uint64_t steps, samples;
 } stability;
 
@@ -34,7 +34,7 @@ static const tally_option options[] = {
 
 enum { SPREAD_STEPS = 10 };
 
-/* mean of H_i^2 - H^2 over the first `count` samples, each of them by one rank. */
+/* mean of H_i^2 - H^2 over the first `count` samples, distributed over the ranks. */
 typedef struct spread {
     tally_surface *s;
     size_t count;
@@ -85,7 +85,7 @@ static tally_status largest(tally_surface *s, probe_matrix a, const tally_real *
     return TALLY_OK;
 }
 
-/* By how much SGD's batches are better than single samples. */
+/* The factor by which a batch has less variance than a single sample. */
 static double variance_reduction(const tally_surface *s)
 {
     double rows = (double)s->f->source->train_count;

@@ -4,9 +4,9 @@
  *     slope   g = grad f(at)
  *     curve   H v,  H = the Hessian of f at w
  *
- * Each rank has a block of the samples; the parts are added in rank order, inside each
- * product, so that all go on from the same bits.  Nothing moves: buffers that a gradient
- * changes, such as running means, are put back. */
+ * Each rank has a block of the samples; partial results are added in rank order, so all
+ * ranks get the same bits.  There are no side effects: buffers that a gradient changes,
+ * such as running statistics, are restored. */
 
 #include "train/probe/surface.h"
 
@@ -29,7 +29,7 @@ tally_samples tally_surface_part(const tally_surface *s, size_t first, size_t co
                            .weight = count ? 1.0 / (double)count : 0};
 }
 
-/* Without data each rank computes all of it, and counts for one of them. */
+/* Without data every rank computes the whole objective, with weight 1 / ranks. */
 static tally_samples block_of(const tally_surface *s, const learner_peers *peers)
 {
     const tally_comm *c = s->comm;
@@ -54,7 +54,7 @@ tally_status tally_surface_open(tally_surface *s)
     learner_oracle *o = &s->ranks->oracle;
 
     learner_oracle_open(o, s->f, s->comm);
-    learner_peers_open(&o->peers, s->comm); /* also of one rank */
+    learner_peers_open(&o->peers, s->comm); /* also for a single rank */
     learner_oracle_hear(o, block_of(s, &o->peers), &(tally_score){0},
                         &(tally_score){0});
     s->ranks->ask = learner_oracle_for_rules(o);

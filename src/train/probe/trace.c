@@ -1,12 +1,12 @@
 /* trace.c — the trace of the Hessian, the sum of its eigenvalues.
  *
  *     exact        sum over i of e_i' H e_i
- *     Hutchinson   mean over k of v_k' H v_k,  v_k: signs, each a coin
+ *     Hutchinson   mean over k of v_k' H v_k,  v_k: random signs
  *
  * Hutchinson, A Stochastic Estimator of the Trace of the Influence Matrix for Laplacian
- * Smoothing Splines, 1989.  A sample has the variance 2 (|H|_F^2 - sum of H_ii^2), which
- * often is more than the trace: `error`, one standard deviation of the mean, tells.
- * A product a sample; exact: one a weight. */
+ * Smoothing Splines, 1989.  One estimate has the variance 2 (|H|_F^2 - sum of H_ii^2),
+ * which often is more than the trace: see `error`, the standard error of the mean.
+ * Cost: one Hessian-vector product per sample; exact: one per weight. */
 
 #include "kernels/vector/dot.h"
 #include "train/probe/probe.h"
@@ -16,7 +16,7 @@
 #include <stdlib.h>
 
 typedef struct trace {
-    tally_probe_terms terms; /* first */
+    tally_probe_terms terms; /* must be first */
     uint64_t samples;
     bool exact;
 } trace;

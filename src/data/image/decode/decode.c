@@ -1,7 +1,7 @@
-/* decode.c — a file with a picture, as bytes of one form.
+/* decode.c — decodes an image file to pixels of a fixed format.
  *
- * What a file is its first bytes say, not its name: a PNG may well be called .jpg.  Of a
- * file that is no picture, such as a film, no more than those is read. */
+ * The signature identifies the file type, since a PNG may well be named .jpg.  For any
+ * other file, such as a video, only the signature is read. */
 
 #include "data/image/decode/decode.h"
 
@@ -21,7 +21,7 @@ static const uint64_t bytes_most = 1 << 30;
 static const uint8_t png[FIRST] = {0x89, 'P', 'N', 'G', '\r', '\n', 0x1a, '\n'},
                      jpeg[] = {0xff, 0xd8, 0xff}, jpeg_end[END_MARK] = {0xff, 0xd9};
 
-/* Up to n bytes; *got: fewer where the file ends. */
+/* Reads up to n bytes; *got is less at the end of the file. */
 static tally_status read_some(int file, const char *path, uint8_t *to, size_t n,
                               size_t *got)
 {
@@ -53,7 +53,7 @@ static bool has_signature(const uint8_t first[FIRST])
     return memcmp(first, png, sizeof png) == 0 || memcmp(first, jpeg, sizeof jpeg) == 0;
 }
 
-/* The whole file, *n bytes, unless its first ones are of neither kind. */
+/* Reads the whole file, *n bytes, unless its signature is neither PNG nor JPEG. */
 static tally_status read_file(tally_image_decoder *r, int file, const char *path,
                               size_t *n, bool *unsupported)
 {
@@ -78,7 +78,7 @@ static tally_status read_file(tally_image_decoder *r, int file, const char *path
 tally_status tally_image_decode(tally_image_decoder *r, const char *path,
                                 uint8_t *pixels, bool *unsupported)
 {
-    /* Not blocking, so that a FIFO in place of a file is found out, not waited for. */
+    /* Non-blocking, so that opening a FIFO does not hang. */
     int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     size_t n = 0;
 

@@ -1,10 +1,10 @@
-/* exif.c — which side of a picture is up.
+/* exif.c — the Exif orientation of an image.
  *
- *     TIFF = ("II" | "MM") 42 offset ...      lowest byte first, or highest
+ *     TIFF = ("II" | "MM") 42 offset ...      little-endian or big-endian
  *     at offset: count, then entries of 12 bytes: tag, type, count, value
  *
- * Cameras store what the sensor saw and write beside it how they were held: tag 0x0112 of
- * the first directory (CIPA DC-008, Exif 2.32, 4.6.4). */
+ * Cameras store the pixels in sensor order and record how they were held in tag 0x0112
+ * of the first directory (CIPA DC-008, Exif 2.32, 4.6.4). */
 
 #include "data/image/decode/formats.h"
 

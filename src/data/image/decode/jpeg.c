@@ -1,9 +1,9 @@
-/* jpeg.c — JPEG files by libjpeg-turbo.
+/* jpeg.c — decodes JPEG files with libjpeg-turbo.
  *
- * The decoder itself makes a large picture smaller (8, 4 or 2 times, in the frequencies),
- * as long as twice the size that is wanted remains.  libjpeg fills up what is missing of a
- * file with grey and only warns; here such warnings say that the picture is damaged.  A
- * file that lacks nothing but its end mark is whole. */
+ * The decoder downscales a large image by 2, 4 or 8 in the DCT domain, as long as twice
+ * the target size remains.  libjpeg fills missing data with gray and only warns; here
+ * such warnings mark the image as corrupt.  A file that lacks only its end marker is
+ * accepted. */
 
 #include "data/image/decode/formats.h"
 
@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-/* These two need what stands above them, in this order. */
+/* These two need the headers above, in this order. */
 /* clang-format off */
 #include <jpeglib.h>
 #include <jerror.h>
@@ -27,7 +27,7 @@ typedef struct reader {
     tally_status status;
 } reader;
 
-/* ---- what is wrong ---- */
+/* ---- errors ---- */
 
 static void on_error(j_common_ptr jpeg)
 {
@@ -49,7 +49,7 @@ static void on_message(j_common_ptr jpeg, int level)
     if (level < 0 && is_corruption(jpeg->err->msg_code)) on_error(jpeg);
 }
 
-/* ---- what comes before the pixels ---- */
+/* ---- the header ---- */
 
 static int orientation_of(const struct jpeg_decompress_struct *jpeg)
 {
@@ -62,7 +62,7 @@ static int orientation_of(const struct jpeg_decompress_struct *jpeg)
     return 1;
 }
 
-/* Four inks are made red, green and blue here; all else the library converts. */
+/* CMYK is converted to RGB here; the library converts all other color spaces. */
 static void choose_output(struct jpeg_decompress_struct *jpeg,
                           const tally_image_format *format)
 {
@@ -76,7 +76,7 @@ static void choose_output(struct jpeg_decompress_struct *jpeg,
         jpeg->scale_denom *= 2;
 }
 
-/* Adobe's programs, which are those that write inks, write what is left of white. */
+/* Adobe software, the usual source of CMYK files, stores inverted values. */
 static void cmyk_to_rgb(uint8_t *row, size_t width, bool adobe)
 {
     uint8_t *rgb = row;
@@ -89,7 +89,7 @@ static void cmyk_to_rgb(uint8_t *row, size_t width, bool adobe)
     }
 }
 
-/* ---- the picture ---- */
+/* ---- the image ---- */
 
 static void decode(reader *r, const uint8_t *bytes, size_t n)
 {

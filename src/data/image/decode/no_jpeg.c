@@ -1,4 +1,4 @@
-/* no_jpeg.c — in the place of jpeg.c, where libjpeg was not found. */
+/* no_jpeg.c — replaces jpeg.c when libjpeg was not found. */
 
 #include "data/image/decode/formats.h"
 

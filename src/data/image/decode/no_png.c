@@ -1,4 +1,4 @@
-/* no_png.c — in the place of png.c, where libpng was not found. */
+/* no_png.c — replaces png.c when libpng was not found. */
 
 #include "data/image/decode/formats.h"
 

@@ -1,10 +1,9 @@
-/* png.c — PNG files by libpng.
+/* png.c — decodes PNG files with libpng.
  *
- * Grey, palettes and 16 bits become red, green and blue of 8 bits.  What is transparent
- * lies on white, as on a page.  A file whose pixels are all there is whole, whatever
- * follows them.
+ * Grayscale, palette and 16-bit images become 8-bit RGB.  Transparency is blended onto
+ * white.  A file with all its pixels is accepted, whatever follows them.
  *
- * Memory: a row; of an interlaced picture all rows. */
+ * Memory: one row, or all rows of an interlaced image. */
 
 #include "data/image/decode/formats.h"
 
@@ -20,7 +19,7 @@ typedef struct reader {
     jmp_buf jump;
     char why[128];
     const uint8_t *bytes;
-    size_t left; /* of them */
+    size_t left; /* unread bytes */
     uint8_t *rows;
     tally_resample *to;
     tally_status status;
@@ -50,7 +49,7 @@ static void read_bytes(png_structp png, png_bytep to, size_t n)
     r->left -= n;
 }
 
-/* A chunk of it may stand behind the pixels: length, name, data and checksum each. */
+/* The eXIf chunk may follow the pixels.  A chunk is length, type, data and checksum. */
 static int orientation_of(const uint8_t *png, size_t n)
 {
     enum { SIGNATURE = 8, AROUND = 12 };
@@ -67,7 +66,7 @@ static int orientation_of(const uint8_t *png, size_t n)
     return 1;
 }
 
-/* Red, green, blue and how much of it covers the page, to three bytes a pixel. */
+/* RGBA to RGB, in place. */
 static void blend_on_white(uint8_t *row, size_t width)
 {
     uint8_t *rgb = row;

@@ -1,13 +1,13 @@
-/* resample.c — a picture of any size as one of another size, row by row.
+/* resample.c — resizes an image, row by row.
  *
  *     y[i] = sum_k w(k) x[k] / sum_k w(k),   w(k) = max(0, 1 - |k + 1/2 - c| / r)
  *     c = from + (i + 1/2) s,   r = max(1, s),   s = old size / new size
  *
- * A triangle as wide as what it stands for: linear interpolation where a picture grows,
- * an average where it shrinks, and the same bytes where it does neither (Wolberg, Digital
- * Image Warping, 1990, chapter 5).  First along each row, then down.
+ * A triangle filter as wide as an output pixel: linear interpolation when enlarging, an
+ * average when shrinking, and the identity at equal size (Wolberg, Digital Image
+ * Warping, 1990, chapter 5).  It is separable: first horizontal, then vertical.
  *
- * Memory: the new picture and one row, whatever the size of the old one. */
+ * Memory: the output image and one row, whatever the input size. */
 
 #include "data/image/decode/resample.h"
 
@@ -15,14 +15,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const double pixels_most = 0x1p28; /* nobody's camera has as many */
+static const double pixels_most = 0x1p28; /* more than any camera has */
 
 size_t tally_image_bytes(const tally_image_format *format)
 {
     return format->shape[0] * format->shape[1] * format->shape[2];
 }
 
-/* The array at `at`, with room for n at least; NULL without memory: it is freed then. */
+/* Grows the array to at least n elements.  On failure frees it and returns NULL. */
 static void *grow(void *at, size_t *capacity, size_t n, size_t size)
 {
     if (n <= *capacity) return at;
@@ -42,7 +42,7 @@ static bool reserve_taps(tally_taps *t)
     return t->first && t->count && t->weight;
 }
 
-/* Place i of t: the triangle around c, inside of [0, size). */
+/* Sets the taps of output i: a triangle of radius r around c, clipped to [0, size). */
 static void set_taps(tally_taps *t, size_t i, size_t size, double c, double r)
 {
     float *weight = t->weight + i * t->most;
@@ -63,7 +63,7 @@ static void set_taps(tally_taps *t, size_t i, size_t size, double c, double r)
         weight[k] = (float)((double)weight[k] / sum);
 }
 
-/* `places` from the middle `share` of a side. */
+/* Maps the central `fraction` of an axis to `outputs` pixels. */
 static tally_status set_all_taps(tally_taps *t, size_t size, size_t outputs,
                                  double fraction)
 {
@@ -78,7 +78,7 @@ static tally_status set_all_taps(tally_taps *t, size_t size, size_t outputs,
     return TALLY_OK;
 }
 
-/* From 5 on rows are columns. */
+/* Orientations 5 to 8 swap rows and columns. */
 static bool is_transposed(const tally_resample *r)
 {
     return r->orientation >= 5;
@@ -144,8 +144,8 @@ void tally_resample_row(tally_resample *r, const uint8_t *rgb)
     }
 }
 
-/* Where row y and column x of the upright picture are stored: what the eight values of
- * Orientation say of the first row and the first column (Exif 2.32, 4.6.4). */
+/* The stored pixel for row y and column x of the upright image, by the eight values of
+ * Orientation (Exif 2.32, 4.6.4). */
 static const float *find(const tally_resample *r, size_t y, size_t x)
 {
     const int o = r->orientation;

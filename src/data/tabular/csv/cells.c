@@ -1,10 +1,10 @@
-/* cells.c — what the cell of a table says: a word, a number, or nothing.
+/* cells.c — parses a table cell as a string, a number or a missing value.
  *
  *     number   [+-] digits [point digits] [e [+-] digits]
  *              up to 2^53 and 10^22 one exact division or product of doubles gives the
- *              nearest one; other numbers go to the C library
+ *              nearest double; other numbers go to the C library
  *              Clinger, How to Read Floating Point Numbers Accurately, 1990
- *     word     UTF-8 in normal form C: the accents of macOS are letters of their own
+ *     string   UTF-8 in normal form C, because macOS writes decomposed accents
  *              Unicode Standard Annex 15, by ICU
  *
  * A number takes 10 ns. */
@@ -24,7 +24,7 @@
 #include <unicode/unorm2.h>
 #include <unicode/ustring.h>
 
-/* ---- words ---- */
+/* ---- strings ---- */
 
 static bool is_ascii(const char *text)
 {
@@ -33,7 +33,7 @@ static bool is_ascii(const char *text)
     return true;
 }
 
-/* In place, in UTF-8; false when it is none, or does not fit. */
+/* Normalizes UTF-8 in place; false if it is invalid or the result does not fit. */
 static bool normalise(const UNormalizer2 *form, char string[TALLY_WORD_MOST])
 {
     UChar wide[TALLY_WORD_MOST], normal[4 * TALLY_WORD_MOST];
@@ -57,7 +57,7 @@ static bool compose(char string[TALLY_WORD_MOST])
     return U_SUCCESS(code) && normalise(form, string);
 }
 
-/* Bytes of the character at p when it is well-formed UTF-8; else 0. */
+/* Length of the character at p if it is well-formed UTF-8; otherwise 0. */
 static size_t utf8_length(const char *p)
 {
     const unsigned char *b = (const unsigned char *)p;
@@ -73,8 +73,8 @@ static size_t utf8_length(const char *p)
     return n;
 }
 
-/* Bytes that are no UTF-8 become letters of the code page that Windows has in the West;
- * the five that mean nothing there, '?'. */
+/* Decodes bytes that are not UTF-8 as windows-1252; its five undefined bytes become
+ * '?'. */
 static void from_windows_1252(char string[TALLY_WORD_MOST])
 {
     char copy[TALLY_WORD_MOST], *in = copy, *out = string;
@@ -98,8 +98,7 @@ static void from_windows_1252(char string[TALLY_WORD_MOST])
     iconv_close(converter);
 }
 
-/* Bytes of the blank at p: one of ASCII, or the one that does not break lines; 0: there
- * is none. */
+/* Length of the ASCII white space or no-break space at p; otherwise 0. */
 static size_t blank_at(const char *p)
 {
     if (*p == ' ' || (*p >= '\t' && *p <= '\r')) return 1;
@@ -119,7 +118,7 @@ static void trim(char *string)
     string[n - first] = '\0';
 }
 
-/* The bytes of a cell, each doubled quote once; false when they do not fit. */
+/* Copies a cell and unescapes doubled quotes; false if it does not fit. */
 static bool copy_cell(const tally_cell *c, char string[TALLY_WORD_MOST])
 {
     size_t used = 0;
@@ -166,9 +165,9 @@ void tally_string_fold(const char *string, char key[TALLY_WORD_MOST])
         key[--n] = '\0';
 }
 
-/* ---- no value ---- */
+/* ---- missing values ---- */
 
-/* As R, pandas, spreadsheets, SAS and the archive at Irvine write it. */
+/* As written by R, pandas, spreadsheets, SAS and the UCI repository. */
 static const char *const default_missing[] = {
     "NA",       "N/A",    "n/a",     "#N/A",    "<NA>",  "NaN",    "nan",
     "-nan",     "NULL",   "null",    "None",    "?",     "-",      "--",
@@ -205,26 +204,27 @@ static const double power[EXACT_POWER + 1] = {
     1e0,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,  1e8,  1e9,  1e10, 1e11,
     1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22};
 
-/* How many digits the eight bytes at p begin with; *value <- their number. */
+/* Returns the number of leading digits in the eight bytes at p; *value <- their
+ * value. */
 static size_t parse_digits(const char *p, uint64_t *value)
 {
     uint64_t v;
 
     memcpy(&v, p, sizeof v);
-    v ^= UINT64_C(0x3030303030303030); /* digits become 0 to 9, all else more */
+    v ^= UINT64_C(0x3030303030303030); /* digits become 0 to 9, other bytes more */
     uint64_t other =
         ((v + UINT64_C(0x7676767676767676)) | v) & UINT64_C(0x8080808080808080);
     size_t n = other ? (size_t)__builtin_ctzll(other) / 8 : 8;
     if (n == 0) return 0;
-    v <<= 64 - 8 * n; /* zeros in front, then pairs, fours and eights add up */
+    v <<= 64 - 8 * n; /* pad with leading zeros, then combine 2, 4 and 8 digits */
     v = v * 10 + (v >> 8);
     v = (v & UINT64_C(0x00ff00ff00ff00ff)) * UINT64_C(0x640001) >> 16;
     *value = (v & UINT64_C(0x0000ffff0000ffff)) * UINT64_C(0x271000000001) >> 32;
     return n;
 }
 
-/* [+-] digits [point digits], up to seven before and eight behind, without a branch
- * that depends on how many. */
+/* Fast path: [+-] digits [point digits], with up to seven integer digits and eight
+ * decimals.  No branch depends on the number of digits. */
 static bool read_short(const char *p, const char *end, char point, double *value)
 {
     uint64_t whole = 0, part = 0;
@@ -245,7 +245,7 @@ static bool read_short(const char *p, const char *end, char point, double *value
     return true;
 }
 
-/* The same of more digits, as long as they are exact. */
+/* The same for more digits, as long as the result is exact. */
 static bool read_plain(const char *p, const char *end, char point, double *value)
 {
     bool negative = p < end && *p == '-';
@@ -267,7 +267,7 @@ static bool read_plain(const char *p, const char *end, char point, double *value
     return true;
 }
 
-/* Groups of three digits with `apart` between them, before the point: 1,234,567.8 */
+/* Removes `separator` between groups of three digits before the point: 1,234,567.8 */
 static bool strip_thousands(char *text, char point, char separator)
 {
     size_t n = strspn(text, "+-"), to;
@@ -288,7 +288,7 @@ static bool strip_thousands(char *text, char point, char separator)
     return true;
 }
 
-/* What is long, has an exponent, thousands, or digits of another width. */
+/* Slow path: long numbers, exponents, thousands separators and full-width digits. */
 static bool read_any(const tally_cell *c, const tally_notation *n, double *value)
 {
     char text[TALLY_WORD_MOST] = "";
@@ -297,7 +297,7 @@ static bool read_any(const tally_cell *c, const tally_notation *n, double *value
     if (!copy_cell(c, text)) return false;
     if (!n->exact && !is_ascii(text)) {
         if (!normalise(unorm2_getNFKCInstance(&code), text)) return false;
-        if (strncmp(text, "\xe2\x88\x92", 3) == 0) { /* the minus of typesetters */
+        if (strncmp(text, "\xe2\x88\x92", 3) == 0) { /* U+2212 MINUS SIGN */
             text[0] = '-';
             memmove(text + 1, text + 3, strlen(text + 3) + 1);
         }

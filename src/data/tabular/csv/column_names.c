@@ -1,7 +1,7 @@
-/* column_names.c — the names of a table's columns, sorted so that one is found in log time.
+/* column_names.c — the names of a table's columns, sorted for binary search.
  *
- * Every column of a schema is looked up in every file that is read by it, and tables of
- * gene expression have tens of thousands of columns. */
+ * Every column of a schema is looked up in every file that is read with it, and
+ * gene-expression tables have tens of thousands of columns. */
 
 #include "data/tabular/csv/column_names.h"
 
@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Without a name in b, by key alone. */
+/* If b has no name, compares only the keys. */
 static int compare(const void *first, const void *second)
 {
     const tally_column_name *a = first;

@@ -1,4 +1,4 @@
-/* column_names.h — the names of a table's columns, sorted so that one is found in log time. */
+/* column_names.h — the names of a table's columns, sorted for binary search. */
 
 #ifndef TALLY_DATA_TABULAR_CSV_COLUMN_NAMES_H
 #define TALLY_DATA_TABULAR_CSV_COLUMN_NAMES_H
@@ -9,20 +9,20 @@
 
 typedef struct tally_column_name {
     const char *name; /* borrowed */
-    char *key;        /* owned: the name as tally_string_fold leaves it */
+    char *key;        /* owned: the name after tally_string_fold */
     size_t column;
 } tally_column_name;
 
-/* Zeroed, it has no names. */
+/* A zeroed struct is an empty index. */
 typedef struct tally_column_names {
-    tally_column_name *at; /* owned; by key, then by name */
+    tally_column_name *at; /* owned; sorted by key, then by name */
     size_t count;
 } tally_column_names;
 
-/* Columns that have a name: exactly, and in any letter case, which includes the former. */
+/* Numbers of exact and of case-insensitive matches; the latter include the former. */
 typedef struct tally_column_matches {
     size_t same, similar;
-    size_t column; /* one that has it exactly, else a similar one */
+    size_t column; /* an exact match if there is one, otherwise a similar one */
 } tally_column_matches;
 
 /* name[0..count) must outlive n, which must be closed also after a failure. */

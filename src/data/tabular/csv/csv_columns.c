@@ -1,11 +1,11 @@
-/* csv_columns.c — what the columns of a delimited text are, and where they go.
+/* csv_columns.c — infers the column types of a CSV file and maps cells to features.
  *
- *     asked for in `ignore`          left out
- *     without a value                left out
- *     1, 2, 3, ... under no name, or one such as id; words in front under no name
- *                                    left out: they number or name the rows
- *     mostly numbers                 a number, unless it is asked for in `words`
- *     else                           words */
+ *     listed in `ignore`             dropped
+ *     no values                      dropped
+ *     1, 2, 3, ... unnamed or named like id; an unnamed first column of strings
+ *                                    dropped: a row index or identifier
+ *     mostly numbers                 numeric, unless listed in `words`
+ *     otherwise                      categorical */
 
 #include "data/tabular/csv/csv_columns.h"
 
@@ -16,7 +16,7 @@
 #include <string.h>
 #include <strings.h>
 
-enum { MIN_INDEX_ROWS = 8 }; /* rows in order that are no chance */
+enum { MIN_INDEX_ROWS = 8 }; /* fewer consecutive numbers may be a coincidence */
 
 /* Whether a list "id+name" has a column, by its name or its number from 1. */
 static bool list_has_column(const char *list, const tally_dialect *f, size_t k)
@@ -37,7 +37,7 @@ static bool list_has_column(const char *list, const tally_dialect *f, size_t k)
 
 /* ---- names ---- */
 
-/* Says which names there are, to whoever asked for another. */
+/* The error for an unknown column suggests a close name or lists all names. */
 static tally_status report_unknown_name(const tally_dialect *f, const char *file,
                                         const char *name)
 {
@@ -63,8 +63,8 @@ static tally_status report_unknown_name(const tally_dialect *f, const char *file
                       name, list);
 }
 
-/* *found <- the column of that name, in any letter case when just one fits; else the
- * one of that number, from 1. */
+/* *found <- the column with that name (in any case, if that is unambiguous), or else
+ * with that number, from 1. */
 static tally_status find_column(const tally_dialect *f, const char *file,
                                 const char *name, size_t *found)
 {
@@ -85,9 +85,9 @@ static tally_status find_column(const tally_dialect *f, const char *file,
     return TALLY_OK;
 }
 
-/* ---- of a training file ---- */
+/* ---- the training file ---- */
 
-/* Names under which programs write the number of a row. */
+/* Names that programs give to a row index. */
 static bool is_index_name(const char *name)
 {
     static const char *const names[] = {"",           "x",        "#",      "no",
@@ -97,11 +97,11 @@ static bool is_index_name(const char *name)
 
     for (const char *const *known = names; *known; known++)
         if (strcasecmp(*known, name) == 0) return true;
-    if (strcmp(name, "X") == 0) return true; /* R, of a column without a name */
+    if (strcmp(name, "X") == 0) return true; /* R's name for an unnamed column */
     return n >= 2 && strcasecmp(name + n - 2, "id") == 0;
 }
 
-/* Why a column is no feature; NULL: it is one. */
+/* Why a column is dropped; NULL if it is a feature. */
 static const char *drop_reason(const tally_csv *o, const tally_dialect *f, size_t k)
 {
     if (list_has_column(o->ignore, f, k)) return "listed in ignore";
@@ -143,7 +143,7 @@ static tally_status describe_label(tally_schema *schema, const tally_csv *o)
     return c->name ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a column's name");
 }
 
-/* A name in a list that no column has is a slip. */
+/* Every name in the list must be a column. */
 static tally_status check_list(const char *list, const tally_dialect *f,
                                const char *file)
 {
@@ -193,7 +193,7 @@ tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,
     return describe_label(schema, o);
 }
 
-/* ---- of any file ---- */
+/* ---- any file ---- */
 
 static tally_status match_name(const tally_dialect *f, const tally_column *c,
                                const char *file, size_t *cell)
@@ -205,7 +205,7 @@ static tally_status match_name(const tally_dialect *f, const tally_column *c,
                       tally_error_sentence());
 }
 
-/* Without names a file has the columns of training, or all but the label's. */
+/* A file without a header has the training columns, with or without the label. */
 static tally_status match_position(const tally_dialect *f, const tally_schema *schema,
                                    size_t column, const char *file, size_t *cell)
 {

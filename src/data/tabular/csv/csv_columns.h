@@ -1,4 +1,4 @@
-/* csv_columns.h — what the columns of a delimited text are, and where they go. */
+/* csv_columns.h — infers the column types of a CSV file and maps cells to features. */
 
 #ifndef TALLY_DATA_TABULAR_CSV_CSV_COLUMNS_H
 #define TALLY_DATA_TABULAR_CSV_CSV_COLUMNS_H
@@ -17,18 +17,17 @@ typedef struct tally_csv {
 typedef struct tally_csv_slot {
     size_t cell;   /* in the record */
     size_t place;  /* in a row of the frame */
-    size_t column; /* of the schema; its count: the label */
+    size_t column; /* in the schema; schema->count: the label */
 } tally_csv_slot;
 
-/* schema <- what the columns of a training file are, by its beginning; schema->exact is
- * set before.  Returns TALLY_OPTION when there is no column of a name that was asked
- * for, TALLY_FORMAT or TALLY_MEMORY. */
+/* Infers schema from the start of a training file; set schema->exact first.  Returns
+ * TALLY_OPTION if an option names an unknown column, TALLY_FORMAT or TALLY_MEMORY. */
 tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,
                                 const tally_dialect *dialect, const char *file);
 
-/* slot[0..*count) <- the cells that are read of a file, its columns found by name, or
- * by position where training had no names; there is room for one more than the schema's
- * columns.  TALLY_FORMAT names what is not there. */
+/* slot[0..*count) <- the cells to read from a file.  Columns match by name, or by
+ * position if the training file had no header.  slot has schema->count + 1 entries.
+ * TALLY_FORMAT names a missing column. */
 tally_status tally_csv_match(tally_csv_slot *slot, size_t *count,
                              const tally_dialect *dialect, const tally_schema *schema,
                              const tally_frame *f, bool labelled, const char *file);

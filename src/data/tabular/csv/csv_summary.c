@@ -1,10 +1,10 @@
-/* csv_summary.c — what was understood of a table, in a sentence:
+/* csv_summary.c — a one-line summary of a table:
  *
- *     333 of 344 rows (11 left out: no value for sex), 3 classes: Adelie Chinstrap
+ *     333 of 344 rows (11 dropped: missing sex), 3 classes: Adelie Chinstrap
  *     Gentoo, 6 features: bill_length_mm ... island (3 values) sex (2 values)
  *
- * Lists are cut where the text would not fit; control characters become '?', since the
- * text goes to terminals. */
+ * Long lists are truncated; control characters become '?', since the text goes to
+ * terminals. */
 
 #include "data/tabular/csv/csv_summary.h"
 
@@ -22,8 +22,7 @@ typedef struct text {
 
 #define ADD(t, ...) tally_text_append((t)->at, (t)->most, &(t)->used, __VA_ARGS__)
 
-/* Whether item i of n is shown; the one before the last stands for those that are not.
- */
+/* Whether item i of n is shown; the last but one prints the ellipsis. */
 static bool is_listed(text *t, size_t i, size_t n)
 {
     if (n <= LISTED || i + 3 < LISTED || i + 1 == n) return true;
@@ -38,7 +37,8 @@ static const char *name_of(const tally_schema *schema, size_t i, char number[32]
     return number;
 }
 
-/* The columns that most rows lack, until they account for all that are left out. */
+/* Lists the columns with the most missing values, until they explain the dropped
+ * rows. */
 static void list_missing(text *t, const tally_schema *schema, const size_t *missing,
                          size_t left_out)
 {

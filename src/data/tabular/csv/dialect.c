@@ -1,15 +1,15 @@
-/* dialect.c — how a delimited text is written, as its beginning tells.
+/* dialect.c — detects the CSV dialect from the start of a file.
  *
- *     separator   the one that cuts most records into the same number of cells
- *     names       the record that has a name we look for; else the first, when it has
- *                 words where the columns below have numbers
- *     above it    titles and notes, of another number of cells; "sep=;"
- *     below it    units: words where the columns have numbers
- *     point       a comma when there are numbers with commas and none with points
+ *     separator   the one that splits most records into the same number of cells
+ *     header      the record with an expected name; otherwise the first, if it has
+ *                 strings where the columns below have numbers
+ *     above it    titles and notes, with a different number of cells; "sep=;"
+ *     below it    units: strings where the columns have numbers
+ *     decimals    a comma if there are numbers with commas and none with points
  *
- * R's write.table leaves out the name of the first column, which then numbers the rows.
+ * R's write.table omits the name of the first column, which then holds the row index.
  *
- * It looks at the first window of the stream, at most RECORDS records of it. */
+ * Detection uses at most RECORDS records from the first window of the stream. */
 
 #include "data/tabular/csv/dialect.h"
 
@@ -22,10 +22,10 @@ enum { RECORDS = 1000, CELLS = 1 << 18, HEADER_CANDIDATES = 40 };
 static const char point_of[] = {'.', '.', ','}; /* by the index in TALLY_POINTS */
 static const char separators[] = {'\0', ',', ';', '\t', ' ', '|'};
 
-/* The first records that say something, by one separator. */
+/* The first non-blank records, split by one separator. */
 typedef struct grid {
     size_t count;
-    size_t first[RECORDS + 1]; /* of a record, among the cells */
+    size_t first[RECORDS + 1]; /* index of each record's first cell */
     size_t line[RECORDS];
     tally_cell *cell;       /* owned */
     size_t capacity, bytes; /* bytes: where the next record starts */
@@ -82,8 +82,8 @@ static tally_status split_records(grid *g, const tally_stream *s, char separator
 
 /* ---- the separator ---- */
 
-/* *fields <- the commonest number of cells above one; returns the share of records,
- * from the first such one on, that have it. */
+/* *fields <- the most common cell count above one.  Returns the fraction of records
+ * that have it, counted from the first that does. */
 static double agreement(const grid *g, size_t *fields)
 {
     size_t best = 0, first = g->count;
@@ -102,7 +102,7 @@ static double agreement(const grid *g, size_t *fields)
     return best ? (double)best / (double)(g->count - first) : 0;
 }
 
-/* Blanks are in texts too: they separate where nothing else does. */
+/* Strings contain spaces too, so space is chosen only if nothing else fits. */
 static char choose_separator(grid *g, const tally_stream *s, bool exact)
 {
     static const char candidates[] = {'\t', ';', '|', ',', ' '};
@@ -114,7 +114,7 @@ static char choose_separator(grid *g, const tally_stream *s, bool exact)
 
         if (candidates[i] == ' ' && best >= 0.5) break;
         if (split_records(g, s, candidates[i], exact))
-            continue; /* a quote at odds with it */
+            continue; /* the quoting contradicts it */
         double fraction = agreement(g, &fields);
         if (fraction > best + 1e-9) {
             best = fraction;
@@ -124,10 +124,10 @@ static char choose_separator(grid *g, const tally_stream *s, bool exact)
     return chosen;
 }
 
-/* ---- the point ---- */
+/* ---- the decimal separator ---- */
 
-/* [+-] digits MARK digits; *open: three digits follow, so the mark may set thousands
- * apart. */
+/* Matches [+-] digits MARK digits.  *ambiguous: three digits follow, so the mark may be
+ * a thousands separator. */
 static bool has_mark(const tally_cell *c, char mark, bool *ambiguous)
 {
     const char *p = c->at, *end = c->at + c->n;
@@ -144,7 +144,7 @@ static bool has_mark(const tally_cell *c, char mark, bool *ambiguous)
     return p == end && p > after;
 }
 
-/* Numbers with one mark, and an example. */
+/* Counts of the numbers that contain a mark, and an example. */
 typedef struct mark_counts {
     size_t certain, ambiguous, line;
     const tally_cell *example;
@@ -168,7 +168,7 @@ static mark_counts count_marks(const grid *g, char mark)
     return m;
 }
 
-/* In a file of semicolons the comma is the point: that is why there are semicolons. */
+/* A file separated by semicolons usually has decimal commas. */
 static tally_status find_point(tally_dialect *f, const grid *g, const tally_stream *s)
 {
     mark_counts commas = count_marks(g, ','), points = count_marks(g, '.');
@@ -188,7 +188,7 @@ static tally_status find_point(tally_dialect *f, const grid *g, const tally_stre
 
 /* ---- the columns ---- */
 
-/* Of a column below the record `first`. */
+/* Infers the type of column k from the records from `first` on. */
 static void infer_column(tally_dialect *f, const grid *g, size_t first, size_t k)
 {
     size_t numbers = 0, strings = 0, steps = 0, rows = 0;
@@ -213,7 +213,7 @@ static void infer_column(tally_dialect *f, const grid *g, size_t first, size_t k
                      start <= 1 && (start <= 0 || start >= 1);
 }
 
-/* Whether a record has words over more than half of the columns of numbers. */
+/* Whether a record has strings in more than half of the numeric columns. */
 static bool has_strings(const tally_dialect *f, const grid *g, size_t i)
 {
     size_t strings = 0, of = 0;
@@ -230,7 +230,7 @@ static bool has_strings(const tally_dialect *f, const grid *g, size_t i)
     return 2 * strings > of;
 }
 
-/* ---- the names ---- */
+/* ---- the header ---- */
 
 static tally_status read_name(const tally_cell *c, const grid *g, size_t i, size_t k,
                               const char *file, bool exact, char name[TALLY_WORD_MOST],
@@ -241,7 +241,7 @@ static tally_status read_name(const tally_cell *c, const grid *g, size_t i, size
     return tally_cell_string(c, place, exact, name, transcoded);
 }
 
-/* How many of the names we look for are in a record, in any letter case. */
+/* How many of the expected names occur in a record, ignoring case. */
 static size_t matches(const grid *g, size_t i, const tally_dialect_options *w,
                       char (*wanted)[TALLY_WORD_MOST])
 {
@@ -263,7 +263,7 @@ static size_t matches(const grid *g, size_t i, const tally_dialect_options *w,
     return count;
 }
 
-/* The record with most of the names; g->count: none has any. */
+/* The record with the most expected names; g->count if none has any. */
 static size_t find_named(const grid *g, const tally_dialect_options *w)
 {
     char wanted[TALLY_DIALECT_MAX_NAMES][TALLY_WORD_MOST];
@@ -306,8 +306,8 @@ static tally_status is_distinct(const grid *g, size_t i, bool *distinct)
     return TALLY_OK;
 }
 
-/* Columns of words alone do not tell: names differ from each other, and from what is
- * below them. */
+/* If no column is numeric, a header is recognized by cells that differ from each other
+ * and from all cells below them. */
 static tally_status looks_like_header(const tally_dialect *f, const grid *g, size_t i,
                                       bool *is_header)
 {
@@ -320,7 +320,8 @@ static tally_status looks_like_header(const tally_dialect *f, const grid *g, siz
     return *is_header ? is_distinct(g, i, is_header) : TALLY_OK;
 }
 
-/* f->name <- those of record i; one less than columns leaves the first without. */
+/* f->name <- the cells of record i.  If there is one too few, the first column is
+ * unnamed. */
 static tally_status read_header(tally_dialect *f, const grid *g, size_t i,
                                 const char *file)
 {
@@ -348,7 +349,7 @@ static tally_status read_header(tally_dialect *f, const grid *g, size_t i,
     return tally_column_names_open(&f->index, f->name, f->columns);
 }
 
-/* The first record of the table, names included. */
+/* The first record of the table, including its header. */
 static size_t find_table(const tally_dialect *f, const grid *g)
 {
     size_t i = 0;
@@ -381,7 +382,7 @@ static tally_status find_header(tally_dialect *f, const grid *g, const tally_str
     return TALLY_OK;
 }
 
-/* ---- all of it ---- */
+/* ---- detection ---- */
 
 static tally_status allocate(tally_dialect *f)
 {

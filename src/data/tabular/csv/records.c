@@ -1,14 +1,14 @@
-/* records.c — the records of a delimited text, as cells.
+/* records.c — splits delimited text into records and cells.
  *
  *     record = cell {separator cell} (CR LF | LF | CR)
  *     cell   = [blanks] (plain | quote {any but a quote | quote quote} quote) [blanks]
  *
  * Shafranovich, Common Format and MIME Type for Comma-Separated Values (CSV) Files,
- * 2005, RFC 4180, section 2, and what people's files have besides: blanks around cells,
- * any line end, a quote inside a plain cell (5" nails), any separator.
+ * 2005, RFC 4180, section 2, plus what real files contain: blanks around cells, any
+ * line end, a quote inside a plain cell (5" nails), any separator.
  *
- * Words of eight bytes are taken as little-endian, as they are wherever Debian runs but
- * for s390x. */
+ * Eight-byte loads assume little-endian order, which holds on every Debian architecture
+ * except s390x. */
 
 #if __BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__
 #    error "records.c and cells.c read eight bytes at a time, little-endian"
@@ -26,7 +26,7 @@ static tally_place place_of(const tally_records *r)
     return (tally_place){r->name, "field", r->line, r->count + 1};
 }
 
-/* When there is no room yet, or the cell is too long. */
+/* Slow path: the array must grow, or the cell is too long. */
 static tally_status add_slowly(tally_records *r, const char *at, size_t n, bool doubled)
 {
     if (n > TALLY_CELL_MOST)
@@ -70,8 +70,8 @@ static const char *skip_blanks(const tally_records *r, const char *p)
 static const uint64_t ones = UINT64_C(0x0101010101010101),
                       high_bits = UINT64_C(0x8080808080808080);
 
-/* The top bit of each byte that is below 14 or the separator, as line ends are; those
- * above the lowest one set may be wrong. */
+/* Sets the top bit of each byte that is the separator or below 14 (line ends).  Only
+ * the lowest set bit is reliable. */
 static uint64_t find_ends(const char *p, uint64_t separators)
 {
     uint64_t v, other;
@@ -81,8 +81,8 @@ static uint64_t find_ends(const char *p, uint64_t separators)
     return (((v - 14 * ones) & ~v) | ((other - ones) & ~other)) & high_bits;
 }
 
-/* The end of a plain cell: eight bytes at a time, so that its length costs no branch.
- */
+/* Finds the end of an unquoted cell, eight bytes at a time to avoid a branch per
+ * byte. */
 static const char *skip_plain(const tally_records *r, const char *p, const char *end)
 {
     const uint64_t separators = (unsigned char)r->separator * ones;
@@ -112,7 +112,8 @@ static tally_status parse_plain(tally_records *r, const char **p, const char *en
     return add(r, first, (size_t)(last - first), false);
 }
 
-/* *p stands on the quote; NULL: the window ends inside. */
+/* *p points to the opening quote; it becomes NULL if the window ends inside the
+ * cell. */
 static tally_status parse_quoted(tally_records *r, const char **p, const char *end,
                                  bool ended)
 {

@@ -1,7 +1,7 @@
-/* similar_labels.c — classes that differ in letter case, width or a last mark alone.
+/* similar_labels.c — labels that differ only in case, width or trailing punctuation.
  *
- *     8 rows say currant, 1 says Currant     a slip: it would be a class of its own
- *     90 rows say a, 80 say A                letters to be told apart */
+ *     8 rows have currant, 1 has Currant     a typo that would become a class
+ *     90 rows have a, 80 have A              distinct classes */
 
 #include "data/tabular/csv/similar_labels.h"
 
@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { RARE = 4 }; /* times as many rows have the other one */
+enum { RARE = 4 }; /* a label is rare if the other has this many times its rows */
 
 static size_t rows_of(const tally_frame *f, int32_t class)
 {
@@ -25,7 +25,7 @@ static size_t rows_of(const tally_frame *f, int32_t class)
     return count;
 }
 
-/* Class `from` is class `to` from now on, and those behind it move up. */
+/* Merges class `from` into class `to` and renumbers the later classes. */
 static void merge(tally_labels *l, const tally_frame *f, size_t original_count,
                   size_t from, size_t to)
 {

@@ -1,17 +1,17 @@
-/* similar_labels.h — classes that differ in letter case, width or a last mark alone. */
+/* similar_labels.h — labels that differ only in case, width or trailing punctuation. */
 
 #ifndef TALLY_DATA_TABULAR_CSV_SIMILAR_LABELS_H
 #define TALLY_DATA_TABULAR_CSV_SIMILAR_LABELS_H
 
 #include "data/tabular/frame.h"
 
-/* The words of the option `alike`. */
+/* The choices of the option `alike`. */
 #define TALLY_SIMILAR_CHOICES "auto|one|apart"
 
 enum { TALLY_SIMILAR_AUTO, TALLY_SIMILAR_MERGE, TALLY_SIMILAR_KEEP };
 
-/* Makes them one, under the commoner spelling, or leaves them as they are.  auto: where
- * one is rare beside the other it is a slip, and TALLY_FORMAT names both. */
+/* Merges such labels under the more common spelling, or keeps them.  auto: if one is
+ * rare compared with the other, returns TALLY_FORMAT and names both. */
 tally_status tally_similar_labels_resolve(tally_labels *classes, const tally_frame *f,
                                           int alike, const char *file);
 
