@@ -46,7 +46,8 @@ static bool open_path(path *p, tally_graph *g, size_t ends, tally_node *const *e
                 .order = calloc(count, sizeof(tally_node *)),
                 .count = count};
     if (!p->is_end || !p->is_seen || !p->is_on || !p->slope || !p->order) {
-        tally_graph_refuse(g, TALLY_MEMORY, "no memory to derive %zu nodes", count);
+        tally_graph_refuse(g, TALLY_MEMORY, "no memory to differentiate %zu nodes",
+                           count);
         return false;
     }
     for (size_t i = 0; i < ends; i++)
@@ -85,7 +86,7 @@ static bool expand_kernels(const path *p)
         if (first->op->gradient) continue;
         if (first->instead) /* and yet another result of it is on the path */
             tally_graph_refuse(p->g, TALLY_UNSUPPORTED,
-                               "%s defines only its first result",
+                               "operation %s defines only its first result",
                                first->op->about.name);
         any = tally_expand(p->g, first) || any;
     }

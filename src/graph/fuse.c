@@ -98,7 +98,7 @@ void tally_graph_fuse(tally_graph *g)
     size_t *readers = calloc(count + 1, sizeof *readers);
 
     if (!readers) {
-        tally_graph_refuse(g, TALLY_MEMORY, "out of memory fusing %zu nodes", count);
+        tally_graph_refuse(g, TALLY_MEMORY, "no memory to fuse %zu nodes", count);
         return;
     }
     for (size_t i = 0; i < count; i++)

@@ -230,7 +230,7 @@ bool tally_expand(tally_graph *g, tally_node *y)
 
     if (y->instead) return true;
     if (!y->op->define) {
-        tally_graph_refuse(g, TALLY_UNSUPPORTED, "%s has no derivative",
+        tally_graph_refuse(g, TALLY_UNSUPPORTED, "operation %s has no derivative",
                            y->op->about.name);
         return false;
     }

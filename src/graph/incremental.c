@@ -275,7 +275,7 @@ tally_node *tally_incremental_node(tally_incremental *d, tally_node *y)
 {
     if (d->g->status) return d->g->nothing;
     if (!reserve(d))
-        return tally_graph_refuse(d->g, TALLY_MEMORY, "out of memory for %zu nodes",
+        return tally_graph_refuse(d->g, TALLY_MEMORY, "no memory for %zu nodes",
                                   d->g->count);
     if (d->known[y->number]) return d->known[y->number];
     /* Later results are what kernels save for their gradients. */

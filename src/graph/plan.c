@@ -429,7 +429,7 @@ static tally_status allocate(draft *d, tally_graph_plan *plan)
         links += results_of(d->order[p]) + d->order[p]->operands;
     }
     TALLY_TRY(tally_memory_check((double)values * sizeof(tally_real),
-                                 "activations of %zu rows", d->rows));
+                                 "activations of %zu samples", d->rows));
     plan->steps = calloc(d->length + 1, sizeof *plan->steps);
     plan->arrays = calloc(nodes + 1, sizeof *plan->arrays);
     plan->outside = calloc(nodes + 1, sizeof(plan_array *));
@@ -438,7 +438,7 @@ static tally_status allocate(draft *d, tally_graph_plan *plan)
     plan->block = tally_allocate(values, sizeof(tally_real));
     if (!plan->steps || !plan->arrays || !plan->outside || !plan->lists ||
         !plan->targets || !plan->block)
-        return TALLY_FAIL(MEMORY, "no memory for activations of %zu rows: %.3g GB",
+        return TALLY_FAIL(MEMORY, "no memory for activations of %zu samples: %.3g GB",
                           d->rows, 1e-9 * (double)values * sizeof(tally_real));
     return TALLY_OK;
 }
@@ -467,7 +467,7 @@ tally_status tally_graph_plan_open(tally_graph_plan **made, tally_graph *g, size
     draft d = {0};
 
     *made = NULL;
-    if (!plan) return TALLY_FAIL(MEMORY, "no memory for a plan");
+    if (!plan) return TALLY_FAIL(MEMORY, "no memory for an execution plan");
     plan->rows = rows;
     tally_status status = g->status ? g->status : open_draft(&d, g, rows);
 

@@ -104,7 +104,7 @@ void tally_shape_pair(tally_graph *g, tally_node *y)
     const tally_shape *a = &y->x[0]->shape, *b = &y->x[1]->shape;
 
     if (!tally_shape_join(a, b, &y->shape))
-        tally_graph_refuse_pair(g, "does not fit", a, b);
+        tally_graph_refuse_pair(g, "cannot be broadcast with", a, b);
 }
 
 /* Sums over all that x has and `shape` repeats, then drops or adds sizes of 1. */

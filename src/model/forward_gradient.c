@@ -166,7 +166,8 @@ tally_status tally_heads_draw(net_heads *heads, uint64_t seed)
 {
     heads->at = tally_allocate(heads->length, sizeof *heads->at);
     if (!heads->at)
-        return TALLY_FAIL(MEMORY, "no memory for local losses of %zu numbers",
+        return TALLY_FAIL(MEMORY,
+                          "no memory for the %zu weights of the local loss heads",
                           heads->length);
     for (size_t i = 0; i < heads->length; i += 2) {
         double pair[2];

@@ -61,7 +61,7 @@ static tally_status open_cache(tally_token_reader *c)
                                        "token at each position of a sequence");
     c->length = layers->in;
     c->graph = tally_graph_open(TALLY_EVALUATES);
-    if (!c->graph) return TALLY_FAIL(MEMORY, "out of memory for a graph");
+    if (!c->graph) return TALLY_FAIL(MEMORY, "no memory for a graph");
     tally_incremental d = {
         .g = c->graph, .position_slot = POSITIONS, .cache_slot = CACHE};
 
@@ -71,7 +71,7 @@ static tally_status open_cache(tally_token_reader *c)
     c->keys_and_values = calloc(d.cache_values + 1, sizeof *c->keys_and_values);
     c->logits = tally_allocate(CHUNK * c->f->source->classes, sizeof *c->logits);
     if (!c->keys_and_values || !c->logits)
-        return TALLY_FAIL(MEMORY, "out of memory for a KV cache of %zu positions",
+        return TALLY_FAIL(MEMORY, "no memory for a KV cache of %zu positions",
                           c->length);
     return TALLY_OK;
 }
@@ -80,7 +80,7 @@ tally_status tally_token_reader_open(tally_token_reader **cache,
                                      const tally_objective *f)
 {
     *cache = calloc(1, sizeof **cache);
-    if (!*cache) return TALLY_FAIL(MEMORY, "out of memory for a KV cache");
+    if (!*cache) return TALLY_FAIL(MEMORY, "no memory for a KV cache");
     (*cache)->f = f;
     tally_status status = open_cache(*cache);
 

@@ -89,8 +89,8 @@ tally_status tally_layer_shares(tally_layer *l, const char *name, const char *te
         l->shared = of->first_tensor + i + 1;
         if (strcmp((*t)->name, whole) == 0) return TALLY_OK;
     }
-    return TALLY_FAIL(OPTION, "layer %s: no layer before it has a %s to share", l->name,
-                      whole);
+    return TALLY_FAIL(OPTION, "layer %s: no earlier layer has a tensor %s to share",
+                      l->name, whole);
 }
 
 /* A layer whose output only the next one reads. */
@@ -236,10 +236,9 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
     char names[2][TALLY_SHAPE_TEXT];
 
     if (!l->ops->define)
-        return tally_graph_refuse(
-            g, TALLY_UNSUPPORTED,
-            "forward and backward give a first gradient; expected "
-            "define for what goes beyond");
+        return tally_graph_refuse(g, TALLY_UNSUPPORTED,
+                                  "forward and backward give only a first derivative; "
+                                  "higher-order derivatives need define");
     assert(l->tensors <= TALLY_LAYER_TENSORS_MOST);
     for (size_t i = 0; i < l->tensors; i++) {
         const tally_tensor *t = &l->layout->tensors[l->first_tensor + i];
@@ -260,7 +259,7 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
     tally_node *y = l->ops->define(l, g, x, w);
 
     if (!g->status && !tally_shape_equal(&y->shape, &l->to))
-        tally_graph_refuse(g, TALLY_MISMATCH, "it defines %s, expected %s",
+        tally_graph_refuse(g, TALLY_MISMATCH, "define returns shape %s, expected %s",
                            tally_shape_print(&y->shape, names[0]),
                            tally_shape_print(&l->to, names[1]));
     return y;

@@ -29,7 +29,7 @@ tally_status net_scaling_open(net_scaling *s, tally_loss_scale (*scale)(const vo
                                (const size_t[]){SCALING_VALUES}));
     s->before = tally_allocate(kept->length, sizeof *s->before);
     if (!s->before)
-        return TALLY_FAIL(MEMORY, "no memory for %zu running values", kept->length);
+        return TALLY_FAIL(MEMORY, "no memory for %zu buffer values", kept->length);
     return TALLY_OK;
 }
 
@@ -75,9 +75,9 @@ static tally_status unscale(const net_scaling *s, tally_objective *f,
     if (*again) memcpy(f->buffers, s->before, f->kept.length * sizeof *s->before);
     if (!net_scaling_next(s->how, !*again, now))
         return TALLY_FAIL(DIVERGED,
-                          "gradients are beyond the range of half precision at the "
-                          "least loss scale, %g, too; try --precision bf16, a lower "
-                          "--rate, or --clip norm",
+                          "gradients overflow half precision even at the minimum loss "
+                          "scale, %g; try --precision bf16, a lower --lr, or --clip "
+                          "norm",
                           s->how.least);
     for (size_t i = 0; i < length; i++)
         g[i] *= back;

@@ -15,7 +15,7 @@ static const tally_about *const members[] = {
 const tally_family tally_model_family = {
     .name = "model",
     .flag = "--model",
-    .brief = "what is trained: layers in a row",
+    .brief = "the network architecture to train",
     .members = members,
 };
 

@@ -222,8 +222,7 @@ static tally_status open_network(tally_objective *f, const char *precision,
     if (!n) return TALLY_FAIL(MEMORY, "no memory for model %s", model);
     f->inner = n;
     if (batch < 1 || batch > INT_MAX)
-        return TALLY_FAIL(OPTION, "batches of %zu rows are not in [1, %d]", batch,
-                          INT_MAX);
+        return TALLY_FAIL(OPTION, "batch size %zu is not in [1, %d]", batch, INT_MAX);
     net_graphs *graphs = &n->graphs;
 
     graphs->net = (tally_net){.layout = &f->layout, .kept = &f->kept};

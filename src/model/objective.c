@@ -17,8 +17,8 @@ static tally_status check(const tally_objective *f)
 {
     if (f->ops->along) return TALLY_OK;
     return TALLY_FAIL(UNSUPPORTED,
-                      "objective %s gives a first gradient alone; expected one with "
-                      "`along`, such as a network",
+                      "objective %s gives only a first derivative; expected one "
+                      "that implements `along`, such as a network",
                       f->ops->name ? f->ops->name : "without a name");
 }
 

@@ -176,5 +176,5 @@ Test(hessian, an_objective_without_one_says_so)
     tally_objective f = {.ops = &ops};
 
     expect_fail(tally_hessian_product(&f, NULL, (tally_samples){0}, NULL, NULL),
-                UNSUPPORTED, "objective bowl gives a first gradient alone");
+                UNSUPPORTED, "objective bowl gives only a first derivative");
 }

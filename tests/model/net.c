@@ -225,9 +225,8 @@ Test(net, what_cannot_be_opened_is_named)
     expect_fail(open_plain("mpl", "squared", 1), OPTION, "did you mean mlp?");
     expect_fail(open_plain("mlp", "square", 1), OPTION, "did you mean squared?");
     expect_fail(open_plain("mlp:hidden=0", "squared", 1), OPTION, "hidden=0");
-    expect_fail(open_plain("mlp", "squared", 0), OPTION,
-                "batches of 0 rows are not in [1, ");
-    expect_fail(open_plain("mlp", "squared", SIZE_MAX), OPTION, "are not in [1, ");
+    expect_fail(open_plain("mlp", "squared", 0), OPTION, "batch size 0 is not in [1, ");
+    expect_fail(open_plain("mlp", "squared", SIZE_MAX), OPTION, "is not in [1, ");
     expect_fail(open_plain("mlp:hidden=2147483647x2147483647", "squared", 1), MEMORY,
                 "");
 }

@@ -80,7 +80,8 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
     tally_node *x[] = {y->x[0], y->x[1], y->x[2], dy[0], y + 1};
 
     if (dy[1]) {
-        tally_graph_refuse(g, TALLY_UNSUPPORTED, "the slope of gelu has no derivative");
+        tally_graph_refuse(g, TALLY_UNSUPPORTED,
+                           "the saved derivative of GELU cannot be differentiated");
         return;
     }
     tally_node *to =
@@ -107,7 +108,7 @@ static void define(tally_graph *g, const tally_node *y, tally_node **to)
 
 const tally_operation tally_op_affine = {
     .about = {.name = "affine",
-              .brief = "a product with weights, a bias and perhaps gelu",
+              .brief = "matrix multiplication with a bias and optional GELU",
               .options_size = sizeof(tally_affine_options)},
     .results = 2,
     .shape = shape,

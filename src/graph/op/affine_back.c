@@ -88,7 +88,7 @@ static void define(tally_graph *g, const tally_node *dx, tally_node **to)
 
 const tally_operation tally_op_affine_back = {
     .about = {.name = "affine_back",
-              .brief = "the slopes of affine",
+              .brief = "gradient of affine",
               .options_size = sizeof(tally_affine_options)},
     .results = 3,
     .shape = shape,

@@ -33,7 +33,9 @@ static void shape(tally_graph *g, tally_node *y)
     const tally_shape *x = &y->x[0]->shape;
 
     if (x->count != 3 || !x->set || x->size[2] % (3 * heads) != 0) {
-        tally_graph_refuse(g, TALLY_MISMATCH, "%zu heads do not share %zu values",
+        tally_graph_refuse(g, TALLY_MISMATCH,
+                           "%zu attention heads do not divide the %zu query, key and "
+                           "value features",
                            heads, x->size[x->count - 1]);
         return;
     }
@@ -213,8 +215,9 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 
     if (refuses_cache(g, y)) return;
     if (dy[1]) {
-        tally_graph_refuse(g, TALLY_UNSUPPORTED,
-                           "the statistics of attention have no derivative");
+        tally_graph_refuse(
+            g, TALLY_UNSUPPORTED,
+            "the saved softmax statistics of attention have no derivative");
         return;
     }
     dx[0] = tally_apply(g, &tally_op_attend_back, y->options, 4, x);
@@ -253,7 +256,7 @@ static void define(tally_graph *g, const tally_node *y, tally_node **to)
 
 const tally_operation tally_op_attend = {
     .about = {.name = "attend",
-              .brief = "each place takes in what it asks for of those before",
+              .brief = "causal multi-head self-attention, with an optional KV cache",
               .options_size = sizeof(tally_attend_options)},
     .results = 2,
     .shape = shape,

@@ -136,7 +136,7 @@ static void define(tally_graph *g, const tally_node *dx, tally_node **to)
 
 const tally_operation tally_op_attend_back = {
     .about = {.name = "attend_back",
-              .brief = "the slopes of attend",
+              .brief = "gradient of attend",
               .options_size = sizeof(tally_attend_options)},
     .run = run,
     .define = define,

@@ -134,7 +134,7 @@ static void define(tally_graph *g, const tally_node *y, tally_node **to)
 
 const tally_operation tally_op_avg_pool = {
     .about = {.name = "avg_pool",
-              .brief = "the mean of what a window sees, or its transpose",
+              .brief = "average pooling, or its transpose",
               .options_size = sizeof(tally_avg_pool_options)},
     .shape = shape,
     .run = run,

@@ -116,7 +116,7 @@ static void define(tally_graph *g, const tally_node *y, tally_node **to)
 
 const tally_operation tally_op_batch_norm = {
     .about = {.name = "batch_norm",
-              .brief = "each channel less its mean, by its deviation",
+              .brief = "batch normalization",
               .options_size = sizeof(tally_batch_norm_options)},
     .results = 4,
     .shape = shape,

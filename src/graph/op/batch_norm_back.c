@@ -103,12 +103,12 @@ static void define(tally_graph *g, const tally_node *dx, tally_node **to)
 
 const tally_operation tally_op_batch_norm_back = {
     .about = {.name = "batch_norm_back",
-              .brief = "the slopes of batch_norm",
-              .options_size = sizeof(tally_batch_norm_options)  },
+              .brief = "gradient of batch_norm",
+              .options_size = sizeof(tally_batch_norm_options)},
     .results = 4,
     .shape = shape,
     .run = run,
     .define = define,
     .room = tally_channels_room,
-    .over = { TALLY_SIZE(0),                        0,        0, TALLY_SIZE(5)},
+    .over = { TALLY_SIZE(0),                        0,      0, TALLY_SIZE(5)},
 };

@@ -18,7 +18,7 @@ static tally_status run(const tally_call *c)
 
 const tally_operation tally_op_constant = {
     .about = {.name = "constant",
-              .brief = "one number",
+              .brief = "scalar constant",
               .options_size = sizeof(double)},
     .shape = shape,
     .run = run,

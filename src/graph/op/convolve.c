@@ -189,7 +189,7 @@ static void define(tally_graph *g, const tally_node *y, tally_node **to)
 
 const tally_operation tally_op_convolve = {
     .about = {.name = "convolve",
-              .brief = "a convolution of pictures, or one of its derivatives",
+              .brief = "2-D convolution, or its input or weight gradient",
               .options_size = sizeof(tally_convolve_options)},
     .results = 2,
     .shape = shape,

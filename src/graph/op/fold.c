@@ -34,7 +34,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 
 const tally_operation tally_op_fold = {
     .about = {.name = "fold",
-              .brief = "what a window saw, back in the pictures",
+              .brief = "sums sliding windows back into images (col2im)",
               .options_size = sizeof(tally_sliding)},
     .shape = shape,
     .run = run,

@@ -12,7 +12,7 @@ static void shape(tally_graph *g, tally_node *y)
     const tally_shape *x = &y->x[0]->shape, *table = &y->x[1]->shape;
 
     if (x->count == TALLY_SHAPE_MOST || table->count != 2 || table->set) {
-        tally_graph_refuse_pair(g, "cannot number the rows of", x, table);
+        tally_graph_refuse_pair(g, "cannot index the rows of", x, table);
         return;
     }
     y->shape = *x;
@@ -42,7 +42,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 }
 
 const tally_operation tally_op_gather = {
-    .about = {.name = "gather", .brief = "rows of a table, by number"},
+    .about = {.name = "gather", .brief = "rows of a table by index"},
     .shape = shape,
     .run = run,
     .gradient = gradient,

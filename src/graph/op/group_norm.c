@@ -22,7 +22,7 @@ static void shape(tally_graph *g, tally_node *y)
 
     if (x->count < 2 || channels % o->groups > 0) {
         tally_graph_refuse(g, TALLY_MISMATCH,
-                           "%zu channels do not fall into %zu groups", channels,
+                           "%zu channels are not divisible into %zu groups", channels,
                            o->groups);
         return;
     }
@@ -124,7 +124,7 @@ static void define(tally_graph *g, const tally_node *y, tally_node **to)
 
 const tally_operation tally_op_group_norm = {
     .about = {.name = "group_norm",
-              .brief = "each group of a row's channels less its mean, by its deviation",
+              .brief = "group normalization",
               .options_size = sizeof(tally_group_norm_options)},
     .results = 3,
     .shape = shape,

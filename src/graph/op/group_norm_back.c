@@ -93,7 +93,7 @@ static void define(tally_graph *g, const tally_node *dx, tally_node **to)
 
 const tally_operation tally_op_group_norm_back = {
     .about = {.name = "group_norm_back",
-              .brief = "the slopes of group_norm",
+              .brief = "gradient of group_norm",
               .options_size = sizeof(tally_group_norm_options)},
     .results = 3,
     .shape = shape,

@@ -21,7 +21,8 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 }
 
 const tally_operation tally_op_half = {
-    .about = {.name = "half", .brief = "x as products of half the width read it"},
+    .about = {.name = "half",
+              .brief = "x rounded to bfloat16 for a matrix multiplication"},
     .run = run,
     .gradient = gradient,
 };

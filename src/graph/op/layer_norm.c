@@ -52,7 +52,7 @@ static void define(tally_graph *g, const tally_node *y, tally_node **to)
 
 const tally_operation tally_op_layer_norm = {
     .about = {.name = "layer_norm",
-              .brief = "each row less its mean, by its deviation",
+              .brief = "layer normalization",
               .options_size = sizeof(double)},
     .run = run,
     .gradient = gradient,

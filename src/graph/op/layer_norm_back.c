@@ -78,7 +78,7 @@ static void define(tally_graph *g, const tally_node *dx, tally_node **to)
 
 const tally_operation tally_op_layer_norm_back = {
     .about = {.name = "layer_norm_back",
-              .brief = "the slopes of layer_norm",
+              .brief = "gradient of layer_norm",
               .options_size = sizeof(double)},
     .results = 3,
     .shape = shape,

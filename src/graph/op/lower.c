@@ -35,7 +35,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 
 const tally_operation tally_op_lower = {
     .about = {.name = "lower",
-              .brief = "what is on or below the diagonal",
+              .brief = "lower triangle of a matrix (causal mask)",
               .options_size = sizeof(double)},
     .run = run,
     .gradient = gradient,

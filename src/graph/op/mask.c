@@ -87,7 +87,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 
 const tally_operation tally_op_mask = {
     .about = {.name = "mask",
-              .brief = "values that are kept by chance, or else 0",
+              .brief = "random dropout mask",
               .options_size = sizeof(tally_mask_options)},
     .run = run,
     .gradient = gradient,

@@ -105,7 +105,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 
 const tally_operation tally_op_matmul = {
     .about = {.name = "matmul",
-              .brief = "products of matrices",
+              .brief = "batched matrix multiplication",
               .options_size = sizeof(tally_turned)},
     .shape = shape,
     .run = run,

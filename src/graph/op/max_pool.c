@@ -76,7 +76,7 @@ static void define(tally_graph *g, const tally_node *y, tally_node **to)
 
 const tally_operation tally_op_max_pool = {
     .about = {.name = "max_pool",
-              .brief = "the largest value that a window sees",
+              .brief = "max pooling",
               .options_size = sizeof(tally_max_pool_options)},
     .shape = shape,
     .run = run,

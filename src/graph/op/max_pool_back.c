@@ -80,7 +80,7 @@ static void define(tally_graph *g, const tally_node *dx, tally_node **to)
 
 const tally_operation tally_op_max_pool_back = {
     .about = {.name = "max_pool_back",
-              .brief = "the slope of max_pool",
+              .brief = "gradient of max_pool",
               .options_size = sizeof(tally_max_pool_options)},
     .run = run,
     .define = define,

@@ -11,7 +11,9 @@ static inline tally_status tally_numbered(tally_real x, size_t rows, size_t *row
 {
     *row = x >= 0 && x < (tally_real)rows ? (size_t)x : rows;
     if (*row < rows && !((tally_real)*row < x)) return TALLY_OK;
-    return TALLY_FAIL(MISMATCH, "token %g is not one of 0 to %zu: are the data a text?",
+    return TALLY_FAIL(MISMATCH,
+                      "token %g is not an integer from 0 to %zu: an embedding "
+                      "needs text data",
                       (double)x, rows - 1);
 }
 

@@ -34,7 +34,7 @@ static tally_status run(const tally_call *c)
 
 const tally_operation tally_op_one_hot = {
     .about = {.name = "one_hot",
-              .brief = "1 at the class of each row, else 0",
+              .brief = "one-hot encoding of labels",
               .options_size = sizeof(size_t)},
     .shape = shape,
     .run = run,

@@ -14,7 +14,8 @@ static void shape(tally_graph *g, tally_node *y)
     if (part->axis >= x->count || (part->axis == 0 && x->set) ||
         part->first + x->size[part->axis] > part->count)
         tally_graph_refuse(g, TALLY_MISMATCH,
-                           "a size of %zu has no room for them from %zu on",
+                           "cannot pad to length %zu: the values do not fit from index "
+                           "%zu on",
                            part->count, part->first);
     else
         y->shape.size[part->axis] = part->count;
@@ -45,7 +46,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 
 const tally_operation tally_op_pad = {
     .about = {.name = "pad",
-              .brief = "zeros around x along one size",
+              .brief = "zero padding along one axis",
               .options_size = sizeof(tally_stretch)},
     .shape = shape,
     .run = run,

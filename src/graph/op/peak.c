@@ -22,7 +22,7 @@ static tally_status run(const tally_call *c)
 
 const tally_operation tally_op_peak = {
     .about = {.name = "peak",
-              .brief = "1 where x is the largest along one size, else 0",
+              .brief = "one-hot position of the maximum along one axis",
               .options_size = sizeof(size_t)},
     .run = run,
     .is_flat = true,

@@ -15,7 +15,8 @@ static void shape(tally_graph *g, tally_node *y)
     }
     if (seen != TALLY_SIZE(x->count) - 1 || (x->set && order->at[0] != 0))
         tally_graph_refuse(g, TALLY_MISMATCH,
-                           "an order of %zu sizes names each once, and rows first",
+                           "a permutation of %zu axes must name each axis once, and "
+                           "the batch axis first",
                            x->count);
 }
 
@@ -56,7 +57,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 
 const tally_operation tally_op_permute = {
     .about = {.name = "permute",
-              .brief = "sizes in another order",
+              .brief = "permutation of axes",
               .options_size = sizeof(tally_order)},
     .shape = shape,
     .run = run,

@@ -8,7 +8,8 @@ static void shape(tally_graph *g, tally_node *y)
 
     y->shape = *to;
     if (tally_shape_values(from) != tally_shape_values(to) || from->set != to->set)
-        tally_graph_refuse(g, TALLY_MISMATCH, "%zu values cannot take a shape of %zu",
+        tally_graph_refuse(g, TALLY_MISMATCH,
+                           "cannot reshape %zu values to a shape of %zu values",
                            tally_shape_values(from), tally_shape_values(to));
 }
 

@@ -78,7 +78,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 
 const tally_operation tally_op_rotate = {
     .about = {.name = "rotate",
-              .brief = "pairs turned by an angle that grows with the place",
+              .brief = "rotary position embedding",
               .options_size = sizeof(tally_rotate_options)},
     .run = run,
     .gradient = gradient,

@@ -23,7 +23,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 
 const tally_operation tally_op_rounded = {
     .about = {.name = "rounded",
-              .brief = "x in other numbers",
+              .brief = "x rounded to a simulated number format",
               .options_size = sizeof(tally_rounded_options)},
     .run = run,
     .gradient = gradient,

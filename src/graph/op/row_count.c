@@ -18,7 +18,7 @@ static tally_status run(const tally_call *c)
 
 const tally_operation tally_op_row_count = {
     .about = {.name = "row_count",
-              .brief = "how many rows a set has",
+              .brief = "number of samples in the batch",
               .options_size = sizeof(size_t)},
     .shape = shape,
     .run = run,

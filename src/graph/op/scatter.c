@@ -42,7 +42,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 
 const tally_operation tally_op_scatter = {
     .about = {.name = "scatter",
-              .brief = "sums of the rows that have the same number",
+              .brief = "sums of rows by index (gradient of gather)",
               .options_size = sizeof(size_t)},
     .shape = shape,
     .run = run,

@@ -14,8 +14,8 @@ static void shape(tally_graph *g, tally_node *y)
     if (part->axis >= x->count || (part->axis == 0 && x->set) ||
         part->first + part->count > x->size[part->axis])
         tally_graph_refuse(g, TALLY_MISMATCH,
-                           "there are no values [%zu, %zu) along size %zu", part->first,
-                           part->first + part->count, part->axis);
+                           "slice [%zu, %zu) is out of range along axis %zu",
+                           part->first, part->first + part->count, part->axis);
     else
         y->shape.size[part->axis] = part->count;
 }
@@ -43,7 +43,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 
 const tally_operation tally_op_slice = {
     .about = {.name = "slice",
-              .brief = "some of what lies along one size",
+              .brief = "slice along one axis",
               .options_size = sizeof(tally_stretch)},
     .shape = shape,
     .run = run,

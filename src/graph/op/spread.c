@@ -12,7 +12,7 @@ static void shape(tally_graph *g, tally_node *y)
     y->shape = *to;
     if (!tally_shape_join(to, &y->x[0]->shape, &joint) ||
         !tally_shape_equal(to, &joint))
-        tally_graph_refuse_pair(g, "is no part of", &y->x[0]->shape, to);
+        tally_graph_refuse_pair(g, "cannot be broadcast to", &y->x[0]->shape, to);
 }
 
 static tally_status run(const tally_call *c)
@@ -40,7 +40,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 
 const tally_operation tally_op_spread = {
     .about = {.name = "spread",
-              .brief = "x repeated along sizes of 1",
+              .brief = "broadcast to a larger shape",
               .options_size = sizeof(tally_shape)},
     .shape = shape,
     .run = run,

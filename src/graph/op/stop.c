@@ -4,7 +4,7 @@
 #include "graph/op/op.h"
 
 const tally_operation tally_op_stop = {
-    .about = {.name = "stop", .brief = "x, of which no derivative is taken"},
+    .about = {.name = "stop", .brief = "identity that stops the gradient"},
     .is_flat = true,
     .is_view = true,
 };

@@ -76,7 +76,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 
 const tally_operation tally_op_sum_over = {
     .about = {.name = "sum_over",
-              .brief = "the sum over some sizes",
+              .brief = "sum over some axes",
               .options_size = sizeof(unsigned)},
     .shape = shape,
     .run = run,

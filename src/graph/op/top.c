@@ -11,7 +11,8 @@ static void shape(tally_graph *g, tally_node *y)
     y->shape = y->x[0]->shape;
     if (*axis >= y->shape.count || (*axis == 0 && y->shape.set)) {
         tally_graph_refuse(g, TALLY_MISMATCH,
-                           "there is no size %zu to find the largest along", *axis);
+                           "cannot take the maximum along axis %zu of this tensor",
+                           *axis);
         return;
     }
     y->shape.size[*axis] = 1;
@@ -38,7 +39,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 
 const tally_operation tally_op_top = {
     .about = {.name = "top",
-              .brief = "the largest value along one size",
+              .brief = "maximum along one axis",
               .options_size = sizeof(size_t)},
     .shape = shape,
     .run = run,

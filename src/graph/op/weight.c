@@ -15,7 +15,7 @@ static tally_status run(const tally_call *c)
 }
 
 const tally_operation tally_op_weight = {
-    .about = {.name = "weight", .brief = "what a row counts in the sum"},
+    .about = {.name = "weight", .brief = "weight of one sample in the loss"},
     .shape = shape,
     .run = run,
     .is_flat = true,

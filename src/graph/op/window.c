@@ -40,7 +40,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 
 const tally_operation tally_op_window = {
     .about = {.name = "window",
-              .brief = "what a window sees on its way over pictures",
+              .brief = "sliding windows of images (im2col)",
               .options_size = sizeof(tally_window_options)},
     .shape = shape,
     .run = run,

@@ -21,13 +21,13 @@ typedef struct cnn {
 
 static const tally_option options[] = {
     TALLY_OPTION(SIZES, cnn, channels, "16x32", "[1, 2147483647]",
-                 "outputs of the convolutions, each followed by relu and max_pool"),
-    TALLY_OPTION(COUNT, cnn, size, "5", "[1, 65535]",
-                 "height and width of their windows"),
+                 "output channels of each convolution; each is followed by "
+                 "relu and max_pool"),
+    TALLY_OPTION(COUNT, cnn, size, "5", "[1, 65535]", "kernel height and width"),
     TALLY_OPTION(SIZES, cnn, hidden, "128", "[1, 2147483647]",
                  "widths of the hidden dense layers, or none"),
     TALLY_OPTION(CHOICE, cnn, init, "uniform", TALLY_INIT_WORDS,
-                 "how the first weights are drawn"),
+                 "weight initialization"),
     TALLY_OPTION(REAL, cnn, dropout, "0", "[0, 1)", TALLY_MLP_DROPOUT),
     TALLY_END,
 };
@@ -56,8 +56,8 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
 
 const tally_model_ops tally_model_cnn = {
     .about = {.name = "cnn",
-              .brief = "convolutions and poolings in turn, then dense layers",
-              .paper = "LeCun et al. 1998",
+              .brief = "convolutional network: convolution and max pooling stages, "
+                       "then dense layers", .paper = "LeCun et al. 1998",
               .options = options,
               .options_size = sizeof(cnn),
               .brings = "momentum.rate=0.01 nesterov.rate=0.01"},

@@ -30,9 +30,10 @@ typedef struct file {
 
 static const tally_option options[] = {
     TALLY_OPTION(TEXT, file, path, NULL, NULL,
-                 "the text file: one layer a line, such as conv out=16 size=3"),
+                 "model file with one layer per line, such as conv out=16 size=3"),
     TALLY_OPTION(TEXT, file, lines, NULL, NULL,
-                 "without a path the layers themselves: conv out=16 size=3;relu;dense"),
+                 "the layers inline, used if there is no path: conv out=16 "
+                 "size=3;relu;dense"),
     TALLY_END,
 };
 
@@ -46,7 +47,7 @@ typedef struct open_branches {
 static tally_status open_branch(open_branches *open, tally_net *net, size_t line)
 {
     if (open->count == DEPTH_MOST)
-        return TALLY_FAIL(FORMAT, "more than %d residuals stand in each other",
+        return TALLY_FAIL(FORMAT, "more than %d residual blocks are nested",
                           DEPTH_MOST);
     TALLY_TRY(tally_branch_open(&open->at[open->count], net));
     open->line[open->count++] = line;
@@ -60,7 +61,8 @@ static tally_status go_on(open_branches *open, tally_net *net, const char *word)
 
     if (!b) return TALLY_FAIL(FORMAT, "%s without a residual before it", word);
     if (strcmp(word, "shortcut") == 0) {
-        if (b->main[0]) return TALLY_FAIL(FORMAT, "a second shortcut of one residual");
+        if (b->main[0])
+            return TALLY_FAIL(FORMAT, "a residual block can have only one shortcut");
         return tally_branch_turn(b, net);
     }
     open->count--;
@@ -123,8 +125,9 @@ static tally_status read_net(const file *o, tally_lines *lines, const char **nam
     *lines = (tally_lines){0};
     *name = o->path ? o->path : "lines";
     if (!o->path && !o->lines)
-        return TALLY_FAIL(OPTION, "model file needs path=FILE, a text with one layer a "
-                                  "line, or lines=LAYER;LAYER;...");
+        return TALLY_FAIL(OPTION,
+                          "model file needs path=FILE, a text file with one layer per "
+                          "line, or lines=LAYER;LAYER;...");
     if (o->path)
         TALLY_TRY(tally_file_read(o->path, BYTES_MOST, &bytes, &n));
     else
@@ -156,8 +159,10 @@ static tally_status join(const tally_lines *l, const char *name, char **text)
     for (size_t i = 0; i < l->count; i++) {
         length += strlen(l->at[i].spec) + 1;
         if (strchr(l->at[i].spec, ';'))
-            return TALLY_FAIL(FORMAT, "%s:%zu: %s has a ;, which ends a layer", name,
-                              l->at[i].number, l->at[i].spec);
+            return TALLY_FAIL(FORMAT,
+                              "%s:%zu: %s contains a semicolon, which is reserved to "
+                              "separate layers",
+                              name, l->at[i].number, l->at[i].spec);
     }
     char *to = *text = malloc(length);
     if (!to) return TALLY_FAIL(MEMORY, "no memory for the lines of %s", name);
@@ -191,7 +196,7 @@ static tally_status hold(void *chosen)
 
 const tally_model_ops tally_model_file = {
     .about = {.name = "file",
-              .brief = "a net of your own, from a text file with one layer a line",
+              .brief = "a custom network, from a text file with one layer per line",
               .paper = "",
               .options = options,
               .options_size = sizeof(file)},

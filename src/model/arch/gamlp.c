@@ -23,9 +23,9 @@ static const tally_option options[] = {
     TALLY_OPTION(COUNT, gamlp, hidden, "100", "[1, 2147483647]",
                  "width of every hidden layer"),
     TALLY_OPTION(COUNT, gamlp, layers, "10", "[1, 33]",
-                 "weight matrices; relu between them"),
+                 "number of dense layers, with relu between them"),
     TALLY_OPTION(CHOICE, gamlp, init, "he", TALLY_INIT_WORDS,
-                 "how the first weights are drawn; he suits many relu layers"),
+                 "weight initialization; he suits deep relu networks"),
     TALLY_END,
 };
 
@@ -45,7 +45,7 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
 
 const tally_model_ops tally_model_gamlp = {
     .about = {.name = "gamlp",
-              .brief = "a graph-augmented MLP: dense layers of one width, relu between",
+              .brief = "graph-augmented MLP: dense layers of equal width with relu",
               .paper = "arXiv:2105.09837",
               .options = options,
               .options_size = sizeof(gamlp),

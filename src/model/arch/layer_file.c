@@ -126,10 +126,11 @@ tally_status tally_lines_read(tally_lines *l, const char *name, const uint8_t *b
 
     l->text[length] = '\0';
     if (strlen(l->text) < length)
-        return TALLY_FAIL(FORMAT, "%s is no text: it holds bytes 00", name);
+        return TALLY_FAIL(FORMAT, "%s is not a text file: it contains NUL bytes", name);
     TALLY_TRY(cut(l, l->text + length));
     if (l->count == 0)
-        return TALLY_FAIL(FORMAT, "%s names no layer, expected one a line", name);
+        return TALLY_FAIL(FORMAT, "%s contains no layer; expected one layer per line",
+                          name);
     return TALLY_OK;
 }
 

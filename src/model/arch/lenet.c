@@ -20,7 +20,7 @@ typedef struct lenet {
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, lenet, init, "uniform", TALLY_INIT_WORDS,
-                 "how the first weights are drawn"),
+                 "weight initialization"),
     TALLY_END,
 };
 

@@ -35,13 +35,13 @@ static const tally_option options[] = {
     TALLY_OPTION(SIZES, mlp, hidden, "512x512", "[1, 2147483647]",
                  "widths of the hidden layers, or none"),
     TALLY_OPTION(CHOICE, mlp, activation, "relu", activations,
-                 "what follows each hidden layer"),
+                 "activation function after each hidden layer"),
     TALLY_OPTION(REAL, mlp, slope, "0.01", "[0, 1]",
-                 "leaky_relu: factor of what is negative"),
+                 "leaky_relu: slope for negative inputs"),
     TALLY_OPTION(CHOICE, mlp, form, "erf", "erf|tanh",
-                 "gelu: as defined, or the approximation"),
+                 "gelu: exact (erf) or the tanh approximation"),
     TALLY_OPTION(CHOICE, mlp, init, "uniform", TALLY_INIT_WORDS,
-                 "how the first weights are drawn; he suits many relu layers"),
+                 "weight initialization; he suits deep relu networks"),
     TALLY_OPTION(REAL, mlp, dropout, "0", "[0, 1)", TALLY_MLP_DROPOUT),
     TALLY_END,
 };
@@ -126,8 +126,8 @@ static const char declaration[] = "if activation=leaky_relu uses slope\n"
 
 const tally_model_ops tally_model_mlp = {
     .about = {.name = "mlp",
-              .brief = "dense layers with an activation between them",
-              .paper = "Rumelhart et al. 1986",
+              .brief = "multilayer perceptron: dense layers with an activation "
+                       "between them", .paper = "Rumelhart et al. 1986",
               .options = options,
               .options_size = sizeof(mlp),
               .brings = declaration},

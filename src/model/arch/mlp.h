@@ -11,7 +11,7 @@ typedef struct tally_mlp_between {
     double dropout;         /* 0: none */
 } tally_mlp_between;
 
-#define TALLY_MLP_DROPOUT "share of the hidden values that are 0 while training"
+#define TALLY_MLP_DROPOUT "dropout probability after each hidden layer"
 
 /* Adds dense layers of the hidden widths, and one of `classes` outputs.  init: an index
  * into TALLY_INIT_WORDS.  Tensors are named dense1.weight, dense1.bias, dense2.weight, ...

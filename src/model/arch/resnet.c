@@ -23,12 +23,13 @@ typedef struct resnet {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, resnet, depth, "8", "[8, 6002]",
-                 "layers with weights: 6 n + 2, such as 8 and 20"),
+                 "number of layers with weights: 6 n + 2, such as 8 or 20"),
     TALLY_OPTION(FLAG, resnet, sync, "true", NULL,
-                 "batch_norm: statistics are of the rows of all ranks"),
+                 "synchronize batch_norm statistics across all ranks"),
     TALLY_OPTION(REAL, resnet, survival, "1", "(0, 1]",
-                 "how often the last block takes part in training, the earlier ones in "
-                 "between; below 1: stochastic depth"),
+                 "stochastic depth: survival probability of the last block, "
+                 "rising linearly towards 1 for earlier blocks; 1 disables "
+                 "it"),
     TALLY_END,
 };
 
@@ -104,7 +105,7 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
 
 const tally_model_ops tally_model_resnet = {
     .about = {.name = "resnet",
-              .brief = "blocks of two convolutions, each with a way around it",
+              .brief = "residual network (ResNet) with blocks of two convolutions",
               .paper = "arXiv:1512.03385",
               .options = options,
               .options_size = sizeof(resnet)},

@@ -15,7 +15,7 @@ typedef struct softmax {
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, softmax, init, "glorot", TALLY_INIT_WORDS,
-                 "how the first weights are drawn"),
+                 "weight initialization"),
     TALLY_END,
 };
 

@@ -29,26 +29,25 @@ enum { ERF, TANH };
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, transformer, layers, "4", "[1, 1000]",
-                 "blocks of attention and two linear layers"),
+                 "number of transformer blocks (attention and a feed-forward "
+                 "network)"),
     TALLY_OPTION(COUNT, transformer, heads, "4", "[1, 65536]",
-                 "of attention; they share the width"),
-    TALLY_OPTION(COUNT, transformer, width, "128", "[1, 536870911]",
-                 "values at each place"),
+                 "number of attention heads; must divide the width"),
+    TALLY_OPTION(COUNT, transformer, width, "128", "[1, 536870911]", "model dimension"),
     TALLY_OPTION(COUNT, transformer, block, "64", "[1, 2147483647]",
-                 "tokens that it reads at a time"),
+                 "context length in tokens"),
     TALLY_OPTION(CHOICE, transformer, positions, "learned", "learned|rotary",
-                 "how it knows where a token stands: a vector for each place, or "
-                 "queries and keys turned by it"),
+                 "position encoding: learned embeddings, or rotary "
+                 "embeddings (RoPE)"),
     TALLY_OPTION(FLAG, transformer, tied, "true", NULL,
-                 "the table of the embedding is also the last layer's"),
+                 "tie the output layer's weights to the token embedding"),
     TALLY_OPTION(REAL, transformer, deviation, "0.02", "(0, inf)",
-                 "of the first weights"),
-    TALLY_OPTION(
-        REAL, transformer, dropout, "0", "[0, 1)",
-        "share of the values that are 0 while training, of the embedding and of "
-        "what each block adds"),
+                 "standard deviation of the initial weights"),
+    TALLY_OPTION(REAL, transformer, dropout, "0", "[0, 1)",
+                 "dropout probability after the embedding and on each "
+                 "residual branch"),
     TALLY_OPTION(CHOICE, transformer, form, "erf", "erf|tanh",
-                 "gelu: as defined, or the tanh approximation that GPT-2 uses"),
+                 "gelu: exact (erf), or the tanh approximation that GPT-2 uses"),
     TALLY_END,
 };
 
@@ -105,9 +104,9 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
 
     if (net->labels != features)
         return TALLY_FAIL(MISMATCH,
-                          "model transformer reads texts, in which each place "
-                          "has a label; these data have %zu values and %zu "
-                          "labels a row",
+                          "model transformer needs text data, with one label per "
+                          "position; this dataset has %zu features and %zu labels per "
+                          "sample",
                           features, net->labels);
     snprintf(spec, sizeof spec,
              "embedding:tokens=%zu,width=%llu,places=%s,"
@@ -133,7 +132,7 @@ static size_t length(const void *chosen)
 
 const tally_model_ops tally_model_transformer = {
     .about = {.name = "transformer",
-              .brief = "a language model: attention and linear layers by turns",
+              .brief = "decoder-only transformer language model (GPT)",
               .paper = "arXiv:1706.03762",
               .options = options,
               .options_size = sizeof(transformer),

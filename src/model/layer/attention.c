@@ -21,13 +21,13 @@ typedef struct attention {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, attention, heads, "4", "[1, 65536]",
-                 "parts that look for something each; they share the width"),
+                 "number of attention heads; must divide the width"),
     TALLY_OPTION(FLAG, attention, rotary, "false", NULL,
-                 "queries and keys are turned by their place"),
+                 "apply rotary position embeddings (RoPE) to queries and keys"),
     TALLY_OPTION(REAL, attention, deviation, "0.02", "(0, inf)",
-                 "of the first weights of queries, keys and values"),
+                 "standard deviation of the initial query, key and value weights"),
     TALLY_OPTION(REAL, attention, out_deviation, "0.02", "(0, inf)",
-                 "of the first weights after them"),
+                 "standard deviation of the initial output projection weights"),
     TALLY_END,
 };
 
@@ -41,12 +41,14 @@ static tally_status shape(tally_layer *l, tally_layout *layout)
 
     if (l->from.count != 3)
         return TALLY_FAIL(MISMATCH,
-                          "layer %s reads texts: places of some values each, "
-                          "such as embedding makes",
+                          "layer %s needs a sequence of vectors as input, such as the "
+                          "output of embedding",
                           l->name);
     if (width % heads != 0 || (o->rotary && width / heads % 2 != 0))
-        return TALLY_FAIL(OPTION, "layer %s: %zu heads cannot share a width of %zu%s",
-                          l->name, heads, width, o->rotary ? " in pairs" : "");
+        return TALLY_FAIL(
+            OPTION, "layer %s: %zu heads do not divide a width of %zu%s", l->name,
+            heads, width,
+            o->rotary ? " into heads of even width, which rotary=true needs" : "");
     l->to = l->from;
     TALLY_TRY(tally_layer_tensor(l, layout, "weight", TALLY_WEIGHT, 2,
                                  (size_t[]){all, width}));
@@ -95,7 +97,7 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 
 const tally_layer_ops tally_layer_attention = {
     .about = {.name = "attention",
-              .brief = "each place of a text reads itself and those before it",
+              .brief = "causal multi-head self-attention",
               .paper = "arXiv:1706.03762",
               .options = options,
               .options_size = sizeof(attention)},

@@ -15,13 +15,13 @@ typedef struct avg_pool {
 
 static const tally_option options[] = {
     TALLY_OPTION(SIZES, avg_pool, size, "2", "[0, 65535]",
-                 "of the window: one number, or height x width; 0: the whole picture"),
+                 "window size: one number, or height x width; 0: the whole image"),
     TALLY_OPTION(SIZES, avg_pool, stride, "none", "[1, 65535]",
-                 "steps of the window; none: its size"),
+                 "stride of the window; none: its size"),
     TALLY_OPTION(SIZES, avg_pool, pad, "0", "[0, 65535]",
-                 "zeros around the picture, less than the window's size"),
+                 "zero padding around the image; less than the window size"),
     TALLY_OPTION(FLAG, avg_pool, inside, "false", NULL,
-                 "the mean is of what lies in the picture, without its pad"),
+                 "exclude the padding from the mean"),
     TALLY_END,
 };
 
@@ -69,7 +69,7 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 
 const tally_layer_ops tally_layer_avg_pool = {
     .about = {.name = "avg_pool",
-              .brief = "the mean of what a window sees",
+              .brief = "average pooling",
               .paper = "LeCun et al. 1998",
               .options = options,
               .options_size = sizeof(avg_pool)},

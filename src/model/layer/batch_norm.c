@@ -21,11 +21,12 @@ typedef struct batch_norm {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, batch_norm, momentum, "0.1", "[0, 1]",
-                 "share of a batch in the running statistics"),
+                 "weight of each batch in the running statistics"),
     TALLY_OPTION(REAL, batch_norm, epsilon, "1e-5", "(0, inf)",
                  "added to the variance"),
     TALLY_OPTION(FLAG, batch_norm, sync, "true", NULL,
-                 "statistics are of the rows of all ranks, not of each rank's own"),
+                 "compute statistics over the samples of all ranks instead "
+                 "of per rank"),
     TALLY_END,
 };
 
@@ -78,8 +79,8 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 
 const tally_layer_ops tally_layer_batch_norm = {
     .about = {.name = "batch_norm",
-              .brief =
-                  "each channel with mean 0 and deviation 1, then a gain and a bias", .paper = "arXiv:1502.03167",
+              .brief = "batch normalization: normalizes each channel, then scales "
+                       "and shifts it", .paper = "arXiv:1502.03167",
               .options = options,
               .options_size = sizeof(batch_norm)},
     .shape = shape,

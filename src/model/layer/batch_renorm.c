@@ -22,19 +22,22 @@ typedef struct batch_renorm {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, batch_renorm, momentum, "0.1", "[0, 1]",
-                 "share of a batch in the running statistics"),
+                 "weight of each batch in the running statistics"),
     TALLY_OPTION(REAL, batch_renorm, epsilon, "1e-5", "(0, inf)",
                  "added to the variance"),
     TALLY_OPTION(REAL, batch_renorm, r_most, "3", "[1, inf)",
-                 "how far the deviation of a batch may be corrected, as a factor"),
+                 "largest correction factor r of the batch's standard deviation"),
     TALLY_OPTION(REAL, batch_renorm, d_most, "5", "[0, inf)",
-                 "how far its mean may be corrected, in deviations"),
+                 "largest correction d of the batch's mean, in standard "
+                 "deviations"),
     TALLY_OPTION(COUNT, batch_renorm, plain, "500", "[0, 1e6]",
-                 "batches without correction at the start, as in batch_norm"),
+                 "number of initial batches without correction, as in batch_norm"),
     TALLY_OPTION(COUNT, batch_renorm, ramp, "2000", "[1, 1e6]",
-                 "batches after them in which both bounds grow to theirs"),
+                 "number of later batches over which the bounds grow to "
+                 "r_most and d_most"),
     TALLY_OPTION(FLAG, batch_renorm, sync, "true", NULL,
-                 "statistics are of the rows of all ranks, not of each rank's own"),
+                 "compute statistics over the samples of all ranks instead "
+                 "of per rank"),
     TALLY_END,
 };
 
@@ -110,8 +113,8 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 
 const tally_layer_ops tally_layer_batch_renorm = {
     .about = {.name = "batch_renorm",
-              .brief = "batch norm that trains with what evaluating will use",
-              .paper = "arXiv:1702.03275",
+              .brief = "batch renormalization: batch norm corrected towards the "
+                       "running statistics", .paper = "arXiv:1702.03275",
               .options = options,
               .options_size = sizeof(batch_renorm)},
     .shape = shape,

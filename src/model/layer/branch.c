@@ -33,7 +33,7 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 
 const tally_layer_ops tally_layer_branch = {
     .about = {.name = "branch",
-              .brief = "the output of an earlier layer once more",
+              .brief = "starts a branch from the output of an earlier layer",
               .paper = "",
               .options = options,
               .options_size = sizeof(branch)},

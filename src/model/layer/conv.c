@@ -23,18 +23,18 @@ typedef struct conv {
 } conv;
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, conv, out, "16", "[1, 2147483647]", "channels of the output"),
+    TALLY_OPTION(COUNT, conv, out, "16", "[1, 2147483647]",
+                 "number of output channels"),
     TALLY_OPTION(SIZES, conv, size, "3", "[1, 65535]",
-                 "of the window: one number, or height x width as in 3x5"),
-    TALLY_OPTION(SIZES, conv, stride, "1", "[1, 65535]", "steps of the window"),
-    TALLY_OPTION(SIZES, conv, pad, "0", "[0, 65535]", "zeros around the picture"),
+                 "kernel size: one number, or height x width as in 3x5"),
+    TALLY_OPTION(SIZES, conv, stride, "1", "[1, 65535]", "stride of the kernel"),
+    TALLY_OPTION(SIZES, conv, pad, "0", "[0, 65535]", "zero padding around the image"),
     TALLY_OPTION(SIZES, conv, dilation, "1", "[1, 65535]",
-                 "distance between neighbouring taps of the window"),
+                 "spacing between kernel elements"),
     TALLY_OPTION(COUNT, conv, groups, "1", "[1, 2147483647]",
-                 "parts of the channels that do not see each other"),
-    TALLY_OPTION(FLAG, conv, bias, "true", NULL, "whether there is one"),
-    TALLY_OPTION(CHOICE, conv, init, "he", TALLY_INIT_WORDS,
-                 "how the first weights are drawn"),
+                 "number of channel groups, each convolved separately"),
+    TALLY_OPTION(FLAG, conv, bias, "true", NULL, "add a bias to each output channel"),
+    TALLY_OPTION(CHOICE, conv, init, "he", TALLY_INIT_WORDS, "weight initialization"),
     TALLY_END,
 };
 
@@ -48,8 +48,8 @@ static tally_status find_shape(const tally_layer *l, tally_conv *c)
     c->groups = (size_t)o->groups;
     if (c->out % c->groups > 0 || c->x.channels % c->groups > 0)
         return TALLY_FAIL(MISMATCH,
-                          "layer %s: %zu channels in and %zu out do not fall into %zu "
-                          "groups",
+                          "layer %s: %zu input channels and %zu output channels must "
+                          "both be divisible by %zu groups",
                           l->name, c->x.channels, c->out, c->groups);
     return TALLY_OK;
 }
@@ -113,7 +113,7 @@ static double flops(const tally_layer *l, size_t batch)
 
 const tally_layer_ops tally_layer_conv = {
     .about = {.name = "conv",
-              .brief = "a window with the same weights all over the picture",
+              .brief = "2-D convolution",
               .paper = "LeCun et al. 1998",
               .options = options,
               .options_size = sizeof(conv)},

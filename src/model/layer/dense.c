@@ -25,9 +25,9 @@ typedef struct dense {
 } dense;
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, dense, out, "1", "[1, 2147483647]", "width of the output"),
-    TALLY_OPTION(CHOICE, dense, init, "he", TALLY_INIT_WORDS,
-                 "how the first weights are drawn"),
+    TALLY_OPTION(COUNT, dense, out, "1", "[1, 2147483647]",
+                 "number of output features"),
+    TALLY_OPTION(CHOICE, dense, init, "he", TALLY_INIT_WORDS, "weight initialization"),
     TALLY_END,
 };
 
@@ -119,7 +119,7 @@ static void backward(const tally_layer *l, const tally_real *w, const tally_real
 
 const tally_layer_ops tally_layer_dense = {
     .about = {.name = "dense",
-              .brief = "every output sees every input",
+              .brief = "fully connected layer",
               .paper = "arXiv:1502.01852",
               .options = options,
               .options_size = sizeof(dense)},

@@ -15,8 +15,7 @@ typedef struct dropout {
 } dropout;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, dropout, rate, "0.5", "[0, 1)",
-                 "share of the values that are 0"),
+    TALLY_OPTION(REAL, dropout, rate, "0.5", "[0, 1)", "dropout probability"),
     TALLY_END,
 };
 
@@ -31,7 +30,7 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 
 const tally_layer_ops tally_layer_dropout = {
     .about = {.name = "dropout",
-              .brief = "while training, each value is 0 by chance",
+              .brief = "dropout: sets random values to 0 during training",
               .paper = "Srivastava et al. 2014",
               .options = options,
               .options_size = sizeof(dropout),

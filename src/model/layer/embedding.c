@@ -18,13 +18,13 @@ typedef struct embedding {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, embedding, tokens, "256", "[1, 16777216]",
-                 "how many there are; their numbers begin at 0"),
+                 "vocabulary size; token ids start at 0"),
     TALLY_OPTION(COUNT, embedding, width, "128", "[1, 2147483647]",
-                 "values of a vector"),
+                 "embedding dimension"),
     TALLY_OPTION(FLAG, embedding, places, "true", NULL,
-                 "each place has a vector, too, which is added"),
+                 "add a learned position embedding"),
     TALLY_OPTION(REAL, embedding, deviation, "0.02", "(0, inf)",
-                 "of the first vectors"),
+                 "standard deviation of the initial embeddings"),
     TALLY_END,
 };
 
@@ -34,7 +34,10 @@ static tally_status shape(tally_layer *l, tally_layout *layout)
     size_t width = (size_t)o->width, places = l->in;
 
     if (l->from.count != 2)
-        return TALLY_FAIL(MISMATCH, "layer %s reads texts, not pictures", l->name);
+        return TALLY_FAIL(MISMATCH,
+                          "layer %s needs a flat sequence of token ids as input, not "
+                          "images",
+                          l->name);
     l->to = tally_rows_of(2, (size_t[]){places, width});
     TALLY_TRY(tally_layer_tensor(l, layout, "weight", TALLY_WEIGHT, 2,
                                  (size_t[]){(size_t)o->tokens, width}));
@@ -65,7 +68,7 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 
 const tally_layer_ops tally_layer_embedding = {
     .about = {.name = "embedding",
-              .brief = "a vector for each token of a text, and one for each place",
+              .brief = "token embedding, with an optional learned position embedding",
               .paper = "Bengio et al. 2003",
               .options = options,
               .options_size = sizeof(embedding)},

@@ -17,7 +17,9 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 }
 
 const tally_layer_ops tally_layer_flatten = {
-    .about = {.name = "flatten", .brief = "each row's values in one line", .paper = ""},
+    .about = {.name = "flatten",
+              .brief = "flattens each sample to a vector",
+              .paper = ""},
     .shape = shape,
     .define = define,
 };

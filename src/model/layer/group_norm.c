@@ -18,9 +18,9 @@ typedef struct group_norm {
 } group_norm;
 
 static const tally_option options[] = {
-    TALLY_OPTION(
-        COUNT, group_norm, groups, "0", "[0, 2147483647]",
-        "of as many channels each; 0: the most up to 8 that the channels allow"),
+    TALLY_OPTION(COUNT, group_norm, groups, "0", "[0, 2147483647]",
+                 "number of groups; 0: the largest divisor of the channel "
+                 "count up to 8"),
     TALLY_OPTION(REAL, group_norm, epsilon, "1e-5", "(0, inf)",
                  "added to the variance"),
     TALLY_END,
@@ -31,9 +31,9 @@ static tally_status shape(tally_layer *l, tally_layout *layout)
     size_t channels = tally_norm_channels(l), groups = tally_group_norm_groups(l);
 
     if (channels % groups > 0)
-        return TALLY_FAIL(MISMATCH,
-                          "layer %s: %zu channels do not fall into %zu equal groups",
-                          l->name, channels, groups);
+        return TALLY_FAIL(
+            MISMATCH, "layer %s: %zu channels are not divisible into %zu equal groups",
+            l->name, channels, groups);
     return tally_norm_shape(l, layout);
 }
 
@@ -49,8 +49,8 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 
 const tally_layer_ops tally_layer_group_norm = {
     .about = {.name = "group_norm",
-              .brief = "each group of a sample's channels with mean 0 and deviation 1",
-              .paper = "arXiv:1803.08494",
+              .brief = "group normalization: normalizes each group of channels of "
+                       "a sample", .paper = "arXiv:1803.08494",
               .options = options,
               .options_size = sizeof(group_norm)},
     .shape = shape,

@@ -13,7 +13,7 @@ static const tally_about *const *const compiled[] = TALLY_EACH_ISA(tally_layer_m
 const tally_family tally_layer_family = {
     .name = "layer",
     .flag = "--layer",
-    .brief = "what models are made of; chosen by the model",
+    .brief = "building blocks of models; the model chooses them",
     .members = tally_layer_members,
 };
 
@@ -108,7 +108,9 @@ tally_status tally_layer_buffer(tally_layer *l, const char *name, size_t dimensi
 {
     assert(l->buffers < TALLY_LAYER_BUFFERS_MOST);
     if (!l->kept)
-        return TALLY_FAIL(UNSUPPORTED, "layer %s keeps a running %s, and has no net",
+        return TALLY_FAIL(UNSUPPORTED,
+                          "layer %s has a buffer, %s, and so can only be opened in a "
+                          "network",
                           l->name, name);
     l->initial[l->buffers++] = initial;
     return tally_layer_tensor(l, l->kept, name, TALLY_BIAS, dimensions, shape);

@@ -21,13 +21,14 @@ typedef struct linear {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, linear, out, "1", "[1, 2147483647]",
-                 "values that each place has after it"),
-    TALLY_OPTION(FLAG, linear, bias, "true", NULL, "a number is added to each value"),
-    TALLY_OPTION(FLAG, linear, gelu, "false", NULL, "gelu follows; wants a bias"),
-    TALLY_OPTION(REAL, linear, deviation, "0.02", "(0, inf)", "of the first weights"),
+                 "number of output features per position"),
+    TALLY_OPTION(FLAG, linear, bias, "true", NULL, "add a bias"),
+    TALLY_OPTION(FLAG, linear, gelu, "false", NULL, "apply a fused GELU; needs a bias"),
+    TALLY_OPTION(REAL, linear, deviation, "0.02", "(0, inf)",
+                 "standard deviation of the initial weights"),
     TALLY_OPTION(TEXT, linear, tied, NULL, NULL,
-                 "an earlier embedding whose table has the weights, such as "
-                 "embedding1; it says `out`"),
+                 "tie the weights to an earlier embedding, such as "
+                 "embedding1, which then sets `out`"),
     TALLY_END,
 };
 
@@ -38,8 +39,8 @@ static tally_status shape_tied(tally_layer *l, const linear *o, size_t width)
     TALLY_TRY(tally_layer_shares(l, o->tied, "weight", &t));
     if (t->dimensions != 2 || t->shape[1] != width)
         return TALLY_FAIL(MISMATCH,
-                          "layer %s: the vectors of %s have %zu values, and "
-                          "%zu come in",
+                          "layer %s: the vectors of %s have %zu values, but the input "
+                          "has %zu",
                           l->name, o->tied, t->shape[t->dimensions - 1], width);
     l->to = l->from;
     l->to.size[l->to.count - 1] = t->shape[0];
@@ -53,8 +54,8 @@ static tally_status shape(tally_layer *l, tally_layout *layout)
 
     if (o->gelu && (o->tied || !o->bias))
         return TALLY_FAIL(OPTION,
-                          "layer %s: gelu=true wants a bias of its own; a layer "
-                          "gelu can follow instead",
+                          "layer %s: gelu=true needs bias=true and untied weights; "
+                          "add a separate gelu layer instead",
                           l->name);
     if (o->tied) return shape_tied(l, o, width);
     l->to = l->from;
@@ -91,7 +92,7 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 
 const tally_layer_ops tally_layer_linear = {
     .about = {.name = "linear",
-              .brief = "a dense layer at each place of a text by itself",
+              .brief = "fully connected layer applied to each position of a sequence",
               .paper = "",
               .options = options,
               .options_size = sizeof(linear)},

@@ -14,11 +14,11 @@ typedef struct max_pool {
 
 static const tally_option options[] = {
     TALLY_OPTION(SIZES, max_pool, size, "2", "[1, 65535]",
-                 "of the window: one number, or height x width as in 3x5"),
+                 "window size: one number, or height x width as in 3x5"),
     TALLY_OPTION(SIZES, max_pool, stride, "none", "[1, 65535]",
-                 "steps of the window; none: its size"),
+                 "stride of the window; none: its size"),
     TALLY_OPTION(SIZES, max_pool, pad, "0", "[0, 65535]",
-                 "rows and columns around the picture, less than the window's"),
+                 "padding around the image; less than the window size"),
     TALLY_END,
 };
 
@@ -55,7 +55,7 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 
 const tally_layer_ops tally_layer_max_pool = {
     .about = {.name = "max_pool",
-              .brief = "the largest value that a window sees",
+              .brief = "max pooling",
               .paper = "Zhou and Chellappa 1988",
               .options = options,
               .options_size = sizeof(max_pool)},

@@ -28,8 +28,10 @@ static tally_status shape(tally_layer *l, tally_layout *layout)
         return TALLY_FAIL(OPTION, "layer %s needs from=LAYER, such as relu1", l->name);
     TALLY_TRY(tally_layer_reads(l, o->from));
     if (!tally_shape_equal(&l->from, &l->also))
-        return TALLY_FAIL(MISMATCH, "layer %s: %s come in, and %s makes %s", l->name,
-                          tally_shape_print(&l->from, own), o->from,
+        return TALLY_FAIL(MISMATCH,
+                          "layer %s: its input has shape %s, but the output of %s has "
+                          "shape %s",
+                          l->name, tally_shape_print(&l->from, own), o->from,
                           tally_shape_print(&l->also, other));
     l->to = l->from;
     return TALLY_OK;
@@ -44,7 +46,7 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 
 const tally_layer_ops tally_layer_residual = {
     .about = {.name = "residual",
-              .brief = "what comes in plus what an earlier layer made",
+              .brief = "residual connection: adds the output of an earlier layer",
               .paper = "arXiv:1512.03385",
               .options = options,
               .options_size = sizeof(residual)},

@@ -20,9 +20,9 @@ tally_status tally_layer_slide(const tally_layer *l, tally_sliding_sizes o,
     const tally_shape *from = &l->from;
 
     if (from->count != 4)
-        return TALLY_FAIL(MISMATCH,
-                          "layer %s slides over pictures, but %zu values a row come in",
-                          l->name, l->in);
+        return TALLY_FAIL(
+            MISMATCH, "layer %s needs images as input, but gets %zu values per sample",
+            l->name, l->in);
     *s = (tally_sliding){
         .in = {from->size[1], from->size[2]},
         .channels = from->size[3],
@@ -34,9 +34,9 @@ tally_status tally_layer_slide(const tally_layer *l, tally_sliding_sizes o,
     if (o.dilation) TALLY_TRY(take(l, "dilation", o.dilation, s->dilation));
     for (int i = 0; i < 2; i++)
         if (!o.dilation && s->pad[i] >= s->size[i])
-            return TALLY_FAIL(OPTION,
-                              "layer %s: pad=%zu is not below the window's size of %zu",
-                              l->name, s->pad[i], s->size[i]);
+            return TALLY_FAIL(
+                OPTION, "layer %s: pad=%zu must be less than the window size, %zu",
+                l->name, s->pad[i], s->size[i]);
     if (tally_sliding_out(s, 0) == 0 || tally_sliding_out(s, 1) == 0)
         return TALLY_FAIL(
             MISMATCH,

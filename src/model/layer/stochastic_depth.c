@@ -20,9 +20,9 @@ enum { EACH_SAMPLE, EACH_STEP };
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, stochastic_depth, rate, "0.2", "[0, 1)",
-                 "how often the block is left out"),
+                 "probability of dropping the block"),
     TALLY_OPTION(CHOICE, stochastic_depth, coin, "sample", "sample|step",
-                 "what is left out together"),
+                 "whether each sample or each step draws its own drop decision"),
     TALLY_END,
 };
 
@@ -37,8 +37,8 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 
 const tally_layer_ops tally_layer_stochastic_depth = {
     .about = {.name = "stochastic_depth",
-              .brief = "while training, what a block adds is left out by chance",
-              .paper = "arXiv:1603.09382",
+              .brief = "stochastic depth: drops a residual branch at random during "
+                       "training", .paper = "arXiv:1603.09382",
               .options = options,
               .options_size = sizeof(stochastic_depth),
               .brings = "provides training_noise"},

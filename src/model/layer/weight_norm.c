@@ -19,9 +19,9 @@ typedef struct weight_norm {
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, weight_norm, out, "1", "[1, 2147483647]",
-                 "width of the output"),
+                 "number of output features"),
     TALLY_OPTION(CHOICE, weight_norm, init, "he", TALLY_INIT_WORDS,
-                 "how the first weights are drawn"),
+                 "weight initialization"),
     TALLY_END,
 };
 
@@ -81,7 +81,7 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 
 const tally_layer_ops tally_layer_weight_norm = {
     .about = {.name = "weight_norm",
-              .brief = "a dense layer whose weights are a length and a direction",
+              .brief = "fully connected layer with weight normalization",
               .paper = "arXiv:1602.07868",
               .options = options,
               .options_size = sizeof(weight_norm)},

@@ -28,9 +28,10 @@ typedef struct cross_entropy {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, cross_entropy, smoothing, "0", "[0, 1)",
-                 "while training, share of the label that all classes get alike"),
+                 "label smoothing: share of the target spread evenly over "
+                 "all classes in training"),
     TALLY_OPTION(REAL, cross_entropy, confidence, "0", "[0, inf)",
-                 "while training, what the entropy of the output is worth"),
+                 "confidence penalty: weight of the output's entropy in training"),
     TALLY_END,
 };
 
@@ -151,7 +152,7 @@ static tally_node *define(const tally_loss *l, tally_graph *g, tally_node *z,
 
 const tally_loss_ops tally_loss_cross_entropy = {
     .about = {.name = "cross_entropy",
-              .brief = "minus the logarithm of the right class's probability",
+              .brief = "softmax cross-entropy",
               .paper = "Bridle 1990",
               .options = options,
               .options_size = sizeof(cross_entropy)},

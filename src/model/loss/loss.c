@@ -9,7 +9,7 @@ static const tally_about *const *const compiled[] = TALLY_EACH_ISA(tally_loss_me
 const tally_family tally_loss_family = {
     .name = "loss",
     .flag = "--loss",
-    .brief = "what is measured at the end of a network",
+    .brief = "loss function applied to the network's output",
     .members = tally_loss_members,
 };
 
@@ -53,8 +53,8 @@ tally_node *tally_loss_rows(tally_graph *g, const tally_loss *l, tally_node *z,
     tally_graph_name(g, l->ops->about.name); /* a constant, so it may stay */
     if (!l->ops->define)
         return tally_graph_refuse(g, TALLY_UNSUPPORTED,
-                                  "score gives a first gradient; expected define for "
-                                  "what goes beyond");
+                                  "score gives only a first derivative; higher-order "
+                                  "derivatives and soft targets need define");
     return l->ops->define(l, g, z, repeat(g, target, z));
 }
 

@@ -11,7 +11,7 @@
 
 const tally_precision_ops tally_precision_bf16 = {
     .about = {.name = "bf16",
-              .brief = "products of 16-bit numbers with the range of a float",
+              .brief = "matrix multiplications in bfloat16",
               .paper = "arXiv:1905.12322"},
     .compute = TALLY_COMPUTE_BF16,
 };

@@ -4,7 +4,7 @@
 
 const tally_precision_ops tally_precision_float = {
     .about = {.name = "float",
-              .brief = "products of the numbers that weights are",
+              .brief = "matrix multiplications in the precision of the weights",
               .paper = ""},
     .compute = TALLY_COMPUTE_FLOAT,
 };

@@ -15,12 +15,11 @@ typedef struct fp16 {
 } fp16;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, fp16, scale, "65536", "[1, 1e30]",
-                 "what a loss is first taken times"),
+    TALLY_OPTION(REAL, fp16, scale, "65536", "[1, 1e30]", "initial loss scale"),
     TALLY_OPTION(REAL, fp16, least, "1", "(0, 1e30]",
-                 "the least scale: gradients that are out of range at it end the run"),
+                 "minimum loss scale; an overflow at this scale ends the run"),
     TALLY_OPTION(COUNT, fp16, interval, "2000", "[1, 16777216]",
-                 "gradients in range before the scale doubles"),
+                 "number of gradients without overflow before the scale doubles"),
     TALLY_END,
 };
 
@@ -48,7 +47,7 @@ static tally_loss_scale loss_scale(const void *context)
 
 const tally_precision_ops tally_precision_fp16 = {
     .about = {.name = "fp16",
-              .brief = "products of half precision, with a loss scale that adapts",
+              .brief = "matrix multiplications in float16, with dynamic loss scaling",
               .paper = "arXiv:1710.03740",
               .options = options,
               .options_size = sizeof(fp16)},

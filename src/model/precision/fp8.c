@@ -15,8 +15,7 @@ typedef struct fp8 {
 } fp8;
 
 static const tally_option options[] = {
-    TALLY_OPTION(CHOICE, fp8, form, "e4m3", "e4m3|e5m2",
-                 "bits of exponent and of fraction"),
+    TALLY_OPTION(CHOICE, fp8, form, "e4m3", "e4m3|e5m2", "exponent and mantissa bits"),
     TALLY_END,
 };
 
@@ -42,7 +41,7 @@ static void round_each(const void *context, const tally_real *x, size_t n,
 
 const tally_precision_ops tally_precision_fp8 = {
     .about = {.name = "fp8",
-              .brief = "products of 8-bit floats",
+              .brief = "matrix multiplications in 8-bit floating point",
               .paper = "arXiv:2209.05433",
               .options = options,
               .options_size = sizeof(fp8)},

@@ -22,7 +22,7 @@ static void round_each(const void *context, const tally_real *x, size_t n,
 
 const tally_precision_ops tally_precision_int8 = {
     .about = {.name = "int8",
-              .brief = "products of 8-bit whole numbers",
+              .brief = "matrix multiplications in 8-bit integers",
               .paper = "arXiv:1712.05877"},
     .round = round_each,
 };

@@ -14,9 +14,10 @@ typedef struct lns {
 } lns;
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, lns, bits, "8", "[2, 16]", "of a number, its sign among them"),
+    TALLY_OPTION(COUNT, lns, bits, "8", "[2, 16]",
+                 "bits per number, including the sign"),
     TALLY_OPTION(COUNT, lns, factor, "8", "[1, 4096]",
-                 "numbers from one to its double"),
+                 "base factor: number of representable values per power of two"),
     TALLY_END,
 };
 
@@ -41,7 +42,7 @@ static void round_each(const void *context, const tally_real *x, size_t n,
 
 const tally_precision_ops tally_precision_lns = {
     .about = {.name = "lns",
-              .brief = "products of powers of a root of two",
+              .brief = "matrix multiplications in a logarithmic number system",
               .paper = "arXiv:2106.13914",
               .options = options,
               .options_size = sizeof(lns)},

@@ -8,7 +8,8 @@ static const tally_about *const *const compiled[] =
 const tally_family tally_precision_family = {
     .name = "precision",
     .flag = "--precision",
-    .brief = "the numbers whose products are computed; weights stay as they are",
+    .brief = "input type of matrix multiplications and convolutions; "
+             "weights keep their precision",
     .members = tally_precision_members,
     .option = "compute",
 };

@@ -71,10 +71,10 @@ Test(lines, must_be_there)
     tally_lines l;
 
     expect_fail(tally_lines_read(&l, "net.txt", (const uint8_t *)"# none\n", 7), FORMAT,
-                "net.txt names no layer");
+                "net.txt contains no layer");
     tally_lines_close(&l);
     expect_fail(tally_lines_read(&l, "net.txt", (const uint8_t *)"", 0), FORMAT,
-                "net.txt names no layer");
+                "net.txt contains no layer");
     tally_lines_close(&l);
 }
 
@@ -83,6 +83,6 @@ Test(lines, must_be_text)
     tally_lines l;
 
     expect_fail(tally_lines_read(&l, "net.bin", (const uint8_t *)"relu\0\n", 6), FORMAT,
-                "net.bin is no text");
+                "net.bin is not a text file");
     tally_lines_close(&l);
 }

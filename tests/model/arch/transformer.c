@@ -144,10 +144,11 @@ Test(transformer, says_what_does_not_fit)
 
     open_book(&b);
     refuse(&b, "transformer:heads=3", TALLY_OPTION,
-           "3 heads cannot share a width of 128");
-    refuse(&b, "transformer:width=12,positions=rotary", TALLY_OPTION, "in pairs");
+           "3 heads do not divide a width of 128");
+    refuse(&b, "transformer:width=12,positions=rotary", TALLY_OPTION,
+           "heads of even width");
     b.source.labels = 0;
-    refuse(&b, "transformer", TALLY_MISMATCH, "reads texts");
+    refuse(&b, "transformer", TALLY_MISMATCH, "needs text data");
 }
 
 Test(transformer, names_a_token_that_there_is_not)
@@ -164,7 +165,7 @@ Test(transformer, names_a_token_that_there_is_not)
     b.x[0] = (tally_real)0.5;
     expect_fail(
         f.ops->value(&f, w, (tally_samples){.rows = b.rows, .count = 1}, &score),
-        MISMATCH, "token 0.5 is not one of 0 to 4");
+        MISMATCH, "token 0.5 is not an integer from 0 to 4");
     free(w);
     tally_objective_close(&f);
 }

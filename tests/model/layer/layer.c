@@ -236,8 +236,8 @@ Test(layer, one_with_a_first_gradient_alone_says_so)
     network_open(&n, "scaled", "cross_entropy", 7, 7);
     expect_fail(tally_hessian_product(&n.f, n.w, network_samples(&n, 7), n.w, n.g),
                 UNSUPPORTED,
-                "layer scale1: forward and backward give a first gradient; expected "
-                "define for what goes beyond");
+                "layer scale1: forward and backward give only a first derivative; "
+                "higher-order derivatives need define");
     network_close(&n);
 }
 
