@@ -27,7 +27,8 @@ Test(memory, the_tightest_group_of_version_2_counts)
     system_remove();
 }
 
-/* A container sees its own group as the root, and the path of another. */
+/* In a container the group's path does not exist, and the mounted root is its own
+ * group. */
 Test(memory, a_group_of_version_1_is_found_inside_a_container)
 {
     const char *root = system_make();
@@ -42,7 +43,7 @@ Test(memory, a_group_of_version_1_is_found_inside_a_container)
 
 /* ---- what fits ---- */
 
-Test(memory, what_no_machine_has_is_refused_by_name)
+Test(memory, an_oversized_request_is_refused_by_name)
 {
     expect_ok(tally_memory_check(1e6, "weights"));
     expect_fail(
@@ -50,7 +51,7 @@ Test(memory, what_no_machine_has_is_refused_by_name)
         "activations of 32 rows take 1e+09 GB; this machine or its cgroup has ");
 }
 
-Test(memory, ranks_share_what_there_is)
+Test(memory, ranks_share_the_limit)
 {
     double all = (double)tally_memory_limit();
 

@@ -20,7 +20,7 @@ Test(printable, letters_of_any_language_stay)
     expect_shown("Größe 数据 \xf0\x9f\x8d\x93", "Größe 数据 \xf0\x9f\x8d\x93");
 }
 
-Test(printable, what_a_terminal_obeys_becomes_a_question_mark)
+Test(printable, control_characters_become_question_marks)
 {
     expect_shown("a\033[31mred\r\n\x7f", "a?[31mred???");
     expect_shown("a\xc2\x9b"
@@ -45,7 +45,7 @@ Test(printable, broken_utf_8_becomes_question_marks)
     expect_shown("\xf0\x9f\x8d", "???");
 }
 
-Test(printable, sentences_of_failures_are)
+Test(printable, error_messages_are_sanitized)
 {
     (void)TALLY_FAIL(FILE, "no %s",
                      "\xc2\x9b"

@@ -1,4 +1,4 @@
-/* shared_source.c — one source for several users, which lasts as long as the last of them. */
+/* shared_source.c — a shared source stays open until its last user closes it. */
 
 #include "data/shared_source.h"
 
@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-Test(common, lasts_as_long_as_its_last_user)
+Test(shared_source, lasts_as_long_as_its_last_user)
 {
     const uint64_t rows[] = {0, 7};
     tally_real first_x[2 * 64], second_x[2 * 64];

@@ -1,4 +1,5 @@
-/* Changed samples: golden mixtures, and that chance depends on seed, step and row alone. */
+/* Augmentations: golden values, and that randomness depends only on seed, step and
+ * sample. */
 
 #include "data/augment/augment.h"
 #include "data/shards.h"
@@ -14,7 +15,7 @@
 
 static const double tolerance = REAL_EPSILON > 1e-10 ? 16 * REAL_EPSILON : 1e-10;
 
-/* Each of the file's pictures mixed with the one that its permutation names. */
+/* Each image of the golden file, mixed with its partner in the permutation. */
 static void check_golden(const char *name, bool cuts)
 {
     json_t *golden = golden_open(name);
@@ -72,9 +73,9 @@ Test(augment, cutmix_is_as_in_the_reference)
     check_golden("mixup_cutmix.b", true);
 }
 
-/* Beta(a, a) has mean 1/2 and variance 1 / (4 (2 a + 1)); 20,000 of them are within 6
- * deviations, of which that of a square is below 1/4. */
-Test(augment, shares_are_spread_as_beta_says)
+/* Beta(a, a) has mean 1/2 and variance 1 / (4 (2 a + 1)).  The tolerance is 6 standard
+ * errors of 20,000 samples; the standard deviation of a square is below 1/4. */
+Test(augment, mixing_weights_follow_the_beta_distribution)
 {
     static const double shapes[] = {0.01, 0.2, 1, 8};
     const size_t n = 20000;
@@ -98,7 +99,7 @@ Test(augment, shares_are_spread_as_beta_says)
     }
 }
 
-/* ---- several at once ---- */
+/* ---- composition ---- */
 
 enum { ROWS = 24, HEIGHT = 8, WIDTH = 5, CHANNELS = 2, CLASSES = 3 };
 
@@ -132,7 +133,7 @@ typedef struct changed {
     tally_real x[ROWS * FEATURES], target[ROWS * CLASSES];
 } changed;
 
-/* Rows [first, first + n) as they are in a step. */
+/* Samples [first, first + n), augmented for a step. */
 static void look(const album *a, const char *spec, uint64_t step, size_t first,
                  size_t n, changed *to)
 {
@@ -195,7 +196,7 @@ Test(augment, targets_are_probabilities)
     free(a.x);
 }
 
-/* What any row has of another class than its own is of that row's. */
+/* Any probability on another class must come from that training sample. */
 static void check_mixed_with(const album *a, uint64_t only)
 {
     static changed seen;
@@ -207,7 +208,7 @@ static void check_mixed_with(const album *a, uint64_t only)
                       seen.target[i * CLASSES + j] == 0);
 }
 
-Test(augment, samples_are_mixed_with_training_rows_alone)
+Test(augment, partners_come_only_from_the_training_set)
 {
     uint64_t only;
     album a;
@@ -258,13 +259,13 @@ Test(augment, a_flip_is_a_mirror_and_a_crop_keeps_to_its_pad)
     free(a.x);
 }
 
-Test(augment, what_cannot_be_is_refused_in_a_sentence)
+Test(augment, invalid_specs_are_refused)
 {
     tally_augment change;
     album a;
 
     open_album(&a, 5, 0);
-    expect_fail(tally_augment_open(&change, "crop+flup", &a.source,
+    expect_fail(tally_augment_open(&change, "crop+flipp", &a.source,
                                    (tally_partners){&a.sampler, 0}, 4),
                 OPTION, "did you mean flip?");
     a.source.shape[0] = 0;

@@ -31,7 +31,7 @@ static void write_records(const char *name, size_t labels, unsigned n, unsigned 
     fclose(file);
 }
 
-Test(cifar, is_read_where_it_is)
+Test(cifar, is_read_in_place)
 {
     static tally_real x[3072];
     int32_t label;

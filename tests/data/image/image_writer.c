@@ -1,4 +1,4 @@
-/* image_writer.c — picture files as programs and cameras write them. */
+/* image_writer.c — writes image files as programs and cameras do. */
 
 #include "data/image/image_writer.h"
 

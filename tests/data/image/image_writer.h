@@ -1,4 +1,4 @@
-/* image_writer.h — picture files as programs and cameras write them. */
+/* image_writer.h — writes image files as programs and cameras do. */
 
 #ifndef TEST_DATA_IMAGE_WRITER_H
 #define TEST_DATA_IMAGE_WRITER_H
@@ -6,12 +6,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* What a PNG holds.  rows: as the kind has them, without padding. */
+/* The contents of a PNG.  rows: in the layout of its color type, without padding. */
 typedef struct test_png {
     uint32_t width, height;
     int kind, depth; /* PNG_COLOR_TYPE_..., bits */
     const uint8_t *rows;
-    const uint8_t (*palette)[4]; /* red, green, blue, cover; 4 of them */
+    const uint8_t (*palette)[4]; /* four RGBA entries */
     int interlaced;
 } test_png;
 
@@ -21,11 +21,11 @@ void image_write_png(const char *path, const test_png *png);
 void image_write_jpeg(const char *path, const uint8_t *rgb, uint32_t width,
                       uint32_t height, int orientation);
 
-/* inks: 4 bytes a pixel, of white what is left, as Adobe's programs write them. */
+/* inks: CMYK, 4 bytes per pixel, inverted as Adobe software writes it. */
 void image_write_cmyk(const char *path, const uint8_t *inks, uint32_t width,
                       uint32_t height);
 
-/* The first n bytes of a file alone are left. */
+/* Truncates a file to n bytes. */
 void image_truncate(const char *path, size_t n);
 
 #endif

@@ -33,7 +33,7 @@ static void close_root(void)
     nftw(root, discard, 8, FTW_DEPTH | FTW_PHYS);
 }
 
-TestSuite(pictures, .init = open_root, .fini = close_root);
+TestSuite(image_folder, .init = open_root, .fini = close_root);
 
 /* Valid until the call after the next. */
 static const char *path_of(const char *name)
@@ -58,7 +58,7 @@ static void write_text(const char *name, const char *text)
     cr_assert(file && fputs(text, file) >= 0 && fclose(file) == 0);
 }
 
-/* 4 x 4, grey, another one for each number. */
+/* A 4 x 4 gray image that differs for each number. */
 static void paint(const char *name, unsigned number)
 {
     uint8_t rows[16];
@@ -100,7 +100,7 @@ static void expect_words(const char *text, const char *const *words)
         cr_assert(strstr(text, *words) != NULL, "\"%s\" lacks \"%s\"", text, *words);
 }
 
-Test(pictures, a_folder_as_people_have_it_is_trained_and_told)
+Test(image_folder, an_untidy_folder_is_read_and_summarized)
 {
     static const char *const names[] = {"lovely cats",
                                         "lo\xcc\x88wen"}; /* as on macOS */
@@ -128,7 +128,7 @@ Test(pictures, a_folder_as_people_have_it_is_trained_and_told)
     tally_source_close(&s);
 }
 
-Test(pictures, folders_that_are_no_classes_are_refused_with_what_to_do)
+Test(image_folder, folders_without_classes_are_refused_with_advice)
 {
     tally_source s;
 
@@ -144,7 +144,7 @@ Test(pictures, folders_that_are_no_classes_are_refused_with_what_to_do)
     expect_fail(tally_source_open(&s, "pictures:dir=/nowhere"), FILE, "dir=/nowhere");
 }
 
-Test(pictures, folders_may_say_who_trains_and_who_tests)
+Test(image_folder, subfolders_may_define_the_splits)
 {
     tally_source s;
 
@@ -169,7 +169,7 @@ Test(pictures, folders_may_say_who_trains_and_who_tests)
     tally_source_close(&s);
 }
 
-/* The test rows of both classes, as a sum that names them. */
+/* A checksum of the test samples of both classes. */
 static double sum_tests(const tally_source *s)
 {
     tally_real x[48];
@@ -184,7 +184,7 @@ static double sum_tests(const tally_source *s)
     return sum;
 }
 
-Test(pictures, copies_are_on_one_side)
+Test(image_folder, duplicates_land_in_the_same_split)
 {
     char name[64];
     tally_source s;
@@ -218,7 +218,7 @@ static int count_block(const char *path, const struct stat *facts, int kind,
     return 0;
 }
 
-/* How many files the cache has; bytes: a sum that other files would not have. */
+/* The number of cache files; bytes <- a checksum that identifies them. */
 static size_t look_at_cache(void)
 {
     blocks = bytes = 0;
@@ -236,7 +236,7 @@ static int spoil(const char *path, const struct stat *facts, int kind, struct FT
     return fclose(file);
 }
 
-Test(pictures, are_decoded_once_and_again_where_the_cache_is_damaged)
+Test(image_folder, are_decoded_once_and_again_where_the_cache_is_damaged)
 {
     tally_source s;
 
@@ -259,7 +259,7 @@ Test(pictures, are_decoded_once_and_again_where_the_cache_is_damaged)
     cr_assert(eq(sz, look_at_cache(), files));
 }
 
-Test(pictures, runs_that_start_together_share_the_work)
+Test(image_folder, runs_that_start_together_share_the_work)
 {
     tally_source s;
 
@@ -278,7 +278,7 @@ Test(pictures, runs_that_start_together_share_the_work)
     cr_assert(eq(sz, look_at_cache(), files), "something unfinished was left");
 }
 
-Test(pictures, a_place_that_cannot_be_written_is_told)
+Test(image_folder, an_unwritable_cache_is_reported)
 {
     tally_source s;
     char spec[256];
@@ -294,7 +294,7 @@ static void keep(void *context, const char *sentence)
     snprintf(context, 128, "%s", sentence);
 }
 
-Test(pictures, that_take_long_are_told_of)
+Test(image_folder, slow_decoding_reports_progress)
 {
     char said[128] = "";
     tally_progress p = {.tell = keep, .context = said, .source = "pictures:dir=x"};
@@ -312,16 +312,16 @@ Test(pictures, that_take_long_are_told_of)
     cr_assert(eq(str, said, "data pictures: 20 of 20 files are decoded"));
 }
 
-Test(pictures, that_have_no_room_are_refused_before_any_is_decoded)
+Test(image_folder, lack_of_disk_space_is_reported_before_decoding)
 {
     expect_ok(tally_cache_folder_check(root, 1, 1));
     expect_fail(tally_cache_folder_check(root, (size_t)1 << 40, 1 << 20), FILE,
                 "set cache=DIR to store");
 }
 
-/* ---- other pictures, for a model that is there ---- */
+/* ---- new images for a trained model ---- */
 
-Test(pictures, come_to_a_model_as_those_did_that_it_learned_from)
+Test(image_folder, are_preprocessed_as_in_training)
 {
     tally_source s, other;
     tally_real x[2][48];

@@ -120,7 +120,7 @@ Test(matrix, an_archive_has_features_and_labels_by_name)
                 "has the arrays bar, foo; expected x and y");
 }
 
-/* Samples of 2 x 2 values are laid flat alike in both orders. */
+/* Samples of 2 x 2 values are flattened the same way in both memory orders. */
 Test(matrix, an_archive_may_have_test_rows)
 {
     static const double x[] = {1, 2, 3, 4, 5, 6, 7, 8},
@@ -164,7 +164,7 @@ Test(matrix, a_number_is_predicted_when_it_is_the_target)
     tally_source_close(&s);
 }
 
-/* ---- what is no table ---- */
+/* ---- invalid arrays ---- */
 
 static void refuse_header(const char *header, const char *sentence)
 {
@@ -177,7 +177,7 @@ static void refuse_header(const char *header, const char *sentence)
     expect_fail(opened(&s, "a.npy", ""), FORMAT, sentence);
 }
 
-Test(matrix, other_arrays_are_refused_in_a_sentence)
+Test(matrix, other_arrays_are_refused)
 {
     refuse_header("{'descr': '|O', 'fortran_order': False, 'shape': (1, 1)}\n",
                   "Python objects, which are never unpickled");

@@ -38,8 +38,8 @@ static void expect_row(const tally_source *s, tally_split split, uint64_t row,
     }
 }
 
-/* The first nine tenths train, the last one tests; no row reaches across. */
-Test(text, rows_follow_each_other_and_labels_are_what_comes_next)
+/* Nine tenths are the training set, the last is the test set; no sample spans both. */
+Test(text, samples_are_consecutive_and_labels_are_the_next_tokens)
 {
     tally_source s;
 
@@ -59,7 +59,7 @@ Test(text, rows_follow_each_other_and_labels_are_what_comes_next)
     tally_source_close(&s);
 }
 
-Test(text, rows_may_begin_anywhere_and_then_none_is_held_out)
+Test(text, overlapping_samples_cannot_be_held_out)
 {
     tally_source s;
     tally_sampler p;
@@ -78,7 +78,7 @@ Test(text, rows_may_begin_anywhere_and_then_none_is_held_out)
     tally_source_close(&s);
 }
 
-/* ---- as people save it ---- */
+/* ---- encodings and line ends ---- */
 
 static const char clean[] = "Wo sind wir?\nIn Köln, im Café: dort drüben.\nUnd du?\n";
 
@@ -142,8 +142,8 @@ Test(text, reads_the_same_whatever_it_was_saved_as)
     cr_assert(eq(u64, hash_of("packed", ",length=3", NULL), hash));
 }
 
-/* Bytes that are no UTF-8 are told of, and kept. */
-Test(text, says_what_it_cannot_know)
+/* Bytes that are not UTF-8 are reported and kept. */
+Test(text, reports_invalid_input)
 {
     char room[512], note[1024];
     tally_source s;
@@ -167,7 +167,7 @@ Test(text, says_what_it_cannot_know)
 
 /* ---- a run's vocabulary ---- */
 
-Test(text, is_read_by_the_vocabulary_of_the_run_that_goes_on)
+Test(text, uses_the_vocabulary_of_the_resumed_run)
 {
     tally_source s, other;
     char spec[4096];
@@ -187,7 +187,7 @@ Test(text, is_read_by_the_vocabulary_of_the_run_that_goes_on)
     tally_source_close(&s);
 }
 
-Test(text, has_rows_as_long_as_the_model_reads)
+Test(text, sequence_length_follows_the_model)
 {
     char fit[256];
 
@@ -201,9 +201,9 @@ Test(text, has_rows_as_long_as_the_model_reads)
     expect_fail(tally_text_fit("text:file=a", 32, fit, 16), MEMORY, "");
 }
 
-/* ---- once a machine ---- */
+/* ---- sharing between processes ---- */
 
-Test(text, is_lent_to_other_ranks_as_it_is)
+Test(text, is_shared_with_other_ranks_unchanged)
 {
     tally_source s, other;
     char spec[4096], *loan;

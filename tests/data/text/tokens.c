@@ -1,4 +1,4 @@
-/* What is read out of a text can be written again, to the byte. */
+/* Tokenizers round-trip every text exactly. */
 
 #include "data/text/tokens.h"
 
@@ -54,7 +54,7 @@ static const char speech[] =
     "speak.\n\nFirst Citizen:\nYou're all resolved rather to die than to famish?  They "
     "say 12 or 345 élèves; \xff\xfe\x80 \xe2\x82 are no characters.\n";
 
-Test(tokens, of_each_kind_are_written_as_they_were_read)
+Test(tokens, of_each_kind_round_trip)
 {
     for (int kind = TALLY_BY_CHARACTERS; kind <= TALLY_BY_PAIRS; kind++) {
         tally_passage text = {speech, sizeof speech}; /* with its NUL */
@@ -75,7 +75,7 @@ Test(tokens, of_each_kind_are_written_as_they_were_read)
     }
 }
 
-Test(tokens, of_pairs_know_any_bytes)
+Test(tokens, bpe_encodes_any_bytes)
 {
     tally_passage text = {speech, sizeof speech};
     tally_tokens t;
@@ -94,9 +94,9 @@ Test(tokens, of_pairs_know_any_bytes)
     tally_tokens_close(&t);
 }
 
-/* "aaabdaaabac" and ties by the smaller tokens: aa (4 times; the first two of three are
- * joined), then ab (2; aa+ab would need them), ... */
-Test(tokens, of_pairs_are_learned_by_how_often_they_stand_together)
+/* "aaabdaaabac", with ties going to the smaller tokens: aa (4 times; of three a's the
+ * first two merge), then ab (2), ... */
+Test(tokens, bpe_merges_the_most_frequent_pair_first)
 {
     tally_passage text = {"aaabdaaabac", 11};
     tally_tokens t;
@@ -116,8 +116,8 @@ Test(tokens, of_pairs_are_learned_by_how_often_they_stand_together)
     tally_tokens_close(&t);
 }
 
-/* Where nothing stands twice, there is nothing to learn. */
-Test(tokens, of_pairs_stop_where_nothing_repeats)
+/* Without a repeated pair there is nothing to merge. */
+Test(tokens, bpe_stops_when_no_pair_repeats)
 {
     tally_passage text = {"abcdefg", 7};
     tally_tokens t;
@@ -129,7 +129,7 @@ Test(tokens, of_pairs_stop_where_nothing_repeats)
 
 /* ---- the files of GPT-2 ---- */
 
-/* All bytes, in GPT-2's order, then these; numbers from 0. */
+/* All bytes in GPT-2's order, then these tokens; IDs from 0. */
 static char *write_words(const char *const *more)
 {
     json_t *words = json_object();

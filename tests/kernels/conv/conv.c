@@ -12,12 +12,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A convolution of `count` pictures, and its arrays. */
+/* A convolution of `count` images, and its arrays. */
 typedef struct example {
     tally_conv c;
     size_t count, in, out, weights;
     tally_real *x, *w, *bias, *dy, *room;
-    double *y, *dx, *dw, *dbias; /* by the sums of the definition */
+    double *y, *dx, *dw, *dbias; /* computed from the definition */
 } example;
 
 /* Adds the term of one tap to y and to all derivatives. */
@@ -183,7 +183,7 @@ Test(conv, takes_groups_and_dilation)
         2);
 }
 
-/* Pixels that some windows step over, and others see through several taps. */
+/* Windows skip some pixels and read others through several taps. */
 Test(conv, takes_strides_beside_its_window_and_dilation)
 {
     check(
@@ -212,7 +212,7 @@ static size_t draw(uint64_t *seed, size_t least, size_t most)
     return least + (*seed >> 33) % (most - least + 1);
 }
 
-/* Few channels, whose places are taken abreast, and many, which fill several panels. */
+/* Few channels, whose positions are fused, and many, which fill several panels. */
 Test(conv, takes_any_shape)
 {
     static const size_t widths[] = {1, 1, 2, 3, 6, 8, 16, 35};
@@ -257,7 +257,7 @@ static void check_tiles(const tally_winograd_table *loops, const example *e)
     free(b.room);
 }
 
-Test(conv, by_minimal_filtering_is_the_same_on_every_instruction_set)
+Test(conv, winograd_is_the_same_on_every_instruction_set)
 {
     static const tally_winograd_table *const tables[] =
         TALLY_EACH_ISA(&tally_winograd_loops);
@@ -278,7 +278,7 @@ Test(conv, by_minimal_filtering_is_the_same_on_every_instruction_set)
     check(shapes[0], 7);
 }
 
-Test(conv, takes_wide_pictures)
+Test(conv, takes_wide_images)
 {
     check(
         (tally_conv){
@@ -288,7 +288,7 @@ Test(conv, takes_wide_pictures)
         1);
 }
 
-Test(conv, of_no_pictures_has_no_derivative)
+Test(conv, an_empty_batch_has_zero_gradients)
 {
     check(
         (tally_conv){
@@ -315,8 +315,8 @@ Test(conv, may_be_shared_by_threads)
         11);
 }
 
-/* Of numbers that are bf16 already all forms give the same: `out` is even and odd. */
-Test(conv, of_halves_reads_rounded_numbers)
+/* For inputs that are already bf16 all modes agree, with even and odd `out`. */
+Test(conv, bf16_modes_round_their_inputs)
 {
     static const tally_conv_mode forms[] = {TALLY_CONV_PAIRED, TALLY_CONV_ROUNDED,
                                             TALLY_CONV_PLAIN};
@@ -330,7 +330,8 @@ Test(conv, of_halves_reads_rounded_numbers)
         size_t count[] = {e.out, e.in, e.weights};
         tally_real *got[2][3];
 
-        for (int i = 0; i < 3; i++) { /* rounded inside the first time, then here */
+        for (int i = 0; i < 3;
+             i++) { /* rounded by the kernel the first time, then by the test */
             tally_conv_batch b = {3, e.room, forms[i]};
             tally_real **to = got[i > 0];
 

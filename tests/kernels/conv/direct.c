@@ -1,4 +1,4 @@
-/* The loops of convolutions, on each instruction set that this processor has. */
+/* The convolution loops, on each instruction set that this CPU has. */
 
 #include "kernels/conv/direct.h"
 
@@ -13,7 +13,7 @@ enum { LINES = 3, PLACES = 15, LINE = 90, RUNS = 2, LENGTH = 22 };
 
 static const tally_direct_table *const tables[] = TALLY_EACH_ISA(&tally_direct_loops);
 
-/* Places in lines of 90 values, `move` apart, each of which reads two runs of 22. */
+/* Positions `move` apart in rows of 90 values, each of which reads two runs of 22. */
 static tally_direct describe(size_t outs, size_t move)
 {
     return (tally_direct){

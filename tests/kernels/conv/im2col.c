@@ -24,7 +24,7 @@ static const tally_sliding small = {
     .dilation = {1, 1}
 };
 
-Test(sliding, counts_the_places_of_a_window)
+Test(im2col, counts_the_output_positions)
 {
     tally_sliding s = small;
 
@@ -36,7 +36,7 @@ Test(sliding, counts_the_places_of_a_window)
     cr_expect_eq(tally_sliding_out(&s, 0), 0, "a window of 4 rows in 3");
 }
 
-Test(sliding, patches_are_what_the_window_sees)
+Test(im2col, patches_are_what_the_window_sees)
 {
     tally_real x[24], p[3 * 4];
     const double want[] = {-1, 101, -1, 201, 111, 121, 211, 221, 131, -1, 231, -1};
@@ -46,8 +46,8 @@ Test(sliding, patches_are_what_the_window_sees)
     expect_near("patches", p, want, 12, 0);
 }
 
-/* <patches(x), p> = <x, fold(p)>, of sums of whole numbers. */
-Test(sliding, folding_is_the_transpose)
+/* <im2col(x), p> = <x, col2im(p)>, exactly, since the values are integers. */
+Test(im2col, col2im_is_the_transpose)
 {
     tally_sliding s = {
         .in = {7, 6},

@@ -27,7 +27,7 @@ static double value_of(const void *halves, size_t i)
     return (double)x;
 }
 
-/* 8 bits of precision, and the even one of two that are as near. */
+/* 8 bits of precision; ties go to even. */
 static const double rounds[][2] = {
     {0,                 0                },
     {1,                 1                },
@@ -55,7 +55,7 @@ Test(bf16, rounds_to_the_nearest_with_ties_to_even)
     cr_assert(isnan(value_of(to, COUNT)));
 }
 
-/* Products of such numbers are exact in floats, so sums alone round: see gemm.c. */
+/* Products of bf16 numbers are exact in float, so only the sums round: see gemm.c. */
 static void check(tally_turn turn, tally_product p, bool add)
 {
     tally_real *a = random_reals(1, p.rows * p.inner), *c;

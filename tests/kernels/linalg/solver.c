@@ -1,4 +1,4 @@
-/* Solvers of A x = b, against matrices that are written out. */
+/* Solvers of A x = b, on explicit matrices. */
 
 #include "kernels/linalg/solver.h"
 
@@ -30,7 +30,7 @@ static tally_status multiply(void *context, const tally_real *x, tally_real *y)
     return TALLY_OK;
 }
 
-/* 1 + shift on the diagonal; the rest as the seed says: B^T B, or B - B^T. */
+/* 1 + shift on the diagonal, plus B^T B or B - B^T for a random B. */
 static matrix draw(uint64_t seed, bool symmetric, double shift)
 {
     tally_real *b = random_reals(seed, N * N);
@@ -79,12 +79,13 @@ Test(linear, cg_solves_in_as_many_products_as_unknowns)
     expect_ok(tally_cg(&l, b, x, room));
     cr_assert(l.products == m.asked && l.products <= N + 2, "%zu products", l.products);
     cr_assert(error_of(&m, b, x) <= 200 * REAL_EPSILON);
-    expect_ok(tally_cg(&l, b, x, room)); /* from the solution: one product to see it */
+    expect_ok(
+        tally_cg(&l, b, x, room)); /* starting at the solution takes one product */
     cr_assert(l.products <= 2, "%zu products", l.products);
     free(b);
 }
 
-Test(linear, cg_stops_where_a_matrix_curves_down)
+Test(linear, cg_stops_at_negative_curvature)
 {
     matrix m = draw(3, true, -9);
     tally_linear l = system_of(&m);
@@ -106,14 +107,13 @@ Test(linear, gmres_solves_what_is_not_symmetric)
     cr_assert(error_of(&m, b, x) <= 200 * REAL_EPSILON);
     for (size_t i = 0; i < N; i++)
         x[i] = 0;
-    expect_ok(
-        tally_gmres(&l, b, x, 6, room)); /* with fewer directions it starts again */
+    expect_ok(tally_gmres(&l, b, x, 6, room)); /* with a smaller basis it restarts */
     cr_assert(l.products > N && error_of(&m, b, x) <= 200 * REAL_EPSILON, "%zu: %g",
               l.products, error_of(&m, b, x));
     free(b);
 }
 
-/* Two values of the matrix alone: two directions say all, and the third is but rounding. */
+/* The matrix has two eigenvalues, so the third basis vector is only rounding error. */
 Test(linear, gmres_ends_where_there_is_no_further_direction)
 {
     matrix m = {0};
@@ -129,7 +129,7 @@ Test(linear, gmres_ends_where_there_is_no_further_direction)
     free(b);
 }
 
-Test(linear, nothing_is_asked_for_no_right_side)
+Test(linear, a_zero_right_side_needs_no_product)
 {
     matrix m = draw(7, true, 1);
     tally_linear l = system_of(&m);

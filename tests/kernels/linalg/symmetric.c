@@ -48,7 +48,7 @@ Test(symmetric, factor_solves)
         cr_assert_float_eq(b[i], 1, 1e-14);
 }
 
-Test(symmetric, says_what_has_no_factor)
+Test(symmetric, reports_an_indefinite_matrix)
 {
     double a[] = {1, 0, 2, 1}, lost[] = {NAN, 0, 0, 1}, beside[1] = {0}, v[4];
     bool definite;

@@ -26,7 +26,7 @@ Test(quota, the_tightest_group_of_version_2_counts)
     system_remove();
 }
 
-/* Inside a container the group's path is that of another; version 2 is mounted beside. */
+/* In a container the group's path does not exist; version 2 is mounted alongside. */
 Test(quota, a_group_of_version_1_is_found_inside_a_container)
 {
     const char *root = system_make();
@@ -43,7 +43,7 @@ Test(quota, a_group_of_version_1_is_found_inside_a_container)
     system_remove();
 }
 
-Test(quota, a_part_of_a_processor_counts_as_one)
+Test(quota, a_fraction_of_a_cpu_counts_as_one)
 {
     cr_assert(eq(sz, tally_quota_units(0.1, 4), 1));
     cr_assert(eq(sz, tally_quota_units(1.5, 4), 2));

@@ -16,7 +16,7 @@ static tally_real decay(double x)
     return first_of(tally_lanes_exp_negative((tally_real)x - (tally_lanes){0}));
 }
 
-Test(decay, is_a_power_of_e_within_two_units)
+Test(exp_negative, is_a_power_of_e_within_two_units)
 {
     for (int i = 0; i < 6350; i++) {
         double x = -0.0137 * i;
@@ -27,14 +27,14 @@ Test(decay, is_a_power_of_e_within_two_units)
     }
 }
 
-Test(decay, ends_in_zero_and_shows_nan)
+Test(exp_negative, ends_in_zero_and_shows_nan)
 {
     cr_assert(decay(-1e4) <= 0 && decay(-INFINITY) <= 0);
     cr_assert(isnan((double)decay(NAN)));
 }
 
 /* 8e-8 is the formula's, the rest rounding of its seven terms. */
-Test(bell, is_the_normal_distribution)
+Test(normal_cdf, is_the_normal_distribution)
 {
     const double most = (REAL_EPSILON > 1e-10 ? 8e-8 : 0) + 4 * REAL_EPSILON;
 

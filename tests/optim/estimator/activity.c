@@ -1,5 +1,5 @@
-/* activity.c — slopes along given noise on the sums of a 5-4-3 tanh network, against plain
- * numpy. */
+/* activity.c — activity perturbation with given noise on a 5-4-3 tanh network, against
+ * NumPy. */
 
 #include "model/activity_perturbation.h"
 #include "model/loss/loss.h"

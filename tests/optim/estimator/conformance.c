@@ -37,7 +37,7 @@ static void end(trial *t)
     network_close(&t->n);
 }
 
-/* Pieces from end to start, none of which changes once it was announced. */
+/* Slices arrive from end to start and do not change after the notification. */
 static void expect_whole(const trial *t, const char *name)
 {
     const network *n = &t->n;
@@ -68,7 +68,7 @@ static void each(void (*check)(const char *name))
     check("local:loss=group,groups=3");
 }
 
-/* Batch after batch, since some look back. */
+/* Several batches, since some estimators have state. */
 static void announces(const char *name)
 {
     trial t;
@@ -91,7 +91,7 @@ Test(estimator, announces_every_weight_once_it_is_final)
     each(announces);
 }
 
-/* What a checkpoint relies on: b has seen other rows, and then takes over a's state. */
+/* Checkpoints rely on this: b has seen other samples and then takes over a's state. */
 static void repeats(const char *name)
 {
     trial a, b;
@@ -129,13 +129,13 @@ static void survives(const char *name)
     end(&t);
 }
 
-/* As on a rank that has fewer rows than there are ranks. */
+/* This happens when there are fewer samples than ranks. */
 Test(estimator, a_step_without_samples_is_one)
 {
     each(survives);
 }
 
-Test(estimator, what_looks_into_layers_wants_a_network)
+Test(estimator, layerwise_estimators_need_a_network)
 {
     static const tally_objective_ops ops = {.name = "parabola"};
     tally_objective f = {.ops = &ops};

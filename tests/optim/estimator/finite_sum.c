@@ -1,5 +1,5 @@
-/* finite_sum.c — estimators that look back at rows, on the logistic regression of 20 rows
- * whose path by plain numpy is known. */
+/* finite_sum.c — variance-reduced estimators on a logistic regression of 20 samples,
+ * against NumPy's trajectory. */
 
 #include "tally/estimator.h"
 
@@ -94,7 +94,7 @@ static void end(problem *p)
     json_decref(p->json);
 }
 
-/* One step of plain descent; g is what it went along. */
+/* One step of gradient descent; g <- the estimate that it used. */
 static void take(problem *p, tally_objective *estimated, uint64_t step, tally_real *g)
 {
     uint64_t row = (uint64_t)p->order[step];
@@ -107,7 +107,7 @@ static void take(problem *p, tally_objective *estimated, uint64_t step, tally_re
         p->x[k] -= (tally_real)p->rate * g[k];
 }
 
-/* The whole way: a contraction, so errors of rounding die out. */
+/* The whole trajectory: it is a contraction, so rounding errors die out. */
 static void follow(const char *golden, const char *spec)
 {
     problem p;
@@ -162,7 +162,8 @@ Test(finite_sum, exact_is_plain_descent)
     follow("sgd_finite_sum.b", "exact");
 }
 
-/* How near a rate of 1 / 4L, or a part of it, comes in 240 epochs. */
+/* The distance to the optimum after 240 epochs at a fraction of the learning rate 1 /
+ * 4L. */
 static double reach(const char *golden, const char *spec, double part)
 {
     problem p;
@@ -186,7 +187,7 @@ static double reach(const char *golden, const char *spec, double part)
     return left;
 }
 
-/* Where plain descent at that rate still wanders. */
+/* Plain SGD at that learning rate does not converge. */
 Test(finite_sum, sag_and_sarah_reach_the_optimum)
 {
     const double near = REAL_EPSILON > 1e-10 ? 1e-6 : 1e-12;
@@ -196,7 +197,7 @@ Test(finite_sum, sag_and_sarah_reach_the_optimum)
     cr_assert(fabs(reach("saga.a", "sarah", 1)) < near);
 }
 
-Test(finite_sum, what_has_no_rows_is_refused)
+Test(finite_sum, an_objective_without_data_is_refused)
 {
     tally_objective f = {.ops = &ops};
     size_t shape = D;

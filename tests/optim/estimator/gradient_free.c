@@ -1,4 +1,5 @@
-/* slopes.c — estimators that take no gradient, against plain numpy on three problems. */
+/* gradient_free.c — estimators without backpropagation, against NumPy on three
+ * problems. */
 
 #include "tally/estimator.h"
 #include "tally/model.h"
@@ -215,15 +216,16 @@ static void replay_all(const char *golden, const char *distance, const char *dir
     }
 }
 
-Test(slopes, estimates_are_those_of_the_reference)
+Test(gradient_free, estimates_are_those_of_the_reference)
 {
     replay_all("zeroth_order.a", "1e-4", "1");
     replay_all("zeroth_order.b", "1e-3", "4");
 }
 
-/* ---- by directions of its own ---- */
+/* ---- with the estimator's own directions ---- */
 
-/* The mean of n estimates has an error of about |g| sqrt(d / n): 4 times that is asked. */
+/* The mean of n estimates has an error of about |g| sqrt(d / n); 4 times that is
+ * allowed. */
 static void expect_unbiased(const char *spec)
 {
     enum { N = 20000 };
@@ -261,14 +263,14 @@ static void expect_unbiased(const char *spec)
     end(&p);
 }
 
-Test(slopes, the_mean_of_many_estimates_is_the_gradient)
+Test(gradient_free, the_mean_of_many_estimates_is_the_gradient)
 {
     expect_unbiased("forward:of=weight");
     expect_unbiased("forward");
     expect_unbiased("zeroth:distance=0.01");
 }
 
-Test(slopes, running_means_would_never_move)
+Test(gradient_free, running_statistics_are_refused)
 {
     const char *const names[] = {"zeroth", "forward:of=weight"};
     tally_source s;
@@ -287,7 +289,7 @@ Test(slopes, running_means_would_never_move)
     tally_source_close(&s);
 }
 
-/* Bytes that are taken; 0 under sanitizers, which keep no such book. */
+/* Allocated bytes; 0 under sanitizers, which do not report them. */
 static size_t taken(void)
 {
     struct mallinfo2 m = mallinfo2();
@@ -295,8 +297,9 @@ static size_t taken(void)
     return m.uordblks + m.hblkhd;
 }
 
-/* Nothing waits for a way back: of ten layers it holds the one that it computes. */
-Test(slopes, a_forward_pass_takes_less_memory_than_a_backward_one)
+/* No activations are stored for a backward pass: it holds one of the ten layers at a
+ * time. */
+Test(gradient_free, a_forward_pass_takes_less_memory_than_a_backward_one)
 {
     enum { ROWS = 2048 };
 

@@ -1,4 +1,4 @@
-/* local.c — blocks of layers that learn by losses of their own. */
+/* local.c — blocks of layers that train on local losses. */
 
 #include "tally/estimator.h"
 #include "tally/model.h"
@@ -55,7 +55,7 @@ static const char *const losses[] = {"local", "local:loss=patch",
                                      "local:loss=group,groups=3"};
 static const char model[] = "cnn:channels=6,size=3,hidden=6x5";
 
-/* Weights [0, from) feel nothing of what those above do. */
+/* The gradient of weights [0, from) does not depend on the layers above. */
 static void expect_apart(const char *estimator)
 {
     trial t;
@@ -83,14 +83,14 @@ static void expect_apart(const char *estimator)
     end(&t);
 }
 
-Test(local, no_slope_crosses_a_block)
+Test(local, no_gradient_crosses_a_block)
 {
     for (size_t i = 0; i < sizeof losses / sizeof *losses; i++)
         expect_apart(losses[i]);
 }
 
-/* The last block has the model's own loss, and there nothing differs. */
-Test(local, the_last_block_learns_as_ever)
+/* The last block has the model's loss, so its gradient is the exact one. */
+Test(local, the_last_block_gets_the_exact_gradient)
 {
     trial exact, local;
 

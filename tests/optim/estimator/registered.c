@@ -1,4 +1,4 @@
-/* An estimator of a program's own. */
+/* An estimator that a program registers. */
 
 #include "tally/estimator.h"
 

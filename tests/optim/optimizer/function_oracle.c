@@ -1,4 +1,5 @@
-/* function_oracle.c — an oracle over a function of the test itself, for rules that ask. */
+/* function_oracle.c — an oracle over a test function, for optimizers that re-evaluate
+ * the loss. */
 
 #include "optim/optimizer/function_oracle.h"
 

@@ -27,7 +27,7 @@ static tally_layout layout_of(const json_t *problem)
     return layout;
 }
 
-/* Numbers of the file as the rule holds them. */
+/* The file's numbers in the optimizer's representation. */
 static void read_into(tally_real *to, const json_t *problem, const char *name)
 {
     size_t count;
@@ -73,7 +73,7 @@ static void follow(const json_t *problem)
     free(w);
 }
 
-Test(int_madam, walks_the_path_of_its_reference)
+Test(int_madam, follows_the_reference_trajectory)
 {
     const char *const files[] = {"int_madam.a", "int_madam.b"};
     const char *name;

@@ -5,7 +5,7 @@
  *     g = 1     sign(0.5 0 + 0.5 1) = 1       w = 1 - 0.1 (1 + 0.5) = 0.85      m = 0.25
  *     g = -0.2  sign(0.125 - 0.1) = 1         w = 0.85 - 0.1 (1 + 0.425)        m = 0.1375
  *     g = -1    sign(0.06875 - 0.5) = -1      w = 0.7075 - 0.1 (-1 + 0.35375) */
-Test(lion, steps_along_the_sign_of_what_momentum_and_gradient_say)
+Test(lion, steps_along_the_sign_of_the_interpolated_momentum)
 {
     const double g[] = {1, -0.2, -1}, w[] = {0.85, 0.7075, 0.772125};
     one_weight x;

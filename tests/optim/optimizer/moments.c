@@ -1,8 +1,9 @@
 #include "optim/optimizer/one_weight.h"
 #include "support/expect.h"
 
-/* The rules that the header of src/optim/optimizer/moments.c names, from options alone. */
-Test(moments, options_make_the_rules_that_have_names)
+/* The optimizers listed in the header of src/optim/optimizer/moments.c, made from
+ * options. */
+Test(moments, options_reproduce_the_named_optimizers)
 {
     static const char *const twins[][2] = {
         {"adam",              "moments"                                      },

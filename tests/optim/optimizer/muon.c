@@ -7,9 +7,9 @@
 enum { ROWS = 3, COLUMNS = 5, D = ROWS * COLUMNS + ROWS };
 
 /* The first step from 0 is -rate X: its rows have lengths and angles near those of an
- * orthogonal matrix, though the gradient is near one of rank 1.  A bias moves by the rate
- * in each weight of equal slope. */
-Test(muon, a_step_prefers_no_direction)
+ * orthogonal matrix, though the gradient is nearly of rank 1.  A bias with equal
+ * gradients moves by the learning rate in each weight. */
+Test(muon, a_step_is_nearly_orthogonal)
 {
     const size_t shape[] = {ROWS, COLUMNS};
     const tally_step t = {.number = 1, .rate = 1};

@@ -1,5 +1,5 @@
-/* quasi_newton.c — lbfgs on the paths of PyTorch's, bfgs and sr1 on what they must reach.
- */
+/* quasi_newton.c — lbfgs against PyTorch's trajectories, bfgs and sr1 against known
+ * minima. */
 
 #include "optim/optimizer/function_oracle.h"
 #include "support/expect.h"
@@ -60,7 +60,7 @@ static quadratic open_quad(void)
     return q;
 }
 
-/* A rule on a function, from x. */
+/* An optimizer on a function, starting at x. */
 typedef struct descent {
     tally_layout layout;
     tally_rule rule;
@@ -99,7 +99,8 @@ static void end(descent *x)
     free(x->w);
 }
 
-/* 20 steps of the file's path; in single precision a line search soon takes another. */
+/* 20 steps of the golden trajectory; in single precision the line search soon
+ * departs. */
 static void follow(const json_t *problem, const char *search, function_oracle of)
 {
     size_t count;
@@ -129,7 +130,7 @@ static void follow(const json_t *problem, const char *search, function_oracle of
     free(path);
 }
 
-Test(lbfgs, walks_the_paths_of_pytorch)
+Test(lbfgs, follows_the_trajectories_of_pytorch)
 {
     static const char *const files[][2] = {
         {"lbfgs_strong_wolfe.a", "wolfe"},
@@ -153,8 +154,8 @@ Test(lbfgs, walks_the_paths_of_pytorch)
     free(q.b);
 }
 
-/* The valley has one minimum, 0 at (1, 1, 1, 1), and a bend on the way. */
-Test(quasi_newton, all_reach_the_end_of_a_bent_valley)
+/* The Rosenbrock function has one minimum, 0 at (1, 1, 1, 1). */
+Test(quasi_newton, all_minimize_the_rosenbrock_function)
 {
     const char *const specs[] = {"lbfgs", "bfgs", "sr1"};
 
@@ -172,8 +173,8 @@ Test(quasi_newton, all_reach_the_end_of_a_bent_valley)
     }
 }
 
-/* On a quadratic H becomes the inverse of A after as many steps as numbers, though the
- * steps are of any length: then some of length 1 end at the minimum. */
+/* On a quadratic, H becomes the inverse of A after as many steps as variables, whatever
+ * their lengths; steps of length 1 then reach the minimum. */
 Test(sr1, learns_a_quadratic_from_steps_of_any_length)
 {
     if (sizeof(tally_real) != sizeof(double))

@@ -5,7 +5,7 @@
 #include <math.h>
 #include <stdlib.h>
 
-/* x^3 - 3 x y^2: at 0 neither slope nor curvature, and three ways down. */
+/* x^3 - 3 x y^2: zero gradient and curvature at 0, and three descent directions. */
 static double monkey(void *of, const tally_real *at, tally_real *g)
 {
     double x = (double)at[0], y = (double)at[1];

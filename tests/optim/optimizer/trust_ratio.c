@@ -1,4 +1,4 @@
-/* proportion.c — lars and lamb: steps in proportion to the norm of each tensor. */
+/* trust_ratio.c — lars and lamb: updates proportional to the norm of each tensor. */
 
 #include "tally/rule.h"
 
@@ -6,7 +6,7 @@
 
 enum { D = 5 };
 
-/* A weight of norm 5, a weight of norm 0 and a bias, all pushed by (3, 4), 1 and 2. */
+/* A weight of norm 5, a weight of norm 0 and a bias, with gradients (3, 4), 1 and 2. */
 static void step(const char *spec, double rate, tally_real *w)
 {
     const size_t two = 2, one = 1;

@@ -13,7 +13,7 @@ static tally_status dip(void *context, double t, double *f, double *slope)
     return TALLY_OK;
 }
 
-Test(wolfe, finds_a_place_from_near_and_from_far)
+Test(wolfe, finds_a_step_from_short_and_long_guesses)
 {
     for (int power = -3; power <= 3; power++) {
         double first = pow(10, power);
@@ -36,7 +36,7 @@ static tally_status cliff(void *context, double t, double *f, double *slope)
     return TALLY_OK;
 }
 
-Test(wolfe, comes_back_from_where_nothing_is_finite)
+Test(wolfe, backtracks_from_non_finite_values)
 {
     tally_line_point at = {.f = 1, .slope = -2};
 

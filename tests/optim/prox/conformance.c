@@ -39,8 +39,9 @@ static void apply(const char *spec, double rate, tally_real *w)
     tally_layout_close(&layout);
 }
 
-/* Of convex P: |prox(x) - prox(y)| <= |x - y|, up to rounding.  hard and lns have none. */
-Test(prox_conformance, brings_points_no_further_apart_and_leaves_biases)
+/* For convex P, |prox(x) - prox(y)| <= |x - y| up to rounding.  hard and lns are not
+ * convex. */
+Test(prox_conformance, is_nonexpansive_and_leaves_biases)
 {
     const tally_about *about;
 
@@ -64,7 +65,7 @@ Test(prox_conformance, brings_points_no_further_apart_and_leaves_biases)
     }
 }
 
-/* A second projection finds nothing to do. */
+/* A projection is idempotent. */
 Test(prox_conformance, constraints_hold_after_one_step)
 {
     const char *const specs[] = {"nonneg",
@@ -88,7 +89,8 @@ Test(prox_conformance, constraints_hold_after_one_step)
     }
 }
 
-/* A column of the first matrix is 0.1 times as long as the others: that input goes. */
+/* One column of the first matrix has 0.1 times the norm of the others, and becomes
+ * 0. */
 Test(prox_conformance, a_group_vanishes_as_one)
 {
     const char *const specs[] = {"group:of=column,strength=1",
@@ -121,7 +123,7 @@ Test(prox_conformance, a_mistake_is_named)
     expect_fail(tally_prox_open(&p, "box:least=1"), OPTION, "least");
 }
 
-/* 2 bits and a sign, two weights to a double, the greatest 4. */
+/* 2 bits and a sign, two grid points per octave, maximum 4. */
 Test(prox_lns, weights_are_powers_of_a_root_of_two)
 {
     const double is[] = {-3.9, 2.6, 1.9, -0.01, 0};

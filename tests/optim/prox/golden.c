@@ -1,4 +1,4 @@
-/* golden.c — proximal steps against the table and the paths of the references. */
+/* golden.c — proximal operators against the reference table and trajectories. */
 
 #include "support/golden.h"
 
@@ -32,7 +32,7 @@ static void expect_near(const char *what, const tally_real *w, const double *sho
                      should[i]);
 }
 
-/* Columns of the table at step 0.7, and what they are here. */
+/* Columns of the table at step 0.7, and the corresponding specs. */
 static const char *const columns[][2] = {
     {"soft",    "soft:strength=1"           },
     {"hard",    "hard:strength=1"           },
@@ -92,7 +92,7 @@ static void quadratic(size_t d, const tally_real *at, tally_real *g)
     json_decref(problems);
 }
 
-/* What a learner does: place, gradient, apply, prox, shifted. */
+/* The learner's sequence: place, gradient, apply, prox, shifted. */
 static void walk(const json_t *json, const char *rule, const char *prox)
 {
     size_t count;
@@ -145,13 +145,13 @@ static void check(const char *name, const char *rule, const char *words,
     }
 }
 
-Test(prox, ista_and_fista_walk_the_paths_of_the_references)
+Test(prox, ista_and_fista_follow_the_references)
 {
     check("prox_l1_ista", "sgd", "soft:strength", "hyper.lam");
     check("prox_l1_fista", "nesterov:form=convex", "soft:strength", "hyper.lam");
 }
 
-Test(prox, projected_descent_walks_the_paths_of_the_references)
+Test(prox, projected_descent_follows_the_references)
 {
     check("proj_simplex", "sgd", "simplex:sum", "hyper.radius");
     check("proj_l2ball", "sgd", "ball:radius", "hyper.radius");

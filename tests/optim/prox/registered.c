@@ -1,4 +1,4 @@
-/* A prox of a program's own. */
+/* A proximal operator that a program registers. */
 
 #include "tally/prox.h"
 

@@ -40,7 +40,7 @@ static void end(tally_trial *t, double loss)
     t->loss = loss;
 }
 
-/* The mean over seeds of the best value, so many trials being under way at a time. */
+/* The mean over seeds of the best value, with that many trials running at a time. */
 static double best_of_branin(const char *spec, size_t at_a_time)
 {
     tally_trial trials[TRIALS];
@@ -80,7 +80,7 @@ static void each_search(void (*check)(const char *spec))
         check(about->name);
 }
 
-/* Also where all trials so far came to nothing. */
+/* Also when all trials so far have failed. */
 static void is_the_same_again(const char *spec)
 {
     tally_trial once[TRIALS], again[TRIALS];
@@ -105,7 +105,7 @@ Test(search, each_proposes_the_same_again)
     each_search(is_the_same_again);
 }
 
-Test(search, trials_under_way_keep_others_away)
+Test(search, running_trials_keep_others_away)
 {
     tally_trial trials[TRIALS];
     tally_search s = begin("gaussian", 1, trials, TRIALS);
@@ -132,14 +132,14 @@ Test(search, halving_ends_the_worse_ones)
         gone_on += s.ops->goes_on(&s, i, 1, (double)((5 * i) % 9));
     }
     cr_assert(
-        eq(sz, gone_on, 1)); /* the first comes to an empty rung, and is the best */
+        eq(sz, gone_on, 1)); /* the first reaches an empty rung, so it is the best */
     cr_assert(s.ops->next(&s, 0) == 1 && s.ops->next(&s, 1) == 3 &&
               s.ops->next(&s, 3) == 9);
     cr_assert(s.ops->goes_on(&s, 0, 2, 100), "nobody is judged after epoch 2");
     tally_search_close(&s);
 }
 
-Test(search, what_mattered_is_found)
+Test(search, the_important_range_is_found)
 {
     tally_trial trials[TRIALS];
     tally_search s = begin("random", 1, trials, TRIALS);

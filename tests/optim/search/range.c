@@ -49,7 +49,7 @@ Test(range, words_are_taken_as_they_are)
     expect_value(&r, 1, "momentum:beta=0.5");
 }
 
-Test(range, a_value_has_the_place_that_gives_it)
+Test(range, a_value_maps_back_to_its_position)
 {
     static const char *const texts[] = {"rate=1e-4..1",  "rate=0.9990..0.9999",
                                         "x=-3..5",       "batch=32..512",
@@ -70,7 +70,7 @@ Test(range, a_value_has_the_place_that_gives_it)
     }
 }
 
-Test(range, what_is_none_is_refused)
+Test(range, invalid_ranges_are_refused)
 {
     tally_range r;
 

@@ -1,5 +1,5 @@
-/* conformance.c — what every probe promises: a run's weights are as without it, and it
- * measures the same when the run goes on. */
+/* conformance.c — what every probe promises: it does not change the weights, and it
+ * measures the same after a resume. */
 
 #include "tally/tally.h"
 
@@ -75,8 +75,8 @@ Test(probed, weights_are_those_of_a_run_without)
     compare("sim:ranks=2", "steps=12");
 }
 
-/* Running means are put back; masks are those of the step. */
-Test(probed, nor_do_buffers_and_masks_move)
+/* Running statistics are restored; dropout masks are those of the step. */
+Test(probed, buffers_and_masks_are_unchanged)
 {
     const char *directory = example_directory();
     const char *path = below(directory, "net.txt");
@@ -102,7 +102,7 @@ static void expect_told(const char *path, const char *name, uint64_t step, bool 
 }
 
 /* Regret remembers the steps before the checkpoint. */
-Test(probed, a_run_that_goes_on_measures_the_same)
+Test(probed, a_resumed_run_measures_the_same)
 {
     const char *directory = example_directory();
     const char *whole = below(directory, "whole"), *part = below(directory, "part");

@@ -17,7 +17,7 @@ typedef struct trial {
     const char *golden;
     double trace, exact; /* what rank 0 found */
     double *alpha, *beta, *value, *weight;
-    size_t steps; /* to take; then those that were */
+    size_t steps; /* requested steps; then the steps taken */
 } trial;
 
 static tally_status find_trace(tally_surface *s, double *trace)
@@ -122,7 +122,7 @@ Test(probe, trace_and_spectrum_are_as_the_reference_has_them)
     check("hessian_diagnostics.a", "sim:ranks=3");
 }
 
-/* Those at both ends; where several are equal, as at 0, one comes out. */
+/* The extreme eigenvalues; a repeated one, such as 0, appears once. */
 Test(probe, as_many_steps_as_weights_find_the_ends)
 {
     json_t *json = golden_open("hessian_diagnostics.a");

@@ -1,4 +1,4 @@
-/* bowls.c — probes of f(w) = 1/2 sum of h_i w_i^2, whose answers are known. */
+/* quadratics.c — probes of f(w) = 1/2 sum of h_i w_i^2, whose answers are known. */
 
 #include "support/arrays.h"
 #include "support/expect.h"
@@ -116,8 +116,8 @@ static double trace(void)
     return sum;
 }
 
-/* Signs meet a diagonal: every sample is exact. */
-Test(bowls, trace_is_the_sum_of_what_bends)
+/* With a diagonal Hessian every Hutchinson sample is exact. */
+Test(probe_quadratic, trace_is_the_sum_of_the_curvatures)
 {
     trial t = measure(&tally_probe_trace, "samples=3", 1, "sim:ranks=2");
 
@@ -125,7 +125,7 @@ Test(bowls, trace_is_the_sum_of_what_bends)
     expect_figure(&t, "error", 0);
 }
 
-Test(bowls, largest_and_spectrum_find_both_ends)
+Test(probe_quadratic, largest_and_spectrum_find_both_ends)
 {
     trial t = measure(&tally_probe_largest, "steps=20", 1, "self");
 
@@ -144,8 +144,8 @@ Test(bowls, largest_and_spectrum_find_both_ends)
     free(t.finding.cells);
 }
 
-/* At the minimum the highest corner is any: epsilon^2 / 2 times the trace. */
-Test(bowls, sharpness_reaches_a_corner)
+/* At the minimum all corners have the same loss: epsilon^2 / 2 times the trace. */
+Test(probe_quadratic, sharpness_reaches_a_corner)
 {
     trial t = measure(&tally_probe_sharpness, "epsilon=0.01", 0, "sim:ranks=2");
 
@@ -156,7 +156,7 @@ Test(bowls, sharpness_reaches_a_corner)
 }
 
 /* A filter is a row of 8 weights, of length sqrt(8) at 1. */
-Test(bowls, landscape_goes_as_far_as_the_weights_are_long)
+Test(probe_quadratic, landscape_extends_by_the_norm_of_the_weights)
 {
     trial t = measure(&tally_probe_landscape, "points=3,directions=2", 1, "self");
     const double *cells = t.finding.cells;
@@ -171,7 +171,7 @@ Test(bowls, landscape_goes_as_far_as_the_weights_are_long)
     free(t.finding.cells);
 }
 
-Test(bowls, stability_compares_the_rate_with_its_edge)
+Test(probe_quadratic, stability_compares_the_learning_rate_with_its_bound)
 {
     trial t = measure(&tally_probe_stability, "steps=20", 1, "self");
 
@@ -180,7 +180,7 @@ Test(bowls, stability_compares_the_rate_with_its_edge)
 }
 
 /* Along g the gradient changes by H g: no more than by the largest eigenvalue. */
-Test(bowls, smoothness_of_a_bowl_is_how_it_bends)
+Test(probe_quadratic, smoothness_is_bounded_by_the_curvature)
 {
     trial t = measure(&tally_probe_smoothness, "points=2", 1, "self");
     double above = 0, below = 0;
@@ -193,8 +193,9 @@ Test(bowls, smoothness_of_a_bowl_is_how_it_bends)
     free(t.finding.cells);
 }
 
-/* sqrt(s) is |h_i w_i|: step sizes make all that bends alike at w = 1. */
-Test(bowls, step_sizes_of_their_own_even_the_bowl_out)
+/* sqrt(s) is |h_i w_i|, so at w = 1 the preconditioner equalizes all nonzero
+ * curvatures. */
+Test(probe_quadratic, the_preconditioner_equalizes_curvatures)
 {
     trial t = measure(&tally_probe_condition, "steps=20,epsilon=1e-6", 1, "self");
 
@@ -202,14 +203,14 @@ Test(bowls, step_sizes_of_their_own_even_the_bowl_out)
     cr_assert(figure(&t, "scaled") < 1.2, "%g", figure(&t, "scaled"));
 }
 
-Test(bowls, noise_needs_samples_to_compare)
+Test(probe_quadratic, noise_needs_samples_to_compare)
 {
     trial t = {.ops = &tally_probe_noise};
 
     expect_fail(tally_launch("self", on_rank, &t), OPTION, "has only 1 samples");
 }
 
-/* How wrong a quadratic model is one step away: not at all. */
+/* The error of a quadratic model one step away, which is 0 here. */
 static tally_status measure_own(const void *options, tally_surface *s,
                                 tally_finding *finding)
 {
@@ -232,7 +233,7 @@ static tally_status measure_own(const void *options, tally_surface *s,
     return TALLY_OK;
 }
 
-Test(bowls, a_probe_of_ones_own_is_registered)
+Test(probe_quadratic, a_probe_of_ones_own_is_registered)
 {
     static const tally_option options[] = {TALLY_PROBE_OPTIONS("0"), TALLY_END};
     static const tally_probe_ops own = {

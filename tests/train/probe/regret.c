@@ -1,4 +1,4 @@
-/* regret.c — what a run has paid, against what an observer has heard. */
+/* regret.c — the regret of a run, against the losses that an observer receives. */
 
 #include "tally/tally.h"
 
@@ -51,9 +51,9 @@ static tally_status learn(tally_comm *c, void *context)
     return status;
 }
 
-/* The loss of each step before it moved the weights, less that of the best ones: a linear
- * model has some, and no run is ahead of them. */
-Test(regret, is_what_was_paid_less_the_best)
+/* The loss of each step before its update, minus the best fixed loss.  A linear model
+ * has a minimum, so the regret is not negative. */
+Test(regret, is_the_cumulative_loss_minus_the_best)
 {
     account a = {.regret = NAN};
 

@@ -1,4 +1,5 @@
-/* samples.c — probes that compare samples, against Hessians and gradients one by one. */
+/* samples.c — probes that compare samples, against per-sample Hessians and
+ * gradients. */
 
 #include "support/arrays.h"
 #include "support/expect.h"
@@ -103,7 +104,7 @@ Test(samples, noise_is_that_of_gradients_one_by_one)
 
 /* ---- Hessians ---- */
 
-/* h: D x D <- that of some samples. */
+/* h <- the D x D Hessian of some samples. */
 static void find_hessian(reference *r, size_t first, size_t count, double *h)
 {
     tally_samples s = {
@@ -128,7 +129,7 @@ static void add_square(const double *h, double times, double *to)
                 to[i * D + j] += times * h[i * D + k] * h[k * D + j];
 }
 
-/* Of a matrix without negative eigenvalues, by its powers. */
+/* The largest eigenvalue of a positive semidefinite matrix, by power iteration. */
 static double largest(const double *a)
 {
     double v[D], next[D], length = 0;
@@ -150,8 +151,8 @@ static double largest(const double *a)
     return length;
 }
 
-/* All 8 samples; batches of 2 of them are sqrt(2 7 / 6) times better than one.  10 steps of
- * Lanczos come near enough. */
+/* All 8 samples; batches of 2 reduce the spread by sqrt(2 7 / 6).  10 Lanczos steps are
+ * accurate enough. */
 static void check_spread(const char *comm)
 {
     double *h = calloc(2 * D * D, sizeof *h), *spread = h + D * D;

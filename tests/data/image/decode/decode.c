@@ -7,9 +7,9 @@
 
 #include <png.h>
 
-TestSuite(picture, .init = scratch_open, .fini = scratch_close);
+TestSuite(image_decode, .init = scratch_open, .fini = scratch_close);
 
-/* pixels <- the file "x" at the size and channels of form. */
+/* pixels <- the file "x", decoded to that format. */
 static tally_status read_as(tally_image_format form, uint8_t *pixels)
 {
     tally_image_decoder r = {.to.format = form};
@@ -34,7 +34,7 @@ static void expect_pixels(size_t channels, size_t height, size_t width,
         cr_assert(eq(u8, pixels[i], should[i]), "value %zu", i);
 }
 
-Test(picture, a_png_of_any_kind_becomes_the_same_bytes)
+Test(image_decode, a_png_of_any_kind_becomes_the_same_bytes)
 {
     static const uint8_t grey[] =
         {
@@ -82,9 +82,9 @@ static void paint_quarters(uint8_t *rgb, size_t height, size_t width)
                    colour[2 * (2 * y >= height) + (2 * x >= width)], 3);
 }
 
-/* Which quarter of the file is in each corner of the upright picture, by the table of
- * Exif: 6 is "the first row is on the right, the first column at the top". */
-Test(picture, a_camera_may_be_held_in_eight_ways)
+/* The quarter of the file in each corner of the upright image, by the Exif table: 6 is
+ * "the first row is on the right, the first column at the top". */
+Test(image_decode, all_eight_exif_orientations_are_applied)
 {
     static const uint8_t corners[][4] = {
         {0, 1, 2, 3},
@@ -121,7 +121,7 @@ Test(picture, a_camera_may_be_held_in_eight_ways)
     }
 }
 
-Test(picture, inks_become_colours)
+Test(image_decode, cmyk_becomes_rgb)
 {
     uint8_t inks[4 * 16 * 16], pixels[3];
 
@@ -138,8 +138,8 @@ Test(picture, inks_become_colours)
     cr_assert(le(int, abs(pixels[2] - 128), 2));
 }
 
-/* Directories that lead out of the file, or have more entries than bytes. */
-Test(picture, exif_may_say_anything)
+/* Directories that point outside the file, or have more entries than bytes. */
+Test(image_decode, malformed_exif_is_ignored)
 {
     uint8_t tiff[] = {'I', 'I', 42, 0, 8, 0, 0, 0, 1, 0, 0x12, 0x01, 3,
                       0,   1,   0,  0, 0, 6, 0, 0, 0, 0, 0,    0,    0};
@@ -157,7 +157,7 @@ Test(picture, exif_may_say_anything)
     }
 }
 
-Test(picture, the_middle_is_cut_out_unless_it_is_stretched)
+Test(image_decode, the_center_is_cropped_unless_stretched)
 {
     static const uint8_t row[] = {0, 100, 200, 40};
     const test_png png = {4, 1, PNG_COLOR_TYPE_GRAY, 8, row, NULL, 0};
@@ -180,7 +180,7 @@ Test(picture, the_middle_is_cut_out_unless_it_is_stretched)
     cr_assert(eq(u8, pixel, (7 * 100 + 7 * 200 + 5 * 40 + 12) / 24));
 }
 
-Test(picture, what_breaks_off_is_damaged_and_what_lacks_its_end_alone_is_not)
+Test(image_decode, truncated_files_are_corrupt_unless_only_the_end_marker_is_missing)
 {
     static uint8_t rgb[3 * 64 * 32], pixels[3 * 8 * 8];
     const tally_image_format form = {
