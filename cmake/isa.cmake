@@ -16,7 +16,7 @@ set(isa_names tally_activation_forward tally_activation_backward
   tally_two_moments_apply tally_two_moments_weights_of tally_two_moments_slots
   tally_bounds_apply tally_signs_apply
   tally_quasi_newton_open tally_quasi_newton_close tally_quasi_newton_apply tally_dense_slots
-  tally_dense_open tally_dense_scale tally_dense_times tally_dense_row tally_dense_direct
+  tally_dense_open tally_dense_scale tally_dense_times tally_dense_row tally_dense_direction
   tally_multiplicative_start tally_multiplicative_walk tally_multiplicative_scale admm_loops_table
   tally_random_run tally_codec_coins tally_pack_codes tally_unpack_codes tally_code_beyond)
 set(families op precision rule layer loss codec)

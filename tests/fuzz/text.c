@@ -98,7 +98,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
     switch (bytes[0] % 5) {
     case TALLY_BY_CHARACTERS:
     case TALLY_BY_BYTES:
-    case TALLY_BY_PAIRS:
+    case TALLY_BY_BPE:
         status = tally_tokens_learn(&t, (tally_token_kind)(bytes[0] % 5),
                                     256 + bytes[0] / 5, &text, 1);
         assert(status == TALLY_OK);

@@ -49,7 +49,7 @@ static tally_status check(const tally_augment_ops *ops, const tally_source *s)
 {
     const char *name = ops->about.name;
 
-    if (ops->takes_pictures && s->shape[0] * s->shape[1] * s->shape[2] != s->features)
+    if (ops->needs_images && s->shape[0] * s->shape[1] * s->shape[2] != s->features)
         return TALLY_FAIL(
             OPTION, "augment %s needs images, and the data has none: remove it", name);
     if (ops->mix && s->labels > 1)

@@ -20,7 +20,7 @@ double tally_augment_rng_beta(const tally_augment_rng *l, double a);
 
 typedef struct tally_augment_ops {
     tally_about about;
-    bool takes_pictures;
+    bool needs_images;
     /* Exactly one of these is set.  x: a sample of channels × height × width, or 1 × 1
      * × features; scratch has the same size.  mix blends `other` into x and returns the
      * weight lambda that x and its label keep. */

@@ -56,6 +56,6 @@ const tally_augment_ops tally_augment_crop = {
               .paper = "He et al. 2015, arXiv:1512.03385",
               .options = options,
               .options_size = sizeof(crop)},
-    .takes_pictures = true,
+    .needs_images = true,
     .transform = transform,
 };

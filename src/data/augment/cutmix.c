@@ -72,6 +72,6 @@ const tally_augment_ops tally_augment_cutmix = {
                   "CutMix: pastes a rectangle of another image, mixes labels by area", .paper = "arXiv:1905.04899",
               .options = options,
               .options_size = sizeof(cutmix)},
-    .takes_pictures = true,
+    .needs_images = true,
     .mix = mix,
 };

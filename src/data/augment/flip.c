@@ -39,6 +39,6 @@ const tally_augment_ops tally_augment_flip = {
               .paper = "Krizhevsky et al. 2012",
               .options = options,
               .options_size = sizeof(flip)},
-    .takes_pictures = true,
+    .needs_images = true,
     .transform = transform,
 };

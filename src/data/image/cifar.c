@@ -121,12 +121,12 @@ static tally_status name_classes(const variant *k, const char *folder, bool coar
 static tally_status map(tally_cifar *c, size_t i, const char *path, size_t record)
 {
     int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    struct stat facts = {0};
+    struct stat info = {0};
 
     if (file < 0) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
-    bool good = fstat(file, &facts) == 0 && S_ISREG(facts.st_mode) &&
-                facts.st_size > 0 && (size_t)facts.st_size % record == 0;
-    void *at = good ? mmap(NULL, (size_t)facts.st_size, PROT_READ, MAP_SHARED, file, 0)
+    bool good = fstat(file, &info) == 0 && S_ISREG(info.st_mode) && info.st_size > 0 &&
+                (size_t)info.st_size % record == 0;
+    void *at = good ? mmap(NULL, (size_t)info.st_size, PROT_READ, MAP_SHARED, file, 0)
                     : MAP_FAILED;
     int why = errno;
     close(file);
@@ -134,11 +134,11 @@ static tally_status map(tally_cifar *c, size_t i, const char *path, size_t recor
         return TALLY_FAIL(FORMAT,
                           "%s has %lld bytes, expected records of %zu bytes; the file "
                           "may be truncated",
-                          path, (long long)facts.st_size, record);
+                          path, (long long)info.st_size, record);
     if (at == MAP_FAILED)
         return TALLY_FAIL(FILE, "cannot map %s: %s", path, strerror(why));
     c->file[i].at = at;
-    c->file[i].bytes = (size_t)facts.st_size;
+    c->file[i].bytes = (size_t)info.st_size;
     return TALLY_OK;
 }
 
@@ -158,8 +158,8 @@ static tally_status add_records(const tally_cifar *c, size_t i, const char *path
                               "%s: byte %zu: the class is %u, expected less than "
                               "%zu",
                               path, at, label, classes);
-        tally_image_stats facts = tally_image_measure(pixels, PIXELS);
-        TALLY_TRY(tally_image_splits_add(s, set, pixels, label, &facts));
+        tally_image_stats stats = tally_image_measure(pixels, PIXELS);
+        TALLY_TRY(tally_image_splits_add(s, set, pixels, label, &stats));
     }
     return TALLY_OK;
 }

@@ -61,12 +61,12 @@ static bool grow(tally_frame *f, size_t capacity)
     return true;
 }
 
-void tally_frame_expect(tally_frame *f, size_t rows)
+void tally_frame_reserve(tally_frame *f, size_t rows)
 {
     if (rows > f->capacity) grow(f, rows);
 }
 
-tally_status tally_frame_room(tally_frame *f, tally_real **row)
+tally_status tally_frame_next_row(tally_frame *f, tally_real **row)
 {
     size_t more = f->capacity + f->capacity / 2 + 256;
 
@@ -102,7 +102,7 @@ static bool is_complete(const tally_frame *f, const tally_schema *schema,
     return true;
 }
 
-void tally_frame_leave_out(tally_frame *f, const tally_schema *schema)
+void tally_frame_drop_missing(tally_frame *f, const tally_schema *schema)
 {
     size_t stored = 0;
 

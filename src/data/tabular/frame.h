@@ -41,11 +41,11 @@ typedef struct tally_frame {
 tally_status tally_frame_open(tally_frame *f, const tally_schema *schema);
 
 /* *row <- space for one more row; increment f->count to keep it. */
-tally_status tally_frame_room(tally_frame *f, tally_real **row);
+tally_status tally_frame_next_row(tally_frame *f, tally_real **row);
 
 /* The value to store at position i.  Numbers too large for tally_real to represent
  * every integer are stored as offsets from the first one. */
-static inline tally_real tally_frame_keep(tally_frame *f, size_t i, double value)
+static inline tally_real tally_frame_encode(tally_frame *f, size_t i, double value)
 {
     const double exact_limit = sizeof(tally_real) == sizeof(float) ? 0x1p24 : 0x1p53;
 
@@ -58,10 +58,10 @@ static inline tally_real tally_frame_keep(tally_frame *f, size_t i, double value
 void tally_frame_renumber(tally_frame *f, size_t i, int32_t *order);
 
 /* Reserves `rows` rows at once; untouched pages cost no memory. */
-void tally_frame_expect(tally_frame *f, size_t rows);
+void tally_frame_reserve(tally_frame *f, size_t rows);
 
 /* Removes rows that lack a label or, unless the schema fills them, a value. */
-void tally_frame_leave_out(tally_frame *f, const tally_schema *schema);
+void tally_frame_drop_missing(tally_frame *f, const tally_schema *schema);
 
 /* Sets from, by and empty of all numbers in the schema.  Returns TALLY_OPTION if they
  * cannot be scaled. */

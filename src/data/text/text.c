@@ -125,7 +125,7 @@ static tally_status check_options(const tally_text *o)
     if (!o->file)
         return TALLY_FAIL(OPTION,
                           "data text: file is required, such as text:file=FILE");
-    if (o->vocabulary && (o->tokens != TALLY_BY_PAIRS || o->bpe))
+    if (o->vocabulary && (o->tokens != TALLY_BY_BPE || o->bpe))
         return TALLY_FAIL(OPTION, "data text: vocabulary requires tokens=bpe");
     if (o->vocabulary && o->vocabulary < 256)
         return TALLY_FAIL(OPTION,

@@ -100,7 +100,7 @@ static tally_status learn_characters(tally_tokens *t, const tally_passage *passa
 static tally_status add_bytes(tally_tokens *t)
 {
     for (size_t i = 0; i < 256; i++) {
-        char byte = (char)(t->kind == TALLY_BY_PAIRS ? tally_alphabet_byte(i) : i);
+        char byte = (char)(t->kind == TALLY_BY_BPE ? tally_alphabet_byte(i) : i);
 
         t->bpe.byte[(unsigned char)byte] = (uint32_t)i;
         TALLY_TRY(tally_tokens_add(t, &byte, 1));
@@ -145,7 +145,7 @@ static json_t *word_to_json(const tally_tokens *t, uint32_t token, char *buffer)
     tally_passage text = tally_token_text(t, token);
     uint32_t code;
 
-    if (t->kind == TALLY_BY_PAIRS)
+    if (t->kind == TALLY_BY_BPE)
         return json_stringn(buffer, tally_alphabet_write(text.at, text.n, buffer));
     tally_character_next(text.at, text.at + text.n, &code);
     if (code == 0 || code >= TALLY_BROKEN)
@@ -183,7 +183,7 @@ char *tally_tokens_print(const tally_tokens *t)
 
     if (t->kind != TALLY_BY_BYTES)
         bad |= json_object_set_new(json, "vocabulary", words_to_json(t));
-    if (t->kind == TALLY_BY_PAIRS)
+    if (t->kind == TALLY_BY_BPE)
         bad |= json_object_set_new(json, "pairs", pairs_to_json(&t->bpe));
     char *text = bad ? NULL : json_dumps(json, JSON_COMPACT);
     json_decref(json);
@@ -290,8 +290,8 @@ static tally_status read(tally_tokens *t, const json_t *json)
     for (size_t i = 0; i < json_array_size(words); i++) {
         const json_t *word = json_array_get(words, i);
 
-        TALLY_TRY(t->kind == TALLY_BY_PAIRS ? read_word(t, word)
-                                            : read_character(t, word));
+        TALLY_TRY(t->kind == TALLY_BY_BPE ? read_word(t, word)
+                                          : read_character(t, word));
     }
     if (t->count == 0) return TALLY_FAIL(FORMAT, "schema: the vocabulary is empty");
     if (t->kind == TALLY_BY_CHARACTERS) return TALLY_OK;

@@ -13,7 +13,7 @@
 typedef enum tally_token_kind {
     TALLY_BY_CHARACTERS, /* as defined in data/text/characters.h */
     TALLY_BY_BYTES,
-    TALLY_BY_PAIRS /* bpe */
+    TALLY_BY_BPE /* bpe */
 } tally_token_kind;
 
 /* A zeroed struct is empty. */

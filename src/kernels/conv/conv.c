@@ -81,7 +81,7 @@ static size_t round_up(size_t n, size_t to)
 
 /* Returns the size of one thread's scratch, in values.  The panels for dx need at most
  * the weights of all taps, with the input channels as outputs. */
-static size_t lay_out_scratch(const tally_conv *c, tally_real *room, scratch *s)
+static size_t lay_out_scratch(const tally_conv *c, tally_real *workspace, scratch *s)
 {
     tally_conv_view x = tally_conv_view_x(c);
     tally_conv_view dy = tally_conv_view_dy(c, (size_t[]){0, 0});
@@ -94,12 +94,12 @@ static size_t lay_out_scratch(const tally_conv *c, tally_real *room, scratch *s)
     /* Fused positions read up to one panel of extra columns. */
     if (outs <= TALLY_PANEL / 2 || channels <= TALLY_PANEL / 2)
         panels += c->x.size[0] * most(x.loops.x[1], c->out) * TALLY_PANEL * TALLY_PANEL;
-    panels = most(panels, winograd()->room(c));
+    panels = most(panels, winograd()->workspace(c));
     size_t bias = c->groups * round_up(outs, TALLY_PANEL);
     size_t gradients = round_up(count_weights(c) + c->out, LINE);
 
     if (s) {
-        s->image = room;
+        s->image = workspace;
         s->words = s->image + image;
         s->panels = s->words + image;
         s->bias = s->panels + panels;
@@ -341,7 +341,7 @@ static scratch scratch_of(const job *j, size_t p)
     scratch s;
     size_t each = lay_out_scratch(j->c, NULL, NULL);
 
-    lay_out_scratch(j->c, j->all.room + p * each, &s);
+    lay_out_scratch(j->c, j->all.workspace + p * each, &s);
     s.form = j->all.form;
     return s;
 }
@@ -357,7 +357,7 @@ static void do_part(void *context, size_t p)
     scratch s = scratch_of(j, p);
     tally_real *dw = p > 0 ? s.gradients : j->dw;
 
-    if (s.form == TALLY_CONV_PLAIN && winograd()->room(c) > 0) {
+    if (s.form == TALLY_CONV_PLAIN && winograd()->workspace(c) > 0) {
         tally_conv_batch b = {count, s.panels, s.form};
 
         if (j->y) winograd()->forward(c, b, j->x + in, j->w, j->bias, j->y + out);

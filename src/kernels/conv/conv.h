@@ -33,7 +33,7 @@ typedef enum tally_conv_part {
 /* Weights per output channel. */
 size_t tally_conv_fan_in(const tally_conv *c);
 
-/* Size in values of the workspace that the calls below need at `room`. */
+/* Size in values of the workspace that the calls below need at `workspace`. */
 size_t tally_conv_workspace(const tally_conv *c);
 
 /* The type of the multiplied numbers; accumulation is in tally_real. */
@@ -49,7 +49,7 @@ tally_conv_mode tally_conv_bf16_mode(void);
 /* The number of images, and the workspace. */
 typedef struct tally_conv_batch {
     size_t count;
-    tally_real *room;
+    tally_real *workspace;
     tally_conv_mode form;
 } tally_conv_batch;
 

@@ -222,7 +222,7 @@ const tally_real *tally_conv_pad(const tally_conv_view *v, const tally_real *x,
         else if (v->form == TALLY_CONV_ROUNDED)
             tally_bf16_rounded(x + i * line, line, frame + to);
         else
-            loops()->halve(x + i * line, line, (uint16_t *)all + to);
+            loops()->to_bf16(x + i * line, line, (uint16_t *)all + to);
     }
     return frame;
 }

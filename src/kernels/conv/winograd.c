@@ -343,7 +343,7 @@ INLINE void each_point(stage *g, bool gradients)
 
 /* ---- all tiles ---- */
 
-static size_t room(const tally_conv *c)
+static size_t workspace(const tally_conv *c)
 {
     const tally_sliding *s = &c->x;
 
@@ -361,7 +361,7 @@ static size_t room(const tally_conv *c)
 
 static stage stage_of(const tally_conv *c, tally_conv_batch b, bool back)
 {
-    stage g = {.t = tiling_of(c, b.count, back), .u = b.room};
+    stage g = {.t = tiling_of(c, b.count, back), .u = b.workspace};
 
     g.v = g.u + POINTS * in_planes(&g.t).down;
     g.m = g.v + in_tiles(g.t.x.channels);
@@ -424,4 +424,4 @@ static void weights(const tally_conv *c, tally_conv_batch b, const tally_real *x
     output_dw(t, g.u, dw);
 }
 
-const tally_winograd_table tally_winograd_loops = {room, forward, data, weights};
+const tally_winograd_table tally_winograd_loops = {workspace, forward, data, weights};

@@ -9,7 +9,7 @@
 /* The functions of conv.h, single-threaded and in tally_real. */
 typedef struct tally_winograd_table {
     /* Workspace in values; 0 if direct convolution suits this shape better. */
-    size_t (*room)(const tally_conv *c);
+    size_t (*workspace)(const tally_conv *c);
     void (*forward)(const tally_conv *c, tally_conv_batch b, const tally_real *x,
                     const tally_real *w, const tally_real *bias, tally_real *y);
     void (*data)(const tally_conv *c, tally_conv_batch b, const tally_real *w,

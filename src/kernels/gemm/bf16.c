@@ -8,22 +8,22 @@
 
 static const tally_bf16_loops *const tables[] = TALLY_EACH_ISA(&tally_bf16_table);
 
-bool tally_bf16_pays(void)
+bool tally_bf16_is_native(void)
 {
     return tally_onednn_halves();
 }
 
 size_t tally_bf16_size(void)
 {
-    return tally_bf16_pays() ? sizeof(uint16_t) : sizeof(tally_real);
+    return tally_bf16_is_native() ? sizeof(uint16_t) : sizeof(tally_real);
 }
 
 void tally_bf16_round(const tally_real *x, size_t n, void *to)
 {
     const tally_bf16_loops *loops = tables[tally_isa_used()];
 
-    if (tally_bf16_pays())
-        loops->halve(x, n, to);
+    if (tally_bf16_is_native())
+        loops->to_bf16(x, n, to);
     else
         loops->round(x, n, to);
 }
@@ -40,7 +40,7 @@ void tally_bf16_gemm(tally_turn turn, tally_product p, const void *a, const void
     tally_gemm g = tally_gemm_of(turn, p, NULL, NULL, c);
 
     g.add = add;
-    if (tally_bf16_pays()) {
+    if (tally_bf16_is_native()) {
         g.half_a = a;
         g.half_b = b;
     } else {

@@ -10,7 +10,7 @@
 #include "kernels/gemm/gemm.h"
 
 /* Whether bf16 multiplication is native, and so faster, on this CPU. */
-bool tally_bf16_pays(void);
+bool tally_bf16_is_native(void);
 
 /* Bytes per stored value; at most sizeof(tally_real). */
 size_t tally_bf16_size(void);
@@ -29,7 +29,7 @@ void tally_bf16_gemm(tally_turn turn, tally_product p, const void *a, const void
 /* ---- the loops, one for each instruction set: see kernels/machine/isa.h ---- */
 
 typedef struct tally_bf16_loops {
-    void (*halve)(const tally_real *x, size_t n, uint16_t *to);
+    void (*to_bf16)(const tally_real *x, size_t n, uint16_t *to);
     void (*round)(const tally_real *x, size_t n, tally_real *to);
 } tally_bf16_loops;
 

@@ -19,7 +19,7 @@ static uint32_t round_bits(tally_real x)
     return (u & 0x7fffffff) > 0x7f800000 ? u | 0x400000 : even;
 }
 
-static void halve(const tally_real *x, size_t n, uint16_t *to)
+static void to_bf16(const tally_real *x, size_t n, uint16_t *to)
 {
     for (size_t i = 0; i < n; i++)
         to[i] = (uint16_t)(round_bits(x[i]) >> 16);
@@ -36,4 +36,4 @@ static void round_each(const tally_real *x, size_t n, tally_real *to)
     }
 }
 
-const tally_bf16_loops tally_bf16_table = {halve, round_each};
+const tally_bf16_loops tally_bf16_table = {to_bf16, round_each};

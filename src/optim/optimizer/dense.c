@@ -48,7 +48,7 @@ void tally_dense_times(const tally_rule *r, double sign, const tally_real *v,
         to[i] = (tally_real)(sign * tally_dot(tally_dense_row(r, i), v, n));
 }
 
-void tally_dense_direct(tally_rule *r, const tally_real *g, tally_real *d)
+void tally_dense_direction(tally_rule *r, const tally_real *g, tally_real *d)
 {
     if (*(const double *)r->state.at[0] > 0) {
         tally_dense_times(r, -1, g, d);

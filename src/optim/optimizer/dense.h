@@ -19,7 +19,7 @@ void tally_dense_times(const tally_rule *r, double sign, const tally_real *v,
 
 tally_real *tally_dense_row(const tally_rule *r, size_t i);
 
-/* The `direct` of a tally_curvature: d <- -H g, or -g before the first pair. */
-void tally_dense_direct(tally_rule *r, const tally_real *g, tally_real *d);
+/* The `direction` of a tally_curvature: d <- -H g, or -g before the first pair. */
+void tally_dense_direction(tally_rule *r, const tally_real *g, tally_real *d);
 
 #endif

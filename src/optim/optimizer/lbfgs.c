@@ -1,7 +1,7 @@
 /* lbfgs.c — L-BFGS: limited-memory quasi-Newton.
  *
  *     H_0 = <s, y> / <y, y> of the newest pair
- *     H   = H_0 updated by each pair (s, y), oldest first: implicit, see direct
+ *     H   = H_0 updated by each pair (s, y), oldest first: implicit, see direction
  *     w <- w - t H g,  t by a line search: quasi_newton.c
  *
  * Liu and Nocedal, On the Limited Memory BFGS Method for Large Scale Optimization,
@@ -65,7 +65,7 @@ static void add(size_t n, double times, const tally_real *restrict u,
         v[i] += factor * u[i];
 }
 
-static void direct(tally_rule *r, const tally_real *g, tally_real *d)
+static void direction(tally_rule *r, const tally_real *g, tally_real *d)
 {
     const lbfgs *o = r->options;
     const uint64_t end = (uint64_t) * (const double *)r->state.at[PAIRS];
@@ -95,8 +95,8 @@ static void direct(tally_rule *r, const tally_real *g, tally_real *d)
     }
 }
 
-static void learn(tally_rule *r, const tally_real *s, const tally_real *y,
-                  tally_real *workspace)
+static void update(tally_rule *r, const tally_real *s, const tally_real *y,
+                   tally_real *workspace)
 {
     size_t n = r->layout->length;
     double *pairs = r->state.at[PAIRS], sy = tally_dot(s, y, n);
@@ -114,7 +114,7 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span span,
                           tally_real *w, tally_view agreed)
 {
     (void)span;
-    return tally_quasi_newton_apply(r, t, &(tally_curvature){direct, learn},
+    return tally_quasi_newton_apply(r, t, &(tally_curvature){direction, update},
                                     agreed.values, w);
 }
 

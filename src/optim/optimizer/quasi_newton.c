@@ -112,7 +112,7 @@ tally_status tally_quasi_newton_apply(tally_rule *r, const tally_step *t,
     norms(g, n, &sum, &most);
     if (!(sum > 0) || !(t->rate > 0)) return TALLY_OK;
     if (*pairs < 1) first *= fmin(1, 1 / sum);
-    curvature->direct(r, g, x.d);
+    curvature->direction(r, g, x.d);
     double slope = ensure_descent(&x, g, pairs);
     if (slope > -1e-14) return TALLY_OK; /* nothing to gain, as in PyTorch */
     TALLY_TRY(search(r, &x, first, slope));
@@ -125,6 +125,6 @@ tally_status tally_quasi_newton_apply(tally_rule *r, const tally_step *t,
         x.d[i] *= (tally_real)x.t;
         x.g[i] -= g[i];
     }
-    curvature->learn(r, x.d, x.g, x.workspace);
+    curvature->update(r, x.d, x.g, x.workspace);
     return TALLY_OK;
 }

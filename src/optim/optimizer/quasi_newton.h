@@ -8,11 +8,11 @@
 /* An optimizer's approximation H of the inverse Hessian. */
 typedef struct tally_curvature {
     /* d <- -H g; -g before the first pair. */
-    void (*direct)(tally_rule *r, const tally_real *g, tally_real *d);
+    void (*direction)(tally_rule *r, const tally_real *g, tally_real *d);
     /* Updates H: step s changed the gradient by y.  workspace: a vector of the same
      * length. */
-    void (*learn)(tally_rule *r, const tally_real *s, const tally_real *y,
-                  tally_real *workspace);
+    void (*update)(tally_rule *r, const tally_real *s, const tally_real *y,
+                   tally_real *workspace);
 } tally_curvature;
 
 typedef enum tally_search { TALLY_SEARCH_WOLFE, TALLY_SEARCH_NONE } tally_search;

@@ -20,8 +20,8 @@
 
 static const tally_option options[] = {TALLY_QUASI_NEWTON_OPTIONS, TALLY_END};
 
-static void learn(tally_rule *r, const tally_real *restrict s,
-                  const tally_real *restrict y, tally_real *restrict v)
+static void update(tally_rule *r, const tally_real *restrict s,
+                   const tally_real *restrict y, tally_real *restrict v)
 {
     size_t n = r->layout->length;
     double *pairs = r->state.at[0], sy = tally_dot(s, y, n), yy = tally_dot(y, y, n);
@@ -47,8 +47,8 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
                           tally_real *w, tally_view agreed)
 {
     (void)s;
-    return tally_quasi_newton_apply(r, t, &(tally_curvature){tally_dense_direct, learn},
-                                    agreed.values, w);
+    return tally_quasi_newton_apply(
+        r, t, &(tally_curvature){tally_dense_direction, update}, agreed.values, w);
 }
 
 const tally_rule_ops tally_rule_sr1 = {

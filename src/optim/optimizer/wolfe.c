@@ -20,11 +20,11 @@ typedef struct search {
     int evaluations;
 } search;
 
-static tally_status look(search *x, double t, tally_line_point *at)
+static tally_status evaluate(search *x, double t, tally_line_point *at)
 {
     at->t = t;
     x->evaluations++;
-    return x->line->look(x->line->context, t, &at->f, &at->slope);
+    return x->line->evaluate(x->line->context, t, &at->f, &at->slope);
 }
 
 /* A non-finite value fails too. */
@@ -62,7 +62,7 @@ static tally_status bracket(search *x, double first, tally_line_point *low,
     tally_line_point at;
 
     *low = x->start;
-    TALLY_TRY(look(x, first, &at));
+    TALLY_TRY(evaluate(x, first, &at));
     while (x->evaluations <= MAX_EVALUATIONS) {
         *high = at;
         if (fails_armijo(x, &at) || (x->evaluations > 2 && at.f >= low->f))
@@ -73,7 +73,7 @@ static tally_status bracket(search *x, double first, tally_line_point *low,
         if (*done || at.slope >= 0) return TALLY_OK;
         double t = cubic_minimum(high, low, at.t + 0.01 * (at.t - high->t), 10 * at.t);
 
-        TALLY_TRY(look(x, t, &at));
+        TALLY_TRY(evaluate(x, t, &at));
     }
     return TALLY_OK;
 }
@@ -102,7 +102,7 @@ tally_status tally_wolfe(const tally_line *line, double first, double reach,
     TALLY_TRY(bracket(&x, first, at, &high, &done));
     while (!done && x.evaluations <= MAX_EVALUATIONS &&
            fabs(high.t - at->t) * reach >= 1e-9) {
-        TALLY_TRY(look(&x, next_trial(at, &high, &close), &next));
+        TALLY_TRY(evaluate(&x, next_trial(at, &high, &close), &next));
         if (fails_armijo(&x, &next) || next.f >= at->f) {
             high = next;
             continue;

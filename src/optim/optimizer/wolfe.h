@@ -7,7 +7,7 @@
 
 /* A function of the step length t, with its derivative. */
 typedef struct tally_line {
-    tally_status (*look)(void *context, double t, double *f, double *slope);
+    tally_status (*evaluate)(void *context, double t, double *f, double *slope);
     void *context;
 } tally_line;
 
@@ -21,7 +21,7 @@ typedef struct tally_line_point {
  * first  the initial step length
  * reach  distance moved per unit of t; the search stops at intervals below 1e-9
  *
- * Returns the status of line->look. */
+ * Returns the status of line->evaluate. */
 tally_status tally_wolfe(const tally_line *line, double first, double reach,
                          tally_line_point *at);
 

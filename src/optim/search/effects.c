@@ -82,7 +82,7 @@ static double whole_variance(const tally_search *s, const tally_gp *p)
 static tally_status find(const tally_search *s, tally_gp *p, tally_effect *effects,
                          const double *x, double *y, size_t n)
 {
-    tally_loss_view view = tally_loss_view_take(y, n);
+    tally_loss_transform view = tally_loss_transform_fit(y, n);
 
     TALLY_TRY(tally_gp_fit(p, x, y, n));
     double whole = whole_variance(s, p);
@@ -93,7 +93,7 @@ static tally_status find(const tally_search *s, tally_gp *p, tally_effect *effec
         e->share =
             whole > 0 ? fmin(variance_of(e->loss, TALLY_EFFECT_PLACES) / whole, 1) : 0;
         for (size_t i = 0; i < TALLY_EFFECT_PLACES; i++)
-            e->loss[i] = tally_loss_view_back(view, e->loss[i]);
+            e->loss[i] = tally_loss_transform_invert(view, e->loss[i]);
     }
     return TALLY_OK;
 }
@@ -108,7 +108,7 @@ tally_status tally_effects_find(const tally_search *s, tally_effect *effects,
 
     for (size_t d = 0; d < s->range_count; d++)
         p.words[d] = s->ranges[d].count > 0;
-    size_t n = x && y ? tally_search_seen(s, x, y) : 0;
+    size_t n = x && y ? tally_search_observations(s, x, y) : 0;
     *known = n >= ENDED_LEAST && variance_of(y, n) > 0;
     if (!x || !y)
         status = TALLY_FAIL(MEMORY, "no memory for the losses of %zu trials", s->count);

@@ -129,7 +129,7 @@ static size_t add_pending(const tally_search *s, double *x, double *y, size_t n)
     for (size_t i = 0; i < ended; i++)
         mean += y[i] / (double)ended;
     for (size_t i = 0; i < s->count; i++) {
-        if (s->trials[i].state != TALLY_TRIAL_UNDER_WAY) continue;
+        if (s->trials[i].state != TALLY_TRIAL_RUNNING) continue;
         memcpy(x + n * s->range_count, s->trials[i].at, s->range_count * sizeof *x);
         y[n++] = mean;
     }
@@ -155,7 +155,7 @@ static tally_status choose(choice *c, size_t n, double *x, double *y, double *at
     const tally_search *s = c->search;
     const gaussian *o = s->options;
 
-    tally_loss_view_take(y, n);
+    tally_loss_transform_fit(y, n);
     c->margin = o->xi * deviation(y, n, &c->best);
     TALLY_TRY(tally_gp_fit(&c->gp, x, y, n));
     TALLY_TRY(tally_gp_condition(&c->gp, x, y, add_pending(s, x, y, n)));
@@ -175,7 +175,7 @@ static tally_status propose(tally_search *s, size_t i)
     for (size_t d = 0; d < s->range_count; d++)
         c.gp.words[d] = s->ranges[d].count > 0;
     tally_search_draw(s, i, s->trials[i].at);
-    size_t n = x && y ? tally_search_seen(s, x, y) : 0;
+    size_t n = x && y ? tally_search_observations(s, x, y) : 0;
     if (!x || !y)
         status = TALLY_FAIL(MEMORY, "no memory for the losses of %zu trials", s->count);
     else if (n >= first)

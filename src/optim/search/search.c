@@ -48,7 +48,7 @@ tally_status tally_search_start(tally_search *s, size_t i)
         tally_range_print(&s->ranges[d], t->at[d], text);
         tally_range_find(&s->ranges[d], text, &t->at[d]);
     }
-    t->state = TALLY_TRIAL_UNDER_WAY;
+    t->state = TALLY_TRIAL_RUNNING;
     return TALLY_OK;
 }
 
@@ -69,7 +69,7 @@ const tally_trial *tally_search_best(const tally_search *s)
     return best;
 }
 
-size_t tally_search_seen(const tally_search *s, double *x, double *y)
+size_t tally_search_observations(const tally_search *s, double *x, double *y)
 {
     double worst = -(double)INFINITY;
     size_t n = 0;
@@ -97,9 +97,9 @@ static size_t below(const double *v, size_t n, size_t i)
     return count;
 }
 
-tally_loss_view tally_loss_view_take(double *y, size_t n)
+tally_loss_transform tally_loss_transform_fit(double *y, size_t n)
 {
-    tally_loss_view view = {.least = y[0]};
+    tally_loss_transform view = {.least = y[0]};
 
     for (size_t i = 0; i < n; i++)
         view.least = fmin(view.least, y[i]);
@@ -111,7 +111,7 @@ tally_loss_view tally_loss_view_take(double *y, size_t n)
     return view;
 }
 
-double tally_loss_view_back(tally_loss_view view, double y)
+double tally_loss_transform_invert(tally_loss_transform view, double y)
 {
     return view.least + view.half * expm1(y);
 }

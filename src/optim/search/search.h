@@ -17,7 +17,7 @@ enum { TALLY_RUNGS_MOST = 16 };
 
 typedef enum tally_trial_state {
     TALLY_TRIAL_NEW,
-    TALLY_TRIAL_UNDER_WAY,
+    TALLY_TRIAL_RUNNING,
     TALLY_TRIAL_ENDED
 } tally_trial_state;
 
@@ -72,18 +72,18 @@ const tally_trial *tally_search_best(const tally_search *s);
 
 /* x[n][ranges], y[n] <- the points and losses of the finished trials; a failed one gets
  * the worst finite loss.  Returns n. */
-size_t tally_search_seen(const tally_search *s, double *x, double *y);
+size_t tally_search_observations(const tally_search *s, double *x, double *y);
 
 /* The surrogate model fits log(1 + (loss - least) / half), where half is the median
  * minus the minimum.  Otherwise a loss of 1000 would hide the difference between 0.1
  * and 0.2. */
-typedef struct tally_loss_view {
+typedef struct tally_loss_transform {
     double least, half;
-} tally_loss_view;
+} tally_loss_transform;
 
 /* Transforms y in place; n >= 1. */
-tally_loss_view tally_loss_view_take(double *y, size_t n);
-double tally_loss_view_back(tally_loss_view view, double y);
+tally_loss_transform tally_loss_transform_fit(double *y, size_t n);
+double tally_loss_transform_invert(tally_loss_transform view, double y);
 
 /* at <- point i of a random search. */
 void tally_search_draw(const tally_search *s, size_t i, double *at);

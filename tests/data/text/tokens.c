@@ -56,14 +56,14 @@ static const char speech[] =
 
 Test(tokens, of_each_kind_round_trip)
 {
-    for (int kind = TALLY_BY_CHARACTERS; kind <= TALLY_BY_PAIRS; kind++) {
+    for (int kind = TALLY_BY_CHARACTERS; kind <= TALLY_BY_BPE; kind++) {
         tally_passage text = {speech, sizeof speech}; /* with its NUL */
         tally_tokens t, again;
 
         expect_ok(tally_tokens_learn(&t, (tally_token_kind)kind, 280, &text, 1));
         size_t count = check_round_trip(&t, speech, sizeof speech);
         if (kind == TALLY_BY_BYTES) cr_assert(eq(sz, count, sizeof speech));
-        if (kind == TALLY_BY_PAIRS) cr_assert(eq(sz, t.count, 280));
+        if (kind == TALLY_BY_BPE) cr_assert(eq(sz, t.count, 280));
         char *schema = tally_tokens_print(&t);
         cr_assert(schema != NULL);
         expect_ok(tally_tokens_parse(&again, schema));
@@ -82,7 +82,7 @@ Test(tokens, bpe_encodes_any_bytes)
     unsigned char all[1024];
     uint32_t seed = 1;
 
-    expect_ok(tally_tokens_learn(&t, TALLY_BY_PAIRS, 400, &text, 1));
+    expect_ok(tally_tokens_learn(&t, TALLY_BY_BPE, 400, &text, 1));
     for (int round = 0; round < 100; round++) {
         for (size_t i = 0; i < sizeof all; i++) {
             seed = seed * 1664525 + 1013904223;
@@ -102,7 +102,7 @@ Test(tokens, bpe_merges_the_most_frequent_pair_first)
     tally_tokens t;
     char words[3][8] = {""};
 
-    expect_ok(tally_tokens_learn(&t, TALLY_BY_PAIRS, 259, &text, 1));
+    expect_ok(tally_tokens_learn(&t, TALLY_BY_BPE, 259, &text, 1));
     cr_assert(eq(sz, t.count, 259));
     for (uint32_t i = 0; i < 3; i++) {
         tally_passage part = tally_token_text(&t, 256 + i);
@@ -122,7 +122,7 @@ Test(tokens, bpe_stops_when_no_pair_repeats)
     tally_passage text = {"abcdefg", 7};
     tally_tokens t;
 
-    expect_ok(tally_tokens_learn(&t, TALLY_BY_PAIRS, 1000, &text, 1));
+    expect_ok(tally_tokens_learn(&t, TALLY_BY_BPE, 1000, &text, 1));
     cr_assert(eq(sz, t.count, 256));
     tally_tokens_close(&t);
 }

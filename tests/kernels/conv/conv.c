@@ -16,7 +16,7 @@
 typedef struct example {
     tally_conv c;
     size_t count, in, out, weights;
-    tally_real *x, *w, *bias, *dy, *room;
+    tally_real *x, *w, *bias, *dy, *workspace;
     double *y, *dx, *dw, *dbias; /* computed from the definition */
 } example;
 
@@ -59,7 +59,7 @@ static example open_example(tally_conv c, size_t count)
     e.w = random_reals(2, e.weights);
     e.bias = random_reals(3, c.out);
     e.dy = random_reals(4, e.out);
-    e.room = calloc(tally_conv_workspace(&c), sizeof *e.room);
+    e.workspace = calloc(tally_conv_workspace(&c), sizeof *e.workspace);
     e.y = calloc(e.out + 1, sizeof *e.y);
     e.dx = calloc(e.in + 1, sizeof *e.dx);
     e.dw = calloc(e.weights, sizeof *e.dw);
@@ -76,7 +76,8 @@ static example open_example(tally_conv c, size_t count)
 
 static void close_example(example *e)
 {
-    void *owned[] = {e->x, e->w, e->bias, e->dy, e->room, e->y, e->dx, e->dw, e->dbias};
+    void *owned[] = {e->x, e->w,  e->bias, e->dy,   e->workspace,
+                     e->y, e->dx, e->dw,   e->dbias};
 
     for (size_t i = 0; i < sizeof owned / sizeof *owned; i++)
         free(owned[i]);
@@ -101,7 +102,7 @@ static tally_real *new_result(size_t n)
 static void check(tally_conv c, size_t count)
 {
     example e = open_example(c, count);
-    tally_conv_batch b = {count, e.room};
+    tally_conv_batch b = {count, e.workspace};
     size_t fan_in = tally_conv_fan_in(&c);
     size_t fan_out = c.out * c.x.size[0] * c.x.size[1];
     tally_real *y = new_result(e.out), *dx = new_result(e.in);
@@ -238,12 +239,12 @@ Test(conv, takes_any_shape)
 static void check_tiles(const tally_winograd_table *loops, const example *e)
 {
     const tally_conv *c = &e->c;
-    tally_conv_batch b = {e->count, new_result(loops->room(c))};
+    tally_conv_batch b = {e->count, new_result(loops->workspace(c))};
     tally_real *y = new_result(e->out), *dx = new_result(e->in),
                *dw = new_result(e->weights);
     const double unit = 100 * REAL_EPSILON;
 
-    cr_assert(loops->room(c) > 0);
+    cr_assert(loops->workspace(c) > 0);
     loops->forward(c, b, e->x, e->w, e->bias, y);
     expect_near("y", y, e->y, e->out, unit * sqrt(9.0 * (double)c->x.channels));
     loops->data(c, b, e->w, e->dy, dx);
@@ -254,7 +255,7 @@ static void check_tiles(const tally_winograd_table *loops, const example *e)
     free(y);
     free(dx);
     free(dw);
-    free(b.room);
+    free(b.workspace);
 }
 
 Test(conv, winograd_is_the_same_on_every_instruction_set)
@@ -332,7 +333,7 @@ Test(conv, bf16_modes_round_their_inputs)
 
         for (int i = 0; i < 3;
              i++) { /* rounded by the kernel the first time, then by the test */
-            tally_conv_batch b = {3, e.room, forms[i]};
+            tally_conv_batch b = {3, e.workspace, forms[i]};
             tally_real **to = got[i > 0];
 
             for (int k = 0; k < 3; k++)
@@ -365,7 +366,8 @@ Test(conv, has_the_same_bits_every_time)
     tally_real *dw[] = {new_result(e.weights), new_result(e.weights)};
 
     for (int i = 0; i < 2; i++)
-        tally_conv_weights(&c, (tally_conv_batch){7, e.room}, e.x, e.dy, dw[i], NULL);
+        tally_conv_weights(&c, (tally_conv_batch){7, e.workspace}, e.x, e.dy, dw[i],
+                           NULL);
     expect_same_bits("dw", dw[1], dw[0], e.weights);
     free(dw[0]);
     free(dw[1]);

@@ -74,13 +74,13 @@ Test(linear, cg_solves_in_as_many_products_as_unknowns)
 {
     matrix m = draw(1, true, 1);
     tally_linear l = system_of(&m);
-    tally_real *b = random_reals(2, N), x[N] = {0}, room[3 * N];
+    tally_real *b = random_reals(2, N), x[N] = {0}, workspace[3 * N];
 
-    expect_ok(tally_cg(&l, b, x, room));
+    expect_ok(tally_cg(&l, b, x, workspace));
     cr_assert(l.products == m.asked && l.products <= N + 2, "%zu products", l.products);
     cr_assert(error_of(&m, b, x) <= 200 * REAL_EPSILON);
     expect_ok(
-        tally_cg(&l, b, x, room)); /* starting at the solution takes one product */
+        tally_cg(&l, b, x, workspace)); /* starting at the solution takes one product */
     cr_assert(l.products <= 2, "%zu products", l.products);
     free(b);
 }
@@ -89,9 +89,9 @@ Test(linear, cg_stops_at_negative_curvature)
 {
     matrix m = draw(3, true, -9);
     tally_linear l = system_of(&m);
-    tally_real *b = random_reals(4, N), x[N] = {0}, room[3 * N];
+    tally_real *b = random_reals(4, N), x[N] = {0}, workspace[3 * N];
 
-    expect_ok(tally_cg(&l, b, x, room));
+    expect_ok(tally_cg(&l, b, x, workspace));
     cr_assert(l.curved && l.residual > 0);
     free(b);
 }
@@ -100,14 +100,15 @@ Test(linear, gmres_solves_what_is_not_symmetric)
 {
     matrix m = draw(5, false, 1);
     tally_linear l = system_of(&m);
-    tally_real *b = random_reals(6, N), x[N] = {0}, room[(N + 1) * N];
+    tally_real *b = random_reals(6, N), x[N] = {0}, workspace[(N + 1) * N];
 
-    expect_ok(tally_gmres(&l, b, x, N, room));
+    expect_ok(tally_gmres(&l, b, x, N, workspace));
     cr_assert(l.products <= N, "%zu products", l.products);
     cr_assert(error_of(&m, b, x) <= 200 * REAL_EPSILON);
     for (size_t i = 0; i < N; i++)
         x[i] = 0;
-    expect_ok(tally_gmres(&l, b, x, 6, room)); /* with a smaller basis it restarts */
+    expect_ok(
+        tally_gmres(&l, b, x, 6, workspace)); /* with a smaller basis it restarts */
     cr_assert(l.products > N && error_of(&m, b, x) <= 200 * REAL_EPSILON, "%zu: %g",
               l.products, error_of(&m, b, x));
     free(b);
@@ -121,10 +122,10 @@ Test(linear, gmres_ends_where_there_is_no_further_direction)
     for (size_t i = 0; i < N; i++)
         m.a[i][i] = i % 2 ? 1 : 3;
     tally_linear l = system_of(&m);
-    tally_real *b = random_reals(10, N), x[N] = {0}, room[(N + 1) * N];
+    tally_real *b = random_reals(10, N), x[N] = {0}, workspace[(N + 1) * N];
 
     l.tolerance = 0;
-    expect_ok(tally_gmres(&l, b, x, N, room));
+    expect_ok(tally_gmres(&l, b, x, N, workspace));
     cr_assert(error_of(&m, b, x) <= 20 * REAL_EPSILON, "%g", error_of(&m, b, x));
     free(b);
 }
@@ -133,13 +134,13 @@ Test(linear, a_zero_right_side_needs_no_product)
 {
     matrix m = draw(7, true, 1);
     tally_linear l = system_of(&m);
-    tally_real b[N] = {0}, x[N] = {0}, room[(N + 1) * N];
+    tally_real b[N] = {0}, x[N] = {0}, workspace[(N + 1) * N];
 
     x[1] = 1; /* an earlier solution */
-    expect_ok(tally_cg(&l, b, x, room));
+    expect_ok(tally_cg(&l, b, x, workspace));
     cr_assert(x[1] <= 0 && x[1] >= 0);
     x[1] = 1;
-    expect_ok(tally_gmres(&l, b, x, N, room));
+    expect_ok(tally_gmres(&l, b, x, N, workspace));
     cr_assert(x[1] <= 0 && x[1] >= 0 && m.asked == 0 && l.residual <= 0);
 }
 
@@ -156,11 +157,11 @@ Test(linear, dots_are_summed_where_ranks_hold_parts)
 {
     matrix m = draw(8, true, 1);
     tally_linear whole = system_of(&m), parted = whole;
-    tally_real *b = random_reals(9, N), x[N] = {0}, y[N] = {0}, room[3 * N];
+    tally_real *b = random_reals(9, N), x[N] = {0}, y[N] = {0}, workspace[3 * N];
 
     parted.sum = twice;
-    expect_ok(tally_cg(&whole, b, x, room));
-    expect_ok(tally_cg(&parted, b, y, room));
+    expect_ok(tally_cg(&whole, b, x, workspace));
+    expect_ok(tally_cg(&parted, b, y, workspace));
     expect_same_bits("x", y, x, N);
     free(b);
 }

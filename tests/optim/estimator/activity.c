@@ -41,11 +41,11 @@ static void build(tally_graph *g, const tally_loss *loss)
     x = dense(g, &a[1], x, w + 2, SECOND, 3);
     tally_node *each =
         tally_loss_rows(g, loss, x, tally_one_hot(g, tally_classes_each(g, 1), 3));
-    tally_node *slope =
+    tally_node *derivative =
         tally_mul(g, tally_weight(g), tally_activity_slope(g, each, 2, a));
 
     for (size_t i = 0; i < 2; i++)
-        tally_activity_gradient(g, &a[i], slope, 2, w + 2 * i, dw + 2 * i);
+        tally_activity_gradient(g, &a[i], derivative, 2, w + 2 * i, dw + 2 * i);
     for (size_t i = 4; i-- > 0;)
         tally_output(g, dw[i], 0, offset[i]);
 }

@@ -11,7 +11,7 @@
 
 enum { D = 64 };
 
-static double bend(size_t i)
+static double curvature(size_t i)
 {
     return i ? (double)(i % 8) / 8 : 5;
 }
@@ -21,7 +21,7 @@ static tally_status value(tally_objective *f, const tally_real *w, tally_samples
 {
     (void)s;
     for (size_t i = 0; i < f->layout.length; i++)
-        score->loss_sum += bend(i) * (double)w[i] * (double)w[i] / 2;
+        score->loss_sum += curvature(i) * (double)w[i] * (double)w[i] / 2;
     score->count++;
     return TALLY_OK;
 }
@@ -31,7 +31,7 @@ static tally_status gradient(tally_objective *f, const tally_real *w, tally_samp
 {
     (void)l;
     for (size_t i = 0; i < f->layout.length; i++)
-        g[i] = (tally_real)(s.weight * bend(i) * (double)w[i]);
+        g[i] = (tally_real)(s.weight * curvature(i) * (double)w[i]);
     return value(f, w, s, score);
 }
 
@@ -41,12 +41,12 @@ static tally_status along(tally_objective *f, const tally_real *w, tally_samples
     (void)w;
     (void)slope;
     for (size_t i = 0; i < f->layout.length; i++)
-        product[i] = (tally_real)(s.weight * bend(i) * (double)v[i]);
+        product[i] = (tally_real)(s.weight * curvature(i) * (double)v[i]);
     return TALLY_OK;
 }
 
-static const tally_objective_ops bowl = {
-    .name = "bowl", .value = value, .gradient = gradient, .along = along};
+static const tally_objective_ops quadratic = {
+    .name = "quadratic", .value = value, .gradient = gradient, .along = along};
 
 typedef struct trial {
     const tally_probe_ops *ops;
@@ -58,7 +58,7 @@ typedef struct trial {
 static tally_status on_rank(tally_comm *c, void *context)
 {
     trial *t = context;
-    tally_objective f = {.ops = &bowl};
+    tally_objective f = {.ops = &quadratic};
     tally_real w[D];
     void *options;
     tally_finding finding = {0};
@@ -112,7 +112,7 @@ static double trace(void)
     double sum = 0;
 
     for (size_t i = 0; i < D; i++)
-        sum += bend(i);
+        sum += curvature(i);
     return sum;
 }
 
@@ -186,8 +186,8 @@ Test(probe_quadratic, smoothness_is_bounded_by_the_curvature)
     double above = 0, below = 0;
 
     for (size_t i = 0; i < D; i++) {
-        above += pow(bend(i), 4);
-        below += pow(bend(i), 2);
+        above += pow(curvature(i), 4);
+        below += pow(curvature(i), 2);
     }
     cr_assert(fabs(figure(&t, "change") - sqrt(above / below)) < 1e-3);
     free(t.finding.cells);

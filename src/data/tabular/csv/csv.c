@@ -150,7 +150,7 @@ static tally_status settle(table *t, const tally_csv *o, const char *file,
     if (schema->target.kind == TALLY_CATEGORY && !schema->exact)
         TALLY_TRY(
             tally_similar_labels_resolve(&schema->target.words, f, o->alike, file));
-    if (lacks_any(schema, a)) tally_frame_leave_out(f, schema);
+    if (lacks_any(schema, a)) tally_frame_drop_missing(f, schema);
     TALLY_TRY(check_target(schema, f, file));
     TALLY_TRY(tally_frame_measure(f, schema, o->scale));
     return TALLY_OK;
@@ -171,7 +171,7 @@ static tally_status check_known(const tally_schema *schema, tally_frame *f,
                                 const char *file, const tally_csv_account *a)
 {
     if (f->count == 0) return TALLY_FAIL(FORMAT, "%s holds no rows", file);
-    if (lacks_any(schema, a)) tally_frame_leave_out(f, schema);
+    if (lacks_any(schema, a)) tally_frame_drop_missing(f, schema);
     if (f->count == 0)
         return TALLY_FAIL(FORMAT, "%s has no row without missing values", file);
     return TALLY_OK;

@@ -124,7 +124,7 @@ static tally_status take_number(tally_csv_reader *r, const tally_csv_slot *s,
 
     if ((!n->missing || !tally_cell_is_missing(c, n)) &&
         tally_cell_number(c, n, &value))
-        *to = tally_frame_keep(r->frame, s->place, value);
+        *to = tally_frame_encode(r->frame, s->place, value);
     else if (!n->exact && tally_cell_is_missing(c, n))
         *to = lacks(r, s);
     else
@@ -215,7 +215,7 @@ static bool take_value(tally_csv_reader *r, const tally_csv_slot *s, tally_real 
     double value = tally_matrix_value(&r->matrix, r->records.line - 1, s->cell);
 
     if (r->form.notation.missing || !isfinite((tally_real)value)) return false;
-    *to = tally_frame_keep(r->frame, s->place, value);
+    *to = tally_frame_encode(r->frame, s->place, value);
     return true;
 }
 
@@ -224,7 +224,7 @@ static tally_status read_row(tally_csv_reader *r)
     const tally_schema *schema = r->schema;
     tally_real *row;
 
-    TALLY_TRY(tally_frame_room(r->frame, &row));
+    TALLY_TRY(tally_frame_next_row(r->frame, &row));
     row[r->frame->width - 1] = (tally_real)NAN;
     for (size_t i = 0; i < r->slots; i++) {
         const tally_csv_slot *s = &r->slot[i];
@@ -357,7 +357,7 @@ static tally_status expect_rows(tally_csv_reader *r)
         TALLY_TRY(tally_memory_check((double)rows * (double)r->frame->width *
                                          sizeof(tally_real),
                                      "the %zu rows of %s", rows, r->stream->name));
-    tally_frame_expect(r->frame, rows);
+    tally_frame_reserve(r->frame, rows);
     return TALLY_OK;
 }
 
