@@ -13,7 +13,9 @@
  *
  * and what is measured on the way: probe.h
  *
- * run.h ties them together; sync.h has the exchange alone, for programs with a loop of
+ * inference.h uses the trained model.
+ *
+ * run.h ties the five together; sync.h has the exchange alone, for programs with a loop of
  * their own.  environment.h is for those who learn by acting.  option.h says how a table becomes options, help and state;
  * layout.h what vectors, spans and views are; status.h how failures travel. */
 
@@ -30,6 +32,7 @@
 #include "tally/exchange.h"
 #include "tally/game.h"
 #include "tally/graph.h"
+#include "tally/inference.h"
 #include "tally/layout.h"
 #include "tally/ledger.h"
 #include "tally/mix.h"

@@ -6,7 +6,6 @@
 
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
-#include "run/predictions.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/evaluation.h"
@@ -134,7 +133,7 @@ static int add_opposed(json_t *json, const tally_run *run, const tally_score *s)
 }
 
 static tally_status print_json(const job *j, const tally_run *run, const scores *of,
-                               const tally_verdict *v)
+                               const tally_evaluation *v)
 {
     const tally_score *s = &of->plain;
     double n = (double)s->count;
@@ -145,7 +144,7 @@ static tally_status print_json(const job *j, const tally_run *run, const scores 
     double accuracy = run->f->classifies ? (double)s->correct / n : (double)NAN;
     bad |= json_object_set_new(json, "accuracy", cli_json_number(accuracy));
     bad |= json_object_set_new(json, "loss", cli_json_number(s->loss_sum / n));
-    double bits = tally_verdict_bits(run, j->split, s->loss_sum / n);
+    double bits = tally_bits_per_byte(run, j->split, s->loss_sum / n);
     bad |= json_object_set_new(
         json, "perplexity", cli_json_number(isnan(bits) ? bits : exp(s->loss_sum / n)));
     bad |= json_object_set_new(json, "bits_per_byte", cli_json_number(bits));
@@ -172,11 +171,11 @@ static void print_opposed(const tally_run *run, const tally_score *s)
 }
 
 static tally_status print_score(const job *j, const tally_run *run, const scores *of,
-                                const tally_verdict *v)
+                                const tally_evaluation *v)
 {
     const tally_score *s = &of->plain;
     double n = (double)s->count, loss = s->loss_sum / n,
-           bits = tally_verdict_bits(run, j->split, loss);
+           bits = tally_bits_per_byte(run, j->split, loss);
     char text[32] = "not finite";
 
     if (j->json) return print_json(j, run, of, v);
@@ -215,10 +214,10 @@ static tally_status evaluate(const job *j, tally_run *run, tally_comm *c)
         TALLY_TRY(tally_agree(
             c, TALLY_FAIL(OPTION, "there are no %s samples", j->split_name)));
     TALLY_TRY(score_opposed(j, run, &of.opposed));
-    tally_verdict verdict;
-    tally_status status = tally_verdict_open(&verdict, run, j->split);
+    tally_evaluation verdict;
+    tally_status status = tally_evaluation_open(&verdict, run, j->split);
     if (!status && c->rank == 0) status = print_score(j, run, &of, &verdict);
-    tally_verdict_close(&verdict);
+    tally_evaluation_close(&verdict);
     return status;
 }
 
@@ -264,7 +263,6 @@ static tally_status run_eval(cli_failure *failure, int count, char *const *words
         print_help(flags);
     } else {
         if (!j.asked) j.asked = resolve(&j, &run);
-        if (!j.asked) j.asked = tally_answers_prepare();
         status = tally_launch(j.asked ? "auto" : run.options->comm, on_rank, &j);
     }
     json_decref(j.options);

@@ -1,20 +1,16 @@
 /* export.c — `tally export`: a trained model as a file for other programs.
  *
- *     run folder, checkpoint or weights -> inference/inference.c -> export/weights.c: safetensors
- *                                                            export/model.c:   ONNX
- *
- * It needs nothing but the folder, but for data without a schema.  Under a launcher rank 0
- * does it alone. */
+ * It calls tally/inference.h.  Under a launcher only rank 0 works. */
 
-#include "run/predictions.h"
+#include "tools/export/export.h"
+
+#include "tally/inference.h"
+
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/words.h"
-#include "tools/export/model.h"
-#include "tools/export/weights.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct job {
@@ -64,13 +60,6 @@ static tally_status read_word(job *j, int count, char *const *words, int *at)
     return TALLY_OK;
 }
 
-static bool ends_in(const char *text, const char *end)
-{
-    size_t n = strlen(text), m = strlen(end);
-
-    return n > m && strcmp(text + n - m, end) == 0;
-}
-
 static tally_status read_words(job *j, int count, char *const *words)
 {
     for (int i = 0; i < count; i++)
@@ -79,47 +68,38 @@ static tally_status read_words(job *j, int count, char *const *words)
     if (!j->run || !j->out)
         return TALLY_FAIL(OPTION, "tally export needs a run and a file, such as "
                                   "tally export runs/a -o model.safetensors");
-    if (!ends_in(j->out, ".safetensors") && !ends_in(j->out, ".onnx"))
-        return TALLY_FAIL(OPTION, "tally export writes .safetensors or .onnx, not %s",
-                          j->out);
-    if (j->names && ends_in(j->out, ".onnx"))
-        return TALLY_FAIL(OPTION, "--names is for .safetensors, not %s", j->out);
-    if (j->names && strcmp(j->names, "torch") != 0 && strcmp(j->names, "tally") != 0)
-        return TALLY_FAIL(OPTION, "tally export: names=%s is not one of torch|tally",
-                          j->names);
-    return TALLY_OK;
+    return export_check_arguments(j->out, j->names);
 }
 
 /* ---- the file ---- */
 
-static tally_status write_file(const job *j, export_saved *s)
+static void print_warning(const tally_inference *model)
 {
-    char why[512] = "";
+    const char *warning = tally_inference_warning(model);
 
-    TALLY_TRY(export_saved_open(s, j->run, why, sizeof why));
-    if (why[0]) cli_say(stderr, "tally: warning: ", why);
-    bool torch = !j->names || strcmp(j->names, "torch") == 0;
-    TALLY_TRY(ends_in(j->out, ".onnx") ? export_model(s, j->out)
-                                       : export_weights(s, j->out, torch));
-    if (strncmp(s->run.options->compute, "float", 5) != 0)
-        cli_say(
-            stderr, "tally: warning: ",
-            "this run rounds its matrix multiplications (--compute); other programs "
-            "compute with the exported weights in 32 bits, as --compute float does");
+    if (*warning) cli_say(stderr, "tally: warning: ", warning);
+}
+
+static tally_status write_file(const job *j, tally_inference *model)
+{
+    const tally_inference_info *info = tally_inference_get_info(model);
+
+    print_warning(model);
+    TALLY_TRY(tally_inference_export(model, j->out, j->names));
+    print_warning(model);
     if (!j->quiet)
-        fprintf(stderr, "%zu weights of step %llu\n", s->model.layout.length,
-                (unsigned long long)s->what.step);
+        fprintf(stderr, "%llu weights of step %llu\n",
+                (unsigned long long)info->parameters, (unsigned long long)info->step);
     return TALLY_OK;
 }
 
 static tally_status work_alone(const job *j)
 {
-    export_saved *s = calloc(1, sizeof *s);
+    tally_inference *model;
 
-    if (!s) return TALLY_FAIL(MEMORY, "no memory to export");
-    tally_status status = write_file(j, s);
-    export_saved_close(s);
-    free(s);
+    TALLY_TRY(tally_inference_open(&model, j->run, NULL));
+    tally_status status = write_file(j, model);
+    tally_inference_close(model);
     return status;
 }
 
@@ -141,7 +121,6 @@ static tally_status run_export(cli_failure *failure, int count, char *const *wor
         fputs(usage, stdout);
         return TALLY_OK;
     }
-    if (!j.asked) j.asked = tally_answers_prepare();
     return tally_launch("auto", on_rank, &j);
 }
 

@@ -5,12 +5,11 @@
  * all when it is not.  Who reads no further, as head, ends it.  Under a launcher rank 0
  * does it alone. */
 
-#include "tools/inference/generate.h"
+#include "tally/inference.h"
 
 #include "base/printable.h"
 #include "data/text/characters.h"
 #include "kernels/gemm/gemm.h"
-#include "run/predictions.h"
 #include "tools/console/command.h"
 #include "tools/console/help.h"
 #include "tools/console/words.h"
@@ -26,6 +25,7 @@ typedef struct wishes {
     char *prompt;
     uint64_t tokens, top_k, seed;
     double temperature;
+    int kv_cache; /* a tally_kv_cache_use */
 } wishes;
 
 static const tally_option options[] = {
@@ -38,6 +38,8 @@ static const tally_option options[] = {
                  "draw from so many of the likeliest tokens; 0: from all"),
     TALLY_OPTION(COUNT, wishes, seed, "1", "[0, inf)",
                  "another one writes another text"),
+    TALLY_OPTION(CHOICE, wishes, kv_cache, "auto", "auto|on|off",
+                 "use the KV cache; auto: if the model supports it"),
     TALLY_END};
 
 static const tally_about about = {
@@ -187,10 +189,10 @@ static tally_status write_whole(pen *p)
     return TALLY_OK;
 }
 
-static tally_status say(pen *p, tally_passage text)
+static tally_status say(pen *p, const char *text, size_t n)
 {
-    for (size_t i = 0; i < text.n; i++) {
-        p->begun[p->used++] = text.at[i];
+    for (size_t i = 0; i < n; i++) {
+        p->begun[p->used++] = text[i];
         TALLY_TRY(write_whole(p));
     }
     return TALLY_OK;
@@ -204,41 +206,57 @@ static double now(void)
     return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
 }
 
-static tally_status write_text(const job *j, tally_author *a, pen *p)
+typedef struct output {
+    pen pen;
+    const char
+        *prompt; /* printed before the first token, when it is known to be valid */
+    uint64_t tokens;
+    tally_status status;
+} output;
+
+static bool emit(void *context, const char *bytes, size_t n)
+{
+    output *o = context;
+
+    if (o->tokens++ == 0 && o->prompt)
+        o->status = say(&o->pen, o->prompt, strlen(o->prompt));
+    if (!o->status) o->status = say(&o->pen, bytes, n);
+    return !o->status && !o->pen.closed;
+}
+
+static tally_status write_text(const job *j, tally_inference *model)
 {
     const wishes *w = j->wishes;
-    const tally_drawing drawing = {
-        .temperature = w->temperature, .top_k = w->top_k, .seed = w->seed};
-    const tally_passage prompt = {w->prompt, w->prompt ? strlen(w->prompt) : 0};
-    double begin = now();
-    uint32_t token;
+    const tally_generation generation = {.prompt = w->prompt,
+                                         .tokens = w->tokens,
+                                         .temperature = w->temperature,
+                                         .top_k = w->top_k,
+                                         .seed = w->seed,
+                                         .kv_cache = (tally_kv_cache_use)w->kv_cache};
+    output o = {.pen = {.terminal = isatty(STDOUT_FILENO)}, .prompt = w->prompt};
+    const double begin = now();
 
-    TALLY_TRY(tally_author_read(a, prompt));
-    if (w->prompt) TALLY_TRY(say(p, prompt));
-    while (a->written < w->tokens && !p->closed) {
-        TALLY_TRY(tally_author_write(a, &drawing, &token));
-        TALLY_TRY(say(p, tally_token_text(&a->tokens, token)));
-    }
-    TALLY_TRY(put(p, "\n", 1));
-    double seconds = now() - begin;
-    if (!j->quiet && !p->closed)
+    TALLY_TRY(tally_inference_generate(model, &generation, emit, &o));
+    TALLY_TRY(o.status);
+    TALLY_TRY(put(&o.pen, "\n", 1));
+    const double seconds = now() - begin;
+    if (!j->quiet && !o.pen.closed)
         fprintf(stderr, "%llu tokens in %.3g s: %.3g a second\n",
-                (unsigned long long)a->written, seconds, (double)a->written / seconds);
+                (unsigned long long)o.tokens, seconds, (double)o.tokens / seconds);
     return TALLY_OK;
 }
 
 static tally_status work_alone(const job *j)
 {
-    tally_author a = {0};
-    pen p = {.terminal = isatty(STDOUT_FILENO)};
-    char why[512] = "";
+    tally_inference *model;
 
-    signal(SIGPIPE, SIG_IGN); /* a write then says that nobody reads */
-    tally_gemm_threads(1);    /* one token is too little to share */
-    tally_status status = tally_author_open(&a, j->run, why, sizeof why);
-    if (why[0]) cli_say(stderr, "tally: warning: ", why);
-    if (!status) status = write_text(j, &a, &p);
-    tally_author_close(&a);
+    signal(SIGPIPE, SIG_IGN); /* a write to a closed pipe then fails with EPIPE */
+    tally_gemm_threads(1);    /* one token is too little work for several threads */
+    TALLY_TRY(tally_inference_open(&model, j->run, NULL));
+    const char *warning = tally_inference_warning(model);
+    if (*warning) cli_say(stderr, "tally: warning: ", warning);
+    tally_status status = write_text(j, model);
+    tally_inference_close(model);
     return status;
 }
 
@@ -263,7 +281,6 @@ static tally_status run_generate(cli_failure *failure, int count, char *const *w
     if (j.help) {
         print_help();
     } else {
-        if (!j.asked) j.asked = tally_answers_prepare();
         status = tally_launch("auto", on_rank, &j);
     }
     tally_options_close(&about, opened);

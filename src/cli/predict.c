@@ -7,18 +7,14 @@
  * not depend on the size of the file.  Under a launcher rank 0 does it alone. */
 
 #include "base/text.h"
-#include "run/checkpoint/description.h"
-#include "run/checkpoint/folder.h"
-#include "run/config/config.h"
-#include "run/predictions.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/words.h"
+#include "tools/inference/inference.h"
 #include "tools/inference/outputs.h"
 #include "tools/predict/rows.h"
 #include "tools/predict/writer.h"
 
-#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -127,81 +123,51 @@ static bool wants_json(const job *j)
 
 /* ---- the model ---- */
 
-/* What a prediction is made of; all owned. */
+/* Everything is owned. */
 typedef struct work {
-    tally_run run; /* its options alone */
+    tally_inference *model;
     predict_rows rows;
-    tally_objective model;
-    tally_output_heads heads;
-    tally_real *w, *z, *p; /* p: of one row's classes, where heads are tasks */
+    tally_real *x, *y;         /* the features and the predictions of one batch */
+    size_t best[PREDICT_ROWS]; /* the predicted classes */
     predict_writer writer;
-    size_t from[PREDICT_ROWS], count; /* of the rows at hand, in the writer */
+    size_t from[PREDICT_ROWS], count; /* of the batch's rows in the writer */
 } work;
-
-/* A file of weights alone is of a run like another one, or of a model and data. */
-static tally_status describe(const job *j, tally_run *run, json_t **description)
-{
-    const char *path = j->like ? j->like : j->run;
-
-    TALLY_TRY(tally_description_find(description, path));
-    if (*description) return tally_config_read(run, path, *description, NULL);
-    if (!tally_description_is_embedded(path) || !j->model || !j->data)
-        return tally_description_read(description, path); /* says what is missing */
-    TALLY_TRY(tally_run_set(run, "model", j->model));
-    return tally_run_set(run, "data", j->data);
-}
 
 static tally_status open_rows(const job *j, work *k)
 {
-    json_t *description = NULL;
-    tally_status status = describe(j, &k->run, &description);
-    const json_t *schema = json_object_get(description, "schema");
-    char *text = schema ? json_dumps(schema, JSON_COMPACT) : NULL;
+    const tally_inference_origin origin = {j->run, j->like, j->model, j->data};
 
-    json_decref(description);
-    if (!status) status = tally_config_resolve(&k->run);
-    if (!status) status = tally_output_heads_check(k->run.options->trainer);
-    if (!status)
-        status = predict_rows_open(&k->rows,
-                                   &(predict_asked){.file = j->files[0],
-                                                    .files = j->files,
-                                                    .count = j->count,
-                                                    .data = j->data,
-                                                    .read = j->read,
-                                                    .run = j->run,
-                                                    .trained = k->run.options->data,
-                                                    .schema = text});
+    TALLY_TRY(tally_inference_describe(&k->model, &origin));
+    const json_t *schema = k->model->schema;
+    char *text = schema ? json_dumps(schema, JSON_COMPACT) : NULL;
+    if (schema && !text) return TALLY_FAIL(MEMORY, "no memory for a schema");
+    tally_status status = predict_rows_open(
+        &k->rows, &(predict_asked){.file = j->files[0],
+                                   .files = j->files,
+                                   .count = j->count,
+                                   .data = j->data,
+                                   .read = j->read,
+                                   .run = j->run,
+                                   .trained = k->model->run.options->data,
+                                   .schema = text});
     free(text);
     return status;
 }
 
-static tally_status open_model(const job *j, work *k)
+static tally_status load_model(work *k)
 {
-    const tally_source *s = &k->heads.source;
+    const tally_source *s = &k->rows.source;
 
-    assert(k->run.options);
-    const tally_config *o = k->run.options;
-
-    TALLY_TRY(tally_output_heads_find(&k->heads, o->trainer, &k->rows.source));
-    if (k->heads.kind == TALLY_HEADS_EPISODES)
-        return TALLY_FAIL(
-            OPTION,
-            "%s holds initial weights for tasks of %zu classes, which mean "
-            "nothing before a task is learned: tally eval scores them, and "
-            "tally train --start learns a task from them",
-            j->run, k->heads.classes);
-    TALLY_TRY(tally_answers_open(&k->model, o->compute, o->model, s, PREDICT_ROWS));
-    k->z = tally_allocate(PREDICT_ROWS * s->classes, sizeof *k->z);
-    k->p = tally_allocate(k->rows.source.classes, sizeof *k->p);
-    if (!k->z || !k->p) return TALLY_FAIL(MEMORY, "no memory for the model");
-    char why[512];
-
-    TALLY_TRY(tally_answers_weights(&k->model, j->run, &k->w, why, sizeof why));
-    if (why[0]) cli_say(stderr, "tally: warning: ", why);
-    return TALLY_OK;
+    TALLY_TRY(tally_inference_load(k->model, s));
+    TALLY_TRY(tally_inference_check_predicts(k->model));
+    if (*k->model->warning) cli_say(stderr, "tally: warning: ", k->model->warning);
+    k->x = tally_allocate(PREDICT_ROWS * s->features, sizeof *k->x);
+    k->y = tally_allocate(PREDICT_ROWS * s->classes, sizeof *k->y);
+    if (k->x && k->y) return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory for %d samples", PREDICT_ROWS);
 }
 
-/* ---- rows ---- */
+/* ---- batches ---- */
 
 static tally_status read_rows(work *k, bool *found)
 {
@@ -216,32 +182,21 @@ static tally_status read_rows(work *k, bool *found)
     return TALLY_OK;
 }
 
-static tally_status answer_rows(work *k)
+static tally_status predict_batch(work *k)
 {
-    const tally_column *target = &k->rows.schema.target;
-    size_t classes = k->rows.source.classes;
+    const tally_source *s = &k->rows.source;
     uint64_t rows[PREDICT_ROWS];
+    int32_t labels[PREDICT_ROWS];
 
+    if (k->count == 0) return TALLY_OK;
     for (size_t i = 0; i < k->count; i++)
         rows[i] = k->rows.first + i;
-    tally_samples s = {
-        .split = k->rows.split, .rows = rows, .count = k->count, .weight = 1};
-    if (k->count) TALLY_TRY(tally_answers_ask(&k->model, k->w, s, k->z, NULL));
-    for (size_t i = 0; i < k->count; i++) {
-        tally_real *z = k->z + i * k->heads.source.classes;
-        size_t best = 0;
-
-        if (k->heads.kind == TALLY_HEADS_TASKS) {
-            best = tally_output_heads_decode(&k->heads, k->run.options->loss, z,
-                                             classes, k->p);
-            z = k->p;
-        } else if (target->kind == TALLY_CATEGORY) {
-            best = tally_answers_weigh(k->run.options->loss, z, classes);
-        } else {
-            z[0] = (tally_real)((double)z[0] * target->by + target->from);
-        }
-        TALLY_TRY(predict_writer_row(&k->writer, k->from[i], best, z));
-    }
+    TALLY_TRY(s->ops->fetch(s, k->rows.split, rows, k->count, k->x, labels));
+    TALLY_TRY(
+        tally_inference_predict_features(k->model, k->x, k->count, k->y, k->best));
+    for (size_t i = 0; i < k->count; i++)
+        TALLY_TRY(predict_writer_row(&k->writer, k->from[i], k->best[i],
+                                     k->y + i * s->classes));
     predict_writer_forget(&k->writer);
     return TALLY_OK;
 }
@@ -268,7 +223,7 @@ static tally_status predict(const job *j, work *k)
     bool found = true;
 
     TALLY_TRY(open_rows(j, k));
-    TALLY_TRY(open_model(j, k));
+    TALLY_TRY(load_model(k));
     k->writer = (predict_writer){.path = j->out,
                                  .json = wants_json(j),
                                  .every = j->every &&
@@ -279,7 +234,7 @@ static tally_status predict(const job *j, work *k)
     TALLY_TRY(predict_writer_head(&k->writer));
     while (found) {
         TALLY_TRY(read_rows(k, &found));
-        TALLY_TRY(answer_rows(k));
+        TALLY_TRY(predict_batch(k));
     }
     TALLY_TRY(predict_writer_finish(&k->writer));
     tell(j, &k->rows);
@@ -289,12 +244,10 @@ static tally_status predict(const job *j, work *k)
 static void release(work *k)
 {
     predict_writer_close(&k->writer);
-    tally_objective_close(&k->model);
+    tally_inference_close(k->model);
     predict_rows_close(&k->rows);
-    tally_config_close(&k->run);
-    free(k->w);
-    free(k->z);
-    free(k->p);
+    free(k->x);
+    free(k->y);
     free(k);
 }
 
@@ -327,7 +280,6 @@ static tally_status run_predict(cli_failure *failure, int count, char *const *wo
         free(j.files);
         return TALLY_OK;
     }
-    if (!j.asked) j.asked = tally_answers_prepare();
     tally_status status = tally_launch("auto", on_rank, &j);
     free(j.files);
     return status;

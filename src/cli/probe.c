@@ -10,7 +10,6 @@
 #include "run/config/config.h"
 #include "run/metrics/probe_output.h"
 #include "run/metrics/probes.h"
-#include "run/predictions.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/help.h"
@@ -256,7 +255,6 @@ static tally_status run_probe(cli_failure *failure, int count, char *const *word
                 TALLY_FAIL(OPTION, "tally probe needs a run folder first, such as "
                                    "tally probe runs/a --probe spectrum");
         if (!j.asked) j.asked = resolve(&j, &run);
-        if (!j.asked) j.asked = tally_answers_prepare();
         status = tally_launch(j.asked ? "auto" : run.options->comm, on_rank, &j);
     }
     json_decref(j.options);

@@ -11,7 +11,6 @@
 #include "run/config/config.h"
 #include "run/config/validation.h"
 #include "run/footprint.h"
-#include "run/predictions.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/evaluation.h"
@@ -214,7 +213,6 @@ static tally_status start(job *j, const cli_grammar *grammar, int count,
     }
     if (!j->asked) j->asked = resolve(j, &run);
     if (!j->asked) j->asked = count_ranks(&run);
-    if (!j->asked) j->asked = tally_answers_prepare();
     if (!j->asked) {
         j->options = tally_config_json(run.options);
         if (!j->options) j->asked = TALLY_FAIL(OPTION, "%s", tally_error_sentence());

@@ -1,4 +1,4 @@
-/* evaluation.h — how right a model is on a split, class by class or in units. */
+/* evaluation.h — the confusion matrix, or the regression errors, of a model on a split. */
 
 #ifndef TALLY_RUN_EVALUATION_H
 #define TALLY_RUN_EVALUATION_H
@@ -7,26 +7,30 @@
 
 #include <jansson.h>
 
-enum { TALLY_VERDICT_CLASSES = 100 }; /* with more, nobody reads the table */
+enum { TALLY_CONFUSION_MOST = 100 }; /* classes; a larger matrix is not computed */
 
-typedef struct tally_verdict {
-    size_t
-        classes; /* 1: a number is predicted; 0: too many classes, or a text: nothing is
-                       counted */
-    uint64_t *said; /* owned; [c * classes + p]: rows of class c that are taken for p */
-    json_t *names;  /* owned; of the classes, as texts */
+typedef struct tally_evaluation {
+    size_t classes; /* 1: regression; 0: text or too many classes: nothing is counted */
+    uint64_t
+        *confusion; /* owned; [c * classes + p]: samples of class c predicted as p */
+    json_t *names;  /* owned; of the classes, as strings */
     uint64_t count;
-    double r2;       /* share of the target's variance that is explained */
-    double absolute; /* mean absolute error, in the target's units */
-} tally_verdict;
+    double r2;       /* coefficient of determination */
+    double absolute; /* mean absolute error, in the target's unit */
+} tally_evaluation;
 
-/* Counts over the rows of a split, whose weights are run->w; tally_answers_prepare comes
- * first.  Collective over the holders; v must be closed also after a failure. */
-tally_status tally_verdict_open(tally_verdict *v, tally_run *run, tally_split split);
-void tally_verdict_close(tally_verdict *v);
+/* Evaluates the weights run->w on a split.  Collective over the ranks that hold weights;
+ * v must be closed also after a failure. */
+tally_status tally_evaluation_open(tally_evaluation *v, tally_run *run,
+                                   tally_split split);
+void tally_evaluation_close(tally_evaluation *v);
 
-/* Of a loss on a split of a text: in bits for each byte, whatever a token is.  NAN where
- * there is no text, or the loss is no likelihood.  Local. */
-double tally_verdict_bits(const tally_run *run, tally_split split, double loss);
+/* The names of the classes as an array of strings, owned by the caller: those in the schema
+ * (which may be NULL), or else their indices. */
+json_t *tally_class_names(const json_t *schema, size_t classes);
+
+/* A loss on a split of a text in bits per byte, which does not depend on the tokenizer.  NAN
+ * for other data, and for a loss that is not a log-likelihood.  Local. */
+double tally_bits_per_byte(const tally_run *run, tally_split split, double loss);
 
 #endif

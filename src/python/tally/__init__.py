@@ -6,6 +6,8 @@
     exchange = tally.Exchange({"w": w.shape}, exchange="vote")
     exchange.mean([gradient])                        # becomes what the ranks agree on
 
+    tally.load("runs/a").predict(samples)            # inference with a trained model
+
 For PyTorch: tally.torch.
 """
 
@@ -17,10 +19,11 @@ import numpy as np
 
 from tally._comm import Comm, default, use
 from tally._exchange import Exchange
+from tally._inference import Model, load
 from tally._library import LIBRARY, TallyError
 
-__all__ = ["Comm", "Exchange", "TallyError", "all_reduce", "barrier", "broadcast",
-           "broadcast_object", "rank", "size", "use"]
+__all__ = ["Comm", "Exchange", "Model", "TallyError", "all_reduce", "barrier", "broadcast",
+           "broadcast_object", "load", "rank", "size", "use"]
 __version__ = LIBRARY.tally_version().decode()
 
 

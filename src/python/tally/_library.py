@@ -57,6 +57,7 @@ LIBRARY = _load()
 _POINTER, _SIZE, _TEXT, _INT = ctypes.c_void_p, ctypes.c_size_t, ctypes.c_char_p, ctypes.c_int
 _OUT = ctypes.POINTER(ctypes.c_void_p)
 STALLED = ctypes.CFUNCTYPE(None, _POINTER, _TEXT)
+TOKEN_CALLBACK = ctypes.CFUNCTYPE(ctypes.c_bool, _POINTER, _POINTER, _SIZE)
 
 # Those that return a tally_status, and what they take.
 _FALLIBLE: dict[str, tuple[type, ...]] = {
@@ -65,6 +66,10 @@ _FALLIBLE: dict[str, tuple[type, ...]] = {
     "tally_barrier": (_POINTER,),
     "tally_broadcast": (_POINTER, _INT, _POINTER, _SIZE),
     "tally_all_reduce": (_POINTER, _POINTER, _SIZE, _INT, _INT),
+    "tally_inference_open": (_OUT, _TEXT, _TEXT),
+    "tally_inference_predict": (_POINTER, _POINTER, _SIZE, _POINTER),
+    "tally_inference_generate": (_POINTER, _POINTER, TOKEN_CALLBACK, _POINTER),
+    "tally_inference_export": (_POINTER, _TEXT, _TEXT),
     "tally_sync_new": (_OUT,),
     "tally_sync_set": (_POINTER, _TEXT, _TEXT),
     "tally_sync_add": (_POINTER, _TEXT, _INT, _SIZE, ctypes.POINTER(_SIZE)),
@@ -87,6 +92,10 @@ _PLAIN: dict[str, tuple[type | None, tuple[type, ...]]] = {
     "tally_comm_size": (_INT, (_POINTER,)),
     "tally_comm_close": (None, (_POINTER,)),
     "tally_abort": (None, (_POINTER, _INT)),
+    "tally_inference_get_info": (_POINTER, (_POINTER,)),
+    "tally_inference_category": (ctypes.c_int32, (_POINTER, _SIZE, _TEXT)),
+    "tally_inference_warning": (_TEXT, (_POINTER,)),
+    "tally_inference_close": (None, (_POINTER,)),
     "tally_sync_watch": (None, (_POINTER, STALLED, _POINTER)),
     "tally_sync_steps": (ctypes.c_uint64, (_POINTER,)),
     "tally_sync_close": (None, (_POINTER,)),

@@ -93,7 +93,7 @@ static const char *metric_name(tally_split split, const char *what,
 static tally_status log_result(tally_run *run, tally_split split, double loss,
                                double accuracy)
 {
-    double bits = tally_verdict_bits(run, split, loss);
+    double bits = tally_bits_per_byte(run, split, loss);
     char name[NAME_MOST];
 
     TALLY_TRY(run_log(run, metric_name(split, "loss", name), loss));

@@ -1,13 +1,14 @@
 /* torch.c — the tensors of a network as PyTorch names and shapes them.
  *
- *     here                     there
- *     batch_norm1.gain         batch_norm1.weight      as nn.BatchNorm2d has it
+ *     Tally                    PyTorch
+ *     batch_norm1.gain         batch_norm1.weight             nn.BatchNorm2d
  *     batch_norm1.mean         batch_norm1.running_mean
  *     attention1.weight        attention1.in_proj_weight      nn.MultiheadAttention
  *     weight_norm1.direction   weight_norm1.weight_v          nn.utils.weight_norm
  *
- * So a module whose parts are named like the layers loads them.  Matrices and kernels have the
- * same shape in both; torch_order.c has the order of their values. */
+ * So a module whose parts are named like the layers loads them.  A name depends only on the
+ * names of the layer's tensors, not on the kind of layer, and any other name is kept: a new
+ * layer needs no entry.  torch_order.c has the order of the values. */
 
 #include "run/weights/torch.h"
 
@@ -18,33 +19,49 @@
 /* ---- names ---- */
 
 static const struct {
-    const char *layer, *ours, *theirs; /* layer "": any */
-} endings[] = {
-    {"attention",   "weight",     "in_proj_weight" },
-    {"attention",   "bias",       "in_proj_bias"   },
-    {"attention",   "out_weight", "out_proj.weight"},
-    {"attention",   "out_bias",   "out_proj.bias"  },
-    {"embedding",   "places",     "places.weight"  },
-    {"weight_norm", "direction",  "weight_v"       },
-    {"weight_norm", "length",     "weight_g"       },
-    {"",            "gain",       "weight"         },
-    {"",            "mean",       "running_mean"   },
-    {"",            "variance",   "running_var"    },
+    const char *ours, *theirs;
+    const char *sibling; /* another tensor that the layer must have; NULL: none */
+    bool is_column;      /* PyTorch stores the vector as a matrix of one column */
+} suffixes[] = {
+    {"weight",           "in_proj_weight", "out_weight"},
+    {"bias",                  "in_proj_bias",                             "out_weight"},
+    {"out_weight",      "out_proj.weight"},
+    {"out_bias","out_proj.bias"                  },
+    {"places",        "places.weight"     },
+    {"direction","weight_v",       "length"},
+    {"length",             "weight_g",               "direction", true},
+    {"gain",           "weight"    },
+    {"mean",              "running_mean"                             },
+    {"variance","running_var"           },
 };
 
-static void find_name(const char *own, char *to, size_t most)
+/* Whether the layer, the first n characters of `name`, has a tensor with that suffix. */
+static bool has_tensor(const tally_torch_model *m, const char *name, size_t n,
+                       const char *suffix)
 {
-    const char *dot = strrchr(own, '.'), *end = dot ? dot + 1 : own;
+    for (size_t i = 0; i < m->count; i++) {
+        const char *other = m->tensors[i].own->name;
 
-    for (size_t i = 0; dot && i < sizeof endings / sizeof *endings; i++) {
-        size_t n = strlen(endings[i].layer);
-
-        if (strcmp(end, endings[i].ours) != 0 || strncmp(own, endings[i].layer, n) != 0)
-            continue;
-        end = endings[i].theirs;
-        break;
+        if (strncmp(other, name, n) == 0 && strcmp(other + n, suffix) == 0) return true;
     }
-    snprintf(to, most, "%.*s%s", dot ? (int)(dot + 1 - own) : 0, own, end);
+    return false;
+}
+
+/* A tensor keeps its name if another one has the new name already. */
+static void set_name(const tally_torch_model *m, tally_torch_tensor *t)
+{
+    const char *own = t->own->name, *dot = strrchr(own, '.');
+    const size_t n = dot ? (size_t)(dot + 1 - own) : 0;
+
+    snprintf(t->name, sizeof t->name, "%s", own);
+    for (size_t i = 0; dot && i < sizeof suffixes / sizeof *suffixes; i++) {
+        if (strcmp(own + n, suffixes[i].ours) != 0 ||
+            (suffixes[i].sibling && !has_tensor(m, own, n, suffixes[i].sibling)) ||
+            has_tensor(m, own, n, suffixes[i].theirs))
+            continue;
+        snprintf(t->name + n, sizeof t->name - n, "%s", suffixes[i].theirs);
+        if (suffixes[i].is_column && t->dimensions == 1) t->shape[t->dimensions++] = 1;
+    }
 }
 
 /* ---- all of them ---- */
@@ -57,8 +74,6 @@ static void add(tally_torch_tensor *to, const tally_layout *layout, tally_real *
         to[i] = (tally_torch_tensor){
             .own = own, .at = v + own->span.first, .dimensions = own->dimensions};
         memcpy(to[i].shape, own->shape, sizeof to[i].shape);
-        find_name(own->name, to[i].name, sizeof to[i].name);
-        if (strstr(to[i].name, ".weight_g")) to[i].shape[to[i].dimensions++] = 1;
     }
 }
 
@@ -72,6 +87,8 @@ tally_status tally_torch_open(tally_torch_model *m, const tally_checkpoint *what
     if (!m->tensors) return TALLY_FAIL(MEMORY, "no memory for %zu tensors", m->count);
     add(m->tensors, what->layout, what->w);
     if (what->kept) add(m->tensors + m->weights, what->kept, what->buffers);
+    for (size_t i = 0; i < m->count; i++)
+        set_name(m, &m->tensors[i]);
     for (size_t i = 0; i < m->layer_count; i++) {
         size_t shared = m->layers[i].shared;
 

@@ -15,7 +15,7 @@
 enum { NAME_MOST = 24, SHOWN = 20 }; /* characters of a name; classes in a table */
 
 /* As much of a class's name as has room, without what moves a cursor. */
-static void shorten(const tally_verdict *v, size_t i, char name[NAME_MOST + 1])
+static void shorten(const tally_evaluation *v, size_t i, char name[NAME_MOST + 1])
 {
     snprintf(name, NAME_MOST + 1, "%s", json_string_value(json_array_get(v->names, i)));
     size_t n = strlen(name);
@@ -42,12 +42,12 @@ static double share(uint64_t part, uint64_t of)
     return of ? 100 * (double)part / (double)of : 0;
 }
 
-static uint64_t sum(const tally_verdict *v, size_t i, bool column)
+static uint64_t sum(const tally_evaluation *v, size_t i, bool column)
 {
     uint64_t total = 0;
 
     for (size_t k = 0; k < v->classes; k++)
-        total += v->said[column ? k * v->classes + i : i * v->classes + k];
+        total += v->confusion[column ? k * v->classes + i : i * v->classes + k];
     return total;
 }
 
@@ -56,7 +56,7 @@ static void print_name(FILE *to, const char *name, int width)
     fprintf(to, "%*s%s", width - width_of(name), "", name);
 }
 
-void cli_verdict_print(FILE *to, const tally_verdict *v)
+void cli_verdict_print(FILE *to, const tally_evaluation *v)
 {
     char name[NAME_MOST + 1];
     int widest = 8;
@@ -79,18 +79,18 @@ void cli_verdict_print(FILE *to, const tally_verdict *v)
         print_name(to, name, widest + 2);
         for (size_t k = 0; k < v->classes; k++)
             fprintf(to, "%*llu", widest + 1,
-                    (unsigned long long)v->said[i * v->classes + k]);
+                    (unsigned long long)v->confusion[i * v->classes + k]);
         fprintf(to, " %5.1f %%\n",
-                share(v->said[i * (v->classes + 1)], sum(v, i, false)));
+                share(v->confusion[i * (v->classes + 1)], sum(v, i, false)));
     }
     print_name(to, "right", widest + 2);
     for (size_t i = 0; i < v->classes; i++)
         fprintf(to, "%*.1f %%", widest - 1,
-                share(v->said[i * (v->classes + 1)], sum(v, i, true)));
+                share(v->confusion[i * (v->classes + 1)], sum(v, i, true)));
     fputc('\n', to);
 }
 
-tally_status cli_verdict_json(json_t *to, const tally_verdict *v)
+tally_status cli_verdict_json(json_t *to, const tally_evaluation *v)
 {
     int bad = 0;
 
@@ -107,7 +107,7 @@ tally_status cli_verdict_json(json_t *to, const tally_verdict *v)
 
             for (size_t k = 0; k < v->classes; k++)
                 json_array_append_new(
-                    row, json_integer((json_int_t)v->said[i * v->classes + k]));
+                    row, json_integer((json_int_t)v->confusion[i * v->classes + k]));
             json_array_append_new(rows, row);
         }
         bad |= json_object_set(to, "classes", v->names);
@@ -119,7 +119,7 @@ tally_status cli_verdict_json(json_t *to, const tally_verdict *v)
 /* ---- in the run folder ---- */
 
 static tally_status write(const tally_run *run, tally_split split,
-                          const tally_verdict *v)
+                          const tally_evaluation *v)
 {
     char path[TALLY_PATH_MOST];
     json_t *json =
@@ -141,12 +141,12 @@ static tally_status write(const tally_run *run, tally_split split,
 void cli_verdict_keep(tally_run *run)
 {
     tally_split split = run->source.test_count ? TALLY_TEST : TALLY_VALIDATE;
-    tally_verdict v = {0};
+    tally_evaluation v = {0};
 
     if (!run->folder || !run->crew ||
         (split == TALLY_VALIDATE && !run->sampler.validate_count))
         return;
-    tally_status status = tally_verdict_open(&v, run, split);
+    tally_status status = tally_evaluation_open(&v, run, split);
     if (!status && v.classes && tally_folder_is_keeper(run->folder))
         status = write(run, split, &v);
     if (status && run->comm->rank == 0)
@@ -155,5 +155,5 @@ void cli_verdict_keep(tally_run *run)
                 "taken for: ",
                 tally_error_sentence());
     tally_error_clear();
-    tally_verdict_close(&v);
+    tally_evaluation_close(&v);
 }

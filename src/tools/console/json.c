@@ -56,8 +56,8 @@ static json_t *model_hash(const tally_run *run)
 static int put_bits(json_t *json, const tally_run *run)
 {
     const tally_result *r = &run->result;
-    double test = tally_verdict_bits(run, TALLY_TEST, r->test_loss),
-           validate = tally_verdict_bits(run, TALLY_VALIDATE, r->validate_loss);
+    double test = tally_bits_per_byte(run, TALLY_TEST, r->test_loss),
+           validate = tally_bits_per_byte(run, TALLY_VALIDATE, r->validate_loss);
 
     return json_object_set_new(json, "test_bits_per_byte", cli_json_number(test)) |
            json_object_set_new(json, "validate_bits_per_byte",

@@ -235,7 +235,7 @@ static void on_epoch_ended(void *context, const tally_run *run)
     ink(p, 0);
     write_loss(run, loss);
     fputs(loss, p->to);
-    double bits = tally_verdict_bits(run, TALLY_VALIDATE, r->validate_loss);
+    double bits = tally_bits_per_byte(run, TALLY_VALIDATE, r->validate_loss);
     if (!isnan(bits)) {
         fprintf(p->to, "  validation loss %.4f, ", r->validate_loss);
         ink(p, 32);
@@ -338,7 +338,7 @@ void cli_progress_begin(cli_progress *p, const tally_run *run, const cli_facts *
 static void print_score(FILE *to, const tally_run *run, tally_split split,
                         double accuracy, double loss)
 {
-    double bits = tally_verdict_bits(run, split, loss);
+    double bits = tally_bits_per_byte(run, split, loss);
 
     if (isnan(loss)) return;
     fputs(split == TALLY_TEST ? "test " : "validation ", to);

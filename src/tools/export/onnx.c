@@ -1,10 +1,10 @@
-/* onnx.c — a graph in the format ONNX, node by node.
+/* onnx.c — an ONNX graph, written node by node.
  *
  *     ModelProto -> GraphProto -> NodeProto ..., TensorProto ..., ValueInfoProto ...
  *
- * Operations are of set 11, which readers of 2019 and later know.  The field numbers are
- * those of github.com/onnx/onnx/blob/main/onnx/onnx.proto.  A file ends at 2 GiB, as
- * Protocol Buffers do. */
+ * Operators are of opset 11, which runtimes of 2019 and later know.  The field numbers are
+ * those of github.com/onnx/onnx/blob/main/onnx/onnx.proto.  Protocol Buffers limit
+ * a file to 2 GiB. */
 
 #include "tools/export/onnx.h"
 
@@ -17,24 +17,24 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { IR_VERSION = 6, OPERATIONS = 11 };
+enum { IR_VERSION = 6, OPSET = 11 };
 
 enum {
     MODEL_IR = 1,
     MODEL_PRODUCER,
     MODEL_VERSION,
     MODEL_GRAPH = 7,
-    MODEL_OPERATIONS,
+    MODEL_OPSET,
     MODEL_METADATA = 14
 };
 
-enum { OPERATIONS_VERSION = 2 };
+enum { OPSET_VERSION = 2 };
 
 enum { PAIR_KEY = 1, PAIR_VALUE };
 
 enum { GRAPH_NODE = 1, GRAPH_NAME, GRAPH_CONSTANT = 5, GRAPH_INPUT = 11, GRAPH_OUTPUT };
 
-enum { NODE_INPUT = 1, NODE_OUTPUT, NODE_NAME, NODE_OPERATION, NODE_ATTRIBUTE };
+enum { NODE_INPUT = 1, NODE_OUTPUT, NODE_NAME, NODE_TYPE, NODE_ATTRIBUTE };
 
 enum {
     ATTRIBUTE_NAME = 1,
@@ -44,15 +44,11 @@ enum {
     ATTRIBUTE_TYPE = 20
 };
 
-enum { IS_REAL = 1, IS_INT = 2, IS_INTS = 7 };
-
 enum { TENSOR_SIZE = 1, TENSOR_TYPE, TENSOR_NAME = 8, TENSOR_BYTES };
 
-enum { FLOAT = 1, INT64 = 7 };
-
 enum {
-    END_NAME = 1,
-    END_TYPE,
+    INFO_NAME = 1,
+    INFO_TYPE,
     TYPE_TENSOR = 1,
     TENSOR_ELEMENT = 1,
     TENSOR_SHAPE,
@@ -65,65 +61,91 @@ static onnx_value name_next(onnx_graph *g, const char *what)
 {
     onnx_value v;
 
-    snprintf(v.name, sizeof v.name, "%.60s/%.40s%zu", g->who, what, ++g->number);
+    snprintf(v.name, sizeof v.name, "%.60s/%.40s%zu", g->scope, what, ++g->number);
     return v;
 }
 
 /* ---- nodes ---- */
 
-static void add_attribute(wire_message *node, const onnx_attribute *a)
+onnx_attribute onnx_real(const char *name, double value)
 {
-    wire_message m = {0};
-    bool many = a->count > 1;
-
-    wire_text(&m, ATTRIBUTE_NAME, a->name);
-    if (a->count == 0) wire_float(&m, ATTRIBUTE_REAL, a->real);
-    for (size_t i = 0; i < a->count; i++)
-        wire_number(&m, many ? ATTRIBUTE_INTS : ATTRIBUTE_INT, a->at[i]);
-    wire_number(&m, ATTRIBUTE_TYPE, a->count == 0 ? IS_REAL : many ? IS_INTS : IS_INT);
-    wire_nest(node, NODE_ATTRIBUTE, &m);
+    return (onnx_attribute){.name = name, .type = ONNX_ATTRIBUTE_FLOAT, .real = value};
 }
 
-static void add_node(onnx_graph *g, const char *operation, size_t count,
-                     const onnx_value *x, const onnx_attribute *attributes,
-                     onnx_value y)
+onnx_attribute onnx_int(const char *name, size_t value)
 {
-    wire_message m = {0};
+    return (onnx_attribute){name, ONNX_ATTRIBUTE_INT, 1, {(int64_t)value}};
+}
+
+onnx_attribute onnx_ints(const char *name, size_t count, const int64_t *values)
+{
+    onnx_attribute a = {.name = name, .type = ONNX_ATTRIBUTE_INTS, .count = count};
+
+    memcpy(a.at, values, count * sizeof *values);
+    return a;
+}
+
+static void add_attribute(protobuf_message *node, const onnx_attribute *a)
+{
+    const unsigned field =
+        a->type == ONNX_ATTRIBUTE_INT ? ATTRIBUTE_INT : ATTRIBUTE_INTS;
+    protobuf_message m = {0};
+
+    protobuf_string(&m, ATTRIBUTE_NAME, a->name);
+    if (a->type == ONNX_ATTRIBUTE_FLOAT) protobuf_float(&m, ATTRIBUTE_REAL, a->real);
+    for (size_t i = 0; i < a->count; i++)
+        protobuf_varint(&m, field, a->at[i]);
+    protobuf_varint(&m, ATTRIBUTE_TYPE, a->type);
+    protobuf_nest(node, NODE_ATTRIBUTE, &m);
+}
+
+static void add_node(onnx_graph *g, const char *type, size_t count, const onnx_value *x,
+                     const onnx_attribute *attributes, onnx_value y)
+{
+    protobuf_message m = {0};
 
     for (size_t i = 0; i < count; i++)
-        wire_text(&m, NODE_INPUT, x[i].name);
-    wire_text(&m, NODE_OUTPUT, y.name);
-    wire_text(&m, NODE_NAME, y.name);
-    wire_text(&m, NODE_OPERATION, operation);
+        protobuf_string(&m, NODE_INPUT, x[i].name);
+    protobuf_string(&m, NODE_OUTPUT, y.name);
+    protobuf_string(&m, NODE_NAME, y.name);
+    protobuf_string(&m, NODE_TYPE, type);
     for (; attributes && attributes->name; attributes++)
         add_attribute(&m, attributes);
-    wire_nest(&g->nodes, GRAPH_NODE, &m);
+    protobuf_nest(&g->nodes, GRAPH_NODE, &m);
 }
 
-onnx_value onnx_apply(onnx_graph *g, const char *operation, size_t count,
+onnx_value onnx_apply(onnx_graph *g, const char *type, size_t count,
                       const onnx_value *x, const onnx_attribute *attributes)
 {
-    onnx_value y = name_next(g, operation);
+    onnx_value y = name_next(g, type);
 
-    add_node(g, operation, count, x, attributes, y);
+    add_node(g, type, count, x, attributes, y);
     return y;
 }
 
-onnx_value onnx_unary(onnx_graph *g, const char *operation, onnx_value x)
+onnx_value onnx_unary(onnx_graph *g, const char *type, onnx_value x)
 {
-    return onnx_apply(g, operation, 1, &x, NULL);
+    return onnx_apply(g, type, 1, &x, NULL);
 }
 
-onnx_value onnx_binary(onnx_graph *g, const char *operation, onnx_value a, onnx_value b)
+onnx_value onnx_binary(onnx_graph *g, const char *type, onnx_value a, onnx_value b)
 {
-    return onnx_apply(g, operation, 2, (onnx_value[]){a, b}, NULL);
+    return onnx_apply(g, type, 2, (onnx_value[]){a, b}, NULL);
 }
 
-onnx_value onnx_affine(onnx_graph *g, onnx_value x, onnx_value w, const onnx_value *b)
+onnx_value onnx_affine(onnx_graph *g, onnx_value x, onnx_value w, onnx_value b)
 {
-    const onnx_attribute turned[] = {onnx_int("transB", 1), {0}};
+    const onnx_attribute transposed[] = {onnx_int("transB", 1), {0}};
 
-    return onnx_apply(g, "Gemm", b ? 3 : 2, (onnx_value[]){x, w, b ? *b : x}, turned);
+    return onnx_apply(g, "Gemm", 3, (onnx_value[]){x, w, b}, transposed);
+}
+
+/* relu(1 - |x|) */
+onnx_value onnx_is_zero(onnx_graph *g, onnx_value x)
+{
+    x = onnx_unary(g, "Abs", x);
+    x = onnx_binary(g, "Mul", x, onnx_scalar(g, -1));
+    return onnx_unary(g, "Relu", onnx_binary(g, "Add", x, onnx_scalar(g, 1)));
 }
 
 /* ---- constants ---- */
@@ -132,29 +154,29 @@ static onnx_value add_constant(onnx_graph *g, const char *name, int type,
                                size_t dimensions, const size_t *shape,
                                const void *values)
 {
-    size_t n = type == INT64 ? sizeof(int64_t) : sizeof(float);
+    size_t n = type == ONNX_INT64 ? sizeof(int64_t) : sizeof(float);
     onnx_value v = name_next(g, "constant");
-    wire_message m = {0};
+    protobuf_message m = {0};
 
     if (name) snprintf(v.name, sizeof v.name, "%s", name);
     for (size_t i = 0; i < dimensions; i++) {
-        wire_number(&m, TENSOR_SIZE, (int64_t)shape[i]);
+        protobuf_varint(&m, TENSOR_SIZE, (int64_t)shape[i]);
         n *= shape[i];
     }
-    wire_number(&m, TENSOR_TYPE, type);
-    wire_text(&m, TENSOR_NAME, v.name);
-    wire_bytes(&m, TENSOR_BYTES, values, n);
-    wire_nest(&g->constants, GRAPH_CONSTANT, &m);
+    protobuf_varint(&m, TENSOR_TYPE, type);
+    protobuf_string(&m, TENSOR_NAME, v.name);
+    protobuf_bytes(&m, TENSOR_BYTES, values, n);
+    protobuf_nest(&g->constants, GRAPH_CONSTANT, &m);
     return v;
 }
 
 onnx_value onnx_constant(onnx_graph *g, const char *name, size_t dimensions,
                          const size_t *shape, const float *values)
 {
-    return add_constant(g, name, FLOAT, dimensions, shape, values);
+    return add_constant(g, name, ONNX_FLOAT, dimensions, shape, values);
 }
 
-onnx_value onnx_all(onnx_graph *g, size_t count, double value)
+onnx_value onnx_filled(onnx_graph *g, size_t count, double value)
 {
     float *v = calloc(count + 1, sizeof *v);
     onnx_value constant = {""};
@@ -172,12 +194,12 @@ onnx_value onnx_all(onnx_graph *g, size_t count, double value)
 
 onnx_value onnx_scalar(onnx_graph *g, double value)
 {
-    return onnx_all(g, 1, value);
+    return onnx_filled(g, 1, value);
 }
 
 onnx_value onnx_integers(onnx_graph *g, size_t count, const int64_t *values)
 {
-    return add_constant(g, NULL, INT64, 1, &count, values);
+    return add_constant(g, NULL, ONNX_INT64, 1, &count, values);
 }
 
 /* ---- shapes ---- */
@@ -189,35 +211,42 @@ onnx_value onnx_reshape(onnx_graph *g, onnx_value x, size_t count, const int64_t
 
 onnx_value onnx_permute(onnx_graph *g, onnx_value x, size_t count, const int64_t *order)
 {
-    onnx_attribute a[] = {
-        {.name = "perm", .count = count},
-        {0             }
-    };
+    const onnx_attribute a[] = {onnx_ints("perm", count, order), {0}};
 
-    memcpy(a[0].at, order, count * sizeof *order);
     return onnx_apply(g, "Transpose", 1, &x, a);
 }
 
-/* ---- ends ---- */
-
-static onnx_value add_end(onnx_graph *g, unsigned field, const char *name,
-                          size_t dimensions, const size_t *shape)
+onnx_value onnx_slice(onnx_graph *g, onnx_value x, size_t axis, size_t first,
+                      size_t count)
 {
-    wire_message end = {0}, type = {0}, tensor = {0}, sizes = {0}, size = {0};
+    const int64_t range[] = {(int64_t)first, (int64_t)(first + count), (int64_t)axis};
+    onnx_value operands[4] = {x};
+
+    for (size_t i = 0; i < 3; i++)
+        operands[1 + i] = onnx_integers(g, 1, &range[i]);
+    return onnx_apply(g, "Slice", 4, operands, NULL);
+}
+
+/* ---- inputs and outputs ---- */
+
+static onnx_value add_value_info(onnx_graph *g, unsigned field, const char *name,
+                                 size_t dimensions, const size_t *shape)
+{
+    protobuf_message info = {0}, type = {0}, tensor = {0}, sizes = {0}, size = {0};
     onnx_value v;
 
-    wire_text(&size, SIZE_NAME, "rows");
-    wire_nest(&sizes, SHAPE_SIZE, &size);
+    protobuf_string(&size, SIZE_NAME, "rows");
+    protobuf_nest(&sizes, SHAPE_SIZE, &size);
     for (size_t i = 0; i < dimensions; i++) {
-        wire_number(&size, SIZE_VALUE, (int64_t)shape[i]);
-        wire_nest(&sizes, SHAPE_SIZE, &size);
+        protobuf_varint(&size, SIZE_VALUE, (int64_t)shape[i]);
+        protobuf_nest(&sizes, SHAPE_SIZE, &size);
     }
-    wire_number(&tensor, TENSOR_ELEMENT, FLOAT);
-    wire_nest(&tensor, TENSOR_SHAPE, &sizes);
-    wire_nest(&type, TYPE_TENSOR, &tensor);
-    wire_text(&end, END_NAME, name);
-    wire_nest(&end, END_TYPE, &type);
-    wire_nest(&g->ends, field, &end);
+    protobuf_varint(&tensor, TENSOR_ELEMENT, ONNX_FLOAT);
+    protobuf_nest(&tensor, TENSOR_SHAPE, &sizes);
+    protobuf_nest(&type, TYPE_TENSOR, &tensor);
+    protobuf_string(&info, INFO_NAME, name);
+    protobuf_nest(&info, INFO_TYPE, &type);
+    protobuf_nest(&g->interface, field, &info);
     snprintf(v.name, sizeof v.name, "%s", name);
     return v;
 }
@@ -225,7 +254,7 @@ static onnx_value add_end(onnx_graph *g, unsigned field, const char *name,
 onnx_value onnx_input(onnx_graph *g, const char *name, size_t dimensions,
                       const size_t *shape)
 {
-    return add_end(g, GRAPH_INPUT, name, dimensions, shape);
+    return add_value_info(g, GRAPH_INPUT, name, dimensions, shape);
 }
 
 void onnx_output(onnx_graph *g, onnx_value x, const char *name, size_t dimensions,
@@ -238,47 +267,47 @@ void onnx_output(onnx_graph *g, onnx_value x, const char *name, size_t dimension
     const onnx_value all[] = {x, onnx_integers(g, 1 + dimensions, sizes)};
 
     add_node(g, "Reshape", 2, all, NULL,
-             add_end(g, GRAPH_OUTPUT, name, dimensions, shape));
+             add_value_info(g, GRAPH_OUTPUT, name, dimensions, shape));
 }
 
 /* ---- the file ---- */
 
-static void describe(wire_message *m, const char *const *metadata)
+static void describe(protobuf_message *m, const char *const *metadata)
 {
-    wire_message operations = {0};
+    protobuf_message opset = {0};
 
-    wire_number(m, MODEL_IR, IR_VERSION);
-    wire_text(m, MODEL_PRODUCER, "tally");
-    wire_text(m, MODEL_VERSION, TALLY_VERSION);
-    wire_number(&operations, OPERATIONS_VERSION, OPERATIONS);
-    wire_nest(m, MODEL_OPERATIONS, &operations);
+    protobuf_varint(m, MODEL_IR, IR_VERSION);
+    protobuf_string(m, MODEL_PRODUCER, "tally");
+    protobuf_string(m, MODEL_VERSION, TALLY_VERSION);
+    protobuf_varint(&opset, OPSET_VERSION, OPSET);
+    protobuf_nest(m, MODEL_OPSET, &opset);
     for (; *metadata; metadata += 2) {
-        wire_message pair = {0};
+        protobuf_message pair = {0};
 
-        wire_text(&pair, PAIR_KEY, metadata[0]);
-        wire_text(&pair, PAIR_VALUE, metadata[1]);
-        wire_nest(m, MODEL_METADATA, &pair);
+        protobuf_string(&pair, PAIR_KEY, metadata[0]);
+        protobuf_string(&pair, PAIR_VALUE, metadata[1]);
+        protobuf_nest(m, MODEL_METADATA, &pair);
     }
 }
 
-/* The pieces of the graph stand behind its length. */
-static tally_status write_pieces(const onnx_graph *g, const wire_message *head,
+/* The head ends with the length of the graph, whose pieces follow without a copy. */
+static tally_status write_pieces(const onnx_graph *g, const protobuf_message *head,
                                  size_t inner, const char *path)
 {
     const tally_file_piece pieces[] = {
         {head->at,        head->n       },
-        {g->ends.at,      g->ends.n     },
+        {g->interface.at, g->interface.n},
         {g->nodes.at,     g->nodes.n    },
         {g->constants.at, g->constants.n}
     };
     char fresh[TALLY_PATH_MOST];
 
-    if (head->failed || g->ends.failed || g->nodes.failed || g->constants.failed)
+    if (head->failed || g->interface.failed || g->nodes.failed || g->constants.failed)
         return TALLY_FAIL(MEMORY, "no memory for %s", path);
     if (inner > INT_MAX - head->n)
         return TALLY_FAIL(UNSUPPORTED,
-                          "%s would have %.1f GiB, and files of this format end at 2: "
-                          "export it as .safetensors",
+                          "%s would be %.1f GiB, but ONNX files are limited to 2 GiB; "
+                          "export the model as .safetensors",
                           path, (double)inner * 0x1p-30);
     TALLY_TRY(tally_path(fresh, "%s.new", path));
     return tally_file_replace_pieces(path, fresh, pieces, 4);
@@ -286,20 +315,20 @@ static tally_status write_pieces(const onnx_graph *g, const wire_message *head,
 
 tally_status onnx_write(onnx_graph *g, const char *path, const char *const *metadata)
 {
-    wire_message head = {0};
+    protobuf_message head = {0};
 
-    wire_text(&g->ends, GRAPH_NAME, "tally");
-    size_t inner = g->ends.n + g->nodes.n + g->constants.n;
+    protobuf_string(&g->interface, GRAPH_NAME, "tally");
+    size_t inner = g->interface.n + g->nodes.n + g->constants.n;
     describe(&head, metadata);
-    wire_begin(&head, MODEL_GRAPH, inner);
+    protobuf_begin(&head, MODEL_GRAPH, inner);
     tally_status status = write_pieces(g, &head, inner, path);
-    wire_close(&head);
+    protobuf_close(&head);
     return status;
 }
 
 void onnx_close(onnx_graph *g)
 {
-    wire_close(&g->ends);
-    wire_close(&g->nodes);
-    wire_close(&g->constants);
+    protobuf_close(&g->interface);
+    protobuf_close(&g->nodes);
+    protobuf_close(&g->constants);
 }

@@ -1,7 +1,7 @@
 /* protobuf.c — messages in the wire format of Protocol Buffers, written only.
  *
- *     key     field number times 8, plus the kind of the value
- *     kinds   0: a number, 7 bits a byte, lowest first;  2: a length and bytes;  5: 32 bits
+ *     key      the field number times 8, plus the wire type
+ *     varint   7 bits per byte, lowest first; fixed-size numbers are little-endian
  *
  * Google, Protocol Buffers: Encoding, protobuf.dev/programming-guides/encoding. */
 
@@ -10,25 +10,25 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { NUMBER = 0, BYTES = 2, FOUR = 5 };
+enum { VARINT = 0, FIXED64 = 1, BYTES = 2, FIXED32 = 5 };
 
-static void put(wire_message *m, const void *p, size_t n)
+void protobuf_put(protobuf_message *m, const void *p, size_t n)
 {
     if (m->failed || n == 0) return;
-    if (n > m->room - m->n) {
-        size_t room = 2 * m->n + n + 256;
-        unsigned char *grown = realloc(m->at, room);
+    if (n > m->capacity - m->n) {
+        size_t capacity = 2 * m->n + n + 256;
+        unsigned char *grown = realloc(m->at, capacity);
 
         m->failed = !grown;
         if (!grown) return;
         m->at = grown;
-        m->room = room;
+        m->capacity = capacity;
     }
     memcpy(m->at + m->n, p, n);
     m->n += n;
 }
 
-static void put_number(wire_message *m, uint64_t value)
+static void put_varint(protobuf_message *m, uint64_t value)
 {
     unsigned char bytes[10];
     size_t n = 0;
@@ -36,49 +36,66 @@ static void put_number(wire_message *m, uint64_t value)
     for (; value >= 0x80; value >>= 7)
         bytes[n++] = (unsigned char)(value | 0x80);
     bytes[n++] = (unsigned char)value;
-    put(m, bytes, n);
+    protobuf_put(m, bytes, n);
 }
 
-void wire_number(wire_message *m, unsigned field, int64_t value)
+void protobuf_varint(protobuf_message *m, unsigned field, int64_t value)
 {
-    put_number(m, field << 3 | NUMBER);
-    put_number(m, (uint64_t)value);
+    put_varint(m, field << 3 | VARINT);
+    put_varint(m, (uint64_t)value);
 }
 
-void wire_float(wire_message *m, unsigned field, double value)
+void protobuf_put_fixed(protobuf_message *m, uint64_t value, size_t bytes)
 {
-    float x = (float)value;
-
-    put_number(m, field << 3 | FOUR);
-    put(m, &x, sizeof x);
+    for (size_t i = 0; i < bytes; i++)
+        protobuf_put(m, &(unsigned char){(unsigned char)(value >> 8 * i)}, 1);
 }
 
-void wire_begin(wire_message *m, unsigned field, size_t n)
+void protobuf_float(protobuf_message *m, unsigned field, double value)
 {
-    put_number(m, field << 3 | BYTES);
-    put_number(m, n);
+    const float x = (float)value;
+    uint32_t bits;
+
+    memcpy(&bits, &x, sizeof bits);
+    put_varint(m, field << 3 | FIXED32);
+    protobuf_put_fixed(m, bits, sizeof bits);
 }
 
-void wire_bytes(wire_message *m, unsigned field, const void *p, size_t n)
+void protobuf_double(protobuf_message *m, unsigned field, double value)
 {
-    wire_begin(m, field, n);
-    put(m, p, n);
+    uint64_t bits;
+
+    memcpy(&bits, &value, sizeof bits);
+    put_varint(m, field << 3 | FIXED64);
+    protobuf_put_fixed(m, bits, sizeof bits);
 }
 
-void wire_text(wire_message *m, unsigned field, const char *text)
+void protobuf_begin(protobuf_message *m, unsigned field, size_t n)
 {
-    wire_bytes(m, field, text, strlen(text));
+    put_varint(m, field << 3 | BYTES);
+    put_varint(m, n);
 }
 
-void wire_nest(wire_message *m, unsigned field, wire_message *inner)
+void protobuf_bytes(protobuf_message *m, unsigned field, const void *p, size_t n)
+{
+    protobuf_begin(m, field, n);
+    protobuf_put(m, p, n);
+}
+
+void protobuf_string(protobuf_message *m, unsigned field, const char *text)
+{
+    protobuf_bytes(m, field, text, strlen(text));
+}
+
+void protobuf_nest(protobuf_message *m, unsigned field, protobuf_message *inner)
 {
     m->failed |= inner->failed;
-    wire_bytes(m, field, inner->at, inner->n);
-    wire_close(inner);
+    protobuf_bytes(m, field, inner->at, inner->n);
+    protobuf_close(inner);
 }
 
-void wire_close(wire_message *m)
+void protobuf_close(protobuf_message *m)
 {
     free(m->at);
-    *m = (wire_message){0};
+    *m = (protobuf_message){0};
 }

@@ -1,6 +1,6 @@
 /* protobuf.h — messages in the wire format of Protocol Buffers, written only.
  *
- * A message is its fields one after the other, each a key (number and kind) and a value;
+ * A message is its fields one after the other, each a key (number and wire type) and a value;
  * a message inside another is bytes with their length. */
 
 #ifndef TALLY_TOOLS_EXPORT_PROTOBUF_H
@@ -11,24 +11,29 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Zeroed, it is empty.  Without memory it stays as it is, and says so at the end. */
-typedef struct wire_message {
+/* Zeroed, it is empty.  When memory runs out, `failed` is set and writes do nothing. */
+typedef struct protobuf_message {
     unsigned char *at; /* owned */
-    size_t n, room;
+    size_t n, capacity;
     bool failed;
-} wire_message;
+} protobuf_message;
 
-void wire_number(wire_message *m, unsigned field, int64_t value);
-void wire_float(wire_message *m, unsigned field, double value);
-void wire_bytes(wire_message *m, unsigned field, const void *p, size_t n);
-void wire_text(wire_message *m, unsigned field, const char *text);
+void protobuf_varint(protobuf_message *m, unsigned field, int64_t value);
+void protobuf_float(protobuf_message *m, unsigned field, double value);
+void protobuf_double(protobuf_message *m, unsigned field, double value);
+void protobuf_bytes(protobuf_message *m, unsigned field, const void *p, size_t n);
+void protobuf_string(protobuf_message *m, unsigned field, const char *text);
 
-/* The key and length of a field of n bytes, which the caller writes behind it. */
-void wire_begin(wire_message *m, unsigned field, size_t n);
+/* The key and length of a field of n bytes, which the caller writes next. */
+void protobuf_begin(protobuf_message *m, unsigned field, size_t n);
 
 /* Adds a message, and closes it. */
-void wire_nest(wire_message *m, unsigned field, wire_message *inner);
+void protobuf_nest(protobuf_message *m, unsigned field, protobuf_message *inner);
 
-void wire_close(wire_message *m);
+/* Without a key, for formats that frame messages: bytes, and a little-endian integer. */
+void protobuf_put(protobuf_message *m, const void *p, size_t n);
+void protobuf_put_fixed(protobuf_message *m, uint64_t value, size_t bytes);
+
+void protobuf_close(protobuf_message *m);
 
 #endif

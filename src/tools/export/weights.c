@@ -1,62 +1,24 @@
-/* weights.c — a trained model as a file of named tensors, in the format safetensors.
- *
- *     tensors      as a run folder has them, or as PyTorch would: run/weights/torch.c
- *     metadata     "classes"   their names, as JSON
- *                  "schema"    what the data meant: columns, words, scaling
- *                  "tally"     the run: model, loss, data
- *
- * With these `tally predict` and `tally eval` need nothing but the file. */
+/* weights.c — the weights of a trained model as a safetensors file: named and ordered as in
+ * a checkpoint, or as in PyTorch (run/weights/torch.c). */
 
-#include "tools/export/weights.h"
-
-#include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/description.h"
 #include "run/weights/safetensors.h"
 #include "run/weights/torch.h"
+#include "tools/export/export.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- what it is ---- */
-
-tally_status export_describe(const export_saved *s, char **text)
-{
-    static const char *const needed[] = {"data",  "model", "loss",    "compute",
-                                         "batch", "seed",  "validate"};
-    const json_t *options = json_object_get(s->description, "options");
-    json_t *few = json_object();
-
-    for (size_t i = 0; i < sizeof needed / sizeof *needed; i++) {
-        json_t *value = json_object_get(options, needed[i]);
-
-        if (value) json_object_set(few, needed[i], value);
-    }
-    if (s->heads.kind != TALLY_HEADS_PLAIN) /* it decides the size of the output */
-        json_object_set(few, "trainer", json_object_get(options, "trainer"));
-    json_t *json = json_pack("{s:O, s:o, s:i}", "format",
-                             json_object_get(s->description, "format"), "options", few,
-                             TALLY_TORCH_ORDER_KEY, TALLY_TORCH_ORDER);
-    json_t *held_out = json_object_get(s->description, "held_out");
-
-    if (held_out) json_object_set(json, "held_out", held_out);
-    tally_status status = json ? tally_checked_json_print(json, text)
-                               : TALLY_FAIL(MEMORY, "no memory for a description");
-    json_decref(json);
-    return status;
-}
-
-/* ---- tensors ---- */
-
 typedef struct tensors {
     tally_torch_model model;
-    tally_array *array; /* owned, as is `turned` */
-    tally_real *turned; /* values in another order */
+    tally_array *array;   /* owned, as is `permuted` */
+    tally_real *permuted; /* values in PyTorch's order */
     size_t count;
 } tensors;
 
-static tally_array take_own(const tally_torch_tensor *t)
+static tally_array as_in_checkpoint(const tally_torch_tensor *t)
 {
     return (tally_array){t->own->name,
                          TALLY_REAL_DTYPE,
@@ -66,7 +28,7 @@ static tally_array take_own(const tally_torch_tensor *t)
                          t->own->span.count * sizeof *t->at};
 }
 
-static tally_array turn(const tally_torch_tensor *t, tally_real *to)
+static tally_array as_in_torch(const tally_torch_tensor *t, tally_real *to)
 {
     for (size_t i = 0; i < t->own->span.count; i++)
         to[i] = t->at[tally_torch_index(t, i)];
@@ -78,72 +40,65 @@ static tally_array turn(const tally_torch_tensor *t, tally_real *to)
                          t->own->span.count * sizeof *to};
 }
 
-static tally_status gather(const export_saved *s, bool torch, tensors *t)
+static tally_status gather(const tally_inference *m, bool torch, tensors *t)
 {
-    size_t used = 0, all = s->model.layout.length + s->model.kept.length;
+    const tally_objective *net = &m->logits.net;
+    size_t used = 0, all = net->layout.length + net->kept.length;
 
-    TALLY_TRY(tally_torch_open(&t->model, &s->what, &s->model));
+    TALLY_TRY(tally_torch_open(&t->model, &m->weights, net));
     if (torch) TALLY_TRY(tally_torch_permute(&t->model));
     t->array = calloc(t->model.count + 1, sizeof *t->array);
-    t->turned = tally_allocate(all, sizeof *t->turned);
-    if (!t->array || !t->turned)
+    t->permuted = tally_allocate(all, sizeof *t->permuted);
+    if (!t->array || !t->permuted)
         return TALLY_FAIL(MEMORY, "no memory for %zu tensors", t->model.count);
     for (size_t i = 0; i < t->model.count; i++) {
         const tally_torch_tensor *as = &t->model.tensors[i];
 
-        if (torch && strcmp(as->name, "loss_scale") == 0) continue; /* no module's */
-        t->array[t->count++] = torch ? turn(as, t->turned + used) : take_own(as);
+        if (torch && strcmp(as->name, "loss_scale") == 0)
+            continue; /* no module has it */
+        t->array[t->count++] =
+            torch ? as_in_torch(as, t->permuted + used) : as_in_checkpoint(as);
         used += as->own->span.count;
     }
     return TALLY_OK;
 }
 
-/* ---- the file ---- */
-
-static tally_status write_file(const export_saved *s, const char *path, bool torch,
-                               const char *description, const tensors *t)
+static tally_status write_file(const tally_inference *m,
+                               const export_metadata *metadata, const char *path,
+                               bool torch, const tensors *t)
 {
     char step[24];
-    char *classes = s->classes ? json_dumps(s->classes, JSON_COMPACT) : strdup("[]");
-    char *schema = s->schema ? json_dumps(s->schema, JSON_COMPACT) : strdup("");
-    const char *const metadata[] = {"format",
-                                    torch ? "pt" : "tally",
-                                    TALLY_DESCRIPTION_KEY,
-                                    description,
-                                    "step",
-                                    step,
-                                    "classes",
-                                    classes,
-                                    schema && *schema ? "schema" : NULL,
-                                    schema,
-                                    NULL};
+    const char *const pairs[] = {"format",
+                                 torch ? "pt" : "tally",
+                                 TALLY_DESCRIPTION_KEY,
+                                 metadata->description,
+                                 "step",
+                                 step,
+                                 "classes",
+                                 metadata->classes,
+                                 metadata->schema ? "schema" : NULL,
+                                 metadata->schema,
+                                 NULL};
     void *bytes = NULL;
     size_t n = 0;
 
-    snprintf(step, sizeof step, "%" PRIu64, s->what.step);
-    tally_status status =
-        classes && schema
-            ? tally_safetensors_pack(t->array, t->count, metadata, &bytes, &n)
-            : TALLY_FAIL(MEMORY, "no memory for the metadata");
-
+    snprintf(step, sizeof step, "%" PRIu64, m->weights.step);
+    tally_status status = tally_safetensors_pack(t->array, t->count, pairs, &bytes, &n);
     if (!status) status = tally_file_replace(path, bytes, n);
     free(bytes);
-    free(schema);
-    free(classes);
     return status;
 }
 
-tally_status export_weights(const export_saved *s, const char *path, bool torch)
+tally_status export_safetensors(const tally_inference *m,
+                                const export_metadata *metadata, const char *path,
+                                bool torch)
 {
-    char *description = NULL;
     tensors t = {0};
-    tally_status status = export_describe(s, &description);
+    tally_status status = gather(m, torch, &t);
 
-    if (!status) status = gather(s, torch, &t);
-    if (!status) status = write_file(s, path, torch, description, &t);
+    if (!status) status = write_file(m, metadata, path, torch, &t);
     tally_torch_close(&t.model);
     free(t.array);
-    free(t.turned);
-    free(description);
+    free(t.permuted);
     return status;
 }

@@ -1,148 +1,198 @@
-/* inference.c — a model that was trained, open without its data.
+/* inference.c — opens a trained model without its data.
  *
- *     description -> options: the model      schema -> how many features and classes
+ *     description -> options -> the network      schema -> features and classes
  *
- * Data without a schema, such as a graph, is opened to learn its sizes. */
+ * Data without a schema, such as a graph, is opened to find its sizes. */
 
 #include "tools/inference/inference.h"
 
 #include "data/text/text.h"
-#include "data/text/tokens.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
-#include "run/predictions.h"
 #include "run/weights/import.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 static tally_status fetch(const tally_source *s, tally_split split,
                           const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
 {
     (void)s, (void)split, (void)rows, (void)n, (void)x, (void)label;
-    return TALLY_FAIL(UNSUPPORTED, "an exported model has no samples");
+    return TALLY_FAIL(UNSUPPORTED, "a model opened for inference has no samples");
 }
 
-static const tally_source_ops sizes = {
-    .about = {.name = "sizes", .brief = "of samples, without any", .paper = ""},
+static const tally_source_ops sizes_only = {
+    .about = {.name = "sizes", .brief = "the sizes of samples only", .paper = ""},
     .fetch = fetch,
 };
 
-/* ---- what the data was ---- */
+/* ---- the schema ---- */
 
-static tally_status read_table(export_saved *s)
+static tally_status read_table(tally_inference *m, const char *schema)
 {
-    char *text = json_dumps(s->schema, JSON_COMPACT);
-
-    if (!text) return TALLY_FAIL(MEMORY, "no memory for a schema");
-    tally_status status = tally_schema_parse(&s->table, text);
-    free(text);
-    TALLY_TRY(status);
-    s->samples = EXPORT_TABLE;
-    s->source.features = tally_schema_features(&s->table);
-    s->source.classes = tally_schema_classes(&s->table);
-    s->classes =
-        json_incref(json_object_get(json_object_get(s->schema, "label"), "words"));
+    TALLY_TRY(tally_schema_parse(&m->table, schema));
+    m->kind = TALLY_INPUT_TABLE;
+    m->source.features = tally_schema_features(&m->table);
+    m->source.classes = tally_schema_classes(&m->table);
+    m->classes =
+        json_incref(json_object_get(json_object_get(m->schema, "label"), "words"));
     return TALLY_OK;
 }
 
-static tally_status read_text(export_saved *s)
+static tally_status read_text(tally_inference *m, const char *schema)
 {
-    char *text = json_dumps(s->schema, JSON_COMPACT);
-    tally_tokens tokens = {0};
-
-    if (!text) return TALLY_FAIL(MEMORY, "no memory for a vocabulary");
-    tally_status status = tally_tokens_parse(&tokens, text);
-    s->samples = EXPORT_TEXT;
-    s->source.classes = tokens.count;
-    tally_tokens_close(&tokens);
-    free(text);
-    TALLY_TRY(status);
-    TALLY_TRY(tally_text_length(s->run.options->data, &s->source.features));
-    s->source.labels = s->source.features;
+    TALLY_TRY(tally_tokens_parse(&m->tokens, schema));
+    TALLY_TRY(tally_text_length(m->run.options->data, &m->source.features));
+    m->kind = TALLY_INPUT_TEXT;
+    m->source.classes = m->tokens.count;
+    m->source.labels = m->source.features;
     return TALLY_OK;
 }
 
-static void read_pictures(export_saved *s)
+/* Images and LIBSVM features. */
+static void read_numbers(tally_inference *m)
 {
-    const json_t *shape = json_object_get(s->schema, "picture");
+    const json_t *shape = json_object_get(m->schema, "picture");
+    tally_source *s = &m->source;
 
-    s->samples = EXPORT_PICTURES;
-    s->source.features = 1;
-    for (size_t i = 0; i < 3; i++) {
-        s->source.shape[i] = (size_t)json_integer_value(json_array_get(shape, i));
-        s->source.features *= s->source.shape[i];
+    for (size_t i = 0; i < 3; i++)
+        s->shape[i] = (size_t)json_integer_value(json_array_get(shape, i));
+    m->kind = shape ? TALLY_INPUT_IMAGE : TALLY_INPUT_FEATURES;
+    s->features =
+        shape ? s->shape[0] * s->shape[1] * s->shape[2]
+              : (size_t)json_integer_value(json_object_get(m->schema, "features"));
+    m->classes = json_incref(json_object_get(m->schema, "classes"));
+    s->classes = json_array_size(m->classes);
+}
+
+static tally_status read_schema(tally_inference *m)
+{
+    const bool is_table = json_object_get(m->schema, "columns") != NULL;
+
+    if (!is_table && !json_object_get(m->schema, "tokens")) {
+        read_numbers(m);
+        return TALLY_OK;
     }
+    char *text = json_dumps(m->schema, JSON_COMPACT);
+    if (!text) return TALLY_FAIL(MEMORY, "no memory for a schema");
+    tally_status status = is_table ? read_table(m, text) : read_text(m, text);
+    free(text);
+    return status;
 }
+
+/* ---- the two steps ---- */
+
+static tally_status read_options(tally_inference *m, const tally_inference_origin *o)
+{
+    const char *path = o->like ? o->like : o->path;
+
+    if (o->model && o->data && tally_description_is_embedded(path))
+        TALLY_TRY(tally_description_find(&m->description, path));
+    else
+        TALLY_TRY(tally_description_read(&m->description, path));
+    if (!m->description) {
+        TALLY_TRY(tally_run_set(&m->run, "model", o->model));
+        return tally_run_set(&m->run, "data", o->data);
+    }
+    m->schema = json_incref(json_object_get(m->description, "schema"));
+    json_object_del(m->description, "schema");
+    return tally_config_read(&m->run, path, m->description, NULL);
+}
+
+tally_status tally_inference_describe(tally_inference **model,
+                                      const tally_inference_origin *origin)
+{
+    tally_inference *m = *model = calloc(1, sizeof *m);
+
+    if (m) m->path = strdup(origin->path);
+    if (!m || !m->path) return TALLY_FAIL(MEMORY, "no memory for %s", origin->path);
+    m->source.ops = &sizes_only;
+    TALLY_TRY(read_options(m, origin));
+    TALLY_TRY(tally_config_resolve(&m->run));
+    TALLY_TRY(tally_output_heads_check(m->run.options->trainer));
+    return m->schema ? read_schema(m) : TALLY_OK;
+}
+
+tally_status tally_inference_load(tally_inference *m, const tally_source *s)
+{
+    const tally_config *o = m->run.options;
+    tally_objective *net = &m->logits.net;
+
+    m->source = (tally_source){
+        .ops = &sizes_only,
+        .features = s->features,
+        .classes = s->classes,
+        .shape = {s->shape[0], s->shape[1], s->shape[2]},
+        .labels = s->labels
+    };
+    TALLY_TRY(tally_output_heads_find(&m->heads, o->trainer, &m->source));
+    TALLY_TRY(tally_logits_open(&m->logits, o->compute, o->model, &m->heads.source));
+    m->weights =
+        (tally_checkpoint){.layout = &net->layout,
+                           .w = tally_allocate(net->layout.length, sizeof(tally_real)),
+                           .kept = &net->kept,
+                           .buffers = net->buffers};
+    if (!m->weights.w) return TALLY_FAIL(MEMORY, "no memory for the weights");
+    return tally_weights_read(m->path, net, &m->weights, m->warning, sizeof m->warning);
+}
+
+/* ---- the public functions ---- */
 
 /* Runs of the first release have no schema; their data, read as it was then, may have one. */
-static tally_status open_data(export_saved *s)
+static tally_status load_for_data(tally_inference *m, const tally_source *data)
 {
-    TALLY_TRY(tally_source_open_as(&s->source, s->run.options->data, ""));
-    if (!s->source.schema || !*s->source.schema) return TALLY_OK;
-    s->schema = json_loads(s->source.schema, 0, NULL);
-    if (!s->schema) return TALLY_FAIL(MEMORY, "no memory for a schema");
-    tally_source_close(&s->source);
-    s->source = (tally_source){.ops = &sizes};
-    return TALLY_OK;
+    if (!data->schema || !*data->schema) return tally_inference_load(m, data);
+    m->schema = json_loads(data->schema, 0, NULL);
+    if (!m->schema) return TALLY_FAIL(MEMORY, "no memory for a schema");
+    TALLY_TRY(read_schema(m));
+    return tally_inference_load(m, &m->source);
 }
 
-static tally_status read_sizes(export_saved *s)
+static tally_status load(tally_inference *m)
 {
-    if (!s->schema) TALLY_TRY(open_data(s));
-    if (!s->schema) return TALLY_OK;
-    if (json_object_get(s->schema, "columns")) return read_table(s);
-    if (json_object_get(s->schema, "tokens")) return read_text(s);
-    if (json_object_get(s->schema, "picture")) {
-        read_pictures(s);
-    } else {
-        s->samples = EXPORT_SPARSE;
-        s->source.features =
-            (size_t)json_integer_value(json_object_get(s->schema, "features"));
-    }
-    s->classes = json_incref(json_object_get(s->schema, "classes"));
-    s->source.classes = json_array_size(s->classes);
-    return TALLY_OK;
+    tally_source data = {0};
+
+    if (m->schema) return tally_inference_load(m, &m->source);
+    TALLY_TRY(tally_source_open_as(&data, m->run.options->data, ""));
+    tally_status status = load_for_data(m, &data);
+    tally_source_close(&data);
+    return status;
 }
 
-/* ---- all of it ---- */
-
-static tally_status read_description(export_saved *s, const char *path)
+tally_status tally_inference_open(tally_inference **model, const char *path,
+                                  const char *like)
 {
-    TALLY_TRY(tally_description_read(&s->description, path));
-    s->schema = json_incref(json_object_get(s->description, "schema"));
-    json_object_del(s->description, "schema");
-    TALLY_TRY(tally_config_read(&s->run, path, s->description, NULL));
-    TALLY_TRY(tally_config_resolve(&s->run));
-    return tally_output_heads_check(s->run.options->trainer);
+    tally_status status = tally_inference_describe(
+        model, &(tally_inference_origin){.path = path, .like = like});
+
+    if (!status) status = load(*model);
+    if (!status) status = tally_inference_fill_info(*model);
+    if (!status) return TALLY_OK;
+    tally_inference_close(*model);
+    *model = NULL;
+    return status;
 }
 
-tally_status export_saved_open(export_saved *s, const char *path, char *why,
-                               size_t most)
+void tally_inference_close(tally_inference *model)
 {
-    TALLY_TRY(read_description(s, path));
-    s->source.ops = &sizes;
-    TALLY_TRY(read_sizes(s));
-    const tally_config *o = s->run.options;
-    tally_objective *f = &s->model;
-
-    TALLY_TRY(tally_output_heads_find(&s->heads, o->trainer, &s->source));
-    TALLY_TRY(tally_answers_open(f, o->compute, o->model, &s->heads.source, 1));
-    tally_real *w = tally_allocate(f->layout.length, sizeof *w);
-    if (!w) return TALLY_FAIL(MEMORY, "no memory for the model");
-    s->what = (tally_checkpoint){
-        .layout = &f->layout, .w = w, .kept = &f->kept, .buffers = f->buffers};
-    return tally_weights_read(path, f, &s->what, why, most);
+    if (!model) return;
+    free(model->name_text);
+    free(model->names);
+    free(model->columns);
+    free(model->encoding);
+    free(model->weights.w);
+    tally_logits_close(&model->logits);
+    tally_tokens_close(&model->tokens);
+    tally_schema_close(&model->table);
+    tally_config_close(&model->run);
+    json_decref(model->classes);
+    json_decref(model->schema);
+    json_decref(model->description);
+    free(model->path);
+    free(model);
 }
 
-void export_saved_close(export_saved *s)
+const char *tally_inference_warning(const tally_inference *model)
 {
-    free(s->what.w);
-    tally_objective_close(&s->model);
-    if (s->source.ops != &sizes) tally_source_close(&s->source);
-    tally_schema_close(&s->table);
-    tally_config_close(&s->run);
-    json_decref(s->classes);
-    json_decref(s->schema);
-    json_decref(s->description);
-    *s = (export_saved){0};
+    return model->warning;
 }

@@ -1,43 +1,90 @@
-/* inference.h — a model that was trained, open without its data. */
+/* inference.h — the inside of a tally_inference: a trained model without its data. */
 
 #ifndef TALLY_TOOLS_INFERENCE_INFERENCE_H
 #define TALLY_TOOLS_INFERENCE_INFERENCE_H
 
+#include "tally/inference.h"
 #include "tally/run.h"
 
 #include "data/schema.h"
+#include "data/text/tokens.h"
+#include "model/logits.h"
 #include "run/checkpoint/folder.h"
 #include "tools/inference/outputs.h"
 
 #include <jansson.h>
 
-/* What the samples of a run were, by which `tally predict` reads others. */
-typedef enum export_samples {
-    EXPORT_NUMBERS,  /* features of any source that keeps no schema, as they are */
-    EXPORT_TABLE,    /* columns, of which `table` tells */
-    EXPORT_PICTURES, /* a number a pixel */
-    EXPORT_SPARSE,   /* numbered features */
-    EXPORT_TEXT      /* tokens */
-} export_samples;
+typedef enum tally_input_kind {
+    TALLY_INPUT_FEATURES, /* LIBSVM, and any source without a schema */
+    TALLY_INPUT_TABLE,
+    TALLY_INPUT_IMAGE,
+    TALLY_INPUT_TEXT
+} tally_input_kind;
 
-/* All owned. */
-typedef struct export_saved {
-    json_t *description; /* of the run; without its schema */
-    json_t *schema;      /* NULL: the data has none */
-    json_t *classes;     /* their names; NULL: a number is predicted, or a token */
-    export_samples samples;
-    tally_schema table;
-    tally_run run;            /* its options alone */
-    tally_source source;      /* its sizes alone */
-    tally_output_heads heads; /* what the outputs of the model stand for */
-    tally_objective model;    /* opened on them */
-    tally_checkpoint what;    /* the weights, and the step that they are of */
-} export_saved;
+/* How one input value becomes features: a number x becomes (x - from) / by, the index of a
+ * category becomes a one-hot vector. */
+typedef struct tally_input_encoding {
+    double from, by;
+    double missing;                 /* replaces NaN; NaN: missing values are refused */
+    const tally_labels *categories; /* borrowed; NULL: a number */
+} tally_input_encoding;
 
-/* s <- what is below path, as tally_weights_read has it; why too.  s is zeroed before, stays
- * where it is, and is closed also after a failure. */
-tally_status export_saved_open(export_saved *s, const char *path, char *why,
-                               size_t most);
-void export_saved_close(export_saved *s);
+/* Everything is owned. */
+struct tally_inference {
+    char *path;
+    json_t
+        *description; /* of the run, without its schema; NULL: a file of weights only */
+    json_t *schema;   /* NULL: the data has none */
+    json_t *classes;  /* as in the schema; NULL: regression, text, or no schema */
+    tally_input_kind kind;
+    tally_schema table;       /* of TALLY_INPUT_TABLE */
+    tally_tokens tokens;      /* of TALLY_INPUT_TEXT */
+    tally_run run;            /* only its options */
+    tally_source source;      /* only its sizes */
+    tally_output_heads heads; /* what the network's outputs mean */
+    tally_logits logits;      /* the network */
+    tally_checkpoint weights;
+    char warning[512];
+
+    /* Filled by tally_inference_open only. */
+    tally_inference_info info;
+    tally_input_encoding *encoding; /* one per input value; NULL: values are features */
+    tally_inference_column *columns; /* of info */
+    const char **names;              /* of info: the classes, then all categories */
+    char *name_text;                 /* what they point into */
+};
+
+/* Where the weights are, and where the description of their model is. */
+typedef struct tally_inference_origin {
+    const char *path;
+    const char *like;         /* NULL: path describes itself */
+    const char *model, *data; /* specs, for weights that nothing describes; or NULL */
+} tally_inference_origin;
+
+/* The two steps of tally_inference_open, for a caller that has its own source.  The first
+ * reads the options and the schema; *model must be closed also after a failure.  The second
+ * builds the network for the sizes of s and reads the weights. */
+tally_status tally_inference_describe(tally_inference **model,
+                                      const tally_inference_origin *origin);
+tally_status tally_inference_load(tally_inference *m, const tally_source *s);
+
+/* ---- info.c ---- */
+
+/* Fills m->info and m->encoding of a loaded model.  Returns TALLY_MEMORY. */
+tally_status tally_inference_fill_info(tally_inference *m);
+
+/* TALLY_UNSUPPORTED when the run normalized its inputs and did not record how. */
+tally_status tally_inference_check_encoding(const tally_inference *m);
+
+/* ---- predict.c ---- */
+
+/* TALLY_OPTION when the outputs of the model are not predictions. */
+tally_status tally_inference_check_predicts(const tally_inference *m);
+
+/* tally_inference_predict for features as a source gives them: encoded and normalized.
+ * best, unless NULL, <- the class with the largest output, for each label of each sample. */
+tally_status tally_inference_predict_features(tally_inference *m, const tally_real *x,
+                                              size_t count, tally_real *y,
+                                              size_t *best);
 
 #endif

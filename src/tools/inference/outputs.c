@@ -1,4 +1,4 @@
-/* outputs.c — what the outputs of a trained network stand for.
+/* outputs.c — what the outputs of a trained network mean.
  *
  * Most trainers build the model on the classes of the data.  Trainer multitask builds it
  * on one head for each task, and trainer meta on `ways` classes.  Commands that open a
@@ -11,7 +11,6 @@
 #include "tools/inference/outputs.h"
 
 #include "base/option.h"
-#include "run/predictions.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -71,13 +70,35 @@ tally_status tally_output_heads_find(tally_output_heads *h, const char *trainer,
     return status;
 }
 
+/* Cross entropy trains logits, so softmax gives probabilities.  Least squares estimates the
+ * probabilities themselves, and they are clipped to [0, 1]. */
+size_t tally_probabilities(const char *loss, tally_real *z, size_t classes)
+{
+    const bool squared = strncmp(loss, "squared", 7) == 0;
+    size_t best = 0;
+    double sum = 0;
+
+    for (size_t i = 1; i < classes; i++)
+        if (z[i] > z[best]) best = i;
+    const double largest = (double)z[best];
+    for (size_t i = 0; i < classes; i++) {
+        double x = (double)z[i];
+
+        z[i] = (tally_real)(squared ? fmin(fmax(x, 0), 1) : exp(x - largest));
+        sum += (double)z[i];
+    }
+    for (size_t i = 0; i < classes && !squared; i++)
+        z[i] = (tally_real)((double)z[i] / sum);
+    return best;
+}
+
 size_t tally_output_heads_decode(const tally_output_heads *h, const char *loss,
                                  tally_real *z, size_t classes, tally_real *p)
 {
     const double least = 1e-30; /* keeps the logarithm finite */
 
     for (size_t k = 0; k < h->count; k++)
-        tally_answers_weigh(loss, z + k * h->classes, h->classes);
+        tally_probabilities(loss, z + k * h->classes, h->classes);
     for (size_t c = 0; c < classes; c++) {
         double sum = 0;
 
@@ -88,5 +109,5 @@ size_t tally_output_heads_decode(const tally_output_heads *h, const char *loss,
         }
         p[c] = (tally_real)sum;
     }
-    return tally_answers_weigh("cross_entropy", p, classes);
+    return tally_probabilities("cross_entropy", p, classes);
 }

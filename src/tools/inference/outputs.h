@@ -1,4 +1,4 @@
-/* outputs.h — what the outputs of a trained network stand for. */
+/* outputs.h — what the outputs of a trained network mean. */
 
 #ifndef TALLY_TOOLS_INFERENCE_OUTPUTS_H
 #define TALLY_TOOLS_INFERENCE_OUTPUTS_H
@@ -26,6 +26,10 @@ tally_status tally_output_heads_check(const char *trainer);
 /* h <- the heads of a network that `trainer` has trained on data like s.  Local. */
 tally_status tally_output_heads_find(tally_output_heads *h, const char *trainer,
                                      const tally_source *s);
+
+/* Turns the outputs z[0..classes) of one sample into probabilities, according to the loss
+ * that the model was trained with.  Returns the class with the largest output. */
+size_t tally_probabilities(const char *loss, tally_real *z, size_t classes);
 
 /* Of TALLY_HEADS_TASKS: p[0..classes) <- the probability of each class of the data, from
  * the outputs z of one sample, which are overwritten.  Returns the most probable class. */

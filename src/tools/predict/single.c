@@ -25,9 +25,13 @@ static tally_status name_classes(predict_rows *r, const char *schema,
 
     json_decref(own);
     if (!words) words = count_up(r->source.classes);
-    json_t *json = json_pack("{s:{s:s, s:o}, s:[{s:s, s:i, s:i, s:i}]}", "label",
-                             "name", "", "words", words, "columns", "name", column,
-                             "from", 0, "by", 1, "empty", 0);
+    json_t *label =
+        json_pack("{s:s, s:i, s:i, s:i}", "name", "", "from", 0, "by", 1, "empty", 0);
+    if (r->source.classes > 1)
+        json_object_set(label, "words", words); /* else regression */
+    json_decref(words);
+    json_t *json = json_pack("{s:o, s:[{s:s, s:i, s:i, s:i}]}", "label", label,
+                             "columns", "name", column, "from", 0, "by", 1, "empty", 0);
     char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
     json_decref(json);
     if (!text) return TALLY_FAIL(MEMORY, "no memory for the classes");

@@ -1,0 +1,28 @@
+/* logits.h — the forward pass of a network in evaluation mode, without a loss. */
+
+#ifndef TALLY_MODEL_LOGITS_H
+#define TALLY_MODEL_LOGITS_H
+
+#include "tally/model.h"
+#include "tally/precision.h"
+
+typedef struct tally_logits {
+    tally_objective net; /* has the layers, the layout and the buffers */
+    tally_precision precision;
+    tally_graph *graph; /* owned, as is the plan; NULL before the first pass */
+    tally_graph_plan *plan;
+    size_t capacity; /* samples that the plan has memory for */
+} tally_logits;
+
+/* Builds `model` for the sizes of s, which is borrowed.  l is zeroed before, does not move,
+ * and must be closed also after a failure.  Fails as tally_net_open_in does. */
+tally_status tally_logits_open(tally_logits *l, const char *precision,
+                               const char *model, const tally_source *s);
+void tally_logits_close(tally_logits *l);
+
+/* z <- the output of the last layer for `count` samples x, with weights w and the buffers
+ * of l->net.  Activation memory grows with the largest count, up to a limit. */
+tally_status tally_logits_compute(tally_logits *l, const tally_real *w,
+                                  const tally_real *x, size_t count, tally_real *z);
+
+#endif

@@ -1,0 +1,256 @@
+"""Trained models in Python: tally.load(path), then predict, generate or export."""
+
+from __future__ import annotations
+
+import ctypes
+import operator
+import os
+import threading
+import warnings
+import weakref
+from collections.abc import Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from typing import Any
+
+import numpy as np
+
+from tally._library import LIBRARY, REAL, TOKEN_CALLBACK
+
+_NAMES = ctypes.POINTER(ctypes.c_char_p)
+_BATCH = 1024  # samples that are converted to float64 at a time
+_KV_CACHE = {None: 0, True: 1, False: 2}  # tally_kv_cache_use
+
+
+# The structures of tally/inference.h.
+class _Array(ctypes.Structure):
+    _fields_ = (("name", ctypes.c_char_p), ("dimensions", ctypes.c_size_t),
+                ("shape", ctypes.c_size_t * 3), ("size", ctypes.c_size_t))
+
+
+class _Column(ctypes.Structure):
+    _fields_ = (("name", ctypes.c_char_p), ("category_count", ctypes.c_size_t), ("categories", _NAMES))
+
+
+class _Info(ctypes.Structure):
+    _fields_ = (("input", _Array), ("output", _Array), ("class_count", ctypes.c_size_t), ("classes", _NAMES),
+                ("column_count", ctypes.c_size_t), ("columns", ctypes.POINTER(_Column)),
+                ("parameters", ctypes.c_uint64), ("step", ctypes.c_uint64))
+
+
+class _Generation(ctypes.Structure):
+    _fields_ = (("prompt", ctypes.c_char_p), ("tokens", ctypes.c_uint64), ("temperature", ctypes.c_double),
+                ("top_k", ctypes.c_uint64), ("seed", ctypes.c_uint64), ("kv_cache", ctypes.c_int))
+
+
+def _decode(text: bytes) -> str:
+    return text.decode("utf-8", "replace")
+
+
+def _c_string(name: str, text: bytes) -> bytes:
+    if b"\0" in text:
+        raise ValueError(f"{name} contains a NUL character")
+    return text
+
+
+def _unsigned(name: str, value: int) -> int:
+    if not 0 <= operator.index(value) < 2 ** 64:
+        raise ValueError(f"{name}={value} is not in [0, 2^64)")
+    return value
+
+
+def _is_missing(cell: object) -> bool:
+    return (cell is None or type(cell).__name__ == "NAType"  # pandas.NA
+            or (isinstance(cell, (float, np.floating)) and bool(np.isnan(cell))))
+
+
+def _is_number(text: str) -> bool:
+    try:
+        float(text)
+    except ValueError:
+        return False
+    return True
+
+
+class Model:
+    """A trained model; `tally.load` opens one.  Threads may share it: their calls take turns.
+
+    input_name, output_name     as in an ONNX export: "pixels", "columns", "features" or "tokens";
+                                "probabilities" or "prediction"
+    input_shape, output_shape   of one sample
+    classes                     class names, or the vocabulary; empty for regression
+    columns                     names of the input columns of a table, in order
+    categories                  for each of them its categories; empty for a numeric column
+    parameters, step            the number of weights, and the step at which they were saved
+    """
+
+    def __init__(self, path: str | os.PathLike[str], like: str | os.PathLike[str] | None = None) -> None:
+        self._handle = ctypes.c_void_p()
+        self._lock = threading.Lock()
+        LIBRARY.tally_inference_open(ctypes.byref(self._handle), _c_string("path", os.fsencode(path)),
+                                     None if like is None else _c_string("like", os.fsencode(like)))
+        self._finalizer = weakref.finalize(self, LIBRARY.tally_inference_close, self._handle)
+        self._finalizer.atexit = False  # a daemon thread may still be using the model
+        info = _Info.from_address(LIBRARY.tally_inference_get_info(self._handle))
+        columns = info.columns[:info.column_count]
+        self.input_name, self.output_name = _decode(info.input.name), _decode(info.output.name)
+        self.input_shape: tuple[int, ...] = tuple(info.input.shape[:info.input.dimensions])
+        self.output_shape: tuple[int, ...] = tuple(info.output.shape[:info.output.dimensions])
+        self.classes = [_decode(name) for name in info.classes[:info.class_count]]
+        self.columns = [_decode(c.name) for c in columns]
+        self.categories = [[_decode(name) for name in c.categories[:c.category_count]] for c in columns]
+        self.parameters: int = info.parameters
+        self.step: int = info.step
+        self._warn(stacklevel=4)
+
+    def predict(self, samples: Any) -> np.ndarray:
+        """Probabilities, or targets in their unit, of shape (len(samples), *output_shape).
+
+        `samples` has shape (count, *input_shape) and holds raw values: they are normalized as in training.
+        Images of one channel may also be (count, height, width).  A table may also be a list of rows, a dict
+        of columns or a DataFrame; its categories are given by value, and None or NaN is a missing value.
+        """
+        with self._use() as handle:
+            x = self._encode_table(samples) if self.columns else self._check_array(samples)
+            y = np.empty((len(x), *self.output_shape), REAL)
+            step = max(len(x), 1) if x.dtype == np.float64 else _BATCH
+            for first in range(0, len(x), step):
+                batch = np.ascontiguousarray(x[first:first + step], np.float64)
+                LIBRARY.tally_inference_predict(handle, batch.ctypes.data, len(batch), y[first:].ctypes.data)
+        return y
+
+    def generate(self, prompt: str = "", *, tokens: int = 500, temperature: float = 0.8, top_k: int = 0,
+                 seed: int = 1, kv_cache: bool | None = None) -> str:
+        """The `tokens` tokens that follow the prompt, without the prompt, as `tally generate` samples them.
+
+        Temperature 0 is greedy decoding; top_k=0 samples from all tokens.  kv_cache=None uses the KV cache
+        if the model supports it.
+        """
+        if not isinstance(prompt, str):
+            raise TypeError(f"the prompt is of type {type(prompt).__name__}; expected str")
+        if kv_cache not in _KV_CACHE:
+            raise ValueError(f"kv_cache={kv_cache!r} is not one of None, True, False")
+        options = _Generation(_c_string("the prompt", prompt.encode()), _unsigned("tokens", tokens), temperature,
+                              _unsigned("top_k", top_k), _unsigned("seed", seed), _KV_CACHE[kv_cache])
+        text, stop = bytearray(), threading.Event()
+
+        def emit(_: object, address: int, size: int) -> bool:
+            text.extend(ctypes.string_at(address, size))
+            return not stop.is_set()
+
+        def run() -> None:
+            with self._use() as handle:
+                LIBRARY.tally_inference_generate(handle, ctypes.byref(options), TOKEN_CALLBACK(emit), None)
+
+        # ctypes drops an exception that is raised in a callback, so KeyboardInterrupt must arrive elsewhere.
+        with ThreadPoolExecutor(1) as pool:
+            try:
+                pool.submit(run).result()
+            finally:
+                stop.set()
+        return _decode(bytes(text))
+
+    def export(self, path: str | os.PathLike[str], names: str | None = None) -> None:
+        """Writes the model to a .onnx file, or its weights to a .safetensors file, whose tensor names are
+        those of "torch" (the default) or "tally"."""
+        with self._use() as handle:
+            LIBRARY.tally_inference_export(handle, _c_string("path", os.fsencode(path)),
+                                           None if names is None else _c_string("names", names.encode()))
+            self._warn(stacklevel=3)
+
+    def close(self) -> None:
+        """Frees the model now; garbage collection also does."""
+        with self._lock:
+            self._finalizer()
+
+    def __enter__(self) -> Model:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __reduce__(self) -> Any:
+        raise TypeError("a tally.Model cannot be copied or pickled; call tally.load again")
+
+    @contextmanager
+    def _use(self) -> Iterator[ctypes.c_void_p]:
+        with self._lock:
+            if not self._finalizer.alive:
+                raise ValueError("the model is closed")
+            yield self._handle
+
+    def _warn(self, stacklevel: int) -> None:
+        if message := LIBRARY.tally_inference_warning(self._handle):
+            warnings.warn(_decode(message), stacklevel=stacklevel)
+
+    def _shape_error(self, shape: tuple[int, ...]) -> ValueError:
+        hint = ""
+        if shape == self.input_shape:
+            hint = "; pass one sample as [sample]"
+        elif len(shape) == 4 and (shape[3], *shape[1:3]) == self.input_shape:
+            hint = "; channels come first: samples.transpose(0, 3, 1, 2)"
+        return ValueError(f"the samples have shape {shape}; expected {self.input_name} of shape "
+                          f"(count, {', '.join(map(str, self.input_shape))}){hint}")
+
+    def _check_array(self, samples: Any) -> np.ndarray:
+        x = np.asarray(samples)
+        if x.dtype.kind not in "biuf":
+            raise TypeError(f"the samples have dtype {x.dtype}; expected integers or floating-point numbers")
+        is_grey = len(self.input_shape) == 3 and (1, *x.shape[1:]) == self.input_shape
+        if x.shape[1:] != self.input_shape and not is_grey:
+            raise self._shape_error(x.shape)
+        if x.dtype.kind == "f" and not np.isfinite(x).all():
+            raise ValueError(f"sample {np.argwhere(~np.isfinite(x))[0, 0]} has a value that is not finite")
+        return x
+
+    def _split_columns(self, samples: Any) -> list[np.ndarray]:
+        if (isinstance(samples, Mapping) or hasattr(samples, "columns")) and all(self.columns):
+            if absent := [name for name in self.columns if name not in samples]:
+                raise ValueError(f"the samples lack the columns {absent}")
+            columns = [np.asarray(samples[name], object) for name in self.columns]
+            if any(c.ndim != 1 or c.shape != columns[0].shape for c in columns):
+                raise ValueError(f"the columns have shapes {[c.shape for c in columns]}; expected equal lengths")
+            return columns
+        x = samples if isinstance(samples, np.ndarray) else np.asarray(samples, object)
+        if x.shape[1:] != self.input_shape:
+            raise self._shape_error(x.shape)
+        return list(x.T)
+
+    def _encode_table(self, samples: Any) -> np.ndarray:
+        encoded = []
+        for index, cells in enumerate(self._split_columns(samples)):
+            encode = self._encode_categories if self.categories[index] else self._encode_numbers
+            encoded.append(encode(index, cells))
+        return np.stack(encoded, axis=1)
+
+    def _encode_numbers(self, index: int, cells: np.ndarray) -> np.ndarray:
+        name = self.columns[index] or index
+        if cells.dtype.kind in "biuf":
+            return cells.astype(np.float64)
+        if cells.dtype.kind not in "OU":
+            raise TypeError(f"column {name} has dtype {cells.dtype}; expected numbers")
+        try:
+            return np.array([np.nan if _is_missing(cell) else float(cell) for cell in cells])
+        except (TypeError, ValueError) as error:
+            raise TypeError(f"column {name} is numeric: {error}") from None
+
+    def _encode_categories(self, index: int, cells: np.ndarray) -> np.ndarray:
+        name, categories = self.columns[index] or index, self.categories[index]
+        takes_numbers = any(map(_is_number, categories))
+        codes: dict[Any, float] = {}
+        for cell in {cell for cell in cells if not _is_missing(cell)}:
+            if not isinstance(cell, (str, bool, np.bool_)) and not takes_numbers:
+                raise TypeError(f"column {name} has the value {cell}; expected a category such as {categories[0]!r}")
+            codes[cell] = LIBRARY.tally_inference_category(self._handle, index, str(cell).encode())
+        if unknown := sorted(str(cell) for cell, code in codes.items() if code < 0):
+            warnings.warn(f"column {name} has categories that training did not see, which count as missing: "
+                          f"{unknown[:5]}", stacklevel=4)
+        return np.array([codes.get(cell, np.nan) for cell in cells], np.float64)
+
+
+def load(path: str | os.PathLike[str], like: str | os.PathLike[str] | None = None) -> Model:
+    """Opens a run folder, a checkpoint or a .safetensors file; it does not start MPI.
+
+    `like` is a run with the same model and data, for a file that holds only weights.
+    """
+    return Model(path, like)

@@ -1,0 +1,165 @@
+/* attention.c — embedding lookup and causal attention as ONNX operators.
+ *
+ * Small runtimes, such as OpenCV's, take only floats as inputs and have no Gather.  So a
+ * lookup multiplies the table by a one-hot vector, which costs as much as the output layer:
+ *
+ *     one_hot(x)[k] = relu(1 - |x - k|),     y = one_hot(x) W */
+
+#include "tools/export/translate.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+/* A constant with the value f(row, column, columns) at each position; rows 0: a vector. */
+static onnx_value tabulate(onnx_graph *g, size_t rows, size_t columns,
+                           float (*f)(size_t row, size_t column, size_t columns))
+{
+    const size_t shape[] = {rows, columns}, count = (rows ? rows : 1) * columns;
+    float *v = calloc(count + 1, sizeof *v);
+    onnx_value table = {""};
+
+    g->constants.failed |= !v;
+    for (size_t i = 0; v && i < count; i++)
+        v[i] = f(i / columns, i % columns, columns);
+    if (v) table = onnx_constant(g, NULL, rows ? 2 : 1, rows ? shape : &columns, v);
+    free(v);
+    return table;
+}
+
+static float one(size_t row, size_t column, size_t columns)
+{
+    (void)row, (void)column, (void)columns;
+    return 1;
+}
+
+static float minus_index(size_t row, size_t column, size_t columns)
+{
+    (void)row, (void)columns;
+    return -(float)column;
+}
+
+bool onnx_write_gather(onnx_translator *t, tally_node *n)
+{
+    const size_t tokens = n->x[1]->shape.size[0];
+    onnx_graph *g = t->out;
+
+    if (!n->shape.set) return false;
+    onnx_value x = onnx_get_reshaped(t, n->x[0], 2, (int64_t[]){-1, 1});
+    const onnx_value indices = tabulate(g, 0, tokens, minus_index);
+    x = onnx_affine(g, x, tabulate(g, tokens, 1, one), indices);
+    x = onnx_binary(g, "MatMul", onnx_is_zero(g, x), onnx_get(t, n->x[1], ONNX_PLAIN));
+    return onnx_set(t, n, x, ONNX_MATRIX);
+}
+
+/* ---- attention ---- */
+
+typedef struct heads {
+    size_t positions, count, width; /* width: of one head */
+    const tally_node *rotary;       /* the rotation of queries and keys; NULL: none */
+} heads;
+
+/* The cosines (half 0) or sines (half 1) of the rotary angles, for both halves of a head at
+ * each position.  They are what the operation itself makes of the pairs (1, 0). */
+static onnx_value rotary_table(onnx_translator *t, const heads *h, size_t half)
+{
+    const size_t pairs = h->width / 2, all = h->positions * h->width;
+    tally_rotate_options one_head = *(const tally_rotate_options *)h->rotary->options;
+    tally_graph *g = t->g;
+    tally_node *x = tally_spread(g, tally_constant(g, 1),
+                                 tally_shape_of(2, (size_t[]){h->positions, pairs}));
+
+    one_head.count = h->width;
+    x = tally_pad(g, x, 1, 0, h->width);
+    x = tally_slice(g, tally_apply(g, &tally_op_rotate, &one_head, 1, &x), 1,
+                    half * pairs, pairs);
+    x = tally_add(g, tally_pad(g, x, 1, 0, h->width),
+                  tally_pad(g, x, 1, pairs, h->width));
+    return onnx_get(t, tally_reshape(g, x, tally_shape_of(1, &all)), ONNX_PLAIN);
+}
+
+/* (a, b) -> (-b, a) for the two halves of a head, as a matrix on the right. */
+static float quarter_turn(size_t row, size_t column, size_t width)
+{
+    if (row == column + width / 2) return -1;
+    return column == row + width / 2 ? 1 : 0;
+}
+
+/* x cos + quarter_turn(x) sin.  A head is one row meanwhile, because small runtimes
+ * broadcast only vectors. */
+static onnx_value rotate(onnx_translator *t, const heads *h, onnx_value x)
+{
+    const int64_t positions = (int64_t)h->positions, width = (int64_t)h->width;
+    const int64_t row[] = {-1, positions * width};
+    onnx_graph *g = t->out;
+    onnx_value turned =
+        onnx_binary(g, "MatMul", x, tabulate(g, h->width, h->width, quarter_turn));
+
+    x = onnx_reshape(g, x, 2, row);
+    x = onnx_binary(g, "Mul", x, rotary_table(t, h, 0));
+    turned = onnx_reshape(g, turned, 2, row);
+    turned = onnx_binary(g, "Mul", turned, rotary_table(t, h, 1));
+    return onnx_reshape(g, onnx_binary(g, "Add", x, turned), 4,
+                        (int64_t[]){-1, (int64_t)h->count, positions, width});
+}
+
+enum { QUERIES, KEYS, VALUES };
+
+/* One part of qkv as batch × heads × positions × width.  The queries are scaled, which is
+ * cheaper than scaling the scores. */
+static onnx_value split(onnx_translator *t, const heads *h, onnx_value qkv, size_t part)
+{
+    const size_t width = h->count * h->width;
+    onnx_graph *g = t->out;
+    onnx_value x = onnx_slice(g, qkv, 1, part * width, width);
+
+    if (part == QUERIES)
+        x = onnx_binary(g, "Mul", x, onnx_scalar(g, 1 / sqrt((double)h->width)));
+    x = onnx_reshape(
+        g, x, 4,
+        (int64_t[]){-1, (int64_t)h->positions, (int64_t)h->count, (int64_t)h->width});
+    x = onnx_permute(g, x, 4, (int64_t[]){0, 2, 1, 3});
+    return h->rotary && part != VALUES ? rotate(t, h, x) : x;
+}
+
+/* 0 on and below the diagonal; exp(-1e9) is 0. */
+static onnx_value causal_mask(onnx_translator *t, size_t positions)
+{
+    tally_node *zeros =
+        tally_spread(t->g, tally_constant(t->g, 0),
+                     tally_shape_of(2, (size_t[]){positions, positions}));
+
+    return onnx_get(t, tally_apply(t->g, &tally_op_lower, &(double){-1e9}, 1, &zeros),
+                    ONNX_PLAIN);
+}
+
+/* Whether a node rotates all queries and keys, and nothing else. */
+static bool is_rotary(const tally_node *n, const heads *h)
+{
+    const tally_rotate_options *o = n->options;
+
+    return tally_node_is(n, &tally_op_rotate) && o->head == h->width &&
+           o->count == 2 * h->count * h->width;
+}
+
+bool onnx_write_attend(onnx_translator *t, tally_node *n)
+{
+    const onnx_attribute last_axis[] = {onnx_int("axis", 3), {0}};
+    const size_t width = n->shape.size[2], count = n[1].shape.size[2];
+    heads h = {.positions = n->shape.size[1], .count = count, .width = width / count};
+    onnx_graph *g = t->out;
+
+    if (n->operands != 1 || n->x[0]->shape.size[2] != 3 * width) return false;
+    if (is_rotary(n->x[0], &h)) h.rotary = n->x[0];
+    const onnx_value qkv =
+        onnx_get(t, h.rotary ? h.rotary->x[0] : n->x[0], ONNX_MATRIX);
+    const onnx_value q = split(t, &h, qkv, QUERIES), k = split(t, &h, qkv, KEYS),
+                     v = split(t, &h, qkv, VALUES);
+    onnx_value y =
+        onnx_binary(g, "MatMul", q, onnx_permute(g, k, 4, (int64_t[]){0, 1, 3, 2}));
+
+    y = onnx_binary(g, "Add", y, causal_mask(t, h.positions));
+    y = onnx_binary(g, "MatMul", onnx_apply(g, "Softmax", 1, &y, last_axis), v);
+    y = onnx_permute(g, y, 4, (int64_t[]){0, 2, 1, 3});
+    return onnx_set(t, n, onnx_reshape(g, y, 2, (int64_t[]){-1, (int64_t)width}),
+                    ONNX_MATRIX);
+}

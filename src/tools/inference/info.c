@@ -1,0 +1,185 @@
+/* info.c — the inputs and outputs of a trained model: shapes, names and normalization. */
+
+#include "run/evaluation.h"
+#include "tools/inference/inference.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- normalization ---- */
+
+/* Value i of an array, or the one number that holds for all features. */
+static double number_at(const json_t *json, size_t i, double otherwise)
+{
+    const json_t *x = json_is_array(json) ? json_array_get(json, i) : json;
+
+    return x ? json_number_value(x) : otherwise;
+}
+
+static tally_status encode_numbers(tally_inference *m)
+{
+    const json_t *from = json_object_get(m->schema, "from"),
+                 *by = json_object_get(m->schema, "by"),
+                 *mean = json_object_get(m->schema, "mean");
+    const size_t count = m->source.features;
+
+    if (!by) return TALLY_OK;
+    m->encoding = calloc(count + 1, sizeof *m->encoding);
+    if (!m->encoding) return TALLY_FAIL(MEMORY, "no memory for %zu features", count);
+    for (size_t i = 0; i < count; i++) {
+        tally_input_encoding *e = &m->encoding[i];
+
+        e->by = number_at(by, i, 1);
+        e->from = number_at(from, i, 0) + e->by * number_at(mean, i, 0);
+        e->missing = (double)NAN;
+    }
+    return TALLY_OK;
+}
+
+static tally_status encode_columns(tally_inference *m)
+{
+    size_t used = 0;
+
+    m->encoding = calloc(m->table.count + 1, sizeof *m->encoding);
+    m->columns = calloc(m->table.count + 1, sizeof *m->columns);
+    if (!m->encoding || !m->columns)
+        return TALLY_FAIL(MEMORY, "no memory for %zu columns", m->table.count);
+    for (size_t i = 0; i < m->table.count; i++) {
+        const tally_column *c = &m->table.column[i];
+        const bool numeric = c->kind == TALLY_NUMBER;
+
+        if (c->kind == TALLY_IGNORED) continue;
+        m->encoding[used] = numeric ? (tally_input_encoding){c->from, c->by, c->empty}
+                                    : (tally_input_encoding){0, 1, -1, &c->words};
+        m->columns[used++] =
+            (tally_inference_column){c->name, numeric ? 0 : c->words.count};
+    }
+    m->info.column_count = used;
+    m->info.columns = m->columns;
+    return TALLY_OK;
+}
+
+tally_status tally_inference_check_encoding(const tally_inference *m)
+{
+    if (m->schema || strncmp(m->run.options->data, "libsvm:", 7) != 0) return TALLY_OK;
+    return TALLY_FAIL(
+        UNSUPPORTED,
+        "the run does not record how its %zu features were scaled, so raw "
+        "features cannot be scaled for it: train with scale=none",
+        m->source.features);
+}
+
+/* ---- shapes ---- */
+
+static tally_inference_array vector(const char *name, size_t size)
+{
+    return (tally_inference_array){name, 1, {size}, size};
+}
+
+static tally_inference_array describe_input(const tally_inference *m)
+{
+    const tally_source *s = &m->source;
+    const char *name = m->kind == TALLY_INPUT_IMAGE ? "pixels" : "features";
+
+    if (m->kind == TALLY_INPUT_TABLE) return vector("columns", m->info.column_count);
+    if (m->kind == TALLY_INPUT_TEXT) return vector("tokens", s->features);
+    if (s->shape[0] == 0) return vector(name, s->features);
+    return (tally_inference_array){
+        name, 3, {s->shape[0], s->shape[1], s->shape[2]},
+          s->features
+    };
+}
+
+static tally_inference_array describe_output(const tally_source *s)
+{
+    const char *name = s->classes == 1 ? "prediction" : "probabilities";
+
+    if (s->labels <= 1) return vector(name, s->classes);
+    return (tally_inference_array){
+        name, 2, {s->labels, s->classes},
+          s->labels * s->classes
+    };
+}
+
+/* ---- names ---- */
+
+/* Writes the classes, then the categories of each column, with a NUL after each name.
+ * offset[i] <- where name i begins. */
+static bool print_names(const tally_inference *m, FILE *to, long *offset)
+{
+    const bool is_text = m->kind == TALLY_INPUT_TEXT;
+    json_t *classes = tally_class_names(m->schema, is_text ? 0 : m->info.class_count);
+    bool complete = true;
+
+    for (size_t i = 0; i < m->info.class_count; i++) {
+        const json_t *name = json_array_get(classes, i);
+        tally_passage text = {json_string_value(name), json_string_length(name)};
+
+        if (is_text) text = tally_token_text(&m->tokens, (uint32_t)i);
+        complete = complete && text.at;
+        *offset++ = ftell(to);
+        fprintf(to, "%.*s%c", (int)text.n, text.at ? text.at : "", '\0');
+    }
+    json_decref(classes);
+    for (size_t k = 0; k < m->info.column_count; k++)
+        for (size_t i = 0; i < m->columns[k].category_count; i++) {
+            char name[TALLY_WORD_MOST];
+
+            tally_labels_name(m->encoding[k].categories, i, name);
+            *offset++ = ftell(to);
+            fprintf(to, "%s%c", name, '\0');
+        }
+    return complete && !ferror(to);
+}
+
+static tally_status collect_names(tally_inference *m)
+{
+    size_t count = m->info.class_count, bytes;
+
+    for (size_t k = 0; k < m->info.column_count; k++)
+        count += m->columns[k].category_count;
+    m->names = calloc(count + 1, sizeof *m->names);
+    long *offset = calloc(count + 1, sizeof *offset);
+    FILE *text = m->names && offset ? open_memstream(&m->name_text, &bytes) : NULL;
+    bool complete = text && print_names(m, text, offset);
+
+    if (text && fclose(text) != 0) complete = false;
+    for (size_t i = 0; complete && i < count; i++)
+        m->names[i] = m->name_text + offset[i];
+    free(offset);
+    if (!complete) return TALLY_FAIL(MEMORY, "no memory for %zu names", count);
+    m->info.classes = m->names;
+    for (size_t k = 0, next = m->info.class_count; k < m->info.column_count; k++) {
+        m->columns[k].categories = m->names + next;
+        next += m->columns[k].category_count;
+    }
+    return TALLY_OK;
+}
+
+/* ---- all of it ---- */
+
+tally_status tally_inference_fill_info(tally_inference *m)
+{
+    TALLY_TRY(m->kind == TALLY_INPUT_TABLE ? encode_columns(m) : encode_numbers(m));
+    m->info.input = describe_input(m);
+    m->info.output = describe_output(&m->source);
+    m->info.class_count = m->source.classes > 1 ? m->source.classes : 0;
+    m->info.parameters = m->logits.net.layout.length;
+    m->info.step = m->weights.step;
+    return collect_names(m);
+}
+
+const tally_inference_info *tally_inference_get_info(const tally_inference *model)
+{
+    return &model->info;
+}
+
+int32_t tally_inference_category(const tally_inference *model, size_t column,
+                                 const char *text)
+{
+    if (column >= model->info.column_count || !model->encoding[column].categories)
+        return -1;
+    return tally_labels_find(model->encoding[column].categories, text);
+}

@@ -1,0 +1,138 @@
+/* predict.c — predictions for a batch of samples.
+ *
+ *     raw inputs -> features, as in training -> logits -> probabilities, or the target
+ *
+ * Inputs are doubles, so that a column with a large mean keeps its digits until it is
+ * normalized. */
+
+#include "tools/inference/inference.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { BATCH = 1024 }; /* samples that are encoded at a time */
+
+/* ---- features to predictions ---- */
+
+tally_status tally_inference_check_predicts(const tally_inference *m)
+{
+    if (m->heads.kind != TALLY_HEADS_EPISODES) return TALLY_OK;
+    return TALLY_FAIL(OPTION,
+                      "%s holds meta-learned initial weights for %zu-way tasks, which "
+                      "predict nothing before adaptation: tally eval scores them, and "
+                      "tally train --init-from adapts them to a task",
+                      m->path, m->heads.classes);
+}
+
+static tally_status predict_tasks(tally_inference *m, const tally_real *x, size_t count,
+                                  tally_real *y, size_t *best)
+{
+    const size_t classes = m->source.classes, outputs = m->heads.source.classes;
+    tally_real *z = tally_allocate(count * outputs, sizeof *z);
+
+    if (!z) return TALLY_FAIL(MEMORY, "no memory for the logits of %zu samples", count);
+    tally_status status = tally_logits_compute(&m->logits, m->weights.w, x, count, z);
+    for (size_t i = 0; !status && i < count; i++) {
+        size_t top = tally_output_heads_decode(
+            &m->heads, m->run.options->loss, z + i * outputs, classes, y + i * classes);
+
+        if (best) best[i] = top;
+    }
+    free(z);
+    return status;
+}
+
+tally_status tally_inference_predict_features(tally_inference *m, const tally_real *x,
+                                              size_t count, tally_real *y, size_t *best)
+{
+    const size_t classes = m->source.classes;
+    const size_t labels = m->source.labels ? m->source.labels : 1;
+    const tally_column *target = &m->table.target;
+
+    if (m->heads.kind == TALLY_HEADS_TASKS && labels == 1)
+        return predict_tasks(m, x, count, y, best);
+    TALLY_TRY(tally_logits_compute(&m->logits, m->weights.w, x, count, y));
+    for (size_t i = 0; i < count * labels; i++, y += classes) {
+        size_t top =
+            classes > 1 ? tally_probabilities(m->run.options->loss, y, classes) : 0;
+
+        if (best) best[i] = top;
+        if (classes == 1 && m->kind == TALLY_INPUT_TABLE)
+            *y = (tally_real)((double)*y * target->by + target->from);
+    }
+    return TALLY_OK;
+}
+
+/* ---- raw inputs to features ---- */
+
+static tally_status refuse_value(const tally_inference *m, size_t sample, size_t i,
+                                 double value, const char *expected)
+{
+    if (i < m->info.column_count && *m->columns[i].name)
+        return TALLY_FAIL(FORMAT, "sample %zu has %g in column %s; expected %s", sample,
+                          value, m->columns[i].name, expected);
+    return TALLY_FAIL(FORMAT, "sample %zu has %g at index %zu; expected %s", sample,
+                      value, i, expected);
+}
+
+static bool is_index(double value, size_t count)
+{
+    return value >= -1 && value < (double)count && !(floor(value) < value);
+}
+
+static tally_status encode(const tally_inference *m, size_t sample, const double *x,
+                           tally_real *features)
+{
+    const tally_input_encoding identity = {.by = 1, .missing = (double)NAN};
+
+    for (size_t i = 0; i < m->info.input.size; i++) {
+        const tally_input_encoding *e = m->encoding ? &m->encoding[i] : &identity;
+        const double value = isnan(x[i]) ? e->missing : x[i];
+
+        if (!e->categories) {
+            *features = (tally_real)((value - e->from) / e->by);
+            if (isfinite(*features++)) continue;
+            return refuse_value(m, sample, i, x[i],
+                                "a number that is finite after normalization");
+        }
+        if (!is_index(value, e->categories->count))
+            return refuse_value(m, sample, i, x[i], "the index of a category, or -1");
+        memset(features, 0, e->categories->count * sizeof *features);
+        if (value >= 0) features[(size_t)value] = 1;
+        features += e->categories->count;
+    }
+    return TALLY_OK;
+}
+
+static tally_status predict_batches(tally_inference *m, const double *x, size_t count,
+                                    tally_real *features, tally_real *y)
+{
+    for (size_t first = 0; first < count; first += BATCH) {
+        const size_t n = count - first < BATCH ? count - first : BATCH;
+
+        for (size_t i = 0; i < n; i++)
+            TALLY_TRY(encode(m, first + i, x + (first + i) * m->info.input.size,
+                             features + i * m->source.features));
+        TALLY_TRY(tally_inference_predict_features(
+            m, features, n, y + first * m->info.output.size, NULL));
+    }
+    return TALLY_OK;
+}
+
+tally_status tally_inference_predict(tally_inference *model, const double *x,
+                                     size_t count, tally_real *y)
+{
+    const size_t batch = count < BATCH ? count : BATCH;
+
+    TALLY_TRY(tally_inference_check_predicts(model));
+    TALLY_TRY(tally_inference_check_encoding(model));
+    if (count == 0) return TALLY_OK;
+    tally_real *features =
+        tally_allocate(batch * model->source.features, sizeof *features);
+    if (!features) return TALLY_FAIL(MEMORY, "no memory for %zu samples", batch);
+    tally_status status = predict_batches(model, x, count, features, y);
+    free(features);
+    return status;
+}
