@@ -54,10 +54,12 @@ include(cmake/isa.cmake)
 
 set(mpi src/comm/transport/mpi)
 if(MPI_C_FOUND)
-  set(mpi_sources src/comm/launch.c ${mpi}/library.c ${mpi}/mpi.c ${mpi}/job.c ${mpi}/window.c)
+  set(mpi_sources src/comm/launch.c ${mpi}/library.c ${mpi}/mpi.c ${mpi}/job.c ${mpi}/state.c
+    ${mpi}/window.c)
   list(REMOVE_ITEM sources ${mpi_sources} ${mpi}/no_library.c ${mpi}/no_job.c)
 else()
-  list(REMOVE_ITEM sources ${mpi}/library.c ${mpi}/mpi.c ${mpi}/job.c ${mpi}/window.c)
+  list(REMOVE_ITEM sources ${mpi}/library.c ${mpi}/mpi.c ${mpi}/job.c ${mpi}/state.c
+    ${mpi}/window.c)
 endif()
 
 set(gemm src/kernels/gemm)

@@ -145,12 +145,12 @@ static tally_status duplicate(tally_comm *c, MPI_Comm parent, mpi_state *s)
 /* *skip_finalize: the other ranks may never reach another collective.  There is no
  * timeout if the host program initialised MPI, since only it knows how late its ranks
  * may be. */
-static tally_status run_body(const mpi_options *options, bool owns_mpi, tally_body body,
+static tally_status run_body(tally_comm c, bool owns_mpi, tally_body body,
                              void *context, bool *skip_finalize)
 {
     mpi_state s = {
         .comm = MPI_COMM_NULL, .node = MPI_COMM_NULL, .hides_failures = owns_mpi};
-    tally_comm c = {.ops = &tally_comm_mpi, .options = options};
+    const mpi_options *options = c.options;
     double timeout = owns_mpi ? options->start : 0;
     tally_alarm *a;
 
@@ -173,7 +173,8 @@ static tally_status run_body(const mpi_options *options, bool owns_mpi, tally_bo
 
 /* After a failure that not all ranks know of, or a lost rank, MPI_Finalize could hang.
  * It is skipped then, and the launcher ends the other processes when this one exits. */
-tally_status mpi_launch(const void *options, tally_body body, void *context)
+tally_status mpi_launch(const tally_comm_ops *ops, const void *options, tally_body body,
+                        void *context)
 {
     const mpi_options *o = options;
     bool owns_mpi, skip_finalize = false;
@@ -182,7 +183,9 @@ tally_status mpi_launch(const void *options, tally_body body, void *context)
     tally_alarm *a;
 
     if (!status) status = check_level(level);
-    if (!status) status = run_body(options, owns_mpi, body, context, &skip_finalize);
+    if (!status)
+        status = run_body((tally_comm){.ops = ops, .options = options}, owns_mpi, body,
+                          context, &skip_finalize);
     if (!owns_mpi || skip_finalize) return status;
     set_alarm(&a, o->start, "MPI_Finalize");
     MPI_Finalize();
@@ -247,7 +250,8 @@ static tally_status connect_ranks(tally_comm *c, mpi_state *s, const void *from,
     return status;
 }
 
-tally_status mpi_open(const void *options, const void *from, tally_comm **c)
+tally_status mpi_open(const tally_comm_ops *ops, const void *options, const void *from,
+                      tally_comm **c)
 {
     tally_comm *made = calloc(1, sizeof *made);
     mpi_state *s = calloc(1, sizeof *s);
@@ -260,7 +264,7 @@ tally_status mpi_open(const void *options, const void *from, tally_comm **c)
         return TALLY_FAIL(MEMORY, "no memory for a comm");
     }
     *s = (mpi_state){.comm = MPI_COMM_NULL, .node = MPI_COMM_NULL};
-    *made = (tally_comm){.ops = &tally_comm_mpi, .options = options, .inner = s};
+    *made = (tally_comm){.ops = ops, .options = options, .inner = s};
     status = initialise_for_open(options, from, &owns_mpi);
     if (!status) status = connect_ranks(made, s, from, owns_mpi);
     if (status) {

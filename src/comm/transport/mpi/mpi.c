@@ -57,15 +57,6 @@ static MPI_Comm comm_of(const tally_comm *c)
     return s->comm;
 }
 
-tally_status mpi_failed(int code, const char *what)
-{
-    char text[MPI_MAX_ERROR_STRING] = "";
-    int length;
-
-    MPI_Error_string(code, text, &length);
-    return TALLY_FAIL(NETWORK, "%s failed: %s", what, text);
-}
-
 static tally_status message_failed(int code, const char *verb, int peer, int tag)
 {
     char text[MPI_MAX_ERROR_STRING] = "";
@@ -358,48 +349,6 @@ static int host_of(const tally_comm *c, int rank)
     return s->hosts[rank];
 }
 
-static tally_status gather_hosts(tally_comm *c, seat *s)
-{
-    int leads = c->node_rank == 0, code;
-
-    s->hosts = calloc((size_t)c->size, sizeof *s->hosts);
-    if (!s->hosts) return TALLY_FAIL(MEMORY, "no memory for %d hosts", c->size);
-    c->host = c->rank;
-    code = MPI_Bcast(&c->host, 1, MPI_INT, 0, s->node);
-    if (code == MPI_SUCCESS)
-        code = MPI_Allgather(&c->host, 1, MPI_INT, s->hosts, 1, MPI_INT, s->comm);
-    if (code == MPI_SUCCESS)
-        code = MPI_Allreduce(&leads, &c->nodes, 1, MPI_INT, MPI_SUM, s->comm);
-    return code == MPI_SUCCESS ? TALLY_OK
-                               : mpi_failed(code, "querying the hosts of the ranks");
-}
-
-tally_status mpi_state_open(tally_comm *c, mpi_state *s)
-{
-    int code = MPI_Comm_set_errhandler(s->comm, MPI_ERRORS_RETURN);
-
-    if (code == MPI_SUCCESS) code = MPI_Comm_rank(s->comm, &c->rank);
-    if (code == MPI_SUCCESS) code = MPI_Comm_size(s->comm, &c->size);
-    if (code == MPI_SUCCESS)
-        code = MPI_Comm_split_type(s->comm, MPI_COMM_TYPE_SHARED, c->rank,
-                                   MPI_INFO_NULL, &s->node);
-    if (code == MPI_SUCCESS) code = MPI_Comm_set_errhandler(s->node, MPI_ERRORS_RETURN);
-    if (code == MPI_SUCCESS) code = MPI_Comm_rank(s->node, &c->node_rank);
-    if (code == MPI_SUCCESS) code = MPI_Comm_size(s->node, &c->node_size);
-    if (code != MPI_SUCCESS) return mpi_failed(code, "querying the communicator");
-    c->inner = s;
-    return gather_hosts(c, s);
-}
-
-void mpi_state_close(mpi_state *s)
-{
-    mpi_windows_free(s);
-    free(s->tested);
-    free(s->hosts);
-    if (s->node != MPI_COMM_NULL) MPI_Comm_free(&s->node);
-    if (s->comm != MPI_COMM_NULL) MPI_Comm_free(&s->comm);
-}
-
 static tally_status split(tally_comm *c, int color, int key, tally_comm **sub)
 {
     tally_comm *made = calloc(1, sizeof *made);
@@ -461,13 +410,23 @@ static void abort_all(tally_comm *c, int code)
     MPI_Abort(comm_of(c), code);
 }
 
+static tally_status launch(const void *options, tally_body body, void *context)
+{
+    return mpi_launch(&tally_comm_mpi, options, body, context);
+}
+
+static tally_status open_comm(const void *options, const void *from, tally_comm **c)
+{
+    return mpi_open(&tally_comm_mpi, options, from, c);
+}
+
 const tally_comm_ops tally_comm_mpi = {
     .about = {.name = "mpi",
               .brief = "MPI: one rank per process",
               .paper = "",
               .options = options_table,
               .options_size = sizeof(mpi_options)},
-    .launch = mpi_launch,
+    .launch = launch,
     .isend = isend,
     .irecv = irecv,
     .test = test,
@@ -483,5 +442,5 @@ const tally_comm_ops tally_comm_mpi = {
     .abort = abort_all,
     .now = now,
     .close = close_comm,
-    .open = mpi_open,
+    .open = open_comm,
 };

@@ -1,4 +1,9 @@
-/* mpi.h — shared by the files of the MPI communicator: mpi.c, job.c and window.c. */
+/* mpi.h — shared by the files of the MPI communicator.
+ *
+ *     mpi.c       messages, and the table of operations
+ *     job.c       MPI_Init and MPI_Finalize
+ *     state.c     a communicator's ranks and hosts
+ *     window.c    shared memory within a node */
 
 #ifndef TALLY_COMM_TRANSPORT_MPI_MPI_H
 #define TALLY_COMM_TRANSPORT_MPI_MPI_H
@@ -26,15 +31,24 @@ typedef struct mpi_state {
     bool hides_failures; /* a message to or from a dead process stays pending */
 } mpi_state;
 
-tally_status mpi_failed(int code, const char *what);
+static inline tally_status mpi_failed(int code, const char *what)
+{
+    char text[MPI_MAX_ERROR_STRING] = "";
+    int length;
+
+    MPI_Error_string(code, text, &length);
+    return TALLY_FAIL(NETWORK, "%s failed: %s", what, text);
+}
 
 /* Fills in c from s->comm, and creates s->node.  Collective. */
 tally_status mpi_state_open(tally_comm *c, mpi_state *s);
 void mpi_state_close(mpi_state *s); /* collective */
 
-/* launch and open of tally_comm_mpi. */
-tally_status mpi_launch(const void *options, tally_body body, void *context);
-tally_status mpi_open(const void *options, const void *from, tally_comm **c);
+/* launch and open of the table `ops`. */
+tally_status mpi_launch(const tally_comm_ops *ops, const void *options, tally_body body,
+                        void *context);
+tally_status mpi_open(const tally_comm_ops *ops, const void *options, const void *from,
+                      tally_comm **c);
 
 /* For a communicator from mpi_open; call it before mpi_state_close.  Local. */
 void mpi_close_root(tally_comm *c);

@@ -1,0 +1,48 @@
+/* state.c — the state of an MPI communicator: its ranks, nodes and hosts. */
+
+#include "comm/transport/mpi/mpi.h"
+
+#include <stdlib.h>
+
+/* A host is identified by the lowest rank on it. */
+static tally_status gather_hosts(tally_comm *c, mpi_state *s)
+{
+    int leads = c->node_rank == 0, code;
+
+    s->hosts = calloc((size_t)c->size, sizeof *s->hosts);
+    if (!s->hosts) return TALLY_FAIL(MEMORY, "no memory for %d hosts", c->size);
+    c->host = c->rank;
+    code = MPI_Bcast(&c->host, 1, MPI_INT, 0, s->node);
+    if (code == MPI_SUCCESS)
+        code = MPI_Allgather(&c->host, 1, MPI_INT, s->hosts, 1, MPI_INT, s->comm);
+    if (code == MPI_SUCCESS)
+        code = MPI_Allreduce(&leads, &c->nodes, 1, MPI_INT, MPI_SUM, s->comm);
+    return code == MPI_SUCCESS ? TALLY_OK
+                               : mpi_failed(code, "querying the hosts of the ranks");
+}
+
+tally_status mpi_state_open(tally_comm *c, mpi_state *s)
+{
+    int code = MPI_Comm_set_errhandler(s->comm, MPI_ERRORS_RETURN);
+
+    if (code == MPI_SUCCESS) code = MPI_Comm_rank(s->comm, &c->rank);
+    if (code == MPI_SUCCESS) code = MPI_Comm_size(s->comm, &c->size);
+    if (code == MPI_SUCCESS)
+        code = MPI_Comm_split_type(s->comm, MPI_COMM_TYPE_SHARED, c->rank,
+                                   MPI_INFO_NULL, &s->node);
+    if (code == MPI_SUCCESS) code = MPI_Comm_set_errhandler(s->node, MPI_ERRORS_RETURN);
+    if (code == MPI_SUCCESS) code = MPI_Comm_rank(s->node, &c->node_rank);
+    if (code == MPI_SUCCESS) code = MPI_Comm_size(s->node, &c->node_size);
+    if (code != MPI_SUCCESS) return mpi_failed(code, "querying the communicator");
+    c->inner = s;
+    return gather_hosts(c, s);
+}
+
+void mpi_state_close(mpi_state *s)
+{
+    mpi_windows_free(s);
+    free(s->tested);
+    free(s->hosts);
+    if (s->node != MPI_COMM_NULL) MPI_Comm_free(&s->node);
+    if (s->comm != MPI_COMM_NULL) MPI_Comm_free(&s->comm);
+}
