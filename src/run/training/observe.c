@@ -23,13 +23,6 @@
 #include <math.h>
 #include <stdio.h>
 
-bool tally_observe_due(const tally_run *run, uint64_t every)
-{
-    /* It may have become due inside the steps that the batch schedule merged. */
-    return run->step % (every ? every : run->steps_per_epoch) <
-           (run->joined ? run->joined : 1);
-}
-
 /* If the weights are elsewhere most of the time, only checkpoints compare them. */
 static tally_status compare_replicas(tally_run *run)
 {

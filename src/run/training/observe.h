@@ -10,6 +10,11 @@ tally_status tally_observe_hook(void *context, const step_event *event);
 
 /* Whether something that happens every so many steps (0: once an epoch) is due after this
  * step.  Local. */
-bool tally_observe_due(const tally_run *run, uint64_t every);
+static inline bool tally_observe_due(const tally_run *run, uint64_t every)
+{
+    /* It may have become due inside the steps that the batch schedule merged. */
+    return run->step % (every ? every : run->steps_per_epoch) <
+           (run->joined ? run->joined : 1);
+}
 
 #endif
