@@ -123,7 +123,8 @@ Test(pictures, a_mistake_in_a_file_has_its_line)
     expect_mistake("cnov out=3\ndense", "did you mean conv?");
     expect_mistake("conv ouT=3 szie=3\ndense", "did you mean size?");
     expect_mistake("conv size=7\ndense", ":1: layer conv1: a window of 7 x 7 does not");
-    expect_mistake("conv\nresidual\nconv\nend", ":4: layer residual1: rows x 2 x 2");
+    expect_mistake("conv\nresidual\nconv\nend",
+                   ":4: layer residual1: its input has shape rows x 2 x 2");
     expect_mistake("conv\nresidual\nrelu", ":2: the residual that begins here");
     expect_mistake("relu\nend", ":2: end without a residual");
     expect_mistake("residual\nrelu\nend", ":1: a residual needs a layer before it");
