@@ -191,6 +191,8 @@ TALLY_API tally_status tally_comm_open_fortran(tally_comm **c, int mpi_comm);
 /* For languages that do not read the fields of a comm.  Local. */
 TALLY_API int tally_comm_rank(const tally_comm *c);
 TALLY_API int tally_comm_size(const tally_comm *c);
+TALLY_API int tally_comm_node_rank(const tally_comm *c);
+TALLY_API int tally_comm_node_size(const tally_comm *c);
 
 /* Messages.  Lengths may exceed 2^31 bytes.  Any number may be under way; two messages
  * with the same peer and tag arrive in the order sent.  Return TALLY_NETWORK. */

@@ -69,6 +69,18 @@ TALLY_API tally_status tally_sync_ready(tally_sync *s, size_t i);
  * it may be g.  Collective. */
 TALLY_API tally_status tally_sync_finish(tally_sync *s, tally_real **agreed);
 
+/* One whole step, in place, for gradients that are in the program's own memory.  It copies
+ * less than begin and finish do, and does not overlap the backward pass.
+ *
+ * tensors   one pointer per tensor, to memory that no other shares; NULL: this rank sends
+ *           zeros and does not want the result
+ * weights   one factor per tensor, such as this rank's share of the batch
+ *
+ * Returns TALLY_OPTION between begin and finish.  Collective. */
+TALLY_API tally_status tally_sync_reduce(tally_sync *s, double rate,
+                                         tally_real *const *tensors,
+                                         const double *weights);
+
 /* Steps that were finished, those before a restored state included. */
 TALLY_API uint64_t tally_sync_steps(const tally_sync *s);
 

@@ -269,6 +269,16 @@ int tally_comm_size(const tally_comm *c)
     return c->size;
 }
 
+int tally_comm_node_rank(const tally_comm *c)
+{
+    return c->node_rank;
+}
+
+int tally_comm_node_size(const tally_comm *c)
+{
+    return c->node_size;
+}
+
 void tally_comm_close(tally_comm *sub)
 {
     if (!sub) return;

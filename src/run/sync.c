@@ -22,6 +22,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Not the number of a barrier, which would take a rank's farewell for its arrival. */
+enum { FAREWELL_NUMBER = TALLY_OWN_GATHER - 1 };
+
 tally_status tally_sync_new(tally_sync **s)
 {
     *s = calloc(1, sizeof **s);
@@ -194,10 +197,16 @@ tally_status tally_sync_ready(tally_sync *s, size_t i)
     return TALLY_OK;
 }
 
-static tally_status count_step(tally_sync *s)
+tally_status sync_end_step(tally_sync *s, double begin)
 {
     uint64_t every = s->options->log_every ? s->options->log_every : 100;
+    double now = tally_now(s->comm);
 
+    s->in_step = false;
+    s->spent.gradient += begin - s->began;
+    s->spent.exchange += now - begin;
+    s->spent.steps += now - s->last_ended;
+    s->last_ended = now;
     s->taken++;
     if (++s->step % every != 0) return TALLY_OK;
     const job_counters counters = counters_of(s);
@@ -210,14 +219,8 @@ tally_status tally_sync_finish(tally_sync *s, tally_real **agreed)
 
     if (!s->in_step) return TALLY_FAIL(OPTION, "no step is under way: begin one first");
     TALLY_TRY(gradient_sync_finish_into(&s->gradient, s->gradient.buffer));
-    s->in_step = false;
     *agreed = s->gradient.buffer;
-    double now = tally_now(s->comm);
-    s->spent.gradient += begin - s->began;
-    s->spent.exchange += now - begin;
-    s->spent.steps += now - s->last_ended;
-    s->last_ended = now;
-    return count_step(s);
+    return sync_end_step(s, begin);
 }
 
 uint64_t tally_sync_steps(const tally_sync *s)
@@ -246,7 +249,7 @@ tally_status tally_sync_ledger(tally_sync *s, tally_ledger *ledger)
 static tally_status say_farewell(tally_comm *c)
 {
     tally_gather g;
-    tally_status status = tally_gather_open(&g, c, TALLY_CONTROL, TALLY_OWN_GATHER, 0);
+    tally_status status = tally_gather_open(&g, c, TALLY_CONTROL, FAREWELL_NUMBER, 0);
 
     g.task.what = "farewell of";
     if (!status) status = tally_gather_start(&g, NULL);
@@ -270,7 +273,7 @@ tally_status tally_sync_end(tally_sync *s)
 {
     if (!s->opened) return TALLY_OK;
     s->opened = false;
-    TALLY_TRY(say_farewell(s->comm));
+    TALLY_TRY(say_farewell(s->given));
     if (!s->options->out && !s->options->trace) return TALLY_OK;
     TALLY_TRY(log_totals(s));
     TALLY_TRY(tally_agree(s->comm, tally_metrics_flush(s->metrics)));
@@ -280,6 +283,7 @@ tally_status tally_sync_end(tally_sync *s)
 void tally_sync_close(tally_sync *s)
 {
     if (!s) return;
+    if (s->watched) tally_watch_disown(s->given, &s->stall.job);
     tally_exchange_close(&s->exchange);
     tally_metrics_close(s->metrics);
     tally_folder_close(s->folder);

@@ -41,4 +41,7 @@ struct tally_sync {
     tally_spent spent;
 };
 
+/* Records a step whose last wait for the other ranks began at time `begin`. */
+tally_status sync_end_step(tally_sync *s, double begin);
+
 #endif

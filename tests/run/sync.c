@@ -5,6 +5,7 @@
 #include "run/example.h"
 #include "support/expect.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -87,6 +88,72 @@ Test(sync, sums_what_is_ready_in_any_order)
     expect_ok(tally_launch("sim:ranks=3", check_sums, "allreduce"));
     expect_ok(tally_launch("sim:ranks=4", check_sums, "ordered"));
     expect_ok(tally_launch("self", check_sums, "allreduce"));
+}
+
+/* Tensor 2 is absent, and rank 0 sends what is not finite with weight 0. */
+static tally_status reduce_in_place(tally_sync *s, int rank, tally_real **tensors)
+{
+    double weights[TENSORS] = {rank ? 1 : 0, 0.5, 0.5, 0.5, 0.5};
+
+    for (int t = 0; t < TENSORS; t++)
+        for (size_t i = 0; tensors[t] && i < lengths[t]; i++)
+            tensors[t][i] = t      ? 2 * value(rank, t, i, tally_sync_steps(s))
+                            : rank ? value(rank, t, i, tally_sync_steps(s))
+                                   : (tally_real)NAN;
+    return tally_sync_reduce(s, 0.1, tensors, weights);
+}
+
+static tally_status reduce_by_copies(tally_sync *s, int rank, tally_real **agreed)
+{
+    tally_real *g;
+
+    TALLY_TRY(tally_sync_begin(s, 0.1, &g));
+    for (int t = 0; t < TENSORS; t++)
+        for (size_t i = 0; i < lengths[t]; i++)
+            *g++ = t == 2 || (t == 0 && rank == 0)
+                       ? 0
+                       : value(rank, t, i, tally_sync_steps(s));
+    return tally_sync_finish(s, agreed);
+}
+
+static tally_status check_in_place(tally_comm *c, void *context)
+{
+    const char *const *how = context;
+    tally_real *tensors[TENSORS], *agreed;
+    tally_sync *copying, *s;
+
+    cr_assert(lt(int, tally_comm_node_rank(c), tally_comm_node_size(c)));
+    for (int t = 0; t < TENSORS; t++)
+        tensors[t] = t == 2 ? NULL : malloc(lengths[t] * sizeof **tensors);
+    TALLY_TRY(open_sync(&copying, c, how[0], how[1]));
+    TALLY_TRY(open_sync(&s, c, how[0], how[1]));
+    for (int step = 0; step < 3; step++) {
+        TALLY_TRY(reduce_by_copies(copying, c->rank, &agreed));
+        TALLY_TRY(reduce_in_place(s, c->rank, tensors));
+        for (int t = 0; t < TENSORS; agreed += lengths[t++])
+            if (tensors[t] &&
+                memcmp(tensors[t], agreed, lengths[t] * sizeof *agreed) != 0)
+                return TALLY_FAIL(MISMATCH, "%s: tensor %d differs", how[0], t);
+    }
+    tally_sync_close(s);
+    tally_sync_close(copying);
+    for (int t = 0; t < TENSORS; t++)
+        free(tensors[t]);
+    return TALLY_OK;
+}
+
+Test(sync, reduces_in_place_to_the_same_bits)
+{
+    const char *const how[][2] = {
+        {"allreduce", "fp32"       },
+        {"ordered",   "fp32"       },
+        {"gather",    "topk:k=0.05"},
+        {"powersgd",  "fp32"       },
+        {"vote",      "fp32"       }
+    };
+
+    for (size_t i = 0; i < sizeof how / sizeof *how; i++)
+        expect_ok(tally_launch("sim:ranks=3", check_in_place, (void *)how[i]));
 }
 
 /* After half of the steps another one goes on from the bytes. */
@@ -184,6 +251,7 @@ static tally_status misuse(tally_comm *c, void *context)
     expect_fail(tally_sync_ready(s, 1), OPTION, "t1 is ready for the second time");
     expect_fail(tally_sync_ready(s, TENSORS), OPTION, "there is no tensor 5 among 5");
     expect_fail(tally_sync_save(s, &bytes, &size), OPTION, "between steps");
+    expect_fail(tally_sync_reduce(s, 0, NULL, NULL), OPTION, "a step is in progress");
     expect_ok(tally_sync_finish(s, &g));
     expect_ok(tally_sync_save(s, &bytes, &size));
     expect_fail(tally_sync_restore(s, "short", 5), FORMAT, "the state of the exchange");

@@ -86,7 +86,8 @@ struct tally_watch {
     tally_datagrams *channel; /* owned; NULL: the system gives no socket */
     int bell[2];              /* -1: none; a byte wakes the thread */
     atomic_bool leaving, asked, dying, has_spoken;
-    neighbour *peers; /* owned */
+    atomic_bool disowned; /* terms.context is no longer valid */
+    neighbour *peers;     /* owned */
 
     /* The thread's own. */
     tally_row *rows, *before; /* owned, made by the first survey; of the look before */
@@ -206,7 +207,8 @@ static void print_act(const tally_watch *w, const tally_act *act,
 
     tally_act_print(act, text, TALLY_ACT_TEXT);
     used = strlen(text);
-    if (w->terms.name) w->terms.name(w->terms.context, act->tag, name, sizeof name);
+    if (w->terms.name && !atomic_load(&w->disowned))
+        w->terms.name(w->terms.context, act->tag, name, sizeof name);
     if (name[0]) tally_text_append(text, TALLY_ACT_TEXT, &used, " (%s)", name);
 }
 
@@ -693,6 +695,12 @@ tally_status tally_watch_open(tally_comm *c, const tally_watch_terms *terms)
     c->watch = w;
     tally_progress_leave(c);
     return TALLY_OK;
+}
+
+void tally_watch_disown(tally_comm *c, const void *context)
+{
+    if (c->watch && c->watch->terms.context == context)
+        atomic_store(&c->watch->disowned, true);
 }
 
 void tally_watch_close(tally_comm *c)

@@ -28,6 +28,10 @@ typedef struct tally_watch_terms {
 tally_status tally_watch_open(tally_comm *c, const tally_watch_terms *terms);
 void tally_watch_close(tally_comm *c); /* as often as it was opened; local */
 
+/* Stops calling terms.name if `context` is its context, which is about to be freed while
+ * other users may keep the watch open.  Local. */
+void tally_watch_disown(tally_comm *c, const void *context);
+
 /* The name of a rank's host; NULL where all share one, or nobody watches.  Local. */
 const char *tally_watch_host(const tally_comm *c, int rank);
 

@@ -59,13 +59,19 @@ static tally_status finish_bucket(gradient_sync *s, size_t k,
     return TALLY_OK;
 }
 
+tally_status gradient_sync_receive(gradient_sync *s, size_t pending,
+                                   gradient_sync_consumer *consume, void *context)
+{
+    while (s->unfinished > s->unsent + pending)
+        TALLY_TRY(finish_bucket(s, --s->unfinished, consume, context));
+    return TALLY_OK;
+}
+
 tally_status gradient_sync_finish(gradient_sync *s, gradient_sync_consumer *consume,
                                   void *context)
 {
     if (s->unsent > 0) TALLY_TRY(gradient_sync_ready(s, 0));
-    while (s->unfinished > 0)
-        TALLY_TRY(finish_bucket(s, --s->unfinished, consume, context));
-    return TALLY_OK;
+    return gradient_sync_receive(s, 0, consume, context);
 }
 
 static tally_status copy_part(void *v, tally_span part, tally_view result)

@@ -45,6 +45,11 @@ tally_status gradient_sync_begin(gradient_sync *s, uint64_t round, double rate,
 /* Starts every bucket that begins at index `first` or behind it.  Local: never waits. */
 tally_status gradient_sync_ready(gradient_sync *s, size_t first);
 
+/* Waits for the oldest started buckets, until at most `pending` are in progress, and passes
+ * their results to `consume`.  Collective. */
+tally_status gradient_sync_receive(gradient_sync *s, size_t pending,
+                                   gradient_sync_consumer *consume, void *context);
+
 /* Starts the remaining buckets, waits for each and passes its result to `consume`, or
  * discards it if that is NULL.  Does nothing if no round is in progress.  Collective. */
 tally_status gradient_sync_finish(gradient_sync *s, gradient_sync_consumer *consume,
