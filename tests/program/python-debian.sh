@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The Python package with Debian's own packages: PyTorch 1.13, mpi4py, and an installation by pip.
+# The Python package with Debian's own packages: PyTorch 1.13, mpi4py, and installations by pip.
 . "$(dirname "$0")/lib.sh"
 . "$(dirname "$0")/python-lib.sh"
 
@@ -10,13 +10,25 @@ use_package
 
 program 2 arrays || fail "arrays: $(tail -n 20 "$work/out")"
 program 2 models || fail "models: $(tail -n 20 "$work/out")"
+program 2 wrappers || fail "wrappers: $(tail -n 20 "$work/out")"
 program 3 arrays mpi4py || fail "arrays with mpi4py: $(tail -n 20 "$work/out")"
 
-# Installed in a virtual environment, it finds the library that TALLY_LIBRARY names.
-cp -r "$root/src/python" "$work/source"
-"$python" -m venv --system-site-packages "$work/venv" &&
-    "$work/venv/bin/pip" install -q --no-build-isolation "$work/source" >"$work/out" 2>&1 ||
-    fail "pip: $(tail -n 5 "$work/out")"
-(cd "$work" && PYTHONPATH='' venv/bin/python -c 'import tally; print(tally.__file__, tally.size())') |
-    grep -q "venv.* 1$" || fail "what pip installed does not work"
+# The package installs from a source archive, from the wheel built of that, and from a git URL.  The checkout
+# need not be a repository, so the URL is that of a copy.
+version=$("$TALLY" --version | grep -oE '[0-9]+\.[0-9]+\.[0-9]+' | head -n 1)
+"$python" -m venv --system-site-packages "$work/venv" || fail "venv"
+pip() { PYTHONPATH='' "$work/venv/bin/pip" --disable-pip-version-check "$1" -q --no-build-isolation --no-deps --no-index \
+    --no-cache-dir "${@:2}" >"$work/out" 2>&1 || fail "pip $*: $(tail -n 5 "$work/out")"; }
+mkdir -p "$work/repository/src" && cp -r "$root/src/python" "$work/repository/src"
+cd "$work/repository" && git init -q && git add . && git -c user.name=test -c user.email=test@localhost commit -qm copy
+(cd src/python && "$python" -c 'import setuptools.build_meta as b; b.build_sdist("../../..")') >"$work/out" 2>&1 ||
+    fail "sdist: $(tail -n 5 "$work/out")"
+cd "$work" && pip wheel "tally-$version.tar.gz"
+for source in "tally-$version-py3-none-any.whl" "git+file://$work/repository#subdirectory=src/python"; do
+    rm -rf site && pip install --target site "$source"
+    [[ -d site/tally-$version.dist-info ]] || fail "$source does not install version $version: $(ls site)"
+    diff -rq -x __pycache__ -x .mypy_cache "$root/src/python/tally" site/tally || fail "$source lacks files"
+    PYTHONPATH=site "$python" -c 'import tally; print(tally.__file__, tally.__version__)' |
+        grep -q "site/tally.* $version$" || fail "the package from $source does not work"
+done
 finish

@@ -10,6 +10,7 @@ for n in 1 3; do
     program "$n" arrays || fail "arrays on $n ranks: $(tail -n 20 "$work/out")"
     program "$n" models || fail "models on $n ranks: $(tail -n 20 "$work/out")"
 done
+program 3 wrappers || fail "wrappers: $(tail -n 20 "$work/out")"
 
 # A program for DistributedDataParallel moves by two lines besides its heading, and learns as much.
 example=$root/docs/example
@@ -35,5 +36,7 @@ fails() {
 fails raises 1 "ValueError: a mistake"
 fails killed 137 "signal 9"
 fails exits 8 "do all ranks take as many steps?"
+fails barrier 8 "not the same on all ranks"
+! grep -q "passed the barrier" "$work/out" || fail "a rank that exited let the other through a barrier"
 fails steps 8 "do all ranks take as many steps?"
 finish

@@ -1,4 +1,4 @@
-"""fails.py raises|killed|steps|exits — what becomes of the others when one rank does that."""
+"""fails.py raises|killed|steps|exits|barrier — what becomes of the others when one rank does that."""
 
 import os
 import signal
@@ -11,6 +11,11 @@ import tally
 how, last = sys.argv[1], tally.rank() == tally.size() - 1
 exchange = tally.Exchange({"w": (1000,)}, patience=.5)
 for step in range(10):
+    if how == "barrier" and step == 5:
+        if last:
+            sys.exit(3)
+        tally.barrier()
+        print("passed the barrier", flush=True)
     if last and step == 5:
         if how == "raises":
             raise ValueError("a mistake of rank 1")

@@ -102,7 +102,7 @@ def counts_uneven_batches():
             optimizer.zero_grad()
             F.cross_entropy(model(a), b).backward()
             optimizer.step()
-            seen[which] += 1 if optimizer._gradients.comm.share else 0
+            seen[which] += 1 if default().share else 0
             steps += 1
         assert steps == len(shard), "the length of a shard"
         tally.all_reduce(seen)

@@ -24,7 +24,9 @@ class Comm:
 
     def __init__(self, ranks: Any = "auto") -> None:
         handle = ctypes.c_void_p()
-        if isinstance(ranks, str):
+        if isinstance(ranks, ctypes.c_void_p):
+            handle = ranks
+        elif isinstance(ranks, str):
             LIBRARY.tally_comm_open(ctypes.byref(handle), ranks.encode())
         elif hasattr(ranks, "py2f"):
             LIBRARY.tally_comm_open_fortran(ctypes.byref(handle), ranks.py2f())
@@ -34,9 +36,29 @@ class Comm:
         self.handle: int | None = handle.value
         self.rank: int = LIBRARY.tally_comm_rank(handle)
         self.size: int = LIBRARY.tally_comm_size(handle)
-        self.share = 1.0 / self.size  # of the step under way: shard sets it for uneven batches
+        self.local_rank: int = LIBRARY.tally_comm_node_rank(handle)
+        self.local_size: int = LIBRARY.tally_comm_node_size(handle)
+        self.shares: dict[int, float] = {}  # of each running shard(), the latest batch's last
         self.exchanges: list[Any] = []  # that are open
         _open.append(self)
+
+    @property
+    def share(self) -> float:
+        """This rank's weight in the mean of the current step: 1 / size, unless batches are uneven."""
+        return next(reversed(self.shares.values()), 1.0 / self.size)
+
+    @share.setter
+    def share(self, share: float) -> None:
+        self.shares.pop(0, None)
+        self.shares[0] = share
+
+    def split(self, color: int) -> Comm:
+        """Returns the ranks that pass the same color (0 or more).  Collective."""
+        if color < 0:
+            raise TallyError(f"color must not be negative, but is {color}")
+        handle = ctypes.c_void_p()
+        LIBRARY.tally_comm_split(self.handle, color, self.rank, ctypes.byref(handle))
+        return Comm(handle)
 
     def barrier(self) -> None:
         """Waits for all ranks."""
@@ -116,6 +138,11 @@ def default() -> Comm:
     if _default is None or _default.handle is None:
         _default = Comm()
     return _default
+
+
+def is_open() -> bool:
+    """Returns whether the default communicator is open."""
+    return _default is not None and _default.handle is not None
 
 
 def use(ranks: Any) -> Comm:

@@ -45,6 +45,7 @@ class Exchange:
             self.handle = None
             raise
         self.length = sum(int(np.prod(shape)) for shape in shapes.values())
+        self.count = len(shapes)
         self.comm.exchanges.append(self)
 
     def _add(self, name: str, shape: Sequence[int]) -> None:
@@ -76,6 +77,15 @@ class Exchange:
         address = ctypes.c_void_p()
         LIBRARY.tally_sync_finish(self.handle, ctypes.byref(address))
         return self._vector(address.value)
+
+    def reduce(self, addresses: Sequence[int | None], weights: Sequence[float],
+               rate: float = 0.0) -> None:
+        """Takes one step in place.  Tensor i is contiguous at addresses[i], in the library's real
+        type, and is multiplied by weights[i] first; one at None counts as zeros."""
+        if not len(addresses) == len(weights) == self.count:
+            raise TallyError(f"the exchange has {self.count} tensors, not {len(addresses)}")
+        LIBRARY.tally_sync_reduce(self.handle, rate, (ctypes.c_void_p * self.count)(*addresses),
+                                  (ctypes.c_double * self.count)(*weights))
 
     def mean(self, arrays: Iterable[np.ndarray], rate: float = 0.0) -> None:
         """One step with arrays, in the order of the names: each becomes what the ranks agree on,

@@ -8,11 +8,15 @@ import pathlib
 import shutil
 from collections.abc import Iterator
 
-SERIES = "0.4"  # of the library whose functions stand below
+from tally._version import VERSION
+
+SERIES = VERSION.rpartition(".")[0]  # of the library whose functions stand below
 
 
 class TallyError(RuntimeError):
     """What the library refuses or cannot do; `status` is that of tally/status.h."""
+
+    OPTION, MISMATCH = 2, 8
 
     def __init__(self, sentence: str, status: int = 2) -> None:
         super().__init__(sentence)
@@ -27,7 +31,7 @@ def _places() -> Iterator[str]:
         yield told
         return
     names = (f"libtally.so.{SERIES}", "libtally.so")
-    checkout = pathlib.Path(__file__).resolve().parents[3]
+    checkout = pathlib.Path(__file__).resolve().parent.parent.parent.parent
     program = shutil.which("tally")
     folders = [checkout / "build/release"] if (checkout / "CMakeLists.txt").exists() else []
     if program:
@@ -63,6 +67,7 @@ TOKEN_CALLBACK = ctypes.CFUNCTYPE(ctypes.c_bool, _POINTER, _POINTER, _SIZE)
 _FALLIBLE: dict[str, tuple[type, ...]] = {
     "tally_comm_open": (_OUT, _TEXT),
     "tally_comm_open_fortran": (_OUT, _INT),
+    "tally_comm_split": (_POINTER, _INT, _INT, _OUT),
     "tally_barrier": (_POINTER,),
     "tally_broadcast": (_POINTER, _INT, _POINTER, _SIZE),
     "tally_all_reduce": (_POINTER, _POINTER, _SIZE, _INT, _INT),
@@ -77,6 +82,7 @@ _FALLIBLE: dict[str, tuple[type, ...]] = {
     "tally_sync_begin": (_POINTER, ctypes.c_double, _OUT),
     "tally_sync_ready": (_POINTER, _SIZE),
     "tally_sync_finish": (_POINTER, _OUT),
+    "tally_sync_reduce": (_POINTER, ctypes.c_double, _OUT, ctypes.POINTER(ctypes.c_double)),
     "tally_sync_metric": (_POINTER, _TEXT, ctypes.c_double),
     "tally_sync_save": (_POINTER, _OUT, ctypes.POINTER(_SIZE)),
     "tally_sync_restore": (_POINTER, _POINTER, _SIZE),
@@ -90,6 +96,8 @@ _PLAIN: dict[str, tuple[type | None, tuple[type, ...]]] = {
     "tally_error_sentence": (_TEXT, ()),
     "tally_comm_rank": (_INT, (_POINTER,)),
     "tally_comm_size": (_INT, (_POINTER,)),
+    "tally_comm_node_rank": (_INT, (_POINTER,)),
+    "tally_comm_node_size": (_INT, (_POINTER,)),
     "tally_comm_close": (None, (_POINTER,)),
     "tally_abort": (None, (_POINTER, _INT)),
     "tally_inference_get_info": (_POINTER, (_POINTER,)),

@@ -1,4 +1,4 @@
-"""PyTorch models trained by many processes, with the exchanges of Tally.
+"""Distributed training of PyTorch models with Tally's exchanges and strategies.
 
     import tally.torch as tally                       # tally launch -n 4 python3 train.py
 
@@ -6,18 +6,31 @@
                                            exchange="allreduce")
     for x, y in tally.shard(loader):
         optimizer.zero_grad()
-        loss_of(model(x), y).backward()               # gradients leave as they come
-        optimizer.step()                              # with what all ranks agree on
+        loss_of(model(x), y).backward()
+        optimizer.step()                              # reduces the gradients over all ranks first
 
-A gradient is written where the exchange reads it as soon as PyTorch has it, and `.grad` shows what
-came back.
+The common calls of ``torch.distributed`` and ``horovod.torch`` exist under their usual names.
 """
 
-from tally import Comm, TallyError, barrier, broadcast_object, rank, size, use
-from tally.torch._optimizer import (DistributedDataParallel, DistributedOptimizer, Hook, all_reduce,
-                                    broadcast_parameters, destroy_process_group, get_rank,
-                                    get_world_size, init_process_group, shard)
+from tally import Comm, TallyError, rank, size, use
+from tally.torch._broadcast import broadcast_optimizer_state, broadcast_parameters
+from tally.torch._collectives import (ReduceOp, all_gather, all_gather_object, all_reduce, barrier,
+                                      broadcast, broadcast_object, broadcast_object_list,
+                                      destroy_process_group, get_rank, get_world_size,
+                                      init_process_group, is_available, is_initialized)
+from tally.torch._ddp import DistributedDataParallel
+from tally.torch._hook import Hook
+from tally.torch._horovod import (Average, Compression, Max, Min, Product, Sum, allgather,
+                                  allgather_object, allreduce, allreduce_, broadcast_, init, local_rank,
+                                  local_size, shutdown)
+from tally.torch._optimizer import DistributedOptimizer
+from tally.torch._shard import shard
 
-__all__ = ["Comm", "DistributedDataParallel", "DistributedOptimizer", "Hook", "TallyError", "all_reduce", "barrier",
-           "broadcast_object", "broadcast_parameters", "destroy_process_group", "get_rank",
-           "get_world_size", "init_process_group", "rank", "shard", "size", "use"]
+__all__ = [
+    "Average", "Comm", "Compression", "DistributedDataParallel", "DistributedOptimizer", "Hook", "Max",
+    "Min", "Product", "ReduceOp", "Sum", "TallyError", "all_gather", "all_gather_object", "all_reduce",
+    "allgather", "allgather_object", "allreduce", "allreduce_", "barrier", "broadcast", "broadcast_",
+    "broadcast_object", "broadcast_object_list", "broadcast_optimizer_state", "broadcast_parameters",
+    "destroy_process_group", "get_rank", "get_world_size", "init", "init_process_group", "is_available",
+    "is_initialized", "local_rank", "local_size", "rank", "shard", "shutdown", "size", "use",
+]

@@ -1,0 +1,275 @@
+"""The reduction of gradients that DistributedOptimizer and DistributedDataParallel share.
+
+Nothing is assumed about a step until it happens: each reduction first compares which parameters
+have a gradient on which rank, and then reduces those in the memory that ``.grad`` has at that time.
+"""
+
+from __future__ import annotations
+
+import warnings
+import weakref
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+import numpy as np
+import torch
+
+from tally._comm import Comm, default, is_open
+from tally._library import TallyError
+from tally.torch._consensus import compare
+from tally.torch._overlap import Overlap
+from tally.torch._segment import (Method, Segment, gradient_of, memory_order, reduce_among,
+                                  reduce_in_float64)
+from tally.torch._tracker import Listener, Tracker
+
+Named = Iterable[tuple[str, torch.Tensor]]
+_CANNOT_UNDO = ("a gradient changed or overflowed after it was sent to the other ranks, and the error "
+                "feedback cannot be undone: pass overlap=False")
+
+
+class Ranks:
+    """A communicator that survives ``deepcopy``, and becomes the default one when unpickled."""
+
+    def __init__(self, comm: Comm | None = None) -> None:
+        self._comm = comm
+
+    def get(self) -> Comm:
+        """Returns the communicator."""
+        self._comm = self._comm or default()
+        return self._comm
+
+    def is_connected(self) -> bool:
+        """Returns whether :meth:`get` is local, and does not have to connect the ranks first."""
+        return self._comm is not None or is_open()
+
+    def __deepcopy__(self, _: Any) -> Ranks:
+        return self
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return (Ranks, ())
+
+
+class Reducer:
+    """Replaces gradients by their reduction over all ranks.
+
+    Parameters that get their first gradient later than the others are put in a further segment, so
+    the existing ones keep their error feedback.  A copy opens its exchanges at its first reduction,
+    and writes no run folder.
+
+    Args:
+        ranks: The ranks that take part.
+        options: The keyword arguments of :class:`tally.Exchange`.
+        owner: The name of the calling operation, for error messages.
+    """
+
+    def __init__(self, ranks: Ranks, options: Mapping[str, Any], owner: str) -> None:
+        self.ranks, self.method, self.owner = ranks, Method(options), owner
+        self.names: dict[Tracker, str] = {}
+        self.segments: list[Segment] = []
+        self.overlap: Overlap | None = None
+        self._covered: set[Tracker] = set()
+        self._structure = b""
+        self._pending_state: dict[str, Any] | None = None
+        self._closed = False
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        state = self._pending_state if self.closed else self.state_dict()
+        return (Reducer, (self.ranks, self.method.unrecorded(), self.owner), {"_pending_state": state})
+
+    @property
+    def comm(self) -> Comm:
+        """The communicator."""
+        return self.ranks.get()
+
+    @property
+    def closed(self) -> bool:
+        """Whether the reducer or its communicator was closed."""
+        return self._closed or bool(self.segments and self.segments[0].exchange.handle is None)
+
+    def track(self, named: Named, listener: Listener | None = None) -> None:
+        """Sets the parameters, frozen ones included.  Local."""
+        names = {Tracker.of(parameter, self.comm): name for name, parameter in named if parameter.numel()}
+        if list(names) != list(self.names):
+            self._structure = repr([(tuple(t.parameter.shape), memory_order(t.parameter))
+                                    for t in names]).encode()
+        self.names = names
+        for tracker in names:
+            tracker.attach()
+            if listener is not None:
+                tracker.listener = weakref.ref(listener)
+
+    def open(self, overlap: bool = False, verify: bool = False) -> None:
+        """Opens the exchange for the parameters that require gradients now.  Collective."""
+        trainable = [tracker.parameter.requires_grad for tracker in self.names]
+        used = self._gather(trainable, compare(self.comm, self.owner, self._describe(trainable)).same)
+        self._cover([tracker for tracker, ranks in zip(self.names, used) if ranks])
+        if overlap:
+            self.overlap = Overlap(self.segments[0], self._weight, verify)
+
+    def close(self) -> None:
+        """Closes the exchanges and removes the hooks.  Collective."""
+        self._closed, self.overlap, self.names, self._covered = True, None, {}, set()
+        for segment in reversed(self.segments):
+            segment.exchange.close()
+            segment.trackers.clear()
+
+    # ---- which gradients exist ----
+
+    def _describe(self, flags: list[bool]) -> bytes:
+        return self._structure + bytes(flags)
+
+    def _gather(self, flags: list[bool], same: bool) -> list[tuple[int, ...]]:
+        """Returns, for each parameter, the ranks that set its flag."""
+        comm = self.comm
+        if same:
+            everyone = tuple(range(comm.size))
+            return [everyone if flag else () for flag in flags]
+        if not compare(comm, self.owner, self._structure).same:
+            raise TallyError(f"{self.owner} has different parameters on different ranks: their "
+                             "number, order, shapes and memory formats must be the same")
+        table = np.zeros((len(flags), comm.size), np.int32)
+        table[:, comm.rank] = flags
+        return [tuple(np.flatnonzero(row).tolist()) for row in comm.all_reduce(table)]
+
+    def _cover(self, trackers: list[Tracker]) -> None:
+        """Opens a segment for those parameters that are in none."""
+        new = {tracker: self.names[tracker] for tracker in trackers
+               if tracker not in self._covered and not self.method.bypasses(tracker.parameter)}
+        if new or not self.segments:
+            options = self.method.unrecorded() if self.segments else self.method.options
+            self.segments.append(Segment(new, self.comm, options))
+            self._covered.update(new)
+        if self._pending_state:
+            state, self._pending_state = self._pending_state, None
+            self.load_state_dict(state)
+
+    def _weight(self, tracker: Tracker) -> float:
+        share = tracker.share
+        return 1 / self.comm.size if share and self.method.by_rank else share
+
+    @staticmethod
+    def _contributes(tracker: Tracker) -> bool:
+        grad = tracker.parameter.grad
+        if grad is None or not tracker.share:
+            return False
+        return bool(tracker.passes or grad.count_nonzero())  # zero_grad(set_to_none=False) leaves zeros
+
+    def _find_error(self) -> str | None:
+        for tracker, name in self.names.items():
+            grad = tracker.parameter.grad
+            if grad is not None and grad.layout != torch.strided:
+                return f"{name} has a sparse gradient: create its layer with sparse=False"
+            if tracker.modified_in_place():
+                return (f"the gradient of {name} was modified between backward() and step(), before "
+                        "it was reduced over the ranks: call optimizer.synchronize() before "
+                        "clipping or scaling gradients")
+        return None
+
+    def _overflowed(self) -> bool:
+        """Returns whether a gradient is not finite, where that would stay in the error feedback."""
+        if self.method.exact or self.method.by_rank:
+            return False
+        grads = [tracker.parameter.grad for tracker in self.names if tracker.share]
+        return any(not grad.detach().sum().isfinite() and not grad.isfinite().all()
+                   for grad in grads if grad is not None)
+
+    # ---- the reduction ----
+
+    def _prepare(self, used: Mapping[Tracker, tuple[int, ...]]) -> None:
+        """Gives each used parameter a gradient with memory of its own, zero if it must not count."""
+        rank, addresses = self.comm.rank, set()
+        for tracker, ranks in used.items():
+            parameter, grad = tracker.parameter, tracker.parameter.grad
+            if not ranks:
+                if tracker.passes:  # only ranks without a batch have computed it
+                    parameter.grad = None
+            elif grad is None or rank not in ranks:
+                parameter.grad = torch.zeros_like(parameter if grad is None else grad)
+            elif grad.data_ptr() in addresses or 0 in grad.stride():
+                parameter.grad = grad.detach().clone()
+            else:
+                addresses.add(grad.data_ptr())
+
+    def _exchange(self, used: Mapping[Tracker, tuple[int, ...]], early: Mapping[Tracker, torch.Tensor] | None,
+                  lr: float) -> None:
+        comm = self.comm
+        weights: dict[Tracker, float] = {}
+        wide: dict[Tracker, float] = {}
+        partial: dict[tuple[int, ...], dict[Tracker, str]] = {}
+        for tracker, ranks in used.items():
+            if self.method.by_rank and 0 < len(ranks) < comm.size:
+                partial.setdefault(ranks, {})[tracker] = self.names[tracker]
+            elif ranks:
+                (wide if self.method.bypasses(tracker.parameter) else weights)[tracker] = self._weight(tracker)
+        for tracker in weights.keys() & (early or {}).keys():
+            gradient_of(tracker).store((early or {})[tracker])
+        for segment in self.segments[0 if early is None else 1:]:
+            segment.reduce(weights, lr)
+        if wide:
+            reduce_in_float64(wide, comm)
+        for ranks, members in partial.items():
+            reduce_among(ranks, members, comm, self.method, self.segments[0].exchange.steps)
+
+    def reduce(self, lr: float = 0.0, keep_local: bool = False) -> None:
+        """Reduces every gradient that exists on any rank.  Collective.
+
+        Args:
+            lr: The learning rate, by which error feedback is scaled; 0 if it is unknown.
+            keep_local: Further backward passes may follow without ``zero_grad()``.
+        """
+        if self.closed:
+            raise TallyError(f"{self.owner} was called after close() or destroy_process_group()")
+        early, stale = self.overlap.finish(lr) if self.overlap else (None, False)
+        error = self._find_error()
+        mine = [] if error else [self._contributes(tracker) for tracker in self.names]
+        same, (stale, overflowed) = compare(self.comm, self.owner, self._describe(mine), error,
+                                            [stale, not error and self._overflowed()])
+        if early is not None and (stale or overflowed) and not self.method.repeatable:
+            raise TallyError(_CANNOT_UNDO)
+        used = dict(zip(self.names, self._gather(mine, same)))
+        self._cover([tracker for tracker, ranks in used.items() if ranks])
+        self._prepare(used)
+        if keep_local and self.method.by_rank:
+            for tracker in used:
+                tracker.keep_local()
+        if overflowed:  # as after an all-reduce, every rank sees it
+            for tracker, ranks in used.items():
+                if ranks and tracker.parameter.grad is not None:
+                    tracker.parameter.grad.detach().fill_(float("nan"))
+        else:
+            self._exchange(used, None if stale else early, lr)
+        for tracker in used:
+            tracker.reset()
+
+    def discard(self) -> None:
+        """Ends a step whose gradients are not used.  Collective."""
+        if self.overlap and not self.method.repeatable:
+            raise TallyError(_CANNOT_UNDO)
+        if self.overlap:
+            self.overlap.finish(0.0)
+
+    # ---- checkpoints ----
+
+    def state_dict(self) -> dict[str, Any] | None:
+        """Returns this rank's error feedback and step count; ``None`` if there are none.  Local."""
+        if self.closed or not self.segments:
+            return self._pending_state
+        first, *more = (torch.frombuffer(bytearray(segment.exchange.state()), dtype=torch.uint8)
+                        for segment in self.segments)
+        return {"rank": self.comm.rank, "state": first, "later": more}
+
+    def load_state_dict(self, state: dict[str, Any]) -> None:
+        """Restores :meth:`state_dict`; warns if error feedback cannot be restored.  Local."""
+        if not self.segments:
+            self._pending_state = state
+            return
+        saved = [state["state"], *state.get("later", [])]
+        try:
+            for segment, content in zip(self.segments, saved):
+                segment.exchange.restore(content.cpu().numpy().tobytes())
+        except TallyError as error:
+            if error.status != TallyError.MISMATCH:
+                raise
+            if not self.method.exact:
+                warnings.warn(f"rank {self.comm.rank} resumes without the saved error feedback: {error}",
+                              stacklevel=3)

@@ -1,0 +1,106 @@
+"""Adding methods to an existing optimizer, so that schedulers and other references stay valid."""
+
+from __future__ import annotations
+
+import functools
+import warnings
+import weakref
+from typing import Any
+
+import torch
+
+from tally._comm import Comm
+from tally._library import TallyError
+from tally.torch._consensus import compare
+
+# GradScaler must be passed to step(): only through it can an overflow on one rank lower the scale
+# on all ranks.
+warnings.filterwarnings("ignore", "GradScaler is going to stop passing itself", FutureWarning)
+
+
+class Wrapper(torch.optim.Optimizer):
+    """The base of the classes that :func:`extend` puts in front of an optimizer's class."""
+
+    _plain_class: type[torch.optim.Optimizer]
+    _step_supports_amp_scaling = True
+
+    @property
+    def closed(self) -> bool:
+        """Whether ``close()`` was called."""
+        raise NotImplementedError
+
+    def _shared_state_dict(self) -> dict[str, Any]:
+        """Returns the state of the wrapped optimizer alone."""
+        return dict(super().state_dict())
+
+    def _load_shared_state_dict(self, state_dict: dict[str, Any]) -> None:
+        super().load_state_dict({key: value for key, value in state_dict.items() if key != "tally"})
+
+    def _parameters(self) -> list[torch.Tensor]:
+        return [parameter for group in self.param_groups for parameter in group["params"]]
+
+    def _unscale(self, scaler: Any, comm: Comm) -> bool:
+        """Unscales this rank's gradients, and returns whether any rank overflowed.  Collective."""
+        state = scaler._per_optimizer_states[id(self)]
+        if state["stage"].name == "READY":
+            scaler.unscale_(self)
+        found = state["found_inf_per_device"]
+        overflowed = compare(comm, "GradScaler.step()", flags=[any(map(bool, found.values()))]).flags[0]
+        scale = scaler._get_scale_async()
+        found[scale.device] = torch.full_like(scale, overflowed)
+        return overflowed
+
+
+@functools.lru_cache(maxsize=None)
+def extended_class(wrapper: type[Wrapper], plain: type[torch.optim.Optimizer]) -> type[Wrapper]:
+    """Returns the class that has the methods of ``wrapper`` in front of those of ``plain``."""
+    # PyTorch runs the step hooks around every step() that lacks this mark; those of `plain` suffice.
+    wrapper.step.hooked = True  # type: ignore[attr-defined]
+    return type(wrapper.__name__.lstrip("_") + plain.__name__, (wrapper, plain), {"_plain_class": plain})
+
+
+def check_unwrapped(optimizer: Any) -> None:
+    """Raises unless ``optimizer`` is an optimizer that no open wrapper has extended."""
+    if not isinstance(optimizer, torch.optim.Optimizer):
+        raise TallyError(f"expected a torch.optim.Optimizer, not {type(optimizer).__name__}")
+    if isinstance(optimizer, Wrapper) and not optimizer.closed:
+        raise TallyError(f"this {type(optimizer).__name__} is already distributed: wrap it once, or "
+                         "close() it first")
+
+
+def extend(optimizer: torch.optim.Optimizer, wrapper: type[Wrapper]) -> None:
+    """Changes the class of ``optimizer`` to :func:`extended_class`."""
+    optimizer.__class__ = extended_class(wrapper, getattr(optimizer, "_plain_class", type(optimizer)))
+    if "step" not in vars(optimizer):
+        return
+    # An earlier scheduler has wrapped the old step() to see that it is called: PyTorch 1 counts
+    # the calls, and PyTorch 2 sets a flag.
+    reference = weakref.ref(optimizer)
+
+    @functools.wraps(wrapper.step)
+    def step(*arguments: Any, **options: Any) -> Any:
+        alive: Any = reference()
+        alive._step_count, alive._opt_called = getattr(alive, "_step_count", 0) + 1, True
+        return type(alive).step(alive, *arguments, **options)
+
+    step._with_counter = step._wrapped_by_lr_sched = True  # type: ignore[attr-defined]
+    optimizer.step = step  # type: ignore[method-assign]
+
+
+def name_parameters(optimizer: torch.optim.Optimizer, model: Any) -> dict[torch.Tensor, str]:
+    """Returns the optimizer's parameters with their names, in the order of the model.
+
+    Args:
+        optimizer: The optimizer.
+        model: A module, pairs of a name and a parameter, or ``None``.
+    """
+    own = dict.fromkeys(parameter for group in optimizer.param_groups for parameter in group["params"])
+    if model is None:
+        return {parameter: f"parameter{i}" for i, parameter in enumerate(own)}
+    pairs = model.named_parameters() if isinstance(model, torch.nn.Module) else model
+    names = {parameter: name for name, parameter in pairs if parameter in own}
+    missing = sum(parameter.requires_grad and parameter not in names for parameter in own)
+    if missing:
+        raise TallyError(f"{missing} of the optimizer's {len(own)} parameters are not the model's: pass "
+                         "a module that contains all of them, such as a torch.nn.ModuleList")
+    return names

@@ -1,0 +1,90 @@
+"""cases_shard.py — shard counts every sample once, whatever the sampler and the ranks' seeds."""
+
+import itertools
+import random
+import warnings
+
+import torch
+from torch import nn
+from torch.utils.data import DataLoader, DistributedSampler, IterableDataset, random_split
+
+import tally.torch as tally
+from cases import RANK, SIZE, expect_close, loss_of, net, raises, sgd, weights
+from tally._comm import default
+
+
+class Shuffled(IterableDataset):
+    def __iter__(self):
+        return iter(random.sample(range(23), 23))
+
+
+def test_shard_sees_each_sample_once():
+    torch.manual_seed(RANK)
+    random.seed(RANK)
+    for loader in (DataLoader(range(23), 4, shuffle=True, generator=torch.Generator().manual_seed(RANK)),
+                   DataLoader(range(23), 4, sampler=Shuffled()), DataLoader(range(23), None, shuffle=True),
+                   DataLoader(Shuffled(), 4), list(torch.randperm(23).split(5)),
+                   DataLoader(range(23), 4, shuffle=True, num_workers=1, persistent_workers=True)):
+        sharded = tally.shard(loader)
+        for _ in range(2):
+            seen = torch.zeros(23)
+            with warnings.catch_warnings():
+                warnings.filterwarnings("ignore", "shard.. reads different batches")
+                for batch in sharded:
+                    seen[batch] += bool(default().share)
+            assert tally.all_reduce(seen).tolist() == [1] * 23
+    assert sharded.dataset == range(23) and sharded.batch_size == 4
+
+
+def test_shard_has_the_order_of_one_process():
+    loader = DataLoader(range(24), 2, shuffle=True)
+    torch.manual_seed(3)
+    expected = [batch.tolist() for _ in range(2) for batch in loader][RANK::SIZE]
+    torch.manual_seed(3)
+    assert [batch.tolist() for _ in range(2) for batch in tally.shard(loader)] == expected
+    endless = tally.shard(DataLoader(range(4), 2, sampler=itertools.cycle(range(4))))
+    assert len(list(itertools.islice(endless, 1030))) == 1030
+
+
+def test_shard_weights_uneven_batches():
+    """One short batch in the last round, with a validation loop before the backward pass."""
+    rows = 4 * SIZE + 3
+    for loader in DataLoader(range(rows), 4), list(torch.arange(rows).split(4)):
+        for wrap in "optimizer", "ddp":
+            whole, model = net(), net()
+            ((loss_of(whole, slice(4 * SIZE)) + loss_of(whole, slice(4 * SIZE, rows))) / 2).backward()
+            sgd(whole).step()
+            optimizer = sgd(model) if wrap == "ddp" else tally.DistributedOptimizer(sgd(model), model)
+            model = tally.DistributedDataParallel(model) if wrap == "ddp" else model
+            for number, batch in enumerate(tally.shard(loader)):
+                list(tally.shard(range(SIZE + 1)))
+                model.require_backward_grad_sync = number == 1
+                (loss_of(model, batch) / (2 if default().share else 0)).backward()
+            optimizer.step()
+            expect_close(weights(model), weights(whole))
+
+
+def test_ranks_without_a_batch_do_not_count():
+    for options, expected in (({"exchange": "vote"}, 1), ({"aggregate": "median"}, None),
+                              ({"exchange": "vote", "overlap": True}, 1), ({}, None)):
+        for batches in range(1, SIZE):
+            model = nn.Linear(8, 1, bias=False)
+            optimizer = tally.DistributedOptimizer(sgd(model), model, **options)
+            for x in tally.shard([torch.full((1, 8), 1. + i) for i in range(batches)]):
+                model(x).sum().backward()
+                optimizer.step()
+            expect_close(model.weight.grad, expected or (batches + 1) / 2)
+
+
+def test_shard_misuse():
+    with raises("already split"):
+        tally.shard(tally.shard([1]))
+    with raises("already split"):
+        tally.shard(DataLoader(range(8), sampler=DistributedSampler(range(8), 2, 0)))
+    part = random_split(range(24), [12, 12], torch.Generator().manual_seed(RANK))[0]
+    with raises("different datasets"):
+        list(tally.shard(DataLoader(part)))
+    model = net()
+    optimizer = tally.DistributedOptimizer(sgd(model), model)
+    with raises("all ranks must make the same calls"):
+        list(tally.shard(DataLoader(range(8)))) if RANK == 0 else optimizer.step()

@@ -1,0 +1,10 @@
+"""wrappers.py [CASE...] — runs the cases of the wrappers, of shard and of the collectives in one launch."""
+
+import cases
+import cases_collectives
+import cases_ddp
+import cases_device
+import cases_optimizer
+import cases_shard
+
+cases.run(cases_optimizer, cases_ddp, cases_shard, cases_collectives, cases_device)
