@@ -40,8 +40,8 @@ tally_status tally_learner_open(tally_learner *l, tally_objective *f, const char
 void tally_learner_close(tally_learner *l)
 {
     learner_household_leave(l);
-    tally_clip_close(l->clip);
-    tally_rule_close(l->rule);
+    if (l->clip) tally_clip_close(l->clip);
+    if (l->rule) tally_rule_close(l->rule);
     free(l->w);
     free(l->room);
     free(l->mean);
