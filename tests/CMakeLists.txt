@@ -179,7 +179,7 @@ tally_test(mix train/local/mix.c train/local/conformance.c train/local/outer.c t
 tally_test(learner train/learner/learner.c train/learner/shared_weights.c train/learner/oracle.c IN double)
 
 # ---- trainer ----
-tally_test(meta train/task/meta/meta.c train/task/meta/golden.c train/task/meta/tasks.c train/task/meta/trial.c
+tally_test(meta train/task/conformance.c train/task/meta/meta.c train/task/meta/golden.c train/task/meta/tasks.c train/task/meta/trial.c
   train/task/multitask/multitask.c train/task/bilevel/bilevel.c IN double)
 tally_test(trainer train/batch.c parallel/buckets/plan.c train/synchronous/report.c train/synchronous/census.c train/synchronous/straggler.c train/synchronous/lockstep.c train/trainer.c IN double)
 tally_test(game train/task/games/solver/game.c train/task/adversarial/conformance.c train/task/games/conformance.c train/task/games/gan.c IN double)

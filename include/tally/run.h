@@ -74,6 +74,7 @@ typedef struct tally_config {
     char *adversary;      /* what moves samples against the model; "none": nothing */
     char *game;           /* whose players trainer game trains */
     char *environment;    /* where trainer policy acts */
+    char *task;           /* the learning problem: supervised, meta, ... */
 } tally_config;
 
 extern TALLY_API const tally_about tally_config_about;

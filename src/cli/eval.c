@@ -49,7 +49,8 @@ static bool takes(const char *name)
 static bool inherits(const char *name)
 {
     return (takes(name) && strcmp(name, "comm") != 0 && strcmp(name, "threads") != 0) ||
-           strcmp(name, "trainer") == 0 || strcmp(name, "game") == 0;
+           strcmp(name, "trainer") == 0 || strcmp(name, "task") == 0 ||
+           strcmp(name, "game") == 0;
 }
 
 static tally_status read_manifest(job *j, tally_run *run)

@@ -49,7 +49,7 @@ static bool takes(const char *name)
 /* Where the run was, and what it measured itself, binds nobody. */
 static bool inherits(const char *name)
 {
-    if (strcmp(name, "trainer") == 0) return true;
+    if (strcmp(name, "trainer") == 0 || strcmp(name, "task") == 0) return true;
     return takes(name) && strcmp(name, "comm") != 0 && strcmp(name, "threads") != 0 &&
            strcmp(name, "probe") != 0;
 }

@@ -3,6 +3,7 @@
 
 #include "run/footprint.h"
 
+#include "base/declaration.h"
 #include "base/memory.h"
 #include "base/text.h"
 #include "comm/transport/virtual/pool.h"
@@ -23,10 +24,11 @@ void tally_footprint_allow(tally_run *run)
  * rule that takes all at once may want every rank's help, and a repair writes on each. */
 static size_t count_sharers(const tally_run *run, const tally_rule_ops *rule)
 {
-    bool shares = ((const settings *)run->config)->shares &&
-                  run->trainer == &tally_trainer_lockstep &&
-                  strcmp(run->options->mix, "none") == 0 && !rule->whole &&
-                  !tally_policy_resyncs(run);
+    bool shares =
+        ((const settings *)run->config)->shares &&
+        tally_provides(&run->trainer->about, run->trainer_options, "synchronous") &&
+        strcmp(run->options->mix, "none") == 0 && !rule->whole &&
+        !tally_policy_resyncs(run);
 
     return shares ? tally_pool_ranks(run->comm).count : 1;
 }

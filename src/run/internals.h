@@ -9,11 +9,12 @@
 #include "tally/run.h"
 
 #include "run/health/stall.h"
-#include "run/training/hooks.h"
+#include "run/training/task.h"
 #include "train/learner/learner.h"
 
 typedef struct run_internals {
     tally_learner learner; /* first: run->learner points here */
+    run_task task;
     stall_monitor stall;
     step_hook *hooks; /* the first of the list */
     step_hook observe;

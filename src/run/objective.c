@@ -12,20 +12,12 @@
 #include "model/forward_gradient.h"
 #include "model/net.h"
 #include "run/config/config.h"
+#include "run/internals.h"
 #include "train/task/adversarial/adversarial_training.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* A number has no cross entropy. */
-static const char *loss_of(const tally_run *run)
-{
-    const char *loss = run->options->loss;
-
-    return run->source.classes == 1 && tally_config_is_default("loss", loss) ? "squared"
-                                                                             : loss;
-}
 
 /* What is kept of the run shall need no file of the model's. */
 static tally_status hold_model(tally_run *run)
@@ -43,12 +35,8 @@ static tally_status hold_model(tally_run *run)
 
 static tally_status open_net(tally_run *run)
 {
-    const tally_config *o = run->options;
-
-    TALLY_TRY(tally_net_open_in(&run->net, o->compute, o->model, loss_of(run),
-                                tally_attack_source(&run->attack, &run->source),
-                                o->batch));
-    run->net.classifies = run->source.classes > 1;
+    if (run->trainer->objective) return run->trainer->objective(run);
+    TALLY_TRY(run_task_open(&run_internals_of(run)->task, run));
     return hold_model(run);
 }
 
@@ -143,10 +131,9 @@ tally_status tally_run_minimise(tally_run *run, const tally_saved_schema *earlie
     const tally_config *o = run->options;
 
     run->f = run->objective ? run->objective : &run->net;
-    if (!run->objective)
-        TALLY_TRY(run->trainer->objective ? run->trainer->objective(run)
-                                          : open_net(run));
+    if (!run->objective) TALLY_TRY(open_net(run));
     TALLY_TRY(open_sampler(run, earlier));
+    TALLY_TRY(run_task_prepare(&run_internals_of(run)->task, run));
     TALLY_TRY(open_augment(run));
     TALLY_TRY(open_adversary(run));
     TALLY_TRY(open_estimator(run));

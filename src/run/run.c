@@ -437,6 +437,7 @@ void tally_run_close(tally_run *run)
     tally_objective_close(&run->estimated);
     tally_estimator_close(&run->estimator);
     tally_objective_close(&run->net);
+    if (run->learner) run_task_close(&run_internals_of(run)->task);
     if (run->adversary) tally_adversary_close(run->adversary);
     free(run->adversary);
     tally_source_close(&run->source);

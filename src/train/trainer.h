@@ -9,9 +9,6 @@
 #include "train/list.def"
 #undef TRAINER
 
-/* Trainer lockstep's `train` with default options, for trainers that share its loops. */
-tally_status lockstep_train_with_defaults(tally_run *run);
-
 /* Whether the trainer that a spec ("server:servers=2") names has that trait; false when
  * there is none of that name.  Local. */
 bool tally_trainer_spec_has(const char *spec, tally_trait trait);

@@ -22,6 +22,7 @@
 #include "run/config/players.h"
 #include "run/config/precedence.h"
 #include "train/task/adversarial/adversary.h"
+#include "train/task/task.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -400,6 +401,27 @@ static tally_status select_members(settings *s, tally_choice *c, const char *spe
     return TALLY_OK;
 }
 
+/* A trainer with the name of a task, such as --trainer meta:inner=3, selects that task with
+ * its own options.  text: the task as it was resolved without this rule. */
+static tally_status take_task_of_trainer(const settings *s, tally_choice *task,
+                                         char text[TALLY_SPEC_MOST])
+{
+    const tally_choice *trainer = tally_selection_option(&s->selection, "trainer");
+    const setting *given = tally_settings_given(s, "task");
+
+    if (!tally_spec_member(&tally_task_family, trainer->value)) return TALLY_OK;
+    if (given && given->origin > TALLY_FROM_MANIFEST &&
+        strcmp(text, trainer->value) != 0)
+        return TALLY_FAIL(
+            OPTION,
+            "--trainer %s selects --task %s with the trainer's options; remove --trainer or --task",
+            trainer->member->name, trainer->member->name);
+    snprintf(text, TALLY_SPEC_MOST, "%s", trainer->value);
+    task->implied_by = trainer;
+    task->given = false;
+    return TALLY_OK;
+}
+
 /* config has the option's default before, and its value afterwards. */
 static tally_status resolve_option(settings *s, const tally_dropped *dropped,
                                    tally_choice *c, tally_config *config)
@@ -413,6 +435,7 @@ static tally_status resolve_option(settings *s, const tally_dropped *dropped,
     if (!value) return TALLY_OK;
     if (tally_settings_family(o->name)) {
         TALLY_TRY(resolve_family(s, o, value, text, sizeof text));
+        if (strcmp(o->name, "task") == 0) TALLY_TRY(take_task_of_trainer(s, c, text));
         TALLY_TRY(tally_options_set(who, &tally_config_about, config, o->name, text));
         return select_members(s, c, text);
     }

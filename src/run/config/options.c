@@ -17,6 +17,7 @@ static const tally_option options[] = {
                  "data augmentation; join several with +, as in crop+flip"),
     TALLY_OPTION(TEXT, tally_config, adversary, "none", NULL,
                  "adversarial training: the attack on the inputs"),
+    TALLY_OPTION(TEXT, tally_config, task, "supervised", NULL, "the learning problem"),
     TALLY_OPTION(TEXT, tally_config, model, "mlp", NULL, "model architecture"),
     TALLY_OPTION(TEXT, tally_config, compute, "float", NULL,
                  "mixed precision: input type of matrix multiplications and "

@@ -8,6 +8,7 @@
 
 #include "tally/codec.h"
 #include "tally/game.h"
+#include "tally/probe.h"
 #include "tally/run.h"
 
 #include "base/declaration.h"
@@ -59,6 +60,7 @@ static void of_trainer(parts *p, const void *member, const void *keys)
         "--snapshot-every and start it with tally launch --survive\n"
         "if !tolerates_momentum !given:rate !given:rule implies rule=sgd");
     add(p, t->objective != NULL, "rejects augment");
+    add(p, steps && !t->objective, "reads task");
 }
 
 static void of_consistency(parts *p, const void *member, const void *keys)
@@ -202,6 +204,12 @@ static void of_outer(parts *p, const void *member, const void *keys)
         "--outer momentum or adam");
 }
 
+static void of_probe(parts *p, const void *member, const void *keys)
+{
+    (void)keys;
+    add(p, ((const tally_probe_ops *)member)->bends, "provides hessian_probe");
+}
+
 static void of_clip(parts *p, const void *member, const void *keys)
 {
     (void)member;
@@ -221,6 +229,7 @@ typedef struct option_terms {
 /* clang-format off */
 static const option_terms terms[] = {
     {"trainer",        TALLY_ALWAYS_READ,  of_trainer},
+    {"task",           TALLY_UNREAD_FAILS},
     {"game",           TALLY_UNREAD_FAILS, of_game},
     {"environment",    TALLY_UNREAD_FAILS},
     {"consistency",    TALLY_UNREAD_FAILS, of_consistency},
@@ -243,7 +252,7 @@ static const option_terms terms[] = {
     {"loss",           TALLY_UNREAD_FAILS},
     {"compute",        TALLY_UNREAD_FAILS, of_precision},
     {"prox",           TALLY_UNREAD_FAILS},
-    {"probe",          TALLY_UNREAD_FAILS},
+    {"probe",          TALLY_UNREAD_FAILS, of_probe},
     {"batch_schedule", TALLY_UNREAD_FAILS},
     {"rule",           TALLY_UNREAD_WARNS, of_optimizer},
     {"rate",           TALLY_UNREAD_WARNS},

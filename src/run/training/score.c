@@ -9,8 +9,8 @@
 #include "run/accounting.h"
 #include "run/checkpoint/policy.h"
 #include "run/evaluation.h"
+#include "run/internals.h"
 #include "run/metrics/metrics.h"
-#include "train/learner/learner.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -72,9 +72,13 @@ static tally_status score_split(tally_run *run, tally_split split, tally_score *
 
 tally_status tally_run_score(tally_run *run, tally_split split, tally_score *score)
 {
+    const run_task *task = &run_internals_of(run)->task;
     double begin = tally_trace_enter(run->comm);
-    tally_status status = (run->score ? run->score : score_split)(run, split, score);
 
+    if (split == TALLY_TEST) run_task_begin_test(task, run);
+    tally_status status = (run->score ? run->score : score_split)(run, split, score);
+    if (!status && split == TALLY_TEST && score->count)
+        status = run_task_log_test(task, run);
     tally_trace_leave(run->comm, "evaluate", begin);
     return status;
 }

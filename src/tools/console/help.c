@@ -20,7 +20,7 @@ static const struct {
     const char *names[NAMES_MOST];
 } groups[] = {
     {"Data and model",
-     {"data", "validate", "shards", "augment", "model", "loss", "compute", "start", "seed"}},
+     {"task", "data", "validate", "shards", "augment", "model", "loss", "compute", "start", "seed"}},
     {"Optimization",
      {"rule", "rate", "rate_scaling", "rate_reference", "schedule", "warmup", "clip",
       "penalty", "prox", "batch", "accumulate", "batch_schedule", "sampling", "epochs",

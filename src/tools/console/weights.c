@@ -22,6 +22,8 @@ tally_status cli_weights_leave_trainer(tally_run *run)
     if (strcmp(name, "policy") == 0)
         return TALLY_FAIL(OPTION, "this run has learned by acting, not from data that "
                                   "could be scored: tally play RUN shows how it acts");
+    TALLY_TRY(
+        tally_run_set(run, "task", run->options->task)); /* the trainer may imply it */
     TALLY_TRY(tally_run_set(run, "trainer", "lockstep"));
     return tally_config_resolve(run);
 }

@@ -47,8 +47,10 @@ static tally_status describe(const tally_inference *m, char **text)
 
         if (value) json_object_set(kept, needed[i], value);
     }
-    if (m->heads.kind != TALLY_HEADS_PLAIN) /* it decides the size of the output */
+    if (m->heads.kind != TALLY_HEADS_PLAIN) { /* they decide the size of the output */
         json_object_set(kept, "trainer", json_object_get(options, "trainer"));
+        json_object_set(kept, "task", json_object_get(options, "task"));
+    }
     json_t *json = json_pack("{s:O, s:o, s:i}", "format",
                              json_object_get(m->description, "format"), "options", kept,
                              TALLY_TORCH_ORDER_KEY, TALLY_TORCH_ORDER);

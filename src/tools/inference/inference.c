@@ -125,7 +125,7 @@ tally_status tally_inference_load(tally_inference *m, const tally_source *s)
         .shape = {s->shape[0], s->shape[1], s->shape[2]},
         .labels = s->labels
     };
-    TALLY_TRY(tally_output_heads_find(&m->heads, o->trainer, &m->source));
+    TALLY_TRY(tally_output_heads_find(&m->heads, o->task, &m->source));
     TALLY_TRY(tally_logits_open(&m->logits, o->compute, o->model, &m->heads.source));
     m->weights =
         (tally_checkpoint){.layout = &net->layout,

@@ -1,8 +1,8 @@
 /* outputs.c — what the outputs of a trained network mean.
  *
- * Most trainers build the model on the classes of the data.  Trainer multitask builds it
- * on one head for each task, and trainer meta on `ways` classes.  Commands that open a
- * model without its trainer find its output size here.
+ * Most tasks build the model on the classes of the data.  Task multitask builds it
+ * on one head for each task, and task meta on `ways` classes.  Commands that open a
+ * model without its task find its output size here.
  *
  * The tasks of multitask are questions about the class, so their answers give it back:
  *
@@ -10,7 +10,9 @@
 
 #include "tools/inference/outputs.h"
 
+#include "base/declaration.h"
 #include "base/option.h"
+#include "train/task/task.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -30,17 +32,16 @@ static tally_status find_tasks(tally_output_heads *h, const char *questions,
     return TALLY_OK;
 }
 
-static tally_status find(tally_output_heads *h, const tally_about *trainer,
+static tally_status find(tally_output_heads *h, const tally_about *task,
                          const void *options, const tally_source *s)
 {
     char text[TALLY_OPTION_TEXT_MOST];
 
-    if (strcmp(trainer->name, "multitask") == 0)
-        TALLY_TRY(find_tasks(h, tally_options_get(trainer, options, "tasks", text), s));
-    if (strcmp(trainer->name, "meta") == 0 && s->classes > 1) {
+    if (tally_provides(task, options, "task_heads"))
+        TALLY_TRY(find_tasks(h, tally_options_get(task, options, "tasks", text), s));
+    if (tally_provides(task, options, "episodes") && s->classes > 1) {
         h->kind = TALLY_HEADS_EPISODES;
-        h->classes =
-            strtoull(tally_options_get(trainer, options, "ways", text), NULL, 10);
+        h->classes = strtoull(tally_options_get(task, options, "ways", text), NULL, 10);
     }
     h->source.classes = h->count * h->classes;
     return TALLY_OK;
@@ -57,14 +58,14 @@ tally_status tally_output_heads_check(const char *trainer)
     return TALLY_OK;
 }
 
-tally_status tally_output_heads_find(tally_output_heads *h, const char *trainer,
+tally_status tally_output_heads_find(tally_output_heads *h, const char *task,
                                      const tally_source *s)
 {
     const tally_about *about = NULL;
     void *options = NULL;
 
     *h = (tally_output_heads){.count = 1, .classes = s->classes, .source = *s};
-    TALLY_TRY(tally_family_open(&tally_trainer_family, trainer, &about, &options));
+    TALLY_TRY(tally_family_open(&tally_task_family, task, &about, &options));
     tally_status status = find(h, about, options, s);
     tally_options_close(about, options);
     return status;

@@ -23,8 +23,8 @@ typedef struct tally_output_heads {
 /* TALLY_OPTION when runs of `trainer`, a spec, hold no model of their data.  Local. */
 tally_status tally_output_heads_check(const char *trainer);
 
-/* h <- the heads of a network that `trainer` has trained on data like s.  Local. */
-tally_status tally_output_heads_find(tally_output_heads *h, const char *trainer,
+/* h <- the heads of a network that was trained for `task` on data like s.  Local. */
+tally_status tally_output_heads_find(tally_output_heads *h, const char *task,
                                      const tally_source *s);
 
 /* Turns the outputs z[0..classes) of one sample into probabilities, according to the loss

@@ -3,9 +3,10 @@
  * They synchronize gradients in every step (synchronous.c), unless the mix has them take
  * local steps and average weights (train/local/local.c). */
 
+#include "train/synchronous/lockstep.h"
+
 #include "train/local/local.h"
 #include "train/synchronous/synchronous.h"
-#include "train/trainer.h"
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, train_speed, flops, "1e11", "(0, inf)",

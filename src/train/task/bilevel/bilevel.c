@@ -12,8 +12,9 @@
  * each product with the Hessian, which is that of the samples of all ranks. */
 
 #include "model/buffers.h"
+#include "train/synchronous/lockstep.h"
 #include "train/task/bilevel/problem.h"
-#include "train/trainer.h"
+#include "train/task/task.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -54,13 +55,14 @@ enum { UNROLL, CG, NEUMANN };
 typedef struct training {
     bilevel_problem problem;
     bilevel_method *method;
-    const bilevel *o; /* borrowed, as is run */
-    tally_run *run;
-    uint64_t *rows;      /* owned: held-out ones of a step */
-    double *all;         /* owned: a gradient of u, summed over ranks */
-    tally_real *buffers; /* owned: a copy, which keeps held-out rows out of them */
-    tally_status (*after)(tally_run *run, const tally_score *score, double rate,
-                          bool stop);
+    const bilevel *o; /* borrowed, as is the sampler */
+    const tally_sampler *sampler;
+    int worker, workers;
+    uint64_t *rows;   /* owned: the validation samples of a step */
+    tally_real *part; /* owned: this rank's part of the hypergradient */
+    double *all;      /* owned: the hypergradient, summed over ranks */
+    tally_real
+        *buffers; /* owned: a copy, so that validation samples do not change them */
 } training;
 
 /* ---- held-out rows ---- */
@@ -68,8 +70,8 @@ typedef struct training {
 /* As many as a step has to train on, the next ones each time; dealt to the ranks. */
 static tally_samples hold_out(training *t, tally_samples s)
 {
-    tally_sampler all = t->run->sampler;
-    int rank = t->run->comm->rank, size = t->run->workers;
+    tally_sampler all = *t->sampler;
+    int rank = t->worker, size = t->workers;
     uint64_t most = all.batch * (uint64_t)size, total = all.validate_count,
              count = most < total ? most : total,
              first = s.step / t->o->every * count % total;
@@ -118,25 +120,51 @@ static tally_status init(tally_objective *f, uint64_t seed, tally_real *w)
     return custom_net_init(&t->problem.net, f, seed, w);
 }
 
+/* t->part <- this rank's part of the gradient of u.  A rank without peers solves the problem
+ * of its own samples, and its result counts by their share of the step. */
+static tally_status hypergradient(training *t, tally_samples s)
+{
+    bilevel_problem *p = &t->problem;
+    bool alone = t->workers > 1 && !s.peers && s.count > 0;
+    tally_real share = alone ? (tally_real)((double)s.count * s.weight) : 1;
+
+    memset(t->part, 0, p->classes * sizeof *t->part);
+    if (s.step % t->o->every != 0 || !(t->o->speed > 0)) return TALLY_OK;
+    p->train = s;
+    if (alone) p->train.weight = 1.0 / (double)s.count;
+    p->held = hold_out(t, s);
+    TALLY_TRY(follow_back(t, t->part));
+    for (size_t i = 0; i < p->classes; i++)
+        t->part[i] *= share;
+    return TALLY_OK;
+}
+
+/* The gradient of the weighted loss by w, and 0 for u. */
+static tally_status inner_gradient(tally_objective *f, const tally_real *w,
+                                   tally_samples s, tally_real *g, tally_listener l,
+                                   tally_score *score)
+{
+    bilevel_problem *p = &((training *)f->inner)->problem;
+
+    (void)l;
+    memset(g + p->length, 0, p->classes * sizeof *g);
+    return bilevel_training_gradient(p, w, s, g, score);
+}
+
 static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
                              tally_real *g, tally_listener l, tally_score *score)
 {
     training *t = f->inner;
     bilevel_problem *p = &t->problem;
-    tally_real *by = g + p->length,
-               decay = (tally_real)(p->decay * (double)s.count * s.weight);
+    tally_real decay = (tally_real)(p->decay * (double)s.count * s.weight);
 
     p->w = w;
     p->u = w + p->length;
-    p->train = s;
-    memset(by, 0, p->classes * sizeof *by);
-    if (s.step % t->o->every == 0 && t->o->speed > 0) {
-        p->held = hold_out(t, s);
-        TALLY_TRY(follow_back(t, by));
-    }
-    TALLY_TRY(bilevel_slope(p, w, p->u, s, g, score));
+    TALLY_TRY(hypergradient(t, s));
+    TALLY_TRY(custom_net_gradient(&p->net, inner_gradient, f, w, s, g, score));
     for (size_t i = 0; i < p->length; i++)
         g[i] += decay * w[i];
+    memcpy(g + p->length, t->part, p->classes * sizeof *g);
     return l.ready ? l.ready(l.context, (tally_span){0, f->layout.length}) : TALLY_OK;
 }
 
@@ -164,6 +192,7 @@ static void close_training(tally_objective *f)
     if (!t) return;
     bilevel_close(&t->problem);
     free(t->rows);
+    free(t->part);
     free(t->all);
     free(t->buffers);
     free(t);
@@ -180,109 +209,97 @@ static const tally_objective_ops ops = {
 
 /* ---- opening ---- */
 
-static tally_status check(const tally_run *run)
-{
-    const tally_source *s = &run->source;
-
-    if (s->classes < 2 || s->labels > 1)
-        return TALLY_FAIL(OPTION,
-                          "trainer bilevel weighs classes, which data %s has none of: "
-                          "take data with one class a row",
-                          s->ops->about.name);
-    if (strncmp(run->options->compute, "float", 5) != 0)
-        return TALLY_FAIL(OPTION,
-                          "compute %s is for trainer lockstep, not bilevel: "
-                          "leave it out",
-                          run->options->compute);
-    return TALLY_OK;
-}
-
-static tally_status objective(tally_run *run)
+static tally_status open_task(tally_objective *f, const void *values,
+                              const task_terms *terms)
 {
     static bilevel_method *const methods[] = {bilevel_unroll, bilevel_cg,
                                               bilevel_neumann};
-    const tally_config *c = run->options;
-    const bilevel *o = run->trainer_options;
-    training *t = calloc(1, sizeof *t);
+    const tally_source *s = terms->source;
+    const bilevel *o = values;
 
-    if (!t) return TALLY_FAIL(MEMORY, "no memory for a training");
-    run->net = (tally_objective){.ops = &ops, .inner = t, .classifies = true};
-    run->net.source = tally_attack_source(&run->attack, &run->source);
-    t->run = run;
-    t->o = o;
-    t->method = methods[o->method];
-    t->problem = (bilevel_problem){.f = &run->net,
-                                   .decay = o->decay,
-                                   .rate = o->inner_rate,
-                                   .damping = o->damping,
-                                   .products = (size_t)o->products,
-                                   .tolerance = o->tolerance};
-    TALLY_TRY(check(run));
-    return bilevel_open(&t->problem, c->model, c->loss, run->net.source, c->batch,
-                        o->method == UNROLL ? (size_t)o->products + 1 : 4);
+    if (s->classes < 2 || s->labels > 1)
+        return TALLY_FAIL(OPTION,
+                          "--task bilevel learns class weights, but --data %s has no "
+                          "classes; use data with one class label per sample",
+                          s->ops->about.name);
+    training *t = malloc(sizeof *t);
+
+    if (!t) return TALLY_FAIL(MEMORY, "out of memory for --task bilevel");
+    *f = (tally_objective){.ops = &ops, .inner = t, .source = s, .classifies = true};
+    *t = (training){
+        .problem = {.f = f,
+                    .decay = o->decay,
+                    .rate = o->inner_rate,
+                    .damping = o->damping,
+                    .products = (size_t)o->products,
+                    .tolerance = o->tolerance},
+        .method = methods[o->method],
+        .o = o,
+        .sampler = terms->sampler,
+        .worker = terms->worker,
+        .workers = terms->workers
+    };
+    return bilevel_open(
+        &t->problem, (custom_specs){terms->model, terms->loss, terms->precision},
+        terms->batch, o->method == UNROLL ? (size_t)o->products + 1 : 4);
 }
 
-/* ---- the trainer ---- */
-
-static tally_status after_step(tally_run *run, const tally_score *score, double rate,
-                               bool stop)
+static tally_status prepare(tally_objective *f)
 {
-    const training *t = run->net.inner;
-    const bilevel_problem *p = &t->problem;
-    const tally_real *u = run->w + p->length;
+    training *t = f->inner;
+
+    if (t->sampler->validate_count == 0)
+        return TALLY_FAIL(
+            OPTION,
+            "--task bilevel needs a validation set; set its size with --validate");
+    t->rows = tally_allocate(t->sampler->batch, sizeof *t->rows);
+    t->part = calloc(t->problem.classes, sizeof *t->part);
+    t->all = calloc(t->problem.classes, sizeof *t->all);
+    if (!t->rows || !t->part || !t->all)
+        return TALLY_FAIL(MEMORY, "out of memory for a validation batch");
+    return tally_buffers_allocate(f, &t->buffers);
+}
+
+/* ---- metrics ---- */
+
+static tally_status log_step(tally_objective *f, const tally_real *w, metric_writer out)
+{
+    const bilevel_problem *p = &((const training *)f->inner)->problem;
+    const tally_real *u = w + p->length;
     double sum = 0;
     char name[64];
 
     for (size_t i = 0; i < p->classes; i++)
         sum += exp((double)u[i]);
-    for (size_t i = 0; i < p->classes && tally_trainer_shows(run, run->step); i++) {
+    for (size_t i = 0; i < p->classes; i++) {
         snprintf(name, sizeof name, "class%zu/weight", i);
-        TALLY_TRY(run->metric(run, name, (double)p->classes * exp((double)u[i]) / sum));
+        TALLY_TRY(
+            out.write(out.context, name, (double)p->classes * exp((double)u[i]) / sum));
     }
-    return t->after(run, score, rate, stop);
+    return TALLY_OK;
 }
 
-static tally_status open(tally_run *run)
-{
-    if (run->objective)
-        return TALLY_FAIL(OPTION, "trainer bilevel weighs the rows of data, which an "
-                                  "objective of your own has none of");
-    training *t = run->net.inner;
-
-    if (run->sampler.validate_count == 0)
-        return TALLY_FAIL(OPTION, "trainer bilevel learns class weights on held-out "
-                                  "rows: say how many by --validate");
-    t->rows = tally_allocate(run->sampler.batch, sizeof *t->rows);
-    t->all = calloc(t->problem.classes, sizeof *t->all);
-    if (!t->rows || !t->all) return TALLY_FAIL(MEMORY, "no memory for held-out rows");
-    TALLY_TRY(tally_buffers_allocate(&run->net, &t->buffers));
-    return tally_trainer_lockstep.open(run);
-}
-
-static tally_status train(tally_run *run)
-{
-    training *t = run->net.inner;
-
-    t->after = run->after_step;
-    run->after_step = after_step;
-    tally_status status = lockstep_train_with_defaults(run);
-    run->after_step = t->after;
-    return status;
-}
-
-static const char declaration[] = "validate=200\n"
-                                  "if method=unroll|neumann uses inner_rate\n"
-                                  "if method=cg uses damping tolerance";
+const training_task_ops tally_task_bilevel = {
+    .about = {.name = "bilevel",
+              .brief =
+                  "bilevel optimization: learns class weights on the validation set", .paper = "arXiv:1602.02355",
+              .options = options,
+              .options_size = sizeof(bilevel),
+              .brings =
+                  TASK_WITH_OWN_OBJECTIVE "validate=200\n"
+                                          "if method=unroll|neumann uses inner_rate\n"
+                                          "if method=cg uses damping tolerance"},
+    .open = open_task,
+    .prepare = prepare,
+    .log_step = log_step,
+    .logs_weights = true,
+};
 
 const tally_trainer_ops tally_trainer_bilevel = {
     .about = {.name = "bilevel",
-              .brief = "learns how much each class counts, on held-out rows",
+              .brief = "the same as --trainer lockstep --task bilevel",
               .paper = "arXiv:1602.02355",
               .options = options,
-              .options_size = sizeof(bilevel),
-              .brings = declaration},
-    .traits = TALLY_EXCHANGES | TALLY_STEPS_BY_RULE | TALLY_LEARNS,
-    .open = open,
-    .train = train,
-    .objective = objective,
+              .options_size = sizeof(bilevel)},
+    LOCKSTEP_WITH_DEFAULTS,
 };

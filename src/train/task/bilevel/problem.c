@@ -102,18 +102,22 @@ static void write_curves(void *context, tally_graph *g, tally_node *z,
     free(at);
 }
 
-tally_status bilevel_open(bilevel_problem *p, const char *model, const char *loss,
-                          const tally_source *s, size_t batch, size_t points)
+tally_status bilevel_open(bilevel_problem *p, custom_specs specs, size_t batch,
+                          size_t points)
 {
     tally_layout *layout = &p->f->layout;
+    const tally_source *s = p->f->source;
 
     p->classes = s->classes;
-    TALLY_TRY(custom_net_open(&p->net, p->f, model, loss, s, s->classes, batch));
+    TALLY_TRY(custom_net_open(&p->net, p->f, specs, s, s->classes, batch));
     p->length = layout->length;
     TALLY_TRY(
         tally_layout_add(layout, "trainer.class_weight", TALLY_BIAS, 1, &p->classes));
     TALLY_TRY(
-        custom_plan_open(&p->slopes, &p->net, TALLY_TRAINS, false, write_slopes, p));
+        custom_plan_open(&p->training, &p->net, TALLY_TRAINS, false, write_slopes, p));
+    if (custom_net_is_reduced(&p->net))
+        TALLY_TRY(
+            custom_plan_open(&p->exact, &p->net, TALLY_TRAINS, true, write_slopes, p));
     TALLY_TRY(
         custom_plan_open(&p->curves, &p->net, TALLY_PROBES, true, write_curves, p));
     TALLY_TRY(
@@ -132,7 +136,8 @@ tally_status bilevel_open(bilevel_problem *p, const char *model, const char *los
 
 void bilevel_close(bilevel_problem *p)
 {
-    custom_plan_close(&p->slopes);
+    custom_plan_close(&p->training);
+    custom_plan_close(&p->exact);
     custom_plan_close(&p->curves);
     custom_plan_close(&p->values);
     custom_net_close(&p->net);
@@ -142,8 +147,9 @@ void bilevel_close(bilevel_problem *p)
     free(p->path);
 }
 
-tally_status bilevel_slope(bilevel_problem *p, const tally_real *w, const tally_real *u,
-                           tally_samples s, tally_real *g, tally_score *score)
+static tally_status run_gradient(bilevel_problem *p, custom_plan *plan,
+                                 const tally_real *w, const tally_real *u,
+                                 tally_samples s, tally_real *g, tally_score *score)
 {
     tally_real told;
     const custom_pass pass = {
@@ -153,7 +159,20 @@ tally_status bilevel_slope(bilevel_problem *p, const tally_real *w, const tally_
     };
 
     memset(g, 0, p->length * sizeof *g);
-    return custom_plan_run(&p->slopes, &p->net, p->f, s, &pass);
+    return custom_plan_run(plan, &p->net, p->f, s, &pass);
+}
+
+tally_status bilevel_training_gradient(bilevel_problem *p, const tally_real *w,
+                                       tally_samples s, tally_real *g,
+                                       tally_score *score)
+{
+    return run_gradient(p, &p->training, w, p->u, s, g, score);
+}
+
+tally_status bilevel_slope(bilevel_problem *p, const tally_real *w, const tally_real *u,
+                           tally_samples s, tally_real *g, tally_score *score)
+{
+    return run_gradient(p, p->exact.plan ? &p->exact : &p->training, w, u, s, g, score);
 }
 
 tally_status bilevel_value(bilevel_problem *p, const tally_real *w, tally_samples s,

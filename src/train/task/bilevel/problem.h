@@ -11,7 +11,8 @@
 typedef struct bilevel_problem {
     tally_objective *f; /* borrowed: weights w, then u */
     custom_net net;
-    custom_plan slopes, curves, values;
+    custom_plan training, curves, values;
+    custom_plan exact; /* `training` in full precision, if that has a reduced one */
     size_t length, classes; /* of w, and of u */
     tally_real *nothing;    /* owned: u = 0, where all classes count alike */
     /* Set before open. */
@@ -29,13 +30,18 @@ typedef struct bilevel_problem {
 
 /* points: vectors of p->path.  p->f->layout gets u.  What was opened is closed also after a
  * failure.  Local. */
-tally_status bilevel_open(bilevel_problem *p, const char *model, const char *loss,
-                          const tally_source *s, size_t batch, size_t points);
+tally_status bilevel_open(bilevel_problem *p, custom_specs specs, size_t batch,
+                          size_t points);
 void bilevel_close(bilevel_problem *p);
 
 /* g <- the part of these samples in the gradient by w, without the decay.  Local. */
 tally_status bilevel_slope(bilevel_problem *p, const tally_real *w, const tally_real *u,
                            tally_samples s, tally_real *g, tally_score *score);
+
+/* The same at p->u, but in the precision of the run.  Local. */
+tally_status bilevel_training_gradient(bilevel_problem *p, const tally_real *w,
+                                       tally_samples s, tally_real *g,
+                                       tally_score *score);
 
 /* Adds the plain loss of these samples to *score.  Local. */
 tally_status bilevel_value(bilevel_problem *p, const tally_real *w, tally_samples s,

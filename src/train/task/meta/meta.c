@@ -11,9 +11,10 @@
  * Memory: the weights after each step of a task. */
 
 #include "comm/comm.h"
+#include "train/synchronous/lockstep.h"
 #include "train/task/meta/adapt.h"
 #include "train/task/meta/tasks.h"
-#include "train/trainer.h"
+#include "train/task/task.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -171,108 +172,91 @@ static tally_status open_adapter(learning *m, const meta *o)
     return meta_adapter_open(&m->adapter);
 }
 
-static tally_status open_learning(tally_run *run, learning *m)
+static tally_status open_learning(learning *m, const meta *o, const task_terms *terms)
 {
-    const tally_config *c = run->options;
-    const meta *o = run->trainer_options;
-    const tally_source *data = tally_attack_source(&run->attack, &run->source);
-
     m->tasks = (meta_tasks){.shots = o->shots,
                             .queries = o->queries,
                             .ways = o->ways,
                             .held = o->held,
                             .count = o->tasks,
                             .test_count = o->test_tasks,
-                            .seed = c->seed};
-    TALLY_TRY(meta_tasks_open(&m->tasks, data));
+                            .seed = terms->seed};
+    TALLY_TRY(meta_tasks_open(&m->tasks, terms->source));
     size_t most = m->tasks.query > m->tasks.support ? m->tasks.query : m->tasks.support;
-    bool number = data->classes == 1 && strncmp(c->loss, "cross_entropy", 13) == 0;
 
-    TALLY_TRY(tally_net_open_in(&m->f, c->compute, c->model,
-                                number ? "squared" : c->loss, &m->tasks.samples, most));
+    TALLY_TRY(tally_net_open_in(&m->f, terms->precision, terms->model, terms->loss,
+                                &m->tasks.samples, most));
     return open_adapter(m, o);
 }
 
-static tally_status objective(tally_run *run)
+static tally_status open_task(tally_objective *f, const void *values,
+                              const task_terms *terms)
 {
     learning *m = calloc(1, sizeof *m);
 
-    if (!m) return TALLY_FAIL(MEMORY, "no memory for tasks");
-    run->net = (tally_objective){.ops = &ops, .inner = m};
-    TALLY_TRY(open_learning(run, m));
-    run->net.layout = m->f.layout;
-    run->net.kept = m->f.kept;
-    run->net.buffers = m->f.buffers;
-    run->net.source = &m->tasks.tasks;
-    run->net.classifies = m->tasks.samples.classes > 1;
+    if (!m) return TALLY_FAIL(MEMORY, "out of memory for --task meta");
+    *f = (tally_objective){.ops = &ops, .inner = m};
+    TALLY_TRY(open_learning(m, values, terms));
+    f->layout = m->f.layout;
+    f->kept = m->f.kept;
+    f->buffers = m->f.buffers;
+    f->source = &m->tasks.tasks;
+    f->classifies = m->tasks.samples.classes > 1;
     return TALLY_OK;
 }
 
-/* ---- the curve: the loss of test tasks after each step ---- */
+/* ---- metrics: the mean query loss of the test tasks after each inner step ---- */
 
-static tally_status tell_curve(tally_run *run, const learning *m)
+static void begin_test(tally_objective *f)
 {
-    size_t points = m->adapter.steps + 1, bytes = points * sizeof *m->curve;
-    double *all = calloc((size_t)run->crew->size, bytes);
-    char name[64];
+    learning *m = f->inner;
 
-    tally_status status =
-        tally_agree(run->crew, all ? TALLY_OK
-                                   : TALLY_FAIL(MEMORY,
-                                                "no memory for a curve of %zu "
-                                                "points",
-                                                points));
-    if (!status) status = tally_gather_all(run->crew, m->curve, bytes, all);
+    memset(m->curve, 0, (m->adapter.steps + 1) * sizeof *m->curve);
+}
+
+static tally_status log_test(tally_objective *f, tally_comm *c, metric_writer out)
+{
+    const learning *m = f->inner;
+    size_t points = m->adapter.steps + 1, bytes = points * sizeof *m->curve;
+    double *all = calloc((size_t)c->size, bytes);
+    char name[64];
+    tally_status status = tally_agree(
+        c, all ? TALLY_OK
+               : TALLY_FAIL(MEMORY, "out of memory for the losses of %zu inner steps",
+                            points));
+
+    if (!status) status = tally_gather_all(c, m->curve, bytes, all);
     for (size_t k = 0; all && k < points && !status; k++) {
         double sum = 0;
 
-        for (size_t r = 0; r < (size_t)run->crew->size; r++)
+        for (size_t r = 0; r < (size_t)c->size; r++)
             sum += all[r * points + k];
         snprintf(name, sizeof name, "adapted/loss/%zu", k);
-        status = run->metric(run, name, sum / (double)run->sampler.test_count);
+        status = out.write(out.context, name, sum / (double)f->source->test_count);
     }
     free(all);
     return status;
 }
 
-static tally_status score(tally_run *run, tally_split split, tally_score *sum)
-{
-    learning *m = run->net.inner;
-
-    memset(m->curve, 0, (m->adapter.steps + 1) * sizeof *m->curve);
-    run->score = NULL;
-    tally_status status = tally_run_score(run, split, sum);
-    run->score = score;
-    if (status || split != TALLY_TEST || sum->count == 0) return status;
-    return tell_curve(run, m);
-}
-
-/* ---- the trainer ---- */
-
-static tally_status open(tally_run *run)
-{
-    if (run->objective)
-        return TALLY_FAIL(OPTION,
-                          "trainer meta makes tasks of data, which an objective "
-                          "of your own has none of");
-    run->score = score;
-    return tally_trainer_lockstep.open(run);
-}
-
-static tally_status train(tally_run *run)
-{
-    return lockstep_train_with_defaults(run);
-}
+const training_task_ops tally_task_meta = {
+    .about =
+        {.name = "meta",
+                .brief =
+             "meta-learning: initial weights that adapt to a new task from few samples", .paper = "arXiv:1703.03400",
+                .options = options,
+                .options_size = sizeof(meta),
+                .brings = TASK_WITH_OWN_OBJECTIVE "provides episodes\n"
+                                           "rule=adam"},
+    .open = open_task,
+    .begin_test = begin_test,
+    .log_test = log_test,
+};
 
 const tally_trainer_ops tally_trainer_meta = {
     .about = {.name = "meta",
-              .brief = "learns to learn: weights from which few samples teach a task",
+              .brief = "the same as --trainer lockstep --task meta",
               .paper = "arXiv:1703.03400",
               .options = options,
-              .options_size = sizeof(meta),
-              .brings = "rule=adam"},
-    .traits = TALLY_EXCHANGES | TALLY_STEPS_BY_RULE | TALLY_LEARNS,
-    .open = open,
-    .train = train,
-    .objective = objective,
+              .options_size = sizeof(meta)},
+    LOCKSTEP_WITH_DEFAULTS,
 };

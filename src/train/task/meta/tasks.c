@@ -206,16 +206,14 @@ static tally_status make(meta_tasks *t)
 
 /* ---- either ---- */
 
-/* What is dealt: tasks have neither features nor labels. */
+/* The sampler only needs the number of tasks, so their features and labels are 0. */
 static tally_status fetch_tasks(const tally_source *s, tally_split split,
                                 const uint64_t *rows, size_t n, tally_real *x,
                                 int32_t *label)
 {
-    (void)s, (void)split, (void)rows;
-    for (size_t i = 0; i < n; i++) {
-        x[i] = 0;
-        label[i] = 0;
-    }
+    (void)split, (void)rows;
+    memset(x, 0, n * sizeof *x);
+    memset(label, 0, n * s->labels * sizeof *label);
     return TALLY_OK;
 }
 
@@ -235,6 +233,8 @@ tally_status meta_tasks_open(meta_tasks *t, const tally_source *of)
     t->tasks.validate_count = 0;
     TALLY_TRY(each ? take(t, each) : make(t));
     t->samples.validate_count = 0;
+    /* A score counts the labels of a task's queries. */
+    t->tasks.labels = t->query * (of->labels ? of->labels : 1);
     return TALLY_OK;
 }
 

@@ -12,9 +12,10 @@
  * more where they are added up.  Sent, for pcgrad and mgda: as much again for each task. */
 
 #include "model/custom.h"
+#include "train/synchronous/lockstep.h"
 #include "train/task/multitask/combine.h"
 #include "train/task/multitask/targets.h"
-#include "train/trainer.h"
+#include "train/task/task.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -43,7 +44,8 @@ enum { WEIGHTED, UNCERTAINTY, PCGRAD, MGDA };
 
 /* What the run minimises. */
 typedef struct several {
-    tally_run *run; /* borrowed */
+    bool (*is_logged)(const void *context, uint64_t step);
+    const void *context;
     multitask_combine *combine;
     multitask_answers answers;
     custom_net net;
@@ -56,8 +58,7 @@ typedef struct several {
     tally_real *all;  /* owned: count × trunk, the sums over ranks; NULL: one rank */
     double product[MULTITASK_MOST * MULTITASK_MOST];
     double loss[MULTITASK_MOST]; /* of each task in the last step that was shown */
-    tally_status (*after)(tally_run *run, const tally_score *score, double rate,
-                          bool stop);
+    bool measured;               /* loss and product have not been logged yet */
 } several;
 
 /* ---- the graph ---- */
@@ -190,19 +191,23 @@ static void learn_weights(const several *m, const double *factor,
             (tally_real)(0.5 * share / (double)m->count - factor[i] * (double)loss[i]);
 }
 
-/* For the metrics of this step. */
-static tally_status note(several *m, tally_samples s, const tally_real *loss)
+/* For the metrics of this step.  scale: the loss scale of mixed precision. */
+static tally_status record_losses(several *m, tally_samples s, const tally_real *loss,
+                                  double scale)
 {
     for (size_t i = 0; i < m->count; i++)
-        m->loss[i] = (double)loss[i];
+        m->loss[i] = (double)loss[i] / scale;
+    m->measured = true;
     return s.peers ? s.peers->sum(s.peers->context, m->loss, m->count) : TALLY_OK;
 }
 
-static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
-                             tally_real *g, tally_listener l, tally_score *score)
+/* Proportional to s.weight, as loss scaling requires. */
+static tally_status combined_gradient(tally_objective *f, const tally_real *w,
+                                      tally_samples s, tally_real *g, tally_listener l,
+                                      tally_score *score)
 {
     several *m = f->inner;
-    bool shows = tally_trainer_shows(m->run, s.step + 1),
+    bool shows = m->is_logged(m->context, s.step),
          looks = m->combine == multitask_pcgrad || m->combine == multitask_mgda;
     tally_real told, loss[MULTITASK_MOST] = {0};
     double factor[MULTITASK_MOST], learned[MULTITASK_MOST] = {0};
@@ -212,11 +217,12 @@ static tally_status gradient(tally_objective *f, const tally_real *w, tally_samp
           .score = score
     };
 
+    (void)l;
     memset(g, 0, f->layout.length * sizeof *g);
     memset(m->each, 0, m->count * m->length * sizeof *m->each);
     TALLY_TRY(custom_plan_run(&m->gradients, &m->net, f, s, &pass));
     if (looks || shows) TALLY_TRY(compare(m, s));
-    if (shows) TALLY_TRY(note(m, s, loss));
+    if (shows) TALLY_TRY(record_losses(m, s, loss, custom_net_loss_scale(&m->net, f)));
     for (size_t i = 0; m->learned && i < m->count; i++)
         learned[i] = (double)w[m->learned->span.first + i];
     m->combine(&(multitask_step){.count = m->count,
@@ -228,6 +234,15 @@ static tally_status gradient(tally_objective *f, const tally_real *w, tally_samp
                factor);
     add_up(m, factor, g);
     learn_weights(m, factor, loss, (double)s.count * s.weight, g);
+    return TALLY_OK;
+}
+
+static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
+                             tally_real *g, tally_listener l, tally_score *score)
+{
+    several *m = f->inner;
+
+    TALLY_TRY(custom_net_gradient(&m->net, combined_gradient, f, w, s, g, score));
     return l.ready ? l.ready(l.context, (tally_span){0, f->layout.length}) : TALLY_OK;
 }
 
@@ -297,7 +312,7 @@ static tally_status read_weights(several *m, const multitask *o)
 }
 
 /* What the last layer with weights has is of the heads. */
-static tally_status find_trunk(several *m)
+static tally_status find_trunk(several *m, const char *model)
 {
     const tally_net *net = &m->net.net;
     size_t last = net->count;
@@ -309,46 +324,39 @@ static tally_status find_trunk(several *m)
     return TALLY_FAIL(OPTION,
                       "model %s has one layer with weights, expected another "
                       "before it for the tasks to share",
-                      m->run->options->model);
+                      model);
 }
 
-static tally_status allocate(several *m)
+static tally_status allocate(several *m, int workers)
 {
     size_t n = m->count;
 
     if (m->length > SIZE_MAX / 64 / n)
         return TALLY_FAIL(MEMORY, "no memory for %zu gradients", n);
     m->each = tally_allocate(n * m->length, sizeof *m->each);
-    if (m->run->comm->size > 1)
-        m->all = tally_allocate(n * m->trunk.count, sizeof *m->all);
-    if (m->each && (m->all || m->run->comm->size == 1)) return TALLY_OK;
+    if (workers > 1) m->all = tally_allocate(n * m->trunk.count, sizeof *m->all);
+    if (m->each && (m->all || workers == 1)) return TALLY_OK;
     return TALLY_FAIL(MEMORY, "no memory for %zu gradients of %zu weights", n,
                       m->length);
 }
 
-static tally_status open_several(several *m, tally_objective *f)
+static tally_status open_several(several *m, tally_objective *f, const multitask *o,
+                                 const task_terms *terms)
 {
     static multitask_combine *const all[] = {multitask_weighted, multitask_uncertainty,
                                              multitask_pcgrad, multitask_mgda};
-    const tally_config *c = m->run->options;
-    const multitask *o = m->run->trainer_options;
 
-    if (strncmp(c->compute, "float", 5) != 0)
-        return TALLY_FAIL(OPTION,
-                          "compute %s is for trainer lockstep, not multitask: "
-                          "leave it out",
-                          c->compute);
     m->combine = all[o->combine];
-    TALLY_TRY(multitask_answers_open(
-        &m->answers, tally_attack_source(&m->run->attack, &m->run->source),
-        (multitask_questions)o->tasks));
+    TALLY_TRY(multitask_answers_open(&m->answers, terms->source,
+                                     (multitask_questions)o->tasks));
     m->count = m->answers.samples.labels;
     TALLY_TRY(read_weights(m, o));
-    TALLY_TRY(custom_net_open(&m->net, f, c->model, c->loss, &m->answers.samples,
-                              m->count * m->answers.samples.classes, c->batch));
+    TALLY_TRY(custom_net_open(
+        &m->net, f, (custom_specs){terms->model, terms->loss, terms->precision},
+        &m->answers.samples, m->count * m->answers.samples.classes, terms->batch));
     m->length = f->layout.length;
-    TALLY_TRY(find_trunk(m));
-    TALLY_TRY(allocate(m));
+    TALLY_TRY(find_trunk(m, terms->model));
+    TALLY_TRY(allocate(m, terms->workers));
     TALLY_TRY(custom_plan_open(&m->gradients, &m->net, TALLY_TRAINS, false,
                                write_gradients, m));
     TALLY_TRY(
@@ -360,61 +368,53 @@ static tally_status open_several(several *m, tally_objective *f)
     return TALLY_OK;
 }
 
-static tally_status objective(tally_run *run)
+static tally_status open_task(tally_objective *f, const void *values,
+                              const task_terms *terms)
 {
     several *m = calloc(1, sizeof *m);
 
-    if (!m) return TALLY_FAIL(MEMORY, "no memory for several tasks");
-    m->run = run;
-    run->net = (tally_objective){
+    if (!m) return TALLY_FAIL(MEMORY, "out of memory for --task multitask");
+    m->is_logged = terms->is_logged;
+    m->context = terms->context;
+    *f = (tally_objective){
         .ops = &ops, .inner = m, .source = &m->answers.samples, .classifies = true};
-    return open_several(m, &run->net);
+    return open_several(m, f, values, terms);
 }
 
-/* ---- the trainer ---- */
+/* ---- metrics ---- */
 
-static tally_status after_step(tally_run *run, const tally_score *score, double rate,
-                               bool stop)
+/* A rank that computes no gradients, such as a parameter server, has nothing to log. */
+static tally_status log_step(tally_objective *f, const tally_real *w, metric_writer out)
 {
-    const several *m = run->net.inner;
+    several *m = f->inner;
     char name[64];
 
-    for (size_t i = 0; i < m->count && tally_trainer_shows(run, run->step); i++) {
+    (void)w;
+    if (!m->measured) return TALLY_OK;
+    m->measured = false;
+    for (size_t i = 0; i < m->count; i++) {
         snprintf(name, sizeof name, "task%zu/loss", i);
-        TALLY_TRY(run->metric(run, name, m->loss[i]));
+        TALLY_TRY(out.write(out.context, name, m->loss[i]));
     }
-    if (tally_trainer_shows(run, run->step))
-        TALLY_TRY(run->metric(run, "tasks/cosine", find_conflict(m)));
-    return m->after(run, score, rate, stop);
+    return out.write(out.context, "tasks/cosine", find_conflict(m));
 }
 
-static tally_status open(tally_run *run)
-{
-    if (run->objective)
-        return TALLY_FAIL(OPTION, "trainer multitask makes tasks of data, which an "
-                                  "objective of your own has none of");
-    return tally_trainer_lockstep.open(run);
-}
-
-static tally_status train(tally_run *run)
-{
-    several *m = run->net.inner;
-
-    m->after = run->after_step;
-    run->after_step = after_step;
-    tally_status status = lockstep_train_with_defaults(run);
-    run->after_step = m->after;
-    return status;
-}
+const training_task_ops tally_task_multitask = {
+    .about = {.name = "multitask",
+              .brief =
+                  "multi-task learning: one output head per task on a shared trunk", .paper = "arXiv:2001.06782",
+              .options = options,
+              .options_size = sizeof(multitask),
+              .brings = TASK_WITH_OWN_OBJECTIVE "provides task_heads"},
+    .open = open_task,
+    .log_step = log_step,
+};
 
 const tally_trainer_ops tally_trainer_multitask = {
     .about = {.name = "multitask",
-              .brief = "several tasks on one trunk",
+              .brief = "the same as --trainer lockstep --task multitask",
               .paper = "arXiv:2001.06782",
               .options = options,
               .options_size = sizeof(multitask)},
-    .traits = TALLY_EXCHANGES | TALLY_STEPS_BY_RULE | TALLY_LEARNS,
-    .open = open,
-    .train = train,
-    .objective = objective,
+    LOCKSTEP_WITH_DEFAULTS,
 };

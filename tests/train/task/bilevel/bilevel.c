@@ -38,8 +38,9 @@ static void open_fixture(fixture *t, size_t products)
     t->source = memory_source(&t->samples);
     t->p =
         (bilevel_problem){.f = &t->f, .decay = 0.1, .rate = 0.5, .products = products};
-    expect_ok(bilevel_open(&t->p, "softmax", "cross_entropy", &t->source, ROWS,
-                           products + 4));
+    t->p.f->source = &t->source;
+    expect_ok(bilevel_open(&t->p, (custom_specs){"softmax", "cross_entropy", "float"},
+                           ROWS, products + 4));
     t->p.train =
         (tally_samples){.rows = t->rows, .count = TRAINED, .weight = 1.0 / TRAINED};
     t->p.held = (tally_samples){.rows = t->rows + TRAINED,
@@ -187,7 +188,6 @@ Test(bilevel, learns_which_class_not_to_believe)
 
 Test(bilevel, what_does_not_go_with_it_is_refused)
 {
-    trial_refuse("trainer=bilevel validate=0", "say how many by --validate");
-    trial_refuse("trainer=bilevel data=sinusoids", "data sinusoids has none of");
-    trial_refuse("trainer=bilevel compute=bf16", "not bilevel");
+    trial_refuse("trainer=bilevel validate=0", "set its size with --validate");
+    trial_refuse("trainer=bilevel data=sinusoids", "sinusoids has no classes");
 }

@@ -1,0 +1,87 @@
+/* task.c — connects a run's task to its data and its metrics. */
+
+#include "run/training/task.h"
+
+#include "run/config/config.h"
+#include "train/trainer.h"
+
+static tally_status write_metric(void *context, const char *name, double value)
+{
+    tally_run *run = context;
+
+    return run->metric(run, name, value);
+}
+
+/* Under a batch schedule, one gradient stands for several steps. */
+static bool is_logged(const void *context, uint64_t step)
+{
+    const tally_run *run = context;
+
+    return tally_trainer_shows(run,
+                               step + (run->sampler.joined ? run->sampler.joined : 1));
+}
+
+static tally_status log_step(void *context, const step_event *event)
+{
+    const training_task_ops *ops = ((const run_task *)context)->ops;
+    tally_run *run = event->run;
+
+    if (!tally_trainer_shows(run, run->step)) return TALLY_OK;
+    if (ops->logs_weights && run->snapshot) TALLY_TRY(run->snapshot(run));
+    return ops->log_step(&run->net, ops->logs_weights ? run->w : NULL,
+                         (metric_writer){write_metric, run});
+}
+
+/* A regression target has no cross entropy. */
+static const char *loss_of(const tally_run *run)
+{
+    const char *loss = run->options->loss;
+
+    return run->source.classes == 1 && tally_config_is_default("loss", loss) ? "squared"
+                                                                             : loss;
+}
+
+tally_status run_task_open(run_task *t, tally_run *run)
+{
+    const tally_config *o = run->options;
+    const task_terms terms = {.model = o->model,
+                              .loss = loss_of(run),
+                              .precision = o->compute,
+                              .batch = (size_t)o->batch,
+                              .seed = o->seed,
+                              .source = tally_attack_source(&run->attack, &run->source),
+                              .sampler = &run->sampler,
+                              .worker =
+                                  run->comm->rank - (run->comm->size - run->workers),
+                              .workers = run->workers,
+                              .is_logged = is_logged,
+                              .context = run};
+    const tally_about *about;
+
+    TALLY_TRY(tally_family_open(&tally_task_family, o->task, &about, &t->options));
+    t->ops = (const training_task_ops *)about;
+    t->hook = (step_hook){.call = log_step, .context = t};
+    if (t->ops->log_step) run_hooks_add(run, &t->hook);
+    return t->ops->open(&run->net, t->options, &terms);
+}
+
+void run_task_close(run_task *t)
+{
+    if (t->ops) tally_options_close(&t->ops->about, t->options);
+}
+
+tally_status run_task_prepare(const run_task *t, tally_run *run)
+{
+    return t->ops && t->ops->prepare ? t->ops->prepare(&run->net) : TALLY_OK;
+}
+
+void run_task_begin_test(const run_task *t, tally_run *run)
+{
+    if (t->ops && t->ops->begin_test) t->ops->begin_test(&run->net);
+}
+
+tally_status run_task_log_test(const run_task *t, tally_run *run)
+{
+    if (!t->ops || !t->ops->log_test) return TALLY_OK;
+    return t->ops->log_test(&run->net, run->crew, (metric_writer){write_metric, run});
+}

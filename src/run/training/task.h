@@ -1,0 +1,28 @@
+/* task.h — connects a run's task to its data and its metrics. */
+
+#ifndef TALLY_RUN_TRAINING_TASK_H
+#define TALLY_RUN_TRAINING_TASK_H
+
+#include "run/training/hooks.h"
+#include "train/task/task.h"
+
+typedef struct run_task {
+    const training_task_ops
+        *ops;      /* NULL: the objective is a trainer's or a program's */
+    void *options; /* owned */
+    step_hook hook;
+} run_task;
+
+/* Opens run->net as the objective of --task, and adds the hook for its metrics.  t must not
+ * move, and is closed after run->net.  Local. */
+tally_status run_task_open(run_task *t, tally_run *run);
+void run_task_close(run_task *t);
+
+/* The run's sampler is open.  Local. */
+tally_status run_task_prepare(const run_task *t, tally_run *run);
+
+/* Enclose the evaluation of the test set.  The second is collective over the holders. */
+void run_task_begin_test(const run_task *t, tally_run *run);
+tally_status run_task_log_test(const run_task *t, tally_run *run);
+
+#endif

@@ -1,0 +1,23 @@
+/* supervised.c — supervised learning: the mean loss of the model on labeled samples. */
+
+#include "tally/model.h"
+#include "tally/precision.h"
+
+#include "train/task/task.h"
+
+static tally_status open_task(tally_objective *f, const void *options,
+                              const task_terms *terms)
+{
+    (void)options;
+    TALLY_TRY(tally_net_open_in(f, terms->precision, terms->model, terms->loss,
+                                terms->source, terms->batch));
+    f->classifies = terms->source->classes > 1;
+    return TALLY_OK;
+}
+
+const training_task_ops tally_task_supervised = {
+    .about = {.name = "supervised",
+              .brief = "supervised learning: the model's mean loss on labeled samples",
+              .paper = ""},
+    .open = open_task,
+};
