@@ -51,15 +51,6 @@ void tally_bits_majority(const uint64_t *const *ballots, size_t n, size_t words,
     tables[tally_isa_used()]->majority(ballots, n, words, minus, tie);
 }
 
-size_t tally_bits_planes(uint64_t most)
-{
-    size_t planes = 0;
-
-    for (; most; most >>= 1)
-        planes++;
-    return planes;
-}
-
 void tally_bits_sum(const tally_bits_term *terms, size_t n, size_t words, size_t planes,
                     uint64_t *sums)
 {

@@ -50,7 +50,14 @@ typedef struct tally_bits_term {
 } tally_bits_term;
 
 /* Planes of a count up to `most`: its bits. */
-size_t tally_bits_planes(uint64_t most);
+static inline size_t tally_bits_planes(uint64_t most)
+{
+    size_t planes = 0;
+
+    for (; most; most >>= 1)
+        planes++;
+    return planes;
+}
 
 /* sums <- the terms added up, plane after plane of `words` words each: bit i of plane k
  * is bit k of coordinate i's sum, which must be below 2^planes. */

@@ -39,11 +39,6 @@ static const tally_winograd_table *winograd(void)
     return winograds[tally_isa_best()];
 }
 
-size_t tally_conv_fan_in(const tally_conv *c)
-{
-    return c->x.channels / c->groups * c->x.size[0] * c->x.size[1];
-}
-
 /* Values per input image. */
 static size_t count_in(const tally_conv *c)
 {

@@ -31,7 +31,10 @@ typedef enum tally_conv_part {
 } tally_conv_part;
 
 /* Weights per output channel. */
-size_t tally_conv_fan_in(const tally_conv *c);
+static inline size_t tally_conv_fan_in(const tally_conv *c)
+{
+    return c->x.channels / c->groups * c->x.size[0] * c->x.size[1];
+}
 
 /* Size in values of the workspace that the calls below need at `workspace`. */
 size_t tally_conv_workspace(const tally_conv *c);
