@@ -17,7 +17,7 @@ static const tally_about *const members[] = {
 const tally_family tally_source_family = {
     .name = "data",
     .flag = "--data",
-    .brief = "data set",
+    .brief = "source of the training and test samples",
     .members = members,
 };
 

@@ -46,8 +46,8 @@ static double mix(const void *opened, const tally_augment_rng *rng,
 
 const tally_augment_ops tally_augment_mixup = {
     .about = {.name = "mixup",
-              .brief =
-                  "mixup: interpolates between two samples and between their labels", .paper = "arXiv:1710.09412",
+              .brief = "interpolates between two samples and between their labels",
+              .paper = "arXiv:1710.09412",
               .options = options,
               .options_size = sizeof(mixup)},
     .mix = mix,

@@ -101,11 +101,9 @@ static tally_status check_mask(const tally_npz *z, size_t nodes, int split,
 
         TALLY_TRY(tally_npy_integer(&a, i, &value));
         if (value != (where[i] == split))
-            return TALLY_FAIL(FORMAT,
-                              "%s: value %zu is %lld, expected %d as %s_idx "
-                              "says",
-                              a.name, i, (long long)value, where[i] == split,
-                              prefixes[split]);
+            return TALLY_FAIL(
+                FORMAT, "%s: value %zu is %lld, expected %d according to %s_idx",
+                a.name, i, (long long)value, where[i] == split, prefixes[split]);
     }
     return TALLY_OK;
 }

@@ -12,7 +12,7 @@ static const tally_about *const *const compiled[] = TALLY_EACH_ISA(tally_rule_me
 const tally_family tally_rule_family = {
     .name = "rule",
     .flag = "--rule",
-    .brief = "optimizer: updates the weights from the aggregated gradient",
+    .brief = "updates the weights from the aggregated gradient",
     .members = tally_rule_members,
 };
 

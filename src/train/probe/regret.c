@@ -89,7 +89,7 @@ static tally_status measure(const void *options_, tally_surface *s,
 
 const tally_probe_ops tally_probe_regret = {
     .about = {.name = "regret",
-              .brief = "regret: cumulative loss relative to the best fixed weights",
+              .brief = "cumulative loss relative to the best fixed weights",
               .paper = "Zinkevich 2003",
               .options = options,
               .options_size = sizeof(regret)},

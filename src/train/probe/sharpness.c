@@ -67,8 +67,8 @@ static tally_status measure(const void *options_, tally_surface *s,
 
 const tally_probe_ops tally_probe_sharpness = {
     .about = {.name = "sharpness",
-              .brief =
-                  "sharpness: a lower bound on the loss increase within a small box", .paper = "Keskar et al. 2016, arXiv:1609.04836",
+              .brief = "a lower bound on the loss increase within a small box",
+              .paper = "Keskar et al. 2016, arXiv:1609.04836",
               .options = options,
               .options_size = sizeof(sharpness)},
     .measure = measure,

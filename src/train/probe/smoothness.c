@@ -86,8 +86,8 @@ static tally_status measure(const void *options_, tally_surface *s,
 
 const tally_probe_ops tally_probe_smoothness = {
     .about = {.name = "smoothness",
-              .brief =
-                  "smoothness: change of the gradient along the gradient direction", .paper = "Santurkar et al. 2018, arXiv:1805.11604",
+              .brief = "change of the gradient along the gradient direction",
+              .paper = "Santurkar et al. 2018, arXiv:1805.11604",
               .options = options,
               .options_size = sizeof(smoothness)},
     .measure = measure,

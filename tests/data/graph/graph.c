@@ -505,7 +505,7 @@ Test(graph, masks_must_agree_with_the_indices)
     };
     archive_write("split.npz", arrays, 4, 1);
     expect_fail(tally_source_open(&s, small_spec("")), FORMAT,
-                "val_mask: value 3 is 1, expected 0 as val_idx says");
+                "val_mask: value 3 is 1, expected 0 according to val_idx");
     arrays[3].count = 3;
     archive_write("split.npz", arrays, 4, 1);
     expect_fail(tally_source_open(&s, small_spec("")), FORMAT,

@@ -119,7 +119,7 @@ Test(prox_conformance, a_mistake_is_named)
 {
     tally_prox p;
 
-    expect_fail(tally_prox_open(&p, "sofd"), OPTION, "soft");
+    expect_fail(tally_prox_open(&p, "softt"), OPTION, "soft");
     expect_fail(tally_prox_open(&p, "box:least=1"), OPTION, "least");
 }
 

@@ -144,5 +144,5 @@ Test(probed, what_cannot_be_measured_is_refused_before_it_trains)
     expect_refusal("steps=1 probe=trace+trace", TALLY_OPTION, "given twice");
     expect_refusal("steps=1 probe=trace:exact=perhaps", TALLY_OPTION, "exact=perhaps");
     expect_refusal("steps=1 probe=trace trainer=admm", TALLY_OPTION,
-                   "probe trace:every=0");
+                   "--probe trace cannot be used with --trainer admm");
 }
