@@ -1,28 +1,27 @@
-/* derive.c — derivatives as more nodes.
+/* derive.c — automatic differentiation: derivatives are added to the graph as nodes.
  *
- *     gradient   <y, dy> by x:  from y down, each operation adds to the slopes of its
- *                operands what dy of its results is to them
+ *     gradient   reverse mode: from y back to x, each operation turns the gradients
+ *                of its results into gradients of its operands
  *     tangent    J v:  J^T u is linear in u, so its gradient at u along v is J v
  *
- * Townsend, A new trick for calculating Jacobian vector products, 2017: so operations
- * state one derivative, and need no table of tangents.  Both build nodes like any
- * other, and can be taken again.  A kernel without a gradient is replaced by its
- * definition. */
+ * Townsend, A new trick for calculating Jacobian vector products, 2017: operations
+ * therefore need only a reverse-mode rule.  Derivatives are ordinary nodes, and can be
+ * differentiated again.  A kernel without a gradient is replaced by its definition. */
 
 #include "graph/graph.h"
 
 #include <stdlib.h>
 
-/* What lies between y and the nodes that it is derived by. */
+/* The subgraph between y and the nodes that it is differentiated by, its ends. */
 typedef struct path {
     tally_graph *g;
-    bool *is_end;       /* by number: one of those nodes */
-    bool *is_seen;      /* by number of a first result */
-    bool *is_on;        /* the same: depends on an end */
-    tally_node **slope; /* by number; NULL: 0 */
-    tally_node **order; /* first results that are on it, operands first */
+    bool *is_end;       /* by node number */
+    bool *is_seen;      /* by the number of a first result */
+    bool *is_on;        /* likewise: depends on an end */
+    tally_node **slope; /* by node number; NULL: zero */
+    tally_node **order; /* its first results, in topological order */
     size_t length;
-    size_t count; /* of the graph's nodes when it was opened */
+    size_t count; /* nodes in the graph when the path was opened */
 } path;
 
 static void close_path(path *p)
@@ -60,7 +59,7 @@ static bool is_on(const path *p, const tally_node *n)
     return p->is_end[n->number] || p->is_on[n->number - n->result];
 }
 
-/* Whether n depends on an end.  As deep as the graph. */
+/* Returns whether n depends on an end.  Recurses as deep as the graph. */
 static bool walk(path *p, tally_node *n)
 {
     n = tally_node_now(n);
@@ -74,8 +73,8 @@ static bool walk(path *p, tally_node *n)
     return p->is_on[first->number];
 }
 
-/* Kernels that have no gradient of their own give way to their definitions, of which
- * some may be kernels again.  Returns whether there were any. */
+/* Replaces kernels that have no gradient by their definitions, which may contain
+ * kernels again.  Returns whether there were any. */
 static bool expand_kernels(const path *p)
 {
     bool any = false;
@@ -84,7 +83,7 @@ static bool expand_kernels(const path *p)
         tally_node *first = p->order[i];
 
         if (first->op->gradient) continue;
-        if (first->instead) /* and yet another result of it is on the path */
+        if (first->instead) /* a result that was not replaced is on the path */
             tally_graph_refuse(p->g, TALLY_UNSUPPORTED,
                                "operation %s defines only its first result",
                                first->op->about.name);
@@ -132,7 +131,7 @@ static void pull_back(path *p, tally_node *first)
         add_slope(p, first->x[i], dx[i]);
 }
 
-/* dx[i] <- the derivative of the sum over k of <y[k], dy[k]> by at[i]. */
+/* dx[i] <- the gradient of the sum over k of <y[k], dy[k]> with respect to at[i]. */
 static void derive(tally_graph *g, size_t results, tally_node *const *y,
                    tally_node *const *dy, size_t count, tally_node *const *at,
                    tally_node **dx)
@@ -160,7 +159,7 @@ void tally_gradient(tally_graph *g, tally_node *y, tally_node *seed, size_t coun
 
 /* ---- tangents ---- */
 
-/* u: it stands for a direction while a derivative is built, and never runs. */
+/* u: a placeholder for a direction while a tangent is built.  It never runs. */
 typedef struct direction {
     size_t number;
     tally_shape shape;

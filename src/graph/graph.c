@@ -1,8 +1,8 @@
-/* graph.c — nodes: made once, equal ones shared, all freed together.
+/* graph.c — creates nodes, shares equal ones, and frees them together.
  *
- * An operation's results are made in one piece of memory, followed by its options.
- * Equal nodes (operation, options and operands) are one node, so that what a derivative
- * shares with the value is computed once.  An index by hash finds them. */
+ * The results of an operation and its options are one allocation.  Nodes with the same
+ * operation, options and operands are one node (common subexpression elimination by a
+ * hash table), so what a derivative shares with the forward pass is computed once. */
 
 #include "graph/graph.h"
 
@@ -81,7 +81,7 @@ tally_node *tally_graph_refuse(tally_graph *g, tally_status status, const char *
     return g->nothing;
 }
 
-/* ---- equal nodes are one ---- */
+/* ---- sharing equal nodes ---- */
 
 static size_t mix(size_t hash, size_t value)
 {
@@ -111,7 +111,7 @@ static bool are_equal(const tally_node *a, const tally_node *b)
            (bytes == 0 || memcmp(a->options, b->options, bytes) == 0);
 }
 
-/* Where the index has a node like n, or room for it. */
+/* The hash table entry of a node equal to n, or the free entry where n belongs. */
 static size_t *find_place(const tally_graph *g, const tally_node *n)
 {
     size_t i = hash_of(n) & (g->index_size - 1);
@@ -121,7 +121,7 @@ static size_t *find_place(const tally_graph *g, const tally_node *n)
     return &g->index[i];
 }
 
-/* At most half full, with room for the results of one more operation. */
+/* Reserves space for one more operation, and keeps the hash table at most half full. */
 static bool make_room(tally_graph *g)
 {
     if (g->count + TALLY_RESULTS_MOST <= g->room) return true;
@@ -241,7 +241,7 @@ bool tally_expand(tally_graph *g, tally_node *y)
     return true;
 }
 
-/* ---- where values go ---- */
+/* ---- outputs ---- */
 
 static void aim(tally_graph *g, tally_target t)
 {

@@ -1,38 +1,38 @@
-/* graph.h — a graph from inside: what derive.c and plan.c see of it. */
+/* graph.h — the internals of a graph. */
 
 #ifndef TALLY_GRAPH_GRAPH_H
 #define TALLY_GRAPH_GRAPH_H
 
 #include "tally/graph.h"
 
-/* Where a node's values go when a pass has them. */
+/* An output: where a pass writes the values of a node. */
 typedef struct tally_target {
     tally_node *node;
     size_t slot, offset;
-    bool moves; /* into the buffers, when the pass ends; slot is 0 */
+    bool moves; /* a buffer update, written when the pass ends; slot is 0 */
 } tally_target;
 
 struct tally_graph {
     tally_mode mode;
     tally_compute compute;
-    tally_rounding *round; /* NULL: products read what there is */
+    tally_rounding *round; /* of matrix multiplication inputs; may be NULL */
     const void *round_options;
     /* Derivatives beyond the first will be taken: layers use primitive operations in the
      * place of kernels that would be expanded anyway. */
     bool higher_order;
     tally_status status; /* the first error */
-    const char *who;     /* borrowed; NULL: nobody */
-    tally_node **nodes;  /* each result of each operation, by number; the first owns */
+    const char *who;     /* the prefix of errors; borrowed; may be NULL */
+    tally_node **nodes;  /* all results by number; a first result owns the allocation */
     size_t count, room;
-    size_t *index; /* of first results, by their hash; 0: free, else number + 1 */
+    size_t *index; /* hash table of first results; 0: free, else number + 1 */
     size_t index_size;
     tally_target *targets;
     size_t target_count;
-    size_t masks;                           /* made so far */
-    tally_node nothing[TALLY_RESULTS_MOST]; /* what is built on an error */
+    size_t masks;                           /* created so far */
+    tally_node nothing[TALLY_RESULTS_MOST]; /* returned after an error */
 };
 
-/* Nodes whose values a pass brings: nothing runs. */
+/* Leaves: the pass supplies their values. */
 extern const tally_operation tally_leaf_input, tally_leaf_buffer, tally_leaf_classes;
 
 typedef struct tally_leaf {
@@ -40,11 +40,11 @@ typedef struct tally_leaf {
     tally_shape shape;
 } tally_leaf;
 
-/* The node that stands for n: the definition of a kernel once it has been asked for. */
+/* Returns the definition that has replaced n, or n itself. */
 tally_node *tally_node_now(tally_node *n);
 
-/* The definition of a kernel's first result y takes the place of all its results. False
- * when it has none; the graph then has an error. */
+/* Replaces all results of a kernel, whose first is y, by its definition.  If it has
+ * none, returns false and sets the graph's error. */
 bool tally_expand(tally_graph *g, tally_node *y);
 
 /* Whether n is the first result of op, compiled for any instruction set. */
@@ -56,29 +56,30 @@ tally_node *tally_definition(tally_graph *g, const tally_node *y);
 /* Whether matrix multiplications round their inputs below tally_real. */
 bool tally_graph_reduces_precision(const tally_graph *g);
 
-/* An operation with products of its own.  Where products read other numbers than c->compute
- * says (tally_graph_round_by) its definition stands in its place. */
+/* Applies a kernel that contains matrix multiplications.  If the graph simulates a
+ * number format (tally_graph_round_by), returns the kernel's definition instead. */
 tally_node *tally_multiplying(tally_graph *g, const tally_operation *op,
                               const void *options, size_t operands,
                               tally_node *const *x);
 
-/* "rows x 3 x 4"; returns text. */
+/* Bytes for a printed shape, such as "rows x 3 x 4". */
 enum { TALLY_SHAPE_TEXT = 128 };
 
-/* "rows x 3 cannot be multiplied by 4 x 2": the graph's first error. */
+/* Sets the graph's error to, for example, "rows x 3 cannot be multiplied by 4 x 2". */
 void tally_graph_refuse_pair(tally_graph *g, const char *why, const tally_shape *a,
                              const tally_shape *b);
 
-/* y->shape <- what both operands fill, with sizes of 1 repeated. */
+/* y->shape <- the broadcast shape of its two operands. */
 void tally_shape_pair(tally_graph *g, tally_node *y);
 
 const char *tally_shape_print(const tally_shape *s, char text[TALLY_SHAPE_TEXT]);
 bool tally_shape_equal(const tally_shape *a, const tally_shape *b);
 
-/* Of a result that repeats a and b along sizes of 1; false when they do not fit. */
+/* *joint <- the broadcast shape of a and b; false if they are incompatible. */
 bool tally_shape_join(const tally_shape *a, const tally_shape *b, tally_shape *joint);
 
-/* x summed along what `shape` has not, and repeated along what x has not. */
+/* Sums x over the axes that `shape` lacks, and broadcasts it along those that x
+ * lacks. */
 tally_node *tally_fit(tally_graph *g, tally_node *x, const tally_shape *shape);
 
 /* Merges adjacent operations into fused kernels (fuse.c).  Call it after the forward pass

@@ -1,4 +1,4 @@
-/* leaf.c — nodes whose values a pass brings, and buffers, which it also moves. */
+/* leaf.c — inputs, labels and buffers: nodes whose values the pass supplies. */
 
 #include "graph/graph.h"
 

@@ -1,6 +1,6 @@
-/* notation.c — operations as one writes them: tally_add(g, a, b).
+/* notation.c — constructors of operations, such as tally_add(g, a, b).
  *
- * What is trivial makes no node: x + 0, 1 x, and the same shape once more. */
+ * Identities create no node: x + 0, 1 x, and a reshape to the same shape. */
 
 #include "graph/graph.h"
 #include "graph/op/op.h"
@@ -31,8 +31,7 @@ static bool is_constant(const tally_node *x, double value)
     return x->op == &tally_op_constant && memcmp(x->options, &value, sizeof value) == 0;
 }
 
-/* Whether `shape` is what a and b fill together: then one that is spread need not be.
- */
+/* Drops an explicit broadcast of a if b already has the full shape. */
 static tally_node *unspread(tally_node *a, const tally_node *b)
 {
     if (a->op != &tally_op_spread) return a;
@@ -76,7 +75,7 @@ tally_node *tally_div(tally_graph *g, tally_node *a, tally_node *b)
 tally_node *tally_times(tally_graph *g, tally_node *x, double factor)
 {
     if (g->status) return g->nothing;
-    if (x->op == &tally_op_times) { /* factors of factors are one */
+    if (x->op == &tally_op_times) { /* merge consecutive factors */
         factor *= *(const double *)x->options;
         x = x->x[0];
     }
@@ -124,7 +123,7 @@ tally_node *tally_relu(tally_graph *g, tally_node *x)
     return tally_mul(g, x, tally_positive(g, x));
 }
 
-/* (1 + tanh(x / 2)) / 2, of which no derivative overflows. */
+/* (1 + tanh(x / 2)) / 2, a form in which no derivative overflows. */
 tally_node *tally_logistic(tally_graph *g, tally_node *x)
 {
     tally_node *bent = tally_tanh(g, tally_times(g, x, 0.5));
@@ -132,7 +131,7 @@ tally_node *tally_logistic(tally_graph *g, tally_node *x)
     return tally_times(g, tally_plus(g, bent, 1), 0.5);
 }
 
-/* x as one matrix of all its rows: a view. */
+/* A view of x as one matrix: all axes but the last are flattened. */
 static tally_node *flat_rows(tally_graph *g, tally_node *x)
 {
     tally_shape s = {
@@ -162,14 +161,15 @@ tally_node *tally_multiplying(tally_graph *g, const tally_operation *op,
     return g->round ? tally_definition(g, y) : y;
 }
 
-/* What a product reads of x: what two products read is rounded once. */
+/* x in the input precision of matrix multiplications; shared inputs are rounded
+ * once. */
 static tally_node *factor(tally_graph *g, tally_node *x)
 {
     if (g->compute == TALLY_COMPUTE_FLOAT) return tally_rounded(g, x);
     return x->op == &tally_op_half ? x : one(g, &tally_op_half, NULL, x);
 }
 
-/* A batch of matrices times one matrix is one product. */
+/* A batch of matrices times one matrix is a single matrix multiplication. */
 static tally_node *multiply(tally_graph *g, tally_turned turned, tally_node *a,
                             tally_node *b)
 {
@@ -213,7 +213,8 @@ tally_node *tally_sum_over(tally_graph *g, tally_node *x, unsigned sizes)
     return sizes == TALLY_ALL ? tally_reshape(g, x, (tally_shape){0}) : x;
 }
 
-/* Rows are counted when the plan runs; none count as one, so that sums of 0 stay 0. */
+/* The batch size is known only at run time.  An empty batch counts as 1, so its mean is
+ * 0. */
 tally_node *tally_mean_over(tally_graph *g, tally_node *x, unsigned sizes)
 {
     tally_node *sum = tally_sum_over(g, x, sizes);

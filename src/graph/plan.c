@@ -1,14 +1,14 @@
-/* plan.c — the order in which nodes run, and where their values live.
+/* plan.c — schedules the nodes of a graph and plans their memory.
  *
- * Order: depth first from the outputs as asked, the youngest operand first.  What an
- * output needs is made right before it, so few values are held at a time, and a
- * gradient whose last layers are asked first has them first.
+ * Order: depth first from the outputs in their order, newest operand first.  A value is
+ * computed just before it is needed, so few are live at a time, and the gradients of
+ * the last layers are ready first.
  *
- * Memory: one block.  A value lives from the step that makes it to the last that reads
- * it; where its operation allows it is written over an operand that dies there.  Values
- * that live at the same time lie apart: largest first, each at the lowest place that is
- * free.  An output that nobody reads is made in its place; later pieces of the same
- * step make it aside and add it. */
+ * Memory: one block.  A value is live from the step that computes it to its last
+ * reader, and overwrites an operand that dies there if its operation allows that.
+ * Values that are live together do not overlap: they are placed largest first, each at
+ * the lowest free offset.  An output that no node reads is computed directly in its
+ * destination; later micro-batches compute it in a temporary array and add it. */
 
 #include "graph/plan.h"
 
@@ -21,25 +21,25 @@
 
 static const tally_about *const *const compiled[] = TALLY_EACH_ISA(tally_op_members);
 
-/* Values that share one place in the block. */
+/* A range of the block, shared by values that overwrite each other. */
 typedef struct storage {
-    size_t from, to; /* steps: made in `from`, last read in `to` */
+    size_t from, to; /* its first and last live step */
     size_t written;  /* the last step that writes it */
     size_t values, offset;
 } storage;
 
 static const size_t none = SIZE_MAX;
 
-/* All that is known of a plan while it is made; arrays are by node number. */
+/* The state of planning; arrays are indexed by node number. */
 typedef struct draft {
     tally_graph *g;
     size_t rows;
-    tally_node **order; /* first results, as they run */
+    tally_node **order; /* first results, in execution order */
     size_t length;
     bool *seen;
-    size_t *last;    /* the last step that reads it; none: none does */
+    size_t *last;    /* the last step that reads it, or none */
     size_t *storage; /* none: not in the block */
-    size_t *targets; /* how many there are */
+    size_t *targets; /* how many outputs it goes to */
     plan_array **array;
     storage *storages;
     size_t storage_count;
@@ -88,7 +88,7 @@ static bool is_leaf(const tally_node *n)
            n->op == &tally_leaf_classes;
 }
 
-/* ---- the order ---- */
+/* ---- scheduling ---- */
 
 static size_t number_of(tally_node *n)
 {
@@ -122,7 +122,7 @@ static void read_at(draft *d, tally_node *n, size_t step)
     if (*last == none || *last < step) *last = step;
 }
 
-/* Who reads a view reads what it is a view of. */
+/* Reading a view also reads the node that it is a view of. */
 static void find_last_readers(draft *d)
 {
     for (size_t i = 0; i < d->g->target_count; i++) {
@@ -140,9 +140,9 @@ static void find_last_readers(draft *d)
     }
 }
 
-/* ---- where values live ---- */
+/* ---- memory ---- */
 
-/* Made where it goes, since nobody else reads it. */
+/* Whether n is computed directly in its output, because no node reads it. */
 static bool is_made_in_place(const draft *d, const tally_node *n)
 {
     return !is_leaf(n) && !n->op->is_view && d->last[n->number] == none &&
@@ -156,8 +156,7 @@ static size_t values_of(const draft *d, const tally_shape *s)
     return rows && values > SIZE_MAX / 64 / rows ? SIZE_MAX / 64 : values * rows;
 }
 
-/* The storage of an operand that y may be written over in step p; none: there is none.
- */
+/* The storage of an operand that y may overwrite in step p, or none. */
 static size_t find_dying(const draft *d, const tally_node *y, size_t p)
 {
     for (size_t i = 0; i < y->operands; i++) {
@@ -213,7 +212,7 @@ static int by_size(const void *a, const void *b)
     return x->from < y->from ? -1 : x->from > y->from;
 }
 
-/* The lowest place that is free while s lives; placed: by offset. */
+/* The lowest offset that is free while s is live.  placed is sorted by offset. */
 static size_t find_gap(const storage *s, storage *const *placed, size_t count)
 {
     size_t at = 0;
@@ -229,7 +228,7 @@ static size_t find_gap(const storage *s, storage *const *placed, size_t count)
     return at < SIZE_MAX / 32 ? at : SIZE_MAX / 32; /* more than any machine has */
 }
 
-/* Returns how many values the block has. */
+/* Assigns the offsets, and returns the number of values in the block. */
 static size_t place(draft *d)
 {
     size_t n = d->storage_count, end = 0;
@@ -297,7 +296,7 @@ static void add_arrays(draft *d, tally_graph_plan *plan)
         }
 }
 
-/* The outputs that step `first` makes; returns the values that go aside. */
+/* Adds the outputs of a step.  Returns how many temporary values they need. */
 static size_t add_targets(const draft *d, tally_graph_plan *plan, plan_step *step,
                           const tally_node *first)
 {
@@ -322,7 +321,7 @@ static size_t add_targets(const draft *d, tally_graph_plan *plan, plan_step *ste
     return aside;
 }
 
-/* The step's call; its arrays are listed from `list` on. */
+/* Adds the call of a step; its arrays are listed from `list` on. */
 static const tally_values **add_step(const draft *d, tally_graph_plan *plan,
                                      tally_node *first, const tally_values **list)
 {
@@ -353,7 +352,7 @@ static void add_moves(const draft *d, tally_graph_plan *plan)
     }
 }
 
-/* Room for the most that a step needs; pages that no step touches cost nothing. */
+/* The workspace fits the largest step; pages that no step touches cost nothing. */
 static tally_status add_steps(const draft *d, tally_graph_plan *plan)
 {
     const tally_values **list = plan->lists;
@@ -387,8 +386,7 @@ static tally_status add_steps(const draft *d, tally_graph_plan *plan)
     return TALLY_OK;
 }
 
-/* After which step each span of output 0 is final, and all above it: from end to start.
- */
+/* Finds the step after which each span of output 0, and all later spans, are final. */
 static void find_spans(tally_graph_plan *plan)
 {
     size_t end = 0, left = 0;

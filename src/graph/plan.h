@@ -1,18 +1,18 @@
-/* plan.h — what plan.c makes of a graph, and run.c runs. */
+/* plan.h — the execution plan that plan.c builds and run.c runs. */
 
 #ifndef TALLY_GRAPH_PLAN_H
 #define TALLY_GRAPH_PLAN_H
 
 #include "graph/graph.h"
 
-/* Where the values of an array are. */
+/* Where the values of an array are stored. */
 typedef enum plan_home {
-    PLAN_NOWHERE, /* nobody needs them */
-    PLAN_BLOCK,   /* the plan's own memory: offset is into it */
+    PLAN_NOWHERE, /* unused */
+    PLAN_BLOCK,   /* the plan's own memory */
     PLAN_INPUT,
     PLAN_BUFFERS,
     PLAN_CLASSES,
-    PLAN_OUTPUT /* made in place, or in plan->aside when they are to be added */
+    PLAN_OUTPUT /* the output itself, or plan->aside when accumulating */
 } plan_home;
 
 typedef struct plan_array {
@@ -20,21 +20,21 @@ typedef struct plan_array {
     tally_shape shape; /* for one row */
     plan_home home;
     size_t slot, offset;
-    size_t aside; /* where in plan->aside */
+    size_t aside; /* the offset in plan->aside */
 } plan_array;
 
-/* What is done with values once a step has made them. */
+/* An output to write after a step. */
 typedef struct plan_target {
     const plan_array *from;
     size_t slot, offset;
 } plan_target;
 
 typedef struct plan_step {
-    tally_status (*run)(const tally_call *c); /* NULL: a view, already there */
+    tally_status (*run)(const tally_call *c); /* NULL: a view or a leaf */
     tally_call call;
     plan_target *targets;
     size_t target_count;
-    tally_span ready; /* of output 0: final after this step, and so is all above */
+    tally_span ready; /* the span of output 0 that becomes final in this step */
 } plan_step;
 
 struct tally_graph_plan {
@@ -42,19 +42,19 @@ struct tally_graph_plan {
     size_t step_count;
     plan_array *arrays;
     size_t array_count;
-    plan_array **outside; /* the arrays that a pass brings */
+    plan_array **outside; /* the arrays that a pass supplies */
     size_t outside_count;
-    const tally_values **lists; /* what the calls point to */
-    plan_target *targets;       /* by step, then those that move buffers */
+    const tally_values **lists; /* the operands and results of all calls */
+    plan_target *targets;       /* outputs by step, then buffer updates */
     size_t target_count, move_count;
     tally_real *block;
-    void *room;                    /* for one step at a time */
-    tally_real *aside;             /* results that are to be added, of one step */
-    size_t rows;                   /* at most */
-    size_t count[TALLY_SETS_MOST]; /* rows that the arrays are set to */
+    void *room;                    /* shared by all steps */
+    tally_real *aside;             /* one step's results, before they are accumulated */
+    size_t rows;                   /* the largest batch size */
+    size_t count[TALLY_SETS_MOST]; /* the current batch sizes */
 };
 
-/* Sets shapes and counts to the rows of a pass. */
+/* Sets shapes and counts to the batch sizes of a pass. */
 void tally_graph_plan_resize(tally_graph_plan *plan, const size_t *count);
 
 #endif

@@ -1,4 +1,4 @@
-/* run.c — one pass of a plan: step by step, each output as soon as it is made. */
+/* run.c — runs a plan step by step, and writes each output as soon as it is ready. */
 
 #include "graph/plan.h"
 
@@ -18,7 +18,7 @@ void tally_graph_plan_resize(tally_graph_plan *plan, const size_t *count)
     }
 }
 
-/* What is only read is kept as an address that could be written to. */
+/* Drops const: inputs and results share the type tally_values. */
 static tally_real *to_read(const tally_real *v)
 {
     union {

@@ -1,4 +1,4 @@
-/* shape.c — shapes: equal, joined along sizes of 1, and in words. */
+/* shape.c — compares, broadcasts and prints shapes. */
 
 #include "base/text.h"
 #include "graph/graph.h"
@@ -32,7 +32,7 @@ size_t tally_shape_values(const tally_shape *s)
 
     for (size_t i = 0; i < s->count; i++)
         values = s->size[i] && values > SIZE_MAX / 64 / s->size[i]
-                     ? SIZE_MAX / 64 /* what no machine has stays too much */
+                     ? SIZE_MAX / 64 /* saturates instead of overflowing */
                      : values * s->size[i];
     return values;
 }
@@ -61,7 +61,7 @@ const char *tally_shape_print(const tally_shape *s, char text[TALLY_SHAPE_TEXT])
     return text;
 }
 
-/* Size i of s, counted in a shape of `count` sizes, and whether rows multiply it. */
+/* Axis i of s, padded in front to `count` axes.  *set: nonzero for a batch axis. */
 static size_t size_at(const tally_shape *s, size_t i, size_t count, size_t *set)
 {
     size_t missing = count - s->count;
@@ -107,7 +107,8 @@ void tally_shape_pair(tally_graph *g, tally_node *y)
         tally_graph_refuse_pair(g, "cannot be broadcast with", a, b);
 }
 
-/* Sums over all that x has and `shape` repeats, then drops or adds sizes of 1. */
+/* Sums over the axes along which `shape` is broadcast, then drops or adds axes of size
+ * 1. */
 tally_node *tally_fit(tally_graph *g, tally_node *x, const tally_shape *shape)
 {
     unsigned over = 0;

@@ -1,13 +1,11 @@
-/* activity_perturbation.c — slopes along noise on what layers make: derivatives without a backward
- * pass.
+/* activity_perturbation.c — forward gradients from random perturbations of activations.
  *
- *     y = layer(x, w),  the rest reads y + h u,  c = dloss/dh at h = 0       of each row
- *     dw <- sum over rows of c <u, dy/dw>
+ *     y = layer(x, w),  later layers read y + h u,  c = dloss/dh at h = 0  per sample
+ *     dw <- sum over samples of c <u, dy/dw>
  *
  * Ren, Kornblith, Liao and Hinton, Scaling Forward Gradient With Local Losses, 2022,
- * arXiv:2210.03310: activity perturbation.  The mean over u is the gradient when u has
- * mean 0 and covariance I; the noise grows with the outputs of a layer, not with its
- * weights. */
+ * arXiv:2210.03310.  The estimate is unbiased if u has mean 0 and covariance I.  Its
+ * variance grows with the number of a layer's outputs, not of its weights. */
 
 #include "model/activity_perturbation.h"
 

@@ -1,6 +1,6 @@
-/* branch.c — a way around some layers of a net, whose outputs are added to theirs.
+/* branch.c — builds residual blocks.
  *
- *     y = main(x) + other(x),  other(x) = x unless it has layers
+ *     y = main(x) + shortcut(x),  shortcut(x) = x unless it has layers
  *
  * He et al., Deep Residual Learning for Image Recognition, 2015, arXiv:1512.03385,
  * equations 1 and 2. */

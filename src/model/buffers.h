@@ -10,14 +10,15 @@
 
 #include "tally/objective.h"
 
-/* *copy <- room for the buffers of f, also when it has none; the caller frees it. */
+/* *copy <- an array for the buffers of f, also when it has none; the caller frees
+ * it. */
 tally_status tally_buffers_allocate(const tally_objective *f, tally_real **copy);
 
 void tally_buffers_save(const tally_objective *f, tally_real *copy);
 void tally_buffers_restore(const tally_objective *f, const tally_real *copy);
 
 /* How many leading values are statistics, which may be averaged.  The rest are the loss
- * scale and its counter (scaling.h), which are only ever copied. */
+ * scale and its counter (loss_scaling.h), which are only ever copied. */
 size_t tally_buffers_statistics(const tally_objective *f);
 
 #endif

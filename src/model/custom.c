@@ -1,10 +1,10 @@
-/* custom.c — a model whose losses somebody else writes, in nodes.
+/* custom.c — a network whose losses the caller builds from graph nodes.
  *
  *     z = net(x, w),   outputs = write(z, w)
  *
- * For trainers that ask more of a net than the slope of its one loss: several losses, or
- * weights in front of them.  A plan for each thing that is asked; more rows than fit are cut
- * into pieces, whose outputs add up. */
+ * For tasks that need more than the gradient of one loss, such as several losses or
+ * weighted ones.  Each quantity has its own plan.  A large request runs as
+ * micro-batches, whose outputs add up. */
 
 #include "model/custom.h"
 

@@ -1,4 +1,4 @@
-/* custom.h — a model whose losses somebody else writes, in nodes. */
+/* custom.h — a network whose losses the caller builds from graph nodes. */
 
 #ifndef TALLY_MODEL_CUSTOM_H
 #define TALLY_MODEL_CUSTOM_H
@@ -6,14 +6,14 @@
 #include "model/loss_scaling.h"
 #include "model/net.h"
 
-/* The parts of an objective f: its layout, kept and buffers are those of f. */
+/* It uses the layout, buffer layout and buffers of an objective f. */
 typedef struct custom_net {
     tally_net net;
     tally_loss loss;
     tally_precision precision;
     net_scaling scaling;
     tally_loader loader;
-    size_t batch; /* rows at a time */
+    size_t batch; /* samples in a micro-batch */
     uint64_t seed;
 } custom_net;
 
@@ -21,14 +21,14 @@ typedef struct custom_specs {
     const char *model, *loss, *precision;
 } custom_specs;
 
-/* The model ends in `outputs` values for each row of s, whatever its labels are.  More
- * tensors may be added to f->layout, and open takes memory for f->buffers.  What was opened
- * is closed also after a failure.  Local. */
+/* The model has `outputs` values for each sample of s, whatever its labels are.
+ * Allocates f->buffers; the caller may add tensors to f->layout.  Must be closed after
+ * a failure, too.  Local. */
 tally_status custom_net_open(custom_net *n, tally_objective *f, custom_specs specs,
                              const tally_source *s, size_t outputs, size_t batch);
 void custom_net_close(custom_net *n);
 
-/* As the init of an objective: tensors that are no layer's become 0. */
+/* The init of an objective.  Tensors that belong to no layer become 0. */
 tally_status custom_net_init(custom_net *n, tally_objective *f, uint64_t seed,
                              tally_real *w);
 
@@ -47,7 +47,7 @@ typedef struct custom_plan {
     tally_graph_plan *plan;
 } custom_plan;
 
-/* Writes what is wanted of a net that ends in z, as outputs of g. */
+/* Adds the outputs of g, given the network's output z. */
 typedef void custom_author(void *context, tally_graph *g, tally_node *z,
                            const net_weights *w);
 
@@ -56,15 +56,15 @@ tally_status custom_plan_open(custom_plan *p, custom_net *n, tally_mode mode,
                               bool exact, custom_author *write, void *context);
 void custom_plan_close(custom_plan *p);
 
-/* What a pass brings and takes, as the graph numbers them: input NET_SAMPLES is fetched. */
+/* The inputs and outputs of a pass, by slot.  The loader supplies NET_SAMPLES. */
 typedef struct custom_pass {
     const tally_real *input[TALLY_SLOTS_MOST];
     tally_real *output[TALLY_SLOTS_MOST];
     tally_score *score;
 } custom_pass;
 
-/* Outputs <- their sums over the rows of s; they are not written where s has none.  Nothing
- * is summed over ranks.  Local. */
+/* Outputs <- their sums over the samples of s; they are not written if s is empty.
+ * Nothing is summed over ranks.  Local. */
 tally_status custom_plan_run(custom_plan *p, custom_net *n, tally_objective *f,
                              tally_samples s, const custom_pass *pass);
 

@@ -1,14 +1,14 @@
-/* forward_gradient.c — gradients of a network for which no pass goes back through all of it.
+/* forward_gradient.c — blockwise gradients: local losses and forward gradients.
  *
  *     h[b] = block[b](h[b-1]),  z = h[B]
  *     L[B] = loss(z, label),  L[b] = loss(R[b] h[b] / sqrt(length of h[b]), label)
- *     dw <- dL[b]/dw                             for the weights w of block b
- *     dw <- sum over rows of c <u, dy/dw>        forward: c is how L[b] follows y + u
+ *     dw <- dL[b]/dw                           for the weights w of block b
+ *     dw <- sum over samples of c <u, dy/dw>   forward: c is L[b]'s derivative along u
  *
- * Ren et al. 2022, arXiv:2210.03310 (blocks, patches, groups); R fixed and random, so that
- * nothing but the model is trained: Mostafa, Ramesh and Cauwenberghs, Deep supervised
- * learning using local errors, 2017, arXiv:1711.06756.  No slope crosses the border of a
- * block.  A net whose only loss is its own is one block. */
+ * Ren et al. 2022, arXiv:2210.03310 (blocks, patches, groups).  The heads R are fixed
+ * and random, so that only the model is trained: Mostafa, Ramesh and Cauwenberghs, Deep
+ * supervised learning using local errors, 2017, arXiv:1711.06756.  No gradient crosses
+ * a block boundary.  Without local losses the network is one block. */
 
 #include "model/forward_gradient.h"
 
@@ -28,9 +28,10 @@ typedef struct work {
     net_heads *heads;
 } work;
 
-/* ---- losses of each row: rows × 1 ---- */
+/* ---- per-sample losses: batch × 1 ---- */
 
-/* z: any number of places of each row × classes; their mean. */
+/* z: (batch × positions) × classes.  Returns the mean loss over each sample's
+ * positions. */
 static tally_node *lose(const work *k, tally_node *z)
 {
     size_t places = z->shape.size[0];
@@ -41,7 +42,7 @@ static tally_node *lose(const work *k, tally_node *z)
                        1 / (double)places);
 }
 
-/* R x / sqrt(length): classes that fixed random numbers see in x, places × features. */
+/* R x / sqrt(features): the logits of a fixed random head.  x: positions × features. */
 static tally_node *judge(const work *k, tally_node *x, size_t classes)
 {
     size_t features = x->shape.size[1];
@@ -52,7 +53,7 @@ static tally_node *judge(const work *k, tally_node *x, size_t classes)
     return tally_times(k->g, tally_matmul_nt(k->g, x, r), 1 / sqrt((double)features));
 }
 
-/* Of the output h of a block. */
+/* The local loss of the output h of a block. */
 static tally_node *lose_here(const work *k, tally_node *h, size_t classes)
 {
     const size_t last = h->shape.count - 1, deep = h->shape.size[last];
@@ -78,7 +79,7 @@ static tally_node *lose_here(const work *k, tally_node *h, size_t classes)
 
 /* ---- gradients of one block ---- */
 
-/* Weights [first, end) of those that the graph reads; all are of one block. */
+/* The weights [first, end) of net_weights, which belong to one block. */
 typedef struct block {
     size_t first, end;
 } block;
@@ -107,7 +108,7 @@ static void go_forward(const work *k, tally_node *each, block b)
     }
 }
 
-/* ---- all of them ---- */
+/* ---- all blocks ---- */
 
 static bool has_matrix(const tally_layer *l)
 {
@@ -116,7 +117,7 @@ static bool has_matrix(const tally_layer *l)
     return false;
 }
 
-/* Where the block begins that ends before layer `end`. */
+/* The first layer of the block that ends before layer `end`. */
 static size_t begin_of(const work *k, size_t end)
 {
     size_t first = end;
@@ -126,7 +127,7 @@ static size_t begin_of(const work *k, size_t end)
     }
     for (size_t i = 0; i < first; i++)
         if (has_matrix(&k->net->layers[i])) return first;
-    return 0; /* what comes before the first matrix belongs to it */
+    return 0; /* layers before the first weight matrix join its block */
 }
 
 static void derive(const work *k, tally_node *z)

@@ -1,16 +1,17 @@
-/* kernel.c — what layers and losses compute themselves, as operations of a graph.
+/* kernel.c — wraps the callbacks of registered layers, and of losses, as operations.
  *
  *     forward   y <- layer(x, w)          backward   dx, dw <- layer(x, y, dy, w)
- *     score     the losses of z           slope      dz <- weight dloss/dz, and the losses
+ *     score     the losses of z           gradient   dz <- weight dloss/dz, and the losses
  *
- * They give a value and a first gradient; whoever wants more builds the net by its
- * definitions.  Weights, and their gradient, are found in the whole flat vectors. */
+ * They give a value and a first derivative; higher derivatives need `define`.  Layer
+ * callbacks index the whole flat vectors of weights and gradients. */
 
 #include "model/net.h"
 
 #include <math.h>
 
-/* Of a `parted` layer dw is a step of its own, before dx, so that it travels meanwhile. */
+/* A `parted` layer computes dw in a step before dx, so that dw can be sent
+ * meanwhile. */
 typedef enum part { WHOLE, WEIGHTS, INPUT } part;
 
 typedef struct chosen {
@@ -41,7 +42,7 @@ static tally_status run_backward(const tally_call *c)
     return TALLY_OK;
 }
 
-/* A layer that is not parted writes dw whether or not somebody reads it. */
+/* A layer that is not parted writes dw even if it is unused. */
 static size_t room_backward(const tally_call *c)
 {
     const chosen *o = c->options;
@@ -66,7 +67,7 @@ static const tally_operation backward_in_place = {
     .over = {TALLY_SIZE(DY)                 },
 };
 
-/* A layer in place reads y and not x; one that takes an epilogue reads x and not y. */
+/* An in-place layer reads y and not x; one with takes_epilogue reads x and not y. */
 static void pull_back(tally_graph *g, const tally_layer *l, tally_node *x,
                       tally_node *y, tally_node *own, tally_node *dy, tally_node **dx)
 {
@@ -134,14 +135,14 @@ tally_node *tally_layer_apply(tally_graph *g, const tally_layer *l, tally_node *
 
 /* ---- losses ---- */
 
-/* Returns what the loss grew by. */
+/* Returns the loss that it added to the score. */
 static double score(const tally_call *c, tally_real *dz)
 {
     const tally_loss *l = *(const tally_loss *const *)c->options;
     const tally_values *z = c->x[0];
     tally_score own = {0}, *total = c->pass->score ? c->pass->score : &own;
     double before = total->loss_sum;
-    size_t rows = z->shape.size[0]; /* as many as there are labels */
+    size_t rows = z->shape.size[0]; /* one for each label */
 
     l->ops->score(l, z->at, c->x[1]->classes, rows, rows ? z->count / rows : 0,
                   c->pass->weight, dz, total);

@@ -1,8 +1,7 @@
-/* layers.c — a net is made of layers, each of which reads the one before it, or others.
+/* layers.c — the layers of a network, and their forward pass as a graph.
  *
- * tally_net_add appends a layer while a model is built.  tally_net_nodes then writes all
- * of them into a graph, as often as one is needed: for gradients, for values, for
- * products with the Hessian. */
+ * tally_net_add appends a layer while a model is built.  tally_net_nodes adds all
+ * layers to a graph, once for each graph that is needed. */
 
 #include "base/text.h"
 #include "graph/graph.h"
@@ -14,14 +13,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* What stands at a place: 0 the samples, i + 1 what layer i makes. */
+/* index 0: the samples; i + 1: the output of layer i. */
 static const tally_shape *shape_at(const tally_net *net, size_t place)
 {
     return place ? &net->layers[place - 1].to : &net->samples;
 }
 
-/* Samples of several planes are one line of values, unless the first layer looks at
- * pictures: then their channels are turned inside. */
+/* A multi-channel image stays a flat vector, unless the first layer takes images: then
+ * it is permuted to channels-last. */
 static void turn_planes(tally_net *net, const char *spec)
 {
     const size_t *planes = net->planes.size;
@@ -93,7 +92,7 @@ tally_status tally_layer_shares(tally_layer *l, const char *name, const char *te
                       l->name, whole);
 }
 
-/* A layer whose output only the next one reads. */
+/* Whether only the next layer reads the output of layer i. */
 static bool is_read_once(const tally_net *net, size_t i)
 {
     for (size_t k = i + 2; k < net->count; k++)
@@ -102,7 +101,7 @@ static bool is_read_once(const tally_net *net, size_t i)
     return net->layers[i + 1].reads[0] == i + 1;
 }
 
-/* A picture of one channel is height × width × 1; other samples are so many values. */
+/* A single-channel image is height × width × 1; other samples are vectors. */
 static tally_shape shape_of_samples(const tally_source *s)
 {
     if (s->shape[0] == 1 && s->shape[1] * s->shape[2] == s->features)
@@ -203,7 +202,7 @@ tally_cost tally_net_cost(const tally_net *net, size_t rows)
     return (tally_cost){flops, values * (double)sizeof(tally_real)};
 }
 
-/* ---- as nodes ---- */
+/* ---- the forward pass ---- */
 
 void tally_net_weights_close(net_weights *w)
 {
@@ -308,8 +307,9 @@ static bool open_weights(const tally_net *net, net_weights *w)
     return w->node && w->offset && w->layer && w->y && w->moved;
 }
 
-/* y of layer i, moved by signs.  What relu alone reads and lets not pass stays: it has no
- * slope, and noise there would only add to that of the others. */
+/* Perturbs y, the output of layer i, with random signs.  Values that a following ReLU
+ * sets to 0 are left out: their gradient is 0, and their noise would only add
+ * variance. */
 static tally_node *move(const tally_net *net, tally_graph *g, size_t i, tally_node *y,
                         net_activity *a)
 {

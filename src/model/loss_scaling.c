@@ -1,13 +1,13 @@
-/* loss_scaling.c — gradients that small numbers can hold: those of a loss that is S times as large.
+/* loss_scaling.c — dynamic loss scaling for number formats with a narrow range.
  *
- *     g <- d(S loss)/dw / S,   where products read numbers of a narrow range
- *     in range on all ranks:   after `interval` of them in a row S <- 2 S
- *     else                     S <- S / 2 on all ranks, and the same samples once more
+ *     g <- d(S loss)/dw / S
+ *     finite on all ranks:   S <- 2 S after `interval` such gradients in a row
+ *     otherwise:             S <- S / 2 on all ranks, and the batch is repeated
  *
  * Micikevicius et al., Mixed Precision Training, 2017, arXiv:1710.03740, section 3.2.
- * They skip the step; here no samples are lost, and the rule never sees what was out of
- * range.  Ranks agree by one number for each gradient, as batch norm does by its moments.
- * State: S and a count.  Costs a copy of the running means. */
+ * They skip the step; here no samples are lost, and the optimizer never sees an
+ * overflow.  Ranks allreduce one number per gradient.  State: S, a counter, and a copy
+ * of the buffers. */
 
 #include "model/loss_scaling.h"
 

@@ -1,4 +1,4 @@
-/* loss_scaling.h — the loss scale of numbers with a narrow range: see scaling.c. */
+/* loss_scaling.h — dynamic loss scaling for number formats with a narrow range. */
 
 #ifndef TALLY_MODEL_LOSS_SCALING_H
 #define TALLY_MODEL_LOSS_SCALING_H
@@ -6,28 +6,27 @@
 #include "tally/objective.h"
 #include "tally/precision.h"
 
-/* In the objective's buffers, so that a run which resumes goes on with them. */
+/* These are stored in the objective's buffers, so that a resumed run has them. */
 enum { SCALING_SCALE, SCALING_IN_RANGE, SCALING_VALUES };
 
 /* Their tensor, the last of the buffers. */
 #define SCALING_TENSOR "loss_scale"
 
 typedef struct net_scaling {
-    tally_loss_scale how; /* interval 0: nothing is scaled */
-    size_t first;         /* of its values, in the buffers */
+    tally_loss_scale how; /* interval 0: no scaling */
+    size_t first;         /* the offset of its values in the buffers */
     tally_real *before;   /* owned: the buffers before a gradient */
 } net_scaling;
 
-/* Adds its values to what the objective keeps; scale NULL: there is none. */
+/* Adds its tensor to the buffer layout.  scale NULL: no loss scaling. */
 tally_status net_scaling_open(net_scaling *s, tally_loss_scale (*scale)(const void *),
                               const void *options, tally_layout *kept);
 void net_scaling_close(net_scaling *s);
 
-/* Its values in the buffers as they first are. */
+/* Sets its values in the buffers to their initial state. */
 void net_scaling_reset(const net_scaling *s, tally_real *buffers);
 
-/* The next scale, after a gradient that was in range or not; false where it would be
- * below the least. */
+/* Updates the scale after a gradient.  Returns false if it falls below the minimum. */
 bool net_scaling_next(tally_loss_scale how, bool in_range,
                       tally_real now[SCALING_VALUES]);
 

@@ -1,4 +1,4 @@
-/* net.h — a net from inside: layers, each of which reads earlier ones, as nodes. */
+/* net.h — the internals of a network: its layers, and their graph nodes. */
 
 #ifndef TALLY_MODEL_NET_H
 #define TALLY_MODEL_NET_H
@@ -10,32 +10,30 @@
 #include "model/layer/layer.h"
 #include "model/loss/loss.h"
 
-/* What a pass of a net brings: inputs by slot. */
+/* The input slots of a network's graphs. */
 enum { NET_SAMPLES, NET_WEIGHTS, NET_DIRECTION, NET_TARGETS, NET_HEADS, NET_SLOTS };
 
 struct tally_net {
-    tally_layout *layout, *kept; /* the objective's: of weights, and of buffers */
+    tally_layout *layout, *kept; /* the objective's layouts of weights and buffers */
     tally_layer *layers;         /* owned */
     size_t count;
     tally_shape samples; /* as the first layer reads them */
-    tally_shape planes;  /* pictures of several channels, as the source has them; else
-                            count 0 */
-    size_t labels;       /* of each row */
+    tally_shape
+        planes;    /* a multi-channel image as the source stores it; else count 0 */
+    size_t labels; /* per sample */
 };
 
-/* The weights that a graph reads, in the order of the layers, and what these make. */
+/* The weights and layer outputs of a forward pass.  The caller sets the first three. */
 typedef struct net_weights {
-    bool
-        moves; /* set before: the output of each layer with weights is moved by noise */
-    bool
-        prefers_define; /* set before: callbacks run only for layers without `define` */
-    tally_node *reads; /* set before: rows × values, instead of the batch; else NULL */
-    tally_node **node; /* owned, as is all below */
-    size_t *offset;    /* in the flat vector */
-    size_t *layer;     /* that reads it */
+    bool moves;          /* perturb the output of each layer with weights */
+    bool prefers_define; /* use callbacks only for layers without `define` */
+    tally_node *reads;   /* the input, batch × values; NULL: the slot NET_SAMPLES */
+    tally_node **node;   /* owned, as is all below */
+    size_t *offset;      /* in the flat vector */
+    size_t *layer;       /* the index of the layer that owns it */
     size_t count;
-    tally_node **y;             /* of layer i: y[i + 1]; y[0]: the samples */
-    struct net_activity *moved; /* of each layer; NULL: nothing moves */
+    tally_node **y;             /* y[0]: the samples; y[i + 1]: the output of layer i */
+    struct net_activity *moved; /* the perturbation of each layer */
 } net_weights;
 
 void tally_net_weights_close(net_weights *w);
@@ -63,10 +61,11 @@ tally_status tally_net_init(const tally_net *net, uint64_t seed, tally_real *w,
 tally_graph_pass net_pass_of(const tally_batch *batch, tally_real *buffers,
                              uint64_t seed);
 
-/* Tells of each layer's part of a gradient that is whole, last layer first. */
+/* Notifies the listener of each layer's span of a finished gradient, last layer
+ * first. */
 tally_status tally_net_announce(const tally_net *net, tally_listener l);
 
-/* Of a gradient of so many rows. */
+/* The cost of a gradient of `rows` samples. */
 tally_cost tally_net_cost(const tally_net *net, size_t rows);
 
 /* ---- net.c: for an objective that tally_net_open has opened ---- */
@@ -90,13 +89,15 @@ void tally_net_set_hook(tally_objective *f, tally_batch_hook hook);
 tally_status tally_net_input_gradient(tally_objective *f, const tally_real *w,
                                       bool training, tally_batch batch, tally_real *dx);
 
-/* ---- kernel.c: what layers and losses compute themselves, as nodes ---- */
+/* ---- kernel.c: the callbacks of layers and losses, as nodes ---- */
 
-/* y of a layer with `forward`; w: its whole span, or NULL when it has no tensors. */
+/* The output of a layer with `forward`.  w: its whole span, or NULL if it has no
+ * tensors. */
 tally_node *tally_layer_apply(tally_graph *g, const tally_layer *l, tally_node *x,
                               tally_node *w);
 
-/* pass->weight times the sum of the losses; pass->score, a tally_score, is added to. */
+/* pass->weight times the sum of the losses.  Also adds to pass->score, a
+ * tally_score. */
 tally_node *tally_loss_apply(tally_graph *g, const tally_loss *l, tally_node *z,
                              tally_node *labels);
 

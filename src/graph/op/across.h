@@ -1,6 +1,6 @@
-/* across.h — sums over a short row of values, the same bits on every processor.
+/* across.h — sums over a short row of values, with the same bits on every CPU.
  *
- * A sum has as many parts as 64 bytes have values, whatever the width of a register. */
+ * A sum uses 64 bytes of partial sums, whatever the width of a register. */
 
 #ifndef TALLY_GRAPH_OP_ACROSS_H
 #define TALLY_GRAPH_OP_ACROSS_H
@@ -12,7 +12,7 @@
 
 enum { TALLY_PARTS = 64 / TALLY_LANES_BYTES, TALLY_STRIDE = TALLY_PARTS * TALLY_LANES };
 
-/* The sum of all parts: halves are added to halves. */
+/* Adds the partial sums pairwise. */
 static inline tally_real tally_add_parts(tally_lanes *part)
 {
     tally_real all[TALLY_LANES];
@@ -44,7 +44,7 @@ static inline tally_real tally_sum_across(const tally_real *u, const tally_real 
 }
 
 typedef struct tally_moments {
-    tally_real mean, scale; /* scale: 1 / deviation */
+    tally_real mean, scale; /* scale: 1 / standard deviation */
 } tally_moments;
 
 static inline tally_moments tally_moments_of(const tally_real *x, size_t n,
@@ -58,7 +58,7 @@ static inline tally_moments tally_moments_of(const tally_real *x, size_t n,
             size_t at = i + k * TALLY_LANES;
             tally_lanes away = tally_lanes_load(x + at, n - at) - mean;
 
-            if (n - at < TALLY_LANES) /* lanes past the end are no values */
+            if (n - at < TALLY_LANES) /* ignore the lanes past the end */
                 away = tally_lanes_load((const tally_real *)&away, n - at);
             part[k] += away * away;
         }

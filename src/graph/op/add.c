@@ -1,6 +1,4 @@
-/* add.c — y = a + b, value by value.
- *
- * Sizes of 1, and sizes that are missing in front, are repeated. */
+/* add.c — y = a + b, elementwise with broadcasting. */
 
 #include "graph/graph.h"
 #include "graph/op/each.h"

@@ -1,11 +1,11 @@
-/* affine.c — a product with weights, a bias and perhaps gelu, in one pass over y.
+/* affine.c — matrix multiplication, bias and optional GELU in one pass over y.
  *
- *     z = x w^T + b,  y = z, or y = z P(z) with the slope P(z) + z p(z)
+ *     z = x w^T + b,  y = z, or y = z P(z) with the derivative P(z) + z p(z)
  *
- * P, p: the normal distribution and its density; Hendrycks and Gimpel, Gaussian Error
- * Linear Units, 2016, arXiv:1606.08415, section 2.  Some rows at a time, so that they are
- * in a cache when gelu reaches them.  Operands: x, w, b.  Results: y, and the slope
- * for affine_back.c, which then needs no z. */
+ * P, p: the normal CDF and density; Hendrycks and Gimpel, Gaussian Error Linear Units,
+ * 2016, arXiv:1606.08415, section 2.  Rows are processed in blocks, so that they are
+ * still cached when GELU is applied.  Operands: x, w, b.  Results: y, and the
+ * derivative of GELU for affine_back.c, which then does not need z. */
 
 #include "graph/op/affine.h"
 
@@ -28,7 +28,7 @@ static void shape(tally_graph *g, tally_node *y)
     y[1].shape = y[0].shape;
 }
 
-/* slope: NULL when nobody asks for it. */
+/* Applies GELU in place.  The derivative may be NULL. */
 static void bend(size_t n, tally_real *y, tally_real *slope)
 {
     for (size_t i = 0; i < n; i += TALLY_LANES) {
@@ -54,7 +54,7 @@ static tally_status run(const tally_call *c)
         tally_real *y = c->y[0]->at + first * out;
         tally_real *slope = c->y[1]->at ? c->y[1]->at + first * out : NULL;
 
-        for (size_t i = 0; i < count; i++) /* b, to which the product is added */
+        for (size_t i = 0; i < count; i++) /* start from b, and accumulate into it */
             memcpy(y + i * out, b, out * sizeof *b);
         tally_affine_multiply(
             c, TALLY_NT, (tally_product){count, out, in},

@@ -1,4 +1,4 @@
-/* affine.h — a product with weights, a bias and perhaps gelu, as one node. */
+/* affine.h — matrix multiplication, bias and optional GELU as one node. */
 
 #ifndef TALLY_GRAPH_OP_AFFINE_H
 #define TALLY_GRAPH_OP_AFFINE_H
@@ -8,10 +8,10 @@
 #include "kernels/gemm/bf16.h"
 
 typedef struct tally_affine_options {
-    size_t bends; /* 1: gelu follows */
+    size_t bends; /* 1: GELU follows */
 } tally_affine_options;
 
-/* x w^T + b for each row of the last size.  x: ... × in.  w: out × in.  b: out. */
+/* x w^T + b along the last axis.  x: ... × in.  w: out × in.  b: out. */
 static inline tally_node *tally_affine(tally_graph *g, tally_node *x, tally_node *w,
                                        tally_node *b, bool bends)
 {
@@ -19,8 +19,8 @@ static inline tally_node *tally_affine(tally_graph *g, tally_node *x, tally_node
                              (tally_node *[]){x, w, b});
 }
 
-/* So many rows of `in` and `out` values at a time stay in the second cache (512 KiB),
- * and are still enough for a product. */
+/* Rows in a block: its input and output fit the L2 cache (512 KiB), and it is large
+ * enough for an efficient matrix multiplication. */
 static inline size_t tally_affine_rows(size_t in, size_t out)
 {
     size_t rows = ((size_t)1 << 17) / (in + out) / 64 * 64;
@@ -28,8 +28,9 @@ static inline size_t tally_affine_rows(size_t in, size_t out)
     return rows < 128 ? 128 : rows;
 }
 
-/* What a product reads of n values: themselves, or in a graph that computes in bf16 what
- * they are rounded to, at `to`.  That is done where the product is, in a cache. */
+/* Returns n values as a matrix multiplication reads them: x itself, or in a bf16 graph
+ * a rounded copy at `to`.  Rounding a block just before its use keeps it in the
+ * cache. */
 static inline const void *tally_affine_factor(const tally_call *c, const tally_real *x,
                                               size_t n, void *to)
 {
@@ -52,9 +53,9 @@ static inline void tally_affine_multiply(const tally_call *c, tally_turn turn,
         tally_gemm_tn(p, a, b, add, to);
 }
 
-/* Room for the factors of a call, one after another; each begins a line of the cache. */
+/* The workspace of a call; each array starts on a cache line. */
 typedef struct tally_affine_room {
-    tally_real *w, *x, *dz, *factor; /* factor: what products read of dz */
+    tally_real *w, *x, *dz, *factor; /* factor: dz in the input precision */
     size_t values;
 } tally_affine_room;
 

@@ -1,10 +1,10 @@
-/* affine_back.c — the slopes of affine.c.
+/* affine_back.c — the gradients of affine.c.
  *
- *     dz = dy, or dy times the slope of gelu
+ *     dz = dy, or dy times the derivative of GELU
  *     dx = dz w,  dw = dz^T x,  db = sum of dz over rows
  *
- * Some rows at a time, whose dz is in a cache for all three.  Operands: x, w, b, dy, and
- * with gelu its slope.  Results: dx, dw, db. */
+ * Rows are processed in blocks, so that dz stays cached for all three.  Operands: x, w,
+ * b, dy, and with GELU its derivative.  Results: dx, dw, db. */
 
 #include "graph/op/affine.h"
 #include "kernels/gemm/gemm.h"
@@ -32,7 +32,7 @@ static void add_row(const tally_real *restrict row, size_t n, tally_real *restri
         sum[i] += row[i];
 }
 
-/* Rows [first, first + count).  w: as products read it. */
+/* Rows [first, first + count).  w is in the input precision. */
 static void pull_back(const tally_call *c, const tally_affine_room *r, const void *w,
                       size_t first, size_t count)
 {

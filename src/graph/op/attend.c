@@ -1,16 +1,16 @@
-/* attend.c — each place of a text takes in what it asks for of itself and those before.
+/* attend.c — causal multi-head self-attention.
  *
- *     of each head:  s[i][j] = <q[i], k[j]> / sqrt(D),  D: its width
+ *     in each head:  s[i][j] = <q[i], k[j]> / sqrt(D),  D: the head's width
  *     l[i] = ln sum over j <= i of exp s[i][j]
  *     y[i] = sum over j <= i of exp(s[i][j] - l[i]) v[j]
  *
  * Vaswani et al., Attention Is All You Need, 2017, arXiv:1706.03762, equation 1, masked
- * as in section 3.2.3.  As Dao et al., FlashAttention, 2022, arXiv:2205.14135, have it,
- * l alone is kept, and the slopes find s again: memory grows with the places, not with
- * their square.
+ * as in section 3.2.3.  As in Dao et al., FlashAttention, 2022, arXiv:2205.14135, only
+ * l is saved and the backward pass recomputes s, so memory is linear in the sequence
+ * length.
  *
- * Operand: rows × places × (q, k, v of all heads).  Results: y, and l of each row, place
- * and head.
+ * Operand: batch × positions × (q, k, v of all heads).  Results: y, and l for each
+ * sample, position and head.
  *
  * With a KV cache (capacity > 0) the rows are consecutive tokens of one sequence, each of
  * length 1.  Two more operands hold their positions and the cache.  The operation appends
@@ -44,8 +44,8 @@ static void shape(tally_graph *g, tally_node *y)
     y[1].shape.size[2] = heads;
 }
 
-/* s[0..n) <- exp(s - its largest), and 0 in [n, end); returns the logarithm of what they
- * add up to before the largest is taken away, and *sum after. */
+/* s[0..n) <- exp(s - max s), and 0 in [n, end).  *sum <- their sum.  Returns the
+ * log-sum-exp of the original scores. */
 static double exponentials(tally_real *s, size_t n, size_t end, tally_real *sum)
 {
     tally_real most = s[0];
@@ -223,7 +223,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
     dx[0] = tally_apply(g, &tally_op_attend_back, y->options, 4, x);
 }
 
-/* rows × heads × places × width, of part 0 the queries, 1 the keys, 2 the values. */
+/* batch × heads × positions × width.  part 0: queries, 1: keys, 2: values. */
 static tally_node *part_of(tally_graph *g, tally_node *x, size_t heads, size_t part)
 {
     size_t all = x->shape.size[2] / 3;
@@ -241,7 +241,7 @@ static void define(tally_graph *g, const tally_node *y, tally_node **to)
     tally_node *q = part_of(g, y->x[0], heads, 0), *k = part_of(g, y->x[0], heads, 1);
     tally_node *v = part_of(g, y->x[0], heads, 2), *s = tally_matmul_nt(g, q, k);
 
-    if (s->shape.count != 4) return; /* the graph has refused something */
+    if (s->shape.count != 4) return; /* the graph has an error */
     s = tally_times(g, s, 1 / sqrt((double)q->shape.size[3]));
     s = tally_apply(g, &tally_op_lower, &(double){-1e30}, 1, &s);
     tally_node *top = tally_top(g, s, 3), *power = tally_exp(g, tally_sub(g, s, top));

@@ -1,19 +1,19 @@
-/* attend_back.c — the slopes of attend.c, whose scores are computed again.
+/* attend_back.c — the gradient of attend.c; it recomputes the scores.
  *
  *     p[i][j] = exp(s[i][j] - l[i]),  e[i][j] = p[i][j] (<dy[i], v[j]> - <dy[i], y[i]>)
  *     dq[i] = sum of e[i][j] k[j] / sqrt(D),  dk[j] = sum of e[i][j] q[i] / sqrt(D)
  *     dv[j] = sum of p[i][j] dy[i]
  *
  * Dao et al., FlashAttention, 2022, arXiv:2205.14135, algorithm 4 in appendix B.
- * Operands: that of attend, its results y and l, and dy. */
+ * Operands: the input of attend, its results y and l, and dy. */
 
 #include "graph/op/heads.h"
 #include "kernels/vector/exp_negative.h"
 
 #include <math.h>
 
-/* What one head works in: matrices of places × width, those that end in t turned; and
- * two strips of scores. */
+/* The workspace of one head: matrices of positions × width (transposed if the name ends
+ * in t), and two blocks of scores. */
 typedef struct room {
     tally_real *q, *k, *kt, *vt, *dy, *dq, *dk, *dv, *p, *e;
 } room;
@@ -41,7 +41,7 @@ static size_t room_for(const tally_call *c)
     return (8 * h.deep * h.padded + 2 * TALLY_QUERIES * h.deep) * sizeof(tally_real);
 }
 
-/* p <- exp(s - l) of the first n, 0 up to end; e <- p (e - along). */
+/* p <- exp(s - l) for the first n, and 0 up to end; e <- p (e - along). */
 static void weigh(tally_real *p, tally_real *e, size_t n, size_t end, tally_real l,
                   tally_real along)
 {
@@ -57,7 +57,8 @@ static void weigh(tally_real *p, tally_real *e, size_t n, size_t end, tally_real
     }
 }
 
-/* Places [first, first + TALLY_QUERIES) of one head; y, l: of its first place. */
+/* Positions [first, first + TALLY_QUERIES) of one head.  y and l point to position
+ * 0. */
 static void pull_back(const tally_heads *h, const room *r, size_t first,
                       const tally_real *y, const tally_real *l)
 {

@@ -1,11 +1,11 @@
-/* avg_pool.c — the mean of what a window sees, in each channel; and its transpose.
+/* avg_pool.c — average pooling in each channel, and its transpose.
  *
  *     y[i][c] = (sum over taps k of x[i + k][c]) / n[i]
  *     dx[i + k][c] = sum of dy[i][c] / n[i]
  *
- * LeCun et al., Gradient-Based Learning Applied to Document Recognition, 1998.  n is
- * the number of all taps, or of those in the picture. x: rows × height × width ×
- * channels.  y: rows × down × across × channels. */
+ * LeCun et al., Gradient-Based Learning Applied to Document Recognition, 1998.  n
+ * counts all taps of the window, or only those inside the image.  x: batch × height ×
+ * width × channels.  y: batch × output height × output width × channels. */
 
 #include "graph/op/op.h"
 #include "graph/op/pool.h"
@@ -96,7 +96,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
     dx[0] = tally_apply(g, &tally_op_avg_pool, &o, 1, dy);
 }
 
-/* 1 / n for each place: down × across × 1 × 1, without rows. */
+/* 1 / n for each output position: height × width × 1 × 1, without a batch axis. */
 static tally_node *define_share(tally_graph *g, const tally_avg_pool_options *o)
 {
     tally_sliding s = o->sliding;

@@ -1,4 +1,4 @@
-/* axis.h — an array as outer × length × inner values, around one of its sizes. */
+/* axis.h — views a tensor as outer × length × inner values around one axis. */
 
 #ifndef TALLY_GRAPH_OP_AXIS_H
 #define TALLY_GRAPH_OP_AXIS_H
@@ -20,8 +20,8 @@ static inline tally_axis tally_around(const tally_shape *s, size_t axis)
     return a;
 }
 
-/* Where the largest of `length` values lies, `inner` apart: the first of equals, or the
- * first that is no number. */
+/* The index of the maximum of `length` values with stride `inner`: the first of equal
+ * values, or the first NaN. */
 static inline size_t tally_find_top(const tally_real *x, tally_axis a)
 {
     size_t best = 0;

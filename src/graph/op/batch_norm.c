@@ -1,15 +1,14 @@
-/* batch_norm.c — each channel less its mean, by its deviation, over the whole batch.
+/* batch_norm.c — batch normalization with the statistics of the batch.
  *
  *     m = mean of x,  v = mean of (x - m)^2
  *     y = gain (x - m) / sqrt(v + epsilon) + bias
  *
  * Ioffe and Szegedy, Batch Normalization: Accelerating Deep Network Training by
- * Reducing Internal Covariate Shift, 2015, arXiv:1502.03167.  Means are over all sizes
- * but the last, the channels, and over all ranks where they are `shared`: then 2
- * channels + 1 numbers travel.  They are summed in double.
+ * Reducing Internal Covariate Shift, 2015, arXiv:1502.03167.  Means are taken in double
+ * over all axes but the last, the channels.  With `shared` they include all ranks,
+ * which allreduce 2 × channels + 1 numbers.
  *
- * Operands: x, gain, bias.  Results: y, m, v, and the number of values that each m is
- * the mean of. */
+ * Operands: x, gain, bias.  Results: y, m, v, and the number of values in each mean. */
 
 #include "graph/graph.h"
 #include "graph/op/channels.h"
@@ -32,7 +31,7 @@ static void keep(const tally_values *result, const tally_real *v, size_t n)
     if (result->at) memcpy(result->at, v, n * sizeof *v);
 }
 
-/* by: m, gain / deviation, bias, v. */
+/* by: m, gain / standard deviation, bias, v. */
 static tally_status find_moments(const tally_call *c, const tally_channels *r)
 {
     const tally_batch_norm_options *o = c->options;
@@ -47,7 +46,7 @@ static tally_status find_moments(const tally_call *c, const tally_channels *r)
     for (size_t i = 0; i < r->count; i++) {
         double mean = r->sum[i] / all, v = r->sum[r->count + i] / all - mean * mean;
 
-        if (v < 0) v = 0; /* by rounding */
+        if (v < 0) v = 0; /* a rounding error */
         r->by[0][i] = (tally_real)mean;
         r->by[1][i] = (tally_real)((double)c->x[1]->at[i] / sqrt(v + o->epsilon));
         r->by[2][i] = c->x[2]->at[i];

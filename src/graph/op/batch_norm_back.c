@@ -1,17 +1,17 @@
-/* batch_norm_back.c — the slopes of batch_norm.c.
+/* batch_norm_back.c — the gradients of batch_norm.c.
  *
  *     s = (v + epsilon)^-1/2
  *     dbias = sum of dy,  dgain = s sum of dy (x - m)
  *     dx = gain s (dy - mean of dy - s^2 (x - m) mean of dy (x - m))
  *
- * Ioffe and Szegedy, 2015, arXiv:1502.03167, section 3.  m and v depend on all x of all
- * ranks, so that the means of dx are over these too, and travel; the sums are those of
- * this rank, like every gradient by weights.
+ * Ioffe and Szegedy, 2015, arXiv:1502.03167, section 3.  m and v depend on the x of all
+ * ranks, so the means in dx are allreduced too.  dgain and dbias are local sums, like
+ * every weight gradient.
  *
- * Where a relu followed, dy counts where its y is positive, and is the last result.
+ * After a fused ReLU, dy is masked where y is not positive.
  *
- * Operands: x, gain, m, v, the count of values, dy, and y if a relu followed.  Results: dx,
- * dgain, dbias, the dy that counts. */
+ * Operands: x, gain, m, v, the count of values, dy, and with a ReLU y.  Results: dx,
+ * dgain, dbias, and the masked dy. */
 
 #include "graph/op/channels.h"
 
@@ -26,7 +26,7 @@ static void shape(tally_graph *g, tally_node *dx)
     dx[3].shape = dx->x[0]->shape;
 }
 
-/* The sums; what counts of dy is kept if somebody reads it. */
+/* Computes the sums, and stores the masked dy if it is used. */
 static void sum_up(const tally_call *c, const tally_channels *r)
 {
     const tally_batch_norm_options *o = c->options;
@@ -42,7 +42,7 @@ static void sum_up(const tally_call *c, const tally_channels *r)
         tally_channels_sum(r, (tally_terms){dy, x, c->x[6]->at, kept}, n);
 }
 
-/* by: as tally_channels_pull_back has it. */
+/* by: as tally_channels_backward expects. */
 static tally_status find_factors(const tally_call *c, const tally_channels *r)
 {
     const tally_batch_norm_options *o = c->options;

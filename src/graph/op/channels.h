@@ -1,11 +1,11 @@
-/* channels.h — sums and products by channel, for batch_norm.c, group_norm.c, norm_relu.c
- * and their slopes.
+/* channels.h — per-channel sums and scaling, for batch_norm.c, group_norm.c,
+ * norm_relu.c and their gradients.
  *
- * Channels are the last size.  Sums take BLOCK rows at a time, of which the registers
- * hold 16 channels: they are added up as they are, and those of the blocks in double.
- * Products take strips of whole rows, at least STRIP values: what a short row is
- * multiplied with stands there several times.  The same values meet in the same order
- * on every instruction set. */
+ * Channels are the last axis.  Sums take BLOCK rows at a time, with 16 channels in
+ * registers; a block is summed in tally_real, and the blocks in double.  Scaling works
+ * on strips of whole rows of at least STRIP values, for which the coefficients of a
+ * short row are repeated.  The order of operations is the same on every instruction
+ * set. */
 
 #ifndef TALLY_GRAPH_OP_CHANNELS_H
 #define TALLY_GRAPH_OP_CHANNELS_H
@@ -17,11 +17,11 @@
 
 enum { STRIP = 128, BLOCK = 64, PANEL = 16, PANEL_LANES = PANEL / TALLY_LANES };
 
-/* Scratch for x, the first operand. */
+/* The workspace for x, the first operand. */
 typedef struct tally_channels {
     size_t count, strip;
-    double *sum;       /* of each channel u, then u v, then one more number */
-    tally_real *by[4]; /* a strip each */
+    double *sum;       /* per channel: of u, then of u v; then one more number */
+    tally_real *by[4]; /* coefficients, one strip each */
 } tally_channels;
 
 static inline size_t tally_channels_of(const tally_shape *s)
@@ -54,8 +54,8 @@ static inline tally_channels tally_channels_cut(const tally_call *c)
     return r;
 }
 
-/* What is summed: u and u v.  Where `passed` is not NULL u is 0 unless it is positive, and
- * kept is u then, if it is not NULL. */
+/* The terms to sum: u and u v.  If `passed` is not NULL, u is 0 where it is not
+ * positive.  If `kept` is not NULL, it receives the masked u. */
 typedef struct tally_terms {
     const tally_real *u, *v, *passed;
     tally_real *kept;
@@ -95,7 +95,7 @@ TALLY_INLINE void tally_add_block(const tally_channels *r, tally_terms t, size_t
     }
 }
 
-/* r->sum <- over n values, those of u and u v. */
+/* r->sum <- the sums of u and u v over n values. */
 TALLY_INLINE void tally_channels_sum(const tally_channels *r, tally_terms t, size_t n)
 {
     memset(r->sum, 0, 2 * r->count * sizeof *r->sum);
@@ -110,7 +110,7 @@ TALLY_INLINE void tally_channels_sum(const tally_channels *r, tally_terms t, siz
     }
 }
 
-/* r->sum, and the number behind it, over all ranks if the options say so. */
+/* Allreduces r->sum and the number after it, if the options ask for that. */
 static inline tally_status tally_channels_share(const tally_call *c,
                                                 const tally_channels *r)
 {
@@ -121,7 +121,7 @@ static inline tally_status tally_channels_share(const tally_call *c,
     return TALLY_OK;
 }
 
-/* The first row of each strip, in all of it. */
+/* Repeats the first row of each strip of coefficients over the whole strip. */
 static inline void tally_channels_repeat(const tally_channels *r)
 {
     for (size_t k = 0; k < 4; k++)
@@ -149,7 +149,7 @@ static inline void tally_channels_normalise(const tally_channels *r,
         tally_normalise_strip(x + i, n - i < r->strip ? n - i : r->strip, r->by, y + i);
 }
 
-/* passed: dy counts where it is positive; NULL: everywhere. */
+/* dy is masked where `passed` is not positive; NULL: no mask. */
 TALLY_INLINE void tally_pull_back_strip(const tally_real *x, const tally_real *dy,
                                         const tally_real *passed, size_t n,
                                         tally_real *const by[4], tally_real *dx)

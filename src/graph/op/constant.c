@@ -1,4 +1,4 @@
-/* constant.c — one number. */
+/* constant.c — a scalar constant. */
 
 #include "graph/op/op.h"
 

@@ -1,15 +1,15 @@
-/* convolve.c — convolutions of pictures, and their two turned forms.
+/* convolve.c — 2-D convolution, its input gradient and its weight gradient.
  *
  *     S(x, w, y) = sum of y[i][o] w[o][c][k] x[i + k][c]
  *
- * S is linear in each of the three, so its derivative by one is computed from the other
- * two: by y it is the convolution of x with w, by x and by w what goes backward. Seeded
- * with a value for the one, such a derivative has those by the others: the three forms
- * are closed, and one function gives every gradient.
+ * S is linear in each argument, so its derivative by one is computed from the other
+ * two: by y it is the forward convolution, by x the input gradient, and by w the weight
+ * gradient.  The gradients of each form are the other two forms, so one function gives
+ * derivatives of any order.
  *
- * x: rows × height × width × channels.  w: out × channels / groups × size[0] × size[1].
- * y: rows × down × across × out.  A bias may follow x and w; dw is followed by its
- * derivative.  The products are those of kernels/conv/conv.c. */
+ * x: batch × height × width × channels.  w: out × channels / groups × size[0] ×
+ * size[1].  y: batch × output height × output width × out.  A bias may follow x and w;
+ * its gradient follows dw.  The kernels are in kernels/conv/conv.c. */
 
 #include "graph/op/op.h"
 
@@ -17,7 +17,8 @@
 
 enum { X = TALLY_CONV_DATA, W = TALLY_CONV_WEIGHTS, Y = TALLY_CONV_FORWARD };
 
-/* Of the three, that with number `part`; rows: one of those that have rows. */
+/* The shape of argument `part` of S.  rows: the shape of an argument with a batch
+ * axis. */
 static tally_shape shape_of(const tally_conv *c, size_t part, const tally_shape *rows)
 {
     const tally_sliding *s = &c->x;
@@ -70,7 +71,8 @@ static size_t room(const tally_call *c)
     return tally_conv_workspace(&o->conv) * sizeof(tally_real);
 }
 
-/* The derivative by number `part` from the others in of[]; bias: of y, or NULL. */
+/* The derivative of S by argument `part`, from the others in of[].  bias may be
+ * NULL. */
 static tally_node *derive(tally_graph *g, const tally_conv *c, size_t part,
                           tally_node *const of[3], tally_node *bias)
 {
@@ -81,7 +83,7 @@ static tally_node *derive(tally_graph *g, const tally_conv *c, size_t part,
     return tally_apply(g, &tally_op_convolve, &o, 2 + o.has_bias, x);
 }
 
-/* of[] <- the two operands of y and, in the place of its result, `seed`. */
+/* of[] <- the two operands of y, and `seed` instead of its result. */
 static void arrange(const tally_node *y, tally_node *seed, tally_node *of[3])
 {
     const tally_convolve_options *o = y->options;
@@ -102,12 +104,12 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
     if (dy[0]) dx[0] = derive(g, &o->conv, first, of, NULL);
     if (dy[0]) dx[1] = derive(g, &o->conv, second, of, o->part == W ? dy[1] : NULL);
     if (!dy[0]) dx[1] = tally_spread(g, dy[1], y->x[1]->shape);
-    if (o->has_bias) dx[2] = dx[1] + 1; /* beside dw */
+    if (o->has_bias) dx[2] = dx[1] + 1; /* the result after dw */
 }
 
 /* ---- the definition ---- */
 
-/* The places of all pictures as rows of a matrix. */
+/* A matrix with one row for each position of each image. */
 static tally_node *flatten(tally_graph *g, tally_node *x, size_t places, size_t columns)
 {
     tally_shape s = tally_rows_like(&x->shape, 1, &columns);
@@ -116,7 +118,8 @@ static tally_node *flatten(tally_graph *g, tally_node *x, size_t places, size_t 
     return tally_reshape(g, x, s);
 }
 
-/* One group: products with what the window sees, P: places × taps channels.
+/* One group by im2col.  P: the patches, positions × (taps × channels).
+ *
  *     y = P W^T,  dx = fold(y W),  dw = y^T P                  W: w, channels last */
 static tally_node *multiply(tally_graph *g, const tally_conv *c, size_t part,
                             tally_node *const of[3])
@@ -146,7 +149,7 @@ static tally_node *multiply(tally_graph *g, const tally_conv *c, size_t part,
                          (size_t[]){0, 3, 1, 2});
 }
 
-/* Groups are convolutions of their own, side by side. */
+/* Each group is a separate convolution; their results are concatenated. */
 static tally_node *multiply_groups(tally_graph *g, const tally_conv *c, size_t part,
                                    tally_node *const of[3])
 {

@@ -1,6 +1,6 @@
-/* each.h — loops over values: each by itself, and with sizes that are repeated.
+/* each.h — elementwise loops, with and without broadcasting.
  *
- * The functions given are inlined, so a loop is vector code of its own. */
+ * The function arguments are inlined, so each use compiles to its own vector loop. */
 
 #ifndef TALLY_GRAPH_OP_EACH_H
 #define TALLY_GRAPH_OP_EACH_H
@@ -24,16 +24,17 @@ TALLY_INLINE tally_status tally_each(const tally_call *c, double option,
     return TALLY_OK;
 }
 
-/* How two smaller arrays lie along the values of a whole one.  A run is the longest
- * piece of whole rows in which each of them either moves with every value or stays. */
+/* How two operands are broadcast to a result.  A run is the longest contiguous range of
+ * the result over which each operand either advances with every value or is
+ * constant. */
 typedef struct tally_along {
     size_t run, runs;
-    size_t outer; /* sizes outside a run */
+    size_t outer; /* axes outside a run */
     size_t size[TALLY_SHAPE_MOST], step[2][TALLY_SHAPE_MOST];
     bool moves[2];
 } tally_along;
 
-/* Size i of s where the whole has `count` sizes: those missing in front are 1. */
+/* Axis i of s, after padding s in front with 1s to `count` axes. */
 static inline size_t tally_size_of(const tally_shape *s, size_t i, size_t count)
 {
     return i < count - s->count ? 1 : s->size[i - (count - s->count)];
@@ -78,7 +79,7 @@ static inline tally_along tally_lay(const tally_shape *whole, const tally_shape 
     return l;
 }
 
-/* Where run r of array k begins. */
+/* The offset of run r in operand k. */
 static inline size_t tally_begin(const tally_along *l, int k, size_t r)
 {
     size_t at = 0;
@@ -90,14 +91,14 @@ static inline size_t tally_begin(const tally_along *l, int k, size_t r)
     return at;
 }
 
-/* The next lanes from v on, or all of them *v. */
+/* Loads the next lanes of v, or broadcasts *v. */
 static inline tally_lanes tally_load_or_stay(bool moves, const tally_real *v, size_t i,
                                              size_t n)
 {
     return moves ? tally_lanes_load(v + i, n - i) : *v - (tally_lanes){0};
 }
 
-/* y <- f(a, b) for each value, with sizes of 1 repeated. */
+/* y <- f(a, b) for each value, with broadcasting. */
 TALLY_INLINE tally_status tally_each_pair(const tally_call *c,
                                           tally_lanes (*f)(tally_lanes a,
                                                            tally_lanes b))

@@ -1,4 +1,4 @@
-/* erf.c — y = erf x, the share of a normal density within x sqrt 2 of its mean. */
+/* erf.c — y = erf x, the error function. */
 
 #include "graph/op/each.h"
 #include "graph/op/op.h"

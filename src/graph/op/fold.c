@@ -1,6 +1,7 @@
-/* fold.c — the transpose of window.c: each value goes back to where it was seen.
+/* fold.c — the transpose of window.c (col2im): adds each window back into the image.
  *
- * x: rows × down × across × taps × channels.  y: rows × height × width × channels. */
+ * x: batch × windows down × windows across × taps × channels.  y: batch × height ×
+ * width × channels. */
 
 #include "graph/op/op.h"
 

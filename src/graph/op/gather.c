@@ -1,7 +1,7 @@
-/* gather.c — rows of a table, by number: y[i] = table[x[i]].
+/* gather.c — rows of a table by index: y[i] = table[x[i]].
  *
- * x holds whole numbers, such as tokens, and has no derivative; that by the table is
- * scatter.c, and that one's is this.  Nobody multiplies by the zeros of a one-hot. */
+ * x holds integers, such as tokens, and has no gradient.  The gradient of the table is
+ * scatter.c, whose gradient is this operation. */
 
 #include "graph/op/numbered.h"
 

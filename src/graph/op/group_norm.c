@@ -1,12 +1,12 @@
-/* group_norm.c — each group of channels of a row less its mean, by its deviation.
+/* group_norm.c — group normalization.
  *
- *     m = mean of x,  v = mean of (x - m)^2,     over the places and channels of a group
+ *     m = mean of x,  v = mean of (x - m)^2,  over the positions and channels of a group
  *     y = gain (x - m) / sqrt(v + epsilon) + bias
  *
- * Wu and He, Group Normalization, 2018, arXiv:1803.08494, equations 2 and 7.  Channels
- * are the last size, and a row is one of the first.  Sums are taken in double.
+ * Wu and He, Group Normalization, 2018, arXiv:1803.08494, equations 2 and 7.  Samples
+ * are the first axis and channels the last.  Sums are taken in double.
  *
- * Operands: x, gain, bias.  Results: y, and m and v of each group: rows × groups. */
+ * Operands: x, gain, bias.  Results: y, and m and v of each group: batch × groups. */
 
 #include "graph/graph.h"
 #include "graph/op/channels.h"
@@ -34,8 +34,8 @@ static void shape(tally_graph *g, tally_node *y)
     y[2].shape = y[1].shape;
 }
 
-/* mean, v <- those of a row, whose sums are in r; by: as tally_channels_normalise has it.
- */
+/* mean, v <- the moments of the sample whose sums are in r.  by: as
+ * tally_channels_normalise expects. */
 static void find_moments(const tally_call *c, const tally_channels *r, size_t places,
                          tally_real *mean, tally_real *v)
 {
@@ -51,7 +51,7 @@ static void find_moments(const tally_call *c, const tally_channels *r, size_t pl
             squares += r->sum[r->count + i];
         }
         double m = sum / count, variance = squares / count - m * m;
-        if (variance < 0) variance = 0; /* by rounding */
+        if (variance < 0) variance = 0; /* a rounding error */
         double scale = 1 / sqrt(variance + o->epsilon);
 
         if (mean) mean[k] = (tally_real)m;
@@ -60,7 +60,7 @@ static void find_moments(const tally_call *c, const tally_channels *r, size_t pl
             r->by[0][i] = (tally_real)m;
             r->by[1][i] = (tally_real)((double)c->x[1]->at[i] * scale);
             r->by[2][i] = c->x[2]->at[i];
-            r->by[3][i] = 0; /* nobody reads it */
+            r->by[3][i] = 0; /* unused */
         }
     }
 }

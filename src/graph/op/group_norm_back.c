@@ -1,10 +1,10 @@
-/* group_norm_back.c — the slopes of group_norm.c.
+/* group_norm_back.c — the gradients of group_norm.c.
  *
  *     s = (v + epsilon)^-1/2
- *     dbias = sum of dy,  dgain = sum of s dy (x - m)                  over places and rows
+ *     dbias = sum of dy,  dgain = sum of s dy (x - m)       over positions and samples
  *     dx = s (gain dy - mean of gain dy - s^2 (x - m) mean of gain dy (x - m))
  *
- * Wu and He, 2018, arXiv:1803.08494; the means are those of a group of one row.
+ * Wu and He, 2018, arXiv:1803.08494.  The means are over one group of one sample.
  *
  * Operands: x, gain, m, v, dy.  Results: dx, dgain, dbias. */
 
@@ -21,13 +21,14 @@ static void shape(tally_graph *g, tally_node *dx)
     dx[2].shape = dx->x[1]->shape;
 }
 
-/* Behind the scratch of channels.h: dgain, then dbias, in double. */
+/* The workspace of channels.h, followed by dgain and dbias in double. */
 static size_t room(const tally_call *c)
 {
     return tally_channels_room(c) + 2 * c->x[1]->count * sizeof(double);
 }
 
-/* Of a row, whose sums of dy and dy x are in r.  by: as tally_channels_pull_back has it. */
+/* For the sample whose sums of dy and dy x are in r.  by: as tally_channels_backward
+ * expects. */
 static void find_factors(const tally_call *c, const tally_channels *r, size_t places,
                          size_t row, double *slope)
 {

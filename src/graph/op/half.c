@@ -1,8 +1,8 @@
-/* half.c — x as what products of half the width read (kernels/gemm/bf16.h).
+/* half.c — x rounded to bfloat16, as an input of kernels/gemm/bf16.h.
  *
- * Made by the constructors of products, in graphs that compute in them, and read by those
- * products alone: its values are no tally_real.  Rounding has no slope of use, so the
- * derivative is that of y = x. */
+ * The constructors of matrix multiplications insert it in bf16 graphs.  Nothing else
+ * may read it: its values are not tally_real.  Its gradient is the identity (the
+ * straight-through estimator). */
 
 #include "graph/op/op.h"
 #include "kernels/gemm/bf16.h"

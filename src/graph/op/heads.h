@@ -1,12 +1,11 @@
-/* heads.h — the heads of attention, one at a time, for attend.c and attend_back.c.
+/* heads.h — one attention head at a time, for attend.c and attend_back.c.
  *
- * A place of the operand holds the queries of all heads, then their keys, then their
- * values.  A head is copied out of it, with zeros up to whole registers and strips, so
- * that products have no ends to mind.  A strip of queries meets all keys up to its own
- * last place and no others: of the places × places scores a strip is all that is held,
- * and half of them are never computed.
+ * Each position of the operand holds the queries of all heads, then their keys, then
+ * their values.  A head is copied out and padded with zeros to whole registers and
+ * blocks.  A block of queries is multiplied only with the keys up to its last position,
+ * so one block of scores is stored at a time and the masked half is never computed.
  *
- * A sum is in the order of its terms, so that its bits are the same everywhere. */
+ * Sums are sequential, so their bits are the same on every instruction set. */
 
 #ifndef TALLY_GRAPH_OP_HEADS_H
 #define TALLY_GRAPH_OP_HEADS_H
@@ -18,8 +17,8 @@
 #include <string.h>
 
 typedef struct tally_heads {
-    size_t rows, places, heads, width; /* of a head */
-    size_t padded, deep;               /* width and places up to whole ones */
+    size_t rows, places, heads, width; /* width: of one head */
+    size_t padded, deep;               /* width and length, padded */
 } tally_heads;
 
 static inline tally_heads tally_heads_of(const tally_call *c)
@@ -38,7 +37,7 @@ static inline tally_heads tally_heads_of(const tally_call *c)
                          tally_attend_padded(length)};
 }
 
-/* to <- one head where it lies, `step` values from place to place. */
+/* to <- one head of `from`, whose positions are `step` values apart. */
 static inline void tally_head_copy(const tally_heads *h, const tally_real *from,
                                    size_t step, tally_real factor, tally_real *to)
 {
@@ -53,7 +52,8 @@ static inline void tally_head_copy(const tally_heads *h, const tally_real *from,
            (h->deep - h->places) * h->padded * sizeof *to);
 }
 
-/* to: width × places <- from turned, with zeros behind the last place. */
+/* to: width × positions <- the transpose of from, with zeros after the last
+ * position. */
 static inline void tally_head_turn(const tally_heads *h, const tally_real *from,
                                    size_t step, tally_real *to)
 {
@@ -68,13 +68,13 @@ static inline void tally_head_turn(const tally_heads *h, const tally_real *from,
         }
 }
 
-/* The left factor of a product, plain or turned. */
+/* The left matrix of a multiplication; its strides may transpose it. */
 typedef struct tally_factor {
     const tally_real *at;
-    size_t row, column; /* values from one to the next */
+    size_t row, column; /* strides */
 } tally_factor;
 
-/* c <- a b (+ c when add), of tall × broad registers that never leave them. */
+/* c <- a b (+ c when add) for one tile that is accumulated in registers. */
 TALLY_INLINE void tally_tile(size_t tall, size_t broad, size_t inner, tally_factor a,
                              const tally_real *b, size_t row_b, bool add, tally_real *c,
                              size_t row_c)
@@ -100,7 +100,7 @@ TALLY_INLINE void tally_tile(size_t tall, size_t broad, size_t inner, tally_fact
             tally_lanes_store(sum[i][k], c + i * row_c + k * TALLY_LANES, TALLY_LANES);
 }
 
-/* c <- a b (+ c when add): rows in eights, columns in whole registers. */
+/* c <- a b (+ c when add).  rows is a multiple of 8, and columns of TALLY_LANES. */
 static inline void tally_multiply(size_t rows, size_t columns, size_t inner,
                                   tally_factor a, const tally_real *b, size_t row_b,
                                   bool add, tally_real *c, size_t row_c)

@@ -1,4 +1,4 @@
-/* layer_norm.c — each row of the last size less its mean, by its deviation.
+/* layer_norm.c — layer normalization over the last axis.
  *
  *     m = mean of x,  v = mean of (x - m)^2,  s = (v + epsilon)^-1/2
  *     y = gain s (x - m) + bias

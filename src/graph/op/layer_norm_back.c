@@ -1,10 +1,10 @@
-/* layer_norm_back.c — the slopes of layer_norm.c.
+/* layer_norm_back.c — the gradients of layer_norm.c.
  *
  *     h = s (x - m),  u = gain dy
  *     dx = s (u - mean of u - h mean of u h),  dgain = sum of dy h,  dbias = sum of dy
  *
- * Ba, Kiros and Hinton, 2016, arXiv:1607.06450.  m and s are found again: x is read
- * anyway.  Operands: x, gain, dy.  Results: dx, dgain, dbias. */
+ * Ba, Kiros and Hinton, 2016, arXiv:1607.06450.  m and s are recomputed, since x is
+ * read anyway.  Operands: x, gain, dy.  Results: dx, dgain, dbias. */
 
 #include "graph/op/across.h"
 
@@ -18,7 +18,7 @@ static void shape(tally_graph *g, tally_node *dx)
     dx[2].shape = dx->x[1]->shape;
 }
 
-/* h <- s (x - m), u <- gain dy; dgain and dbias are added to. */
+/* h <- s (x - m), u <- gain dy; accumulates dgain and dbias. */
 static void weigh(const tally_real *restrict x, size_t n, tally_moments m,
                   const tally_real *restrict gain, const tally_real *restrict dy,
                   tally_real *restrict h, tally_real *restrict u,

@@ -1,8 +1,6 @@
-/* lower.c — of matrices, the last two sizes, what is on or below the diagonal.
+/* lower.c — the lower triangle of the matrices in the last two axes: a causal mask.
  *
- *     y[i][j] = x[i][j] where j <= i, else `beyond`
- *
- * So that a place of a text sees none of those after it. */
+ *     y[i][j] = x[i][j] where j <= i, else a fill value */
 
 #include "graph/op/op.h"
 

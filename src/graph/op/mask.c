@@ -1,10 +1,10 @@
-/* mask.c — each value kept with probability p, times 1 / p, or else 0.
+/* mask.c — a dropout mask: keeps each value with probability p, scaled by 1 / p.
  *
  *     y = x b / p,   b = 1 with probability p, else 0          dx = dy b / p
  *
- * b is a function of (seed, step, number of the mask, global row, place in the row): any
- * rank, and any piece of a batch, finds the same one, and nothing has to be kept for the
- * way back, which is this operation once more.  A draw of 64 bits makes two coins. */
+ * b is a function of the seed, step, mask number, global sample index and offset in the
+ * sample.  It is therefore the same on any rank and in any micro-batch, and need not be
+ * saved: the gradient is this operation again.  Each 64-bit draw decides two values. */
 
 #include "graph/op/op.h"
 #include "kernels/random/random.h"
@@ -14,7 +14,8 @@
 
 enum { DRAWS = 64, COINS = 2 * DRAWS };
 
-/* coin[i] <- 32 random bits of place first + i, a multiple of COINS. */
+/* Writes 32 random bits for each offset from `first` on, which is a multiple of
+ * DECISIONS. */
 static void toss(uint64_t key, uint64_t row, size_t first, size_t count,
                  uint32_t coin[COINS])
 {
@@ -28,7 +29,7 @@ static void toss(uint64_t key, uint64_t row, size_t first, size_t count,
         coin[DRAWS + i] = (uint32_t)(draw[i] >> 32);
 }
 
-/* y <- x for coins up to `most`, times scale, else 0; y may be x. */
+/* y <- scale x where the random bits are at most `most`, else 0; y may be x. */
 static void choose(const uint32_t *coin, size_t count, uint32_t most, tally_real scale,
                    const tally_real *x, tally_real *y)
 {
@@ -49,7 +50,7 @@ static void choose(const uint32_t *coin, size_t count, uint32_t most, tally_real
 static void mask_row(const tally_mask_options *o, uint64_t key, uint64_t row,
                      const tally_real *x, tally_real *y)
 {
-    const uint32_t most = (uint32_t)(ldexp(o->keep, 32) - 1); /* kept up to this one */
+    const uint32_t most = (uint32_t)(ldexp(o->keep, 32) - 1); /* the threshold */
     const tally_real scale = (tally_real)(1 / o->keep);
     const size_t coins = o->each / o->alike;
     uint32_t coin[COINS];

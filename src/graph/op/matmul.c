@@ -1,8 +1,10 @@
-/* matmul.c — products of matrices, the last two sizes; those before them are a batch.
+/* matmul.c — matrix multiplication over the last two axes; earlier axes are a batch.
  *
  *     y = a b,   da = dy b^T,  db = a^T dy
  *     y = a b^T, da = dy b,    db = dy^T a
- *     y = a^T b, da = b dy^T,  db = a dy            so the three are closed */
+ *     y = a^T b, da = b dy^T,  db = a dy
+ *
+ * The three forms are closed under differentiation. */
 
 #include "graph/graph.h"
 #include "graph/op/op.h"
@@ -19,8 +21,8 @@ static tally_product product_of(tally_turned turned, const tally_shape *a,
     return (tally_product){u[0], v[1], u[1]};
 }
 
-/* What is summed over must be as long in b, and batches must be the same.  Rows may be
- * a batch, the rows of a plain a, or what a^T b sums over. */
+/* The inner and the batch sizes must match.  The samples may be a batch axis, the rows
+ * of an untransposed a, or the inner axis of a^T b. */
 static bool fits(tally_turned turned, const tally_shape *a, const tally_shape *b)
 {
     const size_t *v = b->size + b->count - 2;
@@ -51,7 +53,7 @@ static void shape(tally_graph *g, tally_node *y)
     if (a->count == 2 && *turned == TALLY_FIRST_TURNED) y->shape.set = 0;
 }
 
-/* In a graph of bf16 numbers a and b are such: see half.c. */
+/* In a bf16 graph a and b hold bfloat16 values: see half.c. */
 static tally_status run_halves(const tally_call *c, tally_product p)
 {
     static const tally_turn turns[] = {TALLY_NN, TALLY_NT, TALLY_TN};

@@ -1,11 +1,11 @@
-/* max_pool.c — the largest value that a window sees, in each channel.
+/* max_pool.c — max pooling in each channel.
  *
  *     y[i][c] = max over taps k of x[i + k][c]
  *
- * Zhou and Chellappa, Computation of optical flow using a neural network, 1988.  What
- * is beyond the picture never is the largest; a NaN always is.  Of relu(x) it is the
- * largest of x and 0. x: rows × height × width
- * × channels.  y: rows × down × across × channels. */
+ * Zhou and Chellappa, Computation of optical flow using a neural network, 1988.
+ * Padding is never the maximum, and a NaN always is.  With a fused ReLU the maximum
+ * includes 0.  x: batch × height × width × channels.  y: batch × output height × output
+ * width × channels. */
 
 #include "graph/op/op.h"
 #include "graph/op/pool.h"

@@ -1,8 +1,8 @@
-/* max_pool_back.c — the slope of max_pool.c: to the largest value that a window sees.
+/* max_pool_back.c — the gradient of max_pool.c: dy goes to the maximum of each window.
  *
  *     dx[i + k][c] = sum of dy[i][c] where x[i + k][c] is y[i][c], the first of equals
  *
- * Where a relu went before, nothing goes to what is not positive.
+ * With a fused ReLU, values that are not positive get no gradient.
  *
  * Operands: x, y, dy. */
 
@@ -11,8 +11,8 @@
 
 #include <string.h>
 
-/* One block of channels, from x on.  Values that no other place sees are written,
- * others are added to. */
+/* One block of channels, from x on.  dx is written if windows do not overlap, and
+ * accumulated otherwise. */
 TALLY_INLINE void pay(const tally_real *x, const tally_place *p, bool alone,
                       tally_lanes most, tally_lanes due, size_t left, tally_real *dx)
 {

@@ -1,6 +1,4 @@
-/* mul.c — y = a b, value by value.
- *
- * Sizes of 1, and sizes that are missing in front, are repeated. */
+/* mul.c — y = a b, elementwise with broadcasting. */
 
 #include "graph/graph.h"
 #include "graph/op/each.h"

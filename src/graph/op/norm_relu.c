@@ -1,13 +1,13 @@
-/* norm_relu.c — batch norm, addition and relu in one pass.
+/* norm_relu.c — batch norm, an optional residual addition and ReLU in one pass.
  *
- *     y = max(0, gain (x - m) / sqrt(v + epsilon) + bias + z)            z: if there is one
+ *     y = max(0, gain (x - m) / sqrt(v + epsilon) + bias + z)
  *
- * He et al., Deep Residual Learning for Image Recognition, 2015, arXiv:1512.03385, figure
- * 2, where a block ends in these three.  m, v and the count of values are those that
- * batch_norm.c finds in x, which need not write its first result then.  As there, they
- * depend on x, and the slope by x is that through them, too.
+ * He et al., Deep Residual Learning for Image Recognition, 2015, arXiv:1512.03385,
+ * figure 2, where a block ends in these three.  m, v and the count come from
+ * batch_norm.c, which then need not write its first result.  The gradient of x includes
+ * the paths through m and v.
  *
- * Operands: x, gain, bias, m, v, count, and z. */
+ * Operands: x, gain, bias, m, v, count, and optionally z. */
 
 #include "graph/op/channels.h"
 
@@ -15,7 +15,7 @@
 
 enum { X, GAIN, BIAS, MEAN, VARIANCE, COUNT, OTHER };
 
-/* by: the mean, gain / deviation, bias. */
+/* by: the mean, gain / standard deviation, bias. */
 static void find_factors(const tally_call *c, const tally_channels *r)
 {
     const tally_batch_norm_options *o = c->options;

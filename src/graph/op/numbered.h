@@ -1,4 +1,4 @@
-/* numbered.h — values that are numbers of rows, for gather.c and scatter.c. */
+/* numbered.h — row indices stored as tally_real, for gather.c and scatter.c. */
 
 #ifndef TALLY_GRAPH_OP_NUMBERED_H
 #define TALLY_GRAPH_OP_NUMBERED_H
@@ -6,7 +6,7 @@
 #include "graph/graph.h"
 #include "graph/op/op.h"
 
-/* Refuses what names none of the rows, such as the grey of a picture. */
+/* Fails for a value that is not a valid index, such as a pixel of an image. */
 static inline tally_status tally_numbered(tally_real x, size_t rows, size_t *row)
 {
     *row = x >= 0 && x < (tally_real)rows ? (size_t)x : rows;

@@ -1,5 +1,5 @@
-/* one_hot.c — 1 at the class of each row, else 0: rows × classes.  Of one class alone the
- * label is a number, and y is that number. */
+/* one_hot.c — one-hot encoding of labels: batch × classes.  With one class the label is
+ * a regression target, and y is that number. */
 
 #include "graph/op/op.h"
 

@@ -1,5 +1,4 @@
-/* op.h — the table of every operation, and the options that more than one file reads.
- */
+/* op.h — the tables of all operations, and the options that several files read. */
 
 #ifndef TALLY_GRAPH_OP_OP_H
 #define TALLY_GRAPH_OP_OP_H
@@ -15,7 +14,8 @@
 
 extern tally_members tally_op_members, tally_op_members_avx2, tally_op_members_avx512;
 
-/* Operations are compiled for each instruction set, so what they share is inline. */
+/* Operations are compiled for each instruction set, so their shared functions are
+ * inline. */
 
 typedef enum tally_turned {
     TALLY_PLAIN,
@@ -27,17 +27,17 @@ typedef struct tally_order {
     size_t at[TALLY_SHAPE_MOST];
 } tally_order;
 
-/* count of size `axis`, from first on. */
+/* The indices [first, first + count) along an axis. */
 typedef struct tally_stretch {
     size_t axis, first, count;
 } tally_stretch;
 
 typedef struct tally_mask_options {
-    double keep;     /* the probability of it */
-    size_t each;     /* values of a row */
-    size_t alike;    /* neighbours that share a coin */
-    size_t number;   /* of the mask in its graph: no two are the same */
-    size_t together; /* 1: all rows share theirs */
+    double keep;     /* the probability of keeping a value */
+    size_t each;     /* values per sample */
+    size_t alike;    /* consecutive values that share one decision */
+    size_t number;   /* of the mask, unique in its graph */
+    size_t together; /* 1: all samples share the mask */
 } tally_mask_options;
 
 typedef struct tally_rounded_options {
@@ -45,57 +45,57 @@ typedef struct tally_rounded_options {
     const void *options;
 } tally_rounded_options;
 
-/* ---- pictures: rows × height × width × channels ---- */
+/* ---- images: batch × height × width × channels ---- */
 
 typedef struct tally_window_options {
     tally_sliding sliding;
-    double beyond; /* what is seen outside the picture */
+    double beyond; /* the value of the padding */
 } tally_window_options;
 
 typedef struct tally_convolve_options {
     tally_conv conv;
-    size_t part;     /* a tally_conv_part: what is computed */
-    size_t has_bias; /* 1: the forward one has a third operand */
+    size_t part;     /* a tally_conv_part */
+    size_t has_bias; /* 1: the forward form has a third operand */
 } tally_convolve_options;
 
 typedef struct tally_max_pool_options {
     tally_sliding sliding;
-    size_t rectifies; /* 1: a relu goes before it */
+    size_t rectifies; /* 1: a ReLU is fused in front */
 } tally_max_pool_options;
 
 typedef struct tally_avg_pool_options {
     tally_sliding sliding;
-    size_t inside; /* 1: the mean is of taps in the picture alone */
+    size_t inside; /* 1: the mean excludes the padding */
     size_t turned; /* 1: the transpose */
 } tally_avg_pool_options;
 
-/* What follows a batch norm in the same pass. */
+/* What is fused after a batch norm. */
 typedef enum tally_norm_ending {
     TALLY_ENDS_ALONE,
     TALLY_ENDS_IN_RELU,
-    TALLY_ENDS_IN_SUM /* with another operand, then relu */
+    TALLY_ENDS_IN_SUM /* a residual addition, then ReLU */
 } tally_norm_ending;
 
 typedef struct tally_batch_norm_options {
     double epsilon;
-    size_t shared; /* 1: means are over all ranks */
+    size_t shared; /* 1: statistics include all ranks */
     size_t ending; /* a tally_norm_ending */
 } tally_batch_norm_options;
 
 typedef struct tally_group_norm_options {
     double epsilon;
-    size_t groups; /* of as many channels each */
+    size_t groups; /* of equal size */
 } tally_group_norm_options;
 
-/* ---- texts: rows × places × values ---- */
+/* ---- sequences: batch × positions × values ---- */
 
 typedef struct tally_rotate_options {
-    size_t head, count; /* width of a head, and values that are turned */
-    size_t back;        /* 1: the other way */
+    size_t head, count; /* the width of a head; the values to rotate */
+    size_t back;        /* 1: the inverse rotation */
     size_t has_offset;  /* 1: a second operand holds the first position of each row */
 } tally_rotate_options;
 
-/* rows × down × across × taps × channels, and back. */
+/* Images to batch × windows down × windows across × taps × channels, and back. */
 static inline tally_node *tally_window_over(tally_graph *g, tally_node *x,
                                             const tally_sliding *s, double beyond)
 {
@@ -110,7 +110,7 @@ static inline tally_node *tally_fold(tally_graph *g, tally_node *x,
     return tally_apply(g, &tally_op_fold, s, 1, &x);
 }
 
-/* The shape of `count` sizes for each row that x has. */
+/* A shape with the batch axis of x, followed by `count` sizes. */
 static inline tally_shape tally_rows_like(const tally_shape *x, size_t count,
                                           const size_t *sizes)
 {

@@ -1,4 +1,4 @@
-/* pad.c — x from `first` on along one size, which becomes `count`; zeros around it. */
+/* pad.c — pads x with zeros along one axis to length `count`; x starts at `first`. */
 
 #include "graph/op/axis.h"
 #include "graph/op/op.h"

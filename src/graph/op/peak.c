@@ -1,4 +1,4 @@
-/* peak.c — 1 where x is the largest along one size, the first of equals; else 0. */
+/* peak.c — 1 at the first maximum of x along one axis, else 0. */
 
 #include "graph/op/axis.h"
 #include "graph/op/op.h"

@@ -1,4 +1,4 @@
-/* permute.c — sizes in another order: size i of y is size order[i] of x. */
+/* permute.c — permutes axes: axis i of y is axis order[i] of x. */
 
 #include "graph/op/op.h"
 

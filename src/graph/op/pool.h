@@ -1,4 +1,4 @@
-/* pool.h — the places of a window over pictures, one after the other. */
+/* pool.h — iterates over the positions of a pooling window. */
 
 #ifndef TALLY_GRAPH_OP_POOL_H
 #define TALLY_GRAPH_OP_POOL_H
@@ -6,9 +6,10 @@
 #include "graph/op/each.h"
 #include "kernels/conv/im2col.h"
 
-/* What one place sees: count[0] × count[1] taps, which start at value x of the pictures
- * and lie step[] apart; its own values start at y.  Of a loose one a whole register may be
- * read and written: what comes after its channels is there, and is written later. */
+/* One window: count[0] × count[1] taps that start at offset x of the input, with
+ * strides step[].  Its output starts at offset y.  If it is `loose`, whole registers
+ * may be read and written: the memory after its channels exists, and is written
+ * later. */
 typedef struct tally_place {
     size_t x, y, channels;
     size_t count[2], step[2];
@@ -21,7 +22,7 @@ static inline size_t tally_place_left(const tally_place *p, size_t i)
     return p->loose ? TALLY_LANES : p->channels - i;
 }
 
-/* Whether every value of a picture is seen once. */
+/* Whether the windows cover every value of an image exactly once. */
 static inline bool tally_sliding_tiles(const tally_sliding *s)
 {
     for (int i = 0; i < 2; i++)
@@ -31,7 +32,7 @@ static inline bool tally_sliding_tiles(const tally_sliding *s)
     return true;
 }
 
-/* The same where no window sees what another does, nor beyond the picture. */
+/* The fast path for windows that neither overlap nor reach the padding. */
 TALLY_INLINE void tally_each_tile(const tally_sliding *s, size_t rows,
                                   const size_t count[2], const tally_call *context,
                                   void (*f)(const tally_call *context, tally_place p))
@@ -53,13 +54,13 @@ TALLY_INLINE void tally_each_tile(const tally_sliding *s, size_t rows,
         }
 }
 
-/* f(context, place) for each place in `rows` pictures, channels last. */
+/* Calls f for each window in `rows` channels-last images. */
 TALLY_INLINE void tally_each_place(const tally_sliding *s, size_t rows,
                                    const tally_call *context,
                                    void (*f)(const tally_call *context, tally_place p))
 {
     if (tally_sliding_tiles(s)) {
-        if (s->size[0] == 2 && s->size[1] == 2) /* which unrolls */
+        if (s->size[0] == 2 && s->size[1] == 2) /* constants unroll the loops */
             tally_each_tile(s, rows, (const size_t[]){2, 2}, context, f);
         else
             tally_each_tile(s, rows, s->size, context, f);

@@ -1,4 +1,4 @@
-/* positive.c — y = 1 where x > 0, else 0; its slope is 0. */
+/* positive.c — y = 1 where x > 0, else 0; its gradient is 0. */
 
 #include "graph/op/each.h"
 #include "graph/op/op.h"

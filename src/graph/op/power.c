@@ -1,5 +1,4 @@
-/* power.c — y = x^p for a fixed p; halves and whole numbers that norms need, by roots.
- */
+/* power.c — y = x^p for a fixed p; the exponents that norms use avoid pow. */
 
 #include "graph/op/op.h"
 

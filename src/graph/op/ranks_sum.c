@@ -1,7 +1,7 @@
-/* ranks_sum.c — y = the sum of x over the ranks that run this pass, the same on each.
+/* ranks_sum.c — y = the sum of x over the ranks that run this pass (an allreduce).
  *
- * Each rank's y adds to the loss that all of them minimise, so the slope of x is the
- * sum over ranks of dy: the operation is its own gradient. */
+ * Each rank's y contributes to the common loss, so dx is the sum of dy over ranks: the
+ * operation is its own gradient. */
 
 #include "graph/op/op.h"
 

@@ -1,4 +1,4 @@
-/* reshape.c — the same values in the same order, in another shape. */
+/* reshape.c — a view of the same values with another shape. */
 
 #include "graph/op/op.h"
 

@@ -1,14 +1,15 @@
-/* rotate.c — pairs of values turned by an angle that grows with the place in a text.
+/* rotate.c — rotary position embedding (RoPE).
  *
  *     head of width D:  (a, b) = (x[i], x[i + D/2])
- *     y = (a cos u - b sin u, a sin u + b cos u),  u = place 10000^(-2i/D)
+ *     y = (a cos u - b sin u, a sin u + b cos u),  u = position 10000^(-2i/D)
  *
  * Su et al., RoFormer: Enhanced Transformer with Rotary Position Embedding, 2021,
- * arXiv:2104.09864, equation 34, with halves of a head for pairs.  A product of two
- * heads turned so depends on how far their places are apart, and on nothing else.
- * `back` turns the other way, which is the transpose.  Only the first `count` values of
- * a place are turned, others are copied: queries and keys, but not values.
- * With `has_offset`, the positions of a row start at the value of a second operand. */
+ * arXiv:2104.09864, equation 34, with pairs taken from the two halves of a head.  The
+ * dot product of two rotated heads depends on their positions only through their
+ * distance.  `back` selects the inverse rotation, which is the transpose.  Only the
+ * first `count` values of a position (queries and keys) are rotated; the rest are
+ * copied.  With `has_offset`, the positions of a row start at the value of a second
+ * operand. */
 
 #include "graph/op/op.h"
 

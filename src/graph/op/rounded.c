@@ -1,6 +1,6 @@
-/* rounded.c — x in other numbers: what tally_graph_round_by makes of it.
+/* rounded.c — x rounded to the number format that tally_graph_round_by simulates.
  *
- * Rounding has no slope of use, so the derivative is that of y = x. Bengio, Léonard and
+ * Its gradient is the identity, the straight-through estimator: Bengio, Léonard and
  * Courville, Estimating or Propagating Gradients Through Stochastic Neurons, 2013,
  * arXiv:1308.3432. */
 

@@ -1,4 +1,4 @@
-/* row_count.c — how many rows a set has in this pass. */
+/* row_count.c — the number of samples of a set in this pass. */
 
 #include "graph/op/op.h"
 

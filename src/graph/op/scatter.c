@@ -1,6 +1,6 @@
-/* scatter.c — the transpose of gather.c: y[x[i]] is the sum of all such v[i].
+/* scatter.c — the transpose of gather.c: adds v[i] to row x[i] of y.
  *
- * Rows that no x names are 0. */
+ * All other rows are 0. */
 
 #include "graph/op/numbered.h"
 

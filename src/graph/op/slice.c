@@ -1,4 +1,4 @@
-/* slice.c — some of what lies along one size. */
+/* slice.c — a range of indices along one axis. */
 
 #include "graph/op/axis.h"
 #include "graph/op/op.h"

@@ -1,4 +1,4 @@
-/* spread.c — x repeated along its sizes of 1, and along those it has not. */
+/* spread.c — broadcasts x to a larger shape. */
 
 #include "graph/graph.h"
 #include "graph/op/each.h"
@@ -30,7 +30,7 @@ static tally_status run(const tally_call *c)
     return TALLY_OK;
 }
 
-/* Who derives sums it to the shape of x. */
+/* derive.c sums it to the shape of x. */
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
                      tally_node **dx)
 {

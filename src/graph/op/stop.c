@@ -1,5 +1,4 @@
-/* stop.c — y = x, of which no derivative is taken: where local losses and held targets
- * end. */
+/* stop.c — y = x with a zero gradient (stop-gradient). */
 
 #include "graph/op/op.h"
 

@@ -1,7 +1,6 @@
-/* sum_over.c — the sum over some sizes, each of which becomes 1.
+/* sum_over.c — the sum over some axes, each of which gets size 1.
  *
- * Sums are kept in double, those of a run in PARTS parts: the same on every processor.
- */
+ * Sums are in double, and a contiguous run uses PARTS partial sums on every CPU. */
 
 #include "graph/op/each.h"
 #include "graph/op/op.h"

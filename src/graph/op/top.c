@@ -1,5 +1,5 @@
-/* top.c — the largest value along one size, which becomes 1.  The first of equals takes
- * the slope. */
+/* top.c — the maximum along one axis, which gets size 1.  The gradient goes to the
+ * first maximum. */
 
 #include "graph/op/axis.h"
 #include "graph/op/op.h"

@@ -1,4 +1,4 @@
-/* weight.c — what a row counts in the sum that is minimised: pass->weight. */
+/* weight.c — the weight of one sample in the loss: pass->weight. */
 
 #include "graph/op/op.h"
 

@@ -1,9 +1,9 @@
-/* window.c — what a window sees at each place of its way over pictures.
+/* window.c — the sliding windows of images (im2col).
  *
- *     y[i][k][c] = x[i stride + k dilation - pad][c]        `beyond` outside the
- * picture
+ *     y[i][k][c] = x[i stride + k dilation - pad][c], or a fill value in the padding
  *
- * x: rows × height × width × channels.  y: rows × down × across × taps × channels. */
+ * x: batch × height × width × channels.  y: batch × windows down × windows across ×
+ * taps × channels. */
 
 #include "graph/op/op.h"
 

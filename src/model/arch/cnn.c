@@ -1,10 +1,10 @@
-/* cnn.c — convolutions and poolings in turn, then dense layers.
+/* cnn.c — convolution and pooling stages, then dense layers.
  *
  *     {conv size x size, relu, max_pool 2 x 2}  dense hidden, relu  dense classes
  *
  * LeCun et al., Gradient-Based Learning Applied to Document Recognition, 1998, with
- * relu and the largest value where they had tanh and the mean.  On pictures of 28 x 28
- * the default has 80,202 weights. */
+ * ReLU and max pooling instead of tanh and average pooling.  On 28 x 28 images the
+ * default has 80,202 weights. */
 
 #include "model/arch/mlp.h"
 #include "model/layer/init.h"

@@ -1,15 +1,15 @@
-/* file.c — a net of a person's own, from a text file with one layer a line.
+/* file.c — a custom network, from a text file with one layer per line.
  *
- *     conv out=16 size=3          a layer, with its options
- *     residual                    from here to `end` what comes in is added
+ *     conv out=16 size=3          a layer and its options
+ *     residual                    a block up to `end`, whose input is added
  *       conv out=16 size=3 pad=1
- *     shortcut                    after these layers, which may be left out
+ *     shortcut                    optional: layers on the shortcut path
  *       conv out=16 size=1
  *     end
- *     dense                       the last line: without `out`, one for each class
+ *     dense                       the last line: without `out`, one output per class
  *
- * lines.c reads what any editor writes.  A mistake gets file and line.  The lines may
- * also stand in the option `lines`, where `;` ends each: so a run holds its net. */
+ * layer_file.c parses the text.  Errors name the file and line.  The option `lines`
+ * holds the same text with `;` between lines, which is how a run stores its model. */
 
 #include "base/file.h"
 
@@ -25,7 +25,7 @@
 enum { BYTES_MOST = 1 << 20, DEPTH_MOST = 16 };
 
 typedef struct file {
-    char *path, *lines; /* the path counts where there are both */
+    char *path, *lines; /* path takes precedence */
 } file;
 
 static const tally_option options[] = {
@@ -37,7 +37,7 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-/* Residuals that have not ended, and the lines where they began. */
+/* The residual blocks that are open, and their first lines. */
 typedef struct open_branches {
     tally_branch at[DEPTH_MOST];
     size_t line[DEPTH_MOST];
@@ -54,7 +54,7 @@ static tally_status open_branch(open_branches *open, tally_net *net, size_t line
     return TALLY_OK;
 }
 
-/* "shortcut" or "end". */
+/* Handles "shortcut" or "end". */
 static tally_status go_on(open_branches *open, tally_net *net, const char *word)
 {
     tally_branch *b = open->count > 0 ? &open->at[open->count - 1] : NULL;
@@ -103,7 +103,7 @@ static tally_status add_lines(const char *path, const tally_lines *l, tally_net 
     return TALLY_OK;
 }
 
-/* The text of the option, as a file would have it. */
+/* Turns the option `lines` into the text of a file. */
 static tally_status split(const char *text, char **bytes, size_t *n)
 {
     char *copy = strdup(text);
@@ -116,7 +116,7 @@ static tally_status split(const char *text, char **bytes, size_t *n)
     return TALLY_OK;
 }
 
-/* *name: what mistakes are told of.  lines must be closed, also after a failure. */
+/* *name <- the file name for errors.  lines must be closed, also after a failure. */
 static tally_status read_net(const file *o, tally_lines *lines, const char **name)
 {
     char *bytes = NULL;

@@ -1,10 +1,9 @@
-/* layer_file.c — the text of a net, whatever editor wrote it, as specs of layers.
+/* layer_file.c — parses a model file into layer specs.
  *
  *     line = kind {key = value} [# anything]
  *
- * What no layer needs to know of is dealt with here, in two steps: bytes become plain
- * characters, and each line the spec that tally_net_add takes.  Whether there is such a
- * layer is that function's question. */
+ * It first decodes the bytes to ASCII, then turns each line into a spec for
+ * tally_net_add, which checks that the layer exists. */
 
 #include "model/arch/layer_file.h"
 
@@ -14,8 +13,8 @@
 
 /* ---- bytes to characters ---- */
 
-/* Where UTF-16 has the low byte of a character: 0 or 1; -1: it is not UTF-16.  Without
- * a mark it shows by the first letter, whose other byte is 0. */
+/* The offset of the low byte of a UTF-16 character, 0 or 1; -1: not UTF-16.  Without a
+ * byte order mark, the zero byte of the first character decides. */
 static int find_low_byte(const uint8_t *b, size_t n)
 {
     if (n < 2) return -1;
@@ -24,7 +23,7 @@ static int find_low_byte(const uint8_t *b, size_t n)
     return -1;
 }
 
-/* What is not in ASCII, a comment most likely, becomes question marks. */
+/* Characters outside ASCII, most likely in comments, become question marks. */
 static size_t decode_wide(const uint8_t *b, size_t n, int low, char *to)
 {
     size_t used = 0;
@@ -32,7 +31,7 @@ static size_t decode_wide(const uint8_t *b, size_t n, int low, char *to)
     for (size_t i = 0; i + 1 < n; i += 2) {
         unsigned c = b[i + (size_t)low] | (unsigned)b[i + 1 - (size_t)low] << 8;
 
-        if (c == 0xfeff) continue; /* the mark */
+        if (c == 0xfeff) continue; /* the byte order mark */
         to[used] = '?';
         if (c < 0x80) to[used] = (char)c;
         used++;
@@ -63,8 +62,8 @@ static char lower(char c)
     return (char)(c - 'A' + 'a');
 }
 
-/* Writes the words of [p, end) and a NUL, no further than end.  Words are parted by the
- * marks of a spec, those around an equals sign by nothing. */
+/* Writes the words of [p, end) as a spec, with a NUL no later than end.  Words are
+ * separated by ':' and ',', except around an equals sign. */
 static void write_spec(const char *p, const char *end, char *spec)
 {
     char *to = spec, mark = ':';
@@ -101,7 +100,7 @@ static tally_status add_line(tally_lines *l, size_t *room, size_t number,
     return TALLY_OK;
 }
 
-/* Specs are written over the lines that they come from, which are never shorter. */
+/* Each spec overwrites its line, which is never shorter. */
 static tally_status cut(tally_lines *l, char *end)
 {
     size_t number = 1, room = 0;

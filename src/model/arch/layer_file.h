@@ -1,9 +1,9 @@
-/* layer_file.h — a net as a text file, one layer a line, as the specs of its layers.
+/* layer_file.h — parses a model file, with one layer per line, into layer specs.
  *
- *     conv out=16 size=3      # what follows # is for people
+ *     conv out=16 size=3      # a comment
  *     relu
  *
- * is "conv:out=16,size=3" and "relu". */
+ * becomes "conv:out=16,size=3" and "relu". */
 
 #ifndef TALLY_MODEL_ARCH_LAYER_FILE_H
 #define TALLY_MODEL_ARCH_LAYER_FILE_H
@@ -18,15 +18,14 @@ typedef struct tally_line {
 } tally_line;
 
 typedef struct tally_lines {
-    char *text;     /* owned; the specs are in it */
+    char *text;     /* owned; holds the specs */
     tally_line *at; /* owned; lines without a layer are left out */
     size_t count;
 } tally_lines;
 
-/* Reads bytes[0..n), a file called `name`, whatever editor wrote it: a byte order mark,
- * UTF-16, any line ends or none at the end, any letter case, tabs, commas, blanks
- * around an equals sign.  Returns TALLY_FORMAT when it is no text, or TALLY_MEMORY; l
- * must then still be closed. */
+/* Parses bytes[0..n) of the file `name`.  Accepts a byte order mark, UTF-16, any line
+ * endings, any letter case, tabs, commas, and spaces around an equals sign.  Returns
+ * TALLY_FORMAT if it is not text, or TALLY_MEMORY; l must then still be closed. */
 tally_status tally_lines_read(tally_lines *l, const char *name, const uint8_t *bytes,
                               size_t n);
 void tally_lines_close(tally_lines *l);

@@ -4,9 +4,9 @@
  *     dense 120, relu   dense 84, relu   dense classes
  *
  * LeCun et al., Gradient-Based Learning Applied to Document Recognition, 1998, section
- * II.B, as it is built today: relu and the largest value where they had tanh and the
- * mean, all 6 channels seen by all 16, a dense layer for the distances at the end.  On
- * pictures of 28 x 28 it has 61,706 weights. */
+ * II.B, in its modern form: ReLU and max pooling, a full connection between the 6 and
+ * the 16 channels, and a dense output layer.  On 28 x 28 images it has 61,706
+ * weights. */
 
 #include "model/arch/mlp.h"
 #include "model/layer/init.h"

@@ -1,14 +1,14 @@
-/* resnet.c — blocks of two convolutions, each with a way around it.
+/* resnet.c — a residual network with blocks of two convolutions.
  *
- *     conv 16, {n blocks of 16, n of 32, n of 64 channels}, mean of the picture, dense
+ *     conv 16, {n blocks of 16, n of 32, n of 64 channels}, global average pool, dense
  *     block: y = relu(bn(conv(relu(bn(conv x)))) + x)           depth = 6 n + 2
  *
  * He et al., Deep Residual Learning for Image Recognition, 2015, arXiv:1512.03385,
- * section 4.2, but for the way around a block that halves the picture: a convolution of
- * 1 x 1 with batch norm (their option B), not a picture padded with zeros.  All
- * convolutions are 3 x 3, without a bias, which batch norm has.  Block l of L may be left
- * out while training, and then survives with probability 1 - l/L (1 - survival): Huang et
- * al., Deep Networks with Stochastic Depth, 2016, arXiv:1603.09382, equation 4. */
+ * section 4.2, except that a downsampling block has a 1 x 1 convolution with batch norm
+ * on its shortcut (their option B) instead of zero padding.  The other convolutions are
+ * 3 x 3; none has a bias.  With stochastic depth, block l of L survives with
+ * probability 1 - l/L (1 - survival): Huang et al., Deep Networks with Stochastic
+ * Depth, 2016, arXiv:1603.09382, equation 4. */
 
 #include "model/branch.h"
 #include "model/model.h"
@@ -46,7 +46,7 @@ static tally_status add_conv(const resnet *o, tally_net *net, size_t out, size_t
     return TALLY_OK;
 }
 
-/* number: of the block, from 1 on. */
+/* number: of the block, from 1. */
 static tally_status add_chance(const resnet *o, tally_net *net, size_t number)
 {
     const uint64_t blocks = o->depth / 6 * 3;
@@ -59,7 +59,7 @@ static tally_status add_chance(const resnet *o, tally_net *net, size_t number)
     return tally_net_add(net, spec);
 }
 
-/* stride 2 halves the picture, and has twice the channels. */
+/* A block with stride 2 halves the resolution and doubles the channels. */
 static tally_status add_block(const resnet *o, tally_net *net, size_t out,
                               size_t stride, size_t number)
 {

@@ -1,13 +1,14 @@
-/* transformer.c — a language model: what comes next at each place of a text.
+/* transformer.c — a decoder-only language model that predicts each next token.
  *
- *     x = embedding of the tokens and their places
+ *     x = token embedding + position embedding
  *     `layers` times:  x <- x + attention(norm x),  x <- x + U gelu(W norm x + b) + c
- *     z = T norm x,  T: the table of the embedding when tied
+ *     z = T norm x,  T: the token embedding if weights are tied
  *
- * Vaswani et al., Attention Is All You Need, 2017, arXiv:1706.03762, the decoder alone,
- * as Radford et al., Language Models are Unsupervised Multitask Learners, 2019 (GPT-2),
- * section 2.3 has it: norms come first, and weights at the end of a residual begin
- * 1/sqrt(2 layers) as wide.  Linear layers inside are 4 times as wide as x. */
+ * Vaswani et al., Attention Is All You Need, 2017, arXiv:1706.03762, as modified by
+ * Radford et al., Language Models are Unsupervised Multitask Learners, 2019 (GPT-2),
+ * section 2.3: pre-normalization, and the last weights of each residual branch are
+ * initialized 1/sqrt(2 layers) times as large.  The feed-forward width is 4 times that
+ * of x. */
 
 #include "model/branch.h"
 #include "model/model.h"

@@ -1,10 +1,10 @@
-/* attention.c — each place of a text reads itself and those before it.
+/* attention.c — causal multi-head self-attention.
  *
- *     (q, k, v) = W x + b,  each in `heads` parts
+ *     (q, k, v) = W x + b,  each split into `heads` heads
  *     y = U attend(q, k, v) + c
  *
- * Vaswani et al., Attention Is All You Need, 2017, arXiv:1706.03762, section 3.2.  With
- * `rotary` queries and keys are turned by their place first: Su et al., 2021,
+ * Vaswani et al., Attention Is All You Need, 2017, arXiv:1706.03762, section 3.2.
+ * `rotary` applies rotary position embeddings to queries and keys: Su et al., 2021,
  * arXiv:2104.09864.  The operations are graph/op/attend.c and rotate.c. */
 
 #include "graph/op/affine.h"
@@ -69,7 +69,7 @@ static tally_status init(const tally_layer *l, uint64_t seed, tally_real *w)
     return TALLY_OK;
 }
 
-/* Four products with weights, and half of two with all places. */
+/* Four projections, and the causal half of two multiplications over all positions. */
 static double flops(const tally_layer *l, size_t batch)
 {
     double width = (double)l->from.size[2], places = (double)l->from.size[1];

@@ -1,4 +1,4 @@
-/* avg_pool.c — the mean of what a window sees, in each channel.
+/* avg_pool.c — average pooling in each channel.
  *
  *     y[i][c] = (sum over taps k of x[i stride + k][c]) / taps
  *
@@ -63,7 +63,7 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
     tally_avg_pool_options pool = {.inside = o->inside};
 
     (void)w;
-    find_window(l, &pool.sliding); /* it did fit */
+    find_window(l, &pool.sliding); /* shape has checked it */
     return tally_apply(g, &tally_op_avg_pool, &pool, 1, x);
 }
 

@@ -1,15 +1,15 @@
-/* batch_norm.c — each channel with the mean and deviation that its bias and gain say.
+/* batch_norm.c — batch normalization.
  *
  *     training    y = gain (x - m) / sqrt(v + epsilon) + bias,  m, v: of the batch
  *                 M <- M + momentum (m - M),  V <- V + momentum (n/(n-1) v - V)
- *     evaluating  the same with the running M and V in the place of m and v
+ *     evaluation  the same with the running M and V instead of m and v
  *
  * Ioffe and Szegedy, Batch Normalization: Accelerating Deep Network Training by
  * Reducing Internal Covariate Shift, 2015, arXiv:1502.03167, algorithms 1 and 2.  With
- * `sync` m and v are those of the rows of all ranks, so that any number of ranks trains
- * as one would; without, each rank's own, and no message travels.  M and V are buffers:
- * their mean over ranks is evaluated, no rule moves them.  Training is the operation
- * graph/op/batch_norm.c. */
+ * `sync`, m and v cover the samples of all ranks, so the result does not depend on the
+ * number of ranks.  Without it they are per rank, and nothing is sent.  M and V are
+ * buffers: evaluation uses their mean over ranks, and the optimizer does not update
+ * them.  Training uses graph/op/batch_norm.c. */
 
 #include "graph/op/op.h"
 #include "model/layer/norm.h"
@@ -49,7 +49,7 @@ static tally_node *train(const batch_norm *o, tally_graph *g, tally_node *x,
     tally_node *y = tally_apply(g, &tally_op_batch_norm, &how, 3,
                                 (tally_node *[]){x, w[GAIN], w[BIAS]});
     tally_node *count = y + 3, *less = tally_plus(g, count, -1);
-    /* n/(n-1) = 1 + 1/(n-1); one value has no deviation to tell, its factor is 1. */
+    /* Bessel's correction n/(n-1) = 1 + 1/(n-1), or 1 for a single value. */
     tally_node *more = tally_positive(g, tally_plus(g, less, -0.5));
     tally_node *of = tally_plus(g, tally_mul(g, more, tally_plus(g, less, -1)), 1);
     tally_node *unbiased =

@@ -1,4 +1,4 @@
-/* batch_renorm.c — batch norm that trains with what evaluating will use.
+/* batch_renorm.c — batch renormalization.
  *
  *     training    y = gain (r (x - m) / s + d) + bias,    m, s: of the batch
  *                 r = s / S within [1 / r_most, r_most],  d = (m - M) / S within ±d_most
@@ -6,10 +6,10 @@
  *     evaluating  y = gain (x - M) / S + bias
  *
  * Ioffe, Batch Renormalization: Towards Reducing Minibatch Dependence in
- * Batch-Normalized Models, 2017, arXiv:1702.03275, algorithms 1 and 2.  No slope goes
- * through r and d.  In the first `plain` batches r = 1 and d = 0, which is batch norm;
- * then both bounds grow in a line, as in section 4, over `ramp` batches.  `sync`, M and
- * S are as in batch_norm.c; a third buffer counts the batches. */
+ * Batch-Normalized Models, 2017, arXiv:1702.03275, algorithms 1 and 2.  No gradient
+ * flows through r and d.  In the first `plain` batches r = 1 and d = 0, which is batch
+ * norm.  Then both bounds grow linearly over `ramp` batches, as in section 4.  `sync`,
+ * M and S are as in batch_norm.c; a third buffer counts the batches. */
 
 #include "graph/op/op.h"
 #include "model/layer/norm.h"
@@ -53,7 +53,7 @@ static tally_status shape(tally_layer *l, tally_layout *layout)
     return tally_layer_buffer(l, "batches", 1, &one, 0);
 }
 
-/* x within [low, high]. */
+/* x clamped to [low, high]. */
 static tally_node *bound(tally_graph *g, tally_node *x, tally_node *low,
                          tally_node *high)
 {
@@ -63,7 +63,7 @@ static tally_node *bound(tally_graph *g, tally_node *x, tally_node *low,
     return tally_add(g, low, tally_sub(g, above_low, above_high));
 }
 
-/* 0 in the first batches, then up to 1. */
+/* 0 in the first batches, then rising to 1. */
 static tally_node *find_growth(const batch_renorm *o, tally_graph *g,
                                tally_node *batches)
 {

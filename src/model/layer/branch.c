@@ -1,4 +1,4 @@
-/* branch.c — the output of an earlier layer once more: where a second way begins. */
+/* branch.c — repeats the output of an earlier layer, to start a shortcut. */
 
 #include "model/layer/layer.h"
 

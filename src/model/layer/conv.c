@@ -1,13 +1,12 @@
-/* conv.c — each output looks at a window of the picture, with the same weights
- * anywhere.
+/* conv.c — 2-D convolution.
  *
  *     y[i][o] = b[o] + sum over taps k and channels c of W[o][c][k] x[i stride + k][c]
  *
  * LeCun et al., Gradient-Based Learning Applied to Document Recognition, 1998; He et
- * al., 2015, arXiv:1502.01852, for the first weights.
- * x: height × width × channels, y: down × across × out, W: out × channels / groups ×
- * size.  2 down across weights operations a row for each of the three products, which
- * are those of graph/op/convolve.c. */
+ * al., 2015, arXiv:1502.01852, for the initialization.  x: height × width × channels.
+ * y: output height × output width × out.  W: out × channels / groups × size.  Each of
+ * the three forms in graph/op/convolve.c costs 2 × output positions × weights FLOPs per
+ * sample. */
 
 #include "graph/op/op.h"
 #include "model/layer/init.h"
@@ -94,13 +93,13 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
     const conv *o = l->options;
     tally_convolve_options c = {.part = TALLY_CONV_FORWARD, .has_bias = o->bias};
 
-    find_shape(l, &c.conv); /* it did fit */
+    find_shape(l, &c.conv); /* shape has checked it */
     return tally_apply(g, &tally_op_convolve, &c, o->bias ? 3 : 2,
                        (tally_node *[]){tally_rounded(g, x[0]), tally_rounded(g, w[0]),
                                         o->bias ? w[1] : NULL});
 }
 
-/* The layer whose tensors come first has nobody below that needs dx. */
+/* The first layer with weights needs no input gradient. */
 static double flops(const tally_layer *l, size_t batch)
 {
     tally_conv c;

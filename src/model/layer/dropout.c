@@ -1,12 +1,12 @@
-/* dropout.c — while training, each value is 0 by chance, and the others grow for it.
+/* dropout.c — sets random values to 0 during training, and scales up the others.
  *
  *     training    y = x b / (1 - rate),  b = 0 with probability `rate`, else 1
  *     evaluating  y = x
  *
  * Srivastava et al., Dropout: A Simple Way to Prevent Neural Networks from Overfitting,
- * 2014, but scaled while training, so that evaluating costs nothing.  b depends on the
- * step, the sample and the place alone (graph/op/mask.c): any number of ranks drops the
- * same.  No weights, and nothing kept for the way back. */
+ * 2014, as inverted dropout, so that evaluation costs nothing.  b depends only on the
+ * step, sample and position (graph/op/mask.c), not on the number of ranks.  No weights,
+ * and nothing is saved for the backward pass. */
 
 #include "model/layer/layer.h"
 

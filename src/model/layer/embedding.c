@@ -1,10 +1,10 @@
-/* embedding.c — a vector for each token of a text, and one for each place.
+/* embedding.c — a token embedding, with an optional learned position embedding.
  *
  *     y[t] = W[x[t]] + P[t]                                  W: tokens × width
  *
- * Bengio et al., A Neural Probabilistic Language Model, 2003; learned places: Gehring
- * et al., Convolutional Sequence to Sequence Learning, 2017, arXiv:1705.03122, section
- * 3.1.  Its table may also be what reads the last layer: linear.c. */
+ * Bengio et al., A Neural Probabilistic Language Model, 2003; learned positions:
+ * Gehring et al., Convolutional Sequence to Sequence Learning, 2017, arXiv:1705.03122,
+ * section 3.1.  The output layer may be tied to W: see linear.c. */
 
 #include "graph/op/op.h"
 #include "model/layer/init.h"

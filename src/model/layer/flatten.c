@@ -1,4 +1,4 @@
-/* flatten.c — each row's values in one line, channels innermost. */
+/* flatten.c — flattens each sample to a vector, channels innermost. */
 
 #include "model/layer/layer.h"
 

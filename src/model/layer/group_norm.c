@@ -1,12 +1,13 @@
-/* group_norm.c — each group of channels of a sample by its own mean and deviation.
+/* group_norm.c — group normalization.
  *
  *     y = gain (x - m) / sqrt(v + epsilon) + bias
- *     m, v: mean and variance over the places and the channels of a group
+ *     m, v: mean and variance over the positions and channels of a group
  *
- * Wu and He, Group Normalization, 2018, arXiv:1803.08494, equations 2 and 7.  No other
- * sample has a say, so the size of a batch does not matter, nor do ranks, and training
- * is as evaluating.  One group is layer normalisation of a picture, a group for each
- * channel instance normalisation.  The operation is graph/op/group_norm.c. */
+ * Wu and He, Group Normalization, 2018, arXiv:1803.08494, equations 2 and 7.  Samples
+ * are independent, so the batch size and the number of ranks do not matter, and
+ * training equals evaluation.  One group is layer normalization of an image, and one
+ * group per channel is instance normalization.  The operation is
+ * graph/op/group_norm.c. */
 
 #include "graph/op/op.h"
 #include "model/layer/norm.h"

@@ -1,11 +1,11 @@
-/* layer_norm.c — the values of a place with the mean and deviation that bias and gain
- * say.
+/* layer_norm.c — layer normalization.
  *
  *     y = gain (x - mean of x) / sqrt(variance of x + epsilon) + bias
  *
  * Ba, Kiros and Hinton, Layer Normalization, 2016, arXiv:1607.06450.  Means are over
- * the last size: a row, or a place of a text.  No row sees another, so that training
- * and evaluating are the same.  The operation is graph/op/layer_norm.c. */
+ * the last axis: a sample's features, or those of one position.  Samples are
+ * independent, so training equals evaluation.  The operation is
+ * graph/op/layer_norm.c. */
 
 #include "graph/op/op.h"
 #include "model/layer/norm.h"

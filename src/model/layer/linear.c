@@ -1,11 +1,11 @@
-/* linear.c — a dense layer at each place of a text by itself.
+/* linear.c — a fully connected layer applied to each position of a sequence.
  *
- *     y[t] = W x[t] + b        W: out × width of x,  the same at every place t
- *     y[t] = gelu(W x[t] + b)  with `gelu`: in the same pass, which is faster
+ *     y[t] = W x[t] + b        W: out × width of x,  shared by all positions t
+ *     y[t] = gelu(W x[t] + b)  with `gelu`: fused, which is faster
  *
- * With `tied` W is the table of an earlier embedding, so that the vector of a token also
- * says how far the net expects it: Press and Wolf, Using the Output Embedding to Improve
- * Language Models, 2017, arXiv:1608.05859; then there is no b. */
+ * With `tied`, W is the table of an earlier embedding and there is no b: Press and
+ * Wolf, Using the Output Embedding to Improve Language Models, 2017,
+ * arXiv:1608.05859. */
 
 #include "graph/op/affine.h"
 #include "model/layer/layer.h"

@@ -1,9 +1,9 @@
-/* max_pool.c — the largest value that a window sees, in each channel.
+/* max_pool.c — max pooling in each channel.
  *
  *     y[i][c] = max over taps k of x[i stride + k][c]
  *
- * Zhou and Chellappa, Computation of optical flow using a neural network, 1988.
- * No weights.  What is beyond the picture never is the largest. */
+ * Zhou and Chellappa, Computation of optical flow using a neural network, 1988.  No
+ * weights.  Padding is never the maximum. */
 
 #include "graph/op/op.h"
 #include "model/layer/sliding.h"
@@ -49,7 +49,7 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
     tally_max_pool_options o = {.rectifies = 0};
 
     (void)w;
-    find_window(l, &o.sliding); /* it did fit */
+    find_window(l, &o.sliding); /* shape has checked it */
     return tally_apply(g, &tally_op_max_pool, &o, 1, x);
 }
 

@@ -1,4 +1,4 @@
-/* norm.c — what layers that normalise share: a gain and a bias for each channel. */
+/* norm.c — shared by normalization layers: a gain and a bias for each channel. */
 
 #include "model/layer/norm.h"
 

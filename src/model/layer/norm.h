@@ -1,11 +1,11 @@
-/* norm.h — what layers that normalise share: a gain and a bias for each channel. */
+/* norm.h — shared by normalization layers: a gain and a bias for each channel. */
 
 #ifndef TALLY_MODEL_LAYER_NORM_H
 #define TALLY_MODEL_LAYER_NORM_H
 
 #include "model/layer/layer.h"
 
-/* The innermost size of what comes in. */
+/* The size of the input's last axis. */
 size_t tally_norm_channels(const tally_layer *l);
 
 /* y has the shape of x; the tensors are the gain, which starts as 1, and the bias, which
@@ -13,7 +13,8 @@ size_t tally_norm_channels(const tally_layer *l);
 tally_status tally_norm_shape(tally_layer *l, tally_layout *layout);
 tally_status tally_norm_init(const tally_layer *l, uint64_t seed, tally_real *w);
 
-/* The running value: old + share (next - old), unless none was counted. */
+/* Updates a running statistic to old + share (next - old), unless the batch is
+ * empty. */
 void tally_norm_move(tally_graph *g, tally_node *old, tally_node *next, double share,
                      tally_node *count);
 

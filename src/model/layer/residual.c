@@ -1,4 +1,4 @@
-/* residual.c — what comes in plus what an earlier layer made: the end of a way around.
+/* residual.c — a residual connection: adds the output of an earlier layer.
  *
  *     y = x + x'                                        x': the output of layer `from`
  *

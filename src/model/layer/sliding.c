@@ -1,4 +1,4 @@
-/* sliding.c — the window that conv and the pooling layers slide over pictures. */
+/* sliding.c — the sliding window of convolution and pooling layers. */
 
 #include "model/layer/sliding.h"
 

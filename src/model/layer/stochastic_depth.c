@@ -1,13 +1,12 @@
-/* stochastic_depth.c — while training, what a block adds is left out by chance.
+/* stochastic_depth.c — drops a residual branch at random during training.
  *
  *     training    y = x b / (1 - rate),  b = 0 with probability `rate`, else 1
  *     evaluating  y = x
  *
- * Huang et al., Deep Networks with Stochastic Depth, 2016, arXiv:1603.09382.  It stands
- * last in a residual block, before its input is added.  One coin is for a whole sample,
- * or, as in the paper, for the whole step on all ranks.  The paper shrinks y when
- * evaluating; here it grows while training, as in dropout.c.  A block that is left out
- * is computed all the same.  No weights. */
+ * Huang et al., Deep Networks with Stochastic Depth, 2016, arXiv:1603.09382.  It is the
+ * last layer of a residual branch.  b is drawn per sample or, as in the paper, once per
+ * step for all ranks.  The paper scales y down in evaluation; here it is scaled up in
+ * training, as in dropout.c.  A dropped branch is still computed.  No weights. */
 
 #include "model/layer/layer.h"
 

@@ -1,11 +1,11 @@
-/* weight_norm.c — a dense layer whose weights are a length and a direction.
+/* weight_norm.c — a fully connected layer with weight normalization.
  *
  *     y = x W^T + b,   W[o] = g[o] v[o] / |v[o]|        v: out × in, g and b: out
  *
  * Salimans and Kingma, Weight Normalization: A Simple Reparameterization to Accelerate
  * Training of Deep Neural Networks, 2016, arXiv:1602.07868, equation 2.  It starts with
- * g = |v|, as the dense layer of that v, not from a first batch as in their section 3.
- * d = out (in + 2). */
+ * g = |v|, without the data-dependent initialization of their section 3.  d = out (in +
+ * 2). */
 
 #include "model/layer/init.h"
 #include "model/layer/layer.h"
@@ -58,7 +58,7 @@ static tally_status init(const tally_layer *l, uint64_t seed, tally_real *w)
     return TALLY_OK;
 }
 
-/* The layer whose tensors come first in the vector has nobody below that needs dx. */
+/* The first layer with weights needs no input gradient. */
 static double flops(const tally_layer *l, size_t batch)
 {
     double products = l->span.first == 0 ? 2 : 3;

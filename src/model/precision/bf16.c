@@ -1,11 +1,12 @@
-/* bf16.c — products of numbers of half the width, whose sums are floats.
+/* bf16.c — matrix multiplications with bfloat16 inputs and float accumulation.
  *
  *     y = bf16(x) bf16(W)^T,   dW = bf16(dy)^T bf16(x),   dx = bf16(dy) bf16(W)
  *
- * The range of a float with 8 bits of its precision, so nothing is scaled.  Weights stay
- * floats: a step that is smaller than 1/256 of a weight would be lost in them.
- * Micikevicius et al., Mixed Precision Training, 2018, arXiv:1710.03740; Kalamkar et al., A
- * Study of BFLOAT16 for Deep Learning Training, 2019, arXiv:1905.12322. */
+ * bfloat16 has the range of a float and 8 bits of precision, so no loss scaling is
+ * needed.  Weights stay floats, because an update below 1/256 of a weight would be
+ * lost.  Micikevicius et al., Mixed Precision Training, 2018, arXiv:1710.03740;
+ * Kalamkar et al., A Study of BFLOAT16 for Deep Learning Training, 2019,
+ * arXiv:1905.12322. */
 
 #include "model/precision/precision.h"
 

@@ -1,4 +1,4 @@
-/* float.c — products of the numbers that weights are: tally_real. */
+/* float.c — matrix multiplications in tally_real, the precision of the weights. */
 
 #include "model/precision/precision.h"
 

@@ -1,10 +1,10 @@
-/* fp16.c — half precision: 11 bits of a value, within a narrow range.
+/* fp16.c — half precision: 11 significant bits and a narrow range.
  *
  *     y = fp16(x) fp16(W)^T,   dW = fp16(S dy)^T fp16(x) / S,   dx = fp16(S dy) fp16(W) / S
  *
- * Values below 6e-8 are 0 and those above 65504 infinite, so a loss is taken S times, and
- * S follows what the gradients can bear: see model/loss_scaling.c.  Micikevicius et al., Mixed
- * Precision Training, 2017, arXiv:1710.03740. */
+ * Values below 6e-8 underflow and values above 65504 overflow, so the loss is
+ * multiplied by a dynamic scale S: see model/loss_scaling.c.  Micikevicius et al.,
+ * Mixed Precision Training, 2017, arXiv:1710.03740. */
 
 #include "model/precision/narrow.h"
 #include "model/precision/precision.h"

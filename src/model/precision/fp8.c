@@ -1,4 +1,4 @@
-/* fp8.c — floats of 8 bits, in units that suit what a product reads.
+/* fp8.c — 8-bit floats with a per-tensor scale.
  *
  *     y_i = s fp8(x_i / s),   s: a power of two, max |x| / s in [most / 2, most)
  *
@@ -31,7 +31,7 @@ static void round_each(const void *context, const tally_real *x, size_t n,
     int exponent;
 
     frexp((double)precision_largest(x, n) / f.most, &exponent);
-    if (exponent < -100) exponent = -100; /* both units are finite */
+    if (exponent < -100) exponent = -100; /* keeps s and 1 / s finite */
     const tally_real unit = (tally_real)ldexp(1, exponent);
     const tally_real back = (tally_real)ldexp(1, -exponent);
 

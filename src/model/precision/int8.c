@@ -1,10 +1,10 @@
-/* int8.c — whole numbers from -127 to 127, in units that suit what a product reads.
+/* int8.c — integers from -127 to 127 with a per-tensor scale.
  *
  *     y_i = s round(x_i / s),   s = max |x| / 127
  *
  * Jacob et al., Quantization and Training of Neural Networks for Efficient
- * Integer-Arithmetic-Only Inference, 2017, arXiv:1712.05877, without its zero point; here
- * the slopes that go backward are rounded as well. */
+ * Integer-Arithmetic-Only Inference, 2017, arXiv:1712.05877, without its zero point.
+ * Here the gradients of the backward pass are quantized too. */
 
 #include "model/precision/narrow.h"
 #include "model/precision/precision.h"

@@ -1,4 +1,4 @@
-/* lns.c — powers of a root of two, whose products are sums of exponents.
+/* lns.c — a logarithmic number system, in which multiplication adds exponents.
  *
  *     y_i = sign(x_i) s 2^(-k_i / factor),   k_i = round(factor log2(s / |x_i|)) in [0, 2^(bits - 1))
  *

@@ -1,6 +1,6 @@
-/* narrow.h — what the files of studied numbers share: sizes, and short floats.
+/* narrow.h — shared by the simulated number formats: magnitudes and short floats.
  *
- * Values are taken apart as the bits of a tally_real, so that loops have no branch. */
+ * Values are handled as the bits of a tally_real, so that loops have no branch. */
 
 #ifndef TALLY_MODEL_PRECISION_NARROW_H
 #define TALLY_MODEL_PRECISION_NARROW_H
@@ -19,17 +19,17 @@ enum { PRECISION_DIGITS = 23 };
 #    define PRECISION_WHOLE 0x1.8p23f
 #endif
 
-/* The whole number next to x, a value or lanes of them, ties to even: the last bit of the
- * sum stands for 1.  Sizes are below half of the constant. */
+/* Rounds x, a scalar or lanes, to the nearest integer, ties to even, by adding a
+ * constant whose last bit is 1.  |x| must be below half of that constant. */
 #define PRECISION_ROUND(x) ((x) + PRECISION_WHOLE - PRECISION_WHOLE)
 
 static const tally_lane_bits precision_size = /* all but the sign */
     (tally_lane_bits)(~(uint64_t)0 >> (65 - 8 * sizeof(tally_real)));
 
-/* The largest |x|: NaN or infinite where one is. */
+/* The largest |x|; NaN or infinite if any value is. */
 static inline tally_real precision_largest(const tally_real *x, size_t n)
 {
-    tally_lane_bits u, most = 0; /* are in the order of the sizes that they stand for */
+    tally_lane_bits u, most = 0; /* ordered like the magnitudes */
     tally_real largest;
 
     for (size_t i = 0; i < n; i++) {
@@ -41,14 +41,14 @@ static inline tally_real precision_largest(const tally_real *x, size_t n)
     return largest;
 }
 
-/* A format of floats: `digits` bits after the first, exponents from `least` on, and no
- * finite value above `most`. */
+/* A float format: `digits` mantissa bits, exponents from `least` on, and no finite
+ * value above `most`. */
 typedef struct precision_format {
     int digits, least;
     double most;
 } precision_format;
 
-/* The power of two that has |x| in [2^e, 2^(e + 1)). */
+/* 2^e such that |x| is in [2^e, 2^(e + 1)). */
 static inline tally_real precision_power(tally_real x)
 {
     tally_lane_bits u;
@@ -59,18 +59,19 @@ static inline tally_real precision_power(tally_real x)
     return x;
 }
 
-/* x to the nearest of the format, ties to even, though above f.most as well:
+/* Rounds x to the nearest value of the format, ties to even, without clamping to
+ * f.most:
  *
  *     q <- 2^(max(e, least) - digits),   y <- q round(x / q)
  *
- * What is infinite becomes NaN. */
+ * Infinity becomes NaN. */
 static inline tally_real precision_narrow(tally_real x, precision_format f)
 {
     const tally_real least = (tally_real)ldexp(1, f.least);
     const tally_real up = (tally_real)ldexp((double)PRECISION_WHOLE, -f.digits);
     tally_real power = precision_power(x), c = (power > least ? power : least) * up;
 
-    return (x + c) - c; /* whose last bit stands for q */
+    return (x + c) - c; /* the last bit of the sum is q */
 }
 
 #endif

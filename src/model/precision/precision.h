@@ -1,4 +1,4 @@
-/* precision.h — the tables of the built-in precisions, one a file. */
+/* precision.h — the tables of the built-in precisions. */
 
 #ifndef TALLY_MODEL_PRECISION_PRECISION_H
 #define TALLY_MODEL_PRECISION_PRECISION_H
