@@ -15,11 +15,11 @@
 /* The subgraph between y and the nodes that it is differentiated by, its ends. */
 typedef struct path {
     tally_graph *g;
-    bool *is_end;       /* by node number */
-    bool *is_seen;      /* by the number of a first result */
-    bool *is_on;        /* likewise: depends on an end */
-    tally_node **slope; /* by node number; NULL: zero */
-    tally_node **order; /* its first results, in topological order */
+    bool *is_end;          /* by node number */
+    bool *is_seen;         /* by the number of a first result */
+    bool *is_on;           /* likewise: depends on an end */
+    tally_node **gradient; /* by node number; NULL: zero */
+    tally_node **order;    /* its first results, in topological order */
     size_t length;
     size_t count; /* nodes in the graph when the path was opened */
 } path;
@@ -29,7 +29,7 @@ static void close_path(path *p)
     free(p->is_end);
     free(p->is_seen);
     free(p->is_on);
-    free(p->slope);
+    free(p->gradient);
     free(p->order);
 }
 
@@ -41,10 +41,10 @@ static bool open_path(path *p, tally_graph *g, size_t ends, tally_node *const *e
                 .is_end = calloc(count, sizeof *p->is_end),
                 .is_seen = calloc(count, sizeof *p->is_seen),
                 .is_on = calloc(count, sizeof *p->is_on),
-                .slope = calloc(count, sizeof(tally_node *)),
+                .gradient = calloc(count, sizeof(tally_node *)),
                 .order = calloc(count, sizeof(tally_node *)),
                 .count = count};
-    if (!p->is_end || !p->is_seen || !p->is_on || !p->slope || !p->order) {
+    if (!p->is_end || !p->is_seen || !p->is_on || !p->gradient || !p->order) {
         tally_graph_refuse(g, TALLY_MEMORY, "no memory to differentiate %zu nodes",
                            count);
         return false;
@@ -105,30 +105,30 @@ static bool find_path(path *p, tally_graph *g, size_t results, tally_node *const
     }
 }
 
-static void add_slope(path *p, tally_node *at, tally_node *slope)
+static void accumulate(path *p, tally_node *at, tally_node *gradient)
 {
     at = tally_node_now(at);
-    if (!slope || !is_on(p, at)) return;
-    slope = tally_fit(p->g, slope, &at->shape);
-    tally_node **sum = &p->slope[at->number];
+    if (!gradient || !is_on(p, at)) return;
+    gradient = tally_fit(p->g, gradient, &at->shape);
+    tally_node **sum = &p->gradient[at->number];
 
-    *sum = *sum ? tally_add(p->g, *sum, slope) : slope;
+    *sum = *sum ? tally_add(p->g, *sum, gradient) : gradient;
 }
 
-static void pull_back(path *p, tally_node *first)
+static void backpropagate(path *p, tally_node *first)
 {
     tally_node *dy[TALLY_RESULTS_MOST] = {NULL}, *dx[TALLY_OPERANDS_MOST] = {NULL};
     bool any = false;
 
     for (size_t k = 0; k < (first->op->results ? first->op->results : 1); k++) {
         if (p->is_end[first[k].number]) continue;
-        dy[k] = p->slope[first[k].number];
+        dy[k] = p->gradient[first[k].number];
         any = any || dy[k];
     }
     if (!any) return;
     first->op->gradient(p->g, first, dy, dx);
     for (size_t i = 0; i < first->operands && !p->g->status; i++)
-        add_slope(p, first->x[i], dx[i]);
+        accumulate(p, first->x[i], dx[i]);
 }
 
 /* dx[i] <- the gradient of the sum over k of <y[k], dy[k]> with respect to at[i]. */
@@ -140,11 +140,11 @@ static void derive(tally_graph *g, size_t results, tally_node *const *y,
     bool found = find_path(&p, g, results, y, count, at);
 
     for (size_t k = 0; found && k < results; k++)
-        add_slope(&p, y[k], dy[k]);
+        accumulate(&p, y[k], dy[k]);
     for (size_t i = p.length; found && !g->status && i-- > 0;)
-        pull_back(&p, p.order[i]);
+        backpropagate(&p, p.order[i]);
     for (size_t i = 0; i < count; i++) {
-        dx[i] = found && !g->status ? p.slope[tally_node_now(at[i])->number] : NULL;
+        dx[i] = found && !g->status ? p.gradient[tally_node_now(at[i])->number] : NULL;
         if (!dx[i]) dx[i] = tally_fit(g, tally_constant(g, 0), &at[i]->shape);
     }
     close_path(&p);
@@ -181,7 +181,7 @@ static const tally_operation any_direction = {
 void tally_tangent(tally_graph *g, size_t results, tally_node *const *y, size_t count,
                    tally_node *const *at, tally_node *const *v, tally_node **dy)
 {
-    tally_node **u = calloc(results + count, sizeof(tally_node *)), **pulled;
+    tally_node **u = calloc(results + count, sizeof(tally_node *)), **transposed;
 
     if (!u) {
         tally_graph_refuse(g, TALLY_MEMORY, "no memory for a tangent of %zu nodes",
@@ -190,11 +190,11 @@ void tally_tangent(tally_graph *g, size_t results, tally_node *const *y, size_t 
             dy[k] = g->nothing;
         return;
     }
-    pulled = u + results;
+    transposed = u + results;
     for (size_t k = 0; k < results; k++)
         u[k] = tally_apply(g, &any_direction, &(direction){g->count, y[k]->shape}, 0,
                            NULL);
-    derive(g, results, y, u, count, at, pulled);
-    derive(g, count, pulled, v, results, u, dy);
+    derive(g, results, y, u, count, at, transposed);
+    derive(g, count, transposed, v, results, u, dy);
     free(u);
 }

@@ -66,7 +66,7 @@ static tally_node *fuse_relu_pool(tally_graph *g, const tally_node *y, bool sole
         return NULL;
     tally_max_pool_options o = *(const tally_max_pool_options *)y->options;
 
-    o.rectifies = 1;
+    o.has_relu = 1;
     return tally_apply(g, y->op, &o, 1, y->x[0]->x);
 }
 

@@ -61,23 +61,24 @@ bool tally_graph_reduces_precision(const tally_graph *g)
     return g->round || g->compute != TALLY_COMPUTE_FLOAT;
 }
 
-void tally_graph_name(tally_graph *g, const char *who)
+void tally_graph_name(tally_graph *g, const char *error_prefix)
 {
-    g->who = who;
+    g->error_prefix = error_prefix;
 }
 
 tally_node *tally_graph_refuse(tally_graph *g, tally_status status, const char *format,
                                ...)
 {
-    char sentence[512];
+    char message[512];
     va_list arguments;
 
     if (g->status) return g->nothing;
     va_start(arguments, format);
-    vsnprintf(sentence, sizeof sentence, format, arguments);
+    vsnprintf(message, sizeof message, format, arguments);
     va_end(arguments);
     g->status = tally_fail(status, __FILE__, __LINE__, __func__, "%s%s%s",
-                           g->who ? g->who : "", g->who ? ": " : "", sentence);
+                           g->error_prefix ? g->error_prefix : "",
+                           g->error_prefix ? ": " : "", message);
     return g->nothing;
 }
 
@@ -112,7 +113,7 @@ static bool are_equal(const tally_node *a, const tally_node *b)
 }
 
 /* The hash table entry of a node equal to n, or the free entry where n belongs. */
-static size_t *find_place(const tally_graph *g, const tally_node *n)
+static size_t *find_entry(const tally_graph *g, const tally_node *n)
 {
     size_t i = hash_of(n) & (g->index_size - 1);
 
@@ -122,12 +123,12 @@ static size_t *find_place(const tally_graph *g, const tally_node *n)
 }
 
 /* Reserves space for one more operation, and keeps the hash table at most half full. */
-static bool make_room(tally_graph *g)
+static bool reserve(tally_graph *g)
 {
-    if (g->count + TALLY_RESULTS_MOST <= g->room) return true;
-    size_t room = g->room ? 2 * g->room : 256;
-    tally_node **nodes = realloc(g->nodes, room * sizeof *nodes);
-    size_t *index = calloc(2 * room, sizeof *index);
+    if (g->count + TALLY_RESULTS_MOST <= g->capacity) return true;
+    size_t capacity = g->capacity ? 2 * g->capacity : 256;
+    tally_node **nodes = realloc(g->nodes, capacity * sizeof *nodes);
+    size_t *index = calloc(2 * capacity, sizeof *index);
 
     if (nodes) g->nodes = nodes;
     if (!nodes || !index) {
@@ -136,10 +137,10 @@ static bool make_room(tally_graph *g)
     }
     free(g->index);
     g->index = index;
-    g->index_size = 2 * room;
-    g->room = room;
+    g->index_size = 2 * capacity;
+    g->capacity = capacity;
     for (size_t i = 0; i < g->count; i++)
-        if (nodes[i]->result == 0) *find_place(g, nodes[i]) = i + 1;
+        if (nodes[i]->result == 0) *find_entry(g, nodes[i]) = i + 1;
     return true;
 }
 
@@ -159,11 +160,11 @@ static tally_node *make(const tally_operation *op, const void *options, size_t o
     return y;
 }
 
-static void add(tally_graph *g, tally_node *y, size_t *place)
+static void add(tally_graph *g, tally_node *y, size_t *entry)
 {
     size_t results = y->op->results ? y->op->results : 1;
 
-    *place = g->count + 1;
+    *entry = g->count + 1;
     for (size_t k = 0; k < results; k++) {
         y[k].number = g->count;
         g->nodes[g->count++] = &y[k];
@@ -175,22 +176,22 @@ tally_node *tally_apply(tally_graph *g, const tally_operation *op, const void *o
 {
     assert(operands <= TALLY_OPERANDS_MOST && op->results <= TALLY_RESULTS_MOST);
     if (g->status) return g->nothing;
-    tally_node *y = make_room(g) ? make(op, options, operands, x) : NULL;
+    tally_node *y = reserve(g) ? make(op, options, operands, x) : NULL;
 
     if (!y) {
         return tally_graph_refuse(g, TALLY_MEMORY, "no memory for node %zu", g->count);
     }
-    size_t *place = find_place(g, y);
+    size_t *entry = find_entry(g, y);
 
-    if (*place) {
+    if (*entry) {
         free(y);
-        return g->nodes[*place - 1];
+        return g->nodes[*entry - 1];
     }
     if (op->shape)
         op->shape(g, y);
     else
         y->shape = x[0]->shape;
-    add(g, y, place);
+    add(g, y, entry);
     return g->status ? g->nothing : y;
 }
 
@@ -243,7 +244,7 @@ bool tally_expand(tally_graph *g, tally_node *y)
 
 /* ---- outputs ---- */
 
-static void aim(tally_graph *g, tally_target t)
+static void add_target(tally_graph *g, tally_target t)
 {
     if (g->status) return;
     tally_target *targets =
@@ -261,7 +262,7 @@ static void aim(tally_graph *g, tally_target t)
 void tally_output(tally_graph *g, tally_node *node, size_t slot, size_t offset)
 {
     assert(slot < TALLY_SLOTS_MOST);
-    aim(g, (tally_target){.node = node, .slot = slot, .offset = offset});
+    add_target(g, (tally_target){.node = node, .slot = slot, .offset = offset});
 }
 
 void tally_update(tally_graph *g, tally_node *buffer, tally_node *next)
@@ -271,5 +272,5 @@ void tally_update(tally_graph *g, tally_node *buffer, tally_node *next)
     const tally_leaf *leaf = buffer->options;
 
     next = tally_fit(g, next, &buffer->shape);
-    aim(g, (tally_target){.node = next, .offset = leaf->offset, .moves = true});
+    add_target(g, (tally_target){.node = next, .offset = leaf->offset, .moves = true});
 }

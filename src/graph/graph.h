@@ -20,10 +20,10 @@ struct tally_graph {
     /* Derivatives beyond the first will be taken: layers use primitive operations in the
      * place of kernels that would be expanded anyway. */
     bool higher_order;
-    tally_status status; /* the first error */
-    const char *who;     /* the prefix of errors; borrowed; may be NULL */
-    tally_node **nodes;  /* all results by number; a first result owns the allocation */
-    size_t count, room;
+    tally_status status;      /* the first error */
+    const char *error_prefix; /* the prefix of errors; borrowed; may be NULL */
+    tally_node **nodes; /* all results by number; a first result owns the allocation */
+    size_t count, capacity;
     size_t *index; /* hash table of first results; 0: free, else number + 1 */
     size_t index_size;
     tally_target *targets;

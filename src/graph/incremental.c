@@ -142,7 +142,7 @@ static tally_node *top(tally_incremental *d, const tally_node *y, tally_node **x
 static tally_node *slice_or_pad(tally_incremental *d, const tally_node *y,
                                 tally_node **x)
 {
-    return from_axis(d, y, x, ((const tally_stretch *)y->options)->axis);
+    return from_axis(d, y, x, ((const tally_axis_range *)y->options)->axis);
 }
 
 static tally_node *sum_over(tally_incremental *d, const tally_node *y, tally_node **x)

@@ -170,34 +170,34 @@ static tally_node *factor(tally_graph *g, tally_node *x)
 }
 
 /* A batch of matrices times one matrix is a single matrix multiplication. */
-static tally_node *multiply(tally_graph *g, tally_turned turned, tally_node *a,
+static tally_node *multiply(tally_graph *g, tally_matmul_form form, tally_node *a,
                             tally_node *b)
 {
     if (g->status) return g->nothing;
     bool flat = a->shape.count > 2 && b->shape.count == 2;
     tally_shape s = a->shape;
 
-    if (turned == TALLY_FIRST_TURNED) flat = false;
+    if (form == TALLY_MATMUL_TN) flat = false;
     if (flat) a = flat_rows(g, a);
-    tally_node *y = two(g, &tally_op_matmul, &turned, factor(g, a), factor(g, b));
+    tally_node *y = two(g, &tally_op_matmul, &form, factor(g, a), factor(g, b));
     if (!flat) return y;
-    s.size[s.count - 1] = b->shape.size[turned == TALLY_PLAIN];
+    s.size[s.count - 1] = b->shape.size[form == TALLY_MATMUL_NN];
     return tally_reshape(g, y, s);
 }
 
 tally_node *tally_matmul(tally_graph *g, tally_node *a, tally_node *b)
 {
-    return multiply(g, TALLY_PLAIN, a, b);
+    return multiply(g, TALLY_MATMUL_NN, a, b);
 }
 
 tally_node *tally_matmul_nt(tally_graph *g, tally_node *a, tally_node *b)
 {
-    return multiply(g, TALLY_SECOND_TURNED, a, b);
+    return multiply(g, TALLY_MATMUL_NT, a, b);
 }
 
 tally_node *tally_matmul_tn(tally_graph *g, tally_node *a, tally_node *b)
 {
-    return multiply(g, TALLY_FIRST_TURNED, a, b);
+    return multiply(g, TALLY_MATMUL_TN, a, b);
 }
 
 tally_node *tally_sum_over(tally_graph *g, tally_node *x, unsigned sizes)
@@ -259,13 +259,13 @@ tally_node *tally_permute(tally_graph *g, tally_node *x, const size_t *order)
 tally_node *tally_slice(tally_graph *g, tally_node *x, size_t axis, size_t first,
                         size_t count)
 {
-    return one(g, &tally_op_slice, &(tally_stretch){axis, first, count}, x);
+    return one(g, &tally_op_slice, &(tally_axis_range){axis, first, count}, x);
 }
 
 tally_node *tally_pad(tally_graph *g, tally_node *x, size_t axis, size_t first,
                       size_t count)
 {
-    return one(g, &tally_op_pad, &(tally_stretch){axis, first, count}, x);
+    return one(g, &tally_op_pad, &(tally_axis_range){axis, first, count}, x);
 }
 
 tally_node *tally_one_hot(tally_graph *g, tally_node *labels, size_t classes)

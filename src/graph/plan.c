@@ -31,7 +31,7 @@ typedef struct storage {
 static const size_t none = SIZE_MAX;
 
 /* The state of planning; arrays are indexed by node number. */
-typedef struct draft {
+typedef struct planner {
     tally_graph *g;
     size_t rows;
     tally_node **order; /* first results, in execution order */
@@ -43,9 +43,9 @@ typedef struct draft {
     plan_array **array;
     storage *storages;
     size_t storage_count;
-} draft;
+} planner;
 
-static void close_draft(draft *d)
+static void close_planner(planner *d)
 {
     free(d->order);
     free(d->seen);
@@ -56,19 +56,19 @@ static void close_draft(draft *d)
     free(d->storages);
 }
 
-static tally_status open_draft(draft *d, tally_graph *g, size_t rows)
+static tally_status open_planner(planner *d, tally_graph *g, size_t rows)
 {
     size_t n = g->count + 1;
 
-    *d = (draft){.g = g,
-                 .rows = rows,
-                 .order = calloc(n, sizeof(tally_node *)),
-                 .seen = calloc(n, sizeof *d->seen),
-                 .last = malloc(n * sizeof *d->last),
-                 .storage = malloc(n * sizeof *d->storage),
-                 .targets = calloc(n, sizeof *d->targets),
-                 .array = calloc(n, sizeof(plan_array *)),
-                 .storages = calloc(n, sizeof *d->storages)};
+    *d = (planner){.g = g,
+                   .rows = rows,
+                   .order = calloc(n, sizeof(tally_node *)),
+                   .seen = calloc(n, sizeof *d->seen),
+                   .last = malloc(n * sizeof *d->last),
+                   .storage = malloc(n * sizeof *d->storage),
+                   .targets = calloc(n, sizeof *d->targets),
+                   .array = calloc(n, sizeof(plan_array *)),
+                   .storages = calloc(n, sizeof *d->storages)};
     if (!d->order || !d->seen || !d->last || !d->storage || !d->targets || !d->array ||
         !d->storages)
         return TALLY_FAIL(MEMORY, "no memory to plan %zu nodes", g->count);
@@ -95,27 +95,27 @@ static size_t number_of(tally_node *n)
     return tally_node_now(n)->number;
 }
 
-static void visit(draft *d, tally_node *n)
+static void visit(planner *d, tally_node *n)
 {
     tally_node *first = n - n->result;
     bool done[TALLY_OPERANDS_MOST] = {false};
 
     if (d->seen[first->number]) return;
     d->seen[first->number] = true;
-    for (size_t turn = 0; turn < first->operands; turn++) {
-        size_t youngest = none;
+    for (size_t visited = 0; visited < first->operands; visited++) {
+        size_t newest = none;
 
         for (size_t i = 0; i < first->operands; i++)
-            if (!done[i] && (youngest == none ||
-                             number_of(first->x[i]) > number_of(first->x[youngest])))
-                youngest = i;
-        done[youngest] = true;
-        visit(d, tally_node_now(first->x[youngest]));
+            if (!done[i] && (newest == none ||
+                             number_of(first->x[i]) > number_of(first->x[newest])))
+                newest = i;
+        done[newest] = true;
+        visit(d, tally_node_now(first->x[newest]));
     }
     d->order[d->length++] = first;
 }
 
-static void read_at(draft *d, tally_node *n, size_t step)
+static void read_at(planner *d, tally_node *n, size_t step)
 {
     size_t *last = &d->last[tally_node_now(n)->number];
 
@@ -123,7 +123,7 @@ static void read_at(draft *d, tally_node *n, size_t step)
 }
 
 /* Reading a view also reads the node that it is a view of. */
-static void find_last_readers(draft *d)
+static void find_last_readers(planner *d)
 {
     for (size_t i = 0; i < d->g->target_count; i++) {
         const tally_target *t = &d->g->targets[i];
@@ -143,13 +143,13 @@ static void find_last_readers(draft *d)
 /* ---- memory ---- */
 
 /* Whether n is computed directly in its output, because no node reads it. */
-static bool is_made_in_place(const draft *d, const tally_node *n)
+static bool is_made_in_place(const planner *d, const tally_node *n)
 {
     return !is_leaf(n) && !n->op->is_view && d->last[n->number] == none &&
            d->targets[n->number] == 1;
 }
 
-static size_t values_of(const draft *d, const tally_shape *s)
+static size_t values_of(const planner *d, const tally_shape *s)
 {
     size_t values = tally_shape_values(s), rows = s->set ? d->rows : 1;
 
@@ -157,7 +157,7 @@ static size_t values_of(const draft *d, const tally_shape *s)
 }
 
 /* The storage of an operand that y may overwrite in step p, or none. */
-static size_t find_dying(const draft *d, const tally_node *y, size_t p)
+static size_t find_reusable(const planner *d, const tally_node *y, size_t p)
 {
     for (size_t i = 0; i < y->operands; i++) {
         const tally_node *x = tally_node_now(y->x[i]);
@@ -172,9 +172,9 @@ static size_t find_dying(const draft *d, const tally_node *y, size_t p)
     return none;
 }
 
-static void store(draft *d, const tally_node *y, size_t p)
+static void store(planner *d, const tally_node *y, size_t p)
 {
-    size_t last = d->last[y->number], s = find_dying(d, y, p);
+    size_t last = d->last[y->number], s = find_reusable(d, y, p);
 
     if (s == none) {
         s = d->storage_count++;
@@ -185,7 +185,7 @@ static void store(draft *d, const tally_node *y, size_t p)
     d->storage[y->number] = s;
 }
 
-static void find_storages(draft *d)
+static void find_storages(planner *d)
 {
     for (size_t p = 0; p < d->length; p++) {
         const tally_node *first = d->order[p];
@@ -229,7 +229,7 @@ static size_t find_gap(const storage *s, storage *const *placed, size_t count)
 }
 
 /* Assigns the offsets, and returns the number of values in the block. */
-static size_t place(draft *d)
+static size_t assign_offsets(planner *d)
 {
     size_t n = d->storage_count, end = 0;
     storage **sorted = calloc(2 * n + 1, sizeof(storage *)), **placed = sorted + n;
@@ -254,7 +254,7 @@ static size_t place(draft *d)
 
 /* ---- the plan ---- */
 
-static plan_array describe(const draft *d, const tally_node *n)
+static plan_array describe(const planner *d, const tally_node *n)
 {
     plan_array a = {.shape = n->shape};
     size_t s = d->storage[n->number];
@@ -264,25 +264,25 @@ static plan_array describe(const draft *d, const tally_node *n)
 
         a.slot = leaf->slot;
         a.offset = leaf->offset;
-        a.home = n->op == &tally_leaf_input    ? PLAN_INPUT
-                 : n->op == &tally_leaf_buffer ? PLAN_BUFFERS
-                                               : PLAN_CLASSES;
+        a.location = n->op == &tally_leaf_input    ? PLAN_INPUT
+                     : n->op == &tally_leaf_buffer ? PLAN_BUFFERS
+                                                   : PLAN_CLASSES;
     } else if (s != none) {
-        a.home = PLAN_BLOCK;
+        a.location = PLAN_BLOCK;
         a.offset = d->storages[s].offset;
     } else if (n->op->is_view) {
         const plan_array *of = d->array[tally_node_now(n->x[0])->number];
 
-        a.home = of->home;
+        a.location = of->location;
         a.slot = of->slot;
         a.offset = of->offset;
     } else if (is_made_in_place(d, n)) {
-        a.home = PLAN_OUTPUT;
+        a.location = PLAN_OUTPUT;
     }
     return a;
 }
 
-static void add_arrays(draft *d, tally_graph_plan *plan)
+static void add_arrays(planner *d, tally_graph_plan *plan)
 {
     for (size_t p = 0; p < d->length; p++)
         for (size_t k = 0; k < results_of(d->order[p]); k++) {
@@ -291,13 +291,13 @@ static void add_arrays(draft *d, tally_graph_plan *plan)
 
             *a = describe(d, n);
             d->array[n->number] = a;
-            if (a->home == PLAN_BLOCK) a->array.at = plan->block + a->offset;
-            if (a->home > PLAN_BLOCK) plan->outside[plan->outside_count++] = a;
+            if (a->location == PLAN_BLOCK) a->array.at = plan->block + a->offset;
+            if (a->location > PLAN_BLOCK) plan->outside[plan->outside_count++] = a;
         }
 }
 
 /* Adds the outputs of a step.  Returns how many temporary values they need. */
-static size_t add_targets(const draft *d, tally_graph_plan *plan, plan_step *step,
+static size_t add_targets(const planner *d, tally_graph_plan *plan, plan_step *step,
                           const tally_node *first)
 {
     size_t aside = 0;
@@ -309,7 +309,7 @@ static size_t add_targets(const draft *d, tally_graph_plan *plan, plan_step *ste
             plan_array *a = d->array[first[k].number];
 
             if (t->moves || tally_node_now(t->node) != &first[k]) continue;
-            if (a->home == PLAN_OUTPUT) {
+            if (a->location == PLAN_OUTPUT) {
                 a->slot = t->slot;
                 a->offset = t->offset;
                 a->aside = aside;
@@ -322,7 +322,7 @@ static size_t add_targets(const draft *d, tally_graph_plan *plan, plan_step *ste
 }
 
 /* Adds the call of a step; its arrays are listed from `list` on. */
-static const tally_values **add_step(const draft *d, tally_graph_plan *plan,
+static const tally_values **add_step(const planner *d, tally_graph_plan *plan,
                                      tally_node *first, const tally_values **list)
 {
     const tally_operation *op =
@@ -341,7 +341,7 @@ static const tally_values **add_step(const draft *d, tally_graph_plan *plan,
     return list;
 }
 
-static void add_moves(const draft *d, tally_graph_plan *plan)
+static void add_moves(const planner *d, tally_graph_plan *plan)
 {
     for (size_t i = 0; i < d->g->target_count; i++) {
         const tally_target *t = &d->g->targets[i];
@@ -353,7 +353,7 @@ static void add_moves(const draft *d, tally_graph_plan *plan)
 }
 
 /* The workspace fits the largest step; pages that no step touches cost nothing. */
-static tally_status add_steps(const draft *d, tally_graph_plan *plan)
+static tally_status add_steps(const planner *d, tally_graph_plan *plan)
 {
     const tally_values **list = plan->lists;
     size_t aside = 0, room = 0;
@@ -418,9 +418,9 @@ static void find_spans(tally_graph_plan *plan)
     }
 }
 
-static tally_status allocate(draft *d, tally_graph_plan *plan)
+static tally_status allocate(planner *d, tally_graph_plan *plan)
 {
-    size_t nodes = 0, links = 0, values = place(d);
+    size_t nodes = 0, links = 0, values = assign_offsets(d);
 
     for (size_t p = 0; p < d->length; p++) {
         nodes += results_of(d->order[p]);
@@ -441,7 +441,7 @@ static tally_status allocate(draft *d, tally_graph_plan *plan)
     return TALLY_OK;
 }
 
-static tally_status make(draft *d, tally_graph_plan *plan)
+static tally_status make(planner *d, tally_graph_plan *plan)
 {
     size_t count[TALLY_SETS_MOST];
 
@@ -462,15 +462,15 @@ static tally_status make(draft *d, tally_graph_plan *plan)
 tally_status tally_graph_plan_open(tally_graph_plan **made, tally_graph *g, size_t rows)
 {
     tally_graph_plan *plan = calloc(1, sizeof *plan);
-    draft d = {0};
+    planner d = {0};
 
     *made = NULL;
     if (!plan) return TALLY_FAIL(MEMORY, "no memory for an execution plan");
     plan->rows = rows;
-    tally_status status = g->status ? g->status : open_draft(&d, g, rows);
+    tally_status status = g->status ? g->status : open_planner(&d, g, rows);
 
     if (!status) status = make(&d, plan);
-    close_draft(&d);
+    close_planner(&d);
     if (status)
         tally_graph_plan_close(plan);
     else

@@ -6,19 +6,19 @@
 #include "graph/graph.h"
 
 /* Where the values of an array are stored. */
-typedef enum plan_home {
+typedef enum plan_location {
     PLAN_NOWHERE, /* unused */
     PLAN_BLOCK,   /* the plan's own memory */
     PLAN_INPUT,
     PLAN_BUFFERS,
     PLAN_CLASSES,
     PLAN_OUTPUT /* the output itself, or plan->aside when accumulating */
-} plan_home;
+} plan_location;
 
 typedef struct plan_array {
     tally_values array;
     tally_shape shape; /* for one row */
-    plan_home home;
+    plan_location location;
     size_t slot, offset;
     size_t aside; /* the offset in plan->aside */
 } plan_array;

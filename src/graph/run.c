@@ -32,11 +32,11 @@ static tally_real *to_read(const tally_real *v)
 static void bind(plan_array *a, const tally_graph_plan *plan,
                  const tally_graph_pass *pass)
 {
-    if (a->home == PLAN_CLASSES)
+    if (a->location == PLAN_CLASSES)
         a->array.classes = pass->classes;
-    else if (a->home == PLAN_INPUT)
+    else if (a->location == PLAN_INPUT)
         a->array.at = to_read(pass->input[a->slot]) + a->offset;
-    else if (a->home == PLAN_BUFFERS)
+    else if (a->location == PLAN_BUFFERS)
         a->array.at = pass->buffers + a->offset;
     else
         a->array.at =

@@ -11,18 +11,18 @@
 
 #include <stdlib.h>
 
-tally_node *tally_activity_move(tally_graph *g, net_activity *a, tally_node *y,
-                                tally_node *u)
+tally_node *tally_activity_perturb(tally_graph *g, net_activity *a, tally_node *y,
+                                   tally_node *u)
 {
     *a = (net_activity){y, u, tally_times(g, u, 0)};
     return tally_add(g, y, a->zero);
 }
 
-tally_node *tally_activity_slope(tally_graph *g, tally_node *each, size_t count,
-                                 const net_activity *a)
+tally_node *tally_activity_derivative(tally_graph *g, tally_node *each, size_t count,
+                                      const net_activity *a)
 {
     tally_node **at = calloc(2 * count + 1, sizeof(tally_node *)), **u = at + count;
-    tally_node *slope = each;
+    tally_node *derivative = each;
     size_t moved = 0;
 
     if (!at)
@@ -32,18 +32,19 @@ tally_node *tally_activity_slope(tally_graph *g, tally_node *each, size_t count,
         at[moved] = a[i].zero;
         u[moved++] = a[i].u;
     }
-    tally_tangent(g, 1, &each, moved, at, u, &slope);
+    tally_tangent(g, 1, &each, moved, at, u, &derivative);
     free(at);
-    return slope;
+    return derivative;
 }
 
-void tally_activity_gradient(tally_graph *g, const net_activity *a, tally_node *slope,
-                             size_t count, tally_node *const *w, tally_node **dw)
+void tally_activity_gradient(tally_graph *g, const net_activity *a,
+                             tally_node *derivative, size_t count, tally_node *const *w,
+                             tally_node **dw)
 {
     tally_shape row = {.count = a->y->shape.count, .set = 1};
 
     for (size_t i = 0; i < row.count; i++)
         row.size[i] = 1;
-    tally_gradient(g, a->y, tally_mul(g, tally_reshape(g, slope, row), a->u), count, w,
-                   dw);
+    tally_gradient(g, a->y, tally_mul(g, tally_reshape(g, derivative, row), a->u),
+                   count, w, dw);
 }

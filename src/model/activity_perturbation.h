@@ -14,17 +14,18 @@ typedef struct net_activity {
 } net_activity;
 
 /* Returns y + 0 u, which later layers read instead of y. */
-tally_node *tally_activity_move(tally_graph *g, net_activity *a, tally_node *y,
-                                tally_node *u);
+tally_node *tally_activity_perturb(tally_graph *g, net_activity *a, tally_node *y,
+                                   tally_node *u);
 
 /* The directional derivative of the per-sample losses, batch × 1, along the
  * perturbations in a[0..count). */
-tally_node *tally_activity_slope(tally_graph *g, tally_node *each, size_t count,
-                                 const net_activity *a);
+tally_node *tally_activity_derivative(tally_graph *g, tally_node *each, size_t count,
+                                      const net_activity *a);
 
 /* dw[i] <- the gradient with respect to w[i] of the sum over samples of slope <u,
  * y>. */
-void tally_activity_gradient(tally_graph *g, const net_activity *a, tally_node *slope,
-                             size_t count, tally_node *const *w, tally_node **dw);
+void tally_activity_gradient(tally_graph *g, const net_activity *a,
+                             tally_node *derivative, size_t count, tally_node *const *w,
+                             tally_node **dw);
 
 #endif

@@ -35,7 +35,7 @@ static tally_status add_reader(tally_net *net, const char *kind, const char *nam
     return TALLY_OK;
 }
 
-tally_status tally_branch_turn(tally_branch *b, tally_net *net)
+tally_status tally_branch_shortcut(tally_branch *b, tally_net *net)
 {
     snprintf(b->main, sizeof b->main, "%s", last_of(net));
     TALLY_TRY(add_reader(net, "branch", b->start));

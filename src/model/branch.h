@@ -14,7 +14,7 @@ typedef struct tally_branch {
  * optional tally_branch_shortcut form the shortcut.  tally_branch_close adds the
  * two. */
 tally_status tally_branch_open(tally_branch *b, const tally_net *net);
-tally_status tally_branch_turn(tally_branch *b, tally_net *net);
+tally_status tally_branch_shortcut(tally_branch *b, tally_net *net);
 tally_status tally_branch_close(const tally_branch *b, tally_net *net);
 
 #endif

@@ -20,7 +20,7 @@
 
 typedef struct work {
     tally_graph *g;
-    const tally_detour *how;
+    const tally_blockwise *how;
     const tally_net *net;
     const net_weights *w;
     const tally_loss *loss;
@@ -32,18 +32,18 @@ typedef struct work {
 
 /* z: (batch × positions) × classes.  Returns the mean loss over each sample's
  * positions. */
-static tally_node *lose(const work *k, tally_node *z)
+static tally_node *sample_loss(const work *k, tally_node *z)
 {
-    size_t places = z->shape.size[0];
+    size_t positions = z->shape.size[0];
     tally_node *each = tally_loss_rows(k->g, k->loss, z, k->target);
 
-    each = tally_reshape(k->g, each, tally_rows_of(1, &places));
+    each = tally_reshape(k->g, each, tally_rows_of(1, &positions));
     return tally_times(k->g, tally_sum_over(k->g, each, TALLY_LAST),
-                       1 / (double)places);
+                       1 / (double)positions);
 }
 
 /* R x / sqrt(features): the logits of a fixed random head.  x: positions × features. */
-static tally_node *judge(const work *k, tally_node *x, size_t classes)
+static tally_node *local_head(const work *k, tally_node *x, size_t classes)
 {
     size_t features = x->shape.size[1];
     tally_node *r = tally_input(k->g, NET_HEADS, k->heads->length,
@@ -54,24 +54,25 @@ static tally_node *judge(const work *k, tally_node *x, size_t classes)
 }
 
 /* The local loss of the output h of a block. */
-static tally_node *lose_here(const work *k, tally_node *h, size_t classes)
+static tally_node *local_loss(const work *k, tally_node *h, size_t classes)
 {
-    const size_t last = h->shape.count - 1, deep = h->shape.size[last];
+    const size_t last = h->shape.count - 1, channels = h->shape.size[last];
     size_t parts = k->how->losses == TALLY_LOSSES_GROUP ? k->how->groups : 1;
-    size_t places = k->target->shape.size[0];
+    size_t positions = k->target->shape.size[0];
     tally_node *sum = NULL;
 
     if (k->how->losses == TALLY_LOSSES_PATCH)
-        places = tally_shape_values(&h->shape) / deep;
-    if (parts > deep) parts = deep;
+        positions = tally_shape_values(&h->shape) / channels;
+    if (parts > channels) parts = channels;
     for (size_t i = 0; i < parts; i++) {
-        tally_span s = tally_shard(deep, (int)i, (int)parts);
+        tally_span s = tally_shard(channels, (int)i, (int)parts);
         tally_node *x = parts > 1 ? tally_slice(k->g, h, last, s.first, s.count) : h;
-        size_t features = tally_shape_values(&x->shape) / places;
+        size_t features = tally_shape_values(&x->shape) / positions;
         tally_shape rows = tally_rows_of(1, &features);
 
-        rows.size[0] = places;
-        tally_node *each = lose(k, judge(k, tally_reshape(k->g, x, rows), classes));
+        rows.size[0] = positions;
+        tally_node *each =
+            sample_loss(k, local_head(k, tally_reshape(k->g, x, rows), classes));
         sum = sum ? tally_add(k->g, sum, each) : each;
     }
     return tally_times(k->g, sum, 1 / (double)parts);
@@ -84,7 +85,7 @@ typedef struct block {
     size_t first, end;
 } block;
 
-static void go_back(const work *k, tally_node *each, block b)
+static void backpropagate(const work *k, tally_node *each, block b)
 {
     tally_node *loss = tally_sum_over(k->g, each, TALLY_ALL);
 
@@ -92,18 +93,18 @@ static void go_back(const work *k, tally_node *each, block b)
                    b.end - b.first, k->w->node + b.first, k->dw + b.first);
 }
 
-static void go_forward(const work *k, tally_node *each, block b)
+static void forward_gradient(const work *k, tally_node *each, block b)
 {
     const size_t *layer = k->w->layer;
-    const net_activity *a = k->w->moved + layer[b.first];
+    const net_activity *a = k->w->perturbed + layer[b.first];
     size_t count = layer[b.end - 1] + 1 - layer[b.first];
-    tally_node *slope =
-        tally_mul(k->g, tally_weight(k->g), tally_activity_slope(k->g, each, count, a));
+    tally_node *derivative = tally_mul(k->g, tally_weight(k->g),
+                                       tally_activity_derivative(k->g, each, count, a));
 
     for (size_t i = b.first, next; i < b.end; i = next) {
         for (next = i; next < b.end && layer[next] == layer[i];)
             next++;
-        tally_activity_gradient(k->g, &k->w->moved[layer[i]], slope, next - i,
+        tally_activity_gradient(k->g, &k->w->perturbed[layer[i]], derivative, next - i,
                                 k->w->node + i, k->dw + i);
     }
 }
@@ -136,22 +137,24 @@ static void derive(const work *k, tally_node *z)
 
     for (size_t end = k->net->count, first; end > 0 && left > 0; end = first) {
         block b = {left, left};
-        tally_node *each =
-            end == k->net->count ? lose(k, z) : lose_here(k, k->w->y[end], classes);
+        tally_node *each = end == k->net->count ? sample_loss(k, z)
+                                                : local_loss(k, k->w->y[end], classes);
 
         first = begin_of(k, end);
         while (b.first > 0 && k->w->layer[b.first - 1] >= first)
             b.first--;
         left = b.first;
-        if (b.first < b.end) (k->how->forward ? go_forward : go_back)(k, each, b);
+        if (b.first < b.end)
+            (k->how->forward ? forward_gradient : backpropagate)(k, each, b);
     }
     for (size_t i = k->w->count; i-- > 0;)
         tally_output(k->g, k->dw[i], 0, k->w->offset[i]);
 }
 
-void tally_detour_nodes(tally_graph *g, const tally_detour *how, const tally_net *net,
-                        const net_weights *w, const tally_loss *loss, tally_node *z,
-                        tally_node *target, net_heads *heads)
+void tally_blockwise_nodes(tally_graph *g, const tally_blockwise *how,
+                           const tally_net *net, const net_weights *w,
+                           const tally_loss *loss, tally_node *z, tally_node *target,
+                           net_heads *heads)
 {
     work k = {g, how, net, w, loss, target, NULL, heads};
 

@@ -14,26 +14,27 @@ typedef enum tally_losses {
     TALLY_LOSSES_GROUP  /* one for each group of its channels or features */
 } tally_losses;
 
-typedef struct tally_detour {
+typedef struct tally_blockwise {
     tally_losses losses;
     size_t groups;
     bool forward;  /* forward gradients instead of backpropagation within blocks */
     uint64_t seed; /* of the local heads */
-} tally_detour;
+} tally_blockwise;
 
 /* Whether tally_net_open has opened f. */
 bool tally_is_net(const tally_objective *f);
 
 /* Prepares the network f for the next function; call it once.  Releases the memory of
  * the ordinary gradient until that is used again. */
-tally_status tally_net_plan_detour(tally_objective *f, const tally_detour *how);
+tally_status tally_net_plan_blockwise(tally_objective *f, const tally_blockwise *how);
 
 /* Has the contract of the objective's gradient. */
-tally_status tally_net_detour(tally_objective *f, const tally_real *w, tally_samples s,
-                              tally_real *g, tally_listener l, tally_score *score);
+tally_status tally_net_blockwise_gradient(tally_objective *f, const tally_real *w,
+                                          tally_samples s, tally_real *g,
+                                          tally_listener l, tally_score *score);
 
 /* Only releases that memory. */
-void tally_net_spare(tally_objective *f);
+void tally_net_release_gradient(tally_objective *f);
 
 /* ---- for net.c and graphs.c ---- */
 
@@ -45,9 +46,10 @@ typedef struct net_heads {
 
 /* Writes the gradient to output 0.  z: the network's output.  target: class
  * probabilities.  heads: the input NET_HEADS. */
-void tally_detour_nodes(tally_graph *g, const tally_detour *how, const tally_net *net,
-                        const net_weights *w, const tally_loss *loss, tally_node *z,
-                        tally_node *target, net_heads *heads);
+void tally_blockwise_nodes(tally_graph *g, const tally_blockwise *how,
+                           const tally_net *net, const net_weights *w,
+                           const tally_loss *loss, tally_node *z, tally_node *target,
+                           net_heads *heads);
 tally_status tally_heads_draw(net_heads *heads, uint64_t seed);
 
 #endif

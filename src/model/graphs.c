@@ -51,7 +51,7 @@ static tally_node *defined_loss(const builder *b, bool scored)
     tally_node *t = target(b), *each = tally_loss_rows(b->g, &b->n->loss, b->logits, t);
 
     if (scored)
-        tally_output(b->g, tally_loss_tell(b->g, each, b->logits, t), UNUSED, 0);
+        tally_output(b->g, tally_loss_record(b->g, each, b->logits, t), UNUSED, 0);
     return tally_mul(b->g, tally_weight(b->g), tally_sum_over(b->g, each, TALLY_ALL));
 }
 
@@ -115,8 +115,8 @@ static void add_blockwise_gradient(const builder *b)
     tally_node *f = loss(b, true);
 
     if (!b->soft_targets) tally_output(b->g, f, UNUSED, 0);
-    tally_detour_nodes(b->g, &n->blockwise, &n->net, &b->w, &n->loss, b->logits,
-                       target(b), &n->heads);
+    tally_blockwise_nodes(b->g, &n->blockwise, &n->net, &b->w, &n->loss, b->logits,
+                          target(b), &n->heads);
 }
 
 static void add_input_gradient(const builder *b)
@@ -163,7 +163,7 @@ static void build(net_graphs *n, tally_graph *g, const struct recipe *r)
 {
     builder b = {.n = n,
                  .g = g,
-                 .w = {.moves = r->perturbs},
+                 .w = {.perturbs = r->perturbs},
                  .soft_targets = n->soft_targets && r->mode != TALLY_EVALUATES};
 
     if (!r->higher_order) {

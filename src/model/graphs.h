@@ -27,7 +27,7 @@ typedef struct net_graphs {
     size_t classes;
     uint64_t seed;     /* of dropout masks */
     bool soft_targets; /* training batches have class probabilities, as from mixup */
-    tally_detour blockwise;
+    tally_blockwise blockwise;
     net_heads heads;
     tally_graph *graph[NET_QUANTITIES];     /* owned, as are the plans */
     tally_graph_plan *plan[NET_QUANTITIES]; /* NULL: not planned */

@@ -14,16 +14,16 @@
  * meanwhile. */
 typedef enum part { WHOLE, WEIGHTS, INPUT } part;
 
-typedef struct chosen {
+typedef struct callback_options {
     const tally_layer *l;
     size_t part;
-} chosen;
+} callback_options;
 
 enum { X, Y, DY, OWN }; /* operands of backward */
 
 static void shape_backward(tally_graph *g, tally_node *y)
 {
-    const chosen *o = y->options;
+    const callback_options *o = y->options;
 
     (void)g;
     y[0].shape = o->l->from;
@@ -32,7 +32,7 @@ static void shape_backward(tally_graph *g, tally_node *y)
 
 static tally_status run_backward(const tally_call *c)
 {
-    const chosen *o = c->options;
+    const callback_options *o = c->options;
     const tally_layer *l = o->l;
     tally_real *dw = c->y[1]->at ? c->y[1]->at : c->room;
 
@@ -45,13 +45,13 @@ static tally_status run_backward(const tally_call *c)
 /* A layer that is not parted writes dw even if it is unused. */
 static size_t room_backward(const tally_call *c)
 {
-    const chosen *o = c->options;
+    const callback_options *o = c->options;
 
     return o->part == WHOLE ? o->l->span.count * sizeof(tally_real) : 0;
 }
 
 static const tally_operation backward = {
-    .about = {.name = "backward", .options_size = sizeof(chosen)},
+    .about = {.name = "backward", .options_size = sizeof(callback_options)},
     .results = 2,
     .shape = shape_backward,
     .run = run_backward,
@@ -59,7 +59,7 @@ static const tally_operation backward = {
 };
 
 static const tally_operation backward_in_place = {
-    .about = {.name = "backward", .options_size = sizeof(chosen)},
+    .about = {.name = "backward", .options_size = sizeof(callback_options)},
     .results = 2,
     .shape = shape_backward,
     .run = run_backward,
@@ -77,17 +77,18 @@ static void pull_back(tally_graph *g, const tally_layer *l, tally_node *x,
     size_t count = own ? 4 : 3;
 
     if (l->ops->parted) {
-        dx[0] = tally_apply(g, op, &(chosen){l, INPUT}, count, operands);
-        dx[1] = &tally_apply(g, op, &(chosen){l, WEIGHTS}, count, operands)[1];
+        dx[0] = tally_apply(g, op, &(callback_options){l, INPUT}, count, operands);
+        dx[1] =
+            &tally_apply(g, op, &(callback_options){l, WEIGHTS}, count, operands)[1];
     } else {
-        dx[0] = tally_apply(g, op, &(chosen){l, WHOLE}, count, operands);
+        dx[0] = tally_apply(g, op, &(callback_options){l, WHOLE}, count, operands);
         dx[1] = &dx[0][1];
     }
 }
 
 static void shape_forward(tally_graph *g, tally_node *y)
 {
-    const chosen *o = y->options;
+    const callback_options *o = y->options;
 
     (void)g;
     y->shape = o->l->to;
@@ -95,7 +96,7 @@ static void shape_forward(tally_graph *g, tally_node *y)
 
 static tally_status run_forward(const tally_call *c)
 {
-    const chosen *o = c->options;
+    const callback_options *o = c->options;
 
     o->l->ops->forward(o->l, c->pass->input[NET_WEIGHTS], c->x[0]->at,
                        c->pass->count[0], c->y[0]->at);
@@ -105,21 +106,21 @@ static tally_status run_forward(const tally_call *c)
 static void derive_forward(tally_graph *g, tally_node *y, tally_node *const *dy,
                            tally_node **dx)
 {
-    const tally_layer *l = ((const chosen *)y->options)->l;
+    const tally_layer *l = ((const callback_options *)y->options)->l;
     tally_node *x = y->x[0], *own = y->operands > 1 ? y->x[1] : NULL;
 
     pull_back(g, l, x, y, own, dy[0], dx);
 }
 
 static const tally_operation forward = {
-    .about = {.name = "forward", .options_size = sizeof(chosen)},
+    .about = {.name = "forward", .options_size = sizeof(callback_options)},
     .shape = shape_forward,
     .run = run_forward,
     .gradient = derive_forward,
 };
 
 static const tally_operation forward_in_place = {
-    .about = {.name = "forward", .options_size = sizeof(chosen)},
+    .about = {.name = "forward", .options_size = sizeof(callback_options)},
     .shape = shape_forward,
     .run = run_forward,
     .gradient = derive_forward,
@@ -130,7 +131,8 @@ tally_node *tally_layer_apply(tally_graph *g, const tally_layer *l, tally_node *
                               tally_node *w)
 {
     return tally_apply(g, l->ops->in_place ? &forward_in_place : &forward,
-                       &(chosen){l, WHOLE}, w ? 2 : 1, (tally_node *[]){x, w});
+                       &(callback_options){l, WHOLE}, w ? 2 : 1,
+                       (tally_node *[]){x, w});
 }
 
 /* ---- losses ---- */
@@ -149,15 +151,15 @@ static double score(const tally_call *c, tally_real *dz)
     return total->loss_sum - before;
 }
 
-static tally_status run_slope(const tally_call *c)
+static tally_status run_loss_gradient(const tally_call *c)
 {
     score(c, c->y[0]->at);
     return TALLY_OK;
 }
 
-static const tally_operation slope = {
+static const tally_operation loss_gradient = {
     .about = {.name = "loss_slope", .options_size = sizeof(tally_loss *)},
-    .run = run_slope,
+    .run = run_loss_gradient,
     .over = {TALLY_SIZE(0)                   },
 };
 
@@ -176,7 +178,7 @@ static tally_status run_loss(const tally_call *c)
 static void derive_loss(tally_graph *g, tally_node *y, tally_node *const *dy,
                         tally_node **dx)
 {
-    dx[0] = tally_mul(g, dy[0], tally_apply(g, &slope, y->options, 2, y->x));
+    dx[0] = tally_mul(g, dy[0], tally_apply(g, &loss_gradient, y->options, 2, y->x));
 }
 
 static const tally_operation loss = {
@@ -192,7 +194,7 @@ tally_node *tally_loss_apply(tally_graph *g, const tally_loss *l, tally_node *z,
     return tally_apply(g, &loss, &l, 2, (tally_node *[]){z, labels});
 }
 
-static tally_status run_tell(const tally_call *c)
+static tally_status run_record(const tally_call *c)
 {
     const tally_values *each = c->x[0];
     size_t rows = each->count, classes = rows ? c->x[1]->count / rows : 0;
@@ -210,15 +212,15 @@ static tally_status run_tell(const tally_call *c)
     return TALLY_OK;
 }
 
-static const tally_operation tell = {
+static const tally_operation record = {
     .about = {.name = "tell_losses"},
     .shape = shape_loss,
-    .run = run_tell,
+    .run = run_record,
     .is_flat = true,
 };
 
-tally_node *tally_loss_tell(tally_graph *g, tally_node *each, tally_node *z,
-                            tally_node *target)
+tally_node *tally_loss_record(tally_graph *g, tally_node *each, tally_node *z,
+                              tally_node *target)
 {
-    return tally_apply(g, &tell, NULL, 3, (tally_node *[]){each, z, target});
+    return tally_apply(g, &record, NULL, 3, (tally_node *[]){each, z, target});
 }

@@ -14,42 +14,42 @@
 #include <string.h>
 
 /* index 0: the samples; i + 1: the output of layer i. */
-static const tally_shape *shape_at(const tally_net *net, size_t place)
+static const tally_shape *shape_at(const tally_net *net, size_t index)
 {
-    return place ? &net->layers[place - 1].to : &net->samples;
+    return index ? &net->layers[index - 1].to : &net->samples;
 }
 
 /* A multi-channel image stays a flat vector, unless the first layer takes images: then
  * it is permuted to channels-last. */
-static void turn_planes(tally_net *net, const char *spec)
+static void use_channels_last(tally_net *net, const char *spec)
 {
-    const size_t *planes = net->planes.size;
+    const size_t *channels_first = net->channels_first.size;
     size_t length = strcspn(spec, ":");
     const tally_about *about;
 
     for (size_t i = 0; (about = tally_family_at(&tally_layer_family, i)); i++)
         if (strlen(about->name) == length && strncmp(about->name, spec, length) == 0 &&
             ((const tally_layer_ops *)about)->takes_pictures)
-            net->samples =
-                tally_rows_of(3, (size_t[]){planes[2], planes[3], planes[1]});
+            net->samples = tally_rows_of(
+                3, (size_t[]){channels_first[2], channels_first[3], channels_first[1]});
 }
 
 tally_status tally_net_add(tally_net *net, const char *spec)
 {
     tally_layer *grown = realloc(net->layers, (net->count + 1) * sizeof *net->layers);
-    size_t number = 1, length = strcspn(spec, ":"), place = net->count;
+    size_t number = 1, length = strcspn(spec, ":"), index = net->count;
 
     if (!grown) return TALLY_FAIL(MEMORY, "no memory for layer %s", spec);
     net->layers = grown;
-    if (place == 0 && net->planes.count > 0) turn_planes(net, spec);
+    if (index == 0 && net->channels_first.count > 0) use_channels_last(net, spec);
     for (size_t i = 0; i < net->count; i++) {
         const char *name = grown[i].ops->about.name;
 
         number += strlen(name) == length && strncmp(name, spec, length) == 0;
     }
     grown[net->count++] = (tally_layer){
-        .from = *shape_at(net, place), .kept = net->kept, .net = net, .reads = {place}};
-    TALLY_TRY(tally_layer_make(&grown[place], spec, number, net->layout));
+        .from = *shape_at(net, index), .kept = net->kept, .net = net, .reads = {index}};
+    TALLY_TRY(tally_layer_make(&grown[index], spec, number, net->layout));
     return TALLY_OK;
 }
 
@@ -117,7 +117,7 @@ tally_status tally_net_build(tally_net *net, const char *model, const tally_sour
     net->samples = shape_of_samples(s);
     net->labels = s->labels ? s->labels : 1;
     if (s->shape[0] > 1 && s->shape[0] * s->shape[1] * s->shape[2] == s->features)
-        net->planes = tally_rows_of(3, s->shape);
+        net->channels_first = tally_rows_of(3, s->shape);
     TALLY_TRY(tally_family_open(&tally_model_family, model, &about, &options));
     tally_status status =
         ((const tally_model_ops *)about)->build(options, net, s->features, s->classes);
@@ -210,7 +210,7 @@ void tally_net_weights_close(net_weights *w)
     free(w->offset);
     free(w->layer);
     free(w->y);
-    free(w->moved);
+    free(w->perturbed);
 }
 
 static tally_node *add_weights(tally_graph *g, net_weights *w, size_t offset,
@@ -285,33 +285,33 @@ static bool runs_callbacks(const tally_layer *l, const tally_graph *g,
 
 static tally_node *read_samples(const tally_net *net, tally_graph *g, tally_node *x)
 {
-    bool turns = net->planes.count > 0 && net->samples.count == 4;
-    const tally_shape shape = turns ? net->planes : net->samples;
+    bool permutes = net->channels_first.count > 0 && net->samples.count == 4;
+    const tally_shape shape = permutes ? net->channels_first : net->samples;
 
     x = x ? tally_reshape(g, x, shape) : tally_input(g, NET_SAMPLES, 0, shape);
-    return turns ? tally_permute(g, x, (size_t[]){0, 2, 3, 1}) : x;
+    return permutes ? tally_permute(g, x, (size_t[]){0, 2, 3, 1}) : x;
 }
 
 static bool open_weights(const tally_net *net, net_weights *w)
 {
     size_t most = net->layout->count + 1;
 
-    *w = (net_weights){.moves = w->moves,
+    *w = (net_weights){.perturbs = w->perturbs,
                        .prefers_define = w->prefers_define,
                        .reads = w->reads,
                        .node = calloc(most, sizeof(tally_node *)),
                        .offset = calloc(most, sizeof *w->offset),
                        .layer = calloc(most, sizeof *w->layer),
                        .y = calloc(net->count + 1, sizeof(tally_node *)),
-                       .moved = calloc(net->count + 1, sizeof *w->moved)};
-    return w->node && w->offset && w->layer && w->y && w->moved;
+                       .perturbed = calloc(net->count + 1, sizeof *w->perturbed)};
+    return w->node && w->offset && w->layer && w->y && w->perturbed;
 }
 
 /* Perturbs y, the output of layer i, with random signs.  Values that a following ReLU
  * sets to 0 are left out: their gradient is 0, and their noise would only add
  * variance. */
-static tally_node *move(const tally_net *net, tally_graph *g, size_t i, tally_node *y,
-                        net_activity *a)
+static tally_node *perturb(const tally_net *net, tally_graph *g, size_t i,
+                           tally_node *y, net_activity *a)
 {
     const tally_layer *next = &net->layers[i + 1];
     tally_node *one = tally_spread(g, tally_constant(g, 1), y->shape);
@@ -320,13 +320,13 @@ static tally_node *move(const tally_net *net, tally_graph *g, size_t i, tally_no
     if (i + 1 < net->count && is_read_once(net, i) && next->ops->slope &&
         !(next->ops->slope(next) > 0))
         u = tally_mul(g, u, tally_positive(g, y));
-    return tally_activity_move(g, a, y, u);
+    return tally_activity_perturb(g, a, y, u);
 }
 
 tally_node *tally_net_nodes(const tally_net *net, tally_graph *g, bool exact,
                             net_weights *w)
 {
-    char who[TALLY_NAME_MOST + 8];
+    char prefix[TALLY_NAME_MOST + 8];
 
     if (!open_weights(net, w))
         return tally_graph_refuse(g, TALLY_MEMORY, "no memory for %zu layers",
@@ -337,15 +337,16 @@ tally_node *tally_net_nodes(const tally_net *net, tally_graph *g, bool exact,
         const tally_layer *l = &net->layers[i];
         tally_node *const *x = w->y, **y = &w->y[i + 1];
 
-        snprintf(who, sizeof who, "layer %s", l->name);
-        tally_graph_name(g, who);
+        snprintf(prefix, sizeof prefix, "layer %s", l->name);
+        tally_graph_name(g, prefix);
         if (runs_callbacks(l, g, w))
             *y = compute(l, g, x[l->reads[0]], w);
         else
             *y = define(l, g, (tally_node *[]){x[l->reads[0]], x[l->reads[1]]}, w);
         for (size_t k = known; k < w->count; k++)
             w->layer[k] = i;
-        if (w->moves && known < w->count) *y = move(net, g, i, *y, &w->moved[i]);
+        if (w->perturbs && known < w->count)
+            *y = perturb(net, g, i, *y, &w->perturbed[i]);
     }
     tally_graph_name(g, NULL);
     tally_graph_fuse(g);

@@ -68,10 +68,10 @@ static tally_status unscale(const net_scaling *s, tally_objective *f,
     const size_t length = f->layout.length;
     tally_real *now = f->buffers + s->first;
     const tally_real back = 1 / now[SCALING_SCALE];
-    double beyond = !finite[tally_isa_used()](g, length);
+    double overflows = !finite[tally_isa_used()](g, length);
 
-    if (peers) TALLY_TRY(peers->sum(peers->context, &beyond, 1));
-    *again = beyond > 0;
+    if (peers) TALLY_TRY(peers->sum(peers->context, &overflows, 1));
+    *again = overflows > 0;
     if (*again) memcpy(f->buffers, s->before, f->kept.length * sizeof *s->before);
     if (!net_scaling_next(s->how, !*again, now))
         return TALLY_FAIL(DIVERGED,

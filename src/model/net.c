@@ -188,23 +188,24 @@ static net_quantity blockwise_quantity(const net_graphs *graphs)
     return graphs->blockwise.forward ? NET_FORWARD_GRADIENT : NET_LOCAL_GRADIENT;
 }
 
-void tally_net_spare(tally_objective *f)
+void tally_net_release_gradient(tally_objective *f)
 {
     net_graphs_release(&((network *)f->inner)->graphs, NET_GRADIENT);
 }
 
-tally_status tally_net_plan_detour(tally_objective *f, const tally_detour *how)
+tally_status tally_net_plan_blockwise(tally_objective *f, const tally_blockwise *how)
 {
     net_graphs *graphs = &((network *)f->inner)->graphs;
 
     graphs->blockwise = *how;
     TALLY_TRY(net_graphs_plan(graphs, blockwise_quantity(graphs)));
-    tally_net_spare(f);
+    tally_net_release_gradient(f);
     return tally_heads_draw(&graphs->heads, how->seed);
 }
 
-tally_status tally_net_detour(tally_objective *f, const tally_real *w, tally_samples s,
-                              tally_real *g, tally_listener l, tally_score *score)
+tally_status tally_net_blockwise_gradient(tally_objective *f, const tally_real *w,
+                                          tally_samples s, tally_real *g,
+                                          tally_listener l, tally_score *score)
 {
     const network *n = f->inner;
 

@@ -19,21 +19,21 @@ struct tally_net {
     size_t count;
     tally_shape samples; /* as the first layer reads them */
     tally_shape
-        planes;    /* a multi-channel image as the source stores it; else count 0 */
-    size_t labels; /* per sample */
+        channels_first; /* a multi-channel image as the source stores it; else count 0 */
+    size_t labels;      /* per sample */
 };
 
 /* The weights and layer outputs of a forward pass.  The caller sets the first three. */
 typedef struct net_weights {
-    bool moves;          /* perturb the output of each layer with weights */
+    bool perturbs;       /* perturb the output of each layer with weights */
     bool prefers_define; /* use callbacks only for layers without `define` */
     tally_node *reads;   /* the input, batch × values; NULL: the slot NET_SAMPLES */
     tally_node **node;   /* owned, as is all below */
     size_t *offset;      /* in the flat vector */
     size_t *layer;       /* the index of the layer that owns it */
     size_t count;
-    tally_node **y;             /* y[0]: the samples; y[i + 1]: the output of layer i */
-    struct net_activity *moved; /* the perturbation of each layer */
+    tally_node **y; /* y[0]: the samples; y[i + 1]: the output of layer i */
+    struct net_activity *perturbed; /* the perturbation of each layer */
 } net_weights;
 
 void tally_net_weights_close(net_weights *w);
@@ -103,7 +103,7 @@ tally_node *tally_loss_apply(tally_graph *g, const tally_loss *l, tally_node *z,
 
 /* Adds `each`, the losses of z against the probabilities `target`, to pass->score.  Its
  * value, 0, must be an output. */
-tally_node *tally_loss_tell(tally_graph *g, tally_node *each, tally_node *z,
-                            tally_node *target);
+tally_node *tally_loss_record(tally_graph *g, tally_node *each, tally_node *z,
+                              tally_node *target);
 
 #endif

@@ -62,7 +62,7 @@ Test(fuse, relu_joins_batch_norm_before_it_joins_max_pool)
     const tally_max_pool_options *fused = pool[0]->options;
 
     cr_assert(pool[0]->x[0] == image);
-    cr_assert(fused->rectifies);
+    cr_assert(fused->has_relu);
     cr_assert(pool[1]->x[0] == relu[1] && tally_node_is(relu[1], &tally_op_norm_relu));
     tally_graph_close(g);
 }

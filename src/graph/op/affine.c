@@ -29,14 +29,15 @@ static void shape(tally_graph *g, tally_node *y)
 }
 
 /* Applies GELU in place.  The derivative may be NULL. */
-static void bend(size_t n, tally_real *y, tally_real *slope)
+static void apply_gelu(size_t n, tally_real *y, tally_real *derivative)
 {
     for (size_t i = 0; i < n; i += TALLY_LANES) {
         tally_lanes z = tally_lanes_load(y + i, n - i);
         tally_normal_cdf p = tally_lanes_normal_cdf(z);
 
         tally_lanes_store(z * p.below, y + i, n - i);
-        if (slope) tally_lanes_store(p.below + z * p.density, slope + i, n - i);
+        if (derivative)
+            tally_lanes_store(p.below + z * p.density, derivative + i, n - i);
     }
 }
 
@@ -44,7 +45,7 @@ static tally_status run(const tally_call *c)
 {
     const tally_affine_options *o = c->options;
     const tally_real *b = c->x[2]->at;
-    tally_affine_room r = tally_affine_cut(c);
+    tally_affine_workspace r = tally_affine_workspace_of(c);
     const void *w = tally_affine_factor(c, c->x[1]->at, c->x[1]->count, r.w);
     size_t out = c->x[1]->shape.size[0], in = c->x[1]->shape.size[1];
     size_t rows = c->y[0]->count / out, most = tally_affine_rows(in, out);
@@ -52,7 +53,7 @@ static tally_status run(const tally_call *c)
     for (size_t first = 0; first < rows; first += most) {
         size_t count = rows - first < most ? rows - first : most;
         tally_real *y = c->y[0]->at + first * out;
-        tally_real *slope = c->y[1]->at ? c->y[1]->at + first * out : NULL;
+        tally_real *derivative = c->y[1]->at ? c->y[1]->at + first * out : NULL;
 
         for (size_t i = 0; i < count; i++) /* start from b, and accumulate into it */
             memcpy(y + i * out, b, out * sizeof *b);
@@ -60,8 +61,8 @@ static tally_status run(const tally_call *c)
             c, TALLY_NT, (tally_product){count, out, in},
             tally_affine_factor(c, c->x[0]->at + first * in, count * in, r.x), w, true,
             y);
-        for (size_t i = 0; o->bends && i < count * out; i += out)
-            bend(out, y + i, slope ? slope + i : NULL);
+        for (size_t i = 0; o->has_gelu && i < count * out; i += out)
+            apply_gelu(out, y + i, derivative ? derivative + i : NULL);
     }
     return TALLY_OK;
 }
@@ -70,7 +71,7 @@ static size_t room(const tally_call *c)
 {
     return c->compute == TALLY_COMPUTE_FLOAT
                ? 0
-               : tally_affine_cut(c).values * sizeof(tally_real);
+               : tally_affine_workspace_of(c).values * sizeof(tally_real);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
@@ -85,7 +86,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
         return;
     }
     tally_node *to =
-        tally_apply(g, &tally_op_affine_back, y->options, o->bends ? 5 : 4, x);
+        tally_apply(g, &tally_op_affine_back, y->options, o->has_gelu ? 5 : 4, x);
     for (size_t i = 0; i < 3; i++)
         dx[i] = to + i;
 }
@@ -96,14 +97,14 @@ static void define(tally_graph *g, const tally_node *y, tally_node **to)
     tally_node *z = tally_add(g, tally_matmul_nt(g, y->x[0], y->x[1]), y->x[2]);
 
     to[0] = z;
-    if (!o->bends) return;
-    tally_node *bent = tally_erf(g, tally_times(g, z, 0.70710678118654752440));
-    tally_node *below = tally_times(g, tally_plus(g, bent, 1), 0.5);
+    if (!o->has_gelu) return;
+    tally_node *erf_z = tally_erf(g, tally_times(g, z, 0.70710678118654752440));
+    tally_node *cdf = tally_times(g, tally_plus(g, erf_z, 1), 0.5);
     tally_node *density = tally_exp(g, tally_times(g, tally_mul(g, z, z), -0.5));
 
     density = tally_times(g, density, 0.39894228040143267794);
-    to[0] = tally_mul(g, z, below);
-    to[1] = tally_add(g, below, tally_mul(g, z, density));
+    to[0] = tally_mul(g, z, cdf);
+    to[1] = tally_add(g, cdf, tally_mul(g, z, density));
 }
 
 const tally_operation tally_op_affine = {

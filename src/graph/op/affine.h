@@ -8,14 +8,14 @@
 #include "kernels/gemm/bf16.h"
 
 typedef struct tally_affine_options {
-    size_t bends; /* 1: GELU follows */
+    size_t has_gelu; /* 1: GELU follows */
 } tally_affine_options;
 
 /* x w^T + b along the last axis.  x: ... × in.  w: out × in.  b: out. */
 static inline tally_node *tally_affine(tally_graph *g, tally_node *x, tally_node *w,
-                                       tally_node *b, bool bends)
+                                       tally_node *b, bool has_gelu)
 {
-    return tally_multiplying(g, &tally_op_affine, &(tally_affine_options){bends}, 3,
+    return tally_multiplying(g, &tally_op_affine, &(tally_affine_options){has_gelu}, 3,
                              (tally_node *[]){x, w, b});
 }
 
@@ -54,13 +54,13 @@ static inline void tally_affine_multiply(const tally_call *c, tally_turn turn,
 }
 
 /* The workspace of a call; each array starts on a cache line. */
-typedef struct tally_affine_room {
+typedef struct tally_affine_workspace {
     tally_real *w, *x, *dz, *factor; /* factor: dz in the input precision */
     size_t values;
-} tally_affine_room;
+} tally_affine_workspace;
 
 /* Before the call has its workspace, or if it needs none, only `values` is set. */
-static inline tally_affine_room tally_affine_cut(const tally_call *c)
+static inline tally_affine_workspace tally_affine_workspace_of(const tally_call *c)
 {
     size_t out = c->x[1]->shape.size[0], in = c->x[1]->shape.size[1];
     size_t rows = tally_affine_rows(in, out), line = 16;
@@ -68,8 +68,8 @@ static inline tally_affine_room tally_affine_cut(const tally_call *c)
     size_t factor = dz + rows * out, values = factor + rows * out;
     tally_real *w = c->room;
 
-    if (!w) return (tally_affine_room){.values = values};
-    return (tally_affine_room){w, w + x, w + dz, w + factor, values};
+    if (!w) return (tally_affine_workspace){.values = values};
+    return (tally_affine_workspace){w, w + x, w + dz, w + factor, values};
 }
 
 #endif

@@ -33,15 +33,15 @@ static void add_row(const tally_real *restrict row, size_t n, tally_real *restri
 }
 
 /* Rows [first, first + count).  w is in the input precision. */
-static void pull_back(const tally_call *c, const tally_affine_room *r, const void *w,
-                      size_t first, size_t count)
+static void backward_block(const tally_call *c, const tally_affine_workspace *r,
+                           const void *w, size_t first, size_t count)
 {
     const tally_affine_options *o = c->options;
     size_t out = c->x[1]->shape.size[0], in = c->x[1]->shape.size[1];
     const tally_real *dz = c->x[3]->at + first * out, *x = c->x[0]->at + first * in;
     tally_real *dx = c->y[0]->at, *dw = c->y[1]->at, *db = c->y[2]->at;
 
-    if (o->bends) {
+    if (o->has_gelu) {
         multiply(dz, c->x[4]->at + first * out, count * out, r->dz);
         dz = r->dz;
     }
@@ -62,19 +62,19 @@ static tally_status run(const tally_call *c)
 {
     size_t out = c->x[1]->shape.size[0], in = c->x[1]->shape.size[1];
     size_t rows = c->x[3]->count / out, most = tally_affine_rows(in, out);
-    tally_affine_room r = tally_affine_cut(c);
+    tally_affine_workspace r = tally_affine_workspace_of(c);
     const void *w = tally_affine_factor(c, c->x[1]->at, c->x[1]->count, r.w);
 
     if (c->y[2]->at) memset(c->y[2]->at, 0, out * sizeof(tally_real));
     if (rows == 0 && c->y[1]->at) memset(c->y[1]->at, 0, out * in * sizeof(tally_real));
     for (size_t first = 0; first < rows; first += most)
-        pull_back(c, &r, w, first, rows - first < most ? rows - first : most);
+        backward_block(c, &r, w, first, rows - first < most ? rows - first : most);
     return TALLY_OK;
 }
 
 static size_t room(const tally_call *c)
 {
-    return tally_affine_cut(c).values * sizeof(tally_real);
+    return tally_affine_workspace_of(c).values * sizeof(tally_real);
 }
 
 static void define(tally_graph *g, const tally_node *dx, tally_node **to)

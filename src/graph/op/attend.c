@@ -85,12 +85,12 @@ static size_t stride_of(const tally_call *c, const tally_heads *h)
 {
     const tally_attend_options *o = c->options;
 
-    return o->capacity ? tally_attend_padded(o->capacity) : h->deep;
+    return o->capacity ? tally_attend_padded(o->capacity) : h->padded_length;
 }
 
 static workspace workspace_of(const tally_call *c, const tally_heads *h)
 {
-    const size_t matrix = h->deep * h->padded;
+    const size_t matrix = h->padded_length * h->padded;
     tally_real *q = c->room, *y = q + 3 * matrix;
 
     return (workspace){.q = q,
@@ -105,7 +105,8 @@ static size_t workspace_bytes(const tally_call *c)
 {
     tally_heads h = tally_heads_of(c);
 
-    return (3 * h.deep * h.padded + TALLY_QUERIES * (stride_of(c, &h) + h.padded)) *
+    return (3 * h.padded_length * h.padded +
+            TALLY_QUERIES * (stride_of(c, &h) + h.padded)) *
            sizeof(tally_real);
 }
 
@@ -134,7 +135,7 @@ static void multiply(tally_product p, const tally_real *a, size_t row_a,
 static void attend(const tally_heads *h, const workspace *r, size_t first,
                    tally_real *y, tally_real *l)
 {
-    const size_t left = h->places - first;
+    const size_t left = h->length - first;
     const size_t count = left < TALLY_QUERIES ? left : TALLY_QUERIES;
     const size_t keys = r->start + first + count, end = tally_attend_padded(keys);
 
@@ -164,10 +165,10 @@ static void append(const tally_call *c, tally_heads h, size_t head, const tally_
     r->start = (size_t)c->x[POSITIONS]->at[0];
     r->k = c->x[CACHE]->at + head * tally_attend_head_cache(c->options, h.width);
     r->v = r->k + h.width * r->stride;
-    for (size_t i = 0; i < h.places; i++)
+    for (size_t i = 0; i < h.length; i++)
         for (size_t d = 0; d < h.width; d++)
             r->k[d * r->stride + r->start + i] = k[i * step + d];
-    h.deep = h.places; /* no padding after the last position */
+    h.padded_length = h.length; /* no padding after the last position */
     tally_head_copy(&h, v, step, 1, r->v + r->start * h.padded);
 }
 
@@ -178,22 +179,22 @@ static tally_status run(const tally_call *c)
     workspace r = workspace_of(c, &h);
     size_t all = h.heads * h.width, step = 3 * all;
 
-    for (size_t row = 0; row < h.rows && h.places > 0; row++)
+    for (size_t row = 0; row < h.rows && h.length > 0; row++)
         for (size_t head = 0; head < h.heads; head++) {
             const tally_real *x =
-                c->x[QKV]->at + row * h.places * step + head * h.width;
-            tally_real *y = c->y[0]->at + row * h.places * all + head * h.width;
+                c->x[QKV]->at + row * h.length * step + head * h.width;
+            tally_real *y = c->y[0]->at + row * h.length * all + head * h.width;
             tally_real *l = c->y[1]->at;
 
-            if (l) l += row * h.places * h.heads + head;
+            if (l) l += row * h.length * h.heads + head;
             tally_head_copy(&h, x, step, (tally_real)(1 / sqrt((double)h.width)), r.q);
             if (o->capacity) {
                 append(c, h, head, x + all, x + 2 * all, &r);
             } else {
-                tally_head_turn(&h, x + all, step, r.k);
+                tally_head_transpose(&h, x + all, step, r.k);
                 tally_head_copy(&h, x + 2 * all, step, 1, r.v);
             }
-            for (size_t i = 0; i < h.places; i += TALLY_QUERIES)
+            for (size_t i = 0; i < h.length; i += TALLY_QUERIES)
                 attend(&h, &r, i, y, l);
         }
     return TALLY_OK;

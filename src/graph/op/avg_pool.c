@@ -19,13 +19,13 @@ static void shape(tally_graph *g, tally_node *y)
     size_t out[] = {tally_sliding_out(s, 0), tally_sliding_out(s, 1), s->channels};
 
     (void)g;
-    y->shape =
-        tally_rows_like(&y->x[0]->shape, 3,
-                        o->turned ? (size_t[]){s->in[0], s->in[1], s->channels} : out);
+    y->shape = tally_rows_like(
+        &y->x[0]->shape, 3,
+        o->transposed ? (size_t[]){s->in[0], s->in[1], s->channels} : out);
 }
 
 /* 1 / n */
-static inline tally_real share_of(const tally_call *c, const tally_place *p)
+static inline tally_real share_of(const tally_call *c, const tally_pool_window *p)
 {
     const tally_avg_pool_options *o = c->options;
     size_t all = o->sliding.size[0] * o->sliding.size[1];
@@ -34,7 +34,8 @@ static inline tally_real share_of(const tally_call *c, const tally_place *p)
     return 1 / (tally_real)(o->inside && seen > 0 ? seen : all);
 }
 
-static inline tally_lanes sum_up(const tally_real *x, const tally_place *p, size_t left)
+static inline tally_lanes sum_up(const tally_real *x, const tally_pool_window *p,
+                                 size_t left)
 {
     tally_lanes sum = {0};
 
@@ -44,7 +45,7 @@ static inline tally_lanes sum_up(const tally_real *x, const tally_place *p, size
     return sum;
 }
 
-TALLY_INLINE void average(const tally_call *c, tally_place p)
+TALLY_INLINE void average(const tally_call *c, tally_pool_window p)
 {
     tally_real share = share_of(c, &p);
 
@@ -53,7 +54,7 @@ TALLY_INLINE void average(const tally_call *c, tally_place p)
                           c->y[0]->at + p.y + i, p.channels - i);
 }
 
-static inline void spread_out(tally_lanes part, const tally_place *p, size_t left,
+static inline void spread_out(tally_lanes part, const tally_pool_window *p, size_t left,
                               tally_real *dx)
 {
     for (size_t k = 0; k < p->count[0]; k++)
@@ -64,7 +65,7 @@ static inline void spread_out(tally_lanes part, const tally_place *p, size_t lef
         }
 }
 
-TALLY_INLINE void hand_back(const tally_call *c, tally_place p)
+TALLY_INLINE void hand_back(const tally_call *c, tally_pool_window p)
 {
     tally_real share = share_of(c, &p);
 
@@ -78,12 +79,12 @@ static tally_status run(const tally_call *c)
     const tally_avg_pool_options *o = c->options;
     size_t rows = c->x[0]->shape.size[0];
 
-    if (!o->turned) {
-        tally_each_place(&o->sliding, rows, c, average);
+    if (!o->transposed) {
+        tally_each_window(&o->sliding, rows, c, average);
         return TALLY_OK;
     }
     memset(c->y[0]->at, 0, c->y[0]->count * sizeof *c->y[0]->at);
-    tally_each_place(&o->sliding, rows, c, hand_back);
+    tally_each_window(&o->sliding, rows, c, hand_back);
     return TALLY_OK;
 }
 
@@ -92,7 +93,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 {
     tally_avg_pool_options o = *(const tally_avg_pool_options *)y->options;
 
-    o.turned = !o.turned;
+    o.transposed = !o.transposed;
     dx[0] = tally_apply(g, &tally_op_avg_pool, &o, 1, dy);
 }
 
@@ -120,7 +121,7 @@ static void define(tally_graph *g, const tally_node *y, tally_node **to)
                                    taps, s->channels});
     tally_node *share = define_share(g, o), *x = y->x[0];
 
-    if (o->turned) {
+    if (o->transposed) {
         tally_shape lone = seen;
 
         lone.size[3] = 1;

@@ -41,7 +41,7 @@ static tally_status find_moments(const tally_call *c, const tally_channels *r)
 
     tally_channels_sum(r, (tally_terms){x, x, NULL, NULL}, n);
     *count = (double)each;
-    TALLY_TRY(tally_channels_share(c, r));
+    TALLY_TRY(tally_channels_allreduce(c, r));
     double all = *count > 0 ? *count : 1;
     for (size_t i = 0; i < r->count; i++) {
         double mean = r->sum[i] / all, v = r->sum[r->count + i] / all - mean * mean;
@@ -60,7 +60,7 @@ static tally_status find_moments(const tally_call *c, const tally_channels *r)
 
 static tally_status run(const tally_call *c)
 {
-    tally_channels r = tally_channels_cut(c);
+    tally_channels r = tally_channels_workspace(c);
 
     TALLY_TRY(find_moments(c, &r));
     if (c->y[0]->at)
@@ -122,5 +122,5 @@ const tally_operation tally_op_batch_norm = {
     .run = run,
     .gradient = gradient,
     .define = define,
-    .room = tally_channels_room,
+    .room = tally_channels_bytes,
 };

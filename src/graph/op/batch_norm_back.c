@@ -58,7 +58,7 @@ static tally_status find_factors(const tally_call *c, const tally_channels *r)
         if (c->y[2]->at) c->y[2]->at[i] = (tally_real)sum[i];
     }
     product[r->count] = 0;
-    TALLY_TRY(tally_channels_share(c, r));
+    TALLY_TRY(tally_channels_allreduce(c, r));
     for (size_t i = 0; i < r->count; i++) {
         double variance = (double)v[i] + o->epsilon;
         double scale = (double)gain[i] / sqrt(variance);
@@ -74,14 +74,14 @@ static tally_status find_factors(const tally_call *c, const tally_channels *r)
 static tally_status run(const tally_call *c)
 {
     const tally_batch_norm_options *o = c->options;
-    tally_channels r = tally_channels_cut(c);
+    tally_channels r = tally_channels_workspace(c);
     const tally_real *kept = c->y[3]->at;
     bool all = o->ending == TALLY_ENDS_ALONE || kept;
 
     TALLY_TRY(find_factors(c, &r));
     if (c->y[0]->at)
-        tally_channels_pull_back(&r, c->x[0]->at, kept ? kept : c->x[5]->at,
-                                 all ? NULL : c->x[6]->at, c->x[0]->count, c->y[0]->at);
+        tally_channels_backward(&r, c->x[0]->at, kept ? kept : c->x[5]->at,
+                                all ? NULL : c->x[6]->at, c->x[0]->count, c->y[0]->at);
     return TALLY_OK;
 }
 
@@ -109,6 +109,6 @@ const tally_operation tally_op_batch_norm_back = {
     .shape = shape,
     .run = run,
     .define = define,
-    .room = tally_channels_room,
+    .room = tally_channels_bytes,
     .over = { TALLY_SIZE(0),                        0,      0, TALLY_SIZE(5)},
 };

@@ -36,13 +36,13 @@ static inline size_t tally_strip_of(const tally_call *c)
     return count < STRIP ? STRIP / count * count : count;
 }
 
-static inline size_t tally_channels_room(const tally_call *c)
+static inline size_t tally_channels_bytes(const tally_call *c)
 {
     return tally_strip_of(c) * (2 * sizeof(double) + 4 * sizeof(tally_real)) +
            sizeof(double);
 }
 
-static inline tally_channels tally_channels_cut(const tally_call *c)
+static inline tally_channels tally_channels_workspace(const tally_call *c)
 {
     tally_channels r = {.count = tally_channels_of(&c->x[0]->shape),
                         .strip = tally_strip_of(c),
@@ -111,8 +111,8 @@ TALLY_INLINE void tally_channels_sum(const tally_channels *r, tally_terms t, siz
 }
 
 /* Allreduces r->sum and the number after it, if the options ask for that. */
-static inline tally_status tally_channels_share(const tally_call *c,
-                                                const tally_channels *r)
+static inline tally_status tally_channels_allreduce(const tally_call *c,
+                                                    const tally_channels *r)
 {
     const tally_batch_norm_options *o = c->options;
 
@@ -150,9 +150,9 @@ static inline void tally_channels_normalise(const tally_channels *r,
 }
 
 /* dy is masked where `passed` is not positive; NULL: no mask. */
-TALLY_INLINE void tally_pull_back_strip(const tally_real *x, const tally_real *dy,
-                                        const tally_real *passed, size_t n,
-                                        tally_real *const by[4], tally_real *dx)
+TALLY_INLINE void tally_backward_strip(const tally_real *x, const tally_real *dy,
+                                       const tally_real *passed, size_t n,
+                                       tally_real *const by[4], tally_real *dx)
 {
     for (size_t i = 0; i < n; i += TALLY_LANES) {
         size_t left = n - i;
@@ -169,19 +169,19 @@ TALLY_INLINE void tally_pull_back_strip(const tally_real *x, const tally_real *d
 }
 
 /* dx <- by[0] dy + by[1] (x - by[3]) + by[2], n values; dx may be x. */
-static inline void tally_channels_pull_back(const tally_channels *r,
-                                            const tally_real *x, const tally_real *dy,
-                                            const tally_real *passed, size_t n,
-                                            tally_real *dx)
+static inline void tally_channels_backward(const tally_channels *r, const tally_real *x,
+                                           const tally_real *dy,
+                                           const tally_real *passed, size_t n,
+                                           tally_real *dx)
 {
     tally_channels_repeat(r);
     for (size_t i = 0; i < n; i += r->strip) {
         size_t strip = n - i < r->strip ? n - i : r->strip;
 
         if (passed)
-            tally_pull_back_strip(x + i, dy + i, passed + i, strip, r->by, dx + i);
+            tally_backward_strip(x + i, dy + i, passed + i, strip, r->by, dx + i);
         else
-            tally_pull_back_strip(x + i, dy + i, NULL, strip, r->by, dx + i);
+            tally_backward_strip(x + i, dy + i, NULL, strip, r->by, dx + i);
     }
 }
 

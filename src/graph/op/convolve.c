@@ -110,11 +110,12 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 /* ---- the definition ---- */
 
 /* A matrix with one row for each position of each image. */
-static tally_node *flatten(tally_graph *g, tally_node *x, size_t places, size_t columns)
+static tally_node *flatten(tally_graph *g, tally_node *x, size_t positions,
+                           size_t columns)
 {
     tally_shape s = tally_rows_like(&x->shape, 1, &columns);
 
-    s.size[0] *= places;
+    s.size[0] *= positions;
     return tally_reshape(g, x, s);
 }
 
@@ -126,16 +127,17 @@ static tally_node *multiply(tally_graph *g, const tally_conv *c, size_t part,
 {
     const tally_sliding *s = &c->x;
     size_t down = tally_sliding_out(s, 0), across = tally_sliding_out(s, 1);
-    size_t taps = s->size[0] * s->size[1], places = down * across;
+    size_t taps = s->size[0] * s->size[1], positions = down * across;
     const tally_shape *rows = &of[part == X ? Y : X]->shape;
     tally_shape matrix = tally_shape_of(2, (size_t[]){c->out, taps * s->channels});
     tally_node *patches = NULL, *w = NULL, *y = NULL;
 
     if (part != X)
-        patches = flatten(g, tally_window_over(g, of[X], s, 0), places, matrix.size[1]);
+        patches =
+            flatten(g, tally_window_over(g, of[X], s, 0), positions, matrix.size[1]);
     if (part != W)
         w = tally_reshape(g, tally_permute(g, of[W], (size_t[]){0, 2, 3, 1}), matrix);
-    if (part != Y) y = flatten(g, of[Y], places, c->out);
+    if (part != Y) y = flatten(g, of[Y], positions, c->out);
     if (part == Y)
         return tally_reshape(g, tally_matmul_nt(g, patches, w), shape_of(c, Y, rows));
     if (part == X) {

@@ -27,12 +27,12 @@ TALLY_INLINE tally_status tally_each(const tally_call *c, double option,
 /* How two operands are broadcast to a result.  A run is the longest contiguous range of
  * the result over which each operand either advances with every value or is
  * constant. */
-typedef struct tally_along {
+typedef struct tally_broadcast {
     size_t run, runs;
     size_t outer; /* axes outside a run */
     size_t size[TALLY_SHAPE_MOST], step[2][TALLY_SHAPE_MOST];
-    bool moves[2];
-} tally_along;
+    bool advances[2];
+} tally_broadcast;
 
 /* Axis i of s, after padding s in front with 1s to `count` axes. */
 static inline size_t tally_size_of(const tally_shape *s, size_t i, size_t count)
@@ -40,27 +40,29 @@ static inline size_t tally_size_of(const tally_shape *s, size_t i, size_t count)
     return i < count - s->count ? 1 : s->size[i - (count - s->count)];
 }
 
-static inline tally_along tally_lay(const tally_shape *whole, const tally_shape *a,
-                                    const tally_shape *b)
+static inline tally_broadcast tally_broadcast_of(const tally_shape *whole,
+                                                 const tally_shape *a,
+                                                 const tally_shape *b)
 {
     const tally_shape *of[2] = {a, b};
-    tally_along l = {.run = 1, .runs = 1};
+    tally_broadcast l = {.run = 1, .runs = 1};
     size_t values[2] = {1, 1}, i = whole->count;
     bool begun = false;
 
     for (; i > 0; i--) {
         size_t size = whole->size[i - 1];
-        bool moves[2];
+        bool advances[2];
 
         for (int k = 0; k < 2; k++)
-            moves[k] = tally_size_of(of[k], i - 1, whole->count) == size;
+            advances[k] = tally_size_of(of[k], i - 1, whole->count) == size;
         if (size == 1) continue;
-        if (begun && (moves[0] != l.moves[0] || moves[1] != l.moves[1])) break;
+        if (begun && (advances[0] != l.advances[0] || advances[1] != l.advances[1]))
+            break;
         begun = true;
         l.run *= size;
         for (int k = 0; k < 2; k++) {
-            l.moves[k] = moves[k];
-            if (moves[k]) values[k] *= size;
+            l.advances[k] = advances[k];
+            if (advances[k]) values[k] *= size;
         }
     }
     l.outer = i;
@@ -70,17 +72,18 @@ static inline tally_along tally_lay(const tally_shape *whole, const tally_shape 
         l.size[i - 1] = size;
         l.runs *= size;
         for (int k = 0; k < 2; k++) {
-            bool moves = size > 1 && tally_size_of(of[k], i - 1, whole->count) == size;
+            bool advances =
+                size > 1 && tally_size_of(of[k], i - 1, whole->count) == size;
 
-            l.step[k][i - 1] = moves ? values[k] : 0;
-            if (moves) values[k] *= size;
+            l.step[k][i - 1] = advances ? values[k] : 0;
+            if (advances) values[k] *= size;
         }
     }
     return l;
 }
 
 /* The offset of run r in operand k. */
-static inline size_t tally_begin(const tally_along *l, int k, size_t r)
+static inline size_t tally_broadcast_offset(const tally_broadcast *l, int k, size_t r)
 {
     size_t at = 0;
 
@@ -92,10 +95,10 @@ static inline size_t tally_begin(const tally_along *l, int k, size_t r)
 }
 
 /* Loads the next lanes of v, or broadcasts *v. */
-static inline tally_lanes tally_load_or_stay(bool moves, const tally_real *v, size_t i,
-                                             size_t n)
+static inline tally_lanes tally_load_or_broadcast(bool advances, const tally_real *v,
+                                                  size_t i, size_t n)
 {
-    return moves ? tally_lanes_load(v + i, n - i) : *v - (tally_lanes){0};
+    return advances ? tally_lanes_load(v + i, n - i) : *v - (tally_lanes){0};
 }
 
 /* y <- f(a, b) for each value, with broadcasting. */
@@ -104,16 +107,16 @@ TALLY_INLINE tally_status tally_each_pair(const tally_call *c,
                                                            tally_lanes b))
 {
     const tally_values *a = c->x[0], *b = c->x[1];
-    tally_along l = tally_lay(&c->y[0]->shape, &a->shape, &b->shape);
+    tally_broadcast l = tally_broadcast_of(&c->y[0]->shape, &a->shape, &b->shape);
     tally_real *y = c->y[0]->at;
 
     for (size_t r = 0; r < l.runs && c->y[0]->count > 0; r++, y += l.run) {
-        const tally_real *u = a->at + tally_begin(&l, 0, r);
-        const tally_real *v = b->at + tally_begin(&l, 1, r);
+        const tally_real *u = a->at + tally_broadcast_offset(&l, 0, r);
+        const tally_real *v = b->at + tally_broadcast_offset(&l, 1, r);
 
         for (size_t i = 0; i < l.run; i += TALLY_LANES)
-            tally_lanes_store(f(tally_load_or_stay(l.moves[0], u, i, l.run),
-                                tally_load_or_stay(l.moves[1], v, i, l.run)),
+            tally_lanes_store(f(tally_load_or_broadcast(l.advances[0], u, i, l.run),
+                                tally_load_or_broadcast(l.advances[1], v, i, l.run)),
                               y + i, l.run - i);
     }
     return TALLY_OK;

@@ -25,7 +25,7 @@ static tally_status run(const tally_call *c)
     size_t rows = table->shape.size[0], width = table->shape.size[1], row;
 
     for (size_t i = 0; i < x->count; i++) {
-        TALLY_TRY(tally_numbered(x->at[i], rows, &row));
+        TALLY_TRY(tally_row_index(x->at[i], rows, &row));
         memcpy(c->y[0]->at + i * width, table->at + row * width,
                width * sizeof *table->at);
     }

@@ -36,12 +36,12 @@ static void shape(tally_graph *g, tally_node *y)
 
 /* mean, v <- the moments of the sample whose sums are in r.  by: as
  * tally_channels_normalise expects. */
-static void find_moments(const tally_call *c, const tally_channels *r, size_t places,
+static void find_moments(const tally_call *c, const tally_channels *r, size_t positions,
                          tally_real *mean, tally_real *v)
 {
     const tally_group_norm_options *o = c->options;
     const size_t each = r->count / o->groups;
-    const double count = (double)(places * each);
+    const double count = (double)(positions * each);
 
     for (size_t k = 0; k < o->groups; k++) {
         double sum = 0, squares = 0;
@@ -69,7 +69,7 @@ static tally_status run(const tally_call *c)
 {
     const tally_group_norm_options *o = c->options;
     const size_t rows = c->x[0]->shape.size[0], n = rows ? c->x[0]->count / rows : 0;
-    const tally_channels r = tally_channels_cut(c);
+    const tally_channels r = tally_channels_workspace(c);
     tally_real *y = c->y[0]->at, *mean = c->y[1]->at, *v = c->y[2]->at;
 
     assert(r.count > 0);
@@ -131,5 +131,5 @@ const tally_operation tally_op_group_norm = {
     .run = run,
     .gradient = gradient,
     .define = define,
-    .room = tally_channels_room,
+    .room = tally_channels_bytes,
 };

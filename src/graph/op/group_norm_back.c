@@ -24,18 +24,18 @@ static void shape(tally_graph *g, tally_node *dx)
 /* The workspace of channels.h, followed by dgain and dbias in double. */
 static size_t room(const tally_call *c)
 {
-    return tally_channels_room(c) + 2 * c->x[1]->count * sizeof(double);
+    return tally_channels_bytes(c) + 2 * c->x[1]->count * sizeof(double);
 }
 
 /* For the sample whose sums of dy and dy x are in r.  by: as tally_channels_backward
  * expects. */
-static void find_factors(const tally_call *c, const tally_channels *r, size_t places,
+static void find_factors(const tally_call *c, const tally_channels *r, size_t positions,
                          size_t row, double *slope)
 {
     const tally_group_norm_options *o = c->options;
     const tally_real *gain = c->x[1]->at, *mean = c->x[2]->at + row * o->groups;
     const size_t each = r->count / o->groups;
-    const double count = (double)(places * each);
+    const double count = (double)(positions * each);
 
     for (size_t k = 0; k < o->groups; k++) {
         double square = 1 / ((double)c->x[3]->at[row * o->groups + k] + o->epsilon);
@@ -61,8 +61,8 @@ static void find_factors(const tally_call *c, const tally_channels *r, size_t pl
 static tally_status run(const tally_call *c)
 {
     const size_t rows = c->x[0]->shape.size[0], n = rows ? c->x[0]->count / rows : 0;
-    const tally_channels r = tally_channels_cut(c);
-    void *behind = (char *)c->room + tally_channels_room(c);
+    const tally_channels r = tally_channels_workspace(c);
+    void *behind = (char *)c->room + tally_channels_bytes(c);
     double *slope = behind;
 
     assert(r.count > 0);
@@ -73,7 +73,7 @@ static tally_status run(const tally_call *c)
         tally_channels_sum(&r, (tally_terms){dy, x, NULL, NULL}, n);
         find_factors(c, &r, n / r.count, i, slope);
         if (c->y[0]->at)
-            tally_channels_pull_back(&r, x, dy, NULL, n, c->y[0]->at + i * n);
+            tally_channels_backward(&r, x, dy, NULL, n, c->y[0]->at + i * n);
     }
     for (size_t k = 0; k < 2; k++)
         for (size_t i = 0; i < r.count && c->y[1 + k]->at; i++)

@@ -17,8 +17,8 @@
 #include <string.h>
 
 typedef struct tally_heads {
-    size_t rows, places, heads, width; /* width: of one head */
-    size_t padded, deep;               /* width and length, padded */
+    size_t rows, length, heads, width; /* width: of one head */
+    size_t padded, padded_length;      /* width and length, padded */
 } tally_heads;
 
 static inline tally_heads tally_heads_of(const tally_call *c)
@@ -41,30 +41,30 @@ static inline tally_heads tally_heads_of(const tally_call *c)
 static inline void tally_head_copy(const tally_heads *h, const tally_real *from,
                                    size_t step, tally_real factor, tally_real *to)
 {
-    for (size_t i = 0; i < h->places; i++)
+    for (size_t i = 0; i < h->length; i++)
         for (size_t k = 0; k < h->padded; k += TALLY_LANES) {
             size_t left = k < h->width ? h->width - k : 0;
 
             tally_lanes_store(factor * tally_lanes_load(from + i * step + k, left),
                               to + i * h->padded + k, TALLY_LANES);
         }
-    memset(to + h->places * h->padded, 0,
-           (h->deep - h->places) * h->padded * sizeof *to);
+    memset(to + h->length * h->padded, 0,
+           (h->padded_length - h->length) * h->padded * sizeof *to);
 }
 
 /* to: width × positions <- the transpose of from, with zeros after the last
  * position. */
-static inline void tally_head_turn(const tally_heads *h, const tally_real *from,
-                                   size_t step, tally_real *to)
+static inline void tally_head_transpose(const tally_heads *h, const tally_real *from,
+                                        size_t step, tally_real *to)
 {
-    for (size_t i = 0; i < h->deep; i += TALLY_LANES)
+    for (size_t i = 0; i < h->padded_length; i += TALLY_LANES)
         for (size_t k = 0; k < h->width; k++) {
             tally_lanes column = {0};
 
             for (size_t r = 0; r < TALLY_LANES; r++)
-                if (i + TALLY_LANES <= h->places || i + r < h->places)
+                if (i + TALLY_LANES <= h->length || i + r < h->length)
                     column[r] = from[(i + r) * step + k];
-            tally_lanes_store(column, to + k * h->deep + i, TALLY_LANES);
+            tally_lanes_store(column, to + k * h->padded_length + i, TALLY_LANES);
         }
 }
 
@@ -75,28 +75,28 @@ typedef struct tally_factor {
 } tally_factor;
 
 /* c <- a b (+ c when add) for one tile that is accumulated in registers. */
-TALLY_INLINE void tally_tile(size_t tall, size_t broad, size_t inner, tally_factor a,
-                             const tally_real *b, size_t row_b, bool add, tally_real *c,
-                             size_t row_c)
+TALLY_INLINE void tally_tile(size_t tile_rows, size_t tile_columns, size_t inner,
+                             tally_factor a, const tally_real *b, size_t row_b,
+                             bool add, tally_real *c, size_t row_c)
 {
     tally_lanes sum[8][4];
 
-    for (size_t i = 0; i < tall; i++)
-        for (size_t k = 0; k < broad; k++)
+    for (size_t i = 0; i < tile_rows; i++)
+        for (size_t k = 0; k < tile_columns; k++)
             sum[i][k] =
                 add ? tally_lanes_load(c + i * row_c + k * TALLY_LANES, TALLY_LANES)
                     : (tally_lanes){0};
     for (size_t t = 0; t < inner; t++, b += row_b, a.at += a.column) {
         tally_lanes right[4];
 
-        for (size_t k = 0; k < broad; k++)
+        for (size_t k = 0; k < tile_columns; k++)
             right[k] = tally_lanes_load(b + k * TALLY_LANES, TALLY_LANES);
-        for (size_t i = 0; i < tall; i++)
-            for (size_t k = 0; k < broad; k++)
+        for (size_t i = 0; i < tile_rows; i++)
+            for (size_t k = 0; k < tile_columns; k++)
                 sum[i][k] += a.at[i * a.row] * right[k];
     }
-    for (size_t i = 0; i < tall; i++)
-        for (size_t k = 0; k < broad; k++)
+    for (size_t i = 0; i < tile_rows; i++)
+        for (size_t k = 0; k < tile_columns; k++)
             tally_lanes_store(sum[i][k], c + i * row_c + k * TALLY_LANES, TALLY_LANES);
 }
 

@@ -19,10 +19,10 @@ static void shape(tally_graph *g, tally_node *dx)
 }
 
 /* h <- s (x - m), u <- gain dy; accumulates dgain and dbias. */
-static void weigh(const tally_real *restrict x, size_t n, tally_moments m,
-                  const tally_real *restrict gain, const tally_real *restrict dy,
-                  tally_real *restrict h, tally_real *restrict u,
-                  tally_real *restrict dgain, tally_real *restrict dbias)
+static void accumulate(const tally_real *restrict x, size_t n, tally_moments m,
+                       const tally_real *restrict gain, const tally_real *restrict dy,
+                       tally_real *restrict h, tally_real *restrict u,
+                       tally_real *restrict dgain, tally_real *restrict dbias)
 {
     for (size_t i = 0; i < n; i++) {
         h[i] = (x[i] - m.mean) * m.scale;
@@ -51,7 +51,7 @@ static tally_status run(const tally_call *c)
         const tally_real *x = c->x[0]->at + i;
         tally_moments m = tally_moments_of(x, n, *epsilon);
 
-        weigh(x, n, m, c->x[1]->at, c->x[2]->at + i, h, u, dgain, dbias);
+        accumulate(x, n, m, c->x[1]->at, c->x[2]->at + i, h, u, dgain, dbias);
         if (c->y[0]->at)
             pull_back(h, u, n, m.scale, tally_sum_across(u, NULL, n) / (tally_real)n,
                       tally_sum_across(u, h, n) / (tally_real)n, c->y[0]->at + i);

@@ -8,7 +8,7 @@
 
 static tally_status run(const tally_call *c)
 {
-    const tally_real beyond = (tally_real) * (const double *)c->options;
+    const tally_real fill = (tally_real) * (const double *)c->options;
     const tally_shape *s = &c->x[0]->shape;
     size_t rows = s->size[s->count - 2], columns = s->size[s->count - 1];
     const tally_real *x = c->x[0]->at;
@@ -19,7 +19,7 @@ static tally_status run(const tally_call *c)
 
         memmove(y, x, kept * sizeof *y);
         for (size_t j = kept; j < columns; j++)
-            y[j] = beyond;
+            y[j] = fill;
     }
     return TALLY_OK;
 }

@@ -12,31 +12,31 @@
 
 #include <math.h>
 
-enum { DRAWS = 64, COINS = 2 * DRAWS };
+enum { DRAWS = 64, DECISIONS = 2 * DRAWS };
 
 /* Writes 32 random bits for each offset from `first` on, which is a multiple of
  * DECISIONS. */
-static void toss(uint64_t key, uint64_t row, size_t first, size_t count,
-                 uint32_t coin[COINS])
+static void draw_bits(uint64_t key, uint64_t row, size_t first, size_t count,
+                      uint32_t bits[DECISIONS])
 {
     uint64_t draw[DRAWS];
     size_t draws = count < DRAWS ? count : DRAWS;
 
     tally_random_run(key, TALLY_FOR_MASKS, row, first / 2, draws, draw);
     for (size_t i = 0; i < draws; i++)
-        coin[i] = (uint32_t)draw[i];
+        bits[i] = (uint32_t)draw[i];
     for (size_t i = 0; i + DRAWS < count; i++)
-        coin[DRAWS + i] = (uint32_t)(draw[i] >> 32);
+        bits[DRAWS + i] = (uint32_t)(draw[i] >> 32);
 }
 
 /* y <- scale x where the random bits are at most `most`, else 0; y may be x. */
-static void choose(const uint32_t *coin, size_t count, uint32_t most, tally_real scale,
+static void choose(const uint32_t *bits, size_t count, uint32_t most, tally_real scale,
                    const tally_real *x, tally_real *y)
 {
-    tally_real by[COINS];
+    tally_real by[DECISIONS];
 
     for (size_t i = 0; i < count; i++)
-        by[i] = coin[i] <= most ? scale : 0;
+        by[i] = bits[i] <= most ? scale : 0;
     for (size_t i = 0; i < count; i += TALLY_LANES) {
         tally_lanes factor = tally_lanes_load(by + i, count - i);
         tally_lanes kept = tally_lanes_load(x + i, count - i) * factor;
@@ -52,17 +52,17 @@ static void mask_row(const tally_mask_options *o, uint64_t key, uint64_t row,
 {
     const uint32_t most = (uint32_t)(ldexp(o->keep, 32) - 1); /* the threshold */
     const tally_real scale = (tally_real)(1 / o->keep);
-    const size_t coins = o->each / o->alike;
-    uint32_t coin[COINS];
+    const size_t decisions = o->each / o->alike;
+    uint32_t bits[DECISIONS];
 
-    for (size_t first = 0; first < coins; first += COINS) {
-        size_t count = coins - first < COINS ? coins - first : COINS;
+    for (size_t first = 0; first < decisions; first += DECISIONS) {
+        size_t count = decisions - first < DECISIONS ? decisions - first : DECISIONS;
 
-        toss(key, row, first, count, coin);
-        if (o->alike == 1) choose(coin, count, most, scale, x + first, y + first);
+        draw_bits(key, row, first, count, bits);
+        if (o->alike == 1) choose(bits, count, most, scale, x + first, y + first);
         for (size_t i = 0; i < count && o->alike > 1; i++)
             for (size_t k = (first + i) * o->alike; k < (first + i + 1) * o->alike; k++)
-                y[k] = coin[i] <= most ? x[k] * scale : 0;
+                y[k] = bits[i] <= most ? x[k] * scale : 0;
     }
 }
 
@@ -73,7 +73,7 @@ static tally_status run(const tally_call *c)
     const uint64_t key = tally_random(p->seed, TALLY_FOR_MASKS, p->step, o->number);
 
     for (size_t i = 0; i < c->x[0]->count / o->each; i++) {
-        uint64_t row = o->together ? 0 : p->rows ? p->rows[i] : i;
+        uint64_t row = o->per_batch ? 0 : p->rows ? p->rows[i] : i;
 
         mask_row(o, key, row, c->x[0]->at + i * o->each, c->y[0]->at + i * o->each);
     }

@@ -11,46 +11,46 @@
 #include "kernels/gemm/bf16.h"
 
 /* Sizes of op(a): rows × inner, and of op(b): inner × columns. */
-static tally_product product_of(tally_turned turned, const tally_shape *a,
+static tally_product product_of(tally_matmul_form form, const tally_shape *a,
                                 const tally_shape *b)
 {
     const size_t *u = a->size + a->count - 2, *v = b->size + b->count - 2;
 
-    if (turned == TALLY_FIRST_TURNED) return (tally_product){u[1], v[1], u[0]};
-    if (turned == TALLY_SECOND_TURNED) return (tally_product){u[0], v[0], u[1]};
+    if (form == TALLY_MATMUL_TN) return (tally_product){u[1], v[1], u[0]};
+    if (form == TALLY_MATMUL_NT) return (tally_product){u[0], v[0], u[1]};
     return (tally_product){u[0], v[1], u[1]};
 }
 
 /* The inner and the batch sizes must match.  The samples may be a batch axis, the rows
  * of an untransposed a, or the inner axis of a^T b. */
-static bool fits(tally_turned turned, const tally_shape *a, const tally_shape *b)
+static bool fits(tally_matmul_form form, const tally_shape *a, const tally_shape *b)
 {
     const size_t *v = b->size + b->count - 2;
-    size_t inner = product_of(turned, a, b).inner;
+    size_t inner = product_of(form, a, b).inner;
 
     if (a->count != b->count || a->count < 2) return false;
-    if (inner != v[turned == TALLY_SECOND_TURNED]) return false;
+    if (inner != v[form == TALLY_MATMUL_NT]) return false;
     for (size_t i = 0; i + 2 < a->count; i++)
         if (a->size[i] != b->size[i]) return false;
-    if (a->count > 2 || turned == TALLY_FIRST_TURNED) return a->set == b->set;
+    if (a->count > 2 || form == TALLY_MATMUL_TN) return a->set == b->set;
     return b->set == 0;
 }
 
 static void shape(tally_graph *g, tally_node *y)
 {
-    const tally_turned *turned = y->options;
+    const tally_matmul_form *form = y->options;
     const tally_shape *a = &y->x[0]->shape, *b = &y->x[1]->shape;
 
-    if (a->count < 2 || b->count < 2 || !fits(*turned, a, b)) {
+    if (a->count < 2 || b->count < 2 || !fits(*form, a, b)) {
         tally_graph_refuse_pair(g, "cannot be multiplied by", a, b);
         return;
     }
-    tally_product p = product_of(*turned, a, b);
+    tally_product p = product_of(*form, a, b);
 
     y->shape = *a;
     y->shape.size[a->count - 2] = p.rows;
     y->shape.size[a->count - 1] = p.columns;
-    if (a->count == 2 && *turned == TALLY_FIRST_TURNED) y->shape.set = 0;
+    if (a->count == 2 && *form == TALLY_MATMUL_TN) y->shape.set = 0;
 }
 
 /* In a bf16 graph a and b hold bfloat16 values: see half.c. */
@@ -61,7 +61,8 @@ static tally_status run_halves(const tally_call *c, tally_product p)
     tally_real *y = c->y[0]->at, *end = y + c->y[0]->count;
 
     for (; y < end; y += p.rows * p.columns) {
-        tally_bf16_gemm(turns[*(const tally_turned *)c->options], p, u, v, false, y);
+        tally_bf16_gemm(turns[*(const tally_matmul_form *)c->options], p, u, v, false,
+                        y);
         u += p.rows * p.inner * tally_bf16_size();
         v += p.inner * p.columns * tally_bf16_size();
     }
@@ -70,17 +71,17 @@ static tally_status run_halves(const tally_call *c, tally_product p)
 
 static tally_status run(const tally_call *c)
 {
-    const tally_turned *turned = c->options;
+    const tally_matmul_form *form = c->options;
     const tally_values *a = c->x[0], *b = c->x[1];
     const tally_real *u = a->at, *v = b->at;
-    tally_product p = product_of(*turned, &a->shape, &b->shape);
+    tally_product p = product_of(*form, &a->shape, &b->shape);
     tally_real *y = c->y[0]->at, *end = y + c->y[0]->count;
 
     if (c->compute == TALLY_COMPUTE_BF16) return run_halves(c, p);
     for (; y < end; y += p.rows * p.columns) {
-        if (*turned == TALLY_PLAIN) tally_gemm_nn(p, u, v, false, y);
-        if (*turned == TALLY_SECOND_TURNED) tally_gemm_nt(p, u, v, false, y);
-        if (*turned == TALLY_FIRST_TURNED) tally_gemm_tn(p, u, v, false, y);
+        if (*form == TALLY_MATMUL_NN) tally_gemm_nn(p, u, v, false, y);
+        if (*form == TALLY_MATMUL_NT) tally_gemm_nt(p, u, v, false, y);
+        if (*form == TALLY_MATMUL_TN) tally_gemm_tn(p, u, v, false, y);
         u += p.rows * p.inner;
         v += p.inner * p.columns;
     }
@@ -90,13 +91,13 @@ static tally_status run(const tally_call *c)
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
                      tally_node **dx)
 {
-    const tally_turned *turned = y->options;
+    const tally_matmul_form *form = y->options;
     tally_node *a = y->x[0], *b = y->x[1];
 
-    if (*turned == TALLY_PLAIN) {
+    if (*form == TALLY_MATMUL_NN) {
         dx[0] = tally_matmul_nt(g, dy[0], b);
         dx[1] = tally_matmul_tn(g, a, dy[0]);
-    } else if (*turned == TALLY_SECOND_TURNED) {
+    } else if (*form == TALLY_MATMUL_NT) {
         dx[0] = tally_matmul(g, dy[0], b);
         dx[1] = tally_matmul_tn(g, dy[0], a);
     } else {
@@ -108,7 +109,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 const tally_operation tally_op_matmul = {
     .about = {.name = "matmul",
               .brief = "batched matrix multiplication",
-              .options_size = sizeof(tally_turned)},
+              .options_size = sizeof(tally_matmul_form)},
     .shape = shape,
     .run = run,
     .gradient = gradient,

@@ -22,7 +22,7 @@ static void shape(tally_graph *g, tally_node *y)
         (size_t[]){tally_sliding_out(s, 0), tally_sliding_out(s, 1), s->channels});
 }
 
-TALLY_INLINE tally_lanes find_largest(const tally_real *x, const tally_place *p,
+TALLY_INLINE tally_lanes find_largest(const tally_real *x, const tally_pool_window *p,
                                       size_t left, tally_lanes most)
 {
 
@@ -36,14 +36,14 @@ TALLY_INLINE tally_lanes find_largest(const tally_real *x, const tally_place *p,
     return most;
 }
 
-TALLY_INLINE void pool(const tally_call *c, tally_place p)
+TALLY_INLINE void pool(const tally_call *c, tally_pool_window p)
 {
     const tally_max_pool_options *o = c->options;
-    tally_real none = o->rectifies ? 0 : -(tally_real)INFINITY;
+    tally_real none = o->has_relu ? 0 : -(tally_real)INFINITY;
     tally_lanes least = none - (tally_lanes){0};
 
     for (size_t i = 0; i < p.channels; i += TALLY_LANES) {
-        size_t left = tally_place_left(&p, i);
+        size_t left = tally_window_channels(&p, i);
 
         tally_lanes_store(find_largest(c->x[0]->at + p.x + i, &p, left, least),
                           c->y[0]->at + p.y + i, left);
@@ -54,7 +54,7 @@ static tally_status run(const tally_call *c)
 {
     const tally_max_pool_options *o = c->options;
 
-    tally_each_place(&o->sliding, c->x[0]->shape.size[0], c, pool);
+    tally_each_window(&o->sliding, c->x[0]->shape.size[0], c, pool);
     return TALLY_OK;
 }
 
@@ -68,7 +68,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 static void define(tally_graph *g, const tally_node *y, tally_node **to)
 {
     const tally_max_pool_options *o = y->options;
-    tally_node *x = o->rectifies ? tally_relu(g, y->x[0]) : y->x[0];
+    tally_node *x = o->has_relu ? tally_relu(g, y->x[0]) : y->x[0];
     tally_node *seen = tally_window_over(g, x, &o->sliding, -(double)INFINITY);
 
     to[0] = tally_reshape(g, tally_top(g, seen, 3), y->shape);

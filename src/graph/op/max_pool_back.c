@@ -13,8 +13,9 @@
 
 /* One block of channels, from x on.  dx is written if windows do not overlap, and
  * accumulated otherwise. */
-TALLY_INLINE void pay(const tally_real *x, const tally_place *p, bool alone,
-                      tally_lanes most, tally_lanes due, size_t left, tally_real *dx)
+TALLY_INLINE void scatter_gradient(const tally_real *x, const tally_pool_window *p,
+                                   bool alone, tally_lanes most, tally_lanes due,
+                                   size_t left, tally_real *dx)
 {
     const tally_lanes none = {0};
 
@@ -31,26 +32,27 @@ TALLY_INLINE void pay(const tally_real *x, const tally_place *p, bool alone,
         }
 }
 
-TALLY_INLINE void hand_back(const tally_call *c, const tally_place *p, bool alone)
+TALLY_INLINE void hand_back(const tally_call *c, const tally_pool_window *p, bool alone)
 {
     const tally_max_pool_options *o = c->options;
 
     for (size_t i = 0; i < p->channels; i += TALLY_LANES) {
-        size_t left = tally_place_left(p, i);
+        size_t left = tally_window_channels(p, i);
         tally_lanes most = tally_lanes_load(c->x[1]->at + p->y + i, left);
         tally_lanes due = tally_lanes_load(c->x[2]->at + p->y + i, left);
 
-        if (o->rectifies) due = tally_lanes_choose(most > 0, due, (tally_lanes){0});
-        pay(c->x[0]->at + p->x + i, p, alone, most, due, left, c->y[0]->at + p->x + i);
+        if (o->has_relu) due = tally_lanes_choose(most > 0, due, (tally_lanes){0});
+        scatter_gradient(c->x[0]->at + p->x + i, p, alone, most, due, left,
+                         c->y[0]->at + p->x + i);
     }
 }
 
-TALLY_INLINE void write_back(const tally_call *c, tally_place p)
+TALLY_INLINE void write_back(const tally_call *c, tally_pool_window p)
 {
     hand_back(c, &p, true);
 }
 
-TALLY_INLINE void add_back(const tally_call *c, tally_place p)
+TALLY_INLINE void add_back(const tally_call *c, tally_pool_window p)
 {
     hand_back(c, &p, false);
 }
@@ -61,10 +63,10 @@ static tally_status run(const tally_call *c)
     size_t rows = c->x[0]->shape.size[0];
 
     if (tally_sliding_tiles(s)) {
-        tally_each_place(s, rows, c, write_back);
+        tally_each_window(s, rows, c, write_back);
     } else {
         memset(c->y[0]->at, 0, c->y[0]->count * sizeof *c->y[0]->at);
-        tally_each_place(s, rows, c, add_back);
+        tally_each_window(s, rows, c, add_back);
     }
     return TALLY_OK;
 }

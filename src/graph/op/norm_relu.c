@@ -48,7 +48,7 @@ TALLY_INLINE void rectify(const tally_real *x, const tally_real *z, size_t n,
 static tally_status run(const tally_call *c)
 {
     const tally_batch_norm_options *o = c->options;
-    tally_channels r = tally_channels_cut(c);
+    tally_channels r = tally_channels_workspace(c);
     const tally_real *x = c->x[X]->at;
     tally_real *y = c->y[0]->at;
     size_t all = c->y[0]->count;
@@ -96,6 +96,6 @@ const tally_operation tally_op_norm_relu = {
     .run = run,
     .gradient = gradient,
     .define = define,
-    .room = tally_channels_room,
+    .room = tally_channels_bytes,
     .over = {TALLY_SIZE(X) | TALLY_SIZE(OTHER)},
 };

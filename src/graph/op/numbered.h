@@ -7,7 +7,7 @@
 #include "graph/op/op.h"
 
 /* Fails for a value that is not a valid index, such as a pixel of an image. */
-static inline tally_status tally_numbered(tally_real x, size_t rows, size_t *row)
+static inline tally_status tally_row_index(tally_real x, size_t rows, size_t *row)
 {
     *row = x >= 0 && x < (tally_real)rows ? (size_t)x : rows;
     if (*row < rows && !((tally_real)*row < x)) return TALLY_OK;

@@ -17,27 +17,27 @@ extern tally_members tally_op_members, tally_op_members_avx2, tally_op_members_a
 /* Operations are compiled for each instruction set, so their shared functions are
  * inline. */
 
-typedef enum tally_turned {
-    TALLY_PLAIN,
-    TALLY_SECOND_TURNED,
-    TALLY_FIRST_TURNED
-} tally_turned;
+typedef enum tally_matmul_form {
+    TALLY_MATMUL_NN,
+    TALLY_MATMUL_NT,
+    TALLY_MATMUL_TN
+} tally_matmul_form;
 
 typedef struct tally_order {
     size_t at[TALLY_SHAPE_MOST];
 } tally_order;
 
 /* The indices [first, first + count) along an axis. */
-typedef struct tally_stretch {
+typedef struct tally_axis_range {
     size_t axis, first, count;
-} tally_stretch;
+} tally_axis_range;
 
 typedef struct tally_mask_options {
-    double keep;     /* the probability of keeping a value */
-    size_t each;     /* values per sample */
-    size_t alike;    /* consecutive values that share one decision */
-    size_t number;   /* of the mask, unique in its graph */
-    size_t together; /* 1: all samples share the mask */
+    double keep;      /* the probability of keeping a value */
+    size_t each;      /* values per sample */
+    size_t alike;     /* consecutive values that share one decision */
+    size_t number;    /* of the mask, unique in its graph */
+    size_t per_batch; /* 1: all samples share the mask */
 } tally_mask_options;
 
 typedef struct tally_rounded_options {
@@ -49,7 +49,7 @@ typedef struct tally_rounded_options {
 
 typedef struct tally_window_options {
     tally_sliding sliding;
-    double beyond; /* the value of the padding */
+    double fill; /* the value of the padding */
 } tally_window_options;
 
 typedef struct tally_convolve_options {
@@ -60,13 +60,13 @@ typedef struct tally_convolve_options {
 
 typedef struct tally_max_pool_options {
     tally_sliding sliding;
-    size_t rectifies; /* 1: a ReLU is fused in front */
+    size_t has_relu; /* 1: a ReLU is fused in front */
 } tally_max_pool_options;
 
 typedef struct tally_avg_pool_options {
     tally_sliding sliding;
-    size_t inside; /* 1: the mean excludes the padding */
-    size_t turned; /* 1: the transpose */
+    size_t inside;     /* 1: the mean excludes the padding */
+    size_t transposed; /* 1: the transpose */
 } tally_avg_pool_options;
 
 /* What is fused after a batch norm. */
@@ -97,9 +97,9 @@ typedef struct tally_rotate_options {
 
 /* Images to batch × windows down × windows across × taps × channels, and back. */
 static inline tally_node *tally_window_over(tally_graph *g, tally_node *x,
-                                            const tally_sliding *s, double beyond)
+                                            const tally_sliding *s, double fill)
 {
-    tally_window_options o = {*s, beyond};
+    tally_window_options o = {*s, fill};
 
     return tally_apply(g, &tally_op_window, &o, 1, &x);
 }

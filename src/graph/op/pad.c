@@ -7,7 +7,7 @@
 
 static void shape(tally_graph *g, tally_node *y)
 {
-    const tally_stretch *part = y->options;
+    const tally_axis_range *part = y->options;
     const tally_shape *x = &y->x[0]->shape;
 
     y->shape = *x;
@@ -23,7 +23,7 @@ static void shape(tally_graph *g, tally_node *y)
 
 static tally_status run(const tally_call *c)
 {
-    const tally_stretch *part = c->options;
+    const tally_axis_range *part = c->options;
     tally_axis a = tally_around(&c->x[0]->shape, part->axis);
     size_t values = a.length * a.inner, whole = part->count * a.inner;
     tally_real *y = c->y[0]->at;
@@ -38,7 +38,7 @@ static tally_status run(const tally_call *c)
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
                      tally_node **dx)
 {
-    const tally_stretch *part = y->options;
+    const tally_axis_range *part = y->options;
 
     dx[0] =
         tally_slice(g, dy[0], part->axis, part->first, y->x[0]->shape.size[part->axis]);
@@ -47,7 +47,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 const tally_operation tally_op_pad = {
     .about = {.name = "pad",
               .brief = "zero padding along one axis",
-              .options_size = sizeof(tally_stretch)},
+              .options_size = sizeof(tally_axis_range)},
     .shape = shape,
     .run = run,
     .gradient = gradient,

@@ -10,14 +10,14 @@
  * strides step[].  Its output starts at offset y.  If it is `loose`, whole registers
  * may be read and written: the memory after its channels exists, and is written
  * later. */
-typedef struct tally_place {
+typedef struct tally_pool_window {
     size_t x, y, channels;
     size_t count[2], step[2];
     bool loose;
-} tally_place;
+} tally_pool_window;
 
 /* How many values to read, and to write, from channel i on. */
-static inline size_t tally_place_left(const tally_place *p, size_t i)
+static inline size_t tally_window_channels(const tally_pool_window *p, size_t i)
 {
     return p->loose ? TALLY_LANES : p->channels - i;
 }
@@ -35,11 +35,12 @@ static inline bool tally_sliding_tiles(const tally_sliding *s)
 /* The fast path for windows that neither overlap nor reach the padding. */
 TALLY_INLINE void tally_each_tile(const tally_sliding *s, size_t rows,
                                   const size_t count[2], const tally_call *context,
-                                  void (*f)(const tally_call *context, tally_place p))
+                                  void (*f)(const tally_call *context,
+                                            tally_pool_window p))
 {
     size_t down = s->in[0] / count[0], across = s->in[1] / count[1];
     size_t line = s->in[1] * s->channels;
-    tally_place p = {
+    tally_pool_window p = {
         .channels = s->channels,
         .count = {count[0], count[1]   },
         .step = {line,     s->channels}
@@ -55,9 +56,10 @@ TALLY_INLINE void tally_each_tile(const tally_sliding *s, size_t rows,
 }
 
 /* Calls f for each window in `rows` channels-last images. */
-TALLY_INLINE void tally_each_place(const tally_sliding *s, size_t rows,
-                                   const tally_call *context,
-                                   void (*f)(const tally_call *context, tally_place p))
+TALLY_INLINE void tally_each_window(const tally_sliding *s, size_t rows,
+                                    const tally_call *context,
+                                    void (*f)(const tally_call *context,
+                                              tally_pool_window p))
 {
     if (tally_sliding_tiles(s)) {
         if (s->size[0] == 2 && s->size[1] == 2) /* constants unroll the loops */
@@ -68,7 +70,7 @@ TALLY_INLINE void tally_each_place(const tally_sliding *s, size_t rows,
     }
     size_t down = tally_sliding_out(s, 0), across = tally_sliding_out(s, 1);
     size_t line = s->in[1] * s->channels, top, left;
-    tally_place p = {
+    tally_pool_window p = {
         .channels = s->channels,
         .step = {s->dilation[0] * line, s->dilation[1] * s->channels}
     };

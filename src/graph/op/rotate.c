@@ -16,8 +16,9 @@
 #include <math.h>
 #include <string.h>
 
-static void turn(const tally_real *x, size_t half, const tally_real *restrict cosine,
-                 const tally_real *restrict sine, tally_real *y)
+static void rotate_head(const tally_real *x, size_t half,
+                        const tally_real *restrict cosine,
+                        const tally_real *restrict sine, tally_real *y)
 {
     for (size_t i = 0; i < half; i++) {
         tally_real a = x[i], b = x[i + half];
@@ -56,7 +57,7 @@ static tally_status run(const tally_call *c)
             if (row == 0 || o->has_offset)
                 find_angles(o, offset + (double)t, cosine, sine);
             for (size_t k = 0; k < o->count; k += o->head)
-                turn(x + k, half, cosine, sine, y + k);
+                rotate_head(x + k, half, cosine, sine, y + k);
             memmove(y + o->count, x + o->count, (width - o->count) * sizeof *y);
         }
     return TALLY_OK;

@@ -28,7 +28,7 @@ static tally_status run(const tally_call *c)
 
     memset(y->at, 0, y->count * sizeof *y->at);
     for (size_t i = 0; i < x->count; i++) {
-        TALLY_TRY(tally_numbered(x->at[i], y->shape.size[0], &row));
+        TALLY_TRY(tally_row_index(x->at[i], y->shape.size[0], &row));
         add(c->x[1]->at + i * width, width, y->at + row * width);
     }
     return TALLY_OK;

@@ -7,7 +7,7 @@
 
 static void shape(tally_graph *g, tally_node *y)
 {
-    const tally_stretch *part = y->options;
+    const tally_axis_range *part = y->options;
     const tally_shape *x = &y->x[0]->shape;
 
     y->shape = *x;
@@ -22,7 +22,7 @@ static void shape(tally_graph *g, tally_node *y)
 
 static tally_status run(const tally_call *c)
 {
-    const tally_stretch *part = c->options;
+    const tally_axis_range *part = c->options;
     tally_axis a = tally_around(&c->x[0]->shape, part->axis);
     const tally_real *x = c->x[0]->at + part->first * a.inner;
     size_t kept = part->count * a.inner;
@@ -35,7 +35,7 @@ static tally_status run(const tally_call *c)
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
                      tally_node **dx)
 {
-    const tally_stretch *part = y->options;
+    const tally_axis_range *part = y->options;
 
     dx[0] =
         tally_pad(g, dy[0], part->axis, part->first, y->x[0]->shape.size[part->axis]);
@@ -44,7 +44,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 const tally_operation tally_op_slice = {
     .about = {.name = "slice",
               .brief = "slice along one axis",
-              .options_size = sizeof(tally_stretch)},
+              .options_size = sizeof(tally_axis_range)},
     .shape = shape,
     .run = run,
     .gradient = gradient,

@@ -18,14 +18,14 @@ static void shape(tally_graph *g, tally_node *y)
 static tally_status run(const tally_call *c)
 {
     const tally_values *x = c->x[0];
-    tally_along l = tally_lay(&c->y[0]->shape, &x->shape, &x->shape);
+    tally_broadcast l = tally_broadcast_of(&c->y[0]->shape, &x->shape, &x->shape);
     tally_real *y = c->y[0]->at;
 
     for (size_t r = 0; r < l.runs && c->y[0]->count > 0; r++, y += l.run) {
-        const tally_real *v = x->at + tally_begin(&l, 0, r);
+        const tally_real *v = x->at + tally_broadcast_offset(&l, 0, r);
 
         for (size_t i = 0; i < l.run; i++)
-            y[i] = l.moves[0] ? v[i] : *v;
+            y[i] = l.advances[0] ? v[i] : *v;
     }
     return TALLY_OK;
 }

@@ -44,15 +44,15 @@ static void add_values(const tally_real *restrict x, size_t n, double *restrict 
 static tally_status run(const tally_call *c)
 {
     const tally_values *whole = c->x[0], *y = c->y[0];
-    tally_along l = tally_lay(&whole->shape, &y->shape, &y->shape);
+    tally_broadcast l = tally_broadcast_of(&whole->shape, &y->shape, &y->shape);
     const tally_real *x = whole->at;
     double *sums = c->room;
 
     memset(sums, 0, y->count * sizeof *sums);
     for (size_t r = 0; r < l.runs && whole->count > 0; r++, x += l.run) {
-        double *to = sums + tally_begin(&l, 0, r);
+        double *to = sums + tally_broadcast_offset(&l, 0, r);
 
-        if (l.moves[0])
+        if (l.advances[0])
             add_values(x, l.run, to);
         else
             *to += sum_of(x, l.run);

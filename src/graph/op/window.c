@@ -25,8 +25,8 @@ static tally_status run(const tally_call *c)
     const tally_shape *y = &c->y[0]->shape;
 
     tally_im2col(&o->sliding, (tally_span){0, y->size[0] * y->size[1]},
-                 (tally_span){0, o->sliding.channels}, (tally_real)o->beyond,
-                 c->x[0]->at, c->y[0]->at);
+                 (tally_span){0, o->sliding.channels}, (tally_real)o->fill, c->x[0]->at,
+                 c->y[0]->at);
     return TALLY_OK;
 }
 

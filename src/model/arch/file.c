@@ -55,7 +55,8 @@ static tally_status open_branch(open_branches *open, tally_net *net, size_t line
 }
 
 /* Handles "shortcut" or "end". */
-static tally_status go_on(open_branches *open, tally_net *net, const char *word)
+static tally_status continue_branch(open_branches *open, tally_net *net,
+                                    const char *word)
 {
     tally_branch *b = open->count > 0 ? &open->at[open->count - 1] : NULL;
 
@@ -63,7 +64,7 @@ static tally_status go_on(open_branches *open, tally_net *net, const char *word)
     if (strcmp(word, "shortcut") == 0) {
         if (b->main[0])
             return TALLY_FAIL(FORMAT, "a residual block can have only one shortcut");
-        return tally_branch_turn(b, net);
+        return tally_branch_shortcut(b, net);
     }
     open->count--;
     return tally_branch_close(b, net);
@@ -77,7 +78,7 @@ static tally_status add_line(open_branches *open, tally_net *net, const tally_li
 
     if (strcmp(l->spec, "residual") == 0) return open_branch(open, net, l->number);
     if (strcmp(l->spec, "shortcut") == 0 || strcmp(l->spec, "end") == 0)
-        return go_on(open, net, l->spec);
+        return continue_branch(open, net, l->spec);
     snprintf(spec, sizeof spec, "dense:out=%zu", classes);
     return tally_net_add(net, last && strcmp(l->spec, "dense") == 0 ? spec : l->spec);
 }
@@ -117,7 +118,7 @@ static tally_status split(const char *text, char **bytes, size_t *n)
 }
 
 /* *name <- the file name for errors.  lines must be closed, also after a failure. */
-static tally_status read_net(const file *o, tally_lines *lines, const char **name)
+static tally_status read_lines(const file *o, tally_lines *lines, const char **name)
 {
     char *bytes = NULL;
     size_t n = 0;
@@ -144,7 +145,7 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
     tally_lines lines;
 
     (void)features;
-    tally_status status = read_net(chosen, &lines, &name);
+    tally_status status = read_lines(chosen, &lines, &name);
     if (!status) status = add_lines(name, &lines, net, classes);
     tally_lines_close(&lines);
     return status;
@@ -183,7 +184,7 @@ static tally_status hold(void *chosen)
     tally_lines lines;
 
     if (!o->path) return TALLY_OK;
-    tally_status status = read_net(o, &lines, &name);
+    tally_status status = read_lines(o, &lines, &name);
     if (!status) status = join(&lines, name, &text);
     tally_lines_close(&lines);
     TALLY_TRY(status);

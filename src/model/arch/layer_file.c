@@ -85,25 +85,25 @@ static void write_spec(const char *p, const char *end, char *spec)
     *to = '\0';
 }
 
-static tally_status add_line(tally_lines *l, size_t *room, size_t number,
+static tally_status add_line(tally_lines *l, size_t *capacity, size_t number,
                              const char *spec)
 {
-    if (l->count == *room) {
-        size_t more = 2 * *room + 32;
+    if (l->count == *capacity) {
+        size_t more = 2 * *capacity + 32;
         tally_line *grown = realloc(l->at, more * sizeof *grown);
 
         if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu layers", more);
         l->at = grown;
-        *room = more;
+        *capacity = more;
     }
     l->at[l->count++] = (tally_line){number, spec};
     return TALLY_OK;
 }
 
 /* Each spec overwrites its line, which is never shorter. */
-static tally_status cut(tally_lines *l, char *end)
+static tally_status split_lines(tally_lines *l, char *end)
 {
-    size_t number = 1, room = 0;
+    size_t number = 1, capacity = 0;
 
     for (char *p = l->text, *next; p < end; p = next, number++) {
         char *stop = p + strcspn(p, "\r\n");
@@ -111,7 +111,7 @@ static tally_status cut(tally_lines *l, char *end)
 
         next = stop + (stop[0] == '\r' && stop[1] == '\n' ? 2 : 1);
         write_spec(p, comment ? comment : stop, p);
-        if (*p) TALLY_TRY(add_line(l, &room, number, p));
+        if (*p) TALLY_TRY(add_line(l, &capacity, number, p));
     }
     return TALLY_OK;
 }
@@ -126,7 +126,7 @@ tally_status tally_lines_read(tally_lines *l, const char *name, const uint8_t *b
     l->text[length] = '\0';
     if (strlen(l->text) < length)
         return TALLY_FAIL(FORMAT, "%s is not a text file: it contains NUL bytes", name);
-    TALLY_TRY(cut(l, l->text + length));
+    TALLY_TRY(split_lines(l, l->text + length));
     if (l->count == 0)
         return TALLY_FAIL(FORMAT, "%s contains no layer; expected one layer per line",
                           name);

@@ -47,7 +47,7 @@ static tally_status add_conv(const resnet *o, tally_net *net, size_t out, size_t
 }
 
 /* number: of the block, from 1. */
-static tally_status add_chance(const resnet *o, tally_net *net, size_t number)
+static tally_status add_stochastic_depth(const resnet *o, tally_net *net, size_t number)
 {
     const uint64_t blocks = o->depth / 6 * 3;
     double part = (double)number / (double)blocks;
@@ -69,9 +69,9 @@ static tally_status add_block(const resnet *o, tally_net *net, size_t out,
     TALLY_TRY(add_conv(o, net, out, 3, stride));
     TALLY_TRY(tally_net_add(net, "relu"));
     TALLY_TRY(add_conv(o, net, out, 3, 1));
-    TALLY_TRY(add_chance(o, net, number));
+    TALLY_TRY(add_stochastic_depth(o, net, number));
     if (stride > 1) {
-        TALLY_TRY(tally_branch_turn(&around, net));
+        TALLY_TRY(tally_branch_shortcut(&around, net));
         TALLY_TRY(add_conv(o, net, out, 1, stride));
     }
     TALLY_TRY(tally_branch_close(&around, net));

@@ -72,9 +72,9 @@ static tally_status init(const tally_layer *l, uint64_t seed, tally_real *w)
 /* Four projections, and the causal half of two multiplications over all positions. */
 static double flops(const tally_layer *l, size_t batch)
 {
-    double width = (double)l->from.size[2], places = (double)l->from.size[1];
+    double width = (double)l->from.size[2], length = (double)l->from.size[1];
 
-    return 6 * (double)batch * (double)l->in * (4 * width + places);
+    return 6 * (double)batch * (double)l->in * (4 * width + length);
 }
 
 static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *const *x,

@@ -25,7 +25,7 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static tally_sizes whole_picture(const tally_layer *l)
+static tally_sizes whole_image(const tally_layer *l)
 {
     return (tally_sizes){
         2, {l->from.size[1], l->from.size[2]}
@@ -38,7 +38,7 @@ static tally_status find_window(const tally_layer *l, tally_sliding *s)
     tally_sizes size = o->size;
 
     for (size_t i = 0; i < size.count; i++)
-        if (size.at[i] == 0) size = whole_picture(l);
+        if (size.at[i] == 0) size = whole_image(l);
     const tally_sizes *stride = o->stride.count > 0 ? &o->stride : &size;
     TALLY_TRY(
         tally_layer_slide(l, (tally_sliding_sizes){&size, stride, &o->pad, NULL}, s));

@@ -55,8 +55,8 @@ static tally_node *train(const batch_norm *o, tally_graph *g, tally_node *x,
     tally_node *unbiased =
         tally_mul(g, y + 2, tally_plus(g, tally_div(g, more, of), 1));
 
-    tally_norm_move(g, w[MEAN], y + 1, o->momentum, count);
-    tally_norm_move(g, w[VARIANCE], unbiased, o->momentum, count);
+    tally_norm_update(g, w[MEAN], y + 1, o->momentum, count);
+    tally_norm_update(g, w[VARIANCE], unbiased, o->momentum, count);
     return y;
 }
 

@@ -95,8 +95,8 @@ static tally_node *train(const tally_layer *l, tally_graph *g, tally_node *x,
     tally_node *d = bound(g, tally_div(g, tally_sub(g, mean, w[MEAN]), w[DEVIATION]),
                           tally_times(g, d_most, -1), d_most);
 
-    tally_norm_move(g, w[MEAN], mean, o->momentum, count);
-    tally_norm_move(g, w[DEVIATION], s, o->momentum, count);
+    tally_norm_update(g, w[MEAN], mean, o->momentum, count);
+    tally_norm_update(g, w[DEVIATION], s, o->momentum, count);
     tally_update(g, w[BATCHES], tally_plus(g, w[BATCHES], 1));
     return tally_add(g, tally_mul(g, y, tally_mul(g, r, w[GAIN])),
                      tally_add(g, tally_mul(g, d, w[GAIN]), w[BIAS]));

@@ -46,7 +46,7 @@ static tally_status shape(tally_layer *l, tally_layout *layout)
 static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *const *x,
                           tally_node *const *w)
 {
-    tally_max_pool_options o = {.rectifies = 0};
+    tally_max_pool_options o = {.has_relu = 0};
 
     (void)w;
     find_window(l, &o.sliding); /* shape has checked it */

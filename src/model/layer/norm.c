@@ -28,8 +28,8 @@ tally_status tally_norm_init(const tally_layer *l, uint64_t seed, tally_real *w)
     return TALLY_OK;
 }
 
-void tally_norm_move(tally_graph *g, tally_node *old, tally_node *next, double share,
-                     tally_node *count)
+void tally_norm_update(tally_graph *g, tally_node *old, tally_node *next, double share,
+                       tally_node *count)
 {
     tally_node *part = tally_times(g, tally_positive(g, count), share);
 

@@ -15,7 +15,7 @@ tally_status tally_norm_init(const tally_layer *l, uint64_t seed, tally_real *w)
 
 /* Updates a running statistic to old + share (next - old), unless the batch is
  * empty. */
-void tally_norm_move(tally_graph *g, tally_node *old, tally_node *next, double share,
-                     tally_node *count);
+void tally_norm_update(tally_graph *g, tally_node *old, tally_node *next, double share,
+                       tally_node *count);
 
 #endif

@@ -3,7 +3,7 @@
 
 #include "optim/estimator/blocks.h"
 
-tally_status estimator_blocks_open(tally_estimator *e, const tally_detour *how)
+tally_status estimator_blocks_open(tally_estimator *e, const tally_blockwise *how)
 {
     if (!tally_is_net(e->of))
         return TALLY_FAIL(
@@ -18,12 +18,12 @@ tally_status estimator_blocks_open(tally_estimator *e, const tally_detour *how)
             "which couples the samples of a batch: choose a model without "
             "it, or estimator local",
             e->ops->about.name, e->of->kept.tensors[0].name);
-    return tally_net_plan_detour(e->of, how);
+    return tally_net_plan_blockwise(e->of, how);
 }
 
 tally_status estimator_blocks_gradient(tally_estimator *e, const tally_real *at,
                                        tally_samples s, tally_real *g, tally_listener l,
                                        tally_score *score)
 {
-    return tally_net_detour(e->of, at, s, g, l, score);
+    return tally_net_blockwise_gradient(e->of, at, s, g, l, score);
 }

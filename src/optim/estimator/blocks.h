@@ -9,7 +9,7 @@
 #include "model/forward_gradient.h"
 
 /* Returns TALLY_UNSUPPORTED if e->of is not a network. */
-tally_status estimator_blocks_open(tally_estimator *e, const tally_detour *how);
+tally_status estimator_blocks_open(tally_estimator *e, const tally_blockwise *how);
 
 /* The gradient callback for such an estimator. */
 tally_status estimator_blocks_gradient(tally_estimator *e, const tally_real *at,

@@ -46,11 +46,11 @@ static const tally_option options[] = {
 static tally_status open(tally_estimator *e)
 {
     const forward *o = e->options;
-    tally_detour how = {.losses = o->of == ACTIVITY ? (tally_losses)o->losses
-                                                    : TALLY_LOSSES_BLOCK,
-                        .groups = (size_t)o->groups,
-                        .forward = o->of == ACTIVITY,
-                        .seed = e->seed};
+    tally_blockwise how = {.losses = o->of == ACTIVITY ? (tally_losses)o->losses
+                                                       : TALLY_LOSSES_BLOCK,
+                           .groups = (size_t)o->groups,
+                           .forward = o->of == ACTIVITY,
+                           .seed = e->seed};
     estimator_directions *d = e->inner = calloc(1, sizeof *d);
 
     if (!d) return TALLY_FAIL(MEMORY, "no memory for estimator forward");

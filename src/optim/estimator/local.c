@@ -31,9 +31,9 @@ static tally_status open(tally_estimator *e)
     const local *o = e->options;
 
     return estimator_blocks_open(
-        e, &(tally_detour){.losses = TALLY_LOSSES_BLOCK + (tally_losses)o->loss,
-                           .groups = (size_t)o->groups,
-                           .seed = e->seed});
+        e, &(tally_blockwise){.losses = TALLY_LOSSES_BLOCK + (tally_losses)o->loss,
+                              .groups = (size_t)o->groups,
+                              .seed = e->seed});
 }
 
 static const char declaration[] = "rate=0.01\n"

@@ -41,7 +41,7 @@ static bool pool(onnx_translator *t, tally_node *n, const char *type, onnx_value
 bool onnx_write_max_pool(onnx_translator *t, tally_node *n)
 {
     const tally_max_pool_options *o = n->options;
-    tally_node *x = o->rectifies ? tally_relu(t->g, n->x[0]) : n->x[0];
+    tally_node *x = o->has_relu ? tally_relu(t->g, n->x[0]) : n->x[0];
 
     return pool(t, n, "MaxPool", onnx_get(t, x, ONNX_NCHW), &o->sliding);
 }
@@ -54,7 +54,7 @@ bool onnx_write_avg_pool(onnx_translator *t, tally_node *n)
     tally_sliding s = o->sliding;
     const int64_t down = (int64_t)s.pad[0], right = (int64_t)s.pad[1];
 
-    if (o->turned) return false;
+    if (o->transposed) return false;
     onnx_value x = onnx_get(t, n->x[0], ONNX_NCHW);
     if (!o->inside && (down || right)) {
         const int64_t zeros[] = {0, 0, down, right, 0, 0, down, right};

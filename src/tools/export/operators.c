@@ -75,16 +75,16 @@ bool onnx_write_positive(onnx_translator *t, tally_node *n)
 
 onnx_value onnx_gemm_of(onnx_translator *t, const tally_node *matmul, tally_node *b)
 {
-    const tally_turned turned = *(const tally_turned *)matmul->options;
+    const tally_matmul_form turned = *(const tally_matmul_form *)matmul->options;
     const onnx_attribute transposed[] = {
-        onnx_int(turned == TALLY_FIRST_TURNED ? "transA" : "transB", 1), {0}};
+        onnx_int(turned == TALLY_MATMUL_TN ? "transA" : "transB", 1), {0}};
     onnx_value x[3];
 
     x[0] = onnx_get(t, matmul->x[0], ONNX_PLAIN);
     x[1] = onnx_get(t, matmul->x[1], ONNX_PLAIN);
     if (b) x[2] = onnx_get(t, b, ONNX_PLAIN);
     return onnx_apply(t->out, "Gemm", b ? 3 : 2, x,
-                      turned == TALLY_PLAIN ? NULL : transposed);
+                      turned == TALLY_MATMUL_NN ? NULL : transposed);
 }
 
 /* x with its last two axes swapped, if it is to be. */
@@ -100,12 +100,12 @@ static onnx_value get_factor(onnx_translator *t, tally_node *x, bool transposed)
 
 bool onnx_write_matmul(onnx_translator *t, tally_node *n)
 {
-    const tally_turned turned = *(const tally_turned *)n->options;
+    const tally_matmul_form turned = *(const tally_matmul_form *)n->options;
 
     if (n->shape.count == 2)
         return onnx_set(t, n, onnx_gemm_of(t, n, NULL), ONNX_PLAIN);
-    const onnx_value a = get_factor(t, n->x[0], turned == TALLY_FIRST_TURNED);
-    const onnx_value b = get_factor(t, n->x[1], turned == TALLY_SECOND_TURNED);
+    const onnx_value a = get_factor(t, n->x[0], turned == TALLY_MATMUL_TN);
+    const onnx_value b = get_factor(t, n->x[1], turned == TALLY_MATMUL_NT);
     return onnx_set(t, n, onnx_binary(t->out, "MatMul", a, b), ONNX_PLAIN);
 }
 
@@ -185,7 +185,7 @@ bool onnx_write_permute(onnx_translator *t, tally_node *n)
 
 bool onnx_write_slice(onnx_translator *t, tally_node *n)
 {
-    const tally_stretch *part = n->options;
+    const tally_axis_range *part = n->options;
     const onnx_value x = onnx_get(t, n->x[0], ONNX_PLAIN);
 
     return onnx_set(t, n, onnx_slice(t->out, x, part->axis, part->first, part->count),
@@ -194,7 +194,7 @@ bool onnx_write_slice(onnx_translator *t, tally_node *n)
 
 bool onnx_write_pad(onnx_translator *t, tally_node *n)
 {
-    const tally_stretch *part = n->options;
+    const tally_axis_range *part = n->options;
     const tally_shape *from = &n->x[0]->shape;
     const onnx_value x = onnx_get(t, n->x[0], ONNX_PLAIN);
     int64_t zeros[2 * TALLY_SHAPE_MOST] = {0}; /* before each axis, then after each */

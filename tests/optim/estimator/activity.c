@@ -23,8 +23,8 @@ static tally_node *dense(tally_graph *g, net_activity *a, tally_node *x,
 {
     tally_node *y = tally_add(g, tally_matmul_nt(g, x, w[0]), w[1]);
 
-    return tally_activity_move(g, a, y,
-                               tally_input(g, slot, 0, tally_rows_of(1, &out)));
+    return tally_activity_perturb(g, a, y,
+                                  tally_input(g, slot, 0, tally_rows_of(1, &out)));
 }
 
 static void build(tally_graph *g, const tally_loss *loss)
@@ -42,7 +42,7 @@ static void build(tally_graph *g, const tally_loss *loss)
     tally_node *each =
         tally_loss_rows(g, loss, x, tally_one_hot(g, tally_classes_each(g, 1), 3));
     tally_node *derivative =
-        tally_mul(g, tally_weight(g), tally_activity_slope(g, each, 2, a));
+        tally_mul(g, tally_weight(g), tally_activity_derivative(g, each, 2, a));
 
     for (size_t i = 0; i < 2; i++)
         tally_activity_gradient(g, &a[i], derivative, 2, w + 2 * i, dw + 2 * i);

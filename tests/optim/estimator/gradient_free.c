@@ -315,7 +315,7 @@ Test(gradient_free, a_forward_pass_takes_less_memory_than_a_backward_one)
     tally_real *w = tally_allocate(2 * f.layout.length, sizeof *w);
     size_t before = taken();
 
-    tally_net_spare(&f);
+    tally_net_release_gradient(&f);
     size_t backward = before - taken();
 
     before = taken();

@@ -28,7 +28,7 @@ static tally_node *lose(bilevel_problem *p, tally_graph *g, tally_node *z,
 {
     tally_node *each = tally_loss_rows(g, &p->net.loss, z, target);
 
-    tally_output(g, tally_loss_tell(g, each, z, target), TOLD, 0);
+    tally_output(g, tally_loss_record(g, each, z, target), TOLD, 0);
     return each;
 }
 

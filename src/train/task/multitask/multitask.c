@@ -75,7 +75,7 @@ static tally_node *lose(several *m, tally_graph *g, tally_node *z)
     apart.size[0] = m->count;
     z = tally_reshape(g, z, apart);
     tally_node *each = tally_loss_rows(g, &m->net.loss, z, target);
-    tally_output(g, tally_loss_tell(g, each, z, target), TOLD, 0);
+    tally_output(g, tally_loss_record(g, each, z, target), TOLD, 0);
     return tally_reshape(g, each, tally_rows_of(1, &m->count));
 }
 
