@@ -5,7 +5,7 @@ import dataclasses
 import os
 from typing import Any, Callable
 
-TEXT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../docs/results.md")
+TEXT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../LICENSE")
 with open(TEXT, encoding="utf-8") as text:
     CHARACTERS = len(set(text.read()))
 
@@ -75,7 +75,7 @@ def resnet(depth: int) -> Callable[[Any], Any]:
 
 
 def gpt(places: int, layers: int = 4, heads: int = 4, width: int = 128) -> Callable[[Any], Any]:
-    """GPT-2 as minGPT and nanoGPT write it, for a PyTorch without attention of its own."""
+    """GPT-2 as minGPT and nanoGPT write it, with PyTorch 2's fused attention where there is one."""
     def build(torch: Any) -> Any:
         nn = torch.nn
         module: Any = nn.Module
@@ -89,8 +89,11 @@ def gpt(places: int, layers: int = 4, heads: int = 4, width: int = 128) -> Calla
             def forward(self, x: Any) -> Any:
                 parts = self.into(x).split(width, 2)
                 q, k, v = (p.view(*x.shape[:2], heads, -1).transpose(1, 2) for p in parts)
-                scores = (q @ k.transpose(-2, -1)) * (width // heads) ** -0.5
-                taken = scores.masked_fill(hidden, float("-inf")).softmax(-1) @ v
+                if hasattr(nn.functional, "scaled_dot_product_attention"):
+                    taken = nn.functional.scaled_dot_product_attention(q, k, v, is_causal=True)
+                else:
+                    scores = (q @ k.transpose(-2, -1)) * (width // heads) ** -0.5
+                    taken = scores.masked_fill(hidden, float("-inf")).softmax(-1) @ v
                 return self.out(taken.transpose(1, 2).reshape(x.shape))
 
         class Block(module):
