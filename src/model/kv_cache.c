@@ -20,7 +20,7 @@ enum { POSITIONS = NET_SLOTS, CACHE }; /* input slots */
  * the logits of a large vocabulary stay small. */
 enum { CHUNK = 32 };
 
-struct tally_token_reader {
+struct tally_kv_cache {
     const tally_objective *f;
     size_t length;      /* the context length */
     size_t filled;      /* positions in the cache */
@@ -50,7 +50,7 @@ static void add_nodes(tally_incremental *d, const tally_net *net)
     tally_net_weights_close(&w);
 }
 
-static tally_status open_cache(tally_token_reader *c)
+static tally_status open_cache(tally_kv_cache *c)
 {
     size_t count;
     const tally_layer *layers = tally_net_layers(c->f, &count);
@@ -76,8 +76,7 @@ static tally_status open_cache(tally_token_reader *c)
     return TALLY_OK;
 }
 
-tally_status tally_token_reader_open(tally_token_reader **cache,
-                                     const tally_objective *f)
+tally_status tally_kv_cache_open(tally_kv_cache **cache, const tally_objective *f)
 {
     *cache = calloc(1, sizeof **cache);
     if (!*cache) return TALLY_FAIL(MEMORY, "no memory for a KV cache");
@@ -85,13 +84,13 @@ tally_status tally_token_reader_open(tally_token_reader **cache,
     tally_status status = open_cache(*cache);
 
     if (!status) return TALLY_OK;
-    tally_token_reader_close(*cache);
+    tally_kv_cache_close(*cache);
     *cache = NULL;
     return status;
 }
 
 /* Appends at most CHUNK tokens to the cache, and leaves their logits in c->logits. */
-static tally_status run_chunk(tally_token_reader *c, const tally_real *w,
+static tally_status run_chunk(tally_kv_cache *c, const tally_real *w,
                               const uint32_t *tokens, size_t count)
 {
     tally_real x[CHUNK], positions[CHUNK];
@@ -112,7 +111,7 @@ static tally_status run_chunk(tally_token_reader *c, const tally_real *w,
     return TALLY_OK;
 }
 
-tally_status tally_kv_cache_decode(tally_token_reader *cache, const tally_real *w,
+tally_status tally_kv_cache_decode(tally_kv_cache *cache, const tally_real *w,
                                    size_t position, const uint32_t *tokens,
                                    size_t count, tally_real *logits)
 {
@@ -133,14 +132,7 @@ tally_status tally_kv_cache_decode(tally_token_reader *cache, const tally_real *
     return TALLY_OK;
 }
 
-tally_status tally_token_reader_read(tally_token_reader *cache, const tally_real *w,
-                                     size_t position, uint32_t token,
-                                     tally_real *logits)
-{
-    return tally_kv_cache_decode(cache, w, position, &token, 1, logits);
-}
-
-void tally_token_reader_close(tally_token_reader *cache)
+void tally_kv_cache_close(tally_kv_cache *cache)
 {
     if (!cache) return;
     tally_graph_plan_close(cache->plan);

@@ -5,26 +5,20 @@
 
 #include "tally/model.h"
 
-typedef struct tally_token_reader tally_token_reader;
+typedef struct tally_kv_cache tally_kv_cache;
 
 /* Opens an empty cache for the network f, which is borrowed until the cache is closed.
  * Returns TALLY_UNSUPPORTED if f combines positions other than by causal attention. */
-tally_status tally_token_reader_open(tally_token_reader **cache,
-                                     const tally_objective *f);
+tally_status tally_kv_cache_open(tally_kv_cache **cache, const tally_objective *f);
 
 /* Runs the model on count >= 1 tokens at the positions from `position` on, and writes the
  * logits that follow the last one: f->source->classes values.  All earlier positions must
  * be in the cache; later ones are dropped from it.  Matrix multiplications are in
  * tally_real, whatever the precision of f. */
-tally_status tally_kv_cache_decode(tally_token_reader *cache, const tally_real *w,
+tally_status tally_kv_cache_decode(tally_kv_cache *cache, const tally_real *w,
                                    size_t position, const uint32_t *tokens,
                                    size_t count, tally_real *logits);
 
-/* The same for one token. */
-tally_status tally_token_reader_read(tally_token_reader *cache, const tally_real *w,
-                                     size_t position, uint32_t token,
-                                     tally_real *logits);
-
-void tally_token_reader_close(tally_token_reader *cache);
+void tally_kv_cache_close(tally_kv_cache *cache);
 
 #endif

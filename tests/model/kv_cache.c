@@ -63,20 +63,20 @@ static void expect_same(const char *spec)
     static const size_t steps[] = {1, 5, 35, LENGTH};
     tally_real whole[LENGTH * VOCABULARY], logits[VOCABULARY];
     language_model m;
-    tally_token_reader *cache;
+    tally_kv_cache *cache;
 
     open_model(&m, spec);
     tally_real *w = random_reals(3, m.f.layout.length);
 
     run_whole(&m, w, whole);
-    expect_ok(tally_token_reader_open(&cache, &m.f));
+    expect_ok(tally_kv_cache_open(&cache, &m.f));
     for (size_t k = 0; k < sizeof steps / sizeof *steps; k++)
         for (size_t i = 0, n = steps[k]; i < LENGTH; i += n) {
             expect_ok(tally_kv_cache_decode(cache, w, i, m.tokens + i, n, logits));
             expect_alike(spec, logits, whole + (i + n - 1) * VOCABULARY, VOCABULARY,
                          sizeof(tally_real) == 4 ? 1e-4 : 1e-10);
         }
-    tally_token_reader_close(cache);
+    tally_kv_cache_close(cache);
     tally_objective_close(&m.f);
     free(w);
 }
@@ -84,10 +84,10 @@ static void expect_same(const char *spec)
 static void expect_refused(const char *spec, const char *message)
 {
     language_model m;
-    tally_token_reader *cache;
+    tally_kv_cache *cache;
 
     open_model(&m, spec);
-    expect_fail(tally_token_reader_open(&cache, &m.f), UNSUPPORTED, message);
+    expect_fail(tally_kv_cache_open(&cache, &m.f), UNSUPPORTED, message);
     tally_objective_close(&m.f);
 }
 
@@ -215,18 +215,18 @@ Test(kv_cache, positions_beyond_the_cache_are_refused)
 {
     tally_real logits[VOCABULARY];
     language_model m;
-    tally_token_reader *cache;
+    tally_kv_cache *cache;
 
     open_model(&m, around("relu"));
     tally_real *w = random_reals(3, m.f.layout.length);
 
-    expect_ok(tally_token_reader_open(&cache, &m.f));
+    expect_ok(tally_kv_cache_open(&cache, &m.f));
     expect_fail(tally_kv_cache_decode(cache, w, 1, m.tokens, 1, logits), MISMATCH,
                 "holds 0 of at most 70 positions");
     expect_ok(tally_kv_cache_decode(cache, w, 0, m.tokens, 1, logits));
     expect_fail(tally_kv_cache_decode(cache, w, 1, m.tokens, LENGTH, logits), MISMATCH,
                 "cannot decode 70 tokens at position 1");
-    tally_token_reader_close(cache);
+    tally_kv_cache_close(cache);
     tally_objective_close(&m.f);
     free(w);
 }

@@ -21,8 +21,8 @@ typedef struct generator {
     tally_inference *model;
     const tally_generation *options;
     size_t vocabulary;
-    size_t length;             /* of the longest context */
-    tally_token_reader *cache; /* owned, as are the arrays; NULL: none is used */
+    size_t length;         /* of the longest context */
+    tally_kv_cache *cache; /* owned, as are the arrays; NULL: none is used */
     uint32_t *context;
     tally_real *input;    /* the context as the network reads it without a cache */
     size_t count, cached; /* tokens in the context, and how many the cache has */
@@ -181,7 +181,7 @@ static tally_status next_token(generator *g, uint64_t t, uint32_t *token)
 static tally_status open_cache(generator *g)
 {
     if (g->options->kv_cache == TALLY_KV_CACHE_OFF) return TALLY_OK;
-    tally_status status = tally_token_reader_open(&g->cache, &g->model->logits.net);
+    tally_status status = tally_kv_cache_open(&g->cache, &g->model->logits.net);
     if (status != TALLY_UNSUPPORTED || g->options->kv_cache == TALLY_KV_CACHE_ON)
         return status;
     tally_error_clear();
@@ -228,7 +228,7 @@ tally_status tally_inference_generate(tally_inference *model,
         return TALLY_FAIL(OPTION, "temperature=%g is not in [0, inf)",
                           options->temperature);
     tally_status status = generate(&g, emit, context);
-    tally_token_reader_close(g.cache);
+    tally_kv_cache_close(g.cache);
     free(g.context);
     free(g.input);
     free(g.scratch);
