@@ -291,9 +291,18 @@ tally_program_test(simgrid NEEDS ${simgrid} ENVIRONMENT TALLY_HAS_SIMGRID=$<TARG
 tally_program_test(moving FOLDER python IN sanitize SECONDS 50)
 tally_program_test(interchange FOLDER python SECONDS 50)
 
+# ---- inference and export ----
+tally_test(inference tools/inference/inference.c IN double nompi)
+add_executable(custom_layers tools/export/custom_layers.c)
+tally_test_options(custom_layers)
+target_include_directories(custom_layers PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(custom_layers PRIVATE tally_static)
+tally_program_test(custom-layers FOLDER python NEEDS custom_layers IN sanitize
+  ENVIRONMENT CUSTOM_LAYERS=$<TARGET_FILE:custom_layers>)
+
 # Python loads the shared library, which a sanitizer would want to be first.
 if(MPI_C_FOUND AND BUILD_SHARED_LIBS AND NOT TALLY_SANITIZE AND NOT TALLY_COVERAGE)
-  foreach(name python python-debian)
+  foreach(name python python-debian inference)
     tally_program_test(${name} FOLDER python NEEDS tally ENVIRONMENT LIBRARY=$<TARGET_FILE:tally> SECONDS 50)
   endforeach()
 endif()

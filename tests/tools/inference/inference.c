@@ -1,0 +1,130 @@
+/* The public inference API on runs that are trained here. */
+
+#include "tally/inference.h"
+
+#include "support/expect.h"
+#include "support/train_run.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static char folder[] = "/tmp/tally-inference-XXXXXX";
+
+static void enter_folder(void)
+{
+    cr_assert(mkdtemp(folder) && chdir(folder) == 0);
+}
+
+static void remove_folder(void)
+{
+    char command[64];
+
+    snprintf(command, sizeof command, "rm -rf %s", folder);
+    cr_assert(chdir("/") == 0 && system(command) == 0);
+}
+
+TestSuite(inference, .init = enter_folder, .fini = remove_folder);
+
+/* The file is removed before the model is opened. */
+static tally_inference *train(const char *line, const char *data, const char *model)
+{
+    FILE *file = fopen("data", "w");
+    tally_inference *m;
+
+    cr_assert_not_null(file);
+    if (strncmp(data, "csv", 3) == 0) fputs("time,color,kind\n", file);
+    for (int i = 0; i < 20; i++)
+        fputs(line, file);
+    fclose(file);
+    expect_ok(train_run("run", data, model, "60"));
+    unlink("data");
+    expect_ok(tally_inference_open(&m, "run", NULL));
+    return m;
+}
+
+/* The two times are the same number in 32 bits, and they alone decide the class. */
+static tally_inference *train_table(void)
+{
+    return train("1700000001,red,early\n1700000001,blue,early\n"
+                 "1700000003,red,late\n1700000003,blue,late\n",
+                 "csv:train=data,label=kind", "mlp:hidden=4");
+}
+
+Test(inference, describes_and_predicts_a_table)
+{
+    tally_inference *m = train_table();
+    const tally_inference_info *info = tally_inference_get_info(m);
+    const double x[] = {1700000001, 0, 1700000003, 1, NAN, NAN, 1700000002, -1};
+    tally_real p[8];
+
+    cr_expect_str_eq(tally_inference_warning(m), "");
+    cr_expect(info->input.size == 2 && info->output.size == 2 && info->step == 60);
+    cr_expect(info->class_count == 2 && info->parameters == 4 * 4 + 2 * 5);
+    cr_expect_str_eq(info->classes[1], "late");
+    cr_expect_str_eq(info->columns[1].name, "color");
+    cr_expect_str_eq(info->columns[1].categories[1], "red");
+    cr_expect_eq(tally_inference_category(m, 1, "RED"), 1);
+    cr_expect_eq(tally_inference_category(m, 1, "green"), -1);
+    cr_expect_eq(tally_inference_category(m, 0, "red"), -1);
+    expect_ok(tally_inference_predict(m, x, 4, p));
+    cr_expect(p[0] > 0.9 && p[3] > 0.9);
+    cr_expect(fabs(p[4] - p[6]) < 1e-6, "a missing number is the mean");
+    expect_ok(tally_inference_predict(m, NULL, 0, NULL));
+    tally_inference_close(m);
+}
+
+static bool collect(void *context, const char *bytes, size_t n)
+{
+    strncat(context, bytes, n);
+    return strlen(context) < 12;
+}
+
+Test(inference, refuses_bad_arguments)
+{
+    tally_inference *m = train_table(), *none = m;
+    tally_real p[4];
+
+    expect_fail(tally_inference_predict(m, (double[]){1, 0, INFINITY, 0}, 2, p), FORMAT,
+                "sample 1 has inf in column time");
+    expect_fail(tally_inference_predict(m, (double[]){1, 2}, 1, p), FORMAT,
+                "the index of a category");
+    expect_fail(tally_inference_predict(m, (double[]){1, 0.5}, 1, p), FORMAT, "color");
+    expect_fail(tally_inference_generate(m, &(tally_generation){0}, collect, NULL),
+                OPTION, "not trained on a text");
+    expect_fail(tally_inference_export(m, "m.pt", NULL), OPTION,
+                ".safetensors or .onnx");
+    expect_fail(tally_inference_open(&none, "nowhere", NULL), FILE, "nowhere");
+    cr_expect_null(none);
+    tally_inference_close(none);
+    tally_inference_close(m);
+}
+
+Test(inference, generates_from_an_exported_file)
+{
+    tally_inference *trained = train("abcdefg", "text:file=data",
+                                     "transformer:layers=1,heads=2,width=16,block=8"),
+                    *m;
+
+    expect_ok(tally_inference_export(trained, "m.safetensors", NULL));
+    expect_ok(tally_inference_export(trained, "m.onnx", NULL));
+    tally_inference_close(trained);
+    expect_ok(tally_inference_open(&m, "m.safetensors", NULL));
+    for (int use = TALLY_KV_CACHE_AUTO; use <= TALLY_KV_CACHE_OFF; use++) {
+        const tally_generation greedy = {
+            .prompt = "abc", .tokens = 99, .kv_cache = use};
+        char text[16] = "";
+
+        expect_ok(tally_inference_generate(m, &greedy, collect, text));
+        cr_expect_str_eq(text, "defgabcdefga", "the callback stops it");
+    }
+    expect_fail(
+        tally_inference_generate(m, &(tally_generation){.prompt = "z"}, collect, NULL),
+        FORMAT, "the prompt");
+    expect_fail(tally_inference_generate(m, &(tally_generation){.temperature = NAN},
+                                         collect, NULL),
+                OPTION, "temperature");
+    tally_inference_close(m);
+}
