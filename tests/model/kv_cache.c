@@ -211,6 +211,41 @@ Test(kv_cache, layers_that_combine_positions_are_refused)
     expect_refused("file:lines=dense out=490", "layer dense1: operation dense");
 }
 
+static void double_forward(const tally_layer *l, const tally_real *w,
+                           const tally_real *x, size_t batch, tally_real *y)
+{
+    (void)w;
+    for (size_t i = 0; i < batch * l->in; i++)
+        y[i] = 2 * x[i];
+}
+
+static tally_node *double_define(const tally_layer *l, tally_graph *g,
+                                 tally_node *const *x, tally_node *const *w)
+{
+    (void)l, (void)w;
+    return tally_times(g, x[0], 2);
+}
+
+Test(kv_cache, a_layer_with_callbacks_decodes_only_by_its_definition)
+{
+    static const tally_layer_ops opaque = {
+        .about = {.name = "opaque", .brief = "2 x", .paper = ""},
+        .shape = tally_layer_keep_shape,
+        .forward = double_forward,
+    };
+    static const tally_layer_ops defined = {
+        .about = {.name = "defined", .brief = "2 x", .paper = ""},
+        .shape = tally_layer_keep_shape,
+        .forward = double_forward,
+        .define = double_define,
+    };
+
+    expect_ok(tally_register_layer(&opaque));
+    expect_ok(tally_register_layer(&defined));
+    expect_refused(around("opaque"), "layer opaque1: operation forward");
+    expect_same(around("defined"));
+}
+
 Test(kv_cache, positions_beyond_the_cache_are_refused)
 {
     tally_real logits[VOCABULARY];

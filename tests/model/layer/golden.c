@@ -46,7 +46,7 @@ static void open_example(example *e, const char *layer, char which)
     e->json = golden_open(e->file);
     e->samples = shape_of_rows(golden_at(e->json, samples_of(e)));
     e->net = (tally_net){.layout = &e->layout, .kept = &e->kept, .samples = e->samples};
-    if (e->samples.count == 4) e->net.planes = e->samples;
+    if (e->samples.count == 4) e->net.channels_first = e->samples;
 }
 
 static void close_example(example *e)
