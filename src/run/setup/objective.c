@@ -1,11 +1,9 @@
-/* objective.c — what a run minimises, from the inside out.
+/* objective.c — opens the objective that a run minimizes, from the inside out.
  *
- *     the model on the data, what the trainer brings, or a program's own
- *     its samples: which rows, changed by --augment, moved by --adversary
- *     the gradient by --estimator
- *     the penalty, whose slope is known exactly */
-
-#include "run/objective.h"
+ *     the task's objective, the trainer's, or a program's own
+ *     its samples: the sampler, --augment and --adversary
+ *     the gradient estimator
+ *     the penalty, whose gradient is exact and needs no estimate */
 
 #include "tally/tally.h"
 
@@ -13,14 +11,14 @@
 #include "model/net.h"
 #include "run/config/config.h"
 #include "run/internals.h"
+#include "run/setup/setup.h"
 #include "train/task/adversarial/adversarial_training.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* What is kept of the run shall need no file of the model's. */
-static tally_status hold_model(tally_run *run)
+/* The run folder must not depend on a model file. */
+static tally_status embed_model(tally_run *run)
 {
     bool fits, kept = run->resume || run->options->out;
 
@@ -37,7 +35,7 @@ static tally_status open_net(tally_run *run)
 {
     if (run->trainer->objective) return run->trainer->objective(run);
     TALLY_TRY(run_task_open(&run_internals_of(run)->task, run));
-    return hold_model(run);
+    return embed_model(run);
 }
 
 static tally_status open_sampler(tally_run *run, const tally_saved_schema *earlier)
@@ -56,7 +54,7 @@ static tally_status open_sampler(tally_run *run, const tally_saved_schema *earli
     return TALLY_OK;
 }
 
-/* Once it is known which rows are held out. */
+/* Needs the sampler, which knows the validation set. */
 static tally_status open_augment(tally_run *run)
 {
     const char *spec = run->options->augment;
@@ -86,8 +84,8 @@ static tally_status open_adversary(tally_run *run)
     return TALLY_OK;
 }
 
-/* A net that would not learn is refused before it does not. */
-static tally_status check_slopes(const tally_run *run)
+/* Refuses a layer with a zero gradient, below which nothing would learn. */
+static tally_status check_differentiable(const tally_run *run)
 {
     size_t count = 0;
     const tally_layer *l =
@@ -117,7 +115,7 @@ static tally_status open_estimator(tally_run *run)
     e->rank = run->comm->rank;
     e->seed = o->seed;
     TALLY_TRY(tally_estimator_open(e, o->estimator, run->f));
-    TALLY_TRY(check_slopes(run));
+    TALLY_TRY(check_differentiable(run));
     if (!e->ops->gradient) return TALLY_OK;
     if (run->comm->size > 1) run->sampler.owned = e->traits & TALLY_OWNS_ROWS;
     tally_estimate(&run->estimated, e);
@@ -125,8 +123,7 @@ static tally_status open_estimator(tally_run *run)
     return TALLY_OK;
 }
 
-/* The penalty is around the estimate: its slope is known exactly. */
-tally_status tally_run_minimise(tally_run *run, const tally_saved_schema *earlier)
+tally_status run_open_objective(tally_run *run, const tally_saved_schema *earlier)
 {
     const tally_config *o = run->options;
 
@@ -143,4 +140,16 @@ tally_status tally_run_minimise(tally_run *run, const tally_saved_schema *earlie
         run->f = &run->penalised;
     }
     return TALLY_OK;
+}
+
+void run_close_objective(tally_run *run)
+{
+    tally_objective_close(&run->penalised);
+    tally_penalty_close(&run->penalty);
+    tally_objective_close(&run->estimated);
+    tally_estimator_close(&run->estimator);
+    tally_objective_close(&run->net);
+    if (run->learner) run_task_close(&run_internals_of(run)->task);
+    if (run->adversary) tally_adversary_close(run->adversary);
+    free(run->adversary);
 }

@@ -1,0 +1,158 @@
+/* distribution.c — opens what distributes a run over ranks. */
+
+#include "optim/penalty/penalty.h"
+#include "parallel/partition/shards.h"
+#include "run/setup/setup.h"
+#include "train/learner/learner.h"
+#include "train/local/mix.h"
+
+#include <stdlib.h>
+
+/* ---- the trainer ---- */
+
+/* The attack is opened this early because it may change the labels of the data. */
+tally_status run_open_trainer(tally_run *run)
+{
+    const tally_config *o = run->options;
+    const tally_about *trainer;
+
+    TALLY_TRY(tally_attack_open(&run->attack, o->attack, run->comm));
+    TALLY_TRY(tally_family_open(&tally_trainer_family, o->trainer, &trainer,
+                                &run->trainer_options));
+    run->trainer = (const tally_trainer_ops *)(const void *)trainer;
+    TALLY_TRY(tally_family_open(&tally_consistency_family, o->consistency,
+                                &run->consistency, &run->consistency_options));
+    run->workers = run->holders = run->comm->size;
+    return run->trainer->roles ? run->trainer->roles(run) : TALLY_OK;
+}
+
+void run_close_trainer(tally_run *run)
+{
+    if (run->result.tale) free(run->result.tale->worker);
+    free(run->result.tale);
+    if (run->trainer && run->trainer->close) run->trainer->close(run);
+    tally_state_close(&run->trainer_state);
+    if (run->trainer) tally_options_close(&run->trainer->about, run->trainer_options);
+    if (run->consistency)
+        tally_options_close(run->consistency, run->consistency_options);
+    tally_attack_close(&run->attack);
+}
+
+/* ---- communication ---- */
+
+static tally_status open_shards(tally_run *run)
+{
+    uint64_t owners;
+
+    TALLY_TRY(tally_mix_owners(run->options->mix, &owners));
+    return tally_shards_open(run->options->shards, owners, run->comm, run->f->source,
+                             &run->sampler);
+}
+
+/* Neighboring ranks form a group that steps synchronously.  Ranks with the same index in
+ * their groups average across them. */
+static tally_status open_groups(const tally_run *run, tally_comm **group,
+                                tally_comm **across)
+{
+    unsigned long long groups = run->options->groups;
+    tally_comm *c = run->comm;
+
+    if (!groups) return TALLY_OK;
+    int each = c->size / (int)groups;
+    TALLY_TRY(tally_comm_split(c, c->rank / each, c->rank, group));
+    return tally_comm_split(c, c->rank % each, c->rank, across);
+}
+
+static tally_status open_mix(tally_run *run)
+{
+    const tally_config *o = run->options;
+    tally_comm *group = NULL, *across = NULL;
+    tally_status status = open_groups(run, &group, &across);
+    const tally_mix_terms terms = {.comm = across ? across : run->comm,
+                                   .layout = &run->f->layout,
+                                   .learner = run->learner,
+                                   .exchange = &run->exchange,
+                                   .outer = o->outer,
+                                   .seed = o->seed,
+                                   .steps = run->steps,
+                                   .sampler = run->f->source ? &run->sampler : NULL};
+
+    if (!status) status = tally_mix_open_in(&run->mix, o->mix, &terms);
+    run->mix.group = group;
+    run->mix.across = across;
+    return status;
+}
+
+static void tamper(void *context, uint64_t step, void *bytes, size_t size)
+{
+    tally_attack *a = context;
+
+    a->ops->tamper(a, step, bytes, size);
+}
+
+/* Whether the result of the exchange goes into the weights bucket by bucket, and nowhere
+ * else. */
+static bool applies_in_place(const tally_run *run)
+{
+    bool clips = run->clip.ops && tally_clip_scope_of(&run->clip) == TALLY_CLIP_AGREED;
+
+    return tally_trainer_has(run->trainer, TALLY_LEARNS) && !run->rule.ops->whole &&
+           !run->attack.ops && !clips && !tally_mix_apart(&run->mix);
+}
+
+static tally_status open_exchange(tally_run *run)
+{
+    const tally_config *o = run->options;
+    tally_exchange *x = &run->exchange;
+    tally_attack *a = &run->attack;
+
+    TALLY_TRY(open_mix(run));
+    *x = (tally_exchange){.codec = o->codec,
+                          .aggregate = o->aggregate,
+                          .in_place = applies_in_place(run),
+                          .for_first = run->learner->household != NULL,
+                          .tamper = a->ops && a->ops->tamper && a->lies ? tamper : NULL,
+                          .tamper_context = a};
+    TALLY_TRY(tally_exchange_open(x, o->exchange, run->mix.comm, &run->f->layout,
+                                  run->plan, run->plan_count, o->seed));
+    run->estimator.agrees = x->ops->keeps;
+    if (x->ops->keeps && run->penalty.ops) tally_penalise_whole(&run->penalised);
+    return TALLY_OK;
+}
+
+static tally_status open_holders(tally_run *run)
+{
+    tally_comm *c = run->comm;
+    bool holds = c->rank < run->holders;
+
+    run->crew = c;
+    if (run->holders == c->size) return TALLY_OK;
+    TALLY_TRY(tally_comm_split(c, holds ? 0 : 1, c->rank, &run->crew));
+    if (holds) return TALLY_OK;
+    tally_comm_close(run->crew);
+    run->crew = NULL;
+    return TALLY_OK;
+}
+
+tally_status run_open_communication(tally_run *run)
+{
+    tally_status status = TALLY_OK;
+
+    if (tally_trainer_has(run->trainer, TALLY_LEARNS)) TALLY_TRY(open_shards(run));
+    if (!tally_trainer_has(run->trainer, TALLY_LOSES_RANKS))
+        status = open_exchange(run);
+    if (!status)
+        status =
+            tally_attack_prepare(&run->attack, &run->f->layout, run->options->seed);
+    TALLY_TRY(tally_agree(run->comm, status));
+    return tally_agree(run->comm, open_holders(run));
+}
+
+void run_close_communication(tally_run *run)
+{
+    tally_exchange_close(&run->exchange);
+    tally_ledger_close(&run->result.ledger);
+    tally_mix_close(&run->mix);
+    tally_shards_close(run->sampler.shards);
+    if (run->crew != run->comm) tally_comm_close(run->crew);
+}

@@ -1,0 +1,123 @@
+/* optimization.c — opens what updates the weights of a run. */
+
+#include "base/declaration.h"
+#include "parallel/buckets/plan.h"
+#include "run/checkpoint/policy.h"
+#include "run/footprint.h"
+#include "run/setup/setup.h"
+#include "run/weights/import.h"
+#include "train/learner/byzantine.h"
+
+#include <stdlib.h>
+
+/* The run's own part of a checkpoint: see run/checkpoint/policy.h. */
+static const tally_slot slots[] = {
+    {"loss_sum",     TALLY_SHARED, TALLY_ONCE},
+    {"count",        TALLY_SHARED, TALLY_ONCE},
+    {"step_samples", TALLY_SHARED, TALLY_ONCE},
+    {"validate",     TALLY_SHARED, TALLY_ONCE},
+    TALLY_END
+};
+
+static const uint64_t steps_most = (uint64_t)1 << 63;
+
+static tally_status count_steps(tally_run *run)
+{
+    const tally_config *o = run->options;
+
+    if (run->f->source)
+        run->steps_per_epoch = tally_sampler_steps(&run->sampler);
+    else if (!run->steps_per_epoch) /* the trainer may have set it */
+        run->steps_per_epoch = o->steps;
+    if (!o->steps && run->steps_per_epoch > steps_most / o->epochs)
+        return TALLY_FAIL(
+            OPTION, "epochs=%llu of %llu steps each are more than 2^63: ask for fewer",
+            (unsigned long long)o->epochs, (unsigned long long)run->steps_per_epoch);
+    run->steps = o->steps ? o->steps : o->epochs * run->steps_per_epoch;
+    if (run->steps == 0)
+        return TALLY_FAIL(OPTION,
+                          "an objective without data needs steps, such as steps=100");
+    if (run->steps_per_epoch == 0) run->steps_per_epoch = run->steps;
+    return TALLY_OK;
+}
+
+static tally_status open_learner(tally_run *run)
+{
+    const tally_config *o = run->options;
+    tally_learner *l = run->learner;
+
+    TALLY_TRY(tally_prox_open(&run->prox, o->prox));
+    *l = (tally_learner){.rule = &run->rule, .clip = &run->clip, .prox = &run->prox};
+    byzantine_wrap(l, &run->attack);
+    TALLY_TRY(tally_learner_open(l, run->f, o->rule, o->clip, o->seed));
+    run->w = l->w;
+    return TALLY_OK;
+}
+
+/* The learning rate is scaled here, because only the run knows the global batch size. */
+static tally_status open_schedule(tally_run *run)
+{
+    const tally_config *o = run->options;
+    tally_scaling scaling = (tally_scaling)o->rate_scaling;
+    uint64_t batch = run->sampler.batch * (uint64_t)run->workers;
+    double rate = o->rate * tally_scaling_factor(scaling, batch, o->rate_reference);
+
+    if (scaling != TALLY_SCALING_NONE && !run->f->source)
+        return TALLY_FAIL(
+            OPTION,
+            "--rate-scaling needs data: an objective without data has no batch size");
+    TALLY_TRY(
+        tally_schedule_open(&run->schedule, o->schedule, rate, o->warmup, run->steps));
+    if (scaling != TALLY_SCALING_NONE) run->schedule.start = o->rate;
+    return tally_schedule_open(&run->growth, o->batch_schedule, 1, 0, run->steps);
+}
+
+static tally_status open_buckets(tally_run *run)
+{
+    const tally_config *o = run->options;
+    const tally_rule_ops *outer =
+        (const void *)tally_spec_member(&tally_rule_family, o->outer);
+    bool whole;
+
+    TALLY_TRY(tally_exchange_is_whole(o->exchange, o->aggregate, &whole));
+    whole |= run->rule.ops->whole || (outer && outer->whole);
+    return tally_plan(&run->f->layout, whole ? 0 : o->bucket * 1024, &run->plan,
+                      &run->plan_count);
+}
+
+static tally_status read_initial_weights(tally_run *run)
+{
+    tally_checkpoint what = {.layout = &run->f->layout,
+                             .w = run->w,
+                             .kept = &run->f->kept,
+                             .buffers = run->f->buffers};
+    char why[512];
+
+    TALLY_TRY(
+        tally_weights_read(run->options->start, &run->net, &what, why, sizeof why));
+    if (why[0]) tally_policy_warn(run, "the first weights", why);
+    return TALLY_OK;
+}
+
+tally_status run_open_optimization(tally_run *run)
+{
+    TALLY_TRY(count_steps(run));
+    TALLY_TRY(tally_footprint_check(run));
+    TALLY_TRY(open_learner(run));
+    TALLY_TRY(open_schedule(run));
+    TALLY_TRY(open_buckets(run));
+    TALLY_TRY(tally_state_open(&run->state, slots, &run->f->layout));
+    if (run->options->start && !run->resume) TALLY_TRY(read_initial_weights(run));
+    TALLY_TRY(tally_rule_start(&run->rule, run->w));
+    return tally_footprint_share(run);
+}
+
+void run_close_optimization(tally_run *run)
+{
+    tally_state_close(&run->state);
+    free(run->plan);
+    tally_schedule_close(&run->schedule);
+    tally_schedule_close(&run->growth);
+    if (run->learner) tally_learner_close(run->learner);
+    tally_prox_close(&run->prox);
+}

@@ -1,0 +1,48 @@
+/* records.c — opens the folder of a run, and resumes from it. */
+
+#include "parallel/partition/shards.h"
+#include "run/checkpoint/folder.h"
+#include "run/checkpoint/manifest.h"
+#include "run/checkpoint/policy.h"
+#include "run/checkpoint/rollback.h"
+#include "run/health/warnings.h"
+#include "run/metrics/metrics.h"
+#include "run/setup/setup.h"
+
+#include <stdio.h>
+
+/* Collective over the ranks that hold weights. */
+static tally_status open_folder(tally_run *run, const char *path)
+{
+    char metrics[4096];
+
+    snprintf(metrics, sizeof metrics, "%s/metrics.jsonl", path);
+    TALLY_TRY(tally_rollback_open_folder(run, path));
+    tally_warn_no_file_locks(run, path);
+    if (run->resume) TALLY_TRY(tally_policy_resume(run));
+    TALLY_TRY(tally_rollback_restore(run));
+    const job_outline job = job_outline_of(run);
+    if (!run->resume || run->step < run->steps)
+        TALLY_TRY(tally_manifest_write(&job, run->crew, run->folder));
+    tally_status status = TALLY_OK;
+    if (run->comm->rank == 0 && run->sampler.shards)
+        status = tally_shards_write(run->sampler.shards, path);
+    if (run->comm->rank == 0 && !status)
+        status = tally_metrics_open(&run->metrics, metrics, run->step);
+    return tally_agree(run->crew, status);
+}
+
+tally_status run_open_records(tally_run *run)
+{
+    const char *path = run->resume ? run->resume : run->options->out;
+
+    if (!path) return tally_rollback_restore(run);
+    if (run->crew == run->comm) return open_folder(run, path);
+    return tally_agree(run->comm, run->crew ? open_folder(run, path) : TALLY_OK);
+}
+
+void run_close_records(tally_run *run)
+{
+    tally_metrics_close(run->metrics);
+    tally_folder_close(run->folder);
+}

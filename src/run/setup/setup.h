@@ -1,0 +1,33 @@
+/* setup.h — the parts of a run, in the order in which run.c opens them.
+ *
+ * Each part closes what it has opened, also after a failure or if it was never opened. */
+
+#ifndef TALLY_RUN_SETUP_SETUP_H
+#define TALLY_RUN_SETUP_SETUP_H
+
+#include "run/checkpoint/saved_schema.h"
+
+/* distribution.c: the trainer, the roles of the ranks, and the attack.  Local. */
+tally_status run_open_trainer(tally_run *run);
+void run_close_trainer(tally_run *run);
+
+/* objective.c: run->f with everything inside it, and its sampler; the source is open.
+ * earlier: the schema of the run that is resumed or gives the initial weights.  Local. */
+tally_status run_open_objective(tally_run *run, const tally_saved_schema *earlier);
+void run_close_objective(tally_run *run);
+
+/* optimization.c: the step count, the learner with its initial weights, the schedules and
+ * the gradient buckets.  Local. */
+tally_status run_open_optimization(tally_run *run);
+void run_close_optimization(tally_run *run);
+
+/* distribution.c: the data partition, the mix, the exchange, and the communicator of the
+ * ranks that hold weights.  Collective. */
+tally_status run_open_communication(tally_run *run);
+void run_close_communication(tally_run *run);
+
+/* records.c: the run folder, the checkpoint to resume from, and the metrics.  Collective. */
+tally_status run_open_records(tally_run *run);
+void run_close_records(tally_run *run);
+
+#endif
