@@ -51,8 +51,8 @@ tally_status tally_footprint_check(const tally_run *run)
         vectors += slot->sharing == TALLY_SHARED ? part : 1;
     }
     if (remembered)
-        snprintf(more, sizeof more, " and %zu vector%s of rule %s", remembered,
-                 tally_text_plural(remembered), name);
+        snprintf(more, sizeof more, " and %zu state vector%s of optimizer %s",
+                 remembered, tally_text_plural(remembered), name);
     return tally_memory_check(
         vectors * (double)length * sizeof(tally_real),
         "the %.1f million weights of the model, with their gradient%s,",

@@ -65,8 +65,8 @@ static void word_promise(void)
     if (tally_launcher_rank(getenv, &rank))
         snprintf(who, sizeof who, "rank %llu", (unsigned long long)rank);
     snprintf(set_up, sizeof set_up,
-             "tally: %s on %s sets up its run: what ranks do is told once they have "
-             "met\n",
+             "tally: %s on %s is still setting up its run; the status "
+             "follows once all ranks have connected\n",
              who, host);
 }
 

@@ -56,9 +56,9 @@ tally_status tally_sync_set(tally_sync *s, const char *name, const char *value)
     if (!reads(tally_config_field(name, field)) && tally_config_knows(name, &nearest))
         return TALLY_FAIL(
             OPTION,
-            "%s is up to the program, which has a loop of its own; it can "
-            "choose exchange, codec, aggregate, bucket, seed, patience, "
-            "timeout, out, log_every, trace and trace_spans",
+            "%s is up to the program, which owns the training loop; the "
+            "available options are exchange, codec, aggregate, bucket, seed, "
+            "patience, timeout, out, log_every, trace and trace_spans",
             name);
     return tally_run_set(&s->settings, name, value);
 }
@@ -179,12 +179,15 @@ tally_status tally_sync_ready(tally_sync *s, size_t i)
     double begin = tally_now(s->comm);
 
     if (i >= layout->count)
-        return TALLY_FAIL(OPTION, "there is no tensor %zu among %zu", i, layout->count);
+        return TALLY_FAIL(OPTION, "there is no tensor %zu: only %zu were declared", i,
+                          layout->count);
     if (!s->in_step)
-        return TALLY_FAIL(OPTION, "%s is ready outside of a step: begin one first",
-                          layout->tensors[i].name);
+        return TALLY_FAIL(
+            OPTION,
+            "%s was marked ready outside of a step: call tally_sync_begin first",
+            layout->tensors[i].name);
     if (s->ready[i])
-        return TALLY_FAIL(OPTION, "%s is ready for the second time in one step",
+        return TALLY_FAIL(OPTION, "%s was marked ready for the second time in one step",
                           layout->tensors[i].name);
     s->ready[i] = true;
     while (s->first_ready > 0 && s->ready[s->first_ready - 1])
@@ -217,7 +220,9 @@ tally_status tally_sync_finish(tally_sync *s, tally_real **agreed)
 {
     double begin = tally_now(s->comm);
 
-    if (!s->in_step) return TALLY_FAIL(OPTION, "no step is under way: begin one first");
+    if (!s->in_step)
+        return TALLY_FAIL(OPTION,
+                          "no step is in progress: call tally_sync_begin first");
     TALLY_TRY(gradient_sync_finish_into(&s->gradient, s->gradient.buffer));
     *agreed = s->gradient.buffer;
     return sync_end_step(s, begin);

@@ -42,8 +42,10 @@ static tally_status find(tally_sync *s, tally_arrays *a)
 
 static tally_status check_step(const tally_sync *s)
 {
-    if (!s->opened) return TALLY_FAIL(OPTION, "%s is there once it is open", who);
-    if (s->in_step) return TALLY_FAIL(OPTION, "%s is whole between steps alone", who);
+    if (!s->opened)
+        return TALLY_FAIL(OPTION, "%s is available only after tally_sync_open", who);
+    if (s->in_step)
+        return TALLY_FAIL(OPTION, "%s is available only between steps", who);
     return TALLY_OK;
 }
 
@@ -75,8 +77,8 @@ static tally_status expect(const tally_safetensors *file, const char *key,
     const char *theirs = tally_safetensors_metadata(file, key);
 
     if (theirs && strcmp(theirs, ours) == 0) return TALLY_OK;
-    return TALLY_FAIL(MISMATCH, "%s was saved with %s %.200s, here it is %.200s", who,
-                      key, theirs ? theirs : "unknown", ours);
+    return TALLY_FAIL(MISMATCH, "%s was saved with %s %.200s, but this run has %.200s",
+                      who, key, theirs ? theirs : "unknown", ours);
 }
 
 static tally_status check(const tally_sync *s, const tally_safetensors *file)

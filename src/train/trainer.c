@@ -13,7 +13,7 @@ static const tally_about *const members[] = {
 const tally_family tally_trainer_family = {
     .name = "trainer",
     .flag = "--trainer",
-    .brief = "who owns the loop",
+    .brief = "the training loop: how the work is distributed over ranks",
     .members = members,
 };
 

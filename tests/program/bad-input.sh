@@ -52,7 +52,7 @@ done
 # Large features have large gradients: what half precision cannot hold is named, and its remedy helps.
 { echo income,loan; printf '%s\n' 5.2e6,yes 9.1e7,no 6.1e6,yes 8.7e7,no; } >"$work/loans.csv"
 wide="--data csv:train=$work/loans.csv,label=loan,scale=none --model softmax --rule sgd --rate 1e-13 --exchange gather --quiet"
-expect 7 "codec fp16 holds no gradient above 65504" ranks 2 train $wide --codec fp16
+expect 7 "compressor fp16 cannot represent gradients above 65504" ranks 2 train $wide --codec fp16
 ranks 2 train $wide --codec fp16:scale=0.0001220703125 2>"$work/err" || fail "a scaled fp16: $(cat "$work/err")"
 
 # Weights whose loss is no number are scored, and said to have none.

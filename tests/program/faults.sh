@@ -86,9 +86,9 @@ job=$!
 can_report() { first=$(rank_process 0) && catches "$first" 12; }
 await can_report
 kill -USR2 "$first"
-await logged "rank 0 on .* sets up its run"
+await logged "rank 0 on .* is still setting up its run"
 touch "$work/late.go"
-ends 0 "rank 0 on .* sets up its run"
+ends 0 "rank 0 on .* is still setting up its run"
 
 # Stopped while it reads its data, before there is a watch.
 awk 'BEGIN { for (i = 0; i < 800000; i++) print i % 2 ",0.5,0.25,0.125,0.5,0.25,0.125,0.5,0.25,0.125" }' >"$work/rows.csv"

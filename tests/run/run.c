@@ -52,7 +52,7 @@ Test(run, epochs_of_more_steps_than_can_be_counted_are_refused)
 
     expect_fail(
         errand_run(&e, "sim:ranks=3"), OPTION,
-        "epochs=1000000000 of 1537228672809129301 steps each are more than 2^63");
+        "--epochs 1000000000 of 1537228672809129301 steps each is more than 2^63");
     errand_close(&e);
 }
 

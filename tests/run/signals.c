@@ -69,8 +69,7 @@ Test(signals, early_ones_are_kept_and_answered)
     cr_assert(eq(int, status, 0), "killed, or a request is not there: %d", status);
     cr_assert(lt(long, 0, (long)read(ends[0], said, sizeof said - 1)));
     cr_assert(eq(int, strncmp(said, "tally: rank 3 on ", 17), 0), "%s", said);
-    cr_assert(
-        ne(ptr, strstr(said, " sets up its run: what ranks do is told once"), NULL),
-        "%s", said);
+    cr_assert(ne(ptr, strstr(said, " is still setting up its run; the status"), NULL),
+              "%s", said);
     close(ends[0]);
 }

@@ -244,11 +244,13 @@ static tally_status misuse(tally_comm *c, void *context)
 
     (void)context;
     expect_ok(open_sync(&s, c, "allreduce", "fp32"));
-    expect_fail(tally_sync_ready(s, 0), OPTION, "t0 is ready outside of a step");
-    expect_fail(tally_sync_finish(s, &g), OPTION, "begin one first");
+    expect_fail(tally_sync_ready(s, 0), OPTION,
+                "t0 was marked ready outside of a step");
+    expect_fail(tally_sync_finish(s, &g), OPTION, "call tally_sync_begin first");
     expect_ok(tally_sync_begin(s, 0, &g));
     expect_ok(tally_sync_ready(s, 1));
-    expect_fail(tally_sync_ready(s, 1), OPTION, "t1 is ready for the second time");
+    expect_fail(tally_sync_ready(s, 1), OPTION,
+                "t1 was marked ready for the second time");
     expect_fail(tally_sync_ready(s, TENSORS), OPTION, "there is no tensor 5 among 5");
     expect_fail(tally_sync_save(s, &bytes, &size), OPTION, "between steps");
     expect_fail(tally_sync_reduce(s, 0, NULL, NULL), OPTION, "a step is in progress");

@@ -26,8 +26,8 @@ static tally_status embed_model(tally_run *run)
     if (!fits && kept && run->comm->rank == 0 && run->observer.warned)
         run->observer.warned(
             run->observer.context,
-            "the model is too long to be kept in the run folder, which "
-            "names its file: leave that where it is, as it is");
+            "the model definition is too long to be stored in the run folder, "
+            "which refers to its file instead; do not move or change that file");
     return TALLY_OK;
 }
 
@@ -72,8 +72,8 @@ static tally_status open_adversary(tally_run *run)
     if (!tally_is_net(run->f))
         return TALLY_FAIL(
             OPTION,
-            "adversary %s moves what a network reads, and this run has none: "
-            "leave it out",
+            "--adversary %s perturbs the input of a network, but this run has "
+            "none; remove --adversary",
             o->adversary);
     run->adversary = calloc(1, sizeof *run->adversary);
     if (!run->adversary) return TALLY_FAIL(MEMORY, "no memory for an adversary");
@@ -99,9 +99,9 @@ static tally_status check_differentiable(const tally_run *run)
         if (l[i].ops->flat)
             return TALLY_FAIL(
                 UNSUPPORTED,
-                "layer %s has no slope, so nothing below it would learn by "
-                "estimator %s: take trainer admm or estimator zeroth, or "
-                "another activation",
+                "layer %s has a zero gradient, so the layers before it cannot "
+                "learn with --estimator %s; use --trainer admm, --estimator zeroth "
+                "or another activation",
                 l[i].name, run->estimator.ops->about.name);
     return TALLY_OK;
 }

@@ -31,7 +31,9 @@ static tally_status count_steps(tally_run *run)
         run->steps_per_epoch = o->steps;
     if (!o->steps && run->steps_per_epoch > steps_most / o->epochs)
         return TALLY_FAIL(
-            OPTION, "epochs=%llu of %llu steps each are more than 2^63: ask for fewer",
+            OPTION,
+            "--epochs %llu of %llu steps each is more than 2^63 steps; use "
+            "fewer epochs",
             (unsigned long long)o->epochs, (unsigned long long)run->steps_per_epoch);
     run->steps = o->steps ? o->steps : o->epochs * run->steps_per_epoch;
     if (run->steps == 0)
@@ -95,7 +97,7 @@ static tally_status read_initial_weights(tally_run *run)
 
     TALLY_TRY(
         tally_weights_read(run->options->start, &run->net, &what, why, sizeof why));
-    if (why[0]) tally_policy_warn(run, "the first weights", why);
+    if (why[0]) tally_policy_warn(run, "the initial weights", why);
     return TALLY_OK;
 }
 

@@ -103,7 +103,8 @@ static tally_status stopped(const tally_run *run)
     snprintf(message, sizeof message,
              "stopped by a signal after step %" PRIu64 " of %" PRIu64 "; %s%s",
              run->step, run->steps,
-             run->folder ? "go on with --resume " : "without --out nothing is kept",
+             run->folder ? "continue with --resume "
+                         : "nothing was saved because --output is not set",
              run->folder ? tally_folder_path(run->folder) : "");
     return tally_error_adopt(TALLY_FAIL(STOPPED, "%s", message), message);
 }

@@ -136,14 +136,14 @@ static tally_status open_letters(learner_oracle *o, size_t count,
     o->dealt.bytes = calloc(2 * size, sizeof *o->dealt.bytes);
     o->dealt.at = calloc(size, sizeof *o->dealt.at);
     if (!o->dealt.owner || !o->dealt.bytes || !o->dealt.at)
-        return TALLY_FAIL(MEMORY, "no memory to deal %zu pieces of work", count);
+        return TALLY_FAIL(MEMORY, "no memory to distribute %zu work items", count);
     choose_owners(o, count, spans);
     size_t mine = o->dealt.bytes[o->comm->rank];
     for (size_t r = 0; r < size; r++)
         most = o->dealt.bytes[r] > most ? o->dealt.bytes[r] : most;
     o->dealt.packed = tally_allocate(mine / sizeof(tally_real) + 1, sizeof(tally_real));
     if (!o->dealt.packed)
-        return TALLY_FAIL(MEMORY, "no memory for a letter of %zu bytes", mine);
+        return TALLY_FAIL(MEMORY, "no memory for a message of %zu bytes", mine);
     for (size_t r = 0; r < size; r++) {
         o->dealt.bytes[size + r] = mine;
         o->dealt.at[r] = o->dealt.packed;

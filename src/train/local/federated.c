@@ -57,21 +57,21 @@ enum { FEDAVG, FEDPROX, SCAFFOLD, FEDNOVA };
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, federated, share, "0.5", "(0, 1]",
-                 "of the clients, work in a round"),
-    TALLY_OPTION(
-        COUNT, federated, clients, "0", "[0, 1e7]",
-        "with rows of their own, for whom ranks work in turns; 0: each rank is "
-        "one"),
-    TALLY_OPTION(COUNT, federated, every, "20", "[1, 1e9]", "steps of a round"),
-    TALLY_OPTION(
-        COUNT, federated, passes, "0", "[0, 1e6]",
-        "over its rows, after which a rank rests until the round ends; 0: none"),
+                 "fraction of the clients that take part in a round"),
+    TALLY_OPTION(COUNT, federated, clients, "0", "[0, 1e7]",
+                 "number of clients, which the ranks simulate in turns; 0: one "
+                 "client per rank"),
+    TALLY_OPTION(COUNT, federated, every, "20", "[1, 1e9]", "local steps per round"),
+    TALLY_OPTION(COUNT, federated, passes, "0", "[0, 1e6]",
+                 "local epochs after which a client idles until the round ends; 0: "
+                 "no limit"),
     TALLY_OPTION(CHOICE, federated, method, "fedavg", "fedavg|fedprox|scaffold|fednova",
-                 "what is done about ranks with unequal rows"),
+                 "federated algorithm: how heterogeneous client data is handled"),
     TALLY_OPTION(REAL, federated, pull, "0.01", "[0, inf)",
-                 "of fedprox, back to where the round began"),
+                 "fedprox: coefficient of the proximal term"),
     TALLY_OPTION(REAL, federated, rate, NULL, "(0, inf)",
-                 "rate of the outer rule; without, 1 for sgd, else one it learns with"),
+                 "learning rate of the outer optimizer; default: 1 for sgd, else "
+                 "one that suits it"),
     TALLY_END,
 };
 
@@ -407,14 +407,14 @@ static tally_status open_hosted(tally_mix *m, parts *p)
 
     if (!s || !s->shards)
         return TALLY_FAIL(OPTION,
-                          "clients=%llu of mix federated want rows of their own: add "
-                          "--shards dirichlet, labels or sizes",
+                          "--mix federated:clients=%llu needs a data partition for the "
+                          "clients; add --shards dirichlet, labels or sizes",
                           (unsigned long long)o->clients);
     if (o->method == SCAFFOLD && m->comm->size > 1)
         return TALLY_FAIL(
-            OPTION, "scaffold remembers a vector of each client, and whoever works "
-                    "for it next must have it: take one rank, or as many ranks as "
-                    "clients and clients=0");
+            OPTION, "scaffold keeps a control variate for each client, which cannot "
+                    "move between ranks; use one rank, or one rank per client and "
+                    "clients=0");
     TALLY_TRY(tally_state_resize(&m->state, BANKED, m->layout->length + 1));
     return mix_fresh_open(&p->fresh, &m->terms.learner->rule->state);
 }
@@ -477,8 +477,8 @@ static const char declaration[] = "rule=sgd\n"
 
 const tally_mix_ops tally_mix_federated = {
     .about = {.name = "federated",
-              .brief = "rounds in which some ranks work, each on its own rows",
-              .paper = "McMahan et al. 2016, arXiv:1602.05629",
+              .brief = "federated learning: in each round, some clients train on their "
+                       "own data", .paper = "McMahan et al. 2016, arXiv:1602.05629",
               .options = options,
               .options_size = sizeof(federated),
               .slots = slots,

@@ -28,14 +28,14 @@ typedef struct gossip {
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, gossip, graph, "exponential", GOSSIP_SHAPES,
-                 "who are neighbours"),
+                 "communication topology"),
     TALLY_OPTION(TEXT, gossip, file, NULL, NULL,
-                 "the edges of graph=file: two ranks a line, counted from 0"),
+                 "edge list for graph=file: two ranks per line, counted from 0"),
     TALLY_OPTION(CHOICE, gossip, method, "adapt",
                  "adapt|combine|push_sum|tracking|diffusion|choco",
-                 "what is done with the weights of neighbours"),
+                 "decentralized algorithm"),
     TALLY_OPTION(REAL, gossip, pull, NULL, "(0, 1]",
-                 "how far choco goes towards neighbours; without, by its codec"),
+                 "choco: consensus step size; default: one that suits the compressor"),
     TALLY_END,
 };
 
@@ -54,15 +54,17 @@ static const tally_slot slots[] = {
 static tally_status check_method(const gossiper *o, const char *method)
 {
     if (o->method->needs_symmetry && !gossip_graph_is_symmetric(&o->graph))
-        return TALLY_FAIL(OPTION,
-                          "mix gossip: method=%s needs neighbours that hear of each "
-                          "other: graph=ring, torus, star, complete or file",
-                          method);
+        return TALLY_FAIL(
+            OPTION,
+            "--mix gossip:method=%s needs an undirected graph; use graph=ring, "
+            "torus, star, complete or file",
+            method);
     if (o->method->needs_fixed && !gossip_graph_is_fixed(&o->graph))
-        return TALLY_FAIL(OPTION,
-                          "mix gossip: method=%s needs neighbours that stay: any graph "
-                          "but one_peer",
-                          method);
+        return TALLY_FAIL(
+            OPTION,
+            "--mix gossip:method=%s needs a fixed graph; use any graph but "
+            "one_peer",
+            method);
     return TALLY_OK;
 }
 
@@ -151,8 +153,8 @@ static const char declaration[] =
 
 const tally_mix_ops tally_mix_gossip = {
     .about = {.name = "gossip",
-              .brief = "each step ends with a mean over a few neighbours",
-              .paper = "Lian et al. 2017, arXiv:1705.09056",
+              .brief = "decentralized SGD: each step ends with an average over a few "
+                       "neighbors", .paper = "Lian et al. 2017, arXiv:1705.09056",
               .options = options,
               .options_size = sizeof(gossip),
               .slots = slots,

@@ -17,13 +17,14 @@ static const tally_about *const members[] = {
 const tally_family tally_mix_family = {
     .name = "mix",
     .flag = "--mix",
-    .brief = "what brings the weights of ranks nearer to each other after a step",
+    .brief = "model averaging: local SGD, gossip or federated learning",
     .members = members,
 };
 
 tally_status tally_register_mix(const tally_mix_ops *ops)
 {
-    if (!ops->mix) return TALLY_FAIL(OPTION, "mix %s mixes nothing", ops->about.name);
+    if (!ops->mix)
+        return TALLY_FAIL(OPTION, "mix %s has no `mix` callback", ops->about.name);
     return tally_family_register(&tally_mix_family, &ops->about);
 }
 
@@ -80,7 +81,11 @@ tally_status tally_mix_open_in(tally_mix *m, const char *spec,
     m->ops = (const tally_mix_ops *)about;
     TALLY_TRY(tally_state_open(&m->state, about->slots, m->layout));
     if (m->ops->apart && !terms->learner)
-        return TALLY_FAIL(OPTION, "mix %s is for the weights of a run", about->name);
+        return TALLY_FAIL(
+            OPTION,
+            "mix %s takes local steps, so it can be opened only as part of a "
+            "run",
+            about->name);
     if (m->ops->apart) TALLY_TRY(own_weights(m));
     if (m->ops->open) TALLY_TRY(m->ops->open(m));
     tally_real *previous = previous_weights(m); /* a rank may rest in step 1 */

@@ -3,5 +3,7 @@
 #include "train/local/mix.h"
 
 const tally_mix_ops tally_mix_none = {
-    .about = {.name = "none", .brief = "nothing: all ranks hold the same", .paper = ""},
+    .about = {.name = "none",
+              .brief = "no model averaging: all ranks hold the same weights",
+              .paper = ""},
 };

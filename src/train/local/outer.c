@@ -47,20 +47,22 @@ typedef struct outer {
 enum { KEEP, AVERAGE, RESET };
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, outer, every, "8", "[1, 1e9]", "local steps of a round"),
+    TALLY_OPTION(COUNT, outer, every, "8", "[1, 1e9]", "local steps per round"),
     TALLY_OPTION(COUNT, outer, start, "0", NULL,
-                 "steps before that which are rounds of their own: post-local SGD"),
+                 "initial steps that each end with averaging (post-local SGD)"),
     TALLY_OPTION(COUNT, outer, growth, "0", "[0, 1e6]",
-                 "steps by which each round is longer than the one before"),
+                 "steps by which each round is longer than the previous one"),
     TALLY_OPTION(REAL, outer, rate, NULL, "(0, inf)",
-                 "rate of the outer rule; without, 1 for sgd, else one it learns with"),
+                 "learning rate of the outer optimizer; default: 1 for sgd, else "
+                 "one that suits it"),
     TALLY_OPTION(CHOICE, outer, state, "keep", "keep|average|reset",
-                 "what becomes of the inner rule's momentum after a round"),
+                 "what happens to the inner optimizer's momentum after a round"),
     TALLY_OPTION(COUNT, outer, delay, "0", "[0, 1]",
-                 "rounds by which what is agreed on comes late, so that nobody waits"),
-    TALLY_OPTION(
-        REAL, outer, pull, "0.5", "(0, 1)",
-        "with delay, the share of its distance from the others that a rank gives up"),
+                 "rounds by which the average is delayed, so that communication "
+                 "overlaps computation"),
+    TALLY_OPTION(REAL, outer, pull, "0.5", "(0, 1)",
+                 "with delay: fraction of its distance to the average by which a "
+                 "rank moves"),
     TALLY_END,
 };
 
@@ -267,8 +269,9 @@ static const char declaration[] = "reads groups\n"
 
 const tally_mix_ops tally_mix_outer = {
     .about = {.name = "outer",
-              .brief = "local steps, then a step of --outer by what came of them",
-              .paper = "Stich 2018, arXiv:1805.09767",
+              .brief =
+                  "local SGD: local steps, then a step of the --outer optimizer on "
+                  "their average", .paper = "Stich 2018, arXiv:1805.09767",
               .options = options,
               .options_size = sizeof(outer),
               .slots = slots,

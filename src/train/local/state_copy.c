@@ -17,7 +17,7 @@ tally_status mix_fresh_open(mix_fresh *f, const tally_state *s)
     }
     return f->at && f->count == s->count
                ? TALLY_OK
-               : TALLY_FAIL(MEMORY, "no memory for the state of a rule");
+               : TALLY_FAIL(MEMORY, "no memory for a copy of the optimizer state");
 }
 
 void mix_fresh_close(mix_fresh *f)

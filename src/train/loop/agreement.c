@@ -78,8 +78,9 @@ void step_overflow_hint(const tally_exchange *x, char *text, size_t size)
     tally_options_close(about, options);
     if (codec->largest > 0)
         snprintf(text, size,
-                 "; codec %s holds no gradient above %g: scale the data, or take "
-                 "--codec %s:scale=0.0009765625 or another codec",
+                 "; compressor %s cannot represent gradients above %g: scale the "
+                 "data, or use --compression %s:scale=0.0009765625 or another "
+                 "compressor",
                  about->name, codec->largest, about->name);
 }
 

@@ -14,7 +14,8 @@ tally_status census_open(census *c, int ranks)
 {
     *c = (census){.told = calloc((size_t)ranks, sizeof *c->told)};
     if (!c->told)
-        return TALLY_FAIL(MEMORY, "no memory for the census of %d ranks", ranks);
+        return TALLY_FAIL(MEMORY, "no memory for the non-finite check of %d ranks",
+                          ranks);
     return TALLY_OK;
 }
 

@@ -10,9 +10,9 @@
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, train_speed, flops, "1e11", "(0, inf)",
-                 "a rank's speed in FLOP/s; read by simulated comms only"),
+                 "speed of a rank in FLOP/s; used only with --comm sim"),
     TALLY_OPTION(REAL, train_speed, nap, "0", "[0, 3600]",
-                 "seconds of sleep before each gradient, to stand for computing"),
+                 "seconds of sleep before each gradient, to emulate compute time"),
     TALLY_END,
 };
 
@@ -34,7 +34,7 @@ static tally_status train(tally_run *run)
 
 const tally_trainer_ops tally_trainer_lockstep = {
     .about = {.name = "lockstep",
-              .brief = "all ranks take every step together",
+              .brief = "synchronous data parallelism, or local steps with --mix",
               .paper = "",
               .options = options,
               .options_size = sizeof(train_speed),

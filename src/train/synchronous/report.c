@@ -51,18 +51,17 @@ bool step_report_agrees(const step_report *all, int size)
 static tally_status diverged(const step_report *bad, int rank, uint64_t step,
                              const tally_layout *layout)
 {
-    char sentence[512], tensor[128] = "every tensor is finite still";
+    char sentence[512], tensor[128] = "all tensors are still finite";
     double loss = isnan(bad->score.loss_sum) ? (double)NAN : bad->score.loss_sum;
 
     if (bad->bad_tensor)
         snprintf(tensor, sizeof tensor, "first tensor not finite: %s of the %s",
                  layout->tensors[bad->bad_tensor - 1].name,
                  bad->bad_weights ? "weights" : "gradient");
-    snprintf(
-        sentence, sizeof sentence,
-        "rank %d: the loss of step %llu is %g (%s); try a lower --rate, --warmup or "
-        "--clip norm:max=1",
-        rank, (unsigned long long)step, loss, tensor);
+    snprintf(sentence, sizeof sentence,
+             "rank %d: the loss of step %llu is %g (%s); try a lower --lr, "
+             "--warmup or --clip norm:max=1",
+             rank, (unsigned long long)step, loss, tensor);
     return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", sentence), sentence);
 }
 

@@ -102,10 +102,10 @@ const char *trainer_straggler_cause(double computed, double starved, double othe
 
     *cause = '\0';
     if (without > starved_least)
-        snprintf(cause, 160, "; for %.0f %% of that it had no processor%s",
+        snprintf(cause, 160, "; for %.0f %% of that time it had no CPU%s",
                  100 * without,
-                 slow ? ", and it is slower without that too"
-                      : ": start fewer ranks or threads there, or free its processors");
+                 slow ? ", and it is slower even apart from that"
+                      : ": start fewer ranks or threads on its host, or free its CPUs");
     return cause;
 }
 

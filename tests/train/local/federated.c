@@ -107,7 +107,7 @@ Test(federated, clients_need_no_ranks)
     expect_ok(tally_launch("self", train, &hosted));
     cr_assert(lt(dbl, fabs(hosted.loss - ranks_of_scaffold.loss), 1e-5));
     expect_fail(tally_launch("sim:ranks=2", train, &hosted), OPTION,
-                "scaffold remembers a vector of each client");
+                "scaffold keeps a control variate for each client");
 }
 
 /* With one step a round and all at work the corrections add up to nothing, as long as

@@ -66,7 +66,7 @@ Test(gossip, reads_edges_from_a_file)
     gossip_graph_close(&read);
     write_edges(path, "0 1\n2 3\n");
     expect_fail(gossip_graph_open(&read, GOSSIP_FILE, path, false, 4), OPTION,
-                "no chain of edges joins ranks 0 and 2");
+                "no path joins ranks 0 and 2");
     gossip_graph_close(&read);
     write_edges(path, "0 1\n1 4\n");
     expect_fail(gossip_graph_open(&read, GOSSIP_FILE, path, false, 4), FORMAT,
@@ -154,9 +154,9 @@ Test(gossip, names_what_a_method_needs)
 {
     errand e = {.rows = 8, .settings = "steps=2 batch=2 mix=gossip:method=diffusion"};
 
-    expect_fail(errand_run(&e, "sim:ranks=3"), OPTION, "neighbours that hear of each");
+    expect_fail(errand_run(&e, "sim:ranks=3"), OPTION, "needs an undirected graph");
     e.settings = "steps=2 batch=2 mix=gossip:method=choco,graph=one_peer";
-    expect_fail(errand_run(&e, "sim:ranks=3"), OPTION, "neighbours that stay");
+    expect_fail(errand_run(&e, "sim:ranks=3"), OPTION, "needs a fixed graph");
     e.settings = "steps=2 batch=2 mix=gossip codec=sign";
     expect_fail(errand_run(&e, "sim:ranks=3"), OPTION, "only method=choco compresses");
     e.settings = "steps=2 batch=2 mix=gossip exchange=gather";

@@ -79,5 +79,5 @@ Test(mix, must_mix)
         .about = {.name = "idle", .brief = "", .paper = ""}
     };
 
-    expect_fail(tally_register_mix(&idle), OPTION, "mix idle mixes nothing");
+    expect_fail(tally_register_mix(&idle), OPTION, "mix idle has no `mix` callback");
 }

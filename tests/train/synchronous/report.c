@@ -97,7 +97,7 @@ Test(report, names_the_lowest_rank_its_step_and_its_first_bad_tensor)
                     "dense1.weight of the gradient");
     expect_sentence((tally_real[]){0, 0, 0, 0, bad}, (tally_real[]){bad, 0, 0, 0, 0},
                     "dense1.bias of the weights");
-    expect_sentence(zero, zero, "every tensor is finite still");
+    expect_sentence(zero, zero, "all tensors are still finite");
 }
 
 /* Which sign a machine gives it is not told. */

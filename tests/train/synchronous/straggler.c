@@ -61,16 +61,16 @@ Test(straggler, a_rank_without_a_processor_is_told_from_slow_code)
 
     steps_until(computed, waits, 3, 1,
                 "rank 1 on b computes 500 ms a step, the others 100: they wait for it "
-                "40 % of the time; for 80 % of that it had no processor: start fewer "
-                "ranks or threads there, or free its processors");
+                "40 % of the time; for 80 % of that time it had no CPU: start fewer "
+                "ranks or threads on its host, or free its CPUs");
     steps_until(computed, both, 3, 1,
                 "rank 1 on b computes 500 ms a step, the others 100: they wait for it "
-                "40 % of the time; for 60 % of that it had no processor, and it is "
-                "slower without that too");
+                "40 % of the time; for 60 % of that time it had no CPU, and it is "
+                "slower even apart from that");
     steps_until(computed, nearly, 3, 1,
                 "rank 1 on b computes 500 ms a step, the others 100: they wait for it "
-                "40 % of the time; for 74 % of that it had no processor: start fewer "
-                "ranks or threads there, or free its processors");
+                "40 % of the time; for 74 % of that time it had no CPU: start fewer "
+                "ranks or threads on its host, or free its CPUs");
     steps_until(computed, seldom, 3, 1,
                 "rank 1 on b computes 500 ms a step, the others 100: they wait for it "
                 "40 % of the time");

@@ -40,7 +40,7 @@ static tally_status open(gossiper *o, const tally_real *w)
     coder *c = calloc(1, sizeof *c);
 
     o->inner = c;
-    if (!c) return TALLY_FAIL(MEMORY, "no memory for a codec");
+    if (!c) return TALLY_FAIL(MEMORY, "no memory for a compressor");
     TALLY_TRY(tally_codec_open(&c->codec, o->codec, o->length, o->seed,
                                (uint64_t)o->post.comm->rank));
     double sent = share_sent(&c->codec, o->length);

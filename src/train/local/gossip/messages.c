@@ -17,7 +17,7 @@ static tally_status find_room(gossip_post *p)
     p->inbox = tally_allocate(p->room, p->stride);
     if (p->inbox) return TALLY_OK;
     p->room = 0;
-    return TALLY_FAIL(MEMORY, "no memory for the weights of %zu neighbours", p->count);
+    return TALLY_FAIL(MEMORY, "no memory for the weights of %zu neighbors", p->count);
 }
 
 static tally_status find_neighbours(gossip_post *p, uint64_t step)
@@ -50,7 +50,7 @@ tally_status gossip_post_open(gossip_post *p, tally_comm *comm,
     p->bytes = calloc(n, sizeof *p->bytes);
     p->requests = calloc(2 * n, sizeof *p->requests);
     if (!p->from || !p->weight || !p->bytes || !p->requests)
-        return TALLY_FAIL(MEMORY, "no memory for %zu neighbours", n);
+        return TALLY_FAIL(MEMORY, "no memory for %zu neighbors", n);
     return find_neighbours(p, 0);
 }
 

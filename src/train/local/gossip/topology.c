@@ -104,8 +104,8 @@ static tally_status check_chain(const gossip_graph *g, const char *path)
     free(reached);
     if (whole) return TALLY_OK;
     return TALLY_FAIL(OPTION,
-                      "%s: no chain of edges joins ranks 0 and %d both ways, so their "
-                      "weights would never meet",
+                      "%s: the graph is not strongly connected: no path joins ranks 0 "
+                      "and %d in both directions",
                       path, lonely);
 }
 
@@ -121,7 +121,8 @@ tally_status gossip_graph_open(gossip_graph *g, gossip_shape shape, const char *
         g->strides++;
     if (shape != GOSSIP_FILE) return TALLY_OK;
     if (!file)
-        return TALLY_FAIL(OPTION, "graph=file needs file=PATH, two ranks a line");
+        return TALLY_FAIL(
+            OPTION, "graph=file needs file=PATH, an edge list with two ranks per line");
     TALLY_TRY(read_edges(g, file, one_way));
     return check_chain(g, file);
 }

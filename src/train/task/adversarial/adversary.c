@@ -20,7 +20,7 @@ static const tally_about *const members[] = {
 const tally_family tally_adversary_family = {
     .name = "adversary",
     .flag = "--adversary",
-    .brief = "who moves samples against the model; none: nobody",
+    .brief = "adversarial training: the attack that perturbs the samples",
     .members = members,
 };
 
@@ -75,8 +75,8 @@ tally_status tally_adversary_open(tally_adversary *a, const char *spec,
     if (s->label_bytes[TALLY_TRAIN] > 0)
         return TALLY_FAIL(
             OPTION,
-            "adversary %s moves numbers, and the samples are texts: leave it "
-            "out",
+            "--adversary %s perturbs real-valued inputs, but the data is text; "
+            "remove --adversary",
             spec);
     tally_status status = open_member(a, spec, s);
 

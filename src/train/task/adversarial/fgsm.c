@@ -15,7 +15,7 @@ typedef struct fgsm {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, fgsm, eps, "0.1", "[0, 1]",
-                 "how far each pixel may move; black is 0 and white 1"),
+                 "maximum perturbation of each pixel; black is 0 and white is 1"),
     TALLY_END,
 };
 
@@ -28,8 +28,9 @@ static tally_status move(tally_adversary *a, size_t count)
 
 const tally_adversary_ops tally_adversary_fgsm = {
     .about = {.name = "fgsm",
-              .brief = "one step along the signs of the slope",
-              .paper = "Goodfellow et al. 2014, arXiv:1412.6572",
+              .brief =
+                  "fast gradient sign method: one step along the sign of the input "
+                  "gradient", .paper = "Goodfellow et al. 2014, arXiv:1412.6572",
               .options = options,
               .options_size = sizeof(fgsm)},
     .move = move,

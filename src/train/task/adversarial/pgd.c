@@ -21,12 +21,13 @@ typedef struct pgd {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, pgd, eps, "0.1", "[0, 1]",
-                 "how far each pixel may move; black is 0 and white 1"),
-    TALLY_OPTION(COUNT, pgd, steps, "10", "[1, 1e6]", "gradients by the samples"),
+                 "maximum perturbation of each pixel; black is 0 and white is 1"),
+    TALLY_OPTION(COUNT, pgd, steps, "10", "[1, 1e6]",
+                 "number of gradient steps on the input"),
     TALLY_OPTION(REAL, pgd, step, NULL, "(0, 1]",
-                 "how far one moves a pixel; none: 2.5 eps / steps"),
+                 "step size per pixel; none: 2.5 eps / steps"),
     TALLY_OPTION(FLAG, pgd, random, "true", NULL,
-                 "begin anywhere in reach, not at the sample"),
+                 "start from a random point within eps of the sample"),
     TALLY_END,
 };
 
@@ -56,8 +57,9 @@ static tally_status move(tally_adversary *a, size_t count)
 
 const tally_adversary_ops tally_adversary_pgd = {
     .about = {.name = "pgd",
-              .brief = "many small steps along the signs of the slope",
-              .paper = "Madry et al. 2017, arXiv:1706.06083",
+              .brief =
+                  "projected gradient descent: several small steps along the sign of "
+                  "the input gradient", .paper = "Madry et al. 2017, arXiv:1706.06083",
               .options = options,
               .options_size = sizeof(pgd)},
     .move = move,

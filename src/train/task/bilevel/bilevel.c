@@ -29,23 +29,24 @@ typedef struct bilevel {
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, bilevel, method, "cg", "unroll|cg|neumann",
-                 "how held-out rows are followed back through the training"),
+                 "method for the hypergradient, the gradient of the validation loss"),
     TALLY_OPTION(COUNT, bilevel, every, "5", "[1, 1e9]",
-                 "steps between two gradients of the class weights"),
+                 "steps between hypergradients"),
     TALLY_OPTION(COUNT, bilevel, products, "10", "[1, 1e6]",
-                 "with the Hessian for each: iterations, terms or unrolled steps"),
+                 "Hessian-vector products per hypergradient: iterations, terms or "
+                 "unrolled steps"),
     TALLY_OPTION(REAL, bilevel, decay, "0.01", "[0, inf)",
-                 "of the weights, as a part of what the training minimises"),
+                 "weight decay in the inner objective"),
     TALLY_OPTION(REAL, bilevel, inner_rate, "0.1", "(0, inf)",
-                 "unroll, neumann: of the steps that are followed back"),
+                 "unroll, neumann: inner learning rate"),
     TALLY_OPTION(REAL, bilevel, damping, "1", "[0, inf)",
-                 "cg: added to the Hessian, for while the training is not at its end"),
+                 "cg: damping added to the diagonal of the Hessian"),
     TALLY_OPTION(REAL, bilevel, tolerance, "1e-3", "[0, 1)",
-                 "cg: what may be left of its system"),
+                 "cg: tolerance of the relative residual"),
     TALLY_OPTION(REAL, bilevel, bound, "0.1", "(0, inf)",
-                 "length to which a gradient of the class weights is cut"),
+                 "maximum norm of the hypergradient"),
     TALLY_OPTION(REAL, bilevel, speed, "1", "[0, inf)",
-                 "of the class weights: a factor on their gradient; 0: they stay"),
+                 "factor on the hypergradient; 0: the class weights stay fixed"),
     TALLY_END,
 };
 
@@ -224,7 +225,7 @@ static tally_status open_task(tally_objective *f, const void *values,
                           s->ops->about.name);
     training *t = malloc(sizeof *t);
 
-    if (!t) return TALLY_FAIL(MEMORY, "out of memory for --task bilevel");
+    if (!t) return TALLY_FAIL(MEMORY, "no memory for --task bilevel");
     *f = (tally_objective){.ops = &ops, .inner = t, .source = s, .classifies = true};
     *t = (training){
         .problem = {.f = f,
@@ -256,7 +257,7 @@ static tally_status prepare(tally_objective *f)
     t->part = calloc(t->problem.classes, sizeof *t->part);
     t->all = calloc(t->problem.classes, sizeof *t->all);
     if (!t->rows || !t->part || !t->all)
-        return TALLY_FAIL(MEMORY, "out of memory for a validation batch");
+        return TALLY_FAIL(MEMORY, "no memory for a validation batch");
     return tally_buffers_allocate(f, &t->buffers);
 }
 

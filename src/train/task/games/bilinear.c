@@ -18,8 +18,9 @@ typedef struct bilinear {
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, bilinear, strength, "1", "(0, 1e6]",
-                 "a: how much they interact"),
-    TALLY_OPTION(COUNT, bilinear, size, "1", "[1, 1e9]", "weights of each player"),
+                 "a: strength of the interaction"),
+    TALLY_OPTION(COUNT, bilinear, size, "1", "[1, 1e9]",
+                 "number of parameters per player"),
     TALLY_END,
 };
 
@@ -48,7 +49,7 @@ static double distance(const tally_game *game, const tally_real *w)
 
 const tally_game_ops tally_game_bilinear = {
     .about = {.name = "bilinear",
-              .brief = "a x y, which x makes small and y large",
+              .brief = "bilinear zero-sum game: x minimizes a x y, and y maximizes it",
               .paper = "Schaefer, Anandkumar 2019, arXiv:1905.12103",
               .options = options,
               .options_size = sizeof(bilinear),

@@ -19,7 +19,8 @@ typedef struct covariance {
 } covariance;
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, covariance, size, "4", "[1, 1000]", "d: S is d by d"),
+    TALLY_OPTION(COUNT, covariance, size, "4", "[1, 1000]",
+                 "dimension d of the d by d covariance matrix S"),
     TALLY_OPTION(COUNT, covariance, seed, "1", NULL, "of S"),
     TALLY_END,
 };
@@ -106,8 +107,8 @@ static double distance(const tally_game *game, const tally_real *v)
 
 const tally_game_ops tally_game_covariance = {
     .about = {.name = "covariance",
-              .brief = "a generator learns a covariance from a judge",
-              .paper = "Schaefer, Anandkumar 2019, arXiv:1905.12103",
+              .brief = "a linear generator learns a covariance matrix against a "
+                       "discriminator", .paper = "Schaefer, Anandkumar 2019, arXiv:1905.12103",
               .options = options,
               .options_size = sizeof(covariance),
               .brings = "rate=0.2"},

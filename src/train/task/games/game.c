@@ -14,7 +14,7 @@ static const tally_about *const members[] = {
 const tally_family tally_game_family = {
     .name = "game",
     .flag = "--game",
-    .brief = "whose players trainer game trains",
+    .brief = "the differentiable game that --trainer game solves",
     .members = members,
 };
 
@@ -44,8 +44,9 @@ tally_status tally_game_begin_player(tally_game *game, const char *name)
     tally_player *p = &game->player[game->count];
 
     if (game->count == TALLY_GAME_MOST)
-        return TALLY_FAIL(OPTION, "game %s: player %s would be more than %d",
-                          game->ops->about.name, name, TALLY_GAME_MOST);
+        return TALLY_FAIL(
+            OPTION, "game %s: cannot add player %s, because the limit is %d players",
+            game->ops->about.name, name, TALLY_GAME_MOST);
     *p = (tally_player){
         .first_tensor = layout->count, .span = {layout->length, 0}
     };

@@ -28,13 +28,14 @@ enum { MINIMAX, WASSERSTEIN };
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, gan, latent, "16", "[1, 1e6]",
-                 "values of noise that a sample is made of"),
+                 "dimension of the latent noise vector"),
     TALLY_OPTION(TEXT, gan, discriminator, "mlp:hidden=128x128", GAME_MODEL,
-                 "who judges; or the first --model"),
+                 "model of the discriminator; or the first --model"),
     TALLY_OPTION(TEXT, gan, generator, "mlp:hidden=128x128", GAME_MODEL,
-                 "who makes samples; or the second --model"),
+                 "model of the generator; or the second --model"),
     TALLY_OPTION(CHOICE, gan, loss, "minimax", "minimax|wasserstein",
-                 "log probabilities, or the difference of two means"),
+                 "adversarial loss: log probabilities, or the difference of two "
+                 "means"),
     TALLY_END,
 };
 
@@ -66,8 +67,8 @@ static tally_status add_player(tally_game *game, const char *name, const char *m
     tally_game_end_player(game);
     if (n->kept.length == 0) return TALLY_OK;
     return TALLY_FAIL(OPTION,
-                      "game gan: %s %s keeps running means, which players have no room "
-                      "for: take layer_norm or group_norm",
+                      "game gan: %s %s keeps running statistics, which players do not "
+                      "support; use layer_norm or group_norm",
                       name, model);
 }
 
@@ -80,8 +81,8 @@ static tally_status open(tally_game *game)
     game->inner = calloc(1, sizeof(nets));
     if (!game->inner) return TALLY_FAIL(MEMORY, "no memory for game gan");
     if (judged.labels > 1)
-        return TALLY_FAIL(OPTION,
-                          "game gan makes samples of numbers, and these are texts");
+        return TALLY_FAIL(
+            OPTION, "game gan generates real-valued samples, but the data is text");
     nets *n = game->inner;
     judged.classes = 1;
     game->noise = (size_t)o->latent;
@@ -171,8 +172,8 @@ static void define(const tally_game *game, tally_graph *g, tally_node *const *w,
 
 const tally_game_ops tally_game_gan = {
     .about = {.name = "gan",
-              .brief = "one makes samples, the other tells them from real ones",
-              .paper = "Goodfellow et al. 2014, arXiv:1406.2661",
+              .brief = "generative adversarial network: a generator against a "
+                       "discriminator", .paper = "Goodfellow et al. 2014, arXiv:1406.2661",
               .options = options,
               .options_size = sizeof(gan),
               .brings = "rate=0.001"},

@@ -22,13 +22,15 @@ typedef struct market {
 } market;
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, market, firms, "6", "[2, 16]", "how many compete"),
-    TALLY_OPTION(COUNT, market, hours, "24", "[1, 10000]", "each with its own demand"),
+    TALLY_OPTION(COUNT, market, firms, "6", "[2, 16]", "number of competing firms"),
+    TALLY_OPTION(COUNT, market, hours, "24", "[1, 10000]",
+                 "number of markets, each with its own demand"),
     TALLY_OPTION(REAL, market, slope, "1", "(0, 1e6]",
-                 "what the price falls by for each unit that is fed in"),
+                 "price decrease per unit supplied"),
     TALLY_OPTION(REAL, market, bend, "0.5", "[0, 1e6]",
-                 "what a firm's next unit costs more than the one before"),
-    TALLY_OPTION(COUNT, market, seed, "1", NULL, "of demands and costs"),
+                 "increase of a firm's marginal cost per unit"),
+    TALLY_OPTION(COUNT, market, seed, "1", NULL,
+                 "random seed of the demands and costs"),
     TALLY_END,
 };
 
@@ -101,7 +103,7 @@ static double distance(const tally_game *game, const tally_real *q)
 
 const tally_game_ops tally_game_market = {
     .about = {.name = "market",
-              .brief = "power stations choose how much to feed in",
+              .brief = "Cournot electricity market: power stations choose their output",
               .paper = "",
               .options = options,
               .options_size = sizeof(market),

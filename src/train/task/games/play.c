@@ -299,7 +299,7 @@ static tally_status open_play(tally_objective *f, const char *spec, size_t batch
     if (f->source && p->game.noise) {
         p->noise = tally_allocate(batch * p->game.noise, sizeof *p->noise);
         if (!p->noise)
-            return TALLY_FAIL(MEMORY, "no memory for %zu rows of noise", batch);
+            return TALLY_FAIL(MEMORY, "no memory for %zu noise vectors", batch);
     }
     f->buffers = tally_allocate(1, sizeof *f->buffers);
     if (!f->buffers) return TALLY_FAIL(MEMORY, "no memory for game %s", about->name);

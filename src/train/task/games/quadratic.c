@@ -20,11 +20,12 @@ typedef struct quadratic {
 } quadratic;
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, quadratic, players, "3", "[2, 16]", "how many play"),
-    TALLY_OPTION(COUNT, quadratic, size, "4", "[1, 1000]", "weights of each player"),
+    TALLY_OPTION(COUNT, quadratic, players, "3", "[2, 16]", "number of players"),
+    TALLY_OPTION(COUNT, quadratic, size, "4", "[1, 1000]",
+                 "number of parameters per player"),
     TALLY_OPTION(REAL, quadratic, strength, "3", "[0, 1e6]",
-                 "a: how much they interact"),
-    TALLY_OPTION(COUNT, quadratic, seed, "1", NULL, "of M and w*"),
+                 "a: strength of the interaction"),
+    TALLY_OPTION(COUNT, quadratic, seed, "1", NULL, "random seed of M and w*"),
     TALLY_END,
 };
 
@@ -122,8 +123,8 @@ static double distance(const tally_game *game, const tally_real *w)
 
 const tally_game_ops tally_game_quadratic = {
     .about = {.name = "quadratic",
-              .brief = "players in bowls that the others tilt",
-              .paper = "",
+              .brief = "quadratic game: convex losses, coupled linearly to the other "
+                       "players", .paper = "",
               .options = options,
               .options_size = sizeof(quadratic),
               .brings = "rate=0.5"},

@@ -28,21 +28,23 @@ typedef struct meta {
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, meta, method, "maml", "maml|fomaml|reptile",
-                 "what a task says of the weights that it began with"),
+                 "meta-learning algorithm"),
     TALLY_OPTION(COUNT, meta, inner, "0", "[0, 1000]",
-                 "steps within a task; 0: 1, and of reptile 5"),
-    TALLY_OPTION(REAL, meta, inner_rate, "0.1", "(0, inf)", "of these steps"),
+                 "inner gradient steps per task; 0: 5 for reptile, else 1"),
+    TALLY_OPTION(REAL, meta, inner_rate, "0.1", "(0, inf)", "inner learning rate"),
     TALLY_OPTION(COUNT, meta, shots, "10", "[1, 1e6]",
-                 "samples to learn a task from; of each class, where it has some"),
+                 "support samples per task, or per class in classification"),
     TALLY_OPTION(COUNT, meta, queries, "10", "[1, 1e6]",
-                 "others to judge by, of each class"),
+                 "query samples per task, or per class in classification"),
     TALLY_OPTION(COUNT, meta, ways, "3", "[2, 1e6]",
-                 "classes of a task, where the data has no tasks of its own"),
+                 "classes per task, if the data has no tasks of its own"),
     TALLY_OPTION(COUNT, meta, held, "3", "[0, 1e6]",
-                 "classes that test tasks alone have; 0: all tasks have all"),
+                 "classes reserved for test tasks; 0: all tasks draw from all "
+                 "classes"),
     TALLY_OPTION(COUNT, meta, tasks, "500", "[1, 1e12]",
-                 "that are made of classes, to train on"),
-    TALLY_OPTION(COUNT, meta, test_tasks, "100", "[1, 1e12]", "and to test on"),
+                 "number of training tasks built from classes"),
+    TALLY_OPTION(COUNT, meta, test_tasks, "100", "[1, 1e12]",
+                 "number of test tasks built from classes"),
     TALLY_END,
 };
 
@@ -158,8 +160,9 @@ static tally_status open_adapter(learning *m, const meta *o)
     static meta_method *const methods[] = {meta_maml, meta_fomaml, meta_reptile};
 
     if (o->method == REPTILE && o->inner == 1)
-        return TALLY_FAIL(OPTION, "inner=1: one step of reptile learns from all tasks "
-                                  "at once, expected 2 or more");
+        return TALLY_FAIL(
+            OPTION, "inner=1: reptile with one inner step is joint training on all "
+                    "tasks, expected 2 or more");
     m->method = methods[o->method];
     m->adapter.f = &m->f;
     m->adapter.rate = o->inner_rate;
@@ -194,7 +197,7 @@ static tally_status open_task(tally_objective *f, const void *values,
 {
     learning *m = calloc(1, sizeof *m);
 
-    if (!m) return TALLY_FAIL(MEMORY, "out of memory for --task meta");
+    if (!m) return TALLY_FAIL(MEMORY, "no memory for --task meta");
     *f = (tally_objective){.ops = &ops, .inner = m};
     TALLY_TRY(open_learning(m, values, terms));
     f->layout = m->f.layout;
@@ -222,7 +225,7 @@ static tally_status log_test(tally_objective *f, tally_comm *c, metric_writer ou
     char name[64];
     tally_status status = tally_agree(
         c, all ? TALLY_OK
-               : TALLY_FAIL(MEMORY, "out of memory for the losses of %zu inner steps",
+               : TALLY_FAIL(MEMORY, "no memory for the losses of %zu inner steps",
                             points));
 
     if (!status) status = tally_gather_all(c, m->curve, bytes, all);

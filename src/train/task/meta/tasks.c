@@ -128,8 +128,8 @@ static tally_status check_rows(const meta_tasks *t, tally_split split)
         if (first[c + 1] - first[c] < t->shots + t->queries)
             return TALLY_FAIL(
                 OPTION,
-                "class %zu of data %s has %llu %s rows, expected at least shots=%llu + "
-                "queries=%llu: lower them",
+                "class %zu of data %s has %llu %s samples, expected at least "
+                "shots=%llu + queries=%llu: lower them",
                 c, t->of->ops->about.name,
                 (unsigned long long)(first[c + 1] - first[c]),
                 split == TALLY_TEST ? "test" : "training", (unsigned long long)t->shots,
@@ -168,7 +168,9 @@ static tally_status fetch(const tally_source *s, tally_split split,
 }
 
 static const tally_source_ops made = {
-    .about = {.name = "tasks", .brief = "some classes at a time", .paper = ""},
+    .about = {.name = "tasks",
+              .brief = "few-shot episodes drawn from the classes",
+              .paper = ""},
     .fetch = fetch,
 };
 
@@ -178,10 +180,11 @@ static tally_status make(meta_tasks *t)
     unsigned long long ways = t->ways, held = t->held;
 
     if (s->classes < 2 || s->labels > 1)
-        return TALLY_FAIL(OPTION,
-                          "data %s has neither tasks nor classes to make some of: take "
-                          "sinusoids, or data with one class a row",
-                          s->ops->about.name);
+        return TALLY_FAIL(
+            OPTION,
+            "--data %s has neither tasks nor classes to build tasks from; use "
+            "sinusoids, or data with one class label per sample",
+            s->ops->about.name);
     if (ways + held > s->classes || (held && held < ways))
         return TALLY_FAIL(OPTION,
                           "ways=%llu,held=%llu: data %s has %zu classes, expected ways "
@@ -218,7 +221,7 @@ static tally_status fetch_tasks(const tally_source *s, tally_split split,
 }
 
 static const tally_source_ops dealt = {
-    .about = {.name = "tasks", .brief = "as rows that are dealt to ranks", .paper = ""},
+    .about = {.name = "tasks", .brief = "task indices for the sampler", .paper = ""},
     .fetch = fetch_tasks,
 };
 

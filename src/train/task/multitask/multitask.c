@@ -30,13 +30,13 @@ typedef struct multitask {
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, multitask, combine, "pcgrad",
                  "weighted|uncertainty|pcgrad|mgda",
-                 "what the trunk hears of several losses"),
-    TALLY_OPTION(
-        CHOICE, multitask, tasks, "bits", "bits|each",
-        "made of data with one class a row: the binary digits of its number, or "
-        "each class against the others"),
+                 "how the gradients of the tasks are combined"),
+    TALLY_OPTION(CHOICE, multitask, tasks, "bits", "bits|each",
+                 "tasks derived from a class label: the bits of its index, or each "
+                 "class against the rest"),
     TALLY_OPTION(SIZES, multitask, weights, "none", "[0, 1e6]",
-                 "weighted: how much each task counts, such as 1x1x3; none: all alike"),
+                 "weighted: the weight of each task, such as 1x1x3; none: equal "
+                 "weights"),
     TALLY_END,
 };
 
@@ -295,7 +295,7 @@ static tally_status read_weights(several *m, const multitask *o)
     double sum = 0;
 
     if (o->weights.count && o->combine != WEIGHTED)
-        return TALLY_FAIL(OPTION, "weights are for combine=weighted: leave them out");
+        return TALLY_FAIL(OPTION, "weights are for combine=weighted; remove them");
     if (o->weights.count && o->weights.count != m->count)
         return TALLY_FAIL(OPTION,
                           "weights has %zu numbers, expected one for each of %zu "
@@ -305,7 +305,9 @@ static tally_status read_weights(several *m, const multitask *o)
         m->given[i] = o->weights.count ? (double)o->weights.at[i] : 1;
         sum += m->given[i];
     }
-    if (!(sum > 0)) return TALLY_FAIL(OPTION, "weights are all 0, expected one above");
+    if (!(sum > 0))
+        return TALLY_FAIL(OPTION,
+                          "weights are all 0, expected at least one positive weight");
     for (size_t i = 0; i < m->count; i++)
         m->given[i] *= (double)m->count / sum;
     return TALLY_OK;
@@ -373,7 +375,7 @@ static tally_status open_task(tally_objective *f, const void *values,
 {
     several *m = calloc(1, sizeof *m);
 
-    if (!m) return TALLY_FAIL(MEMORY, "out of memory for --task multitask");
+    if (!m) return TALLY_FAIL(MEMORY, "no memory for --task multitask");
     m->is_logged = terms->is_logged;
     m->context = terms->context;
     *f = (tally_objective){

@@ -29,7 +29,9 @@ static tally_status fetch(const tally_source *s, tally_split split,
 }
 
 static const tally_source_ops ops = {
-    .about = {.name = "answers", .brief = "several for each sample", .paper = ""},
+    .about = {.name = "answers",
+              .brief = "one label per task for each sample",
+              .paper = ""},
     .fetch = fetch,
 };
 
@@ -47,10 +49,11 @@ tally_status multitask_answers_open(multitask_answers *a, const tally_source *of
 {
     *a = (multitask_answers){.of = of, .what = what, .samples = *of};
     if (of->label_bytes[TALLY_TRAIN] > 0 || (of->labels < 2 && of->classes < 3))
-        return TALLY_FAIL(OPTION,
-                          "data %s asks one thing of a sample, expected 3 classes or "
-                          "more to make several tasks of",
-                          of->ops->about.name);
+        return TALLY_FAIL(
+            OPTION,
+            "--data %s has a single target, expected 3 classes or more to "
+            "derive several tasks from",
+            of->ops->about.name);
     if (of->labels < 2) {
         a->samples.ops = &ops;
         a->samples.inner = a;
@@ -59,6 +62,6 @@ tally_status multitask_answers_open(multitask_answers *a, const tally_source *of
             what == MULTITASK_BITS ? count_bits(of->classes) : of->classes;
     }
     if (a->samples.labels <= MULTITASK_MOST) return TALLY_OK;
-    return TALLY_FAIL(OPTION, "data %s makes %zu tasks, expected at most %d",
+    return TALLY_FAIL(OPTION, "--data %s gives %zu tasks, expected at most %d",
                       of->ops->about.name, a->samples.labels, MULTITASK_MOST);
 }

@@ -135,7 +135,7 @@ static tally_status tell_why(size_t player)
     char sentence[256];
 
     snprintf(sentence, sizeof sentence,
-             "what player %zu sees or earns has grown beyond all bounds: lower "
+             "the observations or rewards of player %zu have diverged: lower "
              "--trainer.rate or --trainer.delta",
              player + 1);
     return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", sentence), sentence);
@@ -171,5 +171,5 @@ tally_status policy_expect_open(policy *p)
     }
     p->features = tally_allocate(most * most + 2 * most, sizeof *p->features);
     if (p->features) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for %zu features of what is seen", most);
+    return TALLY_FAIL(MEMORY, "no memory for %zu features of the observations", most);
 }

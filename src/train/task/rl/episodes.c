@@ -67,8 +67,8 @@ tally_status policy_episodes_open(policy *p, size_t most)
                  of->advantage && of->weight && of->slope;
     }
     if (whole && p->first && p->others) return open_stage(&p->stage, p, most);
-    return TALLY_FAIL(MEMORY, "no memory for %zu episodes of up to %zu moments", most,
-                      e->horizon);
+    return TALLY_FAIL(MEMORY, "no memory for %zu episodes of up to %zu time steps",
+                      most, e->horizon);
 }
 
 void policy_episodes_close(policy *p)

@@ -33,32 +33,33 @@ enum { SUM_NUMBER = 20 /* of the exchange channel, which nobody else uses here *
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, policy_options, solver, "trpo",
                  "pg|npg|trpo|gtrpo|copg|trcopo",
-                 "how weights move; the last two are for games"),
+                 "policy optimization algorithm; the last two are for games"),
     TALLY_OPTION(CHOICE, policy_options, gradient, "monte_carlo",
                  "monte_carlo|quadrature|uncertain",
-                 "how it is estimated from what was played"),
+                 "how the policy gradient is estimated from the episodes"),
     TALLY_OPTION(TEXT, policy_options, hidden, NULL, NULL,
-                 "widths of each player's hidden layers, such as 64x64; none: a linear "
-                 "policy; not set: what suits the environment"),
+                 "widths of each player's hidden layers, such as 64x64; none: a "
+                 "linear policy; not set: the environment's default"),
     TALLY_OPTION(COUNT, policy_options, episodes, "0", "[0, 1e9]",
-                 "of a step, shared out over the ranks; 0: what suits the environment"),
+                 "episodes per step, divided among the ranks; 0: the environment's "
+                 "default"),
     TALLY_OPTION(REAL, policy_options, rate, NULL, "(0, inf)",
-                 "pg, copg: how far a step goes; not set: what suits the environment"),
+                 "pg, copg: learning rate; not set: the environment's default"),
     TALLY_OPTION(REAL, policy_options, delta, "0.01", "(0, inf)",
-                 "the others: how far policies may diverge in a step"),
-    TALLY_OPTION(
-        REAL, policy_options, discount, NULL, "[0, 1]",
-        "of what is earned a moment later; not set: what suits the environment"),
+                 "other solvers: bound on the KL divergence of a step"),
+    TALLY_OPTION(REAL, policy_options, discount, NULL, "[0, 1]",
+                 "discount factor; not set: the environment's default"),
     TALLY_OPTION(REAL, policy_options, lambda, "0.95", "[0, 1]",
-                 "1: advantages are what was earned; 0: what was expected next"),
+                 "GAE lambda; 1: Monte Carlo returns; 0: one-step temporal "
+                 "differences"),
     TALLY_OPTION(REAL, policy_options, damping, "0.01", "[0, inf)",
-                 "added to the Fisher information"),
+                 "damping added to the Fisher information matrix"),
     TALLY_OPTION(REAL, policy_options, deviation, "1", "(0, inf)",
-                 "of actions that are numbers, at first"),
+                 "initial standard deviation of continuous actions"),
     TALLY_OPTION(COUNT, policy_options, products, "10", "[1, 1e6]",
-                 "with a matrix, at most, to solve for a step"),
+                 "maximum number of matrix-vector products per step"),
     TALLY_OPTION(COUNT, policy_options, every, "10", "[1, 1e9]",
-                 "steps an epoch: then metrics and a checkpoint"),
+                 "steps per epoch, which ends with metrics and a checkpoint"),
     TALLY_END,
 };
 
@@ -81,8 +82,9 @@ static tally_status draw(tally_objective *f, uint64_t seed, tally_real *w)
 
 static tally_status refuse(void)
 {
-    return TALLY_FAIL(UNSUPPORTED, "trainer policy has no loss of samples: it learns "
-                                   "from episodes, as they are played");
+    return TALLY_FAIL(UNSUPPORTED,
+                      "--trainer policy has no loss on samples: it learns from the "
+                      "episodes that it plays");
 }
 
 static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
@@ -145,7 +147,7 @@ static tally_status read_brought(const tally_about *environment, void **brought)
     *to = '\0';
     for (to = pairs; (to = strchr(to, ' '));)
         *to = ',';
-    snprintf(who, sizeof who, "what environment %.64s brings", environment->name);
+    snprintf(who, sizeof who, "the defaults of environment %.64s", environment->name);
     return tally_options_open(who, &tally_trainer_policy.about, pairs, brought);
 }
 
@@ -191,10 +193,11 @@ static tally_status objective(tally_run *run)
     p->gradient = gradients[p->o.gradient];
     TALLY_TRY(tally_environment_open(&p->environment, run->options->environment));
     if (p->solver->competes && p->environment.players < 2)
-        return TALLY_FAIL(OPTION,
-                          "solver %s is for games, and environment %s has one player: "
-                          "take --trainer.solver trpo",
-                          p->solver->name, p->environment.ops->about.name);
+        return TALLY_FAIL(
+            OPTION,
+            "solver %s is for games, but environment %s has one player; use "
+            "--trainer.solver trpo",
+            p->solver->name, p->environment.ops->about.name);
     TALLY_TRY(open_players(p, run));
     run->net.ops = &objective_ops;
     run->net.inner = p;
@@ -337,8 +340,8 @@ static const char declaration[] = "reads environment epochs\n"
 
 const tally_trainer_ops tally_trainer_policy = {
     .about = {.name = "policy",
-              .brief = "players learn how to act in an environment, by acting",
-              .paper = "Schulman et al. 2015, arXiv:1502.05477",
+              .brief =
+                  "reinforcement learning by policy gradients, for one or two players", .paper = "Schulman et al. 2015, arXiv:1502.05477",
               .options = options,
               .options_size = sizeof(policy_options),
               .brings = declaration},

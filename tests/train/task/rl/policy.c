@@ -59,7 +59,7 @@ Test(policy, refuses_what_it_does_not_read)
           data = {.settings = "data=mnist1k"};
 
     expect_fail(trial_run(&game, "self"), OPTION,
-                "solver copg is for games, and environment pole has one player");
+                "solver copg is for games, but environment pole has one player");
     expect_fail(trial_run(&data, "self"), OPTION, "it uses no data set");
 }
 
@@ -99,5 +99,5 @@ Test(policy, learns_in_an_environment_of_a_program)
     expect_ok(tally_register_environment(&odd));
     expect_ok(trial_run(&t, "self"));
     cr_assert(t.earned[39] > 0.95, "%g", t.earned[39]);
-    expect_fail(trial_run(&wrong, "self"), OPTION, "what environment odd brings");
+    expect_fail(trial_run(&wrong, "self"), OPTION, "the defaults of environment odd");
 }

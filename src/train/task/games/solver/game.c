@@ -31,23 +31,24 @@ enum {
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, game_options, solver, "auto",
                  "auto|gda|extragradient|optimistic|cgd|acgd|pcgd",
-                 "how players take each other into account; auto: as suits the game"),
+                 "algorithm for the players' updates; auto: one that suits the game"),
     TALLY_OPTION(REAL, game_options, tolerance, "1e-6", "[0, 1)",
-                 "cgd, acgd, pcgd: what may be left of the system of a step"),
+                 "cgd, acgd, pcgd: relative residual tolerance of the linear solver"),
     TALLY_OPTION(COUNT, game_options, products, "100", "[1, 1e6]",
-                 "and how often it is multiplied at most"),
+                 "maximum number of matrix-vector products of the linear solver"),
     TALLY_OPTION(COUNT, game_options, basis, "20", "[1, 64]",
-                 "and directions remembered, where players are not just opposed"),
+                 "Krylov basis size of the linear solver, for games that are not "
+                 "zero-sum"),
     TALLY_OPTION(REAL, game_options, memory, "0.99", "[0, 1)",
-                 "acgd: share of old squares of slopes that is kept"),
+                 "acgd: decay rate of the second-moment estimate"),
     TALLY_OPTION(REAL, game_options, epsilon, "1e-5", "(0, 1]",
-                 "acgd: added to their root"),
+                 "acgd: term added to the root of the second moment"),
     TALLY_OPTION(TEXT, game_options, player, NULL, NULL,
-                 "the only one who moves, by gda, while the others stay; none: all do"),
+                 "train only this player, by gda; none: train all players"),
     TALLY_OPTION(COUNT, game_options, samples, "256", "[0, 1e6]",
-                 "where a player makes any: kept in RUN/samples.csv after each epoch"),
+                 "generated samples written to RUN/samples.csv after each epoch"),
     TALLY_OPTION(REAL, game_options, flops, "1e11", "(0, inf)",
-                 "a rank's speed in FLOP/s; read by simulated comms only"),
+                 "speed of a rank in FLOP/s; used only with --comm sim"),
     TALLY_END,
 };
 
@@ -250,13 +251,14 @@ static tally_status check(const tally_run *run, const game_solver *solver,
     const char *rule = run->rule.ops->about.name, *exchange = run->options->exchange;
 
     if (!solver)
-        return TALLY_FAIL(OPTION, "game %s asks for solver %s, which there is not",
+        return TALLY_FAIL(OPTION, "game %s asks for the unknown solver %s",
                           game->ops->about.name, game->ops->solver);
     if ((solver == &game_cgd || solver == &game_acgd) && game->count != 2)
-        return TALLY_FAIL(OPTION,
-                          "solver %s is for two players, and game %s has %zu: take "
-                          "--trainer game:solver=pcgd",
-                          solver->name, game->ops->about.name, game->count);
+        return TALLY_FAIL(
+            OPTION,
+            "solver %s is for two players, but game %s has %zu; use --trainer "
+            "game:solver=pcgd",
+            solver->name, game->ops->about.name, game->count);
     const char *player = options_of(run)->player;
 
     if (player && !find_player(game, player))
@@ -264,20 +266,21 @@ static tally_status check(const tally_run *run, const game_solver *solver,
                           game->ops->about.name, player, game->player[0].name);
     if (player && solver != &game_gda)
         return TALLY_FAIL(OPTION,
-                          "player %s moves alone, so there is nobody to take into "
-                          "account: leave solver=%s out",
+                          "only player %s is trained, which needs solver gda; remove "
+                          "solver=%s",
                           player, solver->name);
     if (solver->is_whole && strncmp(exchange, "allreduce", 9) != 0)
         return TALLY_FAIL(
             OPTION,
-            "solver %s needs exact gradients: leave --exchange %s out, or "
-            "take --trainer game:solver=gda",
+            "solver %s needs exact gradients; remove --exchange %s, or use "
+            "--trainer game:solver=gda",
             solver->name, exchange);
     if (solver->is_whole && strcmp(rule, "sgd") != 0)
-        return TALLY_FAIL(OPTION,
-                          "solver %s says itself how far players go: leave --rule %s "
-                          "out, or take --trainer game:solver=gda",
-                          solver->name, rule);
+        return TALLY_FAIL(
+            OPTION,
+            "solver %s computes the whole update itself; remove --optimizer "
+            "%s, or use --trainer game:solver=gda",
+            solver->name, rule);
     return TALLY_OK;
 }
 
@@ -304,8 +307,9 @@ static const char declaration[] =
 
 const tally_trainer_ops tally_trainer_game = {
     .about = {.name = "game",
-              .brief = "several players, each with a loss of its own",
-              .paper = "Schaefer, Anandkumar 2019, arXiv:1905.12103",
+              .brief =
+                  "differentiable games such as GANs: each player minimizes its own "
+                  "loss", .paper = "Schaefer, Anandkumar 2019, arXiv:1905.12103",
               .options = options,
               .options_size = sizeof(game_options),
               .brings = declaration},

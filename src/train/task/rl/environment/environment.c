@@ -15,7 +15,7 @@ static const tally_about *const members[] = {
 const tally_family tally_environment_family = {
     .name = "environment",
     .flag = "--environment",
-    .brief = "where trainer policy acts",
+    .brief = "the reinforcement learning environment of --trainer policy",
     .members = members,
 };
 
@@ -41,10 +41,11 @@ tally_status tally_register_environment(const tally_environment_ops *ops)
     if (!ops->begin || !ops->act)
         return TALLY_FAIL(OPTION, "environment %s needs begin and act", name);
     if (!ops->words == !ops->numbers)
-        return TALLY_FAIL(OPTION,
-                          "environment %s needs words for its actions, or how many "
-                          "numbers they have",
-                          name);
+        return TALLY_FAIL(
+            OPTION,
+            "environment %s needs the names of its discrete actions, or the "
+            "dimension of its continuous ones",
+            name);
     return tally_family_register(&tally_environment_family, &ops->about);
 }
 
@@ -65,7 +66,9 @@ static tally_status check(const tally_environment *e)
         return TALLY_FAIL(OPTION, "environment %s has %zu players, expected at most %d",
                           name, e->players, TALLY_PLAYERS_MOST);
     if (e->sees && !e->ops->see)
-        return TALLY_FAIL(OPTION, "environment %s shows %zu values but has no `see`",
+        return TALLY_FAIL(OPTION,
+                          "environment %s has observations of %zu values, but no `see` "
+                          "callback",
                           name, e->sees);
     return TALLY_OK;
 }

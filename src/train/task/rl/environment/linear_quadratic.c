@@ -44,8 +44,9 @@ static void show(const tally_environment *e, const double *state, char *text,
 
 const tally_environment_ops tally_environment_linear_quadratic = {
     .about = {.name = "linear_quadratic",
-              .brief = "one pulls a state away from 0, the other back, at a price",
-              .paper = "Prajapat et al. 2020, arXiv:2006.10611",
+              .brief =
+                  "zero-sum linear-quadratic game: one player pushes the state from "
+                  "0, the other back", .paper = "Prajapat et al. 2020, arXiv:2006.10611",
               .brings = "trainer.hidden=none trainer.rate=0.2 trainer.episodes=1000"},
     .players = 2,
     .sees = 1,

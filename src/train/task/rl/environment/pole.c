@@ -22,9 +22,10 @@ typedef struct pole {
 
 static const tally_option options[] = {
     TALLY_OPTION(FLAG, pole, velocities, "true", NULL,
-                 "whether they are seen; without them one look does not tell where the "
-                 "pole is going"),
-    TALLY_OPTION(COUNT, pole, moments, "200", "[1, 100000]", "of an episode at most"),
+                 "whether velocities are observed; without them the task is "
+                 "partially observable"),
+    TALLY_OPTION(COUNT, pole, moments, "200", "[1, 100000]",
+                 "maximum number of time steps per episode"),
     TALLY_END};
 
 enum { X, SPEED, ANGLE, TURNING, HOLDS };
@@ -108,7 +109,7 @@ static void show(const tally_environment *e, const double *state, char *text,
 
 const tally_environment_ops tally_environment_pole = {
     .about = {.name = "pole",
-              .brief = "a cart keeps a pole upright",
+              .brief = "CartPole: a cart keeps a pole upright",
               .paper = "Barto, Sutton and Anderson 1983",
               .options = options,
               .options_size = sizeof(pole),

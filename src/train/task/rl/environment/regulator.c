@@ -16,10 +16,12 @@ typedef struct regulator {
 } regulator;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, regulator, price, "0.1", "(0, inf)", "of a squared force"),
+    TALLY_OPTION(REAL, regulator, price, "0.1", "(0, inf)",
+                 "cost coefficient of the squared control force"),
     TALLY_OPTION(REAL, regulator, noise, "0", "[0, inf)",
-                 "deviation of what else moves it"),
-    TALLY_OPTION(COUNT, regulator, moments, "10", "[1, 100000]", "of an episode"),
+                 "standard deviation of the process noise"),
+    TALLY_OPTION(COUNT, regulator, moments, "10", "[1, 100000]",
+                 "number of time steps per episode"),
     TALLY_END};
 
 static tally_status open(tally_environment *e)
@@ -62,7 +64,7 @@ static void show(const tally_environment *e, const double *state, char *text,
 
 const tally_environment_ops tally_environment_regulator = {
     .about = {.name = "regulator",
-              .brief = "a load is held near 0 by forces, at a price",
+              .brief = "linear-quadratic regulator (LQR): forces hold a load near 0",
               .paper = "Kalman 1960",
               .options = options,
               .options_size = sizeof(regulator),

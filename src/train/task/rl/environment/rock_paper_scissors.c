@@ -25,7 +25,7 @@ static bool act(const tally_environment *e, tally_chance *chance, const double *
 
 const tally_environment_ops tally_environment_rock_paper_scissors = {
     .about = {.name = "rock_paper_scissors",
-              .brief = "each beats one other",
+              .brief = "rock-paper-scissors, a zero-sum matrix game",
               .paper = "",
               .brings = "trainer.rate=2 trainer.episodes=4000"},
     .players = 2,

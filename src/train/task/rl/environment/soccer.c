@@ -119,7 +119,7 @@ static void show(const tally_environment *e, const double *state, char *text,
 
 const tally_environment_ops tally_environment_soccer = {
     .about = {.name = "soccer",
-              .brief = "two players and a ball on 20 cells",
+              .brief = "Markov soccer: two players and a ball on a grid of 20 cells",
               .paper = "Littman 1994",
               .brings = "trainer.rate=2 trainer.discount=0.95"},
     .players = 2,

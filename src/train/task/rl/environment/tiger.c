@@ -17,9 +17,10 @@ typedef struct tiger {
     uint64_t growls;
 } tiger;
 
-static const tally_option options[] = {TALLY_OPTION(COUNT, tiger, growls, "2", "[1, 8]",
-                                                    "the last so many are remembered"),
-                                       TALLY_END};
+static const tally_option options[] = {
+    TALLY_OPTION(COUNT, tiger, growls, "2", "[1, 8]",
+                 "number of recent growls in the observation"),
+    TALLY_END};
 
 enum { LISTEN, OPEN_LEFT, OPEN_RIGHT };
 
@@ -76,8 +77,9 @@ static void show(const tally_environment *e, const double *state, char *text,
 
 const tally_environment_ops tally_environment_tiger = {
     .about = {.name = "tiger",
-              .brief = "a tiger behind one of two doors growls, mostly where it is",
-              .paper = "Kaelbling, Littman and Cassandra 1998",
+              .brief =
+                  "the tiger POMDP: noisy growls reveal which of two doors hides the "
+                  "tiger", .paper = "Kaelbling, Littman and Cassandra 1998",
               .options = options,
               .options_size = sizeof(tiger),
               .brings = "trainer.hidden=16 trainer.rate=0.01 trainer.episodes=500"},

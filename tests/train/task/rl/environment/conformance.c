@@ -113,7 +113,7 @@ Test(environment, of_a_program_is_checked)
         fine = {.about = {.name = "fine"}, .words = "a|b", .begin = begin, .act = act};
     tally_environment e;
 
-    expect_fail(tally_register_environment(&silent), OPTION, "needs words");
+    expect_fail(tally_register_environment(&silent), OPTION, "needs the names");
     expect_fail(tally_register_environment(&still), OPTION, "needs begin and act");
     expect_ok(tally_register_environment(&blind));
     expect_fail(tally_environment_open(&e, "blind"), OPTION, "has no `see`");
