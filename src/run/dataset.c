@@ -1,12 +1,11 @@
-/* dataset.c — the data of a run, held once a machine where that is possible.
+/* dataset.c — opens the data set of a run, once per host where possible.
  *
- *     the first rank of a machine    reads, and tells the others where its rows lie
- *     the others                     read them there; where they cannot, they read for
- *                                    themselves, as all do with data that nobody lends
- *     simulated ranks                share what rank 0 has opened
+ *     the first rank of a host    reads the data, and sends the others its location
+ *     the other ranks             map it from there, or else read it themselves
+ *     simulated ranks             share the source that rank 0 has opened
  *
- * What is sent is taken and what is waited for comes, also from ranks that have failed
- * or were given other data: that is told by the agreement that follows. */
+ * Every rank sends and receives its messages, even if it has failed or was given other
+ * data.  The agreement that follows reports such cases. */
 
 #include "run/dataset.h"
 

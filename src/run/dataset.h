@@ -1,4 +1,4 @@
-/* dataset.h — the data of a run, held once a machine where that is possible. */
+/* dataset.h — opens the data set of a run, once per host where possible. */
 
 #ifndef TALLY_RUN_DATASET_H
 #define TALLY_RUN_DATASET_H

@@ -1,5 +1,5 @@
-/* footprint.c — the memory that the weights of a run take: whether there is as much, and
- * whether ranks of one process can have them once (train/learner/shared_weights.c). */
+/* footprint.c — checks that the weights of a run fit in memory, and shares them among
+ * the ranks of a process (train/learner/shared_weights.c). */
 
 #include "run/footprint.h"
 
@@ -20,8 +20,8 @@ void tally_footprint_allow(tally_run *run)
     ((settings *)run->config)->shares = true;
 }
 
-/* How many ranks have this one's weights.  One of them must be able to move them for all: a
- * rule that takes all at once may want every rank's help, and a repair writes on each. */
+/* The number of ranks that share these weights.  One rank must be able to update
+ * them for all, which excludes whole-vector optimizers and --resync broadcast. */
 static size_t count_sharers(const tally_run *run, const tally_rule_ops *rule)
 {
     bool shares =

@@ -9,8 +9,8 @@
  * may have weights in common.  After an option is set, before open. */
 void tally_footprint_allow(tally_run *run);
 
-/* Before the run takes what each weight needs: itself, its gradient, and what the rule
- * remembers of it.  Returns TALLY_MEMORY.  Local. */
+/* Checks, before they are allocated, that the weights, the gradient and the
+ * optimizer state fit.  Returns TALLY_MEMORY.  Local. */
 tally_status tally_footprint_check(const tally_run *run);
 
 /* Once the first weights are there: they become those of the process where they can.  Local. */

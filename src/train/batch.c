@@ -1,12 +1,12 @@
-/* batch.c — which samples a gradient is of, and what it costs.
+/* batch.c — the samples of a gradient, and its simulated cost.
  *
  *     rate factor(t), B samples     becomes     rate, B / factor(t) samples
  *
- * Smith, Kindermans, Ying and Le, Don't Decay the Learning Rate, Increase the Batch Size,
- * 2017, arXiv:1711.00489: the noise of a step is that of rate / batch, so either may change.
- * A larger batch is several steps taken as one: run->step goes on counting those, so that
- * epochs, schedules, checkpoints and what is left to do mean the same samples.  What a
- * whole number of steps cannot give, or an epoch has not, stays with the rate. */
+ * Smith, Kindermans, Ying and Le, Don't Decay the Learning Rate, Increase the Batch
+ * Size, 2017, arXiv:1711.00489: the noise of a step depends on learning rate / batch
+ * size, so either may change.  A larger batch merges several steps.  run->step keeps
+ * counting those, so that epochs, schedules and checkpoints refer to the same samples.
+ * The part of the factor that whole steps cannot express stays in the learning rate. */
 
 #include "train/batch.h"
 

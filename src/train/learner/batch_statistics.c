@@ -1,4 +1,4 @@
-/* batch_statistics.c — sums over the ranks that compute one gradient together, while they do.
+/* batch_statistics.c — sums over ranks during the computation of a gradient.
  *
  *     v <- v of rank 0 + v of rank 1 + ...
  *

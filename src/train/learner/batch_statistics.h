@@ -1,4 +1,4 @@
-/* batch_statistics.h — sums over the ranks that compute one gradient together, while they do. */
+/* batch_statistics.h — sums over ranks during the computation of a gradient. */
 
 #ifndef TALLY_TRAIN_LEARNER_BATCH_STATISTICS_H
 #define TALLY_TRAIN_LEARNER_BATCH_STATISTICS_H
@@ -10,7 +10,7 @@ typedef struct learner_peers {
     tally_peers all; /* what samples carry: sum(context, v, n) */
     tally_comm *comm;
     tally_gather gather;
-    size_t most; /* numbers that gather has room for */
+    size_t most; /* capacity of the gather, in values */
 } learner_peers;
 
 /* Nothing travels before the first sum.  The comm is borrowed; p must stay where it is.

@@ -56,7 +56,7 @@ struct tally_learner {
     tally_attack *attack;           /* borrowed: the wrapper's */
 };
 
-/* rule, clip: specs.  Draws the weights as f, which must outlive l, says.  Local. */
+/* rule, clip: specs.  Initializes the weights by f, which must outlive l.  Local. */
 tally_status tally_learner_open(tally_learner *l, tally_objective *f, const char *rule,
                                 const char *clip, uint64_t seed);
 void tally_learner_close(tally_learner *l);
@@ -70,26 +70,23 @@ bool tally_learner_waits(const tally_learner *l);
 /* Whether buckets may leave during the backward pass: it neither waits nor is wrapped. */
 bool tally_learner_overlaps(const tally_learner *l);
 
-/* *at <- where the rule looks: w itself, or l->room. */
+/* *at <- where the optimizer wants the gradient: w itself, or l->room. */
 tally_status tally_learner_place(tally_learner *l, const tally_step *t,
                                  const tally_real **at);
 
-/* l->g <- this rank's gradient at `at`, or what an attack makes of its proposal.
- *
- * g         room for it, of the layout's length
- * listener  told of spans that may be proposed; of none when the learner waits
- *
- * Collective with an attack that looks at others, else local. */
+/* l->g <- this rank's gradient at `at`, written to g, or what the wrapper makes of
+ * it.  The listener gets the spans that may be proposed, unless the learner waits.
+ * Collective under an attack that reads other ranks, else local. */
 tally_status tally_learner_gradient(tally_learner *l, const tally_step *t,
                                     const tally_real *at, tally_samples s,
                                     tally_real *g, tally_listener listener,
                                     tally_score *score);
 
-/* The second half of that, of a g that came about otherwise: clipped where that is of a
- * rank's own, and l->g <- g or a lie. */
+/* The second half of that, for a g that was computed elsewhere: local clipping, and
+ * the wrapper. */
 tally_status tally_learner_say(tally_learner *l, const tally_step *t, tally_real *g);
 
-/* *v <- what this rank says over s; v->bits: as for the rule's propose.  Local. */
+/* *v <- what this rank sends for s; v->bits: as in the optimizer's propose.  Local. */
 tally_status tally_learner_propose(tally_learner *l, const tally_step *t, tally_span s,
                                    tally_view *v);
 

@@ -1,16 +1,16 @@
-/* oracle.c — answers to what a rule asks beyond its gradient.
+/* oracle.c — answers an optimizer's queries beyond its gradient.
  *
- *     slope   loss, g <- the mean loss of the step's samples at a point, its gradient
- *     curve   p <- the Hessian of that loss, times v
- *     deal    pieces of work, each done by one rank and sent to the others
+ *     slope   the mean loss of the step's samples at a point, and its gradient
+ *     curve   the Hessian of that loss times a vector
+ *     deal    work items, each computed by one rank and sent to the others
  *
- * A rule never sees ranks: each computes its samples' part here, and the parts are added
- * in rank order, so that all have the same bits and take the same decision.  The objective's
- * buffers, such as running means, stay what the step's gradient made them.  Allocates and
- * opens what it needs when first asked, that is in the first step.
+ * An optimizer never sees ranks.  Each rank computes the part of its own samples, and
+ * the parts are added in rank order, so all get the same bits and take the same
+ * decisions.  The objective's buffers keep the values that the step's gradient gave
+ * them.  Memory is allocated at the first query, in the first step.
  *
- * Sent for a gradient or product: 2(n-1)/n of the vector; of dealt work: each result to
- * the n-1 others. */
+ * Sent for a gradient or a product: 2(n-1)/n of the vector.  Each result of distributed
+ * work goes to the n-1 other ranks. */
 
 #include "train/learner/oracle.h"
 
@@ -109,10 +109,9 @@ static tally_status curve(void *context, const tally_real *at, const tally_real 
     return add_up(o, product);
 }
 
-/* ---- dealt work: the same pieces in every step ---- */
+/* ---- distributed work: the same items in every step ---- */
 
-/* The next piece always goes to the rank with the least so far, by the length of what
- * comes of it. */
+/* Each item goes to the rank with the fewest result bytes so far. */
 static void choose_owners(learner_oracle *o, size_t count, const tally_span *spans)
 {
     size_t *bytes = o->dealt.bytes;
@@ -152,7 +151,7 @@ static tally_status open_letters(learner_oracle *o, size_t count,
                                most);
 }
 
-/* A letter has the results of its writer, one after another. */
+/* A message holds its sender's results, one after another. */
 static void write_letter(const learner_oracle *o, size_t count, const tally_span *spans,
                          const tally_real *v)
 {

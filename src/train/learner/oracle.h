@@ -1,4 +1,4 @@
-/* oracle.h — answers to what a rule asks beyond its gradient. */
+/* oracle.h — answers an optimizer's queries beyond its gradient. */
 
 #ifndef TALLY_TRAIN_LEARNER_ORACLE_H
 #define TALLY_TRAIN_LEARNER_ORACLE_H
@@ -15,11 +15,11 @@ typedef struct learner_oracle {
     tally_score score; /* theirs, where the gradient was taken */
     learner_peers peers; /* for losses */
     tally_sharded sum;   /* of gradients and products */
-    tally_real *buffers; /* owned: those of f, while it looks elsewhere */
+    tally_real *buffers; /* owned: a copy of f's buffers during a query */
 
     struct {
-        int *owner;         /* owned: of each piece; NULL: nothing was dealt so far */
-        size_t *bytes;      /* owned: of each rank's letter, then of mine to each */
+        int *owner;         /* owned: of each item; NULL before the first use */
+        size_t *bytes;      /* owned: received from each rank, then sent to each */
         const void **at;    /* owned: mine, once a rank */
         tally_real *packed; /* owned: its values */
         tally_alltoall letters;
@@ -28,7 +28,7 @@ typedef struct learner_oracle {
     bool open; /* sums are */
 } learner_oracle;
 
-/* Nothing is allocated or sent before somebody asks.  Local. */
+/* Allocates and sends nothing before the first query.  Local. */
 void learner_oracle_open(learner_oracle *o, tally_objective *f, tally_comm *comm);
 void learner_oracle_close(learner_oracle *o);
 
@@ -36,7 +36,7 @@ void learner_oracle_close(learner_oracle *o);
 void learner_oracle_hear(learner_oracle *o, tally_samples s, const tally_score *before,
                          const tally_score *after);
 
-/* What a rule gets; o must stay where it is. */
+/* The callbacks for an optimizer; o must not move. */
 tally_oracle learner_oracle_for_rules(learner_oracle *o);
 
 #endif

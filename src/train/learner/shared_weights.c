@@ -1,11 +1,11 @@
-/* shared_weights.c — the learners of one process, with weights and shared state in common.
+/* shared_weights.c — the learners of one process share their weights and shared state.
  *
- *     all         gradient at w, propose, report of the step
- *     the first   has heard all reports, so nobody reads w: moves it, and tells the others
- *     the others  wait for that
+ *     every rank        computes its gradient at w, proposes, and reports the step
+ *     the first rank    has all reports, so w is not being read: updates it, and notifies
+ *     the other ranks   wait for that notification
  *
- * All would compute the same bits, so these depend neither on who does nor on who shares a
- * process.  Gradients, private state and what exchanges remember stay with each rank. */
+ * Every rank would compute the same bits, so the result does not depend on which ranks
+ * share a process.  Gradients, private state and exchange state stay with each rank. */
 
 #include "train/learner/shared_weights.h"
 

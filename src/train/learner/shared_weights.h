@@ -1,12 +1,12 @@
-/* shared_weights.h — the learners of one process, with weights and shared state in common. */
+/* shared_weights.h — the learners of one process share their weights and shared state. */
 
 #ifndef TALLY_TRAIN_LEARNER_SHARED_WEIGHTS_H
 #define TALLY_TRAIN_LEARNER_SHARED_WEIGHTS_H
 
 #include "train/learner/learner.h"
 
-/* l, which has its first weights, gives them up for those of its process; likewise the shared
- * state of its rule.  Local. */
+/* Replaces l's initial weights and shared optimizer state by those of its process.
+ * Local. */
 tally_status learner_household_join(tally_learner *l, tally_comm *c);
 void learner_household_leave(tally_learner *l);
 

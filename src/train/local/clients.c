@@ -1,10 +1,10 @@
-/* clients.c — who works in a federated round.
+/* clients.c — selects the clients of a federated round.
  *
- *     place of a client = a permutation keyed by (seed, round); those before `some` work
- *     hosted: place p works on rank p mod n, in turn p / n;  else each rank is a client
+ *     position of a client = a permutation keyed by (seed, round); the first `some` train
+ *     hosted: position p trains on rank p mod n, in turn p / n; else each rank is a client
  *
- *     p_m   what client m has of all rows of those who work
- *     K_m   steps: `every`, or fewer where `passes` over its rows, or the run, end before */
+ *     p_m   client m's fraction of the samples of the selected clients
+ *     K_m   its steps: `every`, or fewer if its `passes` or the run end earlier */
 
 #include "train/local/clients.h"
 
@@ -59,7 +59,7 @@ static uint64_t begin_of(const mix_clients *c, uint64_t place)
     return c->hosted ? place / (uint64_t)c->ranks * c->every : 0;
 }
 
-/* Adds up who works in that round, and finds this rank's part of it. */
+/* Sums over the clients of that round, and finds this rank's part of it. */
 static void call_up(mix_clients *c, uint64_t round, uint64_t length)
 {
     if (c->round == round && c->length == length) return;

@@ -1,4 +1,4 @@
-/* clients.h — who works in a federated round: for how long, and on which rank. */
+/* clients.h — the clients of a federated round, their steps and their ranks. */
 
 #ifndef TALLY_TRAIN_LOCAL_CLIENTS_H
 #define TALLY_TRAIN_LOCAL_CLIENTS_H
@@ -10,16 +10,16 @@
 typedef struct mix_clients {
     uint64_t count, some; /* of them; that a round draws */
     uint64_t every,
-        passes; /* steps of a turn; over its rows, that end it before: 0 none */
+        passes; /* steps of a turn; local epochs that end it earlier, or 0 */
     bool hosted;
     int rank, ranks;
     uint64_t seed;
     const tally_sampler *sampler; /* borrowed; NULL: no data */
-    /* Of one round: what those who work in it have of rows, and of rows times steps. */
+    /* Totals over the selected clients of a round: samples, and samples times steps. */
     uint64_t round, length; /* length 0: of none yet */
     double rows, work;
-    int64_t now;     /* whose turn it is on this rank; -1: nobody's */
-    int64_t *roster; /* owned: whom this rank works for, turn by turn; -1: nobody */
+    int64_t now;     /* the current client of this rank, or -1 */
+    int64_t *roster; /* owned: this rank's client in each turn, or -1 */
     double all_rows; /* of all clients */
 } mix_clients;
 
@@ -30,7 +30,7 @@ void mix_clients_close(mix_clients *c);
 /* Steps of a whole round: a turn for each client that a rank works for. */
 uint64_t mix_clients_round(const mix_clients *c);
 
-/* Whom this rank works for in a step, from 1, and takes rows of from now on; -1: nobody. */
+/* This rank's client in a step (from 1), whose samples it uses from now on; or -1. */
 int64_t mix_clients_turn(mix_clients *c, uint64_t step);
 
 /* What a client's x - w counts in a round of `length` steps, which may be the run's last.
@@ -42,7 +42,7 @@ double mix_clients_share(mix_clients *c, uint64_t round, uint64_t length,
  * steps, and later clients do not work. */
 double mix_clients_growth(mix_clients *c, uint64_t round, uint64_t length, bool even);
 
-/* What a client has of the rows of all, also of those who rest. */
+/* A client's fraction of the samples of all clients, selected or not. */
 double mix_clients_part(const mix_clients *c, uint64_t client);
 
 #endif

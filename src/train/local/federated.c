@@ -1,4 +1,5 @@
-/* federated.c — rounds in which only some clients work, each on rows of its own.
+/* federated.c — federated learning: in each round, some clients train on their own
+ * data.
  *
  *     for each round: a keyed draw of share n clients, which all ranks make alike
  *         w_m <- x, then K_m local steps with the gradient of
@@ -8,31 +9,30 @@
  *         x <- x moved by sum over m of p_m (x - w_m)               --outer, as mix outer
  *         fednova    the same of p_m (x - w_m) / K_m, times sum over m of p_m K_m
  *
- *     p_m   what client m has of all rows of those that work
- *     K_m   `every`; with passes, fewer where those see all of its rows so often
+ *     p_m   client m's fraction of the samples of the selected clients
+ *     K_m   `every`, or fewer if `passes` local epochs end earlier
  *
- *     scaffold   c_m' = c_m - c + (x - w_m) / (rates of the steps, added up)
- *                which under plain SGD is the mean of the client's gradients, weighted by
- *                those rates; under any other rule, or a prox, that mean is added up instead
- *                c = sum over all clients of c_m, each by its share of all rows
+ *     scaffold   c_m' = c_m - c + (x - w_m) / (the sum of the steps' learning rates)
+ *                which under plain SGD is the weighted mean of the client's gradients;
+ *                under another optimizer, or a prox, that mean is accumulated instead
+ *                c = the mean of c_m over all clients, weighted by their samples
  *
  * McMahan et al. 2016, arXiv:1602.05629 (FedAvg); Li et al. 2018, arXiv:1812.06127
  * (FedProx); Karimireddy et al. 2019, arXiv:1910.06378, Algorithm 1, option II
- * (SCAFFOLD); Wang et al. 2020, arXiv:2007.07481 (FedNova).  Steps are those of sgd where
- * nobody says: the state of another rule waits for the rank's next round, and is of weights
- * long gone by then.
+ * (SCAFFOLD); Wang et al. 2020, arXiv:2007.07481 (FedNova).  The default optimizer is
+ * sgd, because the state of any other is stale by a client's next round.
  *
- * Running statistics are averaged by p_m when a round ends: those of a rank that has not
- * worked for some rounds belong to old weights.
+ * Running statistics are averaged by p_m at the end of a round, because those of an
+ * idle rank belong to old weights.
  *
- * A client is a rank; or, with clients=1000, ranks work for one after the other, and then a
- * client's weights are there as long as it works.
+ * A client is a rank.  With clients=1000, each rank simulates clients in turns, and a
+ * client's weights exist only during its turn.
  *
  * A run that ends within a round has as its result what the round would give if it ended
  * there.  The state stays within the round, so that a resumed run completes it.
  *
- * State: x and that of the outer rule; scaffold's c, and c_m on each rank; what came of the
- * clients of the round so far. */
+ * State: x and that of the outer optimizer; scaffold's c, and c_m on each rank; the
+ * accumulated updates of the round so far. */
 
 #include "tally/collective.h"
 #include "tally/source.h"
@@ -106,14 +106,14 @@ static const tally_slot slots[] = {
 typedef struct parts {
     mix_rounds rounds;
     mix_clients clients;
-    mix_fresh fresh;         /* of the rule, for hosted clients */
+    mix_fresh fresh;         /* of the optimizer, for hosted clients */
     const tally_real *start; /* of the round under way; NULL: not looked up yet */
     tally_sum sum;
-    bool previewed;      /* the exchange was used once more than `rounds` says */
+    bool previewed;      /* the exchange was used once more than `rounds` counts */
     learner_peers peers; /* for the buffers */
 } parts;
 
-/* ---- who works, and how much ---- */
+/* ---- the clients and their weights ---- */
 
 static bool rests(const tally_mix *m, uint64_t step)
 {
@@ -216,8 +216,8 @@ static void note_controls(tally_mix *m, const tally_real *w)
     *travelled = 0;
 }
 
-/* Clients count in c as they do in x: else rounds come to rest at the optimum of another
- * loss, in which one of few rows counts as much as any. */
+/* Clients have the same weights in c as in x.  Otherwise training would converge to
+ * the optimum of another loss, in which all clients count equally. */
 static tally_status move_controls(tally_mix *m)
 {
     const tally_real *own = m->state.at[OWN];
@@ -238,7 +238,8 @@ static tally_status move_controls(tally_mix *m)
     return tally_sum_wait(&p->sum);
 }
 
-/* v <- what came of this rank's steps, which counts `share` of all in a round of `length`. */
+/* v <- the update of this rank's steps, which has weight `share` in a round of
+ * `length`. */
 static double collect(tally_mix *m, uint64_t step, uint64_t length, const tally_real *w)
 {
     parts *p = m->inner;

@@ -1,14 +1,14 @@
-/* gossip.c — ranks that mix their weights with those of a few neighbours alone.
+/* gossip.c — decentralized training: ranks average their weights with a few neighbors.
  *
- *     adapt, combine   decentralised SGD          gossip/dpsgd.c
- *     push_sum         over edges of one way      gossip/push_sum.c
- *     tracking         of the mean gradient       gossip/tracking.c
- *     diffusion        that corrects itself       gossip/diffusion.c
- *     choco            messages through a codec   gossip/choco.c
+ *     adapt, combine   decentralized SGD            gossip/dpsgd.c
+ *     push_sum         on directed graphs           gossip/push_sum.c
+ *     tracking         gradient tracking            gossip/tracking.c
+ *     diffusion        exact diffusion              gossip/diffusion.c
+ *     choco            with compressed messages     gossip/choco.c
  *
- * Who is a neighbour, and what it counts: gossip/graph.c.  No rank talks to all but where
- * the run looks at what came of it: the mean of the weights is what is evaluated and
- * saved, and metric mix/distance says how far from it ranks are. */
+ * gossip/topology.c defines the neighbors and the mixing weights.  All ranks
+ * communicate only where the run logs or saves: the mean of the weights is evaluated
+ * and saved, and the metric mix/distance is the distance of the ranks from it. */
 
 #include "tally/exchange.h"
 

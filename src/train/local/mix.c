@@ -28,8 +28,8 @@ tally_status tally_register_mix(const tally_mix_ops *ops)
     return tally_family_register(&tally_mix_family, &ops->about);
 }
 
-/* The rule's state moves with gradients of one rank, and so do the weights: a checkpoint
- * holds those of each. */
+/* The weights and the optimizer state follow one rank's gradients, so a checkpoint
+ * holds those of every rank. */
 static tally_status own_weights(tally_mix *m)
 {
     static const tally_slot weights[] = {
@@ -58,8 +58,8 @@ static tally_status own_weights(tally_mix *m)
     return TALLY_OK;
 }
 
-/* The weights of the step before, where the rule's momentum is the difference to them
- * (heavy ball); else NULL. */
+/* The previous weights if the optimizer's momentum is the difference to them (heavy
+ * ball); else NULL. */
 static tally_real *previous_weights(const tally_mix *m)
 {
     char form[TALLY_OPTION_TEXT_MOST];
@@ -88,7 +88,7 @@ tally_status tally_mix_open_in(tally_mix *m, const char *spec,
             about->name);
     if (m->ops->apart) TALLY_TRY(own_weights(m));
     if (m->ops->open) TALLY_TRY(m->ops->open(m));
-    tally_real *previous = previous_weights(m); /* a rank may rest in step 1 */
+    tally_real *previous = previous_weights(m); /* a rank may be idle in step 1 */
     if (previous)
         memcpy(previous, m->terms.learner->w, m->layout->length * sizeof *previous);
     return TALLY_OK;

@@ -9,7 +9,7 @@
 #include "train/local/list.def"
 #undef MIX
 
-/* Verbs of a mix that is apart; what one leaves out does nothing. */
+/* The optional callbacks of a mix with local steps; a missing one does nothing. */
 bool tally_mix_meets(const tally_mix *m, uint64_t step);
 bool tally_mix_rests(const tally_mix *m, uint64_t step);
 tally_status tally_mix_steer(tally_mix *m, const tally_step *t, tally_real *w,

@@ -1,10 +1,10 @@
-/* outer.c — local steps, then one step of a second rule by what came of them.
+/* outer.c — local SGD: local steps, then one step of an outer optimizer.
  *
- *     x, on all ranks the same;  s_r: rank r's share of the round's samples
+ *     x is the same on all ranks;  s_r: rank r's fraction of the round's samples
  *     for each round:
- *         w_r <- x, then H steps of --rule on rank r's own gradients
- *         a   <- what the ranks agree on of s_r (x - w_r)      --exchange and the rest
- *         x   <- x moved by a                                  --outer
+ *         w_r <- x, then H steps of --optimizer on rank r's own gradients
+ *         a   <- exchange(s_r (x - w_r))                       --exchange, --compression
+ *         x   <- outer optimizer(x, a)                         --outer
  *
  *     --outer sgd, rate 1        the mean of the weights: local SGD; Stich 2018,
  *                                arXiv:1805.09767
@@ -13,20 +13,20 @@
  *                                arXiv:2311.08105
  *     adam and its kin           FedOpt, Reddi et al. 2020, arXiv:2003.00295
  *
- * With delay=1 the messages of a round travel during the next one, so x is a round old when
- * a rank hears it.  The rank is pulled by how far from it it was then, at `ended`:
+ * With delay=1 a round is communicated during the next one, so x is one round old when
+ * it arrives.  A rank is pulled by its distance from x at that time, at `ended`:
  *
  *     d_r <- start_r - w_r;  x <- x moved by the a of the round before
  *     start_r <- w_r <- w_r + pull (x - n e_r - ended_r);  send s_r d_r
  *
- * e_r is what a codec has left out of the messages so far: a rank keeps what the others have
- * still to hear.  After Wang, Liang, Joshi, Overlap Local-SGD, 2020, arXiv:2002.09539.  To go
- * on from x - d_r instead would take back what local steps have mended already: along steep
- * directions ranks would swing around each other, round by round, and never come to rest.
- * The last step of a run ends a round, without delay: ranks part with the same weights.
+ * e_r is the compressor's residual: a rank keeps what it has not sent yet.  After Wang,
+ * Liang, Joshi, Overlap Local-SGD, 2020, arXiv:2002.09539.  Continuing from x - d_r
+ * instead would undo corrections that local steps have already made, and ranks would
+ * oscillate along directions of high curvature.  The last step of a run ends a round
+ * without delay, so all ranks end with the same weights.
  *
- * State: x, that of the outer rule, with delay=1 start, the last pull, and what has come
- * meanwhile. */
+ * State: x and that of the outer optimizer; with delay=1 also start, the last pull, and
+ * a result that has arrived. */
 
 #include "tally/collective.h"
 
@@ -83,7 +83,7 @@ static const tally_slot slots[] = {
 
 typedef struct parts {
     mix_rounds rounds;
-    tally_sum sum;   /* of the inner rule's state */
+    tally_sum sum;   /* of the inner optimizer's state */
     mix_fresh fresh; /* that state as it was at first, for state=reset */
 } parts;
 
@@ -114,7 +114,7 @@ static bool differs(const tally_mix *m, uint64_t step)
     return o->delay ? step != m->terms.steps : !meets(m, step);
 }
 
-/* ---- what came of a round ---- */
+/* ---- the result of a round ---- */
 
 /* All of what was done since the last one is one gradient. */
 static tally_status send(tally_mix *m)
@@ -142,7 +142,7 @@ static tally_status move(tally_mix *m)
     return mix_rounds_move(&((parts *)m->inner)->rounds);
 }
 
-/* ---- the inner rule ---- */
+/* ---- the inner optimizer ---- */
 
 static tally_status settle_state(tally_mix *m)
 {

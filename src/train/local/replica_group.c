@@ -1,4 +1,4 @@
-/* replica_group.c — ranks of a group that take each step together, while groups are apart.
+/* replica_group.c — a group of ranks that step synchronously between averagings.
  *
  *     g <- sum over r of count_r g_r / sum over r of count_r
  *

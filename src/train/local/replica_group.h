@@ -1,4 +1,4 @@
-/* replica_group.h — ranks of a group that take each step together, while groups are apart. */
+/* replica_group.h — a group of ranks that step synchronously between averagings. */
 
 #ifndef TALLY_TRAIN_LOCAL_REPLICA_GROUP_H
 #define TALLY_TRAIN_LOCAL_REPLICA_GROUP_H
@@ -14,8 +14,9 @@ typedef struct replica_group {
 tally_status replica_group_open(replica_group *t, tally_comm *group, size_t length);
 void replica_group_close(replica_group *t);
 
-/* g, the mean over `count` samples of this rank <- that over all samples of the group;
- * *count <- their number.  g has room for one value more.  Collective over the group. */
+/* g: in, the mean over this rank's *count samples; out, that over the group's, with
+ * *count their number.  g has capacity for one more value.  Collective over the
+ * group. */
 tally_status replica_group_mean(replica_group *t, tally_real *g, double *count);
 
 #endif

@@ -1,11 +1,11 @@
-/* rounds.c — what came of local steps, once a round.
+/* rounds.c — the outer step that ends a round of local steps.
  *
- *     a <- what the ranks agree on of s_r (x - w_r)      --exchange and the rest
- *     x <- x moved by a                                  --outer
+ *     a <- exchange(s_r (x - w_r))        --exchange, --compression
+ *     x <- outer optimizer(x, a)          --outer
  *
- * A round is a step of a learner whose weights are x: it is lied about, coded and
- * remembered as a gradient is.  What --clip bounds are the gradients of the local steps:
- * a round of many is longer than any of them. */
+ * A round is a step of a learner whose weights are x.  Attacks, compression and error
+ * feedback treat its pseudo-gradient like a gradient.  --clip bounds only the gradients
+ * of the local steps, since the update of a round is much longer. */
 
 #include "train/local/rounds.h"
 
@@ -16,8 +16,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A mean is taken whole.  Rules whose steps have a length of their own, and which bring a
- * small one, step for all steps of a round: digits was learned best with ten times that. */
+/* sgd takes the whole mean.  An optimizer with normalized steps and a small default
+ * rate stands for all steps of a round: on digits, ten times that rate worked best. */
 static double usual_rate(const tally_rule *rule)
 {
     const tally_about *about = &rule->ops->about;

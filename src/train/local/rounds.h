@@ -1,5 +1,4 @@
-/* rounds.h — local steps end in rounds: what came of them goes through the run's exchange,
- * and a rule steps by what ranks agree on. */
+/* rounds.h — the outer step that ends a round of local steps. */
 
 #ifndef TALLY_TRAIN_LOCAL_ROUNDS_H
 #define TALLY_TRAIN_LOCAL_ROUNDS_H
@@ -11,16 +10,16 @@
 #include "train/learner/learner.h"
 
 typedef struct mix_rounds {
-    tally_learner common; /* its weights are x, its gradients what came of a round */
+    tally_learner common; /* its weights are x; a round is its pseudo-gradient */
     gradient_sync sync;
     tally_step sent; /* the round that was sent last */
-    tally_real *v;   /* what came of this rank's steps, then what was agreed on */
+    tally_real *v;   /* borrowed: this rank's update, then the exchanged one */
     double *count;   /* of rounds sent: state of the mix */
-    double rate;     /* of the outer rule */
+    double rate;     /* of the outer optimizer */
 } mix_rounds;
 
-/* Opens m->outer by the spec of the run.  x <- the learner's weights, and theirs from now
- * on; rate NAN: one that the rule learns with.  x, v and count stay the caller's. */
+/* Opens m->outer.  x <- the learner's weights, and is the common weights from now
+ * on.  rate NAN: a default for that optimizer.  x, v and count are borrowed. */
 tally_status mix_rounds_open(mix_rounds *r, tally_mix *m, tally_real *x, tally_real *v,
                              double *count, double rate);
 void mix_rounds_close(mix_rounds *r, tally_mix *m);
@@ -32,14 +31,14 @@ tally_status mix_rounds_place(mix_rounds *r, const tally_real **x);
  * its share; NULL: it remembers nothing. */
 const tally_real *mix_rounds_unsent(const mix_rounds *r);
 
-/* Sends share v; the shares of all ranks add up to 1.  v stays untouched until hear.
- * Collective, as are the next two. */
+/* Sends share times v; the shares of all ranks add up to 1.  v must not change
+ * before mix_rounds_hear.  Collective, as are the next two. */
 tally_status mix_rounds_send(mix_rounds *r, double share);
 
 /* v <- what the ranks agree on, where something is under way. */
 tally_status mix_rounds_hear(mix_rounds *r);
 
-/* x <- x moved by v, which was heard. */
+/* Applies the received v to x. */
 tally_status mix_rounds_move(mix_rounds *r);
 
 #endif

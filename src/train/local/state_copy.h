@@ -1,4 +1,4 @@
-/* state_copy.h — the state that a rule begins with, for ranks whose steps begin anew. */
+/* state_copy.h — a copy of a state, to restore it later. */
 
 #ifndef TALLY_TRAIN_LOCAL_STATE_COPY_H
 #define TALLY_TRAIN_LOCAL_STATE_COPY_H

@@ -1,15 +1,16 @@
-/* choco.c — gossip whose messages go through a codec.
+/* choco.c — gossip with compressed messages.
  *
- *     q_i = C(x_i - h_i)                  to all neighbours; h: what they know of x
+ *     q_i = C(x_i - h_i)                  to all neighbors; h: their estimate of x
  *     h_i <- h_i + q_i
  *     x_i <- x_i + pull (sum over j of W_ij h_j - h_i)
  *
  * Koloskova, Stich, Jaggi, Decentralized Stochastic Optimization and Gossip Algorithms
- * with Compressed Communication, 2019, arXiv:1902.00340, Algorithm 2.  C must leave less
- * than it is given: messages of an unbiased codec count 1 / (1 + distortion).  Without a
- * pull of its own the codec says how far to go: by the share of a vector that it sends.
+ * with Compressed Communication, 2019, arXiv:1902.00340, Algorithm 2.  C must be
+ * contractive, so the messages of an unbiased compressor are scaled by 1 / (1 +
+ * distortion).  The default pull follows from the fraction of a vector that the
+ * compressor sends.
  *
- * State: h and sum over j of W_ij h_j: which neighbours there are does not matter. */
+ * State: h and the sum over j of W_ij h_j, whatever the number of neighbors. */
 
 #include "train/local/gossip/method.h"
 
@@ -19,9 +20,9 @@
 
 typedef struct coder {
     tally_codec codec;
-    tally_real *v;    /* owned: a difference, then what a message says */
+    tally_real *v;    /* owned: a difference, then a decoded message */
     void *message;    /* owned */
-    tally_real scale; /* of what messages say */
+    tally_real scale; /* on decoded messages */
 } coder;
 
 /* 1: all of a vector arrives. */
@@ -36,7 +37,7 @@ static double share_sent(const tally_codec *k, size_t length)
 
 static tally_status open(gossiper *o, const tally_real *w)
 {
-    const double least = 0.05; /* of a codec that promises nothing */
+    const double least = 0.05; /* for a compressor without a known bound */
     coder *c = calloc(1, sizeof *c);
 
     o->inner = c;

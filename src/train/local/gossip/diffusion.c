@@ -4,12 +4,12 @@
  *     phi  = psi' + x_i - psi
  *     x_i <- sum over j of V_ij phi_j               V = (I + W) / 2
  *
- * What the last mixing did to a rank is taken back before the next one; with exact
- * gradients all ranks come to the optimum itself, for one message a step.
+ * Each step undoes the last mixing before the next one.  With exact gradients all ranks
+ * converge to the optimum, with one message per step.
  *
  * Yuan, Ying, Zhao, Sayed, Exact Diffusion for Distributed Optimization and Learning,
  * 2017, arXiv:1702.05122; D^2, Tang et al. 2018, arXiv:1803.07068, is the same with noisy
- * gradients.  State: x - psi.  A rank sends d values to each neighbour. */
+ * gradients.  State: x - psi.  A rank sends d values to each neighbor. */
 
 #include "train/local/gossip/method.h"
 

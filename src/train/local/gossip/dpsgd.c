@@ -1,14 +1,14 @@
-/* dpsgd.c — decentralised parallel SGD, in both orders.
+/* dpsgd.c — decentralized parallel SGD, in both orders.
  *
  *     adapt      x_i <- sum over j of W_ij (x_j - rate g_j(x_j))
  *     combine    x_i <- sum over j of W_ij x_j - rate g_i(x_i)
  *
  * Lian et al., Can Decentralized Algorithms Outperform Centralized Algorithms?, 2017,
- * arXiv:1705.09056, Algorithm 1 is the second: its messages travel while the gradient is
- * computed.  The first lets others have a gradient one step earlier.  Where ranks have
- * unequal data both end beside the optimum, by about rate / (1 - lambda_2).
+ * arXiv:1705.09056, Algorithm 1 is the second, whose communication overlaps the
+ * gradient.  The first propagates a gradient one step earlier.  On non-IID data both
+ * have a bias of about rate / (1 - lambda_2).
  *
- * State: none.  A rank sends d values to each neighbour. */
+ * State: none.  A rank sends d values to each neighbor. */
 
 #include "train/local/gossip/method.h"
 

@@ -1,9 +1,9 @@
-/* messages.c — a message to neighbours, and theirs back.
+/* messages.c — exchanges one message with each neighbor.
  *
- *     v_i <- W_ii v_i + sum over j of W_ij v_j        j: whom i hears of in this step
+ *     v_i <- W_ii v_i + sum over j of W_ij v_j        j: the in-neighbors of i in this step
  *
- * What comes is added in the order of the ranks: the same bits each time.  Messages
- * between two ranks arrive in order, so that a neighbour may be a step ahead. */
+ * Messages are added in rank order, so the bits are reproducible.  Those between two
+ * ranks arrive in order, so a neighbor may be one step ahead. */
 
 #include "train/local/gossip/messages.h"
 
@@ -20,7 +20,7 @@ static tally_status find_room(gossip_post *p)
     return TALLY_FAIL(MEMORY, "no memory for the weights of %zu neighbors", p->count);
 }
 
-static tally_status find_neighbours(gossip_post *p, uint64_t step)
+static tally_status find_neighbors(gossip_post *p, uint64_t step)
 {
     const int me = p->comm->rank;
 
@@ -51,7 +51,7 @@ tally_status gossip_post_open(gossip_post *p, tally_comm *comm,
     p->requests = calloc(2 * n, sizeof *p->requests);
     if (!p->from || !p->weight || !p->bytes || !p->requests)
         return TALLY_FAIL(MEMORY, "no memory for %zu neighbors", n);
-    return find_neighbours(p, 0);
+    return find_neighbors(p, 0);
 }
 
 void gossip_post_close(gossip_post *p)
@@ -71,7 +71,7 @@ tally_status gossip_post_start(gossip_post *p, uint64_t step, const void *messag
     tally_request *next = p->requests;
     tally_comm *c = p->comm;
 
-    if (!gossip_graph_is_fixed(p->graph)) TALLY_TRY(find_neighbours(p, step));
+    if (!gossip_graph_is_fixed(p->graph)) TALLY_TRY(find_neighbors(p, step));
     for (size_t k = 0; k < p->count; k++)
         TALLY_TRY(
             tally_irecv(c, p->from[k], tag, p->inbox + k * p->stride, p->most, next++));

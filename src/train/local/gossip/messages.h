@@ -1,4 +1,4 @@
-/* messages.h — a message to neighbours, and theirs back. */
+/* messages.h — exchanges one message with each neighbor. */
 
 #ifndef TALLY_TRAIN_LOCAL_GOSSIP_MESSAGES_H
 #define TALLY_TRAIN_LOCAL_GOSSIP_MESSAGES_H
@@ -12,11 +12,11 @@ typedef double (*gossip_weigher)(const gossip_graph *g, uint64_t step, int to,
 
 typedef struct gossip_post {
     tally_comm *comm;          /* borrowed, as is the next */
-    const gossip_graph *graph; /* who is a neighbour */
+    const gossip_graph *graph; /* the topology */
     gossip_weigher weigh;
     size_t most; /* bytes of the longest message */
     bool under_way;
-    /* Owned, a place for each rank that this one hears of in a step: */
+    /* Owned, one entry for each in-neighbor of a step: */
     size_t count;
     int *from;
     tally_real *weight;
@@ -33,18 +33,18 @@ tally_status gossip_post_open(gossip_post *p, tally_comm *comm,
                               size_t most);
 void gossip_post_close(gossip_post *p);
 
-/* Sends it to whoever hears of this rank; it stays untouched until wait.  Collective. */
+/* Sends it to all out-neighbors; it must not change before wait.  Collective. */
 tally_status gossip_post_start(gossip_post *p, uint64_t step, const void *message,
                                size_t bytes);
 tally_status gossip_post_wait(gossip_post *p);
 
-/* What came from neighbour k, in [0, p->count). */
+/* The message of neighbor k, in [0, p->count). */
 const void *gossip_post_letter(const gossip_post *p, size_t k);
 
 /* v <- the weighted sum of v, which was sent, and of what came: n values. */
 void gossip_post_add(const gossip_post *p, tally_real *v, size_t n);
 
-/* All of it: v <- the weighted sum of the v of this rank and its neighbours. */
+/* All of it: v <- the weighted sum of the v of this rank and its neighbors. */
 tally_status gossip_post_mix(gossip_post *p, uint64_t step, tally_real *v, size_t n);
 
 #endif

@@ -1,4 +1,4 @@
-/* method.h — what ranks that talk to neighbours do with what they hear. */
+/* method.h — the interface of a decentralized algorithm. */
 
 #ifndef TALLY_TRAIN_LOCAL_GOSSIP_METHOD_H
 #define TALLY_TRAIN_LOCAL_GOSSIP_METHOD_H
@@ -21,7 +21,7 @@ typedef struct gossiper {
      * value more. */
     tally_real *vector[GOSSIP_VECTORS];
     const char *codec; /* a spec, for methods that have one; borrowed */
-    double pull;       /* of choco; NAN: by its codec */
+    double pull;       /* of choco; NAN: the default for its compressor */
     uint64_t seed;
     void *inner; /* a method's own */
 } gossiper;
@@ -31,10 +31,10 @@ struct gossip_method {
     size_t vectors;
     bool needs_symmetry; /* W_ij = W_ji, the same in each step */
     bool needs_fixed;    /* the same in each step */
-    bool codes;          /* its messages go through --codec */
+    bool codes;          /* its messages are compressed */
     gossip_weigher weigh;
     tally_status (*open)(gossiper *o, const tally_real *w); /* optional */
-    /* Before the rule steps by g; optional.  Collective, as the next two. */
+    /* Before the optimizer applies g; optional.  Collective, as are the next two. */
     tally_status (*steer)(gossiper *o, uint64_t step, tally_real *w, tally_real *g);
     tally_status (*mix)(gossiper *o, uint64_t step, tally_real *w, bool last);
     void (*close)(gossiper *o); /* optional */

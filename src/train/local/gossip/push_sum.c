@@ -1,15 +1,15 @@
-/* push_sum.c — gossip over edges that go one way.
+/* push_sum.c — gossip on a directed graph.
  *
  *     z = x / s                       the weights; s_i = 1 at first
  *     x_i <- x_i - rate g_i(z_i)
  *     x_i <- sum over j of P_ij x_j,  s_i <- sum over j of P_ij s_j
  *
- * Each rank shares out all of itself, in equal parts, among those that hear of it; who
- * hears of few then has little of everything, and s says how little.
+ * Each rank divides its mass equally among its out-neighbors.  A rank with few
+ * in-neighbors is left with little mass, and s corrects for that.
  *
- * Assran, Loizou, Ballas, Rabbat, Stochastic Gradient Push for Distributed Deep Learning,
- * 2018, arXiv:1811.10792, Algorithm 1.  State: x and s.  A rank sends d + 1 values to
- * each that hears of it. */
+ * Assran, Loizou, Ballas, Rabbat, Stochastic Gradient Push for Distributed Deep
+ * Learning, 2018, arXiv:1811.10792, Algorithm 1.  State: x and s.  A rank sends d + 1
+ * values to each out-neighbor. */
 
 #include "train/local/gossip/method.h"
 
@@ -30,7 +30,7 @@ static tally_status mix(gossiper *o, uint64_t step, tally_real *w, bool last)
 
     (void)last;
     for (size_t i = 0; i < o->length; i++)
-        x[i] += w[i] - x[i] / *s; /* what the rule did to z */
+        x[i] += w[i] - x[i] / *s; /* the optimizer's update of z */
     TALLY_TRY(gossip_post_mix(&o->post, step, x, o->length + 1));
     for (size_t i = 0; i < o->length; i++)
         w[i] = x[i] / *s;

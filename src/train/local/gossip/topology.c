@@ -1,7 +1,7 @@
-/* topology.c — who mixes weights with whom, and how much each of them counts.
+/* topology.c — the communication graphs of gossip, and their mixing weights.
  *
  *     ring          i - 1, i + 1                            all modulo n
- *     torus         four neighbours on a grid, as square as n allows
+ *     torus         four neighbors on a grid, as square as n allows
  *     star          0 with everyone
  *     complete      everyone with everyone
  *     exponential   i hears of i - 1, i - 2, i - 4, ...     < n
@@ -11,9 +11,9 @@
  *
  *     W_ij = 1 / (1 + max(d_i, d_j)),  W_ii = 1 - sum over j of W_ij
  *
- * d_i is how many i hears of: the weights of Metropolis and Hastings (Xiao, Boyd 2004).
- * Rows add up to 1, and so do columns: where all degrees are alike also on a graph whose
- * edges go one way.  Shares 1 / (1 + how many j tells) need columns alone. */
+ * d_i is the in-degree of i: Metropolis-Hastings weights (Xiao, Boyd 2004).  W is
+ * doubly stochastic, also on a directed graph whose degrees are all equal.  The weights
+ * 1 / (1 + the out-degree of j) are only column stochastic. */
 
 #include "train/local/gossip/topology.h"
 
@@ -70,7 +70,8 @@ static tally_status read_edges(gossip_graph *g, const char *path, bool one_way)
     return status;
 }
 
-/* Marks all that hear of rank 0 by some chain, or with `back` all that it hears of. */
+/* Marks the ranks that are reachable from rank 0, or with `back` those that reach
+ * it. */
 static int reach(const gossip_graph *g, bool back, bool *reached)
 {
     int count = 1;
@@ -133,14 +134,14 @@ void gossip_graph_close(gossip_graph *g)
     *g = (gossip_graph){0};
 }
 
-/* ---- who hears of whom ---- */
+/* ---- edges ---- */
 
 static bool is_next(int a, int b, int n)
 {
     return (a + 1) % n == b || (b + 1) % n == a;
 }
 
-/* Whether they are neighbours on a grid of rows of g->width, each row and column a ring. */
+/* Whether they are neighbors on a torus with g->width columns. */
 static bool touches(const gossip_graph *g, int a, int b)
 {
     int width = g->width, height = g->ranks / width;

@@ -1,4 +1,4 @@
-/* topology.h — who mixes weights with whom, and how much each of them counts. */
+/* topology.h — the communication graphs of gossip, and their mixing weights. */
 
 #ifndef TALLY_TRAIN_LOCAL_GOSSIP_TOPOLOGY_H
 #define TALLY_TRAIN_LOCAL_GOSSIP_TOPOLOGY_H
@@ -28,14 +28,14 @@ typedef struct gossip_graph {
     unsigned char *edge; /* owned, of a file: edge[to * ranks + from] */
 } gossip_graph;
 
-/* file: for GOSSIP_FILE, two ranks a line, counted from 0.  one_way: the first tells the
- * second alone, else both tell each other.  Returns TALLY_OPTION for ranks that no chain
- * of edges joins.  Local. */
+/* file: for GOSSIP_FILE, two ranks per line, counted from 0.  one_way: edges are
+ * directed from the first to the second.  Returns TALLY_OPTION if the graph is not
+ * strongly connected.  Local. */
 tally_status gossip_graph_open(gossip_graph *g, gossip_shape shape, const char *file,
                                bool one_way, int ranks);
 void gossip_graph_close(gossip_graph *g);
 
-/* Whether `to` hears of `from` in a step; nobody hears of itself. */
+/* Whether `from` sends to `to` in a step; there are no self-loops. */
 bool gossip_graph_joins(const gossip_graph *g, uint64_t step, int to, int from);
 
 /* How much `from` counts for `to`: 1 in all for each `to`. */

@@ -1,15 +1,15 @@
-/* tracking.c — gossip in which each rank follows the mean gradient of all.
+/* tracking.c — gradient tracking: each rank estimates the mean gradient of all.
  *
  *     y_i <- sum over j of W_ij y_j + g_i(x_i) - the g_i of the step before
  *     x_i <- sum over j of W_ij (x_j - rate y_j)
  *
- * The mean of the y is that of the gradients at any time, so that unequal data leaves no
- * bias: with exact gradients all ranks come to the optimum itself.
+ * The mean of the y always equals the mean of the gradients, so non-IID data causes no
+ * bias: with exact gradients all ranks converge to the optimum.
  *
  * Di Lorenzo, Scutari, NEXT, 2016, arXiv:1602.00591; Nedic, Olshevsky, Shi, Achieving
  * Geometric Convergence for Distributed Optimization over Time-Varying Graphs, 2016,
  * arXiv:1607.03218.  State: y and the last gradient.  A rank sends 2 d values to each
- * neighbour. */
+ * neighbor. */
 
 #include "train/local/gossip/method.h"
 

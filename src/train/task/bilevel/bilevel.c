@@ -1,15 +1,17 @@
-/* bilevel.c — a training that learns how much each class of its rows should count.
+/* bilevel.c — bilevel optimization: learns a weight for each class on the validation
+ * set.
  *
- *     w moves along dG/dw(w, u)           G: training rows, weighted by class: c = n softmax(u)
- *     u moves along d/du F(w(u))          F: held-out rows, all alike;  w(u) solves G
+ *     w descends along dG/dw(w, u)        G: the training loss with class weights n softmax(u)
+ *     u descends along d/du F(w(u))       F: the validation loss;  w(u) minimizes G
  *
- * Both are weights of the run, and their gradients go the way of any: to the ranks by the
- * exchange, and into the weights by the rule.  The second one is found through the solution
- * of the training, by `method`, now and then, as u need not move fast.  Where labels of a
- * class are wrong, or a class is rarer in training than in life, c says so.
+ * w and u are both weights of the run, so the exchange and the optimizer treat them
+ * alike.  The hypergradient, that of u, is computed by `method` every few steps.  The
+ * class weights reveal noisy labels, and classes that are rarer in training than in
+ * validation.
  *
- * Work of a gradient of u: see the files of bilevel/.  Sent for it: as much as a gradient for
- * each product with the Hessian, which is that of the samples of all ranks. */
+ * Work for a hypergradient: see the methods.  With synchronous training, each
+ * Hessian-vector product covers the samples of all ranks and sends as much as a
+ * gradient. */
 
 #include "model/buffers.h"
 #include "train/synchronous/lockstep.h"
@@ -66,9 +68,10 @@ typedef struct training {
         *buffers; /* owned: a copy, so that validation samples do not change them */
 } training;
 
-/* ---- held-out rows ---- */
+/* ---- the hypergradient ---- */
 
-/* As many as a step has to train on, the next ones each time; dealt to the ranks. */
+/* The next validation samples, as many as a step trains on, divided among the
+ * workers. */
 static tally_samples hold_out(training *t, tally_samples s)
 {
     tally_sampler all = *t->sampler;

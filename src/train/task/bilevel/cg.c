@@ -1,13 +1,12 @@
-/* cg.c — the gradient through the solution of a training, by a linear system.
+/* cg.c — the hypergradient by implicit differentiation, with conjugate gradients.
  *
  *     dF/du = - (d2G/du dw) q,   (H + damping I) q = dF/dw,   H = d2G/dw2
  *
- * by conjugate gradients, from where dG/dw is 0, or nearly.  Pedregosa, Hyperparameter
- * optimization with approximate gradient, 2016, arXiv:1602.02355, algorithm 1.
+ * It assumes that dG/dw is nearly 0.  Pedregosa, Hyperparameter optimization with
+ * approximate gradient, 2016, arXiv:1602.02355, algorithm 1.
  *
- * Damping keeps q short where a training is not at its end yet, and H flat or not definite; a
- * direction that still shows the latter ends the iterations.  Work: a gradient, and a product with H for each iteration
- * and one more. */
+ * Damping bounds q while H is singular or indefinite, and negative curvature ends the
+ * iterations.  Work: a gradient, and one Hessian-vector product per iteration plus one. */
 
 #include "kernels/linalg/solver.h"
 #include "train/task/bilevel/problem.h"

@@ -1,4 +1,4 @@
-/* neumann.c — the gradient through the solution of a training, by a series.
+/* neumann.c — the hypergradient by implicit differentiation, with a Neumann series.
  *
  *     dF/du = - (d2G/du dw) q,   q = a sum over j < K of (I - a H)^j dF/dw
  *

@@ -1,14 +1,13 @@
-/* problem.c — a training loss with parameters of its own: how much each class counts.
+/* problem.c — the graphs of a training loss with class weights as hyperparameters.
  *
- * The graph holds w and u apart, so that derivatives by both are derived from one
- * definition. */
+ * w and u are separate inputs, so that all derivatives follow from one definition. */
 
 #include "train/task/bilevel/problem.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { PARAMETERS = 5 }; /* the input that u comes by, after those of nets */
+enum { PARAMETERS = 5 }; /* the input slot of u, after the network's */
 
 /* What the graphs read and write. */
 enum { BY_WEIGHTS, BY_PARAMETERS, TOLD }; /* outputs */
@@ -22,7 +21,7 @@ static tally_node *weigh(const bilevel_problem *p, tally_graph *g, tally_node *u
                        (double)p->classes);
 }
 
-/* The loss of each row, which whoever keeps a score hears of: rows × 1. */
+/* The loss of each sample, samples × 1, which is also added to the score. */
 static tally_node *lose(bilevel_problem *p, tally_graph *g, tally_node *z,
                         tally_node *target)
 {

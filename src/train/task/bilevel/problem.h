@@ -1,7 +1,7 @@
-/* problem.h — a training loss with parameters of its own, and what they do to another.
+/* problem.h — the inner and the outer objective of the bilevel problem.
  *
- *     G(w, u) = mean over training rows of c[label] loss + decay/2 |w|^2,   c = n softmax(u)
- *     F(w)    = mean over held-out rows of loss */
+ *     G(w, u) = mean training loss, weighted by c[label], + decay/2 |w|^2,   c = n softmax(u)
+ *     F(w)    = mean validation loss */
 
 #ifndef TALLY_TRAIN_TASK_BILEVEL_PROBLEM_H
 #define TALLY_TRAIN_TASK_BILEVEL_PROBLEM_H

@@ -1,4 +1,4 @@
-/* unroll.c — the gradient through some steps of a training, back along the way.
+/* unroll.c — the hypergradient by backpropagation through unrolled training steps.
  *
  *     w[k + 1] = w[k] - a dG/dw(w[k], u),   k = 0..K-1
  *     v = dF/dw(w[K]),   for k = K-1..0:   dF/du -= a (d2G/du dw) v,   v <- v - a H v

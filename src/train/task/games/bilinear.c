@@ -1,4 +1,4 @@
-/* bilinear.c — the smallest game in which following one's own slope leads away.
+/* bilinear.c — the smallest game in which gradient descent-ascent diverges.
  *
  *     min over x, max over y:   a <x, y>
  *

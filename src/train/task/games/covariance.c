@@ -1,4 +1,4 @@
-/* covariance.c — a generator learns a covariance from a judge who weighs its errors.
+/* covariance.c — a linear generator learns a covariance matrix against a discriminator.
  *
  *     min over V, max over W:   sum over i, j of W_ij (S - V V')_ij
  *
@@ -77,7 +77,7 @@ static void define(const tally_game *game, tally_graph *g, tally_node *const *w,
     loss[0] = tally_sum_over(g, tally_mul(g, w[1], error), TALLY_ALL);
 }
 
-/* V = I and W = 0: a generator that knows the scale, and a judge without an opinion. */
+/* V = I and W = 0: a generator with the right scale, and a neutral discriminator. */
 static tally_status init(const tally_game *game, uint64_t seed, tally_real *w)
 {
     const size_t d = (size_t)((const covariance *)game->options)->size;

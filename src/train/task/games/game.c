@@ -1,4 +1,4 @@
-/* game.c — the family of games, and who their players are. */
+/* game.c — the family of games, and their players. */
 
 #include "train/task/games/game.h"
 

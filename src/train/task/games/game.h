@@ -15,7 +15,7 @@
 #include "train/task/games/list.def"
 #undef GAME
 
-/* What a pass brings: inputs by slot, those of a net where they are the same. */
+/* The input slots of a pass, numbered like a network's where they are the same. */
 enum { GAME_SAMPLES, GAME_WEIGHTS, GAME_DIRECTION, GAME_NOISE = 5, GAME_GIVEN };
 
 /* *ops <- the table that a spec names. */
@@ -28,13 +28,9 @@ tally_status tally_game_begin_player(tally_game *game, const char *name);
 /* The tensors that were added since belong to the last player. */
 void tally_game_end_player(tally_game *game);
 
-/* f <- the game `spec`, whose gradient is each player's of its own loss, and whose score
- * is the loss of the first one.
- *
- * s      where samples come from; borrowed; NULL for a game that reads none
- * batch  rows at a time
- *
- * Local. */
+/* Opens the game `spec` as f.  Its gradient is each player's gradient of its own
+ * loss, and its score the first player's loss.  s: borrowed; NULL for a game without
+ * data.  batch: samples in one pass.  Local. */
 tally_status tally_game_open(tally_objective *f, const char *spec,
                              const tally_source *s, size_t batch);
 

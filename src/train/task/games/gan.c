@@ -1,15 +1,15 @@
-/* gan.c — one player makes samples out of noise, the other tells them from real ones.
+/* gan.c — a generative adversarial network.
  *
  *     max over D, min over G:   E log s(D(x)) + E log(1 - s(D(G(z)))),   z ~ N(0, I)
  *
  * or, with loss=wasserstein, E D(x) - E D(G(z)) of Arjovsky, Chintala and Bottou,
- * Wasserstein GAN, 2017, arXiv:1701.07875, but without a bound on the slope of D: plain
- * steps lose modes then, competitive ones find them (docs/results.md).
+ * Wasserstein GAN, 2017, arXiv:1701.07875, but without a Lipschitz bound on D.
+ * Gradient descent-ascent then drops modes, and competitive solvers do not.
  *
- * s is the logistic function.  Goodfellow et al., Generative Adversarial Networks, 2014,
- * arXiv:1406.2661.  D is the first player: its loss is shown, and is 2 log 2 = 1.386 where
- * it cannot tell.  What one loses the other wins, also where D is sure: G has no other loss
- * of its own.  Any model of the library can play, unless it keeps running means. */
+ * s is the logistic function.  Goodfellow et al., Generative Adversarial Networks,
+ * 2014, arXiv:1406.2661.  D is the first player; its loss is the one reported, and is 2
+ * log 2 = 1.386 at chance.  The game is zero-sum: G has no non-saturating loss.  Any
+ * model without running statistics can be a player. */
 
 #include "model/net.h"
 #include "train/task/games/game.h"
@@ -137,7 +137,7 @@ static tally_node *apply(const tally_net *net, tally_graph *g, tally_node *x)
     return y;
 }
 
-/* log(1 + e^x) = max(x, 0) + log(1 + e^-|x|), summed over the rows. */
+/* log(1 + e^x) = max(x, 0) + log(1 + e^-|x|), summed over the samples. */
 static tally_node *softplus(tally_graph *g, tally_node *x)
 {
     tally_node *above = tally_relu(g, x);

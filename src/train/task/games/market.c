@@ -1,13 +1,12 @@
-/* market.c — power stations choose how much to feed in at each hour of a day.
+/* market.c — an electricity market: power stations choose their output for each hour.
  *
  *     price_h = demand_h - slope sum over firms j of q_jh
  *     loss_i  = sum over h of q_ih (cost_i + bend q_ih / 2 - price_h)
  *
- * Cournot's competition, hour by hour: each firm's price depends on all.  The more there are
- * the more they interact: players who follow their own slopes need rates below
- * 2 / ((firms + 1) slope + bend), and overshoot together above them.  Its equilibrium is
- * known: q_ih = (price_h - cost_i) / (slope + bend), where all of them add up to the price.
- * Costs and demands are such that all of them feed in. */
+ * Cournot competition in each hour.  The interaction grows with the number of firms:
+ * simultaneous gradient descent needs a learning rate below 2 / ((firms + 1) slope +
+ * bend).  The equilibrium is q_ih = (price_h - cost_i) / (slope + bend), and costs and
+ * demands are chosen so that every firm produces. */
 
 #include "kernels/random/random.h"
 #include "train/task/games/game.h"

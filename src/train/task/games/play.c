@@ -3,10 +3,10 @@
  *     gradient of player i     xi_i = d f_i / d w_i
  *     mixed product            sum over j != i of d2 f_i / d w_i d w_j v_j
  *
- * The nodes of a player's gradient are derived once more, along the others' weights: exact,
- * for about two gradients.  Each is a graph of its own, planned when first asked for.
- * More rows than `batch` are cut into pieces, whose results add up.  What rows bring of
- * noise is a function of seed, step and row, so neither ranks nor pieces change it. */
+ * A player's gradient is differentiated again along the other players' weights: exact,
+ * at about the cost of two gradients.  Each graph is planned on first use.  More
+ * samples than `batch` are split into micro-batches, whose results add up.  A sample's
+ * noise depends only on the seed, the step and its index. */
 
 #include "data/loader.h"
 #include "kernels/random/random.h"
@@ -23,7 +23,7 @@ static const uint64_t DRAWN = (uint64_t)1 << 62;
 
 typedef struct play {
     tally_game game;
-    size_t batch; /* most rows at a time */
+    size_t batch; /* samples in one pass */
     uint64_t seed;
     tally_graph *graph[ASKS]; /* owned, as is all below */
     tally_graph_plan *plan[ASKS];

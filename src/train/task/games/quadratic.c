@@ -1,11 +1,11 @@
-/* quadratic.c — any number of players in bowls that the others tilt.
+/* quadratic.c — any number of players with quadratic losses and antisymmetric coupling.
  *
  *     loss_i = |v_i|^2 / 2 + a sum over j != i of v_i' M_ij v_j,   v = w - w*
  *     M_ji = - M_ij',  M_ij ~ N(0, 1 / size)
  *
- * What i gains by j's moves j loses by i's, so w* is the only equilibrium, and stable; but
- * players who follow their own slopes circle around it, and leave at rates above
- * 2 / (1 + (a s)^2), where s is the largest singular value of M. */
+ * Each pair of players interacts in a zero-sum way, so w* is the only equilibrium, and
+ * is stable.  Simultaneous gradient descent circles around it, and diverges at learning
+ * rates above 2 / (1 + (a s)^2), where s is the largest singular value of M. */
 
 #include "kernels/random/random.h"
 #include "train/task/games/game.h"

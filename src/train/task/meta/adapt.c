@@ -1,8 +1,9 @@
-/* adapt.c — learning a task in a few steps of gradient descent.
+/* adapt.c — the inner loop: adapts to a task by a few steps of gradient descent.
  *
  *     w[0] = w,   w[k + 1] = w[k] - rate grad f(w[k]; support)
  *
- * Work: a gradient a step.  Memory: all w[k], for whoever goes back the way. */
+ * Work: one gradient per step.  Memory: all w[k], for backpropagation through the
+ * steps. */
 
 #include "train/task/meta/adapt.h"
 

@@ -1,4 +1,4 @@
-/* adapt.h — learning a task in a few steps, and what that says of where they began. */
+/* adapt.h — the inner loop of meta-learning, and the meta-gradients. */
 
 #ifndef TALLY_TRAIN_TASK_META_ADAPT_H
 #define TALLY_TRAIN_TASK_META_ADAPT_H
@@ -7,7 +7,7 @@
 
 /* Samples of one task, each weighted by 1 / their number. */
 typedef struct meta_task {
-    tally_samples support, query; /* to learn from, and to judge by */
+    tally_samples support, query; /* for adaptation, and for evaluation */
 } meta_task;
 
 typedef struct meta_adapter {

@@ -1,4 +1,4 @@
-/* maml.c — first weights from which a few steps learn any task.
+/* maml.c — model-agnostic meta-learning, and its first-order variant.
  *
  *     w[k + 1] = w[k] - a grad f(w[k]; support),   k = 0..K-1
  *     v = grad f(w[K]; query)
@@ -9,7 +9,8 @@
  * Meta-Learning for Fast Adaptation of Deep Networks, 2017, arXiv:1703.03400, algorithm 1.
  * fomaml leaves H out, as their section 5.2 does.
  *
- * Work: K + 1 gradients, and but for fomaml K products with a Hessian, of two each. */
+ * Work: K + 1 gradients; maml adds K Hessian-vector products of about two gradients
+ * each. */
 
 #include "train/task/meta/adapt.h"
 

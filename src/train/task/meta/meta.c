@@ -1,14 +1,13 @@
-/* meta.c — learning to learn: first weights from which a few samples teach a new task.
+/* meta.c — meta-learning: initial weights that adapt to a new task from few samples.
  *
- *     v <- v(w; task) of each task of the step       maml, fomaml, reptile
- *     w <- w moved by the mean of v                  rule, as ever
+ *     v <- the meta-gradient of each task of the step       maml, fomaml, reptile
+ *     g <- the mean of v
  *
- * A task is to this run what a row is to others: the sampler deals tasks to ranks, each
- * rank learns its own by steps that nobody else hears of, and what is exchanged is v.  So
- * any exchange, rule and mix goes with it, and as many ranks as there are tasks in a step.
- * An evaluation learns each test task from its first samples and scores the others.
+ * A task takes the place of a sample: the sampler assigns tasks to ranks, and each rank
+ * runs their inner loops without communication.  An evaluation adapts to each test task
+ * on its support set and scores its query set.
  *
- * Memory: the weights after each step of a task. */
+ * Memory: the weights after each inner step. */
 
 #include "comm/comm.h"
 #include "train/synchronous/lockstep.h"

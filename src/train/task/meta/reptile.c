@@ -1,14 +1,13 @@
-/* reptile.c — first weights near to those that solve each task.
+/* reptile.c — Reptile: initial weights close to the solution of every task.
  *
  *     w[k + 1] = w[k] - a grad f(w[k]; S[k]),   k = 0..K-1
  *     v = w[0] - w[K]
  *
  * Nichol, Achiam and Schulman, On First-Order Meta-Learning Algorithms, 2018,
- * arXiv:1803.02999, algorithm 1.  Their section 5 says why steps that follow each other
- * look at other samples: what they then agree on is learnt, too.  So S[k] is the support
- * when k is even, else the queries.
+ * arXiv:1803.02999, algorithm 1.  By their section 5, consecutive steps need different
+ * samples, so S[k] is the support set for even k and the query set for odd k.
  *
- * Work: K gradients.  With K = 1 this is learning from all tasks at once. */
+ * Work: K gradients.  With K = 1 it is joint training on all tasks. */
 
 #include "train/task/meta/adapt.h"
 

@@ -1,11 +1,11 @@
-/* tasks.c — samples in tasks: some to learn each from, others to judge what was learnt.
+/* tasks.c — few-shot tasks, each with a support set and a query set.
  *
  *     class c of task i     C(i; c) of the classes that the split may have
  *     its sample k          R(i, c; k) of the rows of that class, none twice
  *
- * C and R are keyed permutations (kernels/random/random.h): any rank knows any task, and nothing is
- * stored but which rows are of which class.  Classes are numbered anew in each task, so
- * that nothing is to be gained by learning them by heart.
+ * C and R are keyed permutations (kernels/random/random.h), so any rank can build any
+ * task from an index of the samples by class.  Each task renumbers its classes, so that
+ * memorizing labels does not help.
  *
  * Vinyals et al., Matching Networks for One Shot Learning, 2016, arXiv:1606.04080. */
 
@@ -20,7 +20,7 @@ enum { ROWS_AT_A_TIME = 256 };
 
 /* ---- tasks that the data has ---- */
 
-/* Rows of each; 0: its samples come in no tasks. */
+/* Samples per task; 0: the data has no tasks of its own. */
 static uint64_t rows_of_a_task(const tally_source *s)
 {
     for (const tally_option *o = s->ops->about.options; o && o->name; o++)
@@ -51,7 +51,7 @@ static tally_status take(meta_tasks *t, uint64_t each)
 
 /* ---- tasks that are made of classes ---- */
 
-/* Calls visit for each training or test row. */
+/* Calls visit for each training or test sample. */
 static tally_status scan(const meta_tasks *t, tally_split split,
                          void (*visit)(struct meta_classes *to, uint64_t row,
                                        int32_t label),
@@ -84,7 +84,7 @@ static void count_row(struct meta_classes *to, uint64_t row, int32_t label)
     to->first[label + 1]++;
 }
 
-/* first[c] is where the next row of class c goes, and ends as first[c + 1]. */
+/* first[c] is the next free index of class c, and ends as first[c + 1]. */
 static void place_row(struct meta_classes *to, uint64_t row, int32_t label)
 {
     to->rows[to->first[label]++] = row;

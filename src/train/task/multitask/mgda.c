@@ -1,4 +1,4 @@
-/* mgda.c — the direction that is good for every task, if there is one.
+/* mgda.c — a common descent direction of all tasks, if there is one.
  *
  *     d = sum of a[i] g[i],   a = argmin |d|^2,   a >= 0, sum of a = 1
  *
@@ -7,8 +7,8 @@
  * (MGDA) for multiobjective optimization, 2012; Sener and Koltun, Multi-Task Learning as
  * Multi-Objective Optimization, 2018, arXiv:1810.04650, equation 3.
  *
- * Share goes from the task that d serves best to the one that it serves worst, as far as
- * makes d shorter; that ends where no such move is left.
+ * The solver moves weight from the task with the largest <d, g[i]> to the one with the
+ * smallest, for as long as that shortens d.
  *
  * Work: n for each move, whatever the number of weights. */
 

@@ -1,15 +1,14 @@
-/* multitask.c — several tasks on one trunk.
+/* multitask.c — multi-task learning: one output head per task on a shared trunk.
  *
- *     z = heads(trunk(x)),   L[i] = loss(z[i], answer i)       one head for each task
- *     trunk moves along d = sum of a[i] dL[i]                  a: combine, one file each
+ *     z = heads(trunk(x)),   L[i] = loss(z[i], target i)       one head for each task
+ *     the trunk's gradient is d = sum of a[i] dL[i]            a: by `combine`
  *
- * The last layer is the heads, of which each listens to its own task; all before it is the
- * trunk.  Where a depends on how the tasks' gradients lie to each other, these are added up
- * over the ranks first, so that all find the same a; then each says its part of d, which goes
- * the way of any gradient.
+ * The last layer holds the heads, and all layers before it are the trunk.  Where a
+ * depends on the angles between the tasks' gradients, synchronous ranks first sum
+ * these, so that all find the same a.  Other ranks combine their own gradients.
  *
- * Work: a forward pass, and one back for each task.  Memory: a gradient for each, and one
- * more where they are added up.  Sent, for pcgrad and mgda: as much again for each task. */
+ * Work: one forward pass, and one backward pass per task.  Memory: one gradient per
+ * task, and one more for its sum.  pcgrad and mgda send one more gradient per task. */
 
 #include "model/custom.h"
 #include "train/synchronous/lockstep.h"
@@ -50,9 +49,9 @@ typedef struct several {
     multitask_answers answers;
     custom_net net;
     custom_plan gradients, values;
-    size_t count, length; /* tasks; weights of the net */
+    size_t count, length; /* tasks; weights of the network */
     tally_span trunk;
-    const tally_tensor *learned; /* NULL: nothing is but the net */
+    const tally_tensor *learned; /* the log variances, or NULL */
     double given[MULTITASK_MOST];
     tally_real *each; /* owned: count × length, this rank's part of each gradient */
     tally_real *all;  /* owned: count × trunk, the sums over ranks; NULL: one rank */
@@ -65,7 +64,7 @@ typedef struct several {
 
 enum { GRADIENTS, TOLD, LOSSES }; /* outputs */
 
-/* The loss of each answer, rows × tasks; whoever keeps a score hears of it. */
+/* The loss of each task, samples × tasks, which is also added to the score. */
 static tally_node *lose(several *m, tally_graph *g, tally_node *z)
 {
     size_t classes = m->answers.samples.classes;
@@ -109,7 +108,7 @@ static void write_gradients(void *context, tally_graph *g, tally_node *z,
     free(dw);
 }
 
-/* ---- how the gradients lie to each other ---- */
+/* ---- inner products of the gradients ---- */
 
 static double multiply(const tally_real *a, const tally_real *b, size_t n)
 {

@@ -1,4 +1,4 @@
-/* pcgrad.c — gradients that get out of each other's way.
+/* pcgrad.c — PCGrad: projects away the conflicts between gradients.
  *
  *     for each task i:  p = g[i]
  *         for the other tasks k, in random order:

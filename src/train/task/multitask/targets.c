@@ -1,7 +1,7 @@
-/* targets.c — several questions about each sample, from data with one class a row.
+/* targets.c — derives several binary targets from one class label.
  *
- *     bits   question k: is digit k of the class's number 1, in binary?
- *     each   question k: is it class k? */
+ *     bits   target k: bit k of the class index
+ *     each   target k: whether the class is k */
 
 #include "train/task/multitask/targets.h"
 

@@ -1,11 +1,11 @@
-/* uncertainty.c — the mean of several losses, with weights that are learnt.
+/* uncertainty.c — weights the losses by learned uncertainties.
  *
  *     minimise sum over i of (exp(-s[i]) L[i] + s[i] / 2) / n   by w and s
  *
- * s[i] is the log variance of task i: what cannot be told well counts less.  Kendall, Gal and
+ * s[i] is the log variance of task i, so a noisy task counts less.  Kendall, Gal and
  * Cipolla, Multi-Task Learning Using Uncertainty to Weigh Losses for Scene Geometry and
- * Semantics, 2017, arXiv:1705.07115, equation 10 (of classes), and s for log sigma^2, as
- * they advise.
+ * Semantics, 2017, arXiv:1705.07115, equation 10 (for classification), with s = log
+ * sigma^2.
  *
  * State: s, a weight of the run for each task. */
 

@@ -1,4 +1,4 @@
-/* weighted.c — the mean of several losses, with weights that somebody chose.
+/* weighted.c — the mean of several losses, with fixed weights.
  *
  *     d = sum of c[i] g[i] / n
  *

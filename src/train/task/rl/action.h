@@ -1,8 +1,7 @@
-/* action.h — how a player draws an action by what its net says, and what follows of that
- * for learning.
+/* action.h — action distributions, parameterized by the outputs of a policy network.
  *
- * z are the outputs of the net for one moment; n is how many words there are, or how many
- * numbers an action has. */
+ * z are the outputs for one time step; n is the number of discrete actions, or the
+ * dimension of a continuous one. */
 
 #ifndef TALLY_TRAIN_TASK_RL_ACTION_H
 #define TALLY_TRAIN_TASK_RL_ACTION_H
@@ -14,20 +13,20 @@ typedef struct policy_action {
     void (*draw)(const tally_real *z, size_t n, tally_chance *chance, double *action);
     double (*log)(const tally_real *z, size_t n,
                   const double *action); /* its density */
-    /* dz <- weight times the slope of that by z */
+    /* dz <- weight times the gradient of that by z */
     void (*score)(const tally_real *z, size_t n, const double *action, double weight,
                   tally_real *dz);
-    /* that slope times dz */
+    /* that gradient times dz */
     double (*slope)(const tally_real *z, size_t n, const double *action,
                     const tally_real *dz);
-    /* dz <- weight F dz, F the Fisher information of z: the second slope of the
-     * divergence below where both are equal */
+    /* dz <- weight F dz, where F is the Fisher information of z: the Hessian of the
+     * divergence below at equal arguments */
     void (*fisher)(const tally_real *z, size_t n, double weight, tally_real *dz);
     /* KL(at z || at `to`) */
     double (*divergence)(const tally_real *z, const tally_real *to, size_t n);
 } policy_action;
 
-extern const policy_action policy_words; /* one of n words: a softmax of z */
+extern const policy_action policy_words; /* one of n discrete actions: a softmax of z */
 extern const policy_action
     policy_numbers; /* n normal deviates: means, log deviations */
 

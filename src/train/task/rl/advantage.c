@@ -1,4 +1,4 @@
-/* advantage.c — what an action earned beyond what was to be expected.
+/* advantage.c — generalized advantage estimation with a linear baseline.
  *
  *     G_t = r_t + discount G_t+1
  *     V   = the ridge regression of G on features of what is seen, and of the time
@@ -44,7 +44,7 @@ static double *describe_sight(const tally_real *sight, size_t n, double time, do
     return x;
 }
 
-/* What the player did and saw the moment before; nothing at first. */
+/* The player's previous action and observation; zeros at the first time step. */
 static void describe_before(const policy *p, size_t player, size_t row, bool is_first,
                             double *x)
 {
@@ -60,7 +60,7 @@ static void describe_before(const policy *p, size_t player, size_t row, bool is_
         x[i] = p->environment.choices ? (size_t)*action == i : action[i];
 }
 
-/* x <- the features of moment t of an episode that begins at row `first`. */
+/* x <- the features of time step t of an episode that begins at sample `first`. */
 static void describe(const policy *p, size_t player, size_t first, size_t t, double *x)
 {
     size_t sees = p->net[player].sees;
@@ -85,7 +85,7 @@ static void add_up_earnings(const policy *p, const policy_played *of)
     }
 }
 
-/* normal, n × n and then n <- sum of x x^T, sum of x G, over all rows of all ranks. */
+/* normal (n × n, then n) <- the sums of x x^T and x G over the samples of all ranks. */
 static tally_status gather(policy *p, size_t player, size_t n, double *x,
                            double *normal)
 {

@@ -1,5 +1,5 @@
-/* continuous_actions.c — an action of n numbers, each normal: z has their means m, then their log
- * deviations s.
+/* continuous_actions.c — a Gaussian action of dimension n: z holds the means m, then
+ * the log standard deviations s.
  *
  *     e = (a - m) / e^s
  *     log p = -sum e^2 / 2 + s + log(2 pi) / 2

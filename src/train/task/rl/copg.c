@@ -1,15 +1,15 @@
-/* copg.c — competitive policy gradient: each player answers what the others are about to do.
+/* copg.c — competitive policy gradient: each player anticipates the others' steps.
  *
  *     d = rate (g + D d),   w <- w + d
  *
- * with D as in mixed.c: d is where the players meet who each climb what the others' moves
- * leave of their slope.  Between two of opposite interests that is
+ * with D as in mixed_derivatives.c: d is the Nash equilibrium of the bilinear
+ * approximation of the game.  In a two-player zero-sum game that is
  *
  *     d_1 = rate (I + rate^2 D_12 D_12^T)^-1 (g_1 + rate D_12 g_2)
  *
  * Prajapat et al. 2020, arXiv:2006.10611; Schaefer and Anandkumar, Competitive Gradient
- * Descent, 2019, arXiv:1905.12103.  Where players that look at their own slope alone circle
- * around an equilibrium, these come to rest in it. */
+ * Descent, 2019, arXiv:1905.12103.  It converges where independent policy gradients
+ * circle around an equilibrium. */
 
 #include "kernels/linalg/solver.h"
 #include "train/task/rl/policy.h"

@@ -1,4 +1,4 @@
-/* discrete_actions.c — an action that is one of n words.
+/* discrete_actions.c — a categorical distribution over n discrete actions.
  *
  *     p_k = e^z_k / sum_j e^z_j
  *     d log p_a / dz = (k is a) - p,   F = diag(p) - p p^T,   KL = sum p log(p / q) */

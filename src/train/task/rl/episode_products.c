@@ -1,12 +1,12 @@
-/* episode_products.c — products of vectors over the weights with what the episodes say, summed over
- * the rows of all ranks.
+/* episode_products.c — products with the score function, summed over the samples of all
+ * ranks.
  *
- *     s_r = J^T d log p(a_r | z_r) / dz          the slope of the log density of a row
+ *     s_r = J^T d log p(a_r | z_r) / dz          the score function of sample r
  *     weigh   g <- sum over r of weight_r s_r / N
  *     slopes  <s_r, v> = <d log p / dz, J v>
  *     fisher  F v = sum over r of J^T F_z J v / N
  *
- * F_z is known in closed form, so F is exact for the rows that were seen. */
+ * F_z is known in closed form, so F is exact for the observed states. */
 
 #include "train/task/rl/policy.h"
 

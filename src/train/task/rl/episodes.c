@@ -1,8 +1,8 @@
-/* episodes.c — players act, episode by episode, and what they see, do and earn is kept.
+/* episodes.c — rollouts: plays episodes and stores observations, actions and rewards.
  *
- * An episode's chance is a function of the seed and its number, and its actions of that chance
- * and the weights: who plays it does not matter.  The episodes of a rank go side by side, so
- * that one pass of a net serves all that are still under way. */
+ * An episode's random numbers depend only on the seed and its index, so the rank that
+ * plays it does not matter.  A rank's episodes run side by side, so that one forward
+ * pass serves all of them. */
 
 #include "train/task/rl/policy.h"
 
@@ -90,9 +90,9 @@ void policy_episodes_close(policy *p)
     close_stage(&p->stage);
 }
 
-/* ---- playing: moment t of episode e is at row e horizon + t, until all have ended ---- */
+/* ---- rollouts: time step t of episode e is sample e horizon + t until all end ---- */
 
-/* What the player sees and draws, in each episode that goes on. */
+/* The player's observation and sampled action in each running episode. */
 static tally_status decide(policy *p, const policy_stage *s, size_t player)
 {
     const tally_environment *e = &p->environment;
@@ -116,7 +116,7 @@ static tally_status decide(policy *p, const policy_stage *s, size_t player)
     return TALLY_OK;
 }
 
-/* What comes of it; episodes that end leave the stage. */
+/* Steps the environments, and drops the episodes that end. */
 static void go_on(policy *p, policy_stage *s)
 {
     const tally_environment *e = &p->environment;
@@ -143,7 +143,7 @@ static void move(void *rows, size_t from, size_t to, size_t count, size_t bytes)
     memmove((char *)rows + to * bytes, (char *)rows + from * bytes, count * bytes);
 }
 
-/* No row is left free between episodes. */
+/* Removes the gaps between episodes. */
 static void close_ranks(policy *p, const policy_stage *s, size_t episodes)
 {
     const tally_environment *e = &p->environment;

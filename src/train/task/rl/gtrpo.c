@@ -1,12 +1,12 @@
-/* gtrpo.c — trust regions where a player does not see all: KL of episodes, not of states.
+/* gtrpo.c — trust regions under partial observability: the KL divergence of episodes.
  *
  *     KL = E over episodes of the sum over their moments h of KL(p(. | y_h) || q(. | y_h))
  *     A  = r_h + V(y_h+1, a_h, y_h) - V(y_h, a_h-1, y_h-1)
  *
- * Azizzadenesheli, Yue and Anandkumar, Policy Gradient in Partially Observable Environments,
- * 2018, arXiv:1810.07900: what a player sees says less than the state, so that there are no
- * values of states, and what it saw and did before helps to tell what to expect.  The steps
- * are those of trpo.c; V is the regression in advantage.c. */
+ * Azizzadenesheli, Yue and Anandkumar, Policy Gradient in Partially Observable
+ * Environments, 2018, arXiv:1810.07900.  An observation does not determine the state,
+ * so the value function also reads the previous observation and action.  The steps are
+ * those of trpo.c; V is the regression in advantage.c. */
 
 #include "train/task/rl/policy.h"
 

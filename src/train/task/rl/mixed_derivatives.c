@@ -1,23 +1,23 @@
-/* mixed_derivatives.c — how a player's slope changes when the others move.
+/* mixed_derivatives.c — the derivative of a player's gradient by the others' weights.
  *
- *     D v = sum over rows r of A_r (s_r o_r + s_r O_r + S_r o_r) / N
+ *     D v = sum over samples r of A_r (s_r o_r + s_r O_r + S_r o_r) / N
  *
- *     s, S   the slope of the player's log density in r, and its sum over the rows before
- *            r in that episode
- *     o, O   the same of all other players, times v
+ *     s, S   the player's score function in r, and its sum over the earlier samples of
+ *            that episode
+ *     o, O   the same for all other players, times v
  *
- * Prajapat, Azizzadenesheli, Liniger, Yue and Anandkumar, Competitive Policy Optimization,
- * 2020, arXiv:2006.10611, section 3: what is earned from r on depends on the player's action
- * there and on the others' up to there, and the other way round.  Sorted by s it is one
- * weight a row,
+ * Prajapat, Azizzadenesheli, Liniger, Yue and Anandkumar, Competitive Policy
+ * Optimization, 2020, arXiv:2006.10611, section 3: the return from r on depends on the
+ * player's action there and on the others' up to there, and vice versa.  Collected by
+ * s, that is one weight per sample,
  *
- *     A_r (o_r + O_r) + sum over the rows k after r of A_k o_k
+ *     A_r (o_r + O_r) + sum over the samples k after r of A_k o_k
  *
  * The sums end with the episode; in the authors' program they run on into the next. */
 
 #include "train/task/rl/policy.h"
 
-/* of->weight <- those weights; by others, rows of them, o. */
+/* of->weight <- those weights; `others` holds o for each sample. */
 static void weigh(const policy *p, const policy_played *of, double *others)
 {
     for (size_t e = 0; e < p->episodes; e++) {

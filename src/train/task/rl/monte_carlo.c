@@ -1,6 +1,6 @@
-/* monte_carlo.c — the gradient as a mean over what was played.
+/* monte_carlo.c — the Monte Carlo estimate of the policy gradient.
  *
- *     g = sum over rows of A_r s_r / N,  s_r the slope of log p(a_r)
+ *     g = sum over samples of A_r s_r / N,  s_r the gradient of log p(a_r)
  *
  * Williams, Simple Statistical Gradient-Following Algorithms for Connectionist Reinforcement
  * Learning, 1992; Sutton et al. 1999, with the advantages of advantage.c. */

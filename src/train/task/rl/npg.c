@@ -1,9 +1,9 @@
-/* npg.c — natural policy gradient: the steepest way for policies, not for their weights.
+/* npg.c — natural policy gradient.
  *
  *     d = F^-1 g,  w <- w + sqrt(2 delta / <d, F d>) d
  *
- * Kakade, A Natural Policy Gradient, 2001; the length as in trpo.c, but nobody measures what
- * came of it. */
+ * Kakade, A Natural Policy Gradient, 2001.  The step size is that of trpo.c, without
+ * its line search. */
 
 #include "train/task/rl/policy.h"
 

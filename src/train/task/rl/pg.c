@@ -1,4 +1,4 @@
-/* pg.c — policy gradient: each player climbs what it earns, as if the others stood still.
+/* pg.c — policy gradient: each player ascends its own return, independently.
  *
  *     w <- w + rate g
  *

@@ -1,18 +1,17 @@
-/* policy.c — players learn how to act by acting.
+/* policy.c — the trainer for reinforcement learning by policy gradients.
  *
  *     for each step
- *         play       each rank its share of the episodes          policy/episodes.c
- *         expect     what each action earned beyond that          policy/advantage.c
- *         step       w <- w moved by a solver                     policy/pg.c, trpo.c, ...
- *         report     returns, divergence: the same on every rank
+ *         roll out   each rank plays its share of the episodes      episodes.c
+ *         estimate   the advantage of each action                   advantage.c
+ *         update     w by a solver                                  pg.c, trpo.c, ...
+ *         report     returns and divergence, the same on every rank
  *
- * Episode e of step t is number t episodes + e, whoever plays it: its chance, and with it all
- * that happens in it, depends on the seed and that number alone.  Ranks hold the same
- * weights.  They exchange gradients, products with the Fisher information, and a few sums,
- * inside the solver; so all take one decision.
+ * Episode e of step t has the index t episodes + e on any rank, and depends only on the
+ * seed, that index and the weights.  Ranks hold the same weights.  The solver sums
+ * gradients, Fisher-vector products and a few scalars over them, so all take the same
+ * decisions.
  *
- * What is minimised in place of a loss is minus what player 1 earns.  Nothing is kept from
- * one step to the next but the weights. */
+ * The reported loss is minus the return of player 1.  The weights are the only state. */
 
 #include "train/task/rl/policy.h"
 
@@ -28,7 +27,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SUM_NUMBER = 20 /* of the exchange channel, which nobody else uses here */ };
+enum { SUM_NUMBER = 20 /* of the exchange channel, which is otherwise unused here */ };
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, policy_options, solver, "trpo",
@@ -69,7 +68,7 @@ static const policy_solver *const solvers[] = {
 static policy_gradient *const gradients[] = {policy_monte_carlo, policy_quadrature,
                                              policy_uncertain};
 
-/* ---- the objective: who has which weights ---- */
+/* ---- the objective: the layout of the players' weights ---- */
 
 static tally_status draw(tally_objective *f, uint64_t seed, tally_real *w)
 {
@@ -151,7 +150,7 @@ static tally_status read_brought(const tally_about *environment, void **brought)
     return tally_options_open(who, &tally_trainer_policy.about, pairs, brought);
 }
 
-/* What nobody says, the environment does. */
+/* The environment supplies the defaults. */
 static tally_status complete(policy *p, tally_sizes *hidden)
 {
     policy_options *o = &p->o, *brought;
@@ -239,7 +238,7 @@ static void close(tally_run *run)
 
 /* ---- a step ---- */
 
-/* What was played, of all ranks; and whether one of them was told to stop. */
+/* The totals of the episodes of all ranks, and whether any rank was told to stop. */
 static tally_status sum_up(policy *p, bool *stop)
 {
     double sums[2 + TALLY_PLAYERS_MOST] = {*stop, (double)p->rows};

@@ -1,9 +1,9 @@
-/* policy.h — what the parts of trainer policy share: players, what they did in the episodes
- * of a step, and what can be asked of that.
+/* policy.h — what the parts of trainer policy share: the players, the rollouts of a
+ * step, and the queries about them.
  *
- * A moment is a row: of all episodes of this rank, one after another.  Vectors over the
- * weights have those of all players, and what is summed over ranks has the same bits on
- * each. */
+ * A sample is one time step; the episodes of this rank are stored one after another.
+ * Vectors over the weights cover all players, and sums over ranks have the same bits on
+ * each rank. */
 
 #ifndef TALLY_TRAIN_TASK_RL_POLICY_H
 #define TALLY_TRAIN_TASK_RL_POLICY_H
@@ -23,14 +23,14 @@ typedef struct policy_options {
 
 /* What one player did. */
 typedef struct policy_played {
-    tally_real *sight; /* rows × sees */
-    tally_real *z;     /* rows × outputs, of the weights that played */
-    tally_real *dz;    /* room: as long */
-    double *action;    /* rows × width */
-    double *earned;    /* rows */
-    double *advantage; /* rows: what it earned from then on, more than was expected */
-    double *weight;    /* room: rows */
-    double *slope;     /* room: rows */
+    tally_real *sight; /* samples × observation size */
+    tally_real *z;     /* samples × outputs, at the weights of the rollout */
+    tally_real *dz;    /* workspace of the same size */
+    double *action;    /* samples × width */
+    double *earned;    /* one per sample */
+    double *advantage; /* one per sample: the advantage */
+    double *weight;    /* workspace, one per sample */
+    double *slope;     /* workspace, one per sample */
 } policy_played;
 
 /* Episodes that are being played, side by side. */
@@ -45,7 +45,7 @@ typedef struct policy_stage {
 
 typedef struct policy policy;
 
-/* g <- the slope of what each player earns, by its own weights.  Collective. */
+/* g <- the gradient of each player's return by its own weights.  Collective. */
 typedef tally_status policy_gradient(policy *p, tally_real *g);
 
 /* A way to learn from the episodes of a step. */
@@ -55,8 +55,8 @@ typedef struct policy_solver {
     tally_status (*step)(policy *p);
     bool competes;   /* it needs two players */
     bool is_natural; /* it goes along F^-1 g */
-    /* Divergence is that of whole episodes, and what is expected at a moment depends on
-     * the one before as well. */
+    /* The divergence is that of whole episodes, and the value function also reads
+     * the previous time step. */
     bool recalls;
 } policy_solver;
 
@@ -71,7 +71,7 @@ struct policy {
     size_t length;                      /* of vectors over the weights */
     tally_real *w;                      /* borrowed: the run's */
 
-    /* The episodes of this step: episode e has rows [first[e], first[e + 1]). */
+    /* The episodes of this step: episode e has the samples [first[e], first[e + 1]). */
     size_t episodes, rows, *first;
     policy_played of[TALLY_PLAYERS_MOST];
     policy_stage stage;
@@ -82,15 +82,15 @@ struct policy {
     double divergence; /* from the policies that played to those now */
 
     tally_real *room; /* POLICY_ROOMS vectors over the weights */
-    double *features; /* room of advantage.c */
-    double *others;   /* room of mixed.c: rows */
+    double *features; /* workspace of advantage.c */
+    double *others;   /* workspace of mixed_derivatives.c */
     learner_peers peers;
     tally_sum sum;
     double exchanging; /* seconds in sums */
 };
 
-/* Vectors of the room.  A solver has its gradient in the first and owns those up to
- * POLICY_OWN, from when it has that gradient; the others belong to what it calls. */
+/* Workspace vectors.  A solver has its gradient in the first, and from then on owns
+ * those up to POLICY_OWN; the others belong to the functions that it calls. */
 enum {
     POLICY_BASIS = 20,
     POLICY_OWN = POLICY_BASIS + 4,
@@ -103,8 +103,8 @@ enum {
 tally_status policy_episodes_open(policy *p, size_t most);
 void policy_episodes_close(policy *p);
 
-/* One moment after the other, for who wants to look on: p->stage has the states, and row t of
- * of[] what was done in moment t of the first episode.  Local. */
+/* One time step after another, for viewers: p->stage has the states, and sample t of
+ * of[] is time step t of the first episode.  Local. */
 void policy_begin(policy *p, uint64_t seed, uint64_t first, size_t count);
 tally_status policy_go_on(policy *p);
 
@@ -117,8 +117,8 @@ tally_status policy_play(policy *p, uint64_t seed, uint64_t first, size_t count)
 tally_status policy_expect_open(policy *p);
 tally_status policy_expect(policy *p);
 
-/* ---- products.c: of the rows of all ranks, N of them; with s the slope of the log
- * density of a row's action by the weights ---- */
+/* ---- episode_products.c: over the N samples of all ranks; s is the score function
+ * ---- */
 
 /* v[0..n) <- its sum over ranks, for a few numbers. */
 tally_status policy_add_up(policy *p, double *v, size_t n);
@@ -129,9 +129,9 @@ tally_status policy_weigh(policy *p, tally_real *g);
 /* of[player].slope <- <s, v>.  Local. */
 tally_status policy_slopes(policy *p, size_t player, const tally_real *v);
 
-/* product <- F v, F the Fisher information, a mean over rows.  damped: the curvature of the
- * divergence in trust.c, plus damping v, for who solves by it: F or, of solvers that recall,
- * the mean over episodes of its sum; it takes a policy.  Collective. */
+/* product <- F v, where F is the Fisher information, a mean over samples.  damped:
+ * the Hessian of the divergence in trust_region.c, plus damping v: F or, for solvers
+ * that recall, its sum over an episode averaged over episodes.  Collective. */
 tally_status policy_fisher(policy *p, const tally_real *v, tally_real *product);
 tally_status policy_damped(void *p, const tally_real *v, tally_real *product);
 
@@ -143,7 +143,7 @@ policy_gradient policy_monte_carlo, policy_quadrature, policy_uncertain;
 
 /* What the weights w + step would change, by the episodes that were played. */
 typedef struct policy_verdict {
-    double divergence;               /* a mean over rows, or over episodes */
+    double divergence;               /* a mean over samples, or over episodes */
     double gain[TALLY_PLAYERS_MOST]; /* of advantage, by importance sampling */
 } policy_verdict;
 
@@ -161,8 +161,8 @@ tally_status policy_move(policy *p, double times, const tally_real *d);
 
 /* ---- mixed.c ---- */
 
-/* product <- D v, where row i of D has the second slopes of what player i earns: by its own
- * weights, and by those of the others.  Collective. */
+/* product <- D v, where row i of D holds the mixed second derivatives of player i's
+ * return, by its own weights and by those of the others.  Collective. */
 tally_status policy_mixed(policy *p, const tally_real *v, tally_real *product);
 
 /* ---- solvers, one a file ---- */

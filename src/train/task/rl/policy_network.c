@@ -1,10 +1,11 @@
-/* policy_network.c — a player's net, as a graph: dense layers with tanh between them.
+/* policy_network.c — a player's policy network: the library's MLP with tanh
+ * activations.
  *
- *     h <- tanh(W h + b),  z = W h + b      what a player sees: h at first
- *     z = b                                 one who sees nothing
+ *     z = mlp(observation)
+ *     z = b                     for a player without observations
  *
- * Where actions are numbers, z goes on with their log deviations, which are the same
- * whatever is seen.  Its slopes are derived: src/graph/derive.c. */
+ * For continuous actions, z continues with their log standard deviations, which do not
+ * depend on the observation. */
 
 #include "train/task/rl/policy_network.h"
 
@@ -64,8 +65,8 @@ tally_status policy_net_open(policy_net *n, const tally_environment *e, size_t n
     return chooses ? TALLY_OK : add(n, layout, number, "log_deviation", 1, &n->actions);
 }
 
-/* Who sees something begins with hardly a preference; who sees nothing would then begin
- * where many a game rests, and has some. */
+/* A policy with observations starts nearly uniform.  One without them starts at
+ * random, because uniform is the equilibrium of many games. */
 void policy_net_draw(const policy_net *n, uint64_t seed, double deviation,
                      tally_real *w)
 {

@@ -1,4 +1,5 @@
-/* policy_network.h — the net of one player: what it sees becomes what it draws its actions by. */
+/* policy_network.h — a player's policy network: from observations to action
+ * distributions. */
 
 #ifndef TALLY_TRAIN_TASK_RL_POLICY_NETWORK_H
 #define TALLY_TRAIN_TASK_RL_POLICY_NETWORK_H
@@ -18,7 +19,7 @@ typedef enum policy_ask {
 
 typedef struct policy_net {
     const policy_action *action;
-    size_t sees, actions; /* actions: how many words or numbers */
+    size_t sees, actions; /* actions: their number, or their dimension */
     size_t outputs;
     size_t first, tensors; /* of the layout: which are its own */
     const tally_layout *layout;
@@ -37,11 +38,9 @@ void policy_net_close(policy_net *n);
 void policy_net_draw(const policy_net *n, uint64_t seed, double deviation,
                      tally_real *w);
 
-/* Of `rows` moments, with J the slope of z by w:
- *
- *     values   z <- the outputs, rows × outputs, for sight, rows × sees
- *     push     dz <- J v
- *     pull     g <- g + J^T dz, in this net's tensors alone */
+/* For `rows` time steps, with J the Jacobian of z by w.  values: z <- the outputs,
+ * rows × outputs, for the observations, rows × sees.  push: dz <- J v.  pull: g <- g
+ * + J^T dz, in this network's tensors only. */
 tally_status policy_net_values(policy_net *n, const tally_real *w,
                                const tally_real *sight, size_t rows, tally_real *z);
 tally_status policy_net_push(policy_net *n, const tally_real *w,

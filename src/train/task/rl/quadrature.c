@@ -1,5 +1,4 @@
-/* quadrature.c — the gradient as an integral: of what a fit says of all actions, not only of
- * those that were drawn.
+/* quadrature.c — the policy gradient by Bayesian quadrature.
  *
  *     A(a) = <s(a), t> + noise                s(a) the slope of log p(a), F = E s s^T
  *     M t + ridge F t = g_mc                  M = sum s_r s_r^T / N, by what was drawn

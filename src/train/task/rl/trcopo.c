@@ -7,7 +7,7 @@
  * than that.  Then, as in trpo.c, the step is halved until the divergence that is measured is
  * at most delta and no player would rather have stayed.
  *
- * Prajapat et al. 2020, arXiv:2006.10611, section 4, with D as in mixed.c. */
+ * Prajapat et al. 2020, arXiv:2006.10611, section 4, with D as in mixed_derivatives.c. */
 
 #include "kernels/linalg/solver.h"
 #include "kernels/vector/dot.h"

@@ -1,5 +1,5 @@
-/* trpo.c — trust region policy optimisation: a natural step, no longer than policies may
- * change, and taken only where it pays.
+/* trpo.c — trust region policy optimization: a natural gradient step with a line
+ * search.
  *
  *     d = sqrt(2 delta / <s, F s>) s,  s = F^-1 g
  *     w <- w + d / 2^k,  for the least k with KL(now || moved) <= delta and a gain

@@ -1,4 +1,4 @@
-/* trust_region.c — steps that are as long as the policies may change by them.
+/* trust_region.c — steps whose length is bounded by the KL divergence of the policies.
  *
  *     (F + damping) d = g            conjugate gradients, a few products
  *     d <- sqrt(2 delta / <d, F d>) d
@@ -6,8 +6,8 @@
  *             sum of (q / p - 1) (q' / p') A / N  says that each player would gain
  *             by moving from p to q while the others move from p' to q'
  *
- * Both numbers are sums over the rows of all ranks, with the same bits on each, so that all
- * take one decision. */
+ * Both numbers are sums over the samples of all ranks, with the same bits on each, so
+ * that all take the same decision. */
 
 #include "kernels/linalg/solver.h"
 #include "kernels/vector/dot.h"

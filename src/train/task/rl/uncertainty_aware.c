@@ -1,4 +1,4 @@
-/* uncertainty_aware.c — the gradient by quadrature, bounded where it is least sure.
+/* uncertainty_aware.c — the quadrature gradient, shrunk where it is most uncertain.
  *
  *     C = covariance of g, about F v / N       quadrature.c: what a fit leaves open
  *     C u_i = s_i u_i,  s_1 >= s_2 >= ... >= s_r

@@ -1,4 +1,4 @@
-/* competitive.c — the step of two players who expect each other to move.
+/* competitive.c — the step of two players who anticipate each other's step.
  *
  *     each step is the equilibrium of the game in its bilinear approximation:
  *     dx = - A (xi_x + D_xy dy),   dy = - B (xi_y + D_yx dx)

@@ -1,4 +1,4 @@
-/* extragradient.c — the slopes where plain descent would lead.
+/* extragradient.c — steps by the gradients at a look-ahead point.
  *
  *     v = w - rate xi(w)
  *     w <- w - rate xi(v)

@@ -1,16 +1,16 @@
-/* game.c — several players, each of which makes a loss of its own small.
+/* game.c — the trainer for differentiable games: each player minimizes its own loss.
  *
  *     for step = 1, 2, ...
- *         direct     d <- where the solver says players go: trainer/game/<solver>.c
- *                        xi   each player's gradient, agreed on by the exchange
- *                        H v  how it moves with the others' weights, summed over ranks
- *         apply      w <- w moved by d                        learner
+ *         d <- the solver's direction, which it builds from
+ *                  xi   each player's gradient, synchronized by the exchange
+ *                  H v  its derivative along the others' weights, summed over ranks
+ *         w <- optimizer(w, d)
  *
- * All players' weights are one flat vector, so that checkpoints, hashes and reports are
- * those of any run.  Solvers that look at products look at those of all ranks' samples, in
- * each iteration: to average what ranks have solved alone would be another algorithm.
+ * The weights of all players are one flat vector, so checkpoints and reports work as
+ * for any run.  Every iteration of a solver uses the products of all ranks' samples;
+ * averaging the ranks' separate solutions would be another algorithm.
  *
- * Before anything is applied the ranks hear how the step went on all of them. */
+ * The ranks agree on the status of a step before they apply it. */
 
 #include "train/task/games/solver/game.h"
 
@@ -108,7 +108,7 @@ static tally_status tell(game_loop *l)
     return run->metric(run, "game/residual", l->residual);
 }
 
-/* Who does not move has no slope. */
+/* Zeroes the direction of the players that are not trained. */
 static void hold_others(const game_loop *l)
 {
     const tally_player *p = l->alone;
@@ -162,7 +162,7 @@ static const game_solver *choose(const tally_run *run, const tally_game *game)
     return NULL;
 }
 
-/* NULL: nobody of that name. */
+/* NULL: there is no player of that name. */
 static const tally_player *find_player(const tally_game *game, const char *name)
 {
     for (size_t i = 0; name && i < game->count; i++)

@@ -1,4 +1,4 @@
-/* game.h — what a solver of games is, and what it can ask for. */
+/* game.h — the interface of a game solver, and the queries that it can make. */
 
 #ifndef TALLY_TRAIN_TASK_GAMES_SOLVER_GAME_H
 #define TALLY_TRAIN_TASK_GAMES_SOLVER_GAME_H
@@ -22,12 +22,13 @@ typedef struct game_loop game_loop;
 typedef struct game_solver {
     const char *name;
     size_t gradients; /* in each step */
-    /* It knows how far to go: the rule is to be sgd, and the exchange exact. */
+    /* It computes the whole update: the optimizer must be sgd, and the exchange
+     * exact. */
     bool is_whole;
     const tally_slot *slots; /* its state, in run->trainer_state; NULL: none */
     /* Vectors of all weights that it works in, beside those of the loop. */
     size_t (*room)(const game_loop *l); /* NULL: 0 */
-    /* l->d <- what the rule is to descend along: with sgd, w moves by - rate d. */
+    /* l->d <- the direction for the optimizer: with sgd, w <- w - rate d. */
     tally_status (*direct)(game_loop *l);
 } game_solver;
 
@@ -41,7 +42,7 @@ struct game_loop {
     const game_options *o;
     const game_solver *solver;
     const tally_game *game;
-    const tally_player *alone; /* who moves while the others stay; NULL: all move */
+    const tally_player *alone; /* the only player that is trained; NULL: all are */
     tally_samples s;
     const tally_real *at; /* the weights that a step begins with */
     tally_real *d;        /* owned: the result */
@@ -63,16 +64,14 @@ tally_status game_mixed(game_loop *l, size_t i, const tally_real *v, tally_real 
 /* samples.c: at the end of an epoch.  Local. */
 tally_status game_write_samples(game_loop *l);
 
-/* competitive.c: what two players do who expect each other to move, each weight at a rate of
- * its own.
- *
- * rate, xi   of all weights
- * first      what the system of player 0 is solved from, and its solution
- * l->d       in units of the step's rate */
+/* competitive.c: the step of two players who anticipate each other, with a learning
+ * rate for each weight.  rate and xi cover all weights.  first: the initial guess
+ * for player 0's system, then its solution.  l->d is in units of the step's learning
+ * rate. */
 tally_status game_compete(game_loop *l, const tally_real *rate, const tally_real *xi,
                           tally_real *first, tally_real *room);
 
-/* Vectors that it needs of room. */
+/* The number of workspace vectors that it needs. */
 size_t game_compete_room(const game_loop *l);
 
 #endif

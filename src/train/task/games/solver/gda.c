@@ -1,10 +1,10 @@
-/* gda.c — each player descends along its own slope, all at once.
+/* gda.c — simultaneous gradient descent: each player follows its own gradient.
  *
  *     w_i <- w_i - rate d f_i / d w_i
  *
- * For players with opposed losses: descent and ascent.  Where they interact more than they
- * are curved it leads away from the equilibrium.  Any rule steps along the slopes: with adam
- * it is how most adversarial networks are trained.  State: none. */
+ * In a zero-sum game this is gradient descent-ascent.  It diverges if the interaction
+ * outweighs the curvature.  Any optimizer may be used; most GANs are trained so with
+ * adam.  State: none. */
 
 #include "train/task/games/solver/game.h"
 

@@ -1,4 +1,4 @@
-/* optimistic.c — the slopes, and once more what they have changed by.
+/* optimistic.c — optimistic gradient descent: extrapolates from the previous gradient.
  *
  *     w <- w - rate (2 xi_t - xi_t-1),   xi_0 = xi_1
  *

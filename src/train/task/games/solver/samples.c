@@ -1,4 +1,4 @@
-/* samples.c — what a player makes of noise, for whoever wants to see it.
+/* samples.c — writes a generator's samples for inspection.
  *
  *     RUN/samples.csv    a sample a line, as the other player reads them
  *

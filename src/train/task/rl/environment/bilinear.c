@@ -1,8 +1,8 @@
-/* bilinear.c — two numbers: player 1 earns their product, and player 2 loses it.
+/* bilinear.c — a zero-sum game whose reward is the product of two continuous actions.
  *
  *     e_1 = a_1 a_2,  e_2 = -e_1
  *
- * Where actions are normal, it rests where both means are 0.  Prajapat et al. 2020,
+ * With Gaussian policies, both means are 0 in equilibrium.  Prajapat et al. 2020,
  * arXiv:2006.10611, section 5. */
 
 #include "train/task/rl/environment/environment.h"

@@ -1,4 +1,4 @@
-/* environment.c — the family of environments, and the chance of an episode. */
+/* environment.c — the family of environments, and the random numbers of an episode. */
 
 #include "train/task/rl/environment/environment.h"
 

@@ -1,9 +1,10 @@
-/* linear_quadratic.c — two players pull at one state, which player 1 wants far from 0.
+/* linear_quadratic.c — a zero-sum linear-quadratic game: player 1 pushes a state away
+ * from 0.
  *
  *     s' = 0.9 s + 0.8 a_1 - 1.5 a_2
  *     e_1 = s'^2 - a_1^2 + a_2^2,  e_2 = -e_1
  *
- * for 5 moments from a normal s.  In equilibrium both actions are about linear in s.
+ * for 5 time steps from a normal s.  In equilibrium both actions are about linear in s.
  * Prajapat et al. 2020, arXiv:2006.10611, section 5. */
 
 #include "train/task/rl/environment/environment.h"

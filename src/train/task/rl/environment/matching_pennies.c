@@ -1,9 +1,9 @@
-/* matching_pennies.c — each shows a side: the same earns player 1 a penny, others player 2.
+/* matching_pennies.c — player 1 wins if two coins match, and player 2 if they differ.
  *
  *     e_1 = 1 if a_1 = a_2 else -1,  e_2 = -e_1
  *
- * In the only equilibrium both toss a coin.  Players that climb their own slope circle
- * around it. */
+ * In the only equilibrium both choose uniformly at random.  Independent policy
+ * gradients circle around it. */
 
 #include "train/task/rl/environment/environment.h"
 

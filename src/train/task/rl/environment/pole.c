@@ -1,13 +1,14 @@
-/* pole.c — a cart that keeps a pole upright by pushes to the left or the right.
+/* pole.c — CartPole: a cart keeps a pole upright by pushes to the left or the right.
  *
  *     theta''   = (g sin theta - cos theta u) / (l (4/3 - m cos^2 theta / M))
  *     x''       = u - m l theta'' cos theta / M
  *     u         = (force + m l theta'^2 sin theta) / M
  *
  * Barto, Sutton and Anderson, Neuronlike Adaptive Elements That Can Solve Difficult
- * Learning Control Problems, 1983: m = 0.1 kg of pole, M = 1.1 kg in all, l = 0.5 m from
- * the hinge to the middle, 10 N, steps of 0.02 s, without friction.  Each moment upright
- * earns 1; beyond 12 degrees or 2.4 m it ends, else after 200 moments. */
+ * Learning Control Problems, 1983: a pole of m = 0.1 kg, M = 1.1 kg in all, l = 0.5 m
+ * from the hinge to the middle, 10 N, steps of 0.02 s, no friction.  Each time step
+ * upright has reward 1.  An episode ends beyond 12 degrees or 2.4 m, or after 200 time
+ * steps. */
 
 #include "train/task/rl/environment/environment.h"
 

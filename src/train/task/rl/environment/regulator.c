@@ -1,9 +1,9 @@
-/* regulator.c — a load pulls something away from 0, and forces bring it back, at a price.
+/* regulator.c — a linear-quadratic regulator (LQR) under a constant load.
  *
- *     x' = 0.8 x + 0.2 + a / 4,  earns -(x'^2 + price a^2)
+ *     x' = 0.8 x + 0.2 + a / 4,  reward -(x'^2 + price a^2)
  *
- * The linear-quadratic regulator (Kalman 1960).  What a linear policy earns, and the slope of
- * that, are known in closed form, so that estimates of gradients can be held against them. */
+ * Kalman 1960.  The return of a linear policy and its gradient are known in closed
+ * form, so gradient estimates can be tested against them. */
 
 #include "train/task/rl/environment/environment.h"
 
