@@ -95,3 +95,13 @@ tally_node *tally_game_given(tally_graph *g, size_t offset, tally_shape s)
 {
     return tally_input(g, GAME_GIVEN, offset, s);
 }
+
+void tally_game_prefix_tensors(tally_layout *layout, size_t first, const char *player)
+{
+    for (size_t i = first; i < layout->count; i++) {
+        char *name = layout->tensors[i].name, whole[2 * TALLY_NAME_MOST];
+
+        snprintf(whole, sizeof whole, "%s.%s", player, name);
+        snprintf(name, TALLY_NAME_MOST, "%.*s", TALLY_NAME_MOST - 1, whole);
+    }
+}

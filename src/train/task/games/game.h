@@ -51,4 +51,7 @@ bool tally_game_draws(const tally_game *game);
 tally_status tally_game_draw(tally_objective *f, const tally_real *w, uint64_t first,
                              size_t count, tally_real *x);
 
+/* Renames the tensors from `first` on: "dense1.weight" becomes "PLAYER.dense1.weight". */
+void tally_game_prefix_tensors(tally_layout *layout, size_t first, const char *player);
+
 #endif

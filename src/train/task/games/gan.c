@@ -58,12 +58,7 @@ static tally_status add_player(tally_game *game, const char *name, const char *m
     net->kept = &n->kept;
     TALLY_TRY(tally_game_begin_player(game, name));
     TALLY_TRY(tally_net_build(net, model, reads));
-    for (size_t i = first; i < game->layout->count; i++) {
-        char *own = game->layout->tensors[i].name, whole[2 * TALLY_NAME_MOST];
-
-        snprintf(whole, sizeof whole, "%s.%s", name, own);
-        snprintf(own, TALLY_NAME_MOST, "%.*s", TALLY_NAME_MOST - 1, whole);
-    }
+    tally_game_prefix_tensors(game->layout, first, name);
     tally_game_end_player(game);
     if (n->kept.length == 0) return TALLY_OK;
     return TALLY_FAIL(OPTION,
@@ -91,20 +86,13 @@ static tally_status open(tally_game *game)
     return add_player(game, "generator", o->generator, &noise, &n->generator);
 }
 
-static void close_net(tally_net *net)
-{
-    for (size_t i = 0; i < net->count; i++)
-        tally_layer_close(&net->layers[i]);
-    free(net->layers);
-}
-
 static void close(tally_game *game)
 {
     nets *n = game->inner;
 
     if (!n) return;
-    close_net(&n->discriminator);
-    close_net(&n->generator);
+    tally_net_close(&n->discriminator);
+    tally_net_close(&n->generator);
     tally_layout_close(&n->kept);
     free(n);
 }

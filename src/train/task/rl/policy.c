@@ -75,7 +75,7 @@ static tally_status draw(tally_objective *f, uint64_t seed, tally_real *w)
     const policy *p = f->inner;
 
     for (size_t i = 0; i < p->environment.players; i++)
-        policy_net_draw(&p->net[i], seed, p->o.deviation, w);
+        TALLY_TRY(policy_net_draw(&p->net[i], seed, p->o.deviation, w));
     return TALLY_OK;
 }
 

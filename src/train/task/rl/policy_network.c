@@ -9,102 +9,103 @@
 
 #include "train/task/rl/policy_network.h"
 
+#include "base/text.h"
 #include "model/layer/init.h"
+#include "train/task/games/game.h"
 
+#include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
 
-enum { SIGHT, WEIGHTS, DIRECTION, SEED }; /* inputs of a pass */
+/* The inputs of a pass. */
+enum { SIGHT = NET_SAMPLES, WEIGHTS = NET_WEIGHTS, DIRECTION = NET_DIRECTION, SEED };
 
 enum { TENSORS_MOST = 2 * TALLY_SIZES_MOST + 3 };
 
 /* ---- tensors ---- */
 
-static tally_status add(policy_net *n, tally_layout *layout, size_t number,
-                        const char *what, size_t dimensions, const size_t *shape)
+static tally_status add_mlp(policy_net *n, const tally_sizes *hidden)
 {
-    char name[TALLY_NAME_MOST];
+    const tally_source sizes = {.features = n->sees, .classes = n->actions};
+    char spec[64 + 24 * TALLY_SIZES_MOST] = "mlp:activation=tanh,init=glorot,hidden=";
+    size_t used = strlen(spec);
 
-    snprintf(name, sizeof name, "player%zu.%s", number, what);
-    n->tensors++;
-    return tally_layout_add(layout, name, dimensions == 2 ? TALLY_WEIGHT : TALLY_BIAS,
-                            dimensions, shape);
-}
-
-static tally_status add_layer(policy_net *n, tally_layout *layout, size_t number,
-                              size_t layer, size_t out, size_t in)
-{
-    char name[48];
-
-    snprintf(name, sizeof name, "dense%zu.weight", layer);
-    if (in) TALLY_TRY(add(n, layout, number, name, 2, (size_t[]){out, in}));
-    snprintf(name, sizeof name, "dense%zu.bias", layer);
-    return add(n, layout, number, name, 1, &out);
+    for (size_t i = 0; i < hidden->count; i++)
+        tally_text_append(spec, sizeof spec, &used, "%s%" PRIu64, i ? "x" : "",
+                          hidden->at[i]);
+    if (!hidden->count) tally_text_append(spec, sizeof spec, &used, "none");
+    return tally_net_build(&n->mlp, spec, &sizes);
 }
 
 tally_status policy_net_open(policy_net *n, const tally_environment *e, size_t number,
                              const tally_sizes *hidden, tally_layout *layout)
 {
-    size_t in = e->sees, layers = in ? hidden->count : 0;
-    bool chooses = e->choices > 0;
+    bool discrete = e->choices > 0;
+    char player[32];
 
-    n->action = chooses ? &policy_words : &policy_numbers;
-    n->actions = chooses ? e->choices : e->numbers;
-    n->sees = in;
+    n->action = discrete ? &policy_words : &policy_numbers;
+    n->actions = discrete ? e->choices : e->numbers;
+    n->sees = e->sees;
     n->outputs = n->action->outputs(n->actions);
     n->layout = layout;
     n->first = layout->count;
-    for (size_t i = 0; i < layers; i++) {
-        size_t out = (size_t)hidden->at[i];
-
-        TALLY_TRY(add_layer(n, layout, number, i + 1, out, in));
-        in = out;
-    }
-    TALLY_TRY(add_layer(n, layout, number, layers + 1, n->actions, in));
-    return chooses ? TALLY_OK : add(n, layout, number, "log_deviation", 1, &n->actions);
+    n->mlp = (tally_net){.layout = layout, .kept = &n->no_buffers};
+    TALLY_TRY(
+        n->sees ? add_mlp(n, hidden)
+                : tally_layout_add(layout, "dense1.bias", TALLY_BIAS, 1, &n->actions));
+    if (!discrete)
+        TALLY_TRY(
+            tally_layout_add(layout, "log_deviation", TALLY_BIAS, 1, &n->actions));
+    n->tensors = layout->count - n->first;
+    snprintf(player, sizeof player, "player%zu", number);
+    tally_game_prefix_tensors(layout, n->first, player);
+    return TALLY_OK;
 }
 
 /* A policy with observations starts nearly uniform.  One without them starts at
  * random, because uniform is the equilibrium of many games. */
-void policy_net_draw(const policy_net *n, uint64_t seed, double deviation,
-                     tally_real *w)
+tally_status policy_net_draw(const policy_net *n, uint64_t seed, double deviation,
+                             tally_real *w)
 {
     const tally_tensor *t = n->layout->tensors + n->first;
-    size_t last = n->tensors - (n->action == &policy_numbers) - 2;
+    bool continuous = n->action == &policy_numbers;
 
-    for (size_t i = 0; i < n->tensors; i++) {
-        tally_real *at = w + t[i].span.first;
+    if (!n->sees) tally_init_normal(seed, n->first, 1, n->actions, w + t[0].span.first);
+    for (const tally_layer *l = n->mlp.layers;
+         n->sees && l < n->mlp.layers + n->mlp.count; l++)
+        if (l->ops->init) TALLY_TRY(l->ops->init(l, seed, w));
+    if (n->sees) {
+        const tally_span last = t[n->tensors - continuous - 2].span;
 
-        memset(at, 0, t[i].span.count * sizeof *at);
-        if (!n->sees && i == 0)
-            tally_init_normal(seed, n->first, 1, t[i].span.count, at);
-        if (t[i].dimensions < 2) continue;
-        tally_init_weights(TALLY_INIT_GLOROT, seed, n->first + i,
-                           (tally_fans){t[i].shape[1], t[i].shape[0]}, t[i].span.count,
-                           at);
-        for (size_t k = 0; i == last && k < t[i].span.count; k++)
-            at[k] *= (tally_real)0.01;
+        for (size_t k = 0; k < last.count; k++)
+            w[last.first + k] *= (tally_real)0.01;
     }
-    for (size_t i = 0; i < n->actions && n->action == &policy_numbers; i++)
+    for (size_t i = 0; continuous && i < n->actions; i++)
         w[t[n->tensors - 1].span.first + i] = (tally_real)log(deviation);
+    return TALLY_OK;
 }
 
 /* ---- the graph ---- */
 
-static tally_node *define(const policy_net *n, tally_graph *g, tally_node *const *w)
+static tally_node *read_tensor(tally_graph *g, size_t slot, const tally_tensor *t)
 {
-    const tally_shape row = tally_rows_of(1, &n->actions);
-    bool numbers = n->action == &policy_numbers;
-    size_t layers = n->sees ? (n->tensors - numbers) / 2 : 0;
-    tally_node *x = n->sees ? tally_input(g, SIGHT, 0, tally_rows_of(1, &n->sees))
-                            : tally_spread(g, w[0], row);
+    return tally_input(g, slot, t->span.first, tally_shape_of(t->dimensions, t->shape));
+}
 
-    for (size_t i = 0; i < layers; i++) {
-        x = tally_add(g, tally_matmul_nt(g, x, w[2 * i]), w[2 * i + 1]);
-        if (i + 1 < layers) x = tally_tanh(g, x);
-    }
-    if (!numbers) return x;
+/* w <- the nodes of the player's tensors. */
+static tally_node *define(const policy_net *n, tally_graph *g, tally_node **w)
+{
+    const tally_tensor *t = n->layout->tensors + n->first;
+    const tally_shape row = tally_rows_of(1, &n->actions);
+    net_weights weights = {0};
+    tally_node *x = n->sees ? tally_net_nodes(&n->mlp, g, true, &weights) : NULL;
+
+    for (size_t i = 0; i < n->tensors; i++)
+        w[i] = i < weights.count ? weights.node[i] : read_tensor(g, WEIGHTS, &t[i]);
+    tally_net_weights_close(&weights);
+    if (!n->sees) x = tally_spread(g, w[0], row);
+    if (n->action != &policy_numbers) return x;
     tally_node *deviation = tally_spread(g, w[n->tensors - 1], row);
 
     return tally_add(g, tally_pad(g, x, 1, 0, n->outputs),
@@ -118,14 +119,9 @@ static tally_status plan(policy_net *n, policy_ask what)
     tally_graph *g = n->graph[what] = tally_graph_open(TALLY_EVALUATES);
 
     if (!g) return TALLY_FAIL(MEMORY, "no memory for the graph of a policy");
-    for (size_t i = 0; i < n->tensors; i++) {
-        const tally_shape shape = tally_shape_of(t[i].dimensions, t[i].shape);
-
-        w[i] = tally_input(g, WEIGHTS, t[i].span.first, shape);
-        if (what == POLICY_PUSH)
-            v[i] = tally_input(g, DIRECTION, t[i].span.first, shape);
-    }
     tally_node *z = define(n, g, w);
+    for (size_t i = 0; what == POLICY_PUSH && i < n->tensors; i++)
+        v[i] = read_tensor(g, DIRECTION, &t[i]);
     if (what == POLICY_PUSH) tally_tangent(g, 1, &z, n->tensors, w, v, &z);
     if (what == POLICY_PULL) {
         tally_node *seed = tally_input(g, SEED, 0, tally_rows_of(1, &n->outputs));
@@ -152,6 +148,7 @@ void policy_net_close(policy_net *n)
         tally_graph_plan_close(n->plan[i]);
         tally_graph_close(n->graph[i]);
     }
+    tally_net_close(&n->mlp);
     *n = (policy_net){0};
 }
 

@@ -6,6 +6,7 @@
 
 #include "tally/graph.h"
 
+#include "model/net.h"
 #include "train/task/rl/action.h"
 
 enum { POLICY_ROWS = 1024 /* at a time */ };
@@ -23,6 +24,8 @@ typedef struct policy_net {
     size_t outputs;
     size_t first, tensors; /* of the layout: which are its own */
     const tally_layout *layout;
+    tally_net mlp; /* without layers if the player has no observations */
+    tally_layout no_buffers;
     tally_graph *graph[POLICY_ASKS];
     tally_graph_plan *plan[POLICY_ASKS];
 } policy_net;
@@ -35,8 +38,8 @@ tally_status policy_net_prepare(policy_net *n);
 void policy_net_close(policy_net *n);
 
 /* Draws the first weights into the flat vector w.  deviation: of numbers. */
-void policy_net_draw(const policy_net *n, uint64_t seed, double deviation,
-                     tally_real *w);
+tally_status policy_net_draw(const policy_net *n, uint64_t seed, double deviation,
+                             tally_real *w);
 
 /* For `rows` time steps, with J the Jacobian of z by w.  values: z <- the outputs,
  * rows × outputs, for the observations, rows × sees.  push: dz <- J v.  pull: g <- g
