@@ -80,7 +80,7 @@ static int print_state(const policy *p)
     char picture[PICTURE_MOST] = "";
     int lines = 0;
 
-    if (e->ops->show) e->ops->show(e, p->stage.states, picture, sizeof picture);
+    if (e->ops->show) e->ops->show(e, p->rollout.states, picture, sizeof picture);
     for (const char *at = picture; *at; at++)
         lines += *at == '\n';
     fputs(picture, stdout);
@@ -103,9 +103,9 @@ static tally_status play(const job *j, policy *p, uint64_t seed)
     size_t t = 0;
 
     policy_begin(p, seed, 0, 1);
-    for (int lines = print_state(p); p->stage.count > 0; t++) {
+    for (int lines = print_state(p); p->rollout.count > 0; t++) {
         if (moves) wait(j->pause);
-        TALLY_TRY(policy_go_on(p));
+        TALLY_TRY(policy_advance(p));
         if (moves && lines + (t > 0) > 0) printf("\033[%dA", lines + (t > 0));
         lines = print_state(p);
         print_moment(p, t, moves);

@@ -62,7 +62,7 @@ tally_status tally_footprint_check(const tally_run *run)
 tally_status tally_footprint_share(tally_run *run)
 {
     if (count_sharers(run, run->rule.ops) == 1) return TALLY_OK;
-    tally_status status = learner_household_join(run->learner, run->comm);
+    tally_status status = shared_weights_join(run->learner, run->comm);
 
     run->w = run->learner->w;
     return status;

@@ -113,7 +113,7 @@ static double step_samples(const tally_run *run)
 tally_checkpoint tally_policy_describe(tally_run *run,
                                        tally_part parts[TALLY_POLICY_PARTS])
 {
-    bool borrowed = learner_household_lodges(run->learner);
+    bool borrowed = shared_weights_is_reader(run->learner);
 
     parts[0] = (tally_part){"run", &run->state};
     parts[1] = (tally_part){"rule", &run->rule.state, borrowed};

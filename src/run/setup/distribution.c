@@ -110,7 +110,7 @@ static tally_status open_exchange(tally_run *run)
     *x = (tally_exchange){.codec = o->codec,
                           .aggregate = o->aggregate,
                           .in_place = applies_in_place(run),
-                          .for_first = run->learner->household != NULL,
+                          .for_first = run->learner->sharing_comm != NULL,
                           .tamper = a->ops && a->ops->tamper && a->lies ? tamper : NULL,
                           .tamper_context = a};
     TALLY_TRY(tally_exchange_open(x, o->exchange, run->mix.comm, &run->f->layout,

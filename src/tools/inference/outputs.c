@@ -21,11 +21,11 @@
 static tally_status find_tasks(tally_output_heads *h, const char *questions,
                                const tally_source *s)
 {
-    multitask_answers answers;
+    multitask_targets answers;
 
     h->kind = TALLY_HEADS_TASKS;
     h->questions = strcmp(questions, "bits") == 0 ? MULTITASK_BITS : MULTITASK_EACH;
-    TALLY_TRY(multitask_answers_open(&answers, s, h->questions));
+    TALLY_TRY(multitask_targets_open(&answers, s, h->questions));
     h->count = answers.samples.labels;
     h->classes = answers.samples.classes;
     h->source.labels = 0;
@@ -104,7 +104,7 @@ size_t tally_output_heads_decode(const tally_output_heads *h, const char *loss,
         double sum = 0;
 
         for (size_t k = 0; k < h->count; k++) {
-            size_t answer = (size_t)multitask_answer(h->questions, (int32_t)c, k);
+            size_t answer = (size_t)multitask_target(h->questions, (int32_t)c, k);
 
             sum += log(fmax((double)z[k * h->classes + answer], least));
         }

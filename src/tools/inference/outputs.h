@@ -16,7 +16,7 @@ typedef enum tally_heads_kind {
 typedef struct tally_output_heads {
     tally_heads_kind kind;
     size_t count, classes; /* heads, and the outputs of each */
-    multitask_questions questions;
+    multitask_encoding questions;
     tally_source source; /* the data as the network was built on it; borrows all */
 } tally_output_heads;
 

@@ -14,7 +14,7 @@
 /* Of the control channel, after those in learner.c; oracle.c has those between. */
 enum { SUM_NUMBER = 5, ADD_NUMBER = 8 };
 
-static tally_status make_room(learner_peers *p, size_t n)
+static tally_status reserve(learner_peers *p, size_t n)
 {
     if (n <= p->most) return TALLY_OK;
     tally_gather_close(&p->gather);
@@ -29,7 +29,7 @@ static tally_status sum(void *context, double *v, size_t n)
     size_t size = (size_t)p->comm->size;
 
     if (size == 1) return TALLY_OK;
-    TALLY_TRY(make_room(p, n));
+    TALLY_TRY(reserve(p, n));
     p->gather.record = n * sizeof *v;
     TALLY_TRY(tally_gather_start(&p->gather, v));
     TALLY_TRY(tally_gather_wait(&p->gather));

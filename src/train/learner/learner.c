@@ -39,7 +39,7 @@ tally_status tally_learner_open(tally_learner *l, tally_objective *f, const char
 
 void tally_learner_close(tally_learner *l)
 {
-    learner_household_leave(l);
+    shared_weights_leave(l);
     if (l->clip) tally_clip_close(l->clip);
     if (l->rule) tally_rule_close(l->rule);
     free(l->w);
@@ -93,7 +93,7 @@ tally_status tally_learner_place(tally_learner *l, const tally_step *t,
     return tally_rule_place(l->rule, t, l->w, l->room, at);
 }
 
-tally_status tally_learner_say(tally_learner *l, const tally_step *t, tally_real *g)
+tally_status tally_learner_submit(tally_learner *l, const tally_step *t, tally_real *g)
 {
     const tally_span all = {0, l->f->layout.length};
     tally_view v = {0};
@@ -117,8 +117,8 @@ tally_status tally_learner_gradient(tally_learner *l, const tally_step *t,
     if (tally_learner_waits(l)) listener = (tally_listener){0};
     TALLY_TRY(l->wrapper ? l->wrapper->gradient(l, at, s, listener, score)
                          : l->f->ops->gradient(l->f, at, s, g, listener, score));
-    learner_oracle_hear(&l->oracle, s, &before, score);
-    return tally_learner_say(l, t, g);
+    learner_oracle_record(&l->oracle, s, &before, score);
+    return tally_learner_submit(l, t, g);
 }
 
 /* ---- propose and apply ---- */
@@ -173,7 +173,7 @@ static tally_status clip_then_apply(tally_learner *l, const tally_step *t, tally
 tally_status tally_learner_apply(tally_learner *l, const tally_step *t, tally_span s,
                                  tally_view agreed)
 {
-    if (learner_household_lodges(l)) return TALLY_OK;
+    if (shared_weights_is_reader(l)) return TALLY_OK;
     if (clips(l, TALLY_CLIP_AGREED)) return clip_then_apply(l, t, s, agreed);
     return move(l, t, s, agreed);
 }

@@ -48,7 +48,8 @@ struct tally_learner {
     /* The ranks that hold the same weights and answer the optimizer's queries together;
      * NULL: only this one.  Set by the trainer before prepare. */
     tally_comm *comm;
-    tally_comm *household; /* its ranks in this process share w; NULL: w is private */
+    tally_comm
+        *sharing_comm; /* its ranks in this process share w; NULL: w is private */
     learner_oracle oracle;
     rank_buffers buffers;
     const tally_prox *prox;         /* borrowed, set before prepare; NULL: none */
@@ -84,7 +85,7 @@ tally_status tally_learner_gradient(tally_learner *l, const tally_step *t,
 
 /* The second half of that, for a g that was computed elsewhere: local clipping, and
  * the wrapper. */
-tally_status tally_learner_say(tally_learner *l, const tally_step *t, tally_real *g);
+tally_status tally_learner_submit(tally_learner *l, const tally_step *t, tally_real *g);
 
 /* *v <- what this rank sends for s; v->bits: as in the optimizer's propose.  Local. */
 tally_status tally_learner_propose(tally_learner *l, const tally_step *t, tally_span s,

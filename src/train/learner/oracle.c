@@ -20,7 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SUM_NUMBER = 6, DEAL_NUMBER = 7 }; /* of the control channel, after peers.c */
+enum { SUM_NUMBER = 6, WORK_NUMBER = 7 }; /* of the control channel, after peers.c */
 
 void learner_oracle_open(learner_oracle *o, tally_objective *f, tally_comm *comm)
 {
@@ -32,17 +32,17 @@ void learner_oracle_close(learner_oracle *o)
 {
     if (o->comm) learner_peers_close(&o->peers);
     if (o->open && o->comm) tally_sharded_close(&o->sum);
-    if (o->dealt.letters.task.comm) tally_alltoall_close(&o->dealt.letters);
-    free(o->dealt.owner);
-    free(o->dealt.bytes);
-    free(o->dealt.at);
-    free(o->dealt.packed);
+    if (o->work.alltoall.task.comm) tally_alltoall_close(&o->work.alltoall);
+    free(o->work.owner);
+    free(o->work.bytes);
+    free(o->work.at);
+    free(o->work.packed);
     free(o->buffers);
     *o = (learner_oracle){0};
 }
 
-void learner_oracle_hear(learner_oracle *o, tally_samples s, const tally_score *before,
-                         const tally_score *after)
+void learner_oracle_record(learner_oracle *o, tally_samples s,
+                           const tally_score *before, const tally_score *after)
 {
     o->s = s;
     o->score = (tally_score){.loss_sum = after->loss_sum - before->loss_sum,
@@ -51,7 +51,7 @@ void learner_oracle_hear(learner_oracle *o, tally_samples s, const tally_score *
 
 /* ---- sums over the ranks ---- */
 
-static tally_status make_room(learner_oracle *o)
+static tally_status reserve(learner_oracle *o)
 {
     size_t length = o->f->layout.length;
 
@@ -83,15 +83,15 @@ static tally_status mean_of(learner_oracle *o, const tally_score *score, double 
 
 /* ---- loss, gradient, Hessian ---- */
 
-static tally_status slope(void *context, const tally_real *at, tally_real *g,
-                          double *loss)
+static tally_status evaluate(void *context, const tally_real *at, tally_real *g,
+                             double *loss)
 {
     learner_oracle *o = context;
     tally_objective *f = o->f;
     tally_score score = {0};
 
     if (!at) return mean_of(o, &o->score, loss);
-    TALLY_TRY(make_room(o));
+    TALLY_TRY(reserve(o));
     tally_buffers_save(f, o->buffers);
     TALLY_TRY(f->ops->gradient(f, at, o->s, g, (tally_listener){0}, &score));
     tally_buffers_restore(f, o->buffers);
@@ -99,12 +99,12 @@ static tally_status slope(void *context, const tally_real *at, tally_real *g,
     return mean_of(o, &score, loss);
 }
 
-static tally_status curve(void *context, const tally_real *at, const tally_real *v,
-                          tally_real *product)
+static tally_status hessian_product(void *context, const tally_real *at,
+                                    const tally_real *v, tally_real *product)
 {
     learner_oracle *o = context;
 
-    TALLY_TRY(make_room(o));
+    TALLY_TRY(reserve(o));
     TALLY_TRY(tally_hessian_product(o->f, at, o->s, v, product));
     return add_up(o, product);
 }
@@ -114,87 +114,88 @@ static tally_status curve(void *context, const tally_real *at, const tally_real 
 /* Each item goes to the rank with the fewest result bytes so far. */
 static void choose_owners(learner_oracle *o, size_t count, const tally_span *spans)
 {
-    size_t *bytes = o->dealt.bytes;
+    size_t *bytes = o->work.bytes;
 
     for (size_t i = 0; i < count; i++) {
         int least = 0;
 
         for (int r = 1; r < o->comm->size; r++)
             if (bytes[r] < bytes[least]) least = r;
-        o->dealt.owner[i] = least;
+        o->work.owner[i] = least;
         bytes[least] += spans[i].count * sizeof(tally_real);
     }
 }
 
-static tally_status open_letters(learner_oracle *o, size_t count,
-                                 const tally_span *spans)
+static tally_status open_messages(learner_oracle *o, size_t count,
+                                  const tally_span *spans)
 {
     size_t size = (size_t)o->comm->size, most = 0;
 
-    o->dealt.owner = calloc(count, sizeof *o->dealt.owner);
-    o->dealt.bytes = calloc(2 * size, sizeof *o->dealt.bytes);
-    o->dealt.at = calloc(size, sizeof *o->dealt.at);
-    if (!o->dealt.owner || !o->dealt.bytes || !o->dealt.at)
+    o->work.owner = calloc(count, sizeof *o->work.owner);
+    o->work.bytes = calloc(2 * size, sizeof *o->work.bytes);
+    o->work.at = calloc(size, sizeof *o->work.at);
+    if (!o->work.owner || !o->work.bytes || !o->work.at)
         return TALLY_FAIL(MEMORY, "no memory to distribute %zu work items", count);
     choose_owners(o, count, spans);
-    size_t mine = o->dealt.bytes[o->comm->rank];
+    size_t mine = o->work.bytes[o->comm->rank];
     for (size_t r = 0; r < size; r++)
-        most = o->dealt.bytes[r] > most ? o->dealt.bytes[r] : most;
-    o->dealt.packed = tally_allocate(mine / sizeof(tally_real) + 1, sizeof(tally_real));
-    if (!o->dealt.packed)
+        most = o->work.bytes[r] > most ? o->work.bytes[r] : most;
+    o->work.packed = tally_allocate(mine / sizeof(tally_real) + 1, sizeof(tally_real));
+    if (!o->work.packed)
         return TALLY_FAIL(MEMORY, "no memory for a message of %zu bytes", mine);
     for (size_t r = 0; r < size; r++) {
-        o->dealt.bytes[size + r] = mine;
-        o->dealt.at[r] = o->dealt.packed;
+        o->work.bytes[size + r] = mine;
+        o->work.at[r] = o->work.packed;
     }
-    return tally_alltoall_open(&o->dealt.letters, o->comm, TALLY_CONTROL, DEAL_NUMBER,
+    return tally_alltoall_open(&o->work.alltoall, o->comm, TALLY_CONTROL, WORK_NUMBER,
                                most);
 }
 
 /* A message holds its sender's results, one after another. */
-static void write_letter(const learner_oracle *o, size_t count, const tally_span *spans,
+static void pack_results(const learner_oracle *o, size_t count, const tally_span *spans,
                          const tally_real *v)
 {
-    tally_real *to = o->dealt.packed;
+    tally_real *to = o->work.packed;
 
     for (size_t i = 0; i < count; i++) {
-        if (o->dealt.owner[i] != o->comm->rank) continue;
+        if (o->work.owner[i] != o->comm->rank) continue;
         memcpy(to, v + spans[i].first, spans[i].count * sizeof *v);
         to += spans[i].count;
     }
 }
 
-static void read_letter(const learner_oracle *o, int rank, size_t count,
-                        const tally_span *spans, tally_real *v)
+static void unpack_results(const learner_oracle *o, int rank, size_t count,
+                           const tally_span *spans, tally_real *v)
 {
-    const tally_real *from = o->dealt.letters.letter[rank];
+    const tally_real *from = o->work.alltoall.letter[rank];
 
     for (size_t i = 0; i < count; i++) {
-        if (o->dealt.owner[i] != rank) continue;
+        if (o->work.owner[i] != rank) continue;
         memcpy(v + spans[i].first, from, spans[i].count * sizeof *v);
         from += spans[i].count;
     }
 }
 
-static tally_status deal(void *context, tally_status (*work)(void *of, size_t i),
-                         void *of, size_t count, const tally_span *spans, tally_real *v)
+static tally_status distribute(void *context, tally_status (*work)(void *of, size_t i),
+                               void *of, size_t count, const tally_span *spans,
+                               tally_real *v)
 {
     learner_oracle *o = context;
 
-    if (o->comm && !o->dealt.owner) TALLY_TRY(open_letters(o, count, spans));
+    if (o->comm && !o->work.owner) TALLY_TRY(open_messages(o, count, spans));
     for (size_t i = 0; i < count; i++)
-        if (!o->comm || o->dealt.owner[i] == o->comm->rank) TALLY_TRY(work(of, i));
+        if (!o->comm || o->work.owner[i] == o->comm->rank) TALLY_TRY(work(of, i));
     if (!o->comm) return TALLY_OK;
-    write_letter(o, count, spans, v);
-    const tally_letters mine = {o->dealt.at, o->dealt.bytes + o->comm->size};
-    TALLY_TRY(tally_alltoall_start(&o->dealt.letters, &mine, o->dealt.bytes));
-    TALLY_TRY(tally_alltoall_wait(&o->dealt.letters));
+    pack_results(o, count, spans, v);
+    const tally_letters mine = {o->work.at, o->work.bytes + o->comm->size};
+    TALLY_TRY(tally_alltoall_start(&o->work.alltoall, &mine, o->work.bytes));
+    TALLY_TRY(tally_alltoall_wait(&o->work.alltoall));
     for (int r = 0; r < o->comm->size; r++)
-        if (r != o->comm->rank) read_letter(o, r, count, spans, v);
+        if (r != o->comm->rank) unpack_results(o, r, count, spans, v);
     return TALLY_OK;
 }
 
 tally_oracle learner_oracle_for_rules(learner_oracle *o)
 {
-    return (tally_oracle){slope, curve, deal, o};
+    return (tally_oracle){evaluate, hessian_product, distribute, o};
 }

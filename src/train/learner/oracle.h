@@ -22,8 +22,8 @@ typedef struct learner_oracle {
         size_t *bytes;      /* owned: received from each rank, then sent to each */
         const void **at;    /* owned: mine, once a rank */
         tally_real *packed; /* owned: its values */
-        tally_alltoall letters;
-    } dealt;
+        tally_alltoall alltoall;
+    } work;
 
     bool open; /* sums are */
 } learner_oracle;
@@ -33,8 +33,8 @@ void learner_oracle_open(learner_oracle *o, tally_objective *f, tally_comm *comm
 void learner_oracle_close(learner_oracle *o);
 
 /* A gradient of s is there; what it added to a score is `after` less `before`. */
-void learner_oracle_hear(learner_oracle *o, tally_samples s, const tally_score *before,
-                         const tally_score *after);
+void learner_oracle_record(learner_oracle *o, tally_samples s,
+                           const tally_score *before, const tally_score *after);
 
 /* The callbacks for an optimizer; o must not move. */
 tally_oracle learner_oracle_for_rules(learner_oracle *o);

@@ -11,14 +11,14 @@
 
 #include "comm/transport/virtual/pool.h"
 
-enum { MOVED_NUMBER = 9 }; /* of the control channel, after peers.c */
+enum { UPDATED_NUMBER = 9 }; /* of the control channel, after peers.c */
 
-tally_status learner_household_join(tally_learner *l, tally_comm *c)
+tally_status shared_weights_join(tally_learner *l, tally_comm *c)
 {
     tally_state *state = &l->rule->state;
     void *w = l->w;
 
-    l->household = c;
+    l->sharing_comm = c;
     TALLY_TRY(tally_pool_join(c, 0, &w));
     l->w = w;
     for (size_t i = 0; i < state->count; i++)
@@ -27,35 +27,35 @@ tally_status learner_household_join(tally_learner *l, tally_comm *c)
     return TALLY_OK;
 }
 
-void learner_household_leave(tally_learner *l)
+void shared_weights_leave(tally_learner *l)
 {
-    if (!l->household) return;
+    if (!l->sharing_comm) return;
     tally_state *state = &l->rule->state;
 
-    tally_pool_leave(l->household, l->w);
+    tally_pool_leave(l->sharing_comm, l->w);
     l->w = NULL;
     for (size_t i = 0; i < state->count; i++) {
-        tally_pool_leave(l->household, state->at[i]);
+        tally_pool_leave(l->sharing_comm, state->at[i]);
         state->at[i] = NULL;
     }
 }
 
-bool learner_household_lodges(const tally_learner *l)
+bool shared_weights_is_reader(const tally_learner *l)
 {
-    const tally_comm *c = l->household;
+    const tally_comm *c = l->sharing_comm;
 
     return c && tally_pool_ranks(c).first != (size_t)c->rank;
 }
 
-tally_status learner_household_meet(const tally_learner *l)
+tally_status shared_weights_wait(const tally_learner *l)
 {
-    const int tag = TALLY_TAG(TALLY_CONTROL, MOVED_NUMBER);
-    tally_comm *c = l->household;
+    const int tag = TALLY_TAG(TALLY_CONTROL, UPDATED_NUMBER);
+    tally_comm *c = l->sharing_comm;
     tally_request r = {0};
 
     if (!c) return TALLY_OK;
     tally_span ranks = tally_pool_ranks(c);
-    if (learner_household_lodges(l)) {
+    if (shared_weights_is_reader(l)) {
         TALLY_TRY(tally_irecv(c, (int)ranks.first, tag, NULL, 0, &r));
         return tally_wait(c, &r, NULL);
     }

@@ -7,13 +7,13 @@
 
 /* Replaces l's initial weights and shared optimizer state by those of its process.
  * Local. */
-tally_status learner_household_join(tally_learner *l, tally_comm *c);
-void learner_household_leave(tally_learner *l);
+tally_status shared_weights_join(tally_learner *l, tally_comm *c);
+void shared_weights_leave(tally_learner *l);
 
 /* Whether another rank writes them for this one. */
-bool learner_household_lodges(const tally_learner *l);
+bool shared_weights_is_reader(const tally_learner *l);
 
 /* Returns when they are written.  Collective over the household. */
-tally_status learner_household_meet(const tally_learner *l);
+tally_status shared_weights_wait(const tally_learner *l);
 
 #endif

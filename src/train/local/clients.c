@@ -60,7 +60,7 @@ static uint64_t begin_of(const mix_clients *c, uint64_t place)
 }
 
 /* Sums over the clients of that round, and finds this rank's part of it. */
-static void call_up(mix_clients *c, uint64_t round, uint64_t length)
+static void select_clients(mix_clients *c, uint64_t round, uint64_t length)
 {
     if (c->round == round && c->length == length) return;
     c->round = round;
@@ -86,7 +86,7 @@ int64_t mix_clients_turn(mix_clients *c, uint64_t step)
     uint64_t whole = mix_clients_round(c), round = (step - 1) / whole,
              turn = (step - 1) % whole / c->every, within = (step - 1) % c->every;
 
-    call_up(c, round, whole);
+    select_clients(c, round, whole);
     int64_t client = c->now = c->roster[turn];
     if (client < 0 || within >= work_of(c, (uint64_t)client, 0, c->every)) return -1;
     if (c->hosted)
@@ -98,7 +98,7 @@ int64_t mix_clients_turn(mix_clients *c, uint64_t step)
 double mix_clients_share(mix_clients *c, uint64_t round, uint64_t length,
                          int64_t client, bool even)
 {
-    call_up(c, round, length);
+    select_clients(c, round, length);
     if (client < 0) return 0;
     uint64_t place = place_of(c, round, (uint64_t)client),
              steps = work_of(c, (uint64_t)client, begin_of(c, place), length);
@@ -110,7 +110,7 @@ double mix_clients_share(mix_clients *c, uint64_t round, uint64_t length,
 /* The factor that all shares of a round have in common. */
 static double scale_of(mix_clients *c, uint64_t round, uint64_t length, bool even)
 {
-    call_up(c, round, length);
+    select_clients(c, round, length);
     return c->rows > 0 ? (even ? c->work / c->rows : 1) / c->rows : 0;
 }
 

@@ -106,7 +106,7 @@ static const tally_slot slots[] = {
 typedef struct parts {
     mix_rounds rounds;
     mix_clients clients;
-    mix_fresh fresh;         /* of the optimizer, for hosted clients */
+    state_copy fresh;        /* of the optimizer, for hosted clients */
     const tally_real *start; /* of the round under way; NULL: not looked up yet */
     tally_sum sum;
     bool previewed;      /* the exchange was used once more than `rounds` counts */
@@ -263,7 +263,7 @@ static double bank(tally_mix *m, double share, bool ends, tally_real *w)
     for (size_t i = 0; i < n; i++)
         banked[i] += (tally_real)share * v[i];
     banked[n] += (tally_real)share;
-    mix_fresh_restore(&p->fresh, &m->terms.learner->rule->state);
+    state_copy_restore(&p->fresh, &m->terms.learner->rule->state);
     memcpy(w, p->start, n * sizeof *w);
     if (!ends) return 0;
     double all = (double)banked[n];
@@ -288,8 +288,8 @@ static tally_status move_common(tally_mix *m, double share, tally_real *w)
     parts *p = m->inner;
 
     TALLY_TRY(mix_rounds_send(&p->rounds, share));
-    TALLY_TRY(mix_rounds_hear(&p->rounds));
-    TALLY_TRY(mix_rounds_move(&p->rounds));
+    TALLY_TRY(mix_rounds_receive(&p->rounds));
+    TALLY_TRY(mix_rounds_apply(&p->rounds));
     TALLY_TRY(mix_rounds_place(&p->rounds, &p->start));
     memcpy(w, p->start, m->layout->length * sizeof *w);
     return TALLY_OK;
@@ -342,17 +342,17 @@ static tally_status preview(tally_mix *m, uint64_t step, tally_real *w)
                                   attack,
                                   x->state,
                                   x->aggregator.state};
-    mix_fresh copies[sizeof states / sizeof *states] = {{0}};
+    state_copy copies[sizeof states / sizeof *states] = {{0}};
     const size_t count = sizeof states / sizeof *states;
     tally_status status = TALLY_OK;
 
     for (size_t i = 0; i < count && !status; i++)
-        status = mix_fresh_open(&copies[i], &states[i]);
+        status = state_copy_open(&copies[i], &states[i]);
     status = tally_agree(m->comm, status);
     if (!status) status = cut_round(m, step, w);
     for (size_t i = 0; i < count; i++) {
-        mix_fresh_restore(&copies[i], &states[i]);
-        mix_fresh_close(&copies[i]);
+        state_copy_restore(&copies[i], &states[i]);
+        state_copy_close(&copies[i]);
     }
     ((parts *)m->inner)->start = NULL;
     return status;
@@ -417,7 +417,7 @@ static tally_status open_hosted(tally_mix *m, parts *p)
                     "move between ranks; use one rank, or one rank per client and "
                     "clients=0");
     TALLY_TRY(tally_state_resize(&m->state, BANKED, m->layout->length + 1));
-    return mix_fresh_open(&p->fresh, &m->terms.learner->rule->state);
+    return state_copy_open(&p->fresh, &m->terms.learner->rule->state);
 }
 
 static tally_status open_clients(tally_mix *m, parts *p)
@@ -467,7 +467,7 @@ static void close(tally_mix *m)
     free(p->rounds.v);
     learner_peers_close(&p->peers);
     mix_clients_close(&p->clients);
-    mix_fresh_close(&p->fresh);
+    state_copy_close(&p->fresh);
     mix_rounds_close(&p->rounds, m);
     free(p);
 }

@@ -68,7 +68,7 @@ static tally_status check_method(const gossiper *o, const char *method)
     return TALLY_OK;
 }
 
-static tally_status open_post(tally_mix *m, gossiper *o)
+static tally_status open_messages(tally_mix *m, gossiper *o)
 {
     size_t most = (o->length + 1) * sizeof(tally_real);
     tally_codec codec;
@@ -78,7 +78,8 @@ static tally_status open_post(tally_mix *m, gossiper *o)
         most = tally_codec_bound(&codec, o->length);
         tally_codec_close(&codec);
     }
-    return gossip_post_open(&o->post, m->comm, &o->graph, o->method->weigh, most);
+    return gossip_messages_open(&o->messages, m->comm, &o->graph, o->method->weigh,
+                                most);
 }
 
 static tally_status open(tally_mix *m)
@@ -98,7 +99,7 @@ static tally_status open(tally_mix *m)
                                 o->method == &gossip_push_sum, m->comm->size));
     TALLY_TRY(tally_option_print(&options[2], g, text, sizeof text));
     TALLY_TRY(check_method(o, text));
-    TALLY_TRY(open_post(m, o));
+    TALLY_TRY(open_messages(m, o));
     for (size_t k = 0; k < o->method->vectors; k++) {
         TALLY_TRY(tally_state_resize(&m->state, k, o->length + 1));
         o->vector[k] = m->state.at[k];
@@ -112,7 +113,7 @@ static void close(tally_mix *m)
 
     if (!o) return;
     if (o->method->close) o->method->close(o);
-    gossip_post_close(&o->post);
+    gossip_messages_close(&o->messages);
     gossip_graph_close(&o->graph);
     free(o);
 }
@@ -137,7 +138,7 @@ static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
 /* Nothing is lost: what was sent is sent again. */
 static tally_status pause(tally_mix *m)
 {
-    return gossip_post_wait(&((gossiper *)m->inner)->post);
+    return gossip_messages_wait(&((gossiper *)m->inner)->messages);
 }
 
 static bool differs(const tally_mix *m, uint64_t step)

@@ -30,7 +30,7 @@ tally_status tally_register_mix(const tally_mix_ops *ops)
 
 /* The weights and the optimizer state follow one rank's gradients, so a checkpoint
  * holds those of every rank. */
-static tally_status own_weights(tally_mix *m)
+static tally_status make_state_private(tally_mix *m)
 {
     static const tally_slot weights[] = {
         {"weights", TALLY_PRIVATE, TALLY_EACH_WEIGHT},
@@ -86,7 +86,7 @@ tally_status tally_mix_open_in(tally_mix *m, const char *spec,
             "mix %s takes local steps, so it can be opened only as part of a "
             "run",
             about->name);
-    if (m->ops->apart) TALLY_TRY(own_weights(m));
+    if (m->ops->apart) TALLY_TRY(make_state_private(m));
     if (m->ops->open) TALLY_TRY(m->ops->open(m));
     tally_real *previous = previous_weights(m); /* a rank may be idle in step 1 */
     if (previous)

@@ -66,7 +66,7 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-enum { COMMON, START, AGREED, ROUNDS, ALL, MINE, HEARD, PULLED };
+enum { COMMON, START, AGREED, ROUNDS, ALL, MINE, RECEIVED, PULLED };
 
 static const tally_slot slots[] = {
     {"common", TALLY_SHARED,  TALLY_EACH_WEIGHT},
@@ -83,8 +83,8 @@ static const tally_slot slots[] = {
 
 typedef struct parts {
     mix_rounds rounds;
-    tally_sum sum;   /* of the inner optimizer's state */
-    mix_fresh fresh; /* that state as it was at first, for state=reset */
+    tally_sum sum;    /* of the inner optimizer's state */
+    state_copy fresh; /* that state as it was at first, for state=reset */
 } parts;
 
 static double *number(const tally_mix *m, int slot)
@@ -125,21 +125,21 @@ static tally_status send(tally_mix *m)
     return mix_rounds_send(&((parts *)m->inner)->rounds, share);
 }
 
-static tally_status hear(tally_mix *m)
+static tally_status receive(tally_mix *m)
 {
     mix_rounds *r = &((parts *)m->inner)->rounds;
 
-    if (r->sync.unfinished) *number(m, HEARD) = 1;
-    return mix_rounds_hear(r);
+    if (r->sync.unfinished) *number(m, RECEIVED) = 1;
+    return mix_rounds_receive(r);
 }
 
 /* x <- x moved by what was agreed on, once. */
 static tally_status move(tally_mix *m)
 {
-    TALLY_TRY(hear(m));
-    if (*number(m, HEARD) < 1) return TALLY_OK;
-    *number(m, HEARD) = 0;
-    return mix_rounds_move(&((parts *)m->inner)->rounds);
+    TALLY_TRY(receive(m));
+    if (*number(m, RECEIVED) < 1) return TALLY_OK;
+    *number(m, RECEIVED) = 0;
+    return mix_rounds_apply(&((parts *)m->inner)->rounds);
 }
 
 /* ---- the inner optimizer ---- */
@@ -150,7 +150,7 @@ static tally_status settle_state(tally_mix *m)
     int what = ((const outer *)m->options)->state;
     parts *p = m->inner;
 
-    mix_fresh_restore(&p->fresh, inner); /* nothing, unless it was opened */
+    state_copy_restore(&p->fresh, inner); /* nothing, unless it was opened */
     for (size_t k = 0; what == AVERAGE && k < inner->count; k++) {
         tally_real *v = inner->at[k];
         size_t n = m->layout->length;
@@ -246,7 +246,7 @@ static tally_status open(tally_mix *m)
     if (!v) return TALLY_FAIL(MEMORY, "no memory for %zu differences", length);
     TALLY_TRY(mix_rounds_open(&p->rounds, m, m->state.at[COMMON], v, number(m, ROUNDS),
                               o->rate));
-    if (o->state == RESET) return mix_fresh_open(&p->fresh, &inner->rule->state);
+    if (o->state == RESET) return state_copy_open(&p->fresh, &inner->rule->state);
     if (o->state != AVERAGE) return TALLY_OK;
     return tally_sum_open(&p->sum, m->comm, TALLY_MIX, 0, TALLY_SUM_AUTO, length);
 }
@@ -258,7 +258,7 @@ static void close(tally_mix *m)
 
     if (!p) return;
     if (p->sum.task.comm) tally_sum_close(&p->sum);
-    mix_fresh_close(&p->fresh);
+    state_copy_close(&p->fresh);
     if (!o->delay) free(p->rounds.v);
     mix_rounds_close(&p->rounds, m);
     free(p);
@@ -282,6 +282,6 @@ const tally_mix_ops tally_mix_outer = {
     .close = close,
     .apart = true,
     .meets = meets,
-    .pause = hear,
+    .pause = receive,
     .rounds = count_rounds,
 };

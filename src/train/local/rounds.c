@@ -101,17 +101,17 @@ tally_status mix_rounds_send(mix_rounds *r, double share)
     TALLY_TRY(gradient_sync_begin(&r->sync, r->sent.number - 1, r->rate, &v));
     for (size_t i = 0; i < r->common.f->layout.length; i++)
         v[i] = r->v[i] * (tally_real)share;
-    TALLY_TRY(tally_learner_say(&r->common, &r->sent, v));
+    TALLY_TRY(tally_learner_submit(&r->common, &r->sent, v));
     ++*r->count;
     return gradient_sync_ready(&r->sync, 0);
 }
 
-tally_status mix_rounds_hear(mix_rounds *r)
+tally_status mix_rounds_receive(mix_rounds *r)
 {
     return gradient_sync_finish_into(&r->sync, r->v);
 }
 
-tally_status mix_rounds_move(mix_rounds *r)
+tally_status mix_rounds_apply(mix_rounds *r)
 {
     tally_step t = step_of(r, 0);
 

@@ -32,13 +32,13 @@ tally_status mix_rounds_place(mix_rounds *r, const tally_real **x);
 const tally_real *mix_rounds_unsent(const mix_rounds *r);
 
 /* Sends share times v; the shares of all ranks add up to 1.  v must not change
- * before mix_rounds_hear.  Collective, as are the next two. */
+ * before mix_rounds_receive.  Collective, as are the next two. */
 tally_status mix_rounds_send(mix_rounds *r, double share);
 
 /* v <- what the ranks agree on, where something is under way. */
-tally_status mix_rounds_hear(mix_rounds *r);
+tally_status mix_rounds_receive(mix_rounds *r);
 
 /* Applies the received v to x. */
-tally_status mix_rounds_move(mix_rounds *r);
+tally_status mix_rounds_apply(mix_rounds *r);
 
 #endif

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-tally_status mix_fresh_open(mix_fresh *f, const tally_state *s)
+tally_status state_copy_open(state_copy *f, const tally_state *s)
 {
-    *f = (mix_fresh){.at = calloc(s->count + 1, sizeof *f->at)};
+    *f = (state_copy){.at = calloc(s->count + 1, sizeof *f->at)};
     for (; f->at && f->count < s->count; f->count++) {
         void *copy = malloc(s->bytes[f->count] + 1);
 
@@ -20,15 +20,15 @@ tally_status mix_fresh_open(mix_fresh *f, const tally_state *s)
                : TALLY_FAIL(MEMORY, "no memory for a copy of the optimizer state");
 }
 
-void mix_fresh_close(mix_fresh *f)
+void state_copy_close(state_copy *f)
 {
     for (size_t k = 0; k < f->count; k++)
         free(f->at[k]);
     free(f->at);
-    *f = (mix_fresh){0};
+    *f = (state_copy){0};
 }
 
-void mix_fresh_restore(const mix_fresh *f, const tally_state *s)
+void state_copy_restore(const state_copy *f, const tally_state *s)
 {
     for (size_t k = 0; k < f->count; k++)
         if (s->bytes[k]) memcpy(s->at[k], f->at[k], s->bytes[k]);

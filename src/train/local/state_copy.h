@@ -5,15 +5,15 @@
 
 #include "tally/rule.h"
 
-typedef struct mix_fresh {
+typedef struct state_copy {
     size_t count;
     void **at; /* owned: a copy of each slot */
-} mix_fresh;
+} state_copy;
 
-tally_status mix_fresh_open(mix_fresh *f, const tally_state *s);
-void mix_fresh_close(mix_fresh *f);
+tally_status state_copy_open(state_copy *f, const tally_state *s);
+void state_copy_close(state_copy *f);
 
 /* s, which f was opened with, becomes what it was then. */
-void mix_fresh_restore(const mix_fresh *f, const tally_state *s);
+void state_copy_restore(const state_copy *f, const tally_state *s);
 
 #endif

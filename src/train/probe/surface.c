@@ -55,8 +55,8 @@ tally_status tally_surface_open(tally_surface *s)
 
     learner_oracle_open(o, s->f, s->comm);
     learner_peers_open(&o->peers, s->comm); /* also for a single rank */
-    learner_oracle_hear(o, block_of(s, &o->peers), &(tally_score){0},
-                        &(tally_score){0});
+    learner_oracle_record(o, block_of(s, &o->peers), &(tally_score){0},
+                          &(tally_score){0});
     s->ranks->ask = learner_oracle_for_rules(o);
     return TALLY_OK;
 }

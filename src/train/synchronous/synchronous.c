@@ -68,7 +68,7 @@ static tally_status step(train_loop *l)
     TALLY_TRY(send_gradient(l));
     TALLY_TRY(train_loop_agree(l, l->learner->g));
     TALLY_TRY(gradient_sync_finish(&l->sync, apply, l));
-    TALLY_TRY(learner_household_meet(l->learner));
+    TALLY_TRY(shared_weights_wait(l->learner));
     TALLY_TRY(train_loop_mix(l)); /* a program may register a mix without local steps */
     train_loop_end_step(l);
     return TALLY_OK;

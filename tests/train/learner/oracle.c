@@ -83,7 +83,7 @@ static tally_status ask(tally_comm *c, void *context)
     for (size_t i = 0; i < D; i++)
         w[i] = 4;
     expect_ok(gradient(&f, w, s, g, (tally_listener){0}, &after));
-    learner_oracle_hear(&o, s, &before, &after);
+    learner_oracle_record(&o, s, &before, &after);
     expect_ok(answers.slope(answers.context, NULL, NULL, &loss));
     cr_assert(epsilon_eq(dbl, loss, loss_at(4), 1e-6));
     for (size_t i = 0; i < D; i++)

@@ -40,17 +40,17 @@ static void expect_common(census of, bool w, bool state)
     }
 }
 
-Test(household, has_weights_and_shared_state_once)
+Test(sharing_comm, has_weights_and_shared_state_once)
 {
     expect_common((census){"rule", "adam", true}, true, true);
 }
 
-Test(household, leaves_private_state_to_each)
+Test(sharing_comm, leaves_private_state_to_each)
 {
     expect_common((census){"strategy", "vote", true}, true, false);
 }
 
-Test(household, is_none_where_each_may_write)
+Test(sharing_comm, is_none_where_each_may_write)
 {
     expect_common((census){"mix", "outer", true}, false, false);
     expect_common((census){"resync", "broadcast", true}, false, false);

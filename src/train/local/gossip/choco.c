@@ -43,7 +43,7 @@ static tally_status open(gossiper *o, const tally_real *w)
     o->inner = c;
     if (!c) return TALLY_FAIL(MEMORY, "no memory for a compressor");
     TALLY_TRY(tally_codec_open(&c->codec, o->codec, o->length, o->seed,
-                               (uint64_t)o->post.comm->rank));
+                               (uint64_t)o->messages.comm->rank));
     double sent = share_sent(&c->codec, o->length);
     if (isnan(o->pull)) o->pull = fmax(sent, least);
     c->scale = (tally_real)(c->codec.biased ? 1 : fmax(sent, least));
@@ -57,8 +57,8 @@ static tally_status open(gossiper *o, const tally_real *w)
 }
 
 /* sum <- sum + weight q, and h likewise where it is given. */
-static tally_status hear(gossiper *o, tally_piece piece, const void *message,
-                         size_t bytes, tally_real weight, tally_real *h)
+static tally_status receive(gossiper *o, tally_piece piece, const void *message,
+                            size_t bytes, tally_real weight, tally_real *h)
 {
     tally_real *sum = o->vector[1];
     coder *c = o->inner;
@@ -83,12 +83,12 @@ static tally_status mix(gossiper *o, uint64_t step, tally_real *w, bool last)
     for (size_t i = 0; i < o->length; i++)
         c->v[i] = w[i] - h[i];
     TALLY_TRY(tally_codec_encode(&c->codec, piece, c->v, c->message, &bytes));
-    TALLY_TRY(gossip_post_start(&o->post, step, c->message, bytes));
-    TALLY_TRY(hear(o, piece, c->message, bytes, o->post.own, h));
-    TALLY_TRY(gossip_post_wait(&o->post));
-    for (size_t k = 0; k < o->post.count; k++)
-        TALLY_TRY(hear(o, piece, gossip_post_letter(&o->post, k), o->post.bytes[k],
-                       o->post.weight[k], NULL));
+    TALLY_TRY(gossip_messages_start(&o->messages, step, c->message, bytes));
+    TALLY_TRY(receive(o, piece, c->message, bytes, o->messages.own, h));
+    TALLY_TRY(gossip_messages_wait(&o->messages));
+    for (size_t k = 0; k < o->messages.count; k++)
+        TALLY_TRY(receive(o, piece, gossip_messages_from(&o->messages, k),
+                          o->messages.bytes[k], o->messages.weight[k], NULL));
     for (size_t i = 0; i < o->length; i++)
         w[i] += pull * (sum[i] - h[i]);
     return TALLY_OK;

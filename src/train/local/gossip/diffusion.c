@@ -29,7 +29,7 @@ static tally_status mix(gossiper *o, uint64_t step, tally_real *w, bool last)
         w[i] += taken[i];
         taken[i] = -psi;
     }
-    TALLY_TRY(gossip_post_mix(&o->post, step, w, o->length));
+    TALLY_TRY(gossip_messages_mix(&o->messages, step, w, o->length));
     for (size_t i = 0; i < o->length; i++)
         taken[i] += w[i];
     return TALLY_OK;

@@ -15,7 +15,7 @@
 static tally_status adapt(gossiper *o, uint64_t step, tally_real *w, bool last)
 {
     (void)last;
-    return gossip_post_mix(&o->post, step, w, o->length);
+    return gossip_messages_mix(&o->messages, step, w, o->length);
 }
 
 const gossip_method gossip_adapt = {.weigh = gossip_graph_weight, .mix = adapt};
@@ -26,16 +26,17 @@ static tally_status combine(gossiper *o, uint64_t step, tally_real *w, tally_rea
     const size_t bytes = o->length * sizeof *w;
 
     (void)g;
-    if (!o->post.under_way) TALLY_TRY(gossip_post_start(&o->post, step - 1, w, bytes));
-    TALLY_TRY(gossip_post_wait(&o->post));
-    gossip_post_add(&o->post, w, o->length);
+    if (!o->messages.under_way)
+        TALLY_TRY(gossip_messages_start(&o->messages, step - 1, w, bytes));
+    TALLY_TRY(gossip_messages_wait(&o->messages));
+    gossip_messages_add(&o->messages, w, o->length);
     return TALLY_OK;
 }
 
 static tally_status send_ahead(gossiper *o, uint64_t step, tally_real *w, bool last)
 {
     if (last) return TALLY_OK;
-    return gossip_post_start(&o->post, step, w, o->length * sizeof *w);
+    return gossip_messages_start(&o->messages, step, w, o->length * sizeof *w);
 }
 
 const gossip_method gossip_combine = {

@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-static tally_status find_room(gossip_post *p)
+static tally_status reserve(gossip_messages *p)
 {
     if (p->count <= p->room) return TALLY_OK;
     free(p->inbox);
@@ -20,7 +20,7 @@ static tally_status find_room(gossip_post *p)
     return TALLY_FAIL(MEMORY, "no memory for the weights of %zu neighbors", p->count);
 }
 
-static tally_status find_neighbors(gossip_post *p, uint64_t step)
+static tally_status find_neighbors(gossip_messages *p, uint64_t step)
 {
     const int me = p->comm->rank;
 
@@ -31,20 +31,20 @@ static tally_status find_neighbors(gossip_post *p, uint64_t step)
         p->from[p->count] = from;
         p->weight[p->count++] = (tally_real)p->weigh(p->graph, step, me, from);
     }
-    return find_room(p);
+    return reserve(p);
 }
 
-tally_status gossip_post_open(gossip_post *p, tally_comm *comm,
-                              const gossip_graph *graph, gossip_weigher weigh,
-                              size_t most)
+tally_status gossip_messages_open(gossip_messages *p, tally_comm *comm,
+                                  const gossip_graph *graph, gossip_weigher weigh,
+                                  size_t most)
 {
     size_t n = (size_t)comm->size;
 
-    *p = (gossip_post){.comm = comm,
-                       .graph = graph,
-                       .weigh = weigh,
-                       .most = most,
-                       .stride = (most + 63) / 64 * 64};
+    *p = (gossip_messages){.comm = comm,
+                           .graph = graph,
+                           .weigh = weigh,
+                           .most = most,
+                           .stride = (most + 63) / 64 * 64};
     p->from = calloc(n, sizeof *p->from);
     p->weight = calloc(n, sizeof *p->weight);
     p->bytes = calloc(n, sizeof *p->bytes);
@@ -54,18 +54,18 @@ tally_status gossip_post_open(gossip_post *p, tally_comm *comm,
     return find_neighbors(p, 0);
 }
 
-void gossip_post_close(gossip_post *p)
+void gossip_messages_close(gossip_messages *p)
 {
     free(p->from);
     free(p->weight);
     free(p->bytes);
     free(p->inbox);
     free(p->requests);
-    *p = (gossip_post){0};
+    *p = (gossip_messages){0};
 }
 
-tally_status gossip_post_start(gossip_post *p, uint64_t step, const void *message,
-                               size_t bytes)
+tally_status gossip_messages_start(gossip_messages *p, uint64_t step,
+                                   const void *message, size_t bytes)
 {
     const int tag = TALLY_TAG(TALLY_MIX, 0);
     tally_request *next = p->requests;
@@ -82,7 +82,7 @@ tally_status gossip_post_start(gossip_post *p, uint64_t step, const void *messag
     return TALLY_OK;
 }
 
-tally_status gossip_post_wait(gossip_post *p)
+tally_status gossip_messages_wait(gossip_messages *p)
 {
     for (size_t i = 0; i < 2 * (size_t)p->comm->size; i++) {
         tally_note note = {0};
@@ -95,27 +95,28 @@ tally_status gossip_post_wait(gossip_post *p)
     return TALLY_OK;
 }
 
-const void *gossip_post_letter(const gossip_post *p, size_t k)
+const void *gossip_messages_from(const gossip_messages *p, size_t k)
 {
     return p->inbox + k * p->stride;
 }
 
-void gossip_post_add(const gossip_post *p, tally_real *v, size_t n)
+void gossip_messages_add(const gossip_messages *p, tally_real *v, size_t n)
 {
     for (size_t i = 0; i < n; i++)
         v[i] *= p->own;
     for (size_t k = 0; k < p->count; k++) {
-        const tally_real *other = gossip_post_letter(p, k), weight = p->weight[k];
+        const tally_real *other = gossip_messages_from(p, k), weight = p->weight[k];
 
         for (size_t i = 0; i < n; i++)
             v[i] += weight * other[i];
     }
 }
 
-tally_status gossip_post_mix(gossip_post *p, uint64_t step, tally_real *v, size_t n)
+tally_status gossip_messages_mix(gossip_messages *p, uint64_t step, tally_real *v,
+                                 size_t n)
 {
-    TALLY_TRY(gossip_post_start(p, step, v, n * sizeof *v));
-    TALLY_TRY(gossip_post_wait(p));
-    gossip_post_add(p, v, n);
+    TALLY_TRY(gossip_messages_start(p, step, v, n * sizeof *v));
+    TALLY_TRY(gossip_messages_wait(p));
+    gossip_messages_add(p, v, n);
     return TALLY_OK;
 }

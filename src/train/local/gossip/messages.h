@@ -10,7 +10,7 @@
 typedef double (*gossip_weigher)(const gossip_graph *g, uint64_t step, int to,
                                  int from);
 
-typedef struct gossip_post {
+typedef struct gossip_messages {
     tally_comm *comm;          /* borrowed, as is the next */
     const gossip_graph *graph; /* the topology */
     gossip_weigher weigh;
@@ -25,26 +25,27 @@ typedef struct gossip_post {
     size_t stride, room;
     tally_real own;          /* the weight of this rank's own vector */
     tally_request *requests; /* owned: two a rank */
-} gossip_post;
+} gossip_messages;
 
 /* Local. */
-tally_status gossip_post_open(gossip_post *p, tally_comm *comm,
-                              const gossip_graph *graph, gossip_weigher weigh,
-                              size_t most);
-void gossip_post_close(gossip_post *p);
+tally_status gossip_messages_open(gossip_messages *p, tally_comm *comm,
+                                  const gossip_graph *graph, gossip_weigher weigh,
+                                  size_t most);
+void gossip_messages_close(gossip_messages *p);
 
 /* Sends it to all out-neighbors; it must not change before wait.  Collective. */
-tally_status gossip_post_start(gossip_post *p, uint64_t step, const void *message,
-                               size_t bytes);
-tally_status gossip_post_wait(gossip_post *p);
+tally_status gossip_messages_start(gossip_messages *p, uint64_t step,
+                                   const void *message, size_t bytes);
+tally_status gossip_messages_wait(gossip_messages *p);
 
 /* The message of neighbor k, in [0, p->count). */
-const void *gossip_post_letter(const gossip_post *p, size_t k);
+const void *gossip_messages_from(const gossip_messages *p, size_t k);
 
 /* v <- the weighted sum of v, which was sent, and of what came: n values. */
-void gossip_post_add(const gossip_post *p, tally_real *v, size_t n);
+void gossip_messages_add(const gossip_messages *p, tally_real *v, size_t n);
 
 /* All of it: v <- the weighted sum of the v of this rank and its neighbors. */
-tally_status gossip_post_mix(gossip_post *p, uint64_t step, tally_real *v, size_t n);
+tally_status gossip_messages_mix(gossip_messages *p, uint64_t step, tally_real *v,
+                                 size_t n);
 
 #endif

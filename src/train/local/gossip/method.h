@@ -15,7 +15,7 @@ typedef struct gossip_method gossip_method;
 typedef struct gossiper {
     const gossip_method *method;
     gossip_graph graph;
-    gossip_post post;
+    gossip_messages messages;
     size_t length; /* of the weights */
     /* State, kept by the mix: as many as the method asks for, each `length` long and one
      * value more. */

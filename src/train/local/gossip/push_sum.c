@@ -31,7 +31,7 @@ static tally_status mix(gossiper *o, uint64_t step, tally_real *w, bool last)
     (void)last;
     for (size_t i = 0; i < o->length; i++)
         x[i] += w[i] - x[i] / *s; /* the optimizer's update of z */
-    TALLY_TRY(gossip_post_mix(&o->post, step, x, o->length + 1));
+    TALLY_TRY(gossip_messages_mix(&o->messages, step, x, o->length + 1));
     for (size_t i = 0; i < o->length; i++)
         w[i] = x[i] / *s;
     return TALLY_OK;

@@ -95,19 +95,19 @@ static int reach(const gossip_graph *g, bool back, bool *reached)
 static tally_status check_chain(const gossip_graph *g, const char *path)
 {
     bool *reached = calloc((size_t)g->ranks, sizeof *reached);
-    int lonely = 0;
+    int isolated = 0;
 
     if (!reached) return TALLY_FAIL(MEMORY, "no memory for %d ranks", g->ranks);
     bool whole =
         reach(g, false, reached) == g->ranks && reach(g, true, reached) == g->ranks;
-    while (!whole && lonely + 1 < g->ranks && reached[lonely])
-        lonely++;
+    while (!whole && isolated + 1 < g->ranks && reached[isolated])
+        isolated++;
     free(reached);
     if (whole) return TALLY_OK;
     return TALLY_FAIL(OPTION,
                       "%s: the graph is not strongly connected: no path joins ranks 0 "
                       "and %d in both directions",
-                      path, lonely);
+                      path, isolated);
 }
 
 /* ---- open and close ---- */
@@ -174,7 +174,7 @@ bool gossip_graph_joins(const gossip_graph *g, uint64_t step, int to, int from)
     return false;
 }
 
-static int heard(const gossip_graph *g, uint64_t step, int to)
+static int received(const gossip_graph *g, uint64_t step, int to)
 {
     int count = 0;
 
@@ -200,7 +200,7 @@ double gossip_graph_weight(const gossip_graph *g, uint64_t step, int to, int fro
         if (j != to) rest -= gossip_graph_weight(g, step, to, j);
     if (to == from) return rest;
     if (!gossip_graph_joins(g, step, to, from)) return 0;
-    int a = heard(g, step, to), b = heard(g, step, from);
+    int a = received(g, step, to), b = received(g, step, from);
 
     return 1.0 / (1 + (a > b ? a : b));
 }

@@ -30,8 +30,8 @@ static tally_status follow(gossiper *o, uint64_t step, tally_real *w, tally_real
 static tally_status mix(gossiper *o, uint64_t step, tally_real *w, bool last)
 {
     (void)last;
-    TALLY_TRY(gossip_post_mix(&o->post, step, w, o->length));
-    return gossip_post_mix(&o->post, step, o->vector[0], o->length);
+    TALLY_TRY(gossip_messages_mix(&o->messages, step, w, o->length));
+    return gossip_messages_mix(&o->messages, step, o->vector[0], o->length);
 }
 
 const gossip_method gossip_tracking = {

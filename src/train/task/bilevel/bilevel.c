@@ -72,7 +72,7 @@ typedef struct training {
 
 /* The next validation samples, as many as a step trains on, divided among the
  * workers. */
-static tally_samples hold_out(training *t, tally_samples s)
+static tally_samples validation_batch(training *t, tally_samples s)
 {
     tally_sampler all = *t->sampler;
     int rank = t->worker, size = t->workers;
@@ -95,7 +95,7 @@ static tally_samples hold_out(training *t, tally_samples s)
 
 /* by <- this rank's part of the gradient of u, which is cut as a whole: where a Hessian is
  * nearly singular its length means nothing. */
-static tally_status follow_back(training *t, tally_real *by)
+static tally_status clipped_hypergradient(training *t, tally_real *by)
 {
     const tally_peers *peers = t->problem.train.peers;
     size_t n = t->problem.classes;
@@ -136,8 +136,8 @@ static tally_status hypergradient(training *t, tally_samples s)
     if (s.step % t->o->every != 0 || !(t->o->speed > 0)) return TALLY_OK;
     p->train = s;
     if (alone) p->train.weight = 1.0 / (double)s.count;
-    p->held = hold_out(t, s);
-    TALLY_TRY(follow_back(t, t->part));
+    p->validation = validation_batch(t, s);
+    TALLY_TRY(clipped_hypergradient(t, t->part));
     for (size_t i = 0; i < p->classes; i++)
         t->part[i] *= share;
     return TALLY_OK;
@@ -189,7 +189,7 @@ static tally_cost cost(const tally_objective *f, tally_samples s)
     return (tally_cost){often * one.flops, often * one.bytes};
 }
 
-static void close_training(tally_objective *f)
+static void close_objective(tally_objective *f)
 {
     training *t = f->inner;
 
@@ -208,7 +208,7 @@ static const tally_objective_ops ops = {
     .gradient = gradient,
     .value = value,
     .cost = cost,
-    .close = close_training,
+    .close = close_objective,
 };
 
 /* ---- opening ---- */

@@ -17,7 +17,7 @@ static tally_status multiply(void *context, const tally_real *x, tally_real *y)
 {
     bilevel_problem *p = context;
 
-    TALLY_TRY(bilevel_curve(p, p->w, x, y, p->path + 3 * p->length));
+    TALLY_TRY(bilevel_hessian_product(p, p->w, x, y, p->path + 3 * p->length));
     tally_linear_add(p->length, p->damping, x, y);
     return TALLY_OK;
 }
@@ -31,11 +31,11 @@ tally_status bilevel_cg(bilevel_problem *p, tally_real *by)
                            .most = p->products};
     tally_score ignored = {0};
 
-    TALLY_TRY(bilevel_slope(p, p->w, p->nothing, p->held, p->v, &ignored));
+    TALLY_TRY(bilevel_gradient(p, p->w, p->zero_u, p->validation, p->v, &ignored));
     TALLY_TRY(bilevel_sum(p, p->v));
     memset(p->q, 0, p->length * sizeof *p->q);
     TALLY_TRY(tally_cg(&system, p->v, p->q, p->path));
-    TALLY_TRY(bilevel_curve(p, p->w, p->q, p->v, by));
+    TALLY_TRY(bilevel_hessian_product(p, p->w, p->q, p->v, by));
     for (size_t i = 0; i < p->classes; i++)
         by[i] = -by[i];
     return TALLY_OK;

@@ -17,18 +17,18 @@ tally_status bilevel_neumann(bilevel_problem *p, tally_real *by)
     tally_real rate = (tally_real)p->rate, *product = p->path;
     tally_score ignored = {0};
 
-    TALLY_TRY(bilevel_slope(p, p->w, p->nothing, p->held, p->v, &ignored));
+    TALLY_TRY(bilevel_gradient(p, p->w, p->zero_u, p->validation, p->v, &ignored));
     TALLY_TRY(bilevel_sum(p, p->v));
     memset(p->q, 0, p->length * sizeof *p->q);
     for (size_t j = 0; j < p->products; j++) {
         for (size_t i = 0; i < p->length; i++)
             p->q[i] += rate * p->v[i];
         if (j + 1 == p->products) break;
-        TALLY_TRY(bilevel_curve(p, p->w, p->v, product, by));
+        TALLY_TRY(bilevel_hessian_product(p, p->w, p->v, product, by));
         for (size_t i = 0; i < p->length; i++)
             p->v[i] -= rate * product[i];
     }
-    TALLY_TRY(bilevel_curve(p, p->w, p->q, product, by));
+    TALLY_TRY(bilevel_hessian_product(p, p->w, p->q, product, by));
     for (size_t i = 0; i < p->classes; i++)
         by[i] = -by[i];
     return TALLY_OK;

@@ -10,10 +10,11 @@
 enum { PARAMETERS = 5 }; /* the input slot of u, after the network's */
 
 /* What the graphs read and write. */
-enum { BY_WEIGHTS, BY_PARAMETERS, TOLD }; /* outputs */
+enum { BY_WEIGHTS, BY_PARAMETERS, SCORED }; /* outputs */
 
 /* n softmax(u), 1 × n. */
-static tally_node *weigh(const bilevel_problem *p, tally_graph *g, tally_node *u)
+static tally_node *class_weights(const bilevel_problem *p, tally_graph *g,
+                                 tally_node *u)
 {
     tally_node *e = tally_exp(g, u);
 
@@ -22,12 +23,12 @@ static tally_node *weigh(const bilevel_problem *p, tally_graph *g, tally_node *u
 }
 
 /* The loss of each sample, samples × 1, which is also added to the score. */
-static tally_node *lose(bilevel_problem *p, tally_graph *g, tally_node *z,
-                        tally_node *target)
+static tally_node *sample_losses(bilevel_problem *p, tally_graph *g, tally_node *z,
+                                 tally_node *target)
 {
     tally_node *each = tally_loss_rows(g, &p->net.loss, z, target);
 
-    tally_output(g, tally_loss_record(g, each, z, target), TOLD, 0);
+    tally_output(g, tally_loss_record(g, each, z, target), SCORED, 0);
     return each;
 }
 
@@ -37,8 +38,8 @@ static tally_node *add_up(bilevel_problem *p, tally_graph *g, tally_node *z,
 {
     tally_node *target = tally_one_hot(g, tally_classes(g), p->classes);
     tally_node *counts =
-        tally_sum_over(g, tally_mul(g, target, weigh(p, g, u)), TALLY_LAST);
-    tally_node *each = tally_mul(g, counts, lose(p, g, z, target));
+        tally_sum_over(g, tally_mul(g, target, class_weights(p, g, u)), TALLY_LAST);
+    tally_node *each = tally_mul(g, counts, sample_losses(p, g, z, target));
 
     return tally_mul(g, tally_weight(g), tally_sum_over(g, each, TALLY_ALL));
 }
@@ -54,11 +55,11 @@ static void write_values(void *context, tally_graph *g, tally_node *z,
     bilevel_problem *p = context;
 
     (void)w;
-    lose(p, g, z, tally_one_hot(g, tally_classes(g), p->classes));
+    sample_losses(p, g, z, tally_one_hot(g, tally_classes(g), p->classes));
 }
 
-static void write_slopes(void *context, tally_graph *g, tally_node *z,
-                         const net_weights *w)
+static void write_gradients(void *context, tally_graph *g, tally_node *z,
+                            const net_weights *w)
 {
     bilevel_problem *p = context;
     tally_node *loss = add_up(p, g, z, add_parameters(p, g));
@@ -76,14 +77,14 @@ static void write_slopes(void *context, tally_graph *g, tally_node *z,
 
 /* How the gradient by w and u moves with w along a direction: the second part is also how
  * <direction, dG/dw> moves with u. */
-static void write_curves(void *context, tally_graph *g, tally_node *z,
-                         const net_weights *w)
+static void write_hessian_products(void *context, tally_graph *g, tally_node *z,
+                                   const net_weights *w)
 {
     bilevel_problem *p = context;
     size_t n = w->count;
     tally_node *u = add_parameters(p, g), *loss = add_up(p, g, z, u);
     tally_node **at = calloc(4 * (n + 1), sizeof(tally_node *));
-    tally_node **slope = at + n + 1, **v = slope + n + 1, **moved = v + n + 1;
+    tally_node **dw = at + n + 1, **v = dw + n + 1, **moved = v + n + 1;
 
     if (!at) {
         tally_graph_refuse(g, TALLY_MEMORY, "no memory for %zu tensors", n);
@@ -93,8 +94,8 @@ static void write_curves(void *context, tally_graph *g, tally_node *z,
     at[n] = u;
     for (size_t i = 0; i < n; i++)
         v[i] = tally_input(g, NET_DIRECTION, w->offset[i], w->node[i]->shape);
-    tally_gradient(g, loss, NULL, n + 1, at, slope);
-    tally_tangent(g, n + 1, slope, n, at, v, moved);
+    tally_gradient(g, loss, NULL, n + 1, at, dw);
+    tally_tangent(g, n + 1, dw, n, at, v, moved);
     for (size_t i = n; i-- > 0;)
         tally_output(g, moved[i], BY_WEIGHTS, w->offset[i]);
     tally_output(g, moved[n], BY_PARAMETERS, 0);
@@ -112,24 +113,24 @@ tally_status bilevel_open(bilevel_problem *p, custom_specs specs, size_t batch,
     p->length = layout->length;
     TALLY_TRY(
         tally_layout_add(layout, "trainer.class_weight", TALLY_BIAS, 1, &p->classes));
-    TALLY_TRY(
-        custom_plan_open(&p->training, &p->net, TALLY_TRAINS, false, write_slopes, p));
+    TALLY_TRY(custom_plan_open(&p->training, &p->net, TALLY_TRAINS, false,
+                               write_gradients, p));
     if (custom_net_is_reduced(&p->net))
-        TALLY_TRY(
-            custom_plan_open(&p->exact, &p->net, TALLY_TRAINS, true, write_slopes, p));
-    TALLY_TRY(
-        custom_plan_open(&p->curves, &p->net, TALLY_PROBES, true, write_curves, p));
+        TALLY_TRY(custom_plan_open(&p->exact, &p->net, TALLY_TRAINS, true,
+                                   write_gradients, p));
+    TALLY_TRY(custom_plan_open(&p->hessian, &p->net, TALLY_PROBES, true,
+                               write_hessian_products, p));
     TALLY_TRY(
         custom_plan_open(&p->values, &p->net, TALLY_EVALUATES, false, write_values, p));
-    p->nothing = tally_allocate(p->classes, sizeof *p->nothing);
+    p->zero_u = tally_allocate(p->classes, sizeof *p->zero_u);
     p->v = tally_allocate(p->length, sizeof *p->v);
     p->q = tally_allocate(p->length, sizeof *p->q);
     if (p->length < SIZE_MAX / 64 / points)
         p->path = tally_allocate(points * p->length, sizeof *p->path);
-    if (!p->nothing || !p->v || !p->q || !p->path)
+    if (!p->zero_u || !p->v || !p->q || !p->path)
         return TALLY_FAIL(MEMORY, "no memory for %zu vectors of %zu weights",
                           points + 2, p->length);
-    memset(p->nothing, 0, p->classes * sizeof *p->nothing);
+    memset(p->zero_u, 0, p->classes * sizeof *p->zero_u);
     return TALLY_OK;
 }
 
@@ -137,10 +138,10 @@ void bilevel_close(bilevel_problem *p)
 {
     custom_plan_close(&p->training);
     custom_plan_close(&p->exact);
-    custom_plan_close(&p->curves);
+    custom_plan_close(&p->hessian);
     custom_plan_close(&p->values);
     custom_net_close(&p->net);
-    free(p->nothing);
+    free(p->zero_u);
     free(p->v);
     free(p->q);
     free(p->path);
@@ -150,10 +151,10 @@ static tally_status run_gradient(bilevel_problem *p, custom_plan *plan,
                                  const tally_real *w, const tally_real *u,
                                  tally_samples s, tally_real *g, tally_score *score)
 {
-    tally_real told;
+    tally_real scored;
     const custom_pass pass = {
-        .input = {[NET_WEIGHTS] = w, [PARAMETERS] = u},
-        .output = {[BY_WEIGHTS] = g,  [TOLD] = &told  },
+        .input = {[NET_WEIGHTS] = w, [PARAMETERS] = u  },
+        .output = {[BY_WEIGHTS] = g,  [SCORED] = &scored},
         .score = score
     };
 
@@ -168,8 +169,9 @@ tally_status bilevel_training_gradient(bilevel_problem *p, const tally_real *w,
     return run_gradient(p, &p->training, w, p->u, s, g, score);
 }
 
-tally_status bilevel_slope(bilevel_problem *p, const tally_real *w, const tally_real *u,
-                           tally_samples s, tally_real *g, tally_score *score)
+tally_status bilevel_gradient(bilevel_problem *p, const tally_real *w,
+                              const tally_real *u, tally_samples s, tally_real *g,
+                              tally_score *score)
 {
     return run_gradient(p, p->exact.plan ? &p->exact : &p->training, w, u, s, g, score);
 }
@@ -177,9 +179,9 @@ tally_status bilevel_slope(bilevel_problem *p, const tally_real *w, const tally_
 tally_status bilevel_value(bilevel_problem *p, const tally_real *w, tally_samples s,
                            tally_score *score)
 {
-    tally_real told;
+    tally_real scored;
     const custom_pass pass = {
-        .input = {[NET_WEIGHTS] = w}, .output = {[TOLD] = &told}, .score = score};
+        .input = {[NET_WEIGHTS] = w}, .output = {[SCORED] = &scored}, .score = score};
 
     return custom_plan_run(&p->values, &p->net, p->f, s, &pass);
 }
@@ -191,18 +193,18 @@ tally_status bilevel_sum(const bilevel_problem *p, tally_real *v)
     return peers ? peers->add(peers->context, v, p->length) : TALLY_OK;
 }
 
-tally_status bilevel_curve(bilevel_problem *p, const tally_real *w, const tally_real *x,
-                           tally_real *y, tally_real *by)
+tally_status bilevel_hessian_product(bilevel_problem *p, const tally_real *w,
+                                     const tally_real *x, tally_real *y, tally_real *by)
 {
-    tally_real told, decay = (tally_real)p->decay;
+    tally_real scored, decay = (tally_real)p->decay;
     const custom_pass pass = {
         .input = {[NET_WEIGHTS] = w, [NET_DIRECTION] = x, [PARAMETERS] = p->u},
-        .output = {y,                 by,                  &told              }
+        .output = {y,                 by,                  &scored            }
     };
 
     memset(y, 0, p->length * sizeof *y);
     memset(by, 0, p->classes * sizeof *by);
-    TALLY_TRY(custom_plan_run(&p->curves, &p->net, p->f, p->train, &pass));
+    TALLY_TRY(custom_plan_run(&p->hessian, &p->net, p->f, p->train, &pass));
     TALLY_TRY(bilevel_sum(p, y));
     for (size_t i = 0; i < p->length; i++)
         y[i] += decay * x[i];

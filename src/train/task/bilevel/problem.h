@@ -11,10 +11,10 @@
 typedef struct bilevel_problem {
     tally_objective *f; /* borrowed: weights w, then u */
     custom_net net;
-    custom_plan training, curves, values;
+    custom_plan training, hessian, values;
     custom_plan exact; /* `training` in full precision, if that has a reduced one */
     size_t length, classes; /* of w, and of u */
-    tally_real *nothing;    /* owned: u = 0, where all classes count alike */
+    tally_real *zero_u;     /* owned: u = 0, where all classes count alike */
     /* Set before open. */
     double decay;
     double rate;     /* unroll, neumann: of the steps */
@@ -22,7 +22,7 @@ typedef struct bilevel_problem {
     size_t products; /* with a Hessian, at most */
     double tolerance;
     /* Of the step. */
-    tally_samples train, held;
+    tally_samples train, validation;
     const tally_real *w, *u;
     /* Owned: as long as w each; path: products + 1 of them for unroll, 4 for others. */
     tally_real *v, *q, *path;
@@ -35,8 +35,9 @@ tally_status bilevel_open(bilevel_problem *p, custom_specs specs, size_t batch,
 void bilevel_close(bilevel_problem *p);
 
 /* g <- the part of these samples in the gradient by w, without the decay.  Local. */
-tally_status bilevel_slope(bilevel_problem *p, const tally_real *w, const tally_real *u,
-                           tally_samples s, tally_real *g, tally_score *score);
+tally_status bilevel_gradient(bilevel_problem *p, const tally_real *w,
+                              const tally_real *u, tally_samples s, tally_real *g,
+                              tally_score *score);
 
 /* The same at p->u, but in the precision of the run.  Local. */
 tally_status bilevel_training_gradient(bilevel_problem *p, const tally_real *w,
@@ -52,8 +53,9 @@ tally_status bilevel_sum(const bilevel_problem *p, tally_real *v);
 
 /* y <- the Hessian of G by w at a point, times x; by[0..classes) <- this rank's part of the
  * derivative of <x, dG/dw> by u.  Collective as above. */
-tally_status bilevel_curve(bilevel_problem *p, const tally_real *w, const tally_real *x,
-                           tally_real *y, tally_real *by);
+tally_status bilevel_hessian_product(bilevel_problem *p, const tally_real *w,
+                                     const tally_real *x, tally_real *y,
+                                     tally_real *by);
 
 /* by <- this rank's part of the gradient by u of F(w(u)), where w(u) solves G. */
 typedef tally_status bilevel_method(bilevel_problem *p, tally_real *by);

@@ -20,7 +20,7 @@ static tally_status step(bilevel_problem *p, size_t k)
                decay = (tally_real)p->decay;
     tally_score ignored = {0};
 
-    TALLY_TRY(bilevel_slope(p, from, p->u, p->train, to, &ignored));
+    TALLY_TRY(bilevel_gradient(p, from, p->u, p->train, to, &ignored));
     TALLY_TRY(bilevel_sum(p, to));
     for (size_t i = 0; i < p->length; i++)
         to[i] = from[i] - rate * (to[i] + decay * from[i]);
@@ -36,15 +36,16 @@ tally_status bilevel_unroll(bilevel_problem *p, tally_real *by)
     memcpy(p->path, p->w, p->length * sizeof *p->w);
     for (size_t k = 0; k < steps; k++)
         TALLY_TRY(step(p, k));
-    TALLY_TRY(bilevel_slope(p, p->path + steps * p->length, p->nothing, p->held, p->v,
-                            &ignored));
+    TALLY_TRY(bilevel_gradient(p, p->path + steps * p->length, p->zero_u, p->validation,
+                               p->v, &ignored));
     TALLY_TRY(bilevel_sum(p, p->v));
     memset(by, 0, p->classes * sizeof *by);
     for (size_t k = steps; k-- > 0;) {
         /* What comes after w[k] is done with. */
         tally_real *product = p->path + (k + 1) * p->length;
 
-        TALLY_TRY(bilevel_curve(p, p->path + k * p->length, p->v, product, part));
+        TALLY_TRY(
+            bilevel_hessian_product(p, p->path + k * p->length, p->v, product, part));
         for (size_t i = 0; i < p->classes; i++)
             by[i] -= rate * part[i];
         for (size_t i = 0; i < p->length; i++)

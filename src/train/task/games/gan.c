@@ -70,18 +70,19 @@ static tally_status add_player(tally_game *game, const char *name, const char *m
 static tally_status open(tally_game *game)
 {
     const gan *o = game->options;
-    tally_source judged = *game->source, noise = {.features = (size_t)o->latent,
-                                                  .classes = game->source->features};
+    tally_source real_samples = *game->source,
+                 noise = {.features = (size_t)o->latent,
+                          .classes = game->source->features};
 
     game->inner = calloc(1, sizeof(nets));
     if (!game->inner) return TALLY_FAIL(MEMORY, "no memory for game gan");
-    if (judged.labels > 1)
+    if (real_samples.labels > 1)
         return TALLY_FAIL(
             OPTION, "game gan generates real-valued samples, but the data is text");
     nets *n = game->inner;
-    judged.classes = 1;
+    real_samples.classes = 1;
     game->noise = (size_t)o->latent;
-    TALLY_TRY(add_player(game, "discriminator", o->discriminator, &judged,
+    TALLY_TRY(add_player(game, "discriminator", o->discriminator, &real_samples,
                          &n->discriminator));
     return add_player(game, "generator", o->generator, &noise, &n->generator);
 }

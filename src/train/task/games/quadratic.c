@@ -46,7 +46,7 @@ static double draw(const quadratic *o, size_t step, size_t i)
 static void fill(const quadratic *o, tally_real *given)
 {
     const size_t n = (size_t)o->players, d = (size_t)o->size;
-    tally_real *centre = given + place(o, n, 0);
+    tally_real *center = given + place(o, n, 0);
 
     for (size_t i = 0; i < n; i++)
         for (size_t j = i + 1; j < n; j++)
@@ -58,7 +58,7 @@ static void fill(const quadratic *o, tally_real *given)
                     given[place(o, j, i) + c * d + r] = (tally_real)-m;
                 }
     for (size_t i = 0; i < n * d; i++)
-        centre[i] = (tally_real)draw(o, 0, i);
+        center[i] = (tally_real)draw(o, 0, i);
 }
 
 static tally_status open(tally_game *game)
@@ -113,11 +113,11 @@ static void define(const tally_game *game, tally_graph *g, tally_node *const *w,
 static double distance(const tally_game *game, const tally_real *w)
 {
     const quadratic *o = game->options;
-    const tally_real *centre = game->given + place(o, (size_t)o->players, 0);
+    const tally_real *center = game->given + place(o, (size_t)o->players, 0);
     double sum = 0;
 
     for (size_t i = 0; i < game->layout->length; i++)
-        sum += pow((double)w[i] - (double)centre[i], 2);
+        sum += pow((double)w[i] - (double)center[i], 2);
     return sqrt(sum);
 }
 

@@ -46,8 +46,8 @@ tally_status meta_step(meta_adapter *a, size_t k, tally_samples s, tally_score *
     return TALLY_OK;
 }
 
-tally_status meta_judge(meta_adapter *a, const tally_real *w, const meta_task *task,
-                        double *loss, tally_score *score)
+tally_status meta_evaluate(meta_adapter *a, const tally_real *w, const meta_task *task,
+                           double *loss, tally_score *score)
 {
     size_t length = a->f->layout.length;
 

@@ -17,7 +17,7 @@ typedef struct meta_adapter {
     tally_real *path; /* owned: w[0], w[1], ... w[steps] */
     tally_real *v;    /* owned, as is the next: as long as weights */
     tally_real *product;
-    tally_real *buffers; /* owned: those of f, during meta_judge */
+    tally_real *buffers; /* owned: those of f, during meta_evaluate */
 } meta_adapter;
 
 /* f, rate and steps are set.  Local. */
@@ -37,7 +37,7 @@ meta_method meta_maml, meta_fomaml, meta_reptile;
 
 /* loss[k] += that of the queries after k steps, k = 0..steps; *score: after the last.
  * The buffers adapt to this task only, and are restored. */
-tally_status meta_judge(meta_adapter *a, const tally_real *w, const meta_task *task,
-                        double *loss, tally_score *score);
+tally_status meta_evaluate(meta_adapter *a, const tally_real *w, const meta_task *task,
+                           double *loss, tally_score *score);
 
 #endif

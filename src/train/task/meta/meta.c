@@ -50,16 +50,16 @@ static const tally_option options[] = {
 enum { MAML, FOMAML, REPTILE };
 
 /* What the run minimises. */
-typedef struct learning {
+typedef struct meta_objective {
     meta_method *method;
     meta_tasks tasks;
     tally_objective f; /* owned: the loss of samples */
     meta_adapter adapter;
     uint64_t *rows; /* owned: of a task */
     double *curve;  /* owned: loss after 0, 1, ... steps, summed over tasks */
-} learning;
+} meta_objective;
 
-static meta_task task_of(learning *m, tally_samples s, size_t i)
+static meta_task task_of(meta_objective *m, tally_samples s, size_t i)
 {
     const meta_tasks *t = &m->tasks;
     meta_task task = {.support = s, .query = s};
@@ -79,7 +79,7 @@ static meta_task task_of(learning *m, tally_samples s, size_t i)
 
 static tally_status init(tally_objective *f, uint64_t seed, tally_real *w)
 {
-    learning *m = f->inner;
+    meta_objective *m = f->inner;
 
     return m->f.ops->init(&m->f, seed, w);
 }
@@ -87,7 +87,7 @@ static tally_status init(tally_objective *f, uint64_t seed, tally_real *w)
 static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
                              tally_real *g, tally_listener l, tally_score *score)
 {
-    learning *m = f->inner;
+    meta_objective *m = f->inner;
     size_t length = f->layout.length;
     tally_real weight = (tally_real)s.weight;
 
@@ -106,12 +106,12 @@ static tally_status gradient(tally_objective *f, const tally_real *w, tally_samp
 static tally_status value(tally_objective *f, const tally_real *w, tally_samples s,
                           tally_score *score)
 {
-    learning *m = f->inner;
+    meta_objective *m = f->inner;
 
     for (size_t k = 0; k < s.count; k++) {
         const meta_task task = task_of(m, s, k);
 
-        TALLY_TRY(meta_judge(&m->adapter, w, &task, m->curve, score));
+        TALLY_TRY(meta_evaluate(&m->adapter, w, &task, m->curve, score));
     }
     return TALLY_OK;
 }
@@ -119,7 +119,7 @@ static tally_status value(tally_objective *f, const tally_real *w, tally_samples
 /* Of maml, the dearest: a product with the Hessian counts as two gradients. */
 static tally_cost cost(const tally_objective *f, tally_samples s)
 {
-    const learning *m = f->inner;
+    const meta_objective *m = f->inner;
     double steps = (double)m->adapter.steps, tasks = (double)s.count;
     size_t count = s.count ? m->tasks.support : 0;
     double gradients = tasks * (1 + steps * (m->method == meta_maml ? 3 : 1));
@@ -128,9 +128,9 @@ static tally_cost cost(const tally_objective *f, tally_samples s)
     return (tally_cost){gradients * one.flops, gradients * one.bytes};
 }
 
-static void close_learning(tally_objective *f)
+static void close_objective(tally_objective *f)
 {
-    learning *m = f->inner;
+    meta_objective *m = f->inner;
 
     f->layout = f->kept = (tally_layout){0}; /* those of m->f */
     f->buffers = NULL;
@@ -149,12 +149,12 @@ static const tally_objective_ops ops = {
     .gradient = gradient,
     .value = value,
     .cost = cost,
-    .close = close_learning,
+    .close = close_objective,
 };
 
 /* ---- opening ---- */
 
-static tally_status open_adapter(learning *m, const meta *o)
+static tally_status open_adapter(meta_objective *m, const meta *o)
 {
     static meta_method *const methods[] = {meta_maml, meta_fomaml, meta_reptile};
 
@@ -174,7 +174,8 @@ static tally_status open_adapter(learning *m, const meta *o)
     return meta_adapter_open(&m->adapter);
 }
 
-static tally_status open_learning(learning *m, const meta *o, const task_terms *terms)
+static tally_status open_objective(meta_objective *m, const meta *o,
+                                   const task_terms *terms)
 {
     m->tasks = (meta_tasks){.shots = o->shots,
                             .queries = o->queries,
@@ -194,11 +195,11 @@ static tally_status open_learning(learning *m, const meta *o, const task_terms *
 static tally_status open_task(tally_objective *f, const void *values,
                               const task_terms *terms)
 {
-    learning *m = calloc(1, sizeof *m);
+    meta_objective *m = calloc(1, sizeof *m);
 
     if (!m) return TALLY_FAIL(MEMORY, "no memory for --task meta");
     *f = (tally_objective){.ops = &ops, .inner = m};
-    TALLY_TRY(open_learning(m, values, terms));
+    TALLY_TRY(open_objective(m, values, terms));
     f->layout = m->f.layout;
     f->kept = m->f.kept;
     f->buffers = m->f.buffers;
@@ -211,14 +212,14 @@ static tally_status open_task(tally_objective *f, const void *values,
 
 static void begin_test(tally_objective *f)
 {
-    learning *m = f->inner;
+    meta_objective *m = f->inner;
 
     memset(m->curve, 0, (m->adapter.steps + 1) * sizeof *m->curve);
 }
 
 static tally_status log_test(tally_objective *f, tally_comm *c, metric_writer out)
 {
-    const learning *m = f->inner;
+    const meta_objective *m = f->inner;
     size_t points = m->adapter.steps + 1, bytes = points * sizeof *m->curve;
     double *all = calloc((size_t)c->size, bytes);
     char name[64];

@@ -167,7 +167,7 @@ static tally_status fetch(const tally_source *s, tally_split split,
     return TALLY_OK;
 }
 
-static const tally_source_ops made = {
+static const tally_source_ops episodes = {
     .about = {.name = "tasks",
               .brief = "few-shot episodes drawn from the classes",
               .paper = ""},
@@ -194,7 +194,7 @@ static tally_status make(meta_tasks *t)
     t->query = (size_t)(t->queries * t->ways);
     t->each = t->support + t->query;
     t->samples = *s;
-    t->samples.ops = &made;
+    t->samples.ops = &episodes;
     t->samples.inner = t;
     t->samples.classes = (size_t)t->ways;
     t->tasks.train_count = (size_t)t->count;
@@ -220,7 +220,7 @@ static tally_status fetch_tasks(const tally_source *s, tally_split split,
     return TALLY_OK;
 }
 
-static const tally_source_ops dealt = {
+static const tally_source_ops task_indices = {
     .about = {.name = "tasks", .brief = "task indices for the sampler", .paper = ""},
     .fetch = fetch_tasks,
 };
@@ -231,7 +231,7 @@ tally_status meta_tasks_open(meta_tasks *t, const tally_source *of)
 
     t->of = of;
     t->tasks = *of; /* its hash and schema */
-    t->tasks.ops = &dealt;
+    t->tasks.ops = &task_indices;
     t->tasks.features = t->tasks.classes = 1;
     t->tasks.validate_count = 0;
     TALLY_TRY(each ? take(t, each) : make(t));

@@ -23,13 +23,14 @@ typedef struct pair {
     size_t best, worst;
 } pair;
 
-static pair choose(const multitask_step *s, const double *a, const double *served)
+static pair choose(const multitask_step *s, const double *a, const double *alignment)
 {
     pair p = {s->count, 0};
 
     for (size_t i = 0; i < s->count; i++) {
-        if (a[i] > 0 && (p.best == s->count || served[i] > served[p.best])) p.best = i;
-        if (served[i] < served[p.worst]) p.worst = i;
+        if (a[i] > 0 && (p.best == s->count || alignment[i] > alignment[p.best]))
+            p.best = i;
+        if (alignment[i] < alignment[p.worst]) p.worst = i;
     }
     return p;
 }
@@ -37,17 +38,17 @@ static pair choose(const multitask_step *s, const double *a, const double *serve
 void multitask_mgda(const multitask_step *s, double *factor)
 {
     const double *product = s->product;
-    double served[MULTITASK_MOST] = {0}; /* <d, g[i]> */
+    double alignment[MULTITASK_MOST] = {0}; /* <d, g[i]> */
     size_t n = s->count;
 
     for (size_t i = 0; i < n; i++) {
         factor[i] = 1 / (double)n;
         for (size_t k = 0; k < n; k++)
-            served[i] += product[i * n + k] / (double)n;
+            alignment[i] += product[i * n + k] / (double)n;
     }
     for (int move = 0; move < MOVES; move++) {
-        pair p = choose(s, factor, served);
-        double gap = served[p.best] - served[p.worst];
+        pair p = choose(s, factor, alignment);
+        double gap = alignment[p.best] - alignment[p.worst];
         double square = product[p.best * n + p.best] + product[p.worst * n + p.worst] -
                         2 * product[p.best * n + p.worst];
 
@@ -56,6 +57,7 @@ void multitask_mgda(const multitask_step *s, double *factor)
         factor[p.best] -= share;
         factor[p.worst] += share;
         for (size_t i = 0; i < n; i++)
-            served[i] += share * (product[p.worst * n + i] - product[p.best * n + i]);
+            alignment[i] +=
+                share * (product[p.worst * n + i] - product[p.best * n + i]);
     }
 }

@@ -42,11 +42,11 @@ static const tally_option options[] = {
 enum { WEIGHTED, UNCERTAINTY, PCGRAD, MGDA };
 
 /* What the run minimises. */
-typedef struct several {
+typedef struct multitask_objective {
     bool (*is_logged)(const void *context, uint64_t step);
     const void *context;
     multitask_combine *combine;
-    multitask_answers answers;
+    multitask_targets targets;
     custom_net net;
     custom_plan gradients, values;
     size_t count, length; /* tasks; weights of the network */
@@ -58,23 +58,23 @@ typedef struct several {
     double product[MULTITASK_MOST * MULTITASK_MOST];
     double loss[MULTITASK_MOST]; /* of each task in the last step that was shown */
     bool measured;               /* loss and product have not been logged yet */
-} several;
+} multitask_objective;
 
 /* ---- the graph ---- */
 
-enum { GRADIENTS, TOLD, LOSSES }; /* outputs */
+enum { GRADIENTS, SCORED, LOSSES }; /* outputs */
 
 /* The loss of each task, samples × tasks, which is also added to the score. */
-static tally_node *lose(several *m, tally_graph *g, tally_node *z)
+static tally_node *task_losses(multitask_objective *m, tally_graph *g, tally_node *z)
 {
-    size_t classes = m->answers.samples.classes;
-    tally_shape apart = tally_rows_of(1, &classes);
+    size_t classes = m->targets.samples.classes;
+    tally_shape per_task = tally_rows_of(1, &classes);
     tally_node *target = tally_one_hot(g, tally_classes_each(g, m->count), classes);
 
-    apart.size[0] = m->count;
-    z = tally_reshape(g, z, apart);
+    per_task.size[0] = m->count;
+    z = tally_reshape(g, z, per_task);
     tally_node *each = tally_loss_rows(g, &m->net.loss, z, target);
-    tally_output(g, tally_loss_record(g, each, z, target), TOLD, 0);
+    tally_output(g, tally_loss_record(g, each, z, target), SCORED, 0);
     return tally_reshape(g, each, tally_rows_of(1, &m->count));
 }
 
@@ -82,14 +82,14 @@ static void write_values(void *context, tally_graph *g, tally_node *z,
                          const net_weights *w)
 {
     (void)w;
-    lose(context, g, z);
+    task_losses(context, g, z);
 }
 
 static void write_gradients(void *context, tally_graph *g, tally_node *z,
                             const net_weights *w)
 {
-    several *m = context;
-    tally_node *each = lose(m, g, z);
+    multitask_objective *m = context;
+    tally_node *each = task_losses(m, g, z);
     tally_node **dw = calloc(w->count + 1, sizeof(tally_node *));
 
     if (!dw) {
@@ -120,7 +120,7 @@ static double multiply(const tally_real *a, const tally_real *b, size_t n)
 }
 
 /* Of the gradients of all ranks that take this step together. */
-static tally_status compare(several *m, tally_samples s)
+static tally_status compare(multitask_objective *m, tally_samples s)
 {
     size_t n = m->trunk.count, stride = m->length;
     const tally_real *from = m->each;
@@ -140,7 +140,7 @@ static tally_status compare(several *m, tally_samples s)
 }
 
 /* The cosine between the two tasks that disagree most. */
-static double find_conflict(const several *m)
+static double find_conflict(const multitask_objective *m)
 {
     double least = 1;
 
@@ -159,13 +159,13 @@ static double find_conflict(const several *m)
 
 static tally_status init(tally_objective *f, uint64_t seed, tally_real *w)
 {
-    several *m = f->inner;
+    multitask_objective *m = f->inner;
 
     return custom_net_init(&m->net, f, seed, w);
 }
 
 /* The heads of pcgrad and mgda each follow their own loss. */
-static void add_up(const several *m, const double *factor, tally_real *g)
+static void add_up(const multitask_objective *m, const double *factor, tally_real *g)
 {
     bool own = m->combine == multitask_pcgrad || m->combine == multitask_mgda;
 
@@ -182,7 +182,7 @@ static void add_up(const several *m, const double *factor, tally_real *g)
 }
 
 /* By log variances; share: of the samples of the step. */
-static void learn_weights(const several *m, const double *factor,
+static void learn_weights(const multitask_objective *m, const double *factor,
                           const tally_real *loss, double share, tally_real *g)
 {
     for (size_t i = 0; m->learned && i < m->count; i++)
@@ -191,8 +191,8 @@ static void learn_weights(const several *m, const double *factor,
 }
 
 /* For the metrics of this step.  scale: the loss scale of mixed precision. */
-static tally_status record_losses(several *m, tally_samples s, const tally_real *loss,
-                                  double scale)
+static tally_status record_losses(multitask_objective *m, tally_samples s,
+                                  const tally_real *loss, double scale)
 {
     for (size_t i = 0; i < m->count; i++)
         m->loss[i] = (double)loss[i] / scale;
@@ -205,23 +205,24 @@ static tally_status combined_gradient(tally_objective *f, const tally_real *w,
                                       tally_samples s, tally_real *g, tally_listener l,
                                       tally_score *score)
 {
-    several *m = f->inner;
-    bool shows = m->is_logged(m->context, s.step),
-         looks = m->combine == multitask_pcgrad || m->combine == multitask_mgda;
-    tally_real told, loss[MULTITASK_MOST] = {0};
+    multitask_objective *m = f->inner;
+    bool logs = m->is_logged(m->context, s.step),
+         needs_products =
+             m->combine == multitask_pcgrad || m->combine == multitask_mgda;
+    tally_real scored, loss[MULTITASK_MOST] = {0};
     double factor[MULTITASK_MOST], learned[MULTITASK_MOST] = {0};
     const custom_pass pass = {
         .input = {[NET_WEIGHTS] = w},
-          .output = { m->each, &told, loss},
-          .score = score
+        .output = { m->each, &scored, loss},
+        .score = score
     };
 
     (void)l;
     memset(g, 0, f->layout.length * sizeof *g);
     memset(m->each, 0, m->count * m->length * sizeof *m->each);
     TALLY_TRY(custom_plan_run(&m->gradients, &m->net, f, s, &pass));
-    if (looks || shows) TALLY_TRY(compare(m, s));
-    if (shows) TALLY_TRY(record_losses(m, s, loss, custom_net_loss_scale(&m->net, f)));
+    if (needs_products || logs) TALLY_TRY(compare(m, s));
+    if (logs) TALLY_TRY(record_losses(m, s, loss, custom_net_loss_scale(&m->net, f)));
     for (size_t i = 0; m->learned && i < m->count; i++)
         learned[i] = (double)w[m->learned->span.first + i];
     m->combine(&(multitask_step){.count = m->count,
@@ -239,7 +240,7 @@ static tally_status combined_gradient(tally_objective *f, const tally_real *w,
 static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
                              tally_real *g, tally_listener l, tally_score *score)
 {
-    several *m = f->inner;
+    multitask_objective *m = f->inner;
 
     TALLY_TRY(custom_net_gradient(&m->net, combined_gradient, f, w, s, g, score));
     return l.ready ? l.ready(l.context, (tally_span){0, f->layout.length}) : TALLY_OK;
@@ -248,26 +249,26 @@ static tally_status gradient(tally_objective *f, const tally_real *w, tally_samp
 static tally_status value(tally_objective *f, const tally_real *w, tally_samples s,
                           tally_score *score)
 {
-    several *m = f->inner;
-    tally_real told;
+    multitask_objective *m = f->inner;
+    tally_real scored;
     const custom_pass pass = {
-        .input = {[NET_WEIGHTS] = w}, .output = {[TOLD] = &told}, .score = score};
+        .input = {[NET_WEIGHTS] = w}, .output = {[SCORED] = &scored}, .score = score};
 
     return custom_plan_run(&m->values, &m->net, f, s, &pass);
 }
 
 static tally_cost cost(const tally_objective *f, tally_samples s)
 {
-    const several *m = f->inner;
+    const multitask_objective *m = f->inner;
     tally_cost one = tally_net_cost(&m->net.net, s.count);
     double passes = (1 + 2 * (double)m->count) / 3; /* one forward, the others back */
 
     return (tally_cost){passes * one.flops, passes * one.bytes};
 }
 
-static void close_several(tally_objective *f)
+static void close_objective(tally_objective *f)
 {
-    several *m = f->inner;
+    multitask_objective *m = f->inner;
 
     if (!m) return;
     custom_plan_close(&m->gradients);
@@ -284,12 +285,12 @@ static const tally_objective_ops ops = {
     .gradient = gradient,
     .value = value,
     .cost = cost,
-    .close = close_several,
+    .close = close_objective,
 };
 
 /* ---- opening ---- */
 
-static tally_status read_weights(several *m, const multitask *o)
+static tally_status read_weights(multitask_objective *m, const multitask *o)
 {
     double sum = 0;
 
@@ -313,7 +314,7 @@ static tally_status read_weights(several *m, const multitask *o)
 }
 
 /* What the last layer with weights has is of the heads. */
-static tally_status find_trunk(several *m, const char *model)
+static tally_status find_trunk(multitask_objective *m, const char *model)
 {
     const tally_net *net = &m->net.net;
     size_t last = net->count;
@@ -328,7 +329,7 @@ static tally_status find_trunk(several *m, const char *model)
                       model);
 }
 
-static tally_status allocate(several *m, int workers)
+static tally_status allocate(multitask_objective *m, int workers)
 {
     size_t n = m->count;
 
@@ -341,20 +342,20 @@ static tally_status allocate(several *m, int workers)
                       m->length);
 }
 
-static tally_status open_several(several *m, tally_objective *f, const multitask *o,
-                                 const task_terms *terms)
+static tally_status open_objective(multitask_objective *m, tally_objective *f,
+                                   const multitask *o, const task_terms *terms)
 {
     static multitask_combine *const all[] = {multitask_weighted, multitask_uncertainty,
                                              multitask_pcgrad, multitask_mgda};
 
     m->combine = all[o->combine];
-    TALLY_TRY(multitask_answers_open(&m->answers, terms->source,
-                                     (multitask_questions)o->tasks));
-    m->count = m->answers.samples.labels;
+    TALLY_TRY(multitask_targets_open(&m->targets, terms->source,
+                                     (multitask_encoding)o->tasks));
+    m->count = m->targets.samples.labels;
     TALLY_TRY(read_weights(m, o));
     TALLY_TRY(custom_net_open(
         &m->net, f, (custom_specs){terms->model, terms->loss, terms->precision},
-        &m->answers.samples, m->count * m->answers.samples.classes, terms->batch));
+        &m->targets.samples, m->count * m->targets.samples.classes, terms->batch));
     m->length = f->layout.length;
     TALLY_TRY(find_trunk(m, terms->model));
     TALLY_TRY(allocate(m, terms->workers));
@@ -372,14 +373,14 @@ static tally_status open_several(several *m, tally_objective *f, const multitask
 static tally_status open_task(tally_objective *f, const void *values,
                               const task_terms *terms)
 {
-    several *m = calloc(1, sizeof *m);
+    multitask_objective *m = calloc(1, sizeof *m);
 
     if (!m) return TALLY_FAIL(MEMORY, "no memory for --task multitask");
     m->is_logged = terms->is_logged;
     m->context = terms->context;
     *f = (tally_objective){
-        .ops = &ops, .inner = m, .source = &m->answers.samples, .classifies = true};
-    return open_several(m, f, values, terms);
+        .ops = &ops, .inner = m, .source = &m->targets.samples, .classifies = true};
+    return open_objective(m, f, values, terms);
 }
 
 /* ---- metrics ---- */
@@ -387,7 +388,7 @@ static tally_status open_task(tally_objective *f, const void *values,
 /* A rank that computes no gradients, such as a parameter server, has nothing to log. */
 static tally_status log_step(tally_objective *f, const tally_real *w, metric_writer out)
 {
-    several *m = f->inner;
+    multitask_objective *m = f->inner;
     char name[64];
 
     (void)w;

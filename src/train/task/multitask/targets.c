@@ -7,7 +7,7 @@
 
 #include "train/task/multitask/combine.h"
 
-int32_t multitask_answer(multitask_questions what, int32_t class, size_t k)
+int32_t multitask_target(multitask_encoding what, int32_t class, size_t k)
 {
     return what == MULTITASK_BITS ? class >> k & 1 : class == (int32_t)k;
 }
@@ -15,7 +15,7 @@ int32_t multitask_answer(multitask_questions what, int32_t class, size_t k)
 static tally_status fetch(const tally_source *s, tally_split split,
                           const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
 {
-    const multitask_answers *a = s->inner;
+    const multitask_targets *a = s->inner;
 
     TALLY_TRY(a->of->ops->fetch(a->of, split, rows, n, x, label));
     for (size_t i = n;
@@ -23,7 +23,7 @@ static tally_status fetch(const tally_source *s, tally_split split,
         int32_t class = label[i];
 
         for (size_t k = s->labels; k-- > 0;)
-            label[i * s->labels + k] = multitask_answer(a->what, class, k);
+            label[i * s->labels + k] = multitask_target(a->what, class, k);
     }
     return TALLY_OK;
 }
@@ -44,10 +44,10 @@ static size_t count_bits(size_t classes)
     return bits;
 }
 
-tally_status multitask_answers_open(multitask_answers *a, const tally_source *of,
-                                    multitask_questions what)
+tally_status multitask_targets_open(multitask_targets *a, const tally_source *of,
+                                    multitask_encoding what)
 {
-    *a = (multitask_answers){.of = of, .what = what, .samples = *of};
+    *a = (multitask_targets){.of = of, .what = what, .samples = *of};
     if (of->label_bytes[TALLY_TRAIN] > 0 || (of->labels < 2 && of->classes < 3))
         return TALLY_FAIL(
             OPTION,

@@ -26,8 +26,9 @@ typedef struct policy_action {
     double (*divergence)(const tally_real *z, const tally_real *to, size_t n);
 } policy_action;
 
-extern const policy_action policy_words; /* one of n discrete actions: a softmax of z */
 extern const policy_action
-    policy_numbers; /* n normal deviates: means, log deviations */
+    policy_discrete; /* one of n discrete actions: a softmax of z */
+extern const policy_action
+    policy_continuous; /* n normal deviates: means, log deviations */
 
 #endif

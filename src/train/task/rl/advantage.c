@@ -30,14 +30,15 @@ static size_t count_features(const policy *p, const policy_net *net)
 
 /* x <- sight, its squares and, of a few values, all products; then the same times `time`.
  * Returns where it ends. */
-static double *describe_sight(const tally_real *sight, size_t n, double time, double *x)
+static double *describe_observation(const tally_real *observation, size_t n,
+                                    double time, double *x)
 {
     const double *first = x;
 
     for (size_t i = 0; i < n; i++) {
-        *x++ = (double)sight[i];
+        *x++ = (double)observation[i];
         for (size_t k = n <= FEW ? 0 : i; k <= i; k++)
-            *x++ = (double)(sight[i] * sight[k]);
+            *x++ = (double)(observation[i] * observation[k]);
     }
     for (size_t left = n <= FEW ? (size_t)(x - first) : 0; left > 0; left--)
         *x++ = time * *first++;
@@ -55,7 +56,7 @@ static void describe_before(const policy *p, size_t player, size_t row, bool is_
     if (is_first) return;
     const double *action = of->action + (row - 1) * p->width;
     for (size_t i = 0; i < net->sees; i++)
-        *x++ = (double)of->sight[(row - 1) * net->sees + i];
+        *x++ = (double)of->observation[(row - 1) * net->sees + i];
     for (size_t i = 0; i < net->actions; i++)
         x[i] = p->environment.choices ? (size_t)*action == i : action[i];
 }
@@ -70,12 +71,13 @@ static void describe(const policy *p, size_t player, size_t first, size_t t, dou
     *x++ = time;
     *x++ = time * time;
     *x++ = time * time * time;
-    x = describe_sight(p->of[player].sight + (first + t) * sees, sees, time, x);
+    x = describe_observation(p->of[player].observation + (first + t) * sees, sees, time,
+                             x);
     if (p->solver->recalls) describe_before(p, player, first + t, t == 0, x);
 }
 
 /* of->weight <- G. */
-static void add_up_earnings(const policy *p, const policy_played *of)
+static void add_up_returns(const policy *p, const policy_played *of)
 {
     for (size_t e = 0; e < p->episodes; e++) {
         double sum = 0;
@@ -130,29 +132,30 @@ static void compare(const policy *p, size_t player, size_t n, const double *b,
 }
 
 /* All ranks have the same sums, and find the same. */
-static tally_status tell_why(size_t player)
+static tally_status explain_failure(size_t player)
 {
-    char sentence[256];
+    char message[256];
 
-    snprintf(sentence, sizeof sentence,
+    snprintf(message, sizeof message,
              "the observations or rewards of player %zu have diverged: lower "
              "--trainer.rate or --trainer.delta",
              player + 1);
-    return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", sentence), sentence);
+    return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", message), message);
 }
 
-tally_status policy_expect(policy *p)
+tally_status policy_advantages(policy *p)
 {
     for (size_t player = 0; player < p->environment.players; player++) {
         size_t n = count_features(p, &p->net[player]);
         double *x = p->features, *normal = x + n, *b = normal + n * n;
         bool definite;
 
-        add_up_earnings(p, &p->of[player]);
+        add_up_returns(p, &p->of[player]);
         TALLY_TRY(gather(p, player, n, x, normal));
         for (size_t i = 0; i < n; i++)
             normal[i * n + i] += 1e-6 * p->all_rows;
-        if (tally_cholesky(n, normal, &definite) || !definite) return tell_why(player);
+        if (tally_cholesky(n, normal, &definite) || !definite)
+            return explain_failure(player);
         tally_solve_lower(n, normal, false, b);
         tally_solve_lower(n, normal, true, b);
         compare(p, player, n, b, x);
@@ -160,7 +163,7 @@ tally_status policy_expect(policy *p)
     return TALLY_OK;
 }
 
-tally_status policy_expect_open(policy *p)
+tally_status policy_advantages_open(policy *p)
 {
     size_t most = 0;
 

@@ -82,5 +82,5 @@ static double divergence(const tally_real *z, const tally_real *to, size_t n)
     return sum;
 }
 
-const policy_action policy_numbers = {outputs, draw,   density,   score,
-                                      slope,   fisher, divergence};
+const policy_action policy_continuous = {outputs, draw,   density,   score,
+                                         slope,   fisher, divergence};

@@ -81,5 +81,5 @@ static double divergence(const tally_real *z, const tally_real *to, size_t n)
     return sum;
 }
 
-const policy_action policy_words = {outputs, draw,   density,   score,
-                                    slope,   fisher, divergence};
+const policy_action policy_discrete = {outputs, draw,   density,   score,
+                                       slope,   fisher, divergence};

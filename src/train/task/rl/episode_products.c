@@ -43,18 +43,18 @@ tally_status policy_weigh(policy *p, tally_real *g)
             net->action->score(of->z + r * net->outputs, net->actions,
                                of->action + r * p->width, of->weight[r] / p->all_rows,
                                of->dz + r * net->outputs);
-        TALLY_TRY(policy_net_pull(net, p->w, of->sight, p->rows, of->dz, g));
+        TALLY_TRY(policy_net_vjp(net, p->w, of->observation, p->rows, of->dz, g));
     }
     return add_up_weights(p, g);
 }
 
-tally_status policy_slopes(policy *p, size_t player, const tally_real *v)
+tally_status policy_score_products(policy *p, size_t player, const tally_real *v)
 {
     policy_net *net = &p->net[player];
     const policy_played *of = &p->of[player];
     size_t outputs = net->outputs;
 
-    TALLY_TRY(policy_net_push(net, p->w, of->sight, p->rows, v, of->dz));
+    TALLY_TRY(policy_net_jvp(net, p->w, of->observation, p->rows, v, of->dz));
     for (size_t r = 0; r < p->rows; r++)
         of->slope[r] =
             net->action->slope(of->z + r * outputs, net->actions,
@@ -69,11 +69,11 @@ tally_status policy_fisher(policy *p, const tally_real *v, tally_real *product)
         policy_net *net = &p->net[i];
         const policy_played *of = &p->of[i];
 
-        TALLY_TRY(policy_net_push(net, p->w, of->sight, p->rows, v, of->dz));
+        TALLY_TRY(policy_net_jvp(net, p->w, of->observation, p->rows, v, of->dz));
         for (size_t r = 0; r < p->rows; r++)
             net->action->fisher(of->z + r * net->outputs, net->actions, 1 / p->all_rows,
                                 of->dz + r * net->outputs);
-        TALLY_TRY(policy_net_pull(net, p->w, of->sight, p->rows, of->dz, product));
+        TALLY_TRY(policy_net_vjp(net, p->w, of->observation, p->rows, of->dz, product));
     }
     return add_up_weights(p, product);
 }

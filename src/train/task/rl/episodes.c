@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static tally_status open_stage(policy_stage *s, const policy *p, size_t episodes)
+static tally_status open_rollout(policy_rollout *s, const policy *p, size_t episodes)
 {
     const tally_environment *e = &p->environment;
     size_t outputs = 0;
@@ -20,23 +20,23 @@ static tally_status open_stage(policy_stage *s, const policy *p, size_t episodes
     s->chance = tally_allocate(episodes, sizeof *s->chance);
     s->length = tally_allocate(episodes, sizeof *s->length);
     s->states = tally_allocate(episodes * e->holds, sizeof *s->states);
-    s->sight = tally_allocate(episodes * e->sees + 1, sizeof *s->sight);
+    s->observation = tally_allocate(episodes * e->sees + 1, sizeof *s->observation);
     s->z = tally_allocate(episodes * outputs, sizeof *s->z);
     s->earned = tally_allocate(e->players, sizeof *s->earned);
     s->actions = tally_allocate(e->players * p->width, sizeof *s->actions);
-    if (s->live && s->chance && s->length && s->states && s->sight && s->z &&
+    if (s->live && s->chance && s->length && s->states && s->observation && s->z &&
         s->earned && s->actions)
         return TALLY_OK;
     return TALLY_FAIL(MEMORY, "no memory to play %zu episodes", episodes);
 }
 
-static void close_stage(policy_stage *s)
+static void close_rollout(policy_rollout *s)
 {
     free(s->live);
     free(s->chance);
     free(s->length);
     free(s->states);
-    free(s->sight);
+    free(s->observation);
     free(s->z);
     free(s->earned);
     free(s->actions);
@@ -55,7 +55,7 @@ tally_status policy_episodes_open(policy *p, size_t most)
         policy_played *of = &p->of[i];
         size_t outputs = p->net[i].outputs;
 
-        of->sight = tally_allocate(rows * e->sees + 1, sizeof *of->sight);
+        of->observation = tally_allocate(rows * e->sees + 1, sizeof *of->observation);
         of->z = tally_allocate(rows * outputs, sizeof *of->z);
         of->dz = tally_allocate(rows * outputs, sizeof *of->dz);
         of->action = tally_allocate(rows * p->width, sizeof *of->action);
@@ -63,10 +63,10 @@ tally_status policy_episodes_open(policy *p, size_t most)
         of->advantage = tally_allocate(rows, sizeof *of->advantage);
         of->weight = tally_allocate(rows, sizeof *of->weight);
         of->slope = tally_allocate(rows, sizeof *of->slope);
-        whole &= of->sight && of->z && of->dz && of->action && of->earned &&
+        whole &= of->observation && of->z && of->dz && of->action && of->earned &&
                  of->advantage && of->weight && of->slope;
     }
-    if (whole && p->first && p->others) return open_stage(&p->stage, p, most);
+    if (whole && p->first && p->others) return open_rollout(&p->rollout, p, most);
     return TALLY_FAIL(MEMORY, "no memory for %zu episodes of up to %zu time steps",
                       most, e->horizon);
 }
@@ -76,7 +76,7 @@ void policy_episodes_close(policy *p)
     for (size_t i = 0; i < TALLY_PLAYERS_MOST; i++) {
         policy_played *of = &p->of[i];
 
-        free(of->sight);
+        free(of->observation);
         free(of->z);
         free(of->dz);
         free(of->action);
@@ -87,13 +87,13 @@ void policy_episodes_close(policy *p)
     }
     free(p->first);
     free(p->others);
-    close_stage(&p->stage);
+    close_rollout(&p->rollout);
 }
 
 /* ---- rollouts: time step t of episode e is sample e horizon + t until all end ---- */
 
 /* The player's observation and sampled action in each running episode. */
-static tally_status decide(policy *p, const policy_stage *s, size_t player)
+static tally_status decide(policy *p, const policy_rollout *s, size_t player)
 {
     const tally_environment *e = &p->environment;
     policy_net *net = &p->net[player];
@@ -101,14 +101,14 @@ static tally_status decide(policy *p, const policy_stage *s, size_t player)
 
     for (size_t i = 0; i < s->count && e->sees; i++)
         e->ops->see(e, s->states + s->live[i] * e->holds, player,
-                    s->sight + i * e->sees);
-    TALLY_TRY(policy_net_values(net, p->w, s->sight, s->count, s->z));
+                    s->observation + i * e->sees);
+    TALLY_TRY(policy_net_values(net, p->w, s->observation, s->count, s->z));
     for (size_t i = 0; i < s->count; i++) {
         size_t episode = s->live[i], row = episode * e->horizon + s->length[episode];
         const tally_real *z = s->z + i * net->outputs;
 
-        memcpy(of->sight + row * e->sees, s->sight + i * e->sees,
-               e->sees * sizeof *of->sight);
+        memcpy(of->observation + row * e->sees, s->observation + i * e->sees,
+               e->sees * sizeof *of->observation);
         memcpy(of->z + row * net->outputs, z, net->outputs * sizeof *z);
         net->action->draw(z, net->actions, &s->chance[episode],
                           of->action + row * p->width);
@@ -117,7 +117,7 @@ static tally_status decide(policy *p, const policy_stage *s, size_t player)
 }
 
 /* Steps the environments, and drops the episodes that end. */
-static void go_on(policy *p, policy_stage *s)
+static void go_on(policy *p, policy_rollout *s)
 {
     const tally_environment *e = &p->environment;
     size_t count = 0;
@@ -144,7 +144,7 @@ static void move(void *rows, size_t from, size_t to, size_t count, size_t bytes)
 }
 
 /* Removes the gaps between episodes. */
-static void close_ranks(policy *p, const policy_stage *s, size_t episodes)
+static void close_ranks(policy *p, const policy_rollout *s, size_t episodes)
 {
     const tally_environment *e = &p->environment;
 
@@ -156,7 +156,7 @@ static void close_ranks(policy *p, const policy_stage *s, size_t episodes)
         for (size_t i = 0; i < e->players && from != to; i++) {
             const policy_played *of = &p->of[i];
 
-            move(of->sight, from, to, count, e->sees * sizeof *of->sight);
+            move(of->observation, from, to, count, e->sees * sizeof *of->observation);
             move(of->z, from, to, count, p->net[i].outputs * sizeof *of->z);
             move(of->action, from, to, count, p->width * sizeof *of->action);
             move(of->earned, from, to, count, sizeof *of->earned);
@@ -169,7 +169,7 @@ static void close_ranks(policy *p, const policy_stage *s, size_t episodes)
 void policy_begin(policy *p, uint64_t seed, uint64_t first, size_t count)
 {
     const tally_environment *e = &p->environment;
-    policy_stage *s = &p->stage;
+    policy_rollout *s = &p->rollout;
 
     for (size_t i = 0; i < count; i++) {
         s->live[i] = i;
@@ -180,19 +180,19 @@ void policy_begin(policy *p, uint64_t seed, uint64_t first, size_t count)
     s->count = count;
 }
 
-tally_status policy_go_on(policy *p)
+tally_status policy_advance(policy *p)
 {
     for (size_t i = 0; i < p->environment.players; i++)
-        TALLY_TRY(decide(p, &p->stage, i));
-    go_on(p, &p->stage);
+        TALLY_TRY(decide(p, &p->rollout, i));
+    go_on(p, &p->rollout);
     return TALLY_OK;
 }
 
 tally_status policy_play(policy *p, uint64_t seed, uint64_t first, size_t count)
 {
     policy_begin(p, seed, first, count);
-    while (p->stage.count > 0)
-        TALLY_TRY(policy_go_on(p));
-    close_ranks(p, &p->stage, count);
+    while (p->rollout.count > 0)
+        TALLY_TRY(policy_advance(p));
+    close_ranks(p, &p->rollout, count);
     return TALLY_OK;
 }

@@ -39,7 +39,7 @@ tally_status policy_mixed(policy *p, const tally_real *v, tally_real *product)
     size_t players = p->environment.players;
 
     for (size_t i = 0; i < players; i++)
-        TALLY_TRY(policy_slopes(p, i, v));
+        TALLY_TRY(policy_score_products(p, i, v));
     for (size_t i = 0; i < players; i++) {
         for (size_t r = 0; r < p->rows; r++) {
             p->others[r] = 0;

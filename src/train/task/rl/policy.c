@@ -75,7 +75,7 @@ static tally_status draw(tally_objective *f, uint64_t seed, tally_real *w)
     const policy *p = f->inner;
 
     for (size_t i = 0; i < p->environment.players; i++)
-        TALLY_TRY(policy_net_draw(&p->net[i], seed, p->o.deviation, w));
+        TALLY_TRY(policy_net_init(&p->net[i], seed, p->o.deviation, w));
     return TALLY_OK;
 }
 
@@ -212,10 +212,10 @@ static tally_status open(tally_run *run)
            most = ((size_t)p->o.episodes + size - 1) / size;
 
     p->w = run->w;
-    p->room = tally_allocate(POLICY_ROOMS * p->length, sizeof *p->room);
+    p->room = tally_allocate(POLICY_VECTORS * p->length, sizeof *p->room);
     if (!p->room)
         return TALLY_FAIL(MEMORY, "no memory for steps of %zu weights", p->length);
-    TALLY_TRY(policy_expect_open(p));
+    TALLY_TRY(policy_advantages_open(p));
     return policy_episodes_open(p, most);
 }
 
@@ -271,14 +271,14 @@ static tally_status tell(tally_run *run, const policy *p)
 /* All ranks have the same weights, and find the same. */
 static tally_status check_finite(const tally_run *run)
 {
-    char sentence[256];
+    char message[256];
 
     if (tally_all_finite(run->w, run->net.layout.length)) return TALLY_OK;
-    snprintf(sentence, sizeof sentence,
+    snprintf(message, sizeof message,
              "step %llu: weights are no longer finite: lower --trainer.rate or "
              "--trainer.delta",
              (unsigned long long)run->step + 1);
-    return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", sentence), sentence);
+    return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", message), message);
 }
 
 static tally_status take_step(policy *p, tally_run *run, trainer_pace *pace)
@@ -291,7 +291,7 @@ static tally_status take_step(policy *p, tally_run *run, trainer_pace *pace)
     TALLY_TRY(policy_play(p, run->options->seed, run->step * p->o.episodes + mine.first,
                           mine.count));
     TALLY_TRY(sum_up(p, &stop));
-    TALLY_TRY(policy_expect(p));
+    TALLY_TRY(policy_advantages(p));
     TALLY_TRY(p->solver->step(p));
     TALLY_TRY(check_finite(run));
     double end = tally_now(run->comm);

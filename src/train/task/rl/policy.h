@@ -23,25 +23,25 @@ typedef struct policy_options {
 
 /* What one player did. */
 typedef struct policy_played {
-    tally_real *sight; /* samples × observation size */
-    tally_real *z;     /* samples × outputs, at the weights of the rollout */
-    tally_real *dz;    /* workspace of the same size */
-    double *action;    /* samples × width */
-    double *earned;    /* one per sample */
-    double *advantage; /* one per sample: the advantage */
-    double *weight;    /* workspace, one per sample */
-    double *slope;     /* workspace, one per sample */
+    tally_real *observation; /* samples × observation size */
+    tally_real *z;           /* samples × outputs, at the weights of the rollout */
+    tally_real *dz;          /* workspace of the same size */
+    double *action;          /* samples × width */
+    double *earned;          /* one per sample */
+    double *advantage;       /* one per sample: the advantage */
+    double *weight;          /* workspace, one per sample */
+    double *slope;           /* workspace, one per sample */
 } policy_played;
 
 /* Episodes that are being played, side by side. */
-typedef struct policy_stage {
+typedef struct policy_rollout {
     size_t *live, count;  /* which of them go on */
     tally_chance *chance; /* of each */
     size_t *length;       /* of each, so far */
     double *states;
-    tally_real *sight, *z;    /* of one player, in those that go on */
-    double *earned, *actions; /* of all players, in one */
-} policy_stage;
+    tally_real *observation, *z; /* of one player, in those that go on */
+    double *earned, *actions;    /* of all players, in one */
+} policy_rollout;
 
 typedef struct policy policy;
 
@@ -74,14 +74,14 @@ struct policy {
     /* The episodes of this step: episode e has the samples [first[e], first[e + 1]). */
     size_t episodes, rows, *first;
     policy_played of[TALLY_PLAYERS_MOST];
-    policy_stage stage;
+    policy_rollout rollout;
     double all_rows, all_episodes; /* of all ranks */
 
     /* Of the last step, all ranks'. */
     double earnings[TALLY_PLAYERS_MOST]; /* mean over episodes, without discount */
     double divergence; /* from the policies that played to those now */
 
-    tally_real *room; /* POLICY_ROOMS vectors over the weights */
+    tally_real *room; /* POLICY_VECTORS vectors over the weights */
     double *features; /* workspace of advantage.c */
     double *others;   /* workspace of mixed_derivatives.c */
     learner_peers peers;
@@ -94,7 +94,7 @@ struct policy {
 enum {
     POLICY_BASIS = 20,
     POLICY_OWN = POLICY_BASIS + 4,
-    POLICY_ROOMS = POLICY_OWN + 5
+    POLICY_VECTORS = POLICY_OWN + 5
 };
 
 /* ---- episodes.c ---- */
@@ -103,10 +103,10 @@ enum {
 tally_status policy_episodes_open(policy *p, size_t most);
 void policy_episodes_close(policy *p);
 
-/* One time step after another, for viewers: p->stage has the states, and sample t of
+/* One time step after another, for viewers: p->rollout has the states, and sample t of
  * of[] is time step t of the first episode.  Local. */
 void policy_begin(policy *p, uint64_t seed, uint64_t first, size_t count);
-tally_status policy_go_on(policy *p);
+tally_status policy_advance(policy *p);
 
 /* Plays `count` episodes, numbered from `first`, by the weights w.  Local. */
 tally_status policy_play(policy *p, uint64_t seed, uint64_t first, size_t count);
@@ -114,8 +114,8 @@ tally_status policy_play(policy *p, uint64_t seed, uint64_t first, size_t count)
 /* ---- advantage.c ---- */
 
 /* Memory for that; local.  Then fills the advantages.  Collective. */
-tally_status policy_expect_open(policy *p);
-tally_status policy_expect(policy *p);
+tally_status policy_advantages_open(policy *p);
+tally_status policy_advantages(policy *p);
 
 /* ---- episode_products.c: over the N samples of all ranks; s is the score function
  * ---- */
@@ -127,7 +127,7 @@ tally_status policy_add_up(policy *p, double *v, size_t n);
 tally_status policy_weigh(policy *p, tally_real *g);
 
 /* of[player].slope <- <s, v>.  Local. */
-tally_status policy_slopes(policy *p, size_t player, const tally_real *v);
+tally_status policy_score_products(policy *p, size_t player, const tally_real *v);
 
 /* product <- F v, where F is the Fisher information, a mean over samples.  damped:
  * the Hessian of the divergence in trust_region.c, plus damping v: F or, for solvers
@@ -142,12 +142,13 @@ policy_gradient policy_monte_carlo, policy_quadrature, policy_uncertain;
 /* ---- trust.c ---- */
 
 /* What the weights w + step would change, by the episodes that were played. */
-typedef struct policy_verdict {
+typedef struct policy_step_evaluation {
     double divergence;               /* a mean over samples, or over episodes */
     double gain[TALLY_PLAYERS_MOST]; /* of advantage, by importance sampling */
-} policy_verdict;
+} policy_step_evaluation;
 
-tally_status policy_judge(policy *p, const tally_real *at, policy_verdict *v);
+tally_status policy_evaluate_step(policy *p, const tally_real *at,
+                                  policy_step_evaluation *v);
 
 /* d <- about F^-1 g, as long as a divergence of delta allows.  Collective. */
 tally_status policy_natural(policy *p, const tally_real *g, tally_real *d);

@@ -19,7 +19,12 @@
 #include <string.h>
 
 /* The inputs of a pass. */
-enum { SIGHT = NET_SAMPLES, WEIGHTS = NET_WEIGHTS, DIRECTION = NET_DIRECTION, SEED };
+enum {
+    OBSERVATION = NET_SAMPLES,
+    WEIGHTS = NET_WEIGHTS,
+    DIRECTION = NET_DIRECTION,
+    SEED
+};
 
 enum { TENSORS_MOST = 2 * TALLY_SIZES_MOST + 3 };
 
@@ -44,7 +49,7 @@ tally_status policy_net_open(policy_net *n, const tally_environment *e, size_t n
     bool discrete = e->choices > 0;
     char player[32];
 
-    n->action = discrete ? &policy_words : &policy_numbers;
+    n->action = discrete ? &policy_discrete : &policy_continuous;
     n->actions = discrete ? e->choices : e->numbers;
     n->sees = e->sees;
     n->outputs = n->action->outputs(n->actions);
@@ -65,11 +70,11 @@ tally_status policy_net_open(policy_net *n, const tally_environment *e, size_t n
 
 /* A policy with observations starts nearly uniform.  One without them starts at
  * random, because uniform is the equilibrium of many games. */
-tally_status policy_net_draw(const policy_net *n, uint64_t seed, double deviation,
+tally_status policy_net_init(const policy_net *n, uint64_t seed, double deviation,
                              tally_real *w)
 {
     const tally_tensor *t = n->layout->tensors + n->first;
-    bool continuous = n->action == &policy_numbers;
+    bool continuous = n->action == &policy_continuous;
 
     if (!n->sees) tally_init_normal(seed, n->first, 1, n->actions, w + t[0].span.first);
     for (const tally_layer *l = n->mlp.layers;
@@ -105,14 +110,14 @@ static tally_node *define(const policy_net *n, tally_graph *g, tally_node **w)
         w[i] = i < weights.count ? weights.node[i] : read_tensor(g, WEIGHTS, &t[i]);
     tally_net_weights_close(&weights);
     if (!n->sees) x = tally_spread(g, w[0], row);
-    if (n->action != &policy_numbers) return x;
+    if (n->action != &policy_continuous) return x;
     tally_node *deviation = tally_spread(g, w[n->tensors - 1], row);
 
     return tally_add(g, tally_pad(g, x, 1, 0, n->outputs),
                      tally_pad(g, deviation, 1, n->actions, n->outputs));
 }
 
-static tally_status plan(policy_net *n, policy_ask what)
+static tally_status plan(policy_net *n, policy_pass what)
 {
     const tally_tensor *t = n->layout->tensors + n->first;
     tally_node *w[TENSORS_MOST] = {0}, *v[TENSORS_MOST] = {0}, *dw[TENSORS_MOST] = {0};
@@ -120,10 +125,10 @@ static tally_status plan(policy_net *n, policy_ask what)
 
     if (!g) return TALLY_FAIL(MEMORY, "no memory for the graph of a policy");
     tally_node *z = define(n, g, w);
-    for (size_t i = 0; what == POLICY_PUSH && i < n->tensors; i++)
+    for (size_t i = 0; what == POLICY_JVP && i < n->tensors; i++)
         v[i] = read_tensor(g, DIRECTION, &t[i]);
-    if (what == POLICY_PUSH) tally_tangent(g, 1, &z, n->tensors, w, v, &z);
-    if (what == POLICY_PULL) {
+    if (what == POLICY_JVP) tally_tangent(g, 1, &z, n->tensors, w, v, &z);
+    if (what == POLICY_VJP) {
         tally_node *seed = tally_input(g, SEED, 0, tally_rows_of(1, &n->outputs));
 
         tally_gradient(g, z, seed, n->tensors, w, dw);
@@ -137,14 +142,14 @@ static tally_status plan(policy_net *n, policy_ask what)
 
 tally_status policy_net_prepare(policy_net *n)
 {
-    for (policy_ask what = POLICY_VALUES; what < POLICY_ASKS; what++)
+    for (policy_pass what = POLICY_VALUES; what < POLICY_PASSES; what++)
         TALLY_TRY(plan(n, what));
     return TALLY_OK;
 }
 
 void policy_net_close(policy_net *n)
 {
-    for (size_t i = 0; i < POLICY_ASKS; i++) {
+    for (size_t i = 0; i < POLICY_PASSES; i++) {
         tally_graph_plan_close(n->plan[i]);
         tally_graph_close(n->graph[i]);
     }
@@ -155,18 +160,19 @@ void policy_net_close(policy_net *n)
 /* ---- passes ---- */
 
 /* to: rows × outputs, or (pull) a flat vector that is added to. */
-static tally_status run(policy_net *n, policy_ask what, const tally_real *const in[4],
+static tally_status run(policy_net *n, policy_pass what, const tally_real *const in[4],
                         size_t rows, tally_real *to)
 {
-    bool pulls = what == POLICY_PULL;
+    bool pulls = what == POLICY_VJP;
 
     for (size_t first = 0; first < rows; first += POLICY_ROWS) {
         size_t count = rows - first < POLICY_ROWS ? rows - first : POLICY_ROWS;
         const tally_graph_pass pass = {
-            .count = {count                                         },
-            .input = {in[SIGHT] ? in[SIGHT] + first * n->sees : NULL, in[WEIGHTS],
-                      in[DIRECTION], in[SEED] ? in[SEED] + first * n->outputs : NULL},
-            .output = {pulls ? to : to + first * n->outputs                                 },
+            .count = {count                                                     },
+            .input = {in[OBSERVATION] ? in[OBSERVATION] + first * n->sees : NULL,
+                      in[WEIGHTS], in[DIRECTION],
+                      in[SEED] ? in[SEED] + first * n->outputs : NULL},
+            .output = {pulls ? to : to + first * n->outputs                                            },
             .adds = pulls,
             .weight = 1
         };
@@ -177,21 +183,25 @@ static tally_status run(policy_net *n, policy_ask what, const tally_real *const 
 }
 
 tally_status policy_net_values(policy_net *n, const tally_real *w,
-                               const tally_real *sight, size_t rows, tally_real *z)
+                               const tally_real *observation, size_t rows,
+                               tally_real *z)
 {
-    return run(n, POLICY_VALUES, (const tally_real *[]){sight, w, NULL, NULL}, rows, z);
+    return run(n, POLICY_VALUES, (const tally_real *[]){observation, w, NULL, NULL},
+               rows, z);
 }
 
-tally_status policy_net_push(policy_net *n, const tally_real *w,
-                             const tally_real *sight, size_t rows, const tally_real *v,
-                             tally_real *dz)
+tally_status policy_net_jvp(policy_net *n, const tally_real *w,
+                            const tally_real *observation, size_t rows,
+                            const tally_real *v, tally_real *dz)
 {
-    return run(n, POLICY_PUSH, (const tally_real *[]){sight, w, v, NULL}, rows, dz);
+    return run(n, POLICY_JVP, (const tally_real *[]){observation, w, v, NULL}, rows,
+               dz);
 }
 
-tally_status policy_net_pull(policy_net *n, const tally_real *w,
-                             const tally_real *sight, size_t rows, const tally_real *dz,
-                             tally_real *g)
+tally_status policy_net_vjp(policy_net *n, const tally_real *w,
+                            const tally_real *observation, size_t rows,
+                            const tally_real *dz, tally_real *g)
 {
-    return run(n, POLICY_PULL, (const tally_real *[]){sight, w, NULL, dz}, rows, g);
+    return run(n, POLICY_VJP, (const tally_real *[]){observation, w, NULL, dz}, rows,
+               g);
 }

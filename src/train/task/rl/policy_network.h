@@ -11,12 +11,12 @@
 
 enum { POLICY_ROWS = 1024 /* at a time */ };
 
-typedef enum policy_ask {
+typedef enum policy_pass {
     POLICY_VALUES,
-    POLICY_PUSH,
-    POLICY_PULL,
-    POLICY_ASKS
-} policy_ask;
+    POLICY_JVP,
+    POLICY_VJP,
+    POLICY_PASSES
+} policy_pass;
 
 typedef struct policy_net {
     const policy_action *action;
@@ -26,8 +26,8 @@ typedef struct policy_net {
     const tally_layout *layout;
     tally_net mlp; /* without layers if the player has no observations */
     tally_layout no_buffers;
-    tally_graph *graph[POLICY_ASKS];
-    tally_graph_plan *plan[POLICY_ASKS];
+    tally_graph *graph[POLICY_PASSES];
+    tally_graph_plan *plan[POLICY_PASSES];
 } policy_net;
 
 /* Adds the tensors of player `number`, from 1, to the layout, which is borrowed.  Then,
@@ -38,19 +38,20 @@ tally_status policy_net_prepare(policy_net *n);
 void policy_net_close(policy_net *n);
 
 /* Draws the first weights into the flat vector w.  deviation: of numbers. */
-tally_status policy_net_draw(const policy_net *n, uint64_t seed, double deviation,
+tally_status policy_net_init(const policy_net *n, uint64_t seed, double deviation,
                              tally_real *w);
 
 /* For `rows` time steps, with J the Jacobian of z by w.  values: z <- the outputs,
  * rows × outputs, for the observations, rows × sees.  push: dz <- J v.  pull: g <- g
  * + J^T dz, in this network's tensors only. */
 tally_status policy_net_values(policy_net *n, const tally_real *w,
-                               const tally_real *sight, size_t rows, tally_real *z);
-tally_status policy_net_push(policy_net *n, const tally_real *w,
-                             const tally_real *sight, size_t rows, const tally_real *v,
-                             tally_real *dz);
-tally_status policy_net_pull(policy_net *n, const tally_real *w,
-                             const tally_real *sight, size_t rows, const tally_real *dz,
-                             tally_real *g);
+                               const tally_real *observation, size_t rows,
+                               tally_real *z);
+tally_status policy_net_jvp(policy_net *n, const tally_real *w,
+                            const tally_real *observation, size_t rows,
+                            const tally_real *v, tally_real *dz);
+tally_status policy_net_vjp(policy_net *n, const tally_real *w,
+                            const tally_real *observation, size_t rows,
+                            const tally_real *dz, tally_real *g);
 
 #endif

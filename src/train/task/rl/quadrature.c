@@ -22,7 +22,7 @@
 static tally_status drawn(policy *p, const tally_real *v, tally_real *product)
 {
     for (size_t i = 0; i < p->environment.players; i++) {
-        TALLY_TRY(policy_slopes(p, i, v));
+        TALLY_TRY(policy_score_products(p, i, v));
         memcpy(p->of[i].weight, p->of[i].slope, p->rows * sizeof(double));
     }
     return policy_weigh(p, product);

@@ -50,14 +50,15 @@ static double gain(const policy *p, size_t player)
     return sum;
 }
 
-tally_status policy_judge(policy *p, const tally_real *at, policy_verdict *v)
+tally_status policy_evaluate_step(policy *p, const tally_real *at,
+                                  policy_step_evaluation *v)
 {
     double sums[1 + TALLY_PLAYERS_MOST] = {0};
     size_t players = p->environment.players;
 
     for (size_t i = 0; i < players; i++) {
-        TALLY_TRY(
-            policy_net_values(&p->net[i], at, p->of[i].sight, p->rows, p->of[i].dz));
+        TALLY_TRY(policy_net_values(&p->net[i], at, p->of[i].observation, p->rows,
+                                    p->of[i].dz));
         sums[0] += compare(p, i);
     }
     for (size_t i = 0; i < players; i++)
@@ -96,7 +97,7 @@ static void place(const policy *p, double times, const tally_real *d, tally_real
         to[i] = p->w[i] + (tally_real)times * d[i];
 }
 
-static bool gains(const policy *p, const policy_verdict *v)
+static bool gains(const policy *p, const policy_step_evaluation *v)
 {
     for (size_t i = 0; i < p->environment.players; i++)
         if (!(v->gain[i] >= 0)) return false;
@@ -108,12 +109,12 @@ tally_status policy_search(policy *p, const tally_real *d)
     enum { HALVINGS_MOST = 10 };
 
     tally_real *at = p->room + POLICY_OWN * p->length;
-    policy_verdict v = {0};
+    policy_step_evaluation v = {0};
 
     p->divergence = 0;
     for (int k = 0; k < HALVINGS_MOST; k++) {
         place(p, ldexp(1, -k), d, at);
-        TALLY_TRY(policy_judge(p, at, &v));
+        TALLY_TRY(policy_evaluate_step(p, at, &v));
         if (!(v.divergence <= p->o.delta) || !gains(p, &v)) continue;
         memcpy(p->w, at, p->length * sizeof *at);
         p->divergence = v.divergence;
@@ -125,10 +126,10 @@ tally_status policy_search(policy *p, const tally_real *d)
 tally_status policy_move(policy *p, double times, const tally_real *d)
 {
     tally_real *at = p->room + POLICY_OWN * p->length;
-    policy_verdict v = {0};
+    policy_step_evaluation v = {0};
 
     place(p, times, d, at);
-    TALLY_TRY(policy_judge(p, at, &v));
+    TALLY_TRY(policy_evaluate_step(p, at, &v));
     memcpy(p->w, at, p->length * sizeof *at);
     p->divergence = v.divergence;
     return TALLY_OK;

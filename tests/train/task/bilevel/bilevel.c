@@ -43,9 +43,9 @@ static void open_fixture(fixture *t, size_t products)
                            ROWS, products + 4));
     t->p.train =
         (tally_samples){.rows = t->rows, .count = TRAINED, .weight = 1.0 / TRAINED};
-    t->p.held = (tally_samples){.rows = t->rows + TRAINED,
-                                .count = ROWS - TRAINED,
-                                .weight = 1.0 / (ROWS - TRAINED)};
+    t->p.validation = (tally_samples){.rows = t->rows + TRAINED,
+                                      .count = ROWS - TRAINED,
+                                      .weight = 1.0 / (ROWS - TRAINED)};
     for (size_t i = 0; i < CLASSES; i++)
         t->u[i] = (tally_real)(0.3 * (double)i - 0.2);
     t->p.w = t->w;
@@ -68,12 +68,12 @@ static double solve(fixture *t)
 
     memset(t->w, 0, sizeof t->w);
     for (int step = 0; step < STEPS; step++) {
-        expect_ok(bilevel_slope(&t->p, t->w, t->u, t->p.train, g, &score));
+        expect_ok(bilevel_gradient(&t->p, t->w, t->u, t->p.train, g, &score));
         for (size_t i = 0; i < n; i++)
             t->w[i] -= (g[i] + (tally_real)0.1 * t->w[i]) / 2;
     }
     score = (tally_score){0};
-    expect_ok(bilevel_value(&t->p, t->w, t->p.held, &score));
+    expect_ok(bilevel_value(&t->p, t->w, t->p.validation, &score));
     return score.loss_sum / (double)score.count;
 }
 

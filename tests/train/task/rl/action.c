@@ -45,10 +45,10 @@ static void check(const policy_action *a, size_t n, const double *action)
 
 Test(action, slopes_of_words_are_those_of_their_density)
 {
-    check(&policy_words, VALUES, (double[]){2});
+    check(&policy_discrete, VALUES, (double[]){2});
 }
 
 Test(action, slopes_of_numbers_are_those_of_their_density)
 {
-    check(&policy_numbers, VALUES / 2, (double[]){0.5, -1, 2});
+    check(&policy_continuous, VALUES / 2, (double[]){0.5, -1, 2});
 }

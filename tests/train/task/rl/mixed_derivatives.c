@@ -58,7 +58,7 @@ static tally_status compare(tally_run *run, tally_comm *c)
     TALLY_TRY(policy_play(p, 9, 0, EPISODES));
     p->all_rows = (double)p->rows;
     p->all_episodes = EPISODES;
-    TALLY_TRY(policy_expect(p));
+    TALLY_TRY(policy_advantages(p));
     /* The deviation of this estimate is about 0.1. */
     TALLY_TRY(policy_mixed(p, along[1], product));
     cr_assert(

@@ -17,7 +17,7 @@ static const tally_slot slots[] = {
 
 static size_t room(const game_loop *l)
 {
-    return 2 + game_compete_room(l);
+    return 2 + game_compete_workspace(l);
 }
 
 static tally_status direct(game_loop *l)

@@ -58,7 +58,7 @@ static tally_status right_side(pair *c, const tally_real *xi, tally_real *b)
     return TALLY_OK;
 }
 
-size_t game_compete_room(const game_loop *l)
+size_t game_compete_workspace(const game_loop *l)
 {
     return 2 + (l->game->ops->opposed ? 3 : l->o->basis + 1);
 }

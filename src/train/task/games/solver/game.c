@@ -61,14 +61,14 @@ static const game_solver *const solvers[] = {&game_gda,        &game_extragradie
 tally_status game_gradient(game_loop *l, const tally_real *at, tally_real *xi)
 {
     train_loop *loop = &l->loop;
-    uint64_t round = loop->step * l->solver->gradients + l->asked;
+    uint64_t round = loop->step * l->solver->gradients + l->evaluations;
     tally_score ignored = {0}; /* only the first gradient of a step is scored */
     tally_real *g;
 
     TALLY_TRY(gradient_sync_begin(&loop->sync, round, loop->t.rate, &g));
     TALLY_TRY(tally_learner_gradient(loop->learner, &loop->t, at, l->s, g,
                                      (tally_listener){0},
-                                     l->asked++ ? &ignored : &loop->score));
+                                     l->evaluations++ ? &ignored : &loop->score));
     return gradient_sync_finish_into(&loop->sync, xi);
 }
 
@@ -96,7 +96,7 @@ static double distance(const game_loop *l)
     return ops->distance ? ops->distance(l->game, l->run->w) : (double)NAN;
 }
 
-static tally_status tell(game_loop *l)
+static tally_status log_metrics(game_loop *l)
 {
     tally_run *run = l->run;
     double away = distance(l);
@@ -125,7 +125,7 @@ static tally_status take_step(train_loop *loop)
     const tally_span all = {0, l->game->layout->length};
 
     train_loop_begin_step(loop, true);
-    l->asked = l->products = 0;
+    l->evaluations = l->products = 0;
     l->residual = (double)NAN;
     l->s = train_loop_batch(loop, loop->step, false);
     TALLY_TRY(train_loop_begin_gradient(loop, l->s, false, &l->at));
@@ -136,7 +136,7 @@ static tally_status take_step(train_loop *loop)
     TALLY_TRY(tally_learner_apply(loop->learner, &loop->t, all,
                                   (tally_view){.values = l->d}));
     train_loop_end_step(loop);
-    TALLY_TRY(tell(l));
+    TALLY_TRY(log_metrics(l));
     if (run->step % run->steps_per_epoch != 0 && run->step != run->steps)
         return TALLY_OK;
     return tally_agree(loop->comm, game_write_samples(l));
@@ -200,15 +200,15 @@ static void close_loop(train_loop *loop)
     free(l->room);
 }
 
-static void say_distance(const tally_run *run, double before, double after)
+static void report_distance(const tally_run *run, double before, double after)
 {
-    char sentence[160];
+    char message[160];
 
     if (isnan(after) || !run->observer.said || run->comm->rank != 0) return;
-    snprintf(sentence, sizeof sentence,
+    snprintf(message, sizeof message,
              "distance to the equilibrium: %.3g before, %.3g after %llu steps", before,
              after, (unsigned long long)run->step);
-    run->observer.said(run->observer.context, sentence);
+    run->observer.said(run->observer.context, message);
 }
 
 static tally_status train(tally_run *run)
@@ -223,7 +223,7 @@ static tally_status train(tally_run *run)
     double before = distance(&l);
 
     TALLY_TRY(train_loop_run(&l.loop, &ops, run, (train_speed){.flops = l.o->flops}));
-    say_distance(run, before, distance(&l));
+    report_distance(run, before, distance(&l));
     return TALLY_OK;
 }
 

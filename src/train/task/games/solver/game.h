@@ -47,7 +47,7 @@ struct game_loop {
     const tally_real *at; /* the weights that a step begins with */
     tally_real *d;        /* owned: the result */
     tally_real *room;     /* owned: of the solver */
-    size_t asked;         /* gradients of this step so far */
+    size_t evaluations;   /* gradients of this step so far */
     size_t products;      /* of this step */
     double residual;      /* of the system that it solved; NAN: none */
     tally_sharded sum;    /* of products */
@@ -72,6 +72,6 @@ tally_status game_compete(game_loop *l, const tally_real *rate, const tally_real
                           tally_real *first, tally_real *room);
 
 /* The number of workspace vectors that it needs. */
-size_t game_compete_room(const game_loop *l);
+size_t game_compete_workspace(const game_loop *l);
 
 #endif

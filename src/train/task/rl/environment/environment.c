@@ -49,7 +49,7 @@ tally_status tally_register_environment(const tally_environment_ops *ops)
     return tally_family_register(&tally_environment_family, &ops->about);
 }
 
-static size_t count_words(const char *words)
+static size_t count_actions(const char *words)
 {
     size_t count = words != NULL;
 
@@ -88,7 +88,7 @@ tally_status tally_environment_open(tally_environment *e, const char *spec)
         .sees = ops->sees,
         .holds = ops->holds ? ops->holds : 1,
         .horizon = ops->horizon ? ops->horizon : 1,
-        .choices = count_words(ops->words),
+        .choices = count_actions(ops->words),
         .numbers = ops->words ? 0 : ops->numbers,
     };
     if (ops->open) TALLY_TRY(ops->open(e));

@@ -51,14 +51,14 @@ static void begin(const tally_environment *e, tally_chance *chance, double *stat
 
 /* In units in which all of them are about 1. */
 static void see(const tally_environment *e, const double *state, size_t player,
-                tally_real *sight)
+                tally_real *observation)
 {
     (void)player;
-    *sight++ = (tally_real)(state[X] / track);
-    *sight++ = (tally_real)(state[ANGLE] / fallen);
+    *observation++ = (tally_real)(state[X] / track);
+    *observation++ = (tally_real)(state[ANGLE] / fallen);
     if (e->sees == 2) return;
-    *sight++ = (tally_real)(state[SPEED] / 2);
-    *sight++ = (tally_real)(state[TURNING] / 2);
+    *observation++ = (tally_real)(state[SPEED] / 2);
+    *observation++ = (tally_real)(state[TURNING] / 2);
 }
 
 static bool act(const tally_environment *e, tally_chance *chance, const double *action,

@@ -37,10 +37,10 @@ static void begin(const tally_environment *e, tally_chance *chance, double *stat
 }
 
 static void see(const tally_environment *e, const double *state, size_t player,
-                tally_real *sight)
+                tally_real *observation)
 {
     (void)e, (void)player;
-    *sight = (tally_real)*state;
+    *observation = (tally_real)*state;
 }
 
 static bool act(const tally_environment *e, tally_chance *chance, const double *action,

@@ -37,12 +37,12 @@ static size_t cell(const double *at, size_t player)
 
 /* Where it is, where the other is, and whether it has the ball. */
 static void see(const tally_environment *e, const double *state, size_t player,
-                tally_real *sight)
+                tally_real *observation)
 {
-    memset(sight, 0, e->sees * sizeof *sight);
-    sight[cell(state + player * EACH, player)] = 1;
-    sight[CELLS + cell(state + (1 - player) * EACH, player)] = 1;
-    sight[2 * CELLS] = (size_t)state[BALL] == player ? 1 : -1;
+    memset(observation, 0, e->sees * sizeof *observation);
+    observation[cell(state + player * EACH, player)] = 1;
+    observation[CELLS + cell(state + (1 - player) * EACH, player)] = 1;
+    observation[2 * CELLS] = (size_t)state[BALL] == player ? 1 : -1;
 }
 
 /* Returns whether it has scored. */

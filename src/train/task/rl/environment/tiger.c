@@ -41,11 +41,11 @@ static void begin(const tally_environment *e, tally_chance *chance, double *stat
 }
 
 static void see(const tally_environment *e, const double *state, size_t player,
-                tally_real *sight)
+                tally_real *observation)
 {
     (void)player;
     for (size_t i = 0; i < e->sees; i++)
-        sight[i] = (tally_real)state[1 + i];
+        observation[i] = (tally_real)state[1 + i];
 }
 
 static bool act(const tally_environment *e, tally_chance *chance, const double *action,

@@ -29,16 +29,16 @@ static story play(const tally_environment *e, uint64_t episode)
 {
     tally_chance chance = {1, episode, 0}, hand = {2, episode, 0};
     double state[VALUES_MOST] = {0}, action[VALUES_MOST], earned[TALLY_PLAYERS_MOST];
-    tally_real sight[VALUES_MOST];
+    tally_real observation[VALUES_MOST];
     story s = {0};
     bool goes_on = true;
 
     cr_assert(e->holds <= VALUES_MOST && e->sees <= VALUES_MOST);
     for (e->ops->begin(e, &chance, state); goes_on && s.length < e->horizon;) {
         for (size_t p = 0; p < e->players && e->sees; p++) {
-            e->ops->see(e, state, p, sight);
+            e->ops->see(e, state, p, observation);
             for (size_t i = 0; i < e->sees; i++)
-                s.seen += (double)sight[i] * (double)(1 + i + s.length);
+                s.seen += (double)observation[i] * (double)(1 + i + s.length);
         }
         draw(e, &hand, action);
         goes_on = e->ops->act(e, &chance, action, state, earned);
