@@ -18,11 +18,12 @@ static const struct {
     const char *name, *brief;
     tally_status (*run)(cli_failure *failure, int count, char *const *words);
 } topics[] = {
-    {"exchange", "how long ranks take to agree on a vector, by size",  bench_exchange},
-    {"kernel",   "products, rules, votes and activations on one core", bench_kernel  },
-    {"net",      "alpha and beta of the links, and who sits where",    bench_net     },
-    {"train",    "strategies ranked, and where a step's time goes",    bench_train   },
-    {"predict",  "steps on more ranks and other networks",             bench_predict },
+    {"exchange", "gradient synchronization time by vector size",               bench_exchange},
+    {"kernel",   "matmul, optimizer, vote, activation and compressor kernels",
+     bench_kernel                                                                            },
+    {"net",      "link latency and bandwidth, and rank placement",             bench_net     },
+    {"train",    "throughput and time breakdown of training strategies",       bench_train   },
+    {"predict",  "predicted step time on more ranks or another network",       bench_predict },
 };
 
 enum { TOPICS = sizeof topics / sizeof *topics };
@@ -31,7 +32,7 @@ static void print_help(void)
 {
     for (int i = 0; i < TOPICS; i++)
         printf("tally bench %-10s %s\n", topics[i].name, topics[i].brief);
-    puts("\ntally bench exchange --help says more, and so on.");
+    puts("\nEach has its own help, as in tally bench exchange --help.");
 }
 
 static tally_status run_bench(cli_failure *failure, int count, char *const *words)
@@ -40,7 +41,8 @@ static tally_status run_bench(cli_failure *failure, int count, char *const *word
 
     if (count == 0)
         return TALLY_FAIL(
-            OPTION, "say which: tally bench exchange, kernel, net, train or predict");
+            OPTION,
+            "tally bench needs a benchmark: exchange, kernel, net, train or predict");
     if (strcmp(words[0], "--help") == 0 || strcmp(words[0], "-h") == 0) {
         print_help();
         return TALLY_OK;
@@ -53,13 +55,13 @@ static tally_status run_bench(cli_failure *failure, int count, char *const *word
         tally_text_nearer(words[0], topics[i].name, &nearest);
     }
     if (nearest)
-        return TALLY_FAIL(OPTION, "there is no bench %s; did you mean %s?", words[0],
-                          nearest);
+        return TALLY_FAIL(OPTION, "there is no benchmark %s; did you mean %s?",
+                          words[0], nearest);
     return TALLY_FAIL(
         OPTION,
-        "there is no bench %s; there are exchange, kernel, net, train and predict",
+        "there is no benchmark %s; choose exchange, kernel, net, train or predict",
         words[0]);
 }
 
 const cli_command cli_bench = {
-    "bench", "how fast exchanges, kernels, links and steps are here", run_bench};
+    "bench", "benchmark exchanges, kernels, the network and training", run_bench};

@@ -53,6 +53,11 @@ typedef struct job {
 static const cli_column columns[] = {
     {.key = "level"}, {.key = "check"}, {.key = "said"}, {.key = "fix"}, {NULL}};
 
+const char *doctor_label(const doctor_check *check)
+{
+    return check->label ? check->label : check->name;
+}
+
 void doctor_say(doctor *d, doctor_level level, const char *fix, const char *format, ...)
 {
     char said[768];
@@ -70,7 +75,7 @@ void doctor_say(doctor *d, doctor_level level, const char *fix, const char *form
         return;
     }
     tally_printable_make(said);
-    printf("%-8s %-9s %s\n", level_names[level], d->check->name, said);
+    printf("%-8s %-9s %s\n", level_names[level], doctor_label(d->check), said);
     if (fix) printf("%18s -> %s\n", "", fix);
 }
 
@@ -215,9 +220,10 @@ static tally_status examine(job *j, doctor *d)
 
     TALLY_TRY(cli_meet(c, j->asked));
     if (strcmp(c->ops->about.name, "sim") == 0)
-        return tally_agree(c, TALLY_FAIL(OPTION, "comm sim: tally doctor looks at real "
-                                                 "ranks, and simulated ones have no "
-                                                 "machines"));
+        return tally_agree(
+            c,
+            TALLY_FAIL(OPTION,
+                       "comm sim: tally doctor checks real ranks, not simulated ones"));
     c->limit = TIMEOUT; /* until there is a watchdog */
     if (c->size > 1) TALLY_TRY(doctor_probe_udp(d));
     c->limit = 0;
@@ -282,19 +288,19 @@ static void print_help(const cli_flag *flags)
 {
     fputs(
         "tally doctor [--option value | --option=value] ...\n\n"
-        "Looks at this installation and at the launch it is started by, alone or under "
-        "mpirun\nor srun, and says what is wrong, with the command or option that "
-        "mends it:\n\n",
+        "Checks the installation and the launch, alone or under mpirun or srun. Each problem is\n"
+        "reported with the command or option that fixes it. The checks:\n\n",
         stdout);
     for (int i = 0; i < CHECKS; i++)
-        printf("  %-9s %s\n", checks[i]->name, checks[i]->brief);
+        printf("  %-9s %s\n", doctor_label(checks[i]), checks[i]->brief);
     putchar('\n');
     cli_help_flags(stdout, flags);
-    fputs("\nIt exits with 0 when nothing is wrong (warnings may be), else with 8.\n\n"
-          "  tally doctor\n"
-          "  tally launch -n 2 doctor --out runs\n"
-          "  tally cluster mpirun -n 4 tally doctor --json\n",
-          stdout);
+    fputs(
+        "\nThe exit code is 8 if a check reports \"wrong\", otherwise 0, also with warnings.\n\n"
+        "  tally doctor\n"
+        "  tally launch -n 2 doctor --output runs\n"
+        "  tally cluster mpirun -n 4 tally doctor --json\n",
+        stdout);
 }
 
 static bool takes_nothing(const char *name)
@@ -307,9 +313,9 @@ static tally_status run_doctor(cli_failure *failure, int count, char *const *wor
 {
     job j = {.failure = failure, .comm = "auto"};
     const cli_flag flags[] = {
-        {"out",  &j.folder, NULL,    "DIR",    "a folder where runs are to be kept"},
-        {"comm", &j.comm,   NULL,    "MEMBER", "how ranks reach each other (auto)" },
-        {"json", NULL,      &j.json, NULL,     "one line of JSON"                  },
+        {"out",  &j.folder, NULL,    "DIR",  "also check this folder for storing runs"},
+        {"comm", &j.comm,   NULL,    "NAME", "communication backend (auto)"           },
+        {"json", NULL,      &j.json, NULL,   "print one line of JSON"                 },
         CLI_LAST_FLAGS(&j.help),
     };
     const cli_grammar grammar = {"tally doctor", flags, takes_nothing, false};
@@ -326,6 +332,5 @@ static tally_status run_doctor(cli_failure *failure, int count, char *const *wor
     return status && !failure->handled && asked_well ? examine_alone(&j) : status;
 }
 
-const cli_command cli_doctor = {
-    "doctor", "what is wrong with this installation or launch, and the fix",
-    run_doctor};
+const cli_command cli_doctor = {"doctor", "diagnose the installation and the launch",
+                                run_doctor};

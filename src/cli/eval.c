@@ -184,7 +184,7 @@ static tally_status print_score(const job *j, const tally_run *run, const scores
     printf("%s ", j->split_name);
     if (run->f->classifies) printf("accuracy %.2f %%, ", 100 * (double)s->correct / n);
     printf("loss %s", text);
-    if (!isnan(bits)) printf(", perplexity %.4g, %.3f bits a byte", exp(loss), bits);
+    if (!isnan(bits)) printf(", perplexity %.4g, %.3f bits per byte", exp(loss), bits);
     printf(" on %llu %s, weights of step %llu\n", (unsigned long long)s->count,
            isnan(bits) ? "samples" : "tokens", (unsigned long long)of->step);
     print_opposed(run, &of->opposed);

@@ -33,24 +33,21 @@ typedef struct job {
 } job;
 
 static const char usage[] =
-    "tally report RUN... [--out FILE] [--format html|markdown] [--tensorboard DIR]\n"
-    "\n"
-    "  RUN                         a run folder of tally train --out, at most 64;\n"
-    "                              one that cannot be read is left out\n"
-    "  --out FILE, -o FILE         where to write; - is standard output (report.html,\n"
-    "                              which a pipe gets too; standard output for markdown,\n"
-    "                              and when that is a file)\n"
-    "  --format html|markdown      a page with pictures, or tables alone (markdown for a\n"
-    "                              FILE.md, else html)\n"
-    "  --tensorboard DIR           no page: metrics as events, DIR/RUN for each run, then\n"
-    "                              tensorboard --logdir DIR\n"
-    "  --backtrace                 show the places an error went through\n"
-    "  --help                      this page\n"
-    "\n"
-    "Loss and accuracy against steps, time and bytes; where the time went, by run and by\n"
-    "rank; scaling of runs that differ in their ranks; bytes by tensor and link;\n"
-    "staleness; options and command lines.  One file, no network.\n"
-    "gnuplot draws the pictures (Debian: gnuplot-nox); without it there are tables.\n";
+    "tally report RUN... [--output FILE] [--format html|markdown] [--tensorboard DIR]\n\n"
+    "  RUN                     a run folder from tally train --output, at most 64;\n"
+    "                          unreadable folders are skipped\n"
+    "  --output FILE, -o FILE  output file, or - for standard output (report.html, also\n"
+    "                          sent to a pipe; standard output if it is redirected to a\n"
+    "                          file, and for markdown)\n"
+    "  --format html|markdown  plots and tables, or tables only (markdown for FILE.md,\n"
+    "                          otherwise html)\n"
+    "  --tensorboard DIR       write TensorBoard events to DIR/RUN instead of a report;\n"
+    "                          view them with tensorboard --logdir DIR\n"
+    "  --backtrace             show the source locations of an error\n"
+    "  --help                  show this help\n\n"
+    "Writes one self-contained file: loss and accuracy against steps, time and bytes; time\n"
+    "breakdown by run and rank; scaling; bytes by tensor and link; staleness; options and\n"
+    "command lines. Plots need gnuplot (Debian: gnuplot-nox).\n";
 
 /* ---- words ---- */
 
@@ -86,7 +83,7 @@ static tally_status read_word(job *j, int count, char *const *words, int *at)
     if (word[0] == '-')
         return TALLY_FAIL(
             OPTION,
-            "tally report has no option %s; it has --out, --format and --tensorboard",
+            "tally report has no option %s; it has --output, --format and --tensorboard",
             word);
     if (j->count == REPORT_RUNS_MOST)
         return TALLY_FAIL(OPTION, "tally report takes at most %d runs",
@@ -158,7 +155,7 @@ static tally_status find_gnuplot(report_page *p)
     report_text_close(&svg);
     p->draws = status == TALLY_OK;
     if (status == TALLY_OK || status == TALLY_MEMORY) return status;
-    fprintf(stderr, "tally: %s; the report has tables alone\n", tally_error_sentence());
+    fprintf(stderr, "tally: %s; the report has tables only\n", tally_error_sentence());
     tally_error_clear();
     return TALLY_OK;
 }
@@ -268,8 +265,9 @@ static tally_status write_events(const job *j, report_page *p)
     char folder[TALLY_PATH_MOST];
 
     if (j->out || j->format)
-        return TALLY_FAIL(OPTION, "tally report --tensorboard writes no page, so --out "
-                                  "and --format have no meaning");
+        return TALLY_FAIL(OPTION,
+                          "tally report --tensorboard writes no page, so it cannot be "
+                          "combined with --output or --format");
     TALLY_TRY(read_runs(j, p));
     for (size_t i = 0; i < p->count; i++) {
         TALLY_TRY(name_events(j, p, i, folder));
@@ -305,8 +303,8 @@ static tally_status run_report(cli_failure *failure, int count, char *const *wor
         return TALLY_OK;
     }
     if (j.count == 0)
-        return TALLY_FAIL(OPTION, "tally report needs a run folder; tally report "
-                                  "--help says more");
+        return TALLY_FAIL(OPTION,
+                          "tally report needs a run folder; see tally report --help");
     tally_status status =
         j.tensorboard ? write_events(&j, &page) : write_report(&j, &page);
     for (size_t i = 0; i < j.count; i++)
@@ -316,5 +314,5 @@ static tally_status run_report(cli_failure *failure, int count, char *const *wor
     return status;
 }
 
-const cli_command cli_report = {"report", "a page about runs: pictures and tables",
+const cli_command cli_report = {"report", "write an HTML or Markdown report of runs",
                                 run_report};

@@ -19,7 +19,7 @@ static tally_status find_program(char *program)
     ssize_t n = readlink("/proc/self/exe", program, TALLY_PATH_MOST - 1);
 
     if (n < 0)
-        return TALLY_FAIL(FILE, "cannot tell where the program tally is: %s",
+        return TALLY_FAIL(FILE, "cannot locate the tally executable: %s",
                           strerror(errno));
     program[n] = '\0';
     return TALLY_OK;
@@ -34,8 +34,7 @@ static tally_status find_script(const char *program, const char *name, char *scr
     TALLY_TRY(tally_path(script, "%.*s/%s/%s", folder, program, TALLY_SCRIPTS, name));
     if (access(script, X_OK) == 0) return TALLY_OK;
     return TALLY_FAIL(
-        FILE, "there is no %s: install the whole of Tally, not its program alone",
-        script);
+        FILE, "%s is missing; install all of Tally, not only the executable", script);
 }
 
 static tally_status become(const char *name, int count, char *const *words)
@@ -45,7 +44,7 @@ static tally_status become(const char *name, int count, char *const *words)
     TALLY_TRY(find_program(program));
     TALLY_TRY(find_script(program, name, script));
     char **all = calloc((size_t)count + 2, sizeof *all);
-    if (!all) return TALLY_FAIL(MEMORY, "no memory for %d words", count);
+    if (!all) return TALLY_FAIL(MEMORY, "no memory for %d arguments", count);
     all[0] = script;
     memcpy(all + 1, words, (size_t)count * sizeof *all);
     setenv("TALLY_PROGRAM", program, 1);
@@ -75,8 +74,8 @@ static tally_status run_get_data(cli_failure *failure, int count, char *const *w
 }
 
 const cli_command cli_launch = {
-    "launch", "a command, or your own program, on several ranks", run_launch};
-const cli_command cli_cluster = {
-    "cluster", "several hosts on one machine, to try what they do", run_cluster};
-const cli_command cli_get_data = {"get-data", "public data sets to train on",
+    "launch", "run a command or your own program on several ranks", run_launch};
+const cli_command cli_cluster = {"cluster", "emulate several hosts on one machine",
+                                 run_cluster};
+const cli_command cli_get_data = {"get-data", "download public data sets",
                                   run_get_data};

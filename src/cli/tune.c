@@ -71,17 +71,19 @@ static tally_status conclude(const job *j, const tune_group *g, double seconds)
     const tally_search *s = tune_desk_search(g->desk);
     const tally_trial *best = tally_search_best(s);
     report_text command = {0};
+    char time[CLI_QUANTITY_MOST];
 
     if (!best)
-        return TALLY_FAIL(DIVERGED, "none of %zu trials came to anything; the last: %s",
+        return TALLY_FAIL(DIVERGED, "all %zu trials failed; the last error: %s",
                           s->count, last_reason(s));
     TALLY_TRY(tune_page_write(&j->plan, s, g->validate, j->plan.quiet ? NULL : stderr));
     if (!j->plan.quiet)
-        fprintf(stderr,
-                "%zu trials in %.4g s%s; the best, trial %zu, has loss %.4g on "
-                "held-out rows:\n",
-                s->count, seconds, g->all->ops->spend ? " of a virtual clock" : "",
-                (size_t)(best - s->trials) + 1, best->loss);
+        fprintf(
+            stderr,
+            "%zu trials in %s%s; the best is trial %zu, with validation loss %.4g:\n",
+            s->count, cli_words_seconds(seconds, time),
+            g->all->ops->spend ? " (simulated)" : "", (size_t)(best - s->trials) + 1,
+            best->loss);
     tune_settings_tell(&j->plan, best->at, g->validate, &command);
     tally_status status = report_text_check(&command);
     if (!status && j->json)
@@ -100,9 +102,10 @@ static tally_status stopped(const job *j, const tune_group *g)
     snprintf(what, sizeof what, "stopped by a signal after %zu of %llu trials",
              tune_desk_ended(g->desk), (unsigned long long)j->plan.trials);
     if (j->plan.out)
-        return TALLY_FAIL(STOPPED, "%s; go on with tally tune --resume %s", what,
+        return TALLY_FAIL(STOPPED, "%s; resume with tally tune --resume %s", what,
                           j->plan.out);
-    return TALLY_FAIL(STOPPED, "%s; without --out nothing is kept", what);
+    return TALLY_FAIL(STOPPED, "%s; nothing was saved because there is no --output",
+                      what);
 }
 
 /* ---- on each rank ---- */
@@ -156,10 +159,10 @@ static tally_status tune(const job *j, tune_group *g, tally_lock *lock)
 
     TALLY_TRY(cli_meet(all, j->asked));
     if (j->plan.together > (uint64_t)all->size || all->size % together != 0)
-        return agree(all, TALLY_FAIL(OPTION,
-                                     "%d ranks cannot be shared out in groups of "
-                                     "together=%llu",
-                                     all->size, (unsigned long long)j->plan.together));
+        return agree(
+            all, TALLY_FAIL(OPTION,
+                            "%d ranks cannot be divided into groups of --together %llu",
+                            all->size, (unsigned long long)j->plan.together));
     TALLY_TRY(tally_comm_split(all, all->rank / together, all->rank, &g->comm));
     TALLY_TRY(agree(all, survey(j, g)));
     return search(j, g, lock);
@@ -187,6 +190,7 @@ static tally_status check_anew(const tally_run *asked)
 {
     static const char *const may[] = {"comm", "threads", "timeout", "patience"};
     const settings *s = asked->config;
+    char label[TALLY_LABEL_MOST];
 
     for (size_t i = 0; s && i < s->count; i++) {
         bool found = false;
@@ -196,9 +200,8 @@ static tally_status check_anew(const tally_run *asked)
         if (!found)
             return TALLY_FAIL(
                 OPTION,
-                "a search goes on with the options that it had: leave --%s "
-                "out, or begin a new one",
-                s->at[i].name);
+                "a resumed search keeps its options: leave --%s out, or start a new search",
+                tally_flag_label(s->at[i].name, label));
     }
     return TALLY_OK;
 }
@@ -210,10 +213,10 @@ static tally_status read_record(job *j)
 
     TALLY_TRY(check_anew(&anew));
     if (j->vary[0] || j->together || plan->out)
-        return TALLY_FAIL(OPTION,
-                          "--resume takes --vary, --together and --out from %s: "
-                          "leave them out",
-                          j->resume);
+        return TALLY_FAIL(
+            OPTION,
+            "--resume takes --vary, --together and --output from %s: leave them out",
+            j->resume);
     plan->out = j->resume;
     TALLY_TRY(tune_record_read(&j->record, j->resume));
     plan->record = j->record;
@@ -233,17 +236,18 @@ static tally_status check_folder(const tune_plan *plan)
     if (!plan->out) return TALLY_OK;
     TALLY_TRY(tally_path(path, "%s/tune.json", plan->out));
     if (!tally_file_exists(path)) return TALLY_OK;
-    return TALLY_FAIL(OPTION,
-                      "%s has a search already: go on with --resume %s, or take "
-                      "another folder",
-                      plan->out, plan->out);
+    return TALLY_FAIL(
+        OPTION,
+        "%s has a search already: continue it with --resume %s, or choose "
+        "another folder",
+        plan->out, plan->out);
 }
 
 static tally_status read_ranges(job *j)
 {
     if (!j->vary[0])
-        return TALLY_FAIL(OPTION, "tally tune needs something to vary, such as --vary "
-                                  "rate=1e-4..1");
+        return TALLY_FAIL(
+            OPTION, "tally tune needs something to vary, such as --vary lr=1e-4..1");
     for (size_t i = 0; j->vary[i]; i++)
         TALLY_TRY(tune_settings_vary(&j->plan, j->vary[i]));
     return check_folder(&j->plan);
@@ -299,17 +303,16 @@ static void print_help(const cli_flag *flags)
 {
     fputs(
         "tally tune [FILE.ini] --vary NAME=RANGE ... [--option value] ...\n\n"
-        "Trains again and again with other values of some options, and ends with the "
-        "command that\nwas best on held-out rows.  Takes the options of tally train.  "
-        "Ranks train trials side by\nside.\n\n",
+        "Searches hyperparameters and prints the tally train command with the lowest validation\n"
+        "loss. Takes the options of tally train. Ranks run trials in parallel.\n\n",
         stdout);
     cli_help_flags(stdout, flags);
-    fputs("\nExamples\n"
-          "  tally tune --data digits --vary rate=1e-4..1 --out runs/tune\n"
-          "  tally launch -n 4 tune --vary 'rule=adam|sgd' --vary rate=1e-4..1 --vary "
-          "batch=32..512\n"
-          "  tally tune --resume runs/tune --trials 64\n",
-          stdout);
+    fputs(
+        "\nExamples\n"
+        "  tally tune --data digits --vary lr=1e-4..1 --output runs/tune\n"
+        "  tally launch -n 4 tune --vary 'optimizer=adam|sgd' --vary lr=1e-4..1 --vary batch-size=32..512\n"
+        "  tally tune --resume runs/tune --trials 64\n",
+        stdout);
 }
 
 static tally_status run_tune(cli_failure *failure, int count, char *const *words)
@@ -317,19 +320,18 @@ static tally_status run_tune(cli_failure *failure, int count, char *const *words
     job j = {.failure = failure};
     const cli_flag flags[] = {
         {"vary",     j.vary,         NULL,          "NAME=RANGE",
-         "an option and its values, LOW..HIGH or words A|B; once for each",                                       TALLY_RANGES_MOST + 1},
-        {"trials",   &j.trials,      NULL,          "N",          "how many are trained (32)",                    0                    },
-        {"search",   &j.plan.search, NULL,          "MEMBER",
-         "how the next values are chosen (gaussian); tally info search",                                          0                    },
-        {"together", &j.together,    NULL,          "N",          "ranks that train a trial (1)",                 0                    },
-        {"out",      &j.plan.out,    NULL,          "DIR",
-         "keep what came of each trial, and write a page about them",                                             0                    },
+         "an option and its range, LOW..HIGH or choices A|B; repeatable",                                      TALLY_RANGES_MOST + 1},
+        {"trials",   &j.trials,      NULL,          "N",          "number of trials (32)",                     0                    },
+        {"search",   &j.plan.search, NULL,          "NAME",
+         "search algorithm (gaussian); see tally info search",                                                 0                    },
+        {"together", &j.together,    NULL,          "N",          "ranks per trial (1)",                       0                    },
+        {"out",      &j.plan.out,    NULL,          "DIR",        "save the trials and an HTML report in DIR",
+         0                                                                                                                          },
         {"resume",   &j.resume,      NULL,          "DIR",
-         "go on with the search in DIR, with its options",                                                        0                    },
-        {"json",     NULL,           &j.json,       NULL,         "end with one line of JSON on standard output",
-         0                                                                                                                             },
-        {"quiet",    NULL,           &j.plan.quiet, NULL,
-         "say nothing but errors and the best command",                                                           0                    },
+         "resume the search in DIR with its saved options",                                                    0                    },
+        {"json",     NULL,           &j.json,       NULL,         "print the result as one line of JSON",      0                    },
+        {"quiet",    NULL,           &j.plan.quiet, NULL,         "print only errors and the best command",
+         0                                                                                                                          },
         CLI_LAST_FLAGS(&j.help),
     };
     const cli_grammar grammar = {"tally tune", flags, takes, true};
@@ -349,5 +351,4 @@ static tally_status run_tune(cli_failure *failure, int count, char *const *words
     return status;
 }
 
-const cli_command cli_tune = {"tune", "the best options, by training again and again",
-                              run_tune};
+const cli_command cli_tune = {"tune", "search hyperparameters", run_tune};

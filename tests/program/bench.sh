@@ -40,7 +40,7 @@ assert abs(ring["algorithm_gb_per_s"] - 8192 / ring["median_us"] / 1e3) < 1e-9
 PYTHON
 
 # Each codec, among fewer ranks than there are; bytes are those of a rank among so many.
-ranks 3 bench exchange --exchange gather --codec sign --codec topk:k=0.25 --exchange ordered \
+ranks 3 bench exchange --exchange gather --compression sign --codec topk:k=0.25 --exchange ordered \
     --sizes 4KiB --ranks 2,3 --repeats 1 --csv >"$work/out" 2>"$work/err" || fail "--ranks: $(cat "$work/err")"
 cut -d, -f1-3 "$work/out" | tail -n +2 >"$work/rows"
 printf '%s\n' 2,4096,gather\ codec={sign,topk:k=0.25} 2,4096,ordered \
@@ -57,11 +57,12 @@ done
 "$TALLY" bench kernel --seconds 0.001 >"$work/out" 2>"$work/err" || fail "bench kernel: $(cat "$work/err")"
 for rule in $("$TALLY" info rule | sed -n 's/^  \([a-z0-9_]*\) .*/\1/p'); do
     case $rule in bfgs | lbfgs | sr1 | third_order) continue ;; esac # a pass is their least part
-    grep -q "^rules *$rule apply" "$work/out" || fail "no row for rule $rule"
+    grep -q "^optimizers *$rule apply" "$work/out" || fail "no row for rule $rule"
 done
-for words in "^products *forward nt *128x512x784" "^bits *majority of 8" "^activations *tanh backward"; do
+for words in "^matmul *forward nt *128x512x784" "^bits *majority of 8" "^activations *tanh backward"; do
     grep -q "$words" "$work/out" || fail "no row \"$words\""
 done
+"$TALLY" bench kernel --seconds 0.001 --only matmul --csv | grep -q "^products,forward nt," || fail "--only matmul"
 "$TALLY" bench kernel --seconds 0.001 --only bits --json >"$work/out" 2>"$work/err" || fail "kernel --json: $(cat "$work/err")"
 python3 -c '
 import json, sys
@@ -166,7 +167,7 @@ PYTHON
 # after which so much is right, and before not.
 what="--data digits --model mlp:hidden=32 --threads 1 --validate 200 --epochs 4 --comm sim:ranks=4,alpha=5e-5,beta=8e-9"
 race="$TALLY bench train $what --target 0.85 --look-every 4 --rounds 1"
-race="$race --compare allreduce:rate=0.05,vote:rate=2e-3,rule.beta=0.8,async:rate=0.05,pdadmm,vote:rate=1e-9 --json"
+race="$race --compare allreduce:lr=0.05,vote:lr=2e-3,optimizer.beta=0.8,async:rate=0.05,pdadmm,vote:rate=1e-9 --json"
 $race >"$work/race" 2>"$work/err" || fail "train --target: $(cat "$work/err")"
 $race | cmp -s - "$work/race" || fail "the same race ended otherwise"
 python3 - "$work/race" "$TALLY" "$what" <<'PYTHON' || fail "--target: $(cat "$work/race")"
@@ -198,7 +199,7 @@ assert never["target_steps"] is None and 0 < never["accuracy"] < 0.5
 PYTHON
 ranks 3 bench train --data digits --rounds 1 --target 0.8 --compare allreduce:rate=0.05,vote,async:rate=0.05 \
     >"$work/out" 2>"$work/err" || fail "train --target: $(cat "$work/err")"
-grep -q "0.8 of the test rows right" "$work/out" || fail "which rows: $(cat "$work/out")"
+grep -q "time to test accuracy 0.8" "$work/out" || fail "which rows: $(cat "$work/out")"
 [ "$(grep -cE "^[a-z:.0-9=]+ +1 +[0-9.]+ " "$work/out")" -eq 3 ] || fail "not all came to 0.8: $(cat "$work/out")"
 
 # ---- predict ----
@@ -238,10 +239,10 @@ PYTHON
 # A second of latency: no number of ranks pays, and it says so.
 "$TALLY" bench predict --net sim:alpha=1,beta=0 --data digits --bare --compute 1e-3 --ranks 4,8 >"$work/out" ||
     fail "bench predict"
-grep -q "^warning: 8 ranks cannot pay" "$work/out" || fail "no warning: $(cat "$work/out")"
+grep -q "^warning: 8 ranks give no speedup" "$work/out" || fail "no warning: $(cat "$work/out")"
 "$TALLY" bench predict --net sim:alpha=1e308,beta=0 --data digits --bare --compute 1e-3 --ranks 8 >"$work/out" ||
     fail "bench predict"
-grep -q "^warning: 8 ranks cannot pay: no step of theirs ends" "$work/out" || fail "no warning: $(cat "$work/out")"
+grep -q "^warning: 8 ranks give no speedup: the predicted step time is infinite" "$work/out" || fail "no warning: $(cat "$work/out")"
 grep -q "nan" "$work/out" && fail "a number that is none: $(cat "$work/out")"
 "$TALLY" bench predict --net sim:alpha=0,beta=0 --data digits --bare --compute 1 --ranks 4,8 >"$work/out" ||
     fail "bench predict"
@@ -277,37 +278,40 @@ awk 'NR == 1 { ok = $1 > 0.2499 && $1 < 0.2501 } NR == 2 { ok = ok && $1 > 0.5 &
 # ---- wrong words ----
 printf 'x,y\n0,a\n1,b\n0,a\n1,b\n' >"$work/rows.csv"
 expect 2 "one rank has no links to measure" "$TALLY" bench predict --comm self --data digits
-expect 2 "not a multiple of 4 ranks a node" "$TALLY" bench predict --net sim:node=4 --ranks 6 --data digits
-expect 2 "net=self is no simulated comm" "$TALLY" bench predict --net self
+expect 2 "not a multiple of 4 ranks per node" "$TALLY" bench predict --net sim:node=4 --ranks 6 --data digits
+expect 2 "net=self is not a simulated network" "$TALLY" bench predict --net self
 expect 2 "ranks=x is not a count" "$TALLY" bench predict --ranks 8,x
 expect 2 "does not use --exchange" "$TALLY" bench predict --net sim --exchange vote
 expect 2 "does not use --exchange.form" "$TALLY" bench predict --net sim --exchange.form server
 expect 2 "compute=0 is not in" "$TALLY" bench predict --compute 0
-expect 2 "products=fast is not in" "$TALLY" bench predict --products fast
+expect 2 "matmul=fast is not in" "$TALLY" bench predict --products fast
 expect 2 "memory=0 is not in" "$TALLY" bench predict --memory 0
 expect 2 "neither weak nor strong" "$TALLY" bench predict --scaling firm
 expect 2 "there is no strategy voet; did you mean vote" "$TALLY" bench train --compare allreduce,voet
 expect 2 "target=1.5 is not in (0, 1]" "$TALLY" bench train --target 1.5
 expect 2 "target= 0.5 is not in (0, 1]" "$TALLY" bench train --target " 0.5"
 expect 2 "look-every=0 is not a count" "$TALLY" bench train --target 0.5 --look-every 0
-expect 2 "look-every=5: at what" "$TALLY" bench train --look-every 5
-expect 2 "has no test rows" "$TALLY" bench train --comm self --target 0.5 --compare allreduce --data csv:train="$work/rows.csv",label=y
-expect 2 "all run on one comm" "$TALLY" bench train --compare allreduce:comm=self
+expect 2 "look-every=5 needs --target" "$TALLY" bench train --look-every 5
+expect 2 "has no test set" "$TALLY" bench train --comm self --target 0.5 --compare allreduce --data csv:train="$work/rows.csv",label=y
+expect 2 "share one communicator" "$TALLY" bench train --compare allreduce:comm=self
 expect 2 "allreduce:out=x: tally bench does not use out" "$TALLY" bench train --compare allreduce:out=x
 expect 2 "compare: vote:rate=fast: .*rate=fast is not a number" "$TALLY" bench train --compare allreduce,vote:rate=fast
+expect 2 "tally bench does not use output" "$TALLY" bench train --compare allreduce:output=x
+expect 2 "did you mean optimizers" "$TALLY" bench kernel --only optimizer
+expect 2 "matmul=0 is not in" "$TALLY" bench predict --matmul 0
 expect 2 "rate is not key=value" "$TALLY" bench train --compare vote:rate
 expect 2 "async: trainer server: servers=1 of 1 rank" "$TALLY" bench train --comm self --compare async
 expect 2 "does not use --out" "$TALLY" bench train --out "$work/run"
 expect 2 "does not use --strategy" "$TALLY" bench train --strategy vote
-expect 2 "two at least" "$TALLY" bench train --steps 1
+expect 2 "at least two" "$TALLY" bench train --steps 1
 expect 2 "exclude each other" "$TALLY" bench train --json --csv
 expect 2 "start more" "$TALLY" bench net --comm self
-expect 2 "two of them at least" "$TALLY" bench net --sizes 8
-expect 2 "sizes=8,8: a line takes two of them at least that differ" "$TALLY" bench net --sizes 8,8
+expect 2 "at least two different" "$TALLY" bench net --sizes 8
+expect 2 "sizes=8,8: the fit needs at least two different sizes" "$TALLY" bench net --sizes 8,8
 expect 2 "rounds=0 is not a count" "$TALLY" bench net --rounds 0
 expect 2 "table=hosts is not one of links|sizes|places" "$TALLY" bench net --csv --table hosts
-expect 2 "says what --csv holds" "$TALLY" bench net --table sizes
-expect 2 "say which" "$TALLY" bench
+expect 2 "needs --csv" "$TALLY" bench net --table sizes
+expect 2 "needs a benchmark" "$TALLY" bench
 expect 2 "did you mean net" "$TALLY" bench ne
 expect 2 "did you mean kernel" "$TALLY" bench kernle
 expect 2 "does not use --rate" "$TALLY" bench exchange --rate 1
@@ -320,7 +324,7 @@ cmp -s "$work/errors-1" "$work/errors-7" || fail "errors depend on --repeats: $(
 expect 2 "has 136 characters, at most 127" "$TALLY" bench exchange --comm sim:ranks=2 --sizes 8 \
     --exchange "gather:form=sharded$(printf ',bucket=1%.0s' {1..13})"
 expect 2 "there is no codec" ranks 2 bench exchange --codec voet
-expect 2 "codec=sign: no exchange that was asked for has a codec" ranks 2 bench exchange --exchange vote --exchange ordered --codec sign
+expect 2 "sign: none of the selected exchanges uses a compressor" ranks 2 bench exchange --exchange vote --exchange ordered --codec sign
 expect 2 "ranks=3, but there are 2" ranks 2 bench exchange --ranks 3 --sizes 4
 expect 2 "ranks=0 is not a count" ranks 2 bench exchange --ranks 0
 expect 2 "is not a number of bytes" ranks 2 bench exchange --sizes 4kb

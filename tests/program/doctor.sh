@@ -30,21 +30,21 @@ grep -q '"wrong":0,' "$work/out" || fail "alone, something is wrong: $(cat "$wor
 mkdir "$work/empty"
 examine 8 env -u OPENBLAS_NUM_THREADS OMP_NUM_THREADS=many TMPDIR=/nowhere TALLY_ISA=portable \
     PATH="$work/empty" /bin/bash -c 'ulimit -n 64; "$0" doctor --out /proc/runs' "$TALLY"
-finds wrong folder "/proc cannot be written" "--out DIR"
-finds warning products "OMP_NUM_THREADS=many is no number" "OMP_NUM_THREADS=1"
+finds wrong folder "/proc cannot be written" "--output DIR"
+finds warning matmul "OMP_NUM_THREADS=many is not a number" "OMP_NUM_THREADS=1"
 finds wrong limits "may open 64 files" "ulimit -n 4096"
-finds wrong scratch "TMPDIR=/nowhere is not there" "TMPDIR=/tmp"
-finds warning pictures "no gnuplot here" "apt-get install gnuplot-nox"
+finds wrong scratch "TMPDIR=/nowhere is missing" "TMPDIR=/tmp"
+finds warning plots "gnuplot is not installed" "apt-get install gnuplot-nox"
 ! "$TALLY" info machine | grep -q 'vectors    avx' ||
-    finds warning build "takes vectors by portable" "unset TALLY_ISA"
+    finds warning build "uses portable kernels" "unset TALLY_ISA"
 expect 2 "did you mean --json" "$TALLY" doctor --jsn
 expect 2 "there is no comm foo" "$TALLY" doctor --comm foo
-expect 2 "looks at real ranks" "$TALLY" doctor --comm sim:ranks=2
+expect 2 "checks real ranks" "$TALLY" doctor --comm sim:ranks=2
 if unshare -m true 2>/dev/null; then
     mkdir "$work/small"
     examine 8 unshare -m bash -c 'mount -t tmpfs -o size=8m tmpfs "$1" && "$0" doctor --out "$1/runs"' \
         "$TALLY" "$work/small"
-    finds wrong folder "has 8 MiB left" "--out DIR"
+    finds wrong folder "has 8 MiB left" "--output DIR"
 fi
 if unshare -m true 2>/dev/null && grep -q '^0::' /proc/self/cgroup && [ "$(nproc)" -ge 2 ]; then
     mkdir "$work/groups"
@@ -53,9 +53,9 @@ if unshare -m true 2>/dev/null && grep -q '^0::' /proc/self/cgroup && [ "$(nproc
     export -f rationed
     export work
     examine 8 bash -c 'OPENBLAS_NUM_THREADS=2 rationed "$0" doctor' "$TALLY"
-    finds wrong products "want 2 threads in all, more than the quota of 0.5 processor" "OPENBLAS_NUM_THREADS=1"
+    finds wrong matmul "uses 2 threads in all, more than the quota of 0.5 CPU" "OPENBLAS_NUM_THREADS=1"
     examine 0 bash -c 'unset OPENBLAS_NUM_THREADS && rationed "$0" doctor' "$TALLY"
-    grep -q "^ok  *products .* 1 thread a rank" "$work/out" || fail "threads of a quota: $(cat "$work/out")"
+    grep -q "^ok  *matmul .* 1 thread per rank" "$work/out" || fail "threads of a quota: $(cat "$work/out")"
 fi
 
 # ---- some ranks ----
@@ -78,14 +78,14 @@ if command -v "$other" >/dev/null; then
     finds wrong mpi "launcher started 3 processes, but MPI sees 1 rank" "-n 3 tally"
     [ "$(grep -c '^wrong' "$work/out")" = 1 ] || fail "lonely copies all speak: $(cat "$work/out")"
     examine 8 "$other" -n 1 "$TALLY" doctor
-    finds wrong mpi "the launcher is of " "-n 1 tally"
+    finds wrong mpi "the launcher belongs to " "-n 1 tally"
 fi
 [ "$mpi" = "Open MPI" ] || { finish; exit; }
 
 many=$((cores + 1)) few="$launcher --bind-to none --oversubscribe"
 unset OMPI_MCA_mpi_yield_when_idle
 examine 0 $few -n $many "$TALLY" doctor
-finds warning ranks "$many ranks share the $cores processor" "-n $cores"
+finds warning ranks "$many ranks share the $cores CPU" "-n $cores"
 grep -q "^ok  *yield" "$work/out" || fail "mpirun has them yield: $(cat "$work/out")"
 
 small_memory() {
@@ -98,8 +98,8 @@ small_memory() {
 export -f small_memory
 examine 8 bash -c 'small_memory "$@"' _ $few --mca mpi_yield_when_idle 0 -x OPENBLAS_NUM_THREADS=$cores \
     --mca btl_vader_single_copy_mechanism none -n $many "$TALLY" doctor
-finds wrong yield "keeps its processor while it waits" "mpirun --mca mpi_yield_when_idle 1"
-[ "$cores" -lt 2 ] || finds wrong products "want $((many * cores)) threads in all" "mpirun -x OPENBLAS_NUM_THREADS=1"
+finds wrong yield "busy-waits in MPI" "mpirun --mca mpi_yield_when_idle 1"
+[ "$cores" -lt 2 ] || finds wrong matmul "uses $((many * cores)) threads in all" "mpirun -x OPENBLAS_NUM_THREADS=1"
 finds warning memory "btl_vader_single_copy_mechanism=none" "btl_vader_single_copy_mechanism cma"
 ! unshare -m true 2>/dev/null || finds warning memory "/dev/shm has .* left of 16 MiB" "--shm-size=2g"
 

@@ -111,7 +111,7 @@ awk '$1 > 1e6 { exit 1 }' "$work/sent" || fail "one rank, but the links carried 
 timeout 60 "$cluster" mpirun -n 3 "$TALLY" doctor --out "$work/runs" >"$work/out" 2>"$work/err"
 [ $? -eq 8 ] || fail "a slow link: $(cat "$work/out" "$work/err")"
 grep -q "^wrong  *links .*; so do all links of $CLUSTER-3" "$work/out" || fail "a slow link: $(cat "$work/out")"
-grep -A 1 "^wrong  *links" "$work/out" | grep -q -- "-> leave $CLUSTER-3 out" || fail "its fix: $(cat "$work/out")"
+grep -A 1 "^wrong  *links" "$work/out" | grep -q -- "-> exclude host $CLUSTER-3" || fail "its fix: $(cat "$work/out")"
 grep -q "^ok  *udp " "$work/out" || fail "datagrams between hosts: $(cat "$work/out")"
 grep -q "^ok  *folder .*shared by all hosts" "$work/out" || fail "a folder of all hosts: $(cat "$work/out")"
 finish

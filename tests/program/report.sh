@@ -33,7 +33,7 @@ mkdir broken
 printf '#!/bin/sh\nexit 3\n' >broken/gnuplot
 chmod +x broken/gnuplot
 PATH=$PWD/broken:$PATH "$TALLY" report sums -o broken.html 2>err || fail "a broken gnuplot: $(cat err)"
-grep -q "gnuplot has failed; .*; the report has tables alone" err || fail "nothing said of a broken gnuplot: $(cat err)"
+grep -q "gnuplot failed: .*; the report has tables only" err || fail "nothing said of a broken gnuplot: $(cat err)"
 cmp -s plain.html broken.html || fail "a broken gnuplot gives another page than none"
 
 cat >check.py <<'PYTHON'
@@ -131,13 +131,13 @@ for run in commands:
             if head != "rank" and value != "":
                 assert value == entries[f"{head}/{int(row['rank'])}"], (run, row)
                 checked += 1
-    summary = next(row for row in cells(tables["What came of each run"]) if row["run"] == run)
+    summary = next(row for row in cells(tables["Results"]) if row["run"] == run)
     manifest = json.load(open(f"{run}/manifest.json"))
     final = rows[max(rows)]
     assert summary["ranks"] == manifest["ranks"] and summary["steps"] == max(rows)
     assert summary["training loss"] == final["train/loss"] and summary["test accuracy"] == final["test/accuracy"]
     assert summary["seconds"] == last["train/seconds"] and summary["bytes sent by rank 0"] == last["exchange/bytes_sent"]
-    assert math.isclose(summary["bytes a step"], last["exchange/bytes_sent"] / max(rows))
+    assert math.isclose(summary["bytes/step"], last["exchange/bytes_sent"] / max(rows))
     tensors = list(cells(tables[f"Tensors of {run}"]))
     assert sum(t["weights"] for t in tensors) == manifest["weights"]
     assert math.isclose(sum(t["percent of the weights"] for t in tensors), 100)
@@ -151,13 +151,14 @@ for run in commands:
     entry = {words(r[0]): words(r[1]) for r in tables[f"Manifest of {run}"].findall("tbody/tr")}
     assert entry["model"] == manifest["options"]["model"] and entry["machine"] == manifest["machine"]
     verdict = json.load(open(f"{run}/verdict.json"))
-    counts = [list(row.values()) for row in cells(tables[f"Classes of {run}"])]
+    counts = [list(row.values()) for row in cells(tables[f"Confusion matrix of {run}"])]
     assert counts == [[c, *row] for c, row in zip(verdict["classes"], verdict["confusion"])], run
     right = sum(row[i] for i, row in enumerate(verdict["confusion"]))
     assert math.isclose(right / sum(map(sum, verdict["confusion"])), final["test/accuracy"])
     for i, row in enumerate(cells(tables[f"Recall and precision of {run}"])):
         assert math.isclose(row["recall"], counts[i][i + 1] / sum(counts[i][1:])), (run, row)
     command = commands[run]
+    assert "--optimizer " in command and "--lr " in command and "--rule" not in command, command
     assert "tally train" in command and f"--comm {manifest['options']['comm']}" in command, command
 assert checked > 150, checked
 _, entries, _ = read("served")
@@ -166,18 +167,18 @@ assert shown == {int(k.split("/")[2]): v for k, v in entries.items() if k.starts
 
 # Scaling: sums on 2 and 4 ranks, of 32 samples each; nothing else differs in its ranks.
 speeds = {}
-for row in cells(tables["Speed by ranks"]):
+for row in cells(tables["Throughput by number of ranks"]):
     *_, last = read(row["run"])
     manifest = json.load(open(f"{row['run']}/manifest.json"))
     speeds[row["run"]] = 32 * manifest["ranks"] * max(read(row["run"])[0]) / last["train/seconds"]
-    assert row["ranks"] == manifest["ranks"] and row["samples a step"] == 32 * manifest["ranks"]
-    assert math.isclose(row["samples a second"], speeds[row["run"]])
-    assert math.isclose(row["speed-up"], speeds[row["run"]] / speeds["sums"])
-    assert math.isclose(row["efficiency"], row["speed-up"] / (manifest["ranks"] / 2))
+    assert row["ranks"] == manifest["ranks"] and row["samples/step"] == 32 * manifest["ranks"]
+    assert math.isclose(row["samples/s"], speeds[row["run"]])
+    assert math.isclose(row["speedup"], speeds[row["run"]] / speeds["sums"])
+    assert math.isclose(row["efficiency"], row["speedup"] / (manifest["ranks"] / 2))
 assert list(speeds) == ["sums", "more-sums"], speeds
 
 # The bars of a step: all parts where the exchange is divided, else the exchange.
-bars = next(words(p[1]) for p in pictures if words(p[0]) == "Where the time of a step went") if pictures else ""
+bars = next(words(p[1]) for p in pictures if words(p[0]) == "Step time by phase") if pictures else ""
 for run in ("sums", "votes", "evil <b>") if pictures else ():
     rows, _, last = read(run)
     shown = dict(re.findall(r" (\w+) ([\d.e+-]+)", re.search(re.escape(run) + r":([^:]*)\. ", bars)[1]))
@@ -193,7 +194,7 @@ for run in ("sums", "votes", "evil <b>") if pictures else ():
 # What was hostile stands there as it was.
 hostile = sys.argv[1]
 assert any(words(n) == f"{hostile} against steps" for n in every if local(n) == "figcaption")
-assert any(words(n) == hostile for n in tables["Classes of evil <b>"].iter() if local(n) == "th")
+assert any(words(n) == hostile for n in tables["Confusion matrix of evil <b>"].iter() if local(n) == "th")
 assert any(words(n) == "evil <b>" for n in every if local(n) == "th")
 assert any(f"'--{hostile}'" in words(n) for n in every if local(n) == "code")
 plain = tree.parse("plain.html").getroot()
@@ -219,6 +220,7 @@ python3 -c "import json, sys; sys.exit(json.load(open('repeated'))['test_loss'] 
 
 # Of a member that only some runs have, no key that these share.
 report sums votes --format markdown >differs.md
+grep -q "^| optimizer | " differs.md || fail "no standard names: $(grep "^| rule" differs.md)"
 grep -q "^| exchange | allreduce | vote |" differs.md || fail "no short names: $(grep '^| exchange' differs.md)"
 
 # One slow run does not hide how the steps of the others divide.
@@ -231,9 +233,9 @@ for line in lines:
 open("slow/metrics.jsonl", "w").writelines(json.dumps(line, separators=",:") + "\n" for line in lines)
 PYTHON
 report sums slow -o shares.html
-grep -q "In percent; at the ends" shares.html || fail "no shares beside the milliseconds of runs far apart"
+grep -q "In percent; labels give" shares.html || fail "no shares beside the milliseconds of runs far apart"
 report sums -o alone.html
-! grep -q "In percent; at the ends" alone.html || fail "shares of a run alone"
+! grep -q "In percent; labels give" alone.html || fail "shares of a run alone"
 
 # ---- strong scaling, many ranks, many runs, one that diverges ----
 cp -r sums wide
@@ -256,12 +258,12 @@ report shared-out short -o short.html
 ! grep -q 'id="scaling"' short.html || fail "nine steps have a speed"
 sed '/"test\//d; /\/[0-9]*","value"/d' sums/metrics.jsonl >short/metrics.jsonl
 report short -o short.html
-grep -q "short has not come to its end" short.html || fail "nothing said of a run that has not ended"
+grep -q "short has not finished" short.html || fail "nothing said of a run that has not ended"
 cp -r votes killed # after it had been resumed once more
 echo '{"step":999,"name":"train/loss","value":0.5}' >>killed/metrics.jsonl
 report killed votes -o short.html
-grep -q "killed has not come to its end" short.html || fail "nothing said of a resumed run that has not ended"
-! grep -q "votes has not come" short.html || fail "a run that has ended is said to go on"
+grep -q "killed has not finished" short.html || fail "nothing said of a resumed run that has not ended"
+! grep -q "votes has not finished" short.html || fail "a run that has ended is said to go on"
 # What no picture can hold is in the tables alone.
 cp -r served odd
 python3 - <<'PYTHON' >>odd/metrics.jsonl
@@ -300,8 +302,8 @@ if shutil.which("gnuplot"):
     told = re.search(r"In seconds of all steps.*?</desc>", wide)[0]
     assert "the 16 slowest" in wide and "rank 19:" in told and "rank 4:" in told
     assert "rank 3:" not in told and "rank 0:" not in told, told
-    assert many.count("So many runs have tables alone") == 2
-    assert "What lies far above other runs is in the tables alone" in many
+    assert many.count("Too many runs to plot") == 2
+    assert "Values far above those of the other runs" in many
     assert max(map(float, re.findall(r">\s*([0-9.e+]+)</text>", many))) < 1e6
 PYTHON
 

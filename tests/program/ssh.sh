@@ -47,7 +47,7 @@ expect 8 "rank 1 on $CLUSTER-2 has different data .* than rank 0 on $CLUSTER-1" 
 "$cluster" exec 2 rm "$work/own/points.csv"
 expect 3 "cannot open $work/own/points.csv: No such file" $on_two train $(options "$work/own")
 timeout 60 "$cluster" mpirun -n 2 "$TALLY" doctor --out "$work/own/runs" >"$work/out" 2>"$work/err"
-grep -q "^ok  *folder .*each host has its own" "$work/out" || fail "doctor: $(cat "$work/out" "$work/err")"
+grep -q "^ok  *folder .*local to each host" "$work/out" || fail "doctor: $(cat "$work/out" "$work/err")"
 
 # ---- hosts that cannot be had ----
 

@@ -24,6 +24,6 @@ check digits --trainer meta:method=reptile,test_tasks=20 --data digits --model m
 check several --trainer multitask:combine=uncertainty --data digits --model mlp:hidden=16
 check classes --trainer bilevel --data digits --model mlp:hidden=16
 "$TALLY" predict classes --data digits 2>err | tail -n 1 | grep -q "^360," || fail "no answers: $(cat err)"
-"$TALLY" report waves digits --format markdown | grep -q "Learning a task" || fail "no curve in the report"
+"$TALLY" report waves digits --format markdown | grep -q "Adaptation to new tasks" || fail "no curve in the report"
 grep -q '"validate": "\?200' classes/manifest.json || fail "no rows were held out: $(cat classes/manifest.json)"
 finish

@@ -14,10 +14,10 @@ for tokens in chars bytes bpe; do
     ranks 2 train --data "text:file=text.txt,length=1,tokens=$tokens,vocabulary=$([ $tokens = bpe ] && echo 300 || echo 0)" \
         $options --steps 200 --out $tokens >json || fail "train on $tokens"
     bits=$(field test_bits_per_byte <json)
-    awk "BEGIN { exit !(0 < $bits && $bits < 4) }" || fail "$tokens: $bits bits a byte"
+    awk "BEGIN { exit !(0 < $bits && $bits < 4) }" || fail "$tokens: $bits bits per byte"
 done
 "$TALLY" eval --checkpoint chars >out || fail "eval"
-grep -qE 'perplexity [0-9.]+, [0-9.]+ bits a byte on [0-9]+ tokens' out || fail "$(cat out)"
+grep -qE 'perplexity [0-9.]+, [0-9.]+ bits per byte on [0-9]+ tokens' out || fail "$(cat out)"
 
 # On as many ranks, or fewer, the same weights; also of a run that goes on.
 # shellcheck disable=SC2086

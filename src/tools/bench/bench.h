@@ -11,16 +11,16 @@
 
 /* Rows of a bench's flags. */
 #define BENCH_STYLE_FLAGS(as_json, as_csv)                                             \
-    {.name = "json", .set = as_json, .help = "one line of JSON"},                      \
+    {.name = "json", .set = as_json, .help = "print one line of JSON"},                \
     {                                                                                  \
-        .name = "csv", .set = as_csv, .help = "comma-separated values"                 \
+        .name = "csv", .set = as_csv, .help = "print comma-separated values"           \
     }
 
 /* The flag of a bench that takes no options of a run. */
 #define BENCH_TIMEOUT_FLAG(words)                                                      \
     {                                                                                  \
         .name = "timeout", .text = words, .value = "X",                                \
-        .help = "seconds in one wait that end the bench; 0: never (600)"               \
+        .help = "abort after waiting this many seconds for a rank; 0: never (600)"     \
     }
 
 /* `tally bench exchange` and so on; words: what follows. */

@@ -2,6 +2,7 @@
 
 #include "tools/bench/compare.h"
 
+#include "run/config/names.h"
 #include "tools/bench/bench.h"
 
 #include <stdio.h>
@@ -20,8 +21,9 @@ tally_status bench_compare_next(const char **list, char entry[BENCH_ENTRY_MOST])
     while ((*list)[length] && goes_on(*list + length + 1))
         length += 1 + strcspn(*list + length + 1, ",");
     if (length >= BENCH_ENTRY_MOST)
-        return TALLY_FAIL(OPTION, "compare: %.40s... has %zu characters, at most %d",
-                          *list, length, BENCH_ENTRY_MOST - 1);
+        return TALLY_FAIL(
+            OPTION, "compare: %.40s... has %zu characters, at most %d are allowed",
+            *list, length, BENCH_ENTRY_MOST - 1);
     snprintf(entry, BENCH_ENTRY_MOST, "%.*s", (int)length, *list);
     *list += length + ((*list)[length] == ',');
     return TALLY_OK;
@@ -29,15 +31,16 @@ tally_status bench_compare_next(const char **list, char entry[BENCH_ENTRY_MOST])
 
 static tally_status set_pair(tally_run *run, const char *entry, char *pair)
 {
-    char *equals = strchr(pair, '=');
+    char *equals = strchr(pair, '='), field[TALLY_LABEL_MOST];
 
     if (!equals)
         return TALLY_FAIL(OPTION, "compare: %s: %s is not key=value", entry, pair);
     *equals = '\0';
-    if (strcmp(pair, "comm") == 0)
-        return TALLY_FAIL(OPTION, "compare: %s: all run on one comm: say --comm %s",
-                          entry, equals + 1);
-    if (!bench_takes_run(pair))
+    if (strcmp(tally_config_field(pair, field), "comm") == 0)
+        return TALLY_FAIL(
+            OPTION, "compare: %s: all strategies share one communicator; use --comm %s",
+            entry, equals + 1);
+    if (!bench_takes_run(field))
         return TALLY_FAIL(OPTION, "compare: %s: tally bench does not use %s", entry,
                           pair);
     if (tally_run_set(run, pair, equals + 1))

@@ -175,8 +175,8 @@ static tally_status compare(const bench_record *all, int size)
 {
     for (int r = 1; r < size; r++)
         if (all[r].hash != all[0].hash)
-            return TALLY_FAIL(MISMATCH, "rank %d ends with other values than rank 0",
-                              r);
+            return TALLY_FAIL(MISMATCH,
+                              "the result on rank %d differs from that on rank 0", r);
     return TALLY_OK;
 }
 
@@ -186,8 +186,8 @@ static tally_status check_bytes(const bench_contender *o, uint64_t step, uint64_
 
     if (was == promised) return TALLY_OK;
     if (o->x.certainty == TALLY_AT_MOST && was < promised) return TALLY_OK;
-    return TALLY_FAIL(MISMATCH, "%llu bytes were sent, %llu were promised", was,
-                      promised);
+    return TALLY_FAIL(MISMATCH, "%llu bytes were sent, but the exchange predicted %llu",
+                      was, promised);
 }
 
 /* What this rank sees of a repeat; `all` when the records have come. */

@@ -36,11 +36,13 @@ static const tally_option *choice(const tally_about *about, const char *name)
 static tally_status add_entry(bench_entries *e, const char *spec, const char *codec)
 {
     if (e->count == BENCH_ENTRIES_MOST)
-        return TALLY_FAIL(OPTION, "exchange: these are more than %d, with their codecs",
-                          BENCH_ENTRIES_MOST);
+        return TALLY_FAIL(
+            OPTION, "exchange: more than %d combinations of exchange and compressor",
+            BENCH_ENTRIES_MOST);
     if (strlen(spec) >= sizeof e->at->spec)
-        return TALLY_FAIL(OPTION, "exchange: %.40s... has %zu characters, at most %zu",
-                          spec, strlen(spec), sizeof e->at->spec - 1);
+        return TALLY_FAIL(
+            OPTION, "exchange: %.40s... has %zu characters, at most %zu are allowed",
+            spec, strlen(spec), sizeof e->at->spec - 1);
     bench_entry *new = &e->at[e->count++];
 
     snprintf(new->spec, sizeof new->spec, "%s", spec);
@@ -130,8 +132,8 @@ static tally_status check_use(const char *const *given, const char *codec)
         if (ops_of(about)->codes) return TALLY_OK;
     }
     return TALLY_FAIL(OPTION,
-                      "codec=%s: no exchange that was asked for has a codec; "
-                      "--exchange gather has one",
+                      "--compression %s: none of the selected exchanges uses a "
+                      "compressor; add --exchange gather",
                       codec);
 }
 

@@ -66,12 +66,12 @@ static const cli_column columns[] = {
     {"ranks",              "ranks",      5,   0 },
     {"bytes",              "bytes",      10,  0 },
     {"exchange",           "exchange",   -27, 0 },
-    {"least_us",           "least us",   10,  1 },
+    {"least_us",           "min us",     10,  1 },
     {"median_us",          "median us",  10,  1 },
-    {"most_us",            "most us",    10,  1 },
+    {"most_us",            "max us",     10,  1 },
     {"algorithm_gb_per_s", "alg GB/s",   8,   3 },
     {"bus_gb_per_s",       "bus GB/s",   8,   3 },
-    {"bytes_sent",         "sent, rank", 11,  0 },
+    {"bytes_sent",         "bytes/rank", 11,  0 },
     {"bytes_sent_are",     "",           -8,  0 },
     {"error",              "error",      7,   -1},
     {"checked",            "checked",    -8,  0 },
@@ -230,12 +230,13 @@ static void print_head(const bench *b, const machine *m)
            tally_text_plural((uint64_t)m->hosts), b->comm->ops->about.name,
            TALLY_REAL_DTYPE);
     if (b->job->bucket)
-        printf(" in spans of about %llu KiB", (unsigned long long)b->job->bucket);
+        printf(" in buckets of about %llu KiB", (unsigned long long)b->job->bucket);
     if (b->simulated)
-        puts("\nsimulated: times are those of a virtual clock\n");
+        puts("\nsimulated: times are from a virtual clock\n");
     else
-        printf("\nmemory of a rank, all at once: read %.1f GB/s, copy %.1f GB/s\n\n",
-               m->memory.read / 1e9, m->memory.copy / 1e9);
+        printf(
+            "\nmemory bandwidth per rank, with all ranks active: read %.1f GB/s, copy %.1f GB/s\n\n",
+            m->memory.read / 1e9, m->memory.copy / 1e9);
 }
 
 static tally_status print_json(bench *b, const machine *m)
@@ -256,7 +257,7 @@ static tally_status check_ranks(const bench *b)
 
     for (size_t i = 0; i < ranks->count; i++)
         if (ranks->at[i] > (size_t)b->comm->size)
-            return TALLY_FAIL(OPTION, "ranks=%zu, but there are %d: start more",
+            return TALLY_FAIL(OPTION, "ranks=%zu, but there are %d; launch more ranks",
                               ranks->at[i], b->comm->size);
     return TALLY_OK;
 }
@@ -325,19 +326,17 @@ static void print_help(const cli_flag *flags)
 {
     fputs(
         "tally bench exchange [--option value | --option=value] ...\n\n"
-        "How long ranks take to agree on vectors of several sizes, by each exchange: "
-        "least,\nmedian and most time of the slowest rank, bandwidths, bytes that the "
-        "busiest rank\nsends.  Every value that comes back is checked.\n\n",
+        "Measures gradient synchronization for each exchange and vector size: the minimum,\n"
+        "median and maximum time of the slowest rank, the bandwidth, and the bytes that the\n"
+        "busiest rank sends. Every result is verified.\n\n",
         stdout);
     cli_help_flags(stdout, flags);
     fputs(
         "\nExamples\n"
         "  tally launch -n 2 bench exchange --sizes 1MiB..64MiB\n"
         "  tally launch -n 4 bench exchange --exchange allreduce --exchange vote\n"
-        "  tally launch -n 8 bench exchange --exchange gather --codec all --ranks 2,4,8 "
-        "--sizes 4MiB\n"
-        "  tally bench exchange --comm sim:ranks=16,alpha=50e-6,beta=8e-9 --sizes "
-        "4KiB..4MiB\n",
+        "  tally launch -n 8 bench exchange --exchange gather --compression all --ranks 2,4,8\n"
+        "  tally bench exchange --comm sim:ranks=16,alpha=50e-6,beta=8e-9 --sizes 4KiB..4MiB\n",
         stdout);
 }
 
@@ -350,21 +349,21 @@ tally_status bench_exchange(cli_failure *failure, int count, char *const *words)
         .call = {.topic = "exchange", .count = count, .words = words}
     };
     const cli_flag flags[] = {
-        {"exchange", j.given,         NULL,      "MEMBER",
-         "one of them; may be given again (all, with each algorithm)",                          BENCH_ENTRIES_MOST},
-        {"codec",    j.codecs,        NULL,      "MEMBER",
-         "how exchange gather sends values, or all; may be given again (fp32)",                 BENCH_ENTRIES_MOST},
+        {"exchange", j.given,         NULL,      "NAME",
+         "exchange to measure; repeatable (all, with each algorithm)",                    BENCH_ENTRIES_MOST},
+        {"codec",    j.codecs,        NULL,      "NAME",
+         "compressor for exchange gather, or all; repeatable (fp32)",                     BENCH_ENTRIES_MOST},
         {"ranks",    &j.rank_words,   NULL,      "N,...",
-         "only the first so many ranks exchange (all)",                                         0                 },
+         "measure on the first N ranks only (all)",                                       0                 },
         {"sizes",    &j.size_words,   NULL,      "SIZES",
-         "32MiB, or 4KiB..1MiB in steps of 4, or several with commas (4KiB..256MiB)",           0                 },
-        {"comm",     &j.comm,         NULL,      "MEMBER", "how ranks reach each other (auto)", 0                 },
+         "vector sizes: 32MiB, a range in factors of 4, or a list (4KiB..256MiB)",        0                 },
+        {"comm",     &j.comm,         NULL,      "NAME",  "communication backend (auto)", 0                 },
         {"bucket",   &j.bucket_words, NULL,      "N",
-         "KiB that travel together, as in training; 0: whole vectors (0)",                      0                 },
+         "bucket size in KiB, as in training; 0: whole vectors (0)",                      0                 },
         {"update",   NULL,            &j.update, NULL,
-         "time whole updates, until the weights have moved, beside what memory asks",           0                 },
+         "include the weight update, and compare with the memory traffic alone",          0                 },
         {"repeats",  &j.repeat_words, NULL,      "N",
-         "of each measurement (as many as a second holds)",                                     0                 },
+         "repetitions of each measurement (as many as fit in one second)",                0                 },
         BENCH_TIMEOUT_FLAG(&j.timeout_words),
         BENCH_STYLE_FLAGS(&j.json, &j.csv),
         CLI_LAST_FLAGS(&j.help),

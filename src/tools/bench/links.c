@@ -257,9 +257,9 @@ tally_status bench_links_measure(tally_comm *c, const cli_sizes *sizes, uint64_t
     tour l = {.comm = c, .sizes = sizes, .rounds = rounds};
 
     if (c->size < 2)
-        return TALLY_FAIL(OPTION,
-                          "one rank has no links to measure: start more, mpirun "
-                          "-n 2 tally bench net");
+        return TALLY_FAIL(
+            OPTION, "one rank has no links to measure; start more, as in tally launch "
+                    "-n 2 bench net");
     tally_status status = tally_agree(c, open(&l, of));
     if (!status) status = measure(&l);
     for (int k = 0; !status && k < BENCH_LINKS; k++)

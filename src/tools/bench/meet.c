@@ -49,9 +49,10 @@ static tally_status compare(const command *all, int size)
 
     for (int r = 1; r < size; r++) {
         if (all[r].hash == all[0].hash) continue;
-        snprintf(sentence, sizeof sentence,
-                 "rank %d runs \"%s\", rank 0 \"%s\"; start all ranks alike", r,
-                 all[r].text, all[0].text);
+        snprintf(
+            sentence, sizeof sentence,
+            "rank %d runs \"%s\", rank 0 \"%s\"; start all ranks with the same command",
+            r, all[r].text, all[0].text);
         return tally_error_adopt(TALLY_FAIL(MISMATCH, "%s", sentence), sentence);
     }
     return TALLY_OK;
@@ -91,5 +92,5 @@ tally_status bench_read_timeout(const char *text, bench_call *call)
     if (tally_text_real(text, &call->timeout) && call->timeout >= 0 &&
         isfinite(call->timeout))
         return TALLY_OK;
-    return TALLY_FAIL(OPTION, "timeout=%s is not in [0, inf): seconds", text);
+    return TALLY_FAIL(OPTION, "timeout=%s is not in [0, inf) seconds", text);
 }

@@ -45,11 +45,11 @@ typedef struct net {
 static const cli_column size_columns[] = {
     {"link",      "link",      -10, 0},
     {"bytes",     "bytes",     10,  0},
-    {"least_us",  "least us",  10,  2},
+    {"least_us",  "min us",    10,  2},
     {"median_us", "median us", 10,  2},
-    {"most_us",   "most us",   10,  2},
+    {"most_us",   "max us",    10,  2},
     {"gb_per_s",  "GB/s",      8,   3},
-    {"line_us",   "line us",   10,  2},
+    {"line_us",   "fitted us", 10,  2},
     {NULL,        NULL,        0,   0},
 };
 
@@ -58,11 +58,11 @@ static const cli_column link_columns[] = {
     {"pairs",                  "pairs",        6,   0},
     {"measured",               "measured",     8,   0},
     {"alpha_us",               "alpha us",     10,  3},
-    {"alpha_least_us",         "least",        10,  3},
-    {"alpha_most_us",          "most",         10,  3},
+    {"alpha_least_us",         "min",          10,  3},
+    {"alpha_most_us",          "max",          10,  3},
     {"beta_ns_per_byte",       "beta ns/byte", 12,  4},
-    {"beta_least_ns_per_byte", "least",        9,   4},
-    {"beta_most_ns_per_byte",  "most",         9,   4},
+    {"beta_least_ns_per_byte", "min",          9,   4},
+    {"beta_most_ns_per_byte",  "max",          9,   4},
     {"gb_per_s",               "GB/s",         8,   3},
     {"misfit",                 "misfit",       7,   2},
     {NULL,                     NULL,           0,   0},
@@ -122,19 +122,21 @@ static void print_text(net *b)
 
     printf("%d ranks on %d host%s, comm %s%s\n\n", ranks, hosts,
            tally_text_plural((uint64_t)hosts), b->comm->ops->about.name,
-           b->simulated ? "; simulated: times are those of a virtual clock" : "");
+           b->simulated ? "; simulated: times are from a virtual clock" : "");
     cli_places_write(&b->places_table, CLI_TEXT, b->comm, b->places);
     putchar('\n');
     write_sizes(b, CLI_TEXT);
     putchar('\n');
     write_links(b, CLI_TEXT);
-    printf("\nmedian, least and most of %llu rounds; misfit: how far a size is from "
-           "alpha + bytes beta at most\nthe same links, simulated: --comm %s\n",
-           (unsigned long long)b->job->rounds, b->sim);
+    printf(
+        "\nmedian, min and max of %llu rounds; misfit: largest deviation from alpha + beta * bytes\n"
+        "the same links, simulated: --comm %s\n",
+        (unsigned long long)b->job->rounds, b->sim);
     for (int k = 0; k < BENCH_LINKS; k++)
         if (!b->links[k].measured)
-            printf("no two ranks are on %s: sim's own alpha and beta stand there\n",
-                   k == BENCH_NODE ? "the same node" : "different nodes");
+            printf(
+                "no two ranks are on %s: the simulator uses its default alpha and beta for that link\n",
+                k == BENCH_NODE ? "the same node" : "different nodes");
 }
 
 static void print_csv(net *b)
@@ -177,7 +179,8 @@ static tally_status run(net *b)
     TALLY_TRY(cli_places_gather(b->comm, &b->places));
     if (b->comm->rank != 0) return TALLY_OK;
     if (!bench_links_sim(b->comm, b->links, b->sim, sizeof b->sim))
-        return TALLY_FAIL(MEMORY, "no room for the comm that simulates these links");
+        return TALLY_FAIL(MEMORY,
+                          "the --comm value that simulates these links is too long");
     if (j->json) return print_json(b);
     if (j->csv)
         print_csv(b);
@@ -193,7 +196,7 @@ static tally_status on_rank(tally_comm *c, void *context)
     tally_status status;
 
     if (!b) {
-        status = TALLY_FAIL(MEMORY, "no memory for the bench");
+        status = TALLY_FAIL(MEMORY, "no memory for the benchmark");
     } else {
         b->job = j;
         b->comm = c;
@@ -216,8 +219,7 @@ static tally_status check_table(const job *j)
     if (!j->table) return TALLY_OK;
     if (!j->csv)
         return TALLY_FAIL(OPTION,
-                          "table=%s says what --csv holds; without it all "
-                          "tables are there",
+                          "table=%s needs --csv; the other formats show all tables",
                           j->table);
     for (size_t i = 0; i < sizeof tables / sizeof *tables; i++)
         if (strcmp(j->table, tables[i]) == 0) return TALLY_OK;
@@ -235,10 +237,10 @@ static tally_status read_values(job *j)
 {
     TALLY_TRY(cli_sizes_read(j->size_words, &j->sizes));
     if (!differ(&j->sizes))
-        return TALLY_FAIL(OPTION,
-                          "sizes=%s: a line takes two of them at least that differ, "
-                          "as in 8,1MiB",
-                          j->size_words);
+        return TALLY_FAIL(
+            OPTION,
+            "sizes=%s: the fit needs at least two different sizes, as in 8,1MiB",
+            j->size_words);
     TALLY_TRY(cli_sizes_count("rounds", j->round_words, 1, ROUNDS_MOST, &j->rounds));
     TALLY_TRY(bench_read_timeout(j->timeout_words, &j->call));
     TALLY_TRY(check_table(j));
@@ -249,9 +251,9 @@ static void print_help(const cli_flag *flags)
 {
     fputs(
         "tally bench net [--option value | --option=value] ...\n\n"
-        "What a message costs between ranks of one node and of different nodes: alpha "
-        "seconds,\nand beta seconds a byte, by ping-pong; where each rank sits; and "
-        "the --comm that\nsimulates these links.\n\n",
+        "Measures latency (alpha, seconds) and inverse bandwidth (beta, seconds per byte) by\n"
+        "ping-pong, within a node and between nodes. Also prints the placement of each rank and\n"
+        "the --comm value that simulates these links.\n\n",
         stdout);
     cli_help_flags(stdout, flags);
     fputs("\nExamples\n"
@@ -272,12 +274,11 @@ tally_status bench_net(cli_failure *failure, int count, char *const *words)
     };
     const cli_flag flags[] = {
         {"sizes",  &j.size_words,  NULL, "SIZES",
-         "of messages, as for tally bench exchange (8,1KiB..4MiB)"                    },
-        {"rounds", &j.round_words, NULL, "N",
-         "in which the pairs of ranks take turns (5)"                                 },
-        {"comm",   &j.comm,        NULL, "MEMBER", "how ranks reach each other (auto)"},
+         "message sizes, as for tally bench exchange (8,1KiB..4MiB)"                      },
+        {"rounds", &j.round_words, NULL, "N",     "measurements of each pair of ranks (5)"},
+        {"comm",   &j.comm,        NULL, "NAME",  "communication backend (auto)"          },
         {"table",  &j.table,       NULL, "TABLE",
-         "what --csv holds: links, sizes or places (links)"                           },
+         "table that --csv prints: links, sizes or places (links)"                        },
         BENCH_TIMEOUT_FLAG(&j.timeout_words),
         BENCH_STYLE_FLAGS(&j.json, &j.csv),
         CLI_LAST_FLAGS(&j.help),

@@ -22,8 +22,8 @@ static const cli_column of_strategy = {"strategy", "strategy", -10, 0};
 static const cli_column of_target[] = {
     {"reached",        "reached",  7,  0},
     {"target_s",       "target s", 9,  3},
-    {"target_least_s", "least",    9,  3},
-    {"target_most_s",  "most",     9,  3},
+    {"target_least_s", "min",      9,  3},
+    {"target_most_s",  "max",      9,  3},
     {"target_steps",   "steps",    7,  0},
     {"target_bytes",   "sent",     11, 0},
     {"accuracy",       "accuracy", 8,  4},
@@ -32,8 +32,8 @@ static const cli_column of_target[] = {
 
 static const cli_column of_step[] = {
     {"step_ms",       "step ms", 9, 3},
-    {"step_least_ms", "least",   9, 3},
-    {"step_most_ms",  "most",    9, 3},
+    {"step_least_ms", "min",     9, 3},
+    {"step_most_ms",  "max",     9, 3},
     {NULL,            NULL,      0, 0},
 };
 
@@ -54,16 +54,16 @@ static const cli_column of_parts[] = {
 };
 
 static const cli_column of_bytes[] = {
-    {"bytes_sent", "sent, rank", 10, 0},
+    {"bytes_sent", "bytes/rank", 10, 0},
     {NULL,         NULL,         0,  0},
 };
 
 static const cli_column of_rate[] = {
-    {"bytes_sent",    "sent, rank", 11, 0},
+    {"bytes_sent",    "bytes/rank", 11, 0},
     {"samples_per_s", "samples/s",  11, 0},
     {"ratio",         "ratio",      7,  2},
-    {"ratio_least",   "least",      6,  2},
-    {"ratio_most",    "most",       6,  2},
+    {"ratio_least",   "min",        6,  2},
+    {"ratio_most",    "max",        6,  2},
     {NULL,            NULL,         0,  0},
 };
 

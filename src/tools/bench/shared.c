@@ -30,8 +30,8 @@ static tally_status resolve(tally_run *run, const cli_grammar *grammar, int coun
     if (entry) TALLY_TRY(bench_compare_set(run, entry));
     TALLY_TRY(tally_config_resolve(run));
     if (run->options->steps != 1) return TALLY_OK;
-    return TALLY_FAIL(OPTION, "steps=1: the first is left out, so there must be two at "
-                              "least");
+    return TALLY_FAIL(
+        OPTION, "steps=1: the first step is not timed, so at least two are needed");
 }
 
 tally_status bench_run_options(const cli_grammar *grammar, int count,

@@ -11,13 +11,14 @@ tally_split bench_target_rows(const tally_run *run)
 tally_status bench_target_check(const bench_target *t, const tally_run *run)
 {
     if (!run->f->source || !run->f->classifies)
-        return TALLY_FAIL(OPTION,
-                          "target=%g: there is no accuracy: %s is no loss of classes",
-                          t->accuracy, run->options->loss);
+        return TALLY_FAIL(
+            OPTION, "target=%g is an accuracy, but %s is not a classification loss",
+            t->accuracy, run->options->loss);
     if (!run->sampler.validate_count && !run->sampler.test_count)
-        return TALLY_FAIL(OPTION,
-                          "target=%g: %s has no test rows: hold rows out, --validate N",
-                          t->accuracy, run->options->data);
+        return TALLY_FAIL(
+            OPTION,
+            "target=%g: %s has no test set; hold out a validation set with --validate N",
+            t->accuracy, run->options->data);
     return TALLY_OK;
 }
 

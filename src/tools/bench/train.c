@@ -110,18 +110,17 @@ static void write_head(const bench *b)
     printf("%d rank%s on %d node%s, comm %s%s; ", c->size,
            tally_text_plural((uint64_t)c->size), c->nodes,
            tally_text_plural((uint64_t)c->nodes), c->ops->about.name,
-           c->ops->spend ? " (a virtual clock)" : "");
-    if (b->weights) printf("%llu weights, ", (unsigned long long)b->weights);
-    if (b->batch) printf("batch %llu a rank, ", (unsigned long long)b->batch);
+           c->ops->spend ? " (virtual clock)" : "");
+    if (b->weights) printf("%llu parameters, ", (unsigned long long)b->weights);
+    if (b->batch) printf("batch size %llu per rank, ", (unsigned long long)b->batch);
     printf("medians of %llu round%s\n", (unsigned long long)j->rounds,
            tally_text_plural(j->rounds));
     if (!has_target(b))
-        puts("ranked by samples a second; parts of a step in ms; --csv has the spread");
+        puts("ranked by throughput; phases of a step in ms; --csv adds min and max");
     if (has_target(b))
-        printf(
-            "ranked by the seconds to the target: %g of the %s rows right; sent: by a "
-            "rank, until then\n",
-            j->target.accuracy, b->rows);
+        printf("ranked by time to %s accuracy %g; sent: bytes per rank until then\n",
+               strcmp(b->rows, "test") == 0 ? "test" : "validation",
+               j->target.accuracy);
     putchar('\n');
 }
 
@@ -194,12 +193,11 @@ static tally_status read_target(job *j)
     TALLY_TRY(
         cli_sizes_count("look-every", j->every_words, 1, UINT64_MAX, &j->target.every));
     if (!text && j->every_words)
-        return TALLY_FAIL(OPTION, "look-every=%s: at what? --target says",
-                          j->every_words);
+        return TALLY_FAIL(OPTION, "look-every=%s needs --target", j->every_words);
     if (!text) return TALLY_OK;
     if (!tally_text_real(text, &j->target.accuracy) ||
         !(j->target.accuracy > 0 && j->target.accuracy <= 1))
-        return TALLY_FAIL(OPTION, "target=%s is not in (0, 1]: a share of the rows",
+        return TALLY_FAIL(OPTION, "target=%s is not in (0, 1]; it is an accuracy",
                           text);
     return TALLY_OK;
 }
@@ -211,7 +209,7 @@ static tally_status read_strategies(job *j, const cli_grammar *grammar)
 
     do {
         if (j->count == BENCH_STRATEGIES_MOST)
-            return TALLY_FAIL(OPTION, "compare: these are more than %d strategies",
+            return TALLY_FAIL(OPTION, "compare: more than %d strategies",
                               BENCH_STRATEGIES_MOST);
         TALLY_TRY(bench_compare_next(&list, j->names[j->count]));
         TALLY_TRY(bench_run_options(grammar, j->call.count, j->call.words,
@@ -239,26 +237,21 @@ static void print_help(const cli_flag *flags)
 {
     fputs(
         "tally bench train [--option value | --option=value] ...\n\n"
-        "Trains the same model on the same rows by several strategies, one after the "
-        "other in\neach round, and ranks them by samples a second: where a step's "
-        "time goes, and bytes.\nWith --target they train until so much of the held-out rows "
-        "(--validate N; without,\nof the test rows) is right, for as many --epochs or "
-        "--steps at most, and are ranked by\nthe seconds of that, in which looking "
-        "does not count.\n\nTakes the options of tally train but for --out, --trace and "
-        "--strategy; --steps is 20\nunless a target is given.  A strategy in --compare "
-        "may have options of its own:\n\n"
-        "  allreduce,vote:rate=1e-3,rule.beta=0.95,allreduce:exchange=gather,"
-        "codec=bf16\n\n",
+        "Trains the same model on the same data with several strategies, in interleaved rounds,\n"
+        "and ranks them by throughput, with the time of each phase of a step and the bytes sent.\n"
+        "With --target, each trains until it reaches that accuracy on the validation set\n"
+        "(--validate N) or else the test set, for at most --epochs or --steps. They are then\n"
+        "ranked by training time, not counting evaluation.\n\n"
+        "Takes the options of tally train except --output, --trace and --strategy; --steps is 20\n"
+        "unless a target is given. A strategy in --compare may have its own options:\n\n"
+        "    allreduce,vote:lr=1e-3,optimizer.beta=0.95,allreduce:compression=bf16\n\n",
         stdout);
     cli_help_flags(stdout, flags);
     fputs(
         "\nExamples\n"
-        "  tally launch -n 2 bench train --data digits --compare "
-        "allreduce,vote,powersgd\n"
-        "  tally bench train --comm sim:ranks=16,alpha=50e-6,beta=8e-9 --model.hidden "
-        "512x512\n"
-        "  tally launch -n 4 bench train --target 0.95 --validate 200 --compare "
-        "allreduce:rate=0.05,vote\n",
+        "  tally launch -n 2 bench train --data digits --compare allreduce,vote,powersgd\n"
+        "  tally bench train --comm sim:ranks=16,alpha=50e-6,beta=8e-9 --model.hidden 512x512\n"
+        "  tally launch -n 4 bench train --target 0.95 --validate 200 --compare allreduce:lr=0.05,vote\n",
         stdout);
 }
 
@@ -272,11 +265,11 @@ tally_status bench_train(cli_failure *failure, int count, char *const *words)
     };
     const cli_flag flags[] = {
         {"compare",    &j.compare,      NULL, "NAMES",
-         "strategies, with commas (allreduce,vote,powersgd,async,pdadmm)"                      },
-        {"rounds",     &j.round_words,  NULL, "N",     "in which the strategies take turns (5)"},
-        {"target",     &j.target_words, NULL, "X",     "train to this accuracy, 0..1"          },
+         "strategies to compare (allreduce,vote,powersgd,async,pdadmm)"              },
+        {"rounds",     &j.round_words,  NULL, "N",     "runs of each strategy (5)"   },
+        {"target",     &j.target_words, NULL, "X",     "train to this accuracy, 0..1"},
         {"look-every", &j.every_words,  NULL, "N",
-         "steps between looks at the accuracy (a tenth of an epoch)"                           },
+         "steps between evaluations (a tenth of an epoch)"                           },
         BENCH_STYLE_FLAGS(&j.json, &j.csv),
         CLI_LAST_FLAGS(&j.help),
     };

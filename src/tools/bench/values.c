@@ -56,8 +56,9 @@ static tally_status check_finite(const tally_real *v, size_t n)
 {
     for (size_t i = 0; i < n; i++)
         if (!isfinite(v[i]))
-            return TALLY_FAIL(MISMATCH, "value %zu of %zu is %g, expected a number", i,
-                              n, (double)v[i]);
+            return TALLY_FAIL(MISMATCH,
+                              "value %zu of %zu is %g, expected a finite number", i, n,
+                              (double)v[i]);
     return TALLY_OK;
 }
 

@@ -68,12 +68,12 @@ void cli_verdict_print(FILE *to, const tally_evaluation *v)
         shorten(v, i, name);
         if (width_of(name) > widest) widest = width_of(name);
     }
-    print_name(to, "taken for", widest + 2);
+    print_name(to, "true\\pred", widest + 2);
     for (size_t i = 0; i < v->classes; i++) {
         shorten(v, i, name);
         print_name(to, name, widest + 1);
     }
-    fprintf(to, "   right\n");
+    fprintf(to, "  recall\n");
     for (size_t i = 0; i < v->classes; i++) {
         shorten(v, i, name);
         print_name(to, name, widest + 2);
@@ -83,7 +83,7 @@ void cli_verdict_print(FILE *to, const tally_evaluation *v)
         fprintf(to, " %5.1f %%\n",
                 share(v->confusion[i * (v->classes + 1)], sum(v, i, false)));
     }
-    print_name(to, "right", widest + 2);
+    print_name(to, "precision", widest + 2);
     for (size_t i = 0; i < v->classes; i++)
         fprintf(to, "%*.1f %%", widest - 1,
                 share(v->confusion[i * (v->classes + 1)], sum(v, i, true)));
@@ -130,7 +130,7 @@ static tally_status write(const tally_run *run, tally_split split,
 
     json_decref(json);
     if (!status && !text)
-        status = TALLY_FAIL(MEMORY, "no memory for counts of classes");
+        status = TALLY_FAIL(MEMORY, "no memory for the confusion matrix");
     if (!status)
         status = tally_path(path, "%s/verdict.json", tally_folder_path(run->folder));
     if (!status) status = tally_file_replace(path, text, strlen(text));
@@ -150,9 +150,7 @@ void cli_verdict_keep(tally_run *run)
     if (!status && v.classes && tally_folder_is_keeper(run->folder))
         status = write(run, split, &v);
     if (status && run->comm->rank == 0)
-        cli_say(stderr,
-                "tally: warning: the report will not tell what classes were "
-                "taken for: ",
+        cli_say(stderr, "tally: warning: the report will have no confusion matrix: ",
                 tally_error_sentence());
     tally_error_clear();
     tally_evaluation_close(&v);

@@ -30,7 +30,8 @@ static tally_status look_around(tally_comm *c, cli_facts *facts)
     mine m = {peak_rss_mib(), c->node_rank == 0};
     mine *all = calloc((size_t)c->size, sizeof *all);
 
-    if (!all) return TALLY_FAIL(MEMORY, "no memory for the facts of %d ranks", c->size);
+    if (!all)
+        return TALLY_FAIL(MEMORY, "no memory for the statistics of %d ranks", c->size);
     tally_status status = tally_gather_all(c, &m, sizeof m, all);
     facts->hosts = 0;
     for (int r = 0; r < c->size && !status; r++) {

@@ -13,13 +13,13 @@
 #include <unistd.h>
 
 static const cli_column columns[] = {
-    {"rank",       "rank",       4,   0},
-    {"node",       "node",       4,   0},
-    {"host",       "host",       -12, 0},
-    {"processors", "processors", -10, 0},
-    {"numa",       "NUMA",       -5,  0},
-    {"machine",    "machine",    -1,  0},
-    {NULL,         NULL,         0,   0},
+    {"rank",       "rank",    4,   0},
+    {"node",       "node",    4,   0},
+    {"host",       "host",    -12, 0},
+    {"processors", "CPUs",    -10, 0},
+    {"numa",       "NUMA",    -5,  0},
+    {"machine",    "machine", -1,  0},
+    {NULL,         NULL,      0,   0},
 };
 
 static void describe(const tally_comm *c, cli_place *p)
@@ -47,7 +47,9 @@ tally_status cli_places_gather(tally_comm *c, cli_place **places)
     describe(c, &mine);
     *places = calloc((size_t)c->size, sizeof **places);
     tally_status status =
-        *places ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %d places", c->size);
+        *places
+            ? TALLY_OK
+            : TALLY_FAIL(MEMORY, "no memory for the placement of %d ranks", c->size);
     if (!status) status = tally_comm_explore(c);
     TALLY_TRY(tally_agree(c, status));
     return tally_gather_all(c, &mine, sizeof mine, *places);

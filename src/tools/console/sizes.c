@@ -41,7 +41,7 @@ static tally_status read_size(const char *text, size_t length, size_t *bytes)
 static tally_status add(cli_sizes *sizes, size_t bytes)
 {
     if (sizes->count == CLI_SIZES_MOST)
-        return TALLY_FAIL(OPTION, "sizes: these are more than %d", CLI_SIZES_MOST);
+        return TALLY_FAIL(OPTION, "sizes: more than %d sizes", CLI_SIZES_MOST);
     sizes->at[sizes->count++] = bytes;
     return TALLY_OK;
 }
@@ -101,8 +101,7 @@ tally_status cli_sizes_counts(const char *name, const char *text, uint64_t least
         snprintf(word, sizeof word, "%.*s", (int)length, text);
         TALLY_TRY(cli_sizes_count(name, word, least, most, &n));
         if (counts->count == CLI_SIZES_MOST)
-            return TALLY_FAIL(OPTION, "%s: these are more than %d counts", name,
-                              CLI_SIZES_MOST);
+            return TALLY_FAIL(OPTION, "%s: more than %d values", name, CLI_SIZES_MOST);
         counts->at[counts->count++] = (size_t)n;
         text = text[length] ? text + length + 1 : NULL;
     }

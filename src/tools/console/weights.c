@@ -20,8 +20,9 @@ tally_status cli_weights_leave_trainer(tally_run *run)
     const tally_trainer_ops *ops = (const void *)about;
     if (ops->objective && (!ops->roles || strcmp(name, "game") == 0)) return TALLY_OK;
     if (strcmp(name, "policy") == 0)
-        return TALLY_FAIL(OPTION, "this run has learned by acting, not from data that "
-                                  "could be scored: tally play RUN shows how it acts");
+        return TALLY_FAIL(OPTION,
+                          "this is a reinforcement learning run and has no data set to "
+                          "evaluate; use tally play RUN");
     TALLY_TRY(
         tally_run_set(run, "task", run->options->task)); /* the trainer may imply it */
     TALLY_TRY(tally_run_set(run, "trainer", "lockstep"));

@@ -34,9 +34,9 @@ static void judge(doctor *d, const void *all)
     else if (tally_binding_wanders(b, ranks, d->launcher, &advice))
         doctor_say(d, DOCTOR_WARNING, advice.fix, "%s", advice.said);
     else
-        doctor_say(d, DOCTOR_OK, NULL, "no rank starves beside idle processors");
+        doctor_say(d, DOCTOR_OK, NULL, "CPU binding leaves no rank short of CPUs");
 }
 
 const doctor_check tally_check_binding = {
-    "binding", "ranks that share processors, or have fewer than threads",
+    "binding", "CPU binding: ranks that share CPUs, or have fewer CPUs than threads",
     sizeof(record), look, judge};

@@ -52,12 +52,11 @@ static void judge_compiler(doctor *d, const record *r)
     if (slow)
         doctor_say(d, DOCTOR_WARNING,
                    "cmake --preset release && cmake --build --preset release",
-                   "tally " TALLY_VERSION " was built %s: it is several times as slow",
-                   sanitized ? "with sanitizers" : "without optimisation");
+                   "tally " TALLY_VERSION " was built %s and runs several times slower",
+                   sanitized ? "with sanitizers" : "without optimization");
     else
         doctor_say(d, DOCTOR_OK, NULL,
-                   "tally " TALLY_VERSION ", %s, optimised, %s, "
-                   "vectors by %s",
+                   "tally " TALLY_VERSION ", %s, optimized, %s, %s kernels",
                    sizeof(tally_real) == 8 ? "double" : "float", asserts,
                    tally_isa_name((tally_isa)r->used));
 }
@@ -69,33 +68,34 @@ static void judge(doctor *d, const void *all)
 
     judge_compiler(d, r);
     if (r->differs[0]) {
-        snprintf(fix, sizeof fix, "copy %s, and libtally beside it, to every host",
-                 r->program);
+        snprintf(fix, sizeof fix, "copy %s and its libtally to every host", r->program);
         doctor_say(d, DOCTOR_WRONG, fix, "%s", r->differs);
     }
     for (int i = 0; i < d->comm->size; i++) {
         if (r[i].used < r[i].best) {
-            doctor_say(d, DOCTOR_WARNING, "unset TALLY_ISA",
-                       "%s takes vectors by %s, but its processor has %s: TALLY_ISA",
-                       cli_places_name(d->comm, d->places, i, who),
-                       tally_isa_name((tally_isa)r[i].used),
-                       tally_isa_name((tally_isa)r[i].best));
+            doctor_say(
+                d, DOCTOR_WARNING, "unset TALLY_ISA",
+                "%s uses %s kernels because of TALLY_ISA, but its CPU supports %s",
+                cli_places_name(d->comm, d->places, i, who),
+                tally_isa_name((tally_isa)r[i].used),
+                tally_isa_name((tally_isa)r[i].best));
             return;
         }
         if (r[i].best != r[0].best) {
-            snprintf(fix, sizeof fix, "leave that host out, or export TALLY_ISA=%s",
+            snprintf(fix, sizeof fix, "exclude that host, or export TALLY_ISA=%s",
                      tally_isa_name(
                          (tally_isa)(r[i].best < r[0].best ? r[i].best : r[0].best)));
-            doctor_say(d, DOCTOR_WARNING, fix,
-                       "%s has %s, rank 0 %s: one waits for the other",
-                       cli_places_name(d->comm, d->places, i, who),
-                       tally_isa_name((tally_isa)r[i].best),
-                       tally_isa_name((tally_isa)r[0].best));
+            doctor_say(
+                d, DOCTOR_WARNING, fix,
+                "%s supports %s, rank 0 %s: the faster rank waits for the slower",
+                cli_places_name(d->comm, d->places, i, who),
+                tally_isa_name((tally_isa)r[i].best),
+                tally_isa_name((tally_isa)r[0].best));
             return;
         }
     }
 }
 
 const doctor_check tally_check_build = {
-    "build", "how it was compiled, for which processor, the same on all ranks",
+    "build", "build type and instruction set; whether all ranks run the same build",
     sizeof(record), look, judge};

@@ -44,7 +44,7 @@ static void judge(doctor *d, const void *all)
     snprintf(fix, sizeof fix, "on %s: timedatectl set-ntp true", d->places[worst].host);
     doctor_say(
         d, DOCTOR_WARNING, fix,
-        "the clock of %s is %.3g s %s that of %s: dates of files and logs differ",
+        "the clock of %s is %.3g s %s that of %s: timestamps of files and logs differ",
         d->places[worst].host, most,
         r[worst].offset > r[0].offset ? "ahead of" : "behind", d->places[0].host);
 }

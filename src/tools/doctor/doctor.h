@@ -30,6 +30,8 @@ typedef struct doctor_check {
      * with the machine goes into the record instead. */
     tally_status (*look)(const doctor *d, void *mine);
     void (*judge)(doctor *d, const void *all); /* all: a record a rank */
+    const char
+        *label; /* shown to people in place of the name, which JSON has; or NULL */
 } doctor_check;
 
 #define CHECK(name) extern const doctor_check tally_check_##name;
@@ -57,6 +59,9 @@ struct doctor {
 
 /* Fills in d->udp.  Call it before the watchdog is opened.  Collective. */
 tally_status doctor_probe_udp(doctor *d);
+
+/* What people see a check called. */
+const char *doctor_label(const doctor_check *check);
 
 /* A finding, in printf form, and what mends it: a command, an option; NULL when all is
  * well.  For judges. */

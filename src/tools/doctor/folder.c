@@ -100,27 +100,29 @@ static void judge(doctor *d, const void *all)
         doctor_where(d, i, 1, where);
         sharers += r[i].sees;
         if (r[i].error == 0 && r[i].left >= too_little) continue;
-        doctor_say(
-            d, DOCTOR_WRONG, "--out DIR, of a folder with room that you may write",
-            r[i].error ? "%s%s cannot be written: %s" : "%s%s has %s left", r[i].path,
-            where, r[i].error ? strerror(r[i].error) : doctor_bytes(r[i].left, left));
+        doctor_say(d, DOCTOR_WRONG, "--output DIR, a writable folder with free space",
+                   r[i].error ? "%s%s cannot be written: %s" : "%s%s has %s left",
+                   r[i].path, where,
+                   r[i].error ? strerror(r[i].error) : doctor_bytes(r[i].left, left));
         return;
     }
     if (r->left < little)
-        doctor_say(
-            d, DOCTOR_WARNING, "--keep, or another --out",
-            "%s has %s left: a checkpoint takes 4 bytes a weight and as much for "
-            "each vector of the rule",
-            r->path, doctor_bytes(r->left, left));
+        doctor_say(d, DOCTOR_WARNING, "a smaller --keep, or another --output",
+                   "%s has %s left: a checkpoint takes 4 bytes per parameter, and as "
+                   "much for each optimizer state vector",
+                   r->path, doctor_bytes(r->left, left));
     else
-        doctor_say(d, DOCTOR_OK, NULL, "%s has %s left%s", r->path,
-                   doctor_bytes(r->left, left),
-                   d->comm->nodes == 1        ? ""
-                   : sharers == d->comm->size ? ", and is shared by all hosts"
-                                              : "; each host has its own, and a run "
-                                                "goes on there alone");
+        doctor_say(
+            d, DOCTOR_OK, NULL, "%s has %s left%s", r->path,
+            doctor_bytes(r->left, left),
+            d->comm->nodes == 1 ? ""
+            : sharers == d->comm->size
+                ? ", and is shared by all hosts"
+                : "; it is local to each host, so a run can resume only on the host "
+                  "that saved it");
 }
 
-const doctor_check tally_check_folder = {"folder",
-                                         "--out: writable, room, shared by the hosts",
-                                         sizeof(record), look, judge};
+const doctor_check tally_check_folder = {
+    "folder",
+    "--output: whether it is writable, has free space, and is shared by the hosts",
+    sizeof(record), look, judge};

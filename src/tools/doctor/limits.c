@@ -38,7 +38,7 @@ static tally_status look(const doctor *d, void *mine)
 
 static const char *name_limit(double limit, char text[16])
 {
-    return limit < 0 ? "any" : doctor_bytes(limit, text);
+    return limit < 0 ? "unlimited" : doctor_bytes(limit, text);
 }
 
 static void judge(doctor *d, const void *all)
@@ -52,20 +52,21 @@ static void judge(doctor *d, const void *all)
         if (r[i].files >= 0 && r[i].files < files) {
             snprintf(fix, sizeof fix, "ulimit -n %.0f", files < 4096 ? 4096 : files);
             doctor_say(d, DOCTOR_WRONG, fix,
-                       "a process may open %.0f files%s, %d ranks may want %.0f",
+                       "a process may open %.0f files%s, but %d ranks may need %.0f",
                        r[i].files, where, d->comm->size, files);
             return;
         }
         if (r[i].locks && r[i].locked >= 0) {
             doctor_say(d, DOCTOR_WARNING,
                        "ulimit -l unlimited; in a service: LimitMEMLOCK=infinity",
-                       "a process may lock %s%s: InfiniBand wants more",
+                       "a process may lock %s of memory%s, but InfiniBand needs more",
                        doctor_bytes(r[i].locked, locked), where);
             return;
         }
     }
-    doctor_say(d, DOCTOR_OK, NULL, "%.0f files, %s of locked memory, %s of a core file",
-               r->files, name_limit(r->locked, locked), name_limit(r->core, core));
+    doctor_say(d, DOCTOR_OK, NULL,
+               "open files %.0f, locked memory %s, core file size %s", r->files,
+               name_limit(r->locked, locked), name_limit(r->core, core));
 }
 
 const doctor_check tally_check_limits = {

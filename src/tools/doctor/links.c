@@ -7,6 +7,7 @@
 
 #include "tally/collective.h"
 
+#include "tools/console/words.h"
 #include "tools/doctor/doctor.h"
 
 #include <math.h>
@@ -96,16 +97,17 @@ static void tell(doctor *d, const pair *pairs, const double *seconds, int count,
                *second = d->places[pairs[worst].second].host;
     int culprit = find_culprit(d, pairs, seconds, count, slow * least);
     const char *at = culprit >= 0 ? d->places[doctor_leader(d, culprit)].host : second;
-    char fix[256];
+    char fix[256], time[2][CLI_QUANTITY_MOST];
 
     snprintf(fix, sizeof fix,
-             "leave %s out of the hosts, or look at its link: ethtool, ip -s link; "
-             "tally bench net measures on",
+             "exclude host %s, or check its link with ethtool, ip -s link and "
+             "tally bench net",
              at);
     doctor_say(d, DOCTOR_WRONG, fix,
-               "%zu bytes between %s and %s take %.3g ms, %.0f times what the fastest "
-               "pair takes (%.3g ms)%s%s",
-               bytes, first, second, 1e3 * most, most / least, 1e3 * least,
+               "%zu bytes between %s and %s take %s, %.0f times as long as "
+               "between the fastest pair (%s)%s%s",
+               bytes, first, second, cli_words_seconds(most, time[0]), most / least,
+               cli_words_seconds(least, time[1]),
                culprit >= 0 ? "; so do all links of " : "", culprit >= 0 ? at : "");
 }
 
@@ -115,6 +117,7 @@ static void judge(doctor *d, const void *all)
     pair pairs[PAIRS_MOST];
     int count = list_pairs(d, pairs);
     double seconds[SIZES][PAIRS_MOST], least[SIZES], most[SIZES];
+    char time[4][CLI_QUANTITY_MOST];
 
     if (count == 0) return;
     for (int k = 0; k < SIZES; k++) {
@@ -133,12 +136,13 @@ static void judge(doctor *d, const void *all)
         tell(d, pairs, seconds[0], count, sizes[0]);
     else
         doctor_say(d, DOCTOR_OK, NULL,
-                   "%d pair%s of hosts: 8 bytes in %.3g to %.3g us, 256 KiB in %.3g to "
-                   "%.3g ms",
-                   count, count > 1 ? "s" : "", 1e6 * least[0], 1e6 * most[0],
-                   1e3 * least[1], 1e3 * most[1]);
+                   "%d pair%s of hosts: 8 bytes in %s to %s, 256 KiB in %s to %s",
+                   count, count > 1 ? "s" : "", cli_words_seconds(least[0], time[0]),
+                   cli_words_seconds(most[0], time[1]),
+                   cli_words_seconds(least[1], time[2]),
+                   cli_words_seconds(most[1], time[3]));
 }
 
 const doctor_check tally_check_links = {
-    "links", "messages between hosts; a link that is slower than the others",
+    "links", "message times between hosts; links that are slower than the others",
     sizeof(record), look, judge};

@@ -90,11 +90,11 @@ static void judge_room(doctor *d, const record *all, int leader, int width)
         snprintf(fix, sizeof fix, "mount -t tmpfs -o mode=1777,size=2g tmpfs %s",
                  r->place);
         doctor_say(d, DOCTOR_WRONG, fix, "the %d ranks%s cannot share memory: %s is %s",
-                   width, where, r->place, r->size > 0 ? "not writable" : "not there");
+                   width, where, r->place, r->size > 0 ? "not writable" : "missing");
     } else if (r->left < room_least) {
         snprintf(
             fix, sizeof fix,
-            "mount -o remount,size=2g %s; of a container: docker run --shm-size=2g",
+            "mount -o remount,size=2g %s; for a container: docker run --shm-size=2g",
             r->place);
         doctor_say(d, DOCTOR_WARNING, fix, "%s%s has %s left of %s", r->place, where,
                    doctor_bytes(r->left, left), doctor_bytes(r->size, size));
@@ -112,15 +112,15 @@ static void judge_reading(doctor *d, const record *all, int rank)
     if (r->reading && strcmp(r->mechanism, "cma") == 0) {
         doctor_fix_setting(d, setting, "none", fix);
         doctor_say(d, DOCTOR_WRONG, fix,
-                   "%s may not read the memory of its neighbour (%s; ptrace_scope %s), "
-                   "which %s=cma does",
+                   "%s may not read the memory of other ranks on its host (%s; "
+                   "ptrace_scope %s), which %s=cma requires",
                    who, strerror(r->reading), r->scope[0] ? r->scope : "unknown",
                    setting);
     } else if (none && !r->reading) {
         doctor_fix_setting(d, setting, "cma", fix);
         doctor_say(d, DOCTOR_WARNING, fix,
-                   "%s=none: long messages inside a host are copied twice, though %s "
-                   "may read its neighbour",
+                   "%s=none: large messages within a host are copied twice, although "
+                   "%s supports single-copy transfers",
                    setting, who);
     }
 }
@@ -154,10 +154,9 @@ static void judge(doctor *d, const void *all)
     if (r->size > 0)
         doctor_say(d, DOCTOR_OK, NULL, "%s has %s left%s%s", r->place,
                    doctor_bytes(r->left, left),
-                   r->mechanism[0] ? "; long messages inside a host by " : "",
-                   r->mechanism);
+                   r->mechanism[0] ? "; single-copy mechanism: " : "", r->mechanism);
 }
 
 const doctor_check tally_check_memory = {
-    "memory", "/dev/shm, and whether ranks of a host may read each other",
+    "memory", "/dev/shm, and cross-memory attach between the ranks of a host",
     sizeof(record), look, judge};

@@ -77,20 +77,21 @@ static void judge_launcher(doctor *d, const record *r)
     name_starter(d, fix);
     if (d->launcher == TALLY_NO_LAUNCHER && with == TALLY_NO_LAUNCHER)
         doctor_say(d, DOCTOR_WARNING, "apt-get install openmpi-bin",
-                   "there is no mpirun on PATH; the program has %s",
+                   "there is no mpirun on PATH; tally was built with %s",
                    mine == TALLY_NO_LAUNCHER ? "no MPI" : r->library);
     else if (knows && with != mine)
         doctor_say(d, d->launcher == with ? DOCTOR_WRONG : DOCTOR_WARNING, fix,
-                   "%s is of %s, this program of %s",
+                   "%s belongs to %s, but tally was built with %s",
                    d->launcher == with ? "the launcher" : "mpirun on PATH",
-                   name_kind(with), mine == TALLY_NO_LAUNCHER ? "none" : r->library);
+                   name_kind(with), mine == TALLY_NO_LAUNCHER ? "no MPI" : r->library);
     else
         doctor_say(d, DOCTOR_OK, NULL, "%s%s%s; %s", r->library,
                    r->threads[0] ? ", thread level " : "", r->threads,
-                   d->launcher == TALLY_NO_LAUNCHER ? "started alone: one rank"
-                   : d->launcher == TALLY_SRUN      ? "started by srun"
-                   : d->launcher == TALLY_OPEN_MPI  ? "started by mpirun"
-                                                    : "started by its mpiexec");
+                   d->launcher == TALLY_NO_LAUNCHER
+                       ? "started without a launcher: one rank"
+                   : d->launcher == TALLY_SRUN     ? "started by srun"
+                   : d->launcher == TALLY_OPEN_MPI ? "started by mpirun"
+                                                   : "started by its mpiexec");
 }
 
 static void judge(doctor *d, const void *all)
@@ -115,5 +116,5 @@ static void judge(doctor *d, const void *all)
 }
 
 const doctor_check tally_check_mpi = {
-    "mpi", "which MPI, its thread level, and whether the launcher is of it",
+    "mpi", "the MPI library, its thread level, and whether the launcher matches it",
     sizeof(record), look, judge};

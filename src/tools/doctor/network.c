@@ -157,20 +157,20 @@ static void judge_hosts(doctor *d, const record *all)
         doctor_fix_setting(d, include, network, fix);
     dead = find_dead_end(d, all, &rank);
     if (all->include[0])
-        doctor_say(d, DOCTOR_OK, NULL, "MPI takes %s between hosts (%s)", all->include,
+        doctor_say(d, DOCTOR_OK, NULL, "MPI uses %s between hosts (%s)", all->include,
                    include);
     else if (dead)
         doctor_say(d, DOCTOR_WARNING, fix,
-                   "MPI would take %s (%s) of %s too, which leads to no other host",
+                   "MPI would also use %s (%s) of %s, which reaches no other host",
                    dead->name, name_network(dead, network),
                    cli_places_name(d->comm, d->places, rank, who));
     else if (shared > 1)
-        doctor_say(d, DOCTOR_WARNING, fix,
-                   "the hosts share %d networks and MPI takes them all: name the "
-                   "fastest",
-                   shared);
+        doctor_say(
+            d, DOCTOR_WARNING, fix,
+            "the hosts share %d networks and MPI uses them all; select the fastest",
+            shared);
     else if (shared == 0)
-        doctor_say(d, DOCTOR_WARNING, fix, "the hosts share no network of IPv4");
+        doctor_say(d, DOCTOR_WARNING, fix, "the hosts share no IPv4 network");
     else
         doctor_say(d, DOCTOR_OK, NULL, "the hosts share %s (%s)", network, first->name);
 }
@@ -181,4 +181,5 @@ static void judge(doctor *d, const void *all)
 }
 
 const doctor_check tally_check_network = {
-    "network", "which interfaces MPI takes between hosts", sizeof(record), look, judge};
+    "network", "network interfaces that MPI uses between hosts", sizeof(record), look,
+    judge};

@@ -12,6 +12,7 @@
 
 #include "comm/progress.h"
 #include "tools/bench/bench.h"
+#include "tools/console/words.h"
 #include "tools/doctor/doctor.h"
 
 #include <math.h>
@@ -108,7 +109,7 @@ static void judge(doctor *d, const void *all)
 {
     const record *r = all;
     int worst = 0;
-    char who[96], bytes[16];
+    char who[96], bytes[16], time[CLI_QUANTITY_MOST];
 
     if (d->comm->nodes == 1) return;
     for (int i = 1; i < d->comm->size; i++)
@@ -119,20 +120,21 @@ static void judge(doctor *d, const void *all)
     double hidden = fmin(fmax(r->hidden, 0), 1);
     if (hidden >= little)
         doctor_say(d, DOCTOR_OK, NULL,
-                   "%.0f %% of a sum of %s (%.3g ms) hides behind computing on %s, "
-                   "elsewhere more",
-                   100 * hidden, bytes, 1e3 * r->seconds, who);
+                   "%.0f %% of an allreduce of %s (%s) overlaps with computation on "
+                   "%s, the lowest of all ranks",
+                   100 * hidden, bytes, cli_words_seconds(r->seconds, time), who);
     else
-        doctor_say(d, DOCTOR_WARNING,
-                   r->has_thread
-                       ? "leave each rank's thread a processor: fewer ranks a "
-                         "host, or --threads less one"
-                       : "--comm mpi:progress=thread",
-                   "%.0f %% of a sum of %s (%.3g ms) hides behind computing on %s%s",
-                   100 * hidden, bytes, 1e3 * r->seconds, who,
-                   r->has_thread ? "" : ": no thread moves messages meanwhile");
+        doctor_say(
+            d, DOCTOR_WARNING,
+            r->has_thread
+                ? "leave a CPU for each progress thread: fewer ranks per host, or "
+                  "one thread fewer in --threads"
+                : "--comm mpi:progress=thread",
+            "%.0f %% of an allreduce of %s (%s) overlaps with computation on %s%s",
+            100 * hidden, bytes, cli_words_seconds(r->seconds, time), who,
+            r->has_thread ? "" : ": there is no progress thread");
 }
 
 const doctor_check tally_check_overlap = {
-    "overlap", "how much of an exchange between hosts hides behind computing",
+    "overlap", "overlap of communication between hosts with computation",
     sizeof(record), look, judge};

@@ -24,10 +24,10 @@ static void judge(doctor *d, const void *all)
 
     if (r->complaint[0])
         doctor_say(d, DOCTOR_WARNING, "apt-get install gnuplot-nox",
-                   "tally report has no pictures: %s", r->complaint);
+                   "tally report cannot draw plots: %s", r->complaint);
     else
-        doctor_say(d, DOCTOR_OK, NULL, "gnuplot draws for tally report");
+        doctor_say(d, DOCTOR_OK, NULL, "gnuplot is available for tally report");
 }
 
-const doctor_check tally_check_pictures = {"pictures", "gnuplot, for tally report",
-                                           sizeof(record), look, judge};
+const doctor_check tally_check_pictures = {
+    "pictures", "gnuplot, for tally report", sizeof(record), look, judge, "plots"};

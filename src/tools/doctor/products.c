@@ -59,7 +59,7 @@ static void judge_variables(doctor *d, const record *all)
 
             if (!value[0] || is_number(value)) continue;
             doctor_fix_variable(d, variables[k], "1", fix);
-            doctor_say(d, DOCTOR_WARNING, fix, "%s: %s=%s is no number of threads",
+            doctor_say(d, DOCTOR_WARNING, fix, "%s: %s=%s is not a number of threads",
                        cli_places_name(d->comm, d->places, r, who), variables[k],
                        value);
             return;
@@ -79,13 +79,12 @@ static void judge_threads(doctor *d)
         if (c.most_threads <= 1 || c.threads <= c.allowed || !c.allowed) continue;
         snprintf(value, sizeof value, "%zu", each > 0 ? each : 1);
         doctor_fix_variable(d, variables[0], value, fix);
-        doctor_say(
-            d, DOCTOR_WRONG, fix,
-            "the products of %d rank%s want %llu threads in all, more than the %s of "
-            "the machine of %s",
-            c.ranks, tally_text_plural((uint64_t)c.ranks),
-            (unsigned long long)c.threads, doctor_processors(&c, processors),
-            cli_places_name(d->comm, d->places, r, who));
+        doctor_say(d, DOCTOR_WRONG, fix,
+                   "matrix multiplication on %d rank%s uses %llu threads in all, more "
+                   "than the %s on the machine of %s",
+                   c.ranks, tally_text_plural((uint64_t)c.ranks),
+                   (unsigned long long)c.threads, doctor_processors(&c, processors),
+                   cli_places_name(d->comm, d->places, r, who));
         return;
     }
 }
@@ -99,28 +98,29 @@ static void judge(doctor *d, const void *all)
         if (!r[i].lags) continue;
         doctor_fix_variable(d, "OPENBLAS_CORETYPE", "SkylakeX", fix);
         doctor_say(d, DOCTOR_WARNING, fix,
-                   "%s: products leave AVX-512 idle: OpenBLAS takes its kernels for "
-                   "%s%s",
+                   "%s: matrix multiplication does not use AVX-512: OpenBLAS selected "
+                   "its %s kernels%s",
                    cli_places_name(d->comm, d->places, i, who), r[i].core,
-                   r[i].forced[0] ? ", as OPENBLAS_CORETYPE says" : "");
+                   r[i].forced[0] ? " because of OPENBLAS_CORETYPE" : "");
         break;
     }
     for (int i = 1; i < d->comm->size; i++) {
         if (strcmp(r[i].libraries, r[0].libraries) == 0) continue;
         doctor_fix_variable(d, "OPENBLAS_CORETYPE", r[0].core, fix);
         doctor_say(d, DOCTOR_WARNING, fix,
-                   "%s has %s, rank 0 %s: their bits may differ",
+                   "%s has %s, rank 0 %s: results may not be bitwise identical",
                    cli_places_name(d->comm, d->places, i, who), r[i].libraries,
                    r[0].libraries);
         break;
     }
     judge_variables(d, r);
     judge_threads(d);
-    doctor_say(d, DOCTOR_OK, NULL, "%s%s%s, %u thread%s a rank", r->libraries,
+    doctor_say(d, DOCTOR_OK, NULL, "%s%s%s, %u thread%s per rank", r->libraries,
                r->forced[0] ? ", OPENBLAS_CORETYPE=" : "", r->forced, r->threads,
                tally_text_plural(r->threads));
 }
 
 const doctor_check tally_check_products = {
-    "products", "OpenBLAS and oneDNN, their kernels, threads and variables",
-    sizeof(record), look, judge};
+    "products",     "OpenBLAS and oneDNN: kernels, threads and environment variables",
+    sizeof(record), look,
+    judge,          "matmul"};

@@ -24,11 +24,9 @@ static tally_status look(const doctor *d, void *mine)
 const char *doctor_processors(const tally_crowd *c, char text[48])
 {
     if (c->quota > 0)
-        snprintf(text, 48, "quota of %.3g processor%s", c->quota,
-                 c->quota > 1 ? "s" : "");
+        snprintf(text, 48, "quota of %.3g CPU%s", c->quota, c->quota > 1 ? "s" : "");
     else
-        snprintf(text, 48, "%zu processor%s", c->allowed,
-                 tally_text_plural(c->allowed));
+        snprintf(text, 48, "%zu CPU%s", c->allowed, tally_text_plural(c->allowed));
     return text;
 }
 
@@ -44,14 +42,14 @@ static void judge(doctor *d, const void *all)
         snprintf(fix, sizeof fix, "-n %zu, or more hosts",
                  c->allowed * (size_t)(d->comm->size / c->ranks));
         doctor_say(d, DOCTOR_WARNING, fix,
-                   "%d ranks share the %s of the machine of %s: they take turns",
+                   "%d ranks share the %s on the machine of %s: it is oversubscribed",
                    c->ranks, doctor_processors(c, processors),
                    cli_places_name(d->comm, d->places, r, who));
         return;
     }
-    doctor_say(d, DOCTOR_OK, NULL, "each rank has a processor of its own");
+    doctor_say(d, DOCTOR_OK, NULL, "each rank has its own CPU");
 }
 
-const doctor_check tally_check_ranks = {
-    "ranks", "ranks and hosts, and whether there are processors for all",
-    sizeof(record), look, judge};
+const doctor_check tally_check_ranks = {"ranks",
+                                        "whether there are enough CPUs for the ranks",
+                                        sizeof(record), look, judge};

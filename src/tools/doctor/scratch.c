@@ -55,7 +55,7 @@ static void judge(doctor *d, const void *all)
         doctor_where(d, i, 1, where);
         if (r[i].left < 0 || !r[i].writable) {
             doctor_say(d, DOCTOR_WRONG, fix, "TMPDIR=%s%s is %s", r[i].path, where,
-                       r[i].left < 0 ? "not there" : "not writable");
+                       r[i].left < 0 ? "missing" : "not writable");
             return;
         }
         if (r[i].remote || r[i].left < least) {

@@ -80,10 +80,9 @@ static void tell_slow(doctor *d, const record *all, bool products, double middle
 
         if (rate <= 0 || rate * slow >= middle) continue;
         snprintf(fix, sizeof fix,
-                 "leave %s out of the hosts, or let nobody wait for it: --strategy "
-                 "async",
+                 "exclude host %s, or use --strategy async, which does not wait for it",
                  host);
-        doctor_say(d, DOCTOR_WARNING, fix, "%s is a slow one: %.3g %s, others %.3g",
+        doctor_say(d, DOCTOR_WARNING, fix, "%s is slow: %.3g %s, other hosts %.3g",
                    host, 1e-9 * rate, products ? "GFLOP/s" : "GB/s copied",
                    1e-9 * middle);
         return;
@@ -98,11 +97,11 @@ static void judge(doctor *d, const void *all)
     tell_slow(d, r, true, product);
     tell_slow(d, r, false, copy);
     doctor_say(d, DOCTOR_OK, NULL,
-               "a processor computes %.3g GFLOP/s (%dx%dx%d) and copies %.3g GB/s%s",
+               "one CPU computes %.3g GFLOP/s (%dx%dx%d) and copies %.3g GB/s%s",
                1e-9 * product, WIDTH, WIDTH, WIDTH, 1e-9 * copy,
                d->comm->size > 1 ? ", at best" : "");
 }
 
 const doctor_check tally_check_speed = {
-    "speed", "products and memory of a processor; a machine that is slower than others",
+    "speed", "matmul speed and memory bandwidth; hosts that are slower than the others",
     sizeof(record), look, judge};

@@ -48,13 +48,14 @@ static void judge(doctor *d, const void *all)
                  variable);
     }
     if (d->udp.failure[0])
-        doctor_say(d, DOCTOR_WRONG, fix,
-                   "%s: --guard will not start, and a stall cannot be diagnosed",
-                   d->udp.failure);
+        doctor_say(
+            d, DOCTOR_WRONG, fix,
+            "%s: --snapshot-every will not work, and a stall cannot be diagnosed",
+            d->udp.failure);
     else
         doctor_say(d, DOCTOR_OK, NULL, "datagrams reach all ranks, on %s", ports);
 }
 
 const doctor_check tally_check_udp = {
-    "udp", "whether the datagrams of --guard and of the stall diagnosis pass",
+    "udp", "whether UDP passes between ranks, for fault tolerance and stall diagnosis",
     sizeof(tally_port_range), look, judge};

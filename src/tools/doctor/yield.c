@@ -38,16 +38,14 @@ static void judge(doctor *d, const void *all)
         if (strcmp(r[i].value, "1") == 0) continue;
         doctor_fix_setting(d, setting, "1", fix);
         doctor_say(d, r[i].value[0] ? DOCTOR_WRONG : DOCTOR_WARNING,
-                   r[i].value[0] ? fix : "as many ranks as processors, or Open MPI",
-                   "%s keeps its processor while it waits inside MPI, and others want "
-                   "it",
+                   r[i].value[0] ? fix : "use no more ranks than CPUs, or use Open MPI",
+                   "%s busy-waits in MPI on a CPU that other ranks need",
                    cli_places_name(d->comm, d->places, i, who));
         return;
     }
-    if (shared)
-        doctor_say(d, DOCTOR_OK, NULL, "ranks that wait give up their processors");
+    if (shared) doctor_say(d, DOCTOR_OK, NULL, "waiting ranks yield their CPUs");
 }
 
 const doctor_check tally_check_yield = {
-    "yield", "whether ranks that share processors let each other run", sizeof(record),
+    "yield", "whether waiting ranks yield the CPUs that they share", sizeof(record),
     look, judge};

@@ -3,6 +3,8 @@
  * Up to eight runs have one each.  More are coloured by what tells them apart: how
  * ranks agree, or else the first option of two to eight values. */
 
+#include "base/aliases.h"
+#include "tools/report/options.h"
 #include "tools/report/page.h"
 #include "tools/report/plot.h"
 
@@ -12,10 +14,14 @@
 /* How ranks agree (option is NULL), or an option's text. */
 static void add_feature(const report_run *r, const char *option, report_text *text)
 {
-    if (option)
-        report_add(text, "%s %s", option, report_run_option(r, option));
-    else
+    char label[TALLY_LABEL_MOST];
+
+    if (!option) {
         report_add_method(r, text);
+        return;
+    }
+    report_add(text, "%s ", tally_flag_label(option, label));
+    option_add_shown(text, option, report_run_option(r, option));
 }
 
 static bool is_group(const report_page *p, size_t group, const char *option,
@@ -80,8 +86,8 @@ void report_write_colours(report_page *p)
 
     if (!p->draws || p->count <= PLOT_RUNS) return;
     sheet_say(&p->sheet, "%s  Point at a line to see which run it is.",
-              p->groups ? "Runs of one colour are alike in what stands beside it."
-                        : "Colours come again after eight runs.");
+              p->groups ? "Runs of one color share the setting shown in the legend."
+                        : "Colors repeat after eight runs.");
     for (size_t g = 0; g < p->groups; g++) {
         names[g] = p->group[g];
         colours[g] = PLOT_RUN + g;

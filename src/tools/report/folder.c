@@ -91,7 +91,8 @@ static tally_status read_verdict(report_run *r)
     r->verdict = json_loadb(text, n, 0, NULL);
     free(text);
     if (is_verdict(r->verdict)) return TALLY_OK;
-    return TALLY_FAIL(FORMAT, "%s does not say what classes were taken for", path);
+    return TALLY_FAIL(
+        FORMAT, "%s holds neither a confusion matrix nor regression scores", path);
 }
 
 /* ---- tensors ---- */

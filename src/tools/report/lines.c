@@ -22,7 +22,7 @@ static const struct {
     const char *metric, *over, *label;
 } axes[] = {
     {NULL,                  "steps",      "steps"               },
-    {"train/seconds",       "time",       "seconds of training" },
+    {"train/seconds",       "time",       "training time (s)"   },
     {"exchange/bytes_sent", "bytes sent", "bytes sent by rank 0"},
 };
 
@@ -410,7 +410,9 @@ static tally_status draw(report_page *page, panel *p)
     describe(p, &text);
     snprintf(note, sizeof note, "%s%s",
              p->dropped ? "Runs that sent nothing are left out. " : "",
-             p->cut ? "What lies far above other runs is in the tables alone." : "");
+             p->cut
+                 ? "Values far above those of the other runs appear only in the tables."
+                 : "");
     add_axes(p, &plot.script);
     add_names(p, &plot.script);
     add_data(p, &plot.script);
@@ -424,7 +426,7 @@ static tally_status draw(report_page *page, panel *p)
 static tally_status draw_panel(report_page *page, const report_chart *chart, axis by)
 {
     panel *p = calloc(1, sizeof *p);
-    tally_status status = p ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a picture");
+    tally_status status = p ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a plot");
 
     if (!status) {
         *p = (panel){.page = page, .chart = chart, .by = by};

@@ -50,7 +50,7 @@ static tally_status add_row(report_run *r, const char *where, uint64_t step)
                           (unsigned long long)step,
                           (unsigned long long)r->steps[r->rows - 1]);
     uint64_t *steps = enlarge(r->steps, r->rows, &r->rows_room, sizeof *steps);
-    if (!steps) return no_memory("of another step");
+    if (!steps) return no_memory("of the next step");
     r->steps = steps;
     r->steps[r->rows++] = step;
     return TALLY_OK;

@@ -55,7 +55,7 @@ static tally_status write_chart(report_page *p, const report_chart *chart,
     report_sheet *s = &p->sheet;
 
     if (!is_there(p, chart)) {
-        sheet_say(s, "The metrics hold none yet.");
+        sheet_say(s, "No values have been logged yet.");
         return TALLY_OK;
     }
     if (p->draws) {
@@ -78,20 +78,21 @@ static tally_status write_returns(report_page *p)
     sheet_section(&p->sheet, "returns", "Returns");
     TALLY_TRY(write_chart(p, &returns, "Solid: player 1. Dashed: player 2."));
     return write_chart(p, &divergence,
-                       "From the policies before a step to those after.");
+                       "KL divergence between the policies before and after a step.");
 }
 
 static tally_status write_progress(report_page *p)
 {
     TALLY_TRY(write_returns(p));
     sheet_section(&p->sheet, "loss", "Loss");
-    TALLY_TRY(write_chart(p, &loss,
-                          "Solid: training, the mean over the epoch so far. Dashed: "
-                          "rows held out for validation. Dot at the end: test."));
+    TALLY_TRY(
+        write_chart(p, &loss,
+                    "Solid: training loss, averaged over the epoch so far. Dashed: "
+                    "validation loss. Final dot: test loss."));
     TALLY_TRY(report_write_adaptation(p));
     sheet_section(&p->sheet, "accuracy", "Accuracy");
     return write_chart(p, &accuracy,
-                       "Solid: rows held out for validation. Dot at the end: test.");
+                       "Solid: validation accuracy. Final dot: test accuracy.");
 }
 
 /* Whether a run before run k has this metric, which then is shown already. */
@@ -138,7 +139,8 @@ static tally_status draw_others(report_page *p)
     }
     sheet_pictures_end(&p->sheet);
     if (name)
-        sheet_say(&p->sheet, "The first %d metrics have pictures, the others tables.",
+        sheet_say(&p->sheet,
+                  "The first %d metrics are plotted; the others appear only as tables.",
                   OTHERS_DRAWN);
     return TALLY_OK;
 }
@@ -170,11 +172,11 @@ static void write_contents(report_page *p)
     if (is_there(p, &returns)) links[n++] = (sheet_link){"returns", "Returns"};
     links[n++] = (sheet_link){"loss", "Loss"};
     links[n++] = (sheet_link){"accuracy", "Accuracy"};
-    if (report_has_classes(p)) links[n++] = (sheet_link){"classes", "Classes"};
+    if (report_has_classes(p)) links[n++] = (sheet_link){"classes", "Evaluation"};
     if (report_has_samples(p)) links[n++] = (sheet_link){"samples", "Samples"};
     if (report_has_scaling(p)) links[n++] = (sheet_link){"scaling", "Scaling"};
-    if (report_has_probes(p)) links[n++] = (sheet_link){"probes", "Around the weights"};
-    links[n++] = (sheet_link){"time", "Where the time went"};
+    if (report_has_probes(p)) links[n++] = (sheet_link){"probes", "Loss landscape"};
+    links[n++] = (sheet_link){"time", "Time breakdown"};
     links[n++] = (sheet_link){"bytes", "Bytes by tensor and link"};
     if (has_others(p)) links[n++] = (sheet_link){"others", "Other metrics"};
     links[n++] = (sheet_link){"runs", "Runs"};
@@ -203,8 +205,8 @@ tally_status report_page_write(report_page *p)
     write_title(p);
     write_contents(p);
     if (s->style == REPORT_HTML && !p->draws)
-        sheet_say(s, "No gnuplot drew on the machine that wrote this page, so it has "
-                     "tables alone; Debian's package is gnuplot-nox.");
+        sheet_say(s, "This report has no plots because gnuplot was missing or failed; "
+                     "Debian's package is gnuplot-nox.");
     if (p->left_out)
         sheet_say(s, "Left out, since %s cannot be read: %s.",
                   p->left_out == 1 ? "it" : "they", p->reasons.at);
@@ -219,7 +221,7 @@ tally_status report_page_write(report_page *p)
     TALLY_TRY(write_others(p));
     TALLY_TRY(report_write_runs(p));
     sheet_end(s, "Written by tally " TALLY_VERSION
-                 ". Seconds are those of the steps of rank 0, evaluation and "
-                 "checkpoints left out.");
+                 ". Times are those of the training steps on rank 0, excluding "
+                 "evaluation and checkpoints.");
     return report_text_check(&s->text);
 }

@@ -92,8 +92,7 @@ static tally_status spawn(int in, int out, int complaints, pid_t *child)
     posix_spawn_file_actions_destroy(&actions);
     if (bad == ENOENT)
         return TALLY_FAIL(UNSUPPORTED,
-                          "there is no gnuplot here to draw with; apt-get install "
-                          "gnuplot-nox");
+                          "gnuplot is not installed; apt-get install gnuplot-nox");
     if (bad) return TALLY_FAIL(FILE, "cannot start gnuplot: %s", strerror(bad));
     return TALLY_OK;
 }
@@ -109,7 +108,7 @@ static void read_all(int from, report_text *raw)
 
 static tally_status wait_for(pid_t child, FILE *complaints)
 {
-    char said[256] = "nothing";
+    char said[256] = "no error message";
     int how;
 
     while (waitpid(child, &how, 0) < 0)
@@ -120,7 +119,7 @@ static tally_status wait_for(pid_t child, FILE *complaints)
     while (fgets(said, sizeof said, complaints) && strspn(said, "\n^ ") == strlen(said))
         continue;
     said[strcspn(said, "\n")] = '\0';
-    return TALLY_FAIL(FILE, "gnuplot has failed; it says: %s", said);
+    return TALLY_FAIL(FILE, "gnuplot failed: %s", said);
 }
 
 static tally_status converse(const report_plot *p, FILE *script, FILE *complaints,
@@ -247,7 +246,8 @@ tally_status report_plot_draw(const report_plot *p, report_text *svg)
     const char *begin = raw.at ? strstr(raw.at, "<g id=\"gnuplot_canvas\">") : NULL;
     const char *end = begin ? strstr(begin, "</svg>") : NULL;
     if (!status && !end)
-        status = TALLY_FAIL(FILE, "gnuplot has drawn no SVG; has it that terminal?");
+        status = TALLY_FAIL(
+            FILE, "gnuplot produced no SVG; check that it supports the svg terminal");
     if (!status) {
         report_add(svg,
                    "<svg xmlns=\"http://www.w3.org/2000/svg\" "

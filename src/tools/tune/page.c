@@ -113,8 +113,8 @@ static tally_status draw(view *v, size_t d)
     add_axes(v, r, &plot.script);
     add_points(v, d, &plot.script);
     report_add(&text,
-               "Loss on held-out rows by %s: a dot a trial, and a line for what is "
-               "expected over all values of the others.",
+               "Validation loss against %s. Each dot is a trial; the line is the "
+               "expected loss, averaged over the other hyperparameters.",
                r->name);
     tally_status status = report_draw(&v->page, &plot, &text, r->name, "");
     report_text_close(&plot.script);
@@ -130,12 +130,12 @@ static void write_best(view *v, const tally_trial *best)
     report_text command = {0};
     char text[64];
 
-    sheet_section(s, "best", "The best trial");
+    sheet_section(s, "best", "Best trial");
     sheet_facts_begin(s);
     snprintf(text, sizeof text, "%.4g", best->loss);
-    sheet_fact(s, "Loss on held-out rows", text);
+    sheet_fact(s, "Validation loss", text);
     snprintf(text, sizeof text, "%.2f %%", 100 * best->accuracy);
-    if (!isnan(best->accuracy)) sheet_fact(s, "Accuracy on held-out rows", text);
+    if (!isnan(best->accuracy)) sheet_fact(s, "Validation accuracy", text);
     snprintf(text, sizeof text, "%zu", (size_t)(best - v->search->trials) + 1);
     sheet_fact(s, "Trial", text);
     sheet_facts_end(s);
@@ -148,21 +148,21 @@ static void write_best(view *v, const tally_trial *best)
 
 static tally_status write_effects(view *v)
 {
-    static const char *const heads[] = {"varied", "#share", "best value", NULL};
+    static const char *const heads[] = {"hyperparameter", "#importance", "best value",
+                                        NULL};
     const tally_trial *best = tally_search_best(v->search);
     report_sheet *s = &v->page.sheet;
     char text[TALLY_CHOSEN_MOST];
 
-    sheet_section(s, "mattered", "What mattered");
+    sheet_section(s, "mattered", "Hyperparameter importance");
     if (!v->known) {
-        sheet_say(s, "Too few trials have ended, or they are all alike.");
+        sheet_say(s, "Too few trials have finished, or their losses are all equal.");
         return TALLY_OK;
     }
-    sheet_say(s,
-              "Share: how much of the differences between losses an option explains by "
-              "itself, in a model of all trials. What the shares leave is what options "
-              "do together.");
-    sheet_table_begin(s, false, "Options", 3, heads);
+    sheet_say(s, "Importance is the share of the variation in loss that a "
+                 "hyperparameter explains on its own, in a model fitted to all "
+                 "trials. The remainder is due to interactions.");
+    sheet_table_begin(s, false, "Hyperparameters", 3, heads);
     for (size_t d = 0; d < v->search->range_count; d++) {
         tally_range_print(&v->search->ranges[d], best->at[d], text);
         sheet_words(s, v->search->ranges[d].name);
@@ -208,8 +208,9 @@ static void write_trial(view *v, const tally_trial *t)
         sheet_no_cell(s);
     sheet_number(s, t->seconds);
     if (t->cut)
-        snprintf(text, sizeof text, "after epoch %llu", (unsigned long long)t->epochs);
-    sheet_words(s, t->cut ? text : t->why[0] ? t->why : "trained");
+        snprintf(text, sizeof text, "pruned after epoch %llu",
+                 (unsigned long long)t->epochs);
+    sheet_words(s, t->cut ? text : t->why[0] ? t->why : "completed");
 }
 
 static tally_status write_trials(view *v)
@@ -229,9 +230,9 @@ static tally_status write_trials(view *v)
     heads[columns++] = "#loss";
     heads[columns++] = "#accuracy";
     heads[columns++] = "#seconds";
-    heads[columns++] = "end";
+    heads[columns++] = "status";
     sheet_section(&v->page.sheet, "trials", "Trials");
-    sheet_table_begin(&v->page.sheet, false, "Best first", columns, heads);
+    sheet_table_begin(&v->page.sheet, false, "Trials, best first", columns, heads);
     for (size_t i = 0; i < n; i++)
         write_trial(v, sorted[i]);
     sheet_table_end(&v->page.sheet);
@@ -242,10 +243,10 @@ static tally_status write_trials(view *v)
 static tally_status write_sheet(view *v, const tally_trial *best)
 {
     static const sheet_link links[] = {
-        {"best",     "The best trial"},
-        {"mattered", "What mattered" },
-        {"trials",   "Trials"        },
-        {NULL,       NULL            }
+        {"best",     "Best trial"               },
+        {"mattered", "Hyperparameter importance"},
+        {"trials",   "Trials"                   },
+        {NULL,       NULL                       }
     };
     report_sheet *s = &v->page.sheet;
 
@@ -266,7 +267,7 @@ static void say_effects(const view *v, FILE *to)
     for (size_t d = 0; v->known && d < v->search->range_count; d++)
         report_add(&line, "%s %s %.0f %%", d ? "," : "", v->search->ranges[d].name,
                    100 * v->effects[d].share);
-    if (line.at) cli_say(to, "What mattered:", line.at);
+    if (line.at) cli_say(to, "Hyperparameter importance:", line.at);
     report_text_close(&line);
 }
 

@@ -83,7 +83,7 @@ tally_status tune_record_write(const tune_plan *plan, const tally_search *s,
     tally_status status = tally_path(path, "%s/tune.json", plan->out);
 
     if (!text)
-        status = TALLY_FAIL(MEMORY, "no memory to write down the trials");
+        status = TALLY_FAIL(MEMORY, "no memory to save the trials");
     else if (!status)
         status = tally_file_replace(path, text, strlen(text));
     free(text);
@@ -109,7 +109,8 @@ tally_status tune_record_read(json_t **record, const char *folder)
     if (is && strcmp(is, format) == 0) return TALLY_OK;
     json_decref(*record);
     *record = NULL;
-    return TALLY_FAIL(FORMAT, "%s is no search that this build of Tally knows", path);
+    return TALLY_FAIL(
+        FORMAT, "%s is not a search record that this version of Tally can read", path);
 }
 
 static uint64_t count_of(const json_t *record, const char *name)
@@ -133,7 +134,7 @@ static tally_status take(tune_plan *plan, const json_t *record)
     if (!plan->trials) plan->trials = count_of(record, "count");
     plan->together = count_of(record, "together");
     if (!plan->search || !plan->trials || !plan->together || !plan->range_count)
-        return TALLY_FAIL(FORMAT, "a part is missing");
+        return TALLY_FAIL(FORMAT, "a required field is missing");
     return tune_settings_read(&plan->asked, json_object_get(record, "settings"));
 }
 
@@ -192,12 +193,11 @@ tally_status tune_record_trials(const tune_plan *plan, tally_trial *trials,
 
         if (number == 0 || number > count)
             return TALLY_FAIL(OPTION,
-                              "%s has a trial %llu: ask for more than %zu --trials",
+                              "%s contains trial %llu; set --trials to more than %zu",
                               plan->out, (unsigned long long)number, count);
         if (!take_trial(plan, one, &trials[number - 1]))
             return TALLY_FAIL(FORMAT,
-                              "%s/tune.json: trial %llu has a value that its range "
-                              "has not",
+                              "%s/tune.json: trial %llu has a value outside its range",
                               plan->out, (unsigned long long)number);
     }
     return TALLY_OK;

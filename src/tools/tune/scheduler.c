@@ -47,7 +47,7 @@ static void tell(const tune_desk *d, const tally_trial *t, size_t i)
         report_add(&line, "accuracy %.2f %%  ", 100 * t->accuracy);
     tune_settings_tell_place(d->plan, t->at, &line);
     if (t->cut)
-        report_add(&line, "  ended after epoch %llu", (unsigned long long)t->epochs);
+        report_add(&line, "  pruned after epoch %llu", (unsigned long long)t->epochs);
     if (t->why[0]) report_add(&line, "  %s", t->why);
     if (tally_search_best(&d->search) == t) report_add(&line, "  (best so far)");
     if (line.at) cli_say(stderr, "", line.at);

@@ -72,7 +72,7 @@ tally_status tune_settings_read(tally_run *asked, const json_t *all)
 
         if (origin < TALLY_FROM_MANIFEST || origin > TALLY_FROM_COMMAND || !name ||
             !value)
-            return TALLY_FAIL(FORMAT, "setting %zu is none", i + 1);
+            return TALLY_FAIL(FORMAT, "setting %zu is malformed", i + 1);
         TALLY_TRY(tally_config_from(asked, (tally_origin)origin, NULL));
         TALLY_TRY(tally_run_set(asked, name, value));
     }

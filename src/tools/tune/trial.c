@@ -155,19 +155,20 @@ static tally_status look(tune_group *g, const tally_run *run, const tally_search
     uint64_t epochs = run->steps / run->steps_per_epoch;
 
     if (!run->f->source)
-        return TALLY_FAIL(OPTION,
-                          "tally tune judges by held-out rows, and trainer %s has "
-                          "no data",
-                          run->trainer->about.name);
+        return TALLY_FAIL(
+            OPTION,
+            "tally tune needs a validation set, but trainer %s uses no data set",
+            run->trainer->about.name);
     if (run->sampler.validate_count == 0) g->validate = run->source.train_count / 10;
     if (run->sampler.validate_count == 0 && g->validate == 0)
-        return TALLY_FAIL(OPTION, "%llu rows are too few to hold some out",
+        return TALLY_FAIL(OPTION,
+                          "%llu samples are too few to hold out a validation set",
                           (unsigned long long)run->source.train_count);
     if (ops->next && ops->next(s, 0) >= epochs)
         return TALLY_FAIL(
             OPTION,
-            "search %s ends trials between epochs, the first after %llu, and "
-            "they have %llu: give them more --epochs",
+            "search %s prunes trials between epochs, first after epoch %llu, "
+            "but a trial has only %llu; increase --epochs",
             ops->about.name, (unsigned long long)ops->next(s, 0),
             (unsigned long long)epochs);
     return TALLY_OK;

@@ -114,5 +114,5 @@ Test(bench_exchange, ranks_that_end_apart_are_caught)
     loner.finish = finish_apart;
     expect_ok(tally_register_exchange(&loner));
     expect_fail(run("loner", "sim:ranks=3"), MISMATCH,
-                "rank 2 ends with other values than rank 0");
+                "the result on rank 2 differs from that on rank 0");
 }

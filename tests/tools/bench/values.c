@@ -75,7 +75,7 @@ Test(bench_values, a_wrong_sum_is_found_wherever_it_is)
     expect_fail(bench_values_check(&values, BENCH_EXACT, BENCH_TIE_EITHER, v, N),
                 MISMATCH, "value 7 of 3000 is nan");
     expect_fail(bench_values_check(&values, BENCH_AGREED, BENCH_TIE_EITHER, v, N),
-                MISMATCH, "value 7 of 3000 is nan, expected a number");
+                MISMATCH, "value 7 of 3000 is nan, expected a finite number");
 }
 
 Test(bench_values, a_shifted_vector_is_wrong)

@@ -31,7 +31,7 @@ static tally_status measure(kernel_bench *b, tally_layer *l, const char *verb,
     size_t values = KERNEL_BATCH * KERNEL_WIDTH;
     kernel k = {.run = run,
                 .on = b,
-                .group = "activations",
+
                 .bytes = (double)values * vectors * sizeof(tally_real),
                 .values = values,
                 .what = l};

@@ -44,7 +44,7 @@ static tally_status measure(kernel_bench *b, const char *name,
 {
     kernel k = {.run = run,
                 .on = b,
-                .group = "bits",
+
                 .bytes = KERNEL_WEIGHTS * bits / 8,
                 .values = KERNEL_WEIGHTS,
                 .what = &n};

@@ -39,7 +39,7 @@ static tally_status measure(kernel_bench *b, task *t, const char *verb,
 {
     kernel k = {.run = run,
                 .on = b,
-                .group = "codecs",
+
                 .bytes = (double)(numbers + t->size),
                 .values = KERNEL_WEIGHTS,
                 .what = t};

@@ -34,14 +34,15 @@ typedef struct job {
 } job;
 
 static const struct {
-    const char *name;
+    const char *name;  /* in JSON and CSV */
+    const char *label; /* for people; --only takes either */
     tally_status (*measure)(kernel_bench *b);
 } groups[] = {
-    {"products",    kernel_products   },
-    {"rules",       kernel_rules      },
-    {"bits",        kernel_bits       },
-    {"activations", kernel_activations},
-    {"codecs",      kernel_codecs     },
+    {"products",    "matmul",      kernel_products   },
+    {"rules",       "optimizers",  kernel_rules      },
+    {"bits",        "bits",        kernel_bits       },
+    {"activations", "activations", kernel_activations},
+    {"codecs",      "compressors", kernel_codecs     },
 };
 
 enum { GROUPS = sizeof groups / sizeof *groups };
@@ -85,12 +86,12 @@ static const cli_column columns[] = {
     {"group",           "group",       -11, 0},
     {"kernel",          "kernel",      -20, 0},
     {"shape",           "shape",       -13, 0},
-    {"least_us",        "least us",    9,   1},
+    {"least_us",        "min us",      9,   1},
     {"median_us",       "median us",   9,   1},
-    {"most_us",         "most us",     9,   1},
-    {"rate",            "rate",        8,   1},
+    {"most_us",         "max us",      9,   1},
+    {"rate",            "speed",       8,   1},
     {"unit",            "",            -7,  0},
-    {"of_machine",      "of machine",  10,  2},
+    {"of_machine",      "of peak",     10,  2},
     {"bytes_per_value", "bytes/value", 11,  2},
     {NULL,              NULL,          0,   0},
 };
@@ -104,7 +105,7 @@ tally_status kernel_measure(kernel *k)
 
     TALLY_TRY(time_blocks(k, &t));
     double rate = (computes ? k->flops : k->bytes) / t.median;
-    cli_table_text(table, k->group);
+    cli_table_text(table, k->on->group);
     cli_table_text(table, k->name);
     cli_table_text(table, k->shape);
     cli_table_number(table, 1e6 * t.least);
@@ -119,10 +120,16 @@ tally_status kernel_measure(kernel *k)
 
 /* ---- all rows ---- */
 
-static bool is_wanted(const job *j, const char *group)
+static bool is_named(int group, const char *typed)
+{
+    return strcmp(groups[group].name, typed) == 0 ||
+           strcmp(groups[group].label, typed) == 0;
+}
+
+static bool is_wanted(const job *j, int group)
 {
     for (size_t i = 0; j->only[i]; i++)
-        if (strcmp(j->only[i], group) == 0) return true;
+        if (is_named(group, j->only[i])) return true;
     return !j->only[0];
 }
 
@@ -171,11 +178,11 @@ static void close_bench(kernel_bench *b)
 
 static void print_head(const job *j, const kernel_bench *b)
 {
-    printf("%s values, %llu thread%s in products\n", TALLY_REAL_DTYPE,
+    printf("%s values, %llu thread%s for matrix multiplication\n", TALLY_REAL_DTYPE,
            (unsigned long long)j->threads, tally_text_plural(j->threads));
-    printf("memory: read %.1f GB/s, copy %.1f GB/s; product 1024x1024x1024: %.1f "
-           "GFLOP/s\n\n",
-           b->memory.read / 1e9, b->memory.copy / 1e9, b->gemm / 1e9);
+    printf(
+        "memory: read %.1f GB/s, copy %.1f GB/s; matmul 1024x1024x1024: %.1f GFLOP/s\n\n",
+        b->memory.read / 1e9, b->memory.copy / 1e9, b->gemm / 1e9);
 }
 
 static tally_status run(const job *j, kernel_bench *b)
@@ -190,8 +197,10 @@ static tally_status run(const job *j, kernel_bench *b)
     b->seconds = j->seconds;
     if (style == CLI_TEXT) print_head(j, b);
     cli_table_open(&b->table, style, columns);
-    for (int i = 0; i < GROUPS; i++)
-        if (is_wanted(j, groups[i].name)) TALLY_TRY(groups[i].measure(b));
+    for (int i = 0; i < GROUPS; i++) {
+        b->group = style == CLI_TEXT ? groups[i].label : groups[i].name;
+        if (is_wanted(j, i)) TALLY_TRY(groups[i].measure(b));
+    }
     if (style != CLI_JSON) return TALLY_OK;
     return bench_print_json(
         json_pack("{s:s s:s s:i s:o s:o s:o}", "bench", "kernel", "precision",
@@ -219,17 +228,19 @@ static tally_status check_groups(const job *j)
         bool found = false;
 
         for (int g = 0; g < GROUPS; g++) {
-            found |= strcmp(groups[g].name, j->only[i]) == 0;
+            found |= is_named(g, j->only[i]);
+            tally_text_nearer(j->only[i], groups[g].label, &nearest);
             tally_text_nearer(j->only[i], groups[g].name, &nearest);
         }
         if (found) continue;
         if (nearest)
             return TALLY_FAIL(OPTION, "there is no group %s; did you mean %s?",
                               j->only[i], nearest);
-        return TALLY_FAIL(OPTION,
-                          "there is no group %s; there are products, rules, bits, "
-                          "activations and codecs",
-                          j->only[i]);
+        return TALLY_FAIL(
+            OPTION,
+            "there is no group %s; the groups are matmul, optimizers, bits, "
+            "activations and compressors",
+            j->only[i]);
     }
     return TALLY_OK;
 }
@@ -248,10 +259,10 @@ static void print_help(const cli_flag *flags)
 {
     fputs(
         "tally bench kernel [--option value | --option=value] ...\n\n"
-        "What one core computes: products of the nets 784-512-512-10 and "
-        "784-2048-2048-10 at\nbatch 128, rules, votes, activations and codecs, beside "
-        "the memory bandwidth and the\nproduct of 1024x1024x1024 measured in the same "
-        "run.\n\n",
+        "Measures compute kernels on one core: the matrix multiplications of the MLPs\n"
+        "784-512-512-10 and 784-2048-2048-10 at batch size 128, optimizers, majority votes,\n"
+        "activations and compressors. Each is compared with the memory bandwidth or with a\n"
+        "1024x1024x1024 matrix multiplication measured in the same run.\n\n",
         stdout);
     cli_help_flags(stdout, flags);
 }
@@ -261,9 +272,10 @@ tally_status bench_kernel(cli_failure *failure, int count, char *const *words)
     job j = {.failure = failure, .second_words = "0.1", .thread_words = "1"};
     const cli_flag flags[] = {
         {"only",    j.only,          NULL, "GROUP",
-         "products, rules, bits, activations or codecs; may be given again (all)",      ONLY_MOST},
-        {"seconds", &j.second_words, NULL, "X",     "how long a row is measured (0.1)", 0        },
-        {"threads", &j.thread_words, NULL, "N",     "threads of a product (1)",         0        },
+         "matmul, optimizers, bits, activations or compressors; repeatable (all)",           ONLY_MOST},
+        {"seconds", &j.second_words, NULL, "X",     "measuring time per kernel (0.1)",       0        },
+        {"threads", &j.thread_words, NULL, "N",     "threads for matrix multiplication (1)",
+         0                                                                                            },
         BENCH_STYLE_FLAGS(&j.json, &j.csv),
         CLI_LAST_FLAGS(&j.help),
     };

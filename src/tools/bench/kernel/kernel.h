@@ -27,6 +27,7 @@ typedef struct kernel_bench {
     tally_layout layout;            /* one tensor of KERNEL_WEIGHTS values */
     double *times;                  /* of blocks */
     cli_table table;
+    const char *group; /* being measured, as the table names it; not owned */
 } kernel_bench;
 
 typedef struct kernel kernel;
@@ -34,7 +35,6 @@ typedef struct kernel kernel;
 struct kernel {
     tally_status (*run)(kernel *k);
     kernel_bench *on;
-    const char *group;
     char name[32], shape[32];
     double bytes, flops; /* of one run; one of them is 0 */
     size_t values;       /* that it works on; 0: say nothing of bytes a value */

@@ -111,7 +111,9 @@ tally_status bench_product_measure(size_t n, double (*clock)(void), double *flop
     double end = bench_now() + product_seconds;
 
     *flops = 0;
-    if (!v) return TALLY_FAIL(MEMORY, "no memory for a product of %zu rows", n);
+    if (!v)
+        return TALLY_FAIL(MEMORY, "no memory for a matrix multiplication of size %zu",
+                          n);
     for (size_t i = 0; i < 3 * n * n; i++)
         v[i] = 1;
     for (int i = 0; i <= PASSES || bench_now() < end; i++) {

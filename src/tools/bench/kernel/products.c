@@ -29,7 +29,7 @@ static kernel of_task(kernel_bench *b, const char *name, task *t)
     tally_product p = t->product;
     kernel k = {.run = multiply,
                 .on = b,
-                .group = "products",
+
                 .flops = 2.0 * (double)p.rows * (double)p.columns * (double)p.inner,
                 .what = t};
 

@@ -54,7 +54,7 @@ static tally_status measure_verb(kernel_bench *b, task *t, const char *verb,
 {
     kernel k = {.run = run,
                 .on = b,
-                .group = "rules",
+
                 .bytes = KERNEL_WEIGHTS * bytes,
                 .values = KERNEL_WEIGHTS,
                 .what = t};

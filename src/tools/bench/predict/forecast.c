@@ -19,7 +19,7 @@ static const cli_column columns[] = {
     {"samples_per_s", "samples/s",   12,  0},
     {"speedup",       "speedup",     8,   2},
     {"efficiency",    "efficiency",  10,  2},
-    {"behind",        "behind",      8,   2},
+    {"behind",        "slowdown",    8,   2},
     {NULL,            NULL,          0,   0},
 };
 
@@ -61,7 +61,9 @@ static void judge(bench_predictor *b, int ranks, const bench_step *rows, int cou
     size_t used = 0;
 
     if (!(rows[0].samples > 0)) {
-        note(b, "warning: %d ranks cannot pay: no step of theirs ends", ranks);
+        note(b,
+             "warning: %d ranks give no speedup: the predicted step time is infinite",
+             ranks);
         return;
     }
     note(b, "%d ranks: %s is fastest, %.2f times as fast as %s", ranks, rows[0].name,
@@ -75,12 +77,12 @@ static void judge(bench_predictor *b, int ranks, const bench_step *rows, int cou
                               rows[k].name);
     if (rows[0].samples <= one)
         note(b,
-             "warning: %d ranks cannot pay: one rank alone does more samples a second",
+             "warning: %d ranks give no speedup: a single rank has higher throughput",
              ranks);
     else if (used)
-        note(b, "warning: on %d ranks slower than one rank alone: %s", ranks, losers);
+        note(b, "warning: on %d ranks, slower than a single rank: %s", ranks, losers);
     if (rows[0].samples <= *best)
-        note(b, "warning: %d ranks do no more samples a second than %d", ranks,
+        note(b, "warning: %d ranks have no higher throughput than %d", ranks,
              *best_ranks);
     if (rows[0].samples <= *best) return;
     *best = rows[0].samples;
@@ -104,22 +106,20 @@ static void advise(bench_predictor *b, int ranks, const bench_step *rows, int co
     if (!(enough > 0) || isinf(sum)) return;
     if (sum <= enough)
         note(b,
-             "%d ranks: neither a codec nor local steps pay: sums take %.2g of the "
-             "computing",
+             "%d ranks: neither compression nor local steps are needed: "
+             "allreduce takes %.2g of the compute time",
              ranks, sum / compute);
     else if (coded <= enough)
-        note(
-            b,
-            "%d ranks: the codec pays, local steps do not: %.2g of the computing, sums "
-            "of floats %.2g",
-            ranks, coded / compute, sum / compute);
+        note(b,
+             "%d ranks: compression is enough, without local steps: it takes "
+             "%.2g of the compute time, allreduce %.2g",
+             ranks, coded / compute, sum / compute);
     else
-        note(
-            b,
-            "%d ranks: local steps pay: --mix outer:every=%.0f%s talks for 0.05 of the "
-            "computing, sums in each step for %.2g",
-            ranks, ceil(least / enough), coded < sum ? " with the codec" : "",
-            sum / compute);
+        note(b,
+             "%d ranks: use local steps: --mix outer:every=%.0f%s communicates "
+             "for 0.05 of the compute time, allreduce in every step for %.2g",
+             ranks, ceil(least / enough), coded < sum ? " with compression" : "",
+             sum / compute);
 }
 
 static void write_rows(bench_predictor *b)
@@ -148,20 +148,18 @@ static void write_goodput(bench_predictor *b)
     for (size_t i = 0; i < j->ranks.count; i++)
         bench_goodput_write(&b->table, &j->losses, &b->plan, &b->cluster,
                             (int)j->ranks.at[i]);
-    note(
-        b,
-        "a process fails every %g hours; a failure stops guarded ranks for %g s, a job "
-        "for %g s",
-        j->losses.between / 3600, j->losses.takeover, j->losses.restart);
-    note(
-        b,
-        "a checkpoint takes %g s; with local steps a failure stops one of %llu learners",
-        j->losses.save, (unsigned long long)j->losses.learners);
-    note(
-        b,
-        "published for 1.2 million simulated chips (arXiv:2604.21428): 27 %% in lockstep, "
-        "88 %% for learners");
-    note(b, "that bear losses; --failures 8760 --takeover 33 comes near");
+    note(b,
+         "each process fails every %g hours; recovery takes %g s from a "
+         "snapshot, %g s from a checkpoint",
+         j->losses.between / 3600, j->losses.takeover, j->losses.restart);
+    note(b,
+         "saving a checkpoint takes %g s; with local steps a failure stops "
+         "one of %llu learners",
+         j->losses.save, (unsigned long long)j->losses.learners);
+    note(b, "published goodput of 1.2 million simulated chips "
+            "(arXiv:2604.21428): 27 %% synchronous, 88 %% with");
+    note(b, "fault-tolerant learners; --failures 8760 --takeover 33 "
+            "approximates that setting");
 }
 
 void bench_forecast_write(bench_predictor *b, cli_style style)

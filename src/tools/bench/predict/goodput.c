@@ -34,9 +34,9 @@ tally_status bench_losses_read(const bench_loss_words *words, bench_losses *loss
         words->takeover || words->restart || words->save || words->learners;
 
     if (!words->failures && alone)
-        return TALLY_FAIL(OPTION,
-                          "takeover, restart, save and learners are about failures: "
-                          "say how often a process fails, such as --failures 1000");
+        return TALLY_FAIL(
+            OPTION, "--takeover, --restart, --save and --learners need --failures, the "
+                    "hours between failures of a process, as in --failures 1000");
     TALLY_TRY(read_seconds("failures", words->failures, 0, &losses->between));
     if (words->failures && !(losses->between > 0))
         return TALLY_FAIL(OPTION, "failures=%s is not in (0, 1e9) hours",
@@ -85,8 +85,8 @@ const cli_column bench_goodput_columns[] = {
     {"ranks",             "ranks",         8,   0},
     {"exchange",          "exchange",      -27, 0},
     {"step_ms",           "step ms",       10,  3},
-    {"failure_every_s",   "failure s",     10,  1},
-    {"guards",            "guards %",      9,   1},
+    {"failure_every_s",   "MTBF s",        10,  1},
+    {"guards",            "snapshots %",   11,  1},
     {"guard_steps",       "every steps",   11,  0},
     {"checkpoints",       "checkpoints %", 13,  1},
     {"checkpoint_steps",  "every steps",   11,  0},

@@ -25,23 +25,23 @@ typedef struct bench_loss_words {
     {.name = "failures",                                                               \
      .text = &(words)->failures,                                                       \
      .value = "HOURS",                                                                 \
-     .help =                                                                           \
-         "between failures of a process: tells what share of the time is progress"},   \
+     .help = "mean time between failures of a process; predicts goodput"},             \
         {.name = "takeover",                                                           \
          .text = &(words)->takeover,                                                   \
          .value = "X",                                                                 \
-         .help = "seconds until others go on with the ranks of a lost process (1)"},   \
+         .help =                                                                       \
+             "seconds until the survivors take over a failed process's ranks (1)"},    \
         {.name = "restart",                                                            \
          .text = &(words)->restart,                                                    \
          .value = "X",                                                                 \
-         .help = "seconds until a job that ended trains again (60)"},                  \
+         .help = "seconds to restart a failed job (60)"},                              \
         {.name = "save",                                                               \
          .text = &(words)->save,                                                       \
          .value = "X",                                                                 \
-         .help = "seconds that a checkpoint takes (10)"},                              \
+         .help = "seconds to save a checkpoint (10)"},                                 \
     {                                                                                  \
         .name = "learners", .text = &(words)->learners, .value = "N",                  \
-        .help = "groups that a failure stops one of, with local steps (8)"             \
+        .help = "independent groups with local steps; a failure stops one (8)"         \
     }
 
 /* losses <- what they say; without --failures `between` is 0.  Returns TALLY_OPTION. */

@@ -17,6 +17,7 @@
 #include "run/config/config.h"
 #include "tools/console/help.h"
 #include "tools/console/json.h"
+#include "tools/console/words.h"
 
 #include <math.h>
 #include <stdarg.h>
@@ -42,7 +43,7 @@ static tally_status measure_net(bench_predictor *b)
     }
     if (b->comm->size == 1)
         return TALLY_FAIL(OPTION,
-                          "one rank has no links to measure: say what they are, --net "
+                          "one rank has no links to measure; describe them with --net "
                           "sim:alpha=50e-6,beta=8e-9, or start more ranks");
     TALLY_TRY(cli_sizes_read("8,64KiB,256KiB,768KiB", &sizes));
     TALLY_TRY(bench_links_measure(b->comm, &sizes, ROUNDS, links));
@@ -50,8 +51,9 @@ static tally_status measure_net(bench_predictor *b)
         c->line[k] = (bench_line){links[k].alpha.median, links[k].beta.median};
     c->node = b->comm->topology->most;
     if (links[BENCH_NETWORK].measured) return TALLY_OK;
-    return TALLY_FAIL(OPTION, "all ranks are on one node: say what links between nodes "
-                              "are, --net sim:alpha=50e-6,beta=8e-9");
+    return TALLY_FAIL(
+        OPTION, "all ranks are on one node; describe the links between nodes with "
+                "--net sim:alpha=50e-6,beta=8e-9");
 }
 
 /* ---- what is printed ---- */
@@ -71,27 +73,30 @@ static void print_head(const bench_predictor *b)
 {
     const bench_cluster *c = &b->cluster;
     const bench_plan *p = &b->plan;
+    char time[CLI_QUANTITY_MOST];
 
-    printf("%zu weights; one rank computes %.3f ms for %.0f samples (%s)%s\n",
-           p->values, 1e3 * p->compute, p->batch,
+    printf("%zu parameters; one rank takes %s for %.0f samples (%s)%s\n", p->values,
+           cli_words_seconds(p->compute, time), p->batch,
            isnan(b->job->given.compute) ? "measured" : "given",
            b->job->given.strong ? ", which all ranks share" : "");
     if (p->load.flops > 0)
         printf("a batch takes %.4g GFLOP and %.4g MB; ", p->load.flops / 1e9,
                (p->load.sample_bytes + p->load.weight_bytes) / 1e6);
-    printf("a rank does %.1f GFLOP/s in products%s and %.1f GB/s from memory%s\n",
+    printf("a rank reaches %.1f GFLOP/s in matmul%s and %.1f GB/s from memory%s\n",
            p->core.products / 1e9, measured(b->job->given.core.products),
            p->core.memory / 1e9, measured(b->job->given.core.memory));
     for (int k = 0; k < BENCH_LINKS; k++)
         if (has_link(b, k))
-            printf("%s: alpha %.3f us, beta %.4f ns a byte%s\n",
-                   bench_link_name((bench_link_class)k), 1e6 * c->line[k].alpha,
-                   1e9 * c->line[k].beta, b->job->net_words ? "" : " (measured)");
+            printf("%s: alpha %s, beta %.4f ns per byte%s\n",
+                   bench_link_name((bench_link_class)k),
+                   cli_words_seconds(c->line[k].alpha, time), 1e9 * c->line[k].beta,
+                   b->job->net_words ? "" : " (measured)");
     if (c->node)
-        printf("%d rank%s a node%s\n\n", c->node, tally_text_plural((uint64_t)c->node),
+        printf("%d rank%s per node%s\n\n", c->node,
+               tally_text_plural((uint64_t)c->node),
                c->node == 1   ? ""
-               : c->own_links ? ", each with a link of its own"
-                              : ", on one link to the others");
+               : c->own_links ? ", each with its own link"
+                              : ", sharing one link");
     else
         puts("all ranks on one node\n");
 }
@@ -155,7 +160,8 @@ static tally_status check_ranks(const bench_predictor *b)
 
     for (size_t i = 0; i < ranks->count; i++)
         if (node && ranks->at[i] > node && ranks->at[i] % node)
-            return TALLY_FAIL(OPTION, "ranks=%zu is not a multiple of %zu ranks a node",
+            return TALLY_FAIL(OPTION,
+                              "ranks=%zu is not a multiple of %zu ranks per node",
                               ranks->at[i], node);
     return TALLY_OK;
 }
@@ -178,7 +184,7 @@ static tally_status on_rank(tally_comm *c, void *context)
     tally_status status;
 
     if (!b) {
-        status = TALLY_FAIL(MEMORY, "no memory for the bench");
+        status = TALLY_FAIL(MEMORY, "no memory for the benchmark");
     } else {
         b->job = j;
         b->comm = c;
@@ -203,21 +209,20 @@ static void print_help(const cli_flag *flags)
 {
     fputs(
         "tally bench predict [--option value | --option=value] ...\n\n"
-        "How long a step takes by every exchange on more ranks, or on another network: "
-        "from the\nalpha and beta of links, a step's computing on one rank and the "
-        "work of the exchange.\nSays which wins, by how much, and which ranks cannot "
-        "pay.  Takes the options of tally\ntrain that say what is trained; --codec "
-        "is that of exchange gather.\n\n",
+        "Predicts the step time of every exchange on more ranks or on another network, from the\n"
+        "links' latency (alpha) and inverse bandwidth (beta), one rank's compute time, and the\n"
+        "cost of encoding and decoding. Reports the fastest exchange and where scaling stops.\n"
+        "Takes the model and data options of tally train; --compression applies to exchange\n"
+        "gather.\n\n",
         stdout);
     cli_help_flags(stdout, flags);
-    fputs("\nExamples\n"
-          "  tally bench predict --ranks 8,64,512 --net sim:alpha=50e-6,beta=8e-9 "
-          "--model.hidden 2048x2048\n"
-          "  tally cluster mpirun -n 4 tally bench predict --ranks 4,16,64 --codec "
-          "topk:k=0.01\n"
-          "  tally bench predict --ranks 1200000 --failures 8760 --takeover 33 --net "
-          "sim:alpha=5e-6,beta=2e-11\n",
-          stdout);
+    fputs(
+        "\nExamples\n"
+        "  tally bench predict --ranks 8,64,512 --net sim:alpha=50e-6,beta=8e-9 --model.hidden 2048x2048\n"
+        "  tally cluster mpirun -n 4 tally bench predict --ranks 4,16,64 --compression topk:k=0.01\n"
+        "  tally bench predict --ranks 1200000 --failures 8760 --takeover "
+        "33 --net sim:alpha=5e-6,beta=2e-11\n",
+        stdout);
 }
 
 static const char *comm_of(const bench_wish *j)
@@ -236,21 +241,24 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
     };
     const cli_flag flags[] = {
         {"ranks",     &j.rank_words,    NULL,          "COUNTS",
-         "of ranks, with commas (8,64,512,4096)"                                                           },
+         "numbers of ranks, separated by commas (8,64,512,4096)"                            },
         {"net",       &j.net_words,     NULL,          "SIM",
-         "the links, as tally bench net prints them (those of these ranks)"                                },
+         "the links, as tally bench net prints them (measured here)"                        },
         {"compute",   &j.compute_words, NULL,          "X",
-         "seconds of a step on one rank (measured here)"                                                   },
-        {"products",  &j.product_words, NULL,          "X",
-         "GFLOP/s of products on a core there (as here)"                                                   },
+         "compute time of a step on one rank, in seconds (measured here)"                   },
+        {"products",  &j.product_words, NULL,          "X",           "the same as --matmul"},
+        {"matmul",    &j.product_words, NULL,          "X",
+         "matmul GFLOP/s of a target core (measured here)"                                  },
         {"memory",    &j.memory_words,  NULL,          "X",
-         "GB/s from memory on a core there (as here)"                                                      },
+         "memory GB/s of a target core (measured here)"                                     },
         {"scaling",   &j.scaling,       NULL,          "weak|strong",
-         "a batch for each rank, or one for all (weak)"                                                    },
-        {"factors",   &j.factor_words,  NULL,          "N",           "columns of powersgd's factors (4)"  },
+         "fixed batch size per rank, or fixed global batch size (weak)"                     },
+        {"factors",   &j.factor_words,  NULL,          "N",
+         "rank of the PowerSGD approximation (4)"                                           },
         {"own-links", NULL,             &j.own_links,  NULL,
-         "each rank has a link out of its node, as on sim (all share one)"                                 },
-        {"bare",      NULL,             &j.given.bare, NULL,          "leave out what an exchange computes"},
+         "each rank has its own network link, as in sim (one per node)"                     },
+        {"bare",      NULL,             &j.given.bare, NULL,
+         "ignore the time for encoding and decoding"                                        },
         BENCH_LOSS_FLAGS(&j.loss_words),
         BENCH_STYLE_FLAGS(&j.json, &j.csv),
         CLI_LAST_FLAGS(&j.help),

@@ -41,8 +41,8 @@ static tally_status read_net(bench_wish *j)
     tally_options_close(about, options);
     if (fits) return TALLY_OK;
     return TALLY_FAIL(OPTION,
-                      "net=%s is no simulated comm, as in sim:alpha=50e-6,beta="
-                      "8e-9: tally bench net prints one",
+                      "net=%s is not a simulated network such as "
+                      "sim:alpha=50e-6,beta=8e-9; tally bench net prints one",
                       j->net_words);
 }
 
@@ -76,7 +76,7 @@ tally_status bench_wish_read(bench_wish *j)
     TALLY_TRY(bench_losses_read(&j->loss_words, &j->losses));
     take_interval(j, "guard", &j->losses.guard_steps);
     take_interval(j, "checkpoint_every", &j->losses.save_steps);
-    TALLY_TRY(read_rate("products", j->product_words, &j->given.core.products));
+    TALLY_TRY(read_rate("matmul", j->product_words, &j->given.core.products));
     TALLY_TRY(read_rate("memory", j->memory_words, &j->given.core.memory));
     TALLY_TRY(cli_sizes_count("factors", j->factor_words, 1, 1024, &j->given.factors));
     j->given.compute = (double)NAN;

@@ -41,7 +41,7 @@ static extent add_curves(const report_page *page, report_text *script,
             report_add(text, " %.4g after %llu,", loss, (unsigned long long)e->index);
         }
         report_add(script, "EOD\n");
-        report_add(text, " and no more. ");
+        report_add(text, " end of series. ");
     }
     if (!(all.loss > 0)) all.loss = 1;
     return all;
@@ -52,11 +52,15 @@ static void add_lines(const report_page *page, extent all, report_text *script)
     const char *before = "plot ";
 
     report_add(script,
-               "set lmargin at screen 0.19\nset rmargin at screen 0.96\n"
-               "set tmargin at screen 0.95\nset bmargin at screen 0.2\n"
-               "set xlabel 'steps within a task' offset 0, 0.4 tc rgb '#010101'\n"
+               "set lmargin at screen 0.19\n"
+               "set rmargin at screen 0.96\n"
+               "set tmargin at screen 0.95\n"
+               "set bmargin at screen 0.2\n"
+               "set xlabel 'adaptation steps' offset 0, 0.4 tc rgb '#010101'\n"
                "set ylabel 'loss' offset 1.5, 0 tc rgb '#010101'\n"
-               "set xrange [0:%llu]\nset yrange [0:%.10g]\nset xtics %.10g\n"
+               "set xrange [0:%llu]\n"
+               "set yrange [0:%.10g]\n"
+               "set xtics %.10g\n"
                "set ytics %.10g\n",
                (unsigned long long)all.steps, 1.05 * all.loss,
                fmax(1, plot_tick((double)all.steps, 8)), plot_tick(all.loss, 5));
@@ -74,8 +78,9 @@ static void add_lines(const report_page *page, extent all, report_text *script)
 static tally_status draw(report_page *page)
 {
     const char *words[REPORT_RUNS_MOST];
-    report_plot plot = {
-        .title = "Loss of test tasks against steps", .height = 270, .words = words};
+    report_plot plot = {.title = "Test task loss against adaptation steps",
+                        .height = 270,
+                        .words = words};
     report_text text = {0};
 
     for (size_t k = 0; k < page->count; k++)
@@ -83,7 +88,7 @@ static tally_status draw(report_page *page)
     extent all = add_curves(page, &plot.script, &text);
     add_lines(page, all, &plot.script);
     tally_status status =
-        report_draw(page, &plot, &text, "Loss against steps within a task", "");
+        report_draw(page, &plot, &text, "Loss against adaptation steps", "");
     report_text_close(&plot.script);
     report_text_close(&text);
     return status;
@@ -115,9 +120,10 @@ tally_status report_write_adaptation(report_page *p)
     for (size_t k = 0; k < p->count; k++)
         any = any || report_run_has_entries(&p->runs[k], metric);
     if (!any) return TALLY_OK;
-    sheet_part(&p->sheet, "Learning a task");
-    sheet_say(&p->sheet, "The loss of test tasks after so many steps on a few samples "
-                         "of each.");
+    sheet_part(&p->sheet, "Adaptation to new tasks");
+    sheet_say(
+        &p->sheet,
+        "Loss on test tasks after each number of adaptation steps on a few samples.");
     if (p->draws) {
         report_write_legend(p, metric);
         sheet_pictures_begin(&p->sheet);

@@ -45,14 +45,14 @@ static void begin(report_page *p, size_t k, const char *what, size_t count,
 static void write_counts(report_page *p, size_t k, size_t n)
 {
     const json_t *verdict = p->runs[k].verdict;
-    const char *heads[SHOWN + 1] = {"taken for"};
+    const char *heads[SHOWN + 1] = {"true / predicted"};
     report_text names[SHOWN] = {0};
 
     for (size_t i = 0; i < n; i++) {
         report_add(&names[i], "#%s", name_of(verdict, i));
         heads[i + 1] = names[i].at ? names[i].at : "#";
     }
-    begin(p, k, "Classes", n + 1, heads);
+    begin(p, k, "Confusion matrix", n + 1, heads);
     for (size_t c = 0; c < n; c++) {
         sheet_words(&p->sheet, name_of(verdict, c));
         for (size_t i = 0; i < n; i++)
@@ -73,7 +73,7 @@ static void write_share(report_sheet *s, double part, double of)
 
 static void write_figures(report_page *p, size_t k, size_t n)
 {
-    static const char *const heads[] = {"class", "#rows", "#recall", "#precision"};
+    static const char *const heads[] = {"class", "#samples", "#recall", "#precision"};
     const json_t *verdict = p->runs[k].verdict;
 
     begin(p, k, "Recall and precision", 4, heads);
@@ -94,10 +94,10 @@ static void write_figures(report_page *p, size_t k, size_t n)
 
 static void write_number(report_page *p, size_t k)
 {
-    static const char *const heads[] = {"figure", "#value"};
+    static const char *const heads[] = {"metric", "#value"};
     const json_t *verdict = p->runs[k].verdict;
 
-    begin(p, k, "The number", 2, heads);
+    begin(p, k, "Regression scores", 2, heads);
     sheet_words(&p->sheet, "R2");
     sheet_number(&p->sheet, json_number_value(json_object_get(verdict, "r2")));
     sheet_words(&p->sheet, "mean absolute error");
@@ -108,10 +108,12 @@ static void write_number(report_page *p, size_t k)
 
 void report_write_classes(report_page *p)
 {
-    sheet_section(&p->sheet, "classes", "Classes");
+    sheet_section(&p->sheet, "classes", "Evaluation");
     sheet_say(&p->sheet,
-              "Recall: of the rows of a class, those taken for it. Precision: "
-              "of the rows taken for a class, those that are of it.");
+              "In a confusion matrix, rows are true classes and columns are "
+              "predictions. Recall is the share of a class's samples that were "
+              "predicted correctly; precision is the share of the predictions of "
+              "a class that were correct.");
     for (size_t k = 0; k < p->count; k++) {
         size_t n = json_array_size(json_object_get(p->runs[k].verdict, "classes"));
 

@@ -2,6 +2,7 @@
  *
  * A column for each run; when there are many runs, a row. */
 
+#include "base/aliases.h"
 #include "tools/report/options.h"
 #include "tools/report/page.h"
 
@@ -136,16 +137,30 @@ static void collect(differences *d)
 
 static void name_difference(const difference *of, char *to, size_t room)
 {
-    snprintf(to, room, "%s%s%s", of->option, *of->key ? "." : "", of->key);
+    char label[TALLY_LABEL_MOST];
+
+    snprintf(to, room, "%s%s%s", tally_flag_label(of->option, label),
+             *of->key ? "." : "", of->key);
 }
 
 static const char caption[] =
-    "Options in which the runs differ, but for what all runs of a member share";
+    "Options that differ between the runs (shared settings are omitted)";
+
+static void write_value(report_sheet *s, const differences *d, const difference *of,
+                        size_t run)
+{
+    char room[DIFFERENCE_ROOM];
+    report_text shown = {0};
+
+    option_add_shown(&shown, *of->key ? "" : of->option, value_of(d, of, run, room));
+    sheet_words(s, shown.at ? shown.at : "");
+    report_text_close(&shown);
+}
 
 static void write_across(report_sheet *s, const differences *d)
 {
     const char *heads[1 + RUNS_ACROSS] = {"option"};
-    char name[2 * OPTION_WORD], room[DIFFERENCE_ROOM];
+    char name[2 * OPTION_WORD];
 
     for (size_t run = 0; run < d->page->count; run++)
         heads[1 + run] = d->page->label[run];
@@ -154,7 +169,7 @@ static void write_across(report_sheet *s, const differences *d)
         name_difference(&d->at[i], name, sizeof name);
         sheet_words(s, name);
         for (size_t run = 0; run < d->page->count; run++)
-            sheet_words(s, value_of(d, &d->at[i], run, room));
+            write_value(s, d, &d->at[i], run);
     }
     sheet_table_end(s);
 }
@@ -162,7 +177,7 @@ static void write_across(report_sheet *s, const differences *d)
 static void write_down(report_sheet *s, const differences *d)
 {
     const char *heads[1 + DIFFERENCES_MOST] = {"run"};
-    char names[DIFFERENCES_MOST][2 * OPTION_WORD], room[DIFFERENCE_ROOM];
+    char names[DIFFERENCES_MOST][2 * OPTION_WORD];
 
     for (size_t i = 0; i < d->count; i++) {
         name_difference(&d->at[i], names[i], sizeof names[i]);
@@ -172,7 +187,7 @@ static void write_down(report_sheet *s, const differences *d)
     for (size_t run = 0; run < d->page->count; run++) {
         sheet_words(s, d->page->label[run]);
         for (size_t i = 0; i < d->count; i++)
-            sheet_words(s, value_of(d, &d->at[i], run, room));
+            write_value(s, d, &d->at[i], run);
     }
     sheet_table_end(s);
 }
@@ -184,7 +199,7 @@ tally_status report_write_differences(report_page *p)
     if (!d) return TALLY_FAIL(MEMORY, "no memory to compare the runs");
     d->page = p;
     collect(d);
-    if (d->count) sheet_part(&p->sheet, "What differs");
+    if (d->count) sheet_part(&p->sheet, "Differences");
     if (d->count && p->count <= RUNS_ACROSS) write_across(&p->sheet, d);
     if (d->count && p->count > RUNS_ACROSS) write_down(&p->sheet, d);
     free(d);

@@ -78,7 +78,7 @@ static tally_status parse(report_terrain *t, const char *path, char *text)
     char *at = read_heads(t, text);
 
     t->rows = count_lines(at);
-    if (t->width < 2) return TALLY_FAIL(FORMAT, "%s: no table of numbers", path);
+    if (t->width < 2) return TALLY_FAIL(FORMAT, "%s is not a table of numbers", path);
     t->cells = calloc(t->rows + 1, 3 * sizeof *t->cells);
     if (!t->cells) return TALLY_FAIL(MEMORY, "no memory for %s", path);
     for (size_t i = 0; i < t->rows * t->width; i++) {
@@ -86,7 +86,7 @@ static tally_status parse(report_terrain *t, const char *path, char *text)
 
         t->cells[i] = plot_value(strtod(at, &end));
         if (end == at || !strchr(",\n", *end))
-            return TALLY_FAIL(FORMAT, "%s: no table of numbers", path);
+            return TALLY_FAIL(FORMAT, "%s is not a table of numbers", path);
         at = end + 1;
     }
     return TALLY_OK;
@@ -197,7 +197,7 @@ static void describe(const report_terrain *t, const frame *f, report_text *text)
     }
     report_add(text, "%s from %.4g to %.4g.", t->columns[t->width - 1], least, most);
     if (t->width == 2) return;
-    report_add(text, " Lines at");
+    report_add(text, " Contours at");
     for (int i = CONTOURS; i > 0; i--)
         report_add(text, "%s %.3g", i < CONTOURS ? "," : "", contour(f, i));
     report_add(text, ".");

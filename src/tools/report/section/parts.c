@@ -114,13 +114,12 @@ void report_write_parts(report_page *p)
     const char *names[REPORT_PARTS];
     size_t colours[REPORT_PARTS], used = 0;
 
-    sheet_say(
-        &p->sheet,
-        "Gradient: computing it. Encode: numbers to bytes, and handing them over. "
-        "Wait: until the slowest rank had its gradient. Wire: for bytes after "
-        "that. Decode: adding, counting, bytes to numbers. Apply: moving weights. "
-        "Exchange: turned to other ranks without computing, where that was not "
-        "divided; of a server's workers, waiting for replies.");
+    sheet_say(&p->sheet,
+              "Gradient: forward and backward pass. Encode: compressing and "
+              "posting messages. Wait: waiting for the slowest rank's gradient. "
+              "Wire: data transfer after that. Decode: decompressing and "
+              "reducing. Apply: the optimizer step. Exchange: communication that "
+              "is not broken down further, such as waiting for a parameter server.");
     if (!p->draws) return;
     for (size_t i = 0; i < REPORT_PARTS; i++) {
         if (!is_there(p, i)) continue;

@@ -42,7 +42,7 @@ bool report_has_probes(const report_page *p)
 /* A column for each run. */
 static void write_figures(report_page *p)
 {
-    const char *heads[REPORT_RUNS_MOST + 1] = {"figure"};
+    const char *heads[REPORT_RUNS_MOST + 1] = {"metric"};
     char labels[REPORT_RUNS_MOST][98];
     size_t run = 0, column = 0;
     const char *name;
@@ -51,7 +51,7 @@ static void write_figures(report_page *p)
         snprintf(labels[k], sizeof labels[k], "#%s", p->label[k]);
         heads[k + 1] = labels[k];
     }
-    sheet_table_begin(&p->sheet, false, "The last value of each figure", p->count + 1,
+    sheet_table_begin(&p->sheet, false, "Last value of each probe metric", p->count + 1,
                       heads);
     while ((name = next_figure(p, &run, &column))) {
         sheet_words(&p->sheet, name + sizeof prefix - 1);
@@ -99,7 +99,7 @@ static tally_status draw_terrain(report_page *p, const char *name)
     tally_status status = TALLY_OK;
     bool any = false;
 
-    if (!of) return TALLY_FAIL(MEMORY, "no memory for a picture of %s", name);
+    if (!of) return TALLY_FAIL(MEMORY, "no memory for a plot of %s", name);
     for (size_t k = 0; k < p->count && !status; k++) {
         status = report_terrain_read(&of[k], p->runs[k].path, name);
         if (!status || status == TALLY_MEMORY) continue;
@@ -142,7 +142,7 @@ tally_status report_write_probes(report_page *p)
     size_t run = 0, column = 0;
     const char *name;
 
-    sheet_section(&p->sheet, "probes", "Around the weights");
+    sheet_section(&p->sheet, "probes", "Loss landscape");
     write_figures(p);
     if (p->draws) {
         TALLY_TRY(draw_terrains(p));

@@ -108,7 +108,7 @@ static tally_status draw_seconds(report_page *p, const crew *c, const char *of)
 {
     double value[RANKS_DRAWN * REPORT_PARTS];
     char caption[192];
-    report_bars bars = {.title = "Seconds of each rank",
+    report_bars bars = {.title = "Time per rank",
                         .axis = "seconds of all steps",
                         .rows = c->count,
                         .labels = c->labels,
@@ -116,7 +116,7 @@ static tally_status draw_seconds(report_page *p, const crew *c, const char *of)
 
     for (size_t row = 0; row < c->count; row++)
         report_parts_of_rank(c->run, c->rank[row], &value[row * REPORT_PARTS]);
-    snprintf(caption, sizeof caption, "%s: seconds of all steps, by rank%s", of,
+    snprintf(caption, sizeof caption, "%s: total time by rank%s", of,
              c->all ? "" : " (the 16 slowest)");
     return report_draw_parts(p, &bars, caption);
 }
@@ -202,9 +202,9 @@ tally_status report_write_ranks(report_page *p)
     for (size_t k = 0; k < p->count; k++)
         any = any || ranks_of(&p->runs[k]) > 1;
     if (!any) return TALLY_OK;
-    sheet_part(&p->sheet, "Rank by rank");
+    sheet_part(&p->sheet, "Per rank");
     if (p->draws && p->count > REPORT_DRAWN_MOST)
-        sheet_say(&p->sheet, "So many runs have tables alone.");
+        sheet_say(&p->sheet, "Too many runs to plot; see the tables.");
     else if (p->draws) {
         sheet_pictures_begin(&p->sheet);
         for (size_t k = 0; k < p->count; k++)

@@ -1,5 +1,6 @@
 /* runs.c — what each run was: a command line that does it again, and its manifest. */
 
+#include "base/aliases.h"
 #include "run/config/config.h"
 #include "tools/report/options.h"
 #include "tools/report/page.h"
@@ -16,16 +17,18 @@ static bool is_told(const char *name, const char *value)
 
 static void write_option(report_sheet *s, const char *name, const char *value)
 {
-    report_text flag = {0}, both = {0};
+    report_text flag = {0}, shown = {0}, both = {0};
+    char label[TALLY_LABEL_MOST];
 
-    report_add(&flag, "--");
-    for (; *name; name++)
-        report_add(&flag, "%c", *name == '_' ? '-' : *name);
+    report_add(&flag, "--%s",
+               strlen(name) < sizeof label ? tally_flag_label(name, label) : name);
+    option_add_shown(&shown, name, value);
     report_add_word(&both, flag.at ? flag.at : "");
     report_add(&both, " ");
-    report_add_word(&both, value);
+    report_add_word(&both, shown.at ? shown.at : "");
     sheet_code_word(s, both.at ? both.at : "");
     report_text_close(&flag);
+    report_text_close(&shown);
     report_text_close(&both);
 }
 
@@ -105,7 +108,8 @@ tally_status report_write_runs(report_page *p)
     sheet_section(&p->sheet, "runs", "Runs");
     for (size_t k = 0; k < p->count; k++) {
         sheet_part(&p->sheet, p->runs[k].path);
-        sheet_say(&p->sheet, "What differs from the defaults, as a command line:");
+        sheet_say(&p->sheet,
+                  "Command line with the options that differ from the defaults:");
         write_command(&p->sheet, &p->runs[k], defaults);
         sheet_tables_begin(&p->sheet);
         write_manifest(p, &p->runs[k], p->label[k]);

@@ -138,7 +138,7 @@ static tally_status draw(report_page *p, size_t k, const char *text, double *x)
         if (tiles) add_range(&p->runs[k], &plot.script);
         if (tiles) add_pictures(x, tiles, size, &plot.script);
     }
-    report_add(&words, "%s made of noise.", features == 2 ? "Points" : "Pictures");
+    report_add(&words, "%s generated from noise.", features == 2 ? "Points" : "Images");
     tally_status status =
         plot.script.used ? report_draw(p, &plot, &words, caption, "") : TALLY_OK;
     report_text_close(&plot.script);
@@ -155,9 +155,9 @@ tally_status report_write_samples(report_page *p)
 
     if (!x) return TALLY_FAIL(MEMORY, "no memory for samples");
     sheet_section(&p->sheet, "samples", "Samples");
-    sheet_say(&p->sheet,
-              "What a player makes of noise: the first of samples.csv in the "
-              "run folder.");
+    sheet_say(
+        &p->sheet,
+        "Output of the generator: the first samples of samples.csv in the run folder.");
     if (p->draws) sheet_pictures_begin(&p->sheet);
     for (size_t k = 0; k < p->count && p->draws && !status; k++) {
         if (!find(&p->runs[k], path)) continue;

@@ -283,7 +283,7 @@ static void add_data(const scaling *s, bool efficiency, report_text *script,
                        ranks);
         }
         report_add(script, "EOD\n");
-        report_add(text, " and no more. ");
+        report_add(text, " end of series. ");
     }
 }
 
@@ -334,7 +334,7 @@ static tally_status draw(report_page *page, const scaling *s, bool efficiency)
 {
     const char *words[REPORT_RUNS_MOST];
     const char *title =
-        efficiency ? "Efficiency against ranks" : "Speed-up against ranks";
+        efficiency ? "Efficiency against ranks" : "Speedup against ranks";
     report_plot plot = {.height = HEIGHT, .title = title, .words = words};
     report_text text = {0};
 
@@ -394,19 +394,13 @@ static void write_point(report_sheet *s, const scaling *of, const point *p)
 
 static void write_table(report_page *p, const scaling *s)
 {
-    static const char *const heads[] = {"run",
-                                        "series",
-                                        "#ranks",
-                                        "#nodes",
-                                        "#samples a step",
-                                        "#mean ms a step",
-                                        "#samples a second",
-                                        "#speed-up",
-                                        "#efficiency"};
+    static const char *const heads[] = {"run",        "series",        "#ranks",
+                                        "#nodes",     "#samples/step", "#mean ms/step",
+                                        "#samples/s", "#speedup",      "#efficiency"};
     const point *points[REPORT_RUNS_MOST];
 
-    sheet_table_begin(&p->sheet, false, "Speed by ranks", sizeof heads / sizeof *heads,
-                      heads);
+    sheet_table_begin(&p->sheet, false, "Throughput by number of ranks",
+                      sizeof heads / sizeof *heads, heads);
     for (size_t i = 0; i < s->count; i++) {
         size_t n = sort(s, i, points);
 
@@ -424,11 +418,12 @@ tally_status report_write_scaling(report_page *p)
     find_series(s, p);
     sheet_section(&p->sheet, "scaling", "Scaling");
     sheet_say(&p->sheet,
-              "Runs that differ in their ranks, and in nothing else that changes how "
-              "long a step takes. Speed-up: samples a second, by those of the series' "
-              "run on the fewest ranks; efficiency: the speed-up by that of the "
-              "ranks, the dashed line. Each rank has the same samples a step, or all "
-              "together have (strong). Runs of fewer than %d steps are left out.",
+              "A series consists of runs that differ in the number of ranks and "
+              "in nothing else that affects step time. Speedup is throughput "
+              "relative to the run with the fewest ranks. Efficiency is speedup "
+              "divided by the ideal speedup, the dashed line. The batch size is "
+              "fixed per rank (weak scaling) or, where marked strong, in total. "
+              "Runs of fewer than %d steps are omitted.",
               STEPS_LEAST);
     tally_status status = draw_both(p, s);
     write_table(p, s);

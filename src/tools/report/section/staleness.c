@@ -40,7 +40,7 @@ static histogram add_staleness(const report_page *page, report_text *script,
         }
         if (first) continue;
         report_add(script, "EOD\n");
-        report_add(text, " and no more. ");
+        report_add(text, " end of series. ");
         h.servers++;
     }
     return h;
@@ -118,9 +118,8 @@ tally_status report_write_staleness(report_page *p)
         any = any || report_run_has_entries(&p->runs[k], "server/staleness");
     if (!any) return TALLY_OK;
     sheet_part(s, "Staleness");
-    sheet_say(s,
-              "How many updates the weights had gone through between being read by a "
-              "worker and being moved by its gradient.");
+    sheet_say(s, "Staleness is the number of updates between a worker reading the "
+                 "weights and the server applying its gradient.");
     if (p->draws) {
         report_write_legend(p, "server/staleness");
         sheet_pictures_begin(s);

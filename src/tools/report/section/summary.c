@@ -1,6 +1,7 @@
 /* summary.c — one line for each run; the numbers of one run alone in large. */
 
 #include "base/status.h"
+#include "tools/console/words.h"
 #include "tools/report/options.h"
 #include "tools/report/page.h"
 #include "train/trainer.h"
@@ -94,6 +95,8 @@ static void add_bytes(report_sheet *s, const char *name, double bytes)
 static void write_facts(report_sheet *s, const report_run *r)
 {
     bool tested = report_run_column(r, "test/accuracy") != NULL;
+    double step = report_run_per_step(r, "train/seconds");
+    char time[CLI_QUANTITY_MOST];
 
     sheet_facts_begin(s);
     add_fact(s, tested ? "test accuracy" : "validation accuracy",
@@ -102,9 +105,10 @@ static void write_facts(report_sheet *s, const report_run *r)
     add_fact(s, "training loss", report_run_last(r, "train/loss"), 3, "");
     add_count(s, "steps", r->rows ? (double)r->steps[r->rows - 1] : 0, "");
     add_count(s, "ranks", json_number_value(json_object_get(r->manifest, "ranks")), "");
-    add_fact(s, report_is_simulated(r) ? "mean step, simulated" : "mean step",
-             1000 * report_run_per_step(r, "train/seconds"), 3, " ms");
-    add_bytes(s, "sent a step by rank 0",
+    if (isfinite(step))
+        sheet_fact(s, report_is_simulated(r) ? "mean step, simulated" : "mean step",
+                   cli_words_seconds(step, time));
+    add_bytes(s, "sent per step by rank 0",
               report_run_per_step(r, "exchange/bytes_sent"));
     sheet_facts_end(s);
 }
@@ -163,7 +167,7 @@ static void write_run(report_sheet *s, const report_run *r, const char *label)
 static void write_table(report_page *p)
 {
     static const char *const heads[] = {"run",
-                                        "how ranks agree",
+                                        "synchronization",
                                         "#ranks",
                                         "#steps",
                                         "#training loss",
@@ -171,12 +175,11 @@ static void write_table(report_page *p)
                                         "#test accuracy",
                                         "clock",
                                         "#seconds",
-                                        "#mean ms a step",
+                                        "#mean ms/step",
                                         "#bytes sent by rank 0",
-                                        "#bytes a step"};
+                                        "#bytes/step"};
 
-    sheet_table_begin(&p->sheet, false, "What came of each run",
-                      sizeof heads / sizeof *heads, heads);
+    sheet_table_begin(&p->sheet, false, "Results", sizeof heads / sizeof *heads, heads);
     for (size_t k = 0; k < p->count; k++)
         write_run(&p->sheet, &p->runs[k], p->label[k]);
     sheet_table_end(&p->sheet);
@@ -213,10 +216,10 @@ static void say_simulated(report_page *p, size_t k)
     option_value(comm, "alpha_node", alpha_node);
     option_value(comm, "beta_node", beta_node);
     sheet_say(&p->sheet,
-              "Simulated seconds (%s%s) are those of a virtual clock, not of a "
-              "machine: a message takes alpha = %s s and beta = %s s for each byte "
-              "between nodes, %s s and %s s within one.",
-              p->label[k], p->count > 1 ? " and runs of the same network" : "", alpha,
+              "Simulated times (%s%s) come from a virtual clock. A message takes "
+              "alpha = %s s plus beta = %s s per byte between nodes, and %s s "
+              "plus %s s per byte within a node.",
+              p->label[k], p->count > 1 ? " and runs on the same network" : "", alpha,
               beta, alpha_node, beta_node);
 }
 
@@ -244,15 +247,15 @@ static void say_unfinished(report_page *p, size_t k)
 
     if (r->torn)
         sheet_say(&p->sheet,
-                  "%s: the last line of its metrics is cut off and left out; the run "
-                  "goes on, or was killed.",
+                  "%s: the last line of its metrics is cut off and was ignored; the "
+                  "run is in progress or was killed.",
                   p->label[k]);
     else if (!has_ended(r) && has_diverged(r))
         sheet_say(&p->sheet, "%s diverged: its loss was not finite in step %llu.",
                   p->label[k], (unsigned long long)r->steps[r->rows - 1]);
     else if (!has_ended(r))
         sheet_say(&p->sheet,
-                  "%s has not come to its end: it goes on, was stopped, or failed.",
+                  "%s has not finished: it is still running, was stopped, or failed.",
                   p->label[k]);
 }
 

@@ -55,7 +55,7 @@ static tally_status draw_ledger(report_page *p, const report_run *r, const char 
     char caption[192];
     const char *labels[DRAWN];
     double value[DRAWN * LINKS], sum = 0;
-    report_bars bars = {.title = "Megabytes sent about each tensor",
+    report_bars bars = {.title = "Megabytes sent per tensor",
                         .axis = "megabytes sent by all ranks in all steps",
                         .parts = LINKS,
                         .labels = labels,
@@ -127,7 +127,7 @@ static void write_shares(report_page *p, const report_run *r, const char *label)
 {
     static const char *const heads[] = {"tensor", "shape", "#weights",
                                         "#percent of the weights",
-                                        "#bytes a step in proportion"};
+                                        "#estimated bytes/step"};
     double bytes = report_run_per_step(r, "exchange/bytes_sent"), all = weights_of(r);
     bool estimates = !has_ledger(r);
     char caption[96];
@@ -157,7 +157,7 @@ static tally_status draw(report_page *p)
 
     if (!p->draws) return TALLY_OK;
     if (p->count > REPORT_DRAWN_MOST) {
-        sheet_say(&p->sheet, "So many runs have tables alone.");
+        sheet_say(&p->sheet, "Too many runs to plot; see the tables.");
         return TALLY_OK;
     }
     for (size_t k = 0; k < p->count; k++)
@@ -176,13 +176,14 @@ tally_status report_write_tensors(report_page *p)
     report_sheet *s = &p->sheet;
 
     sheet_section(s, "bytes", "Bytes by tensor and link");
-    sheet_say(
-        s, "The ledger: bytes that all ranks sent about each tensor, in all steps of "
-           "processes that ended, to ranks of the same node and of others. Logical: as "
-           "values in memory; encoded: in the code of the exchange; predicted by the "
-           "exchange; sent: counted. Without one (another trainer, a run that has not "
-           "ended) the bytes of rank 0 in a step are divided in proportion to the "
-           "weights. A run folder holds none by pairs of ranks.");
+    sheet_say(s,
+              "The ledger counts the bytes that all ranks sent for each tensor, "
+              "within a node and between nodes, over all steps of processes that "
+              "exited normally. Logical: size in memory. Encoded: size after "
+              "compression. Predicted: what the exchange expected to send. Sent: "
+              "what was counted. For a run without a ledger (another trainer, or "
+              "an unfinished run), the bytes per step of rank 0 are divided in "
+              "proportion to tensor size. Traffic per pair of ranks is not recorded.");
     for (size_t k = 0; k < p->count; k++)
         if (*p->runs[k].note)
             sheet_say(s, "%s has no tensors: %s.", p->label[k], p->runs[k].note);

@@ -35,18 +35,18 @@ static tally_status draw_shares(report_page *p, const report_bars *bars, double 
     for (size_t k = 0; k < bars->rows; k++)
         for (size_t i = 0; i < REPORT_PARTS && total[k] > 0; i++)
             value[k * REPORT_PARTS + i] *= 100 / total[k];
-    shares.title = "How a step divides";
+    shares.title = "Phases of a step";
     shares.axis = "percent of a step";
     shares.ends = total;
-    return report_draw_parts(p, &shares, "In percent; at the ends: milliseconds");
+    return report_draw_parts(p, &shares, "In percent; labels give milliseconds");
 }
 
 static tally_status draw_runs(report_page *p)
 {
     const char *labels[REPORT_RUNS_MOST];
     double value[REPORT_RUNS_MOST * REPORT_PARTS];
-    report_bars bars = {.title = "Where the time of a step went",
-                        .axis = "milliseconds a step",
+    report_bars bars = {.title = "Step time by phase",
+                        .axis = "milliseconds per step",
                         .labels = labels,
                         .value = value};
 
@@ -60,8 +60,7 @@ static tally_status draw_runs(report_page *p)
     }
     if (!p->draws || bars.rows == 0) return TALLY_OK;
     sheet_pictures_begin(&p->sheet);
-    TALLY_TRY(
-        report_draw_parts(p, &bars, "Milliseconds a step, on rank 0 of each run"));
+    TALLY_TRY(report_draw_parts(p, &bars, "Milliseconds per step on rank 0"));
     TALLY_TRY(draw_shares(p, &bars, value));
     sheet_pictures_end(&p->sheet);
     return TALLY_OK;
@@ -91,7 +90,7 @@ static void write_runs(report_page *p)
         snprintf(names[i], sizeof names[i], "#%s", metrics[i]);
         heads[2 + i] = names[i];
     }
-    sheet_table_begin(&p->sheet, true, "Seconds of rank 0, of each run", 2 + n, heads);
+    sheet_table_begin(&p->sheet, true, "Total seconds on rank 0", 2 + n, heads);
     for (size_t k = 0; k < p->count; k++) {
         const report_run *r = &p->runs[k];
 
@@ -151,9 +150,9 @@ static tally_status measure(const report_run *r, evenness *e)
 static tally_status write_stragglers(report_page *p)
 {
     static const char *const heads[] = {"run",
-                                        "#ranks that compute",
-                                        "#median rank, seconds of gradients",
-                                        "#slowest rank, seconds of gradients",
+                                        "#workers",
+                                        "#median compute time (s)",
+                                        "#longest compute time (s)",
                                         "#slowest rank",
                                         "#slowest / median"};
     bool begun = false;
@@ -165,10 +164,10 @@ static tally_status write_stragglers(report_page *p)
         if (e.ranks < 2 || e.median <= 0) continue;
         if (!begun) sheet_part(&p->sheet, "Stragglers");
         if (!begun)
-            sheet_table_begin(&p->sheet, false,
-                              "How evenly ranks computed: the others of a step wait "
-                              "for the slowest",
-                              6, heads);
+            sheet_table_begin(
+                &p->sheet, false,
+                "Load balance: a synchronous step waits for the slowest rank", 6,
+                heads);
         begun = true;
         sheet_words(&p->sheet, p->label[k]);
         sheet_number(&p->sheet, (double)e.ranks);
@@ -183,7 +182,7 @@ static tally_status write_stragglers(report_page *p)
 
 tally_status report_write_time(report_page *p)
 {
-    sheet_section(&p->sheet, "time", "Where the time went");
+    sheet_section(&p->sheet, "time", "Time breakdown");
     report_write_parts(p);
     TALLY_TRY(draw_runs(p));
     sheet_tables_begin(&p->sheet);
