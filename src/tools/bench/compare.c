@@ -8,6 +8,12 @@
 #include <stdio.h>
 #include <string.h>
 
+bool bench_takes_run(const char *name)
+{
+    return strcmp(name, "out") != 0 && strcmp(name, "trace") != 0 &&
+           strcmp(name, "strategy") != 0;
+}
+
 /* key=value, where a strategy would be a name, or a name and ':'. */
 static bool goes_on(const char *piece)
 {

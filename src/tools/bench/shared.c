@@ -14,12 +14,6 @@ bool bench_takes(const char *name)
     return false;
 }
 
-bool bench_takes_run(const char *name)
-{
-    return strcmp(name, "out") != 0 && strcmp(name, "trace") != 0 &&
-           strcmp(name, "strategy") != 0;
-}
-
 static tally_status resolve(tally_run *run, const cli_grammar *grammar, int count,
                             char *const *words, const char *entry, const char *steps)
 {

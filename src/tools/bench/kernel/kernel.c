@@ -19,9 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ONLY_MOST = 8, BLOCKS_LEAST = 3, BLOCKS_MOST = 1000 };
-
-static const double block_seconds = 50e-6;
+enum { ONLY_MOST = 8 };
 
 typedef struct job {
     cli_failure *failure;
@@ -47,41 +45,6 @@ static const struct {
 
 enum { GROUPS = sizeof groups / sizeof *groups };
 
-/* ---- one row ---- */
-
-tally_span kernel_all(void)
-{
-    return (tally_span){0, KERNEL_WEIGHTS};
-}
-
-/* Seconds of one of so many runs. */
-static tally_status run_block(kernel *k, uint64_t runs, double *seconds)
-{
-    double begin = bench_now();
-
-    *seconds = 0;
-    for (uint64_t i = 0; i < runs; i++)
-        TALLY_TRY(k->run(k));
-    *seconds = (bench_now() - begin) / (double)runs;
-    return TALLY_OK;
-}
-
-static tally_status time_blocks(kernel *k, bench_times *t)
-{
-    kernel_bench *b = k->on;
-    double once;
-
-    TALLY_TRY(run_block(k, 1, &once));
-    TALLY_TRY(run_block(k, 1, &once));
-    uint64_t runs = 1 + (uint64_t)(block_seconds / fmax(once, 1e-9));
-    double fit = b->seconds / fmax(once * (double)runs, 1e-9);
-    size_t blocks = (size_t)fmin(fmax(fit, (double)BLOCKS_LEAST), (double)BLOCKS_MOST);
-    for (size_t i = 0; i < blocks; i++)
-        TALLY_TRY(run_block(k, runs, &b->times[i]));
-    *t = bench_summary(b->times, blocks);
-    return TALLY_OK;
-}
-
 static const cli_column columns[] = {
     {"group",           "group",       -11, 0},
     {"kernel",          "kernel",      -20, 0},
@@ -95,30 +58,6 @@ static const cli_column columns[] = {
     {"bytes_per_value", "bytes/value", 11,  2},
     {NULL,              NULL,          0,   0},
 };
-
-tally_status kernel_measure(kernel *k)
-{
-    cli_table *table = &k->on->table;
-    bool computes = k->flops > 0;
-    double machine = computes ? k->on->gemm : k->on->memory.copy;
-    bench_times t;
-
-    TALLY_TRY(time_blocks(k, &t));
-    double rate = (computes ? k->flops : k->bytes) / t.median;
-    cli_table_text(table, k->on->group);
-    cli_table_text(table, k->name);
-    cli_table_text(table, k->shape);
-    cli_table_number(table, 1e6 * t.least);
-    cli_table_number(table, 1e6 * t.median);
-    cli_table_number(table, 1e6 * t.most);
-    cli_table_number(table, rate / 1e9);
-    cli_table_text(table, computes ? "GFLOP/s" : "GB/s");
-    cli_table_number(table, rate / machine);
-    cli_table_number(table, k->values ? k->bytes / (double)k->values : (double)NAN);
-    return TALLY_OK;
-}
-
-/* ---- all rows ---- */
 
 static bool is_named(int group, const char *typed)
 {
@@ -150,7 +89,7 @@ static tally_status open_bench(kernel_bench *b)
     b->c = tally_allocate(n, sizeof *b->c);
     b->minus = tally_allocate(words, sizeof *b->minus);
     b->tie = tally_allocate(words, sizeof *b->tie);
-    b->times = calloc(BLOCKS_MOST, sizeof *b->times);
+    b->times = calloc(KERNEL_BLOCKS_MOST, sizeof *b->times);
     for (int i = 0; i < KERNEL_BALLOTS; i++)
         all &= (b->bits[i] = tally_allocate(words, sizeof *b->bits[i])) != NULL;
     if (!b->a || !b->b || !b->c || !b->minus || !b->tie || !b->times || !all)

@@ -13,7 +13,8 @@ enum {
     KERNEL_WIDTH = 2048, /* of the net whose weights there are, 784-2048-2048-10 */
     KERNEL_WEIGHTS = 784 * KERNEL_WIDTH + KERNEL_WIDTH + KERNEL_WIDTH * KERNEL_WIDTH +
                      KERNEL_WIDTH + KERNEL_WIDTH * 10 + 10,
-    KERNEL_BALLOTS = 8
+    KERNEL_BALLOTS = 8,
+    KERNEL_BLOCKS_MOST = 1000
 };
 
 /* What the kernels work on.  All pointers owned. */
