@@ -13,6 +13,7 @@
 #include "tally/run.h"
 
 #include "optim/search/search.h"
+#include "tools/console/failure.h"
 #include "tools/report/text.h"
 
 #include <jansson.h>
@@ -30,6 +31,18 @@ typedef struct tune_plan {
     const json_t *record; /* of a search that goes on; NULL: a new one */
     bool quiet;
 } tune_plan;
+
+/* ---- search.c ---- */
+
+typedef struct tune_job {
+    cli_failure *failure;
+    tune_plan plan;
+    bool json;
+    tally_status asked; /* of parsing the arguments; agreed on once there are ranks */
+} tune_job;
+
+/* Runs the search and prints the best command.  context: a tune_job.  Collective. */
+tally_status tune_search_run(tally_comm *c, void *context);
 
 /* ---- settings.c ---- */
 

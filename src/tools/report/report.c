@@ -1,0 +1,234 @@
+/* report.c — `tally report`: a page about one run or several, from their folders.
+ *
+ *     folder.c, metrics.c       a run folder as it is read
+ *     page.c                    the sections
+ *     summary.c ... runs.c      one section each; rows.c: the table behind lines
+ *     landscape.c               curves and surfaces that probes have kept
+ *     lines.c, bars.c           plots, drawn by gnuplot: plot.c; colours.c
+ *     events.c                  instead of a page, what TensorBoard reads
+ *     sheet.c, text.c, style.c  HTML or Markdown, everything escaped
+ *
+ * The same folders give the same bytes: no date, no network, no random names. */
+
+#include "tools/report/report.h"
+
+#include "base/file.h"
+#include "base/status.h"
+#include "tools/report/events.h"
+#include "tools/report/page.h"
+#include "tools/report/plot.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static tally_status choose_style(const report_job *j, report_style *style)
+{
+    size_t n = j->out ? strlen(j->out) : 0;
+    bool named = n > 3 && strcmp(j->out + n - 3, ".md") == 0;
+
+    *style = named ? REPORT_MARKDOWN : REPORT_HTML;
+    if (!j->format) return TALLY_OK;
+    *style = strcmp(j->format, "markdown") == 0 ? REPORT_MARKDOWN : REPORT_HTML;
+    if (*style == REPORT_HTML && strcmp(j->format, "html") != 0)
+        return TALLY_FAIL(OPTION, "tally report: format=%s is not one of html|markdown",
+                          j->format);
+    return TALLY_OK;
+}
+
+/* ---- names ---- */
+
+enum { SHOWN = 14 }; /* characters of a label */
+
+static bool is_shared(const report_page *p, size_t i, const char *label)
+{
+    for (size_t k = 0; k < p->count; k++)
+        if (k != i && strcmp(p->runs[k].name, label) == 0) return true;
+    return false;
+}
+
+static bool is_taken(const report_page *p, size_t i)
+{
+    for (size_t k = 0; k < i; k++)
+        if (strcmp(p->label[k], p->label[i]) == 0) return true;
+    return false;
+}
+
+/* Runs of one name are told apart by their whole paths; those of one label by numbers.
+ */
+static void label_runs(report_page *p)
+{
+    for (size_t i = 0; i < p->count; i++) {
+        const report_run *r = &p->runs[i];
+        char label[64];
+
+        plot_shorten(is_shared(p, i, r->name) ? r->path : r->name, SHOWN, label,
+                     sizeof label);
+        snprintf(p->label[i], sizeof p->label[i], "%s", label);
+        if (is_taken(p, i))
+            snprintf(p->label[i], sizeof p->label[i], "%u: %s", (unsigned)i + 1, label);
+    }
+}
+
+/* ---- reading and writing ---- */
+
+/* Whether there is a gnuplot that draws: without one the page has tables. */
+static tally_status find_gnuplot(report_page *p)
+{
+    report_text svg = {0};
+    report_plot nothing = {.title = "", .description = "", .height = 100};
+
+    if (p->sheet.style != REPORT_HTML) return TALLY_OK;
+    report_add(&nothing.script, "plot 0\n");
+    tally_status status = report_plot_draw(&nothing, &svg);
+    report_text_close(&nothing.script);
+    report_text_close(&svg);
+    p->draws = status == TALLY_OK;
+    if (status == TALLY_OK || status == TALLY_MEMORY) return status;
+    fprintf(stderr, "tally: %s; the report has tables only\n", tally_error_sentence());
+    tally_error_clear();
+    return TALLY_OK;
+}
+
+static bool is_of_run(const struct stat *facts, const char *folder)
+{
+    static const char *const names[] = {"manifest.json", "metrics.jsonl"};
+    char path[TALLY_PATH_MOST];
+    struct stat of;
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        int n = snprintf(path, sizeof path, "%s/%s", folder, names[i]);
+
+        if (n > 0 && (size_t)n < sizeof path && stat(path, &of) == 0 &&
+            of.st_dev == facts->st_dev && of.st_ino == facts->st_ino)
+            return true;
+    }
+    return false;
+}
+
+/* A new file takes the place of an old one; it must not take that of /dev/null, nor of
+ * what it tells of. */
+static tally_status check_place(const report_job *j)
+{
+    struct stat facts;
+
+    if (stat(j->out, &facts) != 0) return TALLY_OK;
+    if (!S_ISREG(facts.st_mode))
+        return TALLY_FAIL(FILE, "cannot write the report to %s: it is %s", j->out,
+                          S_ISDIR(facts.st_mode) ? "a directory"
+                                                 : "not a regular file");
+    for (size_t i = 0; i < j->count; i++)
+        if (is_of_run(&facts, j->folders[i]))
+            return TALLY_FAIL(
+                FILE, "cannot write the report to %s: the run %s needs that file",
+                j->out, j->folders[i]);
+    return TALLY_OK;
+}
+
+/* j->out <- where the report goes; NULL: to standard output.  A page is no sight on a
+ * terminal; whoever writes > page.html gets it there, and a pipe gets it, too. */
+static void choose_place(report_job *j, report_style style)
+{
+    struct stat facts;
+    bool known = fstat(STDOUT_FILENO, &facts) == 0;
+
+    j->names_itself =
+        !j->out && style == REPORT_HTML && !(known && S_ISREG(facts.st_mode));
+    j->piped = known && (S_ISFIFO(facts.st_mode) || S_ISSOCK(facts.st_mode));
+    if (j->names_itself) j->out = "report.html";
+    if (j->out && strcmp(j->out, "-") == 0) j->out = NULL;
+}
+
+static tally_status put(const report_job *j, const report_text *text)
+{
+    if (j->out) {
+        TALLY_TRY(tally_file_replace(j->out, text->at, text->used));
+        if (j->names_itself) fprintf(stderr, "The report is in %s\n", j->out);
+        if (!j->names_itself || !j->piped) return TALLY_OK;
+    }
+    fwrite(text->at, 1, text->used, stdout); /* main asks whether it went well */
+    return TALLY_OK;
+}
+
+static void leave_out(report_page *p)
+{
+    const char *reason = tally_error_sentence();
+
+    fprintf(stderr, "tally: %s; the report leaves it out\n", reason);
+    report_add(&p->reasons, "%s%s", p->left_out++ ? "; " : "", reason);
+    report_run_close(&p->runs[p->count]);
+    tally_error_clear();
+}
+
+/* One folder that cannot be read costs no other its place; it is the failure of the
+ * last one when none can. */
+static tally_status read_runs(const report_job *j, report_page *p)
+{
+    for (size_t i = 0; i < j->count; i++) {
+        tally_status status = report_run_open(&p->runs[p->count], j->folders[i]);
+
+        if (status == TALLY_OK)
+            p->count++;
+        else if (status == TALLY_MEMORY || (p->count == 0 && i + 1 == j->count))
+            return status;
+        else
+            leave_out(p);
+    }
+    return report_text_check(&p->reasons);
+}
+
+/* DIR/RUN; runs of one name, and of none ("..") are told apart by numbers. */
+static tally_status name_events(const report_job *j, const report_page *p, size_t i,
+                                char folder[TALLY_PATH_MOST])
+{
+    const char *name = p->runs[i].name;
+
+    if (strspn(name, "./") == strlen(name))
+        return tally_path(folder, "%s/%zu", j->tensorboard, i + 1);
+    if (is_shared(p, i, name))
+        return tally_path(folder, "%s/%zu-%s", j->tensorboard, i + 1, name);
+    return tally_path(folder, "%s/%s", j->tensorboard, name);
+}
+
+static tally_status write_events(const report_job *j, report_page *p)
+{
+    char folder[TALLY_PATH_MOST];
+
+    if (j->out || j->format)
+        return TALLY_FAIL(OPTION,
+                          "tally report --tensorboard writes no page, so it cannot be "
+                          "combined with --output or --format");
+    TALLY_TRY(read_runs(j, p));
+    for (size_t i = 0; i < p->count; i++) {
+        TALLY_TRY(name_events(j, p, i, folder));
+        TALLY_TRY(report_events_write(&p->runs[i], folder));
+    }
+    return TALLY_OK;
+}
+
+static tally_status write_report(report_job *j, report_page *p)
+{
+    TALLY_TRY(choose_style(j, &p->sheet.style));
+    choose_place(j, p->sheet.style);
+    if (j->out) TALLY_TRY(check_place(j));
+    TALLY_TRY(read_runs(j, p));
+    label_runs(p);
+    report_choose_colours(p);
+    TALLY_TRY(find_gnuplot(p));
+    TALLY_TRY(report_page_write(p));
+    return put(j, &p->sheet.text);
+}
+
+tally_status report_write(report_job *j)
+{
+    report_run runs[REPORT_RUNS_MOST] = {0};
+    report_page page = {.runs = runs};
+    tally_status status =
+        j->tensorboard ? write_events(j, &page) : write_report(j, &page);
+    for (size_t i = 0; i < j->count; i++)
+        report_run_close(&runs[i]);
+    report_text_close(&page.sheet.text);
+    report_text_close(&page.reasons);
+    return status;
+}

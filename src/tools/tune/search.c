@@ -1,0 +1,165 @@
+/* search.c — runs a hyperparameter search on one rank and prints the result.
+ *
+ * The ranks are split into groups that each train one trial at a time (trial.c).  Rank 0
+ * also runs the scheduler (scheduler.c).  No database or server is needed. */
+
+#include "tally/tally.h"
+
+#include "base/file.h"
+#include "base/status.h"
+#include "run/checkpoint/lock.h"
+#include "tools/console/json.h"
+#include "tools/console/words.h"
+#include "tools/tune/tune.h"
+
+#include <string.h>
+
+/* ---- the end ---- */
+
+static tally_status print_json(const tune_plan *plan, const tally_search *s,
+                               const tally_trial *best, const char *command,
+                               double seconds)
+{
+    json_t *values = json_object();
+    char text[TALLY_CHOSEN_MOST];
+    size_t ended = 0, number = (size_t)(best - s->trials) + 1;
+
+    for (size_t i = 0; i < s->count; i++)
+        ended += s->trials[i].state == TALLY_TRIAL_ENDED;
+    for (size_t d = 0; d < plan->range_count; d++) {
+        tally_range_print(&plan->ranges[d], best->at[d], text);
+        json_object_set_new(values, plan->ranges[d].name, json_string(text));
+    }
+    return cli_json_print(json_pack("{s:I s:I s:o s:o s:o s:o s:s}", "trials",
+                                    (json_int_t)ended, "best", (json_int_t)number,
+                                    "values", values, "validate_loss",
+                                    cli_json_number(best->loss), "validate_accuracy",
+                                    cli_json_number(best->accuracy), "seconds",
+                                    cli_json_number(seconds), "command", command));
+}
+
+static const char *last_reason(const tally_search *s)
+{
+    const char *why = "";
+
+    for (size_t i = 0; i < s->count; i++)
+        if (s->trials[i].why[0]) why = s->trials[i].why;
+    return why;
+}
+
+static tally_status conclude(const tune_job *j, const tune_group *g, double seconds)
+{
+    const tally_search *s = tune_desk_search(g->desk);
+    const tally_trial *best = tally_search_best(s);
+    report_text command = {0};
+    char time[CLI_QUANTITY_MOST];
+
+    if (!best)
+        return TALLY_FAIL(DIVERGED, "all %zu trials failed; the last error: %s",
+                          s->count, last_reason(s));
+    TALLY_TRY(tune_page_write(&j->plan, s, g->validate, j->plan.quiet ? NULL : stderr));
+    if (!j->plan.quiet)
+        fprintf(
+            stderr,
+            "%zu trials in %s%s; the best is trial %zu, with validation loss %.4g:\n",
+            s->count, cli_words_seconds(seconds, time),
+            g->all->ops->spend ? " (simulated)" : "", (size_t)(best - s->trials) + 1,
+            best->loss);
+    tune_settings_tell(&j->plan, best->at, g->validate, &command);
+    tally_status status = report_text_check(&command);
+    if (!status && j->json)
+        status = print_json(&j->plan, s, best, command.at, seconds);
+    else if (!status)
+        puts(command.at);
+    report_text_close(&command);
+    return status;
+}
+
+/* All ranks know of it, wherever the signal came. */
+static tally_status stopped(const tune_job *j, const tune_group *g)
+{
+    char what[128];
+
+    snprintf(what, sizeof what, "stopped by a signal after %zu of %llu trials",
+             tune_desk_ended(g->desk), (unsigned long long)j->plan.trials);
+    if (j->plan.out)
+        return TALLY_FAIL(STOPPED, "%s; resume with tally tune --resume %s", what,
+                          j->plan.out);
+    return TALLY_FAIL(STOPPED, "%s; nothing was saved because there is no --output",
+                      what);
+}
+
+/* ---- on each rank ---- */
+
+/* What rank 0 says of the whole search is not about rank 0. */
+static tally_status agree(tally_comm *all, tally_status mine)
+{
+    static const char who[] = "rank 0: ";
+    tally_status status = tally_agree(all, mine);
+    const char *sentence = tally_error_sentence();
+
+    if (!status || strncmp(sentence, who, strlen(who)) != 0) return status;
+    char rest[1024];
+    snprintf(rest, sizeof rest, "%s", sentence + strlen(who));
+    return tally_error_adopt(status, rest);
+}
+
+static tally_status survey(const tune_job *j, tune_group *g)
+{
+    tally_search s = {.ranges = j->plan.ranges, .range_count = j->plan.range_count};
+
+    TALLY_TRY(tally_search_open(&s, j->plan.search));
+    tally_status status = tune_group_survey(g, &s);
+    tally_search_close(&s);
+    return status;
+}
+
+static tally_status search(const tune_job *j, tune_group *g, tally_lock *lock)
+{
+    const char *out = j->plan.out;
+    tally_status status = TALLY_OK;
+
+    if (g->all->rank == 0 && out) status = tally_directory_make(out);
+    if (g->all->rank == 0 && out && !status) status = tally_lock_take(lock, out);
+    if (g->all->rank == 0 && !status)
+        status = tune_desk_open(&g->desk, g->all, &j->plan, g->validate);
+    TALLY_TRY(agree(g->all, status));
+    double begin = tally_now(g->all);
+    tally_stop_on_signals();
+    TALLY_TRY(tune_group_work(g));
+    if (g->all->rank == 0)
+        status = tune_desk_stopped(g->desk) ? stopped(j, g)
+                                            : conclude(j, g, tally_now(g->all) - begin);
+    return agree(g->all, status);
+}
+
+static tally_status tune(const tune_job *j, tune_group *g, tally_lock *lock)
+{
+    tally_comm *all = g->all;
+    int together = (int)j->plan.together;
+
+    TALLY_TRY(cli_meet(all, j->asked));
+    if (j->plan.together > (uint64_t)all->size || all->size % together != 0)
+        return agree(
+            all, TALLY_FAIL(OPTION,
+                            "%d ranks cannot be divided into groups of --together %llu",
+                            all->size, (unsigned long long)j->plan.together));
+    TALLY_TRY(tally_comm_split(all, all->rank / together, all->rank, &g->comm));
+    TALLY_TRY(agree(all, survey(j, g)));
+    return search(j, g, lock);
+}
+
+tally_status tune_search_run(tally_comm *c, void *context)
+{
+    const tune_job *j = context;
+    tune_group g = {.plan = &j->plan, .all = c};
+    tally_lock lock = TALLY_LOCK_NONE;
+    tally_status status = tune(j, &g, &lock);
+    bool together = !status || tally_error_agreed();
+
+    status = cli_failure_on_rank(j->failure, c, status);
+    tune_desk_close(g.desk);
+    tally_lock_release(&lock);
+    if (g.comm && together) tally_comm_close(g.comm);
+    return status;
+}
