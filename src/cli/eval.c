@@ -153,7 +153,7 @@ static tally_status print_json(const job *j, const tally_run *run, const scores 
     bad |= json_object_set_new(json, "step", json_integer((json_int_t)of->step));
     bad |= json_object_set_new(json, "ranks", json_integer(run->comm->size));
     bad |= add_opposed(json, run, &of->opposed);
-    if (bad || cli_verdict_json(json, v)) {
+    if (bad || cli_evaluation_json(json, v)) {
         json_decref(json);
         return TALLY_FAIL(MEMORY, "no memory for the score as JSON");
     }
@@ -188,7 +188,7 @@ static tally_status print_score(const job *j, const tally_run *run, const scores
     printf(" on %llu %s, weights of step %llu\n", (unsigned long long)s->count,
            isnan(bits) ? "samples" : "tokens", (unsigned long long)of->step);
     print_opposed(run, &of->opposed);
-    cli_verdict_print(stdout, v);
+    cli_evaluation_print(stdout, v);
     return TALLY_OK;
 }
 

@@ -37,7 +37,7 @@ static tally_status find_script(const char *program, const char *name, char *scr
         FILE, "%s is missing; install all of Tally, not only the executable", script);
 }
 
-static tally_status become(const char *name, int count, char *const *words)
+static tally_status exec_script(const char *name, int count, char *const *words)
 {
     char program[TALLY_PATH_MOST], script[TALLY_PATH_MOST];
 
@@ -58,19 +58,19 @@ static tally_status run_launch(cli_failure *failure, int count, char *const *wor
 {
     (void)failure;
     if (TALLY_LAUNCHER[0]) setenv("MPIEXEC", TALLY_LAUNCHER, 0);
-    return become("run", count, words);
+    return exec_script("run", count, words);
 }
 
 static tally_status run_cluster(cli_failure *failure, int count, char *const *words)
 {
     (void)failure;
-    return become("cluster", count, words);
+    return exec_script("cluster", count, words);
 }
 
 static tally_status run_get_data(cli_failure *failure, int count, char *const *words)
 {
     (void)failure;
-    return become("get-data", count, words);
+    return exec_script("get-data", count, words);
 }
 
 const cli_command cli_launch = {

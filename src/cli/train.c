@@ -150,7 +150,7 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
     cli_progress_begin(p, run, &facts);
     tally_stop_on_signals();
     TALLY_TRY(tally_run_train(run));
-    cli_verdict_keep(run);
+    cli_evaluation_save(run);
     TALLY_TRY(report(j, run, &facts, p));
     return TALLY_OK;
 }

@@ -22,8 +22,8 @@ typedef struct arguments {
     tune_job job;
 } arguments;
 
-/* What a search that goes on may be told anew: where and how it runs. */
-static tally_status check_anew(const tally_run *asked)
+/* What a search that goes on may be told overrides: where and how it runs. */
+static tally_status check_overrides(const tally_run *asked)
 {
     static const char *const may[] = {"comm", "threads", "timeout", "patience"};
     const settings *s = asked->config;
@@ -46,9 +46,9 @@ static tally_status check_anew(const tally_run *asked)
 static tally_status read_record(arguments *a)
 {
     tune_plan *plan = &a->job.plan;
-    tally_run anew = plan->asked;
+    tally_run overrides = plan->asked;
 
-    TALLY_TRY(check_anew(&anew));
+    TALLY_TRY(check_overrides(&overrides));
     if (a->vary[0] || a->together || plan->out)
         return TALLY_FAIL(
             OPTION,
@@ -59,10 +59,10 @@ static tally_status read_record(arguments *a)
     plan->record = a->record;
     plan->asked = (tally_run){0};
     tally_status status = tune_record_take(plan, a->record);
-    const settings *s = anew.config;
+    const settings *s = overrides.config;
     for (size_t i = 0; s && !status && i < s->count; i++)
         status = tally_run_set(&plan->asked, s->at[i].name, s->at[i].value);
-    tally_config_close(&anew);
+    tally_config_close(&overrides);
     return status;
 }
 
@@ -129,10 +129,11 @@ static tally_status read_plan(arguments *a)
 /* What has no meaning for many short runs. */
 static bool takes(const char *name)
 {
-    static const char *const not [] = {"ranks", "trace", "trace_spans", "trace-spans"};
+    static const char *const unused[] = {"ranks", "trace", "trace_spans",
+                                         "trace-spans"};
 
-    for (size_t i = 0; i < sizeof not / sizeof *not ; i++)
-        if (strcmp(name, not [i]) == 0) return false;
+    for (size_t i = 0; i < sizeof unused / sizeof *unused; i++)
+        if (strcmp(name, unused[i]) == 0) return false;
     return true;
 }
 

@@ -56,7 +56,7 @@ static void print_name(FILE *to, const char *name, int width)
     fprintf(to, "%*s%s", width - width_of(name), "", name);
 }
 
-void cli_verdict_print(FILE *to, const tally_evaluation *v)
+void cli_evaluation_print(FILE *to, const tally_evaluation *v)
 {
     char name[NAME_MOST + 1];
     int widest = 8;
@@ -90,7 +90,7 @@ void cli_verdict_print(FILE *to, const tally_evaluation *v)
     fputc('\n', to);
 }
 
-tally_status cli_verdict_json(json_t *to, const tally_evaluation *v)
+tally_status cli_evaluation_json(json_t *to, const tally_evaluation *v)
 {
     int bad = 0;
 
@@ -125,7 +125,7 @@ static tally_status write(const tally_run *run, tally_split split,
     json_t *json =
         json_pack("{s:s, s:I, s:I}", "split", split == TALLY_TEST ? "test" : "validate",
                   "step", (json_int_t)run->step, "samples", (json_int_t)v->count);
-    tally_status status = cli_verdict_json(json, v);
+    tally_status status = cli_evaluation_json(json, v);
     char *text = status ? NULL : json_dumps(json, JSON_COMPACT);
 
     json_decref(json);
@@ -138,7 +138,7 @@ static tally_status write(const tally_run *run, tally_split split,
     return status;
 }
 
-void cli_verdict_keep(tally_run *run)
+void cli_evaluation_save(tally_run *run)
 {
     tally_split split = run->source.test_count ? TALLY_TEST : TALLY_VALIDATE;
     tally_evaluation v = {0};

@@ -8,14 +8,14 @@
 #include <stdio.h>
 
 /* Rows: what samples are; columns: what they are taken for. */
-void cli_verdict_print(FILE *to, const tally_evaluation *v);
+void cli_evaluation_print(FILE *to, const tally_evaluation *v);
 
 /* Writes OUT/verdict.json of a run that has ended, over its test rows, or else those held
  * out: what `tally eval --json` says of them.  What cannot be counted or written costs the
  * file alone, and a warning.  Collective. */
-void cli_verdict_keep(tally_run *run);
+void cli_evaluation_save(tally_run *run);
 
 /* Adds "classes" and "confusion", or "r2" and "mean_absolute_error".  TALLY_MEMORY. */
-tally_status cli_verdict_json(json_t *to, const tally_evaluation *v);
+tally_status cli_evaluation_json(json_t *to, const tally_evaluation *v);
 
 #endif

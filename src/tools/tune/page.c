@@ -24,7 +24,7 @@ typedef struct view {
     report_page page;
 } view;
 
-static bool came_to_something(const tally_trial *t)
+static bool has_loss(const tally_trial *t)
 {
     return t->state == TALLY_TRIAL_ENDED && isfinite(t->loss);
 }
@@ -32,7 +32,7 @@ static bool came_to_something(const tally_trial *t)
 /* ---- a picture a range ---- */
 
 /* Where a place stands on the axis: its value; of a word its number. */
-static double across(const tally_range *r, double place)
+static double axis_value(const tally_range *r, double place)
 {
     char text[TALLY_CHOSEN_MOST];
     double x = 0;
@@ -50,7 +50,7 @@ static void add_axes(const view *v, const tally_range *r, report_text *script)
     double least = (double)INFINITY, most = 0;
 
     for (size_t i = 0; i < s->count; i++) {
-        if (!came_to_something(&s->trials[i])) continue;
+        if (!has_loss(&s->trials[i])) continue;
         least = fmin(least, s->trials[i].loss);
         most = fmax(most, s->trials[i].loss);
     }
@@ -81,14 +81,14 @@ static void add_points(const view *v, size_t d, report_text *script)
     for (size_t i = 0; i < v->search->count; i++) {
         const tally_trial *t = &v->search->trials[i];
 
-        if (came_to_something(t))
-            report_add(script, "%.10g %.10g\n", across(r, t->at[d]),
+        if (has_loss(t))
+            report_add(script, "%.10g %.10g\n", axis_value(r, t->at[d]),
                        plot_value(t->loss));
     }
     report_add(script, "EOD\n$expected << EOD\n");
     for (int i = 0; i < TALLY_EFFECT_PLACES; i++)
         report_add(script, "%.10g %.10g\n",
-                   across(r, (double)i / (TALLY_EFFECT_PLACES - 1)),
+                   axis_value(r, (double)i / (TALLY_EFFECT_PLACES - 1)),
                    plot_value(v->effects[d].loss[i]));
     report_add(script,
                "EOD\nplot $expected with %s lc rgb '%s', "
@@ -139,7 +139,7 @@ static void write_best(view *v, const tally_trial *best)
     snprintf(text, sizeof text, "%zu", (size_t)(best - v->search->trials) + 1);
     sheet_fact(s, "Trial", text);
     sheet_facts_end(s);
-    tune_settings_tell(v->plan, best->at, v->validate, &command);
+    tune_settings_command(v->plan, best->at, v->validate, &command);
     sheet_code_begin(s);
     if (command.at) sheet_code_word(s, command.at);
     sheet_code_end(s);
@@ -260,7 +260,7 @@ static tally_status write_sheet(view *v, const tally_trial *best)
 }
 
 /* "What mattered: rate 81 %, batch 6 %" */
-static void say_effects(const view *v, FILE *to)
+static void print_importance(const view *v, FILE *to)
 {
     report_text line = {0};
 
@@ -280,7 +280,7 @@ tally_status tune_page_write(const tune_plan *plan, const tally_search *s,
     if (!v) return TALLY_FAIL(MEMORY, "no memory for the page");
     *v = (view){.plan = plan, .search = s, .validate = validate};
     tally_status status = tally_effects_find(s, v->effects, &v->known);
-    if (!status && to) say_effects(v, to);
+    if (!status && to) print_importance(v, to);
     if (!status && plan->out) {
         v->page.draws = report_plot_try() == TALLY_OK;
         tally_error_clear();

@@ -1,7 +1,7 @@
 /* scheduler.c — rank 0 hands out trials and hears what came of them.
  *
- *     first rank of a group -> desk    tune_report: nothing yet, judge this one, it has ended
- *     desk -> first rank               tune_order: what is next, or whether it goes on
+ *     first rank of a group -> scheduler    tune_report: nothing yet, judge this one, it has ended
+ *     scheduler -> first rank               tune_reply: what is next, or whether it goes on
  *
  * Whatever ends is written to the folder before anything else is handed out. */
 
@@ -15,20 +15,20 @@
 enum { TAG = TALLY_TAG(TALLY_USER, 1) };
 
 /* What rank 0 has of another group. */
-typedef struct caller {
+typedef struct peer {
     int rank; /* its first */
     tune_report report;
     tally_request request; /* of hearing it; inactive once it was sent home */
-} caller;
+} peer;
 
-struct tune_desk {
+struct tune_scheduler {
     const tune_plan *plan;
     tally_comm *all;
     tally_search search;
     tally_trial *trials; /* owned */
     uint64_t validate;
-    caller *callers; /* owned */
-    size_t caller_count;
+    peer *peers; /* owned */
+    size_t peer_count;
     size_t ended;
     bool stopped;
 };
@@ -36,7 +36,7 @@ struct tune_desk {
 /* ---- what is said meanwhile ---- */
 
 /* "trial 12/64  loss 0.0721  accuracy 97.50 %  rate=0.0123 batch=64" */
-static void tell(const tune_desk *d, const tally_trial *t, size_t i)
+static void print_trial(const tune_scheduler *d, const tally_trial *t, size_t i)
 {
     report_text line = {0};
 
@@ -45,7 +45,7 @@ static void tell(const tune_desk *d, const tally_trial *t, size_t i)
     if (isfinite(t->loss)) report_add(&line, "loss %.4g  ", t->loss);
     if (isfinite(t->loss) && !isnan(t->accuracy))
         report_add(&line, "accuracy %.2f %%  ", 100 * t->accuracy);
-    tune_settings_tell_place(d->plan, t->at, &line);
+    tune_settings_values(d->plan, t->at, &line);
     if (t->cut)
         report_add(&line, "  pruned after epoch %llu", (unsigned long long)t->epochs);
     if (t->why[0]) report_add(&line, "  %s", t->why);
@@ -56,13 +56,13 @@ static void tell(const tune_desk *d, const tally_trial *t, size_t i)
 
 /* ---- answers ---- */
 
-static tally_status write_down(tune_desk *d)
+static tally_status save_record(tune_scheduler *d)
 {
     return d->plan->out ? tune_record_write(d->plan, &d->search, d->validate)
                         : TALLY_OK;
 }
 
-static tally_status end_trial(tune_desk *d, const tune_report *r)
+static tally_status end_trial(tune_scheduler *d, const tune_report *r)
 {
     tally_trial *t = &d->trials[r->trial];
 
@@ -79,41 +79,41 @@ static tally_status end_trial(tune_desk *d, const tune_report *r)
     t->cut = r->cut;
     snprintf(t->why, sizeof t->why, "%s", r->why);
     d->ended++;
-    tell(d, t, (size_t)r->trial);
-    return write_down(d);
+    print_trial(d, t, (size_t)r->trial);
+    return save_record(d);
 }
 
-static tally_status hand_out(tune_desk *d, tune_order *order)
+static tally_status assign_trial(tune_scheduler *d, tune_reply *reply)
 {
     const tally_search *s = &d->search;
     size_t i = 0;
 
-    *order = (tune_order){.trial = -1, .judge = UINT64_MAX};
+    *reply = (tune_reply){.trial = -1, .next_check = UINT64_MAX};
     while (i < s->count && s->trials[i].state != TALLY_TRIAL_NEW)
         i++;
     if (d->stopped || i == s->count) return TALLY_OK;
     TALLY_TRY(tally_search_start(&d->search, i));
-    order->trial = (int64_t)i;
-    if (s->ops->next) order->judge = s->ops->next(s, 0);
-    memcpy(order->at, s->trials[i].at, sizeof order->at);
+    reply->trial = (int64_t)i;
+    if (s->ops->next) reply->next_check = s->ops->next(s, 0);
+    memcpy(reply->at, s->trials[i].at, sizeof reply->at);
     return TALLY_OK;
 }
 
-tally_status tune_desk_answer(tune_desk *d, const tune_report *report,
-                              tune_order *order)
+tally_status tune_scheduler_answer(tune_scheduler *d, const tune_report *report,
+                                   tune_reply *reply)
 {
     tally_search *s = &d->search;
 
-    if (report->judged) {
-        *order = (tune_order){
-            .goes_on =
-                s->ops->goes_on(s, (size_t)report->trial, report->judged, report->loss),
-            .judge = s->ops->next(s, report->judged),
+    if (report->check_epoch) {
+        *reply = (tune_reply){
+            .continues = s->ops->goes_on(s, (size_t)report->trial, report->check_epoch,
+                                         report->loss),
+            .next_check = s->ops->next(s, report->check_epoch),
         };
         return TALLY_OK;
     }
     if (report->trial >= 0) TALLY_TRY(end_trial(d, report));
-    return hand_out(d, order);
+    return assign_trial(d, reply);
 }
 
 /* ---- messages ---- */
@@ -126,89 +126,88 @@ static tally_status send(tally_comm *c, int to, const void *p, size_t n)
     return tally_wait(c, &r, NULL);
 }
 
-tally_status tune_desk_ask(tally_comm *all, const tune_report *report,
-                           tune_order *order)
+tally_status tune_scheduler_ask(tally_comm *all, const tune_report *report,
+                                tune_reply *reply)
 {
     tally_request r = {0};
 
-    TALLY_TRY(tally_irecv(all, 0, TAG, order, sizeof *order, &r));
+    TALLY_TRY(tally_irecv(all, 0, TAG, reply, sizeof *reply, &r));
     TALLY_TRY(send(all, 0, report, sizeof *report));
     return tally_wait(all, &r, NULL);
 }
 
-static tally_status listen(tune_desk *d, caller *from)
+static tally_status post_receive(tune_scheduler *d, peer *from)
 {
     return tally_irecv(d->all, from->rank, TAG, &from->report, sizeof from->report,
                        &from->request);
 }
 
-static tally_status answer(tune_desk *d, caller *from)
+static tally_status answer(tune_scheduler *d, peer *from)
 {
-    tune_order order;
-    bool judged = from->report.judged > 0;
+    tune_reply reply;
+    bool is_check = from->report.check_epoch > 0;
 
-    TALLY_TRY(tune_desk_answer(d, &from->report, &order));
-    TALLY_TRY(send(d->all, from->rank, &order, sizeof order));
-    return judged || order.trial >= 0 ? listen(d, from) : TALLY_OK;
+    TALLY_TRY(tune_scheduler_answer(d, &from->report, &reply));
+    TALLY_TRY(send(d->all, from->rank, &reply, sizeof reply));
+    return is_check || reply.trial >= 0 ? post_receive(d, from) : TALLY_OK;
 }
 
-static tally_status wait_for_one(tune_desk *d, bool *none)
+static tally_status wait_for_one(tune_scheduler *d, bool *none)
 {
-    tally_request **requests = calloc(d->caller_count, sizeof *requests);
+    tally_request **requests = calloc(d->peer_count, sizeof *requests);
     int which = -1;
 
-    if (!requests)
-        return TALLY_FAIL(MEMORY, "no memory for %zu groups", d->caller_count);
-    for (size_t i = 0; i < d->caller_count; i++)
-        requests[i] = &d->callers[i].request;
-    tally_status status = tally_wait_some(d->all, requests, d->caller_count,
+    if (!requests) return TALLY_FAIL(MEMORY, "no memory for %zu groups", d->peer_count);
+    for (size_t i = 0; i < d->peer_count; i++)
+        requests[i] = &d->peers[i].request;
+    tally_status status = tally_wait_some(d->all, requests, d->peer_count,
                                           (double)INFINITY, &which, NULL);
     free(requests);
     TALLY_TRY(status);
     *none = which < 0;
-    return *none ? TALLY_OK : answer(d, &d->callers[which]);
+    return *none ? TALLY_OK : answer(d, &d->peers[which]);
 }
 
-tally_status tune_desk_serve(tune_desk *d, bool wait)
+tally_status tune_scheduler_serve(tune_scheduler *d, bool wait)
 {
-    bool none = d->caller_count == 0;
+    bool none = d->peer_count == 0;
 
     while (wait && !none)
         TALLY_TRY(wait_for_one(d, &none));
-    for (size_t i = 0; !wait && i < d->caller_count; i++) {
+    for (size_t i = 0; !wait && i < d->peer_count; i++) {
         bool done = false;
 
-        if (!d->callers[i].request.active) continue;
-        TALLY_TRY(tally_test(d->all, &d->callers[i].request, &done, NULL));
-        if (done) TALLY_TRY(answer(d, &d->callers[i]));
+        if (!d->peers[i].request.active) continue;
+        TALLY_TRY(tally_test(d->all, &d->peers[i].request, &done, NULL));
+        if (done) TALLY_TRY(answer(d, &d->peers[i]));
     }
     return TALLY_OK;
 }
 
 /* ---- open and close ---- */
 
-static tally_status open_callers(tune_desk *d)
+static tally_status open_peers(tune_scheduler *d)
 {
     int together = (int)d->plan->together;
 
-    d->callers = calloc((size_t)d->all->size, sizeof *d->callers);
-    if (!d->callers) return TALLY_FAIL(MEMORY, "no memory for %d ranks", d->all->size);
+    d->peers = calloc((size_t)d->all->size, sizeof *d->peers);
+    if (!d->peers) return TALLY_FAIL(MEMORY, "no memory for %d ranks", d->all->size);
     for (int rank = together; rank < d->all->size; rank += together) {
-        caller *from = &d->callers[d->caller_count++];
+        peer *from = &d->peers[d->peer_count++];
 
         from->rank = rank;
-        TALLY_TRY(listen(d, from));
+        TALLY_TRY(post_receive(d, from));
     }
     return TALLY_OK;
 }
 
-tally_status tune_desk_open(tune_desk **desk, tally_comm *all, const tune_plan *plan,
-                            uint64_t validate)
+tally_status tune_scheduler_open(tune_scheduler **scheduler, tally_comm *all,
+                                 const tune_plan *plan, uint64_t validate)
 {
-    tune_desk *d = *desk = calloc(1, sizeof *d);
+    tune_scheduler *d = *scheduler = calloc(1, sizeof *d);
 
     if (!d) return TALLY_FAIL(MEMORY, "no memory for the trials");
-    *d = (tune_desk){.plan = plan, .all = all, .validate = validate};
+    *d = (tune_scheduler){.plan = plan, .all = all, .validate = validate};
     d->trials = calloc(plan->trials, sizeof *d->trials);
     if (!d->trials)
         return TALLY_FAIL(MEMORY, "no memory for %llu trials",
@@ -222,30 +221,30 @@ tally_status tune_desk_open(tune_desk **desk, tally_comm *all, const tune_plan *
     if (plan->record) TALLY_TRY(tune_record_trials(plan, d->trials, plan->trials));
     for (size_t i = 0; i < plan->trials; i++)
         d->ended += d->trials[i].state == TALLY_TRIAL_ENDED;
-    TALLY_TRY(write_down(d));
-    return open_callers(d);
+    TALLY_TRY(save_record(d));
+    return open_peers(d);
 }
 
-const tally_search *tune_desk_search(const tune_desk *d)
+const tally_search *tune_scheduler_search(const tune_scheduler *d)
 {
     return &d->search;
 }
 
-bool tune_desk_stopped(const tune_desk *d)
+bool tune_scheduler_stopped(const tune_scheduler *d)
 {
     return d->stopped;
 }
 
-size_t tune_desk_ended(const tune_desk *d)
+size_t tune_scheduler_ended(const tune_scheduler *d)
 {
     return d->ended;
 }
 
-void tune_desk_close(tune_desk *d)
+void tune_scheduler_close(tune_scheduler *d)
 {
     if (!d) return;
     tally_search_close(&d->search);
-    free(d->callers);
+    free(d->peers);
     free(d->trials);
     free(d);
 }

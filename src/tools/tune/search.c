@@ -38,7 +38,7 @@ static tally_status print_json(const tune_plan *plan, const tally_search *s,
                                     cli_json_number(seconds), "command", command));
 }
 
-static const char *last_reason(const tally_search *s)
+static const char *last_error(const tally_search *s)
 {
     const char *why = "";
 
@@ -47,16 +47,16 @@ static const char *last_reason(const tally_search *s)
     return why;
 }
 
-static tally_status conclude(const tune_job *j, const tune_group *g, double seconds)
+static tally_status print_result(const tune_job *j, const tune_group *g, double seconds)
 {
-    const tally_search *s = tune_desk_search(g->desk);
+    const tally_search *s = tune_scheduler_search(g->scheduler);
     const tally_trial *best = tally_search_best(s);
     report_text command = {0};
     char time[CLI_QUANTITY_MOST];
 
     if (!best)
         return TALLY_FAIL(DIVERGED, "all %zu trials failed; the last error: %s",
-                          s->count, last_reason(s));
+                          s->count, last_error(s));
     TALLY_TRY(tune_page_write(&j->plan, s, g->validate, j->plan.quiet ? NULL : stderr));
     if (!j->plan.quiet)
         fprintf(
@@ -65,7 +65,7 @@ static tally_status conclude(const tune_job *j, const tune_group *g, double seco
             s->count, cli_words_seconds(seconds, time),
             g->all->ops->spend ? " (simulated)" : "", (size_t)(best - s->trials) + 1,
             best->loss);
-    tune_settings_tell(&j->plan, best->at, g->validate, &command);
+    tune_settings_command(&j->plan, best->at, g->validate, &command);
     tally_status status = report_text_check(&command);
     if (!status && j->json)
         status = print_json(&j->plan, s, best, command.at, seconds);
@@ -81,7 +81,7 @@ static tally_status stopped(const tune_job *j, const tune_group *g)
     char what[128];
 
     snprintf(what, sizeof what, "stopped by a signal after %zu of %llu trials",
-             tune_desk_ended(g->desk), (unsigned long long)j->plan.trials);
+             tune_scheduler_ended(g->scheduler), (unsigned long long)j->plan.trials);
     if (j->plan.out)
         return TALLY_FAIL(STOPPED, "%s; resume with tally tune --resume %s", what,
                           j->plan.out);
@@ -96,20 +96,20 @@ static tally_status agree(tally_comm *all, tally_status mine)
 {
     static const char who[] = "rank 0: ";
     tally_status status = tally_agree(all, mine);
-    const char *sentence = tally_error_sentence();
+    const char *message = tally_error_sentence();
 
-    if (!status || strncmp(sentence, who, strlen(who)) != 0) return status;
+    if (!status || strncmp(message, who, strlen(who)) != 0) return status;
     char rest[1024];
-    snprintf(rest, sizeof rest, "%s", sentence + strlen(who));
+    snprintf(rest, sizeof rest, "%s", message + strlen(who));
     return tally_error_adopt(status, rest);
 }
 
-static tally_status survey(const tune_job *j, tune_group *g)
+static tally_status prepare(const tune_job *j, tune_group *g)
 {
     tally_search s = {.ranges = j->plan.ranges, .range_count = j->plan.range_count};
 
     TALLY_TRY(tally_search_open(&s, j->plan.search));
-    tally_status status = tune_group_survey(g, &s);
+    tally_status status = tune_group_prepare(g, &s);
     tally_search_close(&s);
     return status;
 }
@@ -122,14 +122,15 @@ static tally_status search(const tune_job *j, tune_group *g, tally_lock *lock)
     if (g->all->rank == 0 && out) status = tally_directory_make(out);
     if (g->all->rank == 0 && out && !status) status = tally_lock_take(lock, out);
     if (g->all->rank == 0 && !status)
-        status = tune_desk_open(&g->desk, g->all, &j->plan, g->validate);
+        status = tune_scheduler_open(&g->scheduler, g->all, &j->plan, g->validate);
     TALLY_TRY(agree(g->all, status));
     double begin = tally_now(g->all);
     tally_stop_on_signals();
     TALLY_TRY(tune_group_work(g));
     if (g->all->rank == 0)
-        status = tune_desk_stopped(g->desk) ? stopped(j, g)
-                                            : conclude(j, g, tally_now(g->all) - begin);
+        status = tune_scheduler_stopped(g->scheduler)
+                     ? stopped(j, g)
+                     : print_result(j, g, tally_now(g->all) - begin);
     return agree(g->all, status);
 }
 
@@ -145,7 +146,7 @@ static tally_status tune(const tune_job *j, tune_group *g, tally_lock *lock)
                             "%d ranks cannot be divided into groups of --together %llu",
                             all->size, (unsigned long long)j->plan.together));
     TALLY_TRY(tally_comm_split(all, all->rank / together, all->rank, &g->comm));
-    TALLY_TRY(agree(all, survey(j, g)));
+    TALLY_TRY(agree(all, prepare(j, g)));
     return search(j, g, lock);
 }
 
@@ -158,7 +159,7 @@ tally_status tune_search_run(tally_comm *c, void *context)
     bool together = !status || tally_error_agreed();
 
     status = cli_failure_on_rank(j->failure, c, status);
-    tune_desk_close(g.desk);
+    tune_scheduler_close(g.scheduler);
     tally_lock_release(&lock);
     if (g.comm && together) tally_comm_close(g.comm);
     return status;

@@ -89,7 +89,7 @@ static bool counts(const tally_about *about, const char *name)
 }
 
 /* Whether an option of a run, or of some member of a family, is a count. */
-static bool is_whole(const char *text)
+static bool is_integer(const char *text)
 {
     char typed[TALLY_LABEL_MOST], name[TALLY_LABEL_MOST];
     const tally_about *about;
@@ -129,7 +129,7 @@ tally_status tune_settings_vary(tune_plan *plan, const char *text)
     if (plan->range_count == TALLY_RANGES_MOST)
         return TALLY_FAIL(OPTION, "tally tune varies at most %d options",
                           TALLY_RANGES_MOST);
-    TALLY_TRY(tally_range_read(r, text, is_whole(text)));
+    TALLY_TRY(tally_range_read(r, text, is_integer(text)));
     for (size_t d = 0; d < plan->range_count; d++)
         if (strcmp(tally_config_field(plan->ranges[d].name, other),
                    tally_config_field(r->name, field)) == 0)
@@ -141,8 +141,8 @@ tally_status tune_settings_vary(tune_plan *plan, const char *text)
 
 /* ---- words ---- */
 
-/* Whether it counts: not said anew later, nor void since its family was. */
-static bool is_told(const settings *s, const setting *x)
+/* Whether it counts: not said overrides later, nor void since its family was. */
+static bool is_effective(const settings *s, const setting *x)
 {
     char family[64];
 
@@ -153,7 +153,7 @@ static bool is_told(const settings *s, const setting *x)
     return !whole || whole->origin <= x->origin;
 }
 
-static void tell_setting(const setting *x, report_text *text)
+static void add_setting(const setting *x, report_text *text)
 {
     char label[TALLY_LABEL_MOST];
 
@@ -161,8 +161,8 @@ static void tell_setting(const setting *x, report_text *text)
     report_add_word(text, x->value);
 }
 
-void tune_settings_tell(const tune_plan *plan, const double *at, uint64_t validate,
-                        report_text *text)
+void tune_settings_command(const tune_plan *plan, const double *at, uint64_t validate,
+                           report_text *text)
 {
     tally_run run = {0};
 
@@ -173,12 +173,11 @@ void tune_settings_tell(const tune_plan *plan, const double *at, uint64_t valida
         report_add(text, "launch -n %llu ", (unsigned long long)plan->together);
     report_add(text, "train");
     for (size_t i = 0; i < s->count; i++)
-        if (is_told(s, &s->at[i])) tell_setting(&s->at[i], text);
+        if (is_effective(s, &s->at[i])) add_setting(&s->at[i], text);
     tally_config_close(&run);
 }
 
-void tune_settings_tell_place(const tune_plan *plan, const double *at,
-                              report_text *text)
+void tune_settings_values(const tune_plan *plan, const double *at, report_text *text)
 {
     char value[TALLY_CHOSEN_MOST];
 

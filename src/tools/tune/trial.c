@@ -1,9 +1,9 @@
 /* trial.c — trials on the ranks of a group.
  *
- *     first rank    asks the desk and tells the others; judged now and then, it asks again
+ *     first rank    asks the scheduler and tells the others; judged now and then, it asks again
  *     each rank     settings and place -> a run of its own, from open to close
  *
- * Rank 0 trains, too: it looks after the desk between its steps.  A trial that diverges, or
+ * Rank 0 trains, too: it looks after the scheduler between its steps.  A trial that diverges, or
  * whose options are refused, came to nothing; all others go on. */
 
 #include "tally/tally.h"
@@ -18,16 +18,16 @@
 
 typedef struct trial {
     tune_group *group;
-    tune_order order;
+    tune_reply reply;
     tune_report report;
     step_hook hook;
 } trial;
 
 static tally_status ask(const tune_group *g, const tune_report *report,
-                        tune_order *order)
+                        tune_reply *reply)
 {
-    return g->desk ? tune_desk_answer(g->desk, report, order)
-                   : tune_desk_ask(g->all, report, order);
+    return g->scheduler ? tune_scheduler_answer(g->scheduler, report, reply)
+                        : tune_scheduler_ask(g->all, report, reply);
 }
 
 /* ---- while it trains ---- */
@@ -43,19 +43,19 @@ static void take_result(trial *t, const tally_run *run)
 }
 
 /* On all ranks that hold weights. */
-static tally_status judge(trial *t, tally_run *run)
+static tally_status check_pruning(trial *t, tally_run *run)
 {
-    tune_order order = {0};
+    tune_reply reply = {0};
     tally_status status = TALLY_OK;
 
     take_result(t, run);
-    t->report.judged = t->report.epochs;
-    if (run->crew->rank == 0) status = ask(t->group, &t->report, &order);
+    t->report.check_epoch = t->report.epochs;
+    if (run->crew->rank == 0) status = ask(t->group, &t->report, &reply);
     TALLY_TRY(tally_agree(run->crew, status));
-    TALLY_TRY(tally_broadcast(run->crew, 0, &order, sizeof order));
-    t->report.judged = 0;
-    t->order.judge = order.judge;
-    t->report.cut = run->enough = !order.goes_on;
+    TALLY_TRY(tally_broadcast(run->crew, 0, &reply, sizeof reply));
+    t->report.check_epoch = 0;
+    t->reply.next_check = reply.next_check;
+    t->report.cut = run->enough = !reply.continues;
     return TALLY_OK;
 }
 
@@ -64,16 +64,18 @@ static tally_status after_step(void *context, const step_event *event)
     trial *t = context;
     tally_run *run = event->run;
 
-    if (t->group->desk) TALLY_TRY(tune_desk_serve(t->group->desk, false));
+    if (t->group->scheduler)
+        TALLY_TRY(tune_scheduler_serve(t->group->scheduler, false));
     if (run->step == run->steps || run->step % run->steps_per_epoch != 0)
         return TALLY_OK;
-    return run->step / run->steps_per_epoch == t->order.judge ? judge(t, run)
-                                                              : TALLY_OK;
+    return run->step / run->steps_per_epoch == t->reply.next_check
+               ? check_pruning(t, run)
+               : TALLY_OK;
 }
 
 static tally_status train(trial *t, tally_run *run, tally_comm *c)
 {
-    TALLY_TRY(tune_settings_take(run, t->group->plan, t->order.at, t->group->validate));
+    TALLY_TRY(tune_settings_take(run, t->group->plan, t->reply.at, t->group->validate));
     TALLY_TRY(tally_run_open(run, c));
     t->hook = (step_hook){.call = after_step, .context = t};
     run_hooks_add(run, &t->hook);
@@ -85,20 +87,20 @@ static tally_status train(trial *t, tally_run *run, tally_comm *c)
 /* ---- what came of it ---- */
 
 /* What is wrong with this trial alone. */
-static bool is_its_own(const tally_comm *c, tally_status status)
+static bool is_trial_error(const tally_comm *c, tally_status status)
 {
     if (c->size > 1 && !tally_error_agreed()) return false;
     return status == TALLY_DIVERGED || status == TALLY_OPTION ||
            status == TALLY_UNSUPPORTED || status == TALLY_MEMORY;
 }
 
-static tally_status settle(trial *t, const tally_comm *c, tally_status status)
+static tally_status record_failure(trial *t, const tally_comm *c, tally_status status)
 {
     tune_report *r = &t->report;
 
     if (status == TALLY_STOPPED) {
         r->stopped = !r->cut;
-    } else if (status && is_its_own(c, status)) {
+    } else if (status && is_trial_error(c, status)) {
         r->loss = (double)INFINITY;
         snprintf(r->why, sizeof r->why, "%s", tally_error_sentence());
     } else {
@@ -109,13 +111,13 @@ static tally_status settle(trial *t, const tally_comm *c, tally_status status)
 }
 
 /* After a failure that others may not know of, they cannot close it together. */
-static void leave(tally_comm *c, tally_status status)
+static void close_comm(tally_comm *c, tally_status status)
 {
     if (!status || c->size == 1 || tally_error_agreed()) tally_comm_close(c);
 }
 
 /* On a comm of its own: what a trial that failed has left under way reaches no other. */
-static tally_status try_one(trial *t)
+static tally_status run_trial(trial *t)
 {
     tune_group *g = t->group;
     tally_run run = {0};
@@ -124,11 +126,11 @@ static tally_status try_one(trial *t)
     TALLY_TRY(tally_comm_split(g->comm, 0, g->comm->rank, &c));
     double begin = tally_now(g->comm);
     t->report = (tune_report){
-        .trial = t->order.trial, .loss = (double)INFINITY, .accuracy = (double)NAN};
-    tally_status status = settle(t, c, train(t, &run, c));
+        .trial = t->reply.trial, .loss = (double)INFINITY, .accuracy = (double)NAN};
+    tally_status status = record_failure(t, c, train(t, &run, c));
     t->report.seconds = tally_now(g->comm) - begin;
     tally_run_close(&run);
-    leave(c, status);
+    close_comm(c, status);
     return status;
 }
 
@@ -139,17 +141,18 @@ tally_status tune_group_work(tune_group *g)
     do {
         tally_status status = TALLY_OK;
 
-        if (g->comm->rank == 0) status = ask(g, &t.report, &t.order);
+        if (g->comm->rank == 0) status = ask(g, &t.report, &t.reply);
         TALLY_TRY(tally_agree(g->comm, status));
-        TALLY_TRY(tally_broadcast(g->comm, 0, &t.order, sizeof t.order));
-        if (t.order.trial >= 0) TALLY_TRY(try_one(&t));
-    } while (t.order.trial >= 0);
-    return g->desk ? tune_desk_serve(g->desk, true) : TALLY_OK;
+        TALLY_TRY(tally_broadcast(g->comm, 0, &t.reply, sizeof t.reply));
+        if (t.reply.trial >= 0) TALLY_TRY(run_trial(&t));
+    } while (t.reply.trial >= 0);
+    return g->scheduler ? tune_scheduler_serve(g->scheduler, true) : TALLY_OK;
 }
 
 /* ---- before the first ---- */
 
-static tally_status look(tune_group *g, const tally_run *run, const tally_search *s)
+static tally_status check_run(tune_group *g, const tally_run *run,
+                              const tally_search *s)
 {
     const tally_search_ops *ops = s->ops;
     uint64_t epochs = run->steps / run->steps_per_epoch;
@@ -174,7 +177,7 @@ static tally_status look(tune_group *g, const tally_run *run, const tally_search
     return TALLY_OK;
 }
 
-tally_status tune_group_survey(tune_group *g, const tally_search *s)
+tally_status tune_group_prepare(tune_group *g, const tally_search *s)
 {
     double middle[TALLY_RANGES_MOST];
     tally_run run = {0};
@@ -185,8 +188,8 @@ tally_status tune_group_survey(tune_group *g, const tally_search *s)
     TALLY_TRY(tally_comm_split(g->comm, 0, g->comm->rank, &c));
     tally_status status = tune_settings_take(&run, g->plan, middle, 0);
     if (!status) status = tally_run_open(&run, c);
-    if (!status) status = look(g, &run, s);
+    if (!status) status = check_run(g, &run, s);
     tally_run_close(&run);
-    leave(c, status);
+    close_comm(c, status);
     return status;
 }

@@ -3,7 +3,7 @@
  *     tune.c        words -> plan, on every rank; groups; the end
  *     settings.c    what a trial sets, and the words that do the same again
  *     trial.c       one trial on the ranks of a group
- *     desk.c        rank 0 hands out trials and hears what came of them
+ *     scheduler.c        rank 0 hands out trials and hears what came of them
  *     record.c      DIR/tune.json: all that a search needs to go on
  *     page.c        DIR/report.html: what mattered */
 
@@ -51,7 +51,7 @@ tally_status tune_search_run(tally_comm *c, void *context);
 tally_status tune_settings_take(tally_run *run, const tune_plan *plan, const double *at,
                                 uint64_t validate);
 
-/* The settings as an array of [origin, name, value], owned by the caller; NULL: no memory.
+/* The settings as an array of [origin, name, value], owned by the peer; NULL: no memory.
  * And back. */
 json_t *tune_settings_json(const tally_run *asked);
 tally_status tune_settings_read(tally_run *asked, const json_t *settings);
@@ -61,19 +61,19 @@ tally_status tune_settings_read(tally_run *asked, const json_t *settings);
 tally_status tune_settings_vary(tune_plan *plan, const char *text);
 
 /* The command that trains what a trial has trained. */
-void tune_settings_tell(const tune_plan *plan, const double *at, uint64_t validate,
-                        report_text *text);
+void tune_settings_command(const tune_plan *plan, const double *at, uint64_t validate,
+                           report_text *text);
 
 /* "rate=0.01 batch=64" */
-void tune_settings_tell_place(const tune_plan *plan, const double *at,
-                              report_text *text);
+void tune_settings_values(const tune_plan *plan, const double *at, report_text *text);
 
 /* ---- between a group's first rank and rank 0 ---- */
 
 /* What came of a trial, or how far it is. */
 typedef struct tune_report {
-    int64_t trial;   /* -1: there was none yet */
-    uint64_t judged; /* the epoch behind which it is to be judged; 0: it has ended */
+    int64_t trial; /* -1: there was none yet */
+    uint64_t
+        check_epoch; /* the epoch behind which it is to be judged; 0: it has ended */
     bool stopped;    /* by a signal: it has to be tried again */
     bool cut;
     uint64_t epochs;
@@ -81,61 +81,61 @@ typedef struct tune_report {
     char why[256];
 } tune_report;
 
-typedef struct tune_order {
-    int64_t trial; /* to train next; -1: there is no more */
-    bool goes_on;  /* the one that was to be judged */
+typedef struct tune_reply {
+    int64_t trial;  /* to train next; -1: there is no more */
+    bool continues; /* the one that was to be judged */
     uint64_t
-        judge; /* the epoch behind which the trial is judged next; UINT64_MAX: none */
+        next_check; /* the epoch behind which the trial is judged next; UINT64_MAX: none */
     double at[TALLY_RANGES_MOST];
-} tune_order;
+} tune_reply;
 
-typedef struct tune_desk tune_desk;
+typedef struct tune_scheduler tune_scheduler;
 
 /* ---- trial.c ---- */
 
 /* What the trials of a group have in common. */
 typedef struct tune_group {
     const tune_plan *plan;
-    tally_comm *all, *comm; /* every rank; those of the group */
-    tune_desk *desk;        /* on rank 0 */
-    uint64_t validate;      /* rows held out, where nobody has said */
+    tally_comm *all, *comm;    /* every rank; those of the group */
+    tune_scheduler *scheduler; /* on rank 0 */
+    uint64_t validate;         /* rows held out, where nobody has said */
 } tune_group;
 
 /* g->validate <- a tenth of the training rows, where nothing else holds out any.  Refuses
  * what cannot be searched.  Collective over the group. */
-tally_status tune_group_survey(tune_group *g, const tally_search *s);
+tally_status tune_group_prepare(tune_group *g, const tally_search *s);
 
-/* Trains what the desk hands out until there is no more.  Collective over all. */
+/* Trains what the scheduler hands out until there is no more.  Collective over all. */
 tally_status tune_group_work(tune_group *g);
 
-/* ---- desk.c, on rank 0 ---- */
+/* ---- scheduler.c, on rank 0 ---- */
 
-tally_status tune_desk_open(tune_desk **desk, tally_comm *all, const tune_plan *plan,
-                            uint64_t validate);
+tally_status tune_scheduler_open(tune_scheduler **scheduler, tally_comm *all,
+                                 const tune_plan *plan, uint64_t validate);
 
-/* order <- what to do, for whoever reports.  Local. */
-tally_status tune_desk_answer(tune_desk *d, const tune_report *report,
-                              tune_order *order);
+/* reply <- what to do, for whoever reports.  Local. */
+tally_status tune_scheduler_answer(tune_scheduler *d, const tune_report *report,
+                                   tune_reply *reply);
 
 /* Answers whoever has asked; `wait`: until nobody has anything left to do. */
-tally_status tune_desk_serve(tune_desk *d, bool wait);
+tally_status tune_scheduler_serve(tune_scheduler *d, bool wait);
 
 /* From any other rank. */
-tally_status tune_desk_ask(tally_comm *all, const tune_report *report,
-                           tune_order *order);
+tally_status tune_scheduler_ask(tally_comm *all, const tune_report *report,
+                                tune_reply *reply);
 
 /* The search so far; whether a signal stopped it; trials that have ended. */
-const tally_search *tune_desk_search(const tune_desk *d);
-bool tune_desk_stopped(const tune_desk *d);
-size_t tune_desk_ended(const tune_desk *d);
-void tune_desk_close(tune_desk *d); /* NULL is fine */
+const tally_search *tune_scheduler_search(const tune_scheduler *d);
+bool tune_scheduler_stopped(const tune_scheduler *d);
+size_t tune_scheduler_ended(const tune_scheduler *d);
+void tune_scheduler_close(tune_scheduler *d); /* NULL is fine */
 
 /* ---- record.c ---- */
 
-/* *record <- that of a folder, owned by the caller.  TALLY_FILE, TALLY_FORMAT. */
+/* *record <- that of a folder, owned by the peer.  TALLY_FILE, TALLY_FORMAT. */
 tally_status tune_record_read(json_t **record, const char *folder);
 
-/* plan <- ranges, settings, and what nobody has said anew, of its record. */
+/* plan <- ranges, settings, and what nobody has said overrides, of its record. */
 tally_status tune_record_take(tune_plan *plan, const json_t *record);
 
 /* trials <- those that had ended. */

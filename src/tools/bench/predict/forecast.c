@@ -53,11 +53,11 @@ static void note(bench_predictor *b, const char *format, ...)
 }
 
 /* Who wins, and by how much; who does not pay. */
-static void judge(bench_predictor *b, int ranks, const bench_step *rows, int count,
-                  double *best, int *best_ranks)
+static void note_speedup(bench_predictor *b, int ranks, const bench_step *rows,
+                         int count, double *best, int *best_ranks)
 {
     double one = b->plan.batch / b->plan.compute;
-    char losers[384] = "";
+    char slower[384] = "";
     size_t used = 0;
 
     if (!(rows[0].samples > 0)) {
@@ -73,14 +73,14 @@ static void judge(bench_predictor *b, int ranks, const bench_step *rows, int cou
              b->plan.batch, ranks - b->plan.batch);
     for (int k = 0; k < count; k++)
         if (rows[k].samples <= one)
-            tally_text_append(losers, sizeof losers, &used, "%s%s", used ? ", " : "",
+            tally_text_append(slower, sizeof slower, &used, "%s%s", used ? ", " : "",
                               rows[k].name);
     if (rows[0].samples <= one)
         note(b,
              "warning: %d ranks give no speedup: a single rank has higher throughput",
              ranks);
     else if (used)
-        note(b, "warning: on %d ranks, slower than a single rank: %s", ranks, losers);
+        note(b, "warning: on %d ranks, slower than a single rank: %s", ranks, slower);
     if (rows[0].samples <= *best)
         note(b, "warning: %d ranks have no higher throughput than %d", ranks,
              *best_ranks);
@@ -89,42 +89,43 @@ static void judge(bench_predictor *b, int ranks, const bench_step *rows, int cou
     *best_ranks = ranks;
 }
 
-/* What brings the ranks' talk below a twentieth of their computing. */
+/* What brings the ranks' communication below a twentieth of their computing. */
 static void advise(bench_predictor *b, int ranks, const bench_step *rows, int count)
 {
-    double sum = (double)INFINITY, coded = (double)INFINITY, compute = 0;
+    double sum = (double)INFINITY, compressed = (double)INFINITY, compute = 0;
 
     for (int k = 0; k < count; k++) {
-        double talk = rows[k].exchange + rows[k].work;
+        double communication = rows[k].exchange + rows[k].work;
 
-        if (strcmp(rows[k].name, "gather") == 0) coded = talk;
-        if (strncmp(rows[k].name, "allreduce", 9) != 0 || talk >= sum) continue;
-        sum = talk;
-        compute = rows[k].step - talk;
+        if (strcmp(rows[k].name, "gather") == 0) compressed = communication;
+        if (strncmp(rows[k].name, "allreduce", 9) != 0 || communication >= sum)
+            continue;
+        sum = communication;
+        compute = rows[k].step - communication;
     }
-    double enough = compute / 20, least = fmin(sum, coded);
+    double enough = compute / 20, least = fmin(sum, compressed);
     if (!(enough > 0) || isinf(sum)) return;
     if (sum <= enough)
         note(b,
              "%d ranks: neither compression nor local steps are needed: "
              "allreduce takes %.2g of the compute time",
              ranks, sum / compute);
-    else if (coded <= enough)
+    else if (compressed <= enough)
         note(b,
              "%d ranks: compression is enough, without local steps: it takes "
              "%.2g of the compute time, allreduce %.2g",
-             ranks, coded / compute, sum / compute);
+             ranks, compressed / compute, sum / compute);
     else
         note(b,
              "%d ranks: use local steps: --mix outer:every=%.0f%s communicates "
              "for 0.05 of the compute time, allreduce in every step for %.2g",
-             ranks, ceil(least / enough), coded < sum ? " with compression" : "",
+             ranks, ceil(least / enough), compressed < sum ? " with compression" : "",
              sum / compute);
 }
 
 static void write_rows(bench_predictor *b)
 {
-    const bench_wish *j = b->job;
+    const bench_request *j = b->job;
     double best = 0;
     int best_ranks = 0;
 
@@ -135,7 +136,7 @@ static void write_rows(bench_predictor *b)
 
         for (int k = 0; k < count; k++)
             write_row(b, ranks, &rows[k], rows[0].samples);
-        if (ranks > 1) judge(b, ranks, rows, count, &best, &best_ranks);
+        if (ranks > 1) note_speedup(b, ranks, rows, count, &best, &best_ranks);
         if (ranks > 1) advise(b, ranks, rows, count);
     }
 }
@@ -143,19 +144,20 @@ static void write_rows(bench_predictor *b)
 /* Instead of exchanges: the fastest one, among failures. */
 static void write_goodput(bench_predictor *b)
 {
-    const bench_wish *j = b->job;
+    const bench_request *j = b->job;
 
     for (size_t i = 0; i < j->ranks.count; i++)
-        bench_goodput_write(&b->table, &j->losses, &b->plan, &b->cluster,
+        bench_goodput_write(&b->table, &j->failure_model, &b->plan, &b->cluster,
                             (int)j->ranks.at[i]);
     note(b,
          "each process fails every %g hours; recovery takes %g s from a "
          "snapshot, %g s from a checkpoint",
-         j->losses.between / 3600, j->losses.takeover, j->losses.restart);
+         j->failure_model.between / 3600, j->failure_model.takeover,
+         j->failure_model.restart);
     note(b,
          "saving a checkpoint takes %g s; with local steps a failure stops "
          "one of %llu learners",
-         j->losses.save, (unsigned long long)j->losses.learners);
+         j->failure_model.save, (unsigned long long)j->failure_model.learners);
     note(b, "published goodput of 1.2 million simulated chips "
             "(arXiv:2604.21428): 27 %% synchronous, 88 %% with");
     note(b, "fault-tolerant learners; --failures 8760 --takeover 33 "
@@ -164,7 +166,7 @@ static void write_goodput(bench_predictor *b)
 
 void bench_forecast_write(bench_predictor *b, cli_style style)
 {
-    bool fails = b->job->losses.between > 0;
+    bool fails = b->job->failure_model.between > 0;
 
     cli_table_open(&b->table, style, fails ? bench_goodput_columns : columns);
     if (fails)

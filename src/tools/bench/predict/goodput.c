@@ -19,35 +19,36 @@
 
 #include <math.h>
 
-static tally_status read_seconds(const char *name, const char *text, double usual,
+static tally_status read_seconds(const char *name, const char *text, double fallback,
                                  double *seconds)
 {
-    *seconds = usual;
+    *seconds = fallback;
     if (!text || (tally_text_real(text, seconds) && *seconds >= 0 && *seconds < 1e9))
         return TALLY_OK;
     return TALLY_FAIL(OPTION, "%s=%s is not in [0, 1e9)", name, text);
 }
 
-tally_status bench_losses_read(const bench_loss_words *words, bench_losses *losses)
+tally_status bench_failures_read(const bench_failure_flags *words,
+                                 bench_failures *failure_model)
 {
-    const bool alone =
+    const bool has_details =
         words->takeover || words->restart || words->save || words->learners;
 
-    if (!words->failures && alone)
+    if (!words->failures && has_details)
         return TALLY_FAIL(
             OPTION, "--takeover, --restart, --save and --learners need --failures, the "
                     "hours between failures of a process, as in --failures 1000");
-    TALLY_TRY(read_seconds("failures", words->failures, 0, &losses->between));
-    if (words->failures && !(losses->between > 0))
+    TALLY_TRY(read_seconds("failures", words->failures, 0, &failure_model->between));
+    if (words->failures && !(failure_model->between > 0))
         return TALLY_FAIL(OPTION, "failures=%s is not in (0, 1e9) hours",
                           words->failures);
-    losses->between *= 3600;
-    TALLY_TRY(read_seconds("takeover", words->takeover, 1, &losses->takeover));
-    TALLY_TRY(read_seconds("restart", words->restart, 60, &losses->restart));
-    TALLY_TRY(read_seconds("save", words->save, 10, &losses->save));
-    losses->learners = 8;
+    failure_model->between *= 3600;
+    TALLY_TRY(read_seconds("takeover", words->takeover, 1, &failure_model->takeover));
+    TALLY_TRY(read_seconds("restart", words->restart, 60, &failure_model->restart));
+    TALLY_TRY(read_seconds("save", words->save, 10, &failure_model->save));
+    failure_model->learners = 8;
     return words->learners ? cli_sizes_count("learners", words->learners, 1, 1 << 24,
-                                             &losses->learners)
+                                             &failure_model->learners)
                            : TALLY_OK;
 }
 
@@ -57,7 +58,7 @@ double bench_goodput(double interval, double cost, double stop, double rate)
     return interval * rate * exp(-rate * stop) / expm1(rate * (interval + cost));
 }
 
-/* The share has one peak: between neighbours a third apart the better one is kept. */
+/* The share has one peak: between neighbours a third local the better one is kept. */
 static double best_steps(double step, double cost, double stop, double rate)
 {
     double low = 0, high = log(1e9);
@@ -96,7 +97,7 @@ const cli_column bench_goodput_columns[] = {
 };
 
 /* What a guard takes: the weights are copied, and a state as long goes to a neighbour. */
-static double guard_seconds(const bench_plan *p, const bench_cluster *c)
+static double snapshot_seconds(const bench_plan *p, const bench_cluster *c)
 {
     const bench_line *line = &c->line[c->node ? BENCH_NETWORK : BENCH_NODE];
     double bytes = (double)p->values * sizeof(tally_real);
@@ -110,12 +111,12 @@ static void write_share(cli_table *t, double share, double steps)
     cli_table_number(t, steps);
 }
 
-void bench_goodput_write(cli_table *t, const bench_losses *l, const bench_plan *p,
+void bench_goodput_write(cli_table *t, const bench_failures *l, const bench_plan *p,
                          const bench_cluster *c, int ranks)
 {
     bench_step rows[BENCH_STEPS_MOST];
-    double rate = ranks / l->between, copy = guard_seconds(p, c);
-    double guard = (double)l->guard_steps, save = (double)l->save_steps, apart = guard;
+    double rate = ranks / l->between, copy = snapshot_seconds(p, c);
+    double guard = (double)l->guard_steps, save = (double)l->save_steps, local = guard;
 
     bench_steps(p, c, ranks, rows);
     double step = rows[0].step, learners = fmin((double)l->learners, ranks);
@@ -127,6 +128,6 @@ void bench_goodput_write(cli_table *t, const bench_losses *l, const bench_plan *
     write_share(t, share, guard);
     share = bench_goodput_steps(step, l->save, l->restart, rate, &save);
     write_share(t, share, save);
-    share = bench_goodput_steps(step, copy, l->takeover, rate / learners, &apart);
-    write_share(t, share, apart);
+    share = bench_goodput_steps(step, copy, l->takeover, rate / learners, &local);
+    write_share(t, share, local);
 }

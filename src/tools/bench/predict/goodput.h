@@ -7,21 +7,21 @@
 #include "tools/console/table.h"
 
 /* What failures are like, in seconds. */
-typedef struct bench_losses {
+typedef struct bench_failures {
     double between;  /* failures of one process, on average */
     double takeover; /* until others have the ranks of a lost process, and go on */
     double restart;  /* until a job that has ended trains again */
     double save;     /* of a checkpoint */
     uint64_t guard_steps, save_steps; /* between two; 0: as many as is best */
     uint64_t learners; /* groups with local steps: a failure stops its own alone */
-} bench_losses;
+} bench_failures;
 
 /* The flags that say so. */
-typedef struct bench_loss_words {
+typedef struct bench_failure_flags {
     const char *failures, *takeover, *restart, *save, *learners;
-} bench_loss_words;
+} bench_failure_flags;
 
-#define BENCH_LOSS_FLAGS(words)                                                        \
+#define BENCH_FAILURE_FLAGS(words)                                                     \
     {.name = "failures",                                                               \
      .text = &(words)->failures,                                                       \
      .value = "HOURS",                                                                 \
@@ -45,7 +45,8 @@ typedef struct bench_loss_words {
     }
 
 /* losses <- what they say; without --failures `between` is 0.  Returns TALLY_OPTION. */
-tally_status bench_losses_read(const bench_loss_words *words, bench_losses *losses);
+tally_status bench_failures_read(const bench_failure_flags *words,
+                                 bench_failures *failure_model);
 
 /* Of the time, the share that is progress: after each `interval` of it comes `cost`, behind
  * which nothing is lost; failures come by chance, `rate` a second, and stop all for `stop`
@@ -58,7 +59,7 @@ double bench_goodput_steps(double step, double cost, double stop, double rate,
 
 /* A row for so many ranks, of a process each. */
 extern const cli_column bench_goodput_columns[];
-void bench_goodput_write(cli_table *t, const bench_losses *l, const bench_plan *p,
+void bench_goodput_write(cli_table *t, const bench_failures *l, const bench_plan *p,
                          const bench_cluster *c, int ranks);
 
 #endif

@@ -30,7 +30,7 @@ enum { ROUNDS = 3 };
 static tally_status measure_net(bench_predictor *b)
 {
     cli_sizes sizes;
-    const bench_wish *j = b->job;
+    const bench_request *j = b->job;
     bench_cluster *c = &b->cluster;
     bench_link links[BENCH_LINKS];
 
@@ -138,7 +138,7 @@ static tally_status print_json(bench_predictor *b)
 
 static tally_status report(bench_predictor *b)
 {
-    const bench_wish *j = b->job;
+    const bench_request *j = b->job;
     cli_style style = j->json ? CLI_JSON : j->csv ? CLI_CSV : CLI_TEXT;
 
     if (style == CLI_TEXT) print_head(b);
@@ -179,7 +179,7 @@ static tally_status run(bench_predictor *b)
 
 static tally_status on_rank(tally_comm *c, void *context)
 {
-    const bench_wish *j = context;
+    const bench_request *j = context;
     bench_predictor *b = calloc(1, sizeof *b);
     tally_status status;
 
@@ -225,14 +225,14 @@ static void print_help(const cli_flag *flags)
         stdout);
 }
 
-static const char *comm_of(const bench_wish *j)
+static const char *comm_of(const bench_request *j)
 {
     return json_string_value(json_object_get(j->options, "comm"));
 }
 
 tally_status bench_predict(cli_failure *failure, int count, char *const *words)
 {
-    bench_wish j = {
+    bench_request j = {
         .failure = failure,
         .rank_words = "8,64,512,4096",
         .scaling = "weak",
@@ -259,7 +259,7 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
          "each rank has its own network link, as in sim (one per node)"                     },
         {"bare",      NULL,             &j.given.bare, NULL,
          "ignore the time for encoding and decoding"                                        },
-        BENCH_LOSS_FLAGS(&j.loss_words),
+        BENCH_FAILURE_FLAGS(&j.failure_flags),
         BENCH_STYLE_FLAGS(&j.json, &j.csv),
         CLI_LAST_FLAGS(&j.help),
     };
@@ -275,7 +275,7 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
     if (!j.call.asked)
         j.call.asked =
             bench_run_options(&grammar, count, words, NULL, "10", &j.options);
-    if (!j.call.asked) j.call.asked = bench_wish_read(&j);
+    if (!j.call.asked) j.call.asked = bench_request_read(&j);
     tally_status status =
         tally_launch(j.call.asked ? "auto" : comm_of(&j), on_rank, &j);
     json_decref(j.options);

@@ -13,7 +13,7 @@ enum {
 };
 
 /* What the words ask for. */
-typedef struct bench_wish {
+typedef struct bench_request {
     cli_failure *failure;
     bool help, json, csv, own_links;
     const char *rank_words, *net_words, *compute_words, *scaling, *factor_words;
@@ -21,15 +21,15 @@ typedef struct bench_wish {
     bench_given given;
     cli_sizes ranks; /* ascending */
     sim net;         /* of --net */
-    bench_loss_words loss_words;
-    bench_losses losses; /* between is 0: nobody asks */
-    json_t *options;     /* of the run; owned */
+    bench_failure_flags failure_flags;
+    bench_failures failure_model; /* between is 0: nobody asks */
+    json_t *options;              /* of the run; owned */
     bench_call call;
-} bench_wish;
+} bench_request;
 
 /* On one rank. */
 typedef struct bench_predictor {
-    const bench_wish *job;
+    const bench_request *job;
     tally_comm *comm;
     bench_plan plan;
     bench_cluster cluster;
@@ -40,7 +40,7 @@ typedef struct bench_predictor {
 
 /* wish.c: checks the words, and j->ranks, net, given, losses and call <- what they say.
  * Returns TALLY_OPTION. */
-tally_status bench_wish_read(bench_wish *j);
+tally_status bench_request_read(bench_request *j);
 
 /* forecast.c: opens the table in this style and writes a row for each exchange on each count
  * of ranks, or what failures leave; b->notes <- what there is to say of them. */

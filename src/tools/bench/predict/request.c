@@ -15,7 +15,7 @@ static int by_count(const void *a, const void *b)
 }
 
 /* Ascending, each once: ranks are held against fewer. */
-static tally_status read_ranks(bench_wish *j)
+static tally_status read_ranks(bench_request *j)
 {
     cli_sizes *ranks = &j->ranks;
     size_t kept = 0;
@@ -29,7 +29,7 @@ static tally_status read_ranks(bench_wish *j)
     return TALLY_OK;
 }
 
-static tally_status read_net(bench_wish *j)
+static tally_status read_net(bench_request *j)
 {
     const tally_about *about;
     void *options;
@@ -58,7 +58,7 @@ static tally_status read_rate(const char *name, const char *words, double *rate)
 }
 
 /* *steps <- what the run says of an option of that name; it is trained without here. */
-static void take_interval(bench_wish *j, const char *name, uint64_t *steps)
+static void take_interval(bench_request *j, const char *name, uint64_t *steps)
 {
     const char *text = json_string_value(json_object_get(j->options, name));
 
@@ -66,16 +66,16 @@ static void take_interval(bench_wish *j, const char *name, uint64_t *steps)
     json_object_set_new(j->options, name, json_string("0"));
 }
 
-tally_status bench_wish_read(bench_wish *j)
+tally_status bench_request_read(bench_request *j)
 {
     const json_t *timeout = json_object_get(j->options, "timeout");
 
     TALLY_TRY(bench_read_timeout(json_string_value(timeout), &j->call));
     TALLY_TRY(read_ranks(j));
     TALLY_TRY(read_net(j));
-    TALLY_TRY(bench_losses_read(&j->loss_words, &j->losses));
-    take_interval(j, "guard", &j->losses.guard_steps);
-    take_interval(j, "checkpoint_every", &j->losses.save_steps);
+    TALLY_TRY(bench_failures_read(&j->failure_flags, &j->failure_model));
+    take_interval(j, "guard", &j->failure_model.guard_steps);
+    take_interval(j, "checkpoint_every", &j->failure_model.save_steps);
     TALLY_TRY(read_rate("matmul", j->product_words, &j->given.core.products));
     TALLY_TRY(read_rate("memory", j->memory_words, &j->given.core.memory));
     TALLY_TRY(cli_sizes_count("factors", j->factor_words, 1, 1024, &j->given.factors));

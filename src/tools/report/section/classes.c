@@ -1,7 +1,7 @@
-/* classes.c — what rows of each class were taken for, and how right that was.
+/* classes.c — what rows of each class were predicted for, and how right that was.
  *
- *     recall       of the rows of a class, the share that was taken for it
- *     precision    of the rows that were taken for a class, the share that was right */
+ *     recall       of the rows of a class, the share that was predicted for it
+ *     precision    of the rows that were predicted for a class, the share that was right */
 
 #include "tools/report/page.h"
 
@@ -16,16 +16,16 @@ bool report_has_classes(const report_page *p)
     return false;
 }
 
-static const char *name_of(const json_t *verdict, size_t class)
+static const char *name_of(const json_t *evaluation, size_t class)
 {
     return json_string_value(
-        json_array_get(json_object_get(verdict, "classes"), class));
+        json_array_get(json_object_get(evaluation, "classes"), class));
 }
 
-/* Rows of class c that were taken for class p. */
-static double said(const json_t *verdict, size_t c, size_t p)
+/* Rows of class c that were predicted for class p. */
+static double confusion(const json_t *evaluation, size_t c, size_t p)
 {
-    const json_t *rows = json_object_get(verdict, "confusion");
+    const json_t *rows = json_object_get(evaluation, "confusion");
 
     return json_number_value(json_array_get(json_array_get(rows, c), p));
 }
@@ -42,21 +42,21 @@ static void begin(report_page *p, size_t k, const char *what, size_t count,
     report_text_close(&caption);
 }
 
-static void write_counts(report_page *p, size_t k, size_t n)
+static void write_confusion(report_page *p, size_t k, size_t n)
 {
-    const json_t *verdict = p->runs[k].verdict;
+    const json_t *evaluation = p->runs[k].verdict;
     const char *heads[SHOWN + 1] = {"true / predicted"};
     report_text names[SHOWN] = {0};
 
     for (size_t i = 0; i < n; i++) {
-        report_add(&names[i], "#%s", name_of(verdict, i));
+        report_add(&names[i], "#%s", name_of(evaluation, i));
         heads[i + 1] = names[i].at ? names[i].at : "#";
     }
     begin(p, k, "Confusion matrix", n + 1, heads);
     for (size_t c = 0; c < n; c++) {
-        sheet_words(&p->sheet, name_of(verdict, c));
+        sheet_words(&p->sheet, name_of(evaluation, c));
         for (size_t i = 0; i < n; i++)
-            sheet_number(&p->sheet, said(verdict, c, i));
+            sheet_number(&p->sheet, confusion(evaluation, c, i));
     }
     sheet_table_end(&p->sheet);
     for (size_t i = 0; i < n; i++)
@@ -71,38 +71,38 @@ static void write_share(report_sheet *s, double part, double of)
         sheet_no_cell(s);
 }
 
-static void write_figures(report_page *p, size_t k, size_t n)
+static void write_class_scores(report_page *p, size_t k, size_t n)
 {
     static const char *const heads[] = {"class", "#samples", "#recall", "#precision"};
-    const json_t *verdict = p->runs[k].verdict;
+    const json_t *evaluation = p->runs[k].verdict;
 
     begin(p, k, "Recall and precision", 4, heads);
     for (size_t c = 0; c < n; c++) {
-        double rows = 0, taken = 0;
+        double rows = 0, predicted = 0;
 
         for (size_t i = 0; i < n; i++) {
-            rows += said(verdict, c, i);
-            taken += said(verdict, i, c);
+            rows += confusion(evaluation, c, i);
+            predicted += confusion(evaluation, i, c);
         }
-        sheet_words(&p->sheet, name_of(verdict, c));
+        sheet_words(&p->sheet, name_of(evaluation, c));
         sheet_number(&p->sheet, rows);
-        write_share(&p->sheet, said(verdict, c, c), rows);
-        write_share(&p->sheet, said(verdict, c, c), taken);
+        write_share(&p->sheet, confusion(evaluation, c, c), rows);
+        write_share(&p->sheet, confusion(evaluation, c, c), predicted);
     }
     sheet_table_end(&p->sheet);
 }
 
-static void write_number(report_page *p, size_t k)
+static void write_regression(report_page *p, size_t k)
 {
     static const char *const heads[] = {"metric", "#value"};
-    const json_t *verdict = p->runs[k].verdict;
+    const json_t *evaluation = p->runs[k].verdict;
 
     begin(p, k, "Regression scores", 2, heads);
     sheet_words(&p->sheet, "R2");
-    sheet_number(&p->sheet, json_number_value(json_object_get(verdict, "r2")));
+    sheet_number(&p->sheet, json_number_value(json_object_get(evaluation, "r2")));
     sheet_words(&p->sheet, "mean absolute error");
     sheet_number(&p->sheet,
-                 json_number_value(json_object_get(verdict, "mean_absolute_error")));
+                 json_number_value(json_object_get(evaluation, "mean_absolute_error")));
     sheet_table_end(&p->sheet);
 }
 
@@ -119,9 +119,9 @@ void report_write_classes(report_page *p)
 
         if (!p->runs[k].verdict) continue;
         sheet_tables_begin(&p->sheet);
-        if (n == 0) write_number(p, k);
-        if (n > 0 && n <= SHOWN) write_counts(p, k, n);
-        if (n > 0) write_figures(p, k, n);
+        if (n == 0) write_regression(p, k);
+        if (n > 0 && n <= SHOWN) write_confusion(p, k, n);
+        if (n > 0) write_class_scores(p, k, n);
         sheet_tables_end(&p->sheet);
     }
 }

@@ -15,10 +15,10 @@
 
 enum { HEIGHT = 270, CONTOURS = 8, BYTES_MOST = 1 << 26 };
 
-void report_terrain_close(report_terrain *t)
+void report_landscape_close(report_landscape *t)
 {
     free(t->cells);
-    *t = (report_terrain){0};
+    *t = (report_landscape){0};
 }
 
 /* ---- reading ---- */
@@ -51,7 +51,7 @@ static bool find_newest(const char *folder, const char *name, uint64_t *step)
 }
 
 /* Its first line; returns what follows. */
-static char *read_heads(report_terrain *t, char *text)
+static char *read_heads(report_landscape *t, char *text)
 {
     char *end = text + strcspn(text, "\n");
 
@@ -73,7 +73,7 @@ static size_t count_lines(const char *text)
     return n;
 }
 
-static tally_status parse(report_terrain *t, const char *path, char *text)
+static tally_status parse(report_landscape *t, const char *path, char *text)
 {
     char *at = read_heads(t, text);
 
@@ -92,12 +92,13 @@ static tally_status parse(report_terrain *t, const char *path, char *text)
     return TALLY_OK;
 }
 
-tally_status report_terrain_read(report_terrain *t, const char *run, const char *name)
+tally_status report_landscape_read(report_landscape *t, const char *run,
+                                   const char *name)
 {
     char path[TALLY_PATH_MOST], *text;
     size_t n;
 
-    *t = (report_terrain){0};
+    *t = (report_landscape){0};
     TALLY_TRY(tally_path(path, "%s/probes", run));
     if (!find_newest(path, name, &t->step)) return TALLY_OK;
     TALLY_TRY(tally_path(path, "%s/probes/%s-%llu.csv", run, name,
@@ -105,7 +106,7 @@ tally_status report_terrain_read(report_terrain *t, const char *run, const char 
     TALLY_TRY(tally_file_read(path, BYTES_MOST, &text, &n));
     tally_status status = parse(t, path, text);
     free(text);
-    if (status) report_terrain_close(t);
+    if (status) report_landscape_close(t);
     return status;
 }
 
@@ -117,7 +118,7 @@ typedef struct frame {
     bool logarithmic; /* the last column of curves */
 } frame;
 
-static frame measure(const report_page *p, const report_terrain *of)
+static frame measure(const report_page *p, const report_landscape *of)
 {
     frame f;
 
@@ -139,7 +140,7 @@ static frame measure(const report_page *p, const report_terrain *of)
     return f;
 }
 
-static void add_axes(const report_terrain *t, const frame *f, report_text *script)
+static void add_axes(const report_landscape *t, const frame *f, report_text *script)
 {
     report_add(script,
                "set lmargin at screen 0.2\nset rmargin at screen 0.96\n"
@@ -155,7 +156,7 @@ static void add_axes(const report_terrain *t, const frame *f, report_text *scrip
 }
 
 /* Of a surface, a blank line where the second column moves on. */
-static void add_data(const report_terrain *t, report_text *script)
+static void add_data(const report_landscape *t, report_text *script)
 {
     report_add(script, "$d << EOD\n");
     for (size_t i = 0; i < t->rows; i++) {
@@ -187,7 +188,7 @@ static void add_surface(const frame *f, const char *colour, report_text *script)
                colour);
 }
 
-static void describe(const report_terrain *t, const frame *f, report_text *text)
+static void describe(const report_landscape *t, const frame *f, report_text *text)
 {
     double least = (double)INFINITY, most = -(double)INFINITY;
 
@@ -204,7 +205,7 @@ static void describe(const report_terrain *t, const frame *f, report_text *text)
 }
 
 static tally_status draw_one(report_page *p, const char *name, size_t k,
-                             const report_terrain *t, const frame *f)
+                             const report_landscape *t, const frame *f)
 {
     const char *words[] = {t->columns[0], t->columns[1], p->label[k]};
     const char *colour = plot_colour(p->colour[k]);
@@ -229,8 +230,8 @@ static tally_status draw_one(report_page *p, const char *name, size_t k,
     return status;
 }
 
-tally_status report_terrain_draw(report_page *p, const char *name,
-                                 const report_terrain *of)
+tally_status report_landscape_draw(report_page *p, const char *name,
+                                   const report_landscape *of)
 {
     const frame f = measure(p, of);
 

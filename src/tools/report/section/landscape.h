@@ -6,19 +6,20 @@
 #include "tools/report/charts.h"
 
 /* RUN/probes/NAME-STEP.csv */
-typedef struct report_terrain {
+typedef struct report_landscape {
     uint64_t step;
     char columns[3][32];
     size_t width, rows; /* width 2: a curve; 3: a surface over a grid */
     double *cells;      /* owned; NULL: the run has none */
-} report_terrain;
+} report_landscape;
 
 /* The newest of a run by this name.  What Tally does not write is TALLY_FORMAT. */
-tally_status report_terrain_read(report_terrain *t, const char *run, const char *name);
-void report_terrain_close(report_terrain *t);
+tally_status report_landscape_read(report_landscape *t, const char *run,
+                                   const char *name);
+void report_landscape_close(report_landscape *t);
 
 /* Draws those of all runs side by side, on the same axes; of[k] is run k's. */
-tally_status report_terrain_draw(report_page *p, const char *name,
-                                 const report_terrain *of);
+tally_status report_landscape_draw(report_page *p, const char *name,
+                                   const report_landscape *of);
 
 #endif

@@ -17,8 +17,8 @@ bool report_is_of_probes(const char *metric)
     return strncmp(metric, prefix, sizeof prefix - 1) == 0;
 }
 
-/* The next figure that no run before has, from this run and column on. */
-static const char *next_figure(const report_page *p, size_t *run, size_t *column)
+/* The next metric that no run before has, from this run and column on. */
+static const char *next_metric(const report_page *p, size_t *run, size_t *column)
 {
     for (; *run < p->count; (*run)++, *column = 0)
         while (*column < p->runs[*run].column_count) {
@@ -36,11 +36,11 @@ bool report_has_probes(const report_page *p)
 {
     size_t run = 0, column = 0;
 
-    return next_figure(p, &run, &column) != NULL;
+    return next_metric(p, &run, &column) != NULL;
 }
 
 /* A column for each run. */
-static void write_figures(report_page *p)
+static void write_metrics(report_page *p)
 {
     const char *heads[REPORT_RUNS_MOST + 1] = {"metric"};
     char labels[REPORT_RUNS_MOST][98];
@@ -53,7 +53,7 @@ static void write_figures(report_page *p)
     }
     sheet_table_begin(&p->sheet, false, "Last value of each probe metric", p->count + 1,
                       heads);
-    while ((name = next_figure(p, &run, &column))) {
+    while ((name = next_metric(p, &run, &column))) {
         sheet_words(&p->sheet, name + sizeof prefix - 1);
         for (size_t k = 0; k < p->count; k++)
             if (report_run_column(&p->runs[k], name))
@@ -65,7 +65,7 @@ static void write_figures(report_page *p)
 }
 
 /* Whether it was measured more than once, in some run. */
-static bool moves(const report_page *p, const char *name)
+static bool has_history(const report_page *p, const char *name)
 {
     for (size_t k = 0; k < p->count; k++) {
         const report_column *c = report_run_column(&p->runs[k], name);
@@ -80,12 +80,12 @@ static tally_status draw_lines(report_page *p)
     size_t run = 0, column = 0, drawn = 0;
     const char *name;
 
-    while (drawn < LINES_MOST && (name = next_figure(p, &run, &column))) {
+    while (drawn < LINES_MOST && (name = next_metric(p, &run, &column))) {
         report_chart chart = {.title = name + sizeof prefix - 1,
                               .metrics = {name},
                               .by_step_alone = true};
 
-        if (!moves(p, name)) continue;
+        if (!has_history(p, name)) continue;
         TALLY_TRY(report_draw_lines(p, &chart));
         drawn++;
     }
@@ -93,15 +93,15 @@ static tally_status draw_lines(report_page *p)
 }
 
 /* Those of one probe, in a row; a table that cannot be read costs no page. */
-static tally_status draw_terrain(report_page *p, const char *name)
+static tally_status draw_landscape(report_page *p, const char *name)
 {
-    report_terrain *of = calloc(p->count, sizeof *of);
+    report_landscape *of = calloc(p->count, sizeof *of);
     tally_status status = TALLY_OK;
     bool any = false;
 
     if (!of) return TALLY_FAIL(MEMORY, "no memory for a plot of %s", name);
     for (size_t k = 0; k < p->count && !status; k++) {
-        status = report_terrain_read(&of[k], p->runs[k].path, name);
+        status = report_landscape_read(&of[k], p->runs[k].path, name);
         if (!status || status == TALLY_MEMORY) continue;
         fprintf(stderr, "tally: %s; the report leaves it out\n",
                 tally_error_sentence());
@@ -112,26 +112,26 @@ static tally_status draw_terrain(report_page *p, const char *name)
         any = any || of[k].rows > 0;
     if (any) {
         sheet_pictures_begin(&p->sheet);
-        status = report_terrain_draw(p, name, of);
+        status = report_landscape_draw(p, name, of);
         sheet_pictures_end(&p->sheet);
     }
     for (size_t k = 0; k < p->count; k++)
-        report_terrain_close(&of[k]);
+        report_landscape_close(&of[k]);
     free(of);
     return status;
 }
 
 /* The figures of a probe follow each other: its name is told by the first. */
-static tally_status draw_terrains(report_page *p)
+static tally_status draw_landscapes(report_page *p)
 {
     size_t run = 0, column = 0;
     char name[64] = "", last[64] = "";
-    const char *figure;
+    const char *metric;
 
-    while ((figure = next_figure(p, &run, &column))) {
-        figure += sizeof prefix - 1;
-        snprintf(name, sizeof name, "%.*s", (int)strcspn(figure, "/"), figure);
-        if (strcmp(name, last) != 0) TALLY_TRY(draw_terrain(p, name));
+    while ((metric = next_metric(p, &run, &column))) {
+        metric += sizeof prefix - 1;
+        snprintf(name, sizeof name, "%.*s", (int)strcspn(metric, "/"), metric);
+        if (strcmp(name, last) != 0) TALLY_TRY(draw_landscape(p, name));
         snprintf(last, sizeof last, "%s", name);
     }
     return TALLY_OK;
@@ -143,18 +143,18 @@ tally_status report_write_probes(report_page *p)
     const char *name;
 
     sheet_section(&p->sheet, "probes", "Loss landscape");
-    write_figures(p);
+    write_metrics(p);
     if (p->draws) {
-        TALLY_TRY(draw_terrains(p));
+        TALLY_TRY(draw_landscapes(p));
         sheet_pictures_begin(&p->sheet);
         TALLY_TRY(draw_lines(p));
         sheet_pictures_end(&p->sheet);
     }
     sheet_tables_begin(&p->sheet);
-    while ((name = next_figure(p, &run, &column))) {
+    while ((name = next_metric(p, &run, &column))) {
         report_chart chart = {.title = name, .metrics = {name}};
 
-        if (moves(p, name)) report_write_rows(p, &chart);
+        if (has_history(p, name)) report_write_rows(p, &chart);
     }
     sheet_tables_end(&p->sheet);
     return TALLY_OK;

@@ -14,7 +14,7 @@
 enum {
     HEIGHT = 340,
     POINTS_MOST = 1000,
-    PIXELS_WISHED = 1600,
+    PIXELS_PREFERRED = 1600,
     PIXELS_MOST = 4 * 28 * 28,
     BYTES_MOST = 1 << 28
 };
@@ -37,7 +37,7 @@ bool report_has_samples(const report_page *p)
 }
 
 /* Height and width of a picture of one channel; else false. */
-static bool is_picture(const report_run *r, size_t features, size_t size[2])
+static bool is_image(const report_run *r, size_t features, size_t size[2])
 {
     const json_t *shape =
         json_object_get(json_object_get(r->manifest, "schema"), "picture");
@@ -93,8 +93,8 @@ static void add_range(const report_run *r, report_text *script)
 }
 
 /* Tiles of a square, row by row of pixels from the top, with a line between them. */
-static void add_pictures(const double *x, size_t tiles, const size_t size[2],
-                         report_text *script)
+static void add_images(const double *x, size_t tiles, const size_t size[2],
+                       report_text *script)
 {
     const size_t height = size[0] + 1, width = size[1] + 1;
 
@@ -128,15 +128,15 @@ static tally_status draw(report_page *p, size_t k, const char *text, double *x)
     if (features == 2) {
         add_points(x, parse(text, 2 * (size_t)POINTS_MOST, x),
                    plot_colour(p->colour[k]), &plot.script);
-    } else if (is_picture(&p->runs[k], features, size)) {
-        while (tiles < 2 || (tiles + 1) * (tiles + 1) * features <= PIXELS_WISHED)
+    } else if (is_image(&p->runs[k], features, size)) {
+        while (tiles < 2 || (tiles + 1) * (tiles + 1) * features <= PIXELS_PREFERRED)
             tiles++;
         size_t there = parse(text, tiles * tiles * features, x) / features;
 
         while (tiles * tiles > there && tiles > 0)
             tiles--;
         if (tiles) add_range(&p->runs[k], &plot.script);
-        if (tiles) add_pictures(x, tiles, size, &plot.script);
+        if (tiles) add_images(x, tiles, size, &plot.script);
     }
     report_add(&words, "%s generated from noise.", features == 2 ? "Points" : "Images");
     tally_status status =
