@@ -1,9 +1,9 @@
-/* script.c — commands that are shell scripts: `tally launch`, `cluster` and `get-data`.
+/* script.c — commands that are shell scripts: `tally launch`, `cluster` and `get-
+ * data`.
  *
- * They are those of the source's folder launch, and this process becomes the script.  It
- * is found from the program, wherever that was moved: installed in TALLY_SCRIPTS, in the
- * build folder by a link.  TALLY_PROGRAM tells it that `tally` has called, and from where.
- */
+ * The scripts are those of launch/, and replace this process.  They are located
+ * relative to the executable: in TALLY_SCRIPTS when installed, through a link in the
+ * build folder. TALLY_PROGRAM gives them the path of the executable. */
 
 #include "base/file.h"
 #include "tools/console/command.h"
@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* program <- the file that this process runs. */
+/* program <- the path of this executable. */
 static tally_status find_program(char *program)
 {
     ssize_t n = readlink("/proc/self/exe", program, TALLY_PATH_MOST - 1);
@@ -53,7 +53,7 @@ static tally_status exec_script(const char *name, int count, char *const *words)
     return TALLY_FAIL(FILE, "cannot run %s: %s", script, strerror(errno));
 }
 
-/* The launcher of the MPI that the program was built with, where its name tells of it. */
+/* Defaults to the launcher of the MPI that Tally was built with, if that is known. */
 static tally_status run_launch(cli_failure *failure, int count, char *const *words)
 {
     (void)failure;

@@ -22,7 +22,7 @@ typedef struct arguments {
     tune_job job;
 } arguments;
 
-/* What a search that goes on may be told overrides: where and how it runs. */
+/* A resumed search may override only where and how it runs. */
 static tally_status check_overrides(const tally_run *asked)
 {
     static const char *const may[] = {"comm", "threads", "timeout", "patience"};
@@ -126,7 +126,7 @@ static tally_status read_plan(arguments *a)
     return tally_config_resolve(&plan->asked);
 }
 
-/* What has no meaning for many short runs. */
+/* Rejects the options that make no sense for many short runs. */
 static bool takes(const char *name)
 {
     static const char *const unused[] = {"ranks", "trace", "trace_spans",

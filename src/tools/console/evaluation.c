@@ -1,4 +1,4 @@
-/* evaluation.c — how right a model is, as a table for people and as JSON. */
+/* evaluation.c — prints a confusion matrix or regression scores, as text and as JSON. */
 
 #include "tools/console/evaluation.h"
 
@@ -14,7 +14,7 @@
 
 enum { NAME_MOST = 24, SHOWN = 20 }; /* characters of a name; classes in a table */
 
-/* As much of a class's name as has room, without what moves a cursor. */
+/* Truncates a class name and replaces its control characters. */
 static void shorten(const tally_evaluation *v, size_t i, char name[NAME_MOST + 1])
 {
     snprintf(name, NAME_MOST + 1, "%s", json_string_value(json_array_get(v->names, i)));

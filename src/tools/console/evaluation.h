@@ -1,4 +1,4 @@
-/* evaluation.h — how right a model is, as a table for people and as JSON. */
+/* evaluation.h — prints a confusion matrix or regression scores, as text and as JSON. */
 
 #ifndef TALLY_TOOLS_CONSOLE_EVALUATION_H
 #define TALLY_TOOLS_CONSOLE_EVALUATION_H
@@ -7,12 +7,11 @@
 
 #include <stdio.h>
 
-/* Rows: what samples are; columns: what they are taken for. */
+/* Rows are true classes, columns are predictions. */
 void cli_evaluation_print(FILE *to, const tally_evaluation *v);
 
-/* Writes OUT/verdict.json of a run that has ended, over its test rows, or else those held
- * out: what `tally eval --json` says of them.  What cannot be counted or written costs the
- * file alone, and a warning.  Collective. */
+/* Writes OUT/verdict.json of a finished run: what `tally eval --json` prints for the
+ * test set, or else the validation set.  A failure is only a warning.  Collective. */
 void cli_evaluation_save(tally_run *run);
 
 /* Adds "classes" and "confusion", or "r2" and "mean_absolute_error".  TALLY_MEMORY. */

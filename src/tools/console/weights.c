@@ -1,4 +1,4 @@
-/* weights.c — saved weights, in a run that is open to look at them. */
+/* weights.c — loads saved weights into a run that is opened for evaluation. */
 
 #include "tools/console/weights.h"
 
@@ -29,8 +29,8 @@ tally_status cli_weights_leave_trainer(tally_run *run)
     return tally_config_resolve(run);
 }
 
-/* Rank 0's checkpoint is that of all: the run may go on meanwhile and keep another, and
- * the disks of two nodes may hold different ones. */
+/* All ranks use rank 0's checkpoint: the run may save a newer one meanwhile, and the
+ * disks of two nodes may hold different ones. */
 tally_status cli_weights_load(tally_run *run, const char *path, uint64_t *step)
 {
     const tally_objective *f = &run->net;

@@ -31,7 +31,7 @@ static const doctor_check *const checks[] = {
 
 enum { CHECKS = sizeof checks / sizeof *checks };
 
-enum { TIMEOUT = 60 }; /* seconds of one wait: no check of a rank takes as long */
+enum { TIMEOUT = 60 }; /* seconds per wait; no check takes that long */
 
 static const cli_column columns[] = {
     {.key = "level"}, {.key = "check"}, {.key = "said"}, {.key = "fix"}, {NULL}};
@@ -57,7 +57,7 @@ static tally_status look(doctor *d, unsigned char *mine, unsigned char *all)
     TALLY_TRY(d->check->look(d, mine));
     TALLY_TRY(tally_gather_all(d->comm, mine, d->check->record, all));
     if (d->comm->rank == 0) d->check->judge(d, all);
-    fflush(stdout); /* what is found so far counts, should the next one never end */
+    fflush(stdout); /* the next check may hang */
     return TALLY_OK;
 }
 
@@ -77,7 +77,7 @@ static tally_status run_check(doctor *d, const doctor_check *check)
     return status;
 }
 
-/* ---- the whole ---- */
+/* ---- output and launch ---- */
 
 static void print_head(doctor *d)
 {
@@ -144,7 +144,7 @@ static tally_status examine(doctor_job *j, doctor *d)
     return TALLY_OK;
 }
 
-/* The code of something wrong is one that all ranks know of. */
+/* All ranks return the same error if a check found something wrong. */
 static tally_status sum_up(const doctor_job *j)
 {
     char sentence[64];
@@ -173,8 +173,8 @@ static tally_status on_rank(tally_comm *c, void *context)
     return status;
 }
 
-/* What keeps ranks from meeting is a finding of who would have been rank 0; a launcher
- * would end it if the others left with a bad code. */
+/* If the launch failed, the would-be rank 0 reports why.  The others exit with 0, or
+ * the launcher would kill it. */
 static tally_status examine_alone(doctor_job *j)
 {
     char why[768];

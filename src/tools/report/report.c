@@ -55,8 +55,7 @@ static bool is_taken(const report_page *p, size_t i)
     return false;
 }
 
-/* Runs of one name are told apart by their whole paths; those of one label by numbers.
- */
+/* Runs with the same name are labeled by path; equal labels get numbers. */
 static void label_runs(report_page *p)
 {
     for (size_t i = 0; i < p->count; i++) {
@@ -73,7 +72,7 @@ static void label_runs(report_page *p)
 
 /* ---- reading and writing ---- */
 
-/* Whether there is a gnuplot that draws: without one the page has tables. */
+/* Without a working gnuplot the page has tables only. */
 static tally_status find_gnuplot(report_page *p)
 {
     report_text svg = {0};
@@ -107,8 +106,7 @@ static bool is_of_run(const struct stat *facts, const char *folder)
     return false;
 }
 
-/* A new file takes the place of an old one; it must not take that of /dev/null, nor of
- * what it tells of. */
+/* The report replaces its output file, which must not be a device or a file of a run. */
 static tally_status check_place(const report_job *j)
 {
     struct stat facts;
@@ -126,8 +124,8 @@ static tally_status check_place(const report_job *j)
     return TALLY_OK;
 }
 
-/* j->out <- where the report goes; NULL: to standard output.  A page is no sight on a
- * terminal; whoever writes > page.html gets it there, and a pipe gets it, too. */
+/* Sets j->out; NULL is standard output.  HTML is not printed to a terminal, but a
+ * redirection or a pipe receives it. */
 static void choose_place(report_job *j, report_style style)
 {
     struct stat facts;
@@ -147,7 +145,7 @@ static tally_status put(const report_job *j, const report_text *text)
         if (j->names_itself) fprintf(stderr, "The report is in %s\n", j->out);
         if (!j->names_itself || !j->piped) return TALLY_OK;
     }
-    fwrite(text->at, 1, text->used, stdout); /* main asks whether it went well */
+    fwrite(text->at, 1, text->used, stdout); /* main checks for write errors */
     return TALLY_OK;
 }
 
@@ -161,8 +159,7 @@ static void leave_out(report_page *p)
     tally_error_clear();
 }
 
-/* One folder that cannot be read costs no other its place; it is the failure of the
- * last one when none can. */
+/* Skips unreadable folders; if none can be read, returns the last error. */
 static tally_status read_runs(const report_job *j, report_page *p)
 {
     for (size_t i = 0; i < j->count; i++) {
@@ -178,7 +175,7 @@ static tally_status read_runs(const report_job *j, report_page *p)
     return report_text_check(&p->reasons);
 }
 
-/* DIR/RUN; runs of one name, and of none ("..") are told apart by numbers. */
+/* DIR/RUN; duplicate or empty names ("..") get numbers. */
 static tally_status name_events(const report_job *j, const report_page *p, size_t i,
                                 char folder[TALLY_PATH_MOST])
 {

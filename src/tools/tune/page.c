@@ -1,4 +1,4 @@
-/* page.c — FOLDER/report.html: the best trial, what mattered, and every trial. */
+/* page.c — FOLDER/report.html: the best trial, hyperparameter importance, all trials. */
 
 #include "tally/tally.h"
 
@@ -20,7 +20,7 @@ typedef struct view {
     const tally_search *search;
     uint64_t validate;
     tally_effect effects[TALLY_RANGES_MOST];
-    bool known; /* the effects are */
+    bool known; /* whether the effects could be estimated */
     report_page page;
 } view;
 
@@ -29,9 +29,9 @@ static bool has_loss(const tally_trial *t)
     return t->state == TALLY_TRIAL_ENDED && isfinite(t->loss);
 }
 
-/* ---- a picture a range ---- */
+/* ---- one plot per range ---- */
 
-/* Where a place stands on the axis: its value; of a word its number. */
+/* The axis coordinate of a position in [0, 1]: its value, or the index of its choice. */
 static double axis_value(const tally_range *r, double place)
 {
     char text[TALLY_CHOSEN_MOST];
@@ -259,7 +259,7 @@ static tally_status write_sheet(view *v, const tally_trial *best)
     return report_text_check(&s->text);
 }
 
-/* "What mattered: rate 81 %, batch 6 %" */
+/* "Hyperparameter importance: lr 81 %, batch-size 6 %" */
 static void print_importance(const view *v, FILE *to)
 {
     report_text line = {0};

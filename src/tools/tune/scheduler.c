@@ -1,9 +1,9 @@
-/* scheduler.c — rank 0 hands out trials and hears what came of them.
+/* scheduler.c — rank 0 assigns trials and collects their results.
  *
- *     first rank of a group -> scheduler    tune_report: nothing yet, judge this one, it has ended
- *     scheduler -> first rank               tune_reply: what is next, or whether it goes on
+ *     group leader -> scheduler   tune_report: ready, an intermediate loss, or a result
+ *     scheduler -> group leader   tune_reply: the next trial, or whether to continue
  *
- * Whatever ends is written to the folder before anything else is handed out. */
+ * A finished trial is saved before the next one is assigned. */
 
 #include "tools/console/words.h"
 #include "tools/tune/tune.h"
@@ -14,11 +14,11 @@
 
 enum { TAG = TALLY_TAG(TALLY_USER, 1) };
 
-/* What rank 0 has of another group. */
+/* Rank 0's state for another group. */
 typedef struct peer {
-    int rank; /* its first */
+    int rank; /* of its leader */
     tune_report report;
-    tally_request request; /* of hearing it; inactive once it was sent home */
+    tally_request request; /* the pending receive; inactive once the group is done */
 } peer;
 
 struct tune_scheduler {
@@ -33,9 +33,9 @@ struct tune_scheduler {
     bool stopped;
 };
 
-/* ---- what is said meanwhile ---- */
+/* ---- progress ---- */
 
-/* "trial 12/64  loss 0.0721  accuracy 97.50 %  rate=0.0123 batch=64" */
+/* Prints one line with the trial's loss, accuracy and values. */
 static void print_trial(const tune_scheduler *d, const tally_trial *t, size_t i)
 {
     report_text line = {0};
@@ -54,7 +54,7 @@ static void print_trial(const tune_scheduler *d, const tally_trial *t, size_t i)
     report_text_close(&line);
 }
 
-/* ---- answers ---- */
+/* ---- replies ---- */
 
 static tally_status save_record(tune_scheduler *d)
 {

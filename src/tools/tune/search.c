@@ -14,7 +14,7 @@
 
 #include <string.h>
 
-/* ---- the end ---- */
+/* ---- the result ---- */
 
 static tally_status print_json(const tune_plan *plan, const tally_search *s,
                                const tally_trial *best, const char *command,
@@ -75,7 +75,7 @@ static tally_status print_result(const tune_job *j, const tune_group *g, double 
     return status;
 }
 
-/* All ranks know of it, wherever the signal came. */
+/* The error of a search that a signal stopped on any rank. */
 static tally_status stopped(const tune_job *j, const tune_group *g)
 {
     char what[128];
@@ -91,7 +91,7 @@ static tally_status stopped(const tune_job *j, const tune_group *g)
 
 /* ---- on each rank ---- */
 
-/* What rank 0 says of the whole search is not about rank 0. */
+/* Removes "rank 0: " from the message, because the error concerns the whole search. */
 static tally_status agree(tally_comm *all, tally_status mine)
 {
     static const char who[] = "rank 0: ";

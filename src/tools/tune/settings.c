@@ -1,7 +1,7 @@
-/* settings.c — what the trials of a search set, and the command that does the same again.
+/* settings.c — the settings of a trial, and the command that reproduces it.
  *
- * Settings are kept as they came, not as they count: a rule that is varied then brings its
- * own rate, as on the command line. */
+ * Settings are stored unresolved, so that a varied optimizer implies its own default
+ * learning rate, as on the command line. */
 
 #include "base/option.h"
 #include "base/text.h"
@@ -105,7 +105,7 @@ static bool is_integer(const char *text)
     return false;
 }
 
-/* A run takes the ends of a range, or each word. */
+/* Checks that a run accepts both ends of a range, or each of its choices. */
 static tally_status check_values(const tally_range *r)
 {
     int last = r->count ? r->count - 1 : 1;
@@ -139,9 +139,10 @@ tally_status tune_settings_vary(tune_plan *plan, const char *text)
     return TALLY_OK;
 }
 
-/* ---- words ---- */
+/* ---- the command line ---- */
 
-/* Whether it counts: not said overrides later, nor void since its family was. */
+/* Whether a setting is overridden neither by a later one nor by a new choice of
+ * member. */
 static bool is_effective(const settings *s, const setting *x)
 {
     char family[64];

@@ -1,10 +1,10 @@
-/* trial.c — trials on the ranks of a group.
+/* trial.c — trains trials on the ranks of a group.
  *
- *     first rank    asks the scheduler and tells the others; judged now and then, it asks again
- *     each rank     settings and place -> a run of its own, from open to close
+ * The leader asks the scheduler for a trial, or whether to prune it, and broadcasts
+ * the reply.  Each rank opens a new run for each trial.
  *
- * Rank 0 trains, too: it looks after the scheduler between its steps.  A trial that diverges, or
- * whose options are refused, came to nothing; all others go on. */
+ * Rank 0 also trains, and serves the scheduler between its steps.  A trial that
+ * diverges or has invalid options fails alone; the search continues. */
 
 #include "tally/tally.h"
 
@@ -30,7 +30,7 @@ static tally_status ask(const tune_group *g, const tune_report *report,
                         : tune_scheduler_ask(g->all, report, reply);
 }
 
-/* ---- while it trains ---- */
+/* ---- during a trial ---- */
 
 static void take_result(trial *t, const tally_run *run)
 {
@@ -84,9 +84,9 @@ static tally_status train(trial *t, tally_run *run, tally_comm *c)
     return TALLY_OK;
 }
 
-/* ---- what came of it ---- */
+/* ---- after a trial ---- */
 
-/* What is wrong with this trial alone. */
+/* Whether the error affects only this trial. */
 static bool is_trial_error(const tally_comm *c, tally_status status)
 {
     if (c->size > 1 && !tally_error_agreed()) return false;
@@ -110,13 +110,15 @@ static tally_status record_failure(trial *t, const tally_comm *c, tally_status s
     return TALLY_OK;
 }
 
-/* After a failure that others may not know of, they cannot close it together. */
+/* Closing is collective, so it is skipped after an error that other ranks may not
+ * know. */
 static void close_comm(tally_comm *c, tally_status status)
 {
     if (!status || c->size == 1 || tally_error_agreed()) tally_comm_close(c);
 }
 
-/* On a comm of its own: what a trial that failed has left under way reaches no other. */
+/* Each trial has its own communicator: pending messages of a failed one reach no
+ * other. */
 static tally_status run_trial(trial *t)
 {
     tune_group *g = t->group;
@@ -149,7 +151,7 @@ tally_status tune_group_work(tune_group *g)
     return g->scheduler ? tune_scheduler_serve(g->scheduler, true) : TALLY_OK;
 }
 
-/* ---- before the first ---- */
+/* ---- before the first trial ---- */
 
 static tally_status check_run(tune_group *g, const tally_run *run,
                               const tally_search *s)

@@ -1,11 +1,11 @@
 /* tune.h — what the parts of `tally tune` share.
  *
- *     tune.c        words -> plan, on every rank; groups; the end
- *     settings.c    what a trial sets, and the words that do the same again
- *     trial.c       one trial on the ranks of a group
- *     scheduler.c        rank 0 hands out trials and hears what came of them
- *     record.c      DIR/tune.json: all that a search needs to go on
- *     page.c        DIR/report.html: what mattered */
+ *     search.c      forms the groups, runs the search, prints the result
+ *     settings.c    a trial's settings, and the command that reproduces it
+ *     trial.c       trains trials on the ranks of a group
+ *     scheduler.c   rank 0 assigns trials and collects results
+ *     record.c      DIR/tune.json: the state needed to resume
+ *     page.c        DIR/report.html */
 
 #ifndef TALLY_TOOLS_TUNE_TUNE_H
 #define TALLY_TOOLS_TUNE_TUNE_H
@@ -19,16 +19,16 @@
 #include <jansson.h>
 #include <stdio.h>
 
-/* What the words say: the same on every rank, and nobody changes it. */
+/* The parsed command line: the same on every rank, and constant. */
 typedef struct tune_plan {
-    tally_run asked; /* its settings alone */
+    tally_run asked; /* only its settings are used */
     tally_range ranges[TALLY_RANGES_MOST];
     size_t range_count;
-    const char *search; /* spec; owned by `words` or the record */
+    const char *search; /* spec; owned by the arguments or the record */
     uint64_t trials;
-    uint64_t together;    /* ranks that train a trial */
-    const char *out;      /* the folder; NULL: nothing is kept */
-    const json_t *record; /* of a search that goes on; NULL: a new one */
+    uint64_t together;    /* ranks per trial */
+    const char *out;      /* the folder; NULL: nothing is saved */
+    const json_t *record; /* of a resumed search; NULL: a new one */
     bool quiet;
 } tune_plan;
 
@@ -46,35 +46,34 @@ tally_status tune_search_run(tally_comm *c, void *context);
 
 /* ---- settings.c ---- */
 
-/* run <- settings of the plan, of a trial at this place (NULL: without), and held-out rows
- * where nobody has said how many; 0: none.  Local. */
+/* Sets the plan's settings, the values at position `at` (NULL: none) and the size of
+ * the validation set (0: unchanged).  Local. */
 tally_status tune_settings_take(tally_run *run, const tune_plan *plan, const double *at,
                                 uint64_t validate);
 
-/* The settings as an array of [origin, name, value], owned by the peer; NULL: no memory.
- * And back. */
+/* Converts the settings to and from an array of [origin, name, value].  The caller
+ * owns the array; NULL: no memory. */
 json_t *tune_settings_json(const tally_run *asked);
 tally_status tune_settings_read(tally_run *asked, const json_t *settings);
 
-/* Reads "rate=1e-4..1" into the next range.  Returns TALLY_OPTION, also where a run has no
+/* Parses "lr=1e-4..1" into the next range.  Returns TALLY_OPTION, also if a run has no
  * such option or value. */
 tally_status tune_settings_vary(tune_plan *plan, const char *text);
 
-/* The command that trains what a trial has trained. */
+/* Adds the command that reproduces a trial. */
 void tune_settings_command(const tune_plan *plan, const double *at, uint64_t validate,
                            report_text *text);
 
-/* "rate=0.01 batch=64" */
+/* Adds "lr=0.01 batch-size=64". */
 void tune_settings_values(const tune_plan *plan, const double *at, report_text *text);
 
-/* ---- between a group's first rank and rank 0 ---- */
+/* ---- messages between a group's leader and rank 0 ---- */
 
-/* What came of a trial, or how far it is. */
+/* A trial's result or intermediate loss. */
 typedef struct tune_report {
-    int64_t trial; /* -1: there was none yet */
-    uint64_t
-        check_epoch; /* the epoch behind which it is to be judged; 0: it has ended */
-    bool stopped;    /* by a signal: it has to be tried again */
+    int64_t trial;        /* -1: the first request */
+    uint64_t check_epoch; /* epoch of this pruning check; 0: the trial has finished */
+    bool stopped;         /* by a signal; it is repeated on resume */
     bool cut;
     uint64_t epochs;
     double loss, accuracy, seconds;
@@ -82,10 +81,9 @@ typedef struct tune_report {
 } tune_report;
 
 typedef struct tune_reply {
-    int64_t trial;  /* to train next; -1: there is no more */
-    bool continues; /* the one that was to be judged */
-    uint64_t
-        next_check; /* the epoch behind which the trial is judged next; UINT64_MAX: none */
+    int64_t trial;       /* to train next; -1: none is left */
+    bool continues;      /* the result of a pruning check */
+    uint64_t next_check; /* epoch of the next pruning check; UINT64_MAX: none */
     double at[TALLY_RANGES_MOST];
 } tune_reply;
 
@@ -98,14 +96,14 @@ typedef struct tune_group {
     const tune_plan *plan;
     tally_comm *all, *comm;    /* every rank; those of the group */
     tune_scheduler *scheduler; /* on rank 0 */
-    uint64_t validate;         /* rows held out, where nobody has said */
+    uint64_t validate;         /* default size of the validation set */
 } tune_group;
 
-/* g->validate <- a tenth of the training rows, where nothing else holds out any.  Refuses
- * what cannot be searched.  Collective over the group. */
+/* Sets g->validate to a tenth of the training set if there is no validation set, and
+ * rejects options that cannot be searched.  Collective over the group. */
 tally_status tune_group_prepare(tune_group *g, const tally_search *s);
 
-/* Trains what the scheduler hands out until there is no more.  Collective over all. */
+/* Trains the assigned trials until none is left.  Collective over all ranks. */
 tally_status tune_group_work(tune_group *g);
 
 /* ---- scheduler.c, on rank 0 ---- */
@@ -113,14 +111,14 @@ tally_status tune_group_work(tune_group *g);
 tally_status tune_scheduler_open(tune_scheduler **scheduler, tally_comm *all,
                                  const tune_plan *plan, uint64_t validate);
 
-/* reply <- what to do, for whoever reports.  Local. */
+/* Computes the reply to a report.  Local. */
 tally_status tune_scheduler_answer(tune_scheduler *d, const tune_report *report,
                                    tune_reply *reply);
 
-/* Answers whoever has asked; `wait`: until nobody has anything left to do. */
+/* Answers pending reports; with `wait`, until all groups are done. */
 tally_status tune_scheduler_serve(tune_scheduler *d, bool wait);
 
-/* From any other rank. */
+/* Sends a report from another rank and waits for the reply. */
 tally_status tune_scheduler_ask(tally_comm *all, const tune_report *report,
                                 tune_reply *reply);
 
@@ -132,23 +130,24 @@ void tune_scheduler_close(tune_scheduler *d); /* NULL is fine */
 
 /* ---- record.c ---- */
 
-/* *record <- that of a folder, owned by the peer.  TALLY_FILE, TALLY_FORMAT. */
+/* Reads a folder's record, owned by the caller.  Returns TALLY_FILE or TALLY_FORMAT. */
 tally_status tune_record_read(json_t **record, const char *folder);
 
-/* plan <- ranges, settings, and what nobody has said overrides, of its record. */
+/* Fills the plan from its record, keeping what the command line overrides. */
 tally_status tune_record_take(tune_plan *plan, const json_t *record);
 
-/* trials <- those that had ended. */
+/* Restores the finished trials. */
 tally_status tune_record_trials(const tune_plan *plan, tally_trial *trials,
                                 size_t count);
 
-/* Replaces FOLDER/tune.json at once or not at all. */
+/* Replaces FOLDER/tune.json atomically. */
 tally_status tune_record_write(const tune_plan *plan, const tally_search *s,
                                uint64_t validate);
 
 /* ---- page.c ---- */
 
-/* Writes the page, where there is a folder, and says what mattered. */
+/* Writes the page if there is a folder, and prints the importances unless `to` is
+ * NULL. */
 tally_status tune_page_write(const tune_plan *plan, const tally_search *s,
                              uint64_t validate, FILE *to);
 

@@ -1,5 +1,4 @@
-/* forecast.c — the table of `tally bench predict`: who wins, by how much, and who does not
- * pay. */
+/* forecast.c — the table and the notes of `tally bench predict`. */
 
 #include "base/text.h"
 #include "tools/bench/predict/predict.h"
@@ -52,7 +51,7 @@ static void note(bench_predictor *b, const char *format, ...)
     va_end(arguments);
 }
 
-/* Who wins, and by how much; who does not pay. */
+/* Notes the fastest exchange, and those that give no speedup. */
 static void note_speedup(bench_predictor *b, int ranks, const bench_step *rows,
                          int count, double *best, int *best_ranks)
 {
@@ -89,7 +88,7 @@ static void note_speedup(bench_predictor *b, int ranks, const bench_step *rows,
     *best_ranks = ranks;
 }
 
-/* What brings the ranks' communication below a twentieth of their computing. */
+/* Notes what keeps communication below 5 % of the compute time. */
 static void advise(bench_predictor *b, int ranks, const bench_step *rows, int count)
 {
     double sum = (double)INFINITY, compressed = (double)INFINITY, compute = 0;
@@ -141,7 +140,7 @@ static void write_rows(bench_predictor *b)
     }
 }
 
-/* Instead of exchanges: the fastest one, among failures. */
+/* With --failures: the goodput of the fastest exchange. */
 static void write_goodput(bench_predictor *b)
 {
     const bench_request *j = b->job;

@@ -1,16 +1,15 @@
-/* goodput.c — a renewal model of training among failures.
+/* goodput.c — a renewal model of training with failures.
  *
- *     share = t r / ( exp(r R) (exp(r (t + c)) - 1) )
+ *     goodput = t r / ( exp(r R) (exp(r (t + c)) - 1) )
  *
- * with t seconds of progress between two states that survive, c those of keeping one, R those
- * that a failure stops everybody for, and r failures a second (Daly 2006, A higher order
- * estimate of the optimum checkpoint interval).  A failure may come at any time, also while a
- * state is kept or everybody waits.
+ * t is the training time between two saves, c the time of a save, R the recovery time
+ * and r the failure rate (Daly 2006, A higher order estimate of the optimum checkpoint
+ * interval).  A failure can also occur during a save or a recovery.
  *
- *     lockstep, guards         c: weights copied, and as much sent to a neighbour; R: takeover
- *     lockstep, checkpoints    c: save; R: restart
- *     local steps              as with guards, for a learner: r is that of its processes, and
- *                              the other learners go on meanwhile */
+ *     synchronous, snapshots     c: copy the weights, send as much to a neighbor; R: takeover
+ *     synchronous, checkpoints   c: save; R: restart
+ *     local steps                as with snapshots, but r is the rate of one learner's
+ *                                processes, and the other learners continue */
 
 #include "tools/bench/predict/goodput.h"
 
@@ -58,7 +57,7 @@ double bench_goodput(double interval, double cost, double stop, double rate)
     return interval * rate * exp(-rate * stop) / expm1(rate * (interval + cost));
 }
 
-/* The share has one peak: between neighbours a third local the better one is kept. */
+/* Goodput has a single maximum, found by ternary search over log(steps). */
 static double best_steps(double step, double cost, double stop, double rate)
 {
     double low = 0, high = log(1e9);
@@ -96,7 +95,7 @@ const cli_column bench_goodput_columns[] = {
     {NULL,                NULL,            0,   0},
 };
 
-/* What a guard takes: the weights are copied, and a state as long goes to a neighbour. */
+/* A snapshot copies the weights and sends a state of the same size to a neighbor. */
 static double snapshot_seconds(const bench_plan *p, const bench_cluster *c)
 {
     const bench_line *line = &c->line[c->node ? BENCH_NETWORK : BENCH_NODE];

@@ -1,4 +1,4 @@
-/* goodput.h — what share of the time is progress where processes fail. */
+/* goodput.h — the share of the time that training makes progress when processes fail. */
 
 #ifndef TALLY_TOOLS_BENCH_PREDICT_GOODPUT_H
 #define TALLY_TOOLS_BENCH_PREDICT_GOODPUT_H
@@ -6,17 +6,17 @@
 #include "tools/bench/predict/step.h"
 #include "tools/console/table.h"
 
-/* What failures are like, in seconds. */
+/* The failure model; times in seconds. */
 typedef struct bench_failures {
-    double between;  /* failures of one process, on average */
-    double takeover; /* until others have the ranks of a lost process, and go on */
-    double restart;  /* until a job that has ended trains again */
+    double between;  /* mean time between failures of one process */
+    double takeover; /* until the survivors run a failed process's ranks */
+    double restart;  /* until a failed job trains again */
     double save;     /* of a checkpoint */
-    uint64_t guard_steps, save_steps; /* between two; 0: as many as is best */
-    uint64_t learners; /* groups with local steps: a failure stops its own alone */
+    uint64_t guard_steps, save_steps; /* between two saves; 0: the optimum */
+    uint64_t learners; /* groups with local steps; a failure stops only its own */
 } bench_failures;
 
-/* The flags that say so. */
+/* The values of the flags; NULL: not given. */
 typedef struct bench_failure_flags {
     const char *failures, *takeover, *restart, *save, *learners;
 } bench_failure_flags;
@@ -44,20 +44,20 @@ typedef struct bench_failure_flags {
         .help = "independent groups with local steps; a failure stops one (8)"         \
     }
 
-/* losses <- what they say; without --failures `between` is 0.  Returns TALLY_OPTION. */
+/* Parses the flags; without --failures, `between` is 0.  Returns TALLY_OPTION. */
 tally_status bench_failures_read(const bench_failure_flags *words,
                                  bench_failures *failure_model);
 
-/* Of the time, the share that is progress: after each `interval` of it comes `cost`, behind
- * which nothing is lost; failures come by chance, `rate` a second, and stop all for `stop`
- * seconds. */
+/* Goodput when each `interval` of training is followed by a save that takes `cost`.
+ * Failures are a Poisson process with `rate` per second, and each stops training for
+ * `stop` seconds. */
 double bench_goodput(double interval, double cost, double stop, double rate);
 
-/* The same with an interval of *steps, which is what is best where it was 0. */
+/* The same with an interval of *steps steps; 0 is replaced by the optimum. */
 double bench_goodput_steps(double step, double cost, double stop, double rate,
                            double *steps);
 
-/* A row for so many ranks, of a process each. */
+/* Writes the row for this number of ranks, with one process per rank. */
 extern const cli_column bench_goodput_columns[];
 void bench_goodput_write(cli_table *t, const bench_failures *l, const bench_plan *p,
                          const bench_cluster *c, int ranks);

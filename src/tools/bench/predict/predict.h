@@ -9,10 +9,10 @@
 #include "tools/console/sizes.h"
 
 enum {
-    BENCH_NOTES_MOST = 5 * CLI_SIZES_MOST /* so many of a count of ranks */
+    BENCH_NOTES_MOST = 5 * CLI_SIZES_MOST /* at most 5 per number of ranks */
 };
 
-/* What the words ask for. */
+/* The command line, as text and parsed. */
 typedef struct bench_request {
     cli_failure *failure;
     bool help, json, csv, own_links;
@@ -22,7 +22,7 @@ typedef struct bench_request {
     cli_sizes ranks; /* ascending */
     sim net;         /* of --net */
     bench_failure_flags failure_flags;
-    bench_failures failure_model; /* between is 0: nobody asks */
+    bench_failures failure_model; /* between is 0 without --failures */
     json_t *options;              /* of the run; owned */
     bench_call call;
 } bench_request;
@@ -38,12 +38,12 @@ typedef struct bench_predictor {
     cli_table table;
 } bench_predictor;
 
-/* wish.c: checks the words, and j->ranks, net, given, losses and call <- what they say.
- * Returns TALLY_OPTION. */
+/* request.c: checks the arguments and parses them into j->ranks, net, given,
+ * failure_model and call.  Returns TALLY_OPTION. */
 tally_status bench_request_read(bench_request *j);
 
-/* forecast.c: opens the table in this style and writes a row for each exchange on each count
- * of ranks, or what failures leave; b->notes <- what there is to say of them. */
+/* forecast.c: opens the table and writes a row for each exchange and number of ranks,
+ * or the goodput with --failures.  Fills b->notes. */
 void bench_forecast_write(bench_predictor *b, cli_style style);
 
 #endif

@@ -1,4 +1,4 @@
-/* request.c — the words of `tally bench predict`, as what they stand for. */
+/* request.c — parses the arguments of `tally bench predict`. */
 
 #include "base/text.h"
 #include "tools/bench/predict/predict.h"
@@ -14,7 +14,7 @@ static int by_count(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Ascending, each once: ranks are held against fewer. */
+/* Sorted and unique, because each number of ranks is compared with the smaller ones. */
 static tally_status read_ranks(bench_request *j)
 {
     cli_sizes *ranks = &j->ranks;
@@ -46,7 +46,7 @@ static tally_status read_net(bench_request *j)
                       j->net_words);
 }
 
-/* *rate <- a rate in units of 1e9 a second; NAN where none is given. */
+/* *rate <- the value times 1e9; NAN if it is not given. */
 static tally_status read_rate(const char *name, const char *words, double *rate)
 {
     *rate = (double)NAN;
@@ -57,7 +57,7 @@ static tally_status read_rate(const char *name, const char *words, double *rate)
     return TALLY_OK;
 }
 
-/* *steps <- what the run says of an option of that name; it is trained without here. */
+/* Moves an interval from the run's options to *steps: the measuring run saves nothing. */
 static void take_interval(bench_request *j, const char *name, uint64_t *steps)
 {
     const char *text = json_string_value(json_object_get(j->options, name));

@@ -1,4 +1,4 @@
-/* adaptation.c — how fast runs that learn to learn take up a new task. */
+/* adaptation.c — how fast meta-learning runs adapt to a new task. */
 
 #include "tools/report/page.h"
 
@@ -12,7 +12,7 @@ static bool is_point(const report_entry *e)
     return strcmp(e->name, metric) == 0;
 }
 
-/* What the axes must hold. */
+/* The ranges of the axes. */
 typedef struct extent {
     uint64_t steps;
     double loss;

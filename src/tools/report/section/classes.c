@@ -1,13 +1,13 @@
-/* classes.c — what rows of each class were predicted for, and how right that was.
+/* classes.c — the confusion matrix with recall and precision, or regression scores.
  *
- *     recall       of the rows of a class, the share that was predicted for it
- *     precision    of the rows that were predicted for a class, the share that was right */
+ *     recall      correct predictions of a class / samples of that class
+ *     precision   correct predictions of a class / predictions of that class */
 
 #include "tools/report/page.h"
 
 #include <stdio.h>
 
-enum { SHOWN = 20 }; /* classes in a table of counts; more have a row of figures each */
+enum { SHOWN = 20 }; /* most classes in a confusion matrix */
 
 bool report_has_classes(const report_page *p)
 {
@@ -22,7 +22,7 @@ static const char *name_of(const json_t *evaluation, size_t class)
         json_array_get(json_object_get(evaluation, "classes"), class));
 }
 
-/* Rows of class c that were predicted for class p. */
+/* The number of samples of class c that were predicted as class p. */
 static double confusion(const json_t *evaluation, size_t c, size_t p)
 {
     const json_t *rows = json_object_get(evaluation, "confusion");
@@ -30,7 +30,7 @@ static double confusion(const json_t *evaluation, size_t c, size_t p)
     return json_number_value(json_array_get(json_array_get(rows, c), p));
 }
 
-/* Of several runs the tables are folded: there may be many. */
+/* With several runs the tables start collapsed. */
 static void begin(report_page *p, size_t k, const char *what, size_t count,
                   const char *const *heads)
 {

@@ -1,6 +1,6 @@
-/* landscape.c — curves and surfaces that probes have kept: read, and drawn side by side.
+/* landscape.c — reads and plots the curves and surfaces that probes have saved.
  *
- * All runs have the same axes and the same contours, so that what looks sharper is. */
+ * All runs share the axes and contour levels, so that their sharpness can be compared. */
 
 #include "tools/report/section/landscape.h"
 
@@ -50,7 +50,7 @@ static bool find_newest(const char *folder, const char *name, uint64_t *step)
     return found;
 }
 
-/* Its first line; returns what follows. */
+/* Parses the header line; returns the rest. */
 static char *read_heads(report_landscape *t, char *text)
 {
     char *end = text + strcspn(text, "\n");
@@ -112,7 +112,7 @@ tally_status report_landscape_read(report_landscape *t, const char *run,
 
 /* ---- drawing ---- */
 
-/* Least and most of each column, over all runs. */
+/* Minimum and maximum of each column, over all runs. */
 typedef struct frame {
     double least[3], most[3];
     bool logarithmic; /* the last column of curves */
@@ -155,7 +155,7 @@ static void add_axes(const report_landscape *t, const frame *f, report_text *scr
         report_add(script, "set logscale y\nset format y '%%.0e'\n");
 }
 
-/* Of a surface, a blank line where the second column moves on. */
+/* gnuplot needs a blank line between the rows of a surface's grid. */
 static void add_data(const report_landscape *t, report_text *script)
 {
     report_add(script, "$d << EOD\n");

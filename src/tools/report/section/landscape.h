@@ -1,4 +1,4 @@
-/* landscape.h — curves and surfaces that probes have kept in a run folder. */
+/* landscape.h — curves and surfaces that probes have saved in a run folder. */
 
 #ifndef TALLY_TOOLS_REPORT_SECTION_LANDSCAPE_H
 #define TALLY_TOOLS_REPORT_SECTION_LANDSCAPE_H
@@ -13,7 +13,7 @@ typedef struct report_landscape {
     double *cells;      /* owned; NULL: the run has none */
 } report_landscape;
 
-/* The newest of a run by this name.  What Tally does not write is TALLY_FORMAT. */
+/* Reads a run's newest table of this name.  Returns TALLY_FORMAT if it is malformed. */
 tally_status report_landscape_read(report_landscape *t, const char *run,
                                    const char *name);
 void report_landscape_close(report_landscape *t);

@@ -1,4 +1,4 @@
-/* probes.c — what runs have measured of the loss around their weights, side by side. */
+/* probes.c — the loss-landscape and Hessian diagnostics of the runs, side by side. */
 
 #include "base/status.h"
 #include "tools/report/page.h"
@@ -10,7 +10,7 @@
 
 static const char prefix[] = "probe/";
 
-enum { LINES_MOST = 12 }; /* figures that have a picture over the steps */
+enum { LINES_MOST = 12 }; /* metrics that are plotted against steps */
 
 bool report_is_of_probes(const char *metric)
 {
@@ -92,7 +92,7 @@ static tally_status draw_lines(report_page *p)
     return TALLY_OK;
 }
 
-/* Those of one probe, in a row; a table that cannot be read costs no page. */
+/* Plots one probe for all runs; an unreadable table is skipped with a warning. */
 static tally_status draw_landscape(report_page *p, const char *name)
 {
     report_landscape *of = calloc(p->count, sizeof *of);
@@ -121,7 +121,7 @@ static tally_status draw_landscape(report_page *p, const char *name)
     return status;
 }
 
-/* The figures of a probe follow each other: its name is told by the first. */
+/* The metrics of a probe are adjacent and begin with its name. */
 static tally_status draw_landscapes(report_page *p)
 {
     size_t run = 0, column = 0;

@@ -1,5 +1,4 @@
-/* samples.c — what a player of a run makes of noise: RUN/samples.csv, as points or as
- * pictures side by side. */
+/* samples.c — plots a generator's output, RUN/samples.csv, as points or images. */
 
 #include "base/file.h"
 #include "base/status.h"
@@ -10,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Each pixel is a shape of its own: a page has room for few. */
+/* Each pixel becomes an SVG shape, so their number is limited. */
 enum {
     HEIGHT = 340,
     POINTS_MOST = 1000,
@@ -36,7 +35,7 @@ bool report_has_samples(const report_page *p)
     return false;
 }
 
-/* Height and width of a picture of one channel; else false. */
+/* Whether the samples are one-channel images; size <- their height and width. */
 static bool is_image(const report_run *r, size_t features, size_t size[2])
 {
     const json_t *shape =
@@ -47,7 +46,7 @@ static bool is_image(const report_run *r, size_t features, size_t size[2])
     return size[0] > 0 && size[0] * size[1] == features && 4 * features <= PIXELS_MOST;
 }
 
-/* The first lines: so many numbers, or as many as there are. */
+/* Parses at most `most` numbers; returns how many. */
 static size_t parse(const char *text, size_t most, double *x)
 {
     size_t count = 0;
@@ -80,7 +79,7 @@ static void add_points(const double *x, size_t count, const char *colour,
     report_add(script, "EOD\nplot $d with points pt 7 ps 0.15 lc rgb '%s'\n", colour);
 }
 
-/* What black and white are to the model; 255 where older runs do not say. */
+/* Undoes the input normalization; white is 255 if the manifest does not record it. */
 static void add_range(const report_run *r, report_text *script)
 {
     const json_t *schema = json_object_get(r->manifest, "schema");
@@ -92,7 +91,7 @@ static void add_range(const report_run *r, report_text *script)
                plot_value(((white > 0 ? white : 255) - from) / by));
 }
 
-/* Tiles of a square, row by row of pixels from the top, with a line between them. */
+/* A square grid of images with a one-pixel gap, written from the top row down. */
 static void add_images(const double *x, size_t tiles, const size_t size[2],
                        report_text *script)
 {
