@@ -248,6 +248,31 @@ tally_node *tally_reshape(tally_graph *g, tally_node *x, tally_shape shape)
     return one(g, &tally_op_reshape, &shape, x);
 }
 
+/* Sums over the axes along which `shape` is broadcast, then drops or adds axes of size
+ * 1. */
+tally_node *tally_fit(tally_graph *g, tally_node *x, const tally_shape *shape)
+{
+    unsigned over = 0;
+    size_t extra = x->shape.count > shape->count ? x->shape.count - shape->count : 0;
+
+    if (g->status || tally_shape_equal(&x->shape, shape)) return x;
+    for (size_t i = 0; i < x->shape.count; i++) {
+        bool rows = i == 0 && x->shape.set;
+        bool one = i < extra ||
+                   (shape->size[i - extra] == 1 && !(i - extra == 0 && shape->set));
+
+        if (one && (x->shape.size[i] > 1 || rows)) over |= TALLY_SIZE(i);
+    }
+    if (over) x = tally_sum_over(g, x, over);
+    if (extra) {
+        tally_shape kept = {.count = shape->count};
+
+        memcpy(kept.size, x->shape.size + extra, kept.count * sizeof *kept.size);
+        x = tally_reshape(g, x, kept);
+    }
+    return tally_spread(g, x, *shape);
+}
+
 tally_node *tally_permute(tally_graph *g, tally_node *x, const size_t *order)
 {
     tally_order o = {{0}};
