@@ -123,7 +123,7 @@ def gpt(places: int, layers: int = 4, heads: int = 4, width: int = 128) -> Calla
 
 
 def texts(places: int, batch: int) -> Net:
-    return Net(f"text:file={TEXT}", f"transformer:block={places}", gpt(places), (places,), steps=7,
+    return Net(f"text:file={TEXT},stride=1", f"transformer:block={places}", gpt(places), (places,), steps=7,
                classes=CHARACTERS, batch=batch, rows=random_texts)
 
 
