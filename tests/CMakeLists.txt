@@ -237,7 +237,7 @@ tally_test(tune optim/search/range.c optim/search/conformance.c)
 # ---- run ----
 tally_test(run base/file.c run/weights/safetensors.c run/checkpoint/description.c run/checkpoint/checkpoint.c run/checkpoint/folder.c
   run/checkpoint/save.c run/checkpoint/load.c run/checkpoint/kill.c run/apart.c run/metrics/metrics.c run/run.c run/build.c
-  run/accumulate.c run/signals.c run/health/binding.c run/checkpoint/policy.c run/sync.c run/weights/import.c run/weights/match_tensors.c IN double)
+  run/accumulate.c run/signals.c run/health/binding.c run/checkpoint/policy.c run/sync.c run/dist_optimizer/dist_optimizer.c run/weights/import.c run/weights/match_tensors.c IN double)
 tally_test(run_config run/config/config.c run/config/strategy.c IN nompi)
 tally_test(families run/families.c IN nompi)
 
@@ -302,7 +302,7 @@ tally_program_test(custom-layers FOLDER python NEEDS custom_layers IN sanitize
 
 # Python loads the shared library, which a sanitizer would want to be first.
 if(MPI_C_FOUND AND BUILD_SHARED_LIBS AND NOT TALLY_SANITIZE AND NOT TALLY_COVERAGE)
-  foreach(name python python-debian inference)
+  foreach(name python python-debian python-strategies inference)
     tally_program_test(${name} FOLDER python NEEDS tally ENVIRONMENT LIBRARY=$<TARGET_FILE:tally> SECONDS 50)
   endforeach()
 endif()

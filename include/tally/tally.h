@@ -27,6 +27,7 @@
 #include "tally/codec.h"
 #include "tally/collective.h"
 #include "tally/comm.h"
+#include "tally/dist_optimizer.h"
 #include "tally/environment.h"
 #include "tally/estimator.h"
 #include "tally/exchange.h"

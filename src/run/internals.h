@@ -27,4 +27,8 @@ static inline run_internals *run_internals_of(const tally_run *run)
     return (run_internals *)run->learner;
 }
 
+/* The name of an objective whose gradients the program computes between steps.  Its run
+ * leaves the BLAS threads and the binding to cores alone. */
+extern const char run_program_objective[];
+
 #endif

@@ -39,6 +39,14 @@ static bool loses_ranks(const tally_run *run)
     return run->trainer && tally_trainer_has(run->trainer, TALLY_LOSES_RANKS);
 }
 
+const char run_program_objective[] = "program";
+
+/* Whether the library evaluates the model, and so manages the threads of the process. */
+static bool computes(const tally_run *run)
+{
+    return !run->objective || run->objective->ops->name != run_program_objective;
+}
+
 /* ---- each rank alone ---- */
 
 static tally_status open_options(tally_run *run)
@@ -55,7 +63,7 @@ static tally_status open_options(tally_run *run)
     tally_stall_open(&internals->stall, c, &run->observer, &run->step,
                      run->options->patience);
     c->limit = c->watch ? 0 : run->options->timeout;
-    tally_gemm_threads(tally_run_threads(run));
+    if (computes(run)) tally_gemm_threads(tally_run_threads(run));
     tally_memory_share(c->ops->spend ? c->size : c->node_size);
     return TALLY_OK;
 }
@@ -116,10 +124,10 @@ static tally_status open_monitors(tally_run *run)
     TALLY_TRY(tally_stall_watch(&run_internals_of(run)->stall, job));
     run->watched = true;
     if (!loses_ranks(run) && c->ops != &tally_comm_hosted) c->limit = 0;
-    TALLY_TRY(tally_binding_check(run));
+    if (computes(run)) TALLY_TRY(tally_binding_check(run));
     tally_report_data_note(run);
     tally_warn_checkpoints_without_output(run);
-    tally_report_shared_cores(run);
+    if (computes(run)) tally_report_shared_cores(run);
     return tally_timeline_open(&run->timeline, &job);
 }
 

@@ -6,6 +6,7 @@
 
 #include "run/sync.h"
 
+#include "base/status.h"
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
 #include "parallel/buckets/plan.h"
@@ -122,6 +123,22 @@ static tally_status open_folder(tally_sync *s, const job_outline *job)
                                     : TALLY_OK);
 }
 
+/* Earlier releases accepted this, so it is no error. */
+static void warn_of_unused_options(const tally_sync *s)
+{
+    const tally_config *o = s->options;
+    char message[TALLY_SENTENCE_MOST];
+
+    if (s->exchange.ops->codes || s->comm->rank != 0 || !s->observer.stalled) return;
+    if (strcmp(o->codec, "fp32") == 0 && strcmp(o->aggregate, "mean") == 0) return;
+    snprintf(
+        message, sizeof message,
+        "exchange %s does not use codec %.200s and aggregate %.200s: choose exchange "
+        "gather",
+        s->exchange.ops->about.name, o->codec, o->aggregate);
+    s->observer.stalled(s->observer.context, message);
+}
+
 tally_status tally_sync_open(tally_sync *s, tally_comm *comm)
 {
     s->given = comm;
@@ -148,6 +165,7 @@ tally_status tally_sync_open(tally_sync *s, tally_comm *comm)
     TALLY_TRY(tally_agree(comm, tally_exchange_open(&s->exchange, o->exchange, comm,
                                                     &s->layout, s->buckets,
                                                     s->bucket_count, o->seed)));
+    warn_of_unused_options(s);
     TALLY_TRY(open_folder(s, &job));
     s->opened = true;
     return tally_comm_set_clock(comm);
@@ -288,7 +306,6 @@ tally_status tally_sync_end(tally_sync *s)
 void tally_sync_close(tally_sync *s)
 {
     if (!s) return;
-    if (s->watched) tally_watch_disown(s->given, &s->stall.job);
     tally_exchange_close(&s->exchange);
     tally_metrics_close(s->metrics);
     tally_folder_close(s->folder);

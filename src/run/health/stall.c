@@ -63,6 +63,7 @@ tally_status tally_stall_watch(stall_monitor *m, job_outline job)
 
 bool tally_stall_close(stall_monitor *m)
 {
+    if (m->comm) tally_watch_disown(m->comm, &m->job);
     if (!m->comm || m->comm->stalled_context != m) return false;
     m->comm->stalled = NULL;
     return true;

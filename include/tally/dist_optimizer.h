@@ -1,0 +1,111 @@
+/* dist_optimizer.h — the training strategies, for a program that owns its loop.
+ *
+ *     tally_dist_optimizer_new(&o);
+ *     tally_dist_optimizer_set(o, "mix", "outer:every=16");      as in `tally train`
+ *     tally_dist_optimizer_add(o, "dense1.weight", TALLY_WEIGHT, 2, (size_t[]){512, 784});
+ *     tally_dist_optimizer_open(o, comm, w);
+ *     for (...) {
+ *         ... g <- this rank's gradient at w ...
+ *         tally_dist_optimizer_step(o, lr, g, w);
+ *     }
+ *     tally_dist_optimizer_finish(o, w);                         the same w on all ranks
+ *     tally_dist_optimizer_close(o);
+ *
+ *     strategy                 options
+ *     Signum, majority vote    strategy=vote
+ *     local SGD                mix=outer:every=H
+ *     DiLoCo                   mix=outer:every=H,rate=0.7[,delay=1]  outer=nesterov
+ *     either, compressed       exchange=gather  codec=topk:k=0.01
+ *     gossip                   mix=gossip:graph=ring
+ *     parameter server         trainer=server:servers=all  consistency=ssp:bound=B
+ *
+ * The steps are those of `tally train`, by the same trainers.  Where tally/sync.h returns
+ * a gradient, these calls return weights. */
+
+#ifndef TALLY_DIST_OPTIMIZER_H
+#define TALLY_DIST_OPTIMIZER_H
+
+#include "tally/comm.h"
+#include "tally/layout.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+typedef struct tally_dist_optimizer tally_dist_optimizer;
+
+TALLY_API tally_status tally_dist_optimizer_new(tally_dist_optimizer **o);
+
+/* Before open, sets an option of `tally train`: strategy, trainer, consistency, optimizer,
+ * mix, outer, groups, exchange, codec, aggregate, bucket, seed, patience or timeout.  The
+ * default optimizer is sgd, the only one that the parameter server takes: to use another,
+ * pass its update as the gradient, with a learning rate of 1.  Local. */
+TALLY_API tally_status tally_dist_optimizer_set(tally_dist_optimizer *o,
+                                                const char *name, const char *value);
+
+/* Before open, declares the next tensor.  The vectors of weights and of gradients hold the
+ * tensors one after another, without gaps.  Local. */
+TALLY_API tally_status tally_dist_optimizer_add(tally_dist_optimizer *o,
+                                                const char *name,
+                                                tally_tensor_kind kind,
+                                                size_t dimensions, const size_t *shape);
+
+/* Before open, sets a function that receives warnings and reports of stalled ranks, on any
+ * thread.  Local. */
+TALLY_API void tally_dist_optimizer_watch(tally_dist_optimizer *o,
+                                          void (*report)(void *context,
+                                                         const char *message),
+                                          void *context);
+
+/* Starts training from the weights of rank 0, which replace w on the other ranks.
+ *
+ * comm must outlive o, and the program may use it between steps.  The parameter server
+ * serves from a thread while the program computes, and from inside the program's
+ * collectives on comm; until finish, use no communicator that was split from comm earlier.
+ *
+ * Returns TALLY_OPTION or TALLY_UNSUPPORTED for options that do not combine.  Collective. */
+TALLY_API tally_status tally_dist_optimizer_open(tally_dist_optimizer *o,
+                                                 tally_comm *comm, tally_real *w);
+
+/* Takes one step.
+ *
+ * lr   the learning rate of this step, 0 or more
+ * g    the mean gradient of this rank's batch at w
+ * w    in: this rank's weights, which the program may have changed unless a parameter
+ *      server holds them; out: the weights for the next gradient
+ *
+ * Returns TALLY_DIVERGED for a gradient that is not finite; a parameter server drops it and
+ * warns.  After an error of the trainer only close is left.  Collective, except that with a
+ * parameter server ranks may take different numbers of steps. */
+TALLY_API tally_status tally_dist_optimizer_step(tally_dist_optimizer *o, double lr,
+                                                 const tally_real *g, tally_real *w);
+
+/* Completes the current round, or serves until all ranks have arrived here.  w: in, as for
+ * step; out, the final weights, identical on all ranks.  No step may follow.
+ *
+ * Returns TALLY_MISMATCH if the ranks of a synchronous strategy took different numbers of
+ * steps.  Collective. */
+TALLY_API tally_status tally_dist_optimizer_finish(tally_dist_optimizer *o,
+                                                   tally_real *w);
+
+/* Serializes this rank's step count, momentum, outer optimizer and error feedback; the
+ * program saves the weights.  The caller frees *bytes with free().  Waits for a delayed
+ * round that is in progress.  The error feedback of a parameter server is not saved. */
+TALLY_API tally_status tally_dist_optimizer_save(tally_dist_optimizer *o, void **bytes,
+                                                 size_t *size);
+
+/* Restores that state, between open and the first step.  To resume exactly, each rank
+ * passes its own state here and its own weights to the first step.
+ *
+ * Returns TALLY_MISMATCH on all ranks if the tensors, the strategy or the number of ranks
+ * have changed, or if the states are of different steps; o is then as before.  Collective. */
+TALLY_API tally_status tally_dist_optimizer_restore(tally_dist_optimizer *o,
+                                                    const void *bytes, size_t size);
+
+/* Frees o, also without finish.  NULL is allowed.  Local. */
+TALLY_API void tally_dist_optimizer_close(tally_dist_optimizer *o);
+
+#ifdef __cplusplus
+}
+#endif
+#endif

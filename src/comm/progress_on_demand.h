@@ -1,0 +1,12 @@
+/* progress_on_demand.h — starts the progress thread for work that cannot do without it. */
+
+#ifndef TALLY_COMM_PROGRESS_ON_DEMAND_H
+#define TALLY_COMM_PROGRESS_ON_DEMAND_H
+
+#include "tally/comm.h"
+
+/* Starts the thread for a communicator from tally_comm_open, until that is closed.  Does
+ * nothing if it has one, is of another kind, or its MPI allows no second thread.  Local. */
+tally_status tally_progress_ensure(tally_comm *c);
+
+#endif

@@ -1,0 +1,195 @@
+/* asynchronous.c — drives the parameter server, with a server and a worker on each rank.
+ *
+ *     step     push lr g; wait until the consistency model lets this worker pull
+ *     finish   push zeros, so that no staleness bound holds up the others, until all ranks
+ *              have arrived; then stop the run as a signal would
+ *
+ * The servers apply sgd with a learning rate of 1, so each worker's own schedule counts and
+ * zeros change nothing.  The worker yields where it needs a gradient.  Meanwhile its
+ * server is a task of the program's communicator: the progress thread advances it while
+ * the program computes, and so does any collective in which the program waits. */
+
+#include "base/option.h"
+#include "comm/comm.h"
+#include "comm/progress.h"
+#include "run/dist_optimizer/dist_optimizer.h"
+#include "train/nap.h"
+#include "train/server/server.h"
+
+#include <string.h>
+
+static const double idle_seconds = 2e-3; /* between the pushes of a finished rank */
+
+/* ---- serving while the program has the turn ---- */
+
+typedef struct serving {
+    tally_task task;
+    tally_request none; /* a task that spins names its peer here */
+    tally_dist_optimizer *o;
+    tally_status status;
+    tally_error error;
+} serving;
+
+/* A listener that is told of an empty span polls the server and sends heartbeats. */
+static tally_status serve_once(const tally_dist_optimizer *o)
+{
+    const tally_span nothing = {o->objective.layout.length, 0};
+
+    TALLY_TRY(o->listener.ready(o->listener.context, nothing));
+    return tally_store_tick(o->run.held, true);
+}
+
+/* A failure belongs to the next step, and not to whoever advances the task. */
+static tally_status advance(tally_task *task)
+{
+    serving *s = (serving *)task;
+
+    s->status = serve_once(s->o);
+    if (s->status) tally_error_save(&s->error);
+    task->done = s->status != TALLY_OK;
+    return TALLY_OK;
+}
+
+static tally_status yield_and_serve(tally_dist_optimizer *o)
+{
+    serving s = {.none = {.peer = TALLY_ANY}, .o = o};
+
+    if (o->comm->ops->spend) return coroutine_yield(&o->trainer); /* no real time */
+    s.task = (tally_task){.comm = o->comm,
+                          .advance = advance,
+                          .requests = &s.none,
+                          .request_count = 1,
+                          .spins = true};
+    tally_status status = tally_task_start(&s.task);
+    if (!status) status = coroutine_yield(&o->trainer);
+    tally_task_drop(&s.task);
+    TALLY_TRY(status);
+    if (s.status) tally_error_restore(&s.error);
+    return s.status;
+}
+
+/* ---- the trainer's side ---- */
+
+static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
+                             tally_real *g, tally_listener listener, tally_score *score)
+{
+    tally_dist_optimizer *o = f->inner;
+
+    o->pulled = w;
+    o->listener = listener;
+    TALLY_TRY(yield_and_serve(o));
+    return dist_copy_gradient(o, s.weight * o->lr, g, listener, score);
+}
+
+static tally_status after_step(tally_run *run, const tally_score *score, double rate,
+                               bool stop)
+{
+    (void)score, (void)rate;
+    if (!stop) return TALLY_OK;
+    TALLY_TRY(run->snapshot(run));
+    return TALLY_FAIL(STOPPED, "the parameter server was stopped");
+}
+
+/* ---- the program's side ---- */
+
+static bool is_zero(const tally_rule *rule, const char *option)
+{
+    char text[TALLY_OPTION_TEXT_MOST];
+
+    tally_options_get(&rule->ops->about, rule->options, option, text);
+    return strcmp(text, "0") == 0;
+}
+
+static bool is_plain_sgd(const tally_rule *rule)
+{
+    return strcmp(rule->ops->about.name, "sgd") == 0 && is_zero(rule, "l2") &&
+           is_zero(rule, "decay");
+}
+
+static tally_status check_options(const tally_run *run)
+{
+    const tally_consistency_ops *consistency = tally_consistency_of(run);
+
+    if (consistency->local || consistency->trainer)
+        return TALLY_FAIL(UNSUPPORTED,
+                          "consistency %s is not available to a program with its own "
+                          "loop: use ssp, async or bsp",
+                          run->consistency->name);
+    if (run->workers != run->comm->size)
+        return TALLY_FAIL(OPTION, "every rank of a program with its own loop is a "
+                                  "worker: use trainer server:servers=all");
+    if (!is_plain_sgd(&run->rule))
+        return TALLY_FAIL(
+            OPTION,
+            "the parameter server of a program with its own loop applies "
+            "plain sgd, not %s: pass that optimizer's update as the gradient",
+            run->options->rule);
+    return TALLY_OK;
+}
+
+/* A rank that waits for one server would not serve the other. */
+static tally_status check_only_server(const tally_comm *c)
+{
+    bool found = false;
+
+    tally_progress_enter(c);
+    for (const tally_task *task = c->tasks; task; task = task->next)
+        found |= task->advance == advance;
+    tally_progress_leave(c);
+    if (!found) return TALLY_OK;
+    return TALLY_FAIL(UNSUPPORTED,
+                      "a parameter server is already running on these ranks: "
+                      "close it first, or give it all parameters");
+}
+
+static tally_status open(tally_dist_optimizer *o)
+{
+    TALLY_TRY(check_options(&o->run));
+    TALLY_TRY(check_only_server(o->comm));
+    o->ops.gradient = gradient;
+    o->run.after_step = after_step;
+    return coroutine_resume(&o->trainer);
+}
+
+static tally_status check_unchanged(const tally_dist_optimizer *o, const tally_real *w)
+{
+    if (memcmp(w, o->pulled, dist_vector_bytes(o)) == 0) return TALLY_OK;
+    return TALLY_FAIL(MISMATCH, "the weights were changed between two steps, but the "
+                                "parameter server accepts only updates");
+}
+
+static tally_status step(tally_dist_optimizer *o, tally_real *w)
+{
+    TALLY_TRY(check_unchanged(o, w));
+    TALLY_TRY(coroutine_resume(&o->trainer));
+    if (o->trainer.ended)
+        return TALLY_FAIL(UNSUPPORTED, "the parameter server has reached its limit of "
+                                       "updates: finish, and open another optimizer");
+    o->pushes++;
+    memcpy(w, o->pulled, dist_vector_bytes(o));
+    return TALLY_OK;
+}
+
+static tally_status stop_if_all_arrived(tally_dist_optimizer *o)
+{
+    tally_progress_enter(o->comm);
+    tally_status status = tally_poll(o->comm);
+    o->run.enough = o->arrivals.task.done;
+    tally_progress_leave(o->comm);
+    return status;
+}
+
+static tally_status finish(tally_dist_optimizer *o, tally_real *w)
+{
+    while (!o->trainer.ended) {
+        TALLY_TRY(stop_if_all_arrived(o));
+        if (!o->run.enough) trainer_nap(o->comm, idle_seconds);
+        tally_status status = coroutine_resume(&o->trainer);
+        if (status != TALLY_STOPPED) TALLY_TRY(status);
+    }
+    tally_error_clear();
+    memcpy(w, o->run.w, dist_vector_bytes(o));
+    return tally_gather_wait(&o->arrivals);
+}
+
+const dist_driver dist_asynchronous = {open, step, finish};

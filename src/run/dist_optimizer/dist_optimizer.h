@@ -1,0 +1,59 @@
+/* dist_optimizer.h — a run whose gradients come from the program: see tally/dist_optimizer.h.
+ *
+ * The run's trainer is unchanged.  It is a coroutine of the program, and its objective
+ * copies the gradient that the program has passed to step. */
+
+#ifndef TALLY_RUN_DIST_OPTIMIZER_DIST_OPTIMIZER_H
+#define TALLY_RUN_DIST_OPTIMIZER_DIST_OPTIMIZER_H
+
+#include "tally/collective.h"
+#include "tally/dist_optimizer.h"
+#include "tally/run.h"
+
+#include "run/dist_optimizer/coroutine.h"
+
+/* What differs between the synchronous trainer and the parameter server. */
+typedef struct dist_driver {
+    tally_status (*open)(tally_dist_optimizer *o); /* once the run is open */
+    tally_status (*step)(tally_dist_optimizer *o, tally_real *w);
+    /* o->arrivals has been started with this rank's step count. */
+    tally_status (*finish)(tally_dist_optimizer *o, tally_real *w);
+} dist_driver;
+
+extern const dist_driver dist_synchronous, dist_asynchronous;
+
+struct tally_dist_optimizer {
+    tally_run run;
+    tally_objective objective; /* its `inner` is this optimizer */
+    tally_objective_ops ops;   /* the driver sets the gradient */
+    bool has_optimizer;        /* the program has chosen one */
+
+    /* Set by open. */
+    const dist_driver *driver; /* NULL: not open */
+    tally_comm *comm;          /* borrowed */
+    tally_comm *split;         /* owned: the run's, if comm has a watchdog already */
+    coroutine trainer;
+    tally_gather arrivals; /* of the ranks at finish */
+    bool finishing;
+
+    /* The arguments of the current call; borrowed. */
+    const tally_real *initial, *g; /* g NULL: zeros */
+    double lr;
+
+    /* Of the parameter server, while the worker waits for the program's gradient. */
+    const tally_real *pulled;
+    tally_listener listener;
+    uint64_t pushes;
+};
+
+/* g <- factor * o->g, and tells the listener. */
+tally_status dist_copy_gradient(const tally_dist_optimizer *o, double factor,
+                                tally_real *g, tally_listener listener,
+                                tally_score *score);
+
+static inline size_t dist_vector_bytes(const tally_dist_optimizer *o)
+{
+    return o->objective.layout.length * sizeof(tally_real);
+}
+
+#endif

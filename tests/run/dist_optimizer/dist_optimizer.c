@@ -1,0 +1,231 @@
+/* dist_optimizer.c — a program's own loop gets the weights of a run with the same options. */
+
+#include "tally/tally.h"
+
+#include "support/expect.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { LENGTH = 200, STEPS = 12 };
+
+static const size_t length = LENGTH;
+static const double lr = 0.125;
+
+/* Pairs of a name and a value, then NULL. */
+typedef const char *options[11];
+
+static const options synchronous[] = {
+    {"exchange",  "vote",     "optimizer", "signum"                },
+    {"optimizer", "momentum", "mix",       "outer:every=4"         },
+    {"optimizer", "sgd",      "mix",       "outer:every=3,rate=0.7", "outer", "nesterov", "codec",
+     "topk:k=0.2", "exchange", "gather"},
+    {"optimizer", "sgd",    "mix",                         "outer:every=5,delay=1"                                      },
+    {"optimizer",           "sgd",           "mix",                 "gossip:graph=ring"                                },
+};
+
+static const options server = {"trainer", "server:servers=all", "consistency",
+                               "ssp:bound=1"};
+
+static tally_real target(int rank, size_t i)
+{
+    return (tally_real)((i * (size_t)(rank + 3)) % 11) / 4;
+}
+
+/* Of half the squared distance to the rank's target. */
+static void differentiate(int rank, const tally_real *w, double weight, tally_real *g)
+{
+    for (size_t i = 0; i < LENGTH; i++)
+        g[i] = (tally_real)weight * (w[i] - target(rank, i));
+}
+
+static tally_status open_optimizer(tally_dist_optimizer **o, tally_comm *c,
+                                   const char *const *how, tally_real *w)
+{
+    TALLY_TRY(tally_dist_optimizer_new(o));
+    for (; *how; how += 2)
+        TALLY_TRY(tally_dist_optimizer_set(*o, how[0], how[1]));
+    TALLY_TRY(tally_dist_optimizer_add(*o, "w", TALLY_WEIGHT, 1, &length));
+    tally_dist_optimizer_watch(*o, NULL, NULL);
+    for (size_t i = 0; i < LENGTH; i++)
+        w[i] = (tally_real)c->rank;
+    return tally_dist_optimizer_open(*o, c, w);
+}
+
+static tally_status take_steps(tally_dist_optimizer *o, int rank, int steps,
+                               tally_real *w)
+{
+    tally_real g[LENGTH];
+
+    for (int step = 0; step < steps; step++) {
+        differentiate(rank, w, 1, g);
+        TALLY_TRY(tally_dist_optimizer_step(o, lr, g, w));
+    }
+    return TALLY_OK;
+}
+
+static tally_status train(tally_comm *c, const char *const *how, int steps,
+                          tally_real *w)
+{
+    tally_dist_optimizer *o;
+    tally_status status = open_optimizer(&o, c, how, w);
+
+    if (!status) status = take_steps(o, c->rank, steps, w);
+    if (!status) status = tally_dist_optimizer_finish(o, w);
+    tally_dist_optimizer_close(o);
+    return status;
+}
+
+static double distance(const tally_real *a, const tally_real *b)
+{
+    double most = 0;
+
+    for (size_t i = 0; i < LENGTH; i++)
+        most = fmax(most, fabs((double)a[i] - (double)b[i]));
+    return most;
+}
+
+/* ---- the same as a run ---- */
+
+static tally_status init(tally_objective *f, uint64_t seed, tally_real *w)
+{
+    (void)f, (void)seed;
+    memset(w, 0, LENGTH * sizeof *w);
+    return TALLY_OK;
+}
+
+static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
+                             tally_real *g, tally_listener l, tally_score *score)
+{
+    differentiate(*(const int *)f->inner, w, s.weight, g);
+    score->count++;
+    return l.ready ? l.ready(l.context, (tally_span){0, LENGTH}) : TALLY_OK;
+}
+
+static tally_status compare_with_run(tally_comm *c, void *context)
+{
+    static const tally_objective_ops ops = {
+        .name = "targets", .init = init, .gradient = gradient};
+    tally_objective f = {.ops = &ops, .inner = &c->rank};
+    tally_run run = {.objective = &f};
+    tally_real w[LENGTH];
+
+    expect_ok(train(c, context, STEPS, w));
+    expect_ok(tally_layout_add(&f.layout, "w", TALLY_WEIGHT, 1, &length));
+    for (const char *const *how = context; *how; how += 2)
+        expect_ok(tally_run_set(&run, how[0], how[1]));
+    expect_ok(tally_run_set(&run, "lr", "0.125"));
+    expect_ok(tally_run_set(&run, "steps", "12"));
+    expect_ok(tally_run_open(&run, c));
+    expect_ok(tally_run_train(&run));
+    /* The last round of gossip averages once more, which rounds values below 4. */
+    cr_assert(lt(dbl, distance(w, run.w), 1e-6), "%s", ((const char **)context)[3]);
+    tally_run_close(&run);
+    tally_objective_close(&f);
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, has_the_weights_of_a_run)
+{
+    for (size_t i = 0; i < sizeof synchronous / sizeof *synchronous; i++)
+        expect_ok(
+            tally_launch("sim:ranks=4", compare_with_run, (void *)synchronous[i]));
+}
+
+/* ---- state ---- */
+
+static tally_status resume_in_a_round(tally_comm *c, void *how)
+{
+    tally_real expected[LENGTH], w[LENGTH], ignored[LENGTH];
+    tally_dist_optimizer *first, *second;
+    void *bytes;
+    size_t size;
+
+    expect_ok(train(c, how, STEPS, expected));
+    expect_ok(open_optimizer(&first, c, how, w));
+    expect_ok(take_steps(first, c->rank, 7, w));
+    expect_ok(tally_dist_optimizer_save(first, &bytes, &size));
+    expect_fail(tally_dist_optimizer_restore(first, bytes, size), OPTION,
+                "the first step");
+    expect_ok(open_optimizer(&second, c, how, ignored));
+    tally_dist_optimizer_close(first);
+    expect_fail(tally_dist_optimizer_restore(second, bytes, c->rank ? size : 5), FORMAT,
+                "state");
+    expect_ok(tally_dist_optimizer_restore(second, bytes, size));
+    expect_ok(take_steps(second, c->rank, STEPS - 7, w));
+    expect_ok(tally_dist_optimizer_finish(second, w));
+    cr_assert(le(dbl, distance(w, expected), 0), "%s", ((const char **)how)[3]);
+    tally_dist_optimizer_close(second);
+    free(bytes);
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, resumes_bit_for_bit)
+{
+    for (size_t i = 0; i < sizeof synchronous / sizeof *synchronous; i++)
+        expect_ok(
+            tally_launch("sim:ranks=3", resume_in_a_round, (void *)synchronous[i]));
+}
+
+/* ---- the parameter server ---- */
+
+static tally_status push_uneven_counts(tally_comm *c, void *context)
+{
+    tally_real w[LENGTH], g[LENGTH], expected[LENGTH];
+    tally_dist_optimizer *o;
+
+    (void)context;
+    expect_ok(open_optimizer(&o, c, server, w));
+    for (size_t i = 0; i < LENGTH; i++) {
+        g[i] = (tally_real)i;
+        expected[i] = -(tally_real)(5 * c->size * (c->size - 1) / 2) * g[i] / 8;
+    }
+    for (int step = 0; step < 5 * c->rank; step++)
+        expect_ok(tally_dist_optimizer_step(o, lr, g, w));
+    w[0]++;
+    expect_fail(tally_dist_optimizer_step(o, lr, g, w), MISMATCH,
+                "weights were changed");
+    expect_ok(tally_dist_optimizer_finish(o, w));
+    cr_assert(le(dbl, distance(w, expected), 0)); /* eighths: exact in any order */
+    expect_fail(tally_dist_optimizer_step(o, lr, g, w), OPTION, "has finished");
+    tally_dist_optimizer_close(o);
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, the_server_applies_every_update_once)
+{
+    expect_ok(tally_launch("sim:ranks=3", push_uneven_counts, NULL));
+    expect_ok(tally_launch("self", push_uneven_counts, NULL));
+}
+
+/* ---- errors ---- */
+
+static tally_status misuse(tally_comm *c, void *context)
+{
+    tally_real w[LENGTH], g[LENGTH] = {(tally_real)NAN};
+    tally_dist_optimizer *o;
+
+    (void)context;
+    expect_fail(train(c, (options){"epochs", "3"}, 1, w), OPTION, "cannot set epochs");
+    expect_fail(train(c, (options){"strategy", "pdadmm"}, 1, w), UNSUPPORTED,
+                "trainer admm");
+    expect_fail(train(c, (options){"strategy", "async"}, 1, w), OPTION, "servers=all");
+    expect_fail(train(c, (options){server[0], server[1], "optimizer", "adam"}, 1, w),
+                OPTION, "plain sgd");
+    expect_fail(train(c, (options){"optimizer", "lbfgs"}, 1, w), UNSUPPORTED,
+                "several times");
+    expect_fail(train(c, synchronous[1], 1 + c->rank, w), MISMATCH, "rank 1 took 2");
+    expect_ok(open_optimizer(&o, c, (options){NULL}, w));
+    expect_fail(tally_dist_optimizer_set(o, "seed", "1"), OPTION, "opened already");
+    expect_fail(tally_dist_optimizer_step(o, -1, g, w), OPTION, "learning rate");
+    cr_assert(eq(int, tally_dist_optimizer_step(o, lr, g, w), TALLY_DIVERGED));
+    cr_assert(eq(int, tally_dist_optimizer_finish(o, w), TALLY_DIVERGED));
+    tally_dist_optimizer_close(o);
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, reports_misuse)
+{
+    expect_ok(tally_launch("sim:ranks=2", misuse, NULL));
+}
