@@ -65,5 +65,7 @@ def test_device_tensors_are_staged():
         optimizer = tally.DistributedOptimizer(sgd(model), model, overlap=overlap)
         expect_close(train(model, optimizer, Remote(X[MINE])), expected)
         assert model[0].weight.grad.device == mine.device
+    model = remote_net(RANK)
+    expect_close(train(model, tally.LocalSGD(sgd(model), model, 1), Remote(X[MINE])), expected)
     model = tally.DistributedDataParallel(remote_net(RANK))
     expect_close(train(model, sgd(model), Remote(X[MINE])), expected)

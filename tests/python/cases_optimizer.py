@@ -277,6 +277,14 @@ def test_copies_stay_distributed_and_keep_error_feedback():
         assert torch.equal(weights(pair[0]), weights(model))
 
 
+def test_a_codec_alone_is_used():
+    model = nn.Linear(10, 1, bias=False)
+    optimizer = tally.DistributedOptimizer(sgd(model), model, compression="topk:k=0.1")
+    model(torch.arange(1., 11)).sum().backward()
+    optimizer.synchronize()
+    assert model.weight.grad.count_nonzero() == 1
+
+
 def test_state_of_another_layout_loads():
     for options, warns in ({}, False), ({"codec": "topk:k=0.1"}, SIZE > 1):
         alone, model = net(), net()

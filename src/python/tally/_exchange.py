@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import ctypes
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any
 
 import numpy as np
 
@@ -15,8 +16,41 @@ _free.argtypes, _free.restype = (ctypes.c_void_p,), None
 _REAL = ctypes.c_double if REAL == "float64" else ctypes.c_float
 
 
-def _text(value: object) -> bytes:
+def option_text(value: object) -> bytes:
+    """Returns an option's value as the command line has it."""
     return str(value).lower().encode() if isinstance(value, bool) else str(value).encode()
+
+
+def resolve_options(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Drops None, renames compression to codec, and makes gather, the only exchange with a
+    compressor or an aggregation rule, the default if one of these is chosen."""
+    resolved = {name: value for name, value in options.items() if value is not None}
+    if "compression" in resolved:
+        if "codec" in resolved:
+            raise TallyError("compression is another name for codec: pass only one of them")
+        resolved["codec"] = resolved.pop("compression")
+    if (resolved.get("codec", "fp32"), resolved.get("aggregate", "mean")) != ("fp32", "mean"):
+        resolved.setdefault("exchange", "gather")
+    return resolved
+
+
+def tensor_arguments(name: str, shape: Sequence[int]) -> tuple[bytes, int, int, object]:
+    """Returns the name, kind, number of dimensions and shape with which a tensor is declared."""
+    # The library's tensors have one to four dimensions.
+    sizes = [int(size) for size in shape] or [1]
+    sizes = [*sizes[:3], int(np.prod(sizes[3:]))] if len(sizes) > 4 else sizes
+    kind = 0 if len(sizes) > 1 else 1
+    return name.encode()[:63], kind, len(sizes), (ctypes.c_size_t * len(sizes))(*sizes)
+
+
+def take_bytes(save: Callable[..., int], handle: int | None) -> bytes:
+    """Returns the bytes that a save function of the library allocates."""
+    address, size = ctypes.c_void_p(), ctypes.c_size_t()
+    save(handle, ctypes.byref(address), ctypes.byref(size))
+    try:
+        return ctypes.string_at(address.value or 0, size.value)
+    finally:
+        _free(address)
 
 
 class Exchange:
@@ -33,11 +67,10 @@ class Exchange:
         LIBRARY.tally_sync_new(ctypes.byref(handle))
         self.handle: int | None = handle.value
         try:
-            for name, value in options.items():
-                if value is not None:
-                    LIBRARY.tally_sync_set(handle, name.encode(), _text(value))
+            for name, value in resolve_options(options).items():
+                LIBRARY.tally_sync_set(handle, name.encode(), option_text(value))
             for name, shape in shapes.items():
-                self._add(name, shape)
+                LIBRARY.tally_sync_add(handle, *tensor_arguments(name, shape))
             LIBRARY.tally_sync_watch(handle, _comm.stalled, None)
             LIBRARY.tally_sync_open(handle, self.comm.handle)
         except TallyError:
@@ -47,14 +80,6 @@ class Exchange:
         self.length = sum(int(np.prod(shape)) for shape in shapes.values())
         self.count = len(shapes)
         self.comm.exchanges.append(self)
-
-    def _add(self, name: str, shape: Sequence[int]) -> None:
-        # What has more than four dimensions, or none, is another shape of as many values.
-        sizes = [int(size) for size in shape] or [1]
-        sizes = [*sizes[:3], int(np.prod(sizes[3:]))] if len(sizes) > 4 else sizes
-        kind = 0 if len(sizes) > 1 else 1
-        LIBRARY.tally_sync_add(self.handle, name.encode()[:63], kind, len(sizes),
-                               (ctypes.c_size_t * len(sizes))(*sizes))
 
     def _vector(self, address: int | None) -> np.ndarray:
         if address is None:
@@ -115,12 +140,7 @@ class Exchange:
 
     def state(self) -> bytes:
         """What the exchange remembers of this rank, for the program's own checkpoint."""
-        address, size = ctypes.c_void_p(), ctypes.c_size_t()
-        LIBRARY.tally_sync_save(self.handle, ctypes.byref(address), ctypes.byref(size))
-        try:
-            return ctypes.string_at(address.value or 0, size.value)
-        finally:
-            _free(address)
+        return take_bytes(LIBRARY.tally_sync_save, self.handle)
 
     def restore(self, state: bytes) -> None:
         """Takes over what `state` gave, on the same rank of as many."""

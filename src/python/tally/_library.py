@@ -87,6 +87,14 @@ _FALLIBLE: dict[str, tuple[type, ...]] = {
     "tally_sync_save": (_POINTER, _OUT, ctypes.POINTER(_SIZE)),
     "tally_sync_restore": (_POINTER, _POINTER, _SIZE),
     "tally_sync_end": (_POINTER,),
+    "tally_dist_optimizer_new": (_OUT,),
+    "tally_dist_optimizer_set": (_POINTER, _TEXT, _TEXT),
+    "tally_dist_optimizer_add": (_POINTER, _TEXT, _INT, _SIZE, ctypes.POINTER(_SIZE)),
+    "tally_dist_optimizer_open": (_POINTER, _POINTER, _POINTER),
+    "tally_dist_optimizer_step": (_POINTER, ctypes.c_double, _POINTER, _POINTER),
+    "tally_dist_optimizer_finish": (_POINTER, _POINTER),
+    "tally_dist_optimizer_save": (_POINTER, _OUT, ctypes.POINTER(_SIZE)),
+    "tally_dist_optimizer_restore": (_POINTER, _POINTER, _SIZE),
 }
 
 # The others: what they return, and take.
@@ -107,6 +115,8 @@ _PLAIN: dict[str, tuple[type | None, tuple[type, ...]]] = {
     "tally_sync_watch": (None, (_POINTER, STALLED, _POINTER)),
     "tally_sync_steps": (ctypes.c_uint64, (_POINTER,)),
     "tally_sync_close": (None, (_POINTER,)),
+    "tally_dist_optimizer_watch": (None, (_POINTER, STALLED, _POINTER)),
+    "tally_dist_optimizer_close": (None, (_POINTER,)),
 }
 
 

@@ -23,8 +23,10 @@ from tally.torch._hook import Hook
 from tally.torch._horovod import (Average, Compression, Max, Min, Product, Sum, allgather,
                                   allgather_object, allreduce, allreduce_, broadcast_, init, local_rank,
                                   local_size, shutdown)
+from tally.torch._local import DiLoCo, Gossip, LocalSGD, ParameterServer
 from tally.torch._optimizer import DistributedOptimizer
 from tally.torch._shard import shard
+from tally.torch._signum import Signum
 
 __all__ = [
     "Average", "Comm", "Compression", "DistributedDataParallel", "DistributedOptimizer", "Hook", "Max",
@@ -33,4 +35,5 @@ __all__ = [
     "broadcast_object", "broadcast_object_list", "broadcast_optimizer_state", "broadcast_parameters",
     "destroy_process_group", "get_rank", "get_world_size", "init", "init_process_group", "is_available",
     "is_initialized", "local_rank", "local_size", "rank", "shard", "shutdown", "size", "use",
+    "DiLoCo", "Gossip", "LocalSGD", "ParameterServer", "Signum",
 ]

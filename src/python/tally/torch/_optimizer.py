@@ -196,20 +196,10 @@ def _new_optimizer(plain: type[torch.optim.Optimizer]) -> Any:
     return object.__new__(extended_class(_Distributed, plain))
 
 
-def _from_horovod(options: dict[str, Any]) -> None:
-    """Translates the keyword arguments that only Horovod has."""
-    if options.pop("op", ReduceOp.AVG) != ReduceOp.AVG:
-        raise TallyError("DistributedOptimizer supports only op=Average: scale the loss to get a sum")
-    compression = options.pop("compression", None)
-    if compression is not None:
-        if options.get("codec") is not None:
-            raise TallyError("compression is another name for codec: pass only one of them")
-        options["codec"] = compression
-
-
 def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: Any = None, comm: Comm | None = None,
                          passes: int = 1, overlap: bool | None = None, *, named_parameters: Any = None,
-                         backward_passes_per_step: int | None = None, **options: Any) -> Any:
+                         backward_passes_per_step: int | None = None, op: ReduceOp = ReduceOp.AVG,
+                         **options: Any) -> Any:
     """Makes ``optimizer.step()`` use the gradients of all ranks.  Collective.
 
     All ranks start from the parameters and buffers of rank 0.  ``step()`` reduces whatever ``.grad``
@@ -224,6 +214,7 @@ def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: Any = None, co
             links, and costs two copies of the gradients.
         named_parameters: Horovod's name for ``model``.
         backward_passes_per_step: Horovod's name for ``passes``.
+        op: Horovod's reduction, which must be ``Average``.
         **options: ``exchange``, ``codec``, ``aggregate``, ``out`` and the other options of
             :class:`tally.Exchange`.
 
@@ -232,7 +223,8 @@ def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: Any = None, co
         optimizer = tally.DistributedOptimizer(torch.optim.SGD(model.parameters(), lr=0.1), model)
     """
     check_unwrapped(optimizer)
-    _from_horovod(options)
+    if op != ReduceOp.AVG:
+        raise TallyError("DistributedOptimizer supports only op=Average: scale the loss to get a sum")
     passes = passes if backward_passes_per_step is None else backward_passes_per_step
     if not isinstance(passes, int) or passes < 1:
         raise TallyError(f"passes must be a positive integer, not {passes!r}")

@@ -9,7 +9,7 @@ import numpy as np
 import torch
 
 from tally._comm import Comm
-from tally._exchange import Exchange
+from tally._exchange import Exchange, resolve_options
 from tally._library import REAL, TallyError
 from tally.torch import _staging
 from tally.torch._tracker import Tracker
@@ -30,10 +30,10 @@ class Method:
     """
 
     def __init__(self, options: Mapping[str, Any]) -> None:
-        self.options = {key: value for key, value in options.items() if value is not None}
-        exchange, codec, aggregate = (str(self.options.get(key, default)).split(":")[0] for key, default
-                                      in (("exchange", "allreduce"), ("codec", "fp32"), ("aggregate", "mean")))
-        self.exact = exchange in ("allreduce", "ordered") and (codec, aggregate) == ("fp32", "mean")
+        self.options = resolve_options(options)
+        exchange = str(self.options.get("exchange", "allreduce")).split(":")[0]
+        aggregate = str(self.options.get("aggregate", "mean")).split(":")[0] if exchange == "gather" else "mean"
+        self.exact = exchange in ("allreduce", "ordered")
         self.signs = exchange == "vote" or aggregate == "majority"
         self.by_rank = exchange == "vote" or aggregate != "mean"
         self.repeatable = self.exact or exchange == "vote"

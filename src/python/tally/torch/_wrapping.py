@@ -29,6 +29,9 @@ class Wrapper(torch.optim.Optimizer):
         """Whether ``close()`` was called."""
         raise NotImplementedError
 
+    def __reduce_ex__(self, _: Any) -> tuple[Any, ...]:
+        raise TallyError(f"{type(self).__name__} cannot be copied or pickled: save its state_dict()")
+
     def _shared_state_dict(self) -> dict[str, Any]:
         """Returns the state of the wrapped optimizer alone."""
         return dict(super().state_dict())
@@ -39,13 +42,15 @@ class Wrapper(torch.optim.Optimizer):
     def _parameters(self) -> list[torch.Tensor]:
         return [parameter for group in self.param_groups for parameter in group["params"]]
 
-    def _unscale(self, scaler: Any, comm: Comm) -> bool:
-        """Unscales this rank's gradients, and returns whether any rank overflowed.  Collective."""
+    def _unscale(self, scaler: Any, comm: Comm | None) -> bool:
+        """Unscales this rank's gradients, and returns whether any rank of ``comm`` overflowed."""
         state = scaler._per_optimizer_states[id(self)]
         if state["stage"].name == "READY":
             scaler.unscale_(self)
         found = state["found_inf_per_device"]
-        overflowed = compare(comm, "GradScaler.step()", flags=[any(map(bool, found.values()))]).flags[0]
+        overflowed = any(map(bool, found.values()))
+        if comm:
+            overflowed = compare(comm, "GradScaler.step()", flags=[overflowed]).flags[0]
         scale = scaler._get_scale_async()
         found[scale.device] = torch.full_like(scale, overflowed)
         return overflowed
@@ -85,6 +90,13 @@ def extend(optimizer: torch.optim.Optimizer, wrapper: type[Wrapper]) -> None:
 
     step._with_counter = step._wrapped_by_lr_sched = True  # type: ignore[attr-defined]
     optimizer.step = step  # type: ignore[method-assign]
+
+
+def merge_options(fixed: dict[str, Any], options: dict[str, Any]) -> dict[str, Any]:
+    """Returns a strategy's own options together with the caller's, which must not repeat them."""
+    for name in fixed.keys() & options.keys():
+        raise TallyError(f"the option {name} cannot be passed: this strategy sets it to {fixed[name]}")
+    return {**fixed, **options}
 
 
 def name_parameters(optimizer: torch.optim.Optimizer, model: Any) -> dict[torch.Tensor, str]:

@@ -1,0 +1,192 @@
+"""Strategies in which each rank takes its own optimizer steps: local SGD, DiLoCo, gossip and the
+asynchronous parameter server.
+
+The wrapped optimizer computes this rank's update.  The library's trainer receives it as a gradient
+with a learning rate of 1 and returns the weights, so any optimizer, parameter group and scheduler
+works, and the strategy is the one that ``tally train`` runs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import torch
+
+from tally._comm import Comm, default
+from tally._exchange import resolve_options
+from tally._library import TallyError
+from tally.torch._broadcast import broadcast_parameters
+from tally.torch._collectives import ReduceOp, all_reduce
+from tally.torch._flat import FlatParameters
+from tally.torch._wrapping import Wrapper, check_unwrapped, extend, merge_options, name_parameters
+
+
+class _Local(Wrapper):
+    """The methods that the functions of this module add to an optimizer."""
+
+    _flat: FlatParameters
+    _trained: list[torch.Tensor]
+    _model: torch.nn.Module | None
+    _comm: Comm
+
+    @property
+    def closed(self) -> bool:
+        """Whether the optimizer or its communicator was closed."""
+        return self._flat.closed
+
+    def _check_parameters(self) -> None:
+        trainable = {parameter for parameter in self._parameters() if parameter.requires_grad and parameter.numel()}
+        if trainable != set(self._trained):
+            raise TallyError("parameters were added, frozen or unfrozen since the strategy started: "
+                             "close() the optimizer and wrap it again")
+
+    def step(self, closure: Callable[[], Any] | None = None, *, grad_scaler: Any = None) -> Any:
+        """Takes the wrapped optimizer's step, and then the strategy's.
+
+        A rank whose gradient overflowed under ``GradScaler``, or to which :func:`shard` gave no
+        batch, takes part with an update of zero.
+        """
+        flat, loss = self._flat, None
+        self._check_parameters()
+        flat.start()
+        overflowed = grad_scaler is not None and self._unscale(grad_scaler, None)
+        for tracker, update in flat.gradients.items():
+            update.copy_(flat.values(tracker).values)
+        if not overflowed and any(tracker.share for tracker in flat.trackers):
+            loss = super().step() if closure is None else super().step(closure)
+        elif closure is not None:
+            with torch.enable_grad():
+                loss = closure()
+        for tracker, update in flat.gradients.items():
+            update.sub_(flat.values(tracker).values)
+        flat.step(1.0)
+        flat.write()
+        return loss
+
+    def zero_grad(self, set_to_none: bool = True) -> None:
+        """Clears the gradients."""
+        super().zero_grad(set_to_none=set_to_none)
+        self._flat.reset_trackers()
+
+    def state_dict(self) -> dict[str, Any]:
+        """Returns the optimizer's state and, under ``"tally"``, this rank's weights and its state
+        of the strategy."""
+        weights = [parameter.detach().clone() for parameter in self._trained]
+        return {**self._shared_state_dict(), "tally": {"strategy": self._flat.state(), "weights": weights}}
+
+    def load_state_dict(self, state_dict: dict[str, Any]) -> None:
+        """Loads a state, including the rank's own weights.  All ranks must call it.
+
+        Training resumes exactly if each rank loads what it saved.  All may also load the state of
+        one rank, or that of a plain optimizer.
+        """
+        ours = state_dict.get("tally") or {}
+        weights = ours.get("weights", [])
+        if weights and [w.shape for w in weights] != [parameter.shape for parameter in self._trained]:
+            raise TallyError("the state was saved with other trainable parameters")
+        self._load_shared_state_dict(state_dict)
+        self._flat.load(ours.get("strategy"))
+        for parameter, saved in zip(self._trained, weights):
+            parameter.detach().copy_(saved)
+
+    def close(self) -> None:
+        """Ends training, and gives all ranks the same final parameters and the mean of their
+        floating-point buffers.  Call it before the model is evaluated or saved.  Collective."""
+        if self.closed:
+            return
+        self._flat.close()
+        for buffer in self._model.buffers() if self._model else ():
+            if buffer.is_floating_point() and 0 not in buffer.stride():
+                self._average(buffer)
+
+    def _average(self, buffer: torch.Tensor) -> None:
+        # Values that are the same on all ranks, such as masks and tables, keep their bits.
+        low, high, mean = (all_reduce(buffer.clone(), op, self._comm)
+                           for op in (ReduceOp.MIN, ReduceOp.MAX, ReduceOp.AVG))
+        buffer.detach().copy_(torch.where(low == high, low, mean))
+
+
+def _wrap(optimizer: torch.optim.Optimizer, model: Any, comm: Comm | None, options: dict[str, Any]) -> Any:
+    check_unwrapped(optimizer)
+    comm = comm or default()
+    module = model if isinstance(model, torch.nn.Module) else None
+    names = name_parameters(optimizer, model)
+    broadcast_parameters(list(names) if module is None else module, comm=comm)
+    names = {parameter: name for parameter, name in names.items() if parameter.requires_grad and parameter.numel()}
+    if not names:
+        raise TallyError("the optimizer has no parameter that requires a gradient")
+    flat = FlatParameters(names, comm, merge_options({"optimizer": "sgd"}, options))
+    extend(optimizer, _Local)
+    assert isinstance(optimizer, _Local)
+    optimizer._flat, optimizer._trained, optimizer._model, optimizer._comm = flat, list(names), module, comm
+    return optimizer
+
+
+def LocalSGD(optimizer: torch.optim.Optimizer, model: Any = None, local_steps: int = 8, *,
+             outer: str = "sgd", outer_lr: float | None = None, delay: int = 0, warmup_steps: int = 0,
+             comm: Comm | None = None, **options: Any) -> Any:
+    """Averages the weights of all ranks every ``local_steps`` steps (Stich 2018).  Collective.
+
+    All ranks start from the model of rank 0, must take the same number of steps, and end with
+    ``optimizer.close()``.
+
+    Args:
+        optimizer: The optimizer of the local steps, which is modified and returned.
+        model: The module that owns the parameters, or its ``named_parameters()``.
+        local_steps: The number of steps in a round.
+        outer: The optimizer of ``tally train`` that applies the mean change of a round.
+        outer_lr: Its learning rate; 1 for ``"sgd"``.
+        delay: With 1, the changes of a round are communicated during the next one.
+        warmup_steps: The number of initial steps after each of which the ranks average.
+        comm: The ranks; by default all.
+        **options: ``codec``, ``exchange``, ``aggregate``, ``bucket``, ``seed``, ``patience`` and
+            ``timeout``, as for ``tally train``.
+    """
+    mix = f"outer:every={local_steps},delay={int(delay)},start={warmup_steps}"
+    mix += "" if outer_lr is None else f",rate={outer_lr}"
+    return _wrap(optimizer, model, comm, merge_options({"mix": mix, "outer": outer}, resolve_options(options)))
+
+
+def DiLoCo(optimizer: torch.optim.Optimizer, model: Any = None, local_steps: int = 50, *,
+           outer_lr: float = 0.7, outer_momentum: float = 0.9, **options: Any) -> Any:
+    """:func:`LocalSGD` with Nesterov momentum as the outer optimizer (Douillard et al. 2023).
+
+    Args:
+        outer_momentum: The momentum factor of the outer optimizer.
+        **options: The other arguments of :func:`LocalSGD`, such as ``delay`` and ``codec``.
+    """
+    options = merge_options({"outer": f"nesterov:beta={outer_momentum}"}, options)
+    return LocalSGD(optimizer, model, local_steps, outer_lr=outer_lr, **options)
+
+
+def Gossip(optimizer: torch.optim.Optimizer, model: Any = None, graph: str = "exponential", *,
+           method: str = "adapt", comm: Comm | None = None, **options: Any) -> Any:
+    """Averages the weights with a few neighbors after each step (Lian et al. 2017).  Collective.
+
+    All ranks must take the same number of steps.  ``optimizer.close()`` gives them their mean.
+
+    Args:
+        graph: Which ranks are neighbors: ``"exponential"``, ``"ring"``, ``"torus"``, ...
+        method: ``"adapt"``, ``"push_sum"``, ``"choco"`` (which takes a ``codec``), ...
+        **options: As for :func:`LocalSGD`, like the other arguments.
+    """
+    return _wrap(optimizer, model, comm, merge_options({"mix": f"gossip:graph={graph},method={method}"}, options))
+
+
+def ParameterServer(optimizer: torch.optim.Optimizer, model: Any = None, staleness: int | None = 2, *,
+                    comm: Comm | None = None, **options: Any) -> Any:
+    """Trains asynchronously: each step pushes this rank's update and pulls the current weights.
+
+    Every rank is a worker and, in the background, the server of a slice of the weights.  Ranks may
+    take different numbers of steps; ``optimizer.close()`` serves until all have called it.  Each
+    update is applied in full, so n ranks move the weights n times as far as one.
+
+    Args:
+        staleness: By how many steps a rank may be ahead of the slowest (Ho et al. 2013).  ``None``
+            sets no bound; with 0 the updates of a step are averaged.
+        **options: As for :func:`LocalSGD`, like the other arguments.
+    """
+    consistency = "async" if staleness is None else f"ssp:bound={staleness}"
+    return _wrap(optimizer, model, comm,
+                 merge_options({"trainer": "server:servers=all", "consistency": consistency}, options))

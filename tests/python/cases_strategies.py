@@ -1,0 +1,176 @@
+"""cases_strategies.py — the strategies against their definitions, written with plain collectives."""
+
+import copy
+import warnings
+
+import torch
+from torch import nn
+
+import tally.torch as tally
+from cases import MINE, RANK, SIZE, expect_close, expect_replicas, loss_of, net, raises, sgd, weights
+
+STRATEGIES = {
+    "signum": lambda m: tally.Signum([{"params": m[0].parameters()}, {"params": m[2].parameters(), "lr": .02}], .01),
+    "local": lambda m: tally.LocalSGD(sgd(m), m, 3),
+    "diloco": lambda m: tally.DiLoCo(torch.optim.AdamW(m.parameters(), .01), m, 2, delay=1, codec="topk:k=0.2"),
+    "gossip": lambda m: tally.Gossip(sgd(m), m, "ring", method="choco", codec="topk:k=0.2"),
+}
+
+
+def train(model, optimizer, steps, after=lambda number: None):
+    for number in steps:
+        optimizer.zero_grad()
+        loss_of(model, MINE).backward()
+        optimizer.step()
+        after(number)
+
+
+def assign(model, vector):
+    nn.utils.vector_to_parameters(vector.clone(), model.parameters())
+
+
+def test_local_sgd_and_diloco_follow_their_definitions():
+    for wrap, outer_options in ((tally.LocalSGD, {"lr": 1}),
+                                (tally.DiLoCo, {"lr": .7, "momentum": .9, "nesterov": True})):
+        reference, model = net(), net(RANK)
+        common = weights(reference)
+        inner, outer = sgd(reference), torch.optim.SGD([common], **outer_options)
+        schedule = torch.optim.lr_scheduler.ExponentialLR(inner, .8)
+
+        def end_round(number):
+            schedule.step()
+            if number in (2, 5, 6):  # close() ends the last one
+                common.grad = tally.allreduce(common - weights(reference))
+                outer.step()
+                assign(reference, common)
+
+        train(reference, inner, range(7), end_round)
+        optimizer = sgd(model)
+        schedule = torch.optim.lr_scheduler.ExponentialLR(optimizer, .8)
+        train(model, wrap(optimizer, model, local_steps=3), range(7), lambda _: schedule.step())
+        optimizer.close()
+        expect_replicas(model)
+        expect_close(weights(model), common)
+
+
+def test_signum_follows_its_definition():
+    reference, model = net(), net(RANK)
+    model.unused = nn.Parameter(torch.ones(3))
+    optimizer = tally.Signum(model.parameters(), .01, .8, .1, exchange="vote:tie=zero")
+    schedule = torch.optim.lr_scheduler.ExponentialLR(optimizer, .5)
+    train(model, optimizer, range(4), lambda _: schedule.step())
+    momentum = 0
+    for number in range(4):
+        grads = torch.autograd.grad(loss_of(reference, MINE), reference.parameters())
+        momentum = .8 * momentum + .2 * torch.cat([grad.flatten() for grad in grads])
+        vote = tally.all_reduce(momentum.sign()).sign()
+        assign(reference, weights(reference) - .01 * .5**number * (vote + .1 * weights(reference)))
+    expect_close(weights(model), torch.cat([torch.ones(3), weights(reference)]))
+    optimizer.param_groups[0]["momentum"] = .5
+    with raises("cycle_momentum=False"):
+        optimizer.step()
+    optimizer.close()
+
+
+def test_gossip_with_everyone_is_the_mean():
+    reference, model = net(), net(RANK)
+    train(reference, sgd(reference), range(4), lambda _: assign(reference, tally.allreduce(weights(reference))))
+    optimizer = tally.Gossip(sgd(model), model, "complete")
+    train(model, optimizer, range(4))
+    expect_close(weights(model), weights(reference))
+    optimizer.close()
+    expect_replicas(model)
+
+
+def test_strategies_resume():
+    for name, make in STRATEGIES.items():
+        model = net()
+        optimizer = make(model)
+        train(model, optimizer, range(5))
+        saved = copy.deepcopy((model.state_dict(), optimizer.state_dict()))
+        train(model, optimizer, range(4))
+        optimizer.close()
+        expect_replicas(model)
+        for state, exact in (saved, True), (tally.broadcast_object(saved), False):
+            resumed = net(7)
+            optimizer = make(resumed)
+            train(resumed, optimizer, range(1))
+            resumed.load_state_dict(tally.broadcast_object(state[0]))
+            optimizer.load_state_dict(copy.deepcopy(state[1]))
+            train(resumed, optimizer, range(4))
+            optimizer.close()
+            expect_replicas(resumed)
+            assert not exact or torch.equal(weights(resumed), weights(model)), name
+    optimizer = STRATEGIES["local"](model)
+    optimizer.load_state_dict(saved[1])
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        train(model, optimizer, range(3))
+    assert "starts again" in str(caught[0].message)
+    expect_replicas(model)
+
+
+def test_parameter_server_bounds_staleness_and_loses_no_update():
+    """Coordinate r counts the updates of rank r; rank r takes 3 + 4 r steps."""
+    for staleness in 1, None:
+        counts = nn.ParameterList([nn.Parameter(torch.zeros(SIZE)), nn.Parameter(torch.zeros(500))])
+        optimizer = tally.ParameterServer(torch.optim.SGD(counts.parameters(), 1), counts, staleness)
+        for number in range(3 + 4 * RANK):
+            counts[0].grad = -torch.eye(SIZE)[RANK]
+            optimizer.step()
+            assert counts[0][RANK] == number + 1
+            assert staleness is None or counts[0][RANK:].min() >= number + 1 - staleness
+            if number == 2:  # a rank that waits here still serves the others
+                tally.barrier()
+        optimizer.close()
+        assert counts[0].tolist() == [3 + 4 * rank for rank in range(SIZE)]
+
+
+def test_parameter_server_trains_a_loaded_16_bit_model():
+    model = net().bfloat16()
+    optimizer = tally.ParameterServer(sgd(model, lr=.05), model, codec="fp16")
+    model.load_state_dict(net(1).state_dict())
+    before = tally.allreduce(loss_of(model, MINE).detach())
+    train(model, optimizer, range(5))
+    optimizer.load_state_dict(optimizer.state_dict())
+    train(model, optimizer, range(5))
+    optimizer.close()
+    expect_replicas(model)
+    assert tally.allreduce(loss_of(model, MINE).detach()) < before
+
+
+def test_strategies_with_overflows_idle_ranks_and_buffers():
+    if not hasattr(torch.amp, "GradScaler"):
+        return
+    model, scaler = nn.Sequential(nn.BatchNorm1d(1, momentum=1)), torch.amp.GradScaler("cpu")
+    optimizer = tally.LocalSGD(torch.optim.SGD(model.parameters(), 1), model, 4)
+    for _ in tally.shard(range(2)):  # rank 1 overflows, and higher ranks have no batch
+        scaler.scale(model(torch.tensor([[0.], [2. * RANK]])).mean() * (1e38 if RANK == 1 else 1)).backward()
+        scaler.step(optimizer)
+    optimizer.close()
+    expect_close(model[0].bias, -1 / SIZE)
+    expect_close(model[0].running_mean, (SIZE - 1) / 2)
+
+
+def test_strategy_misuse():
+    model = net()
+    with raises("every"):
+        tally.LocalSGD(sgd(model), model, local_steps=0)
+    with raises("this strategy sets it"):
+        tally.Gossip(sgd(model), model, mix="none")
+    with raises("torch.float64"):
+        tally.Signum(net().double().parameters())
+    optimizer = tally.LocalSGD(sgd(model), model)
+    with raises("state_dict()"):
+        copy.deepcopy(optimizer)
+    with raises("already distributed"):
+        tally.DistributedOptimizer(optimizer, model)
+    train(model, optimizer, range(1 + RANK))
+    model[0].requires_grad_(False)
+    with raises("frozen or unfrozen"):
+        optimizer.step()
+    with raises("all ranks must take the same number"):
+        optimizer.close()
+    train(model, tally.ParameterServer(sgd(model), model), range(1 + RANK))  # ends with the program
+    with raises("already running"):
+        tally.ParameterServer(sgd(model), model)
