@@ -106,13 +106,13 @@ static tally_status open_exchange(tally_run *run)
     tally_exchange *x = &run->exchange;
     tally_attack *a = &run->attack;
 
-    TALLY_TRY(open_mix(run));
     *x = (tally_exchange){.codec = o->codec,
                           .aggregate = o->aggregate,
-                          .in_place = applies_in_place(run),
                           .for_first = run->learner->sharing_comm != NULL,
                           .tamper = a->ops && a->ops->tamper && a->lies ? tamper : NULL,
                           .tamper_context = a};
+    TALLY_TRY(open_mix(run)); /* which may read x->codec */
+    x->in_place = applies_in_place(run);
     TALLY_TRY(tally_exchange_open(x, o->exchange, run->mix.comm, &run->f->layout,
                                   run->plan, run->plan_count, o->seed));
     run->estimator.agrees = x->ops->keeps;
