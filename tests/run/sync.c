@@ -251,7 +251,7 @@ static tally_status misuse(tally_comm *c, void *context)
     expect_ok(tally_sync_ready(s, 1));
     expect_fail(tally_sync_ready(s, 1), OPTION,
                 "t1 was marked ready for the second time");
-    expect_fail(tally_sync_ready(s, TENSORS), OPTION, "there is no tensor 5 among 5");
+    expect_fail(tally_sync_ready(s, TENSORS), OPTION, "there is no tensor 5: only 5");
     expect_fail(tally_sync_save(s, &bytes, &size), OPTION, "between steps");
     expect_fail(tally_sync_reduce(s, 0, NULL, NULL), OPTION, "a step is in progress");
     expect_ok(tally_sync_finish(s, &g));

@@ -116,7 +116,7 @@ Test(environment, of_a_program_is_checked)
     expect_fail(tally_register_environment(&silent), OPTION, "needs the names");
     expect_fail(tally_register_environment(&still), OPTION, "needs begin and act");
     expect_ok(tally_register_environment(&blind));
-    expect_fail(tally_environment_open(&e, "blind"), OPTION, "has no `see`");
+    expect_fail(tally_environment_open(&e, "blind"), OPTION, "no `see` callback");
     tally_environment_close(&e);
     expect_ok(tally_register_environment(&fine));
     expect_ok(tally_environment_open(&e, "fine"));
