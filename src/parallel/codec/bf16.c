@@ -8,6 +8,7 @@
  * Learning Training, 2019, arXiv:1905.12322.  Sums are the caller's, in full precision.
  */
 
+#include "kernels/bits/half.h"
 #include "parallel/codec/codec.h"
 
 #include <math.h>
@@ -27,22 +28,13 @@ static double distortion(const tally_codec *k, size_t count)
     return sizeof(tally_real) == sizeof(float) ? 0x1p-18 : 0x1.00001p-18;
 }
 
-static uint16_t narrow(float x)
-{
-    uint32_t u;
-
-    memcpy(&u, &x, sizeof u);
-    if (isnan(x)) return (uint16_t)(u >> 16 | 0x40);
-    return (uint16_t)((u + 0x7fff + (u >> 16 & 1)) >> 16);
-}
-
 static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
                            void *bytes, size_t *size)
 {
     uint16_t *to = bytes;
 
     for (size_t i = 0; i < piece.count; i++)
-        to[i] = narrow((float)v[i]);
+        to[i] = tally_bf16_from_float((float)v[i]);
     *size = bound(k, piece.count);
     return TALLY_OK;
 }
