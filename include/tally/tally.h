@@ -43,6 +43,7 @@
 #include "tally/penalty.h"
 #include "tally/precision.h"
 #include "tally/probe.h"
+#include "tally/process_group.h"
 #include "tally/prox.h"
 #include "tally/rule.h"
 #include "tally/run.h"

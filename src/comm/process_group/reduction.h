@@ -1,0 +1,16 @@
+/* reduction.h — elementwise reduction of one array per rank, for every dtype. */
+
+#ifndef TALLY_COMM_PROCESS_GROUP_REDUCTION_H
+#define TALLY_COMM_PROCESS_GROUP_REDUCTION_H
+
+#include "tally/process_group.h"
+
+size_t tally_pg_dtype_size(tally_pg_dtype dtype);
+const char *tally_pg_dtype_name(tally_pg_dtype dtype);
+
+/* result[i] <- the call's reduction of parts[0][i], ..., parts[n-1][i], in this order,
+ * over `bytes` bytes.  result may be one of the parts. */
+void tally_pg_reduce(const tally_pg_call *call, const void *const *parts, int n,
+                     size_t bytes, void *result);
+
+#endif

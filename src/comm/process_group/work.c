@@ -1,0 +1,331 @@
+/* work.c — the life of an operation: start, advance, wait, release.
+ *
+ * A wait takes the lock for one poll at a time, so that other threads can start and wait
+ * for operations of their own meanwhile. */
+
+#include "base/text.h"
+#include "comm/comm.h"
+#include "comm/monitor/watch.h"
+#include "comm/process_group/world.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { DESCRIPTION_BYTES = 320, LISTED_RANKS = 8 };
+
+static bool is_collective(const tally_pg_work *w)
+{
+    return w->transfers.signature.is_collective;
+}
+
+static bool may_run(const tally_pg_work *w)
+{
+    return !is_collective(w) || w->transfers.signature.key == w->group->finished + 1;
+}
+
+tally_status tally_pg_failure(tally_pg_world *world)
+{
+    world->failure_returned = true;
+    return tally_fail(world->messenger.failure, __FILE__, __LINE__, __func__, "%s",
+                      world->messenger.failure_text);
+}
+
+/* ---- advance ---- */
+
+static void finish(tally_pg_world *world, tally_pg_work **at)
+{
+    tally_pg_work *w = *at;
+
+    *at = w->next;
+    if (!w->next) world->unfinished_end = at;
+    if (is_collective(w)) w->group->finished++;
+    if (world->comm->watch) tally_hooks_of(world->comm)->done(world->comm, &w->record);
+    if (w->released) {
+        free(w);
+        return;
+    }
+    w->done = true;
+    w->next = world->finished;
+    world->finished = w;
+}
+
+/* Returns whether a round was started or an operation finished. */
+static bool start_rounds(tally_pg_world *world)
+{
+    bool moved = false;
+
+    for (tally_pg_work **at = &world->unfinished, *w; (w = *at);) {
+        if (w->transfers.pending || !may_run(w) || world->messenger.failure ||
+            world->messenger.leaving) {
+            at = &w->next;
+            continue;
+        }
+        moved = true;
+        if (!tally_pg_next_round(w)) finish(world, at);
+    }
+    return moved;
+}
+
+void tally_pg_advance(tally_pg_world *world)
+{
+    start_rounds(world);
+    do
+        tally_messenger_poll(&world->messenger, -(double)INFINITY);
+    while (start_rounds(world));
+}
+
+/* ---- start ---- */
+
+static tally_pg_signature signature_of(tally_pg *g, const tally_pg_call *call,
+                                       const tally_pg_buffer *outputs)
+{
+    bool collective = call->kind < TALLY_PG_SEND;
+    bool in_place = call->kind >= TALLY_PG_BROADCAST && call->kind <= TALLY_PG_REDUCE;
+
+    return (tally_pg_signature){.context = g->context,
+                                .key = collective ? ++g->started : call->tag,
+                                .bytes = in_place ? outputs[0].bytes : 0,
+                                .root = collective ? call->peer : 0,
+                                .kind = (uint8_t)call->kind,
+                                .dtype = (uint8_t)call->dtype,
+                                .reduction = (uint8_t)call->reduction,
+                                .is_collective = collective};
+}
+
+/* The watchdog compares the ranks' records, and names the rank that is behind. */
+static void record(tally_pg_work *w)
+{
+    static const char *const phrases[TALLY_PG_SEND] = {
+        "barrier of", "broadcast of",      "all_reduce of",
+        "reduce of",  "reduce_scatter on", "all_gather on",
+        "gather on",  "scatter on",        "all_to_all on"};
+    tally_comm *c = w->group->world->comm;
+    const tally_hooks *hooks = tally_hooks_of(c);
+    uint64_t bytes = w->transfers.signature.bytes;
+
+    if (!hooks || !w->group->is_recorded || !is_collective(w)) return;
+    w->record = (tally_task){.comm = c,
+                             .what = phrases[w->call.kind],
+                             .unit = bytes ? "bytes" : "ranks",
+                             .tag = TALLY_TAG(TALLY_USER, 0),
+                             .amount = bytes ? bytes : (uint64_t)c->size};
+    hooks->begin(c, &w->record);
+}
+
+static tally_status enqueue(tally_pg_work *w)
+{
+    tally_pg_world *world = w->group->world;
+    const tally_messenger *m = &world->messenger;
+
+    if (m->failure) return tally_pg_failure(world);
+    if (m->leaving) return TALLY_FAIL(OPTION, "this rank has left its process groups");
+    w->transfers.signature = signature_of(w->group, &w->call, w->outputs);
+    record(w);
+    *world->unfinished_end = w;
+    world->unfinished_end = &w->next;
+    tally_pg_advance(world);
+    if (world->unfinished && world->task.done && tally_task_start(&world->task))
+        tally_messenger_fail(&world->messenger, TALLY_MEMORY, "%s",
+                             tally_error_sentence());
+    return TALLY_OK;
+}
+
+tally_status tally_pg_start(tally_pg *group, const tally_pg_call *call,
+                            const tally_pg_buffer *inputs,
+                            const tally_pg_buffer *outputs, tally_pg_work **work)
+{
+    *work = NULL;
+    TALLY_TRY(tally_pg_call_check(call, inputs, outputs, group->rank, group->size));
+    size_t in = (size_t)call->input_count, out = (size_t)call->output_count;
+    tally_pg_work *w = calloc(1, sizeof *w + (in + out) * sizeof *inputs);
+
+    if (!w)
+        return TALLY_FAIL(MEMORY, "no memory to start %s",
+                          tally_pg_kind_name(call->kind));
+    w->group = group;
+    w->call = *call;
+    w->report_after = group->world->comm->patience;
+    w->outputs = w->inputs + in;
+    if (in) memcpy(w->inputs, inputs, in * sizeof *inputs);
+    if (out) memcpy(w->inputs + in, outputs, out * sizeof *outputs);
+
+    tally_pg_lock(group->world);
+    tally_status status = enqueue(w);
+    tally_pg_unlock(group->world);
+    if (status)
+        free(w);
+    else
+        *work = w;
+    return status;
+}
+
+/* ---- wait ---- */
+
+/* The operation that has to finish first: w, or the collective that runs before it. */
+static const tally_pg_work *blocker_of(const tally_pg_work *w)
+{
+    const tally_pg_work *first = w->group->world->unfinished;
+
+    if (may_run(w)) return w;
+    while (first->group != w->group || !is_collective(first))
+        first = first->next;
+    return first;
+}
+
+static void describe_call(const tally_pg_work *w, char *text, size_t capacity,
+                          size_t *used)
+{
+    const tally_pg *g = w->group;
+    char call[TALLY_PG_SIGNATURE_TEXT];
+
+    tally_pg_signature_print(&w->transfers.signature, call);
+    tally_text_append(text, capacity, used, "%s", call);
+    if (g->size == g->world->comm->size) return;
+    tally_text_append(text, capacity, used, " in the group of ranks");
+    for (int r = 0; r < g->size && r < LISTED_RANKS; r++)
+        tally_text_append(text, capacity, used, "%s %d", r ? "," : "", g->ranks[r]);
+    if (g->size > LISTED_RANKS) tally_text_append(text, capacity, used, ", ...");
+}
+
+void tally_pg_describe(tally_pg_work *work, char *text, size_t capacity)
+{
+    tally_pg_world *world = work->group->world;
+    size_t used = 0;
+    bool never;
+
+    tally_pg_lock(world);
+    const tally_pg_work *w = work->done ? work : blocker_of(work);
+    int peer = tally_messenger_awaited(&world->messenger, &w->transfers, &never);
+
+    tally_text_append(text, capacity, &used, "rank %d is waiting for ",
+                      world->comm->rank);
+    if (peer == TALLY_ANY)
+        tally_text_append(text, capacity, &used, "any rank in ");
+    else
+        tally_text_append(text, capacity, &used, "rank %d in ", peer);
+    describe_call(w, text, capacity, &used);
+    tally_pg_unlock(world);
+}
+
+static bool all_others_left(const tally_pg *g)
+{
+    for (int r = 0; r < g->size; r++)
+        if (r != g->rank && !g->world->messenger.has_left[g->ranks[r]]) return false;
+    return true;
+}
+
+/* Returns the rank that w waits for; fails the world if that rank will never send. */
+static int check_peers(const tally_pg_work *w)
+{
+    tally_messenger *m = &w->group->world->messenger;
+    char call[DESCRIPTION_BYTES];
+    size_t used = 0;
+    bool never;
+    int peer = tally_messenger_awaited(m, &w->transfers, &never);
+
+    if (!never && !(peer == TALLY_ANY && m->left_count && all_others_left(w->group)))
+        return peer;
+    describe_call(w, call, sizeof call, &used);
+    if (never)
+        tally_messenger_fail(m, TALLY_NETWORK,
+                             "rank %d has exited, but rank %d needs it for %s", peer,
+                             m->comm->rank, call);
+    else
+        tally_messenger_fail(m, TALLY_NETWORK,
+                             "all other ranks have exited, but rank %d waits in %s",
+                             m->comm->rank, call);
+    return peer;
+}
+
+/* The watchdog knows the collectives of the recorded group only. */
+static void report_stall(tally_pg_work *w, double waited)
+{
+    tally_pg_world *world = w->group->world;
+    char description[DESCRIPTION_BYTES], message[DESCRIPTION_BYTES + 32];
+
+    if (w->record.what && tally_watch_ask(world->comm)) return;
+    if (!world->report) return;
+    tally_pg_describe(w, description, sizeof description);
+    snprintf(message, sizeof message, "after %.3g s, %s", waited, description);
+    world->report(world->context, message);
+}
+
+typedef struct wait_state {
+    bool blocks, done, stalled;
+    double now, last_event, waited;
+    uint64_t events;
+} wait_state;
+
+static tally_status poll_once(tally_pg_work *w, wait_state *s)
+{
+    tally_pg_world *world = w->group->world;
+    const tally_messenger *m = &world->messenger;
+    double before = s->now;
+
+    if (!w->done) tally_pg_advance(world);
+    s->done = w->done;
+    if (w->done) {
+        tally_tell_go_on(world->comm);
+        return TALLY_OK;
+    }
+    int peer = check_peers(blocker_of(w));
+    if (m->failure) return tally_pg_failure(world);
+    if (!s->blocks) return TALLY_OK;
+
+    tally_tell_wait(world->comm, peer, TALLY_TAG(TALLY_USER, 0));
+    s->now = tally_now(world->comm);
+    if (m->events != s->events) s->last_event = s->now;
+    s->events = m->events;
+    s->waited = w->waited += s->now - before;
+    s->stalled = w->report_after > 0 && w->waited >= w->report_after;
+    if (s->stalled) w->report_after *= 2;
+    return TALLY_OK;
+}
+
+tally_status tally_pg_wait(tally_pg_work *work, double seconds, bool *done)
+{
+    tally_pg_world *world = work->group->world;
+    const double start = tally_now(world->comm);
+    wait_state s = {.blocks = seconds > 0, .now = start, .last_event = start};
+
+    for (;;) {
+        tally_pg_lock(world);
+        tally_status status = poll_once(work, &s);
+        tally_pg_unlock(world);
+
+        *done = s.done;
+        if (status || s.done) return status;
+        if (s.stalled) report_stall(work, s.waited);
+        if (s.now - start >= seconds) return TALLY_OK;
+        tally_pg_pause(world, s.now - s.last_event);
+    }
+}
+
+int tally_pg_source(const tally_pg_work *work)
+{
+    int rank = work->group->size - 1;
+
+    while (rank >= 0 && work->group->ranks[rank] != work->transfers.source)
+        rank--;
+    return rank;
+}
+
+void tally_pg_release(tally_pg_work *work)
+{
+    if (!work) return;
+    tally_pg_world *world = work->group->world;
+
+    tally_pg_lock(world);
+    work->released = true;
+    if (work->done) {
+        tally_pg_work **at = &world->finished;
+
+        while (*at != work)
+            at = &(*at)->next;
+        *at = work->next;
+        free(work);
+    }
+    tally_pg_unlock(world);
+}

@@ -1,0 +1,288 @@
+/* world.c — what the process groups of a rank share, from open to close.
+ *
+ * The world has a communicator and a watchdog of its own.  While an operation is
+ * unfinished it is a task of that communicator, which the progress thread advances. */
+
+#include "comm/process_group/world.h"
+
+#include "comm/comm.h"
+#include "comm/monitor/watch.h"
+#include "comm/progress.h"
+#include "comm/transport/mpi/library.h"
+
+#include <math.h>
+#include <sched.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <xxhash.h>
+
+static const double progress_nap = 200e-6; /* seconds between polls of the thread */
+
+void tally_pg_lock(tally_pg_world *world)
+{
+    if (world->comm->progress)
+        tally_progress_enter(world->comm);
+    else
+        pthread_mutex_lock(&world->mutex);
+}
+
+void tally_pg_unlock(tally_pg_world *world)
+{
+    if (world->comm->progress)
+        tally_progress_leave(world->comm);
+    else
+        pthread_mutex_unlock(&world->mutex);
+}
+
+/* On one host a message is usually microseconds away, and sleeping would delay it.  A
+ * rank that waits longer, for one that evaluates or writes a checkpoint, frees its core. */
+void tally_pg_pause(tally_pg_world *world, double idle)
+{
+    tally_comm *c = world->comm;
+    const double spin = c->nodes > 1 ? 50e-6 : 20e-3;
+
+    if (c->ops
+            ->spend) /* a simulated clock advances only in the transport's own waits */
+        tally_messenger_poll(&world->messenger, tally_now(c) + 1e-3);
+    else if (idle < spin)
+        sched_yield();
+    else
+        nanosleep(&(struct timespec){.tv_nsec = idle < 0.1 ? 20000 : 250000}, NULL);
+}
+
+/* ---- open ---- */
+
+static tally_status advance(tally_task *task)
+{
+    tally_pg_world *world = (tally_pg_world *)task;
+    const tally_messenger *m = &world->messenger;
+
+    tally_pg_advance(world);
+    task->done = m->leaving ? m->broken || tally_messenger_is_idle(m)
+                            : m->failure || !world->unfinished;
+    return TALLY_OK;
+}
+
+static bool lacks_thread(const tally_comm *c)
+{
+    const char *level = tally_library_threads();
+
+    return c->opened && c->size > 1 && !c->progress && !c->ops->spend &&
+           (strcmp(level, "serialized") == 0 || strcmp(level, "multiple") == 0);
+}
+
+static tally_status open_comm(tally_pg_world *world, tally_comm *c,
+                              double stall_seconds)
+{
+    const tally_watch_terms terms = {.stalled = world->report,
+                                     .observer = world->context};
+
+    world->parent = c;
+    TALLY_TRY(tally_comm_split(c, 0, c->rank, &world->comm));
+    world->comm->watch = NULL;
+    world->comm->trace = NULL;
+    world->comm->stalled = NULL;
+    world->comm->patience = stall_seconds;
+    world->task = (tally_task){.comm = world->comm,
+                               .advance = advance,
+                               .requests = &world->no_request,
+                               .spins = true,
+                               .done = true};
+    TALLY_TRY(tally_watch_open(world->comm, &terms));
+    return tally_messenger_open(&world->messenger, world->comm);
+}
+
+static void free_works(tally_pg_work *w)
+{
+    for (tally_pg_work *next; w; w = next) {
+        next = w->next;
+        free(w);
+    }
+}
+
+static void free_world(tally_pg_world *world)
+{
+    tally_task_drop(&world->task);
+    tally_messenger_close(&world->messenger);
+    if (world->comm) tally_watch_close(world->comm);
+    tally_comm_close(world->comm);
+    free_works(world->unfinished);
+    free_works(world->finished);
+    for (tally_pg *g = world->groups, *next; g; g = next) {
+        next = g->next;
+        free(g->scratch);
+        free(g->parts);
+        free(g);
+    }
+    pthread_mutex_destroy(&world->mutex);
+    free(world);
+}
+
+tally_status tally_pg_world_open(tally_pg_world **world, tally_comm *c,
+                                 double stall_seconds,
+                                 void (*report)(void *context, const char *message),
+                                 void *context)
+{
+    tally_pg_world *w = calloc(1, sizeof *w);
+
+    *world = NULL;
+    if (!w) return TALLY_FAIL(MEMORY, "no memory for process groups");
+    w->unfinished_end = &w->unfinished;
+    w->report = report;
+    w->context = context;
+    pthread_mutex_init(&w->mutex, NULL);
+    tally_status status = open_comm(w, c, stall_seconds);
+    if (status)
+        free_world(w);
+    else
+        *world = w;
+    return status;
+}
+
+tally_status tally_pg_world_start_thread(tally_pg_world *world)
+{
+    if (lacks_thread(world->parent))
+        TALLY_TRY(tally_progress_open(world->parent, progress_nap, tally_task_advance));
+    if (!world->comm->progress) tally_progress_join(world->parent, world->comm);
+    return TALLY_OK;
+}
+
+/* ---- groups ---- */
+
+static tally_status find_rank(const tally_comm *c, const int *ranks, int size,
+                              int *rank)
+{
+    *rank = -1;
+    for (int i = 0; i < size; i++) {
+        if (ranks[i] < 0 || ranks[i] >= c->size)
+            return TALLY_FAIL(OPTION, "a group has rank %d, but the job has %d ranks",
+                              ranks[i], c->size);
+        for (int k = 0; k < i; k++)
+            if (ranks[k] == ranks[i])
+                return TALLY_FAIL(OPTION, "a group has rank %d twice", ranks[i]);
+        if (ranks[i] == c->rank) *rank = i;
+    }
+    if (*rank >= 0) return TALLY_OK;
+    return TALLY_FAIL(OPTION, "rank %d is not a member of the group that it opens",
+                      c->rank);
+}
+
+/* Members agree on the context without a message: it depends only on the list of ranks,
+ * and on how many groups had that list before. */
+static void add_group(tally_pg_world *world, tally_pg *g)
+{
+    const size_t bytes = (size_t)g->size * sizeof *g->ranks;
+    uint64_t earlier = 0;
+
+    g->is_recorded = g->size == world->comm->size;
+    for (const tally_pg *other = world->groups; other; other = other->next) {
+        earlier += other->size == g->size && memcmp(other->ranks, g->ranks, bytes) == 0;
+        if (other->is_recorded) g->is_recorded = false;
+    }
+    g->context = XXH3_64bits_withSeed(g->ranks, bytes, earlier);
+    g->next = world->groups;
+    world->groups = g;
+}
+
+tally_status tally_pg_open(tally_pg_world *world, const int *ranks, int size,
+                           tally_pg **group)
+{
+    int rank;
+
+    *group = NULL;
+    TALLY_TRY(find_rank(world->comm, ranks, size, &rank));
+    tally_pg *g = calloc(1, sizeof *g + (size_t)size * sizeof *ranks);
+    const void **parts = calloc((size_t)size, sizeof *parts);
+    if (!g || !parts) {
+        free(g);
+        free(parts);
+        return TALLY_FAIL(MEMORY, "no memory for a group of %d ranks", size);
+    }
+    g->world = world;
+    g->parts = parts;
+    g->rank = rank;
+    g->size = size;
+    memcpy(g->ranks, ranks, (size_t)size * sizeof *ranks);
+    tally_pg_lock(world);
+    add_group(world, g);
+    tally_pg_unlock(world);
+    *group = g;
+    return TALLY_OK;
+}
+
+/* ---- close ---- */
+
+void tally_pg_world_fail(tally_pg_world *world, const char *message)
+{
+    tally_pg_lock(world);
+    tally_messenger_fail(&world->messenger, TALLY_NETWORK, "%s", message);
+    world->failure_returned = true;
+    tally_pg_unlock(world);
+}
+
+/* Returns the oldest unfinished collective, which then outlives its release. */
+static tally_pg_work *hold_collective(tally_pg_world *world)
+{
+    tally_pg_lock(world);
+    tally_pg_work *w = world->messenger.leaving ? NULL : world->unfinished;
+    while (w && !w->transfers.signature.is_collective)
+        w = w->next;
+    if (w) w->released = false;
+    tally_pg_unlock(world);
+    return w;
+}
+
+void tally_pg_world_leave(tally_pg_world *world, double seconds)
+{
+    char description[TALLY_MESSENGER_INLINE];
+    bool done = true, failure_returned = world->failure_returned;
+
+    for (tally_pg_work *w; done && (w = hold_collective(world));) {
+        if (tally_pg_wait(w, seconds, &done) || done) continue;
+        tally_pg_describe(w, description, sizeof description);
+        tally_pg_world_fail(world, description);
+    }
+    tally_pg_lock(world);
+    world->failure_returned =
+        failure_returned; /* the waits above return it to nobody */
+    tally_messenger_leave(&world->messenger);
+    if (world->task.done && tally_task_start(&world->task))
+        world->messenger.broken = true;
+    tally_pg_unlock(world);
+}
+
+static void wait_for_all_to_leave(tally_pg_world *world)
+{
+    tally_messenger *m = &world->messenger;
+    double last_event = tally_now(world->comm);
+
+    for (uint64_t events = 0;;) {
+        tally_pg_lock(world);
+        tally_pg_advance(world);
+        bool done = m->broken || tally_messenger_is_idle(m);
+        if (m->events != events) last_event = tally_now(world->comm);
+        events = m->events;
+        tally_pg_unlock(world);
+
+        if (done) return;
+        tally_pg_pause(world, tally_now(world->comm) - last_event);
+    }
+}
+
+tally_status tally_pg_world_close(tally_pg_world *world)
+{
+    if (!world) return TALLY_OK;
+    const tally_messenger *m = &world->messenger;
+
+    tally_pg_world_leave(world, (double)INFINITY);
+    wait_for_all_to_leave(world);
+    tally_task_drop(&world->task);
+    tally_status status = TALLY_OK;
+    if (!m->failure)
+        status = tally_messenger_check_received(m);
+    else if (!m->failed_elsewhere && !world->failure_returned)
+        status = tally_pg_failure(world);
+    free_world(world);
+    return status;
+}
