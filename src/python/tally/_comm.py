@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import atexit
 import ctypes
+import io
 import os
 import pickle
 import sys
@@ -12,7 +13,9 @@ from typing import Any
 
 import numpy as np
 
+from tally import _torchrun
 from tally._library import LIBRARY, STALLED, TallyError
+from tally._world import World
 
 _KINDS = {"float32": 0, "float64": 1, "int32": 2, "int64": 3}
 _OPERATORS = {"sum": 0, "mean": 0, "product": 1, "min": 2, "max": 3}
@@ -22,7 +25,9 @@ class Comm:
     """The ranks of this job ("auto"), this process alone ("self"), or those of a communicator of
     mpi4py.  All of them make it together."""
 
-    def __init__(self, ranks: Any = "auto") -> None:
+    def __init__(self, ranks: Any = "auto", stall_timeout: float = 5.0) -> None:
+        global _pid
+        _pid = os.getpid()
         handle = ctypes.c_void_p()
         if isinstance(ranks, ctypes.c_void_p):
             handle = ranks
@@ -40,7 +45,31 @@ class Comm:
         self.local_size: int = LIBRARY.tally_comm_node_size(handle)
         self.shares: dict[int, float] = {}  # of each running shard(), the latest batch's last
         self.exchanges: list[Any] = []  # that are open
+        self._stall_timeout = stall_timeout
+        self._world: World | None = None
+        self._checks_exits = isinstance(ranks, str) and self.size > 1
         _open.append(self)
+        if self._checks_exits:
+            _torchrun.set_variables(self)
+        elif isinstance(ranks, str) and ranks == "auto":
+            try:
+                _torchrun.check_not_alone()
+            except TallyError:
+                self.close()
+                raise
+
+    @property
+    def world(self) -> World:
+        """The state of this communicator's process groups.  The first use is collective."""
+        if self._world is None:
+            self._world = World(self.handle, self.size, self._stall_timeout, stalled)
+        return self._world
+
+    def expect_all_ranks(self) -> None:
+        """Precedes a blocking collective, which would wait forever for a rank that has exited.
+        While an exchange is open, its watchdog finds such a rank instead."""
+        if self._checks_exits and not any(map(_has_watchdog, self.exchanges)):
+            self.world.barrier()
 
     @property
     def share(self) -> float:
@@ -57,11 +86,13 @@ class Comm:
         if color < 0:
             raise TallyError(f"color must not be negative, but is {color}")
         handle = ctypes.c_void_p()
+        self.expect_all_ranks()
         LIBRARY.tally_comm_split(self.handle, color, self.rank, ctypes.byref(handle))
         return Comm(handle)
 
     def barrier(self) -> None:
         """Waits for all ranks."""
+        self.expect_all_ranks()
         LIBRARY.tally_barrier(self.handle)
 
     def all_reduce(self, array: np.ndarray, operator: str = "sum") -> np.ndarray:
@@ -76,6 +107,7 @@ class Comm:
         if operator == "mean" and array.dtype.kind != "f":
             raise TallyError("the mean of integers is none: convert them, or take their sum")
         values = np.ascontiguousarray(array)
+        self.expect_all_ranks()
         LIBRARY.tally_all_reduce(self.handle, values.ctypes.data, values.size, kind,
                                  _OPERATORS[operator])
         if operator == "mean":
@@ -98,6 +130,7 @@ class Comm:
         """The same of bytes that are not an array's."""
         if not 0 <= root < self.size:
             raise TallyError(f"there is no rank {root} among {self.size}")
+        self.expect_all_ranks()
         LIBRARY.tally_broadcast(self.handle, root, address, size)
 
     def broadcast_object(self, value: Any, root: int = 0) -> Any:
@@ -121,6 +154,12 @@ class Comm:
         do so together."""
         if self.handle is None:
             return
+        if self._world is not None:  # ranks that wait in the world, or in an exchange, see us leave
+            sys.stdout.flush()
+            self._world.leave()
+            for exchange in list(filter(_has_watchdog, self.exchanges)):
+                exchange.close()
+            self._world.close()
         for exchange in list(self.exchanges):
             exchange.close()
         LIBRARY.tally_comm_close(self.handle)
@@ -128,8 +167,14 @@ class Comm:
         _open.remove(self)
 
 
+def _has_watchdog(exchange: Any) -> bool:
+    """False for an exchange whose owner checks for exited ranks through the world."""
+    return not getattr(exchange, "is_checked_by_world", False)
+
+
 _open: list[Comm] = []
 _default: Comm | None = None
+_pid = 0  # of the process that has opened them
 
 
 def default() -> Comm:
@@ -176,16 +221,20 @@ stalled = STALLED(_tell)
 def _end_all_ranks(kind: type[BaseException], value: BaseException,
                    trace: types.TracebackType | None) -> None:
     """An exception that nobody caught: the others would wait for this rank."""
+    if isinstance(sys.stderr, io.StringIO):  # PyTorch's own hook would print it after the abort
+        sys.stderr = sys.__stderr__
     _before(kind, value, trace)
     sys.stdout.flush()
     sys.stderr.flush()
     for comm in _open:
-        if comm.size > 1:
+        if comm.size > 1 and os.getpid() == _pid:
             LIBRARY.tally_abort(comm.handle, getattr(value, "status", 1))
 
 
 @atexit.register
 def _close_all() -> None:
+    if os.getpid() != _pid:  # a forked child does not own the ranks
+        return
     for comm in reversed(list(_open)):
         comm.close()
 

@@ -72,6 +72,7 @@ class Exchange:
             for name, shape in shapes.items():
                 LIBRARY.tally_sync_add(handle, *tensor_arguments(name, shape))
             LIBRARY.tally_sync_watch(handle, _comm.stalled, None)
+            self.comm.expect_all_ranks()
             LIBRARY.tally_sync_open(handle, self.comm.handle)
         except TallyError:
             LIBRARY.tally_sync_close(handle)
@@ -79,6 +80,7 @@ class Exchange:
             raise
         self.length = sum(int(np.prod(shape)) for shape in shapes.values())
         self.count = len(shapes)
+        self.is_checked_by_world = False  # see Comm.close
         self.comm.exchanges.append(self)
 
     def _vector(self, address: int | None) -> np.ndarray:
