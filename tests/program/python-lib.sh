@@ -23,3 +23,10 @@ program() {
     MEETING=$work/meeting.$n timeout 300 $MPIEXEC -n "$n" "$python" "$root/tests/python/$name.py" "$@" \
         >"$work/out" 2>&1
 }
+
+# runner RANKS ARGUMENTS: python -m tally.torch under mpirun; its output is in $work/out.
+runner() {
+    local n=$1
+    shift
+    timeout 300 $MPIEXEC -n "$n" "$python" -m tally.torch "$@" >"$work/out" 2>&1
+}

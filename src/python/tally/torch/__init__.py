@@ -10,9 +10,13 @@
         optimizer.step()                              # reduces the gradients over all ranks first
 
 The common calls of ``torch.distributed`` and ``horovod.torch`` exist under their usual names.
+With PyTorch 2, importing this package registers the ``torch.distributed`` backend ``"tally"``, and
+``python3 -m tally.torch train.py`` runs an unedited torchrun program on it.
 """
 
-from tally import Comm, TallyError, rank, size, use
+import torch as _torch
+
+from tally import Comm, TallyError, _torchrun, rank, size, use
 from tally.torch._broadcast import broadcast_optimizer_state, broadcast_parameters
 from tally.torch._collectives import (ReduceOp, all_gather, all_gather_object, all_reduce, barrier,
                                       broadcast, broadcast_object, broadcast_object_list,
@@ -27,6 +31,10 @@ from tally.torch._local import DiLoCo, Gossip, LocalSGD, ParameterServer
 from tally.torch._optimizer import DistributedOptimizer
 from tally.torch._shard import shard
 from tally.torch._signum import Signum
+
+_torchrun.copy_from_launcher()
+if _torch.distributed.is_available() and not _torch.__version__.startswith("1."):
+    from tally.torch import _backend  # noqa: F401 (registers the torch.distributed backend)
 
 __all__ = [
     "Average", "Comm", "Compression", "DistributedDataParallel", "DistributedOptimizer", "Hook", "Max",

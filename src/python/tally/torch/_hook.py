@@ -1,38 +1,168 @@
-"""A communication hook for PyTorch's own DistributedDataParallel."""
+"""A communication hook that sends the gradients of PyTorch's DDP through any exchange of Tally."""
 
 from __future__ import annotations
 
+import warnings
+from collections.abc import Mapping
 from typing import Any
 
+import numpy as np
 import torch
+import torch.distributed as dist
 
 from tally._comm import Comm, default
 from tally._exchange import Exchange
-from tally._library import REAL
+from tally._library import TallyError
+from tally.torch import _staging
 
-_DTYPE = getattr(torch, REAL)
+
+def _shape(parameter: torch.Tensor) -> tuple[int, ...]:
+    """DDP's buckets hold complex gradients as pairs of real numbers."""
+    return (*parameter.shape, 2) if parameter.is_complex() else tuple(parameter.shape)
 
 
 class Hook:
-    """A communication hook: model.register_comm_hook(None, tally.torch.Hook(exchange="vote"))."""
+    """A communication hook: ``ddp.register_comm_hook(None, Hook(exchange="vote"))``.
 
-    def __init__(self, comm: Comm | None = None, **options: Any) -> None:
-        self.comm, self.options = comm or default(), options
-        self._exchanges: dict[tuple[int, ...], Exchange] = {}
+    One exchange covers all parameters of a model, so its state (error feedback, PowerSGD's
+    factors) survives when DDP rebuilds its buckets.  The first backward pass discovers them.  From
+    then on each bucket is sent as soon as it is ready, and the last bucket waits for all of them.
+
+    Args:
+        comm: The ranks, which must be those of DDP's process group.  Default: all.
+        scale_signs: Multiply each tensor of the result by the mean magnitude of the ranks'
+            gradients.  An exchange that returns signs then works with the learning rate that was
+            tuned for plain gradients.
+        names: Names of the parameters, for the run folder and for error messages.
+        **options: ``exchange``, ``codec``, ``aggregate``, ``out`` and others, as for
+            :class:`tally.Exchange`.
+    """
+
+    def __init__(self, comm: Comm | None = None, *, scale_signs: bool = False,
+                 names: Mapping[torch.Tensor, str] | None = None, **options: Any) -> None:
+        self.comm, self.options, self.scale_signs = comm or default(), options, scale_signs
         self.__name__ = self.__qualname__ = "tally.torch.Hook"  # PyTorch logs them
+        self._names = names or {}
+        self._exchange: Exchange | None = None
+        self._saved: bytes | None = None  # a loaded state, until the exchange is open
+        self._index: dict[torch.Tensor, int] = {}
+        self._sizes: list[int] = []
+        self._buckets: list[tuple[torch.Tensor, list[torch.Tensor], Any]] = []  # of this step
+        self._outgoing: tuple[torch.Tensor, ...] = ()
+        self._magnitudes = torch.empty(0)
+        self._shares_memory = False
+        self._next: Hook | None = None  # for another model that this hook is registered with
+
+    @property
+    def steps(self) -> int:
+        """The number of gradient exchanges so far, including those before a loaded state."""
+        return self._exchange.steps if self._exchange else 0
 
     def __call__(self, state, bucket):  # type: ignore[no-untyped-def]  # PyTorch reads these types
-        """Makes the gradients of a bucket what the ranks agree on."""
-        shapes = [tuple(gradient.shape) for gradient in bucket.gradients()]
-        key = (bucket.index(), *(length for shape in shapes for length in shape))
-        if key not in self._exchanges:
-            self._exchanges[key] = Exchange({str(i): shape for i, shape in enumerate(shapes)},
-                                            self.comm, **self.options)
-        whole = bucket.buffer()
-        values = whole.to(_DTYPE).numpy()
-        self._exchanges[key].mean([values])
-        if whole.dtype != _DTYPE:
-            whole.copy_(torch.from_numpy(values))
-        future: torch.futures.Future[torch.Tensor] = torch.futures.Future()
-        future.set_result(whole)
+        """Returns a future of the bucket's combined gradients."""
+        parameters = bucket.parameters()
+        if self._exchange is not None and parameters[0] not in self._index:
+            return self._next_hook()(state, bucket)
+        buffer, future = bucket.buffer(), torch.futures.Future()
+        _staging.check_dense(buffer, "a gradient")
+        if bucket.index() == 0:
+            self._buckets = []
+        self._buckets.append((buffer, parameters, future))
+        if self._exchange is not None:
+            self._send(self._exchange, len(self._buckets) - 1)
+        elif bucket.is_last():
+            self._exchange = self._open()
+            for position in range(len(self._buckets)):
+                self._send(self._exchange, position)
+        if self._exchange is not None and bucket.is_last():
+            self._receive(self._exchange)
         return future
+
+    def _next_hook(self) -> Hook:
+        if self._next is None:
+            self._next = Hook(self.comm, scale_signs=self.scale_signs, **self.options)
+        return self._next
+
+    def _uses_backend(self) -> bool:
+        """If so, a collective of the backend precedes each wait of the exchange.  Those waits
+        neither notice a rank that has exited nor advance the backend's operations."""
+        return dist.get_backend() == "tally" and self.comm.size == dist.get_world_size()
+
+    def _open(self) -> Exchange:
+        parameters = [p for _, in_bucket, _ in reversed(self._buckets) for p in in_bucket]
+        self._index = {parameter: i for i, parameter in enumerate(parameters)}
+        self._sizes = [int(np.prod(_shape(parameter))) for parameter in parameters]
+        self._magnitudes = torch.zeros(len(parameters))
+        if self._uses_backend():
+            local_size = torch.tensor(self.comm.local_size)
+            dist.all_reduce(local_size, dist.ReduceOp.MAX)
+            self._shares_memory = bool(local_size > 1)
+        exchange = Exchange({f"{i}.{self._names.get(parameter, 'parameter')}": _shape(parameter)
+                             for i, parameter in enumerate(parameters)}, self.comm, **self.options)
+        exchange.is_checked_by_world = self._uses_backend() and self.comm is default()
+        if self._saved is not None:
+            exchange.restore(self._saved)
+            self._saved = None
+        return exchange
+
+    def _send(self, exchange: Exchange, position: int) -> None:
+        buffer, parameters, _ = self._buckets[position]
+        indices = [self._index[parameter] for parameter in parameters]
+        if position == 0:
+            if self._shares_memory:  # begin() may wait until the others have read the last result
+                dist.barrier()
+            self._outgoing = torch.from_numpy(exchange.begin()).split(self._sizes)
+        gradients = _staging.to_host(buffer).split([self._sizes[i] for i in indices])
+        for i, gradient in zip(indices, gradients):
+            outgoing = self._outgoing[i]
+            torch.mul(gradient.to(outgoing.dtype), self.comm.share, out=outgoing)
+            if self.scale_signs:
+                self._magnitudes[i] = outgoing.abs().mean()
+            exchange.ready(i)
+
+    def _receive(self, exchange: Exchange) -> None:
+        if self._uses_backend():
+            dist.all_reduce(self._magnitudes)
+        elif self.scale_signs:
+            self.comm.all_reduce(self._magnitudes.numpy())
+        scales = self._magnitudes.tolist() if self.scale_signs else [1.0] * len(self._sizes)
+        results = torch.from_numpy(exchange.finish()).split(self._sizes)
+        buckets, self._buckets = self._buckets, []
+        for buffer, parameters, future in buckets:
+            indices = [self._index[parameter] for parameter in parameters]
+            with _staging.on_host(buffer, read=False) as host:
+                for i, gradient in zip(indices, host.split([self._sizes[i] for i in indices])):
+                    torch.mul(results[i], scales[i], out=gradient)
+            future.set_result(buffer)
+
+    # ---- checkpoints ----
+
+    def state_dict(self) -> dict[str, Any]:
+        """Returns the exchange's state on this rank.  Every rank saves its own."""
+        state = self._exchange.state() if self._exchange else self._saved or b""
+        return {"rank": self.comm.rank, "world_size": self.comm.size,
+                "state": torch.from_numpy(np.frombuffer(state, np.uint8).copy()),
+                "next": self._next.state_dict() if self._next else None}
+
+    def load_state_dict(self, state_dict: Mapping[str, Any]) -> None:
+        """Restores a result of :meth:`state_dict`.  Warns and ignores that of another rank."""
+        state = state_dict["state"].cpu().numpy().tobytes()
+        saved_on = state_dict["rank"], state_dict["world_size"]
+        if state and saved_on != (self.comm.rank, self.comm.size):
+            warnings.warn(f"the hook's state was saved on rank {saved_on[0]} of {saved_on[1]}, so "
+                          f"rank {self.comm.rank} of {self.comm.size} starts without it",
+                          stacklevel=2)
+        elif state and self._exchange is not None:
+            self._exchange.restore(state)
+        elif state:
+            self._saved = state
+        if state_dict["next"]:
+            self._next_hook().load_state_dict(state_dict["next"])
+
+    def __getstate__(self) -> dict[str, Any]:
+        return {"options": self.options, "scale_signs": self.scale_signs,
+                "state_dict": self.state_dict()}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        Hook.__init__(self, scale_signs=state["scale_signs"], **state["options"])
+        self.load_state_dict(state["state_dict"])

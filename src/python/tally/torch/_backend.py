@@ -1,0 +1,359 @@
+"""The ``tally`` backend of ``torch.distributed``.
+
+    import tally.torch                                # registers the backend
+    torch.distributed.init_process_group("tally")     # tally launch -n 4 python3 train.py
+
+Each method passes the addresses of its tensors to the library and returns at once.
+"""
+
+# PyTorch declares these methods as overloads, one for each form of their arguments.
+# mypy: disable-error-code="override"
+
+from __future__ import annotations
+
+import inspect
+import itertools
+import os
+from collections.abc import Iterator, Sequence
+from datetime import timedelta
+from typing import Any
+
+import torch
+import torch.distributed as dist
+from torch import Tensor
+from torch.distributed.rendezvous import _rendezvous_handlers
+
+from tally import _comm, _torchrun
+from tally._library import TallyError
+from tally.torch._pending import pending
+from tally.torch._work import Transfer, Work
+
+NAME = "tally"
+
+# The enumerations of tally/process_group.h.
+(_BARRIER, _BROADCAST, _ALL_REDUCE, _REDUCE, _REDUCE_SCATTER, _ALL_GATHER, _GATHER, _SCATTER,
+ _ALL_TO_ALL, _SEND, _RECEIVE) = range(11)
+_DTYPES = {getattr(torch, name): code for code, name in enumerate(
+    ("float32", "float64", "float16", "bfloat16", "int8", "int16", "int32", "int64", "uint8",
+     "uint16", "uint32", "uint64", "bool"), start=1) if hasattr(torch, name)}
+_REDUCTIONS = {name: code for code, name in enumerate(
+    ("SUM", "AVG", "PRODUCT", "MIN", "MAX", "BAND", "BOR", "BXOR"))}
+_ANY_RANK = -1
+
+
+def _listed(tensors: Tensor | Sequence[Tensor]) -> list[Tensor]:
+    return [tensors] if isinstance(tensors, Tensor) else list(tensors)
+
+
+def _only(tensors: Any) -> Any:
+    """Removes the outer list, which once held one entry for each GPU of a process."""
+    if isinstance(tensors, Tensor):
+        return tensors
+    if len(tensors) != 1:
+        raise TallyError(f"expected one tensor per process, got {len(tensors)}")
+    return tensors[0]
+
+
+def _per_rank(tensors: Any) -> list[Tensor]:
+    return list(_only(tensors) if tensors and not isinstance(tensors[0], Tensor) else tensors)
+
+
+def _root(options: Any) -> int:
+    return int(getattr(options, "rootRank", options or 0))
+
+
+def _reduction(options: Any) -> tuple[int, Any]:
+    """Returns the code of a reduction, and the factor of PREMUL_SUM or ``None``."""
+    op = getattr(options, "reduceOp", options)
+    name = "SUM" if op is None else getattr(op, "op", op).name
+    if name == "PREMUL_SUM":
+        return _REDUCTIONS["SUM"], op.__getstate__()[1]
+    return _REDUCTIONS[name], None
+
+
+def _dtype_of(tensors: Sequence[Tensor]) -> int:
+    for tensor in tensors:
+        if tensor.dtype != tensors[0].dtype:
+            raise TallyError("the tensors of a collective must have one dtype, got "
+                             f"{tensors[0].dtype} and {tensor.dtype}")
+    return _DTYPES.get(tensors[0].dtype, 0)
+
+
+def _reducible(work: Work, tensor: Tensor, reduction: int, factor: Any, write: bool) -> Tensor:
+    """Returns ``tensor``, or a stand-in whose dtype the library can reduce, times ``factor``."""
+    if tensor.is_complex():
+        if reduction > _REDUCTIONS["AVG"]:
+            raise TallyError("complex tensors can be reduced only with SUM or AVG")
+        tensor = torch.view_as_real(tensor)
+    if tensor.dtype in _DTYPES and factor is None:
+        return tensor
+    work.finish_earlier()
+    values = tensor.detach().to("cpu", None if tensor.dtype in _DTYPES else torch.float32,
+                                memory_format=torch.contiguous_format, copy=True)
+    if factor is not None:
+        values.mul_(torch.as_tensor(factor).cpu().reshape(()))
+    if write:
+        work.copy_backs.append(lambda: tensor.detach().copy_(values))
+    return values
+
+
+def _split(buffer: tuple[int, int], weights: Sequence[int]) -> list[tuple[int, int]]:
+    """Divides a buffer into consecutive pieces whose sizes are proportional to ``weights``."""
+    address, size = buffer
+    unit = size // max(sum(weights), 1)
+    return [(address + first * unit, weight * unit)
+            for first, weight in zip(itertools.accumulate(weights, initial=0), weights)]
+
+
+class ProcessGroup(dist.ProcessGroup):
+    """A process group whose operations run in libtally."""
+
+    def __init__(self, ranks: Sequence[int], rank: int, name: str, timeout: timedelta,
+                 is_default: bool) -> None:
+        super().__init__(rank, len(ranks))  # type: ignore[arg-type, call-arg]
+        self._pending = pending()
+        world = self._pending.world
+        self._handle = world.everyone if is_default else world.open_group(ranks)
+        self._rank, self._size, self._name, self._description = rank, len(ranks), name, ""
+        self.set_timeout(timeout)
+
+    def _work(self, result: list[Tensor], kind: type[Work] = Work) -> Work:
+        self._pending.has_communicated |= bool(result)
+        return kind(self._pending, self._handle, self._timeout, result)
+
+    # ---- reductions ----
+
+    def _reduce(self, kind: int, tensors: list[Tensor], options: Any, root: int) -> Work:
+        work, (reduction, factor) = self._work(tensors), _reduction(options)
+        write = kind == _ALL_REDUCE or root == self._rank
+        for tensor in tensors:
+            if tensor.is_sparse and kind == _ALL_REDUCE and reduction == _REDUCTIONS["SUM"]:
+                self._sum_sparse(tensor)
+                continue
+            values = _reducible(work, tensor, reduction, factor, write)
+            work.start((kind, _DTYPES[values.dtype], reduction, root, 0), (),
+                       (work.buffer(values, True, write),))
+        return work
+
+    def _sum_sparse(self, tensor: Tensor) -> None:
+        """Gathers the nonzero entries of all ranks and adds them up.  Blocks."""
+        mine = tensor.detach().coalesce()
+        counts = torch.empty(self._size, dtype=torch.int64)
+        self._allgather_base(counts, torch.tensor([mine._nnz()])).wait()
+        gathered = []
+        for part in (mine.indices().t(), mine.values()):
+            gathered.append(part.new_empty((int(counts.sum()), *part.shape[1:])))
+            self.allgather(list(gathered[-1].split(counts.tolist())), part).wait()
+        with torch.no_grad():
+            tensor.copy_(torch.sparse_coo_tensor(gathered[0].t(), gathered[1],
+                                                 tensor.shape).coalesce())
+
+    def allreduce(self, tensors: Any, opts: Any = None, op: Any = None) -> Work:
+        return self._reduce(_ALL_REDUCE, _listed(tensors), op if opts is None else opts, 0)
+
+    allreduce_coalesced = allreduce
+
+    def reduce(self, tensors: Any, opts: Any = None, op: Any = None) -> Work:
+        has_op = hasattr(opts, "reduceOp")
+        return self._reduce(_REDUCE, _listed(tensors), opts if has_op else op, _root(opts))
+
+    def _reduce_scatter(self, work: Work, output: Tensor, inputs: Tensor | list[Tensor],
+                        options: Any) -> Work:
+        reduction, factor = _reduction(options)
+        _dtype_of([output, *_listed(inputs)])
+        pieces = [work.buffer(_reducible(work, tensor, reduction, factor, False), True, False)
+                  for tensor in _listed(inputs)]
+        if isinstance(inputs, Tensor):
+            self._check_stacked("reduce_scatter_tensor", inputs, output)
+            pieces = _split(pieces[0], [1] * self._size)
+        values = _reducible(work, output, reduction, None, True)
+        return work.start((_REDUCE_SCATTER, _DTYPES[values.dtype], reduction, 0, 0), pieces,
+                          (work.buffer(values, False, True),))
+
+    def reduce_scatter(self, outputs: Any, inputs: Any, opts: Any = None) -> Work:
+        return self._reduce_scatter(self._work(_listed(outputs)), _only(outputs),
+                                    _per_rank(inputs), opts)
+
+    def reduce_scatter_tensor_coalesced(self, outputs: list[Tensor], inputs: list[Tensor],
+                                        opts: Any = None) -> Work:
+        work = self._work(outputs)
+        for output, stacked in zip(outputs, inputs):
+            self._reduce_scatter(work, output, stacked, opts)
+        return work
+
+    def _reduce_scatter_base(self, output: Tensor, stacked: Tensor, opts: Any = None) -> Work:
+        return self.reduce_scatter_tensor_coalesced([output], [stacked], opts)
+
+    # ---- collectives that move data ----
+
+    def _move(self, work: Work, kind: int, inputs: list[Tensor], outputs: list[Tensor],
+              root: int = 0) -> Work:
+        return work.start((kind, _dtype_of(inputs + outputs), 0, root, 0),
+                          [work.buffer(tensor, True, False) for tensor in inputs],
+                          [work.buffer(tensor, False, True) for tensor in outputs])
+
+    def _check_stacked(self, call: str, stacked: Tensor, piece: Tensor) -> None:
+        if stacked.numel() != self._size * piece.numel():
+            raise TallyError(f"{call}: expected a tensor of {self._size} x {piece.numel()} "
+                             f"elements, got {stacked.numel()}")
+
+    def broadcast(self, tensors: Any, opts: Any = None, root: Any = None) -> Work:
+        tensor, source = _only(tensors), _root(root if opts is None else opts)
+        work, sends = self._work([tensor]), source == self._rank
+        return work.start((_BROADCAST, _DTYPES.get(tensor.dtype, 0), 0, source, 0), (),
+                          (work.buffer(tensor, sends, not sends),))
+
+    def allgather(self, outputs: Any, inputs: Any, opts: Any = None) -> Work:
+        pieces = _per_rank(outputs)
+        return self._move(self._work(pieces), _ALL_GATHER, [_only(inputs)], pieces)
+
+    def allgather_coalesced(self, output_lists: list[list[Tensor]], inputs: list[Tensor],
+                            opts: Any = None) -> Work:
+        work = self._work([tensor for outputs in output_lists for tensor in outputs])
+        for i, tensor in enumerate(inputs):
+            self._move(work, _ALL_GATHER, [tensor], [outputs[i] for outputs in output_lists])
+        return work
+
+    def allgather_into_tensor_coalesced(self, outputs: list[Tensor], inputs: list[Tensor],
+                                        opts: Any = None) -> Work:
+        work = self._work(outputs)
+        for stacked, piece in zip(outputs, inputs):
+            self._check_stacked("all_gather_into_tensor", stacked, piece)
+            work.start((_ALL_GATHER, _dtype_of([piece, stacked]), 0, 0, 0),
+                       (work.buffer(piece, True, False),),
+                       _split(work.buffer(stacked, False, True), [1] * self._size))
+        return work
+
+    def _allgather_base(self, stacked: Tensor, piece: Tensor, opts: Any = None) -> Work:
+        return self.allgather_into_tensor_coalesced([stacked], [piece])
+
+    def gather(self, outputs: Any, inputs: Any, opts: Any = None) -> Work:
+        pieces = _per_rank(outputs)
+        return self._move(self._work(pieces), _GATHER, [_only(inputs)], pieces, _root(opts))
+
+    def scatter(self, outputs: Any, inputs: Any, opts: Any = None) -> Work:
+        result = [_only(outputs)]
+        return self._move(self._work(result), _SCATTER, _per_rank(inputs), result, _root(opts))
+
+    def alltoall(self, outputs: list[Tensor], inputs: list[Tensor], opts: Any = None) -> Work:
+        return self._move(self._work(outputs), _ALL_TO_ALL, list(inputs), list(outputs))
+
+    def _row_counts(self, tensor: Tensor, sizes: Sequence[int] | None) -> Sequence[int]:
+        rows = tensor.shape[0] if tensor.dim() else 1
+        counts = sizes or [rows // self._size] * self._size
+        if len(counts) != self._size or sum(counts) != rows or min(counts) < 0:
+            raise TallyError(f"all_to_all_single: cannot split {rows} rows into "
+                             f"{list(sizes) if sizes else 'equal parts'} for {self._size} ranks")
+        return counts
+
+    def alltoall_base(self, output: Tensor, source: Tensor, output_sizes: list[int],
+                      input_sizes: list[int], opts: Any = None) -> Work:
+        work = self._work([output])
+        return work.start(
+            (_ALL_TO_ALL, _dtype_of([source, output]), 0, 0, 0),
+            _split(work.buffer(source, True, False), self._row_counts(source, input_sizes)),
+            _split(work.buffer(output, False, True), self._row_counts(output, output_sizes)))
+
+    def barrier(self, opts: Any = None) -> Work:
+        return self._work([]).start((_BARRIER, 0, 0, 0, 0), (), ())
+
+    def monitored_barrier(self, timeout: timedelta | None = None,
+                          wait_all_ranks: bool = False) -> None:
+        """A barrier whose error names a rank that has not arrived within ``timeout``."""
+        self.barrier().wait(timeout)
+
+    # ---- point-to-point ----
+
+    def send(self, tensors: list[Tensor], destination: int, tag: int = 0) -> Work:
+        work, tensor = self._work(_listed(tensors), Transfer), _only(tensors)
+        return work.start((_SEND, 0, 0, destination, tag), (work.buffer(tensor, True, False),), ())
+
+    def recv(self, tensors: list[Tensor], source: int, tag: int = 0) -> Work:
+        work, tensor = self._work(_listed(tensors), Transfer), _only(tensors)
+        return work.start((_RECEIVE, 0, 0, source, tag), (), (work.buffer(tensor, False, True),))
+
+    def recv_anysource(self, tensors: list[Tensor], tag: int = 0) -> Work:
+        return self.recv(tensors, _ANY_RANK, tag)
+
+    # ---- attributes that PyTorch keeps in the C++ backend of a group ----
+
+    def set_timeout(self, timeout: timedelta) -> None:
+        self._timeout = self._pending.timeout or timeout.total_seconds()
+
+    def shutdown(self) -> None:
+        """Finishes the group's collectives, for ``destroy_process_group``."""
+        self._work([]).finish_earlier()
+
+    def getBackendName(self) -> str:  # noqa: N802 (called from C++)
+        return NAME
+
+    def getGroupName(self) -> str:  # noqa: N802
+        return self._name
+
+    def getGroupDesc(self) -> str:  # noqa: N802
+        return self._description
+
+    def _set_group_name(self, name: str) -> None:
+        self._name = name
+
+    def _set_group_desc(self, desc: str) -> None:
+        self._description = desc
+
+    group_name = property(getGroupName)
+    group_desc = property(getGroupDesc)
+
+    @property
+    def _device_types(self) -> list[torch.device]:
+        return [torch.device("cpu")]
+
+
+# C++ objects such as DDP's reducer refer to a group without keeping its Python half alive.
+_groups: list[ProcessGroup] = []
+
+
+def _create(options: Any, _: object) -> ProcessGroup:
+    ranks = list(options.global_ranks_in_group)
+    if not ranks:
+        check_rank(options.group_rank, options.group_size)
+        ranks = list(range(options.group_size))
+    elif dist.get_backend() != NAME and len(ranks) != dist.get_world_size():
+        raise TallyError("a subgroup can use the tally backend only if the default group does")
+    _groups.append(ProcessGroup(ranks, options.group_rank, options.group_id, options.timeout,
+                                is_default=not options.global_ranks_in_group))
+    return _groups[-1]
+
+
+def check_rank(rank: int, size: int) -> None:
+    """Raises unless these are the rank and the world size of the MPI job; -1 matches any."""
+    comm = _comm.default()
+    if rank not in (-1, comm.rank) or size not in (-1, comm.size):
+        raise TallyError(
+            f"the program expects to be rank {rank} of {size}, but this process is rank "
+            f"{comm.rank} of {comm.size}.  The tally backend needs an MPI launcher instead of "
+            f"torchrun: use `tally launch -n {size if size > 0 else 'N'} python3 ...`")
+
+
+def _is_initializing_tally() -> bool:
+    """PyTorch does not tell a rendezvous handler which backend it serves."""
+    frame = inspect.currentframe()
+    while frame is not None:
+        if frame.f_code.co_name == "init_process_group" and "backend" in frame.f_locals:
+            return NAME in str(frame.f_locals["backend"])
+        frame = frame.f_back
+    return False
+
+
+def _rendezvous(url: str, **options: Any) -> Iterator[tuple[Any, int, int]]:
+    """Handles ``env://``.  MPI has connected the ranks, so this backend needs no master address."""
+    if not _is_initializing_tally():
+        if "MASTER_ADDR" not in os.environ and _torchrun.has_launcher():
+            _comm.default()  # chooses a master address, for gloo
+        return _env_rendezvous(url, **options)  # type: ignore[no-any-return]
+    query = dict(pair.split("=", 1) for pair in url.partition("?")[2].split("&") if pair)
+    check_rank(int(query.get("rank", os.environ.get("RANK", -1))),
+               int(query.get("world_size", os.environ.get("WORLD_SIZE", -1))))
+    return iter([(dist.HashStore(), _comm.default().rank, _comm.default().size)])
+
+
+_env_rendezvous, _rendezvous_handlers["env"] = _rendezvous_handlers["env"], _rendezvous
+dist.Backend.register_backend(NAME, _create, extended_api=True, devices=["cpu", "cuda"])

@@ -1,0 +1,117 @@
+"""Runs a program that asks for a GPU on the CPU, on a machine that has no accelerator.
+
+Many torchrun programs hard-code ``torch.cuda.set_device(local_rank)``, ``model.to(rank)`` and
+``DDP(model, device_ids=[rank])``.  Each of these would raise here.  The first such request prints a
+warning and activates a mode in which every CUDA device means the CPU.  A program that never asks
+for a GPU does not enter the mode, and so does not pay for it.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable
+from typing import Any
+
+import torch
+from torch.distributed.device_mesh import DeviceMesh
+from torch.nn.parallel import DistributedDataParallel
+from torch.overrides import TorchFunctionMode
+
+_warn: Callable[[str], None] | None = None  # set while the fallback is armed but not active
+
+
+def has_accelerator() -> bool:
+    """Returns whether PyTorch can use a GPU or another accelerator."""
+    return bool(getattr(torch, "accelerator", torch.cuda).is_available())
+
+
+def _is_gpu(device: object) -> bool:
+    if isinstance(device, (str, torch.device)):
+        return str(device).partition(":")[0] == "cuda"
+    return type(device) is int
+
+
+def _on_cpu(args: tuple[Any, ...], kwargs: dict[str, Any], position: int) -> tuple[Any, ...]:
+    """Replaces a GPU at ``args[position]`` or ``kwargs["device"]``, and returns the new args."""
+    if _is_gpu(kwargs.get("device")):
+        activate()
+        kwargs["device"] = "cpu"
+    if position < len(args) and _is_gpu(args[position]):
+        activate()
+        return (*args[:position], "cpu", *args[position + 1:])
+    return args
+
+
+class _Mode(TorchFunctionMode):
+    def __torch_function__(self, func: Any, types: Any, args: tuple[Any, ...] = (),
+                           kwargs: dict[str, Any] | None = None) -> Any:
+        if func is torch.Tensor.cuda or func is torch.Tensor.pin_memory:
+            return args[0]
+        if func is torch.device and len(args) == 1 and type(args[0]) is int:
+            return func("cpu")
+        kwargs = dict(kwargs or {})
+        if kwargs.get("pin_memory"):
+            kwargs["pin_memory"] = False
+        return func(*_on_cpu(args, kwargs, 1 if func is torch.Tensor.to else len(args)), **kwargs)
+
+
+def _ignore(*_: Any, **__: Any) -> None:
+    activate()
+
+
+def activate() -> None:
+    """Makes CUDA devices mean the CPU from now on, if the fallback is armed."""
+    global _warn
+    if _warn is None:
+        return
+    warn, _warn = _warn, None
+    warn("the program asks for a GPU, but this machine has none: it runs on the CPU")
+    _Mode().__enter__()  # type: ignore[no-untyped-call]
+    torch.serialization.register_package(
+        0, lambda _: None, lambda storage, location: storage if _is_gpu(location) else None)
+    for name in ("synchronize", "reset_peak_memory_stats"):
+        setattr(torch.cuda, name, _ignore)
+    torch.cuda.current_device = lambda: 0
+
+
+def _wrap(owner: type, name: str, replacement: Callable[..., Any]) -> None:
+    original = getattr(owner, name)
+
+    @functools.wraps(original)
+    def wrapper(*args: Any, **kwargs: Any) -> Any:
+        return replacement(original, *args, **kwargs)
+
+    setattr(owner, name, wrapper)
+
+
+def _move_module(original: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
+    return original(*_on_cpu(args, kwargs, 1), **kwargs)
+
+
+def _keep_module(_: object, module: torch.nn.Module, device: object = None) -> torch.nn.Module:
+    activate()
+    return module
+
+
+def _create_ddp(original: Callable[..., None], model: object, module: torch.nn.Module,
+                device_ids: object = None, output_device: object = None, *args: Any,
+                **kwargs: Any) -> None:
+    original(model, module, None, None, *args, **kwargs)
+
+
+def _create_mesh(original: Callable[..., None], mesh: object, device_type: str, *args: Any,
+                 **kwargs: Any) -> None:
+    original(mesh, *_on_cpu((device_type,), {}, 0), *args, **kwargs)
+
+
+def arm(warn: Callable[[str], None]) -> None:
+    """Intercepts the calls with which a program first asks for a GPU."""
+    global _warn
+    _warn = warn
+    torch.cuda.set_device = _ignore
+    if hasattr(torch, "accelerator"):
+        torch.accelerator.set_device_index = _ignore
+    _wrap(torch.nn.Module, "to", _move_module)
+    _wrap(torch.nn.Module, "cuda", _keep_module)
+    _wrap(DistributedDataParallel, "__init__", _create_ddp)
+    _wrap(DeviceMesh, "__init__", _create_mesh)

@@ -1,0 +1,168 @@
+"""Runs a program that was written for torchrun, unedited, on the ranks of an MPI job.
+
+    tally launch -n 4 python3 -m tally.torch train.py --epochs 3
+    tally launch -n 4 python3 -m tally.torch --exchange vote train.py
+
+The runner sets torchrun's environment variables and replaces the backend that the program asks for
+with "tally".  With an exchange, compression, aggregate, output or trace flag, the gradients of every
+DistributedDataParallel model go through that exchange.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import runpy
+import sys
+import traceback
+from typing import Any, NoReturn
+
+import torch
+
+from tally import _torchrun
+from tally._comm import Comm, use
+from tally._exchange import Exchange
+from tally._library import LIBRARY, TallyError
+
+
+
+def _seconds(text: str) -> float:
+    if not float(text) >= 0:
+        raise argparse.ArgumentTypeError(f"expected a number of seconds, got {text}")
+    return float(text)
+
+
+def _parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(prog="python3 -m tally.torch", description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter,
+                                     allow_abbrev=False)
+    add = parser.add_argument
+    add("--exchange", help="how DDP's gradients are combined; see `tally info exchange`")
+    add("--compression", "--codec", dest="codec", help="gradient compressor; implies "
+        "--exchange gather")
+    add("--aggregate", help="robust aggregation rule; implies --exchange gather")
+    add("--bucket", metavar="KIB", help="size of the pieces in which the exchange sends a gradient")
+    add("--seed", help="seed of the exchange's random choices")
+    add("--output", "--out", dest="out", metavar="DIR", help="run folder: manifest, metrics and "
+        "the state of the exchange")
+    add("--log-every", metavar="STEPS", help="steps between metrics in the run folder")
+    add("--checkpoint-every", type=int, default=0, metavar="STEPS", help="steps between saves of "
+        "the exchange's state (default: only at the end)")
+    add("--resume", metavar="DIR", help="restore the exchange's state from an earlier run folder")
+    add("--trace", metavar="FILE", help="timeline of the exchange, for Perfetto")
+    add("--trace-spans", metavar="N", help="events of each kind that a rank keeps for the trace")
+    add("--stall-timeout", "--patience", type=_seconds, default=5.0, metavar="SECONDS",
+        help="report the rank that holds up the others after this long (default: 5; 0: never)")
+    add("--timeout", type=_seconds, metavar="SECONDS", help="fail a wait after this long "
+        "(default: the timeout of the program's process group; 0: never)")
+    add("--local-rank", "--local_rank", action="store_true", help="pass --local-rank=N to the "
+        "program, as torch.distributed.launch does")
+    add("-m", "--module", action="store_true", help="the program is a module, as with python3 -m")
+    add("program", help="the training script")
+    add("arguments", nargs=argparse.REMAINDER, help="its arguments")
+    return parser
+
+
+def _exchange_options(flags: argparse.Namespace) -> dict[str, Any]:
+    """Returns the options of the hook, or none if DDP can use the backend's all-reduce."""
+    options = {name: getattr(flags, name) for name in (
+        "exchange", "codec", "aggregate", "bucket", "seed", "out", "log_every", "trace",
+        "trace_spans") if getattr(flags, name) is not None}
+    for flag, value, needed, other in (("--checkpoint-every", flags.checkpoint_every, "--output", flags.out),
+                                       ("--log-every", flags.log_every, "--output", flags.out),
+                                       ("--trace-spans", flags.trace_spans, "--trace", flags.trace)):
+        if value and not other:
+            raise TallyError(f"{flag} needs {needed}")
+    if not options and not flags.resume:
+        return {}
+    gathers = flags.codec or flags.aggregate
+    name = options.setdefault("exchange", "gather" if gathers else "allreduce").partition(":")[0]
+    if gathers and name != "gather":
+        raise TallyError(f"--{'compression' if flags.codec else 'aggregate'} needs --exchange "
+                         f"gather, not {name}: leave --exchange out")
+    if name == "none":
+        raise TallyError("with --exchange none every process would train alone")
+    # Reports a wrong option now rather than after the program has loaded its data.
+    Exchange({"weight": (64, 64)}, **{key: value for key, value in options.items()
+                                      if key not in ("out", "trace", "trace_spans")}).close()
+    signs = name == "vote" or (flags.aggregate or "").partition(":")[0] == "majority"
+    return {**options, "scale_signs": signs, "patience": flags.stall_timeout or None,
+            "timeout": 1800 if flags.timeout is None else flags.timeout}
+
+
+def _set_environment(comm: Comm) -> None:
+    """Sets the variables that torchrun sets, and that opening the communicator has not."""
+    if comm.size == 1:
+        _torchrun.set_variables(comm)
+    os.environ.update(ROLE_NAME="default", ROLE_RANK=str(comm.rank), ROLE_WORLD_SIZE=str(comm.size),
+                      TORCHELASTIC_RUN_ID="tally", TORCHELASTIC_RESTART_COUNT="0",
+                      TORCHELASTIC_MAX_RESTARTS="0", TORCH_DIST_INIT_BARRIER="0")
+    if comm.local_size > 1 and "OMP_NUM_THREADS" not in os.environ:
+        os.environ["OMP_NUM_THREADS"] = "1"
+        torch.set_num_threads(1)
+
+
+def _run_program(flags: argparse.Namespace) -> None:
+    local_rank = [f"--local-rank={os.environ['LOCAL_RANK']}"] if flags.local_rank else []
+    # argparse drops a "--" that belongs to the program.
+    start = len(sys.argv) - len(flags.arguments)
+    start -= sys.argv[start - 1] == "--"
+    sys.argv = [flags.program, *local_rank, *sys.argv[start:]]
+    try:
+        if flags.module:
+            runpy.run_module(flags.program, run_name="__main__", alter_sys=True)
+        else:
+            sys.path[0] = os.path.dirname(os.path.realpath(flags.program))
+            runpy.run_path(flags.program, run_name="__main__")
+    except SystemExit as request:
+        if request.code not in (None, 0):
+            raise
+
+
+def _end_job(comm: Comm, code: int, message: str) -> NoReturn:
+    """Ends all ranks at once, as torchrun does when one of them fails."""
+    sys.stdout.flush()
+    prefix = f"[rank{comm.rank}]: " if comm.size > 1 else ""
+    sys.stderr.write("".join(prefix + line + "\n" for line in message.splitlines()))
+    sys.stderr.flush()
+    if comm.size > 1:
+        LIBRARY.tally_abort(comm.handle, code)
+    sys.exit(code)
+
+
+def _check_setup(flags: argparse.Namespace, comm: Comm) -> None:
+    if not torch.distributed.is_available() or torch.__version__.startswith("1."):
+        raise TallyError(f"the runner needs PyTorch 2 with torch.distributed, found "
+                         f"{torch.__version__}")
+    comm.agree(None if flags.module or os.path.exists(flags.program)
+               else f"cannot open {flags.program} on rank {comm.rank}: no such file")
+
+
+def main() -> None:
+    """The entry point of ``python3 -m tally.torch``."""
+    flags, pid = _parser().parse_args(), os.getpid()
+    try:
+        comm = use(Comm(stall_timeout=flags.stall_timeout))
+        _check_setup(flags, comm)
+        from tally.torch._takeover import Takeover  # needs PyTorch 2
+
+        _set_environment(comm)
+        takeover = Takeover(flags, _exchange_options(flags))
+    except TallyError as error:
+        if os.environ.get("RANK", "0") == "0" or not _torchrun.has_launcher():
+            print(f"tally: {error}", file=sys.stderr, flush=True)
+        sys.exit(error.status)
+
+    try:
+        _run_program(flags)
+        if os.getpid() == pid:
+            takeover.finish()
+    except BaseException as error:
+        if os.getpid() != pid:  # a forked child of the program
+            raise
+        if not isinstance(error, SystemExit):
+            _end_job(comm, error.status if isinstance(error, TallyError) else 1,
+                     traceback.format_exc())
+        if isinstance(error.code, int):
+            _end_job(comm, error.code, f"the program exited with code {error.code}")
+        _end_job(comm, 1, str(error.code))

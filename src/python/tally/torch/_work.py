@@ -1,0 +1,257 @@
+"""Handles and futures of asynchronous operations.
+
+The library advances an operation in a thread of its own, but only Python can complete a future.
+Futures that are requested during a backward pass, such as those of DDP's buckets, are completed
+at its end by the thread that runs it.  This saves a thread switch per bucket, and runs the
+callbacks of communication hooks, which may start further collectives, in the same order on every
+rank.  A background thread completes all other futures.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import struct
+import threading
+import time
+from collections.abc import Callable, Sequence
+from datetime import timedelta
+from typing import Any
+
+import torch
+import torch.distributed as dist
+
+from tally._library import LIBRARY, TallyError
+from tally.torch import _staging
+from tally.torch._pending import Pending
+
+_SLICE_SECONDS = 0.2  # Python handles signals between two slices of a wait
+# C++ code may block on a future before the backward pass ends.  The background thread takes over
+# after these delays; the second applies once callbacks, whose order matters, are attached.
+_TAKE_OVER_SECONDS, _TAKE_OVER_CALLBACKS_SECONDS = 0.1, 60.0
+_NETWORK = 6  # TALLY_NETWORK
+
+_current_autograd_node = getattr(torch._C, "_current_autograd_node", lambda: None)
+
+
+class _Future(torch.futures.Future):  # type: ignore[type-arg]
+    """A future whose ``wait`` advances the operation instead of sleeping."""
+
+    def __init__(self, work: Work | None) -> None:
+        super().__init__()
+        self.work = work
+
+    def wait(self) -> Any:
+        work = self.work
+        if work is not None:
+            work.wait()
+        return super().wait()
+
+    def add_done_callback(self, callback: Callable[[Any], None]) -> None:
+        work = self.work
+        if work is not None and work.due:
+            work.due = time.monotonic() + _TAKE_OVER_CALLBACKS_SECONDS
+        super().add_done_callback(callback)
+
+    def then(self, callback: Callable[[Any], Any]) -> Any:
+        chained = _Future(self.work)
+
+        def run(done: Any) -> None:
+            chained.work = None
+            try:
+                result = callback(done)
+            except Exception as error:  # the chained future carries it to whoever waits
+                chained.set_exception(error)
+            else:
+                chained.set_result(result)
+
+        self.add_done_callback(run)
+        return chained
+
+
+class Work(dist.Work):
+    """One call of a process group, which consists of one or more operations of the library.
+
+    Attributes:
+        due: When the background thread starts to poll it, or ``None`` if it has no future.
+        copy_backs: Functions that write the results to staged tensors.
+    """
+
+    _is_collective = True
+
+    def __init__(self, pending: Pending, group: int | None, timeout: float,
+                 result: list[torch.Tensor]) -> None:
+        super().__init__()
+        self._handle: int | None = None
+        self._pending, self._world = pending, pending.world
+        self._group, self._timeout, self._result = group, timeout, result
+        self._tensors: list[torch.Tensor] = []
+        self._lock = threading.Lock()
+        self._future: _Future | None = None
+        self._error: TallyError | None = None
+        self._finished = False
+        self._waited = 0.0
+        self.due: float | None = None
+        self.copy_backs: list[Callable[[], object]] = []
+
+    def __del__(self) -> None:
+        if self._world.handle is not None:
+            LIBRARY.tally_pg_release(self._handle)
+
+    # ---- starting ----
+
+    def finish_earlier(self) -> None:
+        """Waits for the earlier collectives of the group, whose results a copy may read."""
+        for work in list(self._pending.unfinished):
+            if work is self:
+                break
+            if work._group == self._group and work._is_collective and not work._finished:
+                work.wait()
+
+    def buffer(self, tensor: torch.Tensor, read: bool, write: bool) -> tuple[int, int]:
+        """Returns the address and size of ``tensor`` in host memory, staging it if necessary."""
+        if hasattr(tensor, "trigger_wait"):  # the result of a functional collective
+            tensor = tensor.trigger_wait()
+        host = tensor
+        if not _staging.is_host_memory(tensor):
+            if read and self._is_collective:
+                self.finish_earlier()
+            host = _staging.to_host(tensor, read)
+            if write:
+                self.copy_backs.append(lambda: _staging.from_host(tensor, host))
+        address, size = host.data_ptr(), host.numel() * host.element_size()
+        if size and not address:
+            raise TallyError(f"a {type(tensor).__name__} without storage cannot be communicated; "
+                             "for a DTensor, pass to_local()")
+        self._tensors.append(host)
+        return address, size
+
+    def start(self, call: tuple[int, int, int, int, int], inputs: Sequence[tuple[int, int]],
+              outputs: Sequence[tuple[int, int]]) -> Work:
+        """Starts an operation: ``call`` holds the first five fields of ``tally_pg_call``."""
+        self._world.check_open()
+        handle = ctypes.c_void_p()
+        LIBRARY.tally_pg_start(self._group, struct.pack("7i", *call, len(inputs), len(outputs)),
+                               _pack(inputs), _pack(outputs), ctypes.byref(handle))
+        if self._handle is None:
+            self._pending.track(self)
+        else:  # collectives finish in order, so the last one stands for all
+            LIBRARY.tally_pg_release(self._handle)
+        self._handle = handle.value
+        return self
+
+    # ---- finishing ----
+
+    def _describe(self) -> str:
+        text = ctypes.create_string_buffer(400)
+        LIBRARY.tally_pg_describe(self._handle, text, len(text))
+        return text.value.decode()
+
+    def _finish(self, error: TallyError | None) -> None:
+        with self._lock:
+            if self._finished:
+                return
+            if error is None:  # after a failure the library may still write to the tensors
+                for copy_back in self.copy_backs:
+                    copy_back()
+                self.copy_backs, self._tensors = [], []
+                self._pending.unfinished.pop(self, None)
+            self._error, self._finished, self.due = error, True, None
+            future = self._future
+        if future is not None:
+            self._resolve(future)
+
+    def _resolve(self, future: _Future) -> None:
+        future.work = None
+        if self._error is None:
+            future.set_result(self._result)
+        else:
+            future.set_exception(self._error)
+
+    def poll(self, seconds: float) -> bool:
+        """Waits for at most ``seconds`` and returns whether the call has finished or failed."""
+        if self._finished or self._handle is None:
+            self._finish(None)
+            return True
+        self._world.check_open()
+        done = ctypes.c_bool()
+        try:
+            LIBRARY.tally_pg_wait(self._handle, seconds, ctypes.byref(done))
+        except TallyError as error:
+            self._finish(error)
+            return True
+        self._waited += seconds
+        if done:
+            self._finish(None)
+        elif self._waited >= self._timeout:
+            message = f"timed out after {self._timeout:g} s: {self._describe()}"
+            LIBRARY.tally_pg_world_fail(self._world.handle, message.encode())
+            self._finish(TallyError(message, _NETWORK))
+        return self._finished
+
+    # ---- the interface of torch.distributed.Work ----
+
+    def wait(self, timeout: timedelta | None = None) -> bool:
+        """Blocks until the call has finished.  If ``timeout`` passes first, this raises and the
+        call continues; if the group's timeout passes, the job fails on all ranks."""
+        left = timeout.total_seconds() if timeout and timeout > timedelta(0) else float("inf")
+        while not self.poll(min(left, _SLICE_SECONDS)):
+            left -= _SLICE_SECONDS
+            if left <= 0:
+                raise TallyError(f"wait() timed out: {self._describe()}", _NETWORK)
+        if self._error is not None:
+            raise self._error
+        if self._is_collective:  # earlier collectives have finished too: copy their results back
+            for work in list(self._pending.unfinished):
+                if work.copy_backs and work.due is None:
+                    work.is_completed()
+        return True
+
+    def get_future(self) -> Any:
+        if self._handle is None:
+            self._finish(None)
+        with self._lock:
+            if self._future is not None:
+                return self._future
+            future = self._future = _Future(self)
+            finished, in_backward = self._finished, _current_autograd_node() is not None
+            if not finished:
+                self.due = time.monotonic() + _TAKE_OVER_SECONDS if in_backward else 0.0
+        if finished:
+            self._resolve(future)
+            return future
+        if in_backward:
+            torch.autograd.Variable._execution_engine.queue_callback(self.synchronize)
+        self._pending.complete_futures(now=not in_backward)
+        return future
+
+    def synchronize(self) -> None:
+        self.wait()
+
+    def is_completed(self) -> bool:
+        return self.poll(0.0)
+
+    def is_success(self) -> bool:
+        return self._error is None
+
+    def exception(self) -> TallyError | None:
+        return self._error
+
+    def result(self) -> list[torch.Tensor]:
+        self.wait()
+        return self._result
+
+    def source_rank(self) -> int:
+        self.wait()
+        return int(LIBRARY.tally_pg_source(self._handle))
+
+    _source_rank = source_rank
+
+
+class Transfer(Work):
+    """A send or a receive, which is not ordered with the collectives of its group."""
+
+    _is_collective = False
+
+
+def _pack(buffers: Sequence[tuple[int, int]]) -> bytes:
+    return b"".join([struct.pack("PN", *buffer) for buffer in buffers])

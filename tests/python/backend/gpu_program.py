@@ -1,0 +1,75 @@
+"""A program for torch.distributed.launch and GPUs, with no Tally code.
+
+    gpu_program.py learn          SGD and AdamW learn with their usual learning rates
+    gpu_program.py begin FOLDER   saves the weights of two models, after 5 and after 10 steps
+    gpu_program.py resume FOLDER  continues the first for 5 steps, and expects the second
+"""
+
+import argparse
+import os
+
+import torch
+import torch.distributed as dist
+from torch import nn
+from torch.nn.parallel import DistributedDataParallel
+
+parser = argparse.ArgumentParser()
+parser.add_argument("--local-rank", type=int, required=True)
+parser.add_argument("task")
+parser.add_argument("folder", nargs="?")
+arguments = parser.parse_args()
+assert arguments.local_rank == int(os.environ["LOCAL_RANK"])
+
+dist.init_process_group(backend="nccl")
+device = f"cuda:{arguments.local_rank}"
+torch.cuda.set_device(device)
+torch.manual_seed(0)
+TEACHER = torch.randn(20, 4, device=device)
+
+
+def new_model() -> DistributedDataParallel:
+    torch.manual_seed(1)
+    module = nn.Sequential(nn.Linear(20, 32), nn.ReLU(), nn.Linear(32, 4))
+    return DistributedDataParallel(module.to(arguments.local_rank), device_ids=[arguments.local_rank])
+
+
+def batch(seed: int, count: int) -> tuple[torch.Tensor, torch.Tensor]:
+    x = torch.randn(count, 20, generator=torch.Generator().manual_seed(seed))
+    x = x.pin_memory().to(device, non_blocking=True)
+    return x, (x @ TEACHER).argmax(1).cuda()
+
+
+def train(model: nn.Module, steps: range, optimizer: torch.optim.Optimizer | None = None) -> nn.Module:
+    optimizer = optimizer or torch.optim.SGD(model.parameters(), lr=0.1)
+    for step in steps:
+        x, y = batch(step * dist.get_world_size() + dist.get_rank(), 64)
+        optimizer.zero_grad()
+        nn.functional.cross_entropy(model(x), y).backward()
+        optimizer.step()
+    return model
+
+
+def learn() -> None:
+    """With all-reduce both reach 0.95 in these steps; with unscaled signs SGD stays below 0.85."""
+    for name in ("SGD", "AdamW"):
+        model = new_model()
+        train(model, range(200), torch.optim.SGD(model.parameters(), lr=0.1, momentum=0.9)
+              if name == "SGD" else torch.optim.AdamW(model.parameters(), lr=0.005))
+        x, y = batch(1 << 20, 2000)
+        accuracy = (model.module(x).argmax(1) == y).float().mean().item()
+        print(f"{name} accuracy {accuracy:.3f}", flush=True)
+        assert accuracy > 0.9
+
+
+if arguments.task == "learn":
+    learn()
+elif arguments.task == "begin":
+    states = [train(new_model(), range(steps)).state_dict() for steps in (5, 10)]
+    if dist.get_rank() == 0:
+        torch.save(states, f"{arguments.folder}/weights.pt")
+else:
+    halfway, final = torch.load(f"{arguments.folder}/weights.pt", map_location=device)
+    resumed = new_model()
+    resumed.load_state_dict(halfway)
+    torch.testing.assert_close(train(resumed, range(5, 10)).state_dict(), final, rtol=0, atol=0)
+dist.destroy_process_group()
