@@ -12,7 +12,7 @@
 #include "tools/console/words.h"
 #include "tools/inference/inference.h"
 #include "tools/inference/outputs.h"
-#include "tools/predict/rows.h"
+#include "tools/predict/input.h"
 #include "tools/predict/writer.h"
 
 #include <stdio.h>

@@ -11,7 +11,7 @@
 #include "data/image/folder.h"
 #include "data/image/image_schema.h"
 #include "tools/console/words.h"
-#include "tools/predict/rows.h"
+#include "tools/predict/input.h"
 
 #include <stdio.h>
 #include <stdlib.h>

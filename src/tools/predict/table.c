@@ -3,7 +3,7 @@
 
 #include "data/source.h"
 #include "data/tabular/csv/csv_parse.h"
-#include "tools/predict/rows.h"
+#include "tools/predict/input.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,11 +1,11 @@
-/* rows.c — the rows that are to be answered: samples for the model, and cells that are
+/* input.c — the rows that are to be answered: samples for the model, and cells that are
  * written beside the answers.
  *
  *     trained on a table with columns    table.c: some rows at a time
  *     on files with a picture each       pictures.c: such files, by their names
  *     on all else                        samples.c: rows of a source, by their number */
 
-#include "tools/predict/rows.h"
+#include "tools/predict/input.h"
 
 #include "data/image/decode/decode.h"
 

@@ -1,8 +1,8 @@
-/* rows.h — the rows that are to be answered: samples for the model, and cells that are
+/* input.h — the rows that are to be answered: samples for the model, and cells that are
  * written beside the answers. */
 
-#ifndef TALLY_TOOLS_PREDICT_ROWS_H
-#define TALLY_TOOLS_PREDICT_ROWS_H
+#ifndef TALLY_TOOLS_PREDICT_INPUT_H
+#define TALLY_TOOLS_PREDICT_INPUT_H
 
 #include "tally/source.h"
 

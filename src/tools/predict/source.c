@@ -1,4 +1,4 @@
-/* samples.c — rows of any source that is no table with columns; the number of each is the
+/* source.c — rows of any source that is no table with columns; the number of each is the
  * one cell that is written beside its answer.
  *
  *     new.txt                   rows in the format of LIBSVM, with labels or without
@@ -6,8 +6,9 @@
  *     --data SPEC               the test rows of any source, or all if it has none */
 
 #include "data/source.h"
+
 #include "data/tabular/libsvm_parse.h"
-#include "tools/predict/rows.h"
+#include "tools/predict/input.h"
 
 #include <jansson.h>
 #include <stdio.h>

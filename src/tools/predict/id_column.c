@@ -1,7 +1,7 @@
-/* single.c — rows that are no table, as one of a single column: the number of each, or the
+/* id_column.c — rows that are no table, as one of a single column: the number of each, or the
  * name of its file, is the cell that is written beside its answer. */
 
-#include "tools/predict/rows.h"
+#include "tools/predict/input.h"
 
 #include <jansson.h>
 #include <stdio.h>
