@@ -238,7 +238,7 @@ static void print_help(const cli_flag *flags)
     fputs("tally eval --checkpoint DIR [--option value | --option=value] ...\n\n",
           stdout);
     cli_help_flags(stdout, flags);
-    fputs("\nOptions of the run that count here:", stdout);
+    fputs("\nOptions of tally train that apply:", stdout);
     cli_help_names(stdout, used, sizeof used / sizeof *used);
     fputs("\n(`tally train --help`).\n", stdout);
 }
@@ -248,11 +248,13 @@ static tally_status run_eval(cli_failure *failure, int count, char *const *words
     job j = {.failure = failure, .split_name = "test"};
     const cli_flag flags[] = {
         {"checkpoint", &j.checkpoint, NULL,    "DIR",
-         "a run folder: its newest good checkpoint; one checkpoint folder; or a .safetensors"},
+         "a run folder (its newest intact checkpoint), a checkpoint "
+         "or a .safetensors file"                                                           },
         {"like",       &j.like,       NULL,    "RUN",
-         "a run of the same model and data, where a .safetensors says neither"               },
-        {"split",      &j.split_name, NULL,    "NAME", "train, validate or test (test)"      },
-        {"json",       NULL,          &j.json, NULL,   "one line of JSON on standard output" },
+         "a run with the same model and data, for a file that holds "
+         "only weights"                                                                     },
+        {"split",      &j.split_name, NULL,    "NAME", "train, validate or test (test)"     },
+        {"json",       NULL,          &j.json, NULL,   "one line of JSON on standard output"},
         CLI_LAST_FLAGS(&j.help),
     };
     const cli_grammar grammar = {"tally eval", flags, takes, false};
@@ -271,5 +273,5 @@ static tally_status run_eval(cli_failure *failure, int count, char *const *words
     return status;
 }
 
-const cli_command cli_eval = {"eval", "score saved weights on a split of the data",
+const cli_command cli_eval = {"eval", "evaluate saved weights on a split of the data",
                               run_eval};

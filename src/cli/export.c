@@ -17,53 +17,53 @@ typedef struct job {
     cli_failure *failure;
     const char *run, *out, *names;
     bool help, quiet;
-    tally_status asked; /* of reading the words; agreed on once there are ranks */
+    tally_status parsed; /* of the arguments; all ranks report it together */
 } job;
 
 static const char usage[] =
-    "tally export RUN --out FILE.safetensors|FILE.onnx [--names torch|tally]\n"
+    "tally export RUN --output FILE.safetensors|FILE.onnx [--names torch|tally]\n"
     "\n"
-    "  RUN                  a run folder of tally train --out, one checkpoint, or a file\n"
-    "                       of weights\n"
-    "  --out FILE, -o FILE  where to write: a .safetensors has the weights by name, for\n"
-    "                       PyTorch and for Tally; an .onnx the whole model, from rows as\n"
-    "                       tally predict reads them to probabilities\n"
-    "  --names torch|tally  of the weights in a .safetensors: as PyTorch calls and orders\n"
-    "                       them, or as a run folder does (torch)\n"
-    "  --quiet              say nothing but errors\n"
-    "  --backtrace          show the places an error went through\n"
-    "  --help               this page\n";
+    "  RUN                  a run folder of tally train --output, one checkpoint, or a\n"
+    "                       .safetensors file\n"
+    "  --output FILE, -o    .safetensors: the weights, for PyTorch and for Tally;\n"
+    "                       .onnx: the whole model, from raw inputs to predictions\n"
+    "  --names torch|tally  tensor names and order in a .safetensors file: those of\n"
+    "                       PyTorch, or those of a checkpoint (torch)\n"
+    "  --quiet              print only errors and warnings\n"
+    "  --backtrace          print a backtrace with an error\n"
+    "  --help               show this help\n";
 
-/* ---- words ---- */
+/* ---- arguments ---- */
 
-static tally_status read_word(job *j, int count, char *const *words, int *at)
+static tally_status parse_argument(job *j, int count, char *const *arguments, int *at)
 {
-    const char *word = words[*at];
+    const char *argument = arguments[*at];
     bool found;
 
-    TALLY_TRY(cli_arguments_value("--out", "-o", count, words, at, &j->out, &found));
-    if (found) return TALLY_OK;
     TALLY_TRY(
-        cli_arguments_value("--names", "--names", count, words, at, &j->names, &found));
-    if (found || strcmp(word, "--backtrace") == 0) return TALLY_OK;
-    j->help |= strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0;
-    j->quiet |= strcmp(word, "--quiet") == 0;
-    if (j->help || strcmp(word, "--quiet") == 0) return TALLY_OK;
-    if (word[0] == '-' || j->run)
-        return TALLY_FAIL(OPTION,
-                          word[0] == '-'
-                              ? "tally export has no option %s; it has --out "
-                                "and --names"
-                              : "tally export takes one run; %s is more",
-                          word);
-    j->run = word;
+        cli_arguments_value("--out", "-o", count, arguments, at, &j->out, &found));
+    if (found) return TALLY_OK;
+    TALLY_TRY(cli_arguments_value("--names", "--names", count, arguments, at, &j->names,
+                                  &found));
+    if (found || strcmp(argument, "--backtrace") == 0) return TALLY_OK;
+    j->help |= strcmp(argument, "--help") == 0 || strcmp(argument, "-h") == 0;
+    j->quiet |= strcmp(argument, "--quiet") == 0;
+    if (j->help || strcmp(argument, "--quiet") == 0) return TALLY_OK;
+    if (argument[0] == '-' || j->run)
+        return TALLY_FAIL(
+            OPTION,
+            argument[0] == '-'
+                ? "tally export has no option %s; it has --output and --names"
+                : "tally export takes one run; unexpected argument %s",
+            argument);
+    j->run = argument;
     return TALLY_OK;
 }
 
-static tally_status read_words(job *j, int count, char *const *words)
+static tally_status parse_arguments(job *j, int count, char *const *arguments)
 {
     for (int i = 0; i < count; i++)
-        TALLY_TRY(read_word(j, count, words, &i));
+        TALLY_TRY(parse_argument(j, count, arguments, &i));
     if (j->help) return TALLY_OK;
     if (!j->run || !j->out)
         return TALLY_FAIL(OPTION, "tally export needs a run and a file, such as "
@@ -93,7 +93,7 @@ static tally_status write_file(const job *j, tally_inference *model)
     return TALLY_OK;
 }
 
-static tally_status work_alone(const job *j)
+static tally_status run_locally(const job *j)
 {
     tally_inference *model;
 
@@ -106,17 +106,17 @@ static tally_status work_alone(const job *j)
 static tally_status on_rank(tally_comm *c, void *context)
 {
     const job *j = context;
-    tally_status status = cli_meet(c, j->asked);
+    tally_status status = cli_meet(c, j->parsed);
 
-    if (!status) status = tally_agree(c, c->rank == 0 ? work_alone(j) : TALLY_OK);
+    if (!status) status = tally_agree(c, c->rank == 0 ? run_locally(j) : TALLY_OK);
     return cli_failure_on_rank(j->failure, c, status);
 }
 
-static tally_status run_export(cli_failure *failure, int count, char *const *words)
+static tally_status run_export(cli_failure *failure, int count, char *const *arguments)
 {
     job j = {.failure = failure};
 
-    j.asked = read_words(&j, count, words);
+    j.parsed = parse_arguments(&j, count, arguments);
     if (j.help) {
         fputs(usage, stdout);
         return TALLY_OK;
@@ -124,5 +124,5 @@ static tally_status run_export(cli_failure *failure, int count, char *const *wor
     return tally_launch("auto", on_rank, &j);
 }
 
-const cli_command cli_export = {"export", "a trained model for other programs",
-                                run_export};
+const cli_command cli_export = {
+    "export", "export a trained model to ONNX or safetensors", run_export};

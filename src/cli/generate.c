@@ -1,9 +1,8 @@
-/* generate.c — `tally generate`: a model of texts goes on with a prompt.
+/* generate.c — `tally generate`: a language model continues a prompt.
  *
- * It needs nothing but the run folder, which keeps the vocabulary.  Each token is written
- * when it is there; a character of several tokens when it is whole, and the last one not at
- * all when it is not.  Who reads no further, as head, ends it.  Under a launcher rank 0
- * does it alone. */
+ * It calls tally/inference.h and prints each UTF-8 character as soon as it is complete; an
+ * incomplete last one is dropped.  A closed pipe, as with head, ends generation.  Under a
+ * launcher only rank 0 works. */
 
 #include "tally/inference.h"
 
@@ -21,116 +20,118 @@
 #include <time.h>
 #include <unistd.h>
 
-typedef struct wishes {
+typedef struct settings {
     char *prompt;
     uint64_t tokens, top_k, seed;
     double temperature;
     int kv_cache; /* a tally_kv_cache_use */
-} wishes;
+} settings;
 
 static const tally_option options[] = {
-    TALLY_OPTION(TEXT, wishes, prompt, NULL, NULL,
-                 "what the text begins with; not set: the start of a line"),
-    TALLY_OPTION(COUNT, wishes, tokens, "500", "[1, inf)", "how many are written"),
-    TALLY_OPTION(REAL, wishes, temperature, "0.8", "[0, inf)",
-                 "below 1: more of what is likely; 0: the likeliest alone"),
-    TALLY_OPTION(COUNT, wishes, top_k, "0", "[0, inf)",
-                 "draw from so many of the likeliest tokens; 0: from all"),
-    TALLY_OPTION(COUNT, wishes, seed, "1", "[0, inf)",
-                 "another one writes another text"),
-    TALLY_OPTION(CHOICE, wishes, kv_cache, "auto", "auto|on|off",
+    TALLY_OPTION(TEXT, settings, prompt, NULL, NULL,
+                 "the text to continue; not set: the start of a line"),
+    TALLY_OPTION(COUNT, settings, tokens, "500", "[1, inf)",
+                 "number of tokens to generate"),
+    TALLY_OPTION(REAL, settings, temperature, "0.8", "[0, inf)",
+                 "sampling temperature; 0: greedy decoding"),
+    TALLY_OPTION(COUNT, settings, top_k, "0", "[0, inf)",
+                 "sample from the k most probable tokens; 0: from all"),
+    TALLY_OPTION(COUNT, settings, seed, "1", "[0, inf)", "random seed of sampling"),
+    TALLY_OPTION(CHOICE, settings, kv_cache, "auto", "auto|on|off",
                  "use the KV cache; auto: if the model supports it"),
     TALLY_END};
 
 static const tally_about about = {
-    .name = "generate", .options = options, .options_size = sizeof(wishes)};
+    .name = "generate", .options = options, .options_size = sizeof(settings)};
 
-static const char who[] = "tally generate";
+static const char command[] = "tally generate";
 
 typedef struct job {
     cli_failure *failure;
-    wishes *wishes; /* owned */
+    settings *settings; /* owned */
     const char *run;
     bool help, quiet;
-    tally_status asked; /* of reading the words; agreed on once there are ranks */
+    tally_status parsed; /* of the arguments; all ranks report it together */
 } job;
 
-/* ---- words ---- */
+/* ---- arguments ---- */
 
-/* "--top-k=5", or "--top-k" and the next word. */
-static tally_status read_option(job *j, int count, char *const *words, int *at)
+/* "--top-k=5", or "--top-k" and the next argument. */
+static tally_status parse_option(job *j, int count, char *const *arguments, int *at)
 {
-    const char *word = words[*at] + 2, *value = strchr(word, '=');
+    const char *argument = arguments[*at] + 2, *value = strchr(argument, '=');
     char name[64];
 
-    snprintf(name, sizeof name, "%.*s", (int)strcspn(word, "="), word);
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(argument, "="), argument);
     for (char *p = name; *p; p++)
         if (*p == '-') *p = '_';
     if (value)
         value++;
     else if (*at + 1 < count)
-        value = words[++*at];
+        value = arguments[++*at];
     else
-        return TALLY_FAIL(OPTION, "--%s needs a value", word);
-    return tally_options_set(who, &about, j->wishes, name, value);
+        return TALLY_FAIL(OPTION, "--%s needs a value", argument);
+    return tally_options_set(command, &about, j->settings, name, value);
 }
 
-static tally_status read_words(job *j, int count, char *const *words)
+static tally_status parse_arguments(job *j, int count, char *const *arguments)
 {
     for (int i = 0; i < count; i++) {
-        const char *word = words[i];
+        const char *argument = arguments[i];
 
-        if (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0) {
+        if (strcmp(argument, "--help") == 0 || strcmp(argument, "-h") == 0) {
             j->help = true;
             return TALLY_OK;
         }
-        if (strcmp(word, "--backtrace") == 0) continue;
-        if (strcmp(word, "--quiet") == 0) {
+        if (strcmp(argument, "--backtrace") == 0) continue;
+        if (strcmp(argument, "--quiet") == 0) {
             j->quiet = true;
-        } else if (strncmp(word, "--", 2) == 0) {
-            TALLY_TRY(read_option(j, count, words, &i));
+        } else if (strncmp(argument, "--", 2) == 0) {
+            TALLY_TRY(parse_option(j, count, arguments, &i));
         } else if (j->run) {
-            return TALLY_FAIL(OPTION, "%s takes one run; %s is more: --prompt \"...\"",
-                              who, word);
+            return TALLY_FAIL(
+                OPTION,
+                "%s takes one run; unexpected argument %s; use --prompt \"...\"",
+                command, argument);
         } else {
-            j->run = word;
+            j->run = argument;
         }
     }
     if (!j->run)
         return TALLY_FAIL(OPTION,
                           "%s needs a run folder, such as %s runs/a --prompt "
                           "\"ROMEO:\"",
-                          who, who);
+                          command, command);
     return TALLY_OK;
 }
 
 static void print_help(void)
 {
     static const cli_flag flags[] = {
-        {.name = "quiet", .help = "say nothing but errors beside the text"},
+        {.name = "quiet", .help = "print only the text, errors and warnings"},
         CLI_LAST_FLAGS(NULL)
     };
 
     printf(
         "%s RUN [--option value | --option=value] ...\n\n"
         "  RUN                         a run folder of tally train --data text:file=FILE "
-        "--out RUN,\n"
-        "                              or one checkpoint\n",
-        who);
+        "--output RUN,\n"
+        "                              one checkpoint, or a .safetensors file\n",
+        command);
     cli_help_options(stdout, options);
     cli_help_flags(stdout, flags);
 }
 
 /* ---- the text ---- */
 
-typedef struct pen {
-    char begun[4]; /* a character that is not whole yet */
-    size_t used;   /* of its bytes */
-    bool terminal; /* which must not be told commands */
-    bool closed;   /* nobody reads any more */
-} pen;
+typedef struct printer {
+    char pending[4]; /* an incomplete character */
+    size_t used;     /* of its bytes */
+    bool terminal;   /* control characters are not printed to it */
+    bool closed;     /* the reader has closed the pipe */
+} printer;
 
-static tally_status put(pen *p, const char *text, size_t n)
+static tally_status put(printer *p, const char *text, size_t n)
 {
     while (n > 0 && !p->closed) {
         ssize_t done = write(STDOUT_FILENO, text, n);
@@ -146,8 +147,8 @@ static tally_status put(pen *p, const char *text, size_t n)
     return TALLY_OK;
 }
 
-/* Whether what stands there may become a character with what follows. */
-static bool is_begun(const char *text, size_t n)
+/* Whether these bytes are the beginning of a UTF-8 character. */
+static bool is_incomplete(const char *text, size_t n)
 {
     unsigned char c = (unsigned char)*text;
     size_t whole = c >= 0xf5 || c < 0xc2 ? 1 : c >= 0xf0 ? 4 : c >= 0xe0 ? 3 : 2;
@@ -157,7 +158,7 @@ static bool is_begun(const char *text, size_t n)
     return n < whole;
 }
 
-static bool is_shown(const pen *p, const char *text, uint32_t code)
+static bool is_printable(const printer *p, const char *text, uint32_t code)
 {
     char character[5] = {0};
     bool shown = true;
@@ -173,27 +174,27 @@ static bool is_shown(const pen *p, const char *text, uint32_t code)
     return shown;
 }
 
-/* What is whole leaves the pen; what is no character becomes U+FFFD. */
-static tally_status write_whole(pen *p)
+/* Prints the complete characters; invalid bytes become U+FFFD. */
+static tally_status print_characters(printer *p)
 {
     while (p->used > 0) {
         uint32_t code;
-        size_t n = tally_character_next(p->begun, p->begun + p->used, &code);
+        size_t n = tally_character_next(p->pending, p->pending + p->used, &code);
 
-        if (code >= TALLY_BROKEN && is_begun(p->begun, p->used)) break;
-        TALLY_TRY(is_shown(p, p->begun, code) ? put(p, p->begun, n)
-                                              : put(p, "\xef\xbf\xbd", 3));
+        if (code >= TALLY_BROKEN && is_incomplete(p->pending, p->used)) break;
+        TALLY_TRY(is_printable(p, p->pending, code) ? put(p, p->pending, n)
+                                                    : put(p, "\xef\xbf\xbd", 3));
         p->used -= n;
-        memmove(p->begun, p->begun + n, p->used);
+        memmove(p->pending, p->pending + n, p->used);
     }
     return TALLY_OK;
 }
 
-static tally_status say(pen *p, const char *text, size_t n)
+static tally_status print_bytes(printer *p, const char *text, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
-        p->begun[p->used++] = text[i];
-        TALLY_TRY(write_whole(p));
+        p->pending[p->used++] = text[i];
+        TALLY_TRY(print_characters(p));
     }
     return TALLY_OK;
 }
@@ -207,7 +208,7 @@ static double now(void)
 }
 
 typedef struct output {
-    pen pen;
+    printer printer;
     const char
         *prompt; /* printed before the first token, when it is known to be valid */
     uint64_t tokens;
@@ -219,34 +220,34 @@ static bool emit(void *context, const char *bytes, size_t n)
     output *o = context;
 
     if (o->tokens++ == 0 && o->prompt)
-        o->status = say(&o->pen, o->prompt, strlen(o->prompt));
-    if (!o->status) o->status = say(&o->pen, bytes, n);
-    return !o->status && !o->pen.closed;
+        o->status = print_bytes(&o->printer, o->prompt, strlen(o->prompt));
+    if (!o->status) o->status = print_bytes(&o->printer, bytes, n);
+    return !o->status && !o->printer.closed;
 }
 
 static tally_status write_text(const job *j, tally_inference *model)
 {
-    const wishes *w = j->wishes;
+    const settings *w = j->settings;
     const tally_generation generation = {.prompt = w->prompt,
                                          .tokens = w->tokens,
                                          .temperature = w->temperature,
                                          .top_k = w->top_k,
                                          .seed = w->seed,
                                          .kv_cache = (tally_kv_cache_use)w->kv_cache};
-    output o = {.pen = {.terminal = isatty(STDOUT_FILENO)}, .prompt = w->prompt};
+    output o = {.printer = {.terminal = isatty(STDOUT_FILENO)}, .prompt = w->prompt};
     const double begin = now();
 
     TALLY_TRY(tally_inference_generate(model, &generation, emit, &o));
     TALLY_TRY(o.status);
-    TALLY_TRY(put(&o.pen, "\n", 1));
+    TALLY_TRY(put(&o.printer, "\n", 1));
     const double seconds = now() - begin;
-    if (!j->quiet && !o.pen.closed)
-        fprintf(stderr, "%llu tokens in %.3g s: %.3g a second\n",
+    if (!j->quiet && !o.printer.closed)
+        fprintf(stderr, "%llu tokens in %.3g s: %.3g tokens/s\n",
                 (unsigned long long)o.tokens, seconds, (double)o.tokens / seconds);
     return TALLY_OK;
 }
 
-static tally_status work_alone(const job *j)
+static tally_status run_locally(const job *j)
 {
     tally_inference *model;
 
@@ -263,21 +264,22 @@ static tally_status work_alone(const job *j)
 static tally_status on_rank(tally_comm *c, void *context)
 {
     const job *j = context;
-    tally_status status = cli_meet(c, j->asked);
+    tally_status status = cli_meet(c, j->parsed);
 
-    if (!status) status = tally_agree(c, c->rank == 0 ? work_alone(j) : TALLY_OK);
+    if (!status) status = tally_agree(c, c->rank == 0 ? run_locally(j) : TALLY_OK);
     return cli_failure_on_rank(j->failure, c, status);
 }
 
-static tally_status run_generate(cli_failure *failure, int count, char *const *words)
+static tally_status run_generate(cli_failure *failure, int count,
+                                 char *const *arguments)
 {
     job j = {.failure = failure};
     void *opened = NULL;
     tally_status status = TALLY_OK;
 
-    j.asked = tally_options_open(who, &about, NULL, &opened);
-    j.wishes = opened;
-    if (!j.asked) j.asked = read_words(&j, count, words);
+    j.parsed = tally_options_open(command, &about, NULL, &opened);
+    j.settings = opened;
+    if (!j.parsed) j.parsed = parse_arguments(&j, count, arguments);
     if (j.help) {
         print_help();
     } else {
@@ -288,4 +290,4 @@ static tally_status run_generate(cli_failure *failure, int count, char *const *w
 }
 
 const cli_command cli_generate = {
-    "generate", "a text, by a model that was trained on one", run_generate};
+    "generate", "generate text with a trained language model", run_generate};

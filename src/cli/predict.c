@@ -1,10 +1,8 @@
-/* predict.c — `tally predict`: a class and its probability for each row of a file.
+/* predict.c — `tally predict`: a prediction for each sample of a file.
  *
- *     run folder or checkpoint -> schema, model, weights
- *     rows, some at a time     -> samples by the schema -> answers -> a line each
+ *     input (tools/predict) -> a batch of features -> tools/inference -> a line per sample
  *
- * It needs nothing but the folder: neither the training file nor the machine.  Memory does
- * not depend on the size of the file.  Under a launcher rank 0 does it alone. */
+ * Memory does not depend on the size of the file.  Under a launcher only rank 0 works. */
 
 #include "base/text.h"
 #include "tools/console/arguments.h"
@@ -24,86 +22,87 @@ typedef struct job {
     const char **files; /* owned */
     size_t count;
     const char *run, *data, *out, *format, *read, *like, *model;
-    bool help, every, quiet;
-    tally_status asked; /* of reading the words; agreed on once there are ranks */
+    bool help, all_classes, quiet;
+    tally_status parsed; /* of the arguments; all ranks report it together */
 } job;
 
 static const char usage[] =
-    "tally predict RUN [FILE ... | --data SPEC] [--out FILE] [--format csv|jsonl]\n"
+    "tally predict RUN [FILE ... | --data SPEC] [--output FILE] [--format csv|jsonl]\n"
     "              [--probabilities]\n"
     "\n"
-    "  RUN                  a run folder of tally train --out, one checkpoint, or a file\n"
-    "                       of weights, .safetensors\n"
-    "  FILE                 what the run was trained on: rows with the same columns in\n"
-    "                       any order, rows in the format of LIBSVM, or a file of\n"
-    "                       images in the format IDX (standard input, but for images);\n"
-    "                       pictures, PNG or JPEG: any number, and folders of them\n"
-    "  --data SPEC          instead of FILE: samples as tally train --data takes them;\n"
-    "                       the test rows, or all where there are none\n"
-    "  --out FILE, -o FILE  where to write (standard output)\n"
-    "  --format csv|jsonl   delimited text, or a JSON object a line (jsonl for a\n"
-    "                       FILE.jsonl, else csv)\n"
-    "  --probabilities      one for each class, not of the predicted one alone\n"
-    "  --read OPTIONS       how FILE is written where that is not clear, as options of\n"
-    "                       its data, such as tally info data csv: header=false\n"
-    "  --like RUN           a run that says what model and data the weights in a file are\n"
-    "                       for, where it does not, as one from PyTorch\n"
-    "  --model SPEC         instead of --like, with --data: the model\n"
-    "  --quiet              say nothing but errors\n"
-    "  --backtrace          show the places an error went through\n"
-    "  --help               this page\n";
+    "  RUN                  a run folder of tally train --output, one checkpoint, or a\n"
+    "                       .safetensors file\n"
+    "  FILE                 data like that of training: a table with the same columns in\n"
+    "                       any order, or LIBSVM samples (default: standard input); an\n"
+    "                       IDX file; or any number of PNG or JPEG images and folders\n"
+    "  --data SPEC          instead of FILE: a data source, as in tally train --data;\n"
+    "                       its test set, or all samples if it has none\n"
+    "  --output FILE, -o    the output file (standard output)\n"
+    "  --format csv|jsonl   delimited text, or one JSON object per line (jsonl for a\n"
+    "                       FILE.jsonl, otherwise csv)\n"
+    "  --probabilities      write the probabilities of all classes\n"
+    "  --read OPTIONS       options of FILE's data source, if its format is not detected:\n"
+    "                       header=false; see tally info data csv\n"
+    "  --like RUN           a run with the same model and data, for a file that holds\n"
+    "                       only weights, such as one from PyTorch\n"
+    "  --model SPEC         the model of such a file, with --data, instead of --like\n"
+    "  --quiet              print only errors and warnings\n"
+    "  --backtrace          print a backtrace with an error\n"
+    "  --help               show this help\n";
 
-/* ---- words ---- */
+/* ---- arguments ---- */
 
-static tally_status read_word(job *j, int count, char *const *words, int *at)
+static tally_status parse_argument(job *j, int count, char *const *arguments, int *at)
 {
-    const char *word = words[*at];
+    const char *argument = arguments[*at];
     bool found;
 
-    TALLY_TRY(cli_arguments_value("--out", "-o", count, words, at, &j->out, &found));
-    if (found) return TALLY_OK;
     TALLY_TRY(
-        cli_arguments_value("--data", "--data", count, words, at, &j->data, &found));
+        cli_arguments_value("--out", "-o", count, arguments, at, &j->out, &found));
     if (found) return TALLY_OK;
-    TALLY_TRY(cli_arguments_value("--format", "--format", count, words, at, &j->format,
+    TALLY_TRY(cli_arguments_value("--data", "--data", count, arguments, at, &j->data,
                                   &found));
     if (found) return TALLY_OK;
-    TALLY_TRY(
-        cli_arguments_value("--like", "--like", count, words, at, &j->like, &found));
+    TALLY_TRY(cli_arguments_value("--format", "--format", count, arguments, at,
+                                  &j->format, &found));
     if (found) return TALLY_OK;
-    TALLY_TRY(
-        cli_arguments_value("--model", "--model", count, words, at, &j->model, &found));
+    TALLY_TRY(cli_arguments_value("--like", "--like", count, arguments, at, &j->like,
+                                  &found));
     if (found) return TALLY_OK;
-    TALLY_TRY(
-        cli_arguments_value("--read", "--read", count, words, at, &j->read, &found));
-    if (found || strcmp(word, "--backtrace") == 0) return TALLY_OK;
-    j->help |= strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0;
-    j->every |= strcmp(word, "--probabilities") == 0;
-    j->quiet |= strcmp(word, "--quiet") == 0;
-    if (j->help || strcmp(word, "--probabilities") == 0 || strcmp(word, "--quiet") == 0)
+    TALLY_TRY(cli_arguments_value("--model", "--model", count, arguments, at, &j->model,
+                                  &found));
+    if (found) return TALLY_OK;
+    TALLY_TRY(cli_arguments_value("--read", "--read", count, arguments, at, &j->read,
+                                  &found));
+    if (found || strcmp(argument, "--backtrace") == 0) return TALLY_OK;
+    j->help |= strcmp(argument, "--help") == 0 || strcmp(argument, "-h") == 0;
+    j->all_classes |= strcmp(argument, "--probabilities") == 0;
+    j->quiet |= strcmp(argument, "--quiet") == 0;
+    if (j->help || strcmp(argument, "--probabilities") == 0 ||
+        strcmp(argument, "--quiet") == 0)
         return TALLY_OK;
-    if (word[0] == '-' && word[1])
+    if (argument[0] == '-' && argument[1])
         return TALLY_FAIL(OPTION,
                           "tally predict has no option %s; tally predict --help lists "
                           "them",
-                          word);
+                          argument);
     if (j->run)
-        j->files[j->count++] = word;
+        j->files[j->count++] = argument;
     else
-        j->run = word;
+        j->run = argument;
     return TALLY_OK;
 }
 
-static tally_status read_words(job *j, int count, char *const *words)
+static tally_status parse_arguments(job *j, int count, char *const *arguments)
 {
     j->files = calloc((size_t)count + 1, sizeof *j->files);
-    if (!j->files) return TALLY_FAIL(MEMORY, "no memory for %d words", count);
+    if (!j->files) return TALLY_FAIL(MEMORY, "no memory for %d arguments", count);
     for (int i = 0; i < count; i++)
-        TALLY_TRY(read_word(j, count, words, &i));
+        TALLY_TRY(parse_argument(j, count, arguments, &i));
     if (j->help) return TALLY_OK;
     if (!j->run)
         return TALLY_FAIL(OPTION, "tally predict needs a run folder, such as "
-                                  "tally predict runs/a new.csv -o answers.csv");
+                                  "tally predict runs/a new.csv -o predictions.csv");
     if (j->count && j->data)
         return TALLY_FAIL(OPTION, "tally predict takes a file or --data, not both: %s",
                           j->files[0]);
@@ -124,16 +123,16 @@ static bool wants_json(const job *j)
 /* ---- the model ---- */
 
 /* Everything is owned. */
-typedef struct work {
+typedef struct predictor {
     tally_inference *model;
-    predict_rows rows;
-    tally_real *x, *y;         /* the features and the predictions of one batch */
-    size_t best[PREDICT_ROWS]; /* the predicted classes */
+    predict_input input;
+    tally_real *x, *y;          /* the features and the predictions of one batch */
+    size_t best[PREDICT_BATCH]; /* the predicted classes */
     predict_writer writer;
-    size_t from[PREDICT_ROWS], count; /* of the batch's rows in the writer */
-} work;
+    size_t from[PREDICT_BATCH], count; /* of the batch's rows in the writer */
+} predictor;
 
-static tally_status open_rows(const job *j, work *k)
+static tally_status open_input(const job *j, predictor *k)
 {
     const tally_inference_origin origin = {j->run, j->like, j->model, j->data};
 
@@ -141,119 +140,118 @@ static tally_status open_rows(const job *j, work *k)
     const json_t *schema = k->model->schema;
     char *text = schema ? json_dumps(schema, JSON_COMPACT) : NULL;
     if (schema && !text) return TALLY_FAIL(MEMORY, "no memory for a schema");
-    tally_status status = predict_rows_open(
-        &k->rows, &(predict_asked){.file = j->files[0],
-                                   .files = j->files,
-                                   .count = j->count,
-                                   .data = j->data,
-                                   .read = j->read,
-                                   .run = j->run,
-                                   .trained = k->model->run.options->data,
-                                   .schema = text});
+    tally_status status = predict_input_open(
+        &k->input, &(predict_request){.file = j->files[0],
+                                      .files = j->files,
+                                      .count = j->count,
+                                      .data = j->data,
+                                      .read = j->read,
+                                      .run = j->run,
+                                      .training_data = k->model->run.options->data,
+                                      .schema = text});
     free(text);
     return status;
 }
 
-static tally_status load_model(work *k)
+static tally_status load_model(predictor *k)
 {
-    const tally_source *s = &k->rows.source;
+    const tally_source *s = &k->input.source;
 
     TALLY_TRY(tally_inference_load(k->model, s));
     TALLY_TRY(tally_inference_check_predicts(k->model));
     if (*k->model->warning) cli_say(stderr, "tally: warning: ", k->model->warning);
-    k->x = tally_allocate(PREDICT_ROWS * s->features, sizeof *k->x);
-    k->y = tally_allocate(PREDICT_ROWS * s->classes, sizeof *k->y);
+    k->x = tally_allocate(PREDICT_BATCH * s->features, sizeof *k->x);
+    k->y = tally_allocate(PREDICT_BATCH * s->classes, sizeof *k->y);
     if (k->x && k->y) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for %d samples", PREDICT_ROWS);
+    return TALLY_FAIL(MEMORY, "no memory for %d samples", PREDICT_BATCH);
 }
 
 /* ---- batches ---- */
 
-static tally_status read_rows(work *k, bool *found)
+static tally_status read_batch(predictor *k, bool *found)
 {
-    predict_rows_turn(&k->rows);
+    predict_input_begin_batch(&k->input);
     k->count = 0;
-    while (k->count < PREDICT_ROWS) {
-        TALLY_TRY(predict_rows_next(&k->rows, found));
+    while (k->count < PREDICT_BATCH) {
+        TALLY_TRY(predict_input_next(&k->input, found));
         if (!*found) return TALLY_OK;
-        TALLY_TRY(predict_writer_keep(&k->writer, k->rows.cells, &k->from[k->count]));
+        TALLY_TRY(predict_writer_keep(&k->writer, k->input.cells, &k->from[k->count]));
         k->count++;
     }
     return TALLY_OK;
 }
 
-static tally_status predict_batch(work *k)
+static tally_status predict_batch(predictor *k)
 {
-    const tally_source *s = &k->rows.source;
-    uint64_t rows[PREDICT_ROWS];
-    int32_t labels[PREDICT_ROWS];
+    const tally_source *s = &k->input.source;
+    uint64_t rows[PREDICT_BATCH];
+    int32_t labels[PREDICT_BATCH];
 
     if (k->count == 0) return TALLY_OK;
     for (size_t i = 0; i < k->count; i++)
-        rows[i] = k->rows.first + i;
-    TALLY_TRY(s->ops->fetch(s, k->rows.split, rows, k->count, k->x, labels));
+        rows[i] = k->input.first + i;
+    TALLY_TRY(s->ops->fetch(s, k->input.split, rows, k->count, k->x, labels));
     TALLY_TRY(
         tally_inference_predict_features(k->model, k->x, k->count, k->y, k->best));
     for (size_t i = 0; i < k->count; i++)
         TALLY_TRY(predict_writer_row(&k->writer, k->from[i], k->best[i],
                                      k->y + i * s->classes));
-    predict_writer_forget(&k->writer);
+    predict_writer_clear(&k->writer);
     return TALLY_OK;
 }
 
-/* What a reader of the answers should know of them. */
-static void tell(const job *j, const predict_rows *r)
+static void print_summary(const job *j, const predict_input *r)
 {
     if (j->quiet) return;
     fprintf(stderr, "%zu rows", r->count);
     if (r->missing)
-        fprintf(stderr,
-                "; %zu cells without a value were taken for the mean of training",
+        fprintf(stderr, "; %zu missing values were replaced by the training mean",
                 r->missing);
     if (r->unknown)
-        fprintf(stderr, "; %zu cells have a word that training had not", r->unknown);
-    if (r->left_out)
-        fprintf(stderr, "; %zu file%s without a picture", r->left_out,
-                tally_text_plural(r->left_out));
+        fprintf(stderr, "; %zu cells have a category that training did not see",
+                r->unknown);
+    if (r->skipped)
+        fprintf(stderr, "; %zu unreadable file%s skipped", r->skipped,
+                tally_text_plural(r->skipped));
     fputc('\n', stderr);
 }
 
-static tally_status predict(const job *j, work *k)
+static tally_status predict(const job *j, predictor *k)
 {
     bool found = true;
 
-    TALLY_TRY(open_rows(j, k));
+    TALLY_TRY(open_input(j, k));
     TALLY_TRY(load_model(k));
-    k->writer = (predict_writer){.path = j->out,
-                                 .json = wants_json(j),
-                                 .every = j->every &&
-                                          k->rows.schema.target.kind == TALLY_CATEGORY,
-                                 .schema = &k->rows.schema,
-                                 .form = k->rows.form};
+    k->writer = (predict_writer){
+        .path = j->out,
+        .json = wants_json(j),
+        .all_classes = j->all_classes && k->input.schema.target.kind == TALLY_CATEGORY,
+        .schema = &k->input.schema,
+        .form = k->input.form};
     TALLY_TRY(predict_writer_open(&k->writer));
-    TALLY_TRY(predict_writer_head(&k->writer));
+    TALLY_TRY(predict_writer_header(&k->writer));
     while (found) {
-        TALLY_TRY(read_rows(k, &found));
+        TALLY_TRY(read_batch(k, &found));
         TALLY_TRY(predict_batch(k));
     }
     TALLY_TRY(predict_writer_finish(&k->writer));
-    tell(j, &k->rows);
+    print_summary(j, &k->input);
     return TALLY_OK;
 }
 
-static void release(work *k)
+static void release(predictor *k)
 {
     predict_writer_close(&k->writer);
     tally_inference_close(k->model);
-    predict_rows_close(&k->rows);
+    predict_input_close(&k->input);
     free(k->x);
     free(k->y);
     free(k);
 }
 
-static tally_status work_alone(const job *j)
+static tally_status run_locally(const job *j)
 {
-    work *k = calloc(1, sizeof *k);
+    predictor *k = calloc(1, sizeof *k);
 
     if (!k) return TALLY_FAIL(MEMORY, "no memory to predict");
     tally_status status = predict(j, k);
@@ -264,17 +262,17 @@ static tally_status work_alone(const job *j)
 static tally_status on_rank(tally_comm *c, void *context)
 {
     const job *j = context;
-    tally_status status = cli_meet(c, j->asked);
+    tally_status status = cli_meet(c, j->parsed);
 
-    if (!status) status = tally_agree(c, c->rank == 0 ? work_alone(j) : TALLY_OK);
+    if (!status) status = tally_agree(c, c->rank == 0 ? run_locally(j) : TALLY_OK);
     return cli_failure_on_rank(j->failure, c, status);
 }
 
-static tally_status run_predict(cli_failure *failure, int count, char *const *words)
+static tally_status run_predict(cli_failure *failure, int count, char *const *arguments)
 {
     job j = {.failure = failure};
 
-    j.asked = read_words(&j, count, words);
+    j.parsed = parse_arguments(&j, count, arguments);
     if (j.help) {
         fputs(usage, stdout);
         free(j.files);
@@ -285,5 +283,5 @@ static tally_status run_predict(cli_failure *failure, int count, char *const *wo
     return status;
 }
 
-const cli_command cli_predict = {"predict", "classes or numbers for the rows of a file",
+const cli_command cli_predict = {"predict", "predict classes or values for new samples",
                                  run_predict};

@@ -26,7 +26,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
         .layout = &net.layout, .w = w, .kept = &net.kept, .buffers = net.buffers};
 
     memset(w, 0xff, net.layout.length * sizeof *w);
-    bool taken = !tally_foreign_take("fuzz", bytes, n, &net, &what, why, sizeof why);
+    bool taken = !tally_weights_parse("fuzz", bytes, n, &net, &what, why, sizeof why);
     for (size_t i = 0; !taken && i < net.layout.length; i++)
         if (!isnan(w[i])) abort();
     if (taken && memchr(why, 0, sizeof why) == NULL) abort();

@@ -38,14 +38,14 @@ half=$(ranks 2 train --resume half --steps 60 --quiet --json | field final_weigh
 # Files, and folders of them; what has no picture is named.
 "$TALLY" predict whole photos/class\ 3/löwe/*.png | grep -q "^photos/class 3/löwe/DSC 3.png,class" || fail "a name"
 "$TALLY" predict whole photos/class\ 3/*.png "photos/class 4" -o answers.csv 2>err || fail "predict: $(cat err)"
-grep -q "left out: photos/class 3/half.png: corrupt file" err || fail "$(cat err)"
-grep -q "rows; 1 file without a picture" err || fail "$(cat err)"
+grep -q "skipped: photos/class 3/half.png: corrupt file" err || fail "$(cat err)"
+grep -q "rows; 1 unreadable file skipped" err || fail "$(cat err)"
 [ "$(head -n 1 answers.csv)" = picture,predicted,probability ] || fail "$(head -n 2 answers.csv)"
-expect 4 "there is no picture" "$TALLY" predict whole photos/.DS_Store
+expect 4 "has no PNG or JPEG image" "$TALLY" predict whole photos/.DS_Store
 [ "$("$TALLY" eval --checkpoint whole --json | field accuracy)" = "$accuracy" ] || fail "another score"
 rm -r photos/class\ [0-7] # the classes that are left keep their numbers
 "$TALLY" eval --checkpoint whole | grep -q "^test accuracy" || fail "eval of fewer classes"
 "$TALLY" train --data digits --steps 2 --quiet --out digits
-expect 2 "several files of pictures alone" "$TALLY" predict digits a b
+expect 2 "several files only for a model of images" "$TALLY" predict digits a b
 "$TALLY" predict digits photos/class\ 8/*.png | grep -qE "^photos/class 8/[0-9]+.png,[0-9],0" || fail "digits in files"
 finish

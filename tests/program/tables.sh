@@ -41,7 +41,7 @@ cmp -s "$work/images" "$work/out" || fail "images alone are answered in another 
 zcat "$data/digits8x8-test-labels-idx1-ubyte.gz" | tail -c +9 | od -An -v -tu1 -w1 | tr -d ' ' |
     paste -d, - <(tail -n +2 "$work/out") | awk -F, '$1 == $3 { right++ } END { exit right < 0.85 * NR }' ||
     fail "few digits are right: $(head -n 5 "$work/out")"
-expect 2 "not read from standard input" "$TALLY" predict "$work/digits"
+expect 2 "cannot be read from standard input" "$TALLY" predict "$work/digits"
 
 # Sparse rows, whose indices count from 0 as in training; a label is there, or is not.
 printf '1 0:2 2:3\n-1 1:2\n1 0:1\n-1 1:3\n' >"$work/sparse"
@@ -63,6 +63,6 @@ array 2 2 '\2\6\1\6' | "$TALLY" predict "$work/numbers" --quiet | cut -d, -f 1-3
 
 # Data without a meaning of its own.
 "$TALLY" train --data synthetic --model softmax --steps 1 --quiet --out "$work/made" || fail "train on made-up rows"
-expect 2 "does not say what its columns mean" "$TALLY" predict "$work/made" "$work/later.csv"
+expect 2 "has no schema that describes its columns" "$TALLY" predict "$work/made" "$work/later.csv"
 (($("$TALLY" predict "$work/made" --data synthetic:test=30 --quiet | wc -l) == 31)) || fail "not an answer a sample"
 finish

@@ -51,7 +51,7 @@ expect 2 "temperature=-1 is not in" "$TALLY" generate chars --temperature -1
 expect 2 "did you mean tokens" "$TALLY" generate chars --token 5
 expect 2 "needs a run folder" "$TALLY" generate
 expect 3 "nowhere" "$TALLY" generate nowhere
-expect 2 "tally generate chars goes on with one" "$TALLY" predict chars /dev/null
+expect 2 "use tally generate chars" "$TALLY" predict chars /dev/null
 "$TALLY" train --data digits --steps 2 --quiet --out digits
 expect 2 "was not trained on a text" "$TALLY" generate digits
 finish

@@ -204,7 +204,7 @@ def check_nanogpt(bias):
     state["transformer.wte.weight"] = state["lm_head.weight"] + 1
     save_file(state, "in.safetensors")
     expect_refusal(("eval", "--checkpoint", "in.safetensors", "--data", TEXT, "--model", MODELS["transformer"][2]),
-                   "left over: lm_head.weight")
+                   "unused tensors: lm_head.weight")
 
 
 def check_hugging_face():

@@ -1,7 +1,7 @@
 /* import.c — weights from safetensors files, whoever wrote them.
  *
  *     files (weight_files.c) -> floating-point tensors (state_dict.c, gpt2_weights.c)
- *       -> pairs with the tensors of the model (pairing.c)
+ *       -> pairs with the tensors of the model (match_tensors.c)
  *       -> values in Tally's order (torch_order.c)
  *
  * The metadata say which order the file has: Tally's own, that of an export by release
@@ -18,14 +18,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-typedef struct import {
+typedef struct importer {
     const char *path;
     const tally_safetensors *header; /* whose metadata count */
     tally_torch_model model;
     tally_state_dict file;
-    tally_pairing pairing;
-    const char *warning; /* besides the pairing's note; NULL: none */
-} import;
+    tally_matching matching;
+    const char *warning; /* besides the matching's note; NULL: none */
+} importer;
 
 /* ---- the order of values ---- */
 
@@ -35,14 +35,14 @@ static bool is_permuted(const tally_torch_tensor *t)
 }
 
 /* A run folder's names without its metadata leave the order open. */
-static tally_status check_names(const import *in)
+static tally_status check_names(const importer *in)
 {
     const char *own = NULL;
     bool permuted = false;
 
     for (size_t i = 0; i < in->model.count; i++) {
         const tally_torch_tensor *t = &in->model.tensors[i];
-        const tally_state_tensor *from = in->pairing.of[i];
+        const tally_state_tensor *from = in->matching.of[i];
 
         permuted = permuted || is_permuted(t);
         if (from && strcmp(from->name, t->name) != 0 &&
@@ -69,7 +69,7 @@ static json_int_t exported_order(const char *description)
     return version;
 }
 
-static tally_status find_order(import *in)
+static tally_status find_order(importer *in)
 {
     const char *format = tally_safetensors_metadata(in->header, "format"),
                *description =
@@ -93,88 +93,89 @@ static tally_status find_order(import *in)
 
 static void fill(const tally_torch_tensor *t, const tally_state_tensor *from)
 {
-    if (!from && tally_pairing_is_counter(t)) return;
+    if (!from && tally_matching_is_counter(t)) return;
     for (size_t i = 0; i < t->own->span.count; i++)
         t->at[tally_torch_index(t, i)] =
             from ? (tally_real)tally_state_value(from, i) : 0;
 }
 
-static tally_status match(import *in, const tally_array *arrays, size_t count)
+static tally_status match(importer *in, const tally_array *arrays, size_t count)
 {
     TALLY_TRY(tally_state_dict_open(&in->file, in->path, arrays, count));
     bool hugging_face = tally_gpt2_rename(&in->file, &in->model);
 
-    TALLY_TRY(tally_pairing_find(&in->pairing, in->path, &in->file, &in->model));
+    TALLY_TRY(tally_matching_find(&in->matching, in->path, &in->file, &in->model));
     if (hugging_face) TALLY_TRY(tally_gpt2_check(in->path, &in->model, &in->warning));
     return find_order(in);
 }
 
-static void write_warning(const import *in, char *why, size_t most)
+static void write_warning(const importer *in, char *warning, size_t most)
 {
-    const char *note = in->pairing.note;
+    const char *note = in->matching.note;
 
     if (in->warning || note[0])
-        snprintf(why, most, "%s: %s%s%s", in->path, in->warning ? in->warning : "",
+        snprintf(warning, most, "%s: %s%s%s", in->path, in->warning ? in->warning : "",
                  in->warning && note[0] ? "; " : "", note);
 }
 
-static tally_status take(import *in, const tally_array *arrays, size_t count,
-                         const tally_objective *net, tally_checkpoint *what)
+static tally_status import_tensors(importer *in, const tally_array *arrays,
+                                   size_t count, const tally_objective *net,
+                                   tally_checkpoint *what)
 {
     const char *step = tally_safetensors_metadata(in->header, "step");
 
     TALLY_TRY(tally_torch_open(&in->model, what, net));
     TALLY_TRY(match(in, arrays, count));
     for (size_t i = 0; i < in->model.count; i++)
-        fill(&in->model.tensors[i], in->pairing.of[i]);
+        fill(&in->model.tensors[i], in->matching.of[i]);
     if (step) what->step = strtoull(step, NULL, 10);
     return TALLY_OK;
 }
 
-static void close_import(import *in)
+static void close_import(importer *in)
 {
-    tally_pairing_close(&in->pairing);
+    tally_matching_close(&in->matching);
     tally_state_dict_close(&in->file);
     tally_torch_close(&in->model);
 }
 
-tally_status tally_foreign_take(const char *path, const void *bytes, size_t n,
-                                const tally_objective *net, tally_checkpoint *what,
-                                char *why, size_t most)
+tally_status tally_weights_parse(const char *path, const void *bytes, size_t n,
+                                 const tally_objective *net, tally_checkpoint *what,
+                                 char *warning, size_t most)
 {
     tally_safetensors file;
-import in = {.path = path, .header = & file };
+    importer in = {.path = path, .header = &file};
     tally_status status = tally_safetensors_parse(&file, path, bytes, n);
 
-    if (most) why[0] = '\0';
-    if (!status) status = take(&in, file.arrays, file.count, net, what);
-    if (!status) write_warning(&in, why, most);
+    if (most) warning[0] = '\0';
+    if (!status) status = import_tensors(&in, file.arrays, file.count, net, what);
+    if (!status) write_warning(&in, warning, most);
     close_import(&in);
     tally_safetensors_close(&file);
     return status;
 }
 
 tally_status tally_weights_read(const char *path, const tally_objective *net,
-                                tally_checkpoint *what, char *why, size_t most)
+                                tally_checkpoint *what, char *warning, size_t most)
 {
     if (!tally_description_is_embedded(path)) {
         char left[512] = "";
 
         TALLY_TRY(tally_folder_weights(path, what, left, sizeof left));
-        snprintf(why, most, "%s%s", left[0] ? "newer checkpoints left aside: " : "",
+        snprintf(warning, most, "%s%s", left[0] ? "skipped newer checkpoints: " : "",
                  left);
         return TALLY_OK;
     }
     tally_weight_files all;
-import in = {.path = path };
+    importer in = {.path = path};
     tally_status status = tally_weight_files_read(&all, path);
 
-    if (most) why[0] = '\0';
+    if (most) warning[0] = '\0';
     if (!status) {
         in.header = &all.files[0].tensors;
-        status = take(&in, all.arrays, all.count, net, what);
+        status = import_tensors(&in, all.arrays, all.count, net, what);
     }
-    if (!status) write_warning(&in, why, most);
+    if (!status) write_warning(&in, warning, most);
     close_import(&in);
     tally_weight_files_close(&all);
     return status;

@@ -29,12 +29,12 @@ typedef struct part {
 } part;
 
 typedef struct search {
-    tally_pairing *p;
+    tally_matching *p;
     module *modules; /* owned, as are both below */
     size_t count;
     size_t *candidates;
     tally_tensor_role *roles; /* of the tensors of the file */
-    bool loose;               /* the file has no modules */
+    bool no_modules;          /* the file has no modules */
     bool lacks_biases;        /* it has too few tensors, so a module may lack a bias */
     size_t paired, order_used;
 } search;
@@ -62,7 +62,7 @@ static void assign(const search *s, const module *m, const part *layer, bool by_
             tally_tensor_role has = s->roles[m->first + k];
 
             if (found->used[k] || (by_role ? !role || has != role : role && has) ||
-                !tally_pairing_fits(s->p, layer->at[i], t))
+                !tally_matching_fits(s->p, layer->at[i], t))
                 continue;
             if (found->of[i]) {
                 found->ambiguous = true;
@@ -85,8 +85,8 @@ static bool matches(const search *s, const module *m, const part *layer, match *
     for (size_t i = 0; i < layer->count; i++) {
         const tally_torch_tensor *t = &s->p->model->tensors[layer->at[i]];
 
-        if (!found->of[i] && !tally_pairing_is_counter(t) &&
-            !(s->lacks_biases && tally_pairing_is_bias(t)))
+        if (!found->of[i] && !tally_matching_is_counter(t) &&
+            !(s->lacks_biases && tally_matching_is_bias(t)))
             return false;
     }
     return true;
@@ -109,8 +109,8 @@ static void list_tensors(const search *s, const module *m, size_t most,
     }
 }
 
-static tally_status refuse_guess(const search *s, const part *layer,
-                                 tally_tensor_list *list)
+static tally_status refuse_ambiguous(const search *s, const part *layer,
+                                     tally_tensor_list *list)
 {
     return TALLY_FAIL(
         MISMATCH,
@@ -123,7 +123,7 @@ static tally_status refuse_guess(const search *s, const part *layer,
 /* *chosen <- the first of the modules that match; NULL: none does. */
 static tally_status choose(search *s, const part *layer, module **chosen)
 {
-    tally_tensor_list rivals = {0};
+    tally_tensor_list ties = {0};
     module *first = NULL;
     size_t count = 0;
     match found;
@@ -138,22 +138,22 @@ static tally_status choose(search *s, const part *layer, module **chosen)
     for (size_t k = 0; k < count; k++) {
         const module *m = &s->modules[s->candidates[k]];
 
-        if (m == first || order_of(first, m).sign >= 0) list_tensors(s, m, 1, &rivals);
+        if (m == first || order_of(first, m).sign >= 0) list_tensors(s, m, 1, &ties);
     }
     *chosen = first;
-    return rivals.count > 1 ? refuse_guess(s, layer, &rivals) : TALLY_OK;
+    return ties.count > 1 ? refuse_ambiguous(s, layer, &ties) : TALLY_OK;
 }
 
 static tally_status take(search *s, module *m, const part *layer)
 {
-    tally_pairing *p = s->p;
+    tally_matching *p = s->p;
     tally_tensor_list all = {0};
     match found = {0};
 
     matches(s, m, layer, &found);
     if (found.ambiguous) {
         list_tensors(s, m, m->count, &all);
-        return refuse_guess(s, layer, &all);
+        return refuse_ambiguous(s, layer, &all);
     }
     for (size_t i = 0; i < layer->count; i++)
         p->of[layer->at[i]] = found.of[i];
@@ -174,7 +174,7 @@ static part find_part(const search *s, size_t first)
 {
     const tally_torch_model *model = s->p->model;
     const char *name = model->tensors[first].name;
-    size_t n = s->loose ? 0 : tally_tensor_module(name);
+    size_t n = s->no_modules ? 0 : tally_tensor_module(name);
     part layer = {name, n ? n : strlen(name), 1, {first}};
 
     for (size_t i = first + 1; n && i < model->count && layer.count < PART_MOST; i++)
@@ -195,15 +195,15 @@ static tally_status pair_layers(search *s, bool *visited)
 
         for (size_t k = 0; k < layer.count; k++)
             visited[layer.at[k]] = true;
-        if (tally_pairing_is_counter(&s->p->model->tensors[i])) continue;
+        if (tally_matching_is_counter(&s->p->model->tensors[i])) continue;
         TALLY_TRY(choose(s, &layer, &m));
         if (!m) continue;
         tally_module_order order =
             before ? order_of(before, m) : (tally_module_order){0};
-        if (!s->loose && order.indexed && order.sign > 0)
+        if (!s->no_modules && order.indexed && order.sign > 0)
             return TALLY_FAIL(
                 MISMATCH,
-                "%s is of another model: its module %.*s comes before %.*s, "
+                "%s does not match the model: its module %.*s comes before %.*s, "
                 "but fits layer %.*s, which comes later",
                 s->p->path, (int)m->length, m->name, (int)before->length, before->name,
                 (int)layer.length, layer.name);
@@ -223,22 +223,22 @@ static bool is_in_module(const char *name)
            strcmp(name, "bias") == 0;
 }
 
-static void survey(search *s)
+static void classify_tensors(search *s)
 {
-    const tally_pairing *p = s->p;
+    const tally_matching *p = s->p;
     size_t has = 0, needs = 0;
 
-    s->loose = true;
+    s->no_modules = true;
     for (size_t k = 0; k < p->file->count; k++) {
         const char *name = p->file->tensors[k].name;
 
         s->roles[k] = tally_tensor_role_of(name);
-        if (s->roles[k] && is_in_module(name)) s->loose = false;
+        if (s->roles[k] && is_in_module(name)) s->no_modules = false;
         has += !p->used[k] && s->roles[k] != TALLY_ROLE_COUNTER;
     }
     for (size_t i = 0; i < p->model->count; i++)
-        needs += !tally_pairing_is_counter(&p->model->tensors[i]);
-    s->lacks_biases = !s->loose && has < needs;
+        needs += !tally_matching_is_counter(&p->model->tensors[i]);
+    s->lacks_biases = !s->no_modules && has < needs;
 }
 
 static void find_modules(search *s)
@@ -247,7 +247,7 @@ static void find_modules(search *s)
 
     for (size_t k = 0; k < s->p->file->count; k++) {
         const char *name = s->p->file->tensors[k].name;
-        bool alone = s->loose || !is_in_module(name);
+        bool alone = s->no_modules || !is_in_module(name);
         size_t length = alone ? strlen(name) : tally_tensor_module(name);
 
         if (s->p->used[k]) {
@@ -264,7 +264,7 @@ static void find_modules(search *s)
     }
 }
 
-tally_status tally_pairing_by_order(tally_pairing *p)
+tally_status tally_matching_by_order(tally_matching *p)
 {
     size_t most = p->file->count + 1;
     search s = {.p = p,
@@ -275,7 +275,7 @@ tally_status tally_pairing_by_order(tally_pairing *p)
     tally_status status;
 
     if (s.modules && s.candidates && s.roles && visited) {
-        survey(&s);
+        classify_tensors(&s);
         find_modules(&s);
         status = pair_layers(&s, visited);
     } else {

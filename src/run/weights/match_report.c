@@ -53,16 +53,16 @@ static bool names_a_layer(const char *name)
 
 /* Whether leaving t out changes the network: it is of a layer, or it is an output matrix of
  * its own where the model ties that. */
-static bool is_essential(const tally_pairing *p, const tally_state_tensor *t)
+static bool is_essential(const tally_matching *p, const tally_state_tensor *t)
 {
     if (t->alias[0] || names_a_layer(t->name)) return true;
     for (size_t i = 0; i < p->model->count; i++)
-        if (p->model->tensors[i].tied && tally_pairing_fits(p, i, t)) return true;
+        if (p->model->tensors[i].tied && tally_matching_fits(p, i, t)) return true;
     return false;
 }
 
 /* Keras and Flax store a "kernel" as [in, out], which only a shape can rule out. */
-static tally_status check_kernels(const tally_pairing *p)
+static tally_status check_kernels(const tally_matching *p)
 {
     tally_tensor_list square = {0};
 
@@ -81,21 +81,21 @@ static tally_status check_kernels(const tally_pairing *p)
                       p->path, tally_tensor_list_text(&square));
 }
 
-typedef struct findings {
-    tally_tensor_list missing, zeros, left;
+typedef struct unmatched {
+    tally_tensor_list missing, zeros, unused;
     bool essential; /* something that is left over */
-} findings;
+} unmatched;
 
-static void find(const tally_pairing *p, findings *f)
+static void find(const tally_matching *p, unmatched *f)
 {
     bool lacks_weight = false;
 
     for (size_t i = 0; i < p->model->count; i++) {
         const tally_torch_tensor *t = &p->model->tensors[i];
-        bool bias = tally_pairing_is_bias(t);
+        bool bias = tally_matching_is_bias(t);
 
         if (!bias) lacks_weight = !p->of[i];
-        if (p->of[i] || tally_pairing_is_counter(t)) continue;
+        if (p->of[i] || tally_matching_is_counter(t)) continue;
         tally_tensor_list_add(bias && !lacks_weight ? &f->zeros : &f->missing, t->name,
                               t->dimensions, t->shape);
     }
@@ -103,28 +103,29 @@ static void find(const tally_pairing *p, findings *f)
         const tally_state_tensor *t = &p->file->tensors[k];
 
         if (p->used[k] || tally_tensor_role_of(t->name) == TALLY_ROLE_COUNTER) continue;
-        tally_tensor_list_add(&f->left, t->array->name, t->array->dimensions,
+        tally_tensor_list_add(&f->unused, t->array->name, t->array->dimensions,
                               t->array->shape);
         f->essential = f->essential || is_essential(p, t);
     }
 }
 
-tally_status tally_pairing_report(tally_pairing *p)
+tally_status tally_matching_report(tally_matching *p)
 {
-    findings f = {0};
+    unmatched f = {0};
     size_t used = 0;
 
     find(p, &f);
-    const char *left = tally_tensor_list_text(&f.left);
+    const char *unused = tally_tensor_list_text(&f.unused);
     if (f.missing.count)
         return TALLY_FAIL(MISMATCH,
-                          "%s is of another model: it has no tensor for %s%s%s",
+                          "%s does not match the model: it has no tensor for %s%s%s",
                           p->path, tally_tensor_list_text(&f.missing),
-                          f.left.count ? "; left over: " : "", left);
-    if (f.left.count && (p->order[0] || f.essential || f.zeros.count))
+                          f.unused.count ? "; unused tensors: " : "", unused);
+    if (f.unused.count && (p->order[0] || f.essential || f.zeros.count))
         return TALLY_FAIL(
-            MISMATCH, "%s is of another model: %s%sthese are left over: %s", p->path,
-            p->order, p->order[0] ? " would go by order and shape, and " : "", left);
+            MISMATCH, "%s does not match the model: %s%sunused tensors: %s", p->path,
+            p->order, p->order[0] ? " would be matched by order and shape; " : "",
+            unused);
     TALLY_TRY(check_kernels(p));
     if (f.zeros.count)
         tally_text_append(p->note, sizeof p->note, &used,
@@ -132,9 +133,9 @@ tally_status tally_pairing_report(tally_pairing *p)
                           tally_tensor_list_text(&f.zeros), p->order[0] ? "; " : "");
     if (p->order[0])
         tally_text_append(p->note, sizeof p->note, &used,
-                          "names differ, so tensors go by order and shape: %s",
+                          "names differ, so tensors are matched by order and shape: %s",
                           p->order);
-    if (f.left.count)
-        tally_text_append(p->note, sizeof p->note, &used, "left over: %s", left);
+    if (f.unused.count)
+        tally_text_append(p->note, sizeof p->note, &used, "unused tensors: %s", unused);
     return TALLY_OK;
 }

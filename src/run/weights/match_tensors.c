@@ -1,7 +1,7 @@
 /* match_tensors.c — which tensor of a file is which tensor of a model.
  *
  *     by name     PyTorch's names of the layers, those of a run folder, or GPT-2's
- *     by order    shapes, and among equal shapes the order of module names: pairing_order.c
+ *     by order    shapes, and among equal shapes the order of module names: match_by_order.c
  *
  * Names count only when they cover the whole model.  Where only some agree it is by chance:
  * conv1 is the second layer of a file that has conv0, conv1 and conv2. */
@@ -41,19 +41,19 @@ static bool has_same_module(const tally_state_tensor *a, const tally_state_tenso
 }
 
 /* Whether tensor k of the file repeats another one that can be tensor i of the model. */
-static bool is_copy(const tally_pairing *p, size_t i, size_t k)
+static bool is_copy(const tally_matching *p, size_t i, size_t k)
 {
     const tally_torch_tensor *wanted = &p->model->tensors[i];
     const tally_state_tensor *t = &p->file->tensors[k];
 
-    if (!tally_pairing_fits(p, i, t) || is_named(t, wanted) ||
+    if (!tally_matching_fits(p, i, t) || is_named(t, wanted) ||
         (k > 0 && has_same_module(t, t - 1)) ||
         (k + 1 < p->file->count && has_same_module(t, t + 1)))
         return false;
     for (size_t other = 0; other < p->file->count; other++) {
         const tally_state_tensor *first = &p->file->tensors[other];
 
-        if (other == k || p->used[other] || !tally_pairing_fits(p, i, first)) continue;
+        if (other == k || p->used[other] || !tally_matching_fits(p, i, first)) continue;
         tally_module_order order =
             tally_module_order_of(t->name, tally_tensor_module(t->name), first->name,
                                   tally_tensor_module(first->name));
@@ -66,7 +66,7 @@ static bool is_copy(const tally_pairing *p, size_t i, size_t k)
 
 /* Forgets all pairs.  A state dict has a tied matrix once for each layer: the copies count as
  * used. */
-static void start(tally_pairing *p)
+static void start(tally_matching *p)
 {
     memset(p->of, 0, p->model->count * sizeof *p->of);
     memset(p->used, 0, p->file->count * sizeof *p->used);
@@ -79,7 +79,7 @@ static void start(tally_pairing *p)
 
 /* Returns whether the names settle it.  A bias that is missing while tensors are left over may
  * be one of them. */
-static bool pair_by_name(tally_pairing *p)
+static bool pair_by_name(tally_matching *p)
 {
     bool lacks_bias = false;
 
@@ -89,13 +89,13 @@ static bool pair_by_name(tally_pairing *p)
         for (size_t k = 0; k < p->file->count && !p->of[i]; k++) {
             const tally_state_tensor *t = &p->file->tensors[k];
 
-            if (p->used[k] || !is_named(t, wanted) || !tally_pairing_fits(p, i, t))
+            if (p->used[k] || !is_named(t, wanted) || !tally_matching_fits(p, i, t))
                 continue;
             p->of[i] = t;
             p->used[k] = true;
         }
-        if (p->of[i] || tally_pairing_is_counter(wanted)) continue;
-        if (!tally_pairing_is_bias(wanted)) return false;
+        if (p->of[i] || tally_matching_is_counter(wanted)) continue;
+        if (!tally_matching_is_bias(wanted)) return false;
         lacks_bias = true;
     }
     for (size_t k = 0; lacks_bias && k < p->file->count; k++)
@@ -117,16 +117,16 @@ static bool file_has_shape(const tally_state_dict *file,
     return false;
 }
 
-tally_status tally_pairing_find(tally_pairing *p, const char *path,
-                                const tally_state_dict *file,
-                                const tally_torch_model *model)
+tally_status tally_matching_find(tally_matching *p, const char *path,
+                                 const tally_state_dict *file,
+                                 const tally_torch_model *model)
 {
-    *p = (tally_pairing){.path = path,
-                         .file = file,
-                         .model = model,
-                         .of = calloc(model->count + 1, sizeof *p->of),
-                         .used = calloc(file->count + 1, sizeof *p->used),
-                         .exact = calloc(model->count + 1, sizeof *p->exact)};
+    *p = (tally_matching){.path = path,
+                          .file = file,
+                          .model = model,
+                          .of = calloc(model->count + 1, sizeof *p->of),
+                          .used = calloc(file->count + 1, sizeof *p->used),
+                          .exact = calloc(model->count + 1, sizeof *p->exact)};
     if (!p->of || !p->used || !p->exact)
         return TALLY_FAIL(MEMORY, "no memory for %zu tensors", file->count);
     for (size_t i = 0; i < model->count; i++)
@@ -134,15 +134,15 @@ tally_status tally_pairing_find(tally_pairing *p, const char *path,
     start(p);
     if (!pair_by_name(p)) {
         start(p);
-        TALLY_TRY(tally_pairing_by_order(p));
+        TALLY_TRY(tally_matching_by_order(p));
     }
-    return tally_pairing_report(p);
+    return tally_matching_report(p);
 }
 
-void tally_pairing_close(tally_pairing *p)
+void tally_matching_close(tally_matching *p)
 {
     free(p->of);
     free(p->used);
     free(p->exact);
-    *p = (tally_pairing){0};
+    *p = (tally_matching){0};
 }

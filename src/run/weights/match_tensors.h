@@ -7,9 +7,9 @@
 #include "run/weights/tensor_names.h"
 #include "run/weights/torch.h"
 
-enum { TALLY_PAIRING_NOTE = 512 };
+enum { TALLY_MATCHING_NOTE = 512 };
 
-typedef struct tally_pairing {
+typedef struct tally_matching {
     const char *path; /* for messages; borrowed, as are file and model */
     const tally_state_dict *file;
     const tally_torch_model *model;
@@ -19,33 +19,33 @@ typedef struct tally_pairing {
     bool *used; /* owned: of each tensor of the file */
     bool *
         exact; /* owned: of each tensor of the model, whether the file has its very shape */
-    char order[400];               /* which module went where; "": all went by name */
-    char note[TALLY_PAIRING_NOTE]; /* a warning for the user; "": none */
-} tally_pairing;
+    char order[400];                /* which module went where; "": all went by name */
+    char note[TALLY_MATCHING_NOTE]; /* a warning for the user; "": none */
+} tally_matching;
 
 /* p <- the pairs; it must be closed also after a failure.  TALLY_MISMATCH names the tensors
  * that are missing, left over, or cannot be told apart. */
-tally_status tally_pairing_find(tally_pairing *p, const char *path,
-                                const tally_state_dict *file,
-                                const tally_torch_model *model);
-void tally_pairing_close(tally_pairing *p);
+tally_status tally_matching_find(tally_matching *p, const char *path,
+                                 const tally_state_dict *file,
+                                 const tally_torch_model *model);
+void tally_matching_close(tally_matching *p);
 
 /* Whether a tensor of the model is a bias, which is zero where a file has none. */
-static inline bool tally_pairing_is_bias(const tally_torch_tensor *t)
+static inline bool tally_matching_is_bias(const tally_torch_tensor *t)
 {
     return t->own->kind == TALLY_BIAS &&
            tally_tensor_role_of(t->name) == TALLY_ROLE_BIAS;
 }
 
-static inline bool tally_pairing_is_counter(const tally_torch_tensor *t)
+static inline bool tally_matching_is_counter(const tally_torch_tensor *t)
 {
     return tally_tensor_role_of(t->name) == TALLY_ROLE_COUNTER;
 }
 
 /* Whether t has the shape of tensor i of the model.  Sizes of 1 are ignored only when no
  * tensor of the file has the very shape, and never between convolution kernels. */
-static inline bool tally_pairing_fits(const tally_pairing *p, size_t i,
-                                      const tally_state_tensor *t)
+static inline bool tally_matching_fits(const tally_matching *p, size_t i,
+                                       const tally_state_tensor *t)
 {
     const tally_torch_tensor *wanted = &p->model->tensors[i];
 
@@ -54,14 +54,14 @@ static inline bool tally_pairing_fits(const tally_pairing *p, size_t i,
         p->exact[i] || (wanted->dimensions == 4 && t->array->dimensions == 4));
 }
 
-/* ---- the steps of tally_pairing_find ---- */
+/* ---- the steps of tally_matching_find ---- */
 
-/* pairing_order.c: pairs the unused tensors by shape and by the order of module names. */
-tally_status tally_pairing_by_order(tally_pairing *p);
+/* match_by_order.c: pairs the unused tensors by shape and by the order of module names. */
+tally_status tally_matching_by_order(tally_matching *p);
 
-/* pairing_report.c: fails unless the pairs give the function that the file holds, and writes
+/* match_report.c: fails unless the pairs give the function that the file holds, and writes
  * the note. */
-tally_status tally_pairing_report(tally_pairing *p);
+tally_status tally_matching_report(tally_matching *p);
 
 /* For messages: "a [3, 4], b [3] and 2 more".  Zeroed, it is empty. */
 typedef struct tally_tensor_list {

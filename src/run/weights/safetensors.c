@@ -85,8 +85,8 @@ static tally_status find_header(const char *path, const unsigned char *bytes, si
                           path, n);
     if (memcmp(bytes, "PK\3\4", 4) == 0)
         return TALLY_FAIL(FORMAT,
-                          "%s is an archive, as torch.save writes; expected what "
-                          "safetensors.torch.save_file does",
+                          "%s is a zip archive, as torch.save writes; expected a file "
+                          "written by safetensors.torch.save_file",
                           path);
     memcpy(&total, bytes, sizeof total);
     if (total > header_most && bytes[0] == '{' && memchr(bytes, 0, 8) == NULL)
@@ -180,10 +180,10 @@ static tally_status measure(const char *path, const char *name, json_t *entry,
 
     if (!bits)
         return TALLY_FAIL(FORMAT, "%s: tensor %s has the unknown dtype %s", path, name,
-                          dtype ? dtype : "that is no string");
+                          dtype ? dtype : "(not a string)");
     if (!json_is_array(shape))
-        return TALLY_FAIL(FORMAT, "%s: tensor %s has a shape that is no array", path,
-                          name);
+        return TALLY_FAIL(FORMAT, "%s: tensor %s has a shape that is not an array",
+                          path, name);
     *a = (tally_array){name, dtype, json_array_size(shape), to, NULL, 0};
     for (size_t i = 0; i < a->dimensions; i++) {
         if (!read_number(json_array_get(shape, i), &to[i]))
@@ -223,8 +223,8 @@ static tally_status place(const char *path, const json_t *offsets,
                           path, a->name, first, end, n);
     if (end - first != a->bytes)
         return TALLY_FAIL(FORMAT,
-                          "%s: tensor %s: offsets [%zu, %zu) hold %zu bytes, its shape "
-                          "and dtype ask for %zu",
+                          "%s: tensor %s: offsets [%zu, %zu) hold %zu bytes, but its "
+                          "shape and dtype need %zu",
                           path, a->name, first, end, end - first, a->bytes);
     a->data = data + first;
     return TALLY_OK;

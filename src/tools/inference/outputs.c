@@ -50,11 +50,13 @@ static tally_status find(tally_output_heads *h, const tally_about *task,
 tally_status tally_output_heads_check(const char *trainer)
 {
     if (strncmp(trainer, "game", 4) == 0)
-        return TALLY_FAIL(OPTION, "a run of trainer game holds players, not a model of "
-                                  "its data: tally eval and tally report read it");
+        return TALLY_FAIL(OPTION,
+                          "a run of trainer game holds players, not a predictive "
+                          "model: use tally eval or tally report");
     if (strncmp(trainer, "policy", 6) == 0)
-        return TALLY_FAIL(OPTION, "a run of trainer policy holds a policy, not a model "
-                                  "of data: tally play and tally report read it");
+        return TALLY_FAIL(OPTION,
+                          "a run of trainer policy holds a policy, not a predictive "
+                          "model: use tally play or tally report");
     return TALLY_OK;
 }
 

@@ -1,5 +1,5 @@
-/* id_column.c — rows that are no table, as one of a single column: the number of each, or the
- * name of its file, is the cell that is written beside its answer. */
+/* id_column.c — input that is not a table, presented as a table of one column: the number
+ * of each sample, or the name of its file. */
 
 #include "tools/predict/input.h"
 
@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static json_t *count_up(size_t classes)
+static json_t *class_indices(size_t classes)
 {
     json_t *words = json_array();
 
@@ -17,14 +17,14 @@ static json_t *count_up(size_t classes)
     return words;
 }
 
-static tally_status name_classes(predict_rows *r, const char *schema,
+static tally_status name_classes(predict_input *r, const char *schema,
                                  const char *column)
 {
-    json_t *own = schema ? json_loads(schema, 0, NULL) : NULL;
-    json_t *words = json_incref(json_object_get(own, "classes"));
+    json_t *parsed = schema ? json_loads(schema, 0, NULL) : NULL;
+    json_t *words = json_incref(json_object_get(parsed, "classes"));
 
-    json_decref(own);
-    if (!words) words = count_up(r->source.classes);
+    json_decref(parsed);
+    if (!words) words = class_indices(r->source.classes);
     json_t *label =
         json_pack("{s:s, s:i, s:i, s:i}", "name", "", "from", 0, "by", 1, "empty", 0);
     if (r->source.classes > 1)
@@ -40,8 +40,8 @@ static tally_status name_classes(predict_rows *r, const char *schema,
     return status;
 }
 
-tally_status predict_single_open(predict_single *p, predict_rows *r, const char *schema,
-                                 const char *column)
+tally_status predict_id_column_open(predict_id_column *p, predict_input *r,
+                                    const char *schema, const char *column)
 {
     TALLY_TRY(name_classes(r, schema, column));
     p->names[0] = r->schema.column[0].name;
@@ -53,7 +53,7 @@ tally_status predict_single_open(predict_single *p, predict_rows *r, const char 
     return TALLY_OK;
 }
 
-void predict_single_set(predict_single *p, const char *text)
+void predict_id_column_set(predict_id_column *p, const char *text)
 {
     memset(p->text, 0, sizeof p->text);
     snprintf(p->text, 4096, "%s", text);

@@ -1,9 +1,8 @@
-/* input.c — the rows that are to be answered: samples for the model, and cells that are
- * written beside the answers.
+/* input.c — chooses the reader of `tally predict` by what the model was trained on.
  *
- *     trained on a table with columns    table.c: some rows at a time
- *     on files with a picture each       pictures.c: such files, by their names
- *     on all else                        samples.c: rows of a source, by their number */
+ *     a table         table.c: rows of a CSV file
+ *     image files     images.c: PNG and JPEG files
+ *     anything else   source.c: the samples of a data source */
 
 #include "tools/predict/input.h"
 
@@ -14,54 +13,53 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const predict_kind *choose_kind(const predict_asked *a)
+static const predict_reader *choose_reader(const predict_request *a)
 {
     json_t *json = a->schema ? json_loads(a->schema, 0, NULL) : NULL;
     bool columns = json_object_get(json, "columns") != NULL,
-         pictures = json_object_get(json, "picture") != NULL,
+         images = json_object_get(json, "picture") != NULL,
          files = json_object_get(json, "fit") != NULL;
 
     json_decref(json);
     if (columns) return &predict_table;
-    return pictures && a->count && (files || tally_image_is_file(a->file))
-               ? &predict_pictures
-               : &predict_samples;
+    return images && a->count && (files || tally_image_is_file(a->file))
+               ? &predict_images
+               : &predict_source;
 }
 
-tally_status predict_rows_open(predict_rows *r, const predict_asked *a)
+tally_status predict_input_open(predict_input *r, const predict_request *a)
 {
-    r->kind = choose_kind(a);
-    if (a->count > 1 && r->kind != &predict_pictures)
-        return TALLY_FAIL(
-            OPTION,
-            "tally predict takes several files of pictures alone, and %s was "
-            "trained on none; %s is more than one",
-            a->run, a->files[1]);
-    r->inner = calloc(1, r->kind->size);
-    if (!r->inner) return TALLY_FAIL(MEMORY, "no memory to predict");
-    return r->kind->open(r, a);
+    r->reader = choose_reader(a);
+    if (a->count > 1 && r->reader != &predict_images)
+        return TALLY_FAIL(OPTION,
+                          "tally predict takes several files only for a model of "
+                          "images, which %s is not; unexpected file %s",
+                          a->run, a->files[1]);
+    r->inner = calloc(1, r->reader->size);
+    if (!r->inner) return TALLY_FAIL(MEMORY, "no memory for the input");
+    return r->reader->open(r, a);
 }
 
-void predict_rows_turn(predict_rows *r)
+void predict_input_begin_batch(predict_input *r)
 {
-    r->kind->turn(r);
+    r->reader->begin_batch(r);
 }
 
-tally_status predict_rows_next(predict_rows *r, bool *found)
+tally_status predict_input_next(predict_input *r, bool *found)
 {
-    TALLY_TRY(r->kind->next(r, found));
+    TALLY_TRY(r->reader->next(r, found));
     r->count += *found;
     return TALLY_OK;
 }
 
-void predict_rows_close(predict_rows *r)
+void predict_input_close(predict_input *r)
 {
-    if (r->inner) r->kind->close(r);
+    if (r->inner) r->reader->close(r);
     free(r->inner);
     tally_schema_close(&r->schema);
 }
 
-tally_status predict_read_options(const predict_asked *a, const tally_about *about,
+tally_status predict_read_options(const predict_request *a, const tally_about *about,
                                   void *options)
 {
     char pairs[1024], *rest = pairs;

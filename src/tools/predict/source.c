@@ -1,9 +1,8 @@
-/* source.c — rows of any source that is no table with columns; the number of each is the
- * one cell that is written beside its answer.
+/* source.c — the samples of any source that is not a table; each is identified by its number.
  *
- *     new.txt                   rows in the format of LIBSVM, with labels or without
- *     new-images-idx3-ubyte     pictures alone
- *     --data SPEC               the test rows of any source, or all if it has none */
+ *     new.txt                   LIBSVM samples, with or without labels
+ *     new-images-idx3-ubyte     IDX images without labels
+ *     --data SPEC               the test set of any source, or all samples if it has none */
 
 #include "data/source.h"
 
@@ -15,56 +14,56 @@
 #include <stdlib.h>
 #include <string.h>
 
-typedef struct samples {
-    size_t next, count; /* rows of the split */
-    predict_single single;
-} samples;
+typedef struct source_reader {
+    size_t next, count; /* samples of the split */
+    predict_id_column id;
+} source_reader;
 
-static void turn(predict_rows *r)
+static void begin_batch(predict_input *r)
 {
-    const samples *p = r->inner;
+    const source_reader *p = r->inner;
 
     r->first = p->next;
 }
 
-static tally_status next(predict_rows *r, bool *found)
+static tally_status next(predict_input *r, bool *found)
 {
-    samples *p = r->inner;
+    source_reader *p = r->inner;
     char number[32];
 
     *found = p->next < p->count;
     if (!*found) return TALLY_OK;
     snprintf(number, sizeof number, "%zu", ++p->next);
-    predict_single_set(&p->single, number);
+    predict_id_column_set(&p->id, number);
     return TALLY_OK;
 }
 
-static void close(predict_rows *r)
+static void close(predict_input *r)
 {
     tally_source_close(&r->source);
 }
 
 /* ---- the source ---- */
 
-static tally_status refuse_run(const predict_asked *a)
+static tally_status refuse_run(const predict_request *a)
 {
-    return TALLY_FAIL(
-        OPTION,
-        "%s does not say what its columns mean: it was trained on data "
-        "that has none, of which --data SPEC answers samples, or by an "
-        "older Tally; tally eval scores it, and tally train --resume adds "
-        "what is missing",
-        a->run);
+    return TALLY_FAIL(OPTION,
+                      "%s has no schema that describes its columns: if its data "
+                      "has no columns, use --data SPEC; if an older Tally trained "
+                      "it, tally eval scores it, and tally train --resume adds the "
+                      "schema",
+                      a->run);
 }
 
-/* Indices count from where they did in training. */
-static tally_status open_sparse(const predict_asked *a, const tally_about **about,
+/* Feature indices start at 0 or 1, as in training. */
+static tally_status open_sparse(const predict_request *a, const tally_about **about,
                                 void **options)
 {
     const tally_about *before;
     void *trained;
 
-    TALLY_TRY(tally_family_open(&tally_source_family, a->trained, &before, &trained));
+    TALLY_TRY(
+        tally_family_open(&tally_source_family, a->training_data, &before, &trained));
     bool zero_based = strcmp(before->name, "libsvm") == 0 &&
                       ((const tally_libsvm *)trained)->zero_based;
     tally_options_close(before, trained);
@@ -76,18 +75,19 @@ static tally_status open_sparse(const predict_asked *a, const tally_about **abou
                              a->file ? a->file : "-");
 }
 
-static tally_status open_images(const predict_asked *a, const tally_about **about,
+static tally_status open_images(const predict_request *a, const tally_about **about,
                                 void **options)
 {
     if (!a->file)
-        return TALLY_FAIL(OPTION, "pictures are not read from standard input; expected "
-                                  "files such as those of training");
+        return TALLY_FAIL(OPTION,
+                          "images cannot be read from standard input; give files like "
+                          "those of training");
     TALLY_TRY(tally_family_open(&tally_source_family, "idx", about, options));
     return tally_options_set("data idx", *about, *options, "dir", a->file);
 }
 
 /* What --data names, or else a file of the kind that the schema is of. */
-static tally_status choose_source(const predict_asked *a, const tally_about **about,
+static tally_status choose_source(const predict_request *a, const tally_about **about,
                                   void **options)
 {
     if (a->data) {
@@ -98,17 +98,16 @@ static tally_status choose_source(const predict_asked *a, const tally_about **ab
     }
     if (!a->schema) return refuse_run(a);
     json_t *schema = json_loads(a->schema, 0, NULL);
-    bool pictures = json_object_get(schema, "picture") != NULL,
+    bool images = json_object_get(schema, "picture") != NULL,
          text = json_object_get(schema, "tokens") != NULL;
     json_decref(schema);
     if (text)
-        return TALLY_FAIL(
-            OPTION, "%s was trained on a text: tally generate %s goes on with one",
-            a->run, a->run);
-    return pictures ? open_images(a, about, options) : open_sparse(a, about, options);
+        return TALLY_FAIL(OPTION, "%s was trained on a text: use tally generate %s",
+                          a->run, a->run);
+    return images ? open_images(a, about, options) : open_sparse(a, about, options);
 }
 
-static tally_status open_source(tally_source *s, const predict_asked *a)
+static tally_status open_source(tally_source *s, const predict_request *a)
 {
     const tally_about *about = NULL;
     void *options = NULL;
@@ -120,20 +119,20 @@ static tally_status open_source(tally_source *s, const predict_asked *a)
     return status;
 }
 
-static tally_status open(predict_rows *r, const predict_asked *a)
+static tally_status open(predict_input *r, const predict_request *a)
 {
-    samples *p = r->inner;
+    source_reader *p = r->inner;
     const tally_source *s = &r->source;
 
     TALLY_TRY(open_source(&r->source, a));
     if (s->labels > 1)
         return TALLY_FAIL(OPTION,
-                          "data %s has %zu labels a row, and tally predict gives one: "
-                          "tally eval scores them",
+                          "data %s has %zu labels per sample, but tally predict "
+                          "supports one; use tally eval",
                           s->ops->about.name, s->labels);
-    TALLY_TRY(predict_single_open(&p->single, r, a->schema, "row"));
+    TALLY_TRY(predict_id_column_open(&p->id, r, a->schema, "row"));
     if (s->classes != tally_schema_classes(&r->schema))
-        return TALLY_FAIL(OPTION, "data %s has %zu classes, and the model knows %zu",
+        return TALLY_FAIL(OPTION, "data %s has %zu classes, but the model has %zu",
                           s->ops->about.name, s->classes,
                           tally_schema_classes(&r->schema));
     r->split = s->test_count ? TALLY_TEST : TALLY_TRAIN;
@@ -141,5 +140,8 @@ static tally_status open(predict_rows *r, const predict_asked *a)
     return TALLY_OK;
 }
 
-const predict_kind predict_samples = {
-    .size = sizeof(samples), .open = open, .turn = turn, .next = next, .close = close};
+const predict_reader predict_source = {.size = sizeof(source_reader),
+                                       .open = open,
+                                       .begin_batch = begin_batch,
+                                       .next = next,
+                                       .close = close};

@@ -1,5 +1,5 @@
-/* table.c — rows of a table with columns: read some at a time, by the schema of training,
- * so that memory does not depend on the size of the file. */
+/* table.c — the rows of a CSV file, read by the schema of training, a batch at a time, so
+ * that memory does not depend on the size of the file. */
 
 #include "data/source.h"
 #include "data/tabular/csv/csv_parse.h"
@@ -12,38 +12,38 @@ typedef struct table {
     const tally_about *about;
     void *options; /* a tally_csv: how the training file was written */
     tally_stream stream;
-    tally_frame frame; /* the piece at hand */
+    tally_frame frame; /* the current batch */
     tally_csv_reader *reader;
 } table;
 
 static tally_status fetch(const tally_source *s, tally_split split,
                           const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
 {
-    const predict_rows *r = s->inner;
+    const predict_input *r = s->inner;
     const table *t = r->inner;
 
     (void)split;
     for (size_t i = 0; i < n; i++) {
         tally_frame_sample(&t->frame, &r->schema, (size_t)rows[i], x + i * s->features,
                            &label[i]);
-        label[i] = 0; /* nobody asks */
+        label[i] = 0; /* unused */
     }
     return TALLY_OK;
 }
 
-static const tally_source_ops rows_at_hand = {
+static const tally_source_ops batch_source = {
     .about = {.name = "rows", .brief = "rows of a file", .paper = ""},
       .fetch = fetch
 };
 
-static void turn(predict_rows *r)
+static void begin_batch(predict_input *r)
 {
     table *t = r->inner;
 
     t->frame.count = 0;
 }
 
-static tally_status next(predict_rows *r, bool *found)
+static tally_status next(predict_input *r, bool *found)
 {
     const table *t = r->inner;
 
@@ -56,7 +56,7 @@ static tally_status next(predict_rows *r, bool *found)
     return TALLY_OK;
 }
 
-static void close(predict_rows *r)
+static void close(predict_input *r)
 {
     table *t = r->inner;
 
@@ -66,13 +66,14 @@ static void close(predict_rows *r)
     if (t->about) tally_options_close(t->about, t->options);
 }
 
-/* The words for no value are those of training; all else the file shows. */
-static tally_status open_options(table *t, const predict_asked *a)
+/* The markers of missing values are those of training; the dialect is detected. */
+static tally_status open_options(table *t, const predict_request *a)
 {
     static const char *const own[] = {"header", "separator", "point", NULL};
 
-    TALLY_TRY(tally_family_open(&tally_source_family, a->data ? a->data : a->trained,
-                                &t->about, &t->options));
+    TALLY_TRY(tally_family_open(&tally_source_family,
+                                a->data ? a->data : a->training_data, &t->about,
+                                &t->options));
     if (strcmp(t->about->name, "csv") != 0)
         return TALLY_FAIL(OPTION,
                           "the model was trained on a table with columns; expected "
@@ -83,13 +84,13 @@ static tally_status open_options(table *t, const predict_asked *a)
     return predict_read_options(a, t->about, t->options);
 }
 
-static const char *choose_file(const predict_asked *a, const tally_csv *o)
+static const char *choose_file(const predict_request *a, const tally_csv *o)
 {
     if (!a->data) return a->file ? a->file : "-";
     return o->test ? o->test : o->train;
 }
 
-static tally_status open(predict_rows *r, const predict_asked *a)
+static tally_status open(predict_input *r, const predict_request *a)
 {
     table *t = r->inner;
 
@@ -105,14 +106,17 @@ static tally_status open(predict_rows *r, const predict_asked *a)
         &t->stream, &r->schema, &t->frame));
     r->form = tally_csv_reader_form(t->reader);
     r->cells = tally_csv_reader_cells(t->reader);
-    r->source = (tally_source){.ops = &rows_at_hand,
+    r->source = (tally_source){.ops = &batch_source,
                                .features = tally_schema_features(&r->schema),
                                .classes = tally_schema_classes(&r->schema),
-                               .train_count = PREDICT_ROWS,
+                               .train_count = PREDICT_BATCH,
                                .inner = r};
     r->split = TALLY_TRAIN;
     return TALLY_OK;
 }
 
-const predict_kind predict_table = {
-    .size = sizeof(table), .open = open, .turn = turn, .next = next, .close = close};
+const predict_reader predict_table = {.size = sizeof(table),
+                                      .open = open,
+                                      .begin_batch = begin_batch,
+                                      .next = next,
+                                      .close = close};

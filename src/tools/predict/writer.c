@@ -1,10 +1,10 @@
-/* writer.c — rows with their answers, as delimited text or JSON lines.
+/* writer.c — rows with their predictions, as delimited text or JSON lines.
  *
  *     width,weight,predicted_kind,probability       {"width": 3.9, "weight": 1.08,
  *     3.9,1.08,currant,0.993                          "predicted_kind": "currant", ...}
  *
- * Users' text stays text: a cell that is no number and begins with = + - @ gets an
- * apostrophe before it, or a spreadsheet would run it as a formula. */
+ * A cell that is not a number and begins with = + - @ is prefixed with an apostrophe, so
+ * that a spreadsheet does not run it as a formula. */
 
 #include "tools/predict/writer.h"
 
@@ -16,17 +16,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* ---- text that grows ---- */
+/* ---- the buffer ---- */
 
 static tally_status add(predict_writer *w, const char *text, size_t n)
 {
-    if (w->used + n + 1 > w->room) {
-        size_t room = 2 * (w->used + n + 1) + 4096;
-        char *grown = realloc(w->line, room);
+    if (w->used + n + 1 > w->capacity) {
+        size_t capacity = 2 * (w->used + n + 1) + 4096;
+        char *grown = realloc(w->line, capacity);
 
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu bytes of rows", room);
+        if (!grown)
+            return TALLY_FAIL(MEMORY, "no memory for %zu bytes of rows", capacity);
         w->line = grown;
-        w->room = room;
+        w->capacity = capacity;
     }
     memcpy(w->line + w->used, text, n);
     w->used += n;
@@ -49,7 +50,7 @@ static char separator_of(const predict_writer *w)
     return w->form->separator;
 }
 
-/* One field with its separator behind it. */
+/* One field, followed by the separator. */
 static tally_status add_field(predict_writer *w, const char *text, bool number)
 {
     const char separator = separator_of(w);
@@ -66,7 +67,7 @@ static tally_status add_field(predict_writer *w, const char *text, bool number)
     return add(w, &separator, 1);
 }
 
-/* A cell in UTF-8, owned by the caller; one that is too long for a word as it stands. */
+/* A cell in UTF-8, owned by the caller; a very long one is copied unchanged. */
 static char *text_of(const tally_cell *c)
 {
     char word[TALLY_WORD_MOST];
@@ -87,7 +88,7 @@ static const char *name_of(const predict_writer *w, size_t k, char text[32])
     return text;
 }
 
-static void name_answer(const predict_writer *w, char text[TALLY_WORD_MOST + 16])
+static void name_prediction(const predict_writer *w, char text[TALLY_WORD_MOST + 16])
 {
     const char *label = w->schema->target.name;
 
@@ -99,17 +100,17 @@ static bool classifies(const predict_writer *w)
     return w->schema->target.kind == TALLY_CATEGORY;
 }
 
-tally_status predict_writer_head(predict_writer *w)
+tally_status predict_writer_header(predict_writer *w)
 {
     char name[TALLY_WORD_MOST + 16], class[TALLY_WORD_MOST];
 
     if (w->json || !w->form->name) return TALLY_OK;
     for (size_t k = 0; k < w->form->columns; k++)
         TALLY_TRY(add_field(w, w->form->name[k], false));
-    name_answer(w, name);
+    name_prediction(w, name);
     TALLY_TRY(add_field(w, name, false));
     if (classifies(w)) TALLY_TRY(add_field(w, "probability", false));
-    for (size_t i = 0; w->every && i < w->schema->target.words.count; i++) {
+    for (size_t i = 0; w->all_classes && i < w->schema->target.words.count; i++) {
         tally_labels_name(&w->schema->target.words, i, class);
         snprintf(name, sizeof name, "p_%s", class);
         TALLY_TRY(add_field(w, name, false));
@@ -131,7 +132,7 @@ static json_t *value_of(const predict_writer *w, const tally_cell *c, const char
         return fabs(x) < 1e15 && !(floor(x) < x) ? json_integer((json_int_t)x)
                                                  : json_real(x);
     json_t *value = json_string(text);
-    return value ? value : json_string("?"); /* long, and no UTF-8 */
+    return value ? value : json_string("?"); /* long, and not UTF-8 */
 }
 
 /* The cells as a JSON object without its last brace. */
@@ -175,7 +176,7 @@ tally_status predict_writer_keep(predict_writer *w, const tally_records *cells,
     return add(w, "", 1);
 }
 
-/* As the input writes its numbers. */
+/* With the decimal separator of the input. */
 static tally_status add_number(predict_writer *w, double x)
 {
     char text[40];
@@ -190,22 +191,22 @@ static tally_status put_object(predict_writer *w, size_t from, const char *class
                                size_t best, const tally_real *p)
 {
     char name[TALLY_WORD_MOST + 16];
-    json_t *answer = json_object();
+    json_t *prediction = json_object();
 
-    name_answer(w, name);
-    json_object_set_new(answer, name,
+    name_prediction(w, name);
+    json_object_set_new(prediction, name,
                         classifies(w) ? json_string(class) : json_real((double)p[0]));
     if (classifies(w))
-        json_object_set_new(answer, "probability", json_real((double)p[best]));
-    for (size_t i = 0; w->every && i < w->schema->target.words.count; i++) {
+        json_object_set_new(prediction, "probability", json_real((double)p[best]));
+    for (size_t i = 0; w->all_classes && i < w->schema->target.words.count; i++) {
         tally_labels_name(&w->schema->target.words, i, name + 2);
         name[0] = 'p';
         name[1] = '_';
-        json_object_set_new(answer, name, json_real((double)p[i]));
+        json_object_set_new(prediction, name, json_real((double)p[i]));
     }
-    char *text = json_dumps(answer, JSON_COMPACT | JSON_REAL_PRECISION(6));
-    json_decref(answer);
-    if (!text) return TALLY_FAIL(MEMORY, "no memory for an answer as JSON");
+    char *text = json_dumps(prediction, JSON_COMPACT | JSON_REAL_PRECISION(6));
+    json_decref(prediction);
+    if (!text) return TALLY_FAIL(MEMORY, "no memory for a prediction as JSON");
     *text = w->line[from + 1] ? ',' : ' '; /* a row without cells is "{" */
     tally_status status = put(w, w->line + from, strlen(w->line + from));
     if (!status) status = put(w, text, strlen(text));
@@ -225,7 +226,7 @@ tally_status predict_writer_row(predict_writer *w, size_t from, size_t best,
     if (classifies(w))
         TALLY_TRY(add_field(w, class, !w->schema->target.words.at[best].text));
     TALLY_TRY(add_number(w, (double)p[best]));
-    for (size_t i = 0; w->every && i < w->schema->target.words.count; i++)
+    for (size_t i = 0; w->all_classes && i < w->schema->target.words.count; i++)
         TALLY_TRY(add_number(w, (double)p[i]));
     w->line[w->used - 1] = '\n';
     tally_status status = put(w, w->line + end, w->used - end);
@@ -233,7 +234,7 @@ tally_status predict_writer_row(predict_writer *w, size_t from, size_t best,
     return status;
 }
 
-void predict_writer_forget(predict_writer *w)
+void predict_writer_clear(predict_writer *w)
 {
     w->used = 0;
 }
@@ -246,27 +247,27 @@ tally_status predict_writer_open(predict_writer *w)
 
     if (!w->path) return TALLY_OK;
     if (stat(w->path, &facts) == 0 && !S_ISREG(facts.st_mode))
-        return TALLY_FAIL(FILE, "cannot write answers to %s: it is no regular file",
-                          w->path);
-    TALLY_TRY(tally_path(w->fresh, "%s.new", w->path));
-    return tally_file_create(&w->file, w->fresh);
+        return TALLY_FAIL(
+            FILE, "cannot write predictions to %s: it is not a regular file", w->path);
+    TALLY_TRY(tally_path(w->temporary, "%s.new", w->path));
+    return tally_file_create(&w->file, w->temporary);
 }
 
 tally_status predict_writer_finish(predict_writer *w)
 {
     if (!w->path) return TALLY_OK;
     TALLY_TRY(tally_file_finish(&w->file));
-    if (rename(w->fresh, w->path) != 0)
-        return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", w->fresh, w->path,
+    if (rename(w->temporary, w->path) != 0)
+        return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", w->temporary, w->path,
                           strerror(errno));
-    w->fresh[0] = '\0';
+    w->temporary[0] = '\0';
     return TALLY_OK;
 }
 
 void predict_writer_close(predict_writer *w)
 {
     tally_file_close(&w->file);
-    if (*w->fresh) unlink(w->fresh);
+    if (*w->temporary) unlink(w->temporary);
     free(w->line);
     w->line = NULL;
 }

@@ -63,7 +63,7 @@ static tally_status take(net *n, tally_array *a, size_t count, char why[512])
 
     expect_ok(tally_safetensors_pack(a, count, none, &bytes, &size));
     tally_status status =
-        tally_foreign_take("x", bytes, size, &n->f, &n->what, why, 512);
+        tally_weights_parse("x", bytes, size, &n->f, &n->what, why, 512);
     free(bytes);
     for (size_t k = 0; k < count; k++)
         free((void *)(uintptr_t)a[k].data);
@@ -99,7 +99,7 @@ Test(foreign, names_that_agree_need_no_order)
     open_net(&n, "mlp:hidden=3");
     expect_ok(take(&n, fill(a, 5), 5, why));
     expect_values(&n, (size_t[]){3, 1, 2, 0});
-    cr_assert(eq(str, why, "x: left over: head.weight [3, 64]"));
+    cr_assert(eq(str, why, "x: unused tensors: head.weight [3, 64]"));
     close_net(&n);
 }
 
@@ -117,9 +117,10 @@ Test(foreign, other_names_go_by_the_order_of_their_numbers)
     open_net(&n, "mlp:hidden=3");
     expect_ok(take(&n, fill(a, 4), 4, why));
     expect_values(&n, (size_t[]){3, 2, 1, 0});
-    cr_assert(eq(str, why,
-                 "x: names differ, so tensors go by order and shape: 2 for dense1, 10 "
-                 "for dense2"));
+    cr_assert(eq(
+        str, why,
+        "x: names differ, so tensors are matched by order and shape: 2 for dense1, 10 "
+        "for dense2"));
     close_net(&n);
 }
 
@@ -160,10 +161,11 @@ Test(foreign, another_model_is_refused_with_what_differs)
     };
 
     open_net(&n, "mlp:hidden=3");
-    expect_fail(take(&n, fill(lacks, 3), 3, why), MISMATCH,
-                "has no tensor for dense2.weight [10, 3], dense2.bias [10]; left over: "
-                "dense2.weight [3, 64]");
-    expect_fail(take(&n, fill(more, 5), 5, why), MISMATCH, "left over: 1.weight");
+    expect_fail(
+        take(&n, fill(lacks, 3), 3, why), MISMATCH,
+        "has no tensor for dense2.weight [10, 3], dense2.bias [10]; unused tensors: "
+        "dense2.weight [3, 64]");
+    expect_fail(take(&n, fill(more, 5), 5, why), MISMATCH, "unused tensors: 1.weight");
     for (size_t i = 0; i < n.f.layout.length; i++)
         cr_assert(eq(int, n.w[i] != 0, 0), "a file that is refused changes weights");
     close_net(&n);
@@ -198,7 +200,7 @@ Test(foreign, numbers_of_16_and_64_bits_are_converted)
 
         expect_ok(tally_safetensors_pack((tally_array[]){w, kinds[k]}, 2, none, &bytes,
                                          &size));
-        expect_ok(tally_foreign_take("x", bytes, size, &n.f, &n.what, why, 512));
+        expect_ok(tally_weights_parse("x", bytes, size, &n.f, &n.what, why, 512));
         free(bytes);
         for (int i = 0; k == 0 && i < 10; i++)
             cr_assert(b[i] == (tally_real)wanted[i], "%d: %g", i, (double)b[i]);

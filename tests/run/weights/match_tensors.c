@@ -180,20 +180,20 @@ Test(pairing, missing_biases_are_zeros_with_a_warning)
 Test(pairing, the_file_of_another_function_is_refused)
 {
     expect_fail(import("linear out=4 bias=false", "linear1.weight:4x4 linear1.bias:4"),
-                MISMATCH, "left over: linear1.bias [4]");
+                MISMATCH, "unused tensors: linear1.bias [4]");
     expect_fail(import("dense", "dense1.weight:4x4 dense1.bias:4 dense2.weight:4x4"),
-                MISMATCH, "left over: dense2.weight [4, 4]");
+                MISMATCH, "unused tensors: dense2.weight [4, 4]");
     expect_fail(import("layer_norm;dense", "0.weight:4x4 0.bias:4 1.weight:4 1.bias:4"),
                 MISMATCH, "module 0 comes before 1");
     expect_fail(import("linear out=4 bias=false;layer_norm",
                        "0.weight:4x4 0.bias:4 1.weight:4"),
-                MISMATCH, "another model");
+                MISMATCH, "does not match the model");
     expect_fail(
         import("batch_renorm", "0.weight:4 0.bias:4 0.running_mean:4 0.running_var:4"),
         MISMATCH, "batch_renorm1.deviation");
     expect_fail(import("linear out=4;linear tied=linear1",
                        "linear1.weight:4x4 linear1.bias:4 head.weight:4x4"),
-                MISMATCH, "left over: head.weight");
+                MISMATCH, "unused tensors: head.weight");
 }
 
 Test(pairing, the_layout_of_images_is_not_guessed)
