@@ -46,6 +46,11 @@ done
 expect 2 "exchange none .*attack sign_flip" tiny --estimator zeroth --exchange none --attack sign_flip:ranks=1
 expect 2 "exchange none .*mix outer" tiny --estimator zeroth --exchange none --mix outer
 
+# ---- tasks without a shared layer ----
+
+holds "a == b" "$(tiny --task multitask:combine=pcgrad | field test_loss)" \
+    "$(tiny --task multitask:combine=mgda | field test_loss)" "independent heads, however gradients are combined"
+
 # ---- options that were ignored ----
 
 for options in "--shards sizes" "--shards labels --mix federated:clients=6,every=2"; do

@@ -313,8 +313,9 @@ static tally_status read_weights(multitask_objective *m, const multitask *o)
     return TALLY_OK;
 }
 
-/* What the last layer with weights has is of the heads. */
-static tally_status find_trunk(multitask_objective *m, const char *model)
+/* The last layer with weights is the heads.  If it is the only one, the trunk is empty and
+ * the tasks learn independently. */
+static void find_trunk(multitask_objective *m)
 {
     const tally_net *net = &m->net.net;
     size_t last = net->count;
@@ -322,22 +323,18 @@ static tally_status find_trunk(multitask_objective *m, const char *model)
     while (last > 0 && net->layers[last - 1].span.count == 0)
         last--;
     m->trunk.count = last ? net->layers[last - 1].span.first : 0;
-    if (m->trunk.count) return TALLY_OK;
-    return TALLY_FAIL(OPTION,
-                      "model %s has one layer with weights, expected another "
-                      "before it for the tasks to share",
-                      model);
 }
 
 static tally_status allocate(multitask_objective *m, int workers)
 {
     size_t n = m->count;
+    bool sums = workers > 1 && m->trunk.count > 0;
 
     if (m->length > SIZE_MAX / 64 / n)
         return TALLY_FAIL(MEMORY, "no memory for %zu gradients", n);
     m->each = tally_allocate(n * m->length, sizeof *m->each);
-    if (workers > 1) m->all = tally_allocate(n * m->trunk.count, sizeof *m->all);
-    if (m->each && (m->all || workers == 1)) return TALLY_OK;
+    if (sums) m->all = tally_allocate(n * m->trunk.count, sizeof *m->all);
+    if (m->each && (m->all || !sums)) return TALLY_OK;
     return TALLY_FAIL(MEMORY, "no memory for %zu gradients of %zu weights", n,
                       m->length);
 }
@@ -357,7 +354,7 @@ static tally_status open_objective(multitask_objective *m, tally_objective *f,
         &m->net, f, (custom_specs){terms->model, terms->loss, terms->precision},
         &m->targets.samples, m->count * m->targets.samples.classes, terms->batch));
     m->length = f->layout.length;
-    TALLY_TRY(find_trunk(m, terms->model));
+    find_trunk(m);
     TALLY_TRY(allocate(m, terms->workers));
     TALLY_TRY(custom_plan_open(&m->gradients, &m->net, TALLY_TRAINS, false,
                                write_gradients, m));

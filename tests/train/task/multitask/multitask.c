@@ -193,7 +193,6 @@ Test(multitask, learns)
 
 Test(multitask, what_does_not_go_with_it_is_refused)
 {
-    trial_refuse("trainer=multitask model=softmax", "expected another before it");
     trial_refuse("trainer=multitask:combine=weighted,weights=1x2", "one for each of 4");
     trial_refuse("trainer=multitask:weights=1x2x1x1", "are for combine=weighted");
     trial_refuse("trainer=multitask data=synthetic:classes=2", "expected 3 classes");
