@@ -102,8 +102,7 @@ typedef struct tally_slot {
  *     .brings = "rule=sgd rate=0.05\n"
  *               "if form=fast rejects local_steps: it needs equal weights on all ranks"
  *
- * What follows from a member's traits and callbacks need not be declared;
- * `tally info compatibility` lists all clauses. */
+ * What follows from a member's traits and callbacks need not be declared. */
 typedef struct tally_about {
     const char *name;            /* file name = registry name = symbol */
     const char *brief;           /* one line, no full stop */

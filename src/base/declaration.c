@@ -25,7 +25,8 @@ static bool are_equal(tally_substring a, tally_substring b)
 
 bool tally_substring_is(tally_substring s, const char *text)
 {
-    return are_equal(s, (tally_substring){text, strlen(text)});
+    return (!s.length || *s.at == *text) &&
+           are_equal(s, (tally_substring){text, strlen(text)});
 }
 
 static bool split(tally_substring *rest, char separator, tally_substring *part)

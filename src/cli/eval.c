@@ -4,6 +4,8 @@
  * the weights from its newest good checkpoint, or from the one checkpoint that
  * --checkpoint names.  Any number of ranks share the rows. */
 
+#include "base/declaration.h"
+#include "base/option.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "tools/console/arguments.h"
@@ -77,12 +79,16 @@ static tally_status leave_training_file(const job *j, tally_run *run)
     char path[4096];
 
     if (!test) test = strstr(data, ":test=");
-    if (strncmp(data, "pictures:", 9) == 0) return TALLY_OK; /* a share of the folder */
     if (!j->has_schema || j->split != TALLY_TEST || !test) return TALLY_OK;
+    const tally_about *source = tally_spec_member(&tally_source_family, data);
+    const tally_option *option = tally_options_find(source, "test");
+
+    if (!option || option->kind != TALLY_TEXT)
+        return TALLY_OK; /* a share, not a file */
     test += sizeof ",test=" - 1;
     snprintf(path, sizeof path, "%.*s", (int)strcspn(test, ","), test);
-    bool text = strncmp(data, "text:", 5) == 0;
-    TALLY_TRY(tally_run_set(run, text ? "data.file" : "data.train", path));
+    TALLY_TRY(tally_run_set(
+        run, tally_options_find(source, "file") ? "data.file" : "data.train", path));
     TALLY_TRY(tally_run_set(run, "validate", "0"));
     return tally_config_resolve(run);
 }

@@ -3,6 +3,7 @@
  * The players and their environment come from the run folder.  On a terminal each picture
  * takes the place of the one before; elsewhere they follow each other without a pause. */
 
+#include "base/declaration.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/weights/import.h"
@@ -175,7 +176,8 @@ static tally_status resolve(job *j, tally_run *run)
     json_decref(description);
     TALLY_TRY(status);
     TALLY_TRY(tally_config_resolve(run));
-    if (strncmp(run->options->trainer, "policy", 6) != 0)
+    if (!tally_spec_provides(&tally_trainer_family, run->options->trainer,
+                             "reinforcement_learning"))
         return TALLY_FAIL(
             OPTION,
             "%s was not trained by reinforcement learning (--trainer policy); use tally predict or tally eval",

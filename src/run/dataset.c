@@ -9,6 +9,7 @@
 
 #include "run/dataset.h"
 
+#include "base/declaration.h"
 #include "base/status.h"
 #include "comm/comm.h"
 #include "comm/nodes.h"
@@ -123,7 +124,8 @@ static tally_status read_or_borrow(tally_run *run, tally_status earlier,
 {
     tally_comm *c = run->comm;
 
-    if (c->ops == &tally_comm_sim) return share(run, earlier, schema);
+    if (tally_provides(&c->ops->about, NULL, "simulated_ranks"))
+        return share(run, earlier, schema);
     TALLY_TRY(tally_comm_explore(c));
     int node = c->topology->node[c->rank],
         first = tally_nodes_rank(c->topology, node, 0);

@@ -8,6 +8,7 @@
 
 #include "tally/collective.h"
 
+#include "base/declaration.h"
 #include "model/forward_gradient.h"
 #include "model/logits.h"
 
@@ -180,7 +181,8 @@ double tally_bits_per_byte(const tally_run *run, tally_split split, double loss)
     const tally_source *s = run->f ? run->f->source : NULL;
     double bytes = s ? s->label_bytes[split] : 0;
 
-    if (!(bytes > 0) || strncmp(run->options->loss, "cross_entropy", 13) != 0)
+    if (!(bytes > 0) ||
+        !tally_spec_provides(&tally_loss_family, run->options->loss, "log_likelihood"))
         return (double)NAN;
     return loss / log(2) / bytes;
 }

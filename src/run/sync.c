@@ -130,7 +130,9 @@ static void warn_of_unused_options(const tally_sync *s)
     char message[TALLY_SENTENCE_MOST];
 
     if (s->exchange.ops->codes || s->comm->rank != 0 || !s->observer.stalled) return;
-    if (strcmp(o->codec, "fp32") == 0 && strcmp(o->aggregate, "mean") == 0) return;
+    if (tally_config_is_default("codec", o->codec) &&
+        tally_config_is_default("aggregate", o->aggregate))
+        return;
     snprintf(
         message, sizeof message,
         "exchange %s does not use codec %.200s and aggregate %.200s: choose exchange "

@@ -7,6 +7,7 @@
  * progress, so each value is read from memory once and stays in the cache until its result
  * is stored. */
 
+#include "base/declaration.h"
 #include "run/sync.h"
 
 #include <string.h>
@@ -124,8 +125,8 @@ tally_status tally_sync_reduce(tally_sync *s, double rate, tally_real *const *te
 
     if (s->in_step) return TALLY_FAIL(OPTION, "a step is in progress: finish it first");
     TALLY_TRY(tally_sync_begin(s, rate, &r.vector));
-    r.in_place =
-        r.vector == r.buffer && strcmp(s->exchange.ops->about.name, "allreduce") == 0;
+    r.in_place = r.vector == r.buffer &&
+                 tally_provides(&s->exchange.ops->about, NULL, "in_place_reduction");
     s->gradient.produce = produce;
     s->gradient.context = &r;
     tally_status status = reduce_buckets(s, &r);

@@ -10,8 +10,9 @@
 
 #include "train/batch.h"
 
+#include "base/declaration.h"
+
 #include <math.h>
-#include <string.h>
 
 tally_samples trainer_batch(const tally_run *run, uint64_t step, int part, bool alone,
                             uint64_t *rows)
@@ -32,7 +33,7 @@ tally_samples trainer_batch(const tally_run *run, uint64_t step, int part, bool 
 
 bool trainer_batch_grows(const tally_run *run)
 {
-    return strcmp(run->growth.ops->about.name, "constant") != 0;
+    return !tally_provides(&run->growth.ops->about, NULL, "constant_factor");
 }
 
 uint64_t trainer_batch_joined(const tally_run *run, uint64_t step, double *rest)

@@ -155,7 +155,8 @@ const tally_loss_ops tally_loss_cross_entropy = {
               .brief = "softmax cross-entropy",
               .paper = "Bridle 1990",
               .options = options,
-              .options_size = sizeof(cross_entropy)},
+              .options_size = sizeof(cross_entropy),
+              .brings = "provides log_likelihood"},
     .score = score,
     .define = define,
 };

@@ -49,7 +49,8 @@ static tally_node *define(const tally_loss *l, tally_graph *g, tally_node *z,
 const tally_loss_ops tally_loss_squared = {
     .about = {.name = "squared",
               .brief = "mean squared error against the one-hot label or regression "
-                       "target", .paper = ""},
+                       "target", .paper = "",
+              .brings = "provides regression"},
     .score = score,
     .define = define,
 };

@@ -5,6 +5,7 @@
 const tally_precision_ops tally_precision_float = {
     .about = {.name = "float",
               .brief = "matrix multiplications in the precision of the weights",
-              .paper = ""},
+              .paper = "",
+              .brings = "provides full_precision"},
     .compute = TALLY_COMPUTE_FLOAT,
 };

@@ -119,6 +119,10 @@ static const tally_slot slots[] = {
     TALLY_END
 };
 
+static const char declaration[] =
+    "if form=heavyball provides displacement_momentum\n"
+    "if !form=buffer rejects .damp: damp requires form=buffer; remove one of them";
+
 const tally_rule_ops tally_rule_momentum = {
     .about = {.name = "momentum",
               .brief = "SGD with heavy-ball momentum, in four formulations",
@@ -126,7 +130,7 @@ const tally_rule_ops tally_rule_momentum = {
               .options = options,
               .options_size = sizeof(momentum),
               .slots = slots,
-              .brings = "if form=heavyball provides displacement_momentum"},
+              .brings = declaration},
     .open = open,
     .apply = apply,
     .shifted = shifted,

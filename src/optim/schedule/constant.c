@@ -11,6 +11,9 @@ static double factor(const void *options, uint64_t step, uint64_t steps)
 }
 
 const tally_schedule_ops tally_schedule_constant = {
-    .about = {.name = "constant", .brief = "constant learning rate", .paper = ""},
+    .about = {.name = "constant",
+              .brief = "constant learning rate",
+              .paper = "",
+              .brings = "provides constant_factor"},
     .factor = factor,
 };

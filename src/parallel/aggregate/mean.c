@@ -24,7 +24,10 @@ static tally_status combine(tally_aggregate *a, const tally_rows *rows,
 }
 
 const tally_aggregate_ops tally_aggregate_mean = {
-    .about = {.name = "mean", .brief = "mean over all ranks", .paper = ""},
+    .about = {.name = "mean",
+              .brief = "mean over all ranks",
+              .paper = "",
+              .brings = "provides plain_mean"},
     .needs = "n >= 1",
     .combine = combine,
 };

@@ -156,7 +156,8 @@ const tally_exchange_ops tally_exchange_allreduce = {
               .brief = "full-precision all-reduce",
               .paper = "Patarasuk and Yuan 2009; Rabenseifner 2004; Thakur et al. 2005",
               .options = options,
-              .options_size = sizeof(allreduce)},
+              .options_size = sizeof(allreduce),
+              .brings = "provides exact_mean in_place_reduction"},
     .bytes =
         "ring, halving   2 (n - 1) / n 4 d, in whole values; halving: n = 2^k\n"
         "tree            4 d to each child, and once to the parent\n"

@@ -40,6 +40,7 @@
  * State: e (u), E: a vector each, private to a rank.  Bit-reproducible for the same
  * ranks and plan. */
 
+#include "base/declaration.h"
 #include "parallel/aggregate/aggregate.h"
 #include "parallel/codec/memory.h"
 #include "parallel/exchange/exchange.h"
@@ -233,6 +234,11 @@ static uint64_t bytes_in(const tally_exchange *x, int form)
     return bill.sum[TALLY_NEAR].sent + bill.sum[TALLY_AWAY].sent;
 }
 
+static bool takes_mean(const tally_exchange *x)
+{
+    return tally_provides(&x->aggregator.ops->about, NULL, "plain_mean");
+}
+
 /* The same choice on every rank: what rank 0 would send decides. */
 static int choose_form(const tally_exchange *x)
 {
@@ -240,9 +246,7 @@ static int choose_form(const tally_exchange *x)
     const office *o = x->inner;
 
     if (g->back == CODED) return SHARDED;
-    if (o->codec.ops->summable && x->aggregator.ops == &tally_aggregate_mean &&
-        g->warmup == 0)
-        return SUM;
+    if (o->codec.ops->summable && takes_mean(x) && g->warmup == 0) return SUM;
     return bytes_in(x, ALL) < bytes_in(x, SHARDED) ? ALL : SHARDED;
 }
 
@@ -526,7 +530,7 @@ static tally_status check_options(const tally_exchange *x)
             "exchange gather: form=sum adds messages, which those of codec "
             "%s do not bear; randk and randblock do",
             o->codec.ops->about.name);
-    if (g->form == SUM && x->aggregator.ops != &tally_aggregate_mean)
+    if (g->form == SUM && !takes_mean(x))
         return TALLY_FAIL(OPTION,
                           "exchange gather: form=sum makes a mean, not aggregate %s",
                           x->aggregator.ops->about.name);
@@ -726,13 +730,20 @@ static void close(tally_exchange *x)
     free(o);
 }
 
+static const char declaration[] =
+    "if form=sum needs summable_messages: form=sum adds the compressed messages\n"
+    "if form=sum needs plain_mean: form=sum computes the mean\n"
+    "if form=sum rejects .warmup: form=sum has no warm-up; remove warmup\n"
+    "if form=all|sum rejects .back: back=coded requires form=sharded; use that form";
+
 const tally_exchange_ops tally_exchange_gather = {
     .about = {.name = "gather",
               .brief = "any compressor with any aggregation rule, with error feedback",
               .paper = "Karimireddy 2019, arXiv:1901.09847; Lin 2017, 1712.01887",
               .options = options,
               .options_size = sizeof(gather),
-              .slots = slots},
+              .slots = slots,
+              .brings = declaration},
     .bytes =
         "B(c), R(c): bytes of c compressed values, and of a reply (4 c, or\n"
         "compressed); s(q) = values of rank q's shard, ceil(d / n) at most\n"

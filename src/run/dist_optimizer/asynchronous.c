@@ -9,6 +9,7 @@
  * server is a task of the program's communicator: the progress thread advances it while
  * the program computes, and so does any collective in which the program waits. */
 
+#include "base/declaration.h"
 #include "base/option.h"
 #include "comm/comm.h"
 #include "comm/progress.h"
@@ -102,8 +103,8 @@ static bool is_zero(const tally_rule *rule, const char *option)
 
 static bool is_plain_sgd(const tally_rule *rule)
 {
-    return strcmp(rule->ops->about.name, "sgd") == 0 && is_zero(rule, "l2") &&
-           is_zero(rule, "decay");
+    return tally_provides(&rule->ops->about, NULL, "plain_sgd") &&
+           is_zero(rule, "l2") && is_zero(rule, "decay");
 }
 
 static tally_status check_options(const tally_run *run)

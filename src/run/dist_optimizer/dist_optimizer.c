@@ -2,6 +2,7 @@
 
 #include "run/dist_optimizer/dist_optimizer.h"
 
+#include "base/declaration.h"
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
 #include "comm/progress_on_demand.h"
@@ -121,7 +122,7 @@ static tally_status choose_driver(tally_dist_optimizer *o, const dist_driver **d
     const char *trainer = run->options->trainer;
     bool serves = tally_trainer_spec_has(trainer, TALLY_HAS_CONSISTENCY);
 
-    if (!serves && strncmp(trainer, "lockstep", strlen("lockstep")) != 0)
+    if (!serves && !tally_spec_provides(&tally_trainer_family, trainer, "synchronous"))
         return TALLY_FAIL(UNSUPPORTED,
                           "trainer %s is not available to a program with its own loop: "
                           "use lockstep or server",

@@ -12,6 +12,7 @@
 
 #include "tally/collective.h"
 
+#include "base/declaration.h"
 #include "comm/comm.h"
 #include "kernels/machine/quota.h"
 
@@ -210,8 +211,9 @@ bool tally_binding_wanders(const tally_binding *all, int ranks, tally_launcher l
  * and those of one process share its cores. */
 static bool is_beyond_doubt(const tally_comm *c, uint64_t threads)
 {
-    return (c->size == 1 && threads <= 1) || c->ops == &tally_comm_sim ||
-           c->ops == &tally_comm_hosted;
+    return (c->size == 1 && threads <= 1) ||
+           tally_provides(&c->ops->about, NULL, "simulated_ranks") ||
+           tally_provides(&c->ops->about, NULL, "virtual_ranks");
 }
 
 /* Ranks that may come to live in one process use its cores side by side, and the bits of
@@ -220,7 +222,8 @@ size_t tally_run_threads(const tally_run *run)
 {
     uint64_t asked = run->options->threads;
 
-    if (!asked && run->comm->ops == &tally_comm_hosted) return 1;
+    if (!asked && tally_provides(&run->comm->ops->about, NULL, "virtual_ranks"))
+        return 1;
     return asked ? (size_t)asked : tally_topology_threads(run->comm->node_size);
 }
 

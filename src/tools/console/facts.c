@@ -4,6 +4,7 @@
 
 #include "tools/console/facts.h"
 
+#include "base/declaration.h"
 #include "run/health/binding.h"
 
 #include <math.h>
@@ -48,7 +49,8 @@ tally_status cli_facts_gather(const tally_run *run, cli_facts *facts)
 
     *facts = (cli_facts){.ranks = c->size,
                          .threads = (int)tally_run_threads(run),
-                         .simulated = strcmp(c->ops->about.name, "sim") == 0};
+                         .simulated =
+                             tally_provides(&c->ops->about, NULL, "simulated_ranks")};
     return look_around(c, facts);
 }
 

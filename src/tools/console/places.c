@@ -4,6 +4,7 @@
 
 #include "tally/collective.h"
 
+#include "base/declaration.h"
 #include "comm/nodes.h"
 #include "kernels/machine/topology.h"
 
@@ -26,7 +27,7 @@ static void describe(const tally_comm *c, cli_place *p)
 {
     tally_place at;
 
-    if (strcmp(c->ops->about.name, "sim") == 0) {
+    if (tally_provides(&c->ops->about, NULL, "simulated_ranks")) {
         snprintf(p->host, sizeof p->host, "simulated");
         return;
     }

@@ -10,6 +10,7 @@
 
 #include "tools/console/progress.h"
 
+#include "base/declaration.h"
 #include "base/text.h"
 #include "run/evaluation.h"
 #include "tools/console/words.h"
@@ -138,7 +139,8 @@ static int write_epoch(const tally_run *run, uint64_t step, char *text, size_t m
 /* Whether it learns by acting: then what is minimised is minus what is earned. */
 static bool acts(const tally_run *run)
 {
-    return run->trainer && strcmp(run->trainer->about.name, "policy") == 0;
+    return run->trainer &&
+           tally_provides(&run->trainer->about, NULL, "reinforcement_learning");
 }
 
 static void write_loss(const tally_run *run, char text[64])
@@ -300,7 +302,7 @@ static void print_what(FILE *to, const tally_run *run)
 {
     const tally_config *o = run->options;
     const tally_sampler *rows = &run->sampler;
-    bool plays = run->trainer && strcmp(run->trainer->about.name, "game") == 0;
+    bool plays = run->trainer && tally_provides(&run->trainer->about, NULL, "players");
     const char *what = plays ? o->game : o->model;
     char data[TALLY_LABEL_MOST];
 

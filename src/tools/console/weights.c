@@ -2,6 +2,7 @@
 
 #include "tools/console/weights.h"
 
+#include "base/declaration.h"
 #include "run/config/config.h"
 #include "run/weights/import.h"
 #include "tools/console/words.h"
@@ -18,8 +19,9 @@ tally_status cli_weights_leave_trainer(tally_run *run)
     snprintf(name, sizeof name, "%.*s", (int)strcspn(spec, ":"), spec);
     TALLY_TRY(tally_family_find(&tally_trainer_family, name, &about));
     const tally_trainer_ops *ops = (const void *)about;
-    if (ops->objective && (!ops->roles || strcmp(name, "game") == 0)) return TALLY_OK;
-    if (strcmp(name, "policy") == 0)
+    if (ops->objective && (!ops->roles || tally_provides(about, NULL, "players")))
+        return TALLY_OK;
+    if (tally_provides(about, NULL, "reinforcement_learning"))
         return TALLY_FAIL(OPTION,
                           "this is a reinforcement learning run and has no data set to "
                           "evaluate; use tally play RUN");

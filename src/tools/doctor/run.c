@@ -11,6 +11,7 @@
 
 #include "tally/collective.h"
 
+#include "base/declaration.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "comm/comm.h"
@@ -121,7 +122,7 @@ static tally_status examine(doctor_job *j, doctor *d)
     tally_comm *c = d->comm;
 
     TALLY_TRY(cli_meet(c, j->asked));
-    if (strcmp(c->ops->about.name, "sim") == 0)
+    if (tally_provides(&c->ops->about, NULL, "simulated_ranks"))
         return tally_agree(
             c,
             TALLY_FAIL(OPTION,

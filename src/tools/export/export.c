@@ -8,6 +8,7 @@
 
 #include "tools/export/export.h"
 
+#include "base/declaration.h"
 #include "run/checkpoint/checked_json.h"
 #include "run/weights/torch.h"
 
@@ -88,7 +89,8 @@ tally_status tally_inference_export(tally_inference *model, const char *path,
     free(metadata.description);
     free(metadata.classes);
     free(metadata.schema);
-    if (!status && strncmp(model->run.options->compute, "float", 5) != 0)
+    if (!status && !tally_spec_provides(&tally_precision_family,
+                                        model->run.options->compute, "full_precision"))
         snprintf(
             model->warning, sizeof model->warning,
             "this run rounds its matrix multiplications (--compute); other programs "

@@ -5,6 +5,7 @@
  * The file computes what tally_inference_predict does, except that it gives the heads of a
  * multi-task model separately. */
 
+#include "base/declaration.h"
 #include "model/net.h"
 #include "run/checkpoint/description.h"
 #include "tools/export/export.h"
@@ -159,7 +160,7 @@ static onnx_value probabilities(const tally_inference *m, onnx_graph *g, onnx_va
 {
     const onnx_attribute last_axis[] = {onnx_int("axis", 1), {0}};
 
-    if (strncmp(m->run.options->loss, "squared", 7) != 0)
+    if (!tally_spec_provides(&tally_loss_family, m->run.options->loss, "regression"))
         return onnx_apply(g, "Softmax", 1, &x, last_axis);
     return onnx_apply(g, "Clip", 3,
                       (onnx_value[]){x, onnx_scalar(g, 0), onnx_scalar(g, 1)}, NULL);

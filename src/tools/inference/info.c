@@ -1,5 +1,6 @@
 /* info.c — the inputs and outputs of a trained model: shapes, names and normalization. */
 
+#include "base/declaration.h"
 #include "run/evaluation.h"
 #include "tools/inference/inference.h"
 
@@ -63,7 +64,9 @@ static tally_status encode_columns(tally_inference *m)
 
 tally_status tally_inference_check_encoding(const tally_inference *m)
 {
-    if (m->schema || strncmp(m->run.options->data, "libsvm:", 7) != 0) return TALLY_OK;
+    if (m->schema || !tally_spec_provides(&tally_source_family, m->run.options->data,
+                                          "sparse_features"))
+        return TALLY_OK;
     return TALLY_FAIL(
         UNSUPPORTED,
         "the run does not record how its %zu features were scaled, so raw "

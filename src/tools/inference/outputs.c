@@ -49,11 +49,11 @@ static tally_status find(tally_output_heads *h, const tally_about *task,
 
 tally_status tally_output_heads_check(const char *trainer)
 {
-    if (strncmp(trainer, "game", 4) == 0)
+    if (tally_spec_provides(&tally_trainer_family, trainer, "players"))
         return TALLY_FAIL(OPTION,
                           "a run of trainer game holds players, not a predictive "
                           "model: use tally eval or tally report");
-    if (strncmp(trainer, "policy", 6) == 0)
+    if (tally_spec_provides(&tally_trainer_family, trainer, "reinforcement_learning"))
         return TALLY_FAIL(OPTION,
                           "a run of trainer policy holds a policy, not a predictive "
                           "model: use tally play or tally report");
@@ -77,7 +77,7 @@ tally_status tally_output_heads_find(tally_output_heads *h, const char *task,
  * probabilities themselves, and they are clipped to [0, 1]. */
 size_t tally_probabilities(const char *loss, tally_real *z, size_t classes)
 {
-    const bool squared = strncmp(loss, "squared", 7) == 0;
+    const bool squared = tally_spec_provides(&tally_loss_family, loss, "regression");
     size_t best = 0;
     double sum = 0;
 

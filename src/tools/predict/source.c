@@ -6,6 +6,8 @@
 
 #include "data/source.h"
 
+#include "base/declaration.h"
+#include "base/option.h"
 #include "data/tabular/libsvm_parse.h"
 #include "tools/predict/input.h"
 
@@ -61,11 +63,12 @@ static tally_status open_sparse(const predict_request *a, const tally_about **ab
 {
     const tally_about *before;
     void *trained;
+    char text[TALLY_OPTION_TEXT_MOST];
 
     TALLY_TRY(
         tally_family_open(&tally_source_family, a->training_data, &before, &trained));
-    bool zero_based = strcmp(before->name, "libsvm") == 0 &&
-                      ((const tally_libsvm *)trained)->zero_based;
+    bool zero_based =
+        strcmp(tally_options_get(before, trained, "zero_based", text), "true") == 0;
     tally_options_close(before, trained);
     TALLY_TRY(tally_family_open(&tally_source_family, "libsvm", about, options));
     if (zero_based)
@@ -92,8 +95,7 @@ static tally_status choose_source(const predict_request *a, const tally_about **
 {
     if (a->data) {
         TALLY_TRY(tally_family_open(&tally_source_family, a->data, about, options));
-        bool table =
-            strcmp((*about)->name, "csv") == 0 || strcmp((*about)->name, "libsvm") == 0;
+        bool table = tally_provides(*about, NULL, "tabular");
         return table && !a->schema ? refuse_run(a) : TALLY_OK;
     }
     if (!a->schema) return refuse_run(a);

@@ -1,6 +1,7 @@
 /* table.c — the rows of a CSV file, read by the schema of training, a batch at a time, so
  * that memory does not depend on the size of the file. */
 
+#include "base/declaration.h"
 #include "data/source.h"
 #include "data/tabular/csv/csv_parse.h"
 #include "tools/predict/input.h"
@@ -74,7 +75,7 @@ static tally_status open_options(table *t, const predict_request *a)
     TALLY_TRY(tally_family_open(&tally_source_family,
                                 a->data ? a->data : a->training_data, &t->about,
                                 &t->options));
-    if (strcmp(t->about->name, "csv") != 0)
+    if (!tally_provides(t->about, NULL, "csv_columns"))
         return TALLY_FAIL(OPTION,
                           "the model was trained on a table with columns; expected "
                           "--data csv:train=FILE, not data %s",

@@ -22,13 +22,6 @@ bool option_next(const char **at, option_pair *pair)
     return true;
 }
 
-bool option_is(const char *text, const char *member)
-{
-    size_t n = strcspn(text, ":");
-
-    return strlen(member) == n && strncmp(text, member, n) == 0;
-}
-
 bool option_same_member(const char *a, const char *b)
 {
     size_t n = strcspn(a, ":");

@@ -19,8 +19,7 @@ typedef struct option_pair {
 /* Steps through the pairs: *at is the text at first, then whatever is left. */
 bool option_next(const char **at, option_pair *pair);
 
-/* Whether the text names this member. */
-bool option_is(const char *text, const char *member);
+/* Whether two specs name the same member. */
 bool option_same_member(const char *a, const char *b);
 
 /* The value of a key, or "" when there is none. */

@@ -1,6 +1,7 @@
 /* net.c — which runs can be trained layer by layer: dense layers, with a piecewise
  * linear activation or none between them, and the loss whose last z is solved for. */
 
+#include "base/declaration.h"
 #include "base/status.h"
 #include "train/admm/admm.h"
 
@@ -8,7 +9,7 @@
 
 static bool is_step(const tally_layer *l)
 {
-    return strcmp(l->ops->about.name, "step") == 0;
+    return tally_provides(&l->ops->about, NULL, "unit_step");
 }
 
 static tally_status refuse_layer(const tally_layer *l)
@@ -56,7 +57,7 @@ tally_status admm_read_net(const tally_run *run, admm_shape *shapes, size_t *cou
     const tally_layer *l = tally_net_layers(&run->net, &layers);
     *count = 0;
     for (size_t i = 0; i < layers; i++, l++) {
-        if (strcmp(l->ops->about.name, "dense") != 0) {
+        if (!tally_provides(&l->ops->about, NULL, "fully_connected")) {
             if (activated || !(l->ops->slope || is_step(l))) return refuse_layer(l);
             TALLY_TRY(read_activation(run, l, &shapes[*count - 1].f));
             activated = true;

@@ -37,6 +37,7 @@
 #include "tally/collective.h"
 #include "tally/source.h"
 
+#include "base/declaration.h"
 #include "train/local/clients.h"
 #include "train/local/mix.h"
 #include "train/local/rounds.h"
@@ -393,7 +394,8 @@ static tally_status open_controls(tally_mix *m, parts *p)
     const tally_learner *l = m->terms.learner;
     size_t length = m->layout->length;
 
-    if (strcmp(l->rule->ops->about.name, "sgd") != 0 || (l->prox && l->prox->ops))
+    if (!tally_provides(&l->rule->ops->about, NULL, "plain_sgd") ||
+        (l->prox && l->prox->ops))
         TALLY_TRY(tally_state_resize(&m->state, GRADIENTS, length + 1));
     TALLY_TRY(tally_state_resize(&m->state, CONTROL, length));
     TALLY_TRY(tally_state_resize(

@@ -51,23 +51,6 @@ static const tally_slot slots[] = {
 
 /* ---- open and close ---- */
 
-static tally_status check_method(const gossiper *o, const char *method)
-{
-    if (o->method->needs_symmetry && !gossip_graph_is_symmetric(&o->graph))
-        return TALLY_FAIL(
-            OPTION,
-            "--mix gossip:method=%s needs an undirected graph; use graph=ring, "
-            "torus, star, complete or file",
-            method);
-    if (o->method->needs_fixed && !gossip_graph_is_fixed(&o->graph))
-        return TALLY_FAIL(
-            OPTION,
-            "--mix gossip:method=%s needs a fixed graph; use any graph but "
-            "one_peer",
-            method);
-    return TALLY_OK;
-}
-
 static tally_status open_messages(tally_mix *m, gossiper *o)
 {
     size_t most = (o->length + 1) * sizeof(tally_real);
@@ -86,7 +69,6 @@ static tally_status open(tally_mix *m)
 {
     const gossip *g = m->options;
     gossiper *o = calloc(1, sizeof *o);
-    char text[16];
 
     m->inner = o;
     if (!o) return TALLY_FAIL(MEMORY, "no memory for a mix");
@@ -97,8 +79,6 @@ static tally_status open(tally_mix *m)
     o->seed = m->terms.seed;
     TALLY_TRY(gossip_graph_open(&o->graph, (gossip_shape)g->graph, g->file,
                                 o->method == &gossip_push_sum, m->comm->size));
-    TALLY_TRY(tally_option_print(&options[2], g, text, sizeof text));
-    TALLY_TRY(check_method(o, text));
     TALLY_TRY(open_messages(m, o));
     for (size_t k = 0; k < o->method->vectors; k++) {
         TALLY_TRY(tally_state_resize(&m->state, k, o->length + 1));
@@ -150,7 +130,11 @@ static const char declaration[] =
     "if graph=file uses file\n"
     "if method=choco uses pull\n"
     "if !method=choco rejects codec: only method=choco compresses its messages; use "
-    "that method, or no compression";
+    "that method, or no compression\n"
+    "if method=diffusion graph=exponential|one_peer rejects .method: diffusion "
+    "needs an undirected graph; use graph=ring, torus, star, complete or file\n"
+    "if method=choco graph=one_peer rejects .method: choco needs fixed neighbors; "
+    "use another graph";
 
 const tally_mix_ops tally_mix_gossip = {
     .about = {.name = "gossip",

@@ -2,7 +2,7 @@
 
 #include "train/local/mix.h"
 
-#include "base/option.h"
+#include "base/declaration.h"
 #include "train/learner/byzantine.h"
 
 #include <stdlib.h>
@@ -62,13 +62,12 @@ static tally_status make_state_private(tally_mix *m)
  * ball); else NULL. */
 static tally_real *previous_weights(const tally_mix *m)
 {
-    char form[TALLY_OPTION_TEXT_MOST];
-
     if (!m->ops->apart) return NULL;
     const tally_rule *r = m->terms.learner->rule;
-    if (strcmp(r->ops->about.name, "momentum") != 0) return NULL;
-    tally_options_get(&r->ops->about, r->options, "form", form);
-    return strcmp(form, "heavyball") == 0 ? r->state.at[0] : NULL;
+    bool displaces =
+        tally_provides(&r->ops->about, r->options, "displacement_momentum");
+
+    return displaces ? r->state.at[0] : NULL;
 }
 
 tally_status tally_mix_open_in(tally_mix *m, const char *spec,

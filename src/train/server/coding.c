@@ -26,6 +26,7 @@
 
 #include "train/server/coding.h"
 
+#include "base/declaration.h"
 #include "parallel/codec/memory.h"
 
 #include <math.h>
@@ -35,16 +36,8 @@
 /* fp32 is what training computes in: then nothing is to be coded. */
 bool tally_coding_wanted(const tally_run *run)
 {
-    return strcmp(run->options->codec, "fp32") != 0;
-}
-
-tally_status tally_coding_check(const tally_run *run)
-{
-    tally_codec k = {0};
-    tally_status status = tally_codec_open(&k, run->options->codec, 1, 0, 0);
-
-    tally_codec_close(&k);
-    return status;
+    return !tally_spec_provides(&tally_codec_family, run->options->codec,
+                                "uncompressed");
 }
 
 tally_status tally_coding_open(tally_coding *c, const tally_run *run, size_t longest,

@@ -12,9 +12,6 @@ typedef struct tally_coding {
     tally_real *room;     /* owned: a slice */
 } tally_coding;
 
-/* Whether --codec is one; before anything is opened.  Local. */
-tally_status tally_coding_check(const tally_run *run);
-
 /* Whether --codec is more than numbers as they are. */
 bool tally_coding_wanted(const tally_run *run);
 

@@ -100,7 +100,6 @@ static tally_status open(tally_run *run)
 {
     const tally_consistency_ops *c = tally_consistency_of(run);
 
-    TALLY_TRY(tally_coding_check(run));
     if (c->check) TALLY_TRY(c->check(run));
     return tally_recall_open(run);
 }
@@ -159,8 +158,7 @@ static const char declaration[] =
 const tally_trainer_ops tally_trainer_server = {
     .about = {.name = "server",
               .brief = "parameter server: workers push gradients, servers update the "
-                       "the weights",
-              .paper = "Li et al. 2014, Scaling Distributed Machine Learning (OSDI)",
+                       "the weights", .paper = "Li et al. 2014, Scaling Distributed Machine Learning (OSDI)",
               .options = options,
               .options_size = sizeof(tally_server),
               .brings = declaration},

@@ -26,10 +26,10 @@ Test(report_options, a_member_alone_has_no_pairs)
 
     cr_assert(not(option_next(&at, &pair)));
     cr_assert(not(option_next(&empty, &pair)));
-    cr_assert(option_is("allreduce", "allreduce"));
-    cr_assert(option_is("sim:ranks=2", "sim"));
-    cr_assert(not(option_is("simulated", "sim")));
-    cr_assert(not(option_is("si", "sim")));
+    cr_assert(option_same_member("allreduce", "allreduce"));
+    cr_assert(option_same_member("sim:ranks=2", "sim"));
+    cr_assert(not(option_same_member("simulated", "sim")));
+    cr_assert(not(option_same_member("si", "sim")));
 }
 
 Test(report_options, a_value_is_that_of_its_whole_key)

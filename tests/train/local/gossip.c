@@ -156,7 +156,7 @@ Test(gossip, names_what_a_method_needs)
 
     expect_fail(errand_run(&e, "sim:ranks=3"), OPTION, "needs an undirected graph");
     e.settings = "steps=2 batch=2 mix=gossip:method=choco,graph=one_peer";
-    expect_fail(errand_run(&e, "sim:ranks=3"), OPTION, "needs a fixed graph");
+    expect_fail(errand_run(&e, "sim:ranks=3"), OPTION, "needs fixed neighbors");
     e.settings = "steps=2 batch=2 mix=gossip codec=sign";
     expect_fail(errand_run(&e, "sim:ranks=3"), OPTION, "only method=choco compresses");
     e.settings = "steps=2 batch=2 mix=gossip exchange=gather";

@@ -10,6 +10,7 @@
 
 #include "tools/bench/predict/plan.h"
 
+#include "base/declaration.h"
 #include "comm/comm.h"
 #include "parallel/exchange/exchange.h"
 #include "run/config/config.h"
@@ -115,7 +116,7 @@ static tally_status look_at(planner *m, tally_run *run)
     p->values = run->f->layout.length;
     p->strong = m->given->strong;
     p->batch = (double)(run->options->batch * run->options->accumulate);
-    p->coded = strcmp(m->codec, "fp32") != 0;
+    p->coded = !tally_spec_provides(&tally_codec_family, m->codec, "uncompressed");
     TALLY_TRY(tally_codec_open(&p->codec, m->codec, p->values, 1, 0));
     tally_powersgd_lengths(&run->f->layout, (size_t)m->given->factors, &p->p, &p->q);
     TALLY_TRY(measure_all_work(m, run));

@@ -1,5 +1,6 @@
 /* request.c — parses the arguments of `tally bench predict`. */
 
+#include "base/declaration.h"
 #include "base/text.h"
 #include "tools/bench/predict/predict.h"
 
@@ -36,7 +37,7 @@ static tally_status read_net(bench_request *j)
 
     if (!j->net_words) return TALLY_OK;
     TALLY_TRY(tally_family_open(&tally_comm_family, j->net_words, &about, &options));
-    bool fits = about == &tally_comm_sim.about;
+    bool fits = tally_provides(about, NULL, "simulated_ranks");
     if (fits) memcpy(&j->net, options, sizeof j->net);
     tally_options_close(about, options);
     if (fits) return TALLY_OK;

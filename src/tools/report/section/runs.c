@@ -1,6 +1,7 @@
 /* runs.c — what each run was: a command line that does it again, and its manifest. */
 
 #include "base/aliases.h"
+#include "base/declaration.h"
 #include "run/config/config.h"
 #include "tools/report/options.h"
 #include "tools/report/page.h"
@@ -12,7 +13,8 @@
 static bool is_told(const char *name, const char *value)
 {
     if (strcmp(name, "out") == 0) return false;
-    return strcmp(name, "comm") != 0 || option_is(value, "sim");
+    return strcmp(name, "comm") != 0 ||
+           tally_spec_provides(&tally_comm_family, value, "simulated_ranks");
 }
 
 static void write_option(report_sheet *s, const char *name, const char *value)
@@ -47,7 +49,7 @@ static void write_command(report_sheet *s, const report_run *r, const json_t *de
     json_t *value;
 
     sheet_code_begin(s);
-    if (ranks > 1 && !option_is(report_run_option(r, "comm"), "sim")) {
+    if (ranks > 1 && !report_is_simulated(r)) {
         snprintf(launcher, sizeof launcher, "mpirun -n %.0f", ranks);
         sheet_code_word(s, launcher);
     }

@@ -1,5 +1,6 @@
 /* summary.c — one line for each run; the numbers of one run alone in large. */
 
+#include "base/declaration.h"
 #include "base/status.h"
 #include "tools/console/words.h"
 #include "tools/report/options.h"
@@ -189,7 +190,9 @@ static void write_table(report_page *p)
 
 bool report_is_simulated(const report_run *r)
 {
-    return option_is(report_run_option(r, "comm"), "sim");
+    const char *comm = report_run_option(r, "comm");
+
+    return tally_spec_provides(&tally_comm_family, comm, "simulated_ranks");
 }
 
 static const char *const crew_keys[] = {"ranks", "node", NULL};

@@ -106,7 +106,6 @@ static void close(gossiper *o)
 }
 
 const gossip_method gossip_choco = {.vectors = 2,
-                                    .needs_fixed = true,
                                     .codes = true,
                                     .weigh = gossip_graph_weight,
                                     .open = open,

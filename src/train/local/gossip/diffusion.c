@@ -35,5 +35,4 @@ static tally_status mix(gossiper *o, uint64_t step, tally_real *w, bool last)
     return TALLY_OK;
 }
 
-const gossip_method gossip_diffusion = {
-    .vectors = 1, .needs_symmetry = true, .weigh = lazy, .mix = mix};
+const gossip_method gossip_diffusion = {.vectors = 1, .weigh = lazy, .mix = mix};

@@ -29,9 +29,7 @@ typedef struct gossiper {
 /* One algorithm, one file.  w: this rank's weights; g: its gradient there. */
 struct gossip_method {
     size_t vectors;
-    bool needs_symmetry; /* W_ij = W_ji, the same in each step */
-    bool needs_fixed;    /* the same in each step */
-    bool codes;          /* its messages are compressed */
+    bool codes; /* its messages are compressed */
     gossip_weigher weigh;
     tally_status (*open)(gossiper *o, const tally_real *w); /* optional */
     /* Before the optimizer applies g; optional.  Collective, as are the next two. */

@@ -215,8 +215,3 @@ bool gossip_graph_is_fixed(const gossip_graph *g)
 {
     return g->shape != GOSSIP_ONE_PEER;
 }
-
-bool gossip_graph_is_symmetric(const gossip_graph *g)
-{
-    return g->shape != GOSSIP_EXPONENTIAL && g->shape != GOSSIP_ONE_PEER;
-}

@@ -44,8 +44,7 @@ double gossip_graph_weight(const gossip_graph *g, uint64_t step, int to, int fro
 /* The share of itself that `from` gives to `to`: 1 in all from each `from`. */
 double gossip_graph_share(const gossip_graph *g, uint64_t step, int to, int from);
 
-/* Whether those weights are the same in each step, and both ways. */
+/* Whether those weights are the same in each step. */
 bool gossip_graph_is_fixed(const gossip_graph *g);
-bool gossip_graph_is_symmetric(const gossip_graph *g);
 
 #endif

@@ -21,6 +21,9 @@ enum { GAME_SAMPLES, GAME_WEIGHTS, GAME_DIRECTION, GAME_NOISE = 5, GAME_GIVEN };
 /* *ops <- the table that a spec names. */
 tally_status tally_game_find(const char *spec, const tally_game_ops **ops);
 
+/* Whether the solver that the game asks for computes whole updates from exact gradients. */
+bool tally_game_solver_is_whole(const tally_game_ops *game);
+
 /* Ends the player that has begun, and begins one of this name: for open, where tensors are
  * not added by tally_game_add. */
 tally_status tally_game_begin_player(tally_game *game, const char *name);

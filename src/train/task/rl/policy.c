@@ -335,7 +335,8 @@ static const char declaration[] = "reads environment epochs\n"
                                   "ignores validate\n"
                                   "rejects rate_scaling\n"
                                   "if solver=pg|copg uses rate\n"
-                                  "if solver=npg|trpo|gtrpo|trcopo uses delta";
+                                  "if solver=npg|trpo|gtrpo|trcopo uses delta\n"
+                                  "provides reinforcement_learning";
 
 const tally_trainer_ops tally_trainer_policy = {
     .about = {.name = "policy",

@@ -60,7 +60,7 @@ Test(policy, refuses_what_it_does_not_read)
 
     expect_fail(trial_run(&game, "self"), OPTION,
                 "solver copg is for games, but environment pole has one player");
-    expect_fail(trial_run(&data, "self"), OPTION, "it uses no data set");
+    expect_fail(trial_run(&data, "self"), OPTION, "uses no data set");
 }
 
 static void begin(const tally_environment *e, tally_chance *chance, double *state)

@@ -149,17 +149,28 @@ static const game_options *options_of(const tally_run *run)
     return run->trainer_options;
 }
 
+/* NULL: the game asks for one that does not exist. */
+static const game_solver *solver_of(const tally_game_ops *game)
+{
+    if (!game->solver) return game->opposed ? &game_cgd : &game_pcgd;
+    for (size_t i = 0; i < sizeof solvers / sizeof *solvers; i++)
+        if (strcmp(solvers[i]->name, game->solver) == 0) return solvers[i];
+    return NULL;
+}
+
+bool tally_game_solver_is_whole(const tally_game_ops *game)
+{
+    const game_solver *solver = solver_of(game);
+
+    return solver && solver->is_whole;
+}
+
 static const game_solver *choose(const tally_run *run, const tally_game *game)
 {
     const game_options *o = options_of(run);
-    const char *name = game->ops->solver;
 
-    if (o->solver == 0 && o->player) return &game_gda;
     if (o->solver > 0) return solvers[o->solver - 1];
-    if (!name) return game->ops->opposed ? &game_cgd : &game_pcgd;
-    for (size_t i = 0; i < sizeof solvers / sizeof *solvers; i++)
-        if (strcmp(solvers[i]->name, name) == 0) return solvers[i];
-    return NULL;
+    return o->player ? &game_gda : solver_of(game->ops);
 }
 
 /* NULL: there is no player of that name. */
@@ -248,8 +259,6 @@ static tally_status objective(tally_run *run)
 static tally_status check(const tally_run *run, const game_solver *solver,
                           const tally_game *game)
 {
-    const char *rule = run->rule.ops->about.name, *exchange = run->options->exchange;
-
     if (!solver)
         return TALLY_FAIL(OPTION, "game %s asks for the unknown solver %s",
                           game->ops->about.name, game->ops->solver);
@@ -269,18 +278,6 @@ static tally_status check(const tally_run *run, const game_solver *solver,
                           "only player %s is trained, which needs solver gda; remove "
                           "solver=%s",
                           player, solver->name);
-    if (solver->is_whole && strncmp(exchange, "allreduce", 9) != 0)
-        return TALLY_FAIL(
-            OPTION,
-            "solver %s needs exact gradients; remove --exchange %s, or use "
-            "--trainer game:solver=gda",
-            solver->name, exchange);
-    if (solver->is_whole && strcmp(rule, "sgd") != 0)
-        return TALLY_FAIL(
-            OPTION,
-            "solver %s computes the whole update itself; remove --optimizer "
-            "%s, or use --trainer game:solver=gda",
-            solver->name, rule);
     return TALLY_OK;
 }
 
@@ -303,7 +300,13 @@ static const char declaration[] =
     "gradients of its players\n"
     "if !encoded_messages ignores codec aggregate\n"
     "if solver=auto|cgd|acgd|pcgd uses tolerance products basis\n"
-    "if solver=auto|acgd uses memory epsilon";
+    "if solver=auto|acgd uses memory epsilon\n"
+    "provides players\n"
+    "if solver=cgd|acgd|pcgd needs exact_mean plain_sgd: the solver needs exact "
+    "gradients and computes the update itself; use --trainer game:solver=gda\n"
+    "if solver=auto !.player competitive_solver needs exact_mean plain_sgd: the "
+    "solver needs exact gradients and computes the update itself; use --trainer "
+    "game:solver=gda";
 
 const tally_trainer_ops tally_trainer_game = {
     .about = {.name = "game",

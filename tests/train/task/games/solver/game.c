@@ -483,12 +483,12 @@ static tally_status try(tally_comm *c, void *context)
 Test(game, choices_that_nobody_would_read_are_refused)
 {
     static const char *const cases[][6] = {
-        {"game:solver=cgd", "game",      "quadratic", NULL, "", "is for two players"     },
-        {"game",            "rule",      "adam",      NULL, "", "remove --optimizer adam"},
-        {"game",            "exchange",  "vote",      NULL, "", "needs exact gradients"  },
-        {"game",            "model",     "softmax",   NULL, "", "it trains no model"     },
-        {"game",            "estimator", "zeroth",    NULL, "", "estimator zeroth"       },
-        {"lockstep",        "game",      "quadratic", NULL, "", "use --trainer game"     },
+        {"game:solver=cgd", "game",      "quadratic", NULL, "", "is for two players"   },
+        {"game",            "rule",      "adam",      NULL, "", "with --rule adam: the"},
+        {"game",            "exchange",  "vote",      NULL, "", "needs exact gradients"},
+        {"game",            "model",     "softmax",   NULL, "", "trains no model"      },
+        {"game",            "estimator", "zeroth",    NULL, "", "estimator zeroth"     },
+        {"lockstep",        "game",      "quadratic", NULL, "", "use --trainer game"   },
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
