@@ -239,7 +239,7 @@ tally_test(tune optim/search/range.c optim/search/conformance.c)
 tally_test(run base/file.c run/weights/safetensors.c run/checkpoint/description.c run/checkpoint/checkpoint.c run/checkpoint/folder.c
   run/checkpoint/save.c run/checkpoint/load.c run/checkpoint/kill.c run/apart.c run/metrics/metrics.c run/run.c run/build.c
   run/accumulate.c run/signals.c run/health/binding.c run/checkpoint/policy.c run/sync.c run/dist_optimizer/dist_optimizer.c run/weights/import.c run/weights/match_tensors.c IN double)
-tally_test(run_config run/config/config.c run/config/strategy.c IN nompi)
+tally_test(run_config run/config/config.c run/config/strategy.c run/config/validation.c IN nompi)
 tally_test(families run/families.c IN nompi)
 
 # ---- probe ----
@@ -266,6 +266,7 @@ tally_program_test(server IN sanitize nompi SECONDS 60)
 tally_program_test(kill IN sanitize SECONDS 30)
 tally_program_test(readers IN sanitize)
 tally_program_test(options IN sanitize)
+tally_program_test(dry-run IN sanitize nompi)
 tally_program_test(combinations IN sanitize SECONDS 50)
 tally_program_test(resume IN nompi SECONDS 60)
 tally_program_test(same-bits IN mpich SECONDS 40)

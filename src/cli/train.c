@@ -9,6 +9,7 @@
 #include "comm/transport/mpi/launcher.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
+#include "run/config/preflight.h"
 #include "run/config/validation.h"
 #include "run/footprint.h"
 #include "tools/console/arguments.h"
@@ -17,6 +18,7 @@
 #include "tools/console/help.h"
 #include "tools/console/json.h"
 #include "tools/console/progress.h"
+#include "tools/console/words.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -106,30 +108,48 @@ static void print_options(const job *j)
         printf("%s = %s\n", name, json_string_value(value));
 }
 
-/* Here it is still known which options the user gave and which ones they imply. */
-static tally_status check(const job *j, const tally_comm *c)
-{
-    TALLY_TRY(tally_config_check(j->given, c->size));
-    return tally_config_check_comm(j->given->options, c);
-}
-
 static bool is_no_output(const char *name)
 {
     return strcmp(name, "out") != 0 && strcmp(name, "trace") != 0;
 }
 
+static tally_status try_set_up(const job *j, tally_comm *c,
+                               tally_status (*set_up)(tally_run *run, tally_comm *c))
+{
+    tally_run run = {0};
+    tally_status status = tally_config_take(&run, j->options, is_no_output);
+
+    if (!status) {
+        tally_footprint_allow(&run);
+        status = set_up(&run, c);
+    }
+    tally_run_close(&run);
+    return status;
+}
+
 /* A dry run reads and writes no data, weights or run folder.  A run that needs none of
- * them is also set up, which finds the errors that depend on the model and the data. */
-static tally_status dry_run(const job *j, tally_run *run, tally_comm *c)
+ * them is also set up, which finds the errors that depend on the model and the data.
+ * Without --comm, --ranks or a launcher, the job may be meant for more ranks than one. */
+static tally_status dry_run(const job *j, tally_comm *c)
 {
     const tally_config *o = j->given->options;
+    bool ranks_unknown = c->size == 1 && !o->ranks && strcmp(o->comm, "auto") == 0;
+    bool reads_files =
+        j->resume || o->start ||
+        !tally_spec_provides(&tally_source_family, o->data, "built_in_data");
 
-    if (!j->resume && !o->start &&
-        tally_spec_provides(&tally_source_family, o->data, "built_in_data")) {
-        TALLY_TRY(tally_config_take(run, j->options, is_no_output));
-        tally_footprint_allow(run);
-        TALLY_TRY(tally_run_open(run, c));
+    TALLY_TRY(tally_agree(c, tally_preflight_check_options(o)));
+    tally_status status = try_set_up(j, c, tally_run_check);
+
+    if (status == TALLY_OPTION && ranks_unknown) {
+        cli_say(stderr, "tally: warning: this run cannot start on 1 rank: ",
+                tally_error_sentence());
+        status = TALLY_OK;
+    } else if (!status && !reads_files) {
+        status = try_set_up(j, c, tally_run_open);
     }
+    /* A file of the model may exist only where the job runs. */
+    if (status && status != TALLY_FILE) return status;
     if (c->rank == 0) print_options(j);
     return TALLY_OK;
 }
@@ -139,8 +159,9 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
     cli_facts facts;
 
     TALLY_TRY(cli_meet(c, j->asked));
-    TALLY_TRY(tally_agree(c, check(j, c)));
-    if (j->dry) return dry_run(j, run, c);
+    /* Only j->given knows which options the user gave and which ones they imply. */
+    TALLY_TRY(tally_agree(c, tally_config_check(j->given, c->size)));
+    if (j->dry) return dry_run(j, c);
     TALLY_TRY(tally_config_take(run, j->options, NULL));
     tally_footprint_allow(run);
     run->resume = j->resume;

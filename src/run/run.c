@@ -6,6 +6,7 @@
 
 #include "tally/tally.h"
 
+#include "base/declaration.h"
 #include "base/memory.h"
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
@@ -14,6 +15,7 @@
 #include "run/accounting.h"
 #include "run/checkpoint/rollback.h"
 #include "run/config/config.h"
+#include "run/config/preflight.h"
 #include "run/config/unused.h"
 #include "run/config/validation.h"
 #include "run/dataset.h"
@@ -68,14 +70,23 @@ static tally_status open_options(tally_run *run)
     return TALLY_OK;
 }
 
-static tally_status open_before_data(tally_run *run, tally_saved_schema *earlier)
+/* What reads no file. */
+static tally_status open_roles(tally_run *run)
 {
     TALLY_TRY(open_options(run));
     TALLY_TRY(tally_isa_check());
+    TALLY_TRY(tally_config_check(run, run->comm->size));
+    TALLY_TRY(tally_preflight_check_options(run->options));
     TALLY_TRY(run_open_trainer(run));
     run_internals_of(run)->stall.collective = !loses_ranks(run);
-    TALLY_TRY(tally_config_check(run, run->comm->size));
-    TALLY_TRY(tally_config_check_comm(run->options, run->comm));
+    if (run->sourceless) /* a registered trainer need not have declared that */
+        TALLY_TRY(tally_config_check(run, run->comm->size));
+    return tally_preflight_check_ranks(run->options, run->comm);
+}
+
+static tally_status open_before_data(tally_run *run, tally_saved_schema *earlier)
+{
+    TALLY_TRY(open_roles(run));
     if (!run->objective) TALLY_TRY(tally_config_fit(run));
     return tally_saved_schema_find(earlier, run);
 }
@@ -123,7 +134,8 @@ static tally_status open_monitors(tally_run *run)
     c->patience = run->options->patience;
     TALLY_TRY(tally_stall_watch(&run_internals_of(run)->stall, job));
     run->watched = true;
-    if (!loses_ranks(run) && c->ops != &tally_comm_hosted) c->limit = 0;
+    if (!loses_ranks(run) && !tally_provides(&c->ops->about, NULL, "virtual_ranks"))
+        c->limit = 0;
     if (computes(run)) TALLY_TRY(tally_binding_check(run));
     tally_report_data_note(run);
     tally_warn_checkpoints_without_output(run);
@@ -137,6 +149,12 @@ static void close_monitors(tally_run *run)
     if (run->watched) tally_watch_close(run->comm);
     if (run->learner && tally_stall_close(&run_internals_of(run)->stall))
         run->comm->limit = 0;
+}
+
+tally_status tally_run_check(tally_run *run, tally_comm *comm)
+{
+    run->comm = comm;
+    return tally_agree(comm, open_roles(run));
 }
 
 tally_status tally_run_open(tally_run *run, tally_comm *comm)

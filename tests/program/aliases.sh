@@ -38,7 +38,7 @@ expect 2 "optimizer rprop has no option weight_decay" "$TALLY" train --optimizer
 # Compression implies the exchange that it needs.
 same "--compression topk:k=0.01" "--exchange gather --codec topk:k=0.01"
 same "--compression powersgd:rank=2" "--exchange powersgd:rank=2"
-same "--compression bf16 --strategy async" "--codec bf16 --strategy async"
+same "--compression bf16 --strategy async --comm sim:ranks=2" "--codec bf16 --strategy async --comm sim:ranks=2"
 
 # A suggestion is right or absent.
 expect 2 "has no option lr; set the learning rate with --lr" "$TALLY" train --optimizer adam:lr=0.01

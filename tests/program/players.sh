@@ -25,6 +25,6 @@ weights train "$work/run.ini" --trainer game --data ring --steps 3 --threads 1 -
 expect 2 "each player has its own model" "$TALLY" "${gan[@]}" --model $judge
 expect 2 "3 models are given" "$TALLY" "${gan[@]}" --model mlp --model mlp --model mlp
 expect 2 "no player critic; it has discriminator, generator" "$TALLY" "${gan[@]}" --model critic=mlp
-expect 2 "no players have models" "$TALLY" train --model generator=mlp
+expect 2 "no players with models" "$TALLY" train --model generator=mlp
 expect 2 "did you mean hidden" "$TALLY" "${gan[@]}" --model generator=mlp:hiden=3
 finish

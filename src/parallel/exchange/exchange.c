@@ -2,6 +2,8 @@
 
 #include "parallel/exchange/exchange.h"
 
+#include "base/option.h"
+#include "base/text.h"
 #include "kernels/bits/bits.h"
 
 #include <assert.h>
@@ -103,6 +105,44 @@ tally_status tally_exchange_is_whole(const char *spec, const char *aggregate,
              (((const tally_exchange_ops *)(const void *)exchange)->codes &&
               ((const tally_aggregate_ops *)(const void *)member)->sums);
     return TALLY_OK;
+}
+
+/* An exchange with the option `bucket` aggregates the means of that many ranks each. */
+static tally_status check_aggregate(const tally_about *exchange, const void *options,
+                                    const char *spec, size_t ranks)
+{
+    char text[TALLY_OPTION_TEXT_MOST];
+    const tally_about *about;
+    uint64_t bucket = 1;
+
+    if (!tally_text_count(tally_options_get(exchange, options, "bucket", text),
+                          &bucket) ||
+        !bucket)
+        bucket = 1;
+    tally_aggregate a = {.n = (ranks + (size_t)bucket - 1) / (size_t)bucket,
+                         .bucket = (size_t)bucket};
+
+    TALLY_TRY(tally_family_open(&tally_aggregate_family, spec, &about, &a.options));
+    a.ops = (const void *)about;
+    tally_status status = a.ops->check ? a.ops->check(&a) : TALLY_OK;
+    tally_options_close(about, a.options);
+    return status;
+}
+
+tally_status tally_exchange_check_ranks(const char *spec, const char *aggregate,
+                                        size_t ranks)
+{
+    const tally_about *about;
+    void *options;
+    tally_status status = TALLY_OK;
+
+    TALLY_TRY(tally_family_open(&tally_exchange_family, spec, &about, &options));
+    const tally_exchange_ops *ops = (const void *)about;
+
+    if (ops == &tally_exchange_vote) status = tally_vote_check_ranks(options, ranks);
+    if (ops->codes) status = check_aggregate(about, options, aggregate, ranks);
+    tally_options_close(about, options);
+    return status;
 }
 
 void tally_view_numbers(tally_view view, tally_span s, tally_real *v)

@@ -14,4 +14,12 @@
 void tally_powersgd_lengths(const tally_layout *layout, size_t rank, size_t *p,
                             size_t *q);
 
+/* Returns TALLY_OPTION unless the options of exchange vote suit this number of ranks. */
+tally_status tally_vote_check_ranks(const void *chosen, size_t ranks);
+
+/* Returns TALLY_OPTION when the exchange, or the aggregate that it uses, refuses this
+ * number of ranks.  Local. */
+tally_status tally_exchange_check_ranks(const char *spec, const char *aggregate,
+                                        size_t ranks);
+
 #endif

@@ -382,6 +382,14 @@ static void close_box(ballot_box *box)
     free(box->bits);
 }
 
+tally_status tally_vote_check_ranks(const void *chosen, size_t ranks)
+{
+    size_t count = ((const vote *)chosen)->weights.count;
+
+    if (!count || count == ranks) return TALLY_OK;
+    return TALLY_FAIL(OPTION, "exchange vote: %zu weights for %zu ranks", count, ranks);
+}
+
 /* What all ballots come to; those of a node at most in *node. */
 static tally_status add_weights(const tally_exchange *x, uint64_t *total,
                                 uint64_t *node)
@@ -391,9 +399,7 @@ static tally_status add_weights(const tally_exchange *x, uint64_t *total,
     size_t n = (size_t)x->comm->size;
 
     *total = *node = 0;
-    if (weights->count && weights->count != n)
-        return TALLY_FAIL(OPTION, "exchange vote: %zu weights for %zu ranks",
-                          weights->count, n);
+    TALLY_TRY(tally_vote_check_ranks(x->options, n));
     for (size_t r = 0; r < n; r++)
         *total += weights->count ? weights->at[r] : 1;
     if (*total == 0) return TALLY_FAIL(OPTION, "exchange vote: every weight is 0");

@@ -184,16 +184,16 @@ static tally_status check_key(const char *name, const char *value)
     snprintf(prefix, sizeof prefix, "%.*s", (int)strcspn(name, "."), name);
     if (tally_settings_family(prefix)) {
         if (strchr(value, ',') && !(strcmp(prefix, "game") == 0 && *value == '('))
-            return TALLY_FAIL(OPTION, "%s=%s has a comma, which a value cannot have",
-                              name, value);
+            return TALLY_FAIL(OPTION, "%s=%s: a value cannot contain a comma", name,
+                              value);
         return TALLY_OK;
     }
     for (const tally_option *o = tally_config_about.options; o->name; o++) {
         if (tally_settings_family(o->name))
             tally_text_nearer(prefix, o->name, &nearest);
         if (strcmp(o->name, prefix) == 0)
-            return TALLY_FAIL(OPTION, "%s is no family, so it has no key %s", prefix,
-                              strchr(name, '.') + 1);
+            return TALLY_FAIL(OPTION, "%s takes a plain value and has no option %s",
+                              prefix, strchr(name, '.') + 1);
     }
     if (nearest)
         return TALLY_FAIL(OPTION, "there is no option %s; did you mean %s%s?", name,
@@ -448,17 +448,19 @@ static tally_status resolve_option(settings *s, const tally_dropped *dropped,
 static tally_status resolve_options(settings *s, const tally_dropped *dropped,
                                     tally_config *config)
 {
-    tally_choice *c;
+    tally_choice *order[TALLY_CHOICES_MOST];
+    size_t count = tally_implied_order(&s->selection, order);
 
-    for (c = s->selection.at; c < s->selection.at + s->selection.count; c++) {
+    for (size_t i = 0; i < count; i++) {
+        tally_choice *c = order[i];
         const setting *given = tally_settings_given(s, c->option->name);
 
         c->given = given != NULL;
         if (given) snprintf(c->flag, sizeof c->flag, "%s", given->flag);
         c->strategy = tally_settings_strategy(s, c->option->name);
     }
-    for (size_t i = 0; (c = tally_implied_order(&s->selection, i)); i++)
-        TALLY_TRY(resolve_option(s, dropped, c, config));
+    for (size_t i = 0; i < count; i++)
+        TALLY_TRY(resolve_option(s, dropped, order[i], config));
     return TALLY_OK;
 }
 

@@ -65,7 +65,7 @@ tally_status tally_config_take(tally_run *run, const json_t *options,
 
         if (!value || (wants && !wants(o->name))) continue;
         if (!json_is_string(value))
-            return TALLY_FAIL(FORMAT, "option %s is not a text", o->name);
+            return TALLY_FAIL(FORMAT, "option %s is not a string", o->name);
         TALLY_TRY(tally_run_set(run, o->name, json_string_value(value)));
     }
     return TALLY_OK;

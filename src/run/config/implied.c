@@ -26,23 +26,20 @@ enum {
     FIRST = sizeof first / sizeof *first
 };
 
-static bool is_first(const char *name)
+size_t tally_implied_order(const tally_selection *s,
+                           tally_choice *order[TALLY_CHOICES_MOST])
 {
-    for (size_t k = 0; k < FIRST; k++)
-        if (strcmp(first[k], name) == 0) return true;
-    return false;
-}
+    bool listed[TALLY_CHOICES_MOST] = {false};
+    size_t count = 0;
 
-tally_choice *tally_implied_order(const tally_selection *s, size_t i)
-{
     for (size_t k = 0; k < FIRST; k++) {
         tally_choice *c = tally_selection_option(s, first[k]);
 
-        if (c && i-- == 0) return c;
+        if (c) listed[(order[count++] = c) - s->at] = true;
     }
-    for (size_t k = 0; k < s->count && s->at[k].option == s->at[0].option + k; k++)
-        if (!is_first(s->at[k].option->name) && i-- == 0) return &s->at[k];
-    return NULL;
+    for (size_t k = 0; k < s->count; k++)
+        if (!listed[k]) order[count++] = &s->at[k];
+    return count;
 }
 
 /* The name under which a source implies option c, or NULL.  With model averaging the
@@ -55,7 +52,8 @@ static const char *name_for(const tally_selection *s, const char *source,
 
     if (!of_exchange || !tally_selection_option(s, "mix")->changed)
         return c->option->name;
-    return strcmp(c->option->name, "outer") == 0 ? "rule" : NULL;
+    if (strcmp(c->option->name, "outer") == 0) return "rule";
+    return strcmp(c->option->name, "exchange") == 0 ? c->option->name : NULL;
 }
 
 static bool implies(const tally_selection *s, const tally_choice *source,
@@ -64,6 +62,7 @@ static bool implies(const tally_selection *s, const tally_choice *source,
     tally_clause clause;
 
     if (!source || !name || !(source->read || source->changed)) return false;
+    if (!source->declaration || !strstr(source->declaration, name)) return false;
     for (const char *text = source->declaration;
          tally_selection_next(s, source, &text, TALLY_IMPLIES, &clause);) {
         tally_substring value = tally_clause_value(&clause, name);
@@ -110,12 +109,24 @@ static bool drop(const tally_selection *s, const tally_choice *c,
     return false;
 }
 
+/* The option on the other side of a conflict: the one that is rejected, or the one with
+ * a member that does not read or provide what is missing. */
+static const tally_choice *other_of(const tally_selection *s,
+                                    const tally_conflict *conflict)
+{
+    const tally_about *member;
+
+    return conflict->other ? conflict->other
+                           : tally_conflict_remedy(s, conflict, &member);
+}
+
 bool tally_implied_drop(const tally_selection *s, tally_dropped *dropped)
 {
     tally_conflict conflict;
 
     return tally_conflict_find(s, &conflict) &&
-           (drop(s, conflict.other, dropped) || drop(s, conflict.subject, dropped));
+           (drop(s, other_of(s, &conflict), dropped) ||
+            drop(s, conflict.subject, dropped));
 }
 
 static bool restore(const tally_selection *s, const tally_choice *c,
@@ -130,6 +141,7 @@ bool tally_implied_restore(const tally_selection *s, tally_dropped *dropped)
 {
     tally_conflict conflict;
 
-    return tally_conflict_find(s, &conflict) && (restore(s, conflict.other, dropped) ||
-                                                 restore(s, conflict.subject, dropped));
+    return tally_conflict_find(s, &conflict) &&
+           (restore(s, other_of(s, &conflict), dropped) ||
+            restore(s, conflict.subject, dropped));
 }

@@ -12,9 +12,9 @@ typedef struct tally_dropped {
     uint16_t sources[TALLY_CHOICES_MOST];
 } tally_dropped;
 
-/* The option to resolve in i-th place, so that each comes after those that can imply it;
- * NULL past the last. */
-tally_choice *tally_implied_order(const tally_selection *s, size_t i);
+/* order <- all options, each after those that can imply it.  Returns their number. */
+size_t tally_implied_order(const tally_selection *s,
+                           tally_choice *order[TALLY_CHOICES_MOST]);
 
 /* The value of an option that nobody sets: what a resolved member implies, copied to
  * `buffer` and noted in c->implied_by, or else the option's own default. */

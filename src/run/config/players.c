@@ -85,8 +85,8 @@ static tally_status give_by_name(const cast *c, setting *x)
     if (c->count == 0)
         return TALLY_FAIL(
             OPTION,
-            "model %s is of a player %.*s, and here no players have models, "
-            "as those of --trainer game --game gan do",
+            "--model %s names the player %.*s, but this run has no players with models; "
+            "use --trainer game --game gan",
             x->value, (int)n, x->value);
     for (size_t i = 0; i < c->count; i++)
         if (strlen(c->player[i]) == n && strncmp(c->player[i], x->value, n) == 0)
@@ -105,7 +105,7 @@ static tally_status give_in_order(const cast *c, settings *s, tally_origin origi
     if (given < 2 || c->count == 0) return TALLY_OK;
     if (given != c->count)
         return TALLY_FAIL(OPTION,
-                          "%zu models are given, and game %s has %zu players: %s",
+                          "%zu models are given, but game %s has %zu players: %s",
                           given, c->game, c->count, c->names);
     for (size_t i = 0, next = 0; i < s->count && next < c->count; i++)
         if (s->at[i].origin == origin && is_model(&s->at[i], false))

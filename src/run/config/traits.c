@@ -14,6 +14,7 @@
 #include "base/declaration.h"
 #include "train/server/server.h"
 #include "train/server/worker/local.h"
+#include "train/task/games/game.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -90,6 +91,7 @@ static void of_game(parts *p, const void *member, const void *keys)
     const tally_game_ops *game = member;
 
     (void)keys;
+    add(p, tally_game_solver_is_whole(game), "provides competitive_solver");
     add(p, !game->reads, "provides no_data\nignores accumulate sampling validate");
     add(p, game->reads,
         "rejects model: each player has its own model; give --model once per player, or "
@@ -241,11 +243,11 @@ static const option_terms terms[] = {
     {"attack",         TALLY_UNREAD_FAILS, of_attack},
     {"estimator",      TALLY_UNREAD_FAILS, of_estimator},
     {"exchange",       TALLY_UNREAD_FAILS, of_exchange},
-    {"codec",          TALLY_UNREAD_FAILS, of_codec},
+    {"codec",          TALLY_UNREAD_FAILS, of_codec, "implies exchange=gather"},
     {"aggregate",      TALLY_UNREAD_FAILS},
-    {"data",           TALLY_ALWAYS_READ,  NULL, "rejects no_data: it uses no data set"},
-    {"model",          TALLY_ALWAYS_READ,  of_model, "rejects no_data: it trains no model"},
-    {"penalty",        TALLY_ALWAYS_READ,  NULL, "rejects no_data: it trains no model"},
+    {"data",           TALLY_ALWAYS_READ,  NULL, "rejects no_data: this run uses no data set"},
+    {"model",          TALLY_ALWAYS_READ,  of_model, "rejects no_data: this run trains no model"},
+    {"penalty",        TALLY_ALWAYS_READ,  NULL, "rejects no_data: this run trains no model"},
     {"augment",        TALLY_UNREAD_FAILS, NULL,
      "rejects own_objective: augmentation changes the input of --model"},
     {"adversary",      TALLY_UNREAD_FAILS},
@@ -285,6 +287,13 @@ static const option_terms *terms_of(const char *option)
 tally_option_use tally_option_use_of(const char *option)
 {
     return terms_of(option)->use;
+}
+
+bool tally_option_has_terms(const char *option)
+{
+    const option_terms *t = terms_of(option);
+
+    return t->use != TALLY_ALWAYS_READ || t->if_changed;
 }
 
 bool tally_option_borrows(const char *option)

@@ -6,7 +6,6 @@
 #include "run/config/validation.h"
 
 #include "base/text.h"
-#include "comm/recovery/snapshots.h"
 #include "run/config/precedence.h"
 #include "run/config/traits.h"
 
@@ -33,14 +32,20 @@ static bool is_violated(const tally_selection *s, const tally_choice *c,
     return false;
 }
 
-static bool is_unread(const tally_choice *c, tally_conflict *conflict)
+static tally_conflict unread(const tally_choice *c)
 {
     const char *name = c->option->name;
 
-    *conflict = (tally_conflict){
+    return (tally_conflict){
         .kind = TALLY_READS, .subject = c, .word = {name, strlen(name)}
     };
-    return c->changed && !c->read && tally_option_use_of(name) == TALLY_UNREAD_FAILS;
+}
+
+static bool is_unread(const tally_choice *c, tally_conflict *conflict)
+{
+    *conflict = unread(c);
+    return c->changed && !c->read &&
+           tally_option_use_of(c->option->name) == TALLY_UNREAD_FAILS;
 }
 
 /* Rejections come first: they name two options and mostly give a reason. */
@@ -76,28 +81,36 @@ static const tally_about *first_with(const tally_choice *c, tally_verb verb,
     return NULL;
 }
 
-/* Returns the option whose member is the reason that nothing reads or provides `word`,
- * and appends to `remedy` what would: " --trainer lockstep --exchange gather".  It follows
- * up to `depth` options that are not read themselves. */
-static const tally_choice *find_cause(const tally_selection *s, tally_verb verb,
-                                      tally_substring word, int depth,
+const tally_choice *tally_conflict_remedy(const tally_selection *s,
+                                          const tally_conflict *conflict,
+                                          const tally_about **member)
+{
+    tally_verb verb = conflict->kind == TALLY_NEEDS ? TALLY_PROVIDES : TALLY_READS;
+
+    for (size_t i = 0; i < s->count && conflict->kind != TALLY_REJECTS; i++)
+        if ((*member = first_with(&s->at[i], verb, conflict->word))) return &s->at[i];
+    return NULL;
+}
+
+/* Returns the option whose member is the cause of the conflict, and appends to `remedy`
+ * what would resolve it: " --trainer lockstep --exchange gather".  It follows up to
+ * `depth` options that are not read themselves. */
+static const tally_choice *find_cause(const tally_selection *s,
+                                      const tally_conflict *conflict, int depth,
                                       char remedy[TALLY_CHOICE_TEXT_MOST])
 {
-    for (const tally_choice *c = s->at; depth > 0 && c < s->at + s->count; c++) {
-        const tally_about *member = first_with(c, verb, word);
-        const tally_substring name = {c->option->name, strlen(c->option->name)};
-        char flag[TALLY_FLAG_MOST];
+    const tally_about *member;
+    const tally_choice *c = depth ? tally_conflict_remedy(s, conflict, &member) : NULL;
+    char flag[TALLY_FLAG_MOST];
 
-        if (!member) continue;
-        const tally_choice *cause =
-            c->read ? c : find_cause(s, TALLY_READS, name, depth - 1, remedy);
-        size_t used = strlen(remedy);
+    if (!c) return tally_selection_option(s, "trainer");
+    const tally_conflict next = unread(c);
+    const tally_choice *cause = c->read ? c : find_cause(s, &next, depth - 1, remedy);
+    size_t used = strlen(remedy);
 
-        tally_text_append(remedy, TALLY_CHOICE_TEXT_MOST, &used, " %s %s",
-                          tally_choice_flag(c, flag), member->name);
-        return cause;
-    }
-    return tally_selection_option(s, "trainer");
+    tally_text_append(remedy, TALLY_CHOICE_TEXT_MOST, &used, " %s %s",
+                      tally_choice_flag(c, flag), member->name);
+    return cause;
 }
 
 /* Whether the user can remove the option. */
@@ -141,9 +154,7 @@ static tally_status refuse(const tally_selection *s, const tally_conflict *confl
     const tally_choice *a = conflict->subject;
     const tally_choice *b = conflict->other;
 
-    if (!b)
-        b = find_cause(s, conflict->kind == TALLY_NEEDS ? TALLY_PROVIDES : TALLY_READS,
-                       conflict->word, 3, remedy);
+    if (!b) b = find_cause(s, conflict, 3, remedy);
     advise(conflict, remedy, advice, sizeof advice);
     if (a == b)
         return TALLY_FAIL(OPTION, "%s is not supported%s",
@@ -155,31 +166,10 @@ static tally_status refuse(const tally_selection *s, const tally_conflict *confl
 
 tally_status tally_config_check(const tally_run *run, int ranks)
 {
-    const tally_config *o = run->options;
     tally_selection s = ((const settings *)run->config)->selection;
     tally_conflict conflict;
 
     s.facts.several_ranks = ranks > 1;
     s.facts.no_data = run->sourceless;
-    if (tally_conflict_find(&s, &conflict)) return refuse(&s, &conflict);
-    if (o->groups && (uint64_t)ranks % o->groups)
-        return TALLY_FAIL(OPTION,
-                          "--groups %llu does not divide the number of ranks, %d",
-                          (unsigned long long)o->groups, ranks);
-    return TALLY_OK;
-}
-
-tally_status tally_config_check_comm(const tally_config *o, const tally_comm *c)
-{
-    if (o->ranks && o->ranks != (uint64_t)c->size)
-        return TALLY_FAIL(OPTION,
-                          "--ranks asks for %llu ranks, but --comm %s has %d; remove "
-                          "--comm, or give it as many ranks",
-                          (unsigned long long)o->ranks, c->ops->about.name, c->size);
-    if (o->guard && !tally_snapshots_enabled(c))
-        return TALLY_FAIL(OPTION,
-                          "--snapshot-every cannot be used with --comm %s, which ends "
-                          "when a process is lost; remove one of them",
-                          c->ops->about.name);
-    return TALLY_OK;
+    return tally_conflict_find(&s, &conflict) ? refuse(&s, &conflict) : TALLY_OK;
 }

@@ -19,11 +19,13 @@ typedef struct tally_conflict {
  * on the selection alone. */
 bool tally_conflict_find(const tally_selection *s, tally_conflict *conflict);
 
+/* The option whose *member would read or provide what is missing, or NULL. */
+const tally_choice *tally_conflict_remedy(const tally_selection *s,
+                                          const tally_conflict *conflict,
+                                          const tally_about **member);
+
 /* Returns TALLY_OPTION for a conflict among the resolved options of `run`, which need not
  * be open, on that many ranks.  Reads no data and changes nothing.  Local. */
 tally_status tally_config_check(const tally_run *run, int ranks);
-
-/* Returns TALLY_OPTION when the comm is not what the options ask for.  Local. */
-tally_status tally_config_check_comm(const tally_config *o, const tally_comm *c);
 
 #endif

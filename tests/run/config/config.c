@@ -298,14 +298,14 @@ ParameterizedTestParameters(config, wrong_settings_get_a_sentence)
         {"layer",           "dense",          "there is no option layer"                              },
         {"rul.beta",        "1",              "there is no option rul.beta; did you mean rule.beta?"  },
         {"zzzzzz.beta",     "1",              "there is no option zzzzzz.beta"                        },
-        {"rate.beta",       "1",              "rate is no family, so it has no key beta"              },
+        {"rate.beta",       "1",              "rate takes a plain value and has no option beta"       },
         {"rule",            "adma",           "there is no optimizer adma; did you mean adam?"        },
-        {"rule",            "",               "optimizer \"\" does not start with a member's name"       },
+        {"rule",            "",               "optimizer \"\" does not start with a member's name"    },
         {"rule",            "adam:beta2=1.5", "optimizer adam: beta2=1.5 is not in [0, 1)"            },
         {"rule",            "adam:bta2=0.5",
          "optimizer adam has no option bta2; did you mean beta2?"                                     },
         {"strategy",        "vtoe",           "there is no strategy vtoe; did you mean vote?"         },
-        {"data.dir",        "a,b",            "data.dir=a,b has a comma, which a value cannot have"   },
+        {"data.dir",        "a,b",            "data.dir=a,b: a value cannot contain a comma"          },
     };
 
     return cr_make_param_array(wrong, cases, sizeof cases / sizeof *cases);
@@ -419,7 +419,7 @@ static void expect_no_options(json_t *json, const char *sentence)
 Test(config, options_of_a_manifest_that_nobody_could_type_get_a_sentence)
 {
     expect_no_options(json_pack("{s:{s:i}}", "options", "batch", 5),
-                      "a/manifest.json: option batch is not a text");
+                      "a/manifest.json: option batch is not a string");
     expect_no_options(json_pack("{s:{s:s}}", "options", "batch", "x"),
                       "a/manifest.json: tally train: batch=x is not a whole number");
 }

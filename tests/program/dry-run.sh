@@ -1,0 +1,61 @@
+#!/usr/bin/env bash
+# dry-run.sh — a dry run refuses what the real run refuses, with the same code and message.
+# shellcheck source=tests/program/lib.sh
+. "$(dirname "$0")/lib.sh"
+cd "$work" || exit 1
+
+train() { "$TALLY" train --comm sim:ranks=3 --steps 2 --batch-size 2 --threads 1 --quiet "$@"; }
+
+refused_alike() {
+    train "$@" >/dev/null 2>real
+    local real=$?
+    train "$@" --dry-run >printed 2>dry
+    local dry=$?
+    [ "$real" -ne 0 ] || fail "the run was accepted: $*"
+    [ "$dry" -eq "$real" ] || fail "exit $dry in the dry run and $real in the run: $*"
+    [ "$(tail -n 1 dry)" = "$(tail -n 1 real)" ] || fail "$*: $(cat dry real)"
+    [ ! -s printed ] || fail "the dry run printed options that it refuses: $*"
+}
+
+# These depend on the options and the number of ranks alone.
+seq 40 | awk 'BEGIN { print "x,label" } { print $1 "," $1 % 2 }' >table.csv
+while read -ra options; do
+    refused_alike --data csv:train=table.csv,label=label "${options[@]}"
+done <<'END'
+--compression topk --exchange vote
+--exchange vote:weights=1x2
+--trainer server --optimizer lbfgs --prox soft --mix gossip
+--trainer server --optimizer onebit_adam
+--trainer server:servers=3
+--trainer server:servers=2 --clip norm
+--mix gossip --exchange vote
+--mix gossip:method=diffusion
+--mix outer --outer lbfgs
+--mix outer --groups 2
+--estimator saga --precision fp16
+--exchange gather --aggregate krum:f=1
+--exchange gather:form=sum --compression sign
+--exchange gather --compression fp16:scale=3
+--attack sign_flip:ranks=3
+--optimizer momentum:form=ema,damp=0.5
+--trainer game --game gan --optimizer adam
+--warmup 3
+--ranks 2
+END
+
+# These depend on the model or the data, which a dry run builds when it needs no file.
+refused_alike --trainer admm --model mlp:activation=tanh
+refused_alike --estimator saga --model resnet:depth=8
+refused_alike --validate 5000
+
+# A job that is checked without its launcher has an unknown number of ranks.
+expect 0 "warning: this run cannot start on 1 rank" "$TALLY" train --strategy async --dry-run
+expect 2 "cannot be used with" "$TALLY" train --strategy async --mix gossip --dry-run
+expect 10 "layer tanh1" "$TALLY" train --trainer admm --model mlp:activation=tanh --dry-run
+
+# It reads no data and writes nothing.
+train --data csv:train=missing.csv --dry-run >printed || fail "a dry run read its data"
+train --output run --trace trace.json --dry-run >printed || fail "a dry run failed"
+grep -q '^out = run$' printed || fail "a dry run left out --output"
+if [ -e run ] || [ -e trace.json ]; then fail "a dry run wrote files"; fi
+finish
