@@ -1,7 +1,7 @@
 # cli.cmake — the program `tally`.  Its objects, but main, are linked by their tests too.
 
 tally_sources(program_sources tools/console tools/bench tools/doctor tools/predict
-  tools/report tools/tune cli)
+  tools/reference tools/report tools/tune cli)
 list(REMOVE_ITEM program_sources src/cli/main.c)
 add_library(tally_cli_objects OBJECT ${program_sources})
 add_executable(tally_cli src/cli/main.c)

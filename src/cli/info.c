@@ -6,6 +6,7 @@
  *     tally info model SPEC --data SPEC    and its layers on this data
  *     tally info train            the options of a run
  *     tally info machine          version, precision, MPI, products, processors
+ *     tally info compatibility    which options can be combined
  *     tally info --markdown [FAMILY]    a page of docs/reference */
 
 #include "tally/tally.h"
@@ -17,6 +18,7 @@
 #include "tools/console/layers.h"
 #include "tools/console/markdown.h"
 #include "tools/console/words.h"
+#include "tools/reference/compatibility.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -177,13 +179,15 @@ static tally_status print_topic(const char *topic, const char *name, bool markdo
     const tally_family *family;
     const tally_about *about;
     bool train = strcmp(topic, "train") == 0;
+    bool compatibility = strcmp(topic, "compatibility") == 0;
 
     if (name && markdown)
         return TALLY_FAIL(OPTION, "tally info --markdown takes a family, not %s %s",
                           topic, name);
-    if (name && (train || strcmp(topic, "machine") == 0))
+    if (name && (train || compatibility || strcmp(topic, "machine") == 0))
         return TALLY_FAIL(OPTION, "tally info %s takes no further word, but got %s",
                           topic, name);
+    if (compatibility) return tally_compatibility_print(stdout);
     if (strcmp(topic, "machine") == 0) {
         print_machine();
     } else if (train && markdown) {
@@ -213,6 +217,7 @@ static void print_help(void)
         "tally info model SPEC --data SPEC  a model's layers: shapes, parameters, FLOPs\n"
         "tally info train                   the options of a run\n"
         "tally info machine                 version, precision, MPI, BLAS and CPUs\n"
+        "tally info compatibility           which options can be combined\n"
         "tally info --markdown [FAMILY]     a page of the reference; FAMILY may be train");
 }
 

@@ -26,7 +26,9 @@ void cli_markdown_index(FILE *to)
         fprintf(to, "| [%s](%s.md) | %s | %s |\n", tally_family_label(*f),
                 tally_family_label(*f), cli_words_flag(*f, flag), (*f)->brief);
     }
-    fputs("\nThe options of a run: [train](train.md).\n", to);
+    fputs("\nThe options of a run: [train](train.md). Which of them can be combined: "
+          "[compatibility](compatibility.md).\n",
+          to);
 }
 
 /* A table of options; `dash` writes names as a person types them. */
