@@ -36,19 +36,23 @@ static const struct {
 };
 
 /* Whether the layer, the first n characters of `name`, has a tensor with that suffix. */
-static bool has_tensor(const tally_torch_model *m, const char *name, size_t n,
+static bool has_tensor(const tally_checkpoint *what, const char *name, size_t n,
                        const char *suffix)
 {
-    for (size_t i = 0; i < m->count; i++) {
-        const char *other = m->tensors[i].own->name;
+    const tally_layout *const layouts[] = {what->layout, what->kept};
 
-        if (strncmp(other, name, n) == 0 && strcmp(other + n, suffix) == 0) return true;
-    }
+    for (size_t k = 0; k < 2; k++)
+        for (size_t i = 0; layouts[k] && i < layouts[k]->count; i++) {
+            const char *other = layouts[k]->tensors[i].name;
+
+            if (strncmp(other, name, n) == 0 && strcmp(other + n, suffix) == 0)
+                return true;
+        }
     return false;
 }
 
 /* A tensor keeps its name if another one has the new name already. */
-static void set_name(const tally_torch_model *m, tally_torch_tensor *t)
+static void set_name(const tally_checkpoint *what, tally_torch_tensor *t)
 {
     const char *own = t->own->name, *dot = strrchr(own, '.');
     const size_t n = dot ? (size_t)(dot + 1 - own) : 0;
@@ -56,8 +60,8 @@ static void set_name(const tally_torch_model *m, tally_torch_tensor *t)
     snprintf(t->name, sizeof t->name, "%s", own);
     for (size_t i = 0; dot && i < sizeof suffixes / sizeof *suffixes; i++) {
         if (strcmp(own + n, suffixes[i].ours) != 0 ||
-            (suffixes[i].sibling && !has_tensor(m, own, n, suffixes[i].sibling)) ||
-            has_tensor(m, own, n, suffixes[i].theirs))
+            (suffixes[i].sibling && !has_tensor(what, own, n, suffixes[i].sibling)) ||
+            has_tensor(what, own, n, suffixes[i].theirs))
             continue;
         snprintf(t->name + n, sizeof t->name - n, "%s", suffixes[i].theirs);
         if (suffixes[i].is_column && t->dimensions == 1) t->shape[t->dimensions++] = 1;
@@ -66,7 +70,8 @@ static void set_name(const tally_torch_model *m, tally_torch_tensor *t)
 
 /* ---- all of them ---- */
 
-static void add(tally_torch_tensor *to, const tally_layout *layout, tally_real *v)
+static void add(const tally_checkpoint *what, tally_torch_tensor *to,
+                const tally_layout *layout, tally_real *v)
 {
     for (size_t i = 0; i < layout->count; i++) {
         const tally_tensor *own = &layout->tensors[i];
@@ -74,6 +79,7 @@ static void add(tally_torch_tensor *to, const tally_layout *layout, tally_real *
         to[i] = (tally_torch_tensor){
             .own = own, .at = v + own->span.first, .dimensions = own->dimensions};
         memcpy(to[i].shape, own->shape, sizeof to[i].shape);
+        set_name(what, &to[i]);
     }
 }
 
@@ -85,10 +91,8 @@ tally_status tally_torch_open(tally_torch_model *m, const tally_checkpoint *what
     if (net->ops) m->layers = tally_net_layers(net, &m->layer_count);
     m->tensors = calloc(m->count + 1, sizeof *m->tensors);
     if (!m->tensors) return TALLY_FAIL(MEMORY, "no memory for %zu tensors", m->count);
-    add(m->tensors, what->layout, what->w);
-    if (what->kept) add(m->tensors + m->weights, what->kept, what->buffers);
-    for (size_t i = 0; i < m->count; i++)
-        set_name(m, &m->tensors[i]);
+    add(what, m->tensors, what->layout, what->w);
+    if (what->kept) add(what, m->tensors + m->weights, what->kept, what->buffers);
     for (size_t i = 0; i < m->layer_count; i++) {
         size_t shared = m->layers[i].shared;
 

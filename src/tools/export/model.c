@@ -92,7 +92,8 @@ static tally_status write_input(const tally_inference *m, onnx_graph *g, onnx_va
     *x = onnx_input(g, in->name, in->dimensions, in->shape);
     if (in->dimensions > 1)
         *x = onnx_reshape(g, *x, 2, (int64_t[]){-1, (int64_t)in->size});
-    if (m->encoding) TALLY_TRY(normalize(g, m->encoding, in->size, x));
+    if (!m->encoding) return TALLY_OK;
+    TALLY_TRY(normalize(g, m->encoding, in->size, x));
     for (size_t i = 0; i < m->info.column_count; i++)
         if (m->columns[i].category_count) return one_hot(m, g, x);
     return TALLY_OK;
@@ -138,11 +139,8 @@ static tally_status write_network(const tally_inference *m, onnx_graph *g,
                                   onnx_value *x)
 {
     tally_torch_model tensors;
-    onnx_translator t = {.out = g,
-                         .g = tally_graph_open(TALLY_EVALUATES),
-                         .tensors = &tensors,
-                         .samples = *x,
-                         .features = m->source.features};
+    onnx_translator t = onnx_translator_of(tally_graph_open(TALLY_EVALUATES), &tensors,
+                                           g, *x, m->source.features);
 
     if (!t.g) return TALLY_FAIL(MEMORY, "no memory for a graph");
     tally_status status = tally_torch_open(&tensors, &m->weights, &m->logits.net);

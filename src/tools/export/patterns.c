@@ -52,6 +52,14 @@ static bool match_number(match *m, double value)
     return value >= wanted && value <= wanted;
 }
 
+/* Whether n is the built-in operation that the next characters name.  One of a program may
+ * have the same name, but has no writer. */
+static bool is_operation(const match *m, const tally_node *n, size_t length)
+{
+    return n->op && strncmp(n->op->about.name, m->at, length) == 0 &&
+           n->op->about.name[length] == '\0' && m->t->writer_of(n);
+}
+
 /* Inner nodes that are written already do not match: they would be computed twice. */
 static bool match_node(match *m, tally_node *n)
 {
@@ -64,8 +72,7 @@ static bool match_node(match *m, tally_node *n)
         if (!*captured) *captured = n;
         return *captured == n;
     }
-    if (!onnx_operation_is(n, m->at, length) || onnx_entry_of(m->t, n)->is_written)
-        return false;
+    if (!is_operation(m, n, length) || onnx_entry_of(m->t, n)->is_written) return false;
     if (tally_node_is(n, &tally_op_matmul)) m->matmul = n;
     m->at += length;
     for (size_t i = 0; i < n->operands; i++) {

@@ -4,104 +4,7 @@
 
 #include "model/net.h"
 
-#include <stdlib.h>
 #include <string.h>
-
-/* Other operations, except views, are expanded by their definition. */
-static const struct {
-    const tally_operation *op;
-    onnx_writer *write;
-} writers[] = {
-    {&tally_op_add,        onnx_write_add       },
-    {&tally_op_mul,        onnx_write_mul       },
-    {&tally_op_times,      onnx_write_times     },
-    {&tally_op_plus,       onnx_write_plus      },
-    {&tally_op_power,      onnx_write_power     },
-    {&tally_op_exp,        onnx_write_exp       },
-    {&tally_op_log,        onnx_write_log       },
-    {&tally_op_tanh,       onnx_write_tanh      },
-    {&tally_op_erf,        onnx_write_erf       },
-    {&tally_op_positive,   onnx_write_positive  },
-    {&tally_op_matmul,     onnx_write_matmul    },
-    {&tally_op_sum_over,   onnx_write_sum_over  },
-    {&tally_op_top,        onnx_write_top       },
-    {&tally_op_spread,     onnx_write_spread    },
-    {&tally_op_ranks_sum,  onnx_write_reshape   },
-    {&tally_op_permute,    onnx_write_permute   },
-    {&tally_op_slice,      onnx_write_slice     },
-    {&tally_op_pad,        onnx_write_pad       },
-    {&tally_op_row_count,  onnx_write_row_count },
-    {&tally_op_convolve,   onnx_write_convolve  },
-    {&tally_op_max_pool,   onnx_write_max_pool  },
-    {&tally_op_avg_pool,   onnx_write_avg_pool  },
-    {&tally_op_layer_norm, onnx_write_layer_norm},
-    {&tally_op_group_norm, onnx_write_group_norm},
-    {&tally_op_gather,     onnx_write_gather    },
-    {&tally_op_attend,     onnx_write_attend    },
-};
-
-static onnx_writer *writer_of(const tally_node *n)
-{
-    if (n->op && n->op->is_view) return onnx_write_reshape;
-    for (size_t i = 0; i < sizeof writers / sizeof *writers; i++)
-        if (tally_node_is(n, writers[i].op)) return writers[i].write;
-    return NULL;
-}
-
-bool onnx_operation_is(const tally_node *n, const char *name, size_t length)
-{
-    return n->op && strncmp(n->op->about.name, name, length) == 0 &&
-           n->op->about.name[length] == '\0' && writer_of(n);
-}
-
-/* ---- entries ---- */
-
-static bool reserve(onnx_translator *t)
-{
-    if (t->g->count <= t->capacity) return true;
-    const size_t capacity = 2 * t->g->count;
-    onnx_entry **grown = realloc(t->entries, capacity * sizeof(onnx_entry *));
-
-    if (!grown) return false;
-    memset(grown + t->capacity, 0, (capacity - t->capacity) * sizeof(onnx_entry *));
-    t->entries = grown;
-    t->capacity = capacity;
-    return true;
-}
-
-static bool is_constant(onnx_translator *t, tally_node *n)
-{
-    if (n->shape.set || tally_node_is(n, &tally_op_row_count) ||
-        tally_node_is(n, &tally_op_weight))
-        return false;
-    for (size_t i = 0; i < n->operands; i++)
-        if (!onnx_entry_of(t, n->x[i])->is_constant) return false;
-    return true;
-}
-
-onnx_entry *onnx_entry_of(onnx_translator *t, tally_node *n)
-{
-    if (t->g->status) return &t->failed;
-    if (n->number < t->capacity && t->entries[n->number]) return t->entries[n->number];
-    onnx_entry *e = reserve(t) ? calloc(1, sizeof *e) : NULL;
-
-    if (!e) {
-        tally_graph_refuse(t->g, TALLY_MEMORY, "no memory for node %zu", n->number);
-        return &t->failed;
-    }
-    t->entries[n->number] = e;
-    e->is_constant = is_constant(t, n);
-    return e;
-}
-
-void onnx_translator_close(onnx_translator *t)
-{
-    for (size_t i = 0; i < t->capacity; i++) {
-        if (t->entries[i]) free(t->entries[i]->folded);
-        free(t->entries[i]);
-    }
-    free(t->entries);
-}
 
 /* ---- layouts ---- */
 
@@ -257,24 +160,6 @@ bool onnx_elementwise(onnx_translator *t, tally_node *n, const char *type, size_
 
 /* ---- the walk ---- */
 
-static void expand(onnx_translator *t, tally_node *y)
-{
-    tally_node *to[TALLY_RESULTS_MOST] = {NULL};
-
-    y->op->define(t->g, y, to);
-    for (size_t k = 0; k < TALLY_RESULTS_MOST; k++)
-        if (to[k] && to[k] != &y[k]) onnx_entry_of(t, &y[k])->definition = to[k];
-}
-
-tally_node *onnx_resolve(onnx_translator *t, tally_node *n)
-{
-    const onnx_entry *e = onnx_entry_of(t, n);
-
-    if (t->g->status || writer_of(n) || !n->op->define) return n;
-    if (!e->definition) expand(t, n - n->result);
-    return e->definition ? onnx_resolve(t, e->definition) : n;
-}
-
 static bool write_samples(onnx_translator *t, tally_node *n)
 {
     if (n->op != &tally_leaf_input ||
@@ -291,8 +176,8 @@ onnx_entry *onnx_translate(onnx_translator *t, tally_node *n)
     onnx_entry *e = onnx_entry_of(t, n);
 
     if (t->g->status || e->is_written || e->is_constant) return e;
-    onnx_writer *write = writer_of(n);
-    if (!write_samples(t, n) && !onnx_write_pattern(t, n) && !(write && write(t, n)))
+    onnx_writer *write = t->writer_of(n);
+    if (!write_samples(t, n) && !t->write_pattern(t, n) && !(write && write(t, n)))
         tally_graph_refuse(
             t->g, TALLY_UNSUPPORTED,
             "operation %s has no ONNX operator and no definition in other "

@@ -4,7 +4,7 @@
  *
  *     it depends only on weights      it is computed now and stored    constants.c
  *     it completes a known pattern    one ONNX operator, such as Gemm  patterns.c
- *     its operation has a writer      that writer                      list in translate.c
+ *     its operation has a writer      that writer                      writers.c
  *     its operation has a `define`    the nodes of that definition
  *
  * No code here knows a layer.  An error becomes that of the Tally graph, and whatever is
@@ -39,7 +39,14 @@ typedef struct onnx_entry {
     onnx_value as[ONNX_LAYOUTS]; /* name "": no reader has asked for that layout */
 } onnx_entry;
 
-typedef struct onnx_translator {
+typedef struct onnx_translator onnx_translator;
+
+/* Writes the first result of n with onnx_set.  False: it cannot write this variant. */
+typedef bool onnx_writer(onnx_translator *t, tally_node *n);
+
+struct onnx_translator {
+    onnx_writer *(*writer_of)(const tally_node *n); /* NULL: its operation has none */
+    onnx_writer *write_pattern;
     onnx_graph *out;
     tally_graph *g;
     const tally_torch_model *tensors; /* the weights and buffers, with their names */
@@ -48,8 +55,12 @@ typedef struct onnx_translator {
     onnx_entry **entries; /* owned; by node number; NULL: not visited */
     size_t capacity;
     onnx_entry failed; /* stands in for all entries after an error */
-} onnx_translator;
+};
 
+/* A translator from g to out, which it borrows, as it does the tensors. */
+onnx_translator onnx_translator_of(tally_graph *g, const tally_torch_model *tensors,
+                                   onnx_graph *out, onnx_value samples,
+                                   size_t features);
 void onnx_translator_close(onnx_translator *t);
 
 /* Writes n and what it needs, unless that is done. */
@@ -62,9 +73,6 @@ onnx_value onnx_get_reshaped(onnx_translator *t, tally_node *n, size_t count,
 
 /* ---- for writers ---- */
 
-/* Writes the first result of n with onnx_set.  False: it cannot write this variant. */
-typedef bool onnx_writer(onnx_translator *t, tally_node *n);
-
 /* Records the value of n.  Returns true. */
 bool onnx_set(onnx_translator *t, tally_node *n, onnx_value v, onnx_layout layout);
 
@@ -73,9 +81,6 @@ onnx_entry *onnx_entry_of(onnx_translator *t, tally_node *n);
 
 /* n, or the node that defines it if its operation has no writer. */
 tally_node *onnx_resolve(onnx_translator *t, tally_node *n);
-
-/* Whether the operation of n is the built-in one of that name, and has a writer. */
-bool onnx_operation_is(const tally_node *n, const char *name, size_t length);
 
 /* Writes n as an elementwise operator on x[0..count), one or two operands. */
 bool onnx_elementwise(onnx_translator *t, tally_node *n, const char *type, size_t count,

@@ -11,6 +11,7 @@
 #include "run/config/config.h"
 #include "run/weights/import.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -152,6 +153,7 @@ static tally_status load(tally_inference *m)
 {
     tally_source data = {0};
 
+    assert(m && m->run.options);
     if (m->schema) return tally_inference_load(m, &m->source);
     TALLY_TRY(tally_source_open_as(&data, m->run.options->data, ""));
     tally_status status = load_for_data(m, &data);

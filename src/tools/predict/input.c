@@ -9,9 +9,7 @@
 #include "data/image/decode/decode.h"
 
 #include <jansson.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 static const predict_reader *choose_reader(const predict_request *a)
 {
@@ -57,22 +55,4 @@ void predict_input_close(predict_input *r)
     if (r->inner) r->reader->close(r);
     free(r->inner);
     tally_schema_close(&r->schema);
-}
-
-tally_status predict_read_options(const predict_request *a, const tally_about *about,
-                                  void *options)
-{
-    char pairs[1024], *rest = pairs;
-
-    snprintf(pairs, sizeof pairs, "%s", a->read ? a->read : "");
-    while (rest && *rest) {
-        char *pair = rest, *value = strchr(pair, '=');
-
-        rest = strchr(pair, ',');
-        if (rest) *rest++ = '\0';
-        if (!value) return TALLY_FAIL(OPTION, "--read: \"%s\" is not key=value", pair);
-        *value = '\0';
-        TALLY_TRY(tally_options_set("--read", about, options, pair, value + 1));
-    }
-    return TALLY_OK;
 }

@@ -1,0 +1,72 @@
+/* entries.c — what the ONNX translator knows of each node: whether it is constant, and
+ * which node defines it. */
+
+#include "tools/export/translate.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static bool reserve(onnx_translator *t)
+{
+    if (t->g->count <= t->capacity) return true;
+    const size_t capacity = 2 * t->g->count;
+    onnx_entry **grown = realloc(t->entries, capacity * sizeof(onnx_entry *));
+
+    if (!grown) return false;
+    memset(grown + t->capacity, 0, (capacity - t->capacity) * sizeof(onnx_entry *));
+    t->entries = grown;
+    t->capacity = capacity;
+    return true;
+}
+
+static bool is_constant(onnx_translator *t, tally_node *n)
+{
+    if (n->shape.set || tally_node_is(n, &tally_op_row_count) ||
+        tally_node_is(n, &tally_op_weight))
+        return false;
+    for (size_t i = 0; i < n->operands; i++)
+        if (!onnx_entry_of(t, n->x[i])->is_constant) return false;
+    return true;
+}
+
+onnx_entry *onnx_entry_of(onnx_translator *t, tally_node *n)
+{
+    if (t->g->status) return &t->failed;
+    if (n->number < t->capacity && t->entries[n->number]) return t->entries[n->number];
+    onnx_entry *e = reserve(t) ? calloc(1, sizeof *e) : NULL;
+
+    if (!e) {
+        tally_graph_refuse(t->g, TALLY_MEMORY, "no memory for node %zu", n->number);
+        return &t->failed;
+    }
+    t->entries[n->number] = e;
+    e->is_constant = is_constant(t, n);
+    return e;
+}
+
+void onnx_translator_close(onnx_translator *t)
+{
+    for (size_t i = 0; i < t->capacity; i++) {
+        if (t->entries[i]) free(t->entries[i]->folded);
+        free(t->entries[i]);
+    }
+    free(t->entries);
+}
+
+static void expand(onnx_translator *t, tally_node *y)
+{
+    tally_node *to[TALLY_RESULTS_MOST] = {NULL};
+
+    y->op->define(t->g, y, to);
+    for (size_t k = 0; k < TALLY_RESULTS_MOST; k++)
+        if (to[k] && to[k] != &y[k]) onnx_entry_of(t, &y[k])->definition = to[k];
+}
+
+tally_node *onnx_resolve(onnx_translator *t, tally_node *n)
+{
+    const onnx_entry *e = onnx_entry_of(t, n);
+
+    if (t->g->status || t->writer_of(n) || !n->op->define) return n;
+    if (!e->definition) expand(t, n - n->result);
+    return e->definition ? onnx_resolve(t, e->definition) : n;
+}

@@ -1,0 +1,24 @@
+/* read_options.c — --read KEY=VALUE,...: options of the source that reads the input. */
+
+#include "tools/predict/input.h"
+
+#include <stdio.h>
+#include <string.h>
+
+tally_status predict_read_options(const predict_request *a, const tally_about *about,
+                                  void *options)
+{
+    char pairs[1024], *rest = pairs;
+
+    snprintf(pairs, sizeof pairs, "%s", a->read ? a->read : "");
+    while (rest && *rest) {
+        char *pair = rest, *value = strchr(pair, '=');
+
+        rest = strchr(pair, ',');
+        if (rest) *rest++ = '\0';
+        if (!value) return TALLY_FAIL(OPTION, "--read: \"%s\" is not key=value", pair);
+        *value = '\0';
+        TALLY_TRY(tally_options_set("--read", about, options, pair, value + 1));
+    }
+    return TALLY_OK;
+}
