@@ -32,8 +32,8 @@ class Trial:
         if variant == "DistributedOptimizer":
             self.optimizer = tally.torch.DistributedOptimizer(self.optimizer, self.model, comm=comm)
         elif variant != "no exchange":
-            self.model = DistributedDataParallel(self.model, gradient_as_bucket_view=True,
-                                                 process_group=dist.new_group(backend=variant.split()[-1]))
+            options = {"gradient_as_bucket_view": True, "process_group": dist.new_group(backend=variant.split()[-1])}
+            self.model = DistributedDataParallel(self.model, **options)
         self.milliseconds(5)
 
     def milliseconds(self, steps: int) -> float:

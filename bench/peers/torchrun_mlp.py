@@ -7,7 +7,6 @@ import statistics
 import sys
 import time
 
-import best  # noqa: F401 (before torch, whose libraries read the environment)
 import torch
 import torch.distributed as dist
 from nets import NETS
