@@ -63,7 +63,7 @@ static void exchange_directly(tally_pg_work *w)
     }
     tally_pg_buffer in = buffer_for(w->inputs, call->input_count, me);
     tally_pg_buffer out = buffer_for(w->outputs, call->output_count, me);
-    if (is_sent(call, me, me) && in.bytes && in.data != out.data)
+    if (is_sent(call, me, me) && in.bytes && out.bytes && in.data != out.data)
         memmove(out.data, in.data, in.bytes);
 }
 

@@ -7,13 +7,48 @@
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
 #include "comm/process_group/world.h"
+#include "comm/progress.h"
 
 #include <math.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 enum { DESCRIPTION_BYTES = 320, LISTED_RANKS = 8 };
+
+void tally_pg_lock(tally_pg_world *world)
+{
+    if (world->comm->progress)
+        tally_progress_enter(world->comm);
+    else
+        pthread_mutex_lock(&world->mutex);
+}
+
+void tally_pg_unlock(tally_pg_world *world)
+{
+    if (world->comm->progress)
+        tally_progress_leave(world->comm);
+    else
+        pthread_mutex_unlock(&world->mutex);
+}
+
+/* On one host a message is usually microseconds away, and sleeping would delay it.  A
+ * rank that waits longer, for one that evaluates or writes a checkpoint, frees its core. */
+void tally_pg_pause(tally_pg_world *world, double idle)
+{
+    tally_comm *c = world->comm;
+    const double spin = c->nodes > 1 ? 50e-6 : 20e-3;
+
+    if (c->ops
+            ->spend) /* a simulated clock advances only in the transport's own waits */
+        tally_messenger_poll(&world->messenger, tally_now(c) + 1e-3);
+    else if (idle < spin)
+        sched_yield();
+    else
+        nanosleep(&(struct timespec){.tv_nsec = idle < 0.1 ? 20000 : 250000}, NULL);
+}
 
 static bool is_collective(const tally_pg_work *w)
 {
