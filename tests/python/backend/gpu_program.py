@@ -21,7 +21,7 @@ arguments = parser.parse_args()
 assert arguments.local_rank == int(os.environ["LOCAL_RANK"])
 
 dist.init_process_group(backend="nccl")
-device = f"cuda:{arguments.local_rank}"
+device = f"cuda:{arguments.local_rank % torch.cuda.device_count()}"
 torch.cuda.set_device(device)
 torch.manual_seed(0)
 TEACHER = torch.randn(20, 4, device=device)
@@ -50,7 +50,7 @@ def train(model: nn.Module, steps: range, optimizer: torch.optim.Optimizer | Non
 
 
 def learn() -> None:
-    """With all-reduce both reach 0.95 in these steps; with unscaled signs SGD stays below 0.85."""
+    """With all-reduce both reach 0.96 in these steps; with unscaled signs SGD reaches only 0.90."""
     for name in ("SGD", "AdamW"):
         model = new_model()
         train(model, range(200), torch.optim.SGD(model.parameters(), lr=0.1, momentum=0.9)
@@ -58,7 +58,7 @@ def learn() -> None:
         x, y = batch(1 << 20, 2000)
         accuracy = (model.module(x).argmax(1) == y).float().mean().item()
         print(f"{name} accuracy {accuracy:.3f}", flush=True)
-        assert accuracy > 0.9
+        assert accuracy > 0.93
 
 
 if arguments.task == "learn":

@@ -9,6 +9,7 @@ for a GPU does not enter the mode, and so does not pay for it.
 from __future__ import annotations
 
 import functools
+import sys
 from collections.abc import Callable
 from typing import Any
 
@@ -71,10 +72,20 @@ def activate() -> None:
         0, lambda _: None, lambda storage, location: storage if _is_gpu(location) else None)
     for name in ("synchronize", "reset_peak_memory_stats"):
         setattr(torch.cuda, name, _ignore)
-    torch.cuda.current_device = lambda: 0
+    for name, answer in (("device_count", 1), ("current_device", 0), ("current_device_index", 0),
+                         ("current_accelerator", torch.device("cpu"))):
+        for module in (torch.cuda, getattr(torch, "accelerator", None)):
+            if hasattr(module, name):
+                _wrap(module, name, functools.partial(_answer_program, answer))
 
 
-def _wrap(owner: type, name: str, replacement: Callable[..., Any]) -> None:
+def _answer_program(answer: object, original: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
+    """The program sees one device.  Libraries get the true answer, or they would use CUDA."""
+    caller = sys._getframe(2).f_code.co_filename
+    return original(*args, **kwargs) if "-packages" in caller else answer
+
+
+def _wrap(owner: object, name: str, replacement: Callable[..., Any]) -> None:
     original = getattr(owner, name)
 
     @functools.wraps(original)

@@ -12,7 +12,6 @@ import torch.distributed as dist
 
 from tally._comm import Comm, default
 from tally._exchange import Exchange
-from tally._library import TallyError
 from tally.torch import _staging
 
 
