@@ -7,7 +7,7 @@
  *     tally info train            the options of a run
  *     tally info machine          version, precision, MPI, products, processors
  *     tally info compatibility    which options can be combined
- *     tally info --markdown [FAMILY]    a page of docs/reference */
+ *     tally info --markdown [FAMILY]    a page of docs/reference/components */
 
 #include "tally/tally.h"
 

@@ -1,4 +1,4 @@
-# testing.cmake — how a test is declared: docs/testing.md.
+# testing.cmake — how a test is declared: docs/developers/testing.md.
 #
 # Every test runs in the release build.  IN names the other steps of launch/test in which its result can
 # differ: double, sanitize, tsan, nompi, mpich.  Its ctest labels are these steps and the folders of tests/

@@ -7,7 +7,7 @@
  * label alone), write +1, end without a newline, and have empty lines and lines that
  * are comments, in any language: all that is read. Indices ascend; they start from 1,
  * from 0 on request, which is never guessed.  qid:N after the label is checked and not
- * used.  Nothing else is read: see docs/data.md. */
+ * used.  Nothing else is read: see docs/reference/file-formats.md. */
 
 #include "data/tabular/libsvm_parse.h"
 

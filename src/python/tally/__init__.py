@@ -1,4 +1,4 @@
-"""Tally's exchanges in programs of your own: see docs/python.md.
+"""Tally's exchanges in programs of your own: see docs/reference/python-api.md.
 
     import numpy, tally                              # tally launch -n 4 python3 program.py
 

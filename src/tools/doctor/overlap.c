@@ -6,7 +6,7 @@
  *     hidden = (a + b - t) / min(a, b):   1: all of it, 0: one after the other
  *
  * Only a thread of the comm can move messages while its rank computes
- * (docs/launching.md, Between hosts). */
+ * (docs/clusters/launching.md, TCP networks). */
 
 #include "tally/collective.h"
 

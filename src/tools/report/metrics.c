@@ -5,7 +5,7 @@
  *     {"step":60,"name":"exchange/bytes_sent/1","value":800}    entries, index 1
  *
  * Counts begin anew with each process, which says so by train/seconds = 0
- * (docs/run-folder.md); they are summed here. */
+ * (docs/reference/metrics.md); they are summed here. */
 
 #include "base/text.h"
 #include "tools/report/folder.h"
