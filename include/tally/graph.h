@@ -8,8 +8,8 @@
  *     tally_graph *g = tally_graph_open(TALLY_TRAINS);
  *     tally_node *x = tally_input(g, 0, 0, tally_rows_of(1, (size_t[]){3}));
  *     tally_node *w = tally_input(g, 1, 0, tally_shape_of(2, (size_t[]){4, 3}));
- *     tally_node *dw, *f = tally_sum_over(g, tally_tanh(g, tally_matmul_nt(g, x, w)),
- * TALLY_ALL);
+ *     tally_node *y = tally_tanh(g, tally_matmul_nt(g, x, w));
+ *     tally_node *dw, *f = tally_sum_over(g, y, TALLY_ALL);
  *
  *     tally_gradient(g, f, NULL, 1, &w, &dw);
  *     tally_output(g, dw, 0, 0);

@@ -3,9 +3,10 @@
  * A rule has up to three verbs, each over a span of the flat vector:
  *     place     where to look: the point at which the gradient is taken (optional)
  *     propose   what this rank wants to say, from its own gradient (optional)
- *     apply     w moved by what the ranks agreed on: the only place where weights
- * change A rule never sees ranks.  Signum keeps its momentum in propose, on the worker,
- * before the vote; SGD and Adam have apply alone. */
+ *     apply     w moved by what the ranks agreed on
+ *
+ * A rule never sees ranks.  Signum keeps its momentum in propose, on the worker, before
+ * the vote; SGD and Adam have apply alone. */
 
 #ifndef TALLY_RULE_H
 #define TALLY_RULE_H
