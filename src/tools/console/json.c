@@ -1,6 +1,6 @@
 /* json.c — one line on stdout for programs that start Tally.
  *
- * docs/reference/metrics.md lists the keys with their units.  Every key is always there; a number
+ * docs/reference/metrics.md lists the keys.  Every key is always there; a number
  * that is not known, or not finite, is null. */
 
 #include "tools/console/json.h"

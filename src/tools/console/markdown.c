@@ -1,4 +1,4 @@
-/* markdown.c — reference pages from the tables: docs/reference/components/<family>.md.
+/* markdown.c — reference pages from the tables: docs/reference/components/.
  *
  * The pages are kept in the repository, for readers on the web;
  * tests/docs/renew-reference writes them, and a test compares them with the tables. */

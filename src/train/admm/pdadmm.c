@@ -16,7 +16,8 @@
  * MLPs Based on Gradient-Free ADMM Framework, 2021, arXiv:2105.09837; Wang et al.,
  * Toward Model Parallelism for Deep Neural Network based on Gradient-free ADMM
  * Framework, 2020, arXiv:2009.02868.  With quantize=p each p is the nearest point of a
- * grid, with pq each q too.  docs/distributed/admm.md says where we depart: the bias, the branch of
+ * grid, with pq each q too.  docs/distributed/admm.md says where we depart: the bias,
+ * the branch of
  * z, the last z, u that is never sent.
  *
  * A rank has a block of layers, and goes through it from the last to the first, since
