@@ -342,6 +342,12 @@ if(MPI_C_FOUND) # the pages describe every member, mpi among them
     COMMAND ${tests_dir}/docs/renew-reference --check $<TARGET_FILE:tally_cli>)
   tally_check(docs_readme NEEDS tally_cli SECONDS 30
     COMMAND ${tests_dir}/docs/readme ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
+  tally_check(docs_tutorials NEEDS tally_cli SECONDS 30
+    COMMAND ${tests_dir}/docs/tutorials ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
+  if(BUILD_SHARED_LIBS AND NOT TALLY_SANITIZE AND NOT TALLY_COVERAGE)
+    tally_check(docs_tutorial-pytorch NEEDS tally_cli tally SECONDS 20
+      COMMAND ${tests_dir}/docs/tutorials ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli> $<TARGET_FILE:tally>)
+  endif()
 endif()
 
 # The installed parts must build in these configurations too.

@@ -1,0 +1,67 @@
+"""sample_data.py — writes the generated data that the tutorials use. It needs only Python.
+
+    python3 docs/example/sample_data.py table      fruit.csv, and new-fruit.csv without labels
+    python3 docs/example/sample_data.py images     shapes/CLASS/N.png, 16 x 16 pixels
+"""
+import random
+import struct
+import sys
+import zlib
+from pathlib import Path
+
+# Mean weight in grams, mean length in centimeters, and the usual colors.
+FRUIT = {"apple": (170, 7.5, ["red", "green"]), "lemon": (100, 8.5, ["yellow", "green"]),
+         "pear": (180, 11.0, ["green", "yellow"])}
+SIDE = 16
+
+
+def write_table(path: str, rows: int, labeled: bool) -> None:
+    lines = ["grams,length_cm,color" + (",kind" if labeled else "")]
+    for _ in range(rows):
+        kind, (grams, length, colors) = random.choice(list(FRUIT.items()))
+        line = f"{random.gauss(grams, 20):.0f},{random.gauss(length, 0.8):.1f},{random.choice(colors)}"
+        lines.append(f"{line},{kind}" if labeled else line)
+    Path(path).write_text("\n".join(lines) + "\n", encoding="utf-8")
+
+
+def png(rows: list[bytes]) -> bytes:
+    """An 8-bit grayscale PNG file."""
+    def chunk(kind: bytes, data: bytes) -> bytes:
+        return struct.pack(">I", len(data)) + kind + data + struct.pack(">I", zlib.crc32(kind + data))
+
+    header = struct.pack(">IIBBBBB", SIDE, SIDE, 8, 0, 0, 0, 0)
+    pixels = zlib.compress(b"".join(b"\0" + row for row in rows))
+    return b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", header) + chunk(b"IDAT", pixels) + chunk(b"IEND", b"")
+
+
+def draw(shape: str) -> list[bytes]:
+    """A bright shape of random size and position on a noisy background."""
+    x0, y0, radius = random.randint(5, 10), random.randint(5, 10), random.randint(3, 5)
+
+    def covers(dx: int, dy: int) -> bool:
+        if shape == "disk":
+            return dx * dx + dy * dy <= radius * radius
+        if shape == "frame":
+            return max(dx, dy) == radius
+        return min(dx, dy) == 0 and max(dx, dy) <= radius
+
+    return [bytes(random.randint(0, 70) + 180 * covers(abs(x - x0), abs(y - y0)) for x in range(SIDE))
+            for y in range(SIDE)]
+
+
+def main() -> None:
+    random.seed(1)
+    if sys.argv[1:] == ["table"]:
+        write_table("fruit.csv", 600, labeled=True)
+        write_table("new-fruit.csv", 3, labeled=False)
+    elif sys.argv[1:] == ["images"]:
+        for shape in "cross", "disk", "frame":
+            folder = Path("shapes", shape)
+            folder.mkdir(parents=True, exist_ok=True)
+            for number in range(150):
+                (folder / f"{number}.png").write_bytes(png(draw(shape)))
+    else:
+        sys.exit("usage: sample_data.py table|images")
+
+
+main()
