@@ -247,9 +247,9 @@ static void match(tally_messenger *m, const message *receive, message *arrival)
 void tally_messenger_receive(tally_messenger *m, tally_transfers *t, int from,
                              tally_pg_buffer buffer)
 {
+    t->pending++;
     message *x = new_message(m, t, from, buffer), *arrival = m->arrivals.first;
 
-    t->pending++;
     if (!x) return;
     while (arrival && !matches(x, arrival))
         arrival = arrival->next;
