@@ -217,7 +217,7 @@ static void report(size_t rounds)
 {
     static double ratios[ROUNDS_MOST];
 
-    printf("%-16s %-9s %10s %8s %9s\n", "", "", "median ms", "GB/s", "by bound");
+    printf("%-16s %-9s %10s %8s %9s\n", "", "", "median ms", "GB/s", "vs. bound");
     for (int isa = TALLY_PORTABLE; isa <= (int)tally_isa_best(); isa++) {
         const double *bound = NULL;
 

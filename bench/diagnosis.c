@@ -104,7 +104,7 @@ static void tell(const bench *b)
 
         summarise(b, mode, false, step);
         summarise(b, mode, true, ratio);
-        printf("%-8s %9.2f us a step, ratio %.4f [%.4f to %.4f]\n", names[mode],
+        printf("%-8s %9.2f us per step, ratio %.4f [%.4f to %.4f]\n", names[mode],
                1e6 * step[1], ratio[1], ratio[0], ratio[2]);
     }
 }
@@ -142,7 +142,7 @@ static tally_status train(bench *b, tally_comm *c, const job *j)
     if (!b->seconds) return TALLY_FAIL(MEMORY, "no memory for %s rounds", j->words[1]);
     TALLY_TRY(set(b, j));
     TALLY_TRY(tally_run_open(&b->run, c));
-    if (!c->trace) return TALLY_FAIL(OPTION, "say trace FILE");
+    if (!c->trace) return TALLY_FAIL(OPTION, "pass trace FILE");
     b->watch = c->watch;
     b->trace = c->trace;
     b->stalled = c->stalled;

@@ -152,8 +152,8 @@ static void tell(const tally_comm *c, const job *j, pace *rounds)
 
     qsort(rounds, n, sizeof *rounds, by_share);
     pace mid = rounds[n / 2];
-    printf("%d rank%s, %s, %zu values, %zu rounds of %llu steps: %.1f pushes a second, "
-           "server idle %.0f %%; copy %.1f GB/s, bound %.1f a second: %.0f %% "
+    printf("%d rank%s, %s, %zu values, %zu rounds of %llu steps: %.1f pushes/s, "
+           "server idle %.0f %%; copy %.1f GB/s, bound %.1f pushes/s: %.0f %% "
            "(%.0f to %.0f)\n",
            c->size, c->size == 1 ? "" : "s", j->trainer, j->values, n,
            (unsigned long long)j->steps, mid.rate, 100 * mid.idle, mid.copy / 1e9,

@@ -26,14 +26,14 @@ class Runs:
                 for number, line in enumerate(lines, 1):
                     self.add(number, line)
         except OSError as why:
-            sys.exit(f"{os.path.basename(sys.argv[0])}: cannot keep runs in {path}: {why.strerror}")
+            sys.exit(f"{os.path.basename(sys.argv[0])}: cannot record runs in {path}: {why.strerror}")
 
     def add(self, number, line):
         try:
             entry = json.loads(line)
             self.results[tuple(entry["key"])] = entry
         except (ValueError, KeyError, TypeError):
-            sys.exit(f"{os.path.basename(sys.argv[0])}: {self.path}:{number}: the line is no whole run; remove it")
+            sys.exit(f"{os.path.basename(sys.argv[0])}: {self.path}:{number}: incomplete record; remove this line")
 
     def run(self, key, command):
         def measure():

@@ -35,9 +35,9 @@ def words() -> argparse.Namespace:
     p.add_argument("--nets", nargs="+", choices=list(NETS), default=DEFAULT, metavar="NET")
     p.add_argument("--tally", default="allreduce", help="its exchange")
     p.add_argument("--ddp", choices=["none", "powersgd"], default="none", help="its hook")
-    p.add_argument("--address", default="127.0.0.1", help="of rank 0, for DDP; between hosts 10.77.0.1")
+    p.add_argument("--address", default="127.0.0.1", help="address of rank 0, for DDP; between hosts 10.77.0.1")
     p.add_argument("--rounds", type=int, default=15)
-    p.add_argument("--steps", type=int, help="of a round")
+    p.add_argument("--steps", type=int, help="steps per round")
     return p.parse_args()
 
 
@@ -95,7 +95,8 @@ def main() -> None:
     if tally.rank() == 0:
         hook = "" if a.ddp == "none" else f", {a.ddp}"
         print(f"{tally.size()} ranks, PyTorch {torch.__version__}, {best.kernels()}\n")
-        print(f"| ms a step | alone | DDP{hook} | Tally, {a.tally} | Tally / DDP |\n| --- | --- | --- | --- | --- |")
+        print(f"| ms per step | no exchange | DDP{hook} | Tally, {a.tally} | Tally / DDP |")
+        print("| --- " * 5 + "|")
     for name in a.nets:
         ways = {how: Trial(name, how, a) for how in ("alone", "ddp", "tally")}
         steps = a.steps or NETS[name].steps

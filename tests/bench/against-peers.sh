@@ -29,9 +29,9 @@ done
 
 says 0 "784-8-8-10 momentum x1 " --mnist "$work" --peers --ranks 1 -- steps start
 grep -q "784-8-8-10 momentum x1 .*\[.*\[.*\[" "$work/out" || fail "no floor: $(cat "$work/out")"
-says 0 "is left out: /bin/false cannot import" --mnist "$work" --python /bin/false --ranks 1 -- start
+says 0 "is skipped: /bin/false cannot import" --mnist "$work" --python /bin/false --ranks 1 -- start
 ! grep -q "not reached" "$work/out" || fail "the first step was not timed: $(cat "$work/out")"
-says 1 "holds no MNIST" --mnist "$work/none"
+says 1 "does not contain MNIST" --mnist "$work/none"
 says 1 "is not one of steps, start, accuracy" --mnist "$work" -- stpes
 says 1 "there is no program" --mnist "$work" --tally "$work/none"
 says 1 "rounds 0 is less than 1" --mnist "$work" --rounds 0

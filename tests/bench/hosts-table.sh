@@ -28,13 +28,13 @@ for part in images-idx3 labels-idx1; do
     ln -s "$source/src/data/image/embedded/mnist1k-train-$part-ubyte.gz" "$work/train-$part-ubyte.gz"
     ln -s "$source/src/data/image/embedded/mnist1k-test-$part-ubyte.gz" "$work/t10k-$part-ubyte.gz"
 done
-says 1 "holds no MNIST" --mnist "$work/none"
+says 1 "does not contain MNIST" --mnist "$work/none"
 says 1 "there is no program" --mnist "$work" --tally "$work/none"
 says 1 "3 steps" --mnist "$work" --steps 3
 says 2 "invalid choice: 'vtoe'" --only vtoe
 mkdir "$work/torn"
 echo '{"key": ["steps"' >"$work/torn/runs.jsonl"
-says 1 "runs.jsonl:1: the line is no whole run" --mnist "$work" --out "$work/torn"
+says 1 "runs.jsonl:1: incomplete record" --mnist "$work" --out "$work/torn"
 
 skip() {
     echo "SKIPPED: $*"
@@ -45,11 +45,11 @@ skip() {
 mpirun --version 2>/dev/null | grep -q "Open MPI" || skip "launch/cluster knows Open MPI's mpirun"
 why=$("$source/launch/cluster" can 2>&1) || skip "$why"
 
-says 0 "PyTorch (Debian: python3-torch): Tally alone" --mnist "$work" --quick --rate none
+says 0 "PyTorch (Debian: python3-torch): measuring only Tally" --mnist "$work" --quick --rate none
 [ "$(grep -c "^| [a-z].* | 1\.0[0-9][0-9] |$" "$work/out/table.md")" -eq 11 ] ||
     fail "not a ratio for each strategy: $(cat "$work/out/table.md")"
 [ ! -e "$work/out/picture.svg" ] || grep -q "powersgd rank 1" "$work/out/picture.svg" || fail "the picture is empty"
 # What was measured is kept, and what does not fit is told.
 sed -i 's/"announced": [0-9.]*\(.*"vote"\)\?/"announced": 1000\1/' "$work/out/runs.jsonl"
-says 1 "vote: 1000 bytes announced" --mnist "$work" --quick --rate none --only vote
+says 1 "vote: 1000 bytes reported" --mnist "$work" --quick --rate none --only vote
 exit $((failures > 0))

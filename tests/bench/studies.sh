@@ -62,7 +62,7 @@ runs robustness 35 bars --data mnist
 has '| `mean` | 0.5 | `sign_flip:factor=1.5` | 4 | 0.500 (0.500 to 0.500) | less than 0.5 |'
 runs robustness 0 bars --data mnist
 # Four rates of nine aggregates; then each without liars and with two of each of eight kinds.
-runs robustness 117 map --data mnist --liars 2 --jobs 2
+runs robustness 117 map --data mnist --byzantine 2 --jobs 2
 has '| `mean` | 0.5 | 0.500 | 0.500 | 0.500 | diverged | 0.500 |'
 
 # refuses WORDS ARGUMENTS...: prediction-check says so before it makes a host.
@@ -74,6 +74,6 @@ refuses() {
 }
 refuses "make no cluster of at most 8 ranks" hosts --hosts 16
 refuses "invalid shape value: '64x7'" simulated --shapes 64x7
-refuses "cannot keep runs in $work: Is a directory" hosts --hosts 2 --out "$work"
+refuses "cannot record runs in $work: Is a directory" hosts --hosts 2 --out "$work"
 refuses "there is no program $work/none" hosts --tally "$work/none"
 exit $((failures > 0))
