@@ -283,6 +283,9 @@ expect 2 "net=self is not a simulated network" "$TALLY" bench predict --net self
 expect 2 "ranks=x is not a count" "$TALLY" bench predict --ranks 8,x
 expect 2 "does not use --exchange" "$TALLY" bench predict --net sim --exchange vote
 expect 2 "does not use --exchange.form" "$TALLY" bench predict --net sim --exchange.form server
+expect 2 "powersgd:rank=1 selects an exchange" "$TALLY" bench predict --net sim --compression powersgd:rank=1
+expect 2 "there is no precision fp33" "$TALLY" bench predict --net sim --precision fp33
+"$TALLY" bench predict --help | grep -q -- "--compute X" || fail "the help lacks --compute"
 expect 2 "compute=0 is not in" "$TALLY" bench predict --compute 0
 expect 2 "matmul=fast is not in" "$TALLY" bench predict --products fast
 expect 2 "memory=0 is not in" "$TALLY" bench predict --memory 0
@@ -323,7 +326,7 @@ done
 cmp -s "$work/errors-1" "$work/errors-7" || fail "errors depend on --repeats: $(cat "$work"/errors-[17])"
 expect 2 "has 136 characters, at most 127" "$TALLY" bench exchange --comm sim:ranks=2 --sizes 8 \
     --exchange "gather:form=sharded$(printf ',bucket=1%.0s' {1..13})"
-expect 2 "there is no codec" ranks 2 bench exchange --codec voet
+expect 2 "there is no compressor" ranks 2 bench exchange --codec voet
 expect 2 "sign: none of the selected exchanges uses a compressor" ranks 2 bench exchange --exchange vote --exchange ordered --codec sign
 expect 2 "ranks=3, but there are 2" ranks 2 bench exchange --ranks 3 --sizes 4
 expect 2 "ranks=0 is not a count" ranks 2 bench exchange --ranks 0

@@ -107,13 +107,13 @@ static void write_head(const bench *b)
     const job *j = b->job;
     tally_comm *c = b->comm;
 
-    printf("%d rank%s on %d node%s, comm %s%s; ", c->size,
+    printf("%d rank%s on %d node%s, comm %s%s\n", c->size,
            tally_text_plural((uint64_t)c->size), c->nodes,
            tally_text_plural((uint64_t)c->nodes), c->ops->about.name,
            c->ops->spend ? " (virtual clock)" : "");
     if (b->weights) printf("%llu parameters, ", (unsigned long long)b->weights);
     if (b->batch) printf("batch size %llu per rank, ", (unsigned long long)b->batch);
-    printf("medians of %llu round%s\n", (unsigned long long)j->rounds,
+    printf("median of %llu round%s\n", (unsigned long long)j->rounds,
            tally_text_plural(j->rounds));
     if (!has_target(b))
         puts("ranked by throughput; phases of a step in ms; --csv adds min and max");
@@ -244,7 +244,7 @@ static void print_help(const cli_flag *flags)
         "ranked by training time, not counting evaluation.\n\n"
         "Takes the options of tally train except --output, --trace and --strategy; --steps is 20\n"
         "unless a target is given. A strategy in --compare may have its own options:\n\n"
-        "    allreduce,vote:lr=1e-3,optimizer.beta=0.95,allreduce:compression=bf16\n\n",
+        "    allreduce,vote:lr=1e-3,optimizer.beta=0.95,allreduce:exchange=gather,compression=bf16\n\n",
         stdout);
     cli_help_flags(stdout, flags);
     fputs(

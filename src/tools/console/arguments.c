@@ -161,7 +161,7 @@ static const cli_flag *own_flag(const cli_grammar *g, const char *name)
         if (strcmp(f->name, name) == 0) return f;
     name = tally_alias_resolve(TALLY_ALIAS_FLAG, NULL, name);
     for (const cli_flag *f = g->flags; f->name; f++)
-        if (strcmp(f->name, name) == 0) return f;
+        if (!f->unaliased && strcmp(f->name, name) == 0) return f;
     return NULL;
 }
 

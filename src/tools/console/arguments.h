@@ -15,6 +15,7 @@ typedef struct cli_flag {
     const char *help;  /* one line, no full stop */
     size_t most;       /* above 0: it may be given so often; text is an array that ends
                           with NULL, in the order given */
+    bool unaliased;    /* the aliases of a run's option with this name do not apply */
 } cli_flag;
 
 /* The last rows of every command's flags: main has seen the first of them. */

@@ -49,7 +49,7 @@ tally_status kernel_measure(kernel *k)
     cli_table *table = &k->on->table;
     bool computes = k->flops > 0;
     double machine = computes ? k->on->gemm : k->on->memory.copy;
-    bench_times t;
+    bench_times t = {0};
 
     TALLY_TRY(time_blocks(k, &t));
     double rate = (computes ? k->flops : k->bytes) / t.median;

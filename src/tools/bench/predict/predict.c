@@ -15,6 +15,7 @@
 #include "comm/nodes.h"
 #include "comm/transport/sim/sim.h"
 #include "run/config/config.h"
+#include "run/config/precedence.h"
 #include "tools/console/help.h"
 #include "tools/console/json.h"
 #include "tools/console/words.h"
@@ -205,6 +206,19 @@ static bool takes(const char *name)
     return bench_takes_run(name) && strncmp(name, "exchange", 8) != 0;
 }
 
+/* --compression sets the exchange if it names one, such as powersgd. */
+static tally_status check_compression(const tally_run *run)
+{
+    const setting *x =
+        run->config ? tally_settings_winner(run->config, "exchange") : NULL;
+
+    if (!x) return TALLY_OK;
+    return TALLY_FAIL(OPTION,
+                      "--compression %s selects an exchange, but tally bench predict "
+                      "compares all exchanges; --factors sets the rank of powersgd",
+                      x->value);
+}
+
 static void print_help(const cli_flag *flags)
 {
     fputs(
@@ -240,25 +254,28 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
         .call = {.topic = "predict", .count = count, .words = words}
     };
     const cli_flag flags[] = {
-        {"ranks",     &j.rank_words,    NULL,          "COUNTS",
-         "numbers of ranks, separated by commas (8,64,512,4096)"                            },
-        {"net",       &j.net_words,     NULL,          "SIM",
-         "the links, as tally bench net prints them (measured here)"                        },
-        {"compute",   &j.compute_words, NULL,          "X",
-         "compute time of a step on one rank, in seconds (measured here)"                   },
-        {"products",  &j.product_words, NULL,          "X",           "the same as --matmul"},
-        {"matmul",    &j.product_words, NULL,          "X",
-         "matmul GFLOP/s of a target core (measured here)"                                  },
-        {"memory",    &j.memory_words,  NULL,          "X",
-         "memory GB/s of a target core (measured here)"                                     },
-        {"scaling",   &j.scaling,       NULL,          "weak|strong",
-         "fixed batch size per rank, or fixed global batch size (weak)"                     },
-        {"factors",   &j.factor_words,  NULL,          "N",
-         "rank of the PowerSGD approximation (4)"                                           },
-        {"own-links", NULL,             &j.own_links,  NULL,
-         "each rank has its own network link, as in sim (one per node)"                     },
-        {"bare",      NULL,             &j.given.bare, NULL,
-         "ignore the time for encoding and decoding"                                        },
+        {"ranks",           &j.rank_words,    NULL,          "COUNTS",
+         "numbers of ranks, separated by commas (8,64,512,4096)"                                  },
+        {"net",             &j.net_words,     NULL,          "SIM",
+         "the links, as tally bench net prints them (measured here)"                              },
+        {.name = "compute",
+         .text = &j.compute_words,
+         .value = "X",
+         .unaliased = true,
+         .help = "compute time of a step on one rank, in seconds (measured here)"                 },
+        {"products",        &j.product_words, NULL,          "X",           "the same as --matmul"},
+        {"matmul",          &j.product_words, NULL,          "X",
+         "matmul GFLOP/s of a target core (measured here)"                                        },
+        {"memory",          &j.memory_words,  NULL,          "X",
+         "memory GB/s of a target core (measured here)"                                           },
+        {"scaling",         &j.scaling,       NULL,          "weak|strong",
+         "fixed batch size per rank, or fixed global batch size (weak)"                           },
+        {"factors",         &j.factor_words,  NULL,          "N",
+         "rank of the PowerSGD approximation (4)"                                                 },
+        {"own-links",       NULL,             &j.own_links,  NULL,
+         "each rank has its own network link, as in sim (one per node)"                           },
+        {"bare",            NULL,             &j.given.bare, NULL,
+         "ignore the time for encoding and decoding"                                              },
         BENCH_FAILURE_FLAGS(&j.failure_flags),
         BENCH_STYLE_FLAGS(&j.json, &j.csv),
         CLI_LAST_FLAGS(&j.help),
@@ -267,6 +284,7 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
     tally_run first = {0};
 
     j.call.asked = cli_arguments_read(&grammar, count, words, &first);
+    if (!j.call.asked) j.call.asked = check_compression(&first);
     tally_config_close(&first);
     if (j.help) {
         print_help(flags);
