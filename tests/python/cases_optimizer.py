@@ -103,6 +103,16 @@ def test_gradients_without_backward():
     expect_close(weights(model), -.3 * (SIZE - 1) / 2)
 
 
+def test_zeros_on_one_rank_do_not_move_a_parameter():
+    model = net()
+    optimizer = tally.DistributedOptimizer(sgd(model), model)
+    if RANK == 0:
+        loss_of(model, MINE).backward()
+    optimizer.zero_grad(set_to_none=False)
+    optimizer.step()
+    assert torch.equal(weights(model), weights(net()))
+
+
 def test_a_kept_gradient_keeps_its_value():
     model = net()
     optimizer = tally.DistributedOptimizer(sgd(model), model)

@@ -43,13 +43,13 @@ static void differentiate(int rank, const tally_real *w, double weight, tally_re
 static tally_status open_optimizer(tally_dist_optimizer **o, tally_comm *c,
                                    const char *const *how, tally_real *w)
 {
+    for (size_t i = 0; i < LENGTH; i++)
+        w[i] = (tally_real)c->rank;
     TALLY_TRY(tally_dist_optimizer_new(o));
     for (; *how; how += 2)
         TALLY_TRY(tally_dist_optimizer_set(*o, how[0], how[1]));
     TALLY_TRY(tally_dist_optimizer_add(*o, "w", TALLY_WEIGHT, 1, &length));
     tally_dist_optimizer_watch(*o, NULL, NULL);
-    for (size_t i = 0; i < LENGTH; i++)
-        w[i] = (tally_real)c->rank;
     return tally_dist_optimizer_open(*o, c, w);
 }
 
@@ -179,7 +179,7 @@ static tally_status push_uneven_counts(tally_comm *c, void *context)
     expect_ok(open_optimizer(&o, c, server, w));
     for (size_t i = 0; i < LENGTH; i++) {
         g[i] = (tally_real)i;
-        expected[i] = -(tally_real)(5 * c->size * (c->size - 1) / 2) * g[i] / 8;
+        expected[i] = -(tally_real)(5 * c->size * (c->size - 1)) * g[i] / 16;
     }
     for (int step = 0; step < 5 * c->rank; step++)
         expect_ok(tally_dist_optimizer_step(o, lr, g, w));

@@ -42,6 +42,8 @@ def compare(comm: Comm, operation: str, value: bytes = b"", error: str | None = 
     Raises:
         TallyError: On all ranks, if they are in different operations or one passed an error.
     """
+    if comm.handle is None:
+        raise TallyError(f"{operation} was called after its communicator was closed")
     kind = zlib.crc32(operation.encode())
     digest = int.from_bytes(hashlib.blake2b(value, digest_size=7).digest(), "little")
     record = [kind, -kind, digest, -digest, comm.size - comm.rank if error else 0,

@@ -192,7 +192,7 @@ class _Distributed(Wrapper):
             self._track()
 
 
-def _new_optimizer(plain: type[torch.optim.Optimizer]) -> Any:
+def _new_optimizer(plain: Any) -> Any:
     return object.__new__(extended_class(_Distributed, plain))
 
 

@@ -42,6 +42,10 @@ class Ranks:
         """Returns whether :meth:`get` is local, and does not have to connect the ranks first."""
         return self._comm is not None or is_open()
 
+    def is_closed(self) -> bool:
+        """Returns whether the communicator was closed."""
+        return self._comm is not None and self._comm.handle is None
+
     def __deepcopy__(self, _: Any) -> Ranks:
         return self
 
@@ -84,7 +88,7 @@ class Reducer:
     @property
     def closed(self) -> bool:
         """Whether the reducer or its communicator was closed."""
-        return self._closed or bool(self.segments and self.segments[0].exchange.handle is None)
+        return self._closed or self.ranks.is_closed()
 
     def track(self, named: Named, listener: Listener | None = None) -> None:
         """Sets the parameters, frozen ones included.  Local."""
@@ -119,7 +123,7 @@ class Reducer:
         return self._structure + bytes(flags)
 
     def _gather(self, flags: list[bool], same: bool) -> list[tuple[int, ...]]:
-        """Returns, for each parameter, the ranks that set its flag."""
+        """Returns, for each flag, the ranks that set it."""
         comm = self.comm
         if same:
             everyone = tuple(range(comm.size))
@@ -175,15 +179,28 @@ class Reducer:
 
     # ---- the reduction ----
 
+    def _find_used(self, flags: list[bool], same: bool) -> dict[Tracker, tuple[int, ...]]:
+        """Returns the ranks that contribute to each gradient.  An unused gradient stays only if
+        every rank has its zeros, or else the optimizer would skip it on some ranks alone.
+
+        Args:
+            flags: For each parameter whether this rank contributes; then for each whether it has a
+                gradient that no backward pass has touched.
+        """
+        table = self._gather(flags, same)
+        for tracker, ranks, untouched in zip(self.names, table, table[len(self.names):]):
+            if not ranks and len(untouched) < self.comm.size:
+                tracker.parameter.grad = None
+        return dict(zip(self.names, table))
+
     def _prepare(self, used: Mapping[Tracker, tuple[int, ...]]) -> None:
         """Gives each used parameter a gradient with memory of its own, zero if it must not count."""
         rank, addresses = self.comm.rank, set()
         for tracker, ranks in used.items():
             parameter, grad = tracker.parameter, tracker.parameter.grad
             if not ranks:
-                if tracker.passes:  # only ranks without a batch have computed it
-                    parameter.grad = None
-            elif grad is None or rank not in ranks:
+                continue
+            if grad is None or rank not in ranks:
                 parameter.grad = torch.zeros_like(parameter if grad is None else grad)
             elif grad.data_ptr() in addresses or 0 in grad.stride():
                 parameter.grad = grad.detach().clone()
@@ -222,11 +239,12 @@ class Reducer:
         early, stale = self.overlap.finish(lr) if self.overlap else (None, False)
         error = self._find_error()
         mine = [] if error else [self._contributes(tracker) for tracker in self.names]
+        mine += [tracker.parameter.grad is not None and not tracker.passes for tracker in self.names]
         same, (stale, overflowed) = compare(self.comm, self.owner, self._describe(mine), error,
                                             [stale, not error and self._overflowed()])
         if early is not None and (stale or overflowed) and not self.method.repeatable:
             raise TallyError(_CANNOT_UNDO)
-        used = dict(zip(self.names, self._gather(mine, same)))
+        used = self._find_used(mine, same)
         self._cover([tracker for tracker, ranks in used.items() if ranks])
         self._prepare(used)
         if keep_local and self.method.by_rank:
@@ -267,6 +285,9 @@ class Reducer:
         try:
             for segment, content in zip(self.segments, saved):
                 segment.exchange.restore(content.cpu().numpy().tobytes())
+            if len(saved) > len(self.segments):
+                raise TallyError("a part of it belongs to parameters that were added or unfrozen later",
+                                 TallyError.MISMATCH)
         except TallyError as error:
             if error.status != TallyError.MISMATCH:
                 raise

@@ -102,7 +102,7 @@ class Segment:
     def reduce(self, weights: Mapping[Tracker, float], lr: float) -> None:
         """Reduces the gradients in ``weights`` in place; the others count as zero.  Collective."""
         vectors = [gradient_of(tracker) if tracker in weights else None for tracker in self.trackers]
-        self.exchange.reduce([vector and vector.values.data_ptr() for vector in vectors] or [None],
+        self.exchange.reduce([vector.values.data_ptr() if vector else None for vector in vectors] or [None],
                              [weights.get(tracker, 0.0) for tracker in self.trackers] or [0.0], lr)
         for vector in vectors:
             if vector:

@@ -35,6 +35,13 @@ def leaves(value: Any) -> Iterator[Any]:
         yield value
 
 
+def _serialize(leaf: Any) -> bytes:
+    try:
+        return pickle.dumps(leaf)
+    except (pickle.PicklingError, TypeError, AttributeError):
+        return type(leaf).__name__.encode()
+
+
 def _checksum(value: Any) -> bytes:
     """Depends on the contents of ``value`` alone, unlike the pickle of a tensor."""
     checksum = 0
@@ -42,7 +49,7 @@ def _checksum(value: Any) -> bytes:
         if isinstance(leaf, torch.Tensor):
             content: Any = bytes_of(_staging.to_host(leaf.to_dense() if leaf.is_sparse else leaf))
         else:
-            content = repr(leaf).encode() if isinstance(leaf, (int, float, str)) else pickle.dumps(leaf)
+            content = _serialize(leaf)
         checksum = zlib.crc32(content, checksum)
     return checksum.to_bytes(4, "little")
 
@@ -122,7 +129,7 @@ class Shard:
                 piece = self.comm.broadcast_object(piece)
             for first in range(0, len(piece), size):
                 round_ = piece[first:first + size]
-                entry, share = self._pick(round_, [len(batch) if batched else 1 for batch in round_])
+                entry, share = self._pick(round_, [len(one) if isinstance(one, list) else 1 for one in round_])
                 shares.append(share)
                 yield entry
             if len(piece) < _ROUNDS_PER_COMPARISON * size:

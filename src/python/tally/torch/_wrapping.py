@@ -57,10 +57,10 @@ class Wrapper(torch.optim.Optimizer):
 
 
 @functools.lru_cache(maxsize=None)
-def extended_class(wrapper: type[Wrapper], plain: type[torch.optim.Optimizer]) -> type[Wrapper]:
+def extended_class(wrapper: Any, plain: Any) -> Any:
     """Returns the class that has the methods of ``wrapper`` in front of those of ``plain``."""
     # PyTorch runs the step hooks around every step() that lacks this mark; those of `plain` suffice.
-    wrapper.step.hooked = True  # type: ignore[attr-defined]
+    wrapper.step.hooked = True
     return type(wrapper.__name__.lstrip("_") + plain.__name__, (wrapper, plain), {"_plain_class": plain})
 
 
@@ -73,9 +73,10 @@ def check_unwrapped(optimizer: Any) -> None:
                          "close() it first")
 
 
-def extend(optimizer: torch.optim.Optimizer, wrapper: type[Wrapper]) -> None:
+def extend(optimizer: torch.optim.Optimizer, wrapper: Any) -> None:
     """Changes the class of ``optimizer`` to :func:`extended_class`."""
-    optimizer.__class__ = extended_class(wrapper, getattr(optimizer, "_plain_class", type(optimizer)))
+    plain: Any = getattr(optimizer, "_plain_class", type(optimizer))
+    optimizer.__class__ = extended_class(wrapper, plain)
     if "step" not in vars(optimizer):
         return
     # An earlier scheduler has wrapped the old step() to see that it is called: PyTorch 1 counts
