@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tasks.sh — trainers that make tasks of their data: on two ranks, resumed to the same
+# tasks.sh — tasks, by --task and by a trainer of their name: on two ranks, resumed to the same
 # weights, and scored as they were at the end.
 
 # shellcheck source=tests/program/lib.sh
@@ -20,9 +20,16 @@ check() {
 }
 
 check waves --trainer meta:method=maml --data sinusoids:tasks=500,test_tasks=50 --batch 8
-check digits --trainer meta:method=reptile,test_tasks=20 --data digits --model mlp:hidden=16 --batch 4
+check digits --task meta:method=reptile,test_tasks=20 --data digits --model mlp:hidden=16 --batch 4
 check several --trainer multitask:combine=uncertainty --data digits --model mlp:hidden=16
 check classes --trainer bilevel --data digits --model mlp:hidden=16
+check half --task multitask --precision fp16 --mix outer:every=3 --model mlp:hidden=16
+"$TALLY" export half --out half.safetensors >/dev/null 2>err || fail "export: $(cat err)"
+"$TALLY" predict half.safetensors --data digits 2>err | tail -n 1 | grep -q "^360," || fail "heads: $(cat err)"
+"$TALLY" train --task bilevel --trainer server --comm sim:ranks=3 --model softmax --threads 1 --steps 12 \
+    --log-every 5 --out served --quiet >/dev/null 2>err || fail "bilevel on a server: $(cat err)"
+awk '/class0\/weight/ { n++; if ($0 ~ /"value": *1(\.0)?[,}]/) stale = 1 } END { exit !(n == 3 && !stale) }' \
+    served/metrics.jsonl || fail "the server logs no current class weights: $(grep class0 served/metrics.jsonl)"
 "$TALLY" predict classes --data digits 2>err | tail -n 1 | grep -q "^360," || fail "no answers: $(cat err)"
 "$TALLY" report waves digits --format markdown | grep -q "Adaptation to new tasks" || fail "no curve in the report"
 grep -q '"validate": "\?200' classes/manifest.json || fail "no rows were held out: $(cat classes/manifest.json)"
