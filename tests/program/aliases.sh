@@ -37,6 +37,7 @@ expect 2 "optimizer rprop has no option weight_decay" "$TALLY" train --optimizer
 
 # Compression implies the exchange that it needs.
 same "--compression topk:k=0.01" "--exchange gather --codec topk:k=0.01"
+same "--aggregate median" "--exchange gather --aggregate median"
 same "--compression powersgd:rank=2" "--exchange powersgd:rank=2"
 same "--compression bf16 --strategy async --comm sim:ranks=2" "--codec bf16 --strategy async --comm sim:ranks=2"
 

@@ -7,11 +7,11 @@ expect 2 "did you mean adam" ranks 2 train --rule adm
 expect 2 "is not in \[0, 1)" ranks 2 train --rule adam:beta2=1.5
 expect 2 "has no option" ranks 2 train --exchange vote:ties=coin
 expect 2 "consistency ssp cannot be used with --trainer lockstep .*use --trainer server" ranks 2 train --consistency ssp
-for spec in --exchange=vote --aggregate=median; do
+for spec in --exchange=vote --exchange=powersgd; do
     expect 2 "${spec#--*=} cannot be used with --trainer server; use --trainer lockstep" ranks 2 train --trainer server "$spec"
     expect 2 "${spec#--*=} cannot be used with --trainer admm .set by --strategy pdadmm" ranks 2 train --strategy pdadmm "$spec"
 done
-expect 2 "codec sign cannot be used with --trainer admm; use --trainer lockstep --exchange gather" ranks 2 train --trainer admm --codec sign
+expect 2 "implied by --codec sign. cannot be used with --trainer admm; use --trainer lockstep" ranks 2 train --trainer admm --codec sign
 expect 2 "precision int8 cannot be used with --trainer admm; .* remove --precision" ranks 2 train --trainer admm --precision int8
 expect 2 "codec sign cannot be used with --exchange vote; use --exchange gather, or remove --codec" ranks 2 train --exchange vote --codec sign
 expect 2 "vote:aggregate=median: .*aggregate median .*use --exchange gather" ranks 2 bench train --compare vote:aggregate=median,pdadmm

@@ -12,14 +12,14 @@
 #include <string.h>
 
 /* By priority: the more specific a choice, the better it knows. */
-static const char *const sources[] = {"data", "codec",  "exchange",  "model",
-                                      "rule", "mix",    "estimator", "game",
-                                      "task", "trainer"};
+static const char *const sources[] = {"data",  "codec", "aggregate", "exchange",
+                                      "model", "rule",  "mix",       "estimator",
+                                      "game",  "task",  "trainer"};
 
 /* A member implies only options after its own; the others follow these. */
-static const char *const first[] = {"trainer", "task",     "game",      "consistency",
-                                    "mix",     "attack",   "estimator", "data",
-                                    "codec",   "exchange", "model",     "rule"};
+static const char *const first[] = {
+    "trainer", "task",  "game",      "consistency", "mix",   "attack", "estimator",
+    "data",    "codec", "aggregate", "exchange",    "model", "rule"};
 
 enum {
     SOURCES = sizeof sources / sizeof *sources,

@@ -244,7 +244,7 @@ static const option_terms terms[] = {
     {"estimator",      TALLY_UNREAD_FAILS, of_estimator},
     {"exchange",       TALLY_UNREAD_FAILS, of_exchange},
     {"codec",          TALLY_UNREAD_FAILS, of_codec, "implies exchange=gather"},
-    {"aggregate",      TALLY_UNREAD_FAILS},
+    {"aggregate",      TALLY_UNREAD_FAILS, NULL, "implies exchange=gather"},
     {"data",           TALLY_ALWAYS_READ,  NULL, "rejects no_data: this run uses no data set"},
     {"model",          TALLY_ALWAYS_READ,  of_model, "rejects no_data: this run trains no model"},
     {"penalty",        TALLY_ALWAYS_READ,  NULL, "rejects no_data: this run trains no model"},

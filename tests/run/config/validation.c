@@ -74,12 +74,11 @@ Test(validation, a_refusal_names_what_the_user_gave)
 
 Test(validation, a_refusal_says_who_chose_what_the_user_did_not)
 {
-    expect_answer("aggregate=median", 4,
-                  "--aggregate median cannot be used with --exchange allreduce (the "
-                  "default); use --exchange gather, or remove --aggregate");
-    expect_answer("aggregate=median estimator=zeroth", 4,
-                  "--aggregate median cannot be used with --exchange none (implied by "
-                  "--estimator zeroth);");
+    expect_answer(
+        "consistency=ssp", 4,
+        "--consistency ssp cannot be used with --trainer lockstep (the default)");
+    expect_answer("trainer=admm codec=sign", 4,
+                  "--exchange gather (implied by --codec sign) cannot be used with");
     expect_answer("strategy=vote mix=gossip", 4,
                   "--mix gossip cannot be used with --exchange vote (set by --strategy "
                   "vote):");
