@@ -67,7 +67,7 @@ drawn="train $few --trainer admm:deviation=0,grow=none,iterations=1"
 from=$(ranks 2 $drawn --start "$work/net" 2>"$work/err" | field final_weights_xxh3)
 [ -n "$from" ] || fail "no start: $(cat "$work/err")"
 [ "$from" != "$(ranks 2 $drawn | field final_weights_xxh3)" ] || fail "--start makes no difference"
-expect 2 "would not read --start" ranks 2 train $few --start "$work/net"
+expect 2 "would ignore --init-from" ranks 2 train $few --start "$work/net"
 
 # What steps without a rule do not read is told, and what they are is.
 expect 0 "not read by this trainer: --optimizer, --lr, --epochs\$" "$TALLY" train --strategy pdadmm --steps 2 \

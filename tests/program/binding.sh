@@ -12,7 +12,7 @@ warns() {
     shift 2
     timeout 120 $before "$TALLY" train --data digits --steps 2 "$@" >"$work/out" 2>"$work/err" ||
         fail "$before: $*: $(head -c 400 "$work/err")"
-    said=$(grep -c 'warning: .* processors' "$work/err")
+    said=$(grep -c 'warning: .* CPUs' "$work/err")
     [ "$said" -eq "$count" ] || fail "$said warnings, expected $count: $before: $*: $(cat "$work/err")"
 }
 

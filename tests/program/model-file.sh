@@ -53,8 +53,8 @@ fi
 for ((i = 0; i < 900; i++)); do echo "leaky_relu slope=0.99999999999999999999"; done >long.txt
 echo dense >>long.txt
 # shellcheck disable=SC2086
-expect 0 "too long to be kept" "$TALLY" train $options --model file:path=long.txt --steps 2 --out long
-expect 0 "too long to be kept" "$TALLY" train --resume long --steps 4 --quiet
+expect 0 "too long to be stored" "$TALLY" train $options --model file:path=long.txt --steps 2 --out long
+expect 0 "too long to be stored" "$TALLY" train --resume long --steps 4 --quiet
 mv long.txt longer.txt
 expect 3 "long.txt" "$TALLY" eval --checkpoint long
 finish

@@ -10,7 +10,7 @@ for file in "$root"/src/data/image/embedded/mnist1k-*; do
     ln -s "$file" "$work/${name/test/t10k}"
 done
 # Two runs differ by up to 3 points on these 200 test images, and one that does not learn by 70.
-"$python" "$root/bench/pytorch-strategies" --tally "$TALLY" --data "$work" --ranks 2 --epochs 5 --seeds 1 \
+MPIEXEC=${MPIEXEC%% *} "$python" "$root/bench/pytorch-strategies" --tally "$TALLY" --data "$work" --ranks 2 --epochs 5 --seeds 1 \
     --tolerance 7 >"$work/out" 2>&1 || fail "$(tail -n 20 "$work/out")"
 [[ $(grep -cE '\| [789][0-9]\.[0-9]+ \| [-+]' "$work/out") == 6 ]] || fail "below 70 %: $(cat "$work/out")"
 finish

@@ -11,6 +11,7 @@ for n in 1 3; do
     program "$n" models || fail "models on $n ranks: $(tail -n 20 "$work/out")"
 done
 program 3 wrappers || fail "wrappers: $(tail -n 20 "$work/out")"
+program 2 cases_device && grep -q "staged passed" "$work/out" || fail "staging: $(tail -n 20 "$work/out")"
 
 # A program for DistributedDataParallel moves by two lines besides its heading, and learns as much.
 example=$root/docs/example

@@ -119,7 +119,7 @@ touch "$work/file"
 expect 3 "trace=$work/folder exists and is not a regular file" ranks 2 train $small --out "$work/none" --trace "$work/folder"
 expect 3 "cannot create $work/file/a.json.partial" ranks 2 train $small --out "$work/none" --trace "$work/file/a.json"
 expect 3 "cannot create $work/nowhere/a.json.partial" "$TALLY" train $small $sim --out "$work/none" --trace "$work/nowhere/a.json"
-expect 3 "trace=/dev/null is there" "$TALLY" train $small --out "$work/none" --trace /dev/null
+expect 3 "trace=/dev/null exists" "$TALLY" train $small --out "$work/none" --trace /dev/null
 [ ! -e "$work/none" ] || fail "a run folder was made"
 # A disk that fills up: the file that was there stays, and nothing else.
 echo old >"$work/old.json"

@@ -1,11 +1,16 @@
-"""cases_device.py — tensors that are not in host memory, on a stand-in for a GPU."""
+"""cases_device.py — tensors that are not in host memory, on a stand-in for a GPU.
+
+These cases have a launch of their own, since the stand-in device breaks autocast in the rest of the process.
+"""
+
+import sys
 
 import torch
 from torch import nn
 from torch.utils._pytree import tree_map
 
 import tally.torch as tally
-from cases import ALL, MINE, RANK, SIZE, X, expect_close, net, sgd
+from cases import ALL, MINE, RANK, SIZE, X, expect_close, net, run, sgd
 
 DEVICE = "standin:0"
 SET_UP = getattr(getattr(torch.utils, "backend_registration", None), "_setup_privateuseone_for_python_backend", None)
@@ -69,3 +74,6 @@ def test_device_tensors_are_staged():
     expect_close(train(model, tally.LocalSGD(sgd(model), model, 1), Remote(X[MINE])), expected)
     model = tally.DistributedDataParallel(remote_net(RANK))
     expect_close(train(model, sgd(model), Remote(X[MINE])), expected)
+
+
+run(sys.modules[__name__])

@@ -3,9 +3,8 @@
 import cases
 import cases_collectives
 import cases_ddp
-import cases_device
 import cases_optimizer
 import cases_shard
 import cases_strategies
 
-cases.run(cases_optimizer, cases_ddp, cases_shard, cases_collectives, cases_device, cases_strategies)
+cases.run(cases_optimizer, cases_ddp, cases_shard, cases_collectives, cases_strategies)

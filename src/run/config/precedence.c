@@ -25,14 +25,6 @@ const tally_family *tally_settings_family(const char *name)
     return NULL;
 }
 
-const char *tally_settings_flag(const char *name)
-{
-    const tally_family *family = tally_settings_family(name);
-
-    return family && family->option && strcmp(family->option, name) == 0 ? family->name
-                                                                         : name;
-}
-
 const setting *tally_settings_winner(const settings *s, const char *name)
 {
     const setting *best = NULL;

@@ -26,10 +26,6 @@ typedef struct settings {
 /* The family of that name which a tally_config has a field for, or NULL. */
 const tally_family *tally_settings_family(const char *name);
 
-/* What a person types for a field: "precision" for compute, else its own name.  '_' stands
- * where the flag has '-'. */
-const char *tally_settings_flag(const char *name);
-
 /* The setting of that name which wins, or NULL. */
 const setting *tally_settings_winner(const settings *s, const char *name);
 

@@ -50,7 +50,7 @@ static void check_options(const tally_run *run, const tally_selection *s)
     if (used) warn(run, message);
     if (reference->changed && reference->read &&
         run->options->rate_scaling == TALLY_SCALING_NONE)
-        warn(run, "--rate-reference has no effect without --rate-scaling");
+        warn(run, "--lr-reference has no effect without --lr-scaling");
     if (run->options->early_stop && run->sampler.validate_count == 0)
         warn(run,
              "--early-stop has no effect without a validation set: add --validate");

@@ -177,10 +177,10 @@ static tally_status check_start(const loop *l, const tally_run *run)
 
     if (!start || run->resume || (l->options.deviation <= 0 && l->plan.stages == 1))
         return TALLY_OK;
-    return TALLY_FAIL(OPTION,
-                      "trainer admm draws its first weights and would not read --start "
-                      "%s: take --trainer.deviation 0 --trainer.grow none",
-                      start);
+    return TALLY_FAIL(
+        OPTION,
+        "trainer admm initializes its own weights and would ignore --init-from %s; add --trainer.deviation 0 --trainer.grow none",
+        start);
 }
 
 static tally_status open(tally_run *run)

@@ -19,7 +19,7 @@ Test(server, roles_that_cannot_be_are_refused)
                    "servers=0 is neither a number of ranks nor all");
     expect_refused("trainer=server:servers=some", "sim:ranks=4",
                    "servers=some is neither");
-    expect_refused("trainer=server consistency=spp", "sim:ranks=4",
+    expect_refused("trainer=server consistency=sps", "sim:ranks=4",
                    "did you mean ssp?");
     expect_refused("trainer=server:servers=2 clip=norm:max=1", "sim:ranks=4",
                    "use servers=1, or clip with scope=local");
