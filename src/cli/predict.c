@@ -9,7 +9,6 @@
 #include "tools/console/command.h"
 #include "tools/console/words.h"
 #include "tools/inference/inference.h"
-#include "tools/inference/outputs.h"
 #include "tools/predict/input.h"
 #include "tools/predict/writer.h"
 

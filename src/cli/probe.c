@@ -5,7 +5,6 @@
  * metrics of that step, where `tally report` finds it. */
 
 #include "base/file.h"
-#include "base/status.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/metrics/probe_output.h"

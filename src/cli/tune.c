@@ -4,7 +4,6 @@
 #include "tools/tune/tune.h"
 
 #include "base/file.h"
-#include "base/status.h"
 #include "base/text.h"
 #include "run/config/config.h"
 #include "run/config/precedence.h"

@@ -8,7 +8,6 @@
 
 #include "model/custom.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 tally_status custom_net_open(custom_net *n, tally_objective *f, custom_specs specs,

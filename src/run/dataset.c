@@ -10,7 +10,6 @@
 #include "run/dataset.h"
 
 #include "base/declaration.h"
-#include "base/status.h"
 #include "comm/comm.h"
 #include "comm/nodes.h"
 #include "data/progress.h"

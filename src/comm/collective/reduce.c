@@ -8,7 +8,6 @@
 
 #include "tally/collective.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 enum { REDUCE_TAG = 1900, BLOCK = 4096 }; /* BLOCK: bytes */

@@ -11,7 +11,6 @@
 
 #include "tally/collective.h"
 
-#include "base/status.h"
 #include "comm/nodes.h"
 
 #include <poll.h>

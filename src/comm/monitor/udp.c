@@ -5,8 +5,6 @@
 
 #include "comm/monitor/udp.h"
 
-#include "base/status.h"
-
 #include <ctype.h>
 #include <errno.h>
 #include <ifaddrs.h>

@@ -22,8 +22,6 @@
 
 #include "comm/recovery/membership.h"
 
-#include "base/status.h"
-
 #include <assert.h>
 #include <math.h>
 #include <stdint.h>

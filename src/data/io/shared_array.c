@@ -6,8 +6,6 @@
 
 #include "data/io/shared_array.h"
 
-#include "base/text.h"
-
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -13,8 +13,6 @@
 
 #include "graph/op/op.h"
 
-#include <string.h>
-
 enum { X = TALLY_CONV_DATA, W = TALLY_CONV_WEIGHTS, Y = TALLY_CONV_FORWARD };
 
 /* The shape of argument `part` of S.  rows: the shape of an argument with a batch

@@ -13,7 +13,6 @@
 
 #include "base/file.h"
 
-#include "base/status.h"
 #include "model/arch/layer_file.h"
 #include "model/branch.h"
 #include "model/model.h"

@@ -7,7 +7,6 @@
  * section 3.1.  The output layer may be tied to W: see linear.c. */
 
 #include "graph/op/op.h"
-#include "model/layer/init.h"
 #include "model/layer/layer.h"
 
 typedef struct embedding {

@@ -6,7 +6,6 @@
 
 #include "run/checkpoint/policy.h"
 
-#include "base/status.h"
 #include "comm/monitor/trace.h"
 #include "comm/recovery/snapshots.h"
 #include "run/checkpoint/best.h"

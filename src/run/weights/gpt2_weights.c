@@ -9,7 +9,6 @@
 #include "run/weights/gpt2_weights.h"
 
 #include "model/layer/option.h"
-#include "run/weights/tensor_names.h"
 #include "run/weights/weight_files.h"
 
 #include <jansson.h>

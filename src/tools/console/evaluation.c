@@ -3,7 +3,6 @@
 #include "tools/console/evaluation.h"
 
 #include "base/file.h"
-#include "base/status.h"
 #include "run/checkpoint/checkpoint.h"
 #include "tools/console/json.h"
 #include "tools/console/words.h"

@@ -4,7 +4,6 @@
  * ranks as silent.  The test runs before the doctor's own watchdog takes a port, so that a
  * port range which is large enough for a run is large enough for the doctor. */
 
-#include "base/status.h"
 #include "comm/monitor/reachability.h"
 #include "tools/doctor/doctor.h"
 

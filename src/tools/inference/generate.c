@@ -8,7 +8,6 @@
  * is valid until then.  A model that cannot use the cache evaluates the whole context for
  * each token. */
 
-#include "base/status.h"
 #include "kernels/random/random.h"
 #include "model/kv_cache.h"
 #include "tools/inference/inference.h"

@@ -6,7 +6,6 @@
 #include "data/tabular/csv/csv_parse.h"
 #include "tools/predict/input.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct table {

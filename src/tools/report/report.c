@@ -13,7 +13,6 @@
 #include "tools/report/report.h"
 
 #include "base/file.h"
-#include "base/status.h"
 #include "tools/report/events.h"
 #include "tools/report/page.h"
 #include "tools/report/plot.h"

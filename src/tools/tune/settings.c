@@ -4,7 +4,6 @@
  * learning rate, as on the command line. */
 
 #include "base/option.h"
-#include "base/text.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"

@@ -8,13 +8,11 @@
 
 #include "tally/tally.h"
 
-#include "base/status.h"
 #include "run/config/config.h"
 #include "run/training/hooks.h"
 #include "tools/tune/tune.h"
 
 #include <math.h>
-#include <string.h>
 
 typedef struct trial {
     tune_group *group;

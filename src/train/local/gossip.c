@@ -17,7 +17,6 @@
 #include "train/local/mix.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 typedef struct gossip {
     int graph;

@@ -8,7 +8,6 @@
  * slices.  With several servers a loss ends the run if they aggregate gradients, since
  * they would have to reassign its work identically, or if workers are also servers. */
 
-#include "base/status.h"
 #include "train/server/serve.h"
 
 #include <stdio.h>

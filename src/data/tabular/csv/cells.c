@@ -13,8 +13,6 @@
 
 #include "tally/layout.h"
 
-#include "base/text.h"
-
 #include <ctype.h>
 #include <float.h>
 #include <iconv.h>

@@ -11,7 +11,6 @@
 #include "base/text.h"
 
 #include <stdio.h>
-#include <string.h>
 
 enum { LISTED = 12 }; /* items of a list; then "..." and the last one */
 

@@ -1,6 +1,5 @@
 /* probes.c — the loss-landscape and Hessian diagnostics of the runs, side by side. */
 
-#include "base/status.h"
 #include "tools/report/page.h"
 #include "tools/report/section/landscape.h"
 

@@ -1,7 +1,6 @@
 /* samples.c — plots a generator's output, RUN/samples.csv, as points or images. */
 
 #include "base/file.h"
-#include "base/status.h"
 #include "tools/report/page.h"
 
 #include <math.h>

@@ -18,7 +18,6 @@
 #include "train/local/gossip/topology.h"
 
 #include "base/file.h"
-#include "base/text.h"
 
 #include <ctype.h>
 #include <stdlib.h>

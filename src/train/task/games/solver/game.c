@@ -14,7 +14,6 @@
 
 #include "train/task/games/solver/game.h"
 
-#include "base/status.h"
 #include "comm/collective/in_order.h"
 #include "train/trainer.h"
 
