@@ -14,10 +14,8 @@
 #include <string.h>
 
 typedef struct job {
-    cli_failure *failure;
     const char *run, *out, *names;
     bool help, quiet;
-    tally_status parsed; /* of the arguments; all ranks report it together */
 } job;
 
 static const char usage[] =
@@ -93,8 +91,9 @@ static tally_status write_file(const job *j, tally_inference *model)
     return TALLY_OK;
 }
 
-static tally_status run_locally(const job *j)
+static tally_status run_locally(const void *context)
 {
+    const job *j = context;
     tally_inference *model;
 
     TALLY_TRY(tally_inference_open(&model, j->run, NULL));
@@ -103,25 +102,16 @@ static tally_status run_locally(const job *j)
     return status;
 }
 
-static tally_status on_rank(tally_comm *c, void *context)
-{
-    const job *j = context;
-    tally_status status = cli_meet(c, j->parsed);
-
-    if (!status) status = tally_agree(c, c->rank == 0 ? run_locally(j) : TALLY_OK);
-    return cli_failure_on_rank(j->failure, c, status);
-}
-
 static tally_status run_export(cli_failure *failure, int count, char *const *arguments)
 {
-    job j = {.failure = failure};
+    job j = {0};
 
-    j.parsed = parse_arguments(&j, count, arguments);
+    tally_status parsed = parse_arguments(&j, count, arguments);
     if (j.help) {
         fputs(usage, stdout);
         return TALLY_OK;
     }
-    return tally_launch("auto", on_rank, &j);
+    return cli_launch_on_first_rank(failure, parsed, run_locally, &j);
 }
 
 const cli_command cli_export = {

@@ -47,11 +47,9 @@ static const tally_about about = {
 static const char command[] = "tally generate";
 
 typedef struct job {
-    cli_failure *failure;
     settings *settings; /* owned */
     const char *run;
     bool help, quiet;
-    tally_status parsed; /* of the arguments; all ranks report it together */
 } job;
 
 /* ---- arguments ---- */
@@ -247,8 +245,9 @@ static tally_status write_text(const job *j, tally_inference *model)
     return TALLY_OK;
 }
 
-static tally_status run_locally(const job *j)
+static tally_status run_locally(const void *context)
 {
+    const job *j = context;
     tally_inference *model;
 
     signal(SIGPIPE, SIG_IGN); /* a write to a closed pipe then fails with EPIPE */
@@ -261,29 +260,20 @@ static tally_status run_locally(const job *j)
     return status;
 }
 
-static tally_status on_rank(tally_comm *c, void *context)
-{
-    const job *j = context;
-    tally_status status = cli_meet(c, j->parsed);
-
-    if (!status) status = tally_agree(c, c->rank == 0 ? run_locally(j) : TALLY_OK);
-    return cli_failure_on_rank(j->failure, c, status);
-}
-
 static tally_status run_generate(cli_failure *failure, int count,
                                  char *const *arguments)
 {
-    job j = {.failure = failure};
+    job j = {0};
     void *opened = NULL;
     tally_status status = TALLY_OK;
 
-    j.parsed = tally_options_open(command, &about, NULL, &opened);
+    tally_status parsed = tally_options_open(command, &about, NULL, &opened);
     j.settings = opened;
-    if (!j.parsed) j.parsed = parse_arguments(&j, count, arguments);
+    if (!parsed) parsed = parse_arguments(&j, count, arguments);
     if (j.help) {
         print_help();
     } else {
-        status = tally_launch("auto", on_rank, &j);
+        status = cli_launch_on_first_rank(failure, parsed, run_locally, &j);
     }
     tally_options_close(&about, opened);
     return status;

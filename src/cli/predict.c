@@ -17,12 +17,10 @@
 #include <string.h>
 
 typedef struct job {
-    cli_failure *failure;
     const char **files; /* owned */
     size_t count;
     const char *run, *data, *out, *format, *read, *like, *model;
     bool help, all_classes, quiet;
-    tally_status parsed; /* of the arguments; all ranks report it together */
 } job;
 
 static const char usage[] =
@@ -248,8 +246,9 @@ static void release(predictor *k)
     free(k);
 }
 
-static tally_status run_locally(const job *j)
+static tally_status run_locally(const void *context)
 {
+    const job *j = context;
     predictor *k = calloc(1, sizeof *k);
 
     if (!k) return TALLY_FAIL(MEMORY, "no memory to predict");
@@ -258,26 +257,17 @@ static tally_status run_locally(const job *j)
     return status;
 }
 
-static tally_status on_rank(tally_comm *c, void *context)
-{
-    const job *j = context;
-    tally_status status = cli_meet(c, j->parsed);
-
-    if (!status) status = tally_agree(c, c->rank == 0 ? run_locally(j) : TALLY_OK);
-    return cli_failure_on_rank(j->failure, c, status);
-}
-
 static tally_status run_predict(cli_failure *failure, int count, char *const *arguments)
 {
-    job j = {.failure = failure};
+    job j = {0};
 
-    j.parsed = parse_arguments(&j, count, arguments);
+    tally_status parsed = parse_arguments(&j, count, arguments);
     if (j.help) {
         fputs(usage, stdout);
         free(j.files);
         return TALLY_OK;
     }
-    tally_status status = tally_launch("auto", on_rank, &j);
+    tally_status status = cli_launch_on_first_rank(failure, parsed, run_locally, &j);
     free(j.files);
     return status;
 }

@@ -76,3 +76,26 @@ tally_status cli_meet(tally_comm *c, tally_status asked)
     c->limit = 0;
     return status;
 }
+
+typedef struct first_rank_job {
+    cli_failure *failure;
+    tally_status parsed;
+    tally_status (*work)(const void *job);
+    const void *job;
+} first_rank_job;
+
+static tally_status on_rank(tally_comm *c, void *context)
+{
+    const first_rank_job *j = context;
+    tally_status status = cli_meet(c, j->parsed);
+
+    if (!status) status = tally_agree(c, c->rank == 0 ? j->work(j->job) : TALLY_OK);
+    return cli_failure_on_rank(j->failure, c, status);
+}
+
+tally_status cli_launch_on_first_rank(cli_failure *f, tally_status parsed,
+                                      tally_status (*work)(const void *job),
+                                      const void *job)
+{
+    return tally_launch("auto", on_rank, &(first_rank_job){f, parsed, work, job});
+}
