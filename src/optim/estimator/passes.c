@@ -116,3 +116,26 @@ tally_status estimator_notify(const tally_estimator *e, tally_listener l)
     return l.ready ? l.ready(l.context, (tally_span){0, e->of->layout.length})
                    : TALLY_OK;
 }
+
+/* ---- estimators with a correction ---- */
+
+tally_status estimator_corrected_open(tally_estimator *e)
+{
+    estimator_corrected *x = e->inner = calloc(1, sizeof *x);
+
+    if (!x) return TALLY_FAIL(MEMORY, "no memory for estimator %s", e->ops->about.name);
+    TALLY_TRY(estimator_shard_open(&x->own, e));
+    x->correction = tally_allocate(e->of->layout.length, sizeof *x->correction);
+    if (x->correction) return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory for %zu weights", e->of->layout.length);
+}
+
+void estimator_corrected_close(tally_estimator *e)
+{
+    estimator_corrected *x = e->inner;
+
+    if (!x) return;
+    estimator_shard_close(&x->own);
+    free(x->correction);
+    free(x);
+}

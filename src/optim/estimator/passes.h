@@ -41,4 +41,13 @@ tally_status estimator_last_pass(const tally_estimator *e, const tally_real *at,
 /* Notifies l that the whole gradient is final. */
 tally_status estimator_notify(const tally_estimator *e, tally_listener l);
 
+/* The `inner` of an estimator that corrects each batch gradient, and its open and close. */
+typedef struct estimator_corrected {
+    estimator_shard own;
+    tally_real *correction; /* owned: one value for each weight */
+} estimator_corrected;
+
+tally_status estimator_corrected_open(tally_estimator *e);
+void estimator_corrected_close(tally_estimator *e);
+
 #endif

@@ -13,7 +13,6 @@
 #include "optim/estimator/estimator.h"
 #include "optim/estimator/passes.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct sarah {
@@ -34,27 +33,11 @@ static const tally_slot slots[] = {
     TALLY_END
 };
 
-typedef struct inner {
-    estimator_shard own;
-    tally_real *correction; /* owned: g' - grad f(w'; batch) */
-} inner;
-
-static tally_status open(tally_estimator *e)
-{
-    inner *x = e->inner = calloc(1, sizeof *x);
-
-    if (!x) return TALLY_FAIL(MEMORY, "no memory for estimator sarah");
-    TALLY_TRY(estimator_shard_open(&x->own, e));
-    x->correction = tally_allocate(e->of->layout.length, sizeof *x->correction);
-    if (x->correction) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for %zu weights", e->of->layout.length);
-}
-
 static tally_status estimate(tally_estimator *e, const tally_real *at, tally_samples s,
                              tally_real *g, tally_listener l, tally_score *score)
 {
     const sarah *o = e->options;
-    inner *x = e->inner;
+    estimator_corrected *x = e->inner;
     double period = estimator_period(e, s.step, o->every), *begun = e->state.at[PERIOD];
     tally_real *kept = e->state.at[ESTIMATE];
 
@@ -78,16 +61,6 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
     return TALLY_OK;
 }
 
-static void close(tally_estimator *e)
-{
-    inner *x = e->inner;
-
-    if (!x) return;
-    estimator_shard_close(&x->own);
-    free(x->correction);
-    free(x);
-}
-
 const tally_estimator_ops tally_estimator_sarah = {
     .about = {.name = "sarah",
               .brief = "SARAH: a full gradient, updated recursively with mini-batch "
@@ -97,7 +70,7 @@ const tally_estimator_ops tally_estimator_sarah = {
               .slots = slots,
               .brings = "rule=sgd rate=0.05"},
     .traits = TALLY_REMEMBERS,
-    .open = open,
+    .open = estimator_corrected_open,
     .gradient = gradient,
-    .close = close,
+    .close = estimator_corrected_close,
 };

@@ -15,7 +15,6 @@
 #include "optim/estimator/estimator.h"
 #include "optim/estimator/passes.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct svrg {
@@ -37,28 +36,12 @@ static const tally_slot slots[] = {
     TALLY_END
 };
 
-typedef struct inner {
-    estimator_shard own;
-    tally_real *correction; /* owned: this rank's fraction of m - grad f(s; batch) */
-} inner;
-
-static tally_status open(tally_estimator *e)
-{
-    inner *x = e->inner = calloc(1, sizeof *x);
-
-    if (!x) return TALLY_FAIL(MEMORY, "no memory for estimator svrg");
-    TALLY_TRY(estimator_shard_open(&x->own, e));
-    x->correction = tally_allocate(e->of->layout.length, sizeof *x->correction);
-    if (x->correction) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for %zu weights", e->of->layout.length);
-}
-
 /* Takes a snapshot at the start of each period. */
 static tally_status take_snapshot(tally_estimator *e, const tally_real *at,
                                   tally_samples s)
 {
     const svrg *o = e->options;
-    inner *x = e->inner;
+    estimator_corrected *x = e->inner;
     double period = estimator_period(e, s.step, o->every), *taken = e->state.at[PERIOD];
     size_t length = e->of->layout.length;
     tally_real *mean = e->state.at[MEAN];
@@ -74,7 +57,7 @@ static tally_status take_snapshot(tally_estimator *e, const tally_real *at,
 static tally_status gradient(tally_estimator *e, const tally_real *at, tally_samples s,
                              tally_real *g, tally_listener l, tally_score *score)
 {
-    inner *x = e->inner;
+    estimator_corrected *x = e->inner;
     tally_real *correction = x->correction;
     const tally_real *mean = e->state.at[MEAN],
                      share = (tally_real)((double)s.count * s.weight);
@@ -87,16 +70,6 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
     return estimator_last_pass(e, at, s, correction, NULL, g, l, score);
 }
 
-static void close(tally_estimator *e)
-{
-    inner *x = e->inner;
-
-    if (!x) return;
-    estimator_shard_close(&x->own);
-    free(x->correction);
-    free(x);
-}
-
 const tally_estimator_ops tally_estimator_svrg = {
     .about = {.name = "svrg",
               .brief = "SVRG: variance reduction with the full gradient at a snapshot",
@@ -106,7 +79,7 @@ const tally_estimator_ops tally_estimator_svrg = {
               .slots = slots,
               .brings = "rule=sgd rate=0.05"},
     .traits = TALLY_REMEMBERS,
-    .open = open,
+    .open = estimator_corrected_open,
     .gradient = gradient,
-    .close = close,
+    .close = estimator_corrected_close,
 };

@@ -18,6 +18,22 @@
 
 #include <tgmath.h>
 
+const tally_option tally_bounds_options[] = {
+    TALLY_OPTION(REAL, tally_bounds, beta1, "0.9", "[0, 1)",
+                 "decay rate of the first moment"),
+    TALLY_OPTION(REAL, tally_bounds, beta2, "0.999", "[0, 1)",
+                 "decay rate of the second moment"),
+    TALLY_OPTION(REAL, tally_bounds, epsilon, "1e-8", "(0, inf)",
+                 "added to the denominator for numerical stability"),
+    TALLY_OPTION(REAL, tally_bounds, final, "100", "(0, inf)",
+                 "final (SGD) learning rate, as a multiple of --lr"),
+    TALLY_OPTION(REAL, tally_bounds, gamma, "0.001", "(0, inf)",
+                 "convergence speed of the bounds"),
+    TALLY_OPTION(REAL, tally_bounds, l2, "0", "[0, inf)",
+                 "L2 penalty, added to the gradient"),
+    TALLY_OPTION(REAL, tally_bounds, decay, "0", "[0, inf)", "decoupled weight decay"),
+    TALLY_END};
+
 typedef struct weights {
     tally_real beta1, rest1, beta2, rest2, epsilon, rate, scale, low, high;
     bool greatest; /* v never shrinks: the step is over h */

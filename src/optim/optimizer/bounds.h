@@ -12,6 +12,8 @@ typedef struct tally_bounds {
     double l2, decay;
 } tally_bounds;
 
+extern const tally_option tally_bounds_options[];
+
 /* apply of both rules; their options are a tally_bounds, their slots "m", "v" and, for
  * the step over the greatest v so far, "h". */
 tally_status tally_bounds_apply(tally_rule *r, const tally_step *t, tally_span s,
