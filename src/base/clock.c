@@ -38,3 +38,11 @@ double tally_thread_seconds(void)
     if (clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now)) return 0;
     return (double)now.tv_sec + 1e-9 * (double)now.tv_nsec;
 }
+
+double tally_monotonic_seconds(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (double)now.tv_sec + 1e-9 * (double)now.tv_nsec;
+}

@@ -10,4 +10,7 @@ double tally_process_seconds(void);
 /* Seconds of a processor that this thread has had; 0 when it cannot be told. */
 double tally_thread_seconds(void);
 
+/* Seconds on the monotonic clock, from an arbitrary origin. */
+double tally_monotonic_seconds(void);
+
 #endif

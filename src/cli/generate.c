@@ -6,6 +6,7 @@
 
 #include "tally/inference.h"
 
+#include "base/clock.h"
 #include "base/printable.h"
 #include "data/text/characters.h"
 #include "kernels/gemm/gemm.h"
@@ -17,7 +18,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 typedef struct settings {
@@ -197,14 +197,6 @@ static tally_status print_bytes(printer *p, const char *text, size_t n)
     return TALLY_OK;
 }
 
-static double now(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
-}
-
 typedef struct output {
     printer printer;
     const char
@@ -233,12 +225,12 @@ static tally_status write_text(const job *j, tally_inference *model)
                                          .seed = w->seed,
                                          .kv_cache = (tally_kv_cache_use)w->kv_cache};
     output o = {.printer = {.terminal = isatty(STDOUT_FILENO)}, .prompt = w->prompt};
-    const double begin = now();
+    const double begin = tally_monotonic_seconds();
 
     TALLY_TRY(tally_inference_generate(model, &generation, emit, &o));
     TALLY_TRY(o.status);
     TALLY_TRY(put(&o.printer, "\n", 1));
-    const double seconds = now() - begin;
+    const double seconds = tally_monotonic_seconds() - begin;
     if (!j->quiet && !o.printer.closed)
         fprintf(stderr, "%llu tokens in %.3g s: %.3g tokens/s\n",
                 (unsigned long long)o.tokens, seconds, (double)o.tokens / seconds);

@@ -2,6 +2,8 @@
 
 #include "train/pace.h"
 
+#include "base/sort.h"
+
 #include <stdlib.h>
 
 enum { TIMES_KEPT = 4096 };
@@ -25,18 +27,11 @@ void trainer_pace_add(trainer_pace *p, double seconds)
     p->seconds += seconds;
 }
 
-static int compare_times(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-
-    return (x > y) - (x < y);
-}
-
 void trainer_pace_tell(trainer_pace *p, tally_result *result)
 {
     size_t n = p->taken < TIMES_KEPT ? (size_t)p->taken : TIMES_KEPT;
 
-    qsort(p->times, n, sizeof *p->times, compare_times);
+    qsort(p->times, n, sizeof *p->times, tally_compare_doubles);
     result->step_median_seconds = n ? p->times[n / 2] : 0;
     result->seconds = p->seconds;
 }

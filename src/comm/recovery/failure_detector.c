@@ -13,6 +13,7 @@
 
 #include "tally/collective.h"
 
+#include "base/clock.h"
 #include "base/status.h"
 #include "base/thread.h"
 #include "comm/monitor/datagram.h"
@@ -26,7 +27,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 enum { SHUTDOWN, SOCKET, PIDFD, DESCRIPTORS };
@@ -41,14 +41,6 @@ struct tally_failure_detector {
     bool running;
     pthread_t thread;
 };
-
-static double now(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
-}
 
 static bool is_visible(const tally_failure_detector *detector, int process)
 {
@@ -142,14 +134,15 @@ static void receive_messages(tally_failure_detector *detector)
 
     while (tally_datagrams_receive(detector->channel, &d))
         tally_membership_receive(detector->membership, d.from, d.payload, d.bytes,
-                                 now());
+                                 tally_monotonic_seconds());
 }
 
 /* Returns 0 or an errno. */
 static int wait_until(const tally_failure_detector *detector, double due,
                       struct pollfd *events)
 {
-    int milliseconds = (int)ceil(1000 * fmin(fmax(due - now(), 0), 3600));
+    int milliseconds =
+        (int)ceil(1000 * fmin(fmax(due - tally_monotonic_seconds(), 0), 3600));
 
     events[SHUTDOWN] = (struct pollfd){.fd = detector->shutdown[0], .events = POLLIN};
     events[SOCKET] =
@@ -171,7 +164,8 @@ static void *detect(void *context)
     watch_next(detector);
     for (bool ended = has_ended(detector); !error;) {
         check_machine(detector, ended);
-        double due = tally_membership_tick(detector->membership, now());
+        double due =
+            tally_membership_tick(detector->membership, tally_monotonic_seconds());
         if (isinf(due)) return NULL; /* the protocol has stopped this process */
         error = wait_until(detector, due, events);
         if (events[SHUTDOWN].revents & POLLHUP) return NULL;
@@ -219,7 +213,8 @@ tally_status tally_failure_detector_start(tally_failure_detector **made,
     forget_clones(detector);
     const tally_membership_config protocol = {
         channel->me, channel->size, config->timeout, &membership_ops, detector};
-    TALLY_TRY(tally_membership_open(&detector->membership, &protocol, now()));
+    TALLY_TRY(tally_membership_open(&detector->membership, &protocol,
+                                    tally_monotonic_seconds()));
     int error = pipe2(detector->shutdown, O_CLOEXEC) != 0
                     ? errno
                     : tally_thread_start(&detector->thread, NULL, detect, detector);

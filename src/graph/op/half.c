@@ -13,16 +13,9 @@ static tally_status run(const tally_call *c)
     return TALLY_OK;
 }
 
-static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
-                     tally_node **dx)
-{
-    (void)g, (void)y;
-    dx[0] = dy[0];
-}
-
 const tally_operation tally_op_half = {
     .about = {.name = "half",
               .brief = "x rounded to bfloat16 for a matrix multiplication"},
     .run = run,
-    .gradient = gradient,
+    .gradient = tally_identity_gradient,
 };

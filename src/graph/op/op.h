@@ -121,4 +121,12 @@ static inline tally_shape tally_rows_like(const tally_shape *x, size_t count,
     return s;
 }
 
+/* The gradient rule of an operation whose derivative is the identity. */
+static inline void tally_identity_gradient(tally_graph *g, tally_node *y,
+                                           tally_node *const *dy, tally_node **dx)
+{
+    (void)g, (void)y;
+    dx[0] = dy[0];
+}
+
 #endif

@@ -13,18 +13,11 @@ static tally_status run(const tally_call *c)
     return tally_each(c, *(const double *)c->options, plus_of);
 }
 
-static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
-                     tally_node **dx)
-{
-    (void)g, (void)y;
-    dx[0] = dy[0];
-}
-
 const tally_operation tally_op_plus = {
     .about = {.name = "plus",
               .brief = "x + a for a fixed a",
               .options_size = sizeof(double)},
     .run = run,
-    .gradient = gradient,
+    .gradient = tally_identity_gradient,
     .over = {TALLY_SIZE(0)},
 };

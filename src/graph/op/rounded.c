@@ -14,17 +14,10 @@ static tally_status run(const tally_call *c)
     return TALLY_OK;
 }
 
-static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
-                     tally_node **dx)
-{
-    (void)g, (void)y;
-    dx[0] = dy[0];
-}
-
 const tally_operation tally_op_rounded = {
     .about = {.name = "rounded",
               .brief = "x rounded to a simulated number format",
               .options_size = sizeof(tally_rounded_options)},
     .run = run,
-    .gradient = gradient,
+    .gradient = tally_identity_gradient,
 };

@@ -30,19 +30,11 @@ static tally_status run(const tally_call *c)
     return TALLY_OK;
 }
 
-/* derive.c sums it to the shape of x. */
-static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
-                     tally_node **dx)
-{
-    (void)g, (void)y;
-    dx[0] = dy[0];
-}
-
 const tally_operation tally_op_spread = {
     .about = {.name = "spread",
               .brief = "broadcast to a larger shape",
               .options_size = sizeof(tally_shape)},
     .shape = shape,
     .run = run,
-    .gradient = gradient,
+    .gradient = tally_identity_gradient, /* derive.c sums it to the shape of x */
 };

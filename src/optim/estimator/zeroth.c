@@ -10,6 +10,7 @@
  *
  * State: none, but 2 scratch vectors.  Two loss evaluations per direction. */
 
+#include "model/score.h"
 #include "optim/estimator/directions.h"
 #include "optim/estimator/estimator.h"
 
@@ -98,9 +99,7 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
     if (!central) TALLY_TRY(e->of->ops->value(e->of, at, s, &x->score));
     TALLY_TRY(estimator_directions_estimate(
         e, &x->d, central ? central_difference : forward_difference, at, s, g, l));
-    score->loss_sum += x->score.loss_sum;
-    score->correct += x->score.correct;
-    score->count += x->score.count;
+    tally_score_add(score, &x->score);
     return TALLY_OK;
 }
 

@@ -10,6 +10,7 @@
  * --accumulate 0.
  * State: 2 `history` vectors.  Not elementwise. */
 
+#include "kernels/linalg/solver.h"
 #include "kernels/vector/dot.h"
 #include "optim/optimizer/quasi_newton.h"
 #include "optim/optimizer/rule.h"
@@ -55,16 +56,6 @@ static pair pair_at(const tally_rule *r, uint64_t k)
                   (tally_real *)r->state.at[SY] + place};
 }
 
-/* v <- v + times u */
-static void add(size_t n, double times, const tally_real *restrict u,
-                tally_real *restrict v)
-{
-    const tally_real factor = (tally_real)times;
-
-    for (size_t i = 0; i < n; i++)
-        v[i] += factor * u[i];
-}
-
 static void direction(tally_rule *r, const tally_real *g, tally_real *d)
 {
     const lbfgs *o = r->options;
@@ -80,7 +71,7 @@ static void direction(tally_rule *r, const tally_real *g, tally_real *d)
         pair p = pair_at(r, k);
 
         alpha[k - first] = tally_dot(p.s, d, n) / (double)*p.sy;
-        add(n, -alpha[k - first], p.y, d);
+        tally_linear_add(n, -alpha[k - first], p.y, d);
     }
     pair newest = pair_at(r, end - 1);
     const tally_real scale =
@@ -91,7 +82,8 @@ static void direction(tally_rule *r, const tally_real *g, tally_real *d)
     for (uint64_t k = first; k < end; k++) {
         pair p = pair_at(r, k);
 
-        add(n, alpha[k - first] - tally_dot(p.y, d, n) / (double)*p.sy, p.s, d);
+        tally_linear_add(n, alpha[k - first] - tally_dot(p.y, d, n) / (double)*p.sy,
+                         p.s, d);
     }
 }
 

@@ -2,6 +2,7 @@
 
 #include "run/config/names.h"
 
+#include "base/declaration.h"
 #include "base/file.h"
 #include "data/detect.h"
 
@@ -24,23 +25,14 @@ const char *tally_config_field(const char *typed, char field[TALLY_LABEL_MOST])
     return field;
 }
 
-/* The member that a spec begins with, or NULL. */
-static const tally_about *member_of(const tally_family *family, const char *spec)
-{
-    char name[TALLY_LABEL_MOST];
-
-    snprintf(name, sizeof name, "%.*s", (int)strcspn(spec, ":"), spec);
-    return tally_family_lookup(family, name);
-}
-
 const char *tally_config_canonical(char field[TALLY_LABEL_MOST], const char *value,
                                    char buffer[TALLY_SPEC_MOST])
 {
     const tally_family *family = tally_settings_family(field);
-    const tally_about *member = family ? member_of(family, value) : NULL;
+    const tally_about *member = family ? tally_spec_member(family, value) : NULL;
 
     if (family == &tally_codec_family && !member &&
-        member_of(&tally_exchange_family, value))
+        tally_spec_member(&tally_exchange_family, value))
         snprintf(field, TALLY_LABEL_MOST, "exchange");
     if (!member) return value;
     int length = snprintf(buffer, TALLY_SPEC_MOST, "%s%s", member->name,
@@ -50,7 +42,7 @@ const char *tally_config_canonical(char field[TALLY_LABEL_MOST], const char *val
 
 bool tally_config_is_path(const char *data)
 {
-    if (member_of(&tally_source_family, data)) return false;
+    if (tally_spec_member(&tally_source_family, data)) return false;
     return access(data, F_OK) == 0 || (strpbrk(data, "./") && !strchr(data, ':'));
 }
 

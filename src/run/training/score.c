@@ -6,6 +6,7 @@
 #include "run/training/score.h"
 
 #include "comm/monitor/trace.h"
+#include "model/score.h"
 #include "run/accounting.h"
 #include "run/checkpoint/policy.h"
 #include "run/evaluation.h"
@@ -61,11 +62,8 @@ static tally_status score_split(tally_run *run, tally_split split, tally_score *
 
     *score = (tally_score){0};
     if (!status) status = tally_gather_all(run->crew, &mine, sizeof mine, all);
-    for (int r = 0; all && !status && r < run->crew->size; r++) {
-        score->loss_sum += all[r].loss_sum;
-        score->correct += all[r].correct;
-        score->count += all[r].count;
-    }
+    for (int r = 0; all && !status && r < run->crew->size; r++)
+        tally_score_add(score, &all[r]);
     free(all);
     return status;
 }

@@ -10,6 +10,7 @@
 
 #include "tools/console/progress.h"
 
+#include "base/clock.h"
 #include "base/declaration.h"
 #include "base/text.h"
 #include "run/evaluation.h"
@@ -19,7 +20,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <time.h>
 #include <unistd.h>
 
 static const double redraw_seconds = 0.1, line_seconds = 5;
@@ -34,15 +34,7 @@ cli_progress cli_progress_on(FILE *to)
     return (cli_progress){.to = to,
                           .terminal = terminal,
                           .colour = terminal && !(plain && *plain),
-                          .now = cli_progress_clock};
-}
-
-double cli_progress_clock(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (double)now.tv_sec + 1e-9 * (double)now.tv_nsec;
+                          .now = tally_monotonic_seconds};
 }
 
 void cli_progress_release(cli_progress *p)

@@ -20,9 +20,6 @@ typedef struct cli_progress {
 /* For a stream: a terminal has a bar, in colour unless NO_COLOR is set. */
 cli_progress cli_progress_on(FILE *to);
 
-/* The wall clock that does not jump. */
-double cli_progress_clock(void);
-
 /* What tally_run tells; p must outlive the run. */
 tally_observer cli_progress_observer(cli_progress *p);
 

@@ -10,6 +10,7 @@
  * labels. */
 
 #include "model/loss/loss.h"
+#include "model/score.h"
 #include "train/admm/admm.h"
 
 #include <stdlib.h>
@@ -163,11 +164,8 @@ static tally_status share_score(const admm *a, const tally_score *mine,
     status = tally_agree(a->comm, status);
     if (!status) status = tally_gather_all(a->comm, mine, sizeof *mine, all);
     *score = (tally_score){0};
-    for (int r = 0; !status && r < a->comm->size; r++) {
-        score->loss_sum += all[r].loss_sum;
-        score->correct += all[r].correct;
-        score->count += all[r].count;
-    }
+    for (int r = 0; !status && r < a->comm->size; r++)
+        tally_score_add(score, &all[r]);
     free(all);
     return status;
 }

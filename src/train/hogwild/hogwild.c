@@ -34,6 +34,7 @@
 #include "base/stop.h"
 #include "comm/monitor/trace.h"
 #include "model/buffers.h"
+#include "model/score.h"
 #include "train/batch.h"
 #include "train/learner/learner.h"
 #include "train/nap.h"
@@ -288,9 +289,7 @@ static tally_score take_score(worker *h, uint64_t steps)
     tally_score share = {.loss_sum = (sum.loss_sum - old->loss_sum) / (double)steps,
                          .correct = (sum.correct - old->correct) / steps,
                          .count = (sum.count - old->count) / steps};
-    old->loss_sum += share.loss_sum;
-    old->correct += share.correct;
-    old->count += share.count;
+    tally_score_add(old, &share);
     return share;
 }
 

@@ -12,6 +12,7 @@
  * look for values that are not finite, one copy of the slice. */
 
 #include "base/status.h"
+#include "model/score.h"
 #include "train/server/worker/local.h"
 
 #include <math.h>
@@ -142,13 +143,6 @@ void tally_store_drop(tally_store *s, tally_client *p)
     p->tale->dropped++;
 }
 
-static void add_score(tally_score *to, const tally_score *from)
-{
-    to->loss_sum += from->loss_sum;
-    to->correct += from->correct;
-    to->count += from->count;
-}
-
 /* The loss of a turn, in equal shares to the steps that it ends. */
 void tally_store_count(tally_store *s, tally_client *p)
 {
@@ -165,7 +159,7 @@ void tally_store_count(tally_store *s, tally_client *p)
                              .correct = score->correct / n + (k < score->correct % n),
                              .count = score->count / n + (k < score->count % n)};
 
-        add_score(&s->scores[(first + k) % SCORES_KEPT], &share);
+        tally_score_add(&s->scores[(first + k) % SCORES_KEPT], &share);
     }
 }
 
@@ -249,7 +243,7 @@ static tally_status finish_step(tally_store *s)
     tally_step t = {.rate = rate_now(s)};
 
     for (int k = 0; k < s->count; k++)
-        if (s->has[k]) add_score(score, &s->part_score[k]);
+        if (s->has[k]) tally_score_add(score, &s->part_score[k]);
     TALLY_TRY(
         move(s, t, add_parts(s, (tally_real)s->count / (tally_real)s->have), NULL));
     tally_store_average_buffers(s);

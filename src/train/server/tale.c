@@ -4,6 +4,7 @@
  * in waiting for replies, per push.  With several servers the counts are those of
  * server 0: each push goes to all of them. */
 
+#include "base/sort.h"
 #include "train/server/server.h"
 #include "train/synchronous/straggler.h"
 
@@ -31,13 +32,6 @@ static void say(const tally_run *run, const char *format, ...)
 static double per_push(const tally_worker_tale *w, double seconds)
 {
     return w->pushes ? seconds / (double)w->pushes : 0;
-}
-
-static int compare(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-
-    return (x > y) - (x < y);
 }
 
 tally_status tally_server_stats_open(tally_run *run)
@@ -74,7 +68,7 @@ static tally_status find_median(const tally_tale *t,
     if (!each) return TALLY_FAIL(MEMORY, "no memory for %zu times", t->count);
     for (size_t m = 0; m < t->count; m++)
         each[m] = time(&t->worker[m]);
-    qsort(each, t->count, sizeof *each, compare);
+    qsort(each, t->count, sizeof *each, tally_compare_doubles);
     *median = each[t->count / 2];
     free(each);
     return TALLY_OK;

@@ -13,6 +13,8 @@
 
 #include "train/synchronous/straggler.h"
 
+#include "base/sort.h"
+
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -45,13 +47,6 @@ void trainer_straggler_close(trainer_straggler *s)
     *s = (trainer_straggler){0};
 }
 
-static int by_size(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-
-    return (x > y) - (x < y);
-}
-
 static int find_slowest(const trainer_straggler *s)
 {
     int slowest = -1;
@@ -81,7 +76,7 @@ static double median_but(const trainer_straggler *s, int rank,
 
     for (int r = 0; r < s->size; r++)
         if (r != rank) s->sorted[n++] = time(s, r);
-    qsort(s->sorted, n, sizeof *s->sorted, by_size);
+    qsort(s->sorted, n, sizeof *s->sorted, tally_compare_doubles);
     return s->sorted[(n - 1) / 2];
 }
 

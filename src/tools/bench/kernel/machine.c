@@ -8,6 +8,7 @@
  * as McCalpin, Memory Bandwidth and Machine Balance, 1995 (STREAM): the best of some
  * passes, memory over arrays that no cache holds. */
 
+#include "base/sort.h"
 #include "kernels/gemm/gemm.h"
 #include "tools/bench/bench.h"
 
@@ -38,16 +39,9 @@ double bench_work(void)
     return read_clock(CLOCK_THREAD_CPUTIME_ID);
 }
 
-static int by_size(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-
-    return (x > y) - (x < y);
-}
-
 bench_times bench_summary(double *seconds, size_t n)
 {
-    qsort(seconds, n, sizeof *seconds, by_size);
+    qsort(seconds, n, sizeof *seconds, tally_compare_doubles);
     double low = seconds[(n - 1) / 2], high = seconds[n / 2];
     return (bench_times){
         .least = seconds[0],

@@ -12,6 +12,7 @@
 
 #include "comm/comm.h"
 #include "comm/monitor/trace.h"
+#include "model/score.h"
 #include "train/batch.h"
 #include "train/nap.h"
 #include "train/server/worker/worker.h"
@@ -139,13 +140,6 @@ static void begin_gradient(worker *w, uint64_t ticket)
                         .rate = tally_schedule_rate(&w->run->schedule, step)};
 }
 
-static void add_score(tally_score *sum, const tally_score *one)
-{
-    sum->loss_sum += one->loss_sum;
-    sum->correct += one->correct;
-    sum->count += one->count;
-}
-
 /* The gradients of a turn, each followed by a step of this worker's own. */
 static tally_status take_turn(worker *w, tally_score *sum)
 {
@@ -165,7 +159,7 @@ static tally_status take_turn(worker *w, tally_score *sum)
         TALLY_TRY(w->steps->step(l, &w->t, w->g));
         TALLY_TRY(w->own ? tally_store_poll(w->own) : tally_poll(run->comm));
         TALLY_TRY(beat(w));
-        add_score(sum, &score);
+        tally_score_add(sum, &score);
     }
     w->steps->say(l, w->g);
     return TALLY_OK;

@@ -8,6 +8,7 @@
 #include "train/task/meta/adapt.h"
 
 #include "model/buffers.h"
+#include "model/score.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -60,9 +61,7 @@ tally_status meta_evaluate(meta_adapter *a, const tally_real *w, const meta_task
         TALLY_TRY(a->f->ops->value(a->f, a->path + k * length, task->query, &after));
         loss[k] += after.loss_sum * task->query.weight;
         if (k < a->steps) continue;
-        score->loss_sum += after.loss_sum;
-        score->correct += after.correct;
-        score->count += after.count;
+        tally_score_add(score, &after);
     }
     tally_buffers_restore(a->f, a->buffers);
     return TALLY_OK;
