@@ -105,7 +105,8 @@ Test(rule, a_program_adds_its_own)
     expect_fail(tally_register_rule(&empty), OPTION,
                 "optimizer empty lacks the callback apply");
     expect_ok(tally_register_rule(&still));
-    expect_fail(tally_register_rule(&still), OPTION, "optimizer still is already there");
+    expect_fail(tally_register_rule(&still), OPTION,
+                "optimizer still is already there");
     expect_ok(tally_rule_open(&r, "still", &layout));
     tally_rule_close(&r);
     tally_layout_close(&layout);

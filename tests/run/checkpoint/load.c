@@ -325,7 +325,7 @@ Test(load, a_checkpoint_of_another_run_is_refused_by_name)
          "was trained on different data (hash 000000000000dada"       },
         {top, rename_part,    TALLY_MISMATCH, "has no other.m"        },
         {top, rename_own,     TALLY_MISMATCH, "has no other.e"        },
-        {top, drop_exchange,  TALLY_MISMATCH, "contains exchange."       },
+        {top, drop_exchange,  TALLY_MISMATCH, "contains exchange."    },
     };
 
     expect_ok(tally_launch("sim:ranks=2", save_two, (void *)top));
