@@ -25,6 +25,7 @@ class _Distributed(Wrapper):
     _reducer: Reducer
     _names: dict[torch.Tensor, str]
     _passes: int
+    _tracked: list[int] | None = None  # the ids of the parameters that the reducer has
     _reduced: list[torch.Tensor | None] | None = None  # the gradients that synchronize() left
 
     @property
@@ -39,7 +40,14 @@ class _Distributed(Wrapper):
         """Follows changes of ``param_groups``, of ``requires_grad`` and of devices."""
         if self.closed:
             return
-        current = dict.fromkeys(self._parameters())
+        parameters = self._parameters()
+        identities = list(map(id, parameters))
+        if identities == self._tracked and not self._reducer.overlap:
+            for tracker in self._reducer.names:
+                tracker.attach()
+            return
+        self._tracked = identities
+        current = dict.fromkeys(parameters)
         names = {parameter: name for parameter, name in self._names.items() if parameter in current}
         for parameter in current:
             names.setdefault(parameter, f"parameter{len(names)}")
@@ -242,5 +250,6 @@ def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: Any = None, co
     extend(optimizer, _Distributed)
     assert isinstance(optimizer, _Distributed)
     optimizer._reducer, optimizer._names, optimizer._passes = reducer, names, passes
+    optimizer._tracked = optimizer._reduced = None
     optimizer._track()
     return optimizer

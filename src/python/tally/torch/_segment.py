@@ -101,12 +101,19 @@ class Segment:
 
     def reduce(self, weights: Mapping[Tracker, float], lr: float) -> None:
         """Reduces the gradients in ``weights`` in place; the others count as zero.  Collective."""
-        vectors = [gradient_of(tracker) if tracker in weights else None for tracker in self.trackers]
-        self.exchange.reduce([vector.values.data_ptr() if vector else None for vector in vectors] or [None],
+        addresses: list[int | None] = []
+        copies = []
+        for tracker in self.trackers:
+            grad = tracker.parameter.grad if tracker in weights else None
+            if grad is not None and not (grad.dtype == REAL_DTYPE and _staging.is_host_memory(grad)
+                                         and tracker.parameter.is_contiguous()):
+                copies.append(gradient_of(tracker))
+                grad = copies[-1].values
+            addresses.append(None if grad is None else grad.data_ptr())
+        self.exchange.reduce(addresses or [None],
                              [weights.get(tracker, 0.0) for tracker in self.trackers] or [0.0], lr)
-        for vector in vectors:
-            if vector:
-                vector.store()
+        for vector in copies:
+            vector.store()
 
 
 def reduce_in_float64(weights: Mapping[Tracker, float], comm: Comm) -> None:

@@ -18,7 +18,7 @@ from tally._library import TallyError
 
 def is_host_memory(tensor: torch.Tensor) -> bool:
     """Returns whether the library can read and write ``tensor`` at ``tensor.data_ptr()``."""
-    return (tensor.device.type == "cpu" and tensor.layout == torch.strided
+    return (tensor.is_cpu and tensor.layout == torch.strided
             and tensor.is_contiguous() and not tensor.is_conj() and not tensor.is_neg())
 
 
