@@ -1,6 +1,6 @@
 """models.py — PyTorch models on several ranks: what a program may do, and what comes of it.
 
-Started by tests/program/python.sh under mpirun.
+Started by tests/interop/python.sh under mpirun.
 """
 
 import copy

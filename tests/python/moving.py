@@ -3,7 +3,7 @@
     from PyTorch, to PyTorch    the loss; also of nanoGPT's and Hugging Face's GPT-2
     ONNX Runtime                the output of `tally predict`, for every kind of layer
 
-Started by tests/program/moving.sh.  interchange.py does the same for random models.
+Started by tests/interop/moving.sh.  interchange.py does the same for random models.
 """
 
 import gzip

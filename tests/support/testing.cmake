@@ -169,8 +169,14 @@ else()
   list(APPEND program_environment "MPIEXEC=")
 endif()
 
-# tally_program_test(resume arguments of tally_check...): program/resume.sh, run as program_resume.
+# tally_program_test(resume arguments of tally_check...): the script resume.sh of one of these folders, run as
+# program_resume.
 function(tally_program_test name)
-  tally_check(program_${name} COMMAND ${tests_dir}/program/${name}.sh NEEDS tally_cli
+  foreach(folder program cluster interop tools)
+    if(EXISTS ${tests_dir}/${folder}/${name}.sh)
+      set(script ${tests_dir}/${folder}/${name}.sh)
+    endif()
+  endforeach()
+  tally_check(program_${name} COMMAND ${script} NEEDS tally_cli
     ENVIRONMENT ${program_environment} ${ARGN})
 endfunction()

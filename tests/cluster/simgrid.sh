@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The program on SimGrid's network: 8 ranks take as long as on sim where no two messages meet,
 # and longer where they share links; and they train to the same bits.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 
 [[ $TALLY_HAS_SIMGRID == 1 ]] || skip "no SimGrid in this build (libsimgrid-dev, an MPI, no sanitizer)"
 simgrid=$(dirname "$0")/../../launch/simgrid

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Ranks that starve on few cores get one sentence with the flag that mends it; that flag
 # does mend it.  Flags are those of the launcher: Open MPI's, or MPICH's.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 
 cores=$(nproc)
 [ "$cores" -ge 2 ] || skip "needs two cores"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Nodes of several ranks, 2 and 2, 3 and 1: every case of comm holds, a hierarchy sends over the
 # links what its head says, and simulated nodes end with the same weights.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 
 cluster=$(dirname "$0")/../../launch/cluster
 cases=$(dirname "$TALLY")/tests/mpi_cases

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The page of `tally report` in headless Chromium: what is there and where, in light and dark, on a
 # phone, on paper, by keyboard; and axe-core finds nothing that keeps people from reading it.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 . "$(dirname "$0")/runs.sh"
 
 here=$(cd "$(dirname "$0")" && pwd)

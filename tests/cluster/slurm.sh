@@ -2,7 +2,7 @@
 # Under Slurm, on two virtual nodes: srun and both job scripts train as mpirun does, and a
 # job that Slurm warns before its limit is queued again and goes on.  Where Slurm is
 # missing it is skipped (77).
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 
 top=$(cd "$(dirname "$0")/../.." && pwd)
 slurm=$top/launch/slurm

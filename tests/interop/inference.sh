@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # tally.load in Python agrees with the commands and with ONNX Runtime.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 . "$(dirname "$0")/python-lib.sh"
 use_pytorch_2
 use_package

@@ -2,7 +2,7 @@
 # Hosts that mpirun reaches by ssh and that share no file but the program: each has its own
 # data and keeps its own part of the run.  Wrong hosts are named.  Where namespaces or an
 # sshd cannot be had it is skipped (77).
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 
 top=$(cd "$(dirname "$0")/../.." && pwd)
 cluster=$top/launch/cluster

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Processes that are killed: the others take over their ranks, and end with the weights of the
 # undisturbed run.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 . "$(dirname "$0")/guard-lib.sh"
 
 case $MPIEXEC in

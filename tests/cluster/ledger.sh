@@ -2,7 +2,7 @@
 # The ledger against the counters of real interfaces: 2 hosts of 2 ranks.  What a step adds
 # to them is what the ledger has for other nodes, and headers; what it has for the same node
 # crosses no link.  Where namespaces cannot be made it is skipped (77).
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 
 cluster=$(dirname "$0")/../../launch/cluster
 export CLUSTER=l$$ CLUSTER_OWNER=$$ CLUSTER_SLOTS=2

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The Python package with Debian's own packages: PyTorch 1.13, mpi4py, and installations by pip.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 . "$(dirname "$0")/python-lib.sh"
 
 python=/usr/bin/python3

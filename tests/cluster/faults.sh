@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Faults that are planted: each is named in one sentence, with the ranks concerned, and
 # the run ends.  bench/planted-faults has those that take longer.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 . "$(dirname "$0")/guard-lib.sh"
 
 run="train --data digits --model mlp:hidden=8 --batch 32 --steps 20 --threads 1 --quiet"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The torch.distributed backend and the runner: collectives, the runner's flags, and failures.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 . "$(dirname "$0")/python-lib.sh"
 
 use_pytorch_2

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # What --trace writes: whole, well formed, in step with the metrics and with each other rank;
 # who waits for whom; and that whatever is in its way is told before training.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 check="$(dirname "$0")/check-trace.py"
 
 sim="--comm sim:ranks=3"

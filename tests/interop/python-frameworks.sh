@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Unedited programs for DDP, ZeRO, FSDP2, accelerate, Trainer and Lightning under the runner.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 . "$(dirname "$0")/python-lib.sh"
 
 use_pytorch_2

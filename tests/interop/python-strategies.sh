@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # bench/pytorch-strategies on the 1,000 embedded MNIST images: every strategy learns as in `tally train`.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 . "$(dirname "$0")/python-lib.sh"
 use_pytorch_2
 use_package

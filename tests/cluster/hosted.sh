@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Twelve ranks end with the same weights on any number of processes, simulated ones
 # included, and a run goes on with another number.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 
 run="--data digits --model mlp:hidden=24 --batch 8 --steps 60 --seed 3 --threads 1 --quiet --json"
 processes=1

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # --guard behind firewalls and across network partitions, made by nftables inside the namespaces of
 # launch/cluster.  Skipped (77) where those cannot be made.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 . "$(dirname "$0")/guard-lib.sh"
 
 cluster=$(cd "$(dirname "$0")/../../launch" && pwd)/cluster

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Programs in Python with PyTorch 2: what several ranks do with arrays and models, and what becomes of
 # them when one fails.  python-debian.sh has two ranks.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 . "$(dirname "$0")/python-lib.sh"
 use_pytorch_2
 use_package

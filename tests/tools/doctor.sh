@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # tally doctor names faults that are planted, each with its fix, and none in a good launch.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 
 top=$(cd "$(dirname "$0")/../.." && pwd)
 

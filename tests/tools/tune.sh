@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # tally tune: the command at its end does what the best trial did, a search that was killed
 # goes on, and what cannot be searched is refused.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 
 options="--data digits --model softmax --epochs 2 --threads 1"
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Between hosts: every announced byte crosses the links, and nothing else to speak of; the
 # weights are those of one host.  Where namespaces cannot be made it is skipped (77).
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 . "$(dirname "$0")/guard-lib.sh"
 
 cluster=$(dirname "$0")/../../launch/cluster

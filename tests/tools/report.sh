@@ -2,7 +2,7 @@
 # `tally report` as a user runs it: what the page holds, that its numbers are those of the
 # metrics, that nothing in a run folder becomes markup, and that it is written whole or
 # not at all.  report-page.sh looks at it in a browser.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 . "$(dirname "$0")/runs.sh"
 
 report() { "$TALLY" report "$@" 2>"$work/err" || fail "report $*: $(cat "$work/err")"; }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # `tally bench` as a user runs it: every exchange is checked, output has the form asked for,
 # wrong words get a sentence.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../program/lib.sh"
 
 # ---- exchange ----
 ranks 3 bench exchange --sizes 4KiB,100003 --repeats 2 >"$work/out" 2>"$work/err" ||
