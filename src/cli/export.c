@@ -86,7 +86,7 @@ static tally_status write_file(const job *j, tally_inference *model)
     TALLY_TRY(tally_inference_export(model, j->out, j->names));
     print_warning(model);
     if (!j->quiet)
-        fprintf(stderr, "%llu weights of step %llu\n",
+        fprintf(stderr, "exported %llu weights of step %llu\n",
                 (unsigned long long)info->parameters, (unsigned long long)info->step);
     return TALLY_OK;
 }

@@ -58,8 +58,8 @@ tally_status tally_sync_set(tally_sync *s, const char *name, const char *value)
         return TALLY_FAIL(
             OPTION,
             "%s is up to the program, which owns the training loop; the "
-            "available options are exchange, codec, aggregate, bucket, seed, "
-            "patience, timeout, out, log_every, trace and trace_spans",
+            "available options are exchange, compression, aggregate, bucket, seed, "
+            "stall_timeout, timeout, output, log_every, trace and trace_spans",
             name);
     return tally_run_set(&s->settings, name, value);
 }
@@ -135,7 +135,7 @@ static void warn_of_unused_options(const tally_sync *s)
         return;
     snprintf(
         message, sizeof message,
-        "exchange %s does not use codec %.200s and aggregate %.200s: choose exchange "
+        "exchange %s does not use compressor %.200s and aggregate %.200s: choose exchange "
         "gather",
         s->exchange.ops->about.name, o->codec, o->aggregate);
     s->observer.stalled(s->observer.context, message);

@@ -134,7 +134,7 @@ Test(build, a_rate_cannot_be_scaled_without_data)
     };
 
     expect_ok(tally_layout_add(&f.layout, "x", TALLY_WEIGHT, 1, (size_t[]){1}));
-    expect_fail(tally_launch("self", body, &x), OPTION, "rate-scaling needs data");
+    expect_fail(tally_launch("self", body, &x), OPTION, "lr-scaling needs data");
     tally_objective_close(&f);
 }
 

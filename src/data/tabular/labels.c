@@ -71,7 +71,7 @@ static tally_status read_label(const tally_labels *l, tally_place place, char *t
     if (!is_whole(number) && l->words)
         return tally_refuse(place,
                             "label %s is not an integer, so it is not a class; use "
-                            "target=%zu for regression",
+                            "--target %zu for regression",
                             text, place.at);
     if (!is_whole(number))
         return tally_refuse(place, "label %s is not an integer, so it is not a class",

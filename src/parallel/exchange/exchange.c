@@ -66,7 +66,8 @@ tally_status tally_exchange_open(tally_exchange *x, const char *spec, tally_comm
     TALLY_TRY(tally_state_open(&x->state, about->slots, layout));
     x->counted = calloc(plan_count, sizeof *x->counted);
     if (!x->counted)
-        return TALLY_FAIL(MEMORY, "no memory for the bytes of %zu spans", plan_count);
+        return TALLY_FAIL(MEMORY, "no memory for the byte counts of %zu buckets",
+                          plan_count);
     comm->meter[x->channel] = (tally_meter){plan_count, x->counted};
     if (x->ops->open) TALLY_TRY(x->ops->open(x));
     return TALLY_OK;

@@ -527,25 +527,25 @@ static tally_status check_options(const tally_exchange *x)
     if (g->form == SUM && !o->codec.ops->summable)
         return TALLY_FAIL(
             OPTION,
-            "exchange gather: form=sum adds messages, which those of codec "
-            "%s do not bear; randk and randblock do",
+            "exchange gather: form=sum adds compressed messages, which compressor "
+            "%s does not support; use randk or randblock",
             o->codec.ops->about.name);
     if (g->form == SUM && !takes_mean(x))
         return TALLY_FAIL(OPTION,
-                          "exchange gather: form=sum makes a mean, not aggregate %s",
+                          "exchange gather: form=sum computes a mean, not aggregate %s",
                           x->aggregator.ops->about.name);
     if (g->back == CODED && g->form != SHARDED && g->form != AUTO_FORM)
-        return TALLY_FAIL(OPTION,
-                          "exchange gather: back=coded is for form=sharded, where "
-                          "owners answer");
+        return TALLY_FAIL(OPTION, "exchange gather: back=coded needs form=sharded");
     if (g->warmup && o->form == SUM)
-        return TALLY_FAIL(OPTION, "exchange gather: warmup=%llu is not for form=sum",
+        return TALLY_FAIL(OPTION,
+                          "exchange gather: warmup=%llu cannot be used with form=sum",
                           (unsigned long long)g->warmup);
     if (x->aggregator.ops->sums && x->plan_count > 1)
-        return TALLY_FAIL(OPTION,
-                          "exchange gather: aggregate %s needs the vector as one span, "
-                          "not %zu",
-                          x->aggregator.ops->about.name, x->plan_count);
+        return TALLY_FAIL(
+            OPTION,
+            "exchange gather: aggregate %s needs the vector as one bucket, "
+            "not %zu",
+            x->aggregator.ops->about.name, x->plan_count);
     return TALLY_OK;
 }
 
@@ -691,7 +691,7 @@ static tally_status open(tally_exchange *x)
     TALLY_TRY(open_rows(x));
     o->parcels = calloc(x->plan_count, sizeof *o->parcels);
     if (!o->parcels)
-        return TALLY_FAIL(MEMORY, "no memory for %zu spans", x->plan_count);
+        return TALLY_FAIL(MEMORY, "no memory for %zu buckets", x->plan_count);
     for (size_t k = 0; k < x->plan_count; k++)
         TALLY_TRY(open_parcel(x, k));
     if (!x->aggregator.ops->sums || o->form != SHARDED) return TALLY_OK;

@@ -83,7 +83,7 @@ tally_status tally_dist_optimizer_set(tally_dist_optimizer *o, const char *name,
             OPTION,
             "a program with its own loop cannot set %s; it can set "
             "strategy, trainer, consistency, optimizer, mix, outer, groups, "
-            "exchange, codec, aggregate, bucket, seed, patience and timeout",
+            "exchange, compression, aggregate, bucket, seed, stall_timeout and timeout",
             name);
     o->has_optimizer |= is_option(field, "rule") ||
                         (is_option(field, "strategy") && strcmp(value, "vote") == 0);

@@ -67,7 +67,7 @@ static tally_status open_schedule(tally_run *run)
     if (scaling != TALLY_SCALING_NONE && !run->f->source)
         return TALLY_FAIL(
             OPTION,
-            "--rate-scaling needs data: an objective without data has no batch size");
+            "--lr-scaling needs data: an objective without data has no batch size");
     TALLY_TRY(
         tally_schedule_open(&run->schedule, o->schedule, rate, o->warmup, run->steps));
     if (scaling != TALLY_SCALING_NONE) run->schedule.start = o->rate;

@@ -559,7 +559,7 @@ static tally_status open(tally_run *run)
         return TALLY_FAIL(
             OPTION,
             "trainer hogwild shares weights in memory, which ranks of comm "
-            "%s do not: leave --ranks and --guard out",
+            "%s do not: remove --ranks and --snapshot-every",
             run->comm->ops->about.name);
     if (run->comm->nodes > 1)
         return TALLY_FAIL(

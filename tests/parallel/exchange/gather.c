@@ -413,12 +413,13 @@ static void refuse(const char *exchange, const char *codec, const char *aggregat
 
 Test(gather, options_that_make_no_sense_are_refused)
 {
-    refuse("gather:form=sum", "topk", "mean", "codec topk do not bear");
-    refuse("gather:form=sum", "randk", "median", "makes a mean, not aggregate median");
+    refuse("gather:form=sum", "topk", "mean", "compressor topk does not support");
+    refuse("gather:form=sum", "randk", "median",
+           "computes a mean, not aggregate median");
     refuse("gather:form=all,back=coded", "sign", "mean",
-           "back=coded is for form=sharded");
+           "back=coded needs form=sharded");
     refuse("gather:form=sum,warmup=3", "randblock:k=0.1,scale=false", "mean",
-           "warmup=3 is not for form=sum");
+           "warmup=3 cannot be used with form=sum");
     refuse("gather", "sgin", "mean", "did you mean sign?");
     refuse("gather", "sign", "krum:f=1", "needs n > 2 f + 2");
 }

@@ -170,8 +170,9 @@ static tally_status find_label(const tally_dialect *f, const tally_csv *o,
         return TALLY_OK;
     if (label) return find_column(f, file, label, found);
     return TALLY_FAIL(OPTION,
-                      "data csv: label is required: the name of the column with the "
-                      "classes, or its number from 1; use target=NAME for regression");
+                      "data csv: label is required: give the column to predict, by "
+                      "name or by number from 1, with --label for classes or --target "
+                      "for regression");
 }
 
 tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,

@@ -75,8 +75,8 @@ static tally_status refuse_number(const tally_csv_reader *r, const tally_csv_slo
                             c->at);
     if (s->column == r->schema->count)
         return tally_refuse(place_of(r, s),
-                            "\"%.*s\" is not a number, but target=%s is a regression "
-                            "target; use label=%s for classes",
+                            "\"%.*s\" is not a number, but %s is a regression "
+                            "target; use --label %s for classes",
                             n, c->at, key, key);
     if (!r->learns)
         return tally_refuse(place_of(r, s),

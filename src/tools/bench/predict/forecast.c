@@ -116,8 +116,8 @@ static void advise(bench_predictor *b, int ranks, const bench_step *rows, int co
              ranks, compressed / compute, sum / compute);
     else
         note(b,
-             "%d ranks: use local steps: --mix outer:every=%.0f%s communicates "
-             "for 0.05 of the compute time, allreduce in every step for %.2g",
+             "%d ranks: use local steps: --mix outer:every=%.0f%s reduces "
+             "communication to 0.05 times the compute time; allreduce takes %.2g times",
              ranks, ceil(least / enough), compressed < sum ? " with compression" : "",
              sum / compute);
 }

@@ -99,7 +99,7 @@ static tally_status index_rows(meta_tasks *t, tally_split split)
     to->rows = calloc(count + 1, sizeof *to->rows);
     to->first = calloc(classes + 1, sizeof *to->first);
     if (!to->rows || !to->first)
-        return TALLY_FAIL(MEMORY, "no memory for the classes of %zu rows", count);
+        return TALLY_FAIL(MEMORY, "no memory for the classes of %zu samples", count);
     TALLY_TRY(scan(t, split, count_row, to));
     for (size_t c = 0; c < classes; c++)
         to->first[c + 1] += to->first[c];
