@@ -149,7 +149,8 @@ for run in commands:
     assert posted == {name: value for name, value in entries.items() if name.startswith("ledger/") and value}, run
     assert bool(posted) == (run != "served")
     entry = {words(r[0]): words(r[1]) for r in tables[f"Manifest of {run}"].findall("tbody/tr")}
-    assert entry["model"] == manifest["options"]["model"] and entry["machine"] == manifest["machine"]
+    assert entry["--model"] == manifest["options"]["model"] and entry["machine"] == manifest["machine"]
+    assert entry["--lr"] == manifest["options"]["rate"] and "rate" not in entry, entry
     verdict = json.load(open(f"{run}/verdict.json"))
     counts = [list(row.values()) for row in cells(tables[f"Confusion matrix of {run}"])]
     assert counts == [[c, *row] for c, row in zip(verdict["classes"], verdict["confusion"])], run

@@ -78,6 +78,24 @@ static void write_value(report_sheet *s, const json_t *value)
         sheet_no_cell(s);
 }
 
+/* An option under the names that the command line shows. */
+static void write_setting(report_sheet *s, const char *name, const json_t *value)
+{
+    report_text flag = {0}, shown = {0};
+    char label[TALLY_LABEL_MOST];
+
+    report_add(&flag, "--%s",
+               strlen(name) < sizeof label ? tally_flag_label(name, label) : name);
+    sheet_words(s, flag.at ? flag.at : "");
+    if (json_is_string(value)) option_add_shown(&shown, name, json_string_value(value));
+    if (shown.at)
+        sheet_words(s, shown.at);
+    else
+        write_value(s, value);
+    report_text_close(&flag);
+    report_text_close(&shown);
+}
+
 static void write_manifest(report_page *p, const report_run *r, const char *label)
 {
     static const char *const heads[] = {"entry", "value"};
@@ -95,8 +113,7 @@ static void write_manifest(report_page *p, const report_run *r, const char *labe
     }
     json_object_foreach(r->options, name, value)
     {
-        sheet_words(&p->sheet, name);
-        write_value(&p->sheet, value);
+        write_setting(&p->sheet, name, value);
     }
     sheet_table_end(&p->sheet);
 }
