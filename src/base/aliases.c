@@ -12,6 +12,8 @@ static const char cpu_only[] = "tally train runs on CPUs only";
 static const char use_clip[] = "use --clip, as in --clip norm:max=1";
 static const char use_validate[] = "use --validate, as in --validate 200";
 static const char use_lr[] = "set the learning rate with --lr";
+static const char use_betas[] = "use beta1=0.9,beta2=0.999";
+static const char use_local_sgd[] = "local SGD is --mix outer:every=10";
 
 /* clang-format off */
 static const tally_alias aliases[] = {
@@ -65,6 +67,9 @@ static const tally_alias aliases[] = {
     {TALLY_ALIAS_FLAG, NULL, "validation_split", .advice = use_validate},
     {TALLY_ALIAS_FLAG, NULL, "val_split",        .advice = use_validate},
     {TALLY_ALIAS_FLAG, NULL, "resume_from_checkpoint", .advice = "use --resume RUN"},
+    {TALLY_ALIAS_FLAG, NULL, "dropout",          .advice = "it is an option of the model, as in --model mlp:dropout=0.1"},
+    {TALLY_ALIAS_FLAG, NULL, "amp",              .advice = "use --precision bf16"},
+    {TALLY_ALIAS_FLAG, NULL, "n",                .advice = use_launch},
     {TALLY_ALIAS_FLAG, NULL, "np",               .advice = use_launch},
     {TALLY_ALIAS_FLAG, NULL, "nproc",            .advice = use_launch},
     {TALLY_ALIAS_FLAG, NULL, "nproc_per_node",   .advice = use_launch},
@@ -89,7 +94,19 @@ static const tally_alias aliases[] = {
     {TALLY_ALIAS_MEMBER, "model",       "linear",      "softmax"},
     {TALLY_ALIAS_MEMBER, "model",       "gpt",         "transformer"},
     {TALLY_ALIAS_MEMBER, "loss",        "mse",         "squared",  true},
+    {TALLY_ALIAS_MEMBER, "loss",        "MSELoss",     .advice = "use mse"},
+    {TALLY_ALIAS_MEMBER, "loss",        "CrossEntropyLoss",  .advice = "use cross_entropy"},
+    {TALLY_ALIAS_MEMBER, "schedule",    "CosineAnnealingLR", .advice = "use cosine"},
+    {TALLY_ALIAS_MEMBER, "schedule",    "StepLR",      .advice = "use step"},
     {TALLY_ALIAS_MEMBER, "precision",   "fp32",        "float"},
+    {TALLY_ALIAS_MEMBER, "precision",   "bfloat16",    .advice = "use bf16"},
+    {TALLY_ALIAS_MEMBER, "precision",   "float16",     .advice = "use fp16"},
+    {TALLY_ALIAS_MEMBER, "strategy",    "ddp",         .advice = "synchronous data parallelism is allreduce, the default"},
+    {TALLY_ALIAS_MEMBER, "strategy",    "topk",        .advice = "use --compression topk:k=0.01"},
+    {TALLY_ALIAS_MEMBER, "strategy",    "local",       .advice = use_local_sgd},
+    {TALLY_ALIAS_MEMBER, "strategy",    "local_sgd",   .advice = use_local_sgd},
+    {TALLY_ALIAS_MEMBER, "strategy",    "localsgd",    .advice = use_local_sgd},
+    {TALLY_ALIAS_MEMBER, "mix",         "local",       .advice = use_local_sgd},
     {TALLY_ALIAS_MEMBER, "codec",       "none",        "fp32"},
     {TALLY_ALIAS_MEMBER, "comm",        "virtual",     "hosted"},
     {TALLY_ALIAS_MEMBER, "trainer",     "synchronous", "lockstep"},
@@ -104,6 +121,11 @@ static const tally_alias aliases[] = {
     {TALLY_ALIAS_KEY, NULL,          "lr",             .advice = use_lr},
     {TALLY_ALIAS_KEY, NULL,          "learning_rate",  .advice = use_lr},
     {TALLY_ALIAS_KEY, NULL,          "inner_lr",       "inner_rate"},
+    {TALLY_ALIAS_KEY, NULL,          "eps",            "epsilon"},
+    {TALLY_ALIAS_KEY, "adam",        "betas",          .advice = use_betas},
+    {TALLY_ALIAS_KEY, "adamw",       "betas",          .advice = use_betas},
+    {TALLY_ALIAS_KEY, "sim",         "bandwidth",      .advice = "use beta, in seconds per byte: 100 Mbit/s is beta=8e-8"},
+    {TALLY_ALIAS_KEY, "sim",         "latency",        .advice = "use alpha, in seconds"},
     {TALLY_ALIAS_KEY, NULL,          "std",            "deviation"},
     {TALLY_ALIAS_KEY, NULL,          "color",          "colour"},
     {TALLY_ALIAS_KEY, "gather",      "error_feedback", "memory"},

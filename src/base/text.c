@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 enum { LONGEST_NAME = 64 };
 
@@ -46,6 +47,11 @@ void tally_text_nearer(const char *word, const char *candidate, const char **bes
     size_t distance = tally_text_distance(word, candidate);
     size_t length = strlen(word), differing = 0;
 
+    if (*best && strcasecmp(word, *best) == 0) return;
+    if (strcasecmp(word, candidate) == 0) {
+        *best = candidate;
+        return;
+    }
     if (distance > (length > 8 ? 2 : 1)) return;
     /* One other letter in a short word is often another word: lr and l2, file and fill. */
     for (size_t i = 0; length == strlen(candidate) && i < length; i++)

@@ -2,7 +2,7 @@
  *
  * The model, and unless overridden its data, come from the manifest of the run folder;
  * the weights from its newest good checkpoint, or from the one checkpoint that
- * --checkpoint names.  Any number of ranks share the rows. */
+ * is named.  Any number of ranks share the rows. */
 
 #include "base/declaration.h"
 #include "base/option.h"
@@ -24,6 +24,7 @@
 typedef struct job {
     cli_failure *failure;
     bool help, json;
+    const char *run; /* the first argument, which stands for --checkpoint; or NULL */
     const char *checkpoint, *split_name;
     const char *like; /* the run that says model and data; NULL: what is scored does */
     tally_split split;
@@ -97,6 +98,8 @@ static tally_status read_split(job *j)
 {
     static const char *const names[] = {"train", "validate", "test"};
 
+    if (strcmp(j->split_name, "validation") == 0 || strcmp(j->split_name, "val") == 0)
+        j->split_name = names[TALLY_VALIDATE];
     for (int i = 0; i < 3; i++) {
         if (strcmp(j->split_name, names[i]) != 0) continue;
         j->split = (tally_split)i;
@@ -106,10 +109,29 @@ static tally_status read_split(job *j)
                       j->split_name);
 }
 
+static const char *split_label(const job *j)
+{
+    return j->split == TALLY_VALIDATE ? "validation" : j->split_name;
+}
+
+static tally_status fail_empty_split(const job *j)
+{
+    return TALLY_FAIL(OPTION, "there are no %s samples; %s", split_label(j),
+                      j->split == TALLY_TEST
+                          ? "give a table or a text with --test-data FILE, or choose "
+                            "--split validate or --split train"
+                          : "choose another --split");
+}
+
 static tally_status resolve(job *j, tally_run *run)
 {
+    if (j->run && j->checkpoint)
+        return TALLY_FAIL(OPTION, "tally eval takes %s or --checkpoint %s, not both",
+                          j->run, j->checkpoint);
+    if (j->run) j->checkpoint = j->run;
     if (!j->checkpoint)
-        return TALLY_FAIL(OPTION, "tally eval needs --checkpoint DIR, a run folder");
+        return TALLY_FAIL(OPTION,
+                          "tally eval needs a run folder, such as tally eval runs/a");
     if (!j->like) j->like = j->checkpoint;
     TALLY_TRY(read_split(j));
     TALLY_TRY(read_manifest(j, run));
@@ -187,7 +209,7 @@ static tally_status print_score(const job *j, const tally_run *run, const scores
 
     if (j->json) return print_json(j, run, of, v);
     if (isfinite(loss)) snprintf(text, sizeof text, "%.4f", loss);
-    printf("%s ", j->split_name);
+    printf("%s ", split_label(j));
     if (run->f->classifies) printf("accuracy %.2f %%, ", 100 * (double)s->correct / n);
     printf("loss %s", text);
     if (!isnan(bits)) printf(", perplexity %.4g, %.3f bits per byte", exp(loss), bits);
@@ -217,9 +239,7 @@ static tally_status evaluate(const job *j, tally_run *run, tally_comm *c)
     TALLY_TRY(tally_run_open(run, c));
     TALLY_TRY(cli_weights_load(run, j->checkpoint, &of.step));
     TALLY_TRY(tally_run_score(run, j->split, &of.plain));
-    if (of.plain.count == 0)
-        TALLY_TRY(tally_agree(
-            c, TALLY_FAIL(OPTION, "there are no %s samples", j->split_name)));
+    if (of.plain.count == 0) TALLY_TRY(tally_agree(c, fail_empty_split(j)));
     TALLY_TRY(score_opposed(j, run, &of.opposed));
     tally_evaluation verdict;
     tally_status status = tally_evaluation_open(&verdict, run, j->split);
@@ -241,10 +261,13 @@ static tally_status on_rank(tally_comm *c, void *context)
 
 static void print_help(const cli_flag *flags)
 {
-    fputs("tally eval --checkpoint DIR [--option value | --option=value] ...\n\n",
-          stdout);
+    fputs(
+        "tally eval RUN [--option value | --option=value] ...\n\n"
+        "  RUN                         a run folder (its newest intact checkpoint), a\n"
+        "                              checkpoint or a .safetensors file\n",
+        stdout);
     cli_help_flags(stdout, flags);
-    fputs("\nOptions of tally train that apply:", stdout);
+    fputs("\nOptions of tally train that apply: --test-data", stdout);
     cli_help_names(stdout, used, sizeof used / sizeof *used);
     fputs("\n(`tally train --help`).\n", stdout);
 }
@@ -253,9 +276,7 @@ static tally_status run_eval(cli_failure *failure, int count, char *const *words
 {
     job j = {.failure = failure, .split_name = "test"};
     const cli_flag flags[] = {
-        {"checkpoint", &j.checkpoint, NULL,    "DIR",
-         "a run folder (its newest intact checkpoint), a checkpoint "
-         "or a .safetensors file"                                                           },
+        {"checkpoint", &j.checkpoint, NULL,    "RUN",  "the same as the first argument"     },
         {"like",       &j.like,       NULL,    "RUN",
          "a run with the same model and data, for a file that holds "
          "only weights"                                                                     },
@@ -264,10 +285,12 @@ static tally_status run_eval(cli_failure *failure, int count, char *const *words
         CLI_LAST_FLAGS(&j.help),
     };
     const cli_grammar grammar = {"tally eval", flags, takes, false};
+    bool named = count > 0 && words[0][0] != '-';
     tally_run run = {0};
     tally_status status = TALLY_OK;
 
-    j.asked = cli_arguments_read(&grammar, count, words, &run);
+    if (named) j.run = words[0];
+    j.asked = cli_arguments_read(&grammar, count - named, words + named, &run);
     if (j.help) {
         print_help(flags);
     } else {

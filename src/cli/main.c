@@ -53,6 +53,12 @@ static tally_status find(const char *name, const cli_command **command)
     return TALLY_FAIL(OPTION, "there is no command %s; tally help lists them", name);
 }
 
+static bool is_help(const char *word)
+{
+    return strcmp(word, "help") == 0 || strcmp(word, "--help") == 0 ||
+           strcmp(word, "-h") == 0;
+}
+
 /* `tally help train` is `tally train --help`. */
 static tally_status help(cli_failure *failure, int count, char *const *words)
 {
@@ -60,7 +66,7 @@ static tally_status help(cli_failure *failure, int count, char *const *words)
     char *const ask[] = {flag};
     const cli_command *command;
 
-    if (count == 0 || strcmp(words[0], "help") == 0) {
+    if (count == 0 || is_help(words[0])) {
         print_help();
         return TALLY_OK;
     }
@@ -80,9 +86,7 @@ static tally_status run(cli_failure *failure, int count, char *const *words)
         puts("tally " TALLY_VERSION);
         return TALLY_OK;
     }
-    if (strcmp(words[0], "help") == 0 || strcmp(words[0], "--help") == 0 ||
-        strcmp(words[0], "-h") == 0)
-        return help(failure, count - 1, words + 1);
+    if (is_help(words[0])) return help(failure, count - 1, words + 1);
     TALLY_TRY(find(words[0], &command));
     return command->run(failure, count - 1, words + 1);
 }

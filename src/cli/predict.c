@@ -5,6 +5,7 @@
  * Memory does not depend on the size of the file.  Under a launcher only rank 0 works. */
 
 #include "base/text.h"
+#include "run/config/names.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/words.h"
@@ -103,6 +104,10 @@ static tally_status parse_arguments(job *j, int count, char *const *arguments)
     if (j->count && j->data)
         return TALLY_FAIL(OPTION, "tally predict takes a file or --data, not both: %s",
                           j->files[0]);
+    if (j->data && !j->model && tally_config_is_path(j->data)) {
+        j->files[j->count++] = j->data;
+        j->data = NULL;
+    }
     if (j->format && strcmp(j->format, "csv") != 0 && strcmp(j->format, "jsonl") != 0)
         return TALLY_FAIL(OPTION, "tally predict: format=%s is not one of csv|jsonl",
                           j->format);
@@ -200,7 +205,7 @@ static tally_status predict_batch(predictor *k)
 static void print_summary(const job *j, const predict_input *r)
 {
     if (j->quiet) return;
-    fprintf(stderr, "%zu rows", r->count);
+    fprintf(stderr, "predicted %zu sample%s", r->count, tally_text_plural(r->count));
     if (r->missing)
         fprintf(stderr, "; %zu missing values were replaced by the training mean",
                 r->missing);

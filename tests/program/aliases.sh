@@ -46,6 +46,15 @@ expect 2 "has no option lr; set the learning rate with --lr" "$TALLY" train --op
 expect 2 "as in hidden=64x32" "$TALLY" train --model mlp:hidden=64,32
 expect 2 "has no option l1$" "$TALLY" train --optimizer adam:l1=0.01
 expect 2 "lr=fast is not a number" "$TALLY" train --lr fast
+expect 2 "no optimizer AdamW; did you mean adamw?" "$TALLY" train --optimizer AdamW
+expect 2 "no optimizer Adam; did you mean adam?" "$TALLY" train --optimizer Adam
+expect 2 "use beta1=0.9,beta2=0.999" "$TALLY" train --optimizer adam:betas=0.9,0.99
+expect 2 "local SGD is --mix outer" "$TALLY" train --strategy local-sgd
+expect 2 "a strategy has no options" "$TALLY" train --strategy powersgd:rank=2
+expect 2 "ranks are started with tally launch" "$TALLY" train -n 4
+expect 2 "did you mean tally info optimizer adam?" "$TALLY" info adam
+same "--optimizer adam:eps=1e-6" "--rule adam:epsilon=1e-6"
+same "--strategy powersgd --exchange.rank 2" "--strategy powersgd --exchange powersgd:rank=2"
 
 # The kind of data follows from the path.
 {
@@ -70,11 +79,17 @@ same "--data digits" ""
 same "--data digits/" "--data images:dir=digits/"
 expect 2 "cannot tell what kind of data book is" "$TALLY" train --data book
 expect 3 "cannot open nothing.csv" "$TALLY" train --data nothing.csv
+expect 4 "read as a run file: give data with --data" "$TALLY" train penguins.csv
 
 ranks 4 train --data penguins.csv --label species --optimizer adamw --lr 1e-3 --batch-size 16 --weight-decay 0.01 \
     --output runs/p --epochs 30 --threads 1 --quiet || fail "train on a table"
 accuracy=$("$TALLY" eval --checkpoint runs/p --split train --batch-size 7 --json | field accuracy)
 awk -v accuracy="$accuracy" 'BEGIN { exit !(accuracy > 0.9) }' || fail "accuracy $accuracy on the table"
+"$TALLY" eval runs/p --test-data penguins.csv | grep -q "^test accuracy .* on 200 samples" || fail "eval RUN"
+expect 2 "no test samples; give a table or a text with --test-data" "$TALLY" eval runs/p
+expect 2 "no validation samples" "$TALLY" eval runs/p --split val
+expect 2 "not both" "$TALLY" eval runs/p --checkpoint runs/p
+expect 0 "predicted 200 samples" "$TALLY" predict runs/p --data penguins.csv
 "$TALLY" export runs/p --output p.onnx >/dev/null 2>&1 && [ -s p.onnx ] || fail "export --output"
 
 "$top/bench/idx-to-png" mnist-files photos --rows 100 >/dev/null || fail "write images"
@@ -85,4 +100,5 @@ ranks 4 train --data photos/ --data.size 8 --model resnet --compression topk:k=0
 "$TALLY" info loss mse | grep -q '^loss mse' || fail "tally info loss mse"
 (($("$TALLY" train --help | grep -c '^  --') <= 25)) || fail "--help shows more than the common options"
 "$TALLY" train --help-all | grep -q -- '--snapshot-every .*also --guard' || fail "--help-all"
+"$TALLY" help --help | grep -q '^  tally train ' || fail "tally help --help"
 finish

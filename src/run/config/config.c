@@ -235,6 +235,11 @@ static tally_status check(const char *field, const char *typed, const char *valu
     char near[NAME_MOST];
 
     if (strchr(field, '.')) return check_key(field, value);
+    if (strcmp(field, "strategy") == 0 && strchr(value, ':'))
+        return TALLY_FAIL(OPTION,
+                          "strategy %s: a strategy has no options; set those of its "
+                          "components, as in --strategy powersgd --exchange.rank 2",
+                          value);
     if (strcmp(field, "strategy") == 0)
         return tally_family_find(&tally_strategy_family, value, &row);
     if (strcmp(field, "data") == 0 && tally_config_is_path(value)) return TALLY_OK;

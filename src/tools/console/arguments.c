@@ -245,6 +245,26 @@ static tally_status read_option(const cli_grammar *g, int count, char *const *wo
     return TALLY_OK;
 }
 
+static tally_status unknown_short(const cli_grammar *g, const char *word)
+{
+    const char *advice = tally_alias_advice(TALLY_ALIAS_FLAG, NULL, word + 1);
+
+    return TALLY_FAIL(OPTION, "%s does not know %s; %s", g->command, word,
+                      advice ? advice : "its flags begin with --");
+}
+
+/* An argument that is neither a valid run file nor named like one is probably data. */
+static tally_status read_file_argument(const char *path, tally_run *run)
+{
+    tally_status status = cli_arguments_read_file(path, run);
+    char cause[512];
+
+    if (status != TALLY_FORMAT || strstr(path, ".ini")) return status;
+    snprintf(cause, sizeof cause, "%s", tally_error_sentence());
+    return TALLY_FAIL(FORMAT, "%s; it was read as a run file: give data with --data",
+                      cause);
+}
+
 tally_status cli_arguments_read(const cli_grammar *grammar, int count,
                                 char *const *words, tally_run *run)
 {
@@ -256,8 +276,7 @@ tally_status cli_arguments_read(const cli_grammar *grammar, int count,
         } else if (asks_for_help(grammar, words[i])) {
             continue;
         } else if (words[i][0] == '-') {
-            return TALLY_FAIL(OPTION, "%s does not know %s; its flags begin with --",
-                              grammar->command, words[i]);
+            return unknown_short(grammar, words[i]);
         } else if (!grammar->file) {
             return TALLY_FAIL(OPTION, "%s takes only flags, not %s", grammar->command,
                               words[i]);
@@ -265,7 +284,7 @@ tally_status cli_arguments_read(const cli_grammar *grammar, int count,
             return TALLY_FAIL(OPTION, "%s takes one run file; %s is a second",
                               grammar->command, words[i]);
         } else {
-            TALLY_TRY(cli_arguments_read_file(words[i], run));
+            TALLY_TRY(read_file_argument(words[i], run));
             file = true;
         }
     }

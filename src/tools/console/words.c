@@ -163,6 +163,11 @@ tally_status cli_words_family(const char *name, const tally_family **family)
             return TALLY_OK;
         tally_text_nearer(name, (*f)->name, &nearest);
     }
+    for (const tally_family *const *f = tally_families; *f; f++)
+        if (tally_family_lookup(*f, name))
+            return TALLY_FAIL(OPTION,
+                              "there is no family %s; did you mean tally info %s %s?",
+                              name, tally_family_label(*f), name);
     tally_alias_nearer(TALLY_ALIAS_FAMILY, NULL, name, &nearest);
     tally_text_nearer(name, "train", &nearest);
     tally_text_nearer(name, "machine", &nearest);
