@@ -57,7 +57,7 @@ class Exchange:
     """Tensors of given names and shapes, exchanged once a step.
 
     options: those of `tally train` that are about it: exchange, codec, aggregate, bucket, seed,
-    patience, timeout; and out, log_every, trace for a run folder.  All ranks make it together.
+    stall_timeout, timeout; and output, log_every, trace for a run folder.  All ranks make it together.
     """
 
     def __init__(self, shapes: Mapping[str, Sequence[int]], comm: _comm.Comm | None = None,
