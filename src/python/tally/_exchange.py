@@ -56,8 +56,9 @@ def take_bytes(save: Callable[..., int], handle: int | None) -> bytes:
 class Exchange:
     """Tensors of given names and shapes, exchanged once a step.
 
-    options: those of `tally train` that are about it: exchange, codec, aggregate, bucket, seed,
-    stall_timeout, timeout; and output, log_every, trace for a run folder.  All ranks make it together.
+    options: those of `tally train` that apply: exchange, compression, aggregate, bucket, seed,
+    stall_timeout, timeout; and output, log_every, trace for a run folder.
+    All ranks make it together.
     """
 
     def __init__(self, shapes: Mapping[str, Sequence[int]], comm: _comm.Comm | None = None,
