@@ -13,11 +13,7 @@ import torch.distributed as dist
 from tally._comm import Comm, default
 from tally._exchange import Exchange
 from tally.torch import _staging
-
-
-def _shape(parameter: torch.Tensor) -> tuple[int, ...]:
-    """DDP's buckets hold complex gradients as pairs of real numbers."""
-    return (*parameter.shape, 2) if parameter.is_complex() else tuple(parameter.shape)
+from tally.torch._segment import Method, has_overflowed, real_shape
 
 
 class Hook:
@@ -27,13 +23,16 @@ class Hook:
     factors) survives when DDP rebuilds its buckets.  The first backward pass discovers them.  From
     then on each bucket is sent as soon as it is ready, and the last bucket waits for all of them.
 
+    With error feedback, nothing is sent before the last bucket.  If a gradient has overflowed on any
+    rank, all gradients become NaN and the state is unchanged, so that ``GradScaler`` skips the step.
+
     Args:
         comm: The ranks, which must be those of DDP's process group.  Default: all.
         scale_signs: Multiply each tensor of the result by the mean magnitude of the ranks'
             gradients.  An exchange that returns signs then works with the learning rate that was
             tuned for plain gradients.
         names: Names of the parameters, for the run folder and for error messages.
-        **options: ``exchange``, ``codec``, ``aggregate``, ``out`` and others, as for
+        **options: ``exchange``, ``compression``, ``aggregate``, ``output`` and others, as for
             :class:`tally.Exchange`.
     """
 
@@ -41,7 +40,7 @@ class Hook:
                  names: Mapping[torch.Tensor, str] | None = None, **options: Any) -> None:
         self.comm, self.options, self.scale_signs = comm or default(), options, scale_signs
         self.__name__ = self.__qualname__ = "tally.torch.Hook"  # PyTorch logs them
-        self._names = names or {}
+        self._method, self._names = Method(options), names or {}
         self._exchange: Exchange | None = None
         self._saved: bytes | None = None  # a loaded state, until the exchange is open
         self._index: dict[torch.Tensor, int] = {}
@@ -67,19 +66,39 @@ class Hook:
         if bucket.index() == 0:
             self._buckets = []
         self._buckets.append((buffer, parameters, future))
-        if self._exchange is not None:
+        if self._exchange is not None and not self._method.needs_finite:
             self._send(self._exchange, len(self._buckets) - 1)
+            if bucket.is_last():
+                self._receive(self._exchange)
         elif bucket.is_last():
-            self._exchange = self._open()
-            for position in range(len(self._buckets)):
-                self._send(self._exchange, position)
-        if self._exchange is not None and bucket.is_last():
-            self._receive(self._exchange)
+            self._exchange = self._exchange or self._open()
+            self._reduce_at_once(self._exchange)
         return future
+
+    def _reduce_at_once(self, exchange: Exchange) -> None:
+        if self._method.needs_finite and self._any_overflow():
+            buckets, self._buckets = self._buckets, []
+            for buffer, _, future in buckets:
+                future.set_result(buffer.fill_(float("nan")))
+            return
+        for position in range(len(self._buckets)):
+            self._send(exchange, position)
+        self._receive(exchange)
+
+    def _any_overflow(self) -> bool:
+        count = torch.tensor([sum(has_overflowed(buffer) for buffer, _, _ in self._buckets)], device="cpu")
+        self._sum(count)
+        return bool(count)
+
+    def _sum(self, values: torch.Tensor) -> None:
+        if self._uses_backend():
+            dist.all_reduce(values)
+        else:
+            self.comm.all_reduce(values.numpy())
 
     def _next_hook(self) -> Hook:
         if self._next is None:
-            self._next = Hook(self.comm, scale_signs=self.scale_signs, **self.options)
+            self._next = Hook(self.comm, scale_signs=self.scale_signs, **self._method.unrecorded())
         return self._next
 
     def _uses_backend(self) -> bool:
@@ -90,13 +109,13 @@ class Hook:
     def _open(self) -> Exchange:
         parameters = [p for _, in_bucket, _ in reversed(self._buckets) for p in in_bucket]
         self._index = {parameter: i for i, parameter in enumerate(parameters)}
-        self._sizes = [int(np.prod(_shape(parameter))) for parameter in parameters]
-        self._magnitudes = torch.zeros(len(parameters))
+        self._sizes = [int(np.prod(real_shape(parameter))) for parameter in parameters]
+        self._magnitudes = torch.zeros(len(parameters), dtype=torch.float32, device="cpu")
         if self._uses_backend():
             local_size = torch.tensor(self.comm.local_size)
             dist.all_reduce(local_size, dist.ReduceOp.MAX)
             self._shares_memory = bool(local_size > 1)
-        exchange = Exchange({f"{i}.{self._names.get(parameter, 'parameter')}": _shape(parameter)
+        exchange = Exchange({f"{i}.{self._names.get(parameter, 'parameter')}": real_shape(parameter)
                              for i, parameter in enumerate(parameters)}, self.comm, **self.options)
         exchange.is_checked_by_world = self._uses_backend() and self.comm is default()
         if self._saved is not None:
@@ -120,10 +139,8 @@ class Hook:
             exchange.ready(i)
 
     def _receive(self, exchange: Exchange) -> None:
-        if self._uses_backend():
-            dist.all_reduce(self._magnitudes)
-        elif self.scale_signs:
-            self.comm.all_reduce(self._magnitudes.numpy())
+        if self._uses_backend() or self.scale_signs:
+            self._sum(self._magnitudes)
         scales = self._magnitudes.tolist() if self.scale_signs else [1.0] * len(self._sizes)
         results = torch.from_numpy(exchange.finish()).split(self._sizes)
         buckets, self._buckets = self._buckets, []
@@ -159,7 +176,7 @@ class Hook:
             self._next_hook().load_state_dict(state_dict["next"])
 
     def __getstate__(self) -> dict[str, Any]:
-        return {"options": self.options, "scale_signs": self.scale_signs,
+        return {"options": self._method.unrecorded(), "scale_signs": self.scale_signs,
                 "state_dict": self.state_dict()}
 
     def __setstate__(self, state: dict[str, Any]) -> None:

@@ -18,8 +18,8 @@ from tally._comm import Comm, default, is_open
 from tally._library import TallyError
 from tally.torch._consensus import compare
 from tally.torch._overlap import Overlap
-from tally.torch._segment import (Method, Segment, gradient_of, memory_order, reduce_among,
-                                  reduce_in_float64)
+from tally.torch._segment import (Method, Segment, gradient_of, has_overflowed, memory_order,
+                                  reduce_among, reduce_in_float64)
 from tally.torch._tracker import Listener, Tracker
 
 Named = Iterable[tuple[str, torch.Tensor]]
@@ -171,11 +171,10 @@ class Reducer:
 
     def _overflowed(self) -> bool:
         """Returns whether a gradient is not finite, where that would stay in the error feedback."""
-        if self.method.exact or self.method.by_rank:
+        if not self.method.needs_finite:
             return False
         grads = [tracker.parameter.grad for tracker in self.names if tracker.share]
-        return any(not grad.detach().sum().isfinite() and not grad.isfinite().all()
-                   for grad in grads if grad is not None)
+        return any(has_overflowed(grad) for grad in grads if grad is not None)
 
     # ---- the reduction ----
 

@@ -27,6 +27,7 @@ class Method:
         signs: The result is +1 or -1, whatever the magnitude of the gradients.
         by_rank: Each rank counts once, even if its gradient is zero (vote, robust aggregation).
         repeatable: A discarded round leaves no error feedback behind.
+        needs_finite: A gradient that overflowed must not be sent: it would stay in the error feedback.
     """
 
     def __init__(self, options: Mapping[str, Any]) -> None:
@@ -37,6 +38,7 @@ class Method:
         self.signs = exchange == "vote" or aggregate == "majority"
         self.by_rank = exchange == "vote" or aggregate != "mean"
         self.repeatable = self.exact or exchange == "vote"
+        self.needs_finite = not self.exact and not self.by_rank
 
     def unrecorded(self) -> dict[str, Any]:
         """Returns the options without those for the run folder and the trace."""
@@ -46,6 +48,11 @@ class Method:
         """Returns whether the exchange would round the exact mean of a float64 parameter."""
         return (self.exact and REAL_DTYPE == torch.float32
                 and parameter.dtype in (torch.float64, torch.complex128))
+
+
+def has_overflowed(gradient: torch.Tensor) -> bool:
+    """Returns whether a value is not finite.  The sum answers faster for a finite tensor."""
+    return not gradient.detach().sum().isfinite() and not gradient.isfinite().all()
 
 
 def memory_order(parameter: torch.Tensor) -> list[int]:
