@@ -3,6 +3,7 @@
 import copy
 import gc
 import pickle
+import tempfile
 
 import torch
 from torch import nn
@@ -45,6 +46,17 @@ def test_ddp_wrapped_again_and_copied():
     for model in DDP(inner), DDP(DDP(net())), *copies:
         expect_close(train(model, MINE), expected)
     expect_close(train(DDP(net()), MINE, wrap=tally.DistributedOptimizer), expected)
+
+
+def test_standard_option_names_and_copies_without_a_run_folder():
+    with tempfile.TemporaryDirectory() as folder:
+        options = {"compression": "topk:k=0.5", "stall_timeout": 60, "output": tally.broadcast_object(folder)}
+        model = DDP(net(), **options)
+        expect_close(train(copy.deepcopy(model), MINE), train(model, MINE), 0)
+        model.close()
+        assert "out" not in pickle.loads(pickle.dumps(tally.Hook(**options))).options
+    with raises("pass only one"):
+        DDP(net(), output="a", out="b")
 
 
 def test_ddp_stops_reducing_when_closed_or_deleted():

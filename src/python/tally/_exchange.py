@@ -14,6 +14,7 @@ from tally._library import LIBRARY, REAL, TallyError
 _free = ctypes.CDLL(None).free
 _free.argtypes, _free.restype = (ctypes.c_void_p,), None
 _REAL = ctypes.c_double if REAL == "float64" else ctypes.c_float
+_ALIASES = {"compression": "codec", "output": "out", "stall_timeout": "patience"}
 
 
 def option_text(value: object) -> bytes:
@@ -22,13 +23,14 @@ def option_text(value: object) -> bytes:
 
 
 def resolve_options(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Drops None, renames compression to codec, and makes gather, the only exchange with a
+    """Drops None, gives each option one name, and makes gather, the only exchange with a
     compressor or an aggregation rule, the default if one of these is chosen."""
     resolved = {name: value for name, value in options.items() if value is not None}
-    if "compression" in resolved:
-        if "codec" in resolved:
-            raise TallyError("compression is another name for codec: pass only one of them")
-        resolved["codec"] = resolved.pop("compression")
+    for alias, name in _ALIASES.items():
+        if alias in resolved:
+            if name in resolved:
+                raise TallyError(f"{alias} is another name for {name}: pass only one of them")
+            resolved[name] = resolved.pop(alias)
     if (resolved.get("codec", "fp32"), resolved.get("aggregate", "mean")) != ("fp32", "mean"):
         resolved.setdefault("exchange", "gather")
     return resolved
