@@ -1,7 +1,8 @@
 """A program for torch.distributed.launch and GPUs, with no Tally code.
 
     gpu_program.py learn          SGD and AdamW learn with their usual learning rates
-    gpu_program.py begin FOLDER   saves the weights of two models, after 5 and after 10 steps
+    gpu_program.py begin FOLDER   saves the weights of two models, after 5 and after 10 steps;
+                                  a step that overflows on one rank leaves no trace
     gpu_program.py resume FOLDER  continues the first for 5 steps, and expects the second
 """
 
@@ -20,7 +21,24 @@ parser.add_argument("folder", nargs="?")
 arguments = parser.parse_args()
 assert arguments.local_rank == int(os.environ["LOCAL_RANK"])
 
-dist.init_process_group(backend="nccl")
+
+def join(index: int, count: int) -> None:
+    dist.init_process_group(backend="nccl", rank=index, world_size=count)
+
+
+def start() -> None:
+    count = torch.cuda.device_count()
+    torch.multiprocessing.spawn(join, (count,), nprocs=count)
+
+
+if arguments.task == "learn":
+    start()
+elif arguments.task == "begin":
+    torch.multiprocessing.spawn(lambda _: dist.init_process_group(backend="nccl"), nprocs=1)
+else:
+    dist.init_process_group(backend="nccl")
+assert torch.cuda.device_count() == dist.get_world_size() and torch.cuda.get_device_name(0)
+torch.accelerator.synchronize()
 device = f"cuda:{arguments.local_rank % torch.cuda.device_count()}"
 torch.cuda.set_device(device)
 torch.manual_seed(0)
@@ -49,6 +67,15 @@ def train(model: nn.Module, steps: range, optimizer: torch.optim.Optimizer | Non
     return model
 
 
+def overflow(model: nn.Module) -> nn.Module:
+    scaler, optimizer = torch.amp.GradScaler("cpu", init_scale=2.0), torch.optim.SGD(model.parameters(), lr=0.1)
+    scaler.scale(model(batch(0, 8)[0]).sum() * (float("inf") if dist.get_rank() else 1)).backward()
+    scaler.step(optimizer)
+    scaler.update()
+    assert scaler.get_scale() == 1
+    return model
+
+
 def learn() -> None:
     """With all-reduce both reach 0.96 in these steps; with unscaled signs SGD reaches only 0.90."""
     for name in ("SGD", "AdamW"):
@@ -65,6 +92,8 @@ if arguments.task == "learn":
     learn()
 elif arguments.task == "begin":
     states = [train(new_model(), range(steps)).state_dict() for steps in (5, 10)]
+    skipped = train(overflow(train(new_model(), range(5))), range(5, 10))
+    torch.testing.assert_close(skipped.state_dict(), states[1], rtol=0, atol=0)
     if dist.get_rank() == 0:
         torch.save(states, f"{arguments.folder}/weights.pt")
 else:

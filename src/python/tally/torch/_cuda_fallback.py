@@ -71,18 +71,31 @@ def activate() -> None:
     torch.serialization.register_package(
         0, lambda _: None, lambda storage, location: storage if _is_gpu(location) else None)
     for name in ("synchronize", "reset_peak_memory_stats"):
-        setattr(torch.cuda, name, _ignore)
-    for name, answer in (("device_count", 1), ("current_device", 0), ("current_device_index", 0),
+        for module in _modules_with(name):
+            _wrap(module, name, _ignore)  # torch.compile needs a distinct function for each name
+    for name, answer in (("current_device", 0), ("current_device_index", 0), ("get_device_name", "CPU"),
                          ("current_accelerator", torch.device("cpu"))):
-        for module in (torch.cuda, getattr(torch, "accelerator", None)):
-            if hasattr(module, name):
-                _wrap(module, name, functools.partial(_answer_program, answer))
+        for module in _modules_with(name):
+            _wrap(module, name, functools.partial(_answer_program, answer))
+
+
+def _modules_with(name: str) -> list[object]:
+    return [module for module in (torch.cuda, getattr(torch, "accelerator", None)) if hasattr(module, name)]
 
 
 def _answer_program(answer: object, original: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
-    """The program sees one device.  Libraries get the true answer, or they would use CUDA."""
+    """The program sees a device.  Libraries get the true answer, or they would use CUDA."""
     caller = sys._getframe(2).f_code.co_filename
     return original(*args, **kwargs) if "-packages" in caller else answer
+
+
+def _count_devices(count: int, original: Callable[[], int]) -> int:
+    """A program that has asked for a GPU, or counts them to spawn its processes, sees one per rank."""
+    caller = sys._getframe(2).f_code
+    if "-packages" in caller.co_filename or _warn is not None and "spawn" not in caller.co_names:
+        return original()
+    activate()
+    return count
 
 
 def _wrap(owner: object, name: str, replacement: Callable[..., Any]) -> None:
@@ -115,13 +128,15 @@ def _create_mesh(original: Callable[..., None], mesh: object, device_type: str, 
     original(mesh, *_on_cpu((device_type,), {}, 0), *args, **kwargs)
 
 
-def arm(warn: Callable[[str], None]) -> None:
+def arm(warn: Callable[[str], None], local_size: int) -> None:
     """Intercepts the calls with which a program first asks for a GPU."""
     global _warn
     _warn = warn
     torch.cuda.set_device = _ignore
     if hasattr(torch, "accelerator"):
         torch.accelerator.set_device_index = _ignore
+    for module in _modules_with("device_count"):
+        _wrap(module, "device_count", functools.partial(_count_devices, local_size))
     _wrap(torch.nn.Module, "to", _move_module)
     _wrap(torch.nn.Module, "cuda", _keep_module)
     _wrap(DistributedDataParallel, "__init__", _create_ddp)

@@ -25,11 +25,16 @@ from tally._exchange import Exchange
 from tally._library import LIBRARY, TallyError
 
 
-
 def _seconds(text: str) -> float:
     if not float(text) >= 0:
         raise argparse.ArgumentTypeError(f"expected a number of seconds, got {text}")
     return float(text)
+
+
+def _steps(text: str) -> int:
+    if not text.isdecimal():
+        raise argparse.ArgumentTypeError(f"expected a number of steps, got {text}")
+    return int(text)
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -38,15 +43,15 @@ def _parser() -> argparse.ArgumentParser:
                                      allow_abbrev=False)
     add = parser.add_argument
     add("--exchange", help="how DDP's gradients are combined; see `tally info exchange`")
-    add("--compression", "--codec", dest="codec", help="gradient compressor; implies "
-        "--exchange gather")
+    add("--compression", "--codec", dest="codec", metavar="COMPRESSOR", help="gradient compressor; "
+        "implies --exchange gather")
     add("--aggregate", help="robust aggregation rule; implies --exchange gather")
     add("--bucket", metavar="KIB", help="size of the pieces in which the exchange sends a gradient")
     add("--seed", help="seed of the exchange's random choices")
     add("--output", "--out", dest="out", metavar="DIR", help="run folder: manifest, metrics and "
         "the state of the exchange")
     add("--log-every", metavar="STEPS", help="steps between metrics in the run folder")
-    add("--checkpoint-every", type=int, default=0, metavar="STEPS", help="steps between saves of "
+    add("--checkpoint-every", type=_steps, default=0, metavar="STEPS", help="steps between saves of "
         "the exchange's state (default: only at the end)")
     add("--resume", metavar="DIR", help="restore the exchange's state from an earlier run folder")
     add("--trace", metavar="FILE", help="timeline of the exchange, for Perfetto")

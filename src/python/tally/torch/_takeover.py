@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import functools
 import inspect
+import itertools
 import os
 import pathlib
 import sys
@@ -46,6 +47,14 @@ def _monitored_barrier(group: Any = None, timeout: Any = None, wait_all_ranks: b
         (group or dist.group.WORLD).monitored_barrier(timeout, wait_all_ranks)
 
 
+def _metrics_folder(flags: argparse.Namespace) -> str:
+    """A run that resumes in its own folder writes the new manifest and metrics to a subfolder."""
+    if os.path.realpath(flags.out) != os.path.realpath(flags.resume):
+        return str(flags.out)
+    paths = (os.path.join(flags.out, f"resume-{number}") for number in itertools.count(1))
+    return next(path for path in paths if not os.path.exists(path))
+
+
 class Takeover:
     """Makes the program use the tally backend and the hook, and watches that it does."""
 
@@ -58,6 +67,8 @@ class Takeover:
         if flags.resume:
             self._comm.agree(None if os.path.isdir(flags.resume)
                              else f"--resume: {flags.resume} is not a folder")
+            if flags.out:
+                self._options = {**options, "out": self._comm.broadcast_object(_metrics_folder(flags))}
 
         _replace("init_process_group", self._adjust_init)
         _replace("_new_process_group_helper", self._adjust_group)
@@ -68,7 +79,7 @@ class Takeover:
         if not _cuda_fallback.has_accelerator():
             # Otherwise accelerate and Trainer fall back to one process without a GPU.
             os.environ.setdefault("ACCELERATE_USE_CPU", "true")
-            _cuda_fallback.arm(self._warn)
+            _cuda_fallback.arm(self._warn, self._comm.local_size)
         self._steps = 0
         register_optimizer_step_pre_hook(self._before_step)
 
@@ -99,9 +110,11 @@ class Takeover:
         @functools.wraps(original)
         def spawn(fn: Callable[..., Any], args: tuple[Any, ...] = (), nprocs: int = 1,
                   join: bool = True, *more: Any, **options: Any) -> Any:
-            if join and not dist.is_initialized() and 1 < nprocs == int(os.environ["LOCAL_WORLD_SIZE"]):
-                fn(int(os.environ["LOCAL_RANK"]), *args)
+            if join and not dist.is_initialized() and nprocs in (1, self._comm.local_size):
+                fn(self._comm.local_rank % nprocs, *args)
                 return None
+            if nprocs < 1:
+                raise TallyError(f"the program starts {nprocs} processes, so it would train nothing")
             if not dist.is_initialized():
                 self._warn(f"the program starts {nprocs} processes of its own on each rank, and "
                            f"they do not use Tally; launch it with {nprocs} ranks per host")
