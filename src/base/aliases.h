@@ -19,9 +19,9 @@ typedef enum tally_alias_kind {
 
 typedef struct tally_alias {
     tally_alias_kind kind;
+    bool preferred; /* shown in place of the name */
     const char *owner, *alias;
     const char *name;   /* what it stands for; NULL: nothing, and there is advice */
-    bool preferred;     /* shown in place of the name */
     const char *advice; /* the end of an error message */
 } tally_alias;
 

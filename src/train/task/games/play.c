@@ -138,7 +138,8 @@ static tally_status run(play *p, size_t ask, const tally_real *w, const tally_re
                         tally_samples s, tally_real *to, tally_real *loss)
 {
     TALLY_TRY(plan(p, ask));
-    for (size_t first = 0; first == 0 || first < s.count; first += p->batch) {
+    for (size_t part = 0, first = 0; part == 0 || first < s.count;
+         part++, first += p->batch) {
         size_t left = s.count - first, count = left < p->batch ? left : p->batch;
         tally_graph_pass pass = {
             .count = {count                       },
@@ -158,8 +159,7 @@ static tally_status run(play *p, size_t ask, const tally_real *w, const tally_re
         if (p->game.source) {
             tally_batch batch;
 
-            TALLY_TRY(tally_loader_load(&p->loader, s, first / p->batch, ask != VALUE,
-                                        &batch));
+            TALLY_TRY(tally_loader_load(&p->loader, s, part, ask != VALUE, &batch));
             if (p->noise) draw_noise(p, s.rows + first, count, s);
         }
         TALLY_TRY(tally_graph_plan_run(p->plan[ask], &pass));
