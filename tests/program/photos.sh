@@ -39,7 +39,7 @@ half=$(ranks 2 train --resume half --steps 60 --quiet --json | field final_weigh
 "$TALLY" predict whole photos/class\ 3/löwe/*.png | grep -q "^photos/class 3/löwe/DSC 3.png,class" || fail "a name"
 "$TALLY" predict whole photos/class\ 3/*.png "photos/class 4" -o answers.csv 2>err || fail "predict: $(cat err)"
 grep -q "skipped: photos/class 3/half.png: corrupt file" err || fail "$(cat err)"
-grep -q "rows; 1 unreadable file skipped" err || fail "$(cat err)"
+grep -q "samples; 1 unreadable file skipped" err || fail "$(cat err)"
 [ "$(head -n 1 answers.csv)" = picture,predicted,probability ] || fail "$(head -n 2 answers.csv)"
 expect 4 "has no PNG or JPEG image" "$TALLY" predict whole photos/.DS_Store
 [ "$("$TALLY" eval --checkpoint whole --json | field accuracy)" = "$accuracy" ] || fail "another score"
