@@ -156,6 +156,7 @@ echo ready >&2
 while :; do sleep 0.1; done
 END
 chmod +x "$work/waits"
+: >"$work/err"
 MPIEXEC=$work/waits "$run" --host a,b true 2>"$work/err" &
 for ((i = 0; i < 200; i++)); do
     ! grep -q ready "$work/err" || break
@@ -182,6 +183,7 @@ sleep 0.5
 exit $((70 + count))
 END
 chmod +x "$work/counts"
+: >"$work/err" # or the last case's "ready" sends the signal before the launcher runs
 set -m
 MPIEXEC=$work/counts "$run" --host a,b true 2>"$work/err" &
 set +m
