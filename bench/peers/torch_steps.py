@@ -29,7 +29,7 @@ class Trial:
         if net.pictures:
             self.net, self.x = (v.to(memory_format=torch.channels_last) for v in (self.net, self.x))
         if SIZE > 1:
-            self.net = torch.nn.parallel.DistributedDataParallel(self.net)
+            self.net = torch.nn.parallel.DistributedDataParallel(self.net, gradient_as_bucket_view=True)
         self.rule = torch.optim.SGD(self.net.parameters(), lr=0.01, momentum=0.9)
         self.time(WARM_UP)
 
