@@ -85,7 +85,7 @@ list(TRANSFORM object_targets REPLACE "(.+)" "$<TARGET_OBJECTS:\\1>" OUTPUT_VARI
 add_library(tally ${objects})
 add_library(tally_static STATIC EXCLUDE_FROM_ALL ${objects})
 add_library(Tally::tally ALIAS tally)
-target_link_options(tally PRIVATE LINKER:--build-id=sha1) # src/base/build.c reads it
+target_link_options(tally PRIVATE LINKER:--build-id=sha1) # src/base/system/build.c reads it
 foreach(target ${object_targets} tally tally_static)
   tally_warnings(${target})
   target_link_libraries(${target} PRIVATE ${needs})

@@ -9,7 +9,7 @@
 
 #include "tally/tally.h"
 
-#include "base/clock.h"
+#include "base/system/clock.h"
 
 #include <math.h>
 #include <stdio.h>

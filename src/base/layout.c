@@ -2,7 +2,7 @@
 
 #include "tally/layout.h"
 
-#include "base/memory.h"
+#include "base/system/memory.h"
 
 #include <assert.h>
 #include <stdio.h>

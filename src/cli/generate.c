@@ -4,8 +4,8 @@
  * incomplete last one is dropped.  A closed pipe, as with head, ends generation.  Under a
  * launcher only rank 0 works. */
 
-#include "base/clock.h"
 #include "base/printable.h"
+#include "base/system/clock.h"
 #include "data/text/characters.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/topology.h"

@@ -16,7 +16,7 @@
 #include "comm/progress.h"
 
 #include "base/status.h"
-#include "base/thread.h"
+#include "base/system/thread.h"
 
 #include <pthread.h>
 #include <stdlib.h>

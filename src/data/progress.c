@@ -4,7 +4,7 @@
 
 #include "data/progress.h"
 
-#include "base/clock.h"
+#include "base/system/clock.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -15,7 +15,7 @@
 
 #include "graph/plan.h"
 
-#include "base/memory.h"
+#include "base/system/memory.h"
 #include "graph/op/op.h"
 
 #include <stdint.h>

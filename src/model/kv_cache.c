@@ -9,7 +9,7 @@
 
 #include "model/kv_cache.h"
 
-#include "base/memory.h"
+#include "base/system/memory.h"
 #include "graph/incremental.h"
 #include "model/net.h"
 

@@ -8,7 +8,7 @@
 
 #include "model/net.h"
 
-#include "base/memory.h"
+#include "base/system/memory.h"
 #include "model/graphs.h"
 #include "model/hessian.h"
 #include "model/loss_scaling.h"

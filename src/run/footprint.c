@@ -4,7 +4,7 @@
 #include "run/footprint.h"
 
 #include "base/declaration.h"
-#include "base/memory.h"
+#include "base/system/memory.h"
 #include "base/text.h"
 #include "comm/transport/virtual/pool.h"
 #include "run/checkpoint/policy.h"

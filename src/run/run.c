@@ -7,7 +7,7 @@
 #include "tally/tally.h"
 
 #include "base/declaration.h"
-#include "base/memory.h"
+#include "base/system/memory.h"
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
 #include "kernels/gemm/gemm.h"

@@ -5,7 +5,7 @@
 
 #include "train/nap.h"
 
-#include "base/clock.h"
+#include "base/system/clock.h"
 
 #include <math.h>
 #include <time.h>

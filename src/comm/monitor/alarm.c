@@ -5,7 +5,7 @@
 
 #include "comm/monitor/alarm.h"
 
-#include "base/thread.h"
+#include "base/system/thread.h"
 
 #include <errno.h>
 #include <pthread.h>

@@ -22,8 +22,8 @@
 
 #include "base/status.h"
 #include "base/stop.h"
+#include "base/system/thread.h"
 #include "base/text.h"
-#include "base/thread.h"
 #include "comm/comm.h"
 #include "comm/monitor/datagram.h"
 #include "comm/monitor/survey.h"

@@ -13,9 +13,9 @@
 
 #include "tally/collective.h"
 
-#include "base/clock.h"
 #include "base/status.h"
-#include "base/thread.h"
+#include "base/system/clock.h"
+#include "base/system/thread.h"
 #include "comm/monitor/datagram.h"
 #include "comm/monitor/reachability.h"
 #include "comm/recovery/membership.h"

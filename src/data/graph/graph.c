@@ -12,7 +12,7 @@
  * less.
  */
 
-#include "base/memory.h"
+#include "base/system/memory.h"
 #include "data/graph/graph_cache.h"
 #include "data/graph/graph_parse.h"
 #include "data/graph/propagate.h"

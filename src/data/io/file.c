@@ -18,7 +18,7 @@
 
 #include "tally/layout.h"
 
-#include "base/memory.h"
+#include "base/system/memory.h"
 #include "data/io/unpack.h"
 
 #include <errno.h>

@@ -10,7 +10,7 @@
 #define ZLIB_CONST
 #include "data/io/stream.h"
 
-#include "base/memory.h"
+#include "base/system/memory.h"
 #include "data/io/file.h"
 #include "data/io/unpack.h"
 

@@ -9,7 +9,7 @@
 
 #include "kernels/machine/quota.h"
 
-#include "base/cgroup.h"
+#include "base/system/cgroup.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -13,8 +13,8 @@
 
 #include "kernels/machine/team.h"
 
-#include "base/clock.h"
-#include "base/thread.h"
+#include "base/system/clock.h"
+#include "base/system/thread.h"
 
 #include <assert.h>
 #include <pthread.h>

@@ -11,7 +11,7 @@
  *
  * Message: c numbers (tally_real, so that a sum can add them). */
 
-#include "base/memory.h"
+#include "base/system/memory.h"
 #include "kernels/random/random.h"
 #include "parallel/codec/chosen.h"
 

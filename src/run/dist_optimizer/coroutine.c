@@ -5,7 +5,7 @@
 
 #include "run/dist_optimizer/coroutine.h"
 
-#include "base/thread.h"
+#include "base/system/thread.h"
 
 #include <string.h>
 

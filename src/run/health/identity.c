@@ -12,8 +12,8 @@
 #include "tally/collective.h"
 #include "tally/tally.h"
 
-#include "base/build.h"
 #include "base/status.h"
+#include "base/system/build.h"
 #include "run/config/config.h"
 
 #include <stdio.h>

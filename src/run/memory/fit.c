@@ -7,7 +7,7 @@
 #include "run/memory/fit.h"
 
 #include "base/declaration.h"
-#include "base/memory.h"
+#include "base/system/memory.h"
 #include "base/text.h"
 #include "run/config/config.h"
 #include "run/config/micro_batches.h"

@@ -2,8 +2,8 @@
 
 #include "tally/run.h"
 
-#include "base/clock.h"
 #include "base/status.h"
+#include "base/system/clock.h"
 #include "comm/monitor/trace.h"
 #include "comm/monitor/watch.h"
 #include "model/buffers.h"

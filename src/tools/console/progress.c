@@ -10,8 +10,8 @@
 
 #include "tools/console/progress.h"
 
-#include "base/clock.h"
 #include "base/declaration.h"
+#include "base/system/clock.h"
 #include "base/text.h"
 #include "data/sequences.h"
 #include "model/tuning/tuning.h"

@@ -8,7 +8,7 @@
 
 #include "train/learner/byzantine.h"
 
-#include "base/clock.h"
+#include "base/system/clock.h"
 
 /* CPU time of this thread; simulated ranks declare theirs instead. */
 static double cpu_seconds(const tally_attack *a)

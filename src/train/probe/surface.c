@@ -10,7 +10,7 @@
 
 #include "train/probe/surface.h"
 
-#include "base/memory.h"
+#include "base/system/memory.h"
 #include "kernels/random/random.h"
 #include "train/learner/oracle.h"
 

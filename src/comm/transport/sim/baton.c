@@ -9,7 +9,7 @@
 
 #include "comm/transport/sim/baton.h"
 
-#include "base/thread.h"
+#include "base/system/thread.h"
 
 #include <math.h>
 #include <stdlib.h>

@@ -7,8 +7,8 @@
  * processes.  With fault tolerance, the loss of a process ends an epoch: the survivors
  * abort their ranks, agree on a new placement (recovery.c) and run the body again. */
 
+#include "base/system/thread.h"
 #include "base/text.h"
-#include "base/thread.h"
 #include "comm/recovery/snapshots.h"
 #include "comm/transport/mpi/settings.h"
 #include "comm/transport/mpi/slice.h"

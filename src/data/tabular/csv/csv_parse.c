@@ -7,7 +7,7 @@
 
 #include "data/tabular/csv/csv_parse.h"
 
-#include "base/memory.h"
+#include "base/system/memory.h"
 #include "data/tabular/csv/decimal_marks.h"
 
 #include <math.h>

@@ -5,7 +5,7 @@
  * fits here, or else by the rates of matrix multiplication and of memory. */
 
 #include "base/declaration.h"
-#include "base/memory.h"
+#include "base/system/memory.h"
 #include "data/sequences.h"
 #include "parallel/exchange/exchange.h"
 #include "run/config/config.h"

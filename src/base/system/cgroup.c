@@ -6,7 +6,7 @@
  * Where both are mounted, version 2 is in /sys/fs/cgroup/unified.  Inside a container
  * /a/b may not exist: the mounted root is then the container's own group. */
 
-#include "base/cgroup.h"
+#include "base/system/cgroup.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* clock.c — time since this process began (field 22 of /proc/self/stat), and of a
  * processor. */
 
-#include "base/clock.h"
+#include "base/system/clock.h"
 
 #include <stdio.h>
 #include <string.h>

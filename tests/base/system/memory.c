@@ -1,4 +1,4 @@
-#include "base/memory.h"
+#include "base/system/memory.h"
 
 #include "support/expect.h"
 #include "support/system.h"

@@ -9,9 +9,9 @@
  * cache (inactive_file) is reported as used, but the kernel reclaims it when memory
  * runs short. */
 
-#include "base/memory.h"
+#include "base/system/memory.h"
 
-#include "base/cgroup.h"
+#include "base/system/cgroup.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

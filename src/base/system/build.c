@@ -3,7 +3,7 @@
  * A note in memory (NT_GNU_BUILD_ID), so nothing is read from disk, and a copy of a
  * program under another name is the same program. */
 
-#include "base/build.h"
+#include "base/system/build.h"
 
 #include <link.h>
 #include <stdbool.h>
