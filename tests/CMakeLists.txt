@@ -18,7 +18,7 @@ tally_test_options(test_hooks)
 target_link_libraries(test_hooks PRIVATE PkgConfig::CRITERION)
 
 # ---- base and num ----
-tally_test(base base/aliases.c base/printable.c base/system/memory.c base/status.c base/option.c base/text.c base/layout.c base/family.c)
+tally_test(base base/aliases.c base/allocation.c base/printable.c base/system/memory.c base/status.c base/option.c base/text.c base/layout.c base/family.c)
 tally_test(num kernels/machine/isa.c kernels/random/random.c kernels/bits/bits.c kernels/machine/team.c kernels/gemm/gemm.c kernels/gemm/bf16.c
   kernels/gemm/packed/packed.c kernels/machine/topology.c kernels/machine/quota.c
   kernels/conv/im2col.c kernels/conv/conv.c kernels/conv/direct.c kernels/vector/exp_negative.c kernels/linalg/symmetric.c kernels/linalg/solver.c IN double)

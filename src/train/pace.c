@@ -2,7 +2,7 @@
 
 #include "train/pace.h"
 
-#include "base/sort.h"
+#include "base/scalar.h"
 
 #include <stdlib.h>
 

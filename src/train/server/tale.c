@@ -4,7 +4,7 @@
  * in waiting for replies, per push.  With several servers the counts are those of
  * server 0: each push goes to all of them. */
 
-#include "base/sort.h"
+#include "base/scalar.h"
 #include "train/server/server.h"
 #include "train/synchronous/straggler.h"
 

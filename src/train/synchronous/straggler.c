@@ -13,7 +13,7 @@
 
 #include "train/synchronous/straggler.h"
 
-#include "base/sort.h"
+#include "base/scalar.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -8,7 +8,7 @@
  * as McCalpin, Memory Bandwidth and Machine Balance, 1995 (STREAM): the best of some
  * passes, memory over arrays that no cache holds. */
 
-#include "base/sort.h"
+#include "base/scalar.h"
 #include "kernels/gemm/gemm.h"
 #include "tools/bench/bench.h"
 
