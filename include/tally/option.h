@@ -95,9 +95,13 @@ typedef struct tally_slot {
  *
  * A word is a capability that a selected member provides; an option (as in tally_config),
  * OPTION.KEY, OPTION.* or the member's own .KEY, if it differs from its default;
- * given:OPTION; several_ranks; or own_objective.  A condition is KEY=A|B about the
- * member's own options, or, except for provides, reads and uses, a word; ! negates it.
+ * given:OPTION; implied:OPTION, if its value is one that this member implies;
+ * several_ranks; or own_objective.  A condition is KEY=A|B about the member's own
+ * options, or, except for provides, reads and uses, a word; ! negates it.
  * The reason goes into the error message; after a semicolon it says what to do.
+ *
+ * An implied option may have a prefix: momentum.rate=0.01 holds for that optimizer
+ * alone, and a data source's fallback.rule=adamw only if no other member implies one.
  *
  *     .brings = "rule=sgd rate=0.05\n"
  *               "if form=fast rejects local_steps: it needs equal weights on all ranks"
