@@ -5,9 +5,12 @@
  * agreement gathers one byte a rank and, only when someone failed, broadcasts the
  * sentence of the rank that failed worst. */
 
+#include "comm/collective/blocking.h"
+
 #include "comm/comm.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 tally_status tally_gather_all(tally_comm *c, const void *mine, size_t n, void *all)
@@ -21,6 +24,19 @@ tally_status tally_gather_all(tally_comm *c, const void *mine, size_t n, void *a
     tally_gather_close(&g);
     TALLY_TRY(status);
     return TALLY_OK;
+}
+
+tally_status tally_gather_new(tally_comm *c, const void *mine, size_t n, void *all)
+{
+    void *records = calloc((size_t)c->size, n);
+
+    memcpy(all, &records, sizeof records);
+    if (!records)
+        return tally_agree(c, TALLY_FAIL(MEMORY,
+                                         "no memory for %zu bytes of each of %d ranks",
+                                         n, c->size));
+    TALLY_TRY(tally_agree(c, TALLY_OK));
+    return tally_gather_all(c, mine, n, records);
 }
 
 tally_status tally_barrier(tally_comm *c)

@@ -1,0 +1,13 @@
+/* blocking.h — what the blocking collectives offer beyond tally/collective.h. */
+
+#ifndef TALLY_COMM_COLLECTIVE_BLOCKING_H
+#define TALLY_COMM_COLLECTIVE_BLOCKING_H
+
+#include "tally/collective.h"
+
+/* tally_gather_all into a new array, after the ranks have agreed that each has the memory
+ * for it.  `all` is the address of its pointer, which the caller frees, also after a
+ * failure.  Collective. */
+tally_status tally_gather_new(tally_comm *c, const void *mine, size_t n, void *all);
+
+#endif
