@@ -13,6 +13,22 @@
 #include <stdlib.h>
 #include <string.h>
 
+tally_status tally_send(tally_comm *c, int to, int tag, const void *p, size_t n)
+{
+    tally_request r = {0};
+
+    TALLY_TRY(tally_isend(c, to, tag, p, n, &r));
+    return tally_wait(c, &r, NULL);
+}
+
+tally_status tally_receive(tally_comm *c, int from, int tag, void *p, size_t n)
+{
+    tally_request r = {0};
+
+    TALLY_TRY(tally_irecv(c, from, tag, p, n, &r));
+    return tally_wait(c, &r, NULL);
+}
+
 tally_status tally_gather_all(tally_comm *c, const void *mine, size_t n, void *all)
 {
     tally_gather g;

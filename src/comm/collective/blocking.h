@@ -10,4 +10,8 @@
  * failure.  Collective. */
 tally_status tally_gather_new(tally_comm *c, const void *mine, size_t n, void *all);
 
+/* tally_isend or tally_irecv, and the wait for it. */
+tally_status tally_send(tally_comm *c, int to, int tag, const void *p, size_t n);
+tally_status tally_receive(tally_comm *c, int from, int tag, void *p, size_t n);
+
 #endif

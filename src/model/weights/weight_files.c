@@ -27,6 +27,20 @@ bool tally_weight_files_is_index(const char *path)
     return n >= m && strcmp(path + n - m, suffix) == 0;
 }
 
+bool tally_array_stored(const tally_array *a, tally_stored *values)
+{
+    static const char *const dtypes[] = {[TALLY_STORED_F32] = "F32",
+                                         [TALLY_STORED_F16] = "F16",
+                                         [TALLY_STORED_BF16] = "BF16",
+                                         [TALLY_STORED_F64] = "F64"};
+
+    for (tally_stored_type type = TALLY_STORED_F32; type <= TALLY_STORED_F64; type++) {
+        *values = (tally_stored){a->data, type};
+        if (strcmp(a->dtype, dtypes[type]) == 0) return true;
+    }
+    return false;
+}
+
 tally_status tally_path_beside(char *to, const char *path, const char *name)
 {
     const char *slash = strrchr(path, '/');

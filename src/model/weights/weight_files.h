@@ -3,6 +3,7 @@
 #ifndef TALLY_MODEL_WEIGHTS_WEIGHT_FILES_H
 #define TALLY_MODEL_WEIGHTS_WEIGHT_FILES_H
 
+#include "kernels/gemm/stored.h"
 #include "model/weights/safetensors.h"
 
 typedef struct tally_weight_file {
@@ -28,6 +29,9 @@ void tally_weight_files_close(tally_weight_files *w);
 
 /* Drops the pages that have been read from this process; the data stays readable. */
 void tally_weight_files_release(const tally_weight_files *w);
+
+/* *values <- those of the array; false unless its dtype is F16, BF16, F32 or F64. */
+bool tally_array_stored(const tally_array *a, tally_stored *values);
 
 /* to[TALLY_PATH_MOST] <- the path of the file `name` in the directory of `path`. */
 tally_status tally_path_beside(char *to, const char *path, const char *name);
