@@ -60,18 +60,16 @@ void tally_store_close_buffers(tally_store *s)
 /* A message without bytes tells the worker to keep its own. */
 tally_status tally_store_exchange_buffers(tally_store *s, tally_client *p)
 {
-    tally_comm *c = s->job->comm;
-
     if (!s->buffers) return TALLY_OK;
     size_t bytes = p->keeps_buffers ? 0 : bytes_of(s);
 
     p->keeps_buffers = false;
     p->buffers_due = true;
-    TALLY_TRY(tally_irecv(c, p->rank, TALLY_TAG(TALLY_EXCHANGE, TAG_BUFFERS_PUSHED),
-                          p->buffers_pushed, bytes_of(s), &p->buffers_in));
+    TALLY_TRY(tally_server_receive(s->job, p->rank, TAG_BUFFERS_PUSHED,
+                                   p->buffers_pushed, bytes_of(s), &p->buffers_in));
     memcpy(p->buffers_sent, s->buffers, bytes);
-    return tally_isend(c, p->rank, TALLY_TAG(TALLY_EXCHANGE, TAG_BUFFERS_REPLIED),
-                       p->buffers_sent, bytes, &p->sends[SEND_BUFFERS]);
+    return tally_server_send(s->job, p->rank, TAG_BUFFERS_REPLIED, p->buffers_sent,
+                             bytes, &p->sends[SEND_BUFFERS]);
 }
 
 void tally_store_take_buffers(tally_store *s, tally_client *p, size_t bytes)

@@ -25,8 +25,8 @@ tally_status tally_store_beat(tally_store *s)
 
         TALLY_TRY(tally_test(s->job->comm, &p->beat_out, &done, NULL));
         if (p->presence == LOST || p->presence == GONE || !done) continue;
-        TALLY_TRY(tally_isend(s->job->comm, p->rank, TALLY_TAG(TALLY_CONTROL, TAG_BEAT),
-                              &s->wire->nothing, 0, &p->beat_out));
+        TALLY_TRY(tally_server_send(s->job, p->rank, TAG_BEAT, &s->wire->nothing, 0,
+                                    &p->beat_out));
     }
     return TALLY_OK;
 }
@@ -50,17 +50,16 @@ static tally_status announce_loss(tally_store *s, const tally_client *p, bool ba
                                         .clock = p->clock,
                                         .worker = (int32_t)(p - s->clients),
                                         .back = back};
-        TALLY_TRY(tally_isend(c, r, TALLY_TAG(TALLY_CONTROL, TAG_LOSS),
-                              &w->losses_sent[r], sizeof *w->losses_sent,
-                              &w->loss_out[r]));
+        TALLY_TRY(tally_server_send(s->job, r, TAG_LOSS, &w->losses_sent[r],
+                                    sizeof *w->losses_sent, &w->loss_out[r]));
     }
     return TALLY_OK;
 }
 
 tally_status tally_store_expect_loss(tally_store *s)
 {
-    return tally_irecv(s->job->comm, 0, TALLY_TAG(TALLY_CONTROL, TAG_LOSS),
-                       &s->wire->loss, sizeof s->wire->loss, &s->wire->loss_in);
+    return tally_server_receive(s->job, 0, TAG_LOSS, &s->wire->loss,
+                                sizeof s->wire->loss, &s->wire->loss_in);
 }
 
 /* A push of a lost worker that reached server 0 but not this server counts as done: it

@@ -71,8 +71,8 @@ void tally_store_look_at_all(tally_store *s, tally_client *p)
     size_t bytes = s->slice.count * sizeof *p->inbox;
 
     tally_near_hear();
-    tally_count_read(s->job->comm, p->rank, TALLY_TAG(TALLY_EXCHANGE, TAG_PIECE),
-                     bytes);
+    tally_count_read(s->job->comm, p->rank,
+                     tally_server_tag(s->job, p->rank, TAG_PIECE), bytes);
     s->tale->bytes_pushed += bytes;
     p->finite = tally_all_finite(p->inbox, s->slice.count);
 }

@@ -116,8 +116,8 @@ bool tally_recall_is_due(const tally_store *s, uint64_t ticket)
 tally_status tally_recall_expect(tally_store *s, tally_client *p)
 {
     p->left_due = true;
-    return tally_irecv(s->job->comm, p->rank, TALLY_TAG(TALLY_EXCHANGE, TAG_MEMORY),
-                       p->left, s->slice.count * sizeof *p->left, &p->left_in);
+    return tally_server_receive(s->job, p->rank, TAG_MEMORY, p->left,
+                                s->slice.count * sizeof *p->left, &p->left_in);
 }
 
 void tally_recall_take(tally_store *s, tally_client *p, size_t bytes)

@@ -18,8 +18,9 @@ static tally_status expect_piece(tally_store *s, tally_client *p, size_t k)
     void *to = p->inbox + (piece.first - s->slice.first);
 
     if (s->coding.coded) to = p->coded + s->piece_at[k];
-    return tally_irecv(s->job->comm, p->rank, TALLY_TAG(TALLY_EXCHANGE, TAG_PIECE), to,
-                       tally_coding_push_most(&s->coding, piece.count), &p->pieces[k]);
+    return tally_server_receive(s->job, p->rank, TAG_PIECE, to,
+                                tally_coding_push_most(&s->coding, piece.count),
+                                &p->pieces[k]);
 }
 
 static tally_status expect_push(tally_store *s, tally_client *p)
@@ -29,8 +30,8 @@ static tally_status expect_push(tally_store *s, tally_client *p)
     p->garbled = false;
     for (size_t k = 0; k < p->piece_count; k++)
         TALLY_TRY(expect_piece(s, p, k));
-    TALLY_TRY(tally_irecv(s->job->comm, p->rank, TALLY_TAG(TALLY_EXCHANGE, TAG_PUSH),
-                          &p->push, sizeof p->push, &p->note));
+    TALLY_TRY(tally_server_receive(s->job, p->rank, TAG_PUSH, &p->push, sizeof p->push,
+                                   &p->note));
     return p->reply.remember ? tally_recall_expect(s, p) : TALLY_OK;
 }
 
@@ -89,7 +90,6 @@ static tally_status fill_reply(tally_store *s, tally_client *p, const void **mes
 
 static tally_status send_weights(tally_store *s, tally_client *p)
 {
-    int tag = TALLY_TAG(TALLY_EXCHANGE, TAG_WEIGHTS);
     const void *message;
     size_t bytes;
 
@@ -98,10 +98,11 @@ static tally_status send_weights(tally_store *s, tally_client *p)
     TALLY_TRY(fill_reply(s, p, &message, &bytes));
     if (p->near) {
         tally_near_tell();
-        tally_count_written(s->job->comm, p->rank, tag, bytes);
+        tally_count_written(s->job->comm, p->rank,
+                            tally_server_tag(s->job, p->rank, TAG_WEIGHTS), bytes);
     } else {
-        TALLY_TRY(tally_isend(s->job->comm, p->rank, tag, message, bytes,
-                              &p->sends[SEND_WEIGHTS]));
+        TALLY_TRY(tally_server_send(s->job, p->rank, TAG_WEIGHTS, message, bytes,
+                                    &p->sends[SEND_WEIGHTS]));
     }
     p->knows = true;
     s->tale->bytes_replied += bytes;
@@ -120,8 +121,8 @@ static tally_status send_reply(tally_store *s, tally_client *p, bool end)
     if (!end) TALLY_TRY(expect_push(s, p));
     if (!end) TALLY_TRY(tally_store_exchange_buffers(s, p));
     if (!end && pulls) TALLY_TRY(send_weights(s, p));
-    TALLY_TRY(tally_isend(s->job->comm, p->rank, TALLY_TAG(TALLY_EXCHANGE, TAG_REPLY),
-                          &p->reply, sizeof p->reply, &p->sends[SEND_NOTE]));
+    TALLY_TRY(tally_server_send(s->job, p->rank, TAG_REPLY, &p->reply, sizeof p->reply,
+                                &p->sends[SEND_NOTE]));
     p->presence = end ? GONE : WORKING;
     p->heard = tally_store_now(s);
     return TALLY_OK;

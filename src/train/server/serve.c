@@ -72,8 +72,8 @@ size_t tally_store_watch(tally_store *s, tally_request **list)
 
 static tally_status expect_beat(tally_store *s, tally_client *p)
 {
-    return tally_irecv(s->job->comm, p->rank, TALLY_TAG(TALLY_CONTROL, TAG_BEAT),
-                       &s->wire->nothing, 0, &p->beat_in);
+    return tally_server_receive(s->job, p->rank, TAG_BEAT, &s->wire->nothing, 0,
+                                &p->beat_in);
 }
 
 /* What request `which` brought, into the state of the server. */
@@ -197,9 +197,8 @@ static tally_status say_the_end(tally_store *s)
         TALLY_TRY(tally_test(s->job->comm, &p->sends[SEND_NOTE], &done, NULL));
         if (p->presence != LOST || !done) continue;
         p->reply = (tally_reply){.end = 1, .lost = (uint32_t)s->tale->lost};
-        TALLY_TRY(tally_isend(s->job->comm, p->rank,
-                              TALLY_TAG(TALLY_EXCHANGE, TAG_REPLY), &p->reply,
-                              sizeof p->reply, &p->sends[SEND_NOTE]));
+        TALLY_TRY(tally_server_send(s->job, p->rank, TAG_REPLY, &p->reply,
+                                    sizeof p->reply, &p->sends[SEND_NOTE]));
     }
     for (int r = 1; r < s->servers; r++)
         TALLY_TRY(tally_wait(s->job->comm, &s->wire->step_out[r], NULL));

@@ -44,8 +44,33 @@ enum { /* numbers of the channels exchange and control */
        TAG_BUFFERS_REPLIED,
        TAG_BEAT = 100,
        TAG_STEP,
-       TAG_LOSS
+       TAG_LOSS,
+       TAG_TO_ITSELF = 200 /* added to a number of the exchange channel */
 };
+
+/* The bytes of the exchange channel are reported as sent.  What a rank that is both
+ * server and worker passes to itself therefore goes by the control channel. */
+static inline int tally_server_tag(const server_job *job, int peer, int number)
+{
+    if (number >= TAG_BEAT) return TALLY_TAG(TALLY_CONTROL, number);
+    if (peer != job->comm->rank) return TALLY_TAG(TALLY_EXCHANGE, number);
+    return TALLY_TAG(TALLY_CONTROL, TAG_TO_ITSELF + number);
+}
+
+static inline tally_status tally_server_send(const server_job *job, int to, int number,
+                                             const void *p, size_t bytes,
+                                             tally_request *r)
+{
+    return tally_isend(job->comm, to, tally_server_tag(job, to, number), p, bytes, r);
+}
+
+static inline tally_status tally_server_receive(const server_job *job, int from,
+                                                int number, void *p, size_t most,
+                                                tally_request *r)
+{
+    return tally_irecv(job->comm, from, tally_server_tag(job, from, number), p, most,
+                       r);
+}
 
 /* Signs of life while others may wait for some. */
 enum { BEATS_PER_PATIENCE = 4 };

@@ -34,9 +34,8 @@ static tally_status tell_servers(tally_store *s, const step_note *note)
     for (int r = 1; r < s->servers; r++) {
         TALLY_TRY(tally_wait(c, &s->wire->step_out[r], NULL));
         s->wire->steps_sent[r] = *note;
-        TALLY_TRY(tally_isend(c, r, TALLY_TAG(TALLY_CONTROL, TAG_STEP),
-                              &s->wire->steps_sent[r], sizeof *note,
-                              &s->wire->step_out[r]));
+        TALLY_TRY(tally_server_send(s->job, r, TAG_STEP, &s->wire->steps_sent[r],
+                                    sizeof *note, &s->wire->step_out[r]));
     }
     return TALLY_OK;
 }
@@ -59,8 +58,8 @@ static tally_status report_step(tally_store *s, bool stop)
 tally_status tally_store_expect_step(tally_store *s)
 {
     s->wire->step_due = false;
-    return tally_irecv(s->job->comm, 0, TALLY_TAG(TALLY_CONTROL, TAG_STEP),
-                       &s->wire->step, sizeof s->wire->step, &s->wire->step_in);
+    return tally_server_receive(s->job, 0, TAG_STEP, &s->wire->step,
+                                sizeof s->wire->step, &s->wire->step_in);
 }
 
 void tally_store_heed_stop(tally_store *s)

@@ -1,3 +1,5 @@
+#include "train/server/server.h"
+
 #include "support/errand.h"
 #include "support/expect.h"
 
@@ -64,6 +66,31 @@ Test(server, one_rank_alone_can_do_both)
     cr_assert(memcmp(a.rank[0].w, b.rank[0].w, sizeof a.rank[0].w) == 0);
     errand_close(&a);
     errand_close(&b);
+}
+
+static double bytes_per_step(const char *settings, const char *comm)
+{
+    errand e = {.rows = 40, .settings = settings};
+
+    expect_ok(errand_run(&e, comm));
+    double bytes = e.rank[0].result.bytes_sent_per_step;
+
+    errand_close(&e);
+    return bytes;
+}
+
+/* Each of 2 ranks pushes the other's slice and returns its own, with two headers.  The
+ * first reply adds 1 / 20 of a step. */
+Test(server, what_a_rank_passes_to_itself_is_not_counted_as_sent)
+{
+    static const char all[] =
+        "trainer=server:servers=all consistency=bsp batch=1 epochs=1";
+    const double ring = ERRAND_LENGTH * sizeof(tally_real);
+    const double headers = sizeof(tally_push) + sizeof(tally_reply);
+
+    cr_assert(le(dbl, bytes_per_step(all, "self"), 0));
+    cr_assert(ge(dbl, bytes_per_step(all, "sim:ranks=2"), ring));
+    cr_assert(le(dbl, bytes_per_step(all, "sim:ranks=2"), 1.05 * (ring + headers)));
 }
 
 /* Row by row: test, and what is held out once an epoch; none of it stops the workers,

@@ -37,8 +37,8 @@ static tally_status beat(worker *w)
 
         TALLY_TRY(tally_test(w->job->comm, &c->beat_out, &done, NULL));
         if (done)
-            TALLY_TRY(tally_isend(w->job->comm, s, TALLY_TAG(TALLY_CONTROL, TAG_BEAT),
-                                  &w->nothing, 0, &c->beat_out));
+            TALLY_TRY(
+                tally_server_send(w->job, s, TAG_BEAT, &w->nothing, 0, &c->beat_out));
     }
     return TALLY_OK;
 }
@@ -64,15 +64,14 @@ static tally_status send_piece(worker *w, size_t k)
         TALLY_TRY(tally_learner_propose(&w->learner, &w->t, piece, &v));
     if (w->server[w->to[k]].near) {
         tally_count_written(w->job->comm, w->to[k],
-                            TALLY_TAG(TALLY_EXCHANGE, TAG_PIECE), bytes);
+                            tally_server_tag(w->job, w->to[k], TAG_PIECE), bytes);
         return TALLY_OK;
     }
     if (w->coding.coded) {
         message = w->coded[k];
         TALLY_TRY(code_piece(w, k, &bytes));
     }
-    return tally_isend(w->job->comm, w->to[k], TALLY_TAG(TALLY_EXCHANGE, TAG_PIECE),
-                       message, bytes, &w->sends[k]);
+    return tally_server_send(w->job, w->to[k], TAG_PIECE, message, bytes, &w->sends[k]);
 }
 
 /* Sends what is complete from coordinate `first` on. */

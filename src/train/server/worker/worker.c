@@ -42,26 +42,26 @@ static size_t buffer_bytes(const worker *w, int s)
 
 static tally_status expect_beat(worker *w, int s)
 {
-    return tally_irecv(w->job->comm, s, TALLY_TAG(TALLY_CONTROL, TAG_BEAT), &w->nothing,
-                       0, &w->server[s].beat_in);
+    return tally_server_receive(w->job, s, TAG_BEAT, &w->nothing, 0,
+                                &w->server[s].beat_in);
 }
 
 static tally_status expect_reply(worker *w, int s, bool pulls)
 {
     server *c = &w->server[s];
-    tally_comm *comm = w->job->comm;
     void *to = c->message ? (void *)c->message : w->w + c->slice.first;
 
     c->pulled = pulls;
     if (buffer_bytes(w, s))
-        TALLY_TRY(tally_irecv(comm, s, TALLY_TAG(TALLY_EXCHANGE, TAG_BUFFERS_REPLIED),
-                              w->buffers_replied, buffer_bytes(w, s), &c->buffers_in));
+        TALLY_TRY(tally_server_receive(w->job, s, TAG_BUFFERS_REPLIED,
+                                       w->buffers_replied, buffer_bytes(w, s),
+                                       &c->buffers_in));
     if (pulls && !c->near)
-        TALLY_TRY(tally_irecv(comm, s, TALLY_TAG(TALLY_EXCHANGE, TAG_WEIGHTS), to,
-                              tally_coding_reply_most(&w->coding, c->slice.count),
-                              &c->weights));
-    return tally_irecv(comm, s, TALLY_TAG(TALLY_EXCHANGE, TAG_REPLY), &c->reply,
-                       sizeof c->reply, &c->note);
+        TALLY_TRY(tally_server_receive(
+            w->job, s, TAG_WEIGHTS, to,
+            tally_coding_reply_most(&w->coding, c->slice.count), &c->weights));
+    return tally_server_receive(w->job, s, TAG_REPLY, &c->reply, sizeof c->reply,
+                                &c->note);
 }
 
 /* w <- w as the reply says. */
@@ -181,7 +181,7 @@ static tally_status wait_for_replies(worker *w)
         TALLY_TRY(tally_wait(w->job->comm, &w->server[s].buffers_out, NULL));
         TALLY_TRY(tally_wait(w->job->comm, &w->server[s].told, NULL));
         if (w->server[s].near && w->server[s].pulled)
-            tally_count_read(w->job->comm, s, TALLY_TAG(TALLY_EXCHANGE, TAG_WEIGHTS),
+            tally_count_read(w->job->comm, s, tally_server_tag(w->job, s, TAG_WEIGHTS),
                              w->server[s].slice.count * sizeof *w->w);
         TALLY_TRY(read_weights(w, &w->server[s]));
     }
@@ -198,9 +198,8 @@ static tally_status tell_memory(worker *w, int s)
     server *c = &w->server[s];
 
     if (!c->reply.remember || !w->memory) return TALLY_OK;
-    return tally_isend(w->job->comm, s, TALLY_TAG(TALLY_EXCHANGE, TAG_MEMORY),
-                       w->memory + c->slice.first, c->slice.count * sizeof *w->memory,
-                       &c->told);
+    return tally_server_send(w->job, s, TAG_MEMORY, w->memory + c->slice.first,
+                             c->slice.count * sizeof *w->memory, &c->told);
 }
 
 /* The last words: a server that does not listen any more is not waited for. */
@@ -252,11 +251,10 @@ static tally_status push(worker *w)
         TALLY_TRY(tell_memory(w, s));
         TALLY_TRY(expect_reply(w, s, pulls));
         if (buffer_bytes(w, s))
-            TALLY_TRY(tally_isend(w->job->comm, s,
-                                  TALLY_TAG(TALLY_EXCHANGE, TAG_BUFFERS_PUSHED),
-                                  w->buffers, buffer_bytes(w, s), &c->buffers_out));
-        TALLY_TRY(tally_isend(w->job->comm, s, TALLY_TAG(TALLY_EXCHANGE, TAG_PUSH),
-                              &c->push, sizeof c->push, &c->pushed));
+            TALLY_TRY(tally_server_send(w->job, s, TAG_BUFFERS_PUSHED, w->buffers,
+                                        buffer_bytes(w, s), &c->buffers_out));
+        TALLY_TRY(tally_server_send(w->job, s, TAG_PUSH, &c->push, sizeof c->push,
+                                    &c->pushed));
     }
     w->clock++;
     return TALLY_OK;
