@@ -10,6 +10,12 @@
 #include "parallel/aggregate/list.def"
 #undef AGGREGATE
 
+/* tally_rows.sum for a caller that has all coordinates: there is nothing to add. */
+tally_status tally_rows_unsharded(void *context, double *v, size_t m);
+
+/* tally_aggregate_ops.sums for those that call tally_rows_distances once. */
+tally_sums tally_rows_pairs(const tally_aggregate *a);
+
 /* a->block[r * TALLY_BLOCK + i] <- the r-th least of the rows' values at + i, for i in
  * [0, n); n <= TALLY_BLOCK. */
 void tally_rows_sort(tally_aggregate *a, const tally_rows *rows, size_t at, size_t n);

@@ -40,11 +40,6 @@ static tally_status check(const tally_aggregate *a)
                       a->n, (unsigned long long)o->f);
 }
 
-static tally_sums sums(const tally_aggregate *a)
-{
-    return (tally_sums){.length = a->n * (a->n - 1) / 2, .rounds = 1};
-}
-
 static tally_status open(tally_aggregate *a)
 {
     choice *c = calloc(1, sizeof *c);
@@ -140,7 +135,7 @@ const tally_aggregate_ops tally_aggregate_bulyan = {
               .options = options,
               .options_size = sizeof(bulyan)},
     .needs = "n >= 4 f + 3",
-    .sums = sums,
+    .sums = tally_rows_pairs,
     .robust = true,
     .check = check,
     .open = open,

@@ -33,11 +33,6 @@ static tally_status check(const tally_aggregate *a)
                       a->n, (unsigned long long)o->f);
 }
 
-static tally_sums sums(const tally_aggregate *a)
-{
-    return (tally_sums){.length = a->n * (a->n - 1) / 2, .rounds = 1};
-}
-
 static tally_status combine(tally_aggregate *a, const tally_rows *rows,
                             tally_real *result)
 {
@@ -58,7 +53,7 @@ const tally_aggregate_ops tally_aggregate_krum = {
               .options = options,
               .options_size = sizeof(krum)},
     .needs = "n > 2 f + 2",
-    .sums = sums,
+    .sums = tally_rows_pairs,
     .robust = true,
     .check = check,
     .combine = combine,

@@ -41,11 +41,6 @@ static tally_status check(const tally_aggregate *a)
     return TALLY_OK;
 }
 
-static tally_sums sums(const tally_aggregate *a)
-{
-    return (tally_sums){.length = a->n * (a->n - 1) / 2, .rounds = 1};
-}
-
 static tally_status combine(tally_aggregate *a, const tally_rows *rows,
                             tally_real *result)
 {
@@ -79,7 +74,7 @@ const tally_aggregate_ops tally_aggregate_multi_krum = {
               .options = options,
               .options_size = sizeof(multi_krum)},
     .needs = "n > 2 f + 2, q <= n - f",
-    .sums = sums,
+    .sums = tally_rows_pairs,
     .robust = true,
     .check = check,
     .combine = combine,

@@ -51,6 +51,17 @@ static double square_distance(const tally_real *x, const tally_real *y, size_t n
     return (sum[0] + sum[1]) + (sum[2] + sum[3]);
 }
 
+tally_status tally_rows_unsharded(void *context, double *v, size_t m)
+{
+    (void)context, (void)v, (void)m;
+    return TALLY_OK;
+}
+
+tally_sums tally_rows_pairs(const tally_aggregate *a)
+{
+    return (tally_sums){.length = a->n * (a->n - 1) / 2, .rounds = 1};
+}
+
 tally_status tally_rows_distances(const tally_rows *rows, double *d)
 {
     size_t n = rows->n, pairs = 0;

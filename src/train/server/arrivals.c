@@ -13,6 +13,8 @@
 
 #include "train/server/arrivals.h"
 
+#include "base/allocation.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,14 +25,7 @@ enum { WORDS = sizeof words / sizeof *words };
 
 static tally_status add(tally_arrivals *a, tally_arrival event)
 {
-    if (a->count == a->room) {
-        size_t room = a->room ? 2 * a->room : 1024;
-        tally_arrival *more = realloc(a->events, room * sizeof *more);
-
-        if (!more) return TALLY_FAIL(MEMORY, "no memory for %zu arrivals", room);
-        a->events = more;
-        a->room = room;
-    }
+    TALLY_TRY(tally_array_reserve(&a->events, &a->room, a->count + 1, sizeof event));
     a->events[a->count++] = event;
     return TALLY_OK;
 }

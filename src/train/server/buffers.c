@@ -18,7 +18,6 @@
 #include "train/server/serve.h"
 #include "train/synchronous/report.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 static size_t length_of(const tally_store *s)
@@ -36,10 +35,9 @@ tally_status tally_store_open_buffers(tally_store *s)
     size_t length = length_of(s), workers = (size_t)s->count;
 
     if (length == 0 || s->index > 0) return TALLY_OK;
-    s->buffers = tally_allocate(1 + 3 * workers, bytes_of(s));
-    s->part_has_buffers = calloc(workers, sizeof *s->part_has_buffers);
-    if (!s->buffers || !s->part_has_buffers)
-        return TALLY_FAIL(MEMORY, "no memory for the buffers of %d workers", s->count);
+    s->buffers = tally_arena_allocate(&s->arena, 1 + 3 * workers, bytes_of(s));
+    s->part_has_buffers = tally_arena_allocate(&s->arena, workers, sizeof(bool));
+    TALLY_TRY(tally_arena_check(&s->arena, "the buffers of %d workers", s->count));
     tally_buffers_save(s->job->f, s->buffers);
     s->part_buffers = s->buffers + length;
     for (size_t m = 0; m < workers; m++) {
@@ -47,12 +45,6 @@ tally_status tally_store_open_buffers(tally_store *s)
         s->clients[m].buffers_sent = s->clients[m].buffers_pushed + length;
     }
     return TALLY_OK;
-}
-
-void tally_store_close_buffers(tally_store *s)
-{
-    free(s->buffers);
-    free(s->part_has_buffers);
 }
 
 /* ---- messages ---- */

@@ -16,8 +16,7 @@ tally_status tally_store_beat(tally_store *s)
 {
     double time = tally_store_now(s);
 
-    if (time - s->beaten < tally_store_patience(s) / BEATS_PER_PATIENCE)
-        return TALLY_OK;
+    if (time - s->beaten < s->job->patience / BEATS_PER_PATIENCE) return TALLY_OK;
     s->beaten = time;
     for (int m = 0; m < s->count; m++) {
         tally_client *p = &s->clients[m];
@@ -40,26 +39,19 @@ static tally_status record_event(tally_store *s, tally_arrival_kind kind,
 /* Server 0 informs the other servers. */
 static tally_status announce_loss(tally_store *s, const tally_client *p, bool back)
 {
-    struct tally_wire *w = s->wire;
-    tally_comm *c = s->job->comm;
+    const loss_note note = {.taken = p->taken,
+                            .ticket = p->last,
+                            .clock = p->clock,
+                            .worker = (int32_t)(p - s->clients),
+                            .back = back};
 
-    for (int r = 1; r < s->servers; r++) {
-        TALLY_TRY(tally_wait(c, &w->loss_out[r], NULL));
-        w->losses_sent[r] = (loss_note){.taken = p->taken,
-                                        .ticket = p->last,
-                                        .clock = p->clock,
-                                        .worker = (int32_t)(p - s->clients),
-                                        .back = back};
-        TALLY_TRY(tally_server_send(s->job, r, TAG_LOSS, &w->losses_sent[r],
-                                    sizeof *w->losses_sent, &w->loss_out[r]));
-    }
-    return TALLY_OK;
+    return tally_store_tell_servers(s, &s->wire->losses, &note);
 }
 
 tally_status tally_store_expect_loss(tally_store *s)
 {
     return tally_server_receive(s->job, 0, TAG_LOSS, &s->wire->loss,
-                                sizeof s->wire->loss, &s->wire->loss_in);
+                                sizeof s->wire->loss, &s->wire->losses.in);
 }
 
 /* A push of a lost worker that reached server 0 but not this server counts as done: it
@@ -104,7 +96,7 @@ tally_status tally_store_give_up(tally_store *s, tally_client *p)
             NETWORK,
             "worker rank %d has been silent for %.3g s; with %d servers that %s the "
             "run cannot continue without it (with servers=1 it can)",
-            p->rank, tally_store_patience(s), s->servers,
+            p->rank, s->job->patience, s->servers,
             s->consistency->need ? "aggregate gradients" : "are also workers");
     tally_store_lose(s, p);
     s->changed = true;
@@ -113,12 +105,12 @@ tally_status tally_store_give_up(tally_store *s, tally_client *p)
     snprintf(message, sizeof message,
              "worker rank %d has been silent for %.3g s: it counts as lost, and its "
              "samples go to the other workers",
-             p->rank, tally_store_patience(s));
+             p->rank, s->job->patience);
     tally_store_warn(s, message);
     if (tally_store_present(s) == 0)
         return TALLY_FAIL(NETWORK,
                           "every worker has been silent for %.3g s: no worker is left",
-                          tally_store_patience(s));
+                          s->job->patience);
     return TALLY_OK;
 }
 
@@ -131,7 +123,7 @@ tally_status tally_store_look_for_silence(tally_store *s)
     for (int m = 0; m < s->count; m++) {
         tally_client *p = &s->clients[m];
 
-        if (p->presence == WORKING && time - p->heard >= tally_store_patience(s))
+        if (p->presence == WORKING && time - p->heard >= s->job->patience)
             TALLY_TRY(tally_store_give_up(s, p));
     }
     return TALLY_OK;

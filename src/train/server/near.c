@@ -16,32 +16,33 @@
 
 #include "train/server/near.h"
 
+#include "base/allocation.h"
 #include "base/status.h"
+#include "comm/collective/blocking.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 /* Numbers the workers of this node; returns how many there are, and 0 when it has no
- * server.  host: of every rank. */
-static size_t number_workers(tally_near *n, const server_job *job, const int *host)
+ * server. */
+static size_t number_workers(tally_near *n, const server_job *job)
 {
     const tally_comm *c = job->comm;
     int workers = 0, servers = 0;
 
     for (int r = 0; r < c->size; r++) {
-        bool here = host[r] == c->host;
+        bool here = n->host[r] == c->host;
 
         servers += here && r < job->servers;
-        n->here[r] = here;
         n->place[r] = here && r >= c->size - job->workers ? workers++ : -1;
     }
     return servers ? (size_t)workers : 0;
 }
 
-static tally_status share(tally_near *n, const server_job *job, const int *host)
+static tally_status share(tally_near *n, const server_job *job)
 {
-    size_t workers = number_workers(n, job, host);
+    size_t workers = number_workers(n, job);
 
     n->room = (job->f->layout.length + 63) / 64 * 64;
     if (workers == 0 || n->comm->node_size == 1) return TALLY_OK;
@@ -61,23 +62,21 @@ static void warn(const server_job *job)
 }
 
 /* All ranks of a node share, or none does. */
-static tally_status agree(tally_near *n, const server_job *job, const int *host,
-                          tally_status mine)
+static tally_status agree(tally_near *n, const server_job *job, tally_status mine)
 {
-    const tally_comm *c = n->comm;
-    int bad = mine != TALLY_OK, *all = calloc((size_t)c->size, sizeof *all);
+    tally_comm *c = n->comm;
+    int bad = mine != TALLY_OK;
+    TALLY_SCOPED int *all = NULL;
 
-    if (!all) return TALLY_FAIL(MEMORY, "no memory for %d ranks", c->size);
-    tally_status status = tally_gather_all(n->comm, &bad, sizeof bad, all);
-    for (int r = 0; r < c->size; r++)
-        if (host[r] == c->host) bad |= all[r];
-    free(all);
     if (mine && c->node_rank == 0) warn(job);
     if (mine) tally_error_clear();
-    if (!bad) return status;
-    tally_unshare(n->comm, n->window);
+    TALLY_TRY(tally_gather_new(c, &bad, sizeof bad, &all));
+    for (int r = 0; r < c->size; r++)
+        if (n->host[r] == c->host) bad |= all[r];
+    if (!bad) return TALLY_OK;
+    tally_unshare(c, n->window);
     n->window = NULL;
-    return status;
+    return TALLY_OK;
 }
 
 tally_status tally_near_open(tally_near *n, const server_job *job, bool wanted)
@@ -86,24 +85,19 @@ tally_status tally_near_open(tally_near *n, const server_job *job, bool wanted)
 
     *n = (tally_near){.comm = c};
     if (!wanted || !c->ops->share || c->ops->spend || c->size == 1) return TALLY_OK;
-    int *host = calloc((size_t)c->size, sizeof *host);
     n->place = calloc((size_t)c->size, sizeof *n->place);
-    n->here = calloc((size_t)c->size, sizeof *n->here);
-    tally_status status =
-        tally_agree(c, host && n->place && n->here
-                           ? TALLY_OK
-                           : TALLY_FAIL(MEMORY, "no memory for %d ranks", c->size));
-    if (!status) status = tally_gather_all(c, &c->host, sizeof c->host, host);
-    if (!status) status = agree(n, job, host, share(n, job, host));
-    free(host);
-    return status;
+    TALLY_TRY(tally_agree(
+        c,
+        n->place ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %d ranks", c->size)));
+    TALLY_TRY(tally_gather_new(c, &c->host, sizeof c->host, &n->host));
+    return agree(n, job, share(n, job));
 }
 
 void tally_near_close(tally_near *n)
 {
     if (n->window) tally_unshare(n->comm, n->window);
     free(n->place);
-    free(n->here);
+    free(n->host);
     *n = (tally_near){0};
 }
 
@@ -126,7 +120,7 @@ tally_real *tally_near_weights(const tally_near *n, int rank)
 
 bool tally_near_sees(const tally_near *n, int rank)
 {
-    return n->window && n->here[rank];
+    return n->window && n->host[rank] == n->comm->host;
 }
 
 void tally_near_tell(void)

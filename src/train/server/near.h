@@ -9,8 +9,8 @@
 typedef struct tally_near {
     tally_comm *comm;     /* borrowed */
     tally_window *window; /* owned: two vectors for each worker of this node */
+    int *host;            /* owned: of each rank */
     int *place;           /* owned: of each rank, which two of those; -1: none */
-    bool *here;           /* owned: beside it, whether it is on this node */
     size_t room;          /* values from one vector to the next */
 } tally_near;
 

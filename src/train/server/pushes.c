@@ -30,7 +30,7 @@ tally_status tally_store_take_push(tally_store *s, tally_client *p)
         p->tale->waiting = p->push.waiting;
         p->tale->speed += (double)p->push.score.count;
         p->ticket = p->push.ticket;
-        TALLY_TRY(s->consistency->arrive(s, p));
+        TALLY_TRY(tally_store_arrive(s, p));
     }
     p->last = p->push.ticket;
     return TALLY_OK;

@@ -140,7 +140,7 @@ bool tally_recall_asks_at_the_end(const tally_store *s)
 tally_status tally_recall_collect(tally_store *s)
 {
     tally_request **list = s->wire->watched;
-    double deadline = tally_store_now(s) + tally_store_patience(s);
+    double deadline = tally_store_now(s) + s->job->patience;
     int which = 0;
 
     if (!tally_recall_asks_at_the_end(s)) return TALLY_OK;

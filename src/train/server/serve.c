@@ -8,7 +8,7 @@
  * With a worker of the same node the notes alone are messages (near.c).  A worker has
  * at most one push under way, which bounds memory and queues.  What it is sent is a
  * copy, so the weights go on changing while it travels.  Nothing blocks on one worker:
- * a dead rank costs its last gradient (silence.c). */
+ * a dead rank costs its last gradient (failure_detection.c). */
 
 #include "train/server/serve.h"
 
@@ -59,12 +59,12 @@ size_t tally_store_watch(tally_store *s, tally_request **list)
         list[n] = &p->beat_in;
         whose[n++] = 2 * (size_t)m + 1;
     }
-    if (s->wire->step_in.active) {
-        list[n] = &s->wire->step_in;
+    if (s->wire->steps.in.active) {
+        list[n] = &s->wire->steps.in;
         whose[n++] = STEP;
     }
-    if (s->wire->loss_in.active) {
-        list[n] = &s->wire->loss_in;
+    if (s->wire->losses.in.active) {
+        list[n] = &s->wire->losses.in;
         whose[n++] = LOSS;
     }
     return n;
@@ -161,8 +161,7 @@ tally_status tally_store_serve(tally_store *s)
 
         tally_trace_step(s->job->comm->trace, tally_store_step(s) + 1);
         TALLY_TRY(wait_once(
-            s, tally_store_now(s) + tally_store_patience(s) / BEATS_PER_PATIENCE,
-            &any));
+            s, tally_store_now(s) + s->job->patience / BEATS_PER_PATIENCE, &any));
         TALLY_TRY(tally_store_tick(s, true));
     }
     tally_trace_do(s->job->comm, "finish");
@@ -201,7 +200,7 @@ static tally_status say_the_end(tally_store *s)
                                     sizeof p->reply, &p->sends[SEND_NOTE]));
     }
     for (int r = 1; r < s->servers; r++)
-        TALLY_TRY(tally_wait(s->job->comm, &s->wire->step_out[r], NULL));
+        TALLY_TRY(tally_wait(s->job->comm, &s->wire->steps.out[r], NULL));
     return TALLY_OK;
 }
 
@@ -219,6 +218,5 @@ tally_status tally_store_finish(tally_store *s)
     else
         TALLY_TRY(tally_store_snapshot(s));
     if (s->tale->lost) job->comm->ragged = true;
-    TALLY_TRY(tally_store_sum_up(s, seconds));
-    return TALLY_OK;
+    return tally_store_sum_up(s, seconds);
 }

@@ -5,7 +5,7 @@
  *     pushes.c     what is done with what they send
  *     wire.c       room for messages, and letting go of them
  *     steps.c      which steps are done, and who is told
- *     silence.c    who is silent, and who speaks again
+ *     failure_detection.c   who is silent, and who speaks again
  *     faults.c     which pushes are refused
  *     replay.c     a recording of arrivals in place of the clock
  *     snapshot.c   the weights as they are, for evaluation and checkpoints */
@@ -33,15 +33,22 @@ typedef struct loss_note {
     uint32_t back;
 } loss_note;
 
+/* Notes of one kind, from server 0 to the other servers. */
+typedef struct server_notes {
+    int number; /* of the tag */
+    size_t bytes;
+    tally_request in, *out; /* out: owned, one per server */
+    unsigned char *sent;    /* owned: a copy for each server */
+} server_notes;
+
 struct tally_wire {
     tally_request **watched; /* owned: room for tally_store_watch_most */
     size_t *whose;           /* owned: beside it; 2 m + (0 push, 1 beat), STEP, LOSS */
-    tally_request step_in, *step_out; /* step_out: owned, one per server */
-    step_note step, *steps_sent;      /* owned: one per server */
+    server_notes steps, losses;
+    step_note step; /* as received */
+    loss_note loss;
     bool step_due, ended;
-    tally_request loss_in, *loss_out; /* loss_out: owned, one per server */
-    loss_note loss, *losses_sent;     /* owned: one per server */
-    char nothing;                     /* what a heartbeat carries: no bytes of it */
+    char nothing; /* what a heartbeat carries: no bytes of it */
 };
 
 /* ---- replies.c: the one file that answers workers ---- */
@@ -67,6 +74,10 @@ tally_status tally_store_take_push(tally_store *s, tally_client *p);
 
 tally_status tally_store_open_wire(tally_store *s);
 
+/* Of server 0: sends the note to each other server, once the last one has left. */
+tally_status tally_store_tell_servers(tally_store *s, server_notes *n,
+                                      const void *note);
+
 /* ---- steps.c ---- */
 
 /* Posts the receive for server 0's next word. */
@@ -81,7 +92,7 @@ tally_status tally_store_report(tally_store *s);
 /* Of server 0: tells the others that all is done. */
 tally_status tally_store_tell_the_end(tally_store *s);
 
-/* ---- silence.c ---- */
+/* ---- failure_detection.c ---- */
 
 /* Tells the workers, when it is time, that this server is there. */
 tally_status tally_store_beat(tally_store *s);

@@ -13,6 +13,7 @@
 #ifndef TALLY_TRAINER_SERVER_SERVER_H
 #define TALLY_TRAINER_SERVER_SERVER_H
 
+#include "base/allocation.h"
 #include "train/server/arrivals.h"
 #include "train/server/coding.h"
 #include "train/server/job.h"
@@ -114,8 +115,9 @@ typedef struct tally_store tally_store;
 typedef struct tally_client tally_client;
 typedef struct tally_local_ops tally_local_ops;
 
-/* What a worker waits for.  `arrive` has a whole push of p, in p->inbox, and applies
- * it, keeps it or drops it; `may_start` says whether p may take the next ticket. */
+/* What a worker waits for.  `arrive` has a whole push of p, in p->inbox, whose ticket is
+ * not settled, and applies or keeps it; `may_start` says whether p may take the next
+ * ticket. */
 typedef struct tally_consistency_ops {
     tally_about about;
     /* Optional: options that make it another member. */
@@ -201,6 +203,7 @@ struct tally_store {
     tally_result *result;
     step_reporter reporter;
 
+    tally_arena arena; /* holds all that is owned here, by clients and by the wire */
     const tally_consistency_ops *consistency;
     void *inner;        /* the consistency model's own */
     int servers, index; /* this one serves slice `index` */
@@ -237,7 +240,6 @@ struct tally_store {
 };
 
 double tally_store_now(const tally_store *s);
-double tally_store_patience(const tally_store *s);
 void tally_store_warn(const tally_store *s, const char *sentence);
 
 /* Whether this is server 0, which deals tickets and reports steps. */
@@ -257,8 +259,8 @@ uint64_t tally_store_slowest(const tally_store *s);
 /* w <- w moved by p's gradient alone. */
 tally_status tally_store_apply(tally_store *s, tally_client *p);
 
-/* Keeps p's gradient as that of its part of the present step, and drops it when that is
- * over.  Once the parts that the consistency needs are there, adds them in the order of
+/* Keeps p's gradient as that of its part of the present step.
+ * Once the parts that the consistency needs are there, adds them in the order of
  * the parts, times all parts / those needed, and applies the sum: the step is done. */
 tally_status tally_store_gather(tally_store *s, tally_client *p);
 tally_status tally_store_gather_nothing(tally_store *s, tally_client *p); /* a zero */
@@ -273,8 +275,8 @@ tally_status tally_store_update(tally_store *s, tally_real *g);
 /* Counts p's push as accepted: its samples, loss and staleness. */
 void tally_store_count(tally_store *s, tally_client *p);
 
-/* Counts p's gradient as come too late. */
-void tally_store_drop(tally_store *s, tally_client *p);
+/* Passes p's push to the consistency model, or counts it as come too late. */
+tally_status tally_store_arrive(tally_store *s, tally_client *p);
 
 tally_status tally_store_open(tally_store *s);
 void tally_store_close(tally_store *s);
@@ -304,7 +306,6 @@ void tally_store_welcome(tally_store *s, tally_client *p);
 /* ---- the model's buffers: buffers.c ---- */
 
 tally_status tally_store_open_buffers(tally_store *s);
-void tally_store_close_buffers(tally_store *s);
 
 /* Takes in those of a push that counts: alone; or as a part of a step, whose parts are
  * averaged when it is done. */

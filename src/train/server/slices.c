@@ -1,19 +1,15 @@
 /* slices.c — which server holds what of the flat vector, and how it travels there. */
 
+#include "base/scalar.h"
 #include "train/server/server.h"
-
-static size_t round_up(size_t i)
-{
-    return (i + 63) / 64 * 64;
-}
 
 /* The tensor start nearest to `at` when it is not further than `slack`. */
 static size_t snap(const tally_layout *layout, size_t at, size_t slack)
 {
-    size_t best = round_up(at), apart = slack + 1;
+    size_t best = tally_round_up(at, 64), apart = slack + 1;
 
     for (size_t t = 0; t < layout->count; t++) {
-        size_t start = round_up(layout->tensors[t].span.first);
+        size_t start = tally_round_up(layout->tensors[t].span.first, 64);
         size_t distance = start > at ? start - at : at - start;
 
         if (distance >= apart) continue;

@@ -36,17 +36,6 @@ static tally_status spread_state(tally_store *s, const tally_state *state)
     return TALLY_OK;
 }
 
-static tally_status spread_all(tally_store *s)
-{
-    const server_job *job = s->job;
-    const tally_state *states[] = {&job->learner->rule->state, s->state};
-
-    TALLY_TRY(spread(s, job->learner->w));
-    for (int i = 0; i < 2; i++)
-        TALLY_TRY(spread_state(s, states[i]));
-    return TALLY_OK;
-}
-
 tally_status tally_store_snapshot(tally_store *s)
 {
     const server_job *job = s->job;
@@ -55,5 +44,8 @@ tally_status tally_store_snapshot(tally_store *s)
     TALLY_TRY(tally_store_publish_buffers(s));
     memcpy(job->learner->w + s->slice.first, s->live + s->slice.first,
            s->slice.count * sizeof *job->learner->w);
-    return s->servers > 1 ? spread_all(s) : TALLY_OK;
+    if (s->servers == 1) return TALLY_OK;
+    TALLY_TRY(spread(s, job->learner->w));
+    TALLY_TRY(spread_state(s, &job->learner->rule->state));
+    return spread_state(s, s->state);
 }

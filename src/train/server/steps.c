@@ -27,19 +27,6 @@ static uint64_t count_pushes(const tally_store *s)
     return sum;
 }
 
-static tally_status tell_servers(tally_store *s, const step_note *note)
-{
-    tally_comm *c = s->job->comm;
-
-    for (int r = 1; r < s->servers; r++) {
-        TALLY_TRY(tally_wait(c, &s->wire->step_out[r], NULL));
-        s->wire->steps_sent[r] = *note;
-        TALLY_TRY(tally_server_send(s->job, r, TAG_STEP, &s->wire->steps_sent[r],
-                                    sizeof *note, &s->wire->step_out[r]));
-    }
-    return TALLY_OK;
-}
-
 static tally_status report_step(tally_store *s, bool stop)
 {
     step_note note = {.step = step_reporter_done(&s->reporter),
@@ -51,7 +38,7 @@ static tally_status report_step(tally_store *s, bool stop)
         s->scores[note.step % SCORES_KEPT] = (tally_score){0};
         note.rate = tally_schedule_rate(s->job->schedule, note.step++);
     }
-    TALLY_TRY(tell_servers(s, &note));
+    TALLY_TRY(tally_store_tell_servers(s, &s->wire->steps, &note));
     return observe(s, &note);
 }
 
@@ -59,7 +46,7 @@ tally_status tally_store_expect_step(tally_store *s)
 {
     s->wire->step_due = false;
     return tally_server_receive(s->job, 0, TAG_STEP, &s->wire->step,
-                                sizeof s->wire->step, &s->wire->step_in);
+                                sizeof s->wire->step, &s->wire->steps.in);
 }
 
 void tally_store_heed_stop(tally_store *s)
@@ -108,5 +95,6 @@ tally_status tally_store_tell_the_end(tally_store *s)
     step_note last = {
         .step = step_reporter_done(&s->reporter), .pushes = count_pushes(s), .end = 1};
 
-    return tally_store_coordinates(s) ? tell_servers(s, &last) : TALLY_OK;
+    if (!tally_store_coordinates(s)) return TALLY_OK;
+    return tally_store_tell_servers(s, &s->wire->steps, &last);
 }

@@ -11,12 +11,12 @@
  * sent; a third when gradients are gathered.  Work per push: that of the rule, one
  * look for values that are not finite, one copy of the slice. */
 
+#include "base/scalar.h"
 #include "base/status.h"
 #include "model/score.h"
 #include "train/server/worker/local.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { BLOCK = 8192 }; /* values; a multiple of 64 */
@@ -46,11 +46,6 @@ uint64_t tally_store_slowest(const tally_store *s)
 double tally_store_now(const tally_store *s)
 {
     return tally_now(s->job->comm);
-}
-
-double tally_store_patience(const tally_store *s)
-{
-    return s->job->patience;
 }
 
 void tally_store_warn(const tally_store *s, const char *sentence)
@@ -86,12 +81,9 @@ bool tally_store_anyone_works(const tally_store *s)
 
 static double rate_now(const tally_store *s)
 {
-    uint64_t step = tally_store_step(s);
+    uint64_t last = step_reporter_total(&s->reporter) - 1;
 
-    return tally_schedule_rate(s->job->schedule,
-                               step < step_reporter_total(&s->reporter)
-                                   ? step
-                                   : step_reporter_total(&s->reporter) - 1);
+    return tally_schedule_rate(s->job->schedule, tally_min(tally_store_step(s), last));
 }
 
 /* Block by block, so that the weights are copied while they are in the cache.  g and
@@ -126,22 +118,18 @@ tally_status tally_store_update(tally_store *s, tally_real *g)
     return TALLY_OK;
 }
 
-static void count_staleness(tally_store *s, const tally_client *p, uint64_t tau)
+static bool is_late(const tally_store *s, const tally_client *p)
 {
-    size_t bin = tau < TALLY_STALENESS_MOST ? (size_t)tau : TALLY_STALENESS_MOST - 1;
-
-    s->tale->pushes++;
-    s->tale->staleness[bin]++;
-    s->tale->staleness_sum += (double)tau;
-    if (tau > s->tale->staleness_most) s->tale->staleness_most = tau;
-    p->tale->pushes++;
-    p->tale->staleness += (double)tau;
+    return tally_tickets_settled(&s->tickets, p->push.ticket) ||
+           s->has[p->push.ticket % parts_of(s)];
 }
 
-void tally_store_drop(tally_store *s, tally_client *p)
+tally_status tally_store_arrive(tally_store *s, tally_client *p)
 {
+    if (!is_late(s, p)) return s->consistency->arrive(s, p);
     s->tale->dropped++;
     p->tale->dropped++;
+    return TALLY_OK;
 }
 
 /* The loss of a turn, in equal shares to the steps that it ends. */
@@ -150,7 +138,7 @@ void tally_store_count(tally_store *s, tally_client *p)
     uint64_t first = tally_store_step(s);
     const tally_score *score = &p->push.score;
 
-    count_staleness(s, p, s->version - p->push.version);
+    tally_server_stats_count(s->tale, p->tale, s->version - p->push.version);
     tally_store_move_buffers(s, p);
     tally_tickets_settle(&s->tickets, p->push.ticket);
     uint64_t ended = tally_store_step(s) - first;
@@ -179,10 +167,6 @@ tally_status tally_store_apply(tally_store *s, tally_client *p)
     tally_step t = {.rate = rate_now(s) * tally_staleness_factor(o, tau),
                     .staleness = tau};
 
-    if (tally_tickets_settled(&s->tickets, p->push.ticket)) {
-        tally_store_drop(s, p);
-        return TALLY_OK;
-    }
     tally_compensate(s, p);
     TALLY_TRY(move(s, t, p->inbox, copies(s, p) ? p->sent : NULL));
     tally_store_count(s, p);
@@ -259,12 +243,6 @@ static tally_status finish_step(tally_store *s)
     return TALLY_OK;
 }
 
-static bool is_late(const tally_store *s, const tally_client *p)
-{
-    return tally_tickets_settled(&s->tickets, p->push.ticket) ||
-           s->has[p->push.ticket % parts_of(s)];
-}
-
 static tally_status keep(tally_store *s, tally_client *p)
 {
     uint64_t part = p->push.ticket % parts_of(s);
@@ -284,11 +262,7 @@ static tally_status keep(tally_store *s, tally_client *p)
 
 tally_status tally_store_gather(tally_store *s, tally_client *p)
 {
-    if (is_late(s, p)) {
-        tally_store_drop(s, p);
-        return TALLY_OK;
-    }
-    count_staleness(s, p, s->version - p->push.version);
+    tally_server_stats_count(s->tale, p->tale, s->version - p->push.version);
     tally_store_gather_buffers(s, p, p->push.ticket % parts_of(s));
     return keep(s, p);
 }
@@ -352,12 +326,12 @@ static void open_vectors(tally_store *s, tally_client *p)
         p->inbox = gradient + s->slice.first;
         p->sent = tally_near_weights(s->near, p->rank) + s->slice.first;
     } else {
-        p->inbox = tally_allocate(s->slice.count + 1, sizeof *p->inbox);
-        p->sent = tally_allocate(s->slice.count + 1, sizeof *p->sent);
+        p->inbox = tally_arena_allocate(&s->arena, s->slice.count, sizeof *p->inbox);
+        p->sent = tally_arena_allocate(&s->arena, s->slice.count, sizeof *p->sent);
     }
 }
 
-static tally_status open_client(tally_store *s, int m)
+static void open_client(tally_store *s, int m)
 {
     tally_client *p = &s->clients[m];
 
@@ -369,23 +343,27 @@ static tally_status open_client(tally_store *s, int m)
     p->tale = &s->tale->worker[m];
     p->tale->rank = p->rank;
     open_vectors(s, p);
-    p->pieces = calloc(s->piece_count + 1, sizeof *p->pieces);
+    p->pieces = tally_arena_allocate(&s->arena, s->piece_count, sizeof *p->pieces);
     if (s->consistency->need)
-        s->part[m] = tally_allocate(s->slice.count + 1, sizeof **s->part);
-    if (!p->inbox || !p->sent || !p->pieces || (s->consistency->need && !s->part[m]))
-        return TALLY_FAIL(MEMORY, "no memory for the gradients of %d workers",
-                          s->count);
-    return TALLY_OK;
+        s->part[m] = tally_arena_allocate(&s->arena, s->slice.count, sizeof **s->part);
 }
 
 static tally_status open_slice(tally_store *s)
 {
     const server_job *job = s->job;
+    size_t length = job->f->layout.length, parts = (size_t)s->count;
+    tally_arena *arena = &s->arena;
 
-    s->slices = calloc((size_t)s->servers, sizeof *s->slices);
-    s->pieces = calloc(job->plan_count, sizeof *s->pieces);
-    if (!s->slices || !s->pieces)
-        return TALLY_FAIL(MEMORY, "no memory for %d slices", s->servers);
+    s->slices = tally_arena_allocate(arena, (size_t)s->servers, sizeof *s->slices);
+    s->pieces = tally_arena_allocate(arena, job->plan_count, sizeof *s->pieces);
+    s->live = tally_arena_allocate(arena, length, sizeof *s->live);
+    s->room = tally_arena_allocate(arena, length, sizeof *s->room);
+    s->clients = tally_arena_allocate(arena, parts, sizeof *s->clients);
+    s->part = tally_arena_allocate(arena, parts, sizeof *s->part);
+    s->has = tally_arena_allocate(arena, parts, sizeof *s->has);
+    s->part_score = tally_arena_allocate(arena, parts, sizeof *s->part_score);
+    TALLY_TRY(tally_arena_check(arena, "a server of %zu weights", length));
+    memcpy(s->live, job->learner->w, length * sizeof *s->live);
     tally_slices(&job->f->layout, s->servers, s->slices);
     s->slice = s->slices[s->index];
     s->piece_count =
@@ -396,7 +374,6 @@ static tally_status open_slice(tally_store *s)
 tally_status tally_store_open(tally_store *s)
 {
     const server_job *job = s->job;
-    size_t length = job->f->layout.length;
 
     s->consistency = job->consistency;
     s->servers = job->servers;
@@ -414,42 +391,19 @@ tally_status tally_store_open(tally_store *s)
                                  2 * (size_t)parts));
     const tally_server *o = job->options;
     TALLY_TRY(tally_arrivals_open(&s->arrivals, o->record, o->replay, s->count));
-    s->live = tally_allocate(length, sizeof *s->live);
-    s->room = tally_allocate(length, sizeof *s->room);
-    s->clients = calloc((size_t)parts, sizeof *s->clients);
-    s->part = calloc((size_t)parts, sizeof *s->part);
-    s->has = calloc((size_t)parts, sizeof *s->has);
-    s->part_score = calloc((size_t)parts, sizeof *s->part_score);
-    if (!s->live || !s->room || !s->clients || !s->part || !s->has || !s->part_score)
-        return TALLY_FAIL(MEMORY, "no memory for a server of %zu weights", length);
-    memcpy(s->live, job->learner->w, length * sizeof *s->live);
     for (int m = 0; m < s->count; m++)
-        TALLY_TRY(open_client(s, m));
+        open_client(s, m);
+    TALLY_TRY(tally_arena_check(&s->arena, "the gradients of %d workers", s->count));
     TALLY_TRY(tally_store_open_buffers(s));
     return s->consistency->open ? s->consistency->open(s) : TALLY_OK;
 }
 
 void tally_store_close(tally_store *s)
 {
-    for (int m = 0; s->clients && m < s->count; m++) {
-        if (!s->clients[m].near) {
-            free(s->clients[m].inbox);
-            free(s->clients[m].sent);
-        }
-        free(s->clients[m].pieces);
-        if (s->part) free(s->part[m]);
-    }
     if (s->consistency && s->consistency->close) s->consistency->close(s);
-    tally_store_close_buffers(s);
+    tally_coding_close(&s->coding);
     tally_tickets_close(&s->tickets);
     tally_arrivals_close(&s->arrivals);
-    free(s->clients);
-    free(s->part);
-    free(s->has);
-    free(s->part_score);
-    free(s->live);
-    free(s->room);
-    free(s->pieces);
-    free(s->slices);
+    tally_arena_free(&s->arena);
     *s = (tally_store){0};
 }

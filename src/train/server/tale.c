@@ -5,6 +5,7 @@
  * server 0: each push goes to all of them. */
 
 #include "base/scalar.h"
+#include "comm/collective/blocking.h"
 #include "train/server/server.h"
 #include "train/synchronous/straggler.h"
 
@@ -43,6 +44,16 @@ tally_status tally_server_stats_open(tally_result *result, int workers)
                           workers);
     tale->count = (size_t)workers;
     return TALLY_OK;
+}
+
+void tally_server_stats_count(tally_tale *t, tally_worker_tale *w, uint64_t tau)
+{
+    t->pushes++;
+    t->staleness[tally_min(tau, TALLY_STALENESS_MOST - 1)]++;
+    t->staleness_sum += (double)tau;
+    if (tau > t->staleness_most) t->staleness_most = tau;
+    w->pushes++;
+    w->staleness += (double)tau;
 }
 
 static double all_time(const tally_worker_tale *w)
@@ -127,41 +138,28 @@ tally_status tally_server_stats_report(const tally_tale *t, const char *codec,
     return tell_of_straggler(o, t);
 }
 
-/* Workers send to servers only: what these received is what those sent. */
-static tally_status count_bytes(const tally_store *s, double *sum, double *away)
-{
-    const server_job *job = s->job;
-    const tally_traffic *t = &job->comm->traffic[TALLY_EXCHANGE];
-    bool apart = job->servers < job->comm->size;
-    uint64_t mine[] = {t->bytes_sent + (apart ? t->bytes_received : 0),
-                       t->sent_away + (apart ? t->received_away : 0)};
-    uint64_t(*all)[2] = calloc((size_t)s->servers, sizeof *all);
-    tally_status status =
-        all ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the byte counts");
-
-    *sum = *away = 0;
-    status = tally_agree(s->group, status);
-    if (!status) status = tally_gather_all(s->group, mine, sizeof mine, all);
-    for (int r = 0; !status && r < s->servers; r++) {
-        *sum += (double)all[r][0];
-        *away += (double)all[r][1];
-    }
-    free(all);
-    return status;
-}
-
 tally_status tally_store_sum_up(tally_store *s, double seconds)
 {
     const server_job *job = s->job;
-    tally_result *result = s->result;
-    double steps = (double)step_reporter_finish(&s->reporter, seconds), bytes, away;
+    const tally_traffic *t = &job->comm->traffic[TALLY_EXCHANGE];
+    double steps = (double)step_reporter_finish(&s->reporter, seconds);
+    /* Workers send to servers only: what these received is what those sent. */
+    bool apart = job->servers < job->comm->size;
+    uint64_t mine[] = {t->bytes_sent + (apart ? t->bytes_received : 0),
+                       t->sent_away + (apart ? t->received_away : 0)};
+    TALLY_SCOPED uint64_t(*all)[2] = NULL;
+    double bytes = 0, away = 0;
 
     s->tale->idle = seconds > 0 ? s->idle / seconds : 0;
-    TALLY_TRY(count_bytes(s, &bytes, &away));
+    TALLY_TRY(tally_gather_new(s->group, mine, sizeof mine, &all));
+    for (int r = 0; r < s->servers; r++) {
+        bytes += (double)all[r][0];
+        away += (double)all[r][1];
+    }
     if (steps > 0) {
-        result->bytes_sent_per_step = bytes / job->comm->size / steps;
-        result->bytes_away_per_step = away / job->comm->size / steps;
+        s->result->bytes_sent_per_step = bytes / job->comm->size / steps;
+        s->result->bytes_away_per_step = away / job->comm->size / steps;
     }
     if (s->index > 0) return TALLY_OK;
-    return tally_server_stats_report(s->tale, job->codec, s->job->observer);
+    return tally_server_stats_report(s->tale, job->codec, job->observer);
 }

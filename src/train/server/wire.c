@@ -1,90 +1,86 @@
 /* wire.c — room for a server's messages, and letting go of them. */
 
+#include "base/scalar.h"
 #include "train/server/serve.h"
 
-#include <stdlib.h>
+#include <string.h>
 
 size_t tally_store_watch_most(const tally_store *s)
 {
     return 2 * (size_t)s->count + 2;
 }
 
-static tally_status open_lists(tally_store *s)
+static server_notes open_notes(tally_store *s, int number, size_t bytes)
 {
-    struct tally_wire *w = calloc(1, sizeof *w);
+    const size_t servers = (size_t)s->servers;
 
-    s->wire = w;
-    if (!w) return TALLY_FAIL(MEMORY, "no memory for the messages of a server");
-    w->watched = calloc(tally_store_watch_most(s), sizeof *w->watched);
-    w->whose = calloc(tally_store_watch_most(s), sizeof *w->whose);
-    w->step_out = calloc((size_t)s->servers, sizeof *w->step_out);
-    w->steps_sent = calloc((size_t)s->servers, sizeof *w->steps_sent);
-    w->loss_out = calloc((size_t)s->servers, sizeof *w->loss_out);
-    w->losses_sent = calloc((size_t)s->servers, sizeof *w->losses_sent);
-    if (!w->watched || !w->whose || !w->step_out || !w->steps_sent || !w->loss_out ||
-        !w->losses_sent)
-        return TALLY_FAIL(MEMORY, "no memory for the messages of a server");
+    return (server_notes){
+        .number = number,
+        .bytes = bytes,
+        .out = tally_arena_allocate(&s->arena, servers, sizeof(tally_request)),
+        .sent = tally_arena_allocate(&s->arena, servers, bytes)};
+}
+
+tally_status tally_store_tell_servers(tally_store *s, server_notes *n, const void *note)
+{
+    for (int r = 1; r < s->servers; r++) {
+        unsigned char *copy = n->sent + (size_t)r * n->bytes;
+
+        TALLY_TRY(tally_wait(s->job->comm, &n->out[r], NULL));
+        memcpy(copy, note, n->bytes);
+        TALLY_TRY(tally_server_send(s->job, r, n->number, copy, n->bytes, &n->out[r]));
+    }
     return TALLY_OK;
 }
 
 /* Room for messages, each on a cache line of its own. */
-static size_t stride(size_t bytes)
-{
-    return (bytes + 63) / 64 * 64;
-}
-
 static tally_status open_coding(tally_store *s)
 {
-    size_t longest = 0, bytes = 0, reply = 0;
+    tally_arena *arena = &s->arena;
+    size_t longest = 0, bytes = 0;
 
     for (size_t k = 0; k < s->piece_count; k++)
-        if (s->pieces[k].count > longest) longest = s->pieces[k].count;
+        longest = tally_max(longest, s->pieces[k].count);
     TALLY_TRY(tally_coding_open(&s->coding, s->job, longest, s->slice.count));
     if (!s->coding.coded) return TALLY_OK;
-    s->piece_at = calloc(s->piece_count + 1, sizeof *s->piece_at);
-    if (!s->piece_at) return TALLY_FAIL(MEMORY, "no memory for a server's messages");
-    for (size_t k = 0; k < s->piece_count; k++) {
+    s->piece_at = tally_arena_allocate(arena, s->piece_count, sizeof *s->piece_at);
+    for (size_t k = 0; s->piece_at && k < s->piece_count; k++) {
         s->piece_at[k] = bytes;
-        bytes += stride(tally_coding_push_most(&s->coding, s->pieces[k].count));
+        bytes +=
+            tally_round_up(tally_coding_push_most(&s->coding, s->pieces[k].count), 64);
     }
-    reply = tally_coding_reply_most(&s->coding, s->slice.count);
-    bool remembers = tally_coding_remembers(&s->coding);
+    size_t reply = tally_coding_reply_most(&s->coding, s->slice.count);
     for (int m = 0; m < s->count; m++) {
         tally_client *p = &s->clients[m];
 
-        p->coded = tally_allocate(bytes + 1, 1);
-        p->message = tally_allocate(reply + 1, 1);
-        if (remembers) p->left = tally_allocate(s->slice.count + 1, sizeof *p->left);
-        if (!p->coded || !p->message || (remembers && !p->left))
-            return TALLY_FAIL(MEMORY, "no memory for the messages of %d workers",
-                              s->count);
+        p->coded = tally_arena_allocate(arena, bytes, 1);
+        p->message = tally_arena_allocate(arena, reply, 1);
+        if (tally_coding_remembers(&s->coding))
+            p->left = tally_arena_allocate(arena, s->slice.count, sizeof *p->left);
     }
-    return TALLY_OK;
-}
-
-static void close_coding(tally_store *s)
-{
-    for (int m = 0; s->clients && m < s->count; m++) {
-        free(s->clients[m].coded);
-        free(s->clients[m].message);
-        free(s->clients[m].left);
-        s->clients[m].coded = s->clients[m].message = NULL;
-        s->clients[m].left = NULL;
-    }
-    free(s->piece_at);
-    s->piece_at = NULL;
-    tally_coding_close(&s->coding);
+    return tally_arena_check(arena, "the messages of %d workers", s->count);
 }
 
 tally_status tally_store_open_wire(tally_store *s)
 {
-    TALLY_TRY(open_lists(s));
+    tally_arena *arena = &s->arena;
+    const size_t watched = tally_store_watch_most(s);
+    struct tally_wire *w = tally_arena_allocate(arena, 1, sizeof *w);
+
+    if (w) {
+        w->watched = tally_arena_allocate(arena, watched, sizeof *w->watched);
+        w->whose = tally_arena_allocate(arena, watched, sizeof *w->whose);
+        w->steps = open_notes(s, TAG_STEP, sizeof w->step);
+        w->losses = open_notes(s, TAG_LOSS, sizeof w->loss);
+    }
+    TALLY_TRY(tally_arena_check(arena, "the messages of a server"));
+    s->wire = w;
     return open_coding(s);
 }
 
 static void hang_up_on(tally_comm *c, tally_client *p)
 {
-    for (size_t k = 0; p->pieces && k < p->piece_count; k++)
+    for (size_t k = 0; k < p->piece_count; k++)
         tally_abandon(c, &p->pieces[k]);
     tally_abandon(c, &p->note);
     tally_abandon(c, &p->buffers_in);
@@ -103,19 +99,10 @@ void tally_store_hang_up(tally_store *s)
     if (!w) return;
     for (int m = 0; m < s->count; m++)
         hang_up_on(c, &s->clients[m]);
-    for (int r = 0; w->step_out && r < s->servers; r++)
-        tally_abandon(c, &w->step_out[r]);
-    for (int r = 0; w->loss_out && r < s->servers; r++)
-        tally_abandon(c, &w->loss_out[r]);
-    tally_abandon(c, &w->loss_in);
-    tally_abandon(c, &w->step_in);
-    close_coding(s);
-    free(w->watched);
-    free(w->whose);
-    free(w->step_out);
-    free(w->steps_sent);
-    free(w->loss_out);
-    free(w->losses_sent);
-    free(w);
-    s->wire = NULL;
+    for (int r = 0; r < s->servers; r++) {
+        tally_abandon(c, &w->steps.out[r]);
+        tally_abandon(c, &w->losses.out[r]);
+    }
+    tally_abandon(c, &w->losses.in);
+    tally_abandon(c, &w->steps.in);
 }

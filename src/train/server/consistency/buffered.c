@@ -11,11 +11,9 @@
  * interval.  A rejected push, and a buffer without a worker, count as a zero gradient, so
  * that neither blocks the update.  State: B + 1 slices, which a resume empties. */
 
-#include "tally/aggregate.h"
-
+#include "parallel/aggregate/aggregate.h"
 #include "train/server/server.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct buffered {
@@ -31,9 +29,9 @@ static const tally_option options[] = {
 typedef struct buffers {
     tally_aggregate aggregate;
     size_t count;
-    tally_real *values; /* owned: the buffers, then their aggregate */
-    tally_real **h;     /* owned: where each buffer begins */
-    uint64_t *held;     /* owned: gradients in each buffer */
+    tally_real *values; /* the buffers, then their aggregate */
+    tally_real **h;     /* where each buffer begins */
+    uint64_t *held;     /* gradients in each buffer */
 } buffers;
 
 /* Workers that are not lost take the buffers in turn. */
@@ -46,19 +44,13 @@ static size_t buffer_of(const tally_store *s, const tally_client *p)
     return before % ((const buffers *)s->inner)->count;
 }
 
-/* One server has all coordinates of an aggregate that sums over them. */
-static tally_status keep_sums(void *context, double *v, size_t n)
-{
-    (void)context, (void)v, (void)n;
-    return TALLY_OK;
-}
-
 static tally_status update_if_full(tally_store *s)
 {
     buffers *b = s->inner;
     const size_t n = s->slice.count, present = (size_t)tally_store_present(s);
     tally_real *g = b->values + b->count * n;
-    const tally_rows rows = {b->count, s->slice.first, n, s->version, b->h, keep_sums};
+    const tally_rows rows = {b->count,   s->slice.first, n,
+                             s->version, b->h,           tally_rows_unsharded};
 
     for (size_t k = 0; k < b->count && k < present; k++)
         if (b->held[k] == 0) return TALLY_OK;
@@ -84,10 +76,6 @@ static tally_status add_to_buffer(tally_store *s, const tally_client *p)
 
 static tally_status arrive(tally_store *s, tally_client *p)
 {
-    if (tally_tickets_settled(&s->tickets, p->push.ticket)) {
-        tally_store_drop(s, p);
-        return TALLY_OK;
-    }
     tally_store_count(s, p);
     return add_to_buffer(s, p);
 }
@@ -108,15 +96,16 @@ static tally_status open(tally_store *s)
         return TALLY_FAIL(OPTION,
                           "consistency buffered: buffers=%llu exceeds the %d workers",
                           (unsigned long long)wanted, s->count);
-    buffers *b = s->inner = calloc(1, sizeof *b);
+    buffers *b = s->inner = tally_arena_allocate(&s->arena, 1, sizeof *b);
 
     if (b) {
         b->count = count;
-        b->values = tally_allocate((count + 1) * s->slice.count + 1, sizeof *b->values);
-        b->h = calloc(count, sizeof *b->h);
-        b->held = calloc(count, sizeof *b->held);
+        b->values = tally_arena_allocate(&s->arena, count + 1,
+                                         s->slice.count * sizeof *b->values);
+        b->h = tally_arena_allocate(&s->arena, count, sizeof *b->h);
+        b->held = tally_arena_allocate(&s->arena, count, sizeof *b->held);
     }
-    if (!b || !b->values || !b->h || !b->held)
+    if (!b || s->arena.failed)
         return TALLY_FAIL(MEMORY, "no memory for %zu gradient buffers", count);
     for (size_t k = 0; k < count; k++)
         b->h[k] = b->values + k * s->slice.count;
@@ -129,12 +118,7 @@ static void close(tally_store *s)
 {
     buffers *b = s->inner;
 
-    if (!b) return;
-    tally_aggregate_close(&b->aggregate);
-    free(b->values);
-    free(b->h);
-    free(b->held);
-    free(b);
+    if (b) tally_aggregate_close(&b->aggregate);
 }
 
 static const char declaration[] =

@@ -42,10 +42,6 @@ tally_status tally_elastic_arrive(tally_store *s, tally_client *p, double moving
     const tally_real alpha = (tally_real)(moving / s->count);
     tally_real *center = s->live + s->slice.first;
 
-    if (tally_tickets_settled(&s->tickets, p->push.ticket)) {
-        tally_store_drop(s, p);
-        return TALLY_OK;
-    }
     for (size_t i = 0; i < s->slice.count; i++) {
         tally_real x = p->sent[i] + p->inbox[i], d = alpha * (x - center[i]);
 

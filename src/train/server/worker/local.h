@@ -6,13 +6,13 @@
 
 #include "train/server/server.h"
 
-/* All vectors: of the layout. */
+/* All vectors: of the layout, and borrowed from the worker. */
 typedef struct tally_local {
     const server_job *job;
-    tally_real *w;     /* borrowed: the worker's weights */
-    tally_real *start; /* owned: w as the turn began */
-    tally_real *extra; /* owned: the member's own, zero at first */
-    tally_real *place; /* owned: room for where a gradient is taken */
+    tally_real *w;     /* the worker's weights */
+    tally_real *start; /* w as the turn began */
+    tally_real *extra; /* the member's own, zero at first */
+    tally_real *place; /* room for where a gradient is taken */
 } tally_local;
 
 struct tally_local_ops {
@@ -30,9 +30,6 @@ struct tally_local_ops {
      * --rule moves those, not the server's. */
     bool own;
 };
-
-tally_status tally_local_open(tally_local *l, const server_job *job, tally_real *w);
-void tally_local_close(tally_local *l);
 
 /* ---- elastic averaging: easgd.c ---- */
 

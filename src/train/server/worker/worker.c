@@ -27,11 +27,6 @@ static double now(const worker *w)
     return tally_now(w->job->comm);
 }
 
-static double patience(const worker *w)
-{
-    return w->job->patience;
-}
-
 /* Of the buffers that travel to and from server s. */
 static size_t buffer_bytes(const worker *w, int s)
 {
@@ -98,7 +93,7 @@ static bool has_all(const worker *w)
 {
     for (int s = 0; s < w->servers; s++) {
         const server *c = &w->server[s];
-        bool gone = is_told_the_end(w) && now(w) - c->heard > patience(w);
+        bool gone = is_told_the_end(w) && now(w) - c->heard > w->job->patience;
 
         if (!gone && is_awaited(c)) return false;
     }
@@ -125,7 +120,8 @@ static tally_status look_for_silence(const worker *w)
     if (is_told_the_end(w)) return TALLY_OK;
     for (int s = 0; s < w->servers; s++) {
         const server *c = &w->server[s];
-        double silent = now(w) - c->heard, most = PATIENCE_WITH_SERVERS * patience(w);
+        double silent = now(w) - c->heard,
+               most = PATIENCE_WITH_SERVERS * w->job->patience;
 
         if (silent < most || !is_awaited(c)) continue;
         return TALLY_FAIL(NETWORK,
@@ -140,7 +136,7 @@ static tally_status look_for_silence(const worker *w)
 static tally_status wait_once(worker *w)
 {
     tally_comm *comm = w->job->comm;
-    double deadline = now(w) + patience(w) / BEATS_PER_PATIENCE;
+    double deadline = now(w) + w->job->patience / BEATS_PER_PATIENCE;
     size_t mine = KINDS * (size_t)w->servers, n = mine;
     tally_note note;
     int which;
@@ -205,7 +201,7 @@ static tally_status tell_memory(worker *w, int s)
 /* The last words: a server that does not listen any more is not waited for. */
 static tally_status tell_last_memories(worker *w)
 {
-    double deadline = now(w) + patience(w);
+    double deadline = now(w) + w->job->patience;
 
     for (int s = 0; s < w->servers; s++) {
         w->server[s].reply.remember = w->server[0].reply.remember;
@@ -283,7 +279,6 @@ tally_status tally_work(const server_job *job, const tally_near *near, tally_sto
 
     if (!status) status = work(&w);
     tally_trace_do(job->comm, "finish");
-    tally_worker_hang_up(&w);
     tally_worker_close(&w);
     return status;
 }

@@ -28,7 +28,8 @@ typedef struct worker {
     const server_job *job;
     tally_learner learner; /* the run's, but for its weights: they are w */
     const tally_near *near;
-    tally_store *own; /* borrowed, as is near: the server on this rank, or NULL */
+    tally_store *own;  /* borrowed, as is near: the server on this rank, or NULL */
+    tally_arena arena; /* holds all that is owned here */
     int servers;
     server *server;       /* owned: one per server */
     tally_span *pieces;   /* owned: of all slices, in the order they leave */
@@ -36,11 +37,10 @@ typedef struct worker {
     tally_request *sends; /* owned: beside it */
     size_t piece_count, next;
     tally_coding coding;
-    unsigned char **coded;     /* owned, and what it points at: the pieces' messages */
-    tally_real *memory;        /* owned: what pushes left out; NULL: not kept */
-    tally_request **list;      /* owned: what it waits for, its own server's last */
-    tally_real *w, *g;         /* the weights it works at, and the gradient there */
-    tally_real *own_w, *own_g; /* owned: room for those; NULL: elsewhere */
+    unsigned char **coded; /* owned, and what it points at: the pieces' messages */
+    tally_real *memory;    /* owned: what pushes left out; NULL: not kept */
+    tally_request **list;  /* owned: what it waits for, its own server's last */
+    tally_real *w, *g;     /* the weights it works at, and the gradient there */
     /* Owned: its buffers between gradients, when a server on this rank may use those of
      * the objective; and room for those of a reply. */
     tally_real *buffers, *buffers_replied;
@@ -59,7 +59,8 @@ typedef struct worker {
 enum { NOTE, WEIGHTS, BUFFERS, BEAT, KINDS };
 
 tally_status tally_worker_open(worker *w);
-void tally_worker_hang_up(worker *w);
+
+/* Abandons the messages that are under way. */
 void tally_worker_close(worker *w);
 
 /* Computes the gradients of the ticket at hand, and sends each piece as soon as it is

@@ -1,10 +1,8 @@
 /* workroom.c — room for a worker's gradient and messages, and letting go of them. */
 
-#include "model/buffers.h"
+#include "base/scalar.h"
 #include "train/learner/byzantine.h"
 #include "train/server/worker/worker.h"
-
-#include <stdlib.h>
 
 /* The pieces of all slices by falling coordinate: as the backward pass ends them. */
 static void cut_into_pieces(worker *w, const tally_span *slices)
@@ -16,6 +14,7 @@ static void cut_into_pieces(worker *w, const tally_span *slices)
                                       w->pieces + w->piece_count);
 
         w->server[s].slice = slices[s];
+        w->server[s].near = tally_near_sees(w->near, s);
         for (size_t k = 0; k < n; k++)
             w->to[w->piece_count++] = s;
     }
@@ -33,98 +32,82 @@ static void list_requests(worker *w)
     }
 }
 
+static tally_real *new_vector(worker *w)
+{
+    return tally_arena_allocate(&w->arena, w->job->f->layout.length,
+                                sizeof(tally_real));
+}
+
 static tally_status open_coding(worker *w)
 {
+    tally_arena *arena = &w->arena;
     size_t longest = 0, slice = 0;
 
     for (size_t k = 0; k < w->piece_count; k++)
-        if (w->pieces[k].count > longest) longest = w->pieces[k].count;
+        longest = tally_max(longest, w->pieces[k].count);
     for (int s = 0; s < w->servers; s++)
-        if (w->server[s].slice.count > slice) slice = w->server[s].slice.count;
+        slice = tally_max(slice, w->server[s].slice.count);
     TALLY_TRY(tally_coding_open(&w->coding, w->job, longest, slice));
     if (!w->coding.coded) return TALLY_OK;
-    bool good = (w->coded = calloc(w->piece_count + 1, sizeof *w->coded)) != NULL;
-    for (size_t k = 0; good && k < w->piece_count; k++) {
-        size_t most = tally_coding_push_most(&w->coding, w->pieces[k].count);
-
-        good = (w->coded[k] = tally_allocate(most + 1, 1)) != NULL;
-    }
-    for (int s = 0; good && s < w->servers; s++) {
-        server *c = &w->server[s];
-        size_t most = tally_coding_reply_most(&w->coding, c->slice.count);
-
-        good = (c->message = tally_allocate(most + 1, 1)) != NULL;
-    }
-    if (good && tally_coding_remembers(&w->coding))
-        good = (w->memory = tally_allocate(w->job->f->layout.length,
-                                           sizeof *w->memory)) != NULL;
-    return good ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory to encode gradients");
-}
-
-static void close_coding(worker *w)
-{
+    w->coded = tally_arena_allocate(arena, w->piece_count, sizeof *w->coded);
     for (size_t k = 0; w->coded && k < w->piece_count; k++)
-        free(w->coded[k]);
-    for (int s = 0; w->server && s < w->servers; s++)
-        free(w->server[s].message);
-    free(w->coded);
-    free(w->memory);
-    tally_coding_close(&w->coding);
+        w->coded[k] = tally_arena_allocate(
+            arena, tally_coding_push_most(&w->coding, w->pieces[k].count), 1);
+    for (server *c = w->server; c < w->server + w->servers; c++)
+        c->message = tally_arena_allocate(
+            arena, tally_coding_reply_most(&w->coding, c->slice.count), 1);
+    if (tally_coding_remembers(&w->coding)) w->memory = new_vector(w);
+    return tally_arena_check(arena, "encoded gradients");
 }
 
 /* A server on this rank has the run's own weights. */
 static void open_vectors(worker *w)
 {
     const server_job *job = w->job;
-    size_t length = job->f->layout.length;
-    int rank = job->comm->rank;
+    const size_t kept = job->f->kept.length;
 
-    w->g = tally_near_gradient(w->near, rank);
-    w->w = tally_near_weights(w->near, rank);
-    if (!w->g) w->g = w->own_g = tally_allocate(length, sizeof *w->g);
-    if (!w->w && w->own) w->w = w->own_w = tally_allocate(length, sizeof *w->w);
-    if (!w->w && !w->own) w->w = job->learner->w;
-    for (int s = 0; s < w->servers; s++)
-        w->server[s].near = tally_near_sees(w->near, s);
+    w->g = tally_near_gradient(w->near, job->comm->rank);
+    w->w = tally_near_weights(w->near, job->comm->rank);
+    if (!w->g) w->g = new_vector(w);
+    if (!w->w) w->w = w->own ? new_vector(w) : job->learner->w;
+    w->buffers = tally_arena_allocate(&w->arena, kept, sizeof *w->buffers);
+    w->buffers_replied = tally_arena_allocate(&w->arena, kept, sizeof *w->buffers);
+    w->steps = job->consistency->local;
+    if (w->steps)
+        w->local =
+            (tally_local){job, w->w, new_vector(w), new_vector(w), new_vector(w)};
 }
 
 tally_status tally_worker_open(worker *w)
 {
     const server_job *job = w->job;
+    tally_arena *arena = &w->arena;
     size_t n = (size_t)w->servers, most = job->plan_count + n;
     size_t watched = KINDS * n + (w->own ? tally_store_watch_most(w->own) : 0);
-    tally_span *slices = calloc(n, sizeof *slices);
+    size_t batch = job->sampler ? job->sampler->batch : 0;
+    tally_span *slices = tally_arena_allocate(arena, n, sizeof *slices);
 
-    w->server = calloc(n, sizeof *w->server);
-    w->pieces = calloc(most, sizeof *w->pieces);
-    w->to = calloc(most, sizeof *w->to);
-    w->sends = calloc(most, sizeof *w->sends);
-    w->list = calloc(watched, sizeof *w->list);
-    w->rows = tally_allocate(job->sampler ? job->sampler->batch : 0, sizeof *w->rows);
-    if (w->server) open_vectors(w);
-    if (!slices || !w->server || !w->pieces || !w->to || !w->sends || !w->list ||
-        !w->w || !w->g || !w->rows) {
-        free(slices);
-        return TALLY_FAIL(MEMORY, "no memory for the gradient of %zu weights",
-                          job->f->layout.length);
-    }
+    w->server = tally_arena_allocate(arena, n, sizeof *w->server);
+    w->pieces = tally_arena_allocate(arena, most, sizeof *w->pieces);
+    w->to = tally_arena_allocate(arena, most, sizeof *w->to);
+    w->sends = tally_arena_allocate(arena, most, sizeof *w->sends);
+    w->list = tally_arena_allocate(arena, watched, sizeof *w->list);
+    w->rows = tally_arena_allocate(arena, batch, sizeof *w->rows);
+    open_vectors(w);
+    TALLY_TRY(
+        tally_arena_check(arena, "the gradient of %zu weights", job->f->layout.length));
     tally_slices(&job->f->layout, w->servers, slices);
     cut_into_pieces(w, slices);
     list_requests(w);
-    free(slices);
-    TALLY_TRY(tally_buffers_allocate(job->f, &w->buffers));
-    TALLY_TRY(tally_buffers_allocate(job->f, &w->buffers_replied));
     w->learner = *job->learner;
     w->learner.w = w->w;
     const tally_attack *a = w->learner.attack;
     w->straggles = w->own && a && a->lies && a->ops->delay && !a->ops->lie;
     if (w->straggles) byzantine_defer(&w->learner);
-    w->steps = job->consistency->local;
-    if (w->steps) TALLY_TRY(tally_local_open(&w->local, w->job, w->w));
     return open_coding(w);
 }
 
-void tally_worker_hang_up(worker *w)
+void tally_worker_close(worker *w)
 {
     tally_comm *comm = w->job->comm;
 
@@ -142,20 +125,6 @@ void tally_worker_hang_up(worker *w)
     }
     for (size_t k = 0; k < w->piece_count; k++)
         tally_abandon(comm, &w->sends[k]);
-}
-
-void tally_worker_close(worker *w)
-{
-    close_coding(w);
-    tally_local_close(&w->local);
-    free(w->server);
-    free(w->pieces);
-    free(w->to);
-    free(w->sends);
-    free(w->list);
-    free(w->own_w);
-    free(w->own_g);
-    free(w->buffers);
-    free(w->buffers_replied);
-    free(w->rows);
+    tally_coding_close(&w->coding);
+    tally_arena_free(&w->arena);
 }
