@@ -5,21 +5,18 @@
 
 #include "parallel/buckets/plan.h"
 
+#include "base/scalar.h"
+
 #include <stdlib.h>
 
 enum { SPANS_MOST = 1024 };
-
-static size_t round_up(size_t i)
-{
-    return (i + 63) / 64 * 64;
-}
 
 /* Cuts [first, end) into equal pieces of at most about `most` values; written from the
  * end backwards.  Returns how many. */
 static size_t cut_evenly(size_t first, size_t end, size_t most, tally_span *spans)
 {
-    size_t pieces = (end - first + most - 1) / most;
-    size_t piece = round_up((end - first + pieces - 1) / pieces), n = 0;
+    size_t pieces = tally_divide_up(end - first, most);
+    size_t piece = tally_round_up(tally_divide_up(end - first, pieces), 64), n = 0;
 
     while (end > first) {
         size_t start = end - first > piece ? (end - piece) / 64 * 64 : first;
@@ -51,7 +48,7 @@ tally_status tally_plan(const tally_layout *layout, size_t bytes, tally_span **s
     *spans = calloc(2 * SPANS_MOST, sizeof **spans);
     if (!*spans) return TALLY_FAIL(MEMORY, "no memory for the gradient buckets");
     for (size_t t = layout->count; t-- > 0;) {
-        size_t start = t ? round_up(layout->tensors[t].span.first) : 0;
+        size_t start = t ? tally_round_up(layout->tensors[t].span.first, 64) : 0;
 
         if (start >= end || (end - start < values && t)) continue;
         if (end - start > 2 * values)

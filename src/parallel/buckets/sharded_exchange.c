@@ -10,14 +10,18 @@
 #include "parallel/buckets/sharded_exchange.h"
 
 #include "comm/collective/shards.h"
+#include "parallel/exchange/exchange.h"
 
 #include <stdlib.h>
 
 enum { INBOX_BYTES = 16 << 20 }; /* of all inboxes, unless two need more */
 
 typedef struct transfers {
-    shard_transfer *scatter, *gather; /* owned: one per bucket */
-    tally_real *inboxes;              /* owned */
+    tally_real *inboxes; /* owned */
+
+    struct {
+        shard_transfer scatter, gather;
+    } bucket[];
 } transfers;
 
 /* *each <- the values of an inbox.  Returns their number. */
@@ -39,51 +43,40 @@ static size_t count_inboxes(const tally_exchange *x, size_t *each)
 static tally_status open(tally_exchange *x)
 {
     size_t each, inboxes = count_inboxes(x, &each), count = x->plan_count;
-    transfers *t = calloc(1, sizeof *t);
+    transfers *t = calloc(1, sizeof *t + count * sizeof *t->bucket);
 
     x->inner = t;
-    if (t)
-        *t = (transfers){calloc(count, sizeof *t->scatter),
-                         calloc(count, sizeof *t->gather),
-                         tally_allocate(inboxes * each, sizeof *t->inboxes)};
-    if (!t || !t->scatter || !t->gather || !t->inboxes)
+    if (t) t->inboxes = tally_allocate(inboxes * each, sizeof *t->inboxes);
+    if (!t || !t->inboxes)
         return TALLY_FAIL(MEMORY, "no memory to reduce-scatter %zu buckets", count);
     for (size_t k = 0; k < count; k++) {
         int tag = TALLY_TAG(x->channel, 2 * k);
 
+        TALLY_TRY(reduce_scatter_open(
+            &t->bucket[k].scatter, x->comm, tag, x->plan[k].count,
+            t->inboxes + k % inboxes * each,
+            k + inboxes < count ? &t->bucket[k + inboxes].scatter : NULL));
         TALLY_TRY(
-            reduce_scatter_open(&t->scatter[k], x->comm, tag, x->plan[k].count,
-                                t->inboxes + k % inboxes * each,
-                                k + inboxes < count ? &t->scatter[k + inboxes] : NULL));
-        TALLY_TRY(all_gather_open(&t->gather[k], x->comm, tag + 1, x->plan[k].count));
+            all_gather_open(&t->bucket[k].gather, x->comm, tag + 1, x->plan[k].count));
     }
     return TALLY_OK;
 }
 
 static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view v)
 {
-    const transfers *t = x->inner;
+    transfers *t = x->inner;
 
     (void)step;
-    return shard_transfer_start(&t->scatter[k], v.values + x->plan[k].first);
+    return shard_transfer_start(&t->bucket[k].scatter, v.values + x->plan[k].first);
 }
 
 static tally_status finish(tally_exchange *x, size_t k, tally_view *sum)
 {
-    const transfers *t = x->inner;
+    transfers *t = x->inner;
 
-    TALLY_TRY(tally_task_wait(&t->scatter[k].task));
-    *sum = (tally_view){.values = t->scatter[k].v - x->plan[k].first};
+    TALLY_TRY(tally_task_wait(&t->bucket[k].scatter.task));
+    *sum = (tally_view){.values = t->bucket[k].scatter.v - x->plan[k].first};
     return TALLY_OK;
-}
-
-static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill)
-{
-    tally_billed of = {bill, x->plan[k], NULL};
-
-    (void)step;
-    tally_sharded_tell(tally_group_all(x->comm), of.span.count, sizeof(tally_real),
-                       sizeof(tally_real), tally_bill_values, &of);
 }
 
 static void close(tally_exchange *x)
@@ -91,29 +84,27 @@ static void close(tally_exchange *x)
     transfers *t = x->inner;
 
     if (!t) return;
-    for (size_t k = 0; t->scatter && t->gather && k < x->plan_count; k++) {
-        shard_transfer_close(&t->scatter[k]);
-        shard_transfer_close(&t->gather[k]);
+    for (size_t k = 0; k < x->plan_count; k++) {
+        shard_transfer_close(&t->bucket[k].scatter);
+        shard_transfer_close(&t->bucket[k].gather);
     }
-    free(t->scatter);
-    free(t->gather);
     free(t->inboxes);
     free(t);
 }
 
 tally_status sharded_exchange_gather(tally_exchange *x, size_t k, tally_real *w)
 {
-    const transfers *t = x->inner;
+    transfers *t = x->inner;
 
-    return shard_transfer_start(&t->gather[k], w + x->plan[k].first);
+    return shard_transfer_start(&t->bucket[k].gather, w + x->plan[k].first);
 }
 
 tally_status sharded_exchange_wait(tally_exchange *x)
 {
-    const transfers *t = x->inner;
+    transfers *t = x->inner;
 
     for (size_t k = x->plan_count; k-- > 0;)
-        TALLY_TRY(tally_task_wait(&t->gather[k].task));
+        TALLY_TRY(tally_task_wait(&t->bucket[k].gather.task));
     return TALLY_OK;
 }
 
@@ -126,6 +117,6 @@ const tally_exchange_ops tally_sharded_exchange = {
     .open = open,
     .start = start,
     .finish = finish,
-    .wire = wire,
+    .wire = tally_exchange_wire_sharded,
     .close = close,
 };

@@ -48,7 +48,7 @@ static tally_sum_algorithm algorithm_of(const tally_exchange *x, size_t count)
 /* What is summed where it lies, or span by span. */
 typedef struct sums {
     tally_in_place *in_place; /* owned; NULL: */
-    tally_sum *spans;         /* owned: one each */
+    tally_sum spans[];        /* one each */
 } sums;
 
 static bool sums_in_place(const tally_exchange *x)
@@ -61,27 +61,22 @@ static bool sums_in_place(const tally_exchange *x)
 
 static tally_status open_spans(tally_exchange *x, sums *s)
 {
-    s->spans = calloc(x->plan_count, sizeof *s->spans);
-    if (!s->spans) return TALLY_FAIL(MEMORY, "no memory for %zu sums", x->plan_count);
     for (size_t k = 0; k < x->plan_count; k++) {
         size_t count = x->plan[k].count;
 
-        TALLY_TRY(tally_sum_open(&s->spans[k], x->comm, x->channel, (int)k,
-                                 algorithm_of(x, count), count));
+        TALLY_TRY(
+            tally_exchange_open_sum(x, &s->spans[k], k, algorithm_of(x, count), count));
         if (x->for_first) tally_process_ring_leader_only(&s->spans[k]);
-        tally_sum_algorithm algorithm = s->spans[k].algorithm;
-        if (algorithm == TALLY_SUM_NATIVE || algorithm == TALLY_SUM_SHM)
-            x->certainty = TALLY_MODELLED;
     }
     return TALLY_OK;
 }
 
 static tally_status open(tally_exchange *x)
 {
-    sums *s = calloc(1, sizeof *s);
+    sums *s = calloc(1, sizeof *s + x->plan_count * sizeof *s->spans);
 
     x->inner = s;
-    if (!s) return TALLY_FAIL(MEMORY, "no memory for sums");
+    if (!s) return TALLY_FAIL(MEMORY, "no memory for %zu sums", x->plan_count);
     if (!sums_in_place(x)) return open_spans(x, s);
     tally_status status =
         tally_in_place_open(&s->in_place, x->comm, x->channel, 0, x->plan,
@@ -104,7 +99,7 @@ static tally_status room(tally_exchange *x, tally_real **v)
 
 static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view v)
 {
-    const sums *s = x->inner;
+    sums *s = x->inner;
 
     (void)step;
     if (s->in_place) return tally_in_place_start(s->in_place, k);
@@ -113,7 +108,7 @@ static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view
 
 static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
 {
-    const sums *s = x->inner;
+    sums *s = x->inner;
 
     if (s->in_place) return tally_in_place_wait(s->in_place, k);
     TALLY_TRY(tally_sum_wait(&s->spans[k]));
@@ -145,9 +140,8 @@ static void close(tally_exchange *x)
 
     if (!s) return;
     tally_in_place_close(s->in_place);
-    for (size_t k = 0; s->spans && k < x->plan_count; k++)
+    for (size_t k = 0; k < x->plan_count; k++)
         tally_sum_close(&s->spans[k]);
-    free(s->spans);
     free(s);
 }
 

@@ -77,6 +77,15 @@ tally_status tally_exchange_open(tally_exchange *x, const char *spec, tally_comm
     return tally_exchange_open_with(x, (const tally_exchange_ops *)about);
 }
 
+tally_status tally_exchange_open_sum(tally_exchange *x, tally_sum *sum, size_t number,
+                                     tally_sum_algorithm algorithm, size_t count)
+{
+    TALLY_TRY(tally_sum_open(sum, x->comm, x->channel, (int)number, algorithm, count));
+    if (sum->algorithm == TALLY_SUM_NATIVE || sum->algorithm == TALLY_SUM_SHM)
+        x->certainty = TALLY_MODELLED;
+    return TALLY_OK;
+}
+
 void tally_exchange_close(tally_exchange *x)
 {
     if (!x->ops) return;

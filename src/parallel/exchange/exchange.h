@@ -13,6 +13,17 @@
  * x has its comm, layout, plan and options. */
 tally_status tally_exchange_open_with(tally_exchange *x, const tally_exchange_ops *ops);
 
+/* Opens an all-reduce of `count` values on the exchange's channel, and notes in
+ * x->certainty if its bytes can only be modelled.  Collective. */
+tally_status tally_exchange_open_sum(tally_exchange *x, tally_sum *sum, size_t number,
+                                     tally_sum_algorithm algorithm, size_t count);
+
+/* tally_exchange_ops.wire of a reduce-scatter and an all-gather of numbers. */
+void tally_exchange_wire_sharded(const tally_exchange *x, size_t k, uint64_t step,
+                                 tally_bill *bill);
+
+void tally_entry_add(tally_entry *e, const tally_entry *more);
+
 /* Numbers in each of the two sums of exchange powersgd with factors of `rank` columns.
  */
 void tally_powersgd_lengths(const tally_layout *layout, size_t rank, size_t *p,

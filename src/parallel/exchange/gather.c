@@ -40,7 +40,10 @@
  * State: e (u), E: a vector each, private to a rank.  Bit-reproducible for the same
  * ranks and plan. */
 
+#include "base/allocation.h"
 #include "base/declaration.h"
+#include "base/scalar.h"
+#include "comm/collective/in_order.h"
 #include "parallel/aggregate/aggregate.h"
 #include "parallel/codec/memory.h"
 #include "parallel/exchange/exchange.h"
@@ -102,15 +105,15 @@ typedef struct parcel {
 } parcel;
 
 typedef struct office {
-    parcel *parcels;
+    tally_arena arena; /* holds all that is owned here and by the parcels */
     tally_codec codec, back, plain; /* plain: floats, for the warm-up */
     int form, memory;
-    tally_real *rows, **row; /* owned: size rows, for one parcel at a time */
-    tally_real *result;      /* owned: what an owner makes of them */
-    size_t row_count;        /* values that a row has room for */
-    tally_gather partial;    /* sums of distances; open when needed */
+    tally_real **row;     /* owned: size rows, for one parcel at a time */
+    tally_real *result;   /* owned: what an owner makes of them */
+    tally_gather partial; /* sums of distances; open when needed */
     tally_real *error, *velocity, *owner; /* the state's; NULL: none */
     tally_slot slots[4];                  /* those that are used */
+    parcel parcels[];
 } office;
 
 /* ---- who owns what ---- */
@@ -132,11 +135,6 @@ static tally_piece piece_of(const parcel *p, tally_span part)
 {
     return (tally_piece){
         .step = p->step, .first = p->s.first + part.first, .count = part.count};
-}
-
-static size_t stride(size_t bytes)
-{
-    return (bytes + 63) / 64 * 64;
 }
 
 /* ---- bytes ---- */
@@ -170,17 +168,6 @@ static void bill_partial(void *context, int to, tally_span records, uint64_t byt
     tally_bill_add(of->bill, to, of->span, (tally_bytes){.sent = bytes});
 }
 
-static void bill_partials(const tally_exchange *x, tally_billed *of)
-{
-    const tally_aggregate *a = &x->aggregator;
-
-    if (!a->ops->sums) return;
-    tally_sums sums = a->ops->sums(a);
-
-    for (size_t i = 0; i < sums.rounds; i++)
-        tally_gather_tell(x->comm, sums.length * sizeof(double), bill_partial, of);
-}
-
 /* A message of codec k to q about a part of the span. */
 static void bill_letter(const tally_billed *of, const tally_codec *k, int q,
                         tally_span part)
@@ -196,6 +183,7 @@ static void bill_letters(const tally_exchange *x, int form, int rank, bool warm,
                          tally_billed *of)
 {
     const office *o = x->inner;
+    const tally_aggregate *a = &x->aggregator;
     const tally_codec *up = warm ? &o->plain : &o->codec;
     const tally_codec *back = warm ? &o->plain : &o->back;
     size_t count = of->span.count;
@@ -209,7 +197,11 @@ static void bill_letters(const tally_exchange *x, int form, int rank, bool warm,
             bill_letter(of, back, q, shard(x, rank, count));
         }
     }
-    if (form == SHARDED) bill_partials(x, of);
+    if (form != SHARDED || !a->ops->sums) return;
+    tally_sums sums = a->ops->sums(a);
+
+    for (size_t i = 0; i < sums.rounds; i++)
+        tally_gather_tell(x->comm, sums.length * sizeof(double), bill_partial, of);
 }
 
 static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill)
@@ -326,7 +318,7 @@ static tally_status write_messages(parcel *p)
         if (o->form == SHARDED) {
             p->at[q] = to;
             TALLY_TRY(write_message(p, part, to, &p->bytes[q]));
-            to += stride(tally_codec_bound(p->up_codec, part.count));
+            to += tally_round_up(tally_codec_bound(p->up_codec, part.count), 64);
         } else if (q == 0) {
             p->at[0] = to;
             TALLY_TRY(write_message(p, (tally_span){0, p->s.count}, to, &p->bytes[0]));
@@ -359,28 +351,10 @@ static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view
 
 /* ---- the aggregate ---- */
 
-/* All coordinates are here. */
-static tally_status keep_sums(void *context, double *v, size_t m)
-{
-    (void)context, (void)v, (void)m;
-    return TALLY_OK;
-}
-
 /* In the order of the ranks, so that all get the same bits. */
-static tally_status add_sums(void *context, double *v, size_t m)
+static tally_status add_sums(void *partial, double *v, size_t m)
 {
-    office *o = context;
-    tally_gather *g = &o->partial;
-    size_t length = g->record / sizeof *v;
-
-    TALLY_TRY(tally_gather_start(g, v));
-    TALLY_TRY(tally_gather_wait(g));
-    for (size_t i = 0; i < m; i++) {
-        v[i] = 0;
-        for (int r = 0; r < g->task.comm->size; r++)
-            v[i] += ((const double *)(const void *)g->all)[(size_t)r * length + i];
-    }
-    return TALLY_OK;
+    return tally_gather_sums(partial, v, m, v);
 }
 
 static bool is_finite(const parcel *p)
@@ -424,24 +398,13 @@ static tally_status combine(parcel *p, tally_span part, tally_real *result)
         .count = part.count,
         .step = p->step,
         .at = o->row,
-        .sum = o->form == SHARDED ? add_sums : keep_sums,
-        .context = o,
+        .sum = o->form == SHARDED ? add_sums : tally_rows_unsharded,
+        .context = &o->partial,
     };
 
     for (int r = 0; r < x->comm->size; r++)
         TALLY_TRY(read_row(p, part, r));
     return tally_aggregate_combine(&x->aggregator, rows, result);
-}
-
-/* E <- what the answer leaves out. */
-static tally_status keep_owner(parcel *p, tally_piece piece, size_t bytes)
-{
-    const office *o = p->x->inner;
-    tally_status status =
-        tally_memory_keep(p->back_codec, piece, p->answer, bytes, p->rate, o->result,
-                          o->owner + piece.first, NULL);
-
-    return status == TALLY_FORMAT ? lost(p, "returns") : status;
 }
 
 /* Answers everyone, and itself what the others will read. */
@@ -458,7 +421,13 @@ static tally_status answer(parcel *p)
     for (size_t i = 0; remembers && i < part.count; i++)
         o->result[i] += o->owner[piece.first + i] / (tally_real)p->rate;
     TALLY_TRY(tally_codec_encode(p->back_codec, piece, o->result, p->answer, &bytes));
-    if (remembers) TALLY_TRY(keep_owner(p, piece, bytes));
+    if (remembers) { /* E <- what the answer leaves out */
+        tally_status status =
+            tally_memory_keep(p->back_codec, piece, p->answer, bytes, p->rate,
+                              o->result, o->owner + piece.first, NULL);
+
+        if (status) return status == TALLY_FORMAT ? lost(p, "returns") : status;
+    }
     for (int q = 0; q < x->comm->size; q++) {
         p->at[q] = p->answer;
         p->bytes[q] = bytes;
@@ -587,9 +556,9 @@ static size_t out_bytes(const tally_exchange *x, size_t count)
     const office *o = x->inner;
     size_t bytes = 0;
 
-    if (o->form != SHARDED) return stride(most_bytes(x, &o->codec, count));
+    if (o->form != SHARDED) return tally_round_up(most_bytes(x, &o->codec, count), 64);
     for (int q = 0; q < x->comm->size; q++)
-        bytes += stride(most_bytes(x, &o->codec, shard(x, q, count).count));
+        bytes += tally_round_up(most_bytes(x, &o->codec, shard(x, q, count).count), 64);
     return bytes;
 }
 
@@ -600,14 +569,9 @@ static tally_status open_transport(tally_exchange *x, size_t k)
     size_t count = p->s.count, longest = shard(x, 0, count).count;
     int number = (int)k, back = (int)(x->plan_count + k);
 
-    if (o->form == SUM) {
-        size_t values = summed_values(x, count);
-        tally_sum_algorithm how = tally_sum_resolve(x->comm, TALLY_SUM_AUTO, values);
-
-        if (how == TALLY_SUM_NATIVE || how == TALLY_SUM_SHM)
-            x->certainty = TALLY_MODELLED;
-        return tally_sum_open(&p->sum, x->comm, x->channel, number, how, values);
-    }
+    if (o->form == SUM)
+        return tally_exchange_open_sum(x, &p->sum, k, TALLY_SUM_AUTO,
+                                       summed_values(x, count));
     TALLY_TRY(tally_alltoall_open(&p->up, x->comm, x->channel, number,
                                   most_bytes(x, &o->codec, mine(x, count).count)));
     p->up.arrived = arrived;
@@ -625,34 +589,30 @@ static tally_status open_parcel(tally_exchange *x, size_t k)
 
     p->x = x;
     p->s = x->plan[k];
-    p->out = tally_allocate(out_bytes(x, count), 1);
-    p->answer = tally_allocate(most_bytes(x, &o->back, mine(x, count).count), 1);
-    p->at = calloc(size, sizeof *p->at);
-    p->bytes = calloc(size, sizeof *p->bytes);
-    p->most = calloc(size, sizeof *p->most);
-    if (!p->out || !p->answer || !p->at || !p->bytes || !p->most)
-        return TALLY_FAIL(MEMORY, "no memory for the messages of %zu values", count);
+    p->out = tally_arena_allocate(&o->arena, out_bytes(x, count), 1);
+    p->answer = tally_arena_allocate(&o->arena,
+                                     most_bytes(x, &o->back, mine(x, count).count), 1);
+    p->at = tally_arena_allocate(&o->arena, size, sizeof *p->at);
+    p->bytes = tally_arena_allocate(&o->arena, size, sizeof *p->bytes);
+    p->most = tally_arena_allocate(&o->arena, size, sizeof *p->most);
+    TALLY_TRY(tally_arena_check(&o->arena, "the messages of %zu values", count));
     return open_transport(x, k);
 }
 
 static tally_status open_rows(tally_exchange *x)
 {
     office *o = x->inner;
-    size_t size = (size_t)x->comm->size;
+    size_t size = (size_t)x->comm->size, count = 0;
 
-    for (size_t k = 0; k < x->plan_count && o->form != SUM; k++) {
-        size_t count = mine(x, x->plan[k].count).count;
+    for (size_t k = 0; k < x->plan_count && o->form != SUM; k++)
+        count = tally_max(count, mine(x, x->plan[k].count).count);
+    tally_real *rows = tally_arena_allocate(&o->arena, size * count, sizeof *rows);
 
-        if (count > o->row_count) o->row_count = count;
-    }
-    o->row = calloc(size, sizeof *o->row);
-    o->rows = tally_allocate(size * o->row_count, sizeof *o->rows);
-    o->result = tally_allocate(o->row_count, sizeof *o->result);
-    if (!o->row || !o->rows || !o->result)
-        return TALLY_FAIL(MEMORY, "no memory for %zu vectors of %zu values", size,
-                          o->row_count);
+    o->row = tally_arena_allocate(&o->arena, size, sizeof *o->row);
+    o->result = tally_arena_allocate(&o->arena, count, sizeof *o->result);
+    TALLY_TRY(tally_arena_check(&o->arena, "%zu vectors of %zu values", size, count));
     for (size_t r = 0; r < size; r++)
-        o->row[r] = o->rows + r * o->row_count;
+        o->row[r] = rows + r * count;
     return TALLY_OK;
 }
 
@@ -677,7 +637,7 @@ static tally_status open_codecs(tally_exchange *x)
 static tally_status open(tally_exchange *x)
 {
     const gather *g = x->options;
-    office *o = calloc(1, sizeof *o);
+    office *o = calloc(1, sizeof *o + x->plan_count * sizeof *o->parcels);
 
     x->inner = o;
     if (!o) return TALLY_FAIL(MEMORY, "no memory for exchange gather");
@@ -689,9 +649,6 @@ static tally_status open(tally_exchange *x)
     x->settled = g->warmup;
     TALLY_TRY(open_state(x));
     TALLY_TRY(open_rows(x));
-    o->parcels = calloc(x->plan_count, sizeof *o->parcels);
-    if (!o->parcels)
-        return TALLY_FAIL(MEMORY, "no memory for %zu buckets", x->plan_count);
     for (size_t k = 0; k < x->plan_count; k++)
         TALLY_TRY(open_parcel(x, k));
     if (!x->aggregator.ops->sums || o->form != SHARDED) return TALLY_OK;
@@ -700,33 +657,21 @@ static tally_status open(tally_exchange *x)
                                  sizeof(double));
 }
 
-static void close_parcel(parcel *p)
-{
-    if (p->up.task.comm) tally_alltoall_close(&p->up);
-    if (p->back.task.comm) tally_alltoall_close(&p->back);
-    if (p->sum.task.comm) tally_sum_close(&p->sum);
-    free(p->out);
-    free(p->answer);
-    free(p->at);
-    free(p->bytes);
-    free(p->most);
-}
-
 static void close(tally_exchange *x)
 {
     office *o = x->inner;
 
     if (!o) return;
-    for (size_t k = 0; o->parcels && k < x->plan_count; k++)
-        close_parcel(&o->parcels[k]);
-    if (o->partial.task.comm) tally_gather_close(&o->partial);
+    for (parcel *p = o->parcels; p < o->parcels + x->plan_count; p++) {
+        tally_alltoall_close(&p->up);
+        tally_alltoall_close(&p->back);
+        tally_sum_close(&p->sum);
+    }
+    tally_gather_close(&o->partial);
     tally_codec_close(&o->codec);
     tally_codec_close(&o->back);
     tally_codec_close(&o->plain);
-    free(o->parcels);
-    free(o->rows);
-    free(o->row);
-    free(o->result);
+    tally_arena_free(&o->arena);
     free(o);
 }
 

@@ -8,7 +8,8 @@
  *
  * Nothing of this is done while a run computes, but for one addition a message. */
 
-#include "tally/exchange.h"
+#include "base/allocation.h"
+#include "parallel/exchange/exchange.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -84,6 +85,16 @@ void tally_bill_values(void *context, int to, tally_span about, uint64_t bytes)
     tally_bill_add(of->bill, to, about, (tally_bytes){bytes, bytes, bytes});
 }
 
+void tally_exchange_wire_sharded(const tally_exchange *x, size_t k, uint64_t step,
+                                 tally_bill *bill)
+{
+    tally_billed of = {bill, x->plan[k], NULL};
+
+    (void)step;
+    tally_sharded_tell(tally_group_all(x->comm), of.span.count, sizeof(tally_real),
+                       sizeof(tally_real), tally_bill_values, &of);
+}
+
 /* ---- ledgers ---- */
 
 /* What span k sends in steps [from, to). */
@@ -155,7 +166,7 @@ uint64_t tally_exchange_wire(const tally_exchange *x, uint64_t step)
     return bill.sum[TALLY_NEAR].sent + bill.sum[TALLY_AWAY].sent;
 }
 
-static void add(tally_entry *e, const tally_entry *more)
+void tally_entry_add(tally_entry *e, const tally_entry *more)
 {
     e->logical += more->logical;
     e->encoded += more->encoded;
@@ -168,7 +179,7 @@ tally_entry tally_ledger_sum(const tally_ledger *l, tally_link link)
     tally_entry sum = {0};
 
     for (size_t t = 0; t < l->count; t++)
-        add(&sum, &l->at[t][link]);
+        tally_entry_add(&sum, &l->at[t][link]);
     return sum;
 }
 
@@ -177,26 +188,23 @@ tally_status tally_ledger_gather(tally_ledger *l, tally_comm *c)
 {
     const int tag = TALLY_TAG(TALLY_CONTROL, LEDGER_NUMBER);
     size_t n = l->count * TALLY_LINKS, bytes = n * sizeof **l->at;
-    tally_entry *mine = l->at[0], *theirs = malloc(bytes ? bytes : 1);
-    tally_status status =
-        theirs ? TALLY_OK
-               : TALLY_FAIL(MEMORY, "no memory for %zu bytes of ledger", bytes);
+    TALLY_SCOPED tally_entry *theirs = malloc(bytes ? bytes : 1);
+    tally_entry *mine = l->at[0];
     tally_request r = {0};
     int reach = 1;
 
-    status = tally_agree(c, status);
-    for (; !status && reach < c->size && !(c->rank & reach); reach <<= 1) {
+    TALLY_TRY(tally_agree(
+        c, theirs ? TALLY_OK
+                  : TALLY_FAIL(MEMORY, "no memory for %zu bytes of ledger", bytes)));
+    for (; reach < c->size && !(c->rank & reach); reach <<= 1) {
         if (c->rank + reach >= c->size) continue;
-        status = tally_irecv(c, c->rank + reach, tag, theirs, bytes, &r);
-        if (!status) status = tally_wait(c, &r, NULL);
-        for (size_t i = 0; !status && i < n; i++)
-            add(&mine[i], &theirs[i]);
+        TALLY_TRY(tally_irecv(c, c->rank + reach, tag, theirs, bytes, &r));
+        TALLY_TRY(tally_wait(c, &r, NULL));
+        for (size_t i = 0; i < n; i++)
+            tally_entry_add(&mine[i], &theirs[i]);
     }
-    if (!status && c->rank)
-        status = tally_isend(c, c->rank - reach, tag, mine, bytes, &r);
-    if (!status) status = tally_wait(c, &r, NULL);
-    free(theirs);
-    return status;
+    if (c->rank) TALLY_TRY(tally_isend(c, c->rank - reach, tag, mine, bytes, &r));
+    return tally_wait(c, &r, NULL);
 }
 
 void tally_ledger_close(tally_ledger *l)

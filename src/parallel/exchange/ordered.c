@@ -46,15 +46,6 @@ static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
     return TALLY_OK;
 }
 
-static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill)
-{
-    tally_billed of = {bill, x->plan[k], NULL};
-
-    (void)step;
-    tally_sharded_tell(tally_group_all(x->comm), of.span.count, sizeof(tally_real),
-                       sizeof(tally_real), tally_bill_values, &of);
-}
-
 static void close(tally_exchange *x)
 {
     tally_sharded *sums = x->inner;
@@ -74,6 +65,6 @@ const tally_exchange_ops tally_exchange_ordered = {
     .open = open,
     .start = start,
     .finish = finish,
-    .wire = wire,
+    .wire = tally_exchange_wire_sharded,
     .close = close,
 };

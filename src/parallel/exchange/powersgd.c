@@ -26,6 +26,7 @@
 
 #include "kernels/gemm/gemm.h"
 #include "kernels/random/random.h"
+#include "parallel/codec/memory.h"
 #include "parallel/exchange/exchange.h"
 
 #include <math.h>
@@ -60,12 +61,12 @@ typedef struct part {
 } part;
 
 typedef struct factors {
-    part *parts; /* owned: one a tensor */
     size_t p_length, q_length;
     tally_real *p; /* owned: all P, and what is sent as it is */
     tally_real *v; /* the caller's: M_r, then a */
     double rate;
     tally_sum p_sum, q_sum;
+    part parts[]; /* one a tensor */
 } factors;
 
 /* ---- which matrices ---- */
@@ -152,32 +153,20 @@ static void revive(const tally_exchange *x, uint64_t step, const part *m)
     }
 }
 
-static tally_status open_sum(tally_exchange *x, tally_sum *sum, int number,
-                             size_t length)
-{
-    tally_sum_algorithm how = tally_sum_resolve(x->comm, TALLY_SUM_AUTO, length);
-
-    if (how == TALLY_SUM_NATIVE || how == TALLY_SUM_SHM) x->certainty = TALLY_MODELLED;
-    return tally_sum_open(sum, x->comm, x->channel, number, how, length);
-}
-
 static tally_status open(tally_exchange *x)
 {
-    factors *f = calloc(1, sizeof *f);
+    factors *f = calloc(1, sizeof *f + x->layout->count * sizeof *f->parts);
 
     x->inner = f;
     if (!f) return TALLY_FAIL(MEMORY, "no memory for exchange powersgd");
-    f->parts = calloc(x->layout->count + 1, sizeof *f->parts);
-    if (!f->parts)
-        return TALLY_FAIL(MEMORY, "no memory for %zu factors", x->layout->count);
     lay_out(x, f);
     f->p = tally_allocate(f->p_length, sizeof *f->p);
     if (!f->p)
         return TALLY_FAIL(MEMORY, "no memory for factors of %zu values", f->p_length);
     TALLY_TRY(tally_state_resize(&x->state, FACTORS, f->q_length));
     draw(x, 0, x->state.at[FACTORS], f->q_length);
-    TALLY_TRY(open_sum(x, &f->p_sum, 0, f->p_length));
-    return open_sum(x, &f->q_sum, 1, f->q_length);
+    TALLY_TRY(tally_exchange_open_sum(x, &f->p_sum, 0, TALLY_SUM_AUTO, f->p_length));
+    return tally_exchange_open_sum(x, &f->q_sum, 1, TALLY_SUM_AUTO, f->q_length);
 }
 
 /* ---- one step ---- */
@@ -193,8 +182,7 @@ static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view
     f->v = v.values;
     f->rate = x->rate > 0 ? x->rate : 1;
     if (!o->warm) draw(x, step, q, f->q_length);
-    for (size_t i = 0; i < x->layout->length; i++)
-        f->v[i] += error[i] * (tally_real)(1 / f->rate);
+    tally_memory_add(error, f->rate, x->layout->length, f->v);
     for (size_t t = 0; t < x->layout->count; t++) {
         const part *m = &f->parts[t];
 
@@ -295,7 +283,7 @@ static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
 static void bill_part(const tally_billed *of, int to, const part *m, tally_span values)
 {
     size_t weights = m->rows * m->columns;
-    size_t all = m->rank ? m->rank * (m->rows + m->columns) : weights;
+    size_t all = p_values(m) + q_values(m);
     size_t end = values.first + values.count, bytes = values.count * sizeof(tally_real);
     size_t stood_for = end * weights / all - values.first * weights / all;
 
@@ -322,7 +310,7 @@ static void bill_first(void *context, int to, tally_span values, uint64_t bytes)
     (void)bytes;
     for (size_t t = 0; t < x->layout->count; t++) {
         const part *m = &f->parts[t];
-        tally_span s = meet(values, m->p, m->rows * (m->rank ? m->rank : m->columns));
+        tally_span s = meet(values, m->p, p_values(m));
 
         if (s.count) bill_part(of, to, m, s);
     }
@@ -337,7 +325,7 @@ static void bill_second(void *context, int to, tally_span values, uint64_t bytes
     (void)bytes;
     for (size_t t = 0; t < x->layout->count; t++) {
         const part *m = &f->parts[t];
-        tally_span s = meet(values, m->q, m->columns * m->rank);
+        tally_span s = meet(values, m->q, q_values(m));
 
         s.first += m->rows * m->rank;
         if (s.count) bill_part(of, to, m, s);
@@ -359,9 +347,8 @@ static void close(tally_exchange *x)
     factors *f = x->inner;
 
     if (!f) return;
-    if (f->p_sum.task.comm) tally_sum_close(&f->p_sum);
-    if (f->q_sum.task.comm) tally_sum_close(&f->q_sum);
-    free(f->parts);
+    tally_sum_close(&f->p_sum);
+    tally_sum_close(&f->q_sum);
     free(f->p);
     free(f);
 }

@@ -37,6 +37,8 @@
  * here: it stays on the worker, in the rule (signum).  Bit-reproducible: integers only.
  */
 
+#include "base/allocation.h"
+#include "base/scalar.h"
 #include "comm/nodes.h"
 #include "kernels/bits/bits.h"
 #include "kernels/random/random.h"
@@ -82,6 +84,7 @@ typedef struct ballot_box {
     tally_exchange *x;
     tally_sharded sharded; /* ballots to who counts them */
     tally_sharded across;  /* hier: counts of nodes to who adds them */
+    tally_span span;       /* its words */
     uint64_t step;
     uint64_t *up, *down;   /* owned: what travels; NULL when a plane travels alone */
     uint64_t *counts;      /* owned: hier, what this rank has counted */
@@ -92,17 +95,18 @@ typedef struct ballot_box {
 } ballot_box;
 
 typedef struct polls {
-    ballot_box *boxes;
-    uint64_t *bits; /* owned: this rank's ballot on every coordinate */
+    tally_arena arena; /* holds all that is owned here and by the boxes */
+    uint64_t *bits;    /* owned: this rank's ballot on every coordinate */
     uint64_t *mask; /* owned: which of them have a sign; NULL: zero is +1, bits clear */
     uint64_t *verdict; /* the state's */
     uint64_t *live;    /* owned: set = the verdict has a sign; NULL: all have */
     uint64_t coins;    /* the seed of this rank's coins for zeros */
     tally_group here;  /* who sends ballots to whom */
     tally_group there; /* hier: who sends counts to whom; size 0: not this rank */
-    int *peers;        /* owned: the ranks of that */
     uint64_t all;      /* what a vote comes to at most: all weights, twice with masks */
     size_t planes;     /* hier: bits of the count of a node */
+    size_t up_unit, down_unit; /* bytes that a word takes on its way */
+    ballot_box boxes[];
 } polls;
 
 /* ---- the ballot ---- */
@@ -154,7 +158,7 @@ static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view
 {
     polls *p = x->inner;
     ballot_box *box = &p->boxes[k];
-    size_t first = x->plan[k].first / 64, words = tally_bits_words(x->plan[k].count);
+    size_t first = box->span.first, words = box->span.count;
 
     if (v.values && p->mask)
         tally_bits_pack_masked(v.values, x->plan[k], p->bits, p->mask);
@@ -217,13 +221,6 @@ static void list_ballots(ballot_box *box, const void *const *ballots, size_t uni
     }
 }
 
-static size_t first_word(const ballot_box *box)
-{
-    const polls *p = box->x->inner;
-
-    return box->x->plan[box - p->boxes].first / 64;
-}
-
 static tally_status count_votes(void *context, const void *const *ballots, size_t first,
                                 size_t units, void *result)
 {
@@ -240,7 +237,7 @@ static tally_status count_votes(void *context, const void *const *ballots, size_
         tally_bits_weigh(box->terms.at, box->terms.count, units, p->all, box->minus,
                          box->tie);
     }
-    declare(box, first_word(box) + first, units, result);
+    declare(box, box->span.first + first, units, result);
     return TALLY_OK;
 }
 
@@ -261,7 +258,7 @@ static tally_status count_node(void *context, const void *const *ballots, size_t
         tally_bits_sum(box->terms.at, box->terms.count, s.count, p->planes,
                        box->counts + s.first * p->planes);
     }
-    box->counted = first_word(box) + first;
+    box->counted = box->span.first + first;
     return tally_sharded_start(&box->across, box->counts, result, units);
 }
 
@@ -282,22 +279,17 @@ static tally_status add_nodes(void *context, const void *const *counts, size_t f
 
 /* ---- the verdict ---- */
 
-static void separate(const polls *p, const uint64_t *pairs, size_t first, size_t words)
-{
-    for (size_t i = 0; i < words; i++) {
-        p->verdict[first + i] = pairs[2 * i];
-        p->live[first + i] = pairs[2 * i + 1];
-    }
-}
-
 static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
 {
     polls *p = x->inner;
     ballot_box *box = &p->boxes[k];
+    const tally_span words = box->span;
 
     TALLY_TRY(tally_sharded_wait(&box->sharded));
-    if (box->down)
-        separate(p, box->down, first_word(box), tally_bits_words(x->plan[k].count));
+    for (size_t i = 0; box->down && i < words.count; i++) {
+        p->verdict[words.first + i] = box->down[2 * i];
+        p->live[words.first + i] = box->down[2 * i + 1];
+    }
     if (k + 1 == x->plan_count) tally_bits_trim(p->verdict, x->layout->length);
     *agreed = (tally_view){.bits = p->verdict, .mask = p->live, .scale = 1};
     return TALLY_OK;
@@ -305,81 +297,35 @@ static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
 
 /* ---- set-up ---- */
 
-static size_t up_unit(const tally_exchange *x)
+static tally_status open_box(tally_exchange *x, size_t k)
 {
     const vote *o = x->options;
+    polls *p = x->inner;
+    tally_arena *arena = &p->arena;
+    ballot_box *box = &p->boxes[k];
+    size_t words = tally_bits_words(x->plan[k].count);
+    size_t mine = tally_sharded_shard(p->here.me, p->here.owners, words).count;
+    size_t terms = tally_max(vote_terms_most(&o->weights, p->here.size),
+                             (size_t)p->there.size * p->planes);
 
-    return o->zero == ZERO_SKIP ? 16 : 8;
-}
-
-static size_t down_unit(const tally_exchange *x)
-{
-    const vote *o = x->options;
-
-    return o->tie == TIE_ZERO ? 16 : 8;
-}
-
-/* The most words that this rank's shard of a span has. */
-static size_t shard_words(const tally_exchange *x, size_t count)
-{
-    const polls *p = x->inner;
-
-    return tally_sharded_shard(p->here.me, p->here.owners, tally_bits_words(count))
-        .count;
-}
-
-static tally_status open_across(ballot_box *box, size_t k)
-{
-    tally_exchange *x = box->x;
-    const polls *p = x->inner;
-    size_t words = shard_words(x, x->plan[k].count);
-
-    box->counts = tally_allocate(words, p->planes * sizeof *box->counts);
-    if (!box->counts)
-        return TALLY_FAIL(MEMORY, "no memory for %zu words of counts", words);
+    box->x = x;
+    box->span = (tally_span){x->plan[k].first / 64, words};
+    if (o->zero == ZERO_SKIP) box->up = tally_arena_allocate(arena, words, 16);
+    if (o->tie == TIE_ZERO) box->down = tally_arena_allocate(arena, words, 16);
+    if (p->there.size) box->counts = tally_arena_allocate(arena, mine, 8 * p->planes);
+    box->minus = tally_arena_allocate(arena, mine, sizeof *box->minus);
+    box->tie = tally_arena_allocate(arena, mine, sizeof *box->tie);
+    box->bits = tally_arena_allocate(arena, (size_t)p->here.size, sizeof *box->bits);
+    box->terms.at = tally_arena_allocate(arena, terms, sizeof *box->terms.at);
+    TALLY_TRY(tally_arena_check(arena, "%zu words of votes", words));
+    TALLY_TRY(tally_sharded_open_among(&box->sharded, x->comm, p->here, x->channel,
+                                       (int)k, p->up_unit, p->down_unit, words,
+                                       p->there.size ? count_node : count_votes, box));
+    if (!p->there.size) return TALLY_OK;
     box->sharded.after = &box->across.task;
     return tally_sharded_open_among(&box->across, x->comm, p->there, x->channel,
                                     (int)(x->plan_count + k), 8 * p->planes,
-                                    down_unit(x), words, add_nodes, box);
-}
-
-static tally_status open_box(tally_exchange *x, size_t k)
-{
-    const polls *p = x->inner;
-    const vote *o = x->options;
-    ballot_box *box = &p->boxes[k];
-    size_t words = tally_bits_words(x->plan[k].count),
-           mine = shard_words(x, x->plan[k].count);
-    bool two_up = up_unit(x) == 16, two_down = down_unit(x) == 16;
-
-    box->x = x;
-    if (two_up) box->up = tally_allocate(words, 16);
-    if (two_down) box->down = tally_allocate(words, 16);
-    box->minus = tally_allocate(mine, sizeof *box->minus);
-    box->tie = tally_allocate(mine, sizeof *box->tie);
-    box->bits = calloc((size_t)p->here.size, sizeof *box->bits);
-    if ((two_up && !box->up) || (two_down && !box->down) || !box->minus || !box->tie ||
-        !box->bits)
-        return TALLY_FAIL(MEMORY, "no memory for %zu words of votes", words);
-    TALLY_TRY(vote_terms_open(&box->terms, &o->weights, p->here.size,
-                              (size_t)p->there.size * p->planes));
-    TALLY_TRY(tally_sharded_open_among(&box->sharded, x->comm, p->here, x->channel,
-                                       (int)k, up_unit(x), down_unit(x), words,
-                                       p->there.size ? count_node : count_votes, box));
-    return p->there.size ? open_across(box, k) : TALLY_OK;
-}
-
-static void close_box(ballot_box *box)
-{
-    tally_sharded_close(&box->across);
-    tally_sharded_close(&box->sharded);
-    vote_terms_close(&box->terms);
-    free(box->up);
-    free(box->down);
-    free(box->counts);
-    free(box->minus);
-    free(box->tie);
-    free(box->bits);
+                                    p->down_unit, mine, add_nodes, box);
 }
 
 tally_status tally_vote_check_ranks(const void *chosen, size_t ranks)
@@ -431,12 +377,12 @@ static tally_status seat_nodes(tally_exchange *x)
                             .me = place,
                             .owners = t->least};
     if (place >= t->least) return TALLY_OK;
-    p->peers = calloc((size_t)t->count, sizeof *p->peers);
-    if (!p->peers) return TALLY_FAIL(MEMORY, "no memory for %d nodes", t->count);
+    int *peers = tally_arena_allocate(&p->arena, (size_t)t->count, sizeof *peers);
+    if (!peers) return TALLY_FAIL(MEMORY, "no memory for %d nodes", t->count);
     for (int k = 0; k < t->count; k++)
-        p->peers[k] = tally_nodes_rank(t, k, place);
-    p->there = (tally_group){
-        .ranks = p->peers, .size = t->count, .me = node, .owners = t->count};
+        peers[k] = tally_nodes_rank(t, k, place);
+    p->there =
+        (tally_group){.ranks = peers, .size = t->count, .me = node, .owners = t->count};
     return TALLY_OK;
 }
 
@@ -453,7 +399,7 @@ static tally_status seat(tally_exchange *x)
         TALLY_TRY(seat_nodes(x));
     }
     TALLY_TRY(add_weights(x, &p->all, &node));
-    if (up_unit(x) == 16) {
+    if (o->zero == ZERO_SKIP) {
         p->all *= 2;
         node *= 2;
     }
@@ -464,20 +410,18 @@ static tally_status seat(tally_exchange *x)
 static tally_status open(tally_exchange *x)
 {
     const vote *o = x->options;
-    polls *p = calloc(1, sizeof *p);
+    polls *p = calloc(1, sizeof *p + x->plan_count * sizeof *p->boxes);
     size_t words = tally_bits_words(x->layout->length);
 
     x->inner = p;
     if (!p) return TALLY_FAIL(MEMORY, "no memory for the vote");
     TALLY_TRY(seat(x));
-    p->boxes = calloc(x->plan_count, sizeof *p->boxes);
-    p->bits = tally_allocate(words, sizeof *p->bits);
-    if (o->zero != ZERO_PLUS) p->mask = tally_allocate(words, sizeof *p->mask);
-    if (o->tie == TIE_ZERO) p->live = tally_allocate(words, sizeof *p->live);
-    if (!p->boxes || !p->bits || (o->zero != ZERO_PLUS && !p->mask) ||
-        (o->tie == TIE_ZERO && !p->live))
-        return TALLY_FAIL(MEMORY, "no memory for votes on %zu weights",
-                          x->layout->length);
+    p->up_unit = o->zero == ZERO_SKIP ? 16 : 8;
+    p->down_unit = o->tie == TIE_ZERO ? 16 : 8;
+    p->bits = tally_arena_allocate(&p->arena, words, 8);
+    if (o->zero != ZERO_PLUS) p->mask = tally_arena_allocate(&p->arena, words, 8);
+    if (o->tie == TIE_ZERO) p->live = tally_arena_allocate(&p->arena, words, 8);
+    TALLY_TRY(tally_arena_check(&p->arena, "votes on %zu weights", x->layout->length));
     p->verdict = x->state.at[0];
     p->coins =
         tally_random(x->seed, TALLY_FOR_ZERO, UINT64_MAX, (uint64_t)x->comm->rank);
@@ -509,10 +453,10 @@ static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *b
     tally_billed span = {bill, x->plan[k], NULL}, shard = span;
 
     (void)step;
-    tally_sharded_tell(p->here, words, up_unit(x), down_unit(x), bill_words, &span);
+    tally_sharded_tell(p->here, words, p->up_unit, p->down_unit, bill_words, &span);
     if (!p->there.size) return;
     shard.span.first += 64 * mine.first;
-    tally_sharded_tell(p->there, mine.count, 8 * p->planes, down_unit(x), bill_words,
+    tally_sharded_tell(p->there, mine.count, 8 * p->planes, p->down_unit, bill_words,
                        &shard);
 }
 
@@ -520,15 +464,12 @@ static void close(tally_exchange *x)
 {
     polls *p = x->inner;
 
-    for (size_t k = 0; p && p->boxes && k < x->plan_count; k++)
-        close_box(&p->boxes[k]);
-    if (p) {
-        free(p->boxes);
-        free(p->bits);
-        free(p->mask);
-        free(p->live);
-        free(p->peers);
+    if (!p) return;
+    for (size_t k = 0; k < x->plan_count; k++) {
+        tally_sharded_close(&p->boxes[k].across);
+        tally_sharded_close(&p->boxes[k].sharded);
     }
+    tally_arena_free(&p->arena);
     free(p);
 }
 

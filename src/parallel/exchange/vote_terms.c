@@ -8,28 +8,15 @@
 
 #include "parallel/exchange/vote_terms.h"
 
-#include <stdlib.h>
+#include "base/scalar.h"
 
-tally_status vote_terms_open(vote_terms *t, const tally_sizes *weights, int members,
-                             size_t most)
+size_t vote_terms_most(const tally_sizes *weights, int members)
 {
-    size_t each = weights->count ? 0 : 1;
+    size_t planes = weights->count ? 0 : 1;
 
-    for (size_t r = 0; r < weights->count; r++) {
-        size_t planes = tally_bits_planes(weights->at[r]);
-
-        if (planes > each) each = planes;
-    }
-    each *= 2 * (size_t)members;
-    t->at = calloc(each > most ? each : most, sizeof *t->at);
-    if (!t->at) return TALLY_FAIL(MEMORY, "no memory for the settings of a vote");
-    return TALLY_OK;
-}
-
-void vote_terms_close(vote_terms *t)
-{
-    free(t->at);
-    *t = (vote_terms){0};
+    for (size_t r = 0; r < weights->count; r++)
+        planes = tally_max(planes, tally_bits_planes(weights->at[r]));
+    return 2 * planes * (size_t)members;
 }
 
 void vote_terms_ballot(vote_terms *t, const uint64_t *bits, const uint64_t *mask,

@@ -7,20 +7,17 @@
 #define TALLY_EXCHANGE_VOTE_TERMS_H
 
 #include "tally/option.h"
-#include "tally/status.h"
 
 #include "kernels/bits/bits.h"
 
 typedef struct vote_terms {
-    tally_bits_term *at; /* owned */
+    tally_bits_term *at; /* borrowed */
     size_t count;
 } vote_terms;
 
-/* Room for the ballots of `members` ranks, whichever they are, or for `most` planes of
- * counts.  weights: one a rank of the comm; none: all 1. */
-tally_status vote_terms_open(vote_terms *t, const tally_sizes *weights, int members,
-                             size_t most);
-void vote_terms_close(vote_terms *t);
+/* The terms that the ballots of `members` ranks need, whichever they are.  weights: one a
+ * rank of the comm; none: all 1. */
+size_t vote_terms_most(const tally_sizes *weights, int members);
 
 /* One ballot; mask: where it has a sign, NULL everywhere. */
 void vote_terms_ballot(vote_terms *t, const uint64_t *bits, const uint64_t *mask,

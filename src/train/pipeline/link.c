@@ -8,43 +8,33 @@
 #include "base/declaration.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 /* Above the numbers of gradient buckets and of the control messages of a step. */
 enum { LINK_NUMBER = 3990 };
 
-static tally_status open_buffer(const pipeline_link *l, link_buffer *b)
-{
-    b->values = tally_allocate(l->most, sizeof *b->values);
-    if (l->codec.ops)
-        b->encoded = tally_allocate(tally_codec_bound(&l->codec, l->most), 1);
-    if (b->values && (b->encoded || !l->codec.ops)) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for a message of %zu activations", l->most);
-}
-
-tally_status pipeline_link_open(pipeline_link *l, size_t rows, const char *codec,
-                                uint64_t seed, uint64_t stream)
+tally_status pipeline_link_open(pipeline_link *l, tally_arena *arena, size_t rows,
+                                const char *codec, uint64_t seed, uint64_t stream)
 {
     if (!l->depth) return TALLY_OK;
     l->most = rows * l->width;
     if (!tally_spec_provides(&tally_codec_family, codec, "uncompressed"))
         TALLY_TRY(tally_codec_open(&l->codec, codec, l->most, seed, stream));
-    l->in = calloc(2 * l->depth, sizeof *l->in);
+    l->in = tally_arena_allocate(arena, 2 * l->depth, sizeof *l->in);
     if (!l->in) return TALLY_FAIL(MEMORY, "no memory for %zu messages", l->depth);
     l->out = l->in + l->depth;
-    for (size_t i = 0; i < 2 * l->depth; i++)
-        TALLY_TRY(open_buffer(l, &l->in[i]));
-    return TALLY_OK;
+    for (link_buffer *b = l->in; b < l->out + l->depth; b++) {
+        b->values = tally_arena_allocate(arena, l->most, sizeof *b->values);
+        if (l->codec.ops)
+            b->encoded =
+                tally_arena_allocate(arena, tally_codec_bound(&l->codec, l->most), 1);
+    }
+    return tally_arena_check(arena, "a message of %zu activations", l->most);
 }
 
 void pipeline_link_close(pipeline_link *l)
 {
-    for (size_t i = 0; l->in && i < 2 * l->depth; i++) {
+    for (size_t i = 0; l->in && i < 2 * l->depth; i++)
         pipeline_message_close(&l->in[i].message);
-        free(l->in[i].values);
-        free(l->in[i].encoded);
-    }
-    free(l->in);
     tally_codec_close(&l->codec);
     *l = (pipeline_link){0};
 }

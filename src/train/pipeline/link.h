@@ -9,12 +9,13 @@
 #include "tally/codec.h"
 #include "tally/ledger.h"
 
+#include "base/allocation.h"
 #include "train/pipeline/message.h"
 
 typedef struct link_buffer {
     pipeline_message message;
-    tally_real *values; /* owned */
-    void *encoded;      /* owned; NULL without compression */
+    tally_real *values;
+    void *encoded; /* NULL without compression */
 } link_buffer;
 
 typedef struct pipeline_link {
@@ -28,15 +29,15 @@ typedef struct pipeline_link {
     bool training; /* evaluation is not compressed, and not counted */
     uint64_t step;
 
-    link_buffer *in, *out; /* owned */
+    link_buffer *in, *out; /* in the arena, as are their contents */
     tally_codec codec;     /* no ops: values travel as they are */
     size_t most;           /* values of a buffer */
     tally_entry sent;      /* during training */
 } pipeline_link;
 
 /* codec: a spec.  stream: as in tally_codec_open.  All calls are local. */
-tally_status pipeline_link_open(pipeline_link *l, size_t rows, const char *codec,
-                                uint64_t seed, uint64_t stream);
+tally_status pipeline_link_open(pipeline_link *l, tally_arena *arena, size_t rows,
+                                const char *codec, uint64_t seed, uint64_t stream);
 void pipeline_link_close(pipeline_link *l);
 
 /* Posts the receive of micro-batch i; micro-batch i - depth must no longer be needed. */

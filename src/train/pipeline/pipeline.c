@@ -4,6 +4,7 @@
 
 #include "comm/progress.h"
 #include "comm/progress_on_demand.h"
+#include "parallel/exchange/exchange.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -53,10 +54,10 @@ static tally_status open_links(pipeline *p, const char *compression, uint64_t se
             (pipeline_link){.peer = (int)p->stage + 1,
                             .depth = pipeline_in_flight(&p->schedule, p->stage),
                             .width = net->layers[net->count - net->after - 1].out};
-    TALLY_TRY(pipeline_link_open(&p->previous, p->loader->capacity, compression, seed,
-                                 stream));
-    return pipeline_link_open(&p->next, p->loader->capacity, compression, seed,
-                              stream + 1);
+    TALLY_TRY(pipeline_link_open(&p->previous, &p->arena, p->loader->capacity,
+                                 compression, seed, stream));
+    return pipeline_link_open(&p->next, &p->arena, p->loader->capacity, compression,
+                              seed, stream + 1);
 }
 
 static tally_status allocate_saved(pipeline *p)
@@ -65,11 +66,11 @@ static tally_status allocate_saved(pipeline *p)
     const size_t samples =
         p->stage ? 0 : p->loader->capacity * p->net->source->features;
 
-    p->saved_samples = tally_allocate(in_flight * samples, sizeof(tally_real));
-    p->saved_buffers =
-        tally_allocate(in_flight * p->net->kept.length, sizeof(tally_real));
-    if (p->saved_samples && p->saved_buffers) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for %zu micro-batches in flight", in_flight);
+    p->saved_samples =
+        tally_arena_allocate(&p->arena, in_flight * samples, sizeof(tally_real));
+    p->saved_buffers = tally_arena_allocate(&p->arena, in_flight * p->net->kept.length,
+                                            sizeof(tally_real));
+    return tally_arena_check(&p->arena, "%zu micro-batches in flight", in_flight);
 }
 
 static tally_status list_tensors(pipeline *p)
@@ -105,8 +106,8 @@ tally_status pipeline_open(pipeline *p, const char *compression, uint64_t seed)
     TALLY_TRY(list_tensors(p));
     TALLY_TRY(open_links(p, compression, seed));
     TALLY_TRY(allocate_saved(p));
-    return pipeline_tied_open(&p->tied, &p->graphs->net, &p->graphs->partition,
-                              p->stage);
+    return pipeline_tied_open(&p->tied, &p->arena, &p->graphs->net,
+                              &p->graphs->partition, p->stage);
 }
 
 /* Also within a host, MPI may move a long message only while its sender is in a call. */
@@ -146,8 +147,7 @@ void pipeline_close(pipeline *p)
     if (p->threaded) tally_progress_close(p->threaded);
     tally_layout_close(&p->own);
     free(p->totals);
-    free(p->saved_samples);
-    free(p->saved_buffers);
+    tally_arena_free(&p->arena);
     *p = (pipeline){0};
 }
 
@@ -155,13 +155,7 @@ void pipeline_close(pipeline *p)
 
 static void add_link(const pipeline_link *l, tally_entry row[TALLY_LINKS])
 {
-    if (!l->depth) return;
-    tally_entry *e = &row[tally_comm_link(l->comm, l->peer)];
-
-    e->logical += l->sent.logical;
-    e->encoded += l->sent.encoded;
-    e->predicted += l->sent.predicted;
-    e->counted += l->sent.counted;
+    if (l->depth) tally_entry_add(&row[tally_comm_link(l->comm, l->peer)], &l->sent);
 }
 
 tally_status pipeline_extend_ledger(const pipeline *p, tally_ledger *ledger)

@@ -42,6 +42,7 @@ typedef struct pipeline {
     stage_totals *totals; /* owned: of each stage, once training has ended */
 
     /* Private. */
+    tally_arena arena; /* the buffers of this stage, of its links and tied tensors */
     net_graphs *graphs;
     tally_loader *loader;
     pipeline_link previous, next;

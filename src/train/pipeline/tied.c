@@ -9,12 +9,12 @@
 
 #include "train/pipeline/tied.h"
 
-#include <stdlib.h>
+#include "base/scalar.h"
 
 enum { TIED_NUMBER = 3992 }; /* after that of link.c */
 
-static tally_status add_tensor(pipeline_tied *t, const tally_net *net,
-                               const net_tie *tie, bool is_own)
+static void add_tensor(pipeline_tied *t, tally_arena *arena, const tally_net *net,
+                       const net_tie *tie, bool is_own)
 {
     tied_tensor *x = &t->at[t->count++];
 
@@ -23,28 +23,23 @@ static tally_status add_tensor(pipeline_tied *t, const tally_net *net,
         .is_own = is_own,
         .span = {net->layout->tensors[tie->tensor].span.first, tie->count}
     };
-    if (!is_own) return TALLY_OK;
-    if (x->span.first + x->span.count > t->pending)
-        t->pending = x->span.first + x->span.count;
-    x->received = tally_allocate(tie->count, sizeof *x->received);
-    if (x->received) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for the gradient of %zu tied weights",
-                      tie->count);
+    if (!is_own) return;
+    t->pending = tally_max(t->pending, x->span.first + x->span.count);
+    x->received = tally_arena_allocate(arena, tie->count, sizeof *x->received);
 }
 
-tally_status pipeline_tied_open(pipeline_tied *t, const tally_net *net,
-                                const net_partition *p, size_t stage)
+tally_status pipeline_tied_open(pipeline_tied *t, tally_arena *arena,
+                                const tally_net *net, const net_partition *p,
+                                size_t stage)
 {
     *t = (pipeline_tied){
-        .at = calloc(p->tie_count + 1, sizeof *t->at),
-        .weights = tally_allocate(net->tied_length, sizeof *t->weights),
-        .gradient = tally_allocate(net->tied_length, sizeof *t->gradient)};
-    if (!t->at || !t->weights || !t->gradient)
-        return TALLY_FAIL(MEMORY, "no memory for %zu tied weights", net->tied_length);
-    for (const net_tie *tie = p->ties; tie < p->ties + p->tie_count; tie++)
+        .at = tally_arena_allocate(arena, p->tie_count, sizeof *t->at),
+        .weights = tally_arena_allocate(arena, net->tied_length, sizeof *t->weights),
+        .gradient = tally_arena_allocate(arena, net->tied_length, sizeof *t->gradient)};
+    for (const net_tie *tie = p->ties; t->at && tie < p->ties + p->tie_count; tie++)
         if (tie->owner == stage || tie->reader == stage)
-            TALLY_TRY(add_tensor(t, net, tie, tie->owner == stage));
-    return TALLY_OK;
+            add_tensor(t, arena, net, tie, tie->owner == stage);
+    return tally_arena_check(arena, "the weights that stage %zu shares", stage);
 }
 
 void pipeline_tied_close(pipeline_tied *t)
@@ -52,11 +47,7 @@ void pipeline_tied_close(pipeline_tied *t)
     for (size_t i = 0; i < t->count; i++) {
         pipeline_message_close(&t->at[i].weights);
         pipeline_message_close(&t->at[i].gradient);
-        free(t->at[i].received);
     }
-    free(t->at);
-    free(t->weights);
-    free(t->gradient);
     *t = (pipeline_tied){0};
 }
 

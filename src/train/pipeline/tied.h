@@ -5,6 +5,7 @@
 
 #include "tally/comm.h"
 
+#include "base/allocation.h"
 #include "model/stage/partition.h"
 #include "train/pipeline/message.h"
 
@@ -12,12 +13,12 @@ typedef struct tied_tensor {
     int peer;
     bool is_own;
     tally_span span;      /* in this stage's weights if it is own, else in `weights` */
-    tally_real *received; /* owned: the peer's gradient of an own tensor */
+    tally_real *received; /* the peer's gradient of an own tensor */
     pipeline_message weights, gradient;
 } tied_tensor;
 
 typedef struct pipeline_tied {
-    tied_tensor *at; /* owned, as is all below */
+    tied_tensor *at; /* in the arena, as are all vectors */
     size_t count;
     tally_real *weights, *gradient; /* of the tensors of earlier stages */
     size_t pending;             /* the own gradient lacks a peer's part below this */
@@ -26,8 +27,9 @@ typedef struct pipeline_tied {
 } pipeline_tied;
 
 /* All calls are local. */
-tally_status pipeline_tied_open(pipeline_tied *t, const tally_net *net,
-                                const net_partition *p, size_t stage);
+tally_status pipeline_tied_open(pipeline_tied *t, tally_arena *arena,
+                                const tally_net *net, const net_partition *p,
+                                size_t stage);
 void pipeline_tied_close(pipeline_tied *t);
 
 /* A request at w begins: sends the own tensors, and waits for those of earlier stages. */
