@@ -26,8 +26,8 @@ static const tally_option options[] = {
 
 /* What of the rows is chosen. */
 typedef struct choice {
-    bool *alive;         /* owned: not chosen yet */
-    tally_real **chosen; /* owned: theta rows */
+    bool *alive;          /* not chosen yet; follows the rows */
+    tally_real *chosen[]; /* theta rows */
 } choice;
 
 static tally_status check(const tally_aggregate *a)
@@ -42,24 +42,17 @@ static tally_status check(const tally_aggregate *a)
 
 static tally_status open(tally_aggregate *a)
 {
-    choice *c = calloc(1, sizeof *c);
+    choice *c = calloc(1, sizeof *c + a->n * (sizeof *c->chosen + sizeof *c->alive));
 
     a->inner = c;
     if (!c) return TALLY_FAIL(MEMORY, "no memory for bulyan");
-    c->alive = tally_allocate(a->n, sizeof *c->alive);
-    c->chosen = calloc(a->n, sizeof *c->chosen);
-    if (!c->alive || !c->chosen) return TALLY_FAIL(MEMORY, "no memory for bulyan");
+    c->alive = (bool *)(c->chosen + a->n);
     return TALLY_OK;
 }
 
 static void close(tally_aggregate *a)
 {
-    choice *c = a->inner;
-
-    if (!c) return;
-    free(c->alive);
-    free(c->chosen);
-    free(c);
+    free(a->inner);
 }
 
 /* Chooses theta rows; those that stay are not moved. */

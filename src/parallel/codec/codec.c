@@ -3,9 +3,11 @@
 #include "parallel/codec/codec.h"
 
 #include "kernels/random/random.h"
+#include "parallel/codec/pack.h"
 
 #include <assert.h>
 #include <math.h>
+#include <stdlib.h>
 
 static const tally_about *const *const compiled[] = TALLY_EACH_ISA(tally_codec_members);
 
@@ -46,6 +48,19 @@ void tally_codec_close(tally_codec *k)
     if (k->ops->close) k->ops->close(k);
     tally_options_close(&k->ops->about, k->options);
     *k = (tally_codec){0};
+}
+
+tally_status tally_codec_allocate(tally_codec *k, size_t bytes)
+{
+    k->inner = tally_allocate(1, bytes);
+    if (k->inner) return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory for compressor %s on %zu values",
+                      k->ops->about.name, k->most);
+}
+
+void tally_codec_free(tally_codec *k)
+{
+    free(k->inner);
 }
 
 size_t tally_codec_bound(const tally_codec *k, size_t count)
@@ -106,4 +121,12 @@ tally_status tally_codec_check_scale(const tally_codec *k, size_t block, double 
                       "compressor %s: scale %zu is %g, expected a finite value "
                       ">= 0",
                       k->ops->about.name, block, scale);
+}
+
+tally_status tally_codec_check_padding(const tally_codec *k, const unsigned char *codes,
+                                       size_t count, unsigned bits)
+{
+    if (tally_packed_clear(codes, count, bits)) return TALLY_OK;
+    return TALLY_FAIL(FORMAT, "compressor %s: bits are set beyond the %zu values",
+                      k->ops->about.name, count);
 }

@@ -41,6 +41,14 @@ static inline size_t tally_codec_run(size_t i, size_t most, size_t block)
 /* How many of `count` values a share of them is: rounded up, at least one. */
 size_t tally_codec_share(double share, size_t count);
 
+/* For codecs whose k->inner is one block: zeroed, and freed by the second, their `close`. */
+tally_status tally_codec_allocate(tally_codec *k, size_t bytes);
+void tally_codec_free(tally_codec *k);
+
+/* Refuses a message of `count` codes in which the rest of the last byte is not clear. */
+tally_status tally_codec_check_padding(const tally_codec *k, const unsigned char *codes,
+                                       size_t count, unsigned bits);
+
 /* A scale as it came over the wire must be finite and not negative. */
 tally_status tally_codec_check_scale(const tally_codec *k, size_t block, double scale);
 

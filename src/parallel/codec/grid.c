@@ -47,7 +47,7 @@ typedef struct levels {
     size_t count;
     unsigned bits;
     double low, step;
-    double *listed; /* owned; NULL: even */
+    double *listed; /* follows this struct; NULL: even */
 } levels;
 
 /* ---- which levels ---- */
@@ -72,8 +72,7 @@ static tally_status list_levels(levels *l, const char *set)
     const char *at = set;
     double level;
 
-    l->listed = calloc(strlen(set) + 1, sizeof *l->listed);
-    if (!l->listed) return TALLY_FAIL(MEMORY, "no memory for the levels %s", set);
+    l->listed = (double *)(l + 1);
     for (;; at++) {
         if (!read_level(&at, &level))
             return TALLY_FAIL(OPTION,
@@ -103,10 +102,11 @@ static void raise_to_power(levels *l, double low, double high)
 static tally_status open(tally_codec *k)
 {
     const codec_grid *o = k->options;
-    levels *l = calloc(1, sizeof *l);
+    const size_t listed = o->set ? strlen(o->set) : 0;
 
-    k->inner = l;
-    if (!l) return TALLY_FAIL(MEMORY, "no memory for a grid");
+    TALLY_TRY(tally_codec_allocate(k, sizeof(levels) + listed * sizeof(double)));
+    levels *l = k->inner;
+
     if (o->set) {
         TALLY_TRY(list_levels(l, o->set));
     } else {
@@ -127,14 +127,6 @@ static tally_status open(tally_codec *k)
                           l->count, o->low, o->high);
     if (o->power) raise_to_power(l, o->low, o->high);
     return TALLY_OK;
-}
-
-static void close(tally_codec *k)
-{
-    levels *l = k->inner;
-
-    if (l) free(l->listed);
-    free(l);
 }
 
 static size_t bound(const tally_codec *k, size_t count)
@@ -242,10 +234,7 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
                 at + bad, code[bad], l->count);
         values_of(l, code, n, v + at);
     }
-    if (!tally_packed_clear(from, piece.count, l->bits))
-        return TALLY_FAIL(FORMAT, "compressor grid: bits are set beyond the %zu values",
-                          piece.count);
-    return TALLY_OK;
+    return tally_codec_check_padding(k, from, piece.count, l->bits);
 }
 
 const tally_codec_ops tally_codec_grid = {
@@ -261,5 +250,5 @@ const tally_codec_ops tally_codec_grid = {
     .distortion = distortion,
     .encode = encode,
     .decode = decode,
-    .close = close,
+    .close = tally_codec_free,
 };

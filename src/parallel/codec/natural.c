@@ -93,7 +93,7 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
     const unsigned char *from = bytes;
     uint16_t code[TALLY_CHUNK];
 
-    (void)k, (void)size;
+    (void)size;
     for (size_t at = 0; at < piece.count; at += TALLY_CHUNK) {
         size_t n = tally_codec_run(at, piece.count - at, TALLY_CHUNK);
 
@@ -104,11 +104,7 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
                               at + bad);
         values_of(code, n, v + at);
     }
-    if (!tally_packed_clear(from, piece.count, BITS))
-        return TALLY_FAIL(FORMAT,
-                          "compressor natural: bits are set beyond the %zu values",
-                          piece.count);
-    return TALLY_OK;
+    return tally_codec_check_padding(k, from, piece.count, BITS);
 }
 
 const tally_codec_ops tally_codec_natural = {

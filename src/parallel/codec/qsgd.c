@@ -164,10 +164,7 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
                       v + at + i);
         }
     }
-    if (!tally_packed_clear(from, piece.count, bits))
-        return TALLY_FAIL(FORMAT, "compressor qsgd: bits are set beyond the %zu values",
-                          piece.count);
-    return TALLY_OK;
+    return tally_codec_check_padding(k, from, piece.count, bits);
 }
 
 const tally_codec_ops tally_codec_qsgd = {

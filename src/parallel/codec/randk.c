@@ -11,37 +11,22 @@
  *
  * Message: c numbers (tally_real, so that a sum can add them). */
 
-#include "base/system/memory.h"
 #include "kernels/random/random.h"
 #include "parallel/codec/chosen.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 /* The places of one piece, drawn once for all that is done with it. */
 typedef struct draw {
     tally_piece of;
-    size_t *place; /* owned */
+    size_t place[];
 } draw;
 
 static tally_status open(tally_codec *k)
 {
-    draw *d = calloc(1, sizeof *d);
-
-    k->inner = d;
     TALLY_TRY(tally_chosen_open(k));
-    if (d) d->place = tally_allocate(tally_chosen_count(k, k->most), sizeof *d->place);
-    if (!d || !d->place)
-        return TALLY_FAIL(MEMORY, "no memory for indices into %zu values", k->most);
-    return TALLY_OK;
-}
-
-static void close(tally_codec *k)
-{
-    draw *d = k->inner;
-
-    if (d) free(d->place);
-    free(d);
+    return tally_codec_allocate(k, sizeof(draw) +
+                                       tally_chosen_count(k, k->most) * sizeof(size_t));
 }
 
 /* The first c of the step's permutation of the piece. */
@@ -102,5 +87,5 @@ const tally_codec_ops tally_codec_randk = {
     .distortion = tally_chosen_distortion,
     .encode = encode,
     .decode = decode,
-    .close = close,
+    .close = tally_codec_free,
 };

@@ -21,7 +21,6 @@
 #include <float.h>
 #include <math.h>
 #include <stddef.h>
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct codec_threshold {
@@ -43,9 +42,9 @@ static size_t most_of(const tally_codec *k, size_t count)
 
 /* What the thresholds can be, ascending: the first, and its raises. */
 typedef struct room {
-    double *level; /* owned: `levels` */
     size_t levels;
-    size_t *index; /* owned: of what is sent */
+    size_t *index; /* of what is sent; follows the levels */
+    double level[];
 } room;
 
 /* From 0, and where a factor is lost in rounding, to below the least float. */
@@ -57,31 +56,20 @@ static double raised(double t)
 static tally_status open(tally_codec *k)
 {
     const double first = ((const codec_threshold *)k->options)->threshold;
-    room *r = calloc(1, sizeof *r);
+    size_t levels = 1;
 
-    k->inner = r;
-    if (!r) return TALLY_FAIL(MEMORY, "no memory for a threshold");
-    r->levels = 1;
     for (double t = first; t < 1e300; t = raised(t))
-        r->levels++;
-    r->level = tally_allocate(r->levels, sizeof *r->level);
-    r->index = tally_allocate(most_of(k, k->most), sizeof *r->index);
-    if (!r->level || !r->index)
-        return TALLY_FAIL(MEMORY, "no memory for the indices of %zu values", k->most);
+        levels++;
+    TALLY_TRY(tally_codec_allocate(k, sizeof(room) + levels * sizeof(double) +
+                                          most_of(k, k->most) * sizeof(size_t)));
+    room *r = k->inner;
+
+    r->levels = levels;
+    r->index = (void *)(r->level + levels);
     r->level[0] = first;
     for (size_t j = 1; j < r->levels; j++)
         r->level[j] = raised(r->level[j - 1]);
     return TALLY_OK;
-}
-
-static void close(tally_codec *k)
-{
-    room *r = k->inner;
-
-    if (!r) return;
-    free(r->level);
-    free(r->index);
-    free(r);
 }
 
 static size_t bound(const tally_codec *k, size_t count)
@@ -228,5 +216,5 @@ const tally_codec_ops tally_codec_threshold = {
     .distortion = distortion,
     .encode = encode,
     .decode = decode,
-    .close = close,
+    .close = tally_codec_free,
 };

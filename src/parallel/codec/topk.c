@@ -18,7 +18,6 @@
 #include "parallel/codec/sparse.h"
 
 #include <stddef.h>
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct codec_topk {
@@ -34,8 +33,8 @@ static const tally_option options[] = {
 enum { LOWER = 15, BINS = 1 << 16 }; /* of the 31 bits of an absolute value */
 
 typedef struct room {
-    size_t *bin;   /* owned: BINS */
-    size_t *index; /* owned: of what is sent */
+    size_t bin[BINS];
+    size_t index[]; /* of what is sent */
 } room;
 
 static size_t kept_of(const tally_codec *k, size_t count)
@@ -45,25 +44,7 @@ static size_t kept_of(const tally_codec *k, size_t count)
 
 static tally_status open(tally_codec *k)
 {
-    room *r = calloc(1, sizeof *r);
-
-    k->inner = r;
-    if (!r) return TALLY_FAIL(MEMORY, "no memory for topk");
-    r->bin = tally_allocate(BINS, sizeof *r->bin);
-    r->index = tally_allocate(kept_of(k, k->most), sizeof *r->index);
-    if (!r->bin || !r->index)
-        return TALLY_FAIL(MEMORY, "no memory for the top k of %zu values", k->most);
-    return TALLY_OK;
-}
-
-static void close(tally_codec *k)
-{
-    room *r = k->inner;
-
-    if (!r) return;
-    free(r->bin);
-    free(r->index);
-    free(r);
+    return tally_codec_allocate(k, sizeof(room) + kept_of(k, k->most) * sizeof(size_t));
 }
 
 static size_t bound(const tally_codec *k, size_t count)
@@ -155,5 +136,5 @@ const tally_codec_ops tally_codec_topk = {
     .distortion = distortion,
     .encode = encode,
     .decode = decode,
-    .close = close,
+    .close = tally_codec_free,
 };

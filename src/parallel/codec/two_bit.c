@@ -75,11 +75,7 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
         for (size_t i = 0; i < n; i++)
             v[at + i] = code[i] == UP ? t : code[i] == DOWN ? -t : 0;
     }
-    if (!tally_packed_clear(from, piece.count, BITS))
-        return TALLY_FAIL(FORMAT,
-                          "compressor two_bit: bits are set beyond the %zu values",
-                          piece.count);
-    return TALLY_OK;
+    return tally_codec_check_padding(k, from, piece.count, BITS);
 }
 
 const tally_codec_ops tally_codec_two_bit = {

@@ -6,6 +6,7 @@
 
 #include "parallel/partition/shards.h"
 
+#include "base/allocation.h"
 #include "base/file.h"
 #include "base/text.h"
 #include "data/sequences.h"
@@ -69,25 +70,21 @@ static tally_status read_labels(const tally_source *s, const tally_sampler *p,
     }
     const size_t labels = s->labels ? s->labels : 1;
     tally_sampler whole = *p;
-    tally_real *x = tally_allocate(FETCH_BATCH * s->features, sizeof *x);
-    int32_t *y = calloc(FETCH_BATCH * labels, sizeof *y);
-    tally_status status =
-        x && y ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the labels of shards");
+    TALLY_SCOPED tally_real *x = tally_allocate(FETCH_BATCH * s->features, sizeof *x);
+    TALLY_SCOPED int32_t *y = tally_allocate(FETCH_BATCH * labels, sizeof *y);
 
+    if (!x || !y) return TALLY_FAIL(MEMORY, "no memory for the labels of shards");
     whole.size = 1;
-    for (uint64_t first = 0; x && y && !status && first < p->train_count;
-         first += FETCH_BATCH) {
+    for (uint64_t first = 0; first < p->train_count; first += FETCH_BATCH) {
         uint64_t rows[FETCH_BATCH], count = p->train_count - first;
         size_t n = count < FETCH_BATCH ? (size_t)count : FETCH_BATCH;
 
         tally_sampler_rows(&whole, TALLY_TRAIN, 0, first, n, rows);
-        status = s->ops->fetch(s, TALLY_TRAIN, rows, n, x, y);
-        for (size_t i = 0; !status && i < n; i++)
+        TALLY_TRY(s->ops->fetch(s, TALLY_TRAIN, rows, n, x, y));
+        for (size_t i = 0; i < n; i++)
             label[first + i] = s->classes > 1 ? y[i * labels] : 0; /* regression */
     }
-    free(x);
-    free(y);
-    return status;
+    return TALLY_OK;
 }
 
 /* Returns the sample at position k of the shuffled order. */
@@ -112,58 +109,38 @@ static void fill_empty_ranks(const shards_assignment *a, uint64_t *count)
     }
 }
 
-static void count_rows(const shards_assignment *a, uint64_t *count)
-{
-    memset(count, 0, a->ranks * sizeof *count);
-    for (size_t k = 0; k < a->rows; k++)
-        count[a->owner[k]]++;
-}
-
-/* Fills in owner[row], given label[row]. */
-static tally_status assign(const tally_shards_ops *ops, const void *options,
-                           shards_assignment *a, uint64_t *count, int32_t *owner,
-                           const int32_t *label)
-{
-    int32_t *shuffled = malloc(2 * a->rows * sizeof *shuffled);
-    tally_status status =
-        shuffled ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %zu samples", a->rows);
-
-    for (size_t k = 0; shuffled && k < a->rows; k++)
-        shuffled[k] = label[row_at(a, k)];
-    a->label = shuffled;
-    a->owner = shuffled ? shuffled + a->rows : NULL;
-    if (!status) status = ops->assign(options, a);
-    if (!status) count_rows(a, count);
-    if (!status) fill_empty_ranks(a, count);
-    for (size_t k = 0; !status && k < a->rows; k++)
-        owner[row_at(a, k)] = a->owner[k];
-    free(shuffled);
-    return status;
-}
-
+/* Fills in owner[row], and the counts of the shards. */
 static tally_status partition(tally_shards *shards, const tally_shards_ops *ops,
                               const void *options, const tally_source *s,
                               const tally_sampler *p, int32_t *owner)
 {
-    shards_assignment a = {.ranks = shards->ranks,
-                           .rows = p->train_count,
-                           .classes = s->classes,
-                           .seed = p->seed};
-    int32_t *label = calloc(a.rows, sizeof *label);
+    const size_t rows = p->train_count;
+    TALLY_SCOPED int32_t *label = tally_allocate(3 * rows, sizeof *label);
 
     shards->classes = s->classes;
-    shards->histogram =
-        calloc(shards->ranks * shards->classes, sizeof *shards->histogram);
-    tally_status status = label && shards->histogram
-                              ? TALLY_OK
-                              : TALLY_FAIL(MEMORY, "no memory for %zu samples", a.rows);
-    if (!status && label) status = read_labels(s, p, label);
-    if (!status && label)
-        status = assign(ops, options, &a, shards->count, owner, label);
-    for (size_t i = 0; label && shards->histogram && !status && i < a.rows; i++)
-        shards->histogram[(size_t)owner[i] * shards->classes + (size_t)label[i]]++;
-    free(label);
-    return status;
+    shards->histogram = calloc(shards->ranks * s->classes, sizeof *shards->histogram);
+    if (!label || !shards->histogram)
+        return TALLY_FAIL(MEMORY, "no memory for %zu samples", rows);
+    int32_t *shuffled = label + rows;
+    const shards_assignment a = {.ranks = shards->ranks,
+                                 .rows = rows,
+                                 .classes = s->classes,
+                                 .seed = p->seed,
+                                 .label = shuffled,
+                                 .owner = shuffled + rows};
+
+    TALLY_TRY(read_labels(s, p, label));
+    for (size_t k = 0; k < rows; k++)
+        shuffled[k] = label[row_at(&a, k)];
+    TALLY_TRY(ops->assign(options, &a));
+    for (size_t k = 0; k < rows; k++)
+        shards->count[a.owner[k]]++;
+    fill_empty_ranks(&a, shards->count);
+    for (size_t k = 0; k < rows; k++) {
+        owner[row_at(&a, k)] = a.owner[k];
+        shards->histogram[(size_t)a.owner[k] * s->classes + (size_t)shuffled[k]]++;
+    }
+    return TALLY_OK;
 }
 
 /* ---- on all ranks ---- */
@@ -185,20 +162,20 @@ static tally_status list_own_rows(tally_shards *shards, int rank, const int32_t 
 static tally_status list_all_rows(tally_shards *shards, const int32_t *owner,
                                   size_t rows)
 {
-    uint64_t *next = calloc(shards->ranks, sizeof *next), sum = 0;
+    TALLY_SCOPED uint64_t *next = tally_allocate(shards->ranks, sizeof *next);
+    uint64_t sum = 0;
 
     shards->mine = calloc(rows + 1, sizeof *shards->mine);
     shards->first = calloc(shards->ranks, sizeof *shards->first);
     shards->turn = calloc(1, sizeof *shards->turn);
-    bool allocated = next && shards->mine && shards->first && shards->turn;
-    for (size_t q = 0; allocated && q < shards->ranks; sum += shards->count[q++])
+    if (!next || !shards->mine || !shards->first || !shards->turn)
+        return TALLY_FAIL(MEMORY, "no memory for the samples of %zu owners",
+                          shards->ranks);
+    for (size_t q = 0; q < shards->ranks; sum += shards->count[q++])
         next[q] = shards->first[q] = sum;
-    for (size_t i = 0; allocated && i < rows; i++)
+    for (size_t i = 0; i < rows; i++)
         shards->mine[next[owner[i]]++] = i;
-    free(next);
-    return allocated ? TALLY_OK
-                     : TALLY_FAIL(MEMORY, "no memory for the samples of %zu owners",
-                                  shards->ranks);
+    return TALLY_OK;
 }
 
 static tally_status open_all(tally_shards *shards, const tally_shards_ops *ops,
@@ -207,25 +184,19 @@ static tally_status open_all(tally_shards *shards, const tally_shards_ops *ops,
 {
     bool has_clients = shards->ranks > 0;
     size_t rows = p->train_count;
-    int32_t *owner = malloc((rows + 1) * sizeof *owner);
+    TALLY_SCOPED int32_t *owner = tally_allocate(rows, sizeof *owner);
 
     if (!has_clients) shards->ranks = (size_t)c->size;
     shards->count = calloc(shards->ranks, sizeof *shards->count);
-    tally_status status = owner && shards->count
-                              ? TALLY_OK
-                              : TALLY_FAIL(MEMORY, "no memory for %zu samples", rows);
-    if (!status && owner && c->rank == 0)
-        status = partition(shards, ops, options, s, p, owner);
-    status = tally_agree(c, status);
-    if (!status) status = tally_broadcast(c, 0, owner, rows * sizeof *owner);
-    if (!status)
-        status =
-            tally_broadcast(c, 0, shards->count, shards->ranks * sizeof *shards->count);
-    if (!status && owner && shards->count)
-        status = has_clients ? list_all_rows(shards, owner, rows)
-                             : list_own_rows(shards, c->rank, owner, rows);
-    free(owner);
-    return status;
+    if (!owner || !shards->count)
+        return tally_agree(c, TALLY_FAIL(MEMORY, "no memory for %zu samples", rows));
+    TALLY_TRY(tally_agree(c, c->rank ? TALLY_OK
+                                     : partition(shards, ops, options, s, p, owner)));
+    TALLY_TRY(tally_broadcast(c, 0, owner, rows * sizeof *owner));
+    TALLY_TRY(
+        tally_broadcast(c, 0, shards->count, shards->ranks * sizeof *shards->count));
+    return has_clients ? list_all_rows(shards, owner, rows)
+                       : list_own_rows(shards, c->rank, owner, rows);
 }
 
 tally_status tally_shards_open(const char *spec, uint64_t owners, tally_comm *c,
