@@ -86,7 +86,6 @@ static const tally_option options[] = {
 typedef struct loop {
     admm a;
     admm_options options; /* the run's, and what the method has where it says none */
-    int32_t *label;       /* owned */
     admm_growth plan;
     size_t stage; /* of the plan */
     admm_reports reports;
@@ -136,6 +135,26 @@ static tally_status deal_ranks(admm *a, const tally_run *run, size_t layers)
     return TALLY_OK;
 }
 
+/* ---- weights ---- */
+
+/* run->w whole on every rank: each layer from its owner. */
+static tally_status snapshot(tally_run *run)
+{
+    const loop *l = run->held;
+
+    if (l->a.groups == 1) return TALLY_OK;
+    for (size_t i = 0; i < l->a.count; i++) {
+        const admm_layer *layer = &l->a.layers[i];
+        int root = layer->owner * l->a.team_size;
+
+        TALLY_TRY(tally_broadcast(run->comm, root, layer->w,
+                                  layer->in * layer->out * sizeof *layer->w));
+        TALLY_TRY(
+            tally_broadcast(run->comm, root, layer->b, layer->out * sizeof *layer->b));
+    }
+    return TALLY_OK;
+}
+
 /* ---- open and close ---- */
 
 static tally_status open_solver(loop *l, tally_run *run)
@@ -159,13 +178,11 @@ static tally_status open_solver(loop *l, tally_run *run)
                                    run->comm->rank % a->team_size, a->team_size);
 
     admm_partition(shapes, count, share.count, a->groups);
-    l->label = tally_allocate(share.count, sizeof *l->label);
-    if (!l->label) return TALLY_FAIL(MEMORY, "no memory for %zu labels", share.count);
-    TALLY_TRY(admm_open(a, shapes, count, share.count, l->label));
-    return admm_fetch_samples(a, share, l->label);
+    int32_t *label = tally_arena_allocate(&a->arena, share.count, sizeof *label);
+    if (!label) return TALLY_FAIL(MEMORY, "no memory for %zu labels", share.count);
+    TALLY_TRY(admm_open(a, shapes, count, share.count, label));
+    return admm_fetch_samples(a, share, label);
 }
-
-static tally_status snapshot(tally_run *run);
 
 /* run->score */
 static tally_status score(tally_run *run, tally_split split, tally_score *to)
@@ -215,29 +232,8 @@ static void close(tally_run *run)
     admm_close_team(&l->a);
     admm_close(&l->a);
     trainer_pace_close(&l->pace);
-    free(l->label);
     free(l);
     run->held = NULL;
-}
-
-/* ---- weights ---- */
-
-/* run->w whole on every rank: each layer from its owner. */
-static tally_status snapshot(tally_run *run)
-{
-    const loop *l = run->held;
-
-    if (l->a.groups == 1) return TALLY_OK;
-    for (size_t i = 0; i < l->a.count; i++) {
-        const admm_layer *layer = &l->a.layers[i];
-        int root = layer->owner * l->a.team_size;
-
-        TALLY_TRY(tally_broadcast(run->comm, root, layer->w,
-                                  layer->in * layer->out * sizeof *layer->w));
-        TALLY_TRY(
-            tally_broadcast(run->comm, root, layer->b, layer->out * sizeof *layer->b));
-    }
-    return TALLY_OK;
 }
 
 /* ---- an iteration ---- */

@@ -13,6 +13,7 @@
 #include "tally/collective.h"
 #include "tally/run.h"
 
+#include "base/allocation.h"
 #include "train/admm/loops.h"
 
 enum { ADMM_LAYERS_MOST = 1024 };
@@ -87,8 +88,8 @@ typedef struct admm_method {
     admm_defaults defaults;
     bool sequential;       /* a sweep through the layers: the pipeline is one rank */
     bool residual_is_most; /* over entries, not a sum of squares */
-    /* Memory that the method has beside p, y and z. */
-    tally_status (*open)(admm *a);
+    /* Optional: memory that the method has beside p, y and z. */
+    void (*open)(admm *a);
     tally_status (*iterate)(admm *a, uint64_t iteration);
     tally_status (*settle)(admm *a); /* optional: nothing is under way afterwards */
     void (*measure)(admm *a, const admm_layer *l, admm_terms *t);
@@ -138,9 +139,9 @@ struct admm {
     tally_real *x;        /* n × layers[0].in; NULL without layer 1 */
     tally_real *gram;     /* X X^T: n × n; NULL where it would not pay */
 
-    admm_layer *layers; /* owned */
-    size_t count;
-    admm_layer **chain; /* owned: the layers of the present stage, depth of them */
+    admm_layer *layers;   /* owned */
+    size_t count, widest; /* the latter: the most outputs that one has */
+    admm_layer **chain;   /* owned: the layers of the present stage, depth of them */
     size_t depth;
     size_t first, end; /* [first, end) of the chain are this rank's */
 
@@ -162,12 +163,10 @@ struct admm {
     double hidden, exposed, seen;
     tally_spent spent; /* encode, wait, decode: of this process */
 
-    void **rooms; /* owned, with what they point at */
-    size_t room_count;
+    tally_arena arena;  /* holds all that is owned here, and all room */
     tally_state *state; /* what a checkpoint holds; borrowed, filled by admm_keep */
     tally_slot *slots;  /* owned */
     char (*names)[TALLY_NAME_MOST]; /* owned */
-    size_t slots_most;
 };
 
 /* ---- problem.c: memory ---- */
@@ -186,15 +185,15 @@ tally_status admm_open(admm *a, const admm_shape *shapes, size_t count, size_t n
                        const int32_t *label);
 void admm_close(admm *a);
 
-/* *to <- zeroed memory that a checkpoint does not hold; freed by admm_close. */
-tally_status admm_room(admm *a, tally_real **to, size_t count);
+/* Zeroed memory that a checkpoint does not hold; freed by admm_close.  Here and in
+ * admm_keep, a failure gives NULL and is noted in a->arena. */
+tally_real *admm_room(admm *a, size_t count);
 
 /* Once a->x is filled: what can be computed of it beforehand.  Local. */
 tally_status admm_take_samples(admm *a);
 
-/* *to <- zeroed memory that a checkpoint holds: `count` values, named "z3". */
-tally_status admm_keep(admm *a, const char *name, size_t index, size_t count,
-                       tally_real **to);
+/* Zeroed memory that a checkpoint holds: `count` values, named "z3". */
+tally_real *admm_keep(admm *a, const char *name, size_t index, size_t count);
 
 /* f(z) of a layer, one by one. */
 static inline tally_real admm_apply(const admm_layer *l, tally_real z)
@@ -295,13 +294,19 @@ tally_status admm_move_input(admm *a, admm_layer *l, double scale, double pull,
 tally_status admm_descend_input(admm *a, admm_layer *l, double scale, double pull,
                                 const admm_bound *bound);
 
-/* W moves against G = r^T p + mu W, where a->r holds scale (W p + b - z).  The ridge mu
- * is part of the curvature that theta must cover, or (proximal) of the step alone. */
-tally_status admm_move_weights(admm *a, admm_layer *l, double scale, double mu,
-                               bool proximal);
+/* a of layer l moves by admm_move_input, with r = scale (W a + b - z) - minus of the layer
+ * above and the penalty nu/2 |a - f(z)|^2.  For methods without a cut. */
+tally_status admm_move_activation(admm *a, admm_layer *l, double scale,
+                                  const tally_real *minus);
 
-/* b <- b - mean over rows of r / scale: the exact minimiser. */
-tally_status admm_move_bias(admm *a, admm_layer *l, double scale);
+/* W moves against G = r^T p + mu W, where r = scale (W p + b - z) - minus.  The ridge mu
+ * is part of the curvature that theta must cover, or (proximal) of the step alone. */
+tally_status admm_move_weights(admm *a, admm_layer *l, double scale,
+                               const tally_real *minus, bool proximal);
+
+/* b <- b - mean over rows of that r / scale: the exact minimiser. */
+tally_status admm_move_bias(admm *a, admm_layer *l, double scale,
+                            const tally_real *minus);
 
 /* What holds z where it was: weights of (z - z before)^2 in the minimisers, and in the
  * choice between them. */
@@ -321,6 +326,15 @@ void admm_solve_rows(admm_layer *l, const tally_real *q, admm_prox prox,
 
 /* v <- the nearest levels of the grid. */
 tally_status admm_round(admm *a, tally_real *v, size_t count);
+
+/* |W p + b - z|^2, whose terms stay in a->r;  |v - f(z)|^2;  |W|^2, or 0 where mu is. */
+double admm_fit(admm *a, const admm_layer *l);
+double admm_activation_gap(const admm *a, const admm_layer *l, const tally_real *v);
+double admm_ridge(const admm *a, const admm_layer *l);
+
+/* R + nu/2 (fit + activation) + mu/2 ridge;  and that + dual + rho/2 residual. */
+double admm_objective(const admm *a, const admm_terms *t);
+double admm_lagrangian(const admm *a, const admm_terms *t);
 
 /* ---- output.c: the last z ---- */
 

@@ -20,23 +20,6 @@
 
 #include "train/admm/admm.h"
 
-static tally_status open(admm *a)
-{
-    (void)a;
-    return TALLY_OK;
-}
-
-static tally_status update_a(admm *a, const admm_layer *l, admm_layer *above)
-{
-    const double nu = a->scalars->nu;
-
-    admm_solve_for(a, "a", l);
-    admm_residual(a, above, nu, NULL);
-    for (size_t i = 0; i < a->n * l->out; i++)
-        a->g[i] = (tally_real)nu * (above->p[i] - admm_apply(l, l->z[i]));
-    return admm_move_input(a, above, nu, nu, NULL);
-}
-
 static void update_z(admm *a, admm_layer *l)
 {
     admm_solve_for(a, "z", l);
@@ -46,53 +29,35 @@ static void update_z(admm *a, admm_layer *l)
         admm_solve_hidden(a, l, l->p_above, (admm_prox){0, 0});
 }
 
-static tally_status update_b(admm *a, admm_layer *l)
-{
-    admm_solve_for(a, "b", l);
-    admm_residual(a, l, 1, NULL);
-    return admm_move_bias(a, l, 1);
-}
-
-static tally_status update_w(admm *a, admm_layer *l)
-{
-    admm_solve_for(a, "W", l);
-    admm_residual(a, l, a->scalars->nu, NULL);
-    return admm_move_weights(a, l, a->scalars->nu, a->o->mu, false);
-}
-
 static tally_status iterate(admm *a, uint64_t iteration)
 {
+    const double nu = a->scalars->nu;
+
     for (size_t i = 0; i < a->count; i++)
         if (iteration % a->o->refresh == 0) admm_product(a, &a->layers[i]);
     for (size_t i = a->count; i-- > 0;) {
         admm_layer *l = &a->layers[i];
 
-        if (i + 1 < a->count) TALLY_TRY(update_a(a, l, l + 1));
+        if (i + 1 < a->count) {
+            admm_solve_for(a, "a", l);
+            TALLY_TRY(admm_move_activation(a, l, nu, NULL));
+        }
         update_z(a, l);
-        TALLY_TRY(update_b(a, l));
-        TALLY_TRY(update_w(a, l));
+        admm_solve_for(a, "b", l);
+        TALLY_TRY(admm_move_bias(a, l, 1, NULL));
+        admm_solve_for(a, "W", l);
+        TALLY_TRY(admm_move_weights(a, l, nu, NULL, false));
     }
     return TALLY_OK;
 }
 
 static void measure(admm *a, const admm_layer *l, admm_terms *t)
 {
-    admm_residual(a, l, 1, NULL);
-    t->fit = admm_dot(a->r, a->r, a->n * l->out);
-    t->ridge = a->o->mu > 0 ? admm_dot(l->w, l->w, l->in * l->out) : 0;
+    t->fit = admm_fit(a, l);
+    t->ridge = admm_ridge(a, l);
     if (l->index == a->count) t->risk = admm_risk(a, l);
-    for (size_t i = 0; l->index < a->count && i < a->n * l->out; i++) {
-        double gap = (double)l->p_above[i] - (double)admm_apply(l, l->z[i]);
-
-        t->activation += gap * gap;
-    }
+    if (l->index < a->count) t->activation = admm_activation_gap(a, l, l->p_above);
     t->residual = t->fit + t->activation;
-}
-
-static double objective(const admm *a, const admm_terms *t)
-{
-    return t->risk + a->scalars->nu / 2 * (t->fit + t->activation) +
-           a->o->mu / 2 * t->ridge;
 }
 
 static bool descends(const admm *a)
@@ -104,10 +69,9 @@ const admm_method admm_altmin = {
     .name = "altmin",
     .defaults = {.nu = 0.01, .rho = 0, .mu = 0, .deviation = 0, .first = 0},
     .sequential = true,
-    .open = open,
     .iterate = iterate,
     .measure = measure,
-    .lagrangian = objective,
-    .objective = objective,
+    .lagrangian = admm_objective,
+    .objective = admm_objective,
     .descends = descends,
 };

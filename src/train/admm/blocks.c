@@ -165,6 +165,18 @@ tally_status admm_move_input(admm *a, admm_layer *l, double scale, double pull,
     return admm_descend_input(a, l, scale, pull, bound);
 }
 
+tally_status admm_move_activation(admm *a, admm_layer *l, double scale,
+                                  const tally_real *minus)
+{
+    admm_layer *above = l + 1;
+    const tally_real nu = (tally_real)a->scalars->nu;
+
+    admm_residual(a, above, scale, minus);
+    for (size_t i = 0; i < a->n * l->out; i++)
+        a->g[i] = nu * (above->p[i] - admm_apply(l, l->z[i]));
+    return admm_move_input(a, above, scale, a->scalars->nu, NULL);
+}
+
 /* ---- W and b ---- */
 
 /* a->gw <- G p.  Of layer 1 with few rows G p = r^T (X X^T) + mu W X, which reads no
@@ -180,12 +192,13 @@ static void weights_product(admm *a, const admm_layer *l, double mu)
     if (mu > 0) add(a->n * l->out, mu, l->y, a->gw);
 }
 
-tally_status admm_move_weights(admm *a, admm_layer *l, double scale, double mu,
-                               bool proximal)
+tally_status admm_move_weights(admm *a, admm_layer *l, double scale,
+                               const tally_real *minus, bool proximal)
 {
     size_t length = l->out * l->in;
-    double fit;
+    double fit, mu = a->o->mu;
 
+    admm_residual(a, l, scale, minus);
     tally_gemm_tn((tally_product){l->out, l->in, a->n}, a->r, l->p, false, a->gradient);
     TALLY_TRY(admm_sum_gradient(a, length));
     if (mu > 0) add(length, mu, l->w, a->gradient);
@@ -206,10 +219,12 @@ tally_status admm_move_weights(admm *a, admm_layer *l, double scale, double mu,
     return TALLY_OK;
 }
 
-tally_status admm_move_bias(admm *a, admm_layer *l, double scale)
+tally_status admm_move_bias(admm *a, admm_layer *l, double scale,
+                            const tally_real *minus)
 {
     double *sums = a->column;
 
+    admm_residual(a, l, scale, minus);
     memset(sums, 0, l->out * sizeof *sums);
     admm_loops_used()->add_columns((admm_size){a->n, l->out}, a->r, sums);
     TALLY_TRY(admm_sum_team(a, sums, l->out));
@@ -236,4 +251,40 @@ void admm_solve_hidden(const admm *a, admm_layer *l, const tally_real *q,
                        admm_prox prox)
 {
     admm_solve_rows(l, q, prox, (tally_span){0, a->n});
+}
+
+/* ---- the terms of the objective ---- */
+
+double admm_fit(admm *a, const admm_layer *l)
+{
+    admm_residual(a, l, 1, NULL);
+    return admm_dot(a->r, a->r, a->n * l->out);
+}
+
+double admm_activation_gap(const admm *a, const admm_layer *l, const tally_real *v)
+{
+    double sum = 0;
+
+    for (size_t i = 0; i < a->n * l->out; i++) {
+        double gap = (double)v[i] - (double)admm_apply(l, l->z[i]);
+
+        sum += gap * gap;
+    }
+    return sum;
+}
+
+double admm_ridge(const admm *a, const admm_layer *l)
+{
+    return a->o->mu > 0 ? admm_dot(l->w, l->w, l->in * l->out) : 0;
+}
+
+double admm_objective(const admm *a, const admm_terms *t)
+{
+    return t->risk + a->scalars->nu / 2 * (t->fit + t->activation) +
+           a->o->mu / 2 * t->ridge;
+}
+
+double admm_lagrangian(const admm *a, const admm_terms *t)
+{
+    return admm_objective(a, t) + t->dual + a->scalars->rho / 2 * t->residual;
 }

@@ -26,20 +26,14 @@ static double room_for_rounding(void)
 static double energy(admm *a, const admm_layer *l, double *size)
 {
     size_t in = a->n * l->in, out = a->n * l->out;
-    double fit, dual = 0, gap = 0, away = 0, nu = a->scalars->nu;
+    double fit = admm_fit(a, l), dual = 0, gap = 0, nu = a->scalars->nu;
+    double away = l->q ? admm_activation_gap(a, l, l->q) : 0;
 
-    admm_residual(a, l, 1, NULL);
-    fit = admm_dot(a->r, a->r, out);
     for (size_t i = 0; l->index > 1 && i < in; i++) {
         double d = (double)l->p[i] - (double)l->q_below[i];
 
         dual += (double)l->u_below[i] * d;
         gap += d * d;
-    }
-    for (size_t i = 0; l->q && i < out; i++) {
-        double f = (double)admm_apply(l, l->z[i]);
-
-        away += ((double)l->q[i] - f) * ((double)l->q[i] - f);
     }
     double squares = nu / 2 * (fit + away) + a->scalars->rho / 2 * gap;
 
@@ -95,9 +89,7 @@ tally_status admm_check_step(admm *a, const admm_layer *l, char block)
     if (!a->o->check || a->n < a->total) return TALLY_OK; /* of all rows or none */
     double before = a->before, size = a->size, less = owed(a, l, block);
 
-    a->before = energy(a, l, &a->size);
-    memcpy(a->before_z, l->z, a->n * l->out * sizeof *l->z);
-    memcpy(a->before_b, l->b, l->out * sizeof *l->b);
+    admm_check_begin(a, l);
     if (a->before <= before - less + room_for_rounding() * (size + a->size))
         return TALLY_OK;
     return TALLY_FAIL(DIVERGED,

@@ -25,50 +25,35 @@
 
 #include "train/admm/admm.h"
 
-static tally_status open(admm *a)
+static void open(admm *a)
 {
     admm_layer *l = &a->layers[a->count - 1];
 
-    return admm_keep(a, "u", l->index, a->n * l->out, &l->u);
+    l->u = admm_keep(a, "u", l->index, a->n * l->out);
 }
 
+/* c_l; u is there for the last layer alone. */
 static double weight_of(const admm *a, const admm_layer *l)
 {
     return l->u ? a->scalars->rho : a->scalars->nu;
 }
 
-/* a->r <- c_l e_l; u is there for the last layer alone. */
-static void residual(admm *a, const admm_layer *l)
+static tally_status update_a(admm *a, admm_layer *l)
 {
-    admm_residual(a, l, weight_of(a, l), l->u);
-}
-
-static tally_status update_a(admm *a, const admm_layer *l, admm_layer *above)
-{
-    tally_real nu = (tally_real)a->scalars->nu;
-
     admm_solve_for(a, "a", l);
-    residual(a, above);
-    for (size_t i = 0; i < a->n * l->out; i++) {
-        tally_real f = admm_apply(l, l->z[i]);
-
-        a->g[i] = nu * (above->p[i] - f);
-    }
-    return admm_move_input(a, above, weight_of(a, above), a->scalars->nu, NULL);
+    return admm_move_activation(a, l, weight_of(a, l + 1), l[1].u);
 }
 
 static tally_status update_w(admm *a, admm_layer *l)
 {
     admm_solve_for(a, "W", l);
-    residual(a, l);
-    return admm_move_weights(a, l, weight_of(a, l), a->o->mu, true);
+    return admm_move_weights(a, l, weight_of(a, l), l->u, true);
 }
 
 static tally_status update_b(admm *a, admm_layer *l)
 {
     admm_solve_for(a, "b", l);
-    residual(a, l);
-    return admm_move_bias(a, l, weight_of(a, l));
+    return admm_move_bias(a, l, weight_of(a, l), l->u);
 }
 
 static void update_z(admm *a, admm_layer *l)
@@ -98,7 +83,7 @@ static tally_status sweep_backward(admm *a)
     for (size_t i = a->count; i-- > 0;) {
         admm_layer *l = &a->layers[i];
 
-        if (!l->u) TALLY_TRY(update_a(a, l, l + 1));
+        if (!l->u) TALLY_TRY(update_a(a, l));
         update_z(a, l);
         TALLY_TRY(update_b(a, l));
         TALLY_TRY(update_w(a, l));
@@ -114,7 +99,7 @@ static tally_status sweep_forward(admm *a)
         TALLY_TRY(update_w(a, l));
         TALLY_TRY(update_b(a, l));
         update_z(a, l);
-        if (!l->u) TALLY_TRY(update_a(a, l, l + 1));
+        if (!l->u) TALLY_TRY(update_a(a, l));
         if (l->u && a->o->check)
             TALLY_TRY(admm_check_output(a, l, a->scalars->rho, l->u));
     }
@@ -133,10 +118,9 @@ static tally_status iterate(admm *a, uint64_t iteration)
 
 static void measure(admm *a, const admm_layer *l, admm_terms *t)
 {
-    admm_residual(a, l, 1, NULL);
-    double fit = admm_dot(a->r, a->r, a->n * l->out);
+    double fit = admm_fit(a, l);
 
-    t->ridge = a->o->mu > 0 ? admm_dot(l->w, l->w, l->in * l->out) : 0;
+    t->ridge = admm_ridge(a, l);
     if (l->u) {
         t->risk = admm_risk(a, l);
         t->residual = fit;
@@ -144,22 +128,7 @@ static void measure(admm *a, const admm_layer *l, admm_terms *t)
         return;
     }
     t->fit = fit;
-    for (size_t i = 0; i < a->n * l->out; i++) {
-        double f = (double)admm_apply(l, l->z[i]);
-
-        t->activation += ((double)l->p_above[i] - f) * ((double)l->p_above[i] - f);
-    }
-}
-
-static double objective(const admm *a, const admm_terms *t)
-{
-    return t->risk + a->scalars->nu / 2 * (t->fit + t->activation) +
-           a->o->mu / 2 * t->ridge;
-}
-
-static double lagrangian(const admm *a, const admm_terms *t)
-{
-    return objective(a, t) + t->dual + a->scalars->rho / 2 * t->residual;
+    t->activation = admm_activation_gap(a, l, l->p_above);
 }
 
 /* Theorem 1: rho > 2 H, where H = 1/2 is the Lipschitz constant of the gradient of R.
@@ -176,7 +145,7 @@ const admm_method admm_dladmm = {
     .open = open,
     .iterate = iterate,
     .measure = measure,
-    .lagrangian = lagrangian,
-    .objective = objective,
+    .lagrangian = admm_lagrangian,
+    .objective = admm_objective,
     .descends = descends,
 };

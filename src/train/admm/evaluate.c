@@ -9,52 +9,37 @@
  * rows. Bytes: rows x width of the cut x sizeof(tally_real), and 4 a row for the
  * labels. */
 
+#include "base/scalar.h"
+#include "comm/collective/blocking.h"
 #include "model/loss/loss.h"
 #include "model/score.h"
 #include "train/admm/admm.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 enum { ROWS_AT_A_TIME = 256, VALUES_NUMBER = 20, LABELS_NUMBER = 21 /* of STATE */ };
 
 /* Two of each: one is being sent while the other is being filled. */
 typedef struct pass {
-    tally_real *x, *y;  /* owned: rows × the widest, of a layer's input and output */
-    tally_real *out[2]; /* owned: what leaves */
-    int32_t *label[2];  /* owned */
+    tally_real *x, *y;  /* rows × the widest, of a layer's input and output */
+    tally_real *out[2]; /* what leaves */
+    int32_t *label[2];
     tally_request sent[4]; /* values and labels of each */
     tally_loss loss;
 } pass;
 
-static tally_status open_pass(pass *p, const admm *a)
+static tally_status open_pass(pass *p, tally_arena *arena, const admm *a)
 {
-    size_t widest = a->layers[0].in;
-    bool enough = true;
+    size_t values = ROWS_AT_A_TIME * tally_max(a->layers[0].in, a->widest);
 
-    for (size_t i = 0; i < a->count; i++)
-        if (a->layers[i].out > widest) widest = a->layers[i].out;
-    p->x = tally_allocate(ROWS_AT_A_TIME * widest, sizeof *p->x);
-    p->y = tally_allocate(ROWS_AT_A_TIME * widest, sizeof *p->y);
+    p->x = tally_arena_allocate(arena, values, sizeof *p->x);
+    p->y = tally_arena_allocate(arena, values, sizeof *p->y);
     for (int k = 0; k < 2; k++) {
-        p->out[k] = tally_allocate(ROWS_AT_A_TIME * widest, sizeof *p->x);
-        p->label[k] = tally_allocate(ROWS_AT_A_TIME, sizeof(int32_t));
-        enough = enough && p->out[k] && p->label[k];
+        p->out[k] = tally_arena_allocate(arena, values, sizeof *p->x);
+        p->label[k] = tally_arena_allocate(arena, ROWS_AT_A_TIME, sizeof(int32_t));
     }
-    if (!enough || !p->x || !p->y)
-        return TALLY_FAIL(MEMORY, "no memory to evaluate %d samples", ROWS_AT_A_TIME);
+    TALLY_TRY(tally_arena_check(arena, "the evaluation of %d samples", ROWS_AT_A_TIME));
     return tally_loss_open(&p->loss, "cross_entropy");
-}
-
-static void close_pass(pass *p)
-{
-    for (int k = 0; k < 2; k++) {
-        free(p->out[k]);
-        free(p->label[k]);
-    }
-    free(p->x);
-    free(p->y);
-    tally_loss_close(&p->loss);
 }
 
 /* p->x <- the layers of the model that are this rank's, of p->x.  A layer with weights is
@@ -136,8 +121,7 @@ static tally_status run_pass(pass *p, admm *a, tally_split split, tally_score *s
     sampler.size = a->team_size;
     uint64_t share = tally_sampler_share(&sampler, split, member);
     for (uint64_t first = 0; first < share; first += ROWS_AT_A_TIME, k = !k) {
-        size_t n =
-            share - first < ROWS_AT_A_TIME ? (size_t)(share - first) : ROWS_AT_A_TIME;
+        size_t n = tally_min(share - first, ROWS_AT_A_TIME);
 
         tally_sampler_rows(&sampler, split, member, first, n, rows);
         TALLY_TRY(await_sent(p, a, k));
@@ -153,30 +137,21 @@ static tally_status run_pass(pass *p, admm *a, tally_split split, tally_score *s
     return await_sent(p, a, 1);
 }
 
-/* In the order of ranks: the same bits on each. */
-static tally_status share_score(const admm *a, const tally_score *mine,
-                                tally_score *score)
-{
-    tally_score *all = calloc((size_t)a->comm->size, sizeof *all);
-    tally_status status = all ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for scores");
-
-    status = tally_agree(a->comm, status);
-    if (!status) status = tally_gather_all(a->comm, mine, sizeof *mine, all);
-    *score = (tally_score){0};
-    for (int r = 0; !status && r < a->comm->size; r++)
-        tally_score_add(score, &all[r]);
-    free(all);
-    return status;
-}
-
 tally_status admm_evaluate(admm *a, tally_split split, tally_score *score)
 {
+    TALLY_SCOPED_ARENA arena = {0};
+    TALLY_SCOPED tally_score *all = NULL;
     pass p = {0};
     tally_score mine = {0};
-    tally_status status = tally_agree(a->comm, open_pass(&p, a));
+    tally_status status = tally_agree(a->comm, open_pass(&p, &arena, a));
 
     if (!status) status = run_pass(&p, a, split, &mine);
-    if (!status) status = share_score(a, &mine, score);
-    close_pass(&p);
-    return status;
+    tally_loss_close(&p.loss);
+    TALLY_TRY(status);
+    /* In the order of ranks: the same bits on each. */
+    TALLY_TRY(tally_gather_new(a->comm, &mine, sizeof mine, &all));
+    *score = (tally_score){0};
+    for (int r = 0; r < a->comm->size; r++)
+        tally_score_add(score, &all[r]);
+    return TALLY_OK;
 }

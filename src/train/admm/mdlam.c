@@ -31,79 +31,82 @@
 #include <math.h>
 #include <string.h>
 
-static tally_status open(admm *a)
+static void open(admm *a)
 {
     for (size_t i = 0; i < a->count; i++) {
         admm_layer *l = &a->layers[i];
 
-        TALLY_TRY(admm_keep(a, "old_w", l->index, l->in * l->out, &l->old_w));
-        if (i > 0) TALLY_TRY(admm_keep(a, "old_a", i, a->n * l->in, &l->old_p));
-        TALLY_TRY(admm_room(a, &l->last_w, l->in * l->out));
-        TALLY_TRY(admm_room(a, &l->last_y, a->n * l->out));
-        if (i > 0) TALLY_TRY(admm_room(a, &l->last_p, a->n * l->in));
-        if (i > 0) TALLY_TRY(admm_room(a, &l->low, a->n * l->in));
-        if (i > 0) TALLY_TRY(admm_room(a, &l->high, a->n * l->in));
+        l->old_w = admm_keep(a, "old_w", l->index, l->in * l->out);
+        l->last_w = admm_room(a, l->in * l->out);
+        l->last_y = admm_room(a, a->n * l->out);
+        if (i == 0) continue;
+        l->old_p = admm_keep(a, "old_a", i, a->n * l->in);
+        l->last_p = admm_room(a, a->n * l->in);
+        l->low = admm_room(a, a->n * l->in);
+        l->high = admm_room(a, a->n * l->in);
     }
     a->scalars->s = 0;
     a->scalars->eps = a->o->eps;
-    return TALLY_OK;
 }
 
 /* The terms of F that hold W_l or a_{l-1}. */
 static tally_status terms_of(admm *a, const admm_layer *l, double *f)
 {
-    double fit;
+    double fit = admm_fit(a, l);
 
-    admm_residual(a, l, 1, NULL);
-    fit = admm_dot(a->r, a->r, a->n * l->out);
     TALLY_TRY(admm_sum_team(a, &fit, 1));
     *f = a->scalars->rho / 2 * fit;
     if (a->o->mu > 0) *f += a->o->mu / 2 * admm_dot(l->w, l->w, l->in * l->out);
     return TALLY_OK;
 }
 
-/* x <- x + omega (x - old) */
-static void extrapolate(double omega, size_t n, const tally_real *old, tally_real *x)
-{
-    tally_real by = (tally_real)omega;
+/* W_l or a_{l-1}: its values, those of the iteration before, and room to come back to. */
+typedef struct block {
+    tally_real *x, *old, *last;
+    size_t count;
+    tally_status (*move)(admm *a, admm_layer *l);
+} block;
 
-    for (size_t i = 0; i < n; i++)
-        x[i] += by * (x[i] - old[i]);
+/* Moves from x + omega (x - old); if F does not fall and x is feasible, again from x. */
+static tally_status accelerate(admm *a, admm_layer *l, block b, bool feasible)
+{
+    const tally_real omega = (tally_real)a->scalars->omega;
+    size_t x = b.count * sizeof *b.x, y = a->n * l->out * sizeof *l->y;
+    double before, after;
+
+    TALLY_TRY(terms_of(a, l, &before));
+    memcpy(b.last, b.x, x);
+    memcpy(l->last_y, l->y, y);
+    for (size_t i = 0; i < b.count; i++)
+        b.x[i] += omega * (b.x[i] - b.old[i]);
+    admm_product(a, l);
+    TALLY_TRY(b.move(a, l));
+    TALLY_TRY(terms_of(a, l, &after));
+    if (feasible && after >= before) {
+        memcpy(b.x, b.last, x);
+        memcpy(l->y, l->last_y, y);
+        TALLY_TRY(b.move(a, l));
+    }
+    memcpy(b.old, b.last, x);
+    return TALLY_OK;
 }
 
 static tally_status move_w(admm *a, admm_layer *l)
 {
-    admm_residual(a, l, a->scalars->rho, NULL);
-    return admm_move_weights(a, l, a->scalars->rho, a->o->mu, true);
+    return admm_move_weights(a, l, a->scalars->rho, NULL, true);
 }
 
 static tally_status update_w(admm *a, admm_layer *l)
 {
-    size_t w = l->in * l->out * sizeof *l->w, y = a->n * l->out * sizeof *l->y;
-    double before, after;
-
     admm_solve_for(a, "W", l);
-    TALLY_TRY(terms_of(a, l, &before));
-    memcpy(l->last_w, l->w, w);
-    memcpy(l->last_y, l->y, y);
-    extrapolate(a->scalars->omega, l->in * l->out, l->old_w, l->w);
-    admm_product(a, l);
-    TALLY_TRY(move_w(a, l));
-    TALLY_TRY(terms_of(a, l, &after));
-    if (after >= before) {
-        memcpy(l->w, l->last_w, w);
-        memcpy(l->y, l->last_y, y);
-        TALLY_TRY(move_w(a, l));
-    }
-    memcpy(l->old_w, l->last_w, w);
-    return TALLY_OK;
+    return accelerate(a, l, (block){l->w, l->old_w, l->last_w, l->in * l->out, move_w},
+                      true);
 }
 
 static tally_status update_b(admm *a, admm_layer *l)
 {
     admm_solve_for(a, "b", l);
-    admm_residual(a, l, 1, NULL);
-    return admm_move_bias(a, l, 1);
+    return admm_move_bias(a, l, 1, NULL);
 }
 
 /* The ends of { z : f(z) <= top } and { z : f(z) >= bottom }; f does not fall. */
@@ -169,27 +172,12 @@ static tally_status set_box(admm *a, const admm_layer *l, admm_layer *above,
 
 static tally_status update_a(admm *a, const admm_layer *l, admm_layer *above)
 {
-    size_t p = a->n * above->in * sizeof *above->p;
-    size_t y = a->n * above->out * sizeof *above->y;
-    double before, after;
+    const block b = {above->p, above->old_p, above->last_p, a->n * above->in, move_a};
     bool inside = false;
 
     admm_solve_for(a, "a", l);
     TALLY_TRY(set_box(a, l, above, &inside));
-    TALLY_TRY(terms_of(a, above, &before));
-    memcpy(above->last_p, above->p, p);
-    memcpy(above->last_y, above->y, y);
-    extrapolate(a->scalars->omega, a->n * above->in, above->old_p, above->p);
-    admm_product(a, above);
-    TALLY_TRY(move_a(a, above));
-    TALLY_TRY(terms_of(a, above, &after));
-    if (inside && after >= before) {
-        memcpy(above->p, above->last_p, p);
-        memcpy(above->y, above->last_y, y);
-        TALLY_TRY(move_a(a, above));
-    }
-    memcpy(above->old_p, above->last_p, p);
-    return TALLY_OK;
+    return accelerate(a, above, b, inside);
 }
 
 /* Before the first iteration there is no other point to extrapolate from. */
@@ -225,9 +213,8 @@ static tally_status iterate(admm *a, uint64_t iteration)
 
 static void measure(admm *a, const admm_layer *l, admm_terms *t)
 {
-    admm_residual(a, l, 1, NULL);
-    t->fit = admm_dot(a->r, a->r, a->n * l->out);
-    t->ridge = a->o->mu > 0 ? admm_dot(l->w, l->w, l->in * l->out) : 0;
+    t->fit = admm_fit(a, l);
+    t->ridge = admm_ridge(a, l);
     if (l->index == a->count) {
         t->risk = admm_risk(a, l);
         return;

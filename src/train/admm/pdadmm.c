@@ -31,30 +31,19 @@
 
 #include <math.h>
 
-enum { P_NUMBER = 1, Q_NUMBER = 2 }; /* of the exchange channel */
+enum { P_TAG = TALLY_TAG(TALLY_EXCHANGE, 1), Q_TAG = TALLY_TAG(TALLY_EXCHANGE, 2) };
 
 enum { VALUES_AT_A_TIME = 1 << 14 };
 
-static int tag_p(void)
-{
-    return TALLY_TAG(TALLY_EXCHANGE, P_NUMBER);
-}
-
-static int tag_q(void)
-{
-    return TALLY_TAG(TALLY_EXCHANGE, Q_NUMBER);
-}
-
-static tally_status open(admm *a)
+static void open(admm *a)
 {
     for (size_t i = 0; i + 1 < a->count; i++) {
         admm_layer *l = &a->layers[i];
 
         if (l->owner != a->group) continue;
-        TALLY_TRY(admm_keep(a, "q", l->index, a->n * l->out, &l->q));
-        TALLY_TRY(admm_keep(a, "u", l->index, a->n * l->out, &l->u));
+        l->q = admm_keep(a, "q", l->index, a->n * l->out);
+        l->u = admm_keep(a, "u", l->index, a->n * l->out);
     }
-    return TALLY_OK;
 }
 
 /* ---- one layer ---- */
@@ -116,12 +105,10 @@ static tally_status update_w_b(admm *a, admm_layer *l)
 {
     admm_solve_for(a, "W, b", l);
     admm_check_begin(a, l);
-    admm_residual(a, l, a->scalars->nu, NULL);
-    TALLY_TRY(admm_move_weights(a, l, a->scalars->nu, a->o->mu, false));
+    TALLY_TRY(admm_move_weights(a, l, a->scalars->nu, NULL, false));
     TALLY_TRY(admm_check_step(a, l, 'W'));
     TALLY_TRY(admm_poll(a));
-    admm_residual(a, l, 1, NULL);
-    TALLY_TRY(admm_move_bias(a, l, 1));
+    TALLY_TRY(admm_move_bias(a, l, 1, NULL));
     spend(a, l, l->index > 1 ? 0.5 : 1);
     return admm_check_step(a, l, 'b');
 }
@@ -197,8 +184,8 @@ static tally_status update_first_p(admm *a)
     int below = a->chain[a->first - 1]->owner;
 
     TALLY_TRY(update_p(a, l));
-    TALLY_TRY(admm_send(a, &a->p_down, below, tag_p(), l->p, a->n * l->in));
-    TALLY_TRY(admm_await(a, &a->q_down, below, tag_q(), l->q_copy, a->n * l->in));
+    TALLY_TRY(admm_send(a, &a->p_down, below, P_TAG, l->p, a->n * l->in));
+    TALLY_TRY(admm_await(a, &a->q_down, below, Q_TAG, l->q_copy, a->n * l->in));
     a->arriving = true;
     return TALLY_OK;
 }
@@ -223,8 +210,7 @@ static tally_status finish_cut(admm *a)
     TALLY_TRY(admm_sent(a, &a->q_up));
     admm_check_begin(a, l);
     TALLY_TRY(update_z_q_u(a, l));
-    return admm_send(a, &a->q_up, a->chain[a->end]->owner, tag_q(), l->q,
-                     a->n * l->out);
+    return admm_send(a, &a->q_up, a->chain[a->end]->owner, Q_TAG, l->q, a->n * l->out);
 }
 
 static tally_status iterate(admm *a, uint64_t iteration)
@@ -237,7 +223,7 @@ static tally_status iterate(admm *a, uint64_t iteration)
     for (size_t i = a->first; i < a->end; i++)
         if (iteration % a->o->refresh == 0) admm_product(a, a->chain[i]);
     if (!top)
-        TALLY_TRY(admm_await(a, &a->p_up, a->chain[a->end]->owner, tag_p(),
+        TALLY_TRY(admm_await(a, &a->p_up, a->chain[a->end]->owner, P_TAG,
                              a->chain[a->end - 1]->p_copy,
                              a->n * a->chain[a->end - 1]->out));
     for (size_t i = a->end; i-- > a->first;) {
@@ -267,22 +253,10 @@ static void measure(admm *a, const admm_layer *l, admm_terms *t)
     *t = l->measured ? l->terms : (admm_terms){0};
     if (l->q && !l->measured) measure_rows(a, l, (tally_span){0, a->n}, t);
     if (!l->q) {
-        admm_residual(a, l, 1, NULL);
-        t->fit = admm_dot(a->r, a->r, a->n * l->out);
+        t->fit = admm_fit(a, l);
         t->risk = admm_risk(a, l);
     }
-    t->ridge = a->o->mu > 0 ? admm_dot(l->w, l->w, l->in * l->out) : 0;
-}
-
-static double objective(const admm *a, const admm_terms *t)
-{
-    return t->risk + a->scalars->nu / 2 * (t->fit + t->activation) +
-           a->o->mu / 2 * t->ridge;
-}
-
-static double lagrangian(const admm *a, const admm_terms *t)
-{
-    return objective(a, t) + t->dual + a->scalars->rho / 2 * t->residual;
+    t->ridge = admm_ridge(a, l);
 }
 
 /* Theorem 1: rho > 4 nu S^2, S the greatest slope of f, and a real q. */
@@ -302,7 +276,7 @@ const admm_method admm_pdadmm = {
     .iterate = iterate,
     .settle = settle,
     .measure = measure,
-    .lagrangian = lagrangian,
-    .objective = objective,
+    .lagrangian = admm_lagrangian,
+    .objective = admm_objective,
     .descends = descends,
 };
