@@ -1,0 +1,66 @@
+/* gather.h — the state of exchange gather, which gather_setup.c sizes and gather.c uses. */
+
+#ifndef TALLY_PARALLEL_EXCHANGE_GATHER_H
+#define TALLY_PARALLEL_EXCHANGE_GATHER_H
+
+#include "base/allocation.h"
+#include "parallel/exchange/exchange.h"
+
+typedef struct gather {
+    int form, back, memory;
+    double beta;
+    uint64_t bucket, warmup;
+} gather;
+
+enum { SHARDED, ALL, SUM, AUTO_FORM };
+
+enum { FULL, CODED };
+
+enum { NONE, ERROR, DGC, AUTO_MEMORY };
+
+/* One bucket in progress. */
+typedef struct gather_bucket {
+    tally_exchange *x;
+    tally_span s;
+    uint64_t step;
+    double rate;
+    tally_codec *up_codec, *back_codec;
+    tally_real *v;           /* the caller's, at s.first: p, then the result */
+    tally_alltoall up, back; /* messages to owners; results to all */
+    tally_sum sum;
+    unsigned char *out;    /* owned: a message per receiver, or one for all */
+    unsigned char *answer; /* owned */
+    const void **at;       /* owned: size pointers into out */
+    size_t *bytes, *most;  /* owned: size each */
+} gather_bucket;
+
+typedef struct gather_state {
+    tally_arena arena; /* holds all that is owned here and by the buckets */
+    tally_codec codec, back, plain; /* plain: floats, for the warm-up */
+    int form, memory;
+    tally_real **row;     /* owned: size rows, for one bucket at a time */
+    tally_real *result;   /* owned: their aggregate */
+    tally_gather partial; /* sums of distances; open when needed */
+    tally_real *error, *velocity, *owner; /* the state's; NULL: none */
+    tally_slot slots[4];                  /* those that are used */
+    gather_bucket buckets[];
+} gather_state;
+
+static inline tally_span shard(const tally_exchange *x, int rank, size_t count)
+{
+    return tally_sharded_shard(rank, x->comm->size, count);
+}
+
+/* The coordinates that this rank aggregates, counted from the start of the span. */
+static inline tally_span mine(const tally_exchange *x, size_t count)
+{
+    const gather_state *o = x->inner;
+
+    return o->form == SHARDED ? shard(x, x->comm->rank, count) : (tally_span){0, count};
+}
+
+tally_status gather_open(tally_exchange *x);
+void gather_wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill);
+void gather_close(tally_exchange *x);
+
+#endif

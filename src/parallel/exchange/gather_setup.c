@@ -1,0 +1,301 @@
+/* gather_setup.c — the sizes of exchange gather's messages, and what follows from them:
+ * the form that sends least, and the buffers. */
+
+#include "base/declaration.h"
+#include "base/scalar.h"
+#include "parallel/exchange/gather.h"
+
+#include <stdlib.h>
+
+/* ---- bytes ---- */
+
+static size_t summed_values(const tally_exchange *x, size_t count)
+{
+    const gather_state *o = x->inner;
+
+    return tally_codec_bound(&o->codec, count) / sizeof(tally_real);
+}
+
+/* Of a message that is summed: the values stand for the span in equal shares. */
+static void bill_sum(void *context, int to, tally_span values, uint64_t bytes)
+{
+    const tally_billed *of = context;
+    const tally_exchange *x = of->owner;
+    size_t all = summed_values(x, of->span.count), count = of->span.count;
+    size_t first = values.first * count / all;
+    size_t end = (values.first + values.count) * count / all;
+
+    tally_bill_add(of->bill, to, (tally_span){of->span.first + first, end - first},
+                   (tally_bytes){(end - first) * sizeof(tally_real), bytes, bytes});
+}
+
+/* A record from each rank to each, about all coordinates and about no value. */
+static void bill_partial(void *context, int to, tally_span records, uint64_t bytes)
+{
+    const tally_billed *of = context;
+
+    (void)records;
+    tally_bill_add(of->bill, to, of->span, (tally_bytes){.sent = bytes});
+}
+
+/* A message of codec k to q about a part of the span. */
+static void bill_message(const tally_billed *of, const tally_codec *k, int q,
+                         tally_span part)
+{
+    uint64_t bytes = tally_codec_bound(k, part.count);
+
+    part.first += of->span.first;
+    tally_bill_add(of->bill, q, part,
+                   (tally_bytes){part.count * sizeof(tally_real), bytes, bytes});
+}
+
+static void bill_messages(const tally_exchange *x, int form, int rank, bool warm,
+                          tally_billed *of)
+{
+    const gather_state *o = x->inner;
+    const tally_aggregate *a = &x->aggregator;
+    const tally_codec *up = warm ? &o->plain : &o->codec;
+    const tally_codec *back = warm ? &o->plain : &o->back;
+    size_t count = of->span.count;
+
+    for (int q = 0; q < x->comm->size; q++) {
+        if (q == rank) continue;
+        if (form == ALL) {
+            bill_message(of, up, q, (tally_span){0, count});
+        } else {
+            bill_message(of, up, q, shard(x, q, count));
+            bill_message(of, back, q, shard(x, rank, count));
+        }
+    }
+    if (form != SHARDED || !a->ops->sums) return;
+    tally_sums sums = a->ops->sums(a);
+
+    for (size_t i = 0; i < sums.rounds; i++)
+        tally_gather_tell(x->comm, sums.length * sizeof(double), bill_partial, of);
+}
+
+void gather_wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill)
+{
+    const gather_state *o = x->inner;
+    tally_billed of = {bill, x->plan[k], x};
+    size_t values = summed_values(x, of.span.count);
+
+    if (o->form != SUM)
+        bill_messages(x, o->form, x->comm->rank, step < x->settled, &of);
+    else
+        tally_sum_tell(x->comm, o->buckets[k].sum.algorithm, values, bill_sum, &of);
+}
+
+/* What rank 0 sends in a form, after the warm-up. */
+static uint64_t bytes_in(const tally_exchange *x, int form)
+{
+    tally_bill bill = {.comm = x->comm, .layout = x->layout, .times = 1};
+
+    for (size_t k = 0; k < x->plan_count; k++)
+        bill_messages(x, form, 0, false, &(tally_billed){&bill, x->plan[k], x});
+    return bill.sum[TALLY_NEAR].sent + bill.sum[TALLY_AWAY].sent;
+}
+
+static bool takes_mean(const tally_exchange *x)
+{
+    return tally_provides(&x->aggregator.ops->about, NULL, "plain_mean");
+}
+
+/* The same choice on every rank: what rank 0 would send decides. */
+static int choose_form(const tally_exchange *x)
+{
+    const gather *g = x->options;
+    const gather_state *o = x->inner;
+
+    if (g->back == CODED) return SHARDED;
+    if (o->codec.ops->summable && takes_mean(x) && g->warmup == 0) return SUM;
+    return bytes_in(x, ALL) < bytes_in(x, SHARDED) ? ALL : SHARDED;
+}
+
+/* ---- open and close ---- */
+
+static tally_status check_options(const tally_exchange *x)
+{
+    const gather *g = x->options;
+    const gather_state *o = x->inner;
+
+    if (g->form == SUM && !o->codec.ops->summable)
+        return TALLY_FAIL(
+            OPTION,
+            "exchange gather: form=sum adds compressed messages, which compressor "
+            "%s does not support; use randk or randblock",
+            o->codec.ops->about.name);
+    if (g->form == SUM && !takes_mean(x))
+        return TALLY_FAIL(OPTION,
+                          "exchange gather: form=sum computes a mean, not aggregate %s",
+                          x->aggregator.ops->about.name);
+    if (g->back == CODED && g->form != SHARDED && g->form != AUTO_FORM)
+        return TALLY_FAIL(OPTION, "exchange gather: back=coded needs form=sharded");
+    if (g->warmup && o->form == SUM)
+        return TALLY_FAIL(OPTION,
+                          "exchange gather: warmup=%llu cannot be used with form=sum",
+                          (unsigned long long)g->warmup);
+    if (x->aggregator.ops->sums && x->plan_count > 1)
+        return TALLY_FAIL(
+            OPTION,
+            "exchange gather: aggregate %s needs the vector as one bucket, "
+            "not %zu",
+            x->aggregator.ops->about.name, x->plan_count);
+    return TALLY_OK;
+}
+
+/* Keeps of the slots those that these options use. */
+static tally_status open_state(tally_exchange *x)
+{
+    gather_state *o = x->inner;
+    const gather *g = x->options;
+    bool coded = o->form == SHARDED && g->back == CODED && o->back.biased;
+    const bool used[] = {o->memory != NONE, o->memory == DGC,
+                         coded && o->memory != NONE};
+    tally_real **to[] = {&o->error, &o->velocity, &o->owner};
+    size_t n = 0;
+
+    for (size_t i = 0; i < 3; i++)
+        if (used[i]) o->slots[n++] = x->ops->about.slots[i];
+    tally_state_close(&x->state);
+    TALLY_TRY(tally_state_open(&x->state, o->slots, x->layout));
+    n = 0;
+    for (size_t i = 0; i < 3; i++)
+        if (used[i]) *to[i] = x->state.at[n++];
+    return TALLY_OK;
+}
+
+/* Bytes of the longest message of `count` values, in the warm-up or after it. */
+static size_t most_bytes(const tally_exchange *x, const tally_codec *k, size_t count)
+{
+    const gather_state *o = x->inner;
+    size_t coded = tally_codec_bound(k, count);
+    size_t plain = tally_codec_bound(&o->plain, count);
+    bool warms = ((const gather *)x->options)->warmup > 0;
+
+    return warms && plain > coded ? plain : coded;
+}
+
+/* Bytes for the messages of the parts of a span, each on a cache line of its own. */
+static size_t out_bytes(const tally_exchange *x, size_t count)
+{
+    const gather_state *o = x->inner;
+    size_t bytes = 0;
+
+    if (o->form != SHARDED) return tally_round_up(most_bytes(x, &o->codec, count), 64);
+    for (int q = 0; q < x->comm->size; q++)
+        bytes += tally_round_up(most_bytes(x, &o->codec, shard(x, q, count).count), 64);
+    return bytes;
+}
+
+static tally_status open_transport(tally_exchange *x, size_t k)
+{
+    gather_state *o = x->inner;
+    gather_bucket *p = &o->buckets[k];
+    size_t count = p->s.count, longest = shard(x, 0, count).count;
+    int number = (int)k, back = (int)(x->plan_count + k);
+
+    if (o->form == SUM)
+        return tally_exchange_open_sum(x, &p->sum, k, TALLY_SUM_AUTO,
+                                       summed_values(x, count));
+    TALLY_TRY(tally_alltoall_open(&p->up, x->comm, x->channel, number,
+                                  most_bytes(x, &o->codec, mine(x, count).count)));
+    p->up.context = p;
+    if (o->form == ALL) return TALLY_OK;
+    return tally_alltoall_open(&p->back, x->comm, x->channel, back,
+                               most_bytes(x, &o->back, longest));
+}
+
+static tally_status open_bucket(tally_exchange *x, size_t k)
+{
+    gather_state *o = x->inner;
+    gather_bucket *p = &o->buckets[k];
+    size_t size = (size_t)x->comm->size, count = x->plan[k].count;
+
+    p->x = x;
+    p->s = x->plan[k];
+    p->out = tally_arena_allocate(&o->arena, out_bytes(x, count), 1);
+    p->answer = tally_arena_allocate(&o->arena,
+                                     most_bytes(x, &o->back, mine(x, count).count), 1);
+    p->at = tally_arena_allocate(&o->arena, size, sizeof *p->at);
+    p->bytes = tally_arena_allocate(&o->arena, size, sizeof *p->bytes);
+    p->most = tally_arena_allocate(&o->arena, size, sizeof *p->most);
+    TALLY_TRY(tally_arena_check(&o->arena, "the messages of %zu values", count));
+    return open_transport(x, k);
+}
+
+static tally_status open_rows(tally_exchange *x)
+{
+    gather_state *o = x->inner;
+    size_t size = (size_t)x->comm->size, count = 0;
+
+    for (size_t k = 0; k < x->plan_count && o->form != SUM; k++)
+        count = tally_max(count, mine(x, x->plan[k].count).count);
+    tally_real *rows = tally_arena_allocate(&o->arena, size * count, sizeof *rows);
+
+    o->row = tally_arena_allocate(&o->arena, size, sizeof *o->row);
+    o->result = tally_arena_allocate(&o->arena, count, sizeof *o->result);
+    TALLY_TRY(tally_arena_check(&o->arena, "%zu vectors of %zu values", size, count));
+    for (size_t r = 0; r < size; r++)
+        o->row[r] = rows + r * count;
+    return TALLY_OK;
+}
+
+static tally_status open_codecs(tally_exchange *x)
+{
+    const gather *g = x->options;
+    gather_state *o = x->inner;
+    size_t most = 0;
+
+    for (size_t k = 0; k < x->plan_count; k++)
+        if (x->plan[k].count > most) most = x->plan[k].count;
+    uint64_t rank = (uint64_t)x->comm->rank, size = (uint64_t)x->comm->size;
+    TALLY_TRY(tally_codec_open(&o->codec, x->codec, most, x->seed, rank));
+    TALLY_TRY(tally_codec_open(&o->back, g->back == CODED ? x->codec : "fp32", most,
+                               x->seed, size + rank));
+    TALLY_TRY(tally_codec_open(&o->plain, "fp32", most, x->seed, rank));
+    TALLY_TRY(tally_aggregate_open(&x->aggregator, x->aggregate, x->layout,
+                                   (size_t)x->comm->size, (size_t)g->bucket, x->seed));
+    return TALLY_OK;
+}
+
+tally_status gather_open(tally_exchange *x)
+{
+    const gather *g = x->options;
+    gather_state *o = calloc(1, sizeof *o + x->plan_count * sizeof *o->buckets);
+
+    x->inner = o;
+    if (!o) return TALLY_FAIL(MEMORY, "no memory for exchange gather");
+    TALLY_TRY(open_codecs(x));
+    o->form = g->form == AUTO_FORM ? choose_form(x) : g->form;
+    TALLY_TRY(check_options(x));
+    o->memory = g->memory != AUTO_MEMORY ? g->memory : o->codec.biased ? ERROR : NONE;
+    if (o->codec.ops->variable) x->certainty = TALLY_AT_MOST;
+    x->settled = g->warmup;
+    TALLY_TRY(open_state(x));
+    TALLY_TRY(open_rows(x));
+    for (size_t k = 0; k < x->plan_count; k++)
+        TALLY_TRY(open_bucket(x, k));
+    if (!x->aggregator.ops->sums || o->form != SHARDED) return TALLY_OK;
+    return tally_gather_open(&o->partial, x->comm, x->channel, (int)(2 * x->plan_count),
+                             x->aggregator.ops->sums(&x->aggregator).length *
+                                 sizeof(double));
+}
+
+void gather_close(tally_exchange *x)
+{
+    gather_state *o = x->inner;
+
+    if (!o) return;
+    for (gather_bucket *p = o->buckets; p < o->buckets + x->plan_count; p++) {
+        tally_alltoall_close(&p->up);
+        tally_alltoall_close(&p->back);
+        tally_sum_close(&p->sum);
+    }
+    tally_gather_close(&o->partial);
+    tally_codec_close(&o->codec);
+    tally_codec_close(&o->back);
+    tally_codec_close(&o->plain);
+    tally_arena_free(&o->arena);
+    free(o);
+}
