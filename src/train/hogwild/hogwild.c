@@ -32,12 +32,10 @@
 
 #include "comm/monitor/trace.h"
 #include "model/buffers.h"
-#include "model/score.h"
 #include "train/batch.h"
-#include "train/learner/learner.h"
+#include "train/hogwild/worker.h"
 #include "train/nap.h"
 #include "train/server/stats.h"
-#include "train/step_reporter.h"
 #include "train/synchronous/report.h"
 #include "train/trainer.h"
 
@@ -57,57 +55,9 @@ static const tally_option options[] = {
 };
 
 enum {
-    WORKER_TIMEOUT_FACTOR = 4, /* times --stall-timeout */
-    MAX_REJECTED = 8,          /* non-finite gradients in a row, per rank */
-    SUMMARY_TAG = 101,         /* of the control channel */
-    YIELD_TAG = 100
+    MAX_REJECTED = 8, /* non-finite gradients in a row, per rank */
+    YIELD_TAG = 100   /* of the control channel */
 };
-
-/* At the start of the window; then the sums of each rank, the weights, the buffers. */
-typedef struct state {
-    _Alignas(64) uint64_t next;              /* ticket */
-    _Alignas(64) uint64_t done;              /* tickets, in no order */
-    _Alignas(64) uint64_t rejected_in_a_row; /* non-finite gradients */
-    _Alignas(64) uint64_t refused;           /* since the start or resume */
-    _Alignas(64) uint32_t stop;
-} state;
-
-/* A rank's score since the start.  Only that rank writes it. */
-typedef struct sums {
-    _Alignas(64) double loss_sum;
-    uint64_t correct, count;
-} sums;
-
-/* What a rank sends to rank 0 at the end. */
-typedef struct summary {
-    tally_worker_tale worker;
-    uint64_t staleness[TALLY_STALENESS_MOST], staleness_most;
-} summary;
-
-typedef struct worker {
-    const hogwild *options; /* borrowed, as are the next five */
-    tally_comm *comm;
-    tally_objective *f;
-    const tally_sampler *sampler; /* NULL: f reads no data */
-    const tally_schedule *schedule;
-    tally_tale *stats;
-    double patience;
-    step_reporter reporter;
-    tally_learner learner; /* the run's learner, with u as its weights */
-    tally_window *window;  /* owned: the shared-memory window */
-    state *state;
-    sums *sums;
-    tally_real *shared;    /* the shared weights */
-    tally_real *buffers;   /* the shared buffers, such as running statistics */
-    tally_real *v, *u, *g; /* owned */
-    uint64_t *rows;        /* owned */
-    uint64_t steps;        /* gradients of this rank */
-    uint64_t end;          /* one past the last ticket */
-    tally_score reported;  /* of all ranks, so far */
-    summary mine, *others; /* others: owned, on rank 0 */
-    tally_request yield;
-    tally_request *receives, **receive_list; /* for others; owned, on rank 0 */
-} worker;
 
 /* ---- the races ---- */
 
@@ -160,29 +110,7 @@ static void add_score(sums *mine, const tally_score *score)
     __atomic_store(&mine->count, &sum.count, __ATOMIC_RELAXED);
 }
 
-static void read_score(const sums *from, tally_score *sum)
-{
-    sums now;
-
-    __atomic_load(&from->loss_sum, &now.loss_sum, __ATOMIC_RELAXED);
-    __atomic_load(&from->correct, &now.correct, __ATOMIC_RELAXED);
-    __atomic_load(&from->count, &now.count, __ATOMIC_RELAXED);
-    sum->loss_sum += now.loss_sum;
-    sum->correct += now.correct;
-    sum->count += now.count;
-}
-
 /* ---- a gradient ---- */
-
-static void count_staleness(worker *h, uint64_t tau)
-{
-    summary *mine = &h->mine;
-
-    mine->worker.pushes++;
-    mine->worker.staleness += (double)tau;
-    mine->staleness[tau < TALLY_STALENESS_MOST ? tau : TALLY_STALENESS_MOST - 1]++;
-    if (tau > mine->staleness_most) mine->staleness_most = tau;
-}
 
 /* Tests a receive that never completes.  Simulated ranks with earlier clocks run first,
  * and MPI makes progress. */
@@ -270,63 +198,7 @@ static tally_status process_ticket(worker *h, uint64_t ticket)
     __atomic_store_n(&h->state->rejected_in_a_row, 0, __ATOMIC_RELAXED);
     add_score(&h->sums[rank], &score);
     done = __atomic_fetch_add(&h->state->done, 1, __ATOMIC_RELEASE);
-    count_staleness(h, done - before);
-    return TALLY_OK;
-}
-
-/* ---- steps, on rank 0 ---- */
-
-/* Divides the score since the last report equally among the steps that are due. */
-static tally_score take_score(worker *h, uint64_t steps)
-{
-    tally_score sum = {0}, *old = &h->reported;
-
-    for (int r = 0; r < h->comm->size; r++)
-        read_score(&h->sums[r], &sum);
-    tally_score share = {.loss_sum = (sum.loss_sum - old->loss_sum) / (double)steps,
-                         .correct = (sum.correct - old->correct) / steps,
-                         .count = (sum.count - old->count) / steps};
-    tally_score_add(old, &share);
-    return share;
-}
-
-static tally_status observe(worker *h, uint64_t done, const tally_score *score,
-                            double rate, bool stop)
-{
-    tally_status status = step_reporter_report(&h->reporter, done, score, rate, stop);
-
-    if (status) __atomic_store_n(&h->state->stop, 1, __ATOMIC_RELAXED);
-    return status;
-}
-
-/* Before the last step is saved, or a resume would find a finished run. */
-static tally_status check_updates(const worker *h)
-{
-    uint64_t refused = __atomic_load_n(&h->state->refused, __ATOMIC_RELAXED);
-
-    if (refused < (step_reporter_total(&h->reporter) - h->reporter.first) *
-                      (uint64_t)h->comm->size)
-        return TALLY_OK;
-    return TALLY_FAIL(DIVERGED,
-                      "no update was applied: none of %llu gradients was finite",
-                      (unsigned long long)refused);
-}
-
-/* Reports each completed step: as many gradients as ranks, from whichever ranks. */
-static tally_status report(worker *h)
-{
-    uint64_t done = __atomic_load_n(&h->state->done, __ATOMIC_ACQUIRE);
-
-    if (h->comm->rank != 0) return TALLY_OK;
-    for (uint64_t due = done / (uint64_t)h->comm->size,
-                  step = step_reporter_done(&h->reporter);
-         step < due && step < step_reporter_total(&h->reporter); step++) {
-        tally_score score = take_score(h, due - step);
-        double rate = tally_schedule_rate(h->schedule, step);
-
-        TALLY_TRY(check_updates(h));
-        TALLY_TRY(observe(h, step + 1, &score, rate, false));
-    }
+    tally_server_stats_count(&h->mine.stats, &h->mine.worker, done - before);
     return TALLY_OK;
 }
 
@@ -352,117 +224,30 @@ static tally_status work(worker *h)
 
         if (ticket >= h->end) return TALLY_OK;
         TALLY_TRY(process_ticket(h, ticket));
-        TALLY_TRY(report(h));
+        TALLY_TRY(hogwild_report(h));
     }
-    return TALLY_OK;
-}
-
-/* On rank 0, which reports steps while it waits. */
-static tally_status wait_for_summaries(worker *h)
-{
-    tally_comm *c = h->comm;
-    double limit = WORKER_TIMEOUT_FACTOR * h->patience, since = tally_now(c);
-    uint64_t seen = 0;
-    int left = c->size - 1;
-
-    while (left > 0) {
-        uint64_t done = __atomic_load_n(&h->state->done, __ATOMIC_ACQUIRE);
-        int which;
-
-        TALLY_TRY(tally_wait_some(c, h->receive_list, (size_t)c->size - 1,
-                                  tally_now(c) + limit / 16, &which, NULL));
-        left -= which >= 0;
-        TALLY_TRY(report(h));
-        if (which >= 0 || done != seen) since = tally_now(c);
-        seen = done;
-        if (tally_now(c) - since > limit)
-            return TALLY_FAIL(
-                NETWORK,
-                "%d of %d ranks have added no gradient for %.3g s: trainer "
-                "hogwild cannot continue without them",
-                left, c->size, limit);
-    }
-    return TALLY_OK;
-}
-
-static tally_status send_summary(worker *h)
-{
-    tally_comm *c = h->comm;
-    tally_request sent = {0};
-
-    tally_trace_do(c, "wait");
-    if (c->rank == 0) return wait_for_summaries(h);
-    TALLY_TRY(tally_isend(c, 0, TALLY_TAG(TALLY_CONTROL, SUMMARY_TAG), &h->mine,
-                          sizeof h->mine, &sent));
-    return tally_wait(c, &sent, NULL);
-}
-
-static void add_to_stats(tally_tale *stats, int rank, const summary *f)
-{
-    stats->worker[rank] = f->worker;
-    stats->worker[rank].rank = rank;
-    stats->pushes += f->worker.pushes;
-    stats->refused += f->worker.refused;
-    stats->staleness_sum += f->worker.staleness;
-    if (f->staleness_most > stats->staleness_most)
-        stats->staleness_most = f->staleness_most;
-    for (size_t i = 0; i < TALLY_STALENESS_MOST; i++)
-        stats->staleness[i] += f->staleness[i];
-}
-
-static tally_status finish_run(worker *h)
-{
-    if (h->comm->rank != 0) return TALLY_OK;
-    add_to_stats(h->stats, 0, &h->mine);
-    for (int r = 1; r < h->comm->size; r++)
-        add_to_stats(h->stats, r, &h->others[r - 1]);
-    if (step_reporter_done(&h->reporter) < step_reporter_total(&h->reporter))
-        TALLY_TRY(
-            observe(h, step_reporter_done(&h->reporter), &(tally_score){0}, 0, true));
-    step_reporter_finish(&h->reporter, tally_now(h->comm) - h->reporter.begun);
     return TALLY_OK;
 }
 
 /* ---- open and close ---- */
 
-static size_t weights_at(const tally_comm *c)
-{
-    return sizeof(state) + (size_t)c->size * sizeof(sums);
-}
-
 static tally_status allocate(worker *h, tally_learner *learner)
 {
     size_t length = h->f->layout.length, others = (size_t)h->comm->size;
+    size_t batch = h->sampler ? h->sampler->batch : 0;
 
-    h->v = tally_allocate(length, sizeof *h->v);
-    h->u = tally_allocate(length, sizeof *h->u);
-    h->g = tally_allocate(length, sizeof *h->g);
-    h->rows = tally_allocate(h->sampler ? h->sampler->batch : 0, sizeof *h->rows);
-    h->others = calloc(others, sizeof *h->others);
-    h->receives = calloc(others, sizeof *h->receives);
-    h->receive_list = calloc(others, sizeof *h->receive_list);
-    if (!h->v || !h->u || !h->g || !h->rows || !h->others || !h->receives ||
-        !h->receive_list)
-        return TALLY_FAIL(MEMORY, "no memory for the gradient of %zu weights", length);
+    h->v = tally_arena_allocate(&h->arena, length, sizeof *h->v);
+    h->u = tally_arena_allocate(&h->arena, length, sizeof *h->u);
+    h->g = tally_arena_allocate(&h->arena, length, sizeof *h->g);
+    h->rows = tally_arena_allocate(&h->arena, batch, sizeof *h->rows);
+    h->others = tally_arena_adopt(&h->arena, calloc(others, sizeof *h->others));
+    h->receives = tally_arena_allocate(&h->arena, others, sizeof *h->receives);
+    h->receive_list = tally_arena_allocate(&h->arena, others, sizeof(tally_request *));
+    TALLY_TRY(tally_arena_check(&h->arena, "the gradient of %zu weights", length));
     TALLY_TRY(tally_learner_prepare(learner, false));
     h->learner = *learner;
     h->learner.w = h->u;
     h->learner.alone = true;
-    return TALLY_OK;
-}
-
-static tally_status expect_summaries(worker *h)
-{
-    tally_comm *c = h->comm;
-
-    TALLY_TRY(tally_irecv(c, c->rank, TALLY_TAG(TALLY_CONTROL, YIELD_TAG), NULL, 0,
-                          &h->yield));
-    for (int r = 1; c->rank == 0 && r < c->size; r++) {
-        h->receive_list[r - 1] = &h->receives[r - 1];
-        TALLY_TRY(tally_irecv(c, r, TALLY_TAG(TALLY_CONTROL, SUMMARY_TAG),
-                              &h->others[r - 1], sizeof *h->others,
-                              &h->receives[r - 1]));
-    }
     return TALLY_OK;
 }
 
@@ -471,10 +256,10 @@ static tally_status open_window(worker *h, const tally_real *w)
 {
     tally_comm *c = h->comm;
     size_t length = h->f->layout.length, kept = h->f->kept.length;
+    size_t bytes = sizeof(state) + (size_t)c->size * sizeof(sums) +
+                   (length + kept) * sizeof *h->shared;
 
-    TALLY_TRY(tally_agree(
-        c, tally_share(c, weights_at(c) + (length + kept) * sizeof *h->shared,
-                       &h->window)));
+    TALLY_TRY(tally_agree(c, tally_share(c, bytes, &h->window)));
     h->state = h->window->base;
     h->sums = (sums *)(h->state + 1);
     h->shared = (tally_real *)(void *)(h->sums + c->size);
@@ -496,24 +281,18 @@ static void close(worker *h)
     for (int r = 1; h->receives && r < c->size; r++)
         tally_abandon(c, &h->receives[r - 1]);
     if (h->window) tally_unshare(c, h->window);
-    free(h->v);
-    free(h->u);
-    free(h->g);
-    free(h->rows);
-    free(h->others);
-    free(h->receives);
-    free(h->receive_list);
+    tally_arena_free(&h->arena);
 }
 
 static tally_status run_worker(worker *h)
 {
     h->end = step_reporter_total(&h->reporter) * (uint64_t)h->comm->size;
     h->reporter.begun = tally_now(h->comm);
-    TALLY_TRY(expect_summaries(h));
+    TALLY_TRY(tally_irecv(h->comm, h->comm->rank, TALLY_TAG(TALLY_CONTROL, YIELD_TAG),
+                          NULL, 0, &h->yield));
+    TALLY_TRY(hogwild_expect_summaries(h));
     TALLY_TRY(work(h));
-    TALLY_TRY(send_summary(h));
-    tally_trace_do(h->comm, "finish");
-    return finish_run(h);
+    return hogwild_finish(h);
 }
 
 static tally_status snapshot(tally_run *run)

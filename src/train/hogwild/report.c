@@ -1,0 +1,155 @@
+/* report.c — what rank 0 reports of trainer hogwild: steps, and at the end statistics. */
+
+#include "base/scalar.h"
+#include "comm/collective/blocking.h"
+#include "comm/monitor/trace.h"
+#include "model/score.h"
+#include "train/hogwild/worker.h"
+
+enum {
+    WORKER_TIMEOUT_FACTOR = 4, /* times --stall-timeout */
+    SUMMARY_TAG = 101          /* of the control channel */
+};
+
+static void read_score(const sums *from, tally_score *sum)
+{
+    sums now;
+
+    __atomic_load(&from->loss_sum, &now.loss_sum, __ATOMIC_RELAXED);
+    __atomic_load(&from->correct, &now.correct, __ATOMIC_RELAXED);
+    __atomic_load(&from->count, &now.count, __ATOMIC_RELAXED);
+    sum->loss_sum += now.loss_sum;
+    sum->correct += now.correct;
+    sum->count += now.count;
+}
+
+/* Divides the score since the last report equally among the steps that are due. */
+static tally_score take_score(worker *h, uint64_t steps)
+{
+    tally_score sum = {0}, *old = &h->reported;
+
+    for (int r = 0; r < h->comm->size; r++)
+        read_score(&h->sums[r], &sum);
+    tally_score share = {.loss_sum = (sum.loss_sum - old->loss_sum) / (double)steps,
+                         .correct = (sum.correct - old->correct) / steps,
+                         .count = (sum.count - old->count) / steps};
+    tally_score_add(old, &share);
+    return share;
+}
+
+static tally_status observe(worker *h, uint64_t done, const tally_score *score,
+                            double rate, bool stop)
+{
+    tally_status status = step_reporter_report(&h->reporter, done, score, rate, stop);
+
+    if (status) __atomic_store_n(&h->state->stop, 1, __ATOMIC_RELAXED);
+    return status;
+}
+
+/* Before the last step is saved, or a resume would find a finished run. */
+static tally_status check_updates(const worker *h)
+{
+    uint64_t refused = __atomic_load_n(&h->state->refused, __ATOMIC_RELAXED);
+
+    if (refused < (step_reporter_total(&h->reporter) - h->reporter.first) *
+                      (uint64_t)h->comm->size)
+        return TALLY_OK;
+    return TALLY_FAIL(DIVERGED,
+                      "no update was applied: none of %llu gradients was finite",
+                      (unsigned long long)refused);
+}
+
+tally_status hogwild_report(worker *h)
+{
+    uint64_t done = __atomic_load_n(&h->state->done, __ATOMIC_ACQUIRE);
+
+    if (h->comm->rank != 0) return TALLY_OK;
+    for (uint64_t due = done / (uint64_t)h->comm->size,
+                  step = step_reporter_done(&h->reporter);
+         step < due && step < step_reporter_total(&h->reporter); step++) {
+        tally_score score = take_score(h, due - step);
+        double rate = tally_schedule_rate(h->schedule, step);
+
+        TALLY_TRY(check_updates(h));
+        TALLY_TRY(observe(h, step + 1, &score, rate, false));
+    }
+    return TALLY_OK;
+}
+
+tally_status hogwild_expect_summaries(worker *h)
+{
+    tally_comm *c = h->comm;
+
+    for (int r = 1; c->rank == 0 && r < c->size; r++) {
+        h->receive_list[r - 1] = &h->receives[r - 1];
+        TALLY_TRY(tally_irecv(c, r, TALLY_TAG(TALLY_CONTROL, SUMMARY_TAG),
+                              &h->others[r - 1], sizeof *h->others,
+                              &h->receives[r - 1]));
+    }
+    return TALLY_OK;
+}
+
+/* On rank 0, which reports steps while it waits. */
+static tally_status wait_for_summaries(worker *h)
+{
+    tally_comm *c = h->comm;
+    double limit = WORKER_TIMEOUT_FACTOR * h->patience, since = tally_now(c);
+    uint64_t seen = 0;
+    int left = c->size - 1;
+
+    while (left > 0) {
+        uint64_t done = __atomic_load_n(&h->state->done, __ATOMIC_ACQUIRE);
+        int which;
+
+        TALLY_TRY(tally_wait_some(c, h->receive_list, (size_t)c->size - 1,
+                                  tally_now(c) + limit / 16, &which, NULL));
+        left -= which >= 0;
+        TALLY_TRY(hogwild_report(h));
+        if (which >= 0 || done != seen) since = tally_now(c);
+        seen = done;
+        if (tally_now(c) - since > limit)
+            return TALLY_FAIL(
+                NETWORK,
+                "%d of %d ranks have added no gradient for %.3g s: trainer "
+                "hogwild cannot continue without them",
+                left, c->size, limit);
+    }
+    return TALLY_OK;
+}
+
+static tally_status send_summary(worker *h)
+{
+    tally_comm *c = h->comm;
+
+    tally_trace_do(c, "wait");
+    if (c->rank == 0) return wait_for_summaries(h);
+    return tally_send(c, 0, TALLY_TAG(TALLY_CONTROL, SUMMARY_TAG), &h->mine,
+                      sizeof h->mine);
+}
+
+static void add_to_stats(tally_tale *stats, int rank, const summary *f)
+{
+    stats->worker[rank] = f->worker;
+    stats->worker[rank].rank = rank;
+    stats->pushes += f->worker.pushes;
+    stats->refused += f->worker.refused;
+    stats->staleness_sum += f->worker.staleness;
+    stats->staleness_most = tally_max(stats->staleness_most, f->stats.staleness_most);
+    for (size_t i = 0; i < TALLY_STALENESS_MOST; i++)
+        stats->staleness[i] += f->stats.staleness[i];
+}
+
+tally_status hogwild_finish(worker *h)
+{
+    TALLY_TRY(send_summary(h));
+    tally_trace_do(h->comm, "finish");
+    if (h->comm->rank != 0) return TALLY_OK;
+    add_to_stats(h->stats, 0, &h->mine);
+    for (int r = 1; r < h->comm->size; r++)
+        add_to_stats(h->stats, r, &h->others[r - 1]);
+    if (step_reporter_done(&h->reporter) < step_reporter_total(&h->reporter))
+        TALLY_TRY(
+            observe(h, step_reporter_done(&h->reporter), &(tally_score){0}, 0, true));
+    step_reporter_finish(&h->reporter, tally_now(h->comm) - h->reporter.begun);
+    return TALLY_OK;
+}
