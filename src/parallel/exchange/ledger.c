@@ -9,6 +9,7 @@
  * Nothing of this is done while a run computes, but for one addition a message. */
 
 #include "base/allocation.h"
+#include "comm/collective/blocking.h"
 #include "parallel/exchange/exchange.h"
 
 #include <stdlib.h>
@@ -190,7 +191,6 @@ tally_status tally_ledger_gather(tally_ledger *l, tally_comm *c)
     size_t n = l->count * TALLY_LINKS, bytes = n * sizeof **l->at;
     TALLY_SCOPED tally_entry *theirs = malloc(bytes ? bytes : 1);
     tally_entry *mine = l->at[0];
-    tally_request r = {0};
     int reach = 1;
 
     TALLY_TRY(tally_agree(
@@ -198,13 +198,11 @@ tally_status tally_ledger_gather(tally_ledger *l, tally_comm *c)
                   : TALLY_FAIL(MEMORY, "no memory for %zu bytes of ledger", bytes)));
     for (; reach < c->size && !(c->rank & reach); reach <<= 1) {
         if (c->rank + reach >= c->size) continue;
-        TALLY_TRY(tally_irecv(c, c->rank + reach, tag, theirs, bytes, &r));
-        TALLY_TRY(tally_wait(c, &r, NULL));
+        TALLY_TRY(tally_receive(c, c->rank + reach, tag, theirs, bytes));
         for (size_t i = 0; i < n; i++)
             tally_entry_add(&mine[i], &theirs[i]);
     }
-    if (c->rank) TALLY_TRY(tally_isend(c, c->rank - reach, tag, mine, bytes, &r));
-    return tally_wait(c, &r, NULL);
+    return c->rank ? tally_send(c, c->rank - reach, tag, mine, bytes) : TALLY_OK;
 }
 
 void tally_ledger_close(tally_ledger *l)

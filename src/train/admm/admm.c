@@ -19,6 +19,7 @@
 #include "base/status.h"
 #include "base/stop.h"
 #include "comm/monitor/trace.h"
+#include "train/observer.h"
 #include "train/pace.h"
 #include "train/trainer.h"
 
@@ -349,11 +350,9 @@ static tally_status connect(loop *l, tally_run *run)
     if (a->team_size > 1) {
         TALLY_TRY(tally_comm_split(run->comm, a->group, run->comm->rank, &a->team));
         TALLY_TRY(admm_open_team(a));
-        if (a->team->cramped && run->comm->rank == 0 && run->observer.warned)
-            run->observer.warned(
-                run->observer.context,
-                "ranks that share a layer sum by messages: there is no "
-                "room in shared memory (/dev/shm)");
+        if (a->team->cramped)
+            run_warn(run, "ranks that share a layer sum by messages: there is no "
+                          "room in shared memory (/dev/shm)");
     }
     TALLY_TRY(admm_open_reports(&l->reports, a));
     l->stage = admm_stage_at(&l->plan, run->step);

@@ -9,6 +9,7 @@
  * says how.  Layers that do not train yet are the identity, so the run's vector is the
  * grown net's at any time, and evaluation knows nothing of stages. */
 
+#include "comm/collective/blocking.h"
 #include "train/admm/admm.h"
 
 #include <string.h>
@@ -57,20 +58,14 @@ static bool remote_above(const admm *a, size_t i)
 
 static tally_status pass(admm *a, int to, int number, const tally_real *v, size_t count)
 {
-    tally_request r = {0};
-
-    TALLY_TRY(tally_isend(a->comm, admm_peer(a, to), TALLY_TAG(TALLY_STATE, number), v,
-                          count * sizeof *v, &r));
-    return tally_wait(a->comm, &r, NULL);
+    return tally_send(a->comm, admm_peer(a, to), TALLY_TAG(TALLY_STATE, number), v,
+                      count * sizeof *v);
 }
 
 static tally_status take(admm *a, int from, int number, tally_real *v, size_t count)
 {
-    tally_request r = {0};
-
-    TALLY_TRY(tally_irecv(a->comm, admm_peer(a, from), TALLY_TAG(TALLY_STATE, number),
-                          v, count * sizeof *v, &r));
-    return tally_wait(a->comm, &r, NULL);
+    return tally_receive(a->comm, admm_peer(a, from), TALLY_TAG(TALLY_STATE, number), v,
+                         count * sizeof *v);
 }
 
 tally_status admm_meet(admm *a)

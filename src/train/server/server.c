@@ -13,6 +13,7 @@
  * mpi the order in which gradients arrive decides, except with bsp, whose weights are
  * those of lockstep with exchange ordered. */
 
+#include "train/observer.h"
 #include "train/server/worker/local.h"
 
 #include <stdio.h>
@@ -133,19 +134,15 @@ static server_job job_of(tally_run *run)
 }
 
 /* The default survives the loss of a worker, but all traffic crosses one host's link. */
-static void suggest_more_servers(const server_job *job)
+static void suggest_more_servers(const tally_run *run)
 {
-    const tally_observer *o = job->observer;
-    char message[320];
-
-    if (job->servers > 1 || job->workers < 2 || job->comm->nodes < 2) return;
-    snprintf(
-        message, sizeof message,
+    if (run->holders > 1 || run->workers < 2 || run->comm->nodes < 2) return;
+    run_say(
+        run,
         "the traffic of %d workers crosses the link of one server; on a slow network "
         "--trainer.servers all is faster, but then a lost worker ends the run, and "
         "--resume continues from the last checkpoint",
-        job->workers);
-    if (o->said && job->comm->rank == 0) o->said(o->context, message);
+        run->workers);
 }
 
 static tally_status open(tally_run *run)
@@ -213,7 +210,7 @@ static tally_status train(tally_run *run)
         run->snapshot = snapshot;
         run->breathe = serve_meanwhile;
     }
-    if (!status) suggest_more_servers(&job);
+    if (!status) suggest_more_servers(run);
     if (!status) status = take_part(&s, serves, works);
     run->snapshot = run->breathe = NULL;
     tally_store_hang_up(&s);
