@@ -51,6 +51,7 @@ static tally_status check_step(const tally_sync *s)
 
 tally_status tally_sync_save(tally_sync *s, void **bytes, size_t *size)
 {
+    TALLY_TRY(check_step(s));
     facts f = facts_of(s);
     char step[24];
     const char *metadata[] = {"format",   format,
@@ -63,7 +64,6 @@ tally_status tally_sync_save(tally_sync *s, void **bytes, size_t *size)
                               NULL};
     tally_arrays a = {0};
 
-    TALLY_TRY(check_step(s));
     snprintf(step, sizeof step, "%" PRIu64, s->step);
     tally_status status = find(s, &a);
     if (!status) status = tally_safetensors_pack(a.at, a.count, metadata, bytes, size);
@@ -90,7 +90,9 @@ static tally_status check(const tally_sync *s, const tally_safetensors *file)
     TALLY_TRY(expect(file, "codec", s->options->codec));
     TALLY_TRY(expect(file, "layout", f.layout));
     TALLY_TRY(expect(file, "ranks", f.ranks));
-    return expect(file, "rank", f.rank);
+    TALLY_TRY(expect(file, "rank", f.rank));
+    if (tally_safetensors_metadata(file, "step")) return TALLY_OK;
+    return TALLY_FAIL(FORMAT, "%s has no step count", who);
 }
 
 tally_status tally_sync_restore(tally_sync *s, const void *bytes, size_t size)

@@ -243,6 +243,10 @@ static tally_status misuse(tally_comm *c, void *context)
     size_t size;
 
     (void)context;
+    expect_ok(tally_sync_new(&s));
+    expect_fail(tally_sync_save(s, &bytes, &size), OPTION,
+                "only after tally_sync_open");
+    tally_sync_close(s);
     expect_ok(open_sync(&s, c, "allreduce", "fp32"));
     expect_fail(tally_sync_ready(s, 0), OPTION,
                 "t0 was marked ready outside of a step");
@@ -257,6 +261,10 @@ static tally_status misuse(tally_comm *c, void *context)
     expect_ok(tally_sync_finish(s, &g));
     expect_ok(tally_sync_save(s, &bytes, &size));
     expect_fail(tally_sync_restore(s, "short", 5), FORMAT, "the state of the exchange");
+    char *step = memmem(bytes, size, "\"step\"", 6);
+    cr_assert_not_null(step);
+    step[1] = 'S';
+    expect_fail(tally_sync_restore(s, bytes, size), FORMAT, "has no step count");
     free(bytes);
     tally_sync_close(s);
     return TALLY_OK;
