@@ -49,6 +49,10 @@ tally_status tally_safetensors_parse(tally_safetensors *t, const char *path,
                                      const void *bytes, size_t n);
 void tally_safetensors_close(tally_safetensors *t);
 
+/* A local variable that is closed on every return; it starts as {0}. */
+#define TALLY_SCOPED_SAFETENSORS                                                       \
+    __attribute__((cleanup(tally_safetensors_close))) tally_safetensors
+
 /* NULL when there is none. */
 const tally_array *tally_safetensors_find(const tally_safetensors *t, const char *name);
 const char *tally_safetensors_metadata(const tally_safetensors *t, const char *key);

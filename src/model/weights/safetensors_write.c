@@ -4,6 +4,7 @@
  * (the format asks for nothing, other writers take 8) and may be mapped and used where
  * it lies; 64-bit types go first, so that every array starts on its own alignment. */
 
+#include "base/allocation.h"
 #include "model/weights/safetensors.h"
 
 #include <jansson.h>
@@ -73,46 +74,35 @@ static tally_status write_header(sink *s, const json_t *header)
 {
     static const char spaces[] =
         "                                                                ";
-    char *text = json_dumps(header, JSON_COMPACT);
+    TALLY_SCOPED char *text = json_dumps(header, JSON_COMPACT);
     if (!text) return TALLY_FAIL(MEMORY, "%s: no memory for its header", s->name);
     size_t length = strlen(text);
     size_t padding = (alignment - (8 + length) % alignment) % alignment;
     uint64_t total = length + padding;
 
-    tally_status status = put(s, &total, sizeof total);
-    if (!status) status = put(s, text, length);
-    if (!status) status = put(s, spaces, padding);
-    free(text);
-    return status;
+    TALLY_TRY(put(s, &total, sizeof total));
+    TALLY_TRY(put(s, text, length));
+    return put(s, spaces, padding);
 }
 
-static tally_status write_in_order(sink *s, const tally_array *arrays, size_t count,
-                                   const size_t *order, json_t *header)
+static tally_status write_to(sink *s, const tally_array *arrays, size_t count,
+                             const char *const *metadata)
 {
+    json_auto_t *header = json_object();
+    json_auto_t *map = json_object();
+    TALLY_SCOPED size_t *order = calloc(count + 1, sizeof *order);
+
+    for (; map && *metadata; metadata += 2)
+        json_object_set_new(map, metadata[0], json_string(metadata[1]));
+    if (!order || json_object_set(header, "__metadata__", map) != 0)
+        return TALLY_FAIL(MEMORY, "%s: no memory for its header", s->name);
+    put_in_order(arrays, count, order);
     TALLY_TRY(describe_all(header, arrays, count, order, s->name));
     TALLY_TRY(write_header(s, header));
     for (size_t i = 0; i < count; i++)
         if (arrays[order[i]].data)
             TALLY_TRY(put(s, arrays[order[i]].data, arrays[order[i]].bytes));
     return TALLY_OK;
-}
-
-static tally_status write_to(sink *s, const tally_array *arrays, size_t count,
-                             const char *const *metadata)
-{
-    tally_status status = TALLY_OK;
-    json_t *header = json_object(), *map = json_object();
-    size_t *order = calloc(count + 1, sizeof *order);
-
-    for (; map && *metadata; metadata += 2)
-        json_object_set_new(map, metadata[0], json_string(metadata[1]));
-    if (!order || !header || json_object_set_new(header, "__metadata__", map) != 0)
-        status = TALLY_FAIL(MEMORY, "%s: no memory for its header", s->name);
-    if (!status) put_in_order(arrays, count, order);
-    if (!status) status = write_in_order(s, arrays, count, order, header);
-    json_decref(header);
-    free(order);
-    return status;
 }
 
 tally_status tally_safetensors_write(tally_file *f, const tally_array *arrays,

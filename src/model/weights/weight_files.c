@@ -8,6 +8,8 @@
 
 #include "model/weights/weight_files.h"
 
+#include "base/allocation.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
@@ -152,20 +154,17 @@ static tally_status add_shards(tally_weight_files *w, const char *index, json_t 
 tally_status tally_weight_files_read(tally_weight_files *w, const char *path)
 {
     json_error_t error;
-    char *text;
+    TALLY_SCOPED char *text = NULL;
     size_t n;
 
     *w = (tally_weight_files){0};
     if (!tally_weight_files_is_index(path)) return add_file(w, path);
     TALLY_TRY(tally_file_read(path, INDEX_BYTES_MOST, &text, &n));
-    json_t *index = json_loadb(text, n, JSON_REJECT_DUPLICATES, &error);
-    free(text);
+    json_auto_t *index = json_loadb(text, n, JSON_REJECT_DUPLICATES, &error);
     if (!index)
         return TALLY_FAIL(FORMAT, "%s:%d: this is not JSON: %s", path, error.line,
                           error.text);
-    tally_status status = add_shards(w, path, json_object_get(index, "weight_map"));
-    json_decref(index);
-    return status;
+    return add_shards(w, path, json_object_get(index, "weight_map"));
 }
 
 void tally_weight_files_release(const tally_weight_files *w)

@@ -191,35 +191,23 @@ static tally_status check_config(const char *path, const json_t *config,
     return TALLY_OK;
 }
 
-/* *config <- NULL when there is no such file, or it describes something else. */
-static tally_status read_config(const char *path, json_t **config)
-{
-    char *text;
-    size_t n;
-    bool there;
-
-    *config = NULL;
-    TALLY_TRY(tally_file_look(path, &there, NULL));
-    if (!there) return TALLY_OK;
-    TALLY_TRY(tally_file_read(path, CONFIG_BYTES_MOST, &text, &n));
-    json_t *json = json_loadb(text, n, 0, NULL);
-    const char *type = json_string_value(json_object_get(json, "model_type"));
-
-    if (type && strcmp(type, "gpt2") == 0) *config = json_incref(json);
-    json_decref(json);
-    free(text);
-    return TALLY_OK;
-}
-
 tally_status tally_gpt2_check(const char *path, const tally_torch_model *m,
                               const char **warning)
 {
     char beside[TALLY_PATH_MOST];
-    json_t *config;
+    TALLY_SCOPED char *text = NULL;
+    size_t n = 0;
+    bool there;
 
     TALLY_TRY(tally_path_beside(beside, path, "config.json"));
-    TALLY_TRY(read_config(beside, &config));
-    for (size_t i = 0; !config && i < m->layer_count; i++) {
+    TALLY_TRY(tally_file_look(beside, &there, NULL));
+    if (there) TALLY_TRY(tally_file_read(beside, CONFIG_BYTES_MOST, &text, &n));
+    json_auto_t *config = there ? json_loadb(text, n, 0, NULL) : NULL;
+    const char *type = json_string_value(json_object_get(config, "model_type"));
+
+    if (type && strcmp(type, "gpt2") == 0) return check_config(beside, config, m);
+    /* There is no such file, or it describes something else. */
+    for (size_t i = 0; i < m->layer_count; i++) {
         const char *has = activation_of(&m->layers[i]);
 
         if (has && strcmp(has, "gelu_new") != 0)
@@ -228,7 +216,5 @@ tally_status tally_gpt2_check(const char *path, const tally_torch_model *m,
                 "a config.json; unless it said otherwise they need the tanh "
                 "approximation of GELU, transformer:form=tanh";
     }
-    tally_status status = config ? check_config(beside, config, m) : TALLY_OK;
-    json_decref(config);
-    return status;
+    return TALLY_OK;
 }

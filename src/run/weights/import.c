@@ -23,13 +23,35 @@
 
 typedef struct importer {
     const char *path;
+    tally_arena arena;
+    tally_weight_files files;        /* unless the file is in memory */
     const tally_safetensors *header; /* whose metadata count */
+    const tally_array *arrays;
+    size_t count;
     tally_torch_model model;
     tally_state_dict file;
     tally_matching matching;
     const char *warning;     /* besides the matching's note; NULL: none */
     tally_checkpoint *stage; /* receives only its own tensors; NULL: all are read */
 } importer;
+
+static void close_import(importer *in)
+{
+    tally_torch_close(&in->model);
+    tally_weight_files_close(&in->files);
+    tally_arena_free(&in->arena);
+}
+
+#define SCOPED_IMPORTER __attribute__((cleanup(close_import))) importer
+
+static tally_status map_files(importer *in)
+{
+    TALLY_TRY(tally_weight_files_read(&in->files, in->path));
+    in->header = &in->files.files[0].tensors;
+    in->arrays = in->files.arrays;
+    in->count = in->files.count;
+    return TALLY_OK;
+}
 
 /* ---- the order of values ---- */
 
@@ -65,12 +87,10 @@ static tally_status check_names(const importer *in)
 /* The version of the permutation in a file of tally export; 1: it names none. */
 static json_int_t exported_order(const char *description)
 {
-    json_t *json = json_loads(description, 0, NULL);
+    json_auto_t *json = json_loads(description, 0, NULL);
     const json_t *order = json_object_get(json, TALLY_TORCH_ORDER_KEY);
-    json_int_t version = order ? json_integer_value(order) : 1;
 
-    json_decref(json);
-    return version;
+    return order ? json_integer_value(order) : 1;
 }
 
 static tally_status find_order(importer *in)
@@ -112,42 +132,35 @@ static void fill(const tally_torch_tensor *t, const tally_state_tensor *from)
 {
     if (!t->at || (!from && tally_matching_is_counter(t))) return;
     for (size_t i = 0; i < t->own->span.count; i++)
-        t->at[tally_torch_index(t, i)] =
-            from ? (tally_real)tally_state_value(from, i) : 0;
+        t->at[tally_torch_index(t, i)] = from ? tally_state_value(from, i) : 0;
 }
 
-static tally_status match(importer *in, const tally_array *arrays, size_t count,
-                          const tally_objective *net, const tally_checkpoint *what)
+static tally_status match(importer *in, const tally_objective *net,
+                          const tally_checkpoint *what)
 {
     static const tally_objective no_layers;
 
     /* The layers of a network with frozen tensors do not describe its flat vector. */
     TALLY_TRY(
         tally_torch_open(&in->model, what, tally_tuned_net(net) ? &no_layers : net));
-    TALLY_TRY(tally_state_dict_open(&in->file, in->path, arrays, count));
+    TALLY_TRY(
+        tally_state_dict_open(&in->file, &in->arena, in->path, in->arrays, in->count));
     bool hugging_face = tally_gpt2_rename(&in->file, &in->model);
 
-    TALLY_TRY(tally_matching_find(&in->matching, in->path, &in->file, &in->model));
+    TALLY_TRY(tally_matching_find(&in->matching, &in->arena, in->path, &in->file,
+                                  &in->model));
     if (hugging_face) TALLY_TRY(tally_gpt2_check(in->path, &in->model, &in->warning));
     return find_order(in);
 }
 
-static void write_warning(const importer *in, char *warning, size_t most)
-{
-    const char *note = in->matching.note;
-
-    if (in->warning || note[0])
-        snprintf(warning, most, "%s: %s%s%s", in->path, in->warning ? in->warning : "",
-                 in->warning && note[0] ? "; " : "", note);
-}
-
-static tally_status import_tensors(importer *in, const tally_array *arrays,
-                                   size_t count, const tally_objective *net,
-                                   tally_checkpoint *what)
+static tally_status import_tensors(importer *in, const tally_objective *net,
+                                   tally_checkpoint *what, char *warning, size_t most)
 {
     const char *step = tally_safetensors_metadata(in->header, "step");
+    const char *note = in->matching.note;
 
-    TALLY_TRY(match(in, arrays, count, net, what));
+    if (most) warning[0] = '\0';
+    TALLY_TRY(match(in, net, what));
     for (size_t i = 0; i < in->model.count; i++) {
         tally_torch_tensor *t = &in->model.tensors[i];
 
@@ -155,47 +168,23 @@ static tally_status import_tensors(importer *in, const tally_array *arrays,
         fill(t, in->matching.of[i]);
     }
     if (step) what->step = strtoull(step, NULL, 10);
+    if (in->warning || note[0])
+        snprintf(warning, most, "%s: %s%s%s", in->path, in->warning ? in->warning : "",
+                 in->warning && note[0] ? "; " : "", note);
     return TALLY_OK;
-}
-
-static void close_import(importer *in)
-{
-    tally_matching_close(&in->matching);
-    tally_state_dict_close(&in->file);
-    tally_torch_close(&in->model);
 }
 
 tally_status tally_weights_parse(const char *path, const void *bytes, size_t n,
                                  const tally_objective *net, tally_checkpoint *what,
                                  char *warning, size_t most)
 {
-    tally_safetensors file;
-    importer in = {.path = path, .header = &file};
-    tally_status status = tally_safetensors_parse(&file, path, bytes, n);
+    TALLY_SCOPED_SAFETENSORS file = {0};
 
-    if (most) warning[0] = '\0';
-    if (!status) status = import_tensors(&in, file.arrays, file.count, net, what);
-    if (!status) write_warning(&in, warning, most);
-    close_import(&in);
-    tally_safetensors_close(&file);
-    return status;
-}
+    TALLY_TRY(tally_safetensors_parse(&file, path, bytes, n));
+    SCOPED_IMPORTER in = {
+        .path = path, .header = &file, .arrays = file.arrays, .count = file.count};
 
-static tally_status read_files(importer *in, const tally_objective *net,
-                               tally_checkpoint *what, char *warning, size_t most)
-{
-    tally_weight_files all;
-    tally_status status = tally_weight_files_read(&all, in->path);
-
-    if (most) warning[0] = '\0';
-    if (!status) {
-        in->header = &all.files[0].tensors;
-        status = import_tensors(in, all.arrays, all.count, net, what);
-    }
-    if (!status) write_warning(in, warning, most);
-    close_import(in);
-    tally_weight_files_close(&all);
-    return status;
+    return import_tensors(&in, net, what, warning, most);
 }
 
 tally_status tally_weights_read_stage(const char *path, const tally_objective *whole,
@@ -203,9 +192,10 @@ tally_status tally_weights_read_stage(const char *path, const tally_objective *w
                                       size_t most)
 {
     tally_checkpoint what = {.layout = &whole->layout, .kept = &whole->kept};
+    SCOPED_IMPORTER in = {.path = path, .stage = stage};
 
-    return read_files(&(importer){.path = path, .stage = stage}, whole, &what, warning,
-                      most);
+    TALLY_TRY(map_files(&in));
+    return import_tensors(&in, whole, &what, warning, most);
 }
 
 tally_status tally_weights_read(const char *path, const tally_objective *net,
@@ -224,7 +214,10 @@ tally_status tally_weights_read(const char *path, const tally_objective *net,
                  left);
         return TALLY_OK;
     }
-    return read_files(&(importer){.path = path}, net, what, warning, most);
+    SCOPED_IMPORTER in = {.path = path};
+
+    TALLY_TRY(map_files(&in));
+    return import_tensors(&in, net, what, warning, most);
 }
 
 /* ---- the inverse ---- */
@@ -235,7 +228,7 @@ static tally_status write_matched(const importer *in, const char *path,
 {
     const char *format = tally_safetensors_metadata(in->header, "format");
     const char *const metadata[] = {"format", format ? format : "pt", NULL};
-    void *bytes = NULL;
+    TALLY_SCOPED void *bytes = NULL;
     size_t count = 0, n = 0;
 
     for (size_t k = 0; k < in->model.count; k++) {
@@ -253,10 +246,8 @@ static tally_status write_matched(const importer *in, const char *path,
                                         to,
                                         t->own->span.count * sizeof *to};
     }
-    tally_status status = tally_safetensors_pack(arrays, count, metadata, &bytes, &n);
-    if (!status) status = tally_file_replace(path, bytes, n);
-    free(bytes);
-    return status;
+    TALLY_TRY(tally_safetensors_pack(arrays, count, metadata, &bytes, &n));
+    return tally_file_replace(path, bytes, n);
 }
 
 tally_status tally_weights_write_like(const char *path, const char *like,
@@ -264,22 +255,14 @@ tally_status tally_weights_write_like(const char *path, const char *like,
                                       const tally_checkpoint *what)
 {
     const tally_checkpoint weights = {.layout = what->layout, .w = what->w};
-    tally_array *arrays = tally_allocate(what->layout->count, sizeof *arrays);
-    tally_real *values = tally_allocate(what->layout->length, sizeof *values);
-    importer in = {.path = like};
-    tally_weight_files all;
-    tally_status status = tally_weight_files_read(&all, like);
+    SCOPED_IMPORTER in = {.path = like};
+    tally_array *arrays =
+        tally_arena_allocate(&in.arena, what->layout->count, sizeof *arrays);
+    tally_real *values =
+        tally_arena_allocate(&in.arena, what->layout->length, sizeof *values);
 
-    if (!status && (!arrays || !values))
-        status = TALLY_FAIL(MEMORY, "no memory to write %s", path);
-    if (!status) {
-        in.header = &all.files[0].tensors;
-        status = match(&in, all.arrays, all.count, net, &weights);
-    }
-    if (!status) status = write_matched(&in, path, arrays, values);
-    close_import(&in);
-    tally_weight_files_close(&all);
-    free(arrays);
-    free(values);
-    return status;
+    TALLY_TRY(map_files(&in));
+    TALLY_TRY(tally_arena_check(&in.arena, "the weights of %s", path));
+    TALLY_TRY(match(&in, net, &weights));
+    return write_matched(&in, path, arrays, values);
 }

@@ -10,7 +10,6 @@
 #include "base/text.h"
 #include "run/weights/match_tensors.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 enum { PART_MOST = TALLY_LAYER_TENSORS_MOST + TALLY_LAYER_BUFFERS_MOST, LISTED = 12 };
@@ -30,7 +29,7 @@ typedef struct part {
 
 typedef struct search {
     tally_matching *p;
-    module *modules; /* owned, as are both below */
+    module *modules;
     size_t count;
     size_t *candidates;
     tally_tensor_role *roles; /* of the tensors of the file */
@@ -266,24 +265,16 @@ static void find_modules(search *s)
 
 tally_status tally_matching_by_order(tally_matching *p)
 {
-    size_t most = p->file->count + 1;
+    TALLY_SCOPED_ARENA arena = {0};
+    size_t most = p->file->count;
     search s = {.p = p,
-                .modules = calloc(most, sizeof *s.modules),
-                .candidates = calloc(most, sizeof *s.candidates),
-                .roles = calloc(most, sizeof *s.roles)};
-    bool *visited = calloc(p->model->count + 1, sizeof *visited);
-    tally_status status;
+                .modules = tally_arena_allocate(&arena, most, sizeof *s.modules),
+                .candidates = tally_arena_allocate(&arena, most, sizeof *s.candidates),
+                .roles = tally_arena_allocate(&arena, most, sizeof *s.roles)};
+    bool *visited = tally_arena_allocate(&arena, p->model->count, sizeof *visited);
 
-    if (s.modules && s.candidates && s.roles && visited) {
-        classify_tensors(&s);
-        find_modules(&s);
-        status = pair_layers(&s, visited);
-    } else {
-        status = TALLY_FAIL(MEMORY, "no memory for %zu tensors", p->file->count);
-    }
-    free(visited);
-    free(s.roles);
-    free(s.candidates);
-    free(s.modules);
-    return status;
+    TALLY_TRY(tally_arena_check(&arena, "%zu tensors", most));
+    classify_tensors(&s);
+    find_modules(&s);
+    return pair_layers(&s, visited);
 }

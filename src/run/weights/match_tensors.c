@@ -8,7 +8,6 @@
 
 #include "run/weights/match_tensors.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 static bool is_named(const tally_state_tensor *t, const tally_torch_tensor *wanted)
@@ -25,7 +24,7 @@ static bool has_same_values(const tally_state_tensor *a, const tally_state_tenso
                             size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        double x = tally_state_value(a, i), y = tally_state_value(b, i);
+        tally_real x = tally_state_value(a, i), y = tally_state_value(b, i);
 
         if (memcmp(&x, &y, sizeof x) != 0) return false;
     }
@@ -117,18 +116,18 @@ static bool file_has_shape(const tally_state_dict *file,
     return false;
 }
 
-tally_status tally_matching_find(tally_matching *p, const char *path,
-                                 const tally_state_dict *file,
+tally_status tally_matching_find(tally_matching *p, tally_arena *arena,
+                                 const char *path, const tally_state_dict *file,
                                  const tally_torch_model *model)
 {
-    *p = (tally_matching){.path = path,
-                          .file = file,
-                          .model = model,
-                          .of = calloc(model->count + 1, sizeof *p->of),
-                          .used = calloc(file->count + 1, sizeof *p->used),
-                          .exact = calloc(model->count + 1, sizeof *p->exact)};
-    if (!p->of || !p->used || !p->exact)
-        return TALLY_FAIL(MEMORY, "no memory for %zu tensors", file->count);
+    *p = (tally_matching){
+        .path = path,
+        .file = file,
+        .model = model,
+        .of = tally_arena_allocate(arena, model->count, sizeof *p->of),
+        .used = tally_arena_allocate(arena, file->count, sizeof *p->used),
+        .exact = tally_arena_allocate(arena, model->count, sizeof *p->exact)};
+    TALLY_TRY(tally_arena_check(arena, "%zu tensors", file->count));
     for (size_t i = 0; i < model->count; i++)
         p->exact[i] = file_has_shape(file, &model->tensors[i]);
     start(p);
@@ -137,12 +136,4 @@ tally_status tally_matching_find(tally_matching *p, const char *path,
         TALLY_TRY(tally_matching_by_order(p));
     }
     return tally_matching_report(p);
-}
-
-void tally_matching_close(tally_matching *p)
-{
-    free(p->of);
-    free(p->used);
-    free(p->exact);
-    *p = (tally_matching){0};
 }

@@ -13,22 +13,20 @@ typedef struct tally_matching {
     const char *path; /* for messages; borrowed, as are file and model */
     const tally_state_dict *file;
     const tally_torch_model *model;
-    /* Owned: for each tensor of the model that of the file.  After a success NULL is a bias
+    /* For each tensor of the model that of the file.  After a success NULL is a bias
      * that is zero, or a counter that keeps its value. */
     const tally_state_tensor **of;
-    bool *used; /* owned: of each tensor of the file */
-    bool *
-        exact; /* owned: of each tensor of the model, whether the file has its very shape */
+    bool *used;  /* of each tensor of the file */
+    bool *exact; /* of each tensor of the model, whether the file has its very shape */
     char order[400];                /* which module went where; "": all went by name */
     char note[TALLY_MATCHING_NOTE]; /* a warning for the user; "": none */
 } tally_matching;
 
-/* p <- the pairs; it must be closed also after a failure.  TALLY_MISMATCH names the tensors
+/* p <- the pairs; the arena owns its memory.  TALLY_MISMATCH names the tensors
  * that are missing, left over, or cannot be told apart. */
-tally_status tally_matching_find(tally_matching *p, const char *path,
-                                 const tally_state_dict *file,
+tally_status tally_matching_find(tally_matching *p, tally_arena *arena,
+                                 const char *path, const tally_state_dict *file,
                                  const tally_torch_model *model);
-void tally_matching_close(tally_matching *p);
 
 /* Whether a tensor of the model is a bias, which is zero where a file has none. */
 static inline bool tally_matching_is_bias(const tally_torch_tensor *t)

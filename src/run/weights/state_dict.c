@@ -10,70 +10,12 @@
 
 #include "run/weights/tensor_names.h"
 
-#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
 enum { TENSORS_MOST = 100000 };
 
 /* ---- numbers ---- */
-
-static double from_f16(const unsigned char *p)
-{
-    unsigned bits = p[0] | (unsigned)p[1] << 8, fraction = bits & 0x3ff;
-    int exponent = (int)(bits >> 10 & 0x1f);
-    double x = exponent ? ldexp(0x400 + fraction, exponent - 25) : ldexp(fraction, -24);
-
-    if (exponent == 0x1f) x = fraction ? (double)NAN : (double)INFINITY;
-    return bits >> 15 ? -x : x;
-}
-
-static double from_bf16(const unsigned char *p)
-{
-    uint32_t bits = (uint32_t)p[0] << 16 | (uint32_t)p[1] << 24;
-    float x;
-
-    memcpy(&x, &bits, sizeof x);
-    return (double)x;
-}
-
-static double from_f32(const unsigned char *p)
-{
-    float x;
-
-    memcpy(&x, p, sizeof x);
-    return (double)x;
-}
-
-static double from_f64(const unsigned char *p)
-{
-    double x;
-
-    memcpy(&x, p, sizeof x);
-    return x;
-}
-
-static bool find_decoder(tally_state_tensor *t)
-{
-    static const struct {
-        const char *dtype;
-        size_t bytes;
-        double (*decode)(const unsigned char *p);
-    } kinds[] = {
-        {"F16",  2, from_f16 },
-        {"BF16", 2, from_bf16},
-        {"F32",  4, from_f32 },
-        {"F64",  8, from_f64 },
-    };
-
-    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
-        if (strcmp(kinds[i].dtype, t->array->dtype) != 0) continue;
-        t->decode = kinds[i].decode;
-        t->value_bytes = kinds[i].bytes;
-        return true;
-    }
-    return false;
-}
 
 bool tally_state_has_shape(const tally_state_tensor *t, size_t dimensions,
                            const size_t *shape, bool exact)
@@ -100,10 +42,12 @@ size_t tally_state_index(const tally_state_tensor *t, size_t i)
     return t->transposed ? i % shape[0] * shape[1] + i / shape[0] : i;
 }
 
-double tally_state_value(const tally_state_tensor *t, size_t i)
+tally_real tally_state_value(const tally_state_tensor *t, size_t i)
 {
-    return t->decode((const unsigned char *)t->array->data +
-                     tally_state_index(t, i) * t->value_bytes);
+    tally_real value;
+
+    tally_stored_read(t->values, tally_state_index(t, i), 1, &value);
+    return value;
 }
 
 /* ---- names ---- */
@@ -157,12 +101,13 @@ static int compare_names(const void *one, const void *other)
 
 /* ---- all tensors ---- */
 
-static tally_status add(tally_state_dict *d, const char *path, const tally_array *a)
+static tally_status add(tally_state_dict *d, tally_arena *arena, const char *path,
+                        const tally_array *a)
 {
     tally_state_tensor t = {.array = a};
 
     if (is_bookkeeping(a)) return TALLY_OK;
-    if (!find_decoder(&t)) {
+    if (!tally_array_stored(a, &t.values)) {
         tally_tensor_role role = tally_tensor_role_of(a->name);
 
         if (role != TALLY_ROLE_WEIGHT && role != TALLY_ROLE_BIAS) return TALLY_OK;
@@ -170,40 +115,28 @@ static tally_status add(tally_state_dict *d, const char *path, const tally_array
             FORMAT, "%s: tensor %.200s has dtype %s, expected F16, BF16, F32 or F64",
             path, a->name, a->dtype);
     }
-    t.name = strdup(a->name);
+    t.name = tally_arena_adopt(arena, strdup(a->name));
     if (!t.name) return TALLY_FAIL(MEMORY, "no memory for the names in %s", path);
     rename_weight_norm(t.name);
     d->tensors[d->count++] = t;
     return TALLY_OK;
 }
 
-tally_status tally_state_dict_open(tally_state_dict *d, const char *path,
-                                   const tally_array *arrays, size_t count)
+tally_status tally_state_dict_open(tally_state_dict *d, tally_arena *arena,
+                                   const char *path, const tally_array *arrays,
+                                   size_t count)
 {
-    *d = (tally_state_dict){0};
     if (count > TENSORS_MOST)
         return TALLY_FAIL(FORMAT, "%s has %zu tensors, expected at most %d", path,
                           count, TENSORS_MOST);
-    tally_state_tensor *all = calloc(count + 1, sizeof *all);
-    if (!all) return TALLY_FAIL(MEMORY, "no memory for %zu tensors", count);
-    *d = (tally_state_dict){all, 0};
+    *d = (tally_state_dict){tally_arena_allocate(arena, count + 1, sizeof *d->tensors)};
+    TALLY_TRY(tally_arena_check(arena, "%zu tensors", count));
     for (size_t i = 0; i < count; i++)
-        TALLY_TRY(add(d, path, &arrays[i]));
+        TALLY_TRY(add(d, arena, path, &arrays[i]));
 
     size_t prefix = common_prefix(d);
-    for (size_t i = 0; i < d->count; i++) {
-        char *name = d->tensors[i].name;
-
-        memmove(name, name + prefix, strlen(name + prefix) + 1);
-    }
+    for (size_t i = 0; i < d->count; i++)
+        d->tensors[i].name += prefix;
     qsort(d->tensors, d->count, sizeof *d->tensors, compare_names);
     return TALLY_OK;
-}
-
-void tally_state_dict_close(tally_state_dict *d)
-{
-    for (size_t i = 0; i < d->count; i++)
-        free(d->tensors[i].name);
-    free(d->tensors);
-    *d = (tally_state_dict){0};
 }

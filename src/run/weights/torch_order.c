@@ -12,6 +12,7 @@
  * order of its layer's input; its rows and all vectors follow that of the output.  So the
  * outputs of a dense layer are permuted only where they are added to a flattened image. */
 
+#include "base/allocation.h"
 #include "model/layer/option.h"
 #include "model/net.h"
 #include "run/weights/torch.h"
@@ -164,14 +165,13 @@ static void set_axes(tally_torch_model *m, activation *all, size_t i)
 
 tally_status tally_torch_permute(tally_torch_model *m)
 {
-    activation *all = calloc(m->layer_count + 1, sizeof *all);
+    TALLY_SCOPED activation *all = calloc(m->layer_count + 1, sizeof *all);
 
     if (!all) return TALLY_FAIL(MEMORY, "no memory for %zu layers", m->layer_count);
-    tally_status status = solve(all, m->layers, m->layer_count);
-    for (size_t i = 0; !status && i < m->layer_count; i++)
+    TALLY_TRY(solve(all, m->layers, m->layer_count));
+    for (size_t i = 0; i < m->layer_count; i++)
         set_axes(m, all, i);
-    free(all);
-    return status;
+    return TALLY_OK;
 }
 
 /* ---- files of release de9f6b6 ---- */
