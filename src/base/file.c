@@ -9,6 +9,8 @@
 
 #include "base/file.h"
 
+#include "base/allocation.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -275,4 +277,13 @@ tally_status tally_file_replace(const char *path, const char *text, size_t n)
     TALLY_TRY(tally_path(fresh, "%s.new", path));
     TALLY_TRY(tally_file_replace_pieces(path, fresh, &(tally_file_piece){text, n}, 1));
     return TALLY_OK;
+}
+
+tally_status tally_file_copy(const char *from, const char *to, size_t most)
+{
+    TALLY_SCOPED char *bytes = NULL;
+    size_t n = 0;
+
+    TALLY_TRY(tally_file_read(from, most, &bytes, &n));
+    return tally_file_replace(to, bytes, n);
 }

@@ -54,6 +54,9 @@ tally_status tally_file_replace_pieces(const char *path, const char *fresh,
  * the caller.  Anything that keeps it from being read is TALLY_FILE. */
 tally_status tally_file_read(const char *path, size_t most, char **bytes, size_t *n);
 
+/* Reads `from` so, and replaces `to` by it. */
+tally_status tally_file_copy(const char *from, const char *to, size_t most);
+
 bool tally_file_exists(const char *path);
 /* The same where a wrong "no" would cost something: TALLY_FILE when the system cannot
  * say, as on a network disk that fails.  bytes: its length when it is there; NULL. */

@@ -129,7 +129,7 @@ static tally_status open_alone(tally_run *run)
     status = tally_precision_agree(run, status);
     status = tally_rows_open(run, status, earlier.schema);
     if (!status) status = open_after_data(run, &earlier);
-    tally_saved_schema_close(&earlier);
+    free(earlier.schema);
     return status;
 }
 

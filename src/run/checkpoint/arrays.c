@@ -17,17 +17,6 @@ typedef struct tally_array_name {
     size_t length; /* the shape */
 } tally_array_name;
 
-static tally_status make_room(tally_arrays *a, size_t count)
-{
-    *a = (tally_arrays){0};
-    a->at = calloc(count + 1, sizeof *a->at);
-    a->to = calloc(count + 1, sizeof *a->to);
-    a->own = calloc(count + 1, sizeof *a->own);
-    if (!a->at || !a->to || !a->own)
-        return TALLY_FAIL(MEMORY, "no memory for the names of %zu arrays", count);
-    return TALLY_OK;
-}
-
 static void add_tensors(tally_arrays *a, const tally_layout *layout, tally_real *w)
 {
     for (size_t i = 0; i < layout->count; i++) {
@@ -39,17 +28,6 @@ static void add_tensors(tally_arrays *a, const tally_layout *layout, tally_real 
             (tally_array){t->name, TALLY_REAL_DTYPE,         t->dimensions, t->shape,
                           to,      t->span.count * sizeof *w};
     }
-}
-
-tally_status tally_arrays_of_weights(tally_arrays *a, const tally_checkpoint *what)
-{
-    TALLY_TRY(make_room(a, what->layout->count + (what->kept ? what->kept->count : 0) +
-                               (what->frozen ? what->frozen->count : 0)));
-    add_tensors(a, what->layout, what->w);
-    if (what->lent) memset(a->to, 0, a->count * sizeof *a->to);
-    if (what->kept) add_tensors(a, what->kept, what->buffers);
-    if (what->frozen) add_tensors(a, what->frozen, what->frozen_values);
-    return TALLY_OK;
 }
 
 static const char *dtype_of(tally_extent extent, size_t *size)
@@ -116,77 +94,55 @@ bool tally_slot_is_cut(const tally_checkpoint *what, const tally_part *part, siz
                            has_layout(what, part->state, k));
 }
 
-/* A slot is of one of the first three kinds, and may also be one of the last two. */
-typedef enum whose {
-    SHARED = 1,
-    REQUIRED = 2,
-    OPTIONAL = 4,
-    OWN = REQUIRED | OPTIONAL,
-    CUT = 8,
-    UNCUT = 16
-} whose;
-
-/* Without a layout, what is sharded counts as a rank's own. */
-static unsigned kinds_of(const tally_checkpoint *what, const tally_part *part, size_t k)
+static bool is_wanted(const tally_checkpoint *what, const tally_part *part, size_t k,
+                      unsigned wanted)
 {
     bool shared = part->state->slots[k].sharing == TALLY_SHARED;
-    unsigned own = part->state->bytes[k] == 0 ? 0
-                   : part->optional           ? OPTIONAL
-                                              : REQUIRED;
+    bool empty = part->state->bytes[k] == 0;
 
-    if (!what->layout) return shared ? SHARED : own;
+    if (wanted & (TALLY_ARRAYS_SHARED | TALLY_ARRAYS_OWN))
+        return shared ? wanted & TALLY_ARRAYS_SHARED
+                      : !empty && wanted & TALLY_ARRAYS_OWN;
     tally_slot_file file = tally_slot_file_of(what, part, k);
 
-    if (file == TALLY_IN_RANK) return own;
-    return (file == TALLY_IN_STATE ? SHARED : 0u) |
-           (tally_slot_is_cut(what, part, k) ? CUT : UNCUT);
+    if (file == TALLY_IN_RANK)
+        return !empty &&
+               wanted & (part->optional ? TALLY_ARRAYS_OPTIONAL : TALLY_ARRAYS_OF_RANK);
+    if (file == TALLY_IN_STATE && wanted & TALLY_ARRAYS_COMMON) return true;
+    return wanted &
+           (tally_slot_is_cut(what, part, k) ? TALLY_ARRAYS_CUT : TALLY_ARRAYS_UNCUT);
 }
 
-static tally_status add_state(tally_arrays *a, const tally_checkpoint *what,
-                              unsigned wanted)
+static size_t count_tensors(const tally_layout *layout)
+{
+    return layout ? layout->count : 0;
+}
+
+tally_status tally_arrays_open(tally_arrays *a, const tally_checkpoint *what,
+                               unsigned wanted)
 {
     const tally_part *parts = what->parts;
-    size_t most = 0;
+    size_t most = count_tensors(what->layout) + count_tensors(what->kept) +
+                  count_tensors(what->frozen);
 
     for (size_t i = 0; i < what->part_count; i++)
         most += parts[i].state->count;
-    TALLY_TRY(make_room(a, most));
+    *a = (tally_arrays){.at = calloc(most + 1, sizeof *a->at),
+                        .to = calloc(most + 1, sizeof *a->to),
+                        .own = calloc(most + 1, sizeof *a->own)};
+    if (!a->at || !a->to || !a->own)
+        return TALLY_FAIL(MEMORY, "no memory for the names of %zu arrays", most);
+    if (wanted & TALLY_ARRAYS_WEIGHTS) {
+        add_tensors(a, what->layout, what->w);
+        if (what->lent) memset(a->to, 0, a->count * sizeof *a->to);
+        if (what->kept) add_tensors(a, what->kept, what->buffers);
+        if (what->frozen) add_tensors(a, what->frozen, what->frozen_values);
+    }
     for (size_t i = 0; i < what->part_count; i++)
         for (size_t k = 0; k < parts[i].state->count; k++)
-            if (wanted & kinds_of(what, &parts[i], k))
+            if (is_wanted(what, &parts[i], k, wanted))
                 TALLY_TRY(add_slot(a, &parts[i], k));
     return TALLY_OK;
-}
-
-tally_status tally_arrays_of_state(tally_arrays *a, const tally_part *parts,
-                                   size_t count, bool own)
-{
-    return add_state(a, &(tally_checkpoint){.parts = parts, .part_count = count},
-                     own ? OWN : SHARED);
-}
-
-tally_status tally_arrays_of_all_state(tally_arrays *a, const tally_part *parts,
-                                       size_t count)
-{
-    return add_state(a, &(tally_checkpoint){.parts = parts, .part_count = count},
-                     SHARED | OWN);
-}
-
-tally_status tally_arrays_of_common(tally_arrays *a, const tally_checkpoint *what)
-{
-    return add_state(a, what, SHARED);
-}
-
-tally_status tally_arrays_by_cut(tally_arrays *a, const tally_checkpoint *what,
-                                 bool cut)
-{
-    return add_state(a, what, cut ? CUT : UNCUT);
-}
-
-tally_status tally_arrays_of_rank(tally_arrays *a, const tally_checkpoint *what,
-                                  bool optional)
-{
-    return add_state(a, what, optional ? OPTIONAL : REQUIRED);
 }
 
 void tally_arrays_close(tally_arrays *a)
@@ -266,10 +222,14 @@ bool tally_arrays_may_lack(const tally_arrays *a, const char *name)
 }
 
 /* State that release 0.4.0 wrote as mix.change follows from the rest. */
-bool tally_arrays_may_skip(const tally_arrays *a, const char *name)
+tally_status tally_arrays_check_extra(const tally_arrays *a, const char *path,
+                                      const char *name)
 {
-    return strcmp(name, "mix.change") == 0 || is_of_trainer(name) ||
-           (a->model_only && is_of_training(name));
+    if (strcmp(name, "mix.change") == 0 || is_of_trainer(name) ||
+        (a->model_only && is_of_training(name)))
+        return TALLY_OK;
+    return TALLY_FAIL(MISMATCH, "%s contains %s, which this run does not have", path,
+                      name);
 }
 
 tally_status tally_arrays_match(const tally_arrays *a, const char *path,
@@ -282,10 +242,25 @@ tally_status tally_arrays_match(const tally_arrays *a, const char *path,
             TALLY_TRY(tally_array_match(&a->at[i], path, found));
     }
     for (size_t i = 0; i < file->count; i++)
-        if (tally_arrays_index(a, file->arrays[i].name) == a->count &&
-            !tally_arrays_may_skip(a, file->arrays[i].name))
-            return TALLY_FAIL(MISMATCH, "%s contains %s, which this run does not have",
-                              path, file->arrays[i].name);
+        if (tally_arrays_index(a, file->arrays[i].name) == a->count)
+            TALLY_TRY(tally_arrays_check_extra(a, path, file->arrays[i].name));
+    return TALLY_OK;
+}
+
+tally_status tally_metadata_match(const char *const *metadata, const char *path,
+                                  const tally_safetensors *file, uint64_t *step)
+{
+    for (const char *const *pair = metadata; strcmp(pair[0], "step") != 0; pair += 2) {
+        const char *saved = tally_safetensors_metadata(file, pair[0]);
+
+        if (!saved || strcmp(saved, pair[1]) != 0)
+            return TALLY_FAIL(MISMATCH,
+                              "%s was saved with %s %.200s, but now it is %.200s", path,
+                              pair[0], saved ? saved : "unknown", pair[1]);
+    }
+    const char *text = tally_safetensors_metadata(file, "step");
+    if (!text) return TALLY_FAIL(FORMAT, "%s has no step count", path);
+    *step = strtoull(text, NULL, 10);
     return TALLY_OK;
 }
 

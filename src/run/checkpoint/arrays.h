@@ -17,13 +17,28 @@ typedef struct tally_arrays {
                         optional on both sides */
 } tally_arrays;
 
-/* The tensors of the weights, and of the buffers if there are any. */
-tally_status tally_arrays_of_weights(tally_arrays *a, const tally_checkpoint *what);
+/* Which arrays of a checkpoint; these can be combined.  Slots are named "rule.m". */
+enum {
+    TALLY_ARRAYS_WEIGHTS = 1 << 0, /* with the buffers and the frozen tensors */
+    /* Slots by their sharing.  Only these need no layout. */
+    TALLY_ARRAYS_SHARED = 1 << 1,
+    TALLY_ARRAYS_OWN = 1 << 2, /* private and sharded ones of non-zero length */
+    /* Slots by their file. */
+    TALLY_ARRAYS_COMMON = 1 << 3,   /* state.safetensors */
+    TALLY_ARRAYS_OF_RANK = 1 << 4,  /* this rank's own, without the optional parts */
+    TALLY_ARRAYS_OPTIONAL = 1 << 5, /* this rank's own, of the optional parts */
+    /* Of the slots that are not per rank, those that can be cut, and the others. */
+    TALLY_ARRAYS_CUT = 1 << 6,
+    TALLY_ARRAYS_UNCUT = 1 << 7
+};
 
-/* The slots of all parts, "rule.m": the shared ones, or this rank's own (private and
- * sharded ones of non-zero length). */
-tally_status tally_arrays_of_state(tally_arrays *a, const tally_part *parts,
-                                   size_t count, bool own);
+/* The weights come first.  Close a also after a failure. */
+tally_status tally_arrays_open(tally_arrays *a, const tally_checkpoint *what,
+                               unsigned wanted);
+void tally_arrays_close(tally_arrays *a);
+
+/* A local variable that is closed on every return; it starts as {0}. */
+#define TALLY_SCOPED_ARRAYS __attribute__((cleanup(tally_arrays_close))) tally_arrays
 
 /* The file of a checkpoint that holds a slot. */
 typedef enum tally_slot_file {
@@ -40,23 +55,6 @@ tally_slot_file tally_slot_file_of(const tally_checkpoint *what, const tally_par
  * not per rank. */
 bool tally_slot_is_cut(const tally_checkpoint *what, const tally_part *part, size_t k);
 
-/* The slots of state.safetensors. */
-tally_status tally_arrays_of_common(tally_arrays *a, const tally_checkpoint *what);
-
-/* Of the slots that are not per rank, those that can be cut, or the others. */
-tally_status tally_arrays_by_cut(tally_arrays *a, const tally_checkpoint *what,
-                                 bool cut);
-
-/* This rank's own slots, of the optional parts or of the others. */
-tally_status tally_arrays_of_rank(tally_arrays *a, const tally_checkpoint *what,
-                                  bool optional);
-
-/* Shared and own together. */
-tally_status tally_arrays_of_all_state(tally_arrays *a, const tally_part *parts,
-                                       size_t count);
-
-void tally_arrays_close(tally_arrays *a);
-
 /* Checks that a file holds these arrays, of these types and shapes, and no others but
  * such as "trainer.class_weight"; TALLY_MISMATCH names the first that differs. */
 tally_status tally_arrays_match(const tally_arrays *a, const char *path,
@@ -67,7 +65,14 @@ tally_status tally_array_match(const tally_array *a, const char *path,
                                const tally_array *found);
 size_t tally_arrays_index(const tally_arrays *a, const char *name); /* none: a->count */
 bool tally_arrays_may_lack(const tally_arrays *a, const char *name);
-bool tally_arrays_may_skip(const tally_arrays *a, const char *name);
+tally_status tally_arrays_check_extra(
+    const tally_arrays *a, const char *path,
+    const char *name); /* the file has it, and a does not */
+
+/* Checks that a file has these keys and values (as in tally_safetensors_write), up to the key
+ * "step", whose value in the file goes to *step. */
+tally_status tally_metadata_match(const char *const *metadata, const char *path,
+                                  const tally_safetensors *file, uint64_t *step);
 
 /* Copies the values of a file that matches. */
 void tally_arrays_fill(const tally_arrays *a, const tally_safetensors *file);

@@ -11,14 +11,14 @@
 
 #include "tally/collective.h"
 
+#include "base/allocation.h"
 #include "run/checkpoint/checkpoint.h"
+#include "train/observer.h"
 
 #include <dirent.h>
 #include <jansson.h>
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 typedef struct record {
@@ -29,19 +29,6 @@ typedef struct record {
 /* ---- the copy ---- */
 
 /* Copies if the file system has no hard links. */
-static tally_status link_or_copy(const char *from, const char *to)
-{
-    static const size_t max_bytes = SIZE_MAX / 2;
-    char *bytes;
-    size_t n;
-
-    if (link(from, to) == 0) return TALLY_OK;
-    TALLY_TRY(tally_file_read(from, max_bytes, &bytes, &n));
-    tally_status status = tally_file_replace(to, bytes, n);
-    free(bytes);
-    return status;
-}
-
 static tally_status link_files(const char *from, const char *to)
 {
     char source[TALLY_PATH_MOST], copy[TALLY_PATH_MOST];
@@ -54,7 +41,8 @@ static tally_status link_files(const char *from, const char *to)
         if (entry->d_name[0] == '.') continue;
         status = tally_path(source, "%s/%s", from, entry->d_name);
         if (!status) status = tally_path(copy, "%s/%s", to, entry->d_name);
-        if (!status) status = link_or_copy(source, copy);
+        if (!status && link(source, copy) != 0)
+            status = tally_file_copy(source, copy, SIZE_MAX / 2);
     }
     closedir(directory);
     return status;
@@ -95,20 +83,6 @@ static tally_status replace_best(const char *out, record best)
 
 /* ---- comparing losses ---- */
 
-static void report_early_stop(const tally_run *run)
-{
-    char message[256];
-
-    if (!run->observer.said || run->comm->rank != 0) return;
-    snprintf(message, sizeof message,
-             "stopped early: the validation loss has not improved for %llu epochs; "
-             "the best is %.4g, at step %llu%s",
-             (unsigned long long)run->options->early_stop, run->best_loss,
-             (unsigned long long)run->best_step,
-             run->folder ? "; that checkpoint is in best/" : "");
-    run->observer.said(run->observer.context, message);
-}
-
 tally_status tally_best_update(tally_run *run, bool saved)
 {
     double loss = run->result.validate_loss;
@@ -131,25 +105,28 @@ tally_status tally_best_update(tally_run *run, bool saved)
         run->step - run->best_step < patience)
         return TALLY_OK;
     run->steps = run->step;
-    report_early_stop(run);
+    run_say(run,
+            "stopped early: the validation loss has not improved for %llu epochs; "
+            "the best is %.4g, at step %llu%s",
+            (unsigned long long)run->options->early_stop, run->best_loss,
+            (unsigned long long)run->best_step,
+            run->folder ? "; that checkpoint is in best/" : "");
     return TALLY_OK;
 }
 
 static record read_score(const char *out)
 {
-    char path[TALLY_PATH_MOST], *text;
-    record best = {0};
+    char path[TALLY_PATH_MOST];
+    TALLY_SCOPED char *text = NULL;
     size_t n;
 
     if (tally_path(path, "%s/best/score.json", out) || !tally_file_exists(path) ||
         tally_file_read(path, 4096, &text, &n))
-        return best;
-    json_t *json = json_loadb(text, n, 0, NULL);
-    best.step = (uint64_t)json_integer_value(json_object_get(json, "step"));
-    best.loss = json_number_value(json_object_get(json, "validate_loss"));
-    json_decref(json);
-    free(text);
-    return best;
+        return (record){0};
+    json_auto_t *json = json_loadb(text, n, 0, NULL);
+
+    return (record){json_number_value(json_object_get(json, "validate_loss")),
+                    (uint64_t)json_integer_value(json_object_get(json, "step"))};
 }
 
 tally_status tally_best_resume(tally_run *run)

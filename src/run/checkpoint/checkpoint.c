@@ -17,6 +17,7 @@
 
 #include "run/checkpoint/checkpoint.h"
 
+#include "base/allocation.h"
 #include "base/status.h"
 #include "run/checkpoint/checked_json.h"
 
@@ -45,16 +46,6 @@ bool tally_folder_is_keeper(const tally_folder *folder)
 void tally_numbered_name(char *to, size_t most, const char *stem, int number)
 {
     snprintf(to, most, "%s-%05d.safetensors", stem, number);
-}
-
-void tally_rank_name(char *to, size_t most, int rank)
-{
-    tally_numbered_name(to, most, "rank", rank);
-}
-
-void tally_buffers_name(char *to, size_t most, int rank)
-{
-    tally_numbered_name(to, most, "buffers", rank);
 }
 
 tally_checkpoint_file tally_checkpoint_file_of(const char *name)
@@ -113,21 +104,12 @@ static bool read_step(const char *name, uint64_t *step)
     return strcmp(name, again) == 0;
 }
 
-static tally_status add_step(uint64_t **steps, size_t *count, uint64_t step)
-{
-    uint64_t *grown = realloc(*steps, (*count + 1) * sizeof **steps);
-
-    if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu steps", *count + 1);
-    grown[(*count)++] = step;
-    *steps = grown;
-    return TALLY_OK;
-}
-
 tally_status tally_checkpoint_list(const char *out, uint64_t **steps, size_t *count)
 {
     tally_status status = TALLY_OK;
     char path[TALLY_PATH_MOST];
     struct dirent *entry;
+    size_t capacity = 0;
     uint64_t step;
 
     *steps = NULL;
@@ -138,8 +120,11 @@ tally_status tally_checkpoint_list(const char *out, uint64_t **steps, size_t *co
     if (!directory)
         return TALLY_FAIL(FILE, "cannot list %s: %s", path, strerror(errno));
     /* NULL ends the list, or says by errno that it broke off. */
-    while (!status && (errno = 0, entry = readdir(directory)))
-        if (read_step(entry->d_name, &step)) status = add_step(steps, count, step);
+    while (!status && (errno = 0, entry = readdir(directory))) {
+        if (!read_step(entry->d_name, &step)) continue;
+        status = tally_array_reserve(steps, &capacity, *count + 1, sizeof step);
+        if (!status) (*steps)[(*count)++] = step;
+    }
     if (!status && errno)
         status = TALLY_FAIL(FILE, "cannot list %s: %s", path, strerror(errno));
     closedir(directory);
@@ -183,17 +168,15 @@ static json_t *list_files(const tally_manifest *m)
 tally_status tally_manifest_print(const tally_manifest *m, char **text)
 {
     char layout[17], data[17];
-    json_t *json = json_pack(
+    json_auto_t *json = json_pack(
         "{s:i, s:I, s:I, s:o*, s:s, s:s, s:s, s:o, s:O*}", "format",
         m->stages ? SPLIT_FORMAT : FORMAT, "step", (json_int_t)m->step, "ranks",
         (json_int_t)m->ranks, "stages",
         m->stages ? json_integer((json_int_t)m->stages) : NULL, "real", m->real,
         "layout", print_hash(layout, m->layout_hash), "data",
         print_hash(data, m->data_hash), "files", list_files(m), "run", m->run);
-    tally_status status = tally_checked_json_print(json, text);
 
-    json_decref(json);
-    return status;
+    return tally_checked_json_print(json, text);
 }
 
 static bool read_count(const json_t *json, const char *key, uint64_t *to)
@@ -276,13 +259,11 @@ tally_status tally_manifest_parse(tally_manifest *m, const char *path, const cha
                           "%s is corrupt: its last line is not the checksum of the "
                           "rest",
                           path);
-    json_t *json = json_loadb(text, n, JSON_REJECT_DUPLICATES, &error);
+    json_auto_t *json = json_loadb(text, n, JSON_REJECT_DUPLICATES, &error);
     if (!json) return TALLY_FAIL(FORMAT, "%s:%d: %s", path, error.line, error.text);
-    tally_status status = read_manifest(m, path, json);
     m->run = json_incref(json_object_get(json, "run"));
-    json_decref(json);
     m->xxh3 = XXH3_64bits(text, n);
-    return status;
+    return read_manifest(m, path, json);
 }
 
 /* Looked for after it could not be read: a run that goes on may prune it meanwhile. */
@@ -303,14 +284,13 @@ tally_status tally_checkpoint_read(const char *path, size_t most, char **bytes,
 
 tally_status tally_manifest_read(tally_manifest *m, const char *folder)
 {
-    char path[TALLY_PATH_MOST], *text;
+    char path[TALLY_PATH_MOST];
+    TALLY_SCOPED char *text = NULL;
     size_t n;
 
     TALLY_TRY(tally_path(path, "%s/manifest.json", folder));
     TALLY_TRY(tally_checkpoint_read(path, manifest_most, &text, &n));
-    tally_status status = tally_manifest_parse(m, path, text, n);
-    free(text);
-    return status;
+    return tally_manifest_parse(m, path, text, n);
 }
 
 void tally_manifest_close(tally_manifest *m)

@@ -44,12 +44,6 @@ typedef struct tally_manifest {
 
 extern const char *const tally_weights_name, *const tally_state_name;
 
-/* "rank-00003.safetensors" */
-void tally_rank_name(char *to, size_t most, int rank);
-
-/* "buffers-00003.safetensors", for the optional parts. */
-void tally_buffers_name(char *to, size_t most, int rank);
-
 /* "shard-00003.safetensors" for "shard" and 3. */
 void tally_numbered_name(char *to, size_t most, const char *stem, int number);
 
@@ -94,6 +88,10 @@ tally_status tally_checkpoint_read(const char *path, size_t most, char **bytes,
 /* That of a checkpoint folder.  TALLY_CORRUPT also when there is none. */
 tally_status tally_manifest_read(tally_manifest *m, const char *folder);
 void tally_manifest_close(tally_manifest *m);
+
+/* A local variable that is closed on every return; it starts as {0}. */
+#define TALLY_SCOPED_MANIFEST                                                          \
+    __attribute__((cleanup(tally_manifest_close))) tally_manifest
 
 /* NULL when the checkpoint has no such file. */
 const tally_listed *tally_manifest_find(const tally_manifest *m, const char *name);

@@ -2,6 +2,8 @@
 
 #include "run/checkpoint/description.h"
 
+#include "base/allocation.h"
+#include "base/text.h"
 #include "model/pretrained/pretrained.h"
 #include "model/weights/safetensors.h"
 #include "model/weights/weight_files.h"
@@ -69,61 +71,44 @@ tally_status tally_description_parse(json_t **description, const char *path,
                                      const char *text, size_t n)
 {
     json_error_t error = {.line = 0};
-    json_t *json = json_loadb(text, n, JSON_REJECT_DUPLICATES, &error);
-    tally_status status = json || had_checksum(text)
-                              ? check(json, path, text, n)
-                              : TALLY_FAIL(FORMAT, "%s:%d: invalid JSON: %s", path,
-                                           error.line, error.text);
+    json_auto_t *json = json_loadb(text, n, JSON_REJECT_DUPLICATES, &error);
 
-    *description = status ? NULL : json;
-    if (status)
-        json_decref(json);
-    else
-        json_object_del(json, "manifest"); /* the checksum, valid for the text only */
-    return status;
+    *description = NULL;
+    if (!json && !had_checksum(text))
+        return TALLY_FAIL(FORMAT, "%s:%d: invalid JSON: %s", path, error.line,
+                          error.text);
+    TALLY_TRY(check(json, path, text, n));
+    json_object_del(json, "manifest"); /* the checksum, valid for the text only */
+    *description = json_incref(json);
+    return TALLY_OK;
 }
 
 /* ---- finding it ---- */
 
-static tally_status read_file(json_t **description, const char *path)
-{
-    char *text;
-    size_t n;
-
-    TALLY_TRY(tally_file_read(path, max_description_bytes, &text, &n));
-    tally_status status = tally_description_parse(description, path, text, n);
-    free(text);
-    return status;
-}
-
 /* Reads the copy in a checkpoint.  Those written with format 1 have none: NULL. */
 static tally_status read_copy(json_t **description, const char *checkpoint)
 {
-    tally_manifest m = {0};
-    tally_status status = tally_manifest_read(&m, checkpoint);
+    TALLY_SCOPED_MANIFEST m = {0};
 
-    *description = NULL;
-    if (!status) status = check_newer(m.run, checkpoint);
-    if (!status) *description = json_incref(m.run);
-    tally_manifest_close(&m);
-    return status;
+    TALLY_TRY(tally_manifest_read(&m, checkpoint));
+    TALLY_TRY(check_newer(m.run, checkpoint));
+    *description = json_incref(m.run);
+    return TALLY_OK;
 }
 
 /* Uses the newest checkpoint whose manifest can be read. */
 static tally_status read_newest_copy(json_t **description, const char *out)
 {
     char path[TALLY_PATH_MOST];
-    uint64_t *steps;
+    TALLY_SCOPED uint64_t *steps = NULL;
     size_t count;
-    tally_status status = tally_checkpoint_list(out, &steps, &count);
-    bool read = false;
 
-    for (size_t i = 0; !status && i < count && !read; i++) {
-        status = tally_checkpoint_path(path, out, steps[i], "");
-        read = !status && read_copy(description, path) == TALLY_OK;
+    TALLY_TRY(tally_checkpoint_list(out, &steps, &count));
+    for (size_t i = 0; i < count; i++) {
+        TALLY_TRY(tally_checkpoint_path(path, out, steps[i], ""));
+        if (read_copy(description, path) == TALLY_OK) break;
     }
-    free(steps);
-    return status;
+    return TALLY_OK;
 }
 
 bool tally_description_is_embedded(const char *path)
@@ -135,30 +120,29 @@ bool tally_description_is_embedded(const char *path)
 
 static tally_status read_metadata(json_t **description, const char *path)
 {
-    tally_safetensors file;
-    char *bytes;
+    TALLY_SCOPED char *bytes = NULL;
+    TALLY_SCOPED_SAFETENSORS file = {0};
     size_t n;
 
     TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &bytes, &n));
-    tally_status status = tally_safetensors_parse(&file, path, bytes, n);
-    const char *text =
-        status ? NULL : tally_safetensors_metadata(&file, TALLY_DESCRIPTION_KEY);
+    TALLY_TRY(tally_safetensors_parse(&file, path, bytes, n));
+    const char *text = tally_safetensors_metadata(&file, TALLY_DESCRIPTION_KEY);
+    const char *schema = tally_safetensors_metadata(&file, "schema");
 
-    if (text) status = tally_description_parse(description, path, text, strlen(text));
-    const char *schema = status ? NULL : tally_safetensors_metadata(&file, "schema");
-    if (*description && schema)
+    if (!text) return TALLY_OK;
+    TALLY_TRY(tally_description_parse(description, path, text, strlen(text)));
+    if (schema)
         json_object_set_new(*description, "schema", json_loads(schema, 0, NULL));
-    tally_safetensors_close(&file);
-    free(bytes);
-    return status;
+    return TALLY_OK;
 }
 
 static tally_status find(json_t **description, const char *path)
 {
     char manifest[TALLY_PATH_MOST];
+    TALLY_SCOPED char *text = NULL;
+    size_t n;
     bool exists;
 
-    *description = NULL;
     if (tally_description_is_embedded(path))
         return tally_weight_files_is_index(path) ? TALLY_OK
                                                  : read_metadata(description, path);
@@ -169,20 +153,19 @@ static tally_status find(json_t **description, const char *path)
     }
     TALLY_TRY(tally_path(manifest, "%s%s/manifest.json", path, exists ? "/../.." : ""));
     TALLY_TRY(tally_file_look(manifest, &exists, NULL));
-    return exists ? read_file(description, manifest)
-                  : read_newest_copy(description, path);
+    if (!exists) return read_newest_copy(description, path);
+    TALLY_TRY(tally_file_read(manifest, max_description_bytes, &text, &n));
+    return tally_description_parse(description, manifest, text, n);
 }
 
 tally_status tally_description_find(json_t **description, const char *path)
 {
-    TALLY_TRY(find(description, path));
-    tally_status status =
-        *description ? tally_model_copy_use(*description, path) : TALLY_OK;
+    json_auto_t *found = *description = NULL;
 
-    if (!status) return TALLY_OK;
-    json_decref(*description);
-    *description = NULL;
-    return status;
+    TALLY_TRY(find(&found, path));
+    if (found) TALLY_TRY(tally_model_copy_use(found, path));
+    *description = json_incref(found);
+    return TALLY_OK;
 }
 
 tally_status tally_description_of_published(json_t **description, const char *dir,
@@ -226,6 +209,15 @@ tally_status tally_description_read(json_t **description, const char *path)
         tally_file_exists(path)
             ? ""
             : "; a model on the Hugging Face Hub must be downloaded first");
+}
+
+uint64_t tally_description_count(const json_t *description, const char *option)
+{
+    const json_t *options = json_object_get(description, "options");
+    const char *text = json_string_value(json_object_get(options, option));
+    uint64_t count;
+
+    return text && tally_text_count(text, &count) ? count : 0;
 }
 
 uint64_t tally_description_run(const json_t *description)

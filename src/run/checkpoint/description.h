@@ -43,6 +43,9 @@ tally_status tally_description_of_published(json_t **description, const char *di
 bool tally_description_is_embedded(const char *path);
 #define TALLY_DESCRIPTION_KEY "tally"
 
+/* A stored option that is a count; 0 if it is missing. */
+uint64_t tally_description_count(const json_t *description, const char *option);
+
 /* Returns the id of the run, which its processes and checkpoints share; 0 if
  * unknown. */
 uint64_t tally_description_run(const json_t *description);

@@ -8,6 +8,7 @@
  *
  * Nothing asks which file system a path is on: what a rank sees is what counts. */
 
+#include "base/allocation.h"
 #include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
@@ -15,6 +16,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -109,7 +111,7 @@ tally_status tally_folder_check(const tally_folder *folder)
 static tally_status check_content(const tally_folder *f, bool resume)
 {
     char path[TALLY_PATH_MOST];
-    uint64_t *steps;
+    TALLY_SCOPED uint64_t *steps = NULL;
     size_t count;
     bool holds, counted;
 
@@ -117,9 +119,7 @@ static tally_status check_content(const tally_folder *f, bool resume)
     TALLY_TRY(tally_file_look(path, &counted, NULL));
     TALLY_TRY(tally_path(path, "%s/manifest.json", f->path));
     TALLY_TRY(tally_file_look(path, &holds, NULL));
-    tally_status status = tally_checkpoint_list(f->path, &steps, &count);
-    free(steps);
-    TALLY_TRY(status);
+    TALLY_TRY(tally_checkpoint_list(f->path, &steps, &count));
     holds = holds || count > 0 || (counted && !resume);
     if (resume && !holds)
         return TALLY_FAIL(FILE,
@@ -134,13 +134,6 @@ static tally_status check_content(const tally_folder *f, bool resume)
     return TALLY_OK;
 }
 
-static bool ends_in(const char *name, const char *end)
-{
-    size_t length = strlen(name), n = strlen(end);
-
-    return length >= n && strcmp(name + length - n, end) == 0;
-}
-
 /* Removes OUT/checkpoints/step-*.partial: saves and prunings that a kill cut short. */
 static tally_status remove_partial(const tally_folder *f)
 {
@@ -153,8 +146,7 @@ static tally_status remove_partial(const tally_folder *f)
     if (!directory)
         return TALLY_FAIL(FILE, "cannot list %s: %s", above, strerror(errno));
     while (!status && (entry = readdir(directory))) {
-        if (strncmp(entry->d_name, "step-", 5) != 0) continue;
-        if (!ends_in(entry->d_name, ".partial")) continue;
+        if (fnmatch("step-*.partial", entry->d_name, 0) != 0) continue;
         status = tally_path(path, "%s/%s", above, entry->d_name);
         if (!status && !tally_directory_remove(path))
             status =
@@ -280,24 +272,20 @@ static tally_status take_description(tally_folder *f, const char *text)
 
 static tally_status write_description(const tally_folder *f)
 {
-    char path[TALLY_PATH_MOST], *text;
+    char path[TALLY_PATH_MOST];
+    TALLY_SCOPED char *text = NULL;
 
+    if (!tally_folder_is_keeper(f)) return TALLY_OK;
     TALLY_TRY(tally_path(path, "%s/manifest.json", f->path));
     TALLY_TRY(tally_checked_json_print(f->description, &text));
-    tally_status status = tally_file_replace(path, text, strlen(text));
-    free(text);
-    return status;
+    return tally_file_replace(path, text, strlen(text));
 }
 
 tally_status tally_folder_describe(tally_folder *folder, const char *text)
 {
-    char *shared = NULL;
-    tally_status status = share_text(folder->comm, text, &shared);
+    TALLY_SCOPED char *shared = NULL;
 
-    if (!status) status = tally_agree(folder->comm, take_description(folder, shared));
-    free(shared);
-    TALLY_TRY(status);
-    return tally_agree(folder->comm, tally_folder_is_keeper(folder)
-                                         ? write_description(folder)
-                                         : TALLY_OK);
+    TALLY_TRY(share_text(folder->comm, text, &shared));
+    TALLY_TRY(tally_agree(folder->comm, take_description(folder, shared)));
+    return tally_agree(folder->comm, write_description(folder));
 }

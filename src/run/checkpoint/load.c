@@ -13,6 +13,7 @@
  *
  * Nothing of the run changes before all ranks know that all of it will. */
 
+#include "base/allocation.h"
 #include "run/checkpoint/loaded.h"
 
 #include <inttypes.h>
@@ -79,16 +80,15 @@ static bool is_torn(tally_status status)
 
 static tally_status refuse(tally_folder *f, tally_status status)
 {
-    char sentence[1024];
-
     if (!tally_error_agreed() || (status != TALLY_FILE && status != TALLY_FORMAT))
         return status;
-    snprintf(sentence, sizeof sentence,
-             "%.700s; nothing was changed: try again, or move that checkpoint away to "
-             "resume from the previous one",
-             tally_error_sentence());
     return tally_agree(
-        f->comm, tally_fail(status, __FILE__, __LINE__, __func__, "%s", sentence));
+        f->comm,
+        tally_fail(
+            status, __FILE__, __LINE__, __func__,
+            "%.700s; nothing was changed: try again, or move that checkpoint away to "
+            "resume from the previous one",
+            tally_error_sentence()));
 }
 
 /* What was passed over, and why; text may be NULL. */
@@ -109,7 +109,7 @@ static void add_reason(reasons *r)
 }
 
 static tally_status find_whole(tally_folder *f, const uint64_t *steps, size_t count,
-                               tally_checkpoint *what, loaded **l, reasons *r)
+                               tally_checkpoint *what, loaded *l, reasons *r)
 {
     load_request q = {what, f->comm};
 
@@ -117,12 +117,10 @@ static tally_status find_whole(tally_folder *f, const uint64_t *steps, size_t co
     for (size_t i = 0; i < count; i++) {
         tally_status status = loaded_read_step(l, f->path, steps[i], &q);
 
-        status = check_same(f->comm, status, *l);
-        if (!status && (*l)->in_parts)
-            status = split_files_verify(loaded_folder(*l), f);
+        status = check_same(f->comm, status, l);
+        if (!status && l->in_parts) status = split_files_verify(loaded_folder(l), f);
         if (!status) return TALLY_OK;
-        loaded_close(*l);
-        *l = NULL;
+        loaded_close(l);
         if (!is_torn(status)) return refuse(f, status);
         add_reason(r);
     }
@@ -136,30 +134,27 @@ tally_status tally_folder_load(tally_folder *folder, tally_checkpoint *what,
                                uint64_t *skipped, char *why, size_t most)
 {
     reasons r = {0, why, most};
-    uint64_t *steps;
+    TALLY_SCOPED uint64_t *steps = NULL;
+    SCOPED_LOADED l = {0};
     size_t count;
-    loaded *l = NULL;
 
     if (most) why[0] = '\0';
-    what->ranks = 0;
-    tally_status status = share_list(folder, &steps, &count);
-    if (!status && count) {
-        status = find_whole(folder, steps, count, what, &l, &r);
-        if (!status) status = loaded_take(l, what, folder);
-    }
-    loaded_close(l);
-    free(steps);
+    *skipped = what->ranks = 0;
+    TALLY_TRY(share_list(folder, &steps, &count));
+    if (count == 0) return TALLY_OK;
+    tally_status status = find_whole(folder, steps, count, what, &l, &r);
+
     *skipped = r.count;
-    return status;
+    return status ? status : loaded_take(&l, what, folder);
 }
 
 /* ---- weights alone ---- */
 
 /* The newest whole one of a run folder. */
-static tally_status take_newest(loaded **l, const char *path, const load_request *q,
+static tally_status take_newest(loaded *l, const char *path, const load_request *q,
                                 reasons *r)
 {
-    uint64_t *steps;
+    TALLY_SCOPED uint64_t *steps = NULL;
     size_t count;
     tally_status status = tally_checkpoint_list(path, &steps, &count);
 
@@ -169,13 +164,12 @@ static tally_status take_newest(loaded **l, const char *path, const load_request
                             "checkpoint",
                             path);
     for (size_t i = 0; i < count; i++) {
-        loaded_close(*l);
+        loaded_close(l);
         status = loaded_read_step(l, path, steps[i], q);
-        if (!status) status = loaded_take_weights(*l, q->what);
+        if (!status) status = loaded_take_weights(l, q->what);
         if (status != TALLY_CORRUPT) break;
         add_reason(r);
     }
-    free(steps);
     return status;
 }
 
@@ -184,15 +178,12 @@ tally_status tally_folder_weights(const char *path, tally_checkpoint *what, char
 {
     const load_request q = {what};
     reasons r = {0, why, most};
-    loaded *l = NULL;
+    SCOPED_LOADED l = {0};
     bool there;
 
     if (most) why[0] = '\0';
     TALLY_TRY(tally_checkpoint_is_at(path, &there));
-    tally_status status =
-        there ? loaded_read(&l, path, &q) : take_newest(&l, path, &q, &r);
-
-    if (!status && there) status = loaded_take_weights(l, what);
-    loaded_close(l);
-    return status;
+    if (!there) return take_newest(&l, path, &q, &r);
+    TALLY_TRY(loaded_read(&l, path, &q));
+    return loaded_take_weights(&l, what);
 }

@@ -11,10 +11,8 @@
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/split/reader.h"
 
-#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
 
@@ -22,50 +20,53 @@ static void close_file(loaded_file *file)
 {
     tally_safetensors_close(&file->tensors);
     tally_pool_leave(file->pool, file->bytes);
-    file->bytes = NULL;
 }
 
 void loaded_close(loaded *l)
 {
-    if (!l) return;
     tally_manifest_close(&l->manifest);
     close_file(&l->weights);
     close_file(&l->state);
     close_file(&l->own);
     close_file(&l->buffers);
-    free(l);
+    *l = (loaded){0};
 }
 
-static tally_status read_file(loaded_file *file, const char *folder,
-                              const tally_manifest *m, const char *name)
+split_folder loaded_folder(const loaded *l)
 {
-    const tally_listed *listed = tally_manifest_find(m, name);
-    uint64_t length = 0;
+    return (split_folder){l->folder, &l->manifest};
+}
+
+static tally_status read_file(const loaded *l, loaded_file *file, const char *name)
+{
+    const tally_listed *listed = tally_manifest_find(&l->manifest, name);
     size_t n;
     bool there;
 
-    TALLY_TRY(tally_path(file->path, "%s/%s", folder, name));
     if (!listed)
-        return TALLY_FAIL(FORMAT, "the manifest of %s does not list %s", folder, name);
-    TALLY_TRY(tally_file_look(file->path, &there, &length));
+        return TALLY_FAIL(FORMAT, "the manifest of %s does not list %s", l->folder,
+                          name);
+    TALLY_TRY(split_file_look(loaded_folder(l), listed, file->path, &there));
     if (!there) return TALLY_FAIL(CORRUPT, "%s is missing", file->path);
-    if (length != listed->stamp.bytes)
-        return TALLY_FAIL(CORRUPT, "%s has %" PRIu64 " bytes, %" PRIu64 " were written",
-                          file->path, length, listed->stamp.bytes);
-    TALLY_TRY(tally_checkpoint_read(file->path, (size_t)length, &file->bytes, &n));
+    TALLY_TRY(tally_checkpoint_read(file->path, (size_t)listed->stamp.bytes,
+                                    &file->bytes, &n));
     if (XXH3_64bits(file->bytes, n) != listed->stamp.xxh3)
         return TALLY_FAIL(CORRUPT, "%s is corrupt: its checksum does not match",
                           file->path);
     void *bytes = file->bytes;
     TALLY_TRY(tally_pool_join(file->pool, listed->stamp.xxh3, &bytes));
     file->bytes = bytes;
-    TALLY_TRY(tally_safetensors_parse(&file->tensors, file->path, file->bytes, n));
-    return TALLY_OK;
+    return tally_safetensors_parse(&file->tensors, file->path, file->bytes, n);
 }
 
-split_folder loaded_folder(const loaded *l)
+static tally_status read_if_listed(const loaded *l, loaded_file *file, const char *stem,
+                                   int rank)
 {
-    return (split_folder){l->folder, &l->manifest};
+    char name[32];
+
+    tally_numbered_name(name, sizeof name, stem, rank);
+    return tally_manifest_find(&l->manifest, name) ? read_file(l, file, name)
+                                                   : TALLY_OK;
 }
 
 static void compare_splits(loaded *l, const load_request *q)
@@ -80,44 +81,31 @@ static void compare_splits(loaded *l, const load_request *q)
 }
 
 /* A rank that the checkpoint does not know has nothing of its own there. */
-tally_status loaded_read(loaded **opened, const char *folder, const load_request *q)
+tally_status loaded_read(loaded *l, const char *folder, const load_request *q)
 {
-    loaded *l = *opened = calloc(1, sizeof *l);
     const tally_comm *c = q->comm;
-    char name[32];
 
-    if (!l) return TALLY_FAIL(MEMORY, "no memory for reading a checkpoint");
     l->weights.pool = l->state.pool = c;
     TALLY_TRY(tally_path(l->folder, "%s", folder));
     TALLY_TRY(tally_manifest_read(&l->manifest, folder));
     compare_splits(l, q);
-    if (!l->in_parts)
-        TALLY_TRY(read_file(&l->weights, folder, &l->manifest, tally_weights_name));
+    if (!l->in_parts) TALLY_TRY(read_file(l, &l->weights, tally_weights_name));
     if (!c) return TALLY_OK;
-    if (!l->in_parts)
-        TALLY_TRY(read_file(&l->state, folder, &l->manifest, tally_state_name));
+    if (!l->in_parts) TALLY_TRY(read_file(l, &l->state, tally_state_name));
     if (!l->same_split) return TALLY_OK;
-    tally_rank_name(name, sizeof name, c->rank);
-    if (tally_manifest_find(&l->manifest, name))
-        TALLY_TRY(read_file(&l->own, folder, &l->manifest, name));
-    tally_buffers_name(name, sizeof name, c->rank);
-    if (tally_manifest_find(&l->manifest, name))
-        TALLY_TRY(read_file(&l->buffers, folder, &l->manifest, name));
-    return TALLY_OK;
+    TALLY_TRY(read_if_listed(l, &l->own, "rank", c->rank));
+    return read_if_listed(l, &l->buffers, "buffers", c->rank);
 }
 
-tally_status loaded_read_step(loaded **l, const char *out, uint64_t step,
+tally_status loaded_read_step(loaded *l, const char *out, uint64_t step,
                               const load_request *q)
 {
     char folder[TALLY_PATH_MOST];
 
-    *l = NULL;
     TALLY_TRY(tally_checkpoint_path(folder, out, step, ""));
     TALLY_TRY(loaded_read(l, folder, q));
-    assert(*l);
-    if ((*l)->manifest.step != step)
-        return TALLY_FAIL(CORRUPT, "%s holds step %" PRIu64, folder,
-                          (*l)->manifest.step);
+    if (l->manifest.step != step)
+        return TALLY_FAIL(CORRUPT, "%s holds step %" PRIu64, folder, l->manifest.step);
     return TALLY_OK;
 }
 
@@ -225,10 +213,10 @@ static tally_status match(target *t, const loaded *l, const tally_checkpoint *wh
     const tally_comm *c = f->comm;
 
     TALLY_TRY(match_run(l, f));
-    TALLY_TRY(tally_arrays_of_weights(&t->weights, what));
-    TALLY_TRY(tally_arrays_of_common(&t->state, what));
-    TALLY_TRY(tally_arrays_of_rank(&t->own, what, false));
-    TALLY_TRY(tally_arrays_of_rank(&t->buffers, what, true));
+    TALLY_TRY(tally_arrays_open(&t->weights, what, TALLY_ARRAYS_WEIGHTS));
+    TALLY_TRY(tally_arrays_open(&t->state, what, TALLY_ARRAYS_COMMON));
+    TALLY_TRY(tally_arrays_open(&t->own, what, TALLY_ARRAYS_OF_RANK));
+    TALLY_TRY(tally_arrays_open(&t->buffers, what, TALLY_ARRAYS_OPTIONAL));
     TALLY_TRY(match_weights(l, what, &t->weights));
     if (what->data_hash && l->manifest.data_hash &&
         what->data_hash != l->manifest.data_hash)
@@ -245,39 +233,30 @@ static tally_status match(target *t, const loaded *l, const tally_checkpoint *wh
     return tally_arrays_match(&t->buffers, l->buffers.path, &l->buffers.tensors);
 }
 
-static void fill(const target *t, const loaded *l, tally_checkpoint *what)
-{
-    tally_arrays_fill(&t->weights, &l->weights.tensors);
-    tally_arrays_fill(&t->state, &l->state.tensors);
-    tally_arrays_fill(&t->own, &l->own.tensors);
-    tally_arrays_fill(&t->buffers, &l->buffers.tensors); /* over those of `weights` */
-    what->step = l->manifest.step;
-    what->ranks = l->manifest.ranks;
-}
-
 tally_status loaded_take(const loaded *l, tally_checkpoint *what, const tally_folder *f)
 {
-    target t = {0};
-    tally_status status = tally_agree(f->comm, match(&t, l, what, f));
+    __attribute__((cleanup(close_target))) target t = {0};
 
-    if (!status && l->in_parts) status = split_read(loaded_folder(l), f, what);
-    if (!status) fill(&t, l, what);
-    close_target(&t);
-    return status;
+    TALLY_TRY(tally_agree(f->comm, match(&t, l, what, f)));
+    if (l->in_parts) TALLY_TRY(split_read(loaded_folder(l), f, what));
+    tally_arrays_fill(&t.weights, &l->weights.tensors);
+    tally_arrays_fill(&t.state, &l->state.tensors);
+    tally_arrays_fill(&t.own, &l->own.tensors);
+    tally_arrays_fill(&t.buffers, &l->buffers.tensors); /* over those of `weights` */
+    what->step = l->manifest.step;
+    what->ranks = l->manifest.ranks;
+    return TALLY_OK;
 }
 
 tally_status loaded_take_weights(const loaded *l, tally_checkpoint *what)
 {
-    tally_arrays a;
-    tally_status status = tally_arrays_of_weights(&a, what);
+    TALLY_SCOPED_ARRAYS a = {0};
 
+    TALLY_TRY(tally_arrays_open(&a, what, TALLY_ARRAYS_WEIGHTS));
     a.model_only = true;
-    if (!status) status = match_weights(l, what, &a);
-    if (!status && l->in_parts) status = split_read_weights(loaded_folder(l), what);
-    if (!status) {
-        tally_arrays_fill(&a, &l->weights.tensors);
-        what->step = l->manifest.step;
-    }
-    tally_arrays_close(&a);
-    return status;
+    TALLY_TRY(match_weights(l, what, &a));
+    if (l->in_parts) TALLY_TRY(split_read_weights(loaded_folder(l), what));
+    tally_arrays_fill(&a, &l->weights.tensors);
+    what->step = l->manifest.step;
+    return TALLY_OK;
 }

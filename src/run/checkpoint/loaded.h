@@ -30,11 +30,13 @@ typedef struct loaded {
 } loaded;
 
 /* Reads and checks what this rank needs of a checkpoint's folder, or of a step of the run
- * folder `out`.  Close *l also after a failure.  Local. */
-tally_status loaded_read(loaded **opened, const char *folder, const load_request *q);
-tally_status loaded_read_step(loaded **l, const char *out, uint64_t step,
+ * folder `out`.  l starts as {0} or closed, and is closed also after a failure.  Local. */
+tally_status loaded_read(loaded *l, const char *folder, const load_request *q);
+tally_status loaded_read_step(loaded *l, const char *out, uint64_t step,
                               const load_request *q);
-void loaded_close(loaded *l); /* NULL is fine */
+void loaded_close(loaded *l);
+
+#define SCOPED_LOADED __attribute__((cleanup(loaded_close))) loaded
 
 split_folder loaded_folder(const loaded *l);
 

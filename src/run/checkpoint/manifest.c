@@ -4,6 +4,7 @@
 
 #include "tally/tally.h"
 
+#include "base/allocation.h"
 #include "kernels/machine/topology.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/folder.h"
@@ -13,7 +14,6 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 tally_status tally_manifest_write(const job_outline *job, tally_comm *writers,
                                   struct tally_folder *folder)
@@ -24,18 +24,15 @@ tally_status tally_manifest_write(const job_outline *job, tally_comm *writers,
     snprintf(format, sizeof format, "tally run %d", TALLY_RUN_FORMAT);
     snprintf(hash, sizeof hash, "%016" PRIx64, tally_layout_hash(job->model));
     tally_topology_describe(machine, sizeof machine);
-    json_t *manifest = json_pack(
+    json_auto_t *manifest = json_pack(
         "{s:s, s:s, s:s, s:i, s:i, s:s, s:s, s:I, s:o}", "format", format, "version",
         TALLY_VERSION, "precision", TALLY_REAL_DTYPE, "ranks", job->comm->size,
         "ranks_on_node_0", job->comm->node_size, "machine", machine, "layout", hash,
         "weights", (json_int_t)job->model->length, "options", options);
     bool whole = manifest && tally_saved_schema_write(job, manifest) == TALLY_OK;
-    char *text = whole ? json_dumps(manifest, JSON_INDENT(2)) : NULL;
-    tally_status status = tally_agree(
-        writers, text ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the manifest"));
+    TALLY_SCOPED char *text = whole ? json_dumps(manifest, JSON_INDENT(2)) : NULL;
 
-    if (!status) status = tally_folder_describe(folder, text);
-    free(text);
-    json_decref(manifest);
-    return status;
+    TALLY_TRY(tally_agree(
+        writers, text ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the manifest")));
+    return tally_folder_describe(folder, text);
 }

@@ -10,24 +10,18 @@
 #include "model/net.h"
 #include "model/pretrained/pretrained.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 static const size_t file_most = (size_t)128 << 20;
 
 static tally_status copy(const char *from, const char *to, const char *name)
 {
-    char path[TALLY_PATH_MOST], *bytes;
-    size_t n;
+    char source[TALLY_PATH_MOST], target[TALLY_PATH_MOST];
 
-    TALLY_TRY(tally_path(path, "%s/%s", from, name));
-    if (!tally_file_exists(path)) return TALLY_OK;
-    TALLY_TRY(tally_file_read(path, file_most, &bytes, &n));
-    tally_status status = tally_path(path, "%s/%s", to, name);
-
-    if (!status) status = tally_file_replace(path, bytes, n);
-    free(bytes);
-    return status;
+    TALLY_TRY(tally_path(source, "%s/%s", from, name));
+    TALLY_TRY(tally_path(target, "%s/%s", to, name));
+    return tally_file_exists(source) ? tally_file_copy(source, target, file_most)
+                                     : TALLY_OK;
 }
 
 /* config.json comes last, so a copy that has it is complete. */

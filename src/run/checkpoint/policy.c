@@ -6,6 +6,8 @@
 
 #include "run/checkpoint/policy.h"
 
+#include "base/allocation.h"
+#include "comm/collective/blocking.h"
 #include "comm/monitor/trace.h"
 #include "comm/recovery/snapshots.h"
 #include "data/holdout.h"
@@ -21,41 +23,12 @@
 #include "train/learner/shared_weights.h"
 #include "train/local/mix.h"
 #include "train/loop/agreement.h"
+#include "train/observer.h"
 #include "train/synchronous/report.h"
 
-#include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 enum { BUFFERS_PART = 10 };
-
-static void report(const tally_run *run, const char *format, ...) TALLY_PRINTF(2, 3);
-
-static void report(const tally_run *run, const char *format, ...)
-{
-    char message[1024];
-    va_list arguments;
-
-    if (!run->observer.said || run->comm->rank != 0) return;
-    /* After a loss a snapshot may be newer than the checkpoint: rollback.c reports the
-     * step. */
-    if (tally_snapshots_restarted(run->comm)) return;
-    va_start(arguments, format);
-    vsnprintf(message, sizeof message, format, arguments);
-    va_end(arguments);
-    run->observer.said(run->observer.context, message);
-}
-
-void tally_policy_warn(const tally_run *run, const char *what, const char *why)
-{
-    void (*callback)(void *, const char *) =
-        run->observer.alarmed ? run->observer.alarmed : run->observer.warned;
-    char message[1024];
-
-    if (!callback || run->comm->rank != 0) return;
-    snprintf(message, sizeof message, "%s: %s", what, why);
-    callback(run->observer.context, message);
-}
 
 tally_status tally_policy_weights(tally_run *run, tally_real **w)
 {
@@ -167,21 +140,16 @@ tally_checkpoint tally_policy_describe(tally_run *run,
 /* Records the mean squared distance of the ranks' weights from their mean. */
 static tally_status record_distance(tally_run *run, const tally_real *mean)
 {
+    TALLY_SCOPED double *all = NULL;
     double mine = 0, sum = 0;
-    double *all;
 
     if (!tally_mix_differs(&run->mix, run->step)) return TALLY_OK;
     for (size_t i = 0; i < run->f->layout.length; i++)
         mine += ((double)run->w[i] - (double)mean[i]) *
                 ((double)run->w[i] - (double)mean[i]);
-    all = calloc((size_t)run->crew->size, sizeof *all);
-    tally_status status = tally_agree(
-        run->crew, all ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for distances"));
-    if (!status) status = tally_gather_all(run->crew, &mine, sizeof mine, all);
-    for (int r = 0; all && r < run->crew->size; r++)
+    TALLY_TRY(tally_gather_new(run->crew, &mine, sizeof mine, &all));
+    for (int r = 0; r < run->crew->size; r++)
         sum += all[r];
-    free(all);
-    TALLY_TRY(status);
     return run->metric(run, "mix/distance",
                        sum / run_replicas_of(run, run->crew)->size);
 }
@@ -306,17 +274,14 @@ static tally_status warn_of_lr_jump(const tally_run *run)
                                   run->planned));
     before = tally_schedule_rate(&previous, run->step - 1);
     tally_schedule_close(&previous);
-    if (!(now > 2 * before) || !run->observer.warned || run->comm->rank != 0)
-        return TALLY_OK;
-    char message[512];
-    snprintf(
-        message, sizeof message,
+    if (!(now > 2 * before)) return TALLY_OK;
+    run_warn(
+        run,
         "the schedule now ends at step %llu, not %llu: the learning rate rises "
         "again, from %.3g to %.3g (%.3g times); to continue at the final rate, use "
         "--schedule constant --lr %.3g",
         (unsigned long long)run->steps, (unsigned long long)run->planned, before, now,
         now / before, before);
-    run->observer.warned(run->observer.context, message);
     return TALLY_OK;
 }
 
@@ -326,23 +291,28 @@ tally_status tally_policy_resume(tally_run *run)
     tally_checkpoint what = tally_policy_describe(run, parts);
     uint64_t skipped = 0;
     char why[512] = "";
+    /* After a loss a snapshot may be newer than the checkpoint: rollback.c reports the
+     * step. */
+    bool reports = !tally_snapshots_restarted(run->comm);
 
     what.keeps_ranks = tally_trainer_has(run->trainer, TALLY_KEEPS_RANKS);
     TALLY_TRY(tally_folder_load(run->folder, &what, &skipped, why, sizeof why));
     TALLY_TRY(tally_agree(run->crew, check_recorded(run, what.ranks ? what.step : 0)));
     if (what.ranks == 0) { /* the run ended before its first checkpoint */
-        report(run, "%s holds no checkpoint yet: starting from step 0",
-               tally_folder_path(run->folder));
+        if (reports)
+            run_say(run, "%s holds no checkpoint yet: starting from step 0",
+                    tally_folder_path(run->folder));
         return TALLY_OK;
     }
     TALLY_TRY(tally_agree(run->crew, check_position(run, what.ranks)));
     run->step = what.step;
-    if (skipped) tally_policy_warn(run, "skipped newer checkpoints", why);
-    report(run, "resumed from step %llu of %llu%s", (unsigned long long)run->step,
-           (unsigned long long)run->steps,
-           run->step < run->steps
-               ? ""
-               : ": nothing is left to do; raise --epochs or --steps");
+    if (skipped) run_alarm(run, "skipped newer checkpoints: %s", why);
+    if (reports)
+        run_say(run, "resumed from step %llu of %llu%s", (unsigned long long)run->step,
+                (unsigned long long)run->steps,
+                run->step < run->steps
+                    ? ""
+                    : ": nothing is left to do; raise --epochs or --steps");
     TALLY_TRY(tally_best_resume(run));
     return tally_agree(run->crew, warn_of_lr_jump(run));
 }

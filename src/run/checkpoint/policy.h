@@ -40,7 +40,4 @@ tally_status tally_policy_weights(tally_run *run, tally_real **w);
 /* Whether replicas that have diverged are to be resynchronized. */
 bool tally_policy_resyncs(const tally_run *run);
 
-/* Warns "what: why" about saved state that the run continues without.  Local. */
-void tally_policy_warn(const tally_run *run, const char *what, const char *why);
-
 #endif

@@ -51,7 +51,6 @@ static tally_status save_beside(tally_run *run, const tally_checkpoint *what)
 tally_status tally_rescue(tally_run *run, const tally_checkpoint *what)
 {
     tally_error before, lost;
-    char message[TALLY_SENTENCE_MOST];
 
     tally_error_save(&before);
     tally_status status = tally_folder_check(run->folder);
@@ -61,17 +60,18 @@ tally_status tally_rescue(tally_run *run, const tally_checkpoint *what)
         return TALLY_OK;
     }
     if (!tally_error_agreed()) return status; /* a rank was lost */
-    status = save_beside(run, what);
-    if (status)
-        snprintf(message, sizeof message,
-                 "%.400s; the state of step %llu could not be saved in a new folder: "
-                 "%.400s",
-                 lost.sentence, (unsigned long long)what->step, tally_error_sentence());
+    if (save_beside(run, what))
+        status = TALLY_FAIL(
+            FILE,
+            "%.400s; the state of step %llu could not be saved in a new folder: "
+            "%.400s",
+            lost.sentence, (unsigned long long)what->step, tally_error_sentence());
     else
-        snprintf(message, sizeof message,
-                 "%.400s; the state of step %llu is saved: continue with --resume "
-                 "%.400s",
-                 lost.sentence, (unsigned long long)what->step,
-                 tally_folder_path(run->folder));
-    return tally_error_adopt(TALLY_FAIL(FILE, "%s", message), message);
+        status = TALLY_FAIL(
+            FILE,
+            "%.400s; the state of step %llu is saved: continue with --resume "
+            "%.400s",
+            lost.sentence, (unsigned long long)what->step,
+            tally_folder_path(run->folder));
+    return tally_error_adopt(status, tally_error_sentence());
 }

@@ -18,6 +18,7 @@
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/policy.h"
 #include "run/metrics/metrics.h"
+#include "train/observer.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,6 +26,8 @@
 #include <time.h>
 
 enum { ATTEMPTS_PER_SECOND = 10 }; /* to lock the run folder after a loss */
+
+enum { OF_PROCESS = TALLY_ARRAYS_WEIGHTS | TALLY_ARRAYS_SHARED };
 
 typedef struct header { /* the fields of a run that no state array holds */
     uint64_t step, steps, best_step;
@@ -59,7 +62,7 @@ static tally_status await_folder(tally_run *run, const char *path)
         if (status != TALLY_BUSY || !tally_error_agreed()) return status;
         if (timeout > 0 && (double)attempt >= timeout * ATTEMPTS_PER_SECOND) break;
         tally_error_clear();
-        if (attempt == ATTEMPTS_PER_SECOND) tally_policy_warn(run, message, "waiting");
+        if (attempt == ATTEMPTS_PER_SECOND) run_alarm(run, "%s: waiting", message);
         nanosleep(&pause, NULL);
     }
     return tally_agree(run->crew,
@@ -73,15 +76,11 @@ static tally_status await_folder(tally_run *run, const char *path)
  * of the metrics leaves it with a file that is no longer in the folder. */
 static tally_status detach_metrics(const char *folder)
 {
-    char path[TALLY_PATH_MOST], *text;
-    size_t bytes;
+    char path[TALLY_PATH_MOST];
 
     TALLY_TRY(tally_path(path, "%s/metrics.jsonl", folder));
-    if (!tally_file_exists(path)) return TALLY_OK;
-    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &text, &bytes));
-    tally_status status = tally_file_replace(path, text, bytes);
-    free(text);
-    return status;
+    return tally_file_exists(path) ? tally_file_copy(path, path, SIZE_MAX / 2)
+                                   : TALLY_OK;
 }
 
 tally_status tally_rollback_open_folder(tally_run *run, const char *path)
@@ -102,80 +101,48 @@ static size_t size_of(const tally_arrays *a)
     return size;
 }
 
-static unsigned char *write_arrays(const tally_arrays *a, unsigned char *to)
-{
-    for (size_t i = 0; i < a->count; to += a->at[i++].bytes)
-        if (a->at[i].bytes) memcpy(to, a->at[i].data, a->at[i].bytes);
-    return to;
-}
-
-static const unsigned char *read_arrays(const tally_arrays *a,
-                                        const unsigned char *from)
+static void read_arrays(const tally_arrays *a, const unsigned char *from)
 {
     for (size_t i = 0; i < a->count; from += a->at[i++].bytes)
         if (a->at[i].bytes && a->to[i]) memcpy(a->to[i], from, a->at[i].bytes);
-    return from;
 }
 
-static tally_status save_shared(const tally_run *run,
-                                const tally_checkpoint *checkpoint)
+/* Saves the arrays of a process, after the header, or those of this rank. */
+static tally_status save_part(const tally_run *run, const tally_checkpoint *checkpoint,
+                              bool shared)
 {
-    header h = {run->step, run->steps, run->best_step, run->best_loss};
-    tally_arrays weights = {0}, state = {0};
-    tally_status status = tally_arrays_of_weights(&weights, checkpoint);
+    const header h = {run->step, run->steps, run->best_step, run->best_loss};
+    size_t size = shared ? sizeof h : 0;
+    TALLY_SCOPED_ARRAYS a = {0};
 
-    if (!status)
-        status = tally_arrays_of_state(&state, checkpoint->parts,
-                                       checkpoint->part_count, false);
-    size_t size = sizeof h + size_of(&weights) + size_of(&state);
-    unsigned char *bytes = status ? NULL : malloc(size);
-    if (bytes) {
-        memcpy(bytes, &h, sizeof h);
-        write_arrays(&state, write_arrays(&weights, bytes + sizeof h));
-        status = tally_snapshots_save_shared(run->comm, run->step + 1, bytes, size);
-    } else if (!status) {
-        status = TALLY_FAIL(MEMORY, "no memory for a snapshot of %zu bytes", size);
-    }
-    tally_arrays_close(&weights);
-    tally_arrays_close(&state);
-    return status;
-}
+    TALLY_TRY(
+        tally_arrays_open(&a, checkpoint, shared ? OF_PROCESS : TALLY_ARRAYS_OWN));
+    unsigned char *bytes = malloc(size + size_of(&a) + 1);
 
-static tally_status save_private(const tally_run *run,
-                                 const tally_checkpoint *checkpoint)
-{
-    tally_arrays own = {0};
-    tally_status status =
-        tally_arrays_of_state(&own, checkpoint->parts, checkpoint->part_count, true);
-    size_t size = size_of(&own);
-    unsigned char *bytes = status ? NULL : malloc(size + 1);
-
-    if (bytes) {
-        write_arrays(&own, bytes);
-        status = tally_snapshots_save_private(run->comm, run->step + 1, bytes, size);
-    }
-    tally_arrays_close(&own);
-    return status;
+    if (!bytes)
+        return TALLY_FAIL(MEMORY, "no memory for a snapshot of %zu bytes",
+                          size + size_of(&a));
+    memcpy(bytes, &h, size);
+    for (size_t i = 0; i < a.count; size += a.at[i++].bytes)
+        if (a.at[i].bytes) memcpy(bytes + size, a.at[i].data, a.at[i].bytes);
+    return shared ? tally_snapshots_save_shared(run->comm, run->step + 1, bytes, size)
+                  : tally_snapshots_save_private(run->comm, run->step + 1, bytes, size);
 }
 
 /* Reports the cost of a loss after the first step that follows it. */
 static void report_recovery(const tally_run *run)
 {
     unsigned long long step = run->step;
-    char message[256];
     tally_recovery_stats stats;
 
-    if (!tally_snapshots_is_leader(run->comm) ||
-        !tally_snapshots_record_step(run->comm, run->step, &stats) ||
-        run->comm->rank != 0 || !run->observer.said)
-        return;
-    snprintf(message, sizeof message,
-             "%d of %d processes are left and have taken over all ranks: "
-             "continuing from step %llu after reaching %llu, %.2f s after "
-             "the loss",
-             stats.alive, stats.total, step - 1, (unsigned long long)stats.last_step,
-             stats.seconds);
-    run->observer.said(run->observer.context, message);
+    if (tally_snapshots_is_leader(run->comm) &&
+        tally_snapshots_record_step(run->comm, run->step, &stats))
+        run_say(run,
+                "%d of %d processes are left and have taken over all ranks: "
+                "continuing from step %llu after reaching %llu, %.2f s after "
+                "the loss",
+                stats.alive, stats.total, step - 1, (unsigned long long)stats.last_step,
+                stats.seconds);
 }
 
 tally_status tally_rollback_save(tally_run *run, bool first)
@@ -192,8 +159,9 @@ tally_status tally_rollback_save(tally_run *run, bool first)
     /* Steps up to a snapshot are not repeated, so their metrics must outlive this process. */
     TALLY_TRY(tally_metrics_flush(run->metrics));
     TALLY_TRY(tally_policy_collect(run, parts, &checkpoint));
-    if (tally_snapshots_is_leader(run->comm)) TALLY_TRY(save_shared(run, &checkpoint));
-    return save_private(run, &checkpoint);
+    if (tally_snapshots_is_leader(run->comm))
+        TALLY_TRY(save_part(run, &checkpoint, true));
+    return save_part(run, &checkpoint, false);
 }
 
 static tally_status restore(tally_run *run, const tally_snapshot *common,
@@ -201,33 +169,21 @@ static tally_status restore(tally_run *run, const tally_snapshot *common,
 {
     tally_part parts[TALLY_POLICY_PARTS];
     tally_checkpoint checkpoint = tally_policy_describe(run, parts);
-    const unsigned char *bytes = common->bytes;
-    tally_arrays weights = {0}, shared = {0}, mine = {0};
-    tally_status status = tally_arrays_of_weights(&weights, &checkpoint);
+    TALLY_SCOPED_ARRAYS shared = {0};
+    TALLY_SCOPED_ARRAYS mine = {0};
 
-    if (!status)
-        status = tally_arrays_of_state(&shared, checkpoint.parts, checkpoint.part_count,
-                                       false);
-    if (!status)
-        status =
-            tally_arrays_of_state(&mine, checkpoint.parts, checkpoint.part_count, true);
-    if (!status && (own->size != size_of(&mine) ||
-                    common->size != sizeof *h + size_of(&weights) + size_of(&shared)))
-        status =
-            TALLY_FAIL(MISMATCH, "the snapshot of step %llu does not match this run",
-                       (unsigned long long)h->step);
-    if (!status) {
-        read_arrays(&shared, read_arrays(&weights, bytes + sizeof *h));
-        read_arrays(&mine, own->bytes);
-        run->step = h->step;
-        run->steps = h->steps;
-        run->best_step = h->best_step;
-        run->best_loss = h->best_loss;
-    }
-    tally_arrays_close(&weights);
-    tally_arrays_close(&shared);
-    tally_arrays_close(&mine);
-    return status;
+    TALLY_TRY(tally_arrays_open(&shared, &checkpoint, OF_PROCESS));
+    TALLY_TRY(tally_arrays_open(&mine, &checkpoint, TALLY_ARRAYS_OWN));
+    if (own->size != size_of(&mine) || common->size != sizeof *h + size_of(&shared))
+        return TALLY_FAIL(MISMATCH, "the snapshot of step %llu does not match this run",
+                          (unsigned long long)h->step);
+    read_arrays(&shared, (const unsigned char *)common->bytes + sizeof *h);
+    read_arrays(&mine, own->bytes);
+    run->step = h->step;
+    run->steps = h->steps;
+    run->best_step = h->best_step;
+    run->best_loss = h->best_loss;
+    return TALLY_OK;
 }
 
 tally_status tally_rollback_restore(tally_run *run)

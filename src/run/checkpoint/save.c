@@ -25,6 +25,7 @@
  * renamed or removed in it, the lock is looked at: what stands there may be another's.
  */
 
+#include "base/allocation.h"
 #include "base/status.h"
 #include "run/checkpoint/arrays.h"
 #include "run/checkpoint/checkpoint.h"
@@ -91,60 +92,50 @@ static const char *weights_name(const saving *s, int stage, char name[32])
 
 static tally_status write_weights(saving *s)
 {
+    TALLY_SCOPED_ARRAYS a = {0};
     char name[32];
-    tally_arrays a;
-    tally_status status = tally_arrays_of_weights(&a, s->what);
 
-    if (!status) {
-        a.count -= s->what->frozen_copies;
-        status = write_arrays(s, weights_name(s, s->what->stage, name), &a,
-                              &s->mine.weights);
-    }
-    tally_arrays_close(&a);
-    return status;
+    TALLY_TRY(tally_arrays_open(&a, s->what, TALLY_ARRAYS_WEIGHTS));
+    a.count -= s->what->frozen_copies;
+    return write_arrays(s, weights_name(s, s->what->stage, name), &a, &s->mine.weights);
 }
 
 static tally_status write_state(saving *s)
 {
-    tally_arrays a;
-    tally_status status = tally_arrays_of_common(&a, s->what);
+    TALLY_SCOPED_ARRAYS a = {0};
 
-    for (size_t i = 0; !status && s->what->stages > 1 && i < a.count; i++)
+    TALLY_TRY(tally_arrays_open(&a, s->what, TALLY_ARRAYS_COMMON));
+    for (size_t i = 0; s->what->stages > 1 && i < a.count; i++)
         s->mine.scalars =
             XXH3_64bits_withSeed(a.at[i].data, a.at[i].bytes, s->mine.scalars);
-    if (!status && tally_folder_is_keeper(s->folder))
-        status = write_arrays(s, tally_state_name, &a, &s->mine.state);
-    tally_arrays_close(&a);
-    return status;
+    if (!tally_folder_is_keeper(s->folder)) return TALLY_OK;
+    return write_arrays(s, tally_state_name, &a, &s->mine.state);
 }
 
 static tally_status write_pieces(const saving *s, tally_slot_file file,
                                  const char *stem, int number, tally_stamp *stamp)
 {
     state_pieces pieces;
-    tally_arrays a = {0};
+    TALLY_SCOPED_ARRAYS a = {0};
     char name[32];
     tally_status status = state_pieces_open(&pieces, s->what);
 
     tally_numbered_name(name, sizeof name, stem, number);
     if (!status) status = state_pieces_arrays(&pieces, file, &a);
     if (!status && a.count) status = write_arrays(s, name, &a, stamp);
-    tally_arrays_close(&a);
     state_pieces_close(&pieces);
     return status;
 }
 
-static tally_status write_own(saving *s, bool optional, tally_stamp *stamp)
+static tally_status write_own(const saving *s, unsigned wanted, const char *stem,
+                              tally_stamp *stamp)
 {
-    tally_arrays a;
+    TALLY_SCOPED_ARRAYS a = {0};
     char name[32];
-    tally_status status = tally_arrays_of_rank(&a, s->what, optional);
 
-    (optional ? tally_buffers_name : tally_rank_name)(name, sizeof name,
-                                                      s->folder->comm->rank);
-    if (!status && a.count) status = write_arrays(s, name, &a, stamp);
-    tally_arrays_close(&a);
-    return status;
+    TALLY_TRY(tally_arrays_open(&a, s->what, wanted));
+    tally_numbered_name(name, sizeof name, stem, s->folder->comm->rank);
+    return a.count ? write_arrays(s, name, &a, stamp) : TALLY_OK;
 }
 
 /* The lowest rank of a stage; keeper >= 0: on that file system. */
@@ -163,8 +154,8 @@ static tally_status write_files(saving *s)
     const int rank = s->folder->comm->rank, stage = s->what->stage;
     const bool split = tally_checkpoint_is_split(s->what);
 
-    TALLY_TRY(write_own(s, false, &s->mine.own));
-    TALLY_TRY(write_own(s, true, &s->mine.buffers));
+    TALLY_TRY(write_own(s, TALLY_ARRAYS_OF_RANK, "rank", &s->mine.own));
+    TALLY_TRY(write_own(s, TALLY_ARRAYS_OPTIONAL, "buffers", &s->mine.buffers));
     if (split)
         TALLY_TRY(write_pieces(s, TALLY_IN_SHARD, "shard", rank, &s->mine.shard));
     if (first_of_stage(s, stage, s->folder->keeper) != rank) return TALLY_OK;
@@ -246,30 +237,21 @@ static void fill_manifest(const saving *s, tally_manifest *m)
     }
 }
 
-static tally_status print_manifest(const saving *s, char **text)
-{
-    tally_manifest m = {0};
-
-    m.files = calloc(5 * (size_t)s->folder->comm->size + 1, sizeof *m.files);
-    if (!m.files) return TALLY_FAIL(MEMORY, "no memory for the list of a checkpoint");
-    fill_manifest(s, &m);
-    tally_status status = tally_manifest_print(&m, text);
-    tally_manifest_close(&m);
-    return status;
-}
-
 static tally_status write_manifest(const saving *s)
 {
-    char path[TALLY_PATH_MOST], *text = NULL;
+    TALLY_SCOPED_MANIFEST m = {0};
+    TALLY_SCOPED char *text = NULL;
+    char path[TALLY_PATH_MOST];
 
     TALLY_TRY(check_shared(s));
     if (!tally_folder_is_keeper(s->folder)) return TALLY_OK;
     TALLY_TRY(tally_path(path, "%s/manifest.json", s->partial));
-    TALLY_TRY(print_manifest(s, &text));
+    m.files = calloc(5 * (size_t)s->folder->comm->size + 1, sizeof *m.files);
+    if (!m.files) return TALLY_FAIL(MEMORY, "no memory for the list of a checkpoint");
+    fill_manifest(s, &m);
+    TALLY_TRY(tally_manifest_print(&m, &text));
     /* Replacing fsyncs the folder too, which by now has the files of all ranks. */
-    tally_status status = tally_file_replace(path, text, strlen(text));
-    free(text);
-    return status;
+    return tally_file_replace(path, text, strlen(text));
 }
 
 /* ---- making it real ---- */
@@ -336,45 +318,33 @@ static tally_status save(saving *s)
 
 /* ---- pruning ---- */
 
-static void remove_step(const char *out, uint64_t step)
+/* Only what can be read is known to be worth no more than the newer ones. */
+static void remove_if_readable(const char *path)
 {
-    char path[TALLY_PATH_MOST], partial[TALLY_PATH_MOST];
+    TALLY_SCOPED_MANIFEST m = {0};
+    char partial[TALLY_PATH_MOST];
 
-    if (tally_checkpoint_path(path, out, step, "") ||
-        tally_checkpoint_path(partial, out, step, ".partial"))
+    if (tally_manifest_read(&m, path) || tally_path(partial, "%s.partial", path))
         return;
     tally_directory_remove(partial);
     if (rename(path, partial) == 0) tally_directory_remove(partial);
-}
-
-/* Only what can be read is known to be worth no more than the newer ones. */
-static bool is_readable(const char *out, uint64_t step)
-{
-    char path[TALLY_PATH_MOST];
-    tally_manifest m = {0};
-    bool readable = tally_checkpoint_path(path, out, step, "") == TALLY_OK &&
-                    tally_manifest_read(&m, path) == TALLY_OK;
-
-    tally_manifest_close(&m);
-    return readable;
 }
 
 /* The checkpoint is saved whatever happens here: what cannot be removed stays. */
 static void prune(const tally_folder *f, uint64_t newest, uint64_t keep)
 {
     char path[TALLY_PATH_MOST];
-    uint64_t *steps, kept = 0;
-    size_t count;
+    TALLY_SCOPED uint64_t *steps = NULL;
+    size_t count, kept = 0;
 
-    if (tally_checkpoint_list(f->path, &steps, &count) == TALLY_OK)
-        for (size_t i = 0; i < count; i++) {
-            if (tally_checkpoint_path(path, f->path, steps[i], "")) continue;
-            if (steps[i] > newest)
-                tally_checkpoint_set_aside(f->path, steps[i], path);
-            else if (kept++ >= (keep ? keep : 1) && is_readable(f->path, steps[i]))
-                remove_step(f->path, steps[i]);
-        }
-    free(steps);
+    if (tally_checkpoint_list(f->path, &steps, &count)) return;
+    for (size_t i = 0; i < count; i++) {
+        if (tally_checkpoint_path(path, f->path, steps[i], "")) continue;
+        if (steps[i] > newest)
+            tally_checkpoint_set_aside(f->path, steps[i], path);
+        else if (kept++ >= (keep ? keep : 1))
+            remove_if_readable(path);
+    }
 }
 
 /* What stood in the place of the new one: an earlier save of this run, or a checkpoint

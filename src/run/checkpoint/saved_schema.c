@@ -15,13 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static uint64_t count_of(const json_t *options, const char *name)
-{
-    const char *text = json_string_value(json_object_get(options, name));
-
-    return text ? strtoull(text, NULL, 10) : 0;
-}
-
 static tally_status extract(tally_saved_schema *m, const tally_run *run,
                             const json_t *description)
 {
@@ -30,8 +23,8 @@ static tally_status extract(tally_saved_schema *m, const tally_run *run,
     const json_t *options = json_object_get(description, "options");
 
     m->found = true;
-    m->epochs = count_of(options, "epochs");
-    m->steps = count_of(options, "steps");
+    m->epochs = tally_description_count(description, "epochs");
+    m->steps = tally_description_count(description, "steps");
     if (!split_seed) split_seed = json_object_get(options, "seed");
     if (json_is_string(split_seed))
         m->apart = strtoull(json_string_value(split_seed), NULL, 10);
@@ -44,21 +37,13 @@ static tally_status extract(tally_saved_schema *m, const tally_run *run,
 tally_status tally_saved_schema_find(tally_saved_schema *m, const tally_run *run)
 {
     const char *path = run->resume ? run->resume : run->options->start;
-    json_t *description;
+    json_auto_t *description = NULL;
 
     *m = (tally_saved_schema){0};
     if (run->like) path = run->like;
     if (!path) return TALLY_OK;
     TALLY_TRY(tally_description_find(&description, path));
-    tally_status status = description ? extract(m, run, description) : TALLY_OK;
-    json_decref(description);
-    return status;
-}
-
-void tally_saved_schema_close(tally_saved_schema *m)
-{
-    free(m->schema);
-    *m = (tally_saved_schema){0};
+    return description ? extract(m, run, description) : TALLY_OK;
 }
 
 tally_status tally_saved_schema_write(const job_outline *job, json_t *description)

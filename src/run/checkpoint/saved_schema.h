@@ -17,7 +17,6 @@ typedef struct tally_saved_schema {
 /* Reads the schema of the run that is resumed, supplies the initial weights, or is
  * evaluated.  Returns the errors of reading its description.  Local. */
 tally_status tally_saved_schema_find(tally_saved_schema *m, const tally_run *run);
-void tally_saved_schema_close(tally_saved_schema *m);
 
 /* Adds this run's schema and validation seed to its description. */
 tally_status tally_saved_schema_write(const job_outline *job, json_t *description);

@@ -6,7 +6,7 @@
 
 #include "run/config/micro_batches.h"
 
-#include "base/text.h"
+#include "run/checkpoint/description.h"
 
 enum { FOR_EACH_STAGE = 4 };
 
@@ -41,24 +41,15 @@ void tally_micro_batches_resolve(const settings *s, tally_config *o)
 
 /* ---- resuming ---- */
 
-static uint64_t stored_count(const json_t *description, const char *name)
-{
-    const json_t *options = json_object_get(description, "options");
-    const char *text = json_string_value(json_object_get(options, name));
-    uint64_t count;
-
-    return text && tally_text_count(text, &count) ? count : 0;
-}
-
 void tally_micro_batches_read(resumed_batch *b, const json_t *description)
 {
-    const uint64_t stages = stored_count(description, "pipeline");
+    const uint64_t stages = tally_description_count(description, "pipeline");
     const json_int_t ranks = json_integer_value(json_object_get(description, "ranks"));
 
     b->stages = stages ? stages : 1;
     b->replicas = (uint64_t)ranks / b->stages;
-    b->global = stored_count(description, "batch") *
-                stored_count(description, "accumulate") * b->replicas;
+    b->global = tally_description_count(description, "batch") *
+                tally_description_count(description, "accumulate") * b->replicas;
 }
 
 static bool derives(const resumed_batch *stored, const tally_config *o)

@@ -9,8 +9,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 enum { PARTS = 5, CHECKED = 6 };
 
@@ -52,43 +50,23 @@ static tally_status find_arrays(tally_run *run, tally_arrays *a)
         {"outer",     &run->mix.outer.state          }
     };
 
-    return tally_arrays_of_all_state(a, parts, PARTS);
+    return tally_arrays_open(a,
+                             &(tally_checkpoint){.parts = parts, .part_count = PARTS},
+                             TALLY_ARRAYS_SHARED | TALLY_ARRAYS_OWN);
 }
 
 tally_status tally_dist_optimizer_save(tally_dist_optimizer *o, void **bytes,
                                        size_t *size)
 {
-    tally_arrays a = {0};
+    TALLY_SCOPED_ARRAYS a = {0};
     metadata m;
 
     if (!o->driver) return TALLY_FAIL(OPTION, "the optimizer is not open");
     if (o->trainer.ended && !o->finishing) TALLY_TRY(coroutine_resume(&o->trainer));
     TALLY_TRY(tally_mix_pause(&o->run.mix));
     describe(o, &m);
-    tally_status status = find_arrays(&o->run, &a);
-    if (!status) status = tally_safetensors_pack(a.at, a.count, m.pairs, bytes, size);
-    tally_arrays_close(&a);
-    return status;
-}
-
-static tally_status check_metadata(const tally_dist_optimizer *o,
-                                   const tally_safetensors *file, uint64_t *step)
-{
-    metadata m;
-
-    describe(o, &m);
-    for (size_t i = 0; i < 2 * CHECKED; i += 2) {
-        const char *saved = tally_safetensors_metadata(file, m.pairs[i]);
-
-        if (!saved || strcmp(saved, m.pairs[i + 1]) != 0)
-            return TALLY_FAIL(MISMATCH,
-                              "%s was saved with %s %.200s, but now it is %.200s", what,
-                              m.pairs[i], saved ? saved : "unknown", m.pairs[i + 1]);
-    }
-    const char *text = tally_safetensors_metadata(file, "step");
-    if (!text) return TALLY_FAIL(FORMAT, "%s has no step count", what);
-    *step = strtoull(text, NULL, 10);
-    return TALLY_OK;
+    TALLY_TRY(find_arrays(&o->run, &a));
+    return tally_safetensors_pack(a.at, a.count, m.pairs, bytes, size);
 }
 
 static tally_status check_same_step(tally_comm *c, uint64_t step)
@@ -107,21 +85,21 @@ static tally_status check_same_step(tally_comm *c, uint64_t step)
 tally_status tally_dist_optimizer_restore(tally_dist_optimizer *o, const void *bytes,
                                           size_t size)
 {
-    tally_safetensors file = {0};
-    tally_arrays a = {0};
+    TALLY_SCOPED_SAFETENSORS file = {0};
+    TALLY_SCOPED_ARRAYS a = {0};
     uint64_t step = 0;
+    metadata m;
 
     if (!o->driver || o->finishing || o->pushes || step_of(o))
         return TALLY_FAIL(OPTION, "restore %s between open and the first step", what);
+    describe(o, &m);
     tally_status status = tally_safetensors_parse(&file, what, bytes, size);
-    if (!status) status = check_metadata(o, &file, &step);
+    if (!status) status = tally_metadata_match(m.pairs, what, &file, &step);
     if (!status) status = find_arrays(&o->run, &a);
     if (!status) status = tally_arrays_match(&a, what, &file);
-    status = tally_agree(o->comm, status);
-    if (!status) status = check_same_step(o->comm, step);
-    if (!status) tally_arrays_fill(&a, &file);
-    if (!status && o->driver == &dist_synchronous) o->run.step = step;
-    tally_arrays_close(&a);
-    tally_safetensors_close(&file);
-    return status;
+    TALLY_TRY(tally_agree(o->comm, status));
+    TALLY_TRY(check_same_step(o->comm, step));
+    tally_arrays_fill(&a, &file);
+    if (o->driver == &dist_synchronous) o->run.step = step;
+    return TALLY_OK;
 }

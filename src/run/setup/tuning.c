@@ -2,15 +2,16 @@
 
 #include "model/tuning/tuning.h"
 
+#include "base/allocation.h"
 #include "model/tuning/peft.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
-#include "run/checkpoint/policy.h"
 #include "run/config/config.h"
 #include "run/setup/setup.h"
 #include "run/training/task.h"
 #include "run/weights/base_model.h"
 #include "run/weights/import.h"
+#include "train/observer.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,11 +23,9 @@ tally_status run_record_base_model(tally_run *run)
 
     TALLY_TRY(tally_base_model_check(&run->net, run->options->base_hash, hash));
     if (hash[0]) TALLY_TRY(tally_config_record(run, "base_hash", hash));
-    if (net && net->pretrained && net->pretrained->config.has_dropout && !run->like &&
-        run->comm->rank == 0 && run->observer.warned)
-        run->observer.warned(run->observer.context,
-                             "the dropout rates in config.json are not applied; to "
-                             "train with dropout, add --model.dropout 0.1");
+    if (net && net->pretrained && net->pretrained->config.has_dropout && !run->like)
+        run_warn(run, "the dropout rates in config.json are not applied; to "
+                      "train with dropout, add --model.dropout 0.1");
     if (!net || !net->tuning || !net->tuning->adapter) return TALLY_OK;
     const tally_about *about = &net->tuning->adapter->about;
     const size_t used = (size_t)snprintf(spec, sizeof spec, "%s:", about->name);
@@ -67,7 +66,7 @@ static tally_status read_weights(const tally_run *run, const tally_objective *f,
         TALLY_TRY(read_stage(run, &what, why, sizeof why));
     else
         TALLY_TRY(tally_weights_read(run->options->start, f, &what, why, sizeof why));
-    if (why[0]) tally_policy_warn(run, "the initial weights", why);
+    if (why[0]) run_alarm(run, "the initial weights: %s", why);
     return TALLY_OK;
 }
 
@@ -110,12 +109,10 @@ static tally_status read_frozen_stage(const tally_run *run, const tally_net *net
 
 static bool has_checkpoint(const char *folder)
 {
-    uint64_t *steps = NULL;
+    TALLY_SCOPED uint64_t *steps = NULL;
     size_t count = 0;
-    const bool listed = tally_checkpoint_list(folder, &steps, &count) == TALLY_OK;
 
-    free(steps);
-    return listed && count > 0;
+    return tally_checkpoint_list(folder, &steps, &count) == TALLY_OK && count > 0;
 }
 
 static tally_status refuse_peft_folder(const char *dir)

@@ -6,6 +6,10 @@
 
 #include "run/checkpoint/split/files.h"
 
+#include "base/allocation.h"
+#include "base/scalar.h"
+#include "comm/collective/blocking.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,9 +24,9 @@ static bool is_of_one_rank(const tally_listed *file)
     return tally_checkpoint_file_of(file->name) == TALLY_FILE_OF_RANK;
 }
 
-tally_status split_file_look(split_folder s, size_t i, char *path, bool *there)
+tally_status split_file_look(split_folder s, const tally_listed *listed, char *path,
+                             bool *there)
 {
-    const tally_listed *listed = &s.manifest->files[i];
     uint64_t bytes = 0;
 
     TALLY_TRY(tally_path(path, "%s/%s", s.path, listed->name));
@@ -44,23 +48,17 @@ static tally_status fail_missing(split_folder s, size_t i)
 
 static tally_status hash_file(FILE *file, const char *path, uint64_t *hash)
 {
-    XXH3_state_t *state = XXH3_createState();
-    char *block = malloc(BLOCK_BYTES);
-    tally_status status = TALLY_OK;
+    TALLY_SCOPED char *block = malloc(BLOCK_BYTES);
+    XXH3_state_t *state = block ? XXH3_createState() : NULL;
 
-    if (state && block) {
-        XXH3_64bits_reset(state);
-        for (size_t n; (n = fread(block, 1, BLOCK_BYTES, file)) > 0;)
-            XXH3_64bits_update(state, block, n);
-        *hash = XXH3_64bits_digest(state);
-        if (ferror(file))
-            status = TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
-    } else {
-        status = TALLY_FAIL(MEMORY, "no memory to read %s", path);
-    }
+    if (!state) return TALLY_FAIL(MEMORY, "no memory to read %s", path);
+    XXH3_64bits_reset(state);
+    for (size_t n; (n = fread(block, 1, BLOCK_BYTES, file)) > 0;)
+        XXH3_64bits_update(state, block, n);
+    *hash = XXH3_64bits_digest(state);
     XXH3_freeState(state);
-    free(block);
-    return status;
+    return ferror(file) ? TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno))
+                        : TALLY_OK;
 }
 
 tally_status split_file_verify(split_folder s, size_t i)
@@ -69,7 +67,7 @@ tally_status split_file_verify(split_folder s, size_t i)
     uint64_t hash = 0;
     bool there;
 
-    TALLY_TRY(split_file_look(s, i, path, &there));
+    TALLY_TRY(split_file_look(s, &s.manifest->files[i], path, &there));
     if (!there) return fail_missing(s, i);
     FILE *file = fopen(path, "rbe");
     if (!file) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
@@ -82,39 +80,33 @@ tally_status split_file_verify(split_folder s, size_t i)
 /* ---- who sees what ---- */
 
 typedef struct survey {
-    bool *sees;      /* owned, as is all: for each file, whether this rank does */
+    bool *sees;      /* for each file, whether this rank does */
     int32_t *holder; /* for each file, a rank that sees it; -1: none */
     int *of_rank;    /* a number from each rank */
 } survey;
 
-static void close_survey(survey *v)
-{
-    free(v->sees);
-    free(v->holder);
-    free(v->of_rank);
-}
-
-static tally_status look_at_all(survey *v, split_folder s, const tally_comm *c)
+static tally_status look_at_all(survey *v, tally_arena *arena, split_folder s,
+                                const tally_comm *c)
 {
     const tally_manifest *m = s.manifest;
     char path[TALLY_PATH_MOST];
 
-    *v = (survey){calloc(m->count + 1, sizeof *v->sees),
-                  calloc(m->count + 1, sizeof *v->holder),
-                  calloc((size_t)c->size, sizeof *v->of_rank)};
-    if (!v->sees || !v->holder || !v->of_rank)
-        return TALLY_FAIL(MEMORY, "no memory for the files of %s", s.path);
+    v->sees = tally_arena_allocate(arena, m->count, sizeof *v->sees);
+    v->holder = tally_arena_allocate(arena, m->count, sizeof *v->holder);
+    v->of_rank = tally_arena_allocate(arena, (size_t)c->size, sizeof *v->of_rank);
+    TALLY_TRY(tally_arena_check(arena, "the files of %s", s.path));
     for (size_t i = 0; i < m->count; i++) {
         if (!is_of_one_rank(&m->files[i]))
-            TALLY_TRY(split_file_look(s, i, path, &v->sees[i]));
+            TALLY_TRY(split_file_look(s, &s.manifest->files[i], path, &v->sees[i]));
         v->holder[i] = v->sees[i] ? c->rank : -1;
     }
     return TALLY_OK;
 }
 
-static tally_status open_survey(survey *v, split_folder s, tally_comm *c)
+static tally_status open_survey(survey *v, tally_arena *arena, split_folder s,
+                                tally_comm *c)
 {
-    TALLY_TRY(tally_agree(c, look_at_all(v, s, c)));
+    TALLY_TRY(tally_agree(c, look_at_all(v, arena, s, c)));
     return tally_all_reduce(c, v->holder, s.manifest->count, TALLY_INT32,
                             TALLY_LARGEST);
 }
@@ -144,14 +136,12 @@ static tally_status verify_share(const survey *v, split_folder s, const tally_fo
 
 tally_status split_files_verify(split_folder s, const tally_folder *f)
 {
+    TALLY_SCOPED_ARENA arena = {0};
     survey v;
-    tally_status status = open_survey(&v, s, f->comm);
 
-    if (!status)
-        status = tally_gather_all(f->comm, &f->keeper, sizeof f->keeper, v.of_rank);
-    if (!status) status = tally_agree(f->comm, verify_share(&v, s, f));
-    close_survey(&v);
-    return status;
+    TALLY_TRY(open_survey(&v, &arena, s, f->comm));
+    TALLY_TRY(tally_gather_all(f->comm, &f->keeper, sizeof f->keeper, v.of_rank));
+    return tally_agree(f->comm, verify_share(&v, s, f));
 }
 
 /* ---- copies ---- */
@@ -160,14 +150,9 @@ tally_status split_files_verify(split_folder s, const tally_folder *f)
 typedef struct transfer {
     split_folder from;
     tally_comm *comm;
-    char *block;           /* owned */
+    char *block;
     tally_status of_files; /* the first failure */
 } transfer;
-
-static size_t block_bytes(uint64_t left)
-{
-    return left < BLOCK_BYTES ? (size_t)left : BLOCK_BYTES;
-}
 
 static tally_status send_file(transfer *t, const tally_listed *listed, int to)
 {
@@ -176,14 +161,11 @@ static tally_status send_file(transfer *t, const tally_listed *listed, int to)
     FILE *file = status ? NULL : fopen(path, "rbe");
 
     for (uint64_t left = listed->stamp.bytes, n; !status && left > 0; left -= n) {
-        tally_request r = {0};
-
-        n = block_bytes(left);
+        n = tally_min(left, BLOCK_BYTES);
         if (!t->of_files && (!file || fread(t->block, 1, n, file) != n))
             t->of_files = TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
-        status = tally_isend(t->comm, to, TALLY_TAG(TALLY_STATE, FILE_NUMBER), t->block,
-                             n, &r);
-        if (!status) status = tally_wait(t->comm, &r, NULL);
+        status =
+            tally_send(t->comm, to, TALLY_TAG(TALLY_STATE, FILE_NUMBER), t->block, n);
     }
     if (file) fclose(file);
     return status;
@@ -212,12 +194,9 @@ static tally_status receive_file(transfer *t, const tally_listed *listed, int fr
     if (!status) remove(partial);
     if (!status && !t->of_files) t->of_files = tally_file_create(&file, partial);
     for (uint64_t left = listed->stamp.bytes, n; !status && left > 0; left -= n) {
-        tally_request r = {0};
-
-        n = block_bytes(left);
-        status = tally_irecv(t->comm, from, TALLY_TAG(TALLY_STATE, FILE_NUMBER),
-                             t->block, n, &r);
-        if (!status) status = tally_wait(t->comm, &r, NULL);
+        n = tally_min(left, BLOCK_BYTES);
+        status = tally_receive(t->comm, from, TALLY_TAG(TALLY_STATE, FILE_NUMBER),
+                               t->block, n);
         if (!status && !t->of_files) t->of_files = tally_file_write(&file, t->block, n);
     }
     if (!status && !t->of_files) t->of_files = publish(&file, t->from.path, listed);
@@ -248,20 +227,18 @@ static tally_status fetch_file(transfer *t, const survey *v, size_t i, int keepe
 tally_status split_files_fetch(split_folder s, const tally_folder *f, bool needs,
                                bool *any)
 {
+    TALLY_SCOPED_ARENA arena = {0};
     int32_t somebody = needs;
     survey v;
 
     TALLY_TRY(tally_all_reduce(f->comm, &somebody, 1, TALLY_INT32, TALLY_LARGEST));
     *any = somebody;
     if (!somebody) return TALLY_OK;
-    transfer t = {s, f->comm, calloc(1, BLOCK_BYTES)};
-    tally_status status = open_survey(&v, s, f->comm);
+    TALLY_TRY(open_survey(&v, &arena, s, f->comm));
+    transfer t = {s, f->comm, tally_arena_adopt(&arena, calloc(1, BLOCK_BYTES))};
 
-    if (!t.block) t.of_files = TALLY_FAIL(MEMORY, "no memory to copy %s", s.path);
-    if (!status) status = tally_agree(f->comm, t.of_files);
-    for (size_t i = 0; !status && i < s.manifest->count; i++)
-        if (v.holder[i] >= 0) status = fetch_file(&t, &v, i, needs ? f->keeper : -1);
-    close_survey(&v);
-    free(t.block);
-    return status;
+    TALLY_TRY(tally_agree(f->comm, tally_arena_check(&arena, "a copy of %s", s.path)));
+    for (size_t i = 0; i < s.manifest->count; i++)
+        if (v.holder[i] >= 0) TALLY_TRY(fetch_file(&t, &v, i, needs ? f->keeper : -1));
+    return TALLY_OK;
 }

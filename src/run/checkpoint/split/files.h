@@ -11,9 +11,10 @@ typedef struct split_folder {
     const tally_manifest *manifest;
 } split_folder;
 
-/* path[TALLY_PATH_MOST] <- that of file i of the manifest; *there <- whether this rank
+/* path[TALLY_PATH_MOST] <- that of a file of the manifest; *there <- whether this rank
  * sees it.  TALLY_CORRUPT if it has another length than was written.  Local. */
-tally_status split_file_look(split_folder s, size_t i, char *path, bool *there);
+tally_status split_file_look(split_folder s, const tally_listed *listed, char *path,
+                             bool *there);
 
 /* TALLY_CORRUPT unless file i is there with its checksum.  Reads it in blocks.  Local. */
 tally_status split_file_verify(split_folder s, size_t i);

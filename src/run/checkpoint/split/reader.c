@@ -33,6 +33,7 @@ typedef struct reader {
     state_pieces pieces;
     position *positions; /* owned: one per array of the weights */
     bool copies;
+    char lacking[PIECE_NAME_MOST]; /* set by find_lacking */
 
     char path[TALLY_PATH_MOST]; /* of the current file */
     tally_weight_files file;
@@ -42,13 +43,13 @@ typedef struct reader {
 
 static tally_status open_reader(reader *r, bool weights_only)
 {
-    TALLY_TRY(tally_arrays_of_weights(&r->weights, r->what));
+    TALLY_TRY(tally_arrays_open(&r->weights, r->what, TALLY_ARRAYS_WEIGHTS));
     r->weights.model_only = weights_only;
     r->positions = calloc(r->weights.count + 1, sizeof *r->positions);
     if (!r->positions) return TALLY_FAIL(MEMORY, "no memory to read %s", r->from.path);
     if (weights_only) return TALLY_OK;
-    TALLY_TRY(tally_arrays_by_cut(&r->whole, r->what, false));
-    TALLY_TRY(tally_arrays_by_cut(&r->cut, r->what, true));
+    TALLY_TRY(tally_arrays_open(&r->whole, r->what, TALLY_ARRAYS_UNCUT));
+    TALLY_TRY(tally_arrays_open(&r->cut, r->what, TALLY_ARRAYS_CUT));
     return state_pieces_open(&r->pieces, r->what);
 }
 
@@ -61,6 +62,8 @@ static void close_reader(reader *r)
     free(r->positions);
 }
 
+#define SCOPED_READER __attribute__((cleanup(close_reader))) reader
+
 static void copy(reader *r, void *to, const void *from, size_t bytes)
 {
     if (!r->copies || !to || bytes == 0) return;
@@ -69,15 +72,6 @@ static void copy(reader *r, void *to, const void *from, size_t bytes)
     if (r->resident < RESIDENT_BYTES) return;
     tally_weight_files_release(&r->file);
     r->resident = 0;
-}
-
-/* `name` is in the current file, but not among the arrays `of` the run. */
-static tally_status refuse_extra(const reader *r, const tally_arrays *of,
-                                 const char *name)
-{
-    if (tally_arrays_may_skip(of, name)) return TALLY_OK;
-    return TALLY_FAIL(MISMATCH, "%s contains %s, which this run does not have", r->path,
-                      name);
 }
 
 /* ---- weights ---- */
@@ -97,7 +91,7 @@ static tally_status read_weights(reader *r)
             r->is_used = true;
             copy(r, r->weights.to[i], a->data, a->bytes);
         } else if (!stage || !tally_net_is_of_other_stage(stage, a->name)) {
-            TALLY_TRY(refuse_extra(r, &r->weights, a->name));
+            TALLY_TRY(tally_arrays_check_extra(&r->weights, r->path, a->name));
         }
         first += a->bytes / sizeof(tally_real);
     }
@@ -161,7 +155,7 @@ static tally_status read_state(reader *r)
         if (tally_arrays_index(&r->cut, a->name) < r->cut.count)
             TALLY_TRY(read_flat(r, a));
         else if (a->bytes && tally_arrays_index(&r->whole, a->name) == r->whole.count)
-            TALLY_TRY(refuse_extra(r, &r->whole, a->name));
+            TALLY_TRY(tally_arrays_check_extra(&r->whole, r->path, a->name));
     }
     return TALLY_OK;
 }
@@ -174,7 +168,7 @@ static tally_status read_piece(reader *r, const tally_array *a)
     if (!sign) return TALLY_FAIL(FORMAT, "%s: %s has no offset", r->path, a->name);
     snprintf(slot, sizeof slot, "%.*s", (int)strcspn(a->name, "/"), a->name);
     if (tally_arrays_index(&r->cut, slot) == r->cut.count)
-        return refuse_extra(r, &r->cut, slot);
+        return tally_arrays_check_extra(&r->cut, r->path, slot);
     const size_t offset = strtoull(sign + 1, NULL, 10);
     const tally_span found =
         state_pieces_find(&r->pieces, a->name, (size_t)(sign + 1 - a->name));
@@ -185,13 +179,6 @@ static tally_status read_piece(reader *r, const tally_array *a)
     return TALLY_OK;
 }
 
-static tally_status read_pieces(reader *r)
-{
-    for (size_t k = 0; k < r->file.count; k++)
-        TALLY_TRY(read_piece(r, &r->file.arrays[k]));
-    return TALLY_OK;
-}
-
 /* ---- all files ---- */
 
 static tally_status read_file(reader *r, tally_checkpoint_file kind)
@@ -199,10 +186,11 @@ static tally_status read_file(reader *r, tally_checkpoint_file kind)
     tally_status status = tally_weight_files_read(&r->file, r->path);
 
     r->is_used = false;
-    if (!status)
-        status = kind == TALLY_FILE_OF_WEIGHTS ? read_weights(r)
-                 : kind == TALLY_FILE_OF_STATE ? read_state(r)
-                                               : read_pieces(r);
+    if (!status && kind == TALLY_FILE_OF_WEIGHTS) status = read_weights(r);
+    if (!status && kind == TALLY_FILE_OF_STATE) status = read_state(r);
+    for (size_t k = 0; !status && kind == TALLY_FILE_OF_PIECES && k < r->file.count;
+         k++)
+        status = read_piece(r, &r->file.arrays[k]);
     tally_weight_files_close(&r->file);
     return status;
 }
@@ -218,7 +206,7 @@ static tally_status read_files(reader *r, tally_checkpoint_file kind)
         bool there = false;
 
         if (tally_checkpoint_file_of(m->files[i].name) == kind)
-            TALLY_TRY(split_file_look(r->from, i, r->path, &there));
+            TALLY_TRY(split_file_look(r->from, &m->files[i], r->path, &there));
         if (!there) continue;
         tally_status status = read_file(r, kind);
 
@@ -240,89 +228,67 @@ static tally_status read_all(reader *r)
     return read_files(r, TALLY_FILE_OF_PIECES);
 }
 
-/* name[PIECE_NAME_MOST] <- the first thing that no file has; false if there is none. */
-static bool find_lacking(const reader *r, char *name)
+/* r->lacking <- the first thing that no file has; false if there is none. */
+static bool find_lacking(reader *r)
 {
     for (size_t i = 0; i < r->weights.count; i++) {
-        snprintf(name, PIECE_NAME_MOST, "%s", r->weights.at[i].name);
-        if (!r->positions[i].found && !tally_arrays_may_lack(&r->weights, name))
+        snprintf(r->lacking, sizeof r->lacking, "%s", r->weights.at[i].name);
+        if (!r->positions[i].found && !tally_arrays_may_lack(&r->weights, r->lacking))
             return true;
     }
     for (size_t i = 0; i < r->pieces.count; i++) {
         const state_piece *p = &r->pieces.at[i];
 
-        snprintf(name, PIECE_NAME_MOST, "%.*s", (int)p->slot_length, p->name);
+        snprintf(r->lacking, sizeof r->lacking, "%.*s", (int)p->slot_length, p->name);
         if (p->found < p->span.count &&
-            (r->from.manifest->stages || !tally_arrays_may_lack(&r->cut, name)))
+            (r->from.manifest->stages || !tally_arrays_may_lack(&r->cut, r->lacking)))
             return true;
     }
     return false;
 }
 
-static tally_status check_complete(const reader *r)
+static tally_status check_complete(reader *r)
 {
-    char name[PIECE_NAME_MOST];
-
-    if (!find_lacking(r, name)) return TALLY_OK;
+    if (!find_lacking(r)) return TALLY_OK;
     return TALLY_FAIL(MISMATCH, "%s has no %s, which this run needs", r->from.path,
-                      name);
+                      r->lacking);
 }
 
 /* A run that is still training may prune the checkpoint between the two passes. */
 static tally_status copy_all(reader *r)
 {
-    char name[PIECE_NAME_MOST];
-
     r->copies = true;
     TALLY_TRY(read_all(r));
-    if (!find_lacking(r, name)) return TALLY_OK;
+    if (!find_lacking(r)) return TALLY_OK;
     return TALLY_FAIL(CORRUPT, "%s was removed while it was read", r->from.path);
-}
-
-static tally_status find_and_copy(reader *r, const tally_folder *f)
-{
-    char name[PIECE_NAME_MOST];
-    bool fetched;
-
-    TALLY_TRY(tally_agree(f->comm, open_reader(r, false)));
-    TALLY_TRY(tally_agree(f->comm, read_all(r)));
-    TALLY_TRY(split_files_fetch(r->from, f, find_lacking(r, name), &fetched));
-    tally_status status = fetched ? read_all(r) : TALLY_OK;
-
-    TALLY_TRY(tally_agree(f->comm, status ? status : check_complete(r)));
-    return tally_agree(f->comm, copy_all(r));
 }
 
 tally_status split_read(split_folder s, const tally_folder *f,
                         const tally_checkpoint *what)
 {
-    reader r = {.from = s, .what = what};
-    tally_status status = find_and_copy(&r, f);
+    SCOPED_READER r = {.from = s, .what = what};
+    bool fetched;
 
-    close_reader(&r);
-    return status;
-}
+    TALLY_TRY(tally_agree(f->comm, open_reader(&r, false)));
+    TALLY_TRY(tally_agree(f->comm, read_all(&r)));
+    TALLY_TRY(split_files_fetch(s, f, find_lacking(&r), &fetched));
+    tally_status status = fetched ? read_all(&r) : TALLY_OK;
 
-static tally_status find_and_copy_weights(reader *r)
-{
-    const tally_manifest *m = r->from.manifest;
-    char name[PIECE_NAME_MOST];
-
-    TALLY_TRY(open_reader(r, true));
-    TALLY_TRY(read_all(r));
-    /* A file that is missing or corrupt is a likelier cause than another model. */
-    for (size_t i = 0; i < m->count && find_lacking(r, name); i++)
-        if (tally_checkpoint_file_of(m->files[i].name) == TALLY_FILE_OF_WEIGHTS)
-            TALLY_TRY(split_file_verify(r->from, i));
-    TALLY_TRY(check_complete(r));
-    return copy_all(r);
+    TALLY_TRY(tally_agree(f->comm, status ? status : check_complete(&r)));
+    return tally_agree(f->comm, copy_all(&r));
 }
 
 tally_status split_read_weights(split_folder s, const tally_checkpoint *what)
 {
-    reader r = {.from = s, .what = what};
-    tally_status status = find_and_copy_weights(&r);
+    SCOPED_READER r = {.from = s, .what = what};
 
-    close_reader(&r);
-    return status;
+    TALLY_TRY(open_reader(&r, true));
+    TALLY_TRY(read_all(&r));
+    /* A file that is missing or corrupt is a likelier cause than another model. */
+    for (size_t i = 0; i < s.manifest->count && find_lacking(&r); i++)
+        if (tally_checkpoint_file_of(s.manifest->files[i].name) ==
+            TALLY_FILE_OF_WEIGHTS)
+            TALLY_TRY(split_file_verify(s, i));
+    TALLY_TRY(check_complete(&r));
+    return copy_all(&r);
 }
