@@ -39,40 +39,36 @@ static bool is_replaceable(const tally_about *about)
     return about->brings && strstr(about->brings, "provides replaceable");
 }
 
-static const tally_about *look_up(const tally_family *family, const char *name,
-                                  const char **nearest)
+static const tally_about *look_up(const tally_family *family, const char *name)
 {
     const tally_about *about, *found = NULL;
 
-    *nearest = NULL;
     for (size_t i = 0; (about = tally_family_at(family, i)); i++) {
         if (strcmp(about->name, name) == 0) found = about;
         if (found && !is_replaceable(found)) break;
-        tally_text_nearer(name, about->name, nearest);
     }
     return found;
 }
 
 const tally_about *tally_family_lookup(const tally_family *family, const char *name)
 {
-    const char *nearest;
-    const tally_about *about = look_up(family, name, &nearest);
+    const tally_about *about = look_up(family, name);
 
     if (about) return about;
-    return look_up(family, tally_alias_resolve(TALLY_ALIAS_MEMBER, family->name, name),
-                   &nearest);
+    return look_up(family, tally_alias_resolve(TALLY_ALIAS_MEMBER, family->name, name));
 }
 
 tally_status tally_family_find(const tally_family *family, const char *name,
                                const tally_about **about)
 {
-    const char *label = tally_family_label(family), *nearest;
+    const char *label = tally_family_label(family), *nearest = NULL;
 
     *about = tally_family_lookup(family, name);
     if (*about) return TALLY_OK;
     const char *advice = tally_alias_advice(TALLY_ALIAS_MEMBER, family->name, name);
     if (advice) return TALLY_FAIL(OPTION, "there is no %s %s; %s", label, name, advice);
-    look_up(family, name, &nearest);
+    for (size_t i = 0; tally_family_at(family, i); i++)
+        tally_text_nearer(name, tally_family_at(family, i)->name, &nearest);
     tally_alias_nearer(TALLY_ALIAS_MEMBER, family->name, name, &nearest);
     if (nearest)
         return TALLY_FAIL(OPTION, "there is no %s %s; did you mean %s?", label, name,
@@ -83,8 +79,7 @@ tally_status tally_family_find(const tally_family *family, const char *name,
 
 tally_status tally_family_register(const tally_family *family, const tally_about *about)
 {
-    const char *nearest;
-    const tally_about *taken = look_up(family, about->name, &nearest);
+    const tally_about *taken = look_up(family, about->name);
 
     if (taken && !is_replaceable(taken))
         return TALLY_FAIL(OPTION, "%s %s is already there", tally_family_label(family),

@@ -2,6 +2,8 @@
 
 #include "base/text.h"
 
+#include "base/scalar.h"
+
 #include <ctype.h>
 #include <locale.h>
 #include <math.h>
@@ -12,11 +14,6 @@
 #include <strings.h>
 
 enum { LONGEST_NAME = 64 };
-
-static size_t least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
 
 /* Optimal string alignment: one row per letter of a, two rows kept besides the present.
  */
@@ -33,10 +30,10 @@ size_t tally_text_distance(const char *a, const char *b)
 
         now[0] = i;
         for (size_t j = 1; j <= m; j++) {
-            now[j] = least(least(before[j] + 1, now[j - 1] + 1),
-                           before[j - 1] + (a[i - 1] != b[j - 1]));
+            now[j] = tally_min(tally_min(before[j] + 1, now[j - 1] + 1),
+                               before[j - 1] + (a[i - 1] != b[j - 1]));
             if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
-                now[j] = least(now[j], older[j - 2] + 1);
+                now[j] = tally_min(now[j], older[j - 2] + 1);
         }
     }
     return rows[n % 3][m];

@@ -36,25 +36,16 @@ tally_status tally_sync_new(tally_sync **s)
 /* ---- what is exchanged, and how ---- */
 
 /* What a loop of its own reads of the options of a run. */
-static bool reads(const char *name)
-{
-    static const char *const names[] = {"exchange",  "codec",    "aggregate",  "bucket",
-                                        "seed",      "patience", "timeout",    "out",
-                                        "log_every", "trace",    "trace_spans"};
-    size_t length = strcspn(name, ".");
-
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (strlen(names[i]) == length && strncmp(names[i], name, length) == 0)
-            return true;
-    return false;
-}
+static const char options[] =
+    "exchange codec aggregate bucket seed patience timeout out log_every trace trace_spans";
 
 tally_status tally_sync_set(tally_sync *s, const char *name, const char *value)
 {
     const char *nearest = NULL;
     char field[TALLY_LABEL_MOST];
 
-    if (!reads(tally_config_field(name, field)) && tally_config_knows(name, &nearest))
+    if (!tally_config_field_is_of(tally_config_field(name, field), options) &&
+        tally_config_knows(name, &nearest))
         return TALLY_FAIL(
             OPTION,
             "%s is up to the program, which owns the training loop; the "

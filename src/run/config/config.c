@@ -34,39 +34,21 @@ static const char who[] = "tally train"; /* begins sentences on plain options */
 /* run->config becomes a settings. */
 static tally_status settings_open(tally_run *run)
 {
-    settings *fresh;
-
     if (run->config) return TALLY_OK;
-    fresh = calloc(1, sizeof *fresh);
-    if (fresh) fresh->where = strdup("");
-    if (!fresh || !fresh->where) {
-        free(fresh);
-        return TALLY_FAIL(MEMORY, "%s: no memory for options", who);
-    }
-    fresh->origin = TALLY_FROM_COMMAND;
-    run->config = fresh;
+    settings *fresh = run->config = malloc(sizeof *fresh);
+
+    if (!fresh) return TALLY_FAIL(MEMORY, "%s: no memory for options", who);
+    *fresh = (settings){.origin = TALLY_FROM_COMMAND, .where = ""};
     return TALLY_OK;
 }
 
 static tally_status settings_add(settings *s, const char *name, const char *value)
 {
-    setting fresh = {s->origin, strdup(s->where), strdup(name), strdup(value), ""};
+    const setting fresh = {s->origin, s->where, tally_settings_keep(s, name),
+                           tally_settings_keep(s, value), ""};
 
-    if (s->count == s->room) {
-        size_t room = s->room ? 2 * s->room : 16;
-        setting *grown = realloc(s->at, room * sizeof *grown);
-
-        if (grown) {
-            s->at = grown;
-            s->room = room;
-        }
-    }
-    if (s->count == s->room || !fresh.where || !fresh.name || !fresh.value) {
-        free(fresh.where);
-        free(fresh.name);
-        free(fresh.value);
-        return TALLY_FAIL(MEMORY, "%s: no memory for option %s", who, name);
-    }
+    TALLY_TRY(tally_arena_check(&s->texts, "option %s", name));
+    TALLY_TRY(tally_array_reserve(&s->at, &s->room, s->count + 1, sizeof fresh));
     s->at[s->count++] = fresh;
     return TALLY_OK;
 }
@@ -75,9 +57,8 @@ tally_status tally_config_from(tally_run *run, tally_origin origin, const char *
 {
     TALLY_TRY(settings_open(run));
     settings *s = run->config;
-    char *copy = strdup(where ? where : "");
+    const char *copy = tally_settings_keep(s, where ? where : "");
     if (!copy) return TALLY_FAIL(MEMORY, "%s: no memory for options", who);
-    free(s->where);
     s->where = copy;
     s->origin = origin;
     return TALLY_OK;
@@ -88,13 +69,8 @@ void tally_config_close(tally_run *run)
     settings *s = run->config;
 
     if (!s) return;
-    for (size_t i = 0; i < s->count; i++) {
-        free(s->at[i].where);
-        free(s->at[i].name);
-        free(s->at[i].value);
-    }
     free(s->at);
-    free(s->where);
+    tally_arena_free(&s->texts);
     tally_options_close(&tally_config_about, s->resolved);
     tally_selection_close(&s->selection);
     free(s);
@@ -130,15 +106,6 @@ tally_status tally_run_set(tally_run *run, const char *name, const char *value)
     return TALLY_OK;
 }
 
-/* "beta2" when the setting is a key of that family that counts, else NULL. */
-static const char *key_of(const setting *x, const char *family, tally_origin from)
-{
-    size_t length = strlen(family);
-    bool of_family = strncmp(x->name, family, length) == 0 && x->name[length] == '.';
-
-    return of_family && x->origin >= from ? x->name + length + 1 : NULL;
-}
-
 /* Sets the keys of a family on its member's options, lowest origin first; a spec that
  * is a word has none. */
 static tally_status set_keys(const settings *s, const tally_option *o,
@@ -151,7 +118,8 @@ static tally_status set_keys(const settings *s, const tally_option *o,
     for (tally_origin origin = from; origin <= TALLY_FROM_COMMAND; origin++) {
         for (size_t i = 0; i < s->count; i++) {
             const setting *x = &s->at[i];
-            const char *key = x->origin == origin ? key_of(x, o->name, from) : NULL;
+            const char *key =
+                x->origin == origin ? tally_setting_key(x, o->name) : NULL;
 
             if (key)
                 TALLY_TRY(at_place(
@@ -247,12 +215,10 @@ static tally_status resolve_family(const settings *s, const tally_option *o,
 bool tally_config_is_default(const char *name, const char *value)
 {
     const settings nothing = {0};
-    const tally_option *o = tally_config_about.options;
+    const tally_option *o = tally_settings_option(name);
     char text[TALLY_SPEC_MOST];
 
-    while (o->name && strcmp(o->name, name) != 0)
-        o++;
-    return o->name && tally_settings_family(name) &&
+    return tally_settings_family(name) &&
            resolve_family(&nothing, o, o->initial, text, sizeof text) == TALLY_OK &&
            strcmp(text, value) == 0;
 }
@@ -416,12 +382,10 @@ tally_status tally_config_resolve(tally_run *run)
 
 tally_status tally_config_hold(tally_run *run, bool *fits)
 {
-    settings *s = run->config;
     char model[TALLY_SPEC_MOST];
 
     TALLY_TRY(tally_model_hold(run->options->model, model, sizeof model, fits));
-    if (!*fits) return TALLY_OK;
-    return tally_options_set(who, &tally_config_about, s->resolved, "model", model);
+    return *fits ? tally_config_record(run, "model", model) : TALLY_OK;
 }
 
 tally_status tally_config_hold_out(tally_run *run, double size, uint64_t count)
@@ -433,7 +397,7 @@ tally_status tally_config_hold_out(tally_run *run, double size, uint64_t count)
     s->resolved->validate = count;
     if (is_fraction && strcmp(s->resolved->holdout, "auto") != 0) return TALLY_OK;
     snprintf(text, sizeof text, "%.15g", size);
-    return tally_options_set(who, &tally_config_about, s->resolved, "validate", text);
+    return tally_config_record(run, "validate", text);
 }
 
 tally_status tally_config_record(tally_run *run, const char *name, const char *value)
@@ -445,12 +409,11 @@ tally_status tally_config_record(tally_run *run, const char *name, const char *v
 
 tally_status tally_config_fit(tally_run *run)
 {
-    settings *s = run->config;
     char data[TALLY_SPEC_MOST];
     size_t length;
 
     TALLY_TRY(tally_model_length(run->options->model, &length));
     TALLY_TRY(tally_text_fit(run->options->data, &tally_model_family,
                              run->options->model, length, data, sizeof data));
-    return tally_options_set(who, &tally_config_about, s->resolved, "data", data);
+    return tally_config_record(run, "data", data);
 }

@@ -10,14 +10,6 @@
 
 #include <string.h>
 
-/* The present value of an option as a user would type it; "" when it has none. */
-static tally_status value_of(const tally_config *c, const tally_option *o,
-                             char text[TALLY_SPEC_MOST])
-{
-    TALLY_TRY(tally_option_print(o, c, text, TALLY_SPEC_MOST));
-    return TALLY_OK;
-}
-
 tally_status tally_config_print(const tally_config *c, char *text, size_t most)
 {
     size_t used = 0;
@@ -26,7 +18,7 @@ tally_status tally_config_print(const tally_config *c, char *text, size_t most)
     for (const tally_option *o = tally_config_about.options; o->name; o++) {
         char value[TALLY_SPEC_MOST];
 
-        TALLY_TRY(value_of(c, o, value));
+        TALLY_TRY(tally_option_print(o, c, value, sizeof value));
         if (value[0] &&
             !tally_text_append(text, most, &used, "%s = %s\n", o->name, value))
             return TALLY_FAIL(MEMORY, "the options do not fit in %zu bytes", most);
@@ -38,7 +30,7 @@ static tally_status put(json_t *json, const tally_config *c, const tally_option 
 {
     char value[TALLY_SPEC_MOST];
 
-    TALLY_TRY(value_of(c, o, value));
+    TALLY_TRY(tally_option_print(o, c, value, sizeof value));
     if (value[0] && json_object_set_new(json, o->name, json_string(value)))
         return TALLY_FAIL(FORMAT, "option %s=%s cannot be written as JSON", o->name,
                           value);
@@ -47,14 +39,11 @@ static tally_status put(json_t *json, const tally_config *c, const tally_option 
 
 json_t *tally_config_json(const tally_config *c)
 {
-    json_t *json = json_object();
-    tally_status status = TALLY_OK;
+    json_auto_t *json = json_object();
 
-    for (const tally_option *o = tally_config_about.options; !status && o->name; o++)
-        status = put(json, c, o);
-    if (!status) return json;
-    json_decref(json);
-    return NULL;
+    for (const tally_option *o = tally_config_about.options; o->name; o++)
+        if (put(json, c, o)) return NULL;
+    return json_incref(json);
 }
 
 /* "rule.decay": the keys of an option that is left at its default. */
@@ -90,21 +79,15 @@ tally_status tally_config_take(tally_run *run, const json_t *options,
     return TALLY_OK;
 }
 
-static tally_status take_options(tally_run *run, const json_t *options,
-                                 bool (*wants)(const char *name))
-{
-    TALLY_TRY(tally_config_from(run, TALLY_FROM_MANIFEST, NULL));
-    TALLY_TRY(tally_config_take(run, options, wants));
-    return tally_config_from(run, TALLY_FROM_COMMAND, NULL);
-}
-
 tally_status tally_config_read(tally_run *run, const char *path,
                                const json_t *description,
                                bool (*wants)(const char *name))
 {
-    tally_status status =
-        take_options(run, json_object_get(description, "options"), wants);
+    tally_status status = tally_config_from(run, TALLY_FROM_MANIFEST, NULL);
 
+    if (!status)
+        status = tally_config_take(run, json_object_get(description, "options"), wants);
+    if (!status) status = tally_config_from(run, TALLY_FROM_COMMAND, NULL);
     if (status == TALLY_OPTION) status = TALLY_FORMAT; /* nobody typed it */
     if (!status) return TALLY_OK;
     return tally_fail(status, __FILE__, __LINE__, __func__, "%s/manifest.json: %s",

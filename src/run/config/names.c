@@ -12,7 +12,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -27,6 +26,15 @@ const char *tally_config_field(const char *typed, char field[TALLY_LABEL_MOST])
     for (char *p = field; *p; p++)
         if (*p == '-') *p = '_';
     return field;
+}
+
+bool tally_config_field_is_of(const char *field, const char *options)
+{
+    const tally_clause list = {
+        .words = {options, strlen(options)}
+    };
+
+    return tally_clause_has(&list, (tally_substring){field, strcspn(field, ".")});
 }
 
 const char *tally_config_canonical(char field[TALLY_LABEL_MOST], const char *value,
@@ -100,9 +108,8 @@ tally_status tally_config_detect_data(settings *s)
     if (access(data->value, F_OK) != 0)
         return TALLY_FAIL(FILE, "cannot open %s: %s", data->value, strerror(errno));
     TALLY_TRY(tally_source_detect(data->value, find_hint(s), spec, sizeof spec));
-    char *copy = strdup(spec);
-    if (!copy) return TALLY_FAIL(MEMORY, "no memory for option data");
-    free(data->value);
-    s->at[data - s->at].value = copy;
-    return TALLY_OK;
+    const char *copy = tally_settings_keep(s, spec);
+
+    if (copy) s->at[data - s->at].value = copy;
+    return tally_arena_check(&s->texts, "option data");
 }

@@ -8,11 +8,11 @@
 
 #include "run/config/players.h"
 
+#include "base/aliases.h"
 #include "base/text.h"
 #include "train/task/games/game.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct cast {
@@ -65,20 +65,20 @@ static tally_status find_cast(const settings *s, cast *c)
     return TALLY_OK;
 }
 
-static tally_status give(setting *x, const char *player)
+static tally_status give(settings *s, setting *x, const char *player)
 {
-    const char *model = tally_players_model(x->value);
-    size_t bytes = sizeof "game." + strlen(player);
-    char *key = realloc(x->name, bytes);
+    char key[TALLY_LABEL_MOST];
 
-    if (!key) return TALLY_FAIL(MEMORY, "no memory for the model of %s", player);
-    snprintf(key, bytes, "game.%s", player);
-    x->name = key;
-    memmove(x->value, model, strlen(model) + 1);
+    snprintf(key, sizeof key, "game.%s", player);
+    const char *name = tally_settings_keep(s, key);
+
+    TALLY_TRY(tally_arena_check(&s->texts, "the model of %s", player));
+    x->name = name;
+    x->value = tally_players_model(x->value);
     return TALLY_OK;
 }
 
-static tally_status give_by_name(const cast *c, setting *x)
+static tally_status give_by_name(const cast *c, settings *s, setting *x)
 {
     size_t n = strcspn(x->value, "=");
 
@@ -89,8 +89,8 @@ static tally_status give_by_name(const cast *c, setting *x)
             "use --trainer game --game gan",
             x->value, (int)n, x->value);
     for (size_t i = 0; i < c->count; i++)
-        if (strlen(c->player[i]) == n && strncmp(c->player[i], x->value, n) == 0)
-            return give(x, c->player[i]);
+        if (tally_substring_is((tally_substring){x->value, n}, c->player[i]))
+            return give(s, x, c->player[i]);
     return TALLY_FAIL(OPTION, "game %s has no player %.*s; it has %s", c->game, (int)n,
                       x->value, c->names);
 }
@@ -109,7 +109,7 @@ static tally_status give_in_order(const cast *c, settings *s, tally_origin origi
                           given, c->game, c->count, c->names);
     for (size_t i = 0, next = 0; i < s->count && next < c->count; i++)
         if (s->at[i].origin == origin && is_model(&s->at[i], false))
-            TALLY_TRY(give(&s->at[i], c->player[next++]));
+            TALLY_TRY(give(s, &s->at[i], c->player[next++]));
     return TALLY_OK;
 }
 
@@ -119,7 +119,7 @@ tally_status tally_players_assign(settings *s)
 
     TALLY_TRY(find_cast(s, &c));
     for (size_t i = 0; i < s->count; i++)
-        if (is_model(&s->at[i], true)) TALLY_TRY(give_by_name(&c, &s->at[i]));
+        if (is_model(&s->at[i], true)) TALLY_TRY(give_by_name(&c, s, &s->at[i]));
     TALLY_TRY(give_in_order(&c, s, TALLY_FROM_FILE));
     return give_in_order(&c, s, TALLY_FROM_COMMAND);
 }

@@ -11,13 +11,21 @@
 #include <stdio.h>
 #include <string.h>
 
+const char *tally_settings_keep(settings *s, const char *text)
+{
+    return tally_arena_adopt(&s->texts, strdup(text));
+}
+
+const tally_option *tally_settings_option(const char *name)
+{
+    for (const tally_option *o = tally_config_about.options; o->name; o++)
+        if (strcmp(o->name, name) == 0) return o;
+    return NULL;
+}
+
 const tally_family *tally_settings_family(const char *name)
 {
-    const tally_option *o = tally_config_about.options;
-
-    while (o->name && strcmp(o->name, name) != 0)
-        o++;
-    if (!o->name) return NULL;
+    if (!tally_settings_option(name)) return NULL;
     if (strcmp(name, "outer") == 0) return &tally_rule_family;
     if (strcmp(name, "pipeline_compression") == 0) return &tally_codec_family;
     if (strcmp(name, "batch_schedule") == 0) return &tally_schedule_family;
@@ -41,12 +49,11 @@ const setting *tally_settings_winner(const settings *s, const char *name)
 static const char *row_says(const settings *s, const char *name)
 {
     const setting *chosen = tally_settings_winner(s, "strategy");
-    const tally_strategy_ops *row;
-    const tally_about *about;
+    const tally_strategy_ops *row =
+        chosen ? (const void *)tally_spec_member(&tally_strategy_family, chosen->value)
+               : NULL;
 
-    if (!chosen) return NULL;
-    if (tally_family_find(&tally_strategy_family, chosen->value, &about)) return NULL;
-    row = (const tally_strategy_ops *)about;
+    if (!row) return NULL;
     if (strcmp(name, "trainer") == 0) return row->trainer;
     if (strcmp(name, "exchange") == 0) return row->exchange;
     if (strcmp(name, "rule") == 0) return row->rule;
@@ -87,37 +94,33 @@ tally_status tally_settings_spec(const settings *s, const tally_option *o,
                                  const char *otherwise, char spec[TALLY_SPEC_MOST],
                                  tally_origin *from)
 {
-    const setting *own = tally_settings_winner(s, o->name), *strategy;
+    const setting *own = tally_settings_winner(s, o->name);
     const char *row = row_says(s, o->name);
-    int length;
+    const setting *strategy = row_wins(s, row, own);
+    int length = own && !strategy ? join(row ? row : "", own->value, spec)
+                                  : snprintf(spec, TALLY_SPEC_MOST, "%s",
+                                             strategy ? row : otherwise);
 
-    *from = TALLY_FROM_MANIFEST;
-    strategy = row_wins(s, row, own);
-    if (strategy) {
-        *from = strategy->origin;
-        length = join("", row, spec);
-    } else if (own) {
-        *from = own->origin;
-        length = join(row ? row : "", own->value, spec);
-    } else {
-        length = join("", otherwise, spec);
-    }
+    *from = strategy ? strategy->origin : own ? own->origin : TALLY_FROM_MANIFEST;
     if (length >= TALLY_SPEC_MOST)
         return TALLY_FAIL(OPTION, "%s has %d characters, expected at most %d", o->name,
                           length, TALLY_SPEC_MOST - 1);
     return TALLY_OK;
 }
 
+const char *tally_setting_key(const setting *x, const char *option)
+{
+    size_t n = strlen(option);
+
+    return strncmp(x->name, option, n) == 0 && x->name[n] == '.' ? x->name + n + 1
+                                                                 : NULL;
+}
+
 const setting *tally_settings_given(const settings *s, const char *name)
 {
-    size_t n = strlen(name);
-
-    for (size_t i = s->count; i-- > 0;) {
-        const char *given = s->at[i].name;
-
-        if (strncmp(given, name, n) == 0 && (!given[n] || given[n] == '.'))
+    for (size_t i = s->count; i-- > 0;)
+        if (strcmp(s->at[i].name, name) == 0 || tally_setting_key(&s->at[i], name))
             return &s->at[i];
-    }
     return NULL;
 }
 

@@ -3,13 +3,14 @@
 #ifndef TALLY_RUN_CONFIG_PRECEDENCE_H
 #define TALLY_RUN_CONFIG_PRECEDENCE_H
 
+#include "base/allocation.h"
 #include "run/config/config.h"
 #include "run/config/selection.h"
 
 typedef struct setting {
     tally_origin origin;
-    char *where, *name, *value; /* owned; name: "rate", "rule", "rule.beta2" */
-    char flag[32];              /* the option as it was spelled, without a key */
+    const char *where, *name, *value; /* name: "rate", "rule", "rule.beta2" */
+    char flag[32];                    /* the option as it was spelled, without a key */
 } setting;
 
 /* What run->config points to. */
@@ -19,15 +20,25 @@ typedef struct settings {
     setting *at;               /* owned */
     size_t count, room;
     tally_origin origin; /* of the settings to come */
-    char *where;         /* owned */
-    bool shares;         /* run/footprint.h allows it */
+    const char *where;
+    tally_arena texts; /* owns the texts of all settings */
+    bool shares;       /* run/footprint.h allows it */
 } settings;
+
+/* A copy of text that lives as long as s; NULL, and s->texts has failed, without memory. */
+const char *tally_settings_keep(settings *s, const char *text);
+
+/* The option of a tally_config with exactly that name, or NULL. */
+const tally_option *tally_settings_option(const char *name);
 
 /* The family of that name which a tally_config has a field for, or NULL. */
 const tally_family *tally_settings_family(const char *name);
 
 /* The setting of that name which wins, or NULL. */
 const setting *tally_settings_winner(const settings *s, const char *name);
+
+/* "beta2" if x is a key of that option, such as rule.beta2; else NULL. */
+const char *tally_setting_key(const setting *x, const char *option);
 
 /* The last setting of the option or of one of its keys, or NULL. */
 const setting *tally_settings_given(const settings *s, const char *name);

@@ -5,13 +5,12 @@
 
 #include "run/config/precision.h"
 
-#include "tally/collective.h"
-
 #include "base/declaration.h"
+#include "comm/collective/blocking.h"
 #include "model/precision/precision.h"
+#include "train/observer.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 static bool is_automatic(const char *spec)
@@ -38,20 +37,15 @@ void tally_precision_settle(const settings *s, char spec[TALLY_SPEC_MOST])
 }
 
 /* *faster <- the bits of tally_precision_faster that all ranks have. */
-static tally_status intersect(tally_comm *c, tally_status earlier, unsigned *faster)
+static tally_status intersect(tally_comm *c, unsigned *faster)
 {
-    unsigned *all = calloc((size_t)c->size, sizeof *all);
-
-    if (!earlier && !all)
-        earlier = TALLY_FAIL(MEMORY, "no memory for %d ranks", c->size);
-    tally_status status = tally_agree(c, earlier);
+    TALLY_SCOPED unsigned *all = NULL;
 
     *faster = tally_precision_faster();
-    if (!status) status = tally_gather_all(c, faster, sizeof *faster, all);
-    for (int r = 0; all && !status && r < c->size; r++)
+    TALLY_TRY(tally_gather_new(c, faster, sizeof *faster, &all));
+    for (int r = 0; r < c->size; r++)
         *faster &= all[r];
-    free(all);
-    return status;
+    return TALLY_OK;
 }
 
 tally_status tally_precision_agree(tally_run *run, tally_status earlier)
@@ -59,18 +53,16 @@ tally_status tally_precision_agree(tally_run *run, tally_status earlier)
     /* A rank whose options failed to resolve takes part too, so the setting decides. */
     settings *s = run->config;
     const setting *given = s ? tally_settings_winner(s, "compute") : NULL;
-    char message[128];
     unsigned faster;
 
     if (!given || !is_automatic(given->value)) return earlier;
-    TALLY_TRY(intersect(run->comm, earlier, &faster));
+    if (earlier)
+        return tally_agree(run->comm, earlier); /* as the others do in the gather */
+    TALLY_TRY(intersect(run->comm, &faster));
     if (!is_automatic(run->options->compute)) return TALLY_OK;
     const char *name = tally_precision_fastest(faster)->about.name;
 
-    snprintf(message, sizeof message, "--precision auto: %s, the fastest on %s", name,
-             run->comm->size > 1 ? "the CPUs of all ranks" : "this CPU");
-    if (run->comm->rank == 0 && run->observer.said)
-        run->observer.said(run->observer.context, message);
-    return tally_options_set("--precision", &tally_config_about, s->resolved, "compute",
-                             name);
+    run_say(run, "--precision auto: %s, the fastest on %s", name,
+            run->comm->size > 1 ? "the CPUs of all ranks" : "this CPU");
+    return tally_config_record(run, "compute", name);
 }

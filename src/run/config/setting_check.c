@@ -94,13 +94,12 @@ static tally_status check_key(const char *name, const char *value)
                               value);
         return TALLY_OK;
     }
-    for (const tally_option *o = tally_config_about.options; o->name; o++) {
+    if (tally_settings_option(prefix))
+        return TALLY_FAIL(OPTION, "%s takes a plain value and has no option %s", prefix,
+                          strchr(name, '.') + 1);
+    for (const tally_option *o = tally_config_about.options; o->name; o++)
         if (tally_settings_family(o->name))
             tally_text_nearer(prefix, o->name, &nearest);
-        if (strcmp(o->name, prefix) == 0)
-            return TALLY_FAIL(OPTION, "%s takes a plain value and has no option %s",
-                              prefix, strchr(name, '.') + 1);
-    }
     if (nearest)
         return TALLY_FAIL(OPTION, "there is no option %s; did you mean %s%s?", name,
                           nearest, strchr(name, '.'));

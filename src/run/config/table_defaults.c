@@ -18,7 +18,6 @@
 
 #include <math.h>
 #include <stdio.h>
-#include <string.h>
 
 enum { LEAST_BATCH = 32, MOST_BATCH = 1024, LEAST_BATCH_PER_RANK = 8 };
 
@@ -59,13 +58,13 @@ static tally_status set_budget(tally_run *run, double rows)
 /* By any of its names. */
 static bool gives_decay(const settings *s, const tally_about *optimizer)
 {
-    static const char prefix[] = "rule.";
     const tally_option *decay = tally_options_find(optimizer, "decay");
 
-    for (const setting *x = s->at; x < s->at + s->count; x++)
-        if (strncmp(x->name, prefix, strlen(prefix)) == 0 &&
-            tally_options_find(optimizer, x->name + strlen(prefix)) == decay)
-            return true;
+    for (const setting *x = s->at; x < s->at + s->count; x++) {
+        const char *key = tally_setting_key(x, "rule");
+
+        if (key && tally_options_find(optimizer, key) == decay) return true;
+    }
     return false;
 }
 
@@ -104,11 +103,8 @@ tally_status tally_table_defaults_apply(tally_run *run)
 
 static bool copy_keys(const settings *s, const char *name, json_t *options)
 {
-    const size_t n = strlen(name);
-
     for (const setting *x = s->at; x < s->at + s->count; x++)
-        if (strncmp(x->name, name, n) == 0 && x->name[n] == '.' &&
-            x == tally_settings_winner(s, x->name) &&
+        if (tally_setting_key(x, name) && x == tally_settings_winner(s, x->name) &&
             json_object_set_new(options, x->name, json_string(x->value)) != 0)
             return false;
     return true;

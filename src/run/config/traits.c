@@ -25,6 +25,7 @@
 enum { PARTS_MOST = 16 };
 
 typedef struct parts {
+    const void *keys; /* the options of the member; NULL: any */
     const char *at[PARTS_MOST];
     size_t count;
 } parts;
@@ -37,14 +38,13 @@ static void add(parts *p, bool applies, const char *text)
 
 /* ---- members ---- */
 
-static void of_trainer(parts *p, const void *member, const void *keys)
+static void of_trainer(parts *p, const void *member)
 {
     const tally_trainer_ops *t = member;
     bool steps = tally_trainer_has(t, TALLY_STEPS_BY_RULE);
     bool learns = tally_trainer_has(t, TALLY_LEARNS);
     bool exchanges = tally_trainer_has(t, TALLY_EXCHANGES);
 
-    (void)keys;
     add(p, steps,
         "reads augment adversary loss compute estimator rule rate rate_scaling "
         "rate_reference schedule warmup clip batch accumulate sampling bucket census "
@@ -66,12 +66,12 @@ static void of_trainer(parts *p, const void *member, const void *keys)
     add(p, steps && !t->objective, "reads adapter freeze task class_weights");
 }
 
-static void of_consistency(parts *p, const void *member, const void *keys)
+static void of_consistency(parts *p, const void *member)
 {
     const tally_consistency_ops *c = member;
     bool averages = c->local && c->local->own;
 
-    if (c->becomes && keys) c = c->becomes(keys);
+    if (c->becomes && p->keys) c = c->becomes(p->keys);
     add(p, c->need != NULL,
         "provides tolerates_momentum\n"
         "rejects trainer.damp trainer.compensate: no gradient is stale; remove damp and "
@@ -90,11 +90,10 @@ static void of_consistency(parts *p, const void *member, const void *keys)
     if (c->trainer) add(p, true, c->trainer->about.brings);
 }
 
-static void of_game(parts *p, const void *member, const void *keys)
+static void of_game(parts *p, const void *member)
 {
     const tally_game_ops *game = member;
 
-    (void)keys;
     add(p, tally_game_solver_is_whole(game), "provides competitive_solver");
     add(p, !game->reads, "provides no_data\nignores accumulate sampling validate");
     add(p, game->reads,
@@ -102,11 +101,10 @@ static void of_game(parts *p, const void *member, const void *keys)
         "name the player, as in --model generator=mlp");
 }
 
-static void of_mix(parts *p, const void *member, const void *keys)
+static void of_mix(parts *p, const void *member)
 {
     const tally_mix_ops *mix = member;
 
-    (void)keys;
     add(p, mix->apart, "provides local_steps\nrejects batch_schedule");
     add(p, mix->rounds != NULL, "reads outer");
     add(p, mix->apart && !mix->rounds,
@@ -117,11 +115,10 @@ static void of_mix(parts *p, const void *member, const void *keys)
         "if !byzantine_neighbors rejects false_gradients: attacks are simulated for gossip with method=adapt or clipped");
 }
 
-static void of_attack(parts *p, const void *member, const void *keys)
+static void of_attack(parts *p, const void *member)
 {
     const tally_attack_ops *a = member;
 
-    (void)keys;
     add(p, !a->delay || a->lie || a->tamper, "if !byzantine_workers needs learner");
     add(p, a->insight != TALLY_OWN,
         "needs learner: the attack reads the honest gradients of the same step");
@@ -131,11 +128,10 @@ static void of_attack(parts *p, const void *member, const void *keys)
         "needs encoded_messages: the attack corrupts encoded messages");
 }
 
-static void of_estimator(parts *p, const void *member, const void *keys)
+static void of_estimator(parts *p, const void *member)
 {
     unsigned traits = ((const tally_estimator_ops *)member)->traits;
 
-    (void)keys;
     add(p, traits & TALLY_REMEMBERS,
         "needs learner: all ranks must take every step together\n"
         "rejects local_steps: all ranks must take every step together\n"
@@ -151,11 +147,10 @@ static void of_estimator(parts *p, const void *member, const void *keys)
         "remove the options of the loss, or use --estimator exact");
 }
 
-static void of_exchange(parts *p, const void *member, const void *keys)
+static void of_exchange(parts *p, const void *member)
 {
     const tally_exchange_ops *x = member;
 
-    (void)keys;
     add(p, x->codes, "reads codec aggregate\nprovides encoded_messages");
     add(p, x->form == TALLY_BITS, "provides signs_only");
     add(p, x->keeps,
@@ -165,36 +160,31 @@ static void of_exchange(parts *p, const void *member, const void *keys)
         "if several_ranks needs shared_estimate: each rank would keep its own gradient");
 }
 
-static void of_codec(parts *p, const void *member, const void *keys)
+static void of_codec(parts *p, const void *member)
 {
-    (void)keys;
     add(p, ((const tally_codec_ops *)member)->summable, "provides summable_messages");
 }
 
-static void of_aggregate(parts *p, const void *member, const void *keys)
+static void of_aggregate(parts *p, const void *member)
 {
-    (void)keys;
     add(p, ((const tally_aggregate_ops *)member)->sums != NULL,
         "provides whole_vector_aggregate");
 }
 
-static void of_prox(parts *p, const void *member, const void *keys)
+static void of_prox(parts *p, const void *member)
 {
-    (void)keys;
     add(p, ((const tally_prox_ops *)member)->group != NULL, "provides group_prox");
 }
 
 /* A model with a learning rate for the default optimizer has one that is low enough. */
-static void of_model(parts *p, const void *member, const void *keys)
+static void of_model(parts *p, const void *member)
 {
-    (void)keys;
     add(p, tally_implied_default(member, "momentum.rate").at != NULL,
         "provides tolerates_momentum");
 }
 
-static void of_precision(parts *p, const void *member, const void *keys)
+static void of_precision(parts *p, const void *member)
 {
-    (void)keys;
     add(p, ((const tally_precision_ops *)member)->loss_scale != NULL,
         "provides loss_scaling");
 }
@@ -224,11 +214,10 @@ static void add_stage_terms(parts *p, const tally_rule_ops *rule)
         "rejects pipeline: the optimizer needs all weights at once");
 }
 
-static void of_optimizer(parts *p, const void *member, const void *keys)
+static void of_optimizer(parts *p, const void *member)
 {
     const tally_rule_ops *rule = member;
 
-    (void)keys;
     add_stage_terms(p, rule);
     add(p, rule->whole,
         "provides whole_vector_update\n"
@@ -247,28 +236,26 @@ static void of_optimizer(parts *p, const void *member, const void *keys)
         "rejects estimator signs_only: the optimizer compares exact gradients");
 }
 
-static void of_outer(parts *p, const void *member, const void *keys)
+static void of_outer(parts *p, const void *member)
 {
     const tally_rule_ops *rule = member;
 
-    (void)keys;
     add_stage_terms(p, rule);
     add(p, rule->asks || rule->start,
         "rejects mix: an outer optimizer gets only the result of the local steps; use "
         "--outer momentum or adam");
 }
 
-static void of_probe(parts *p, const void *member, const void *keys)
+static void of_probe(parts *p, const void *member)
 {
-    (void)keys;
     add(p, ((const tally_probe_ops *)member)->bends, "provides hessian_probe");
     add(p, !tally_provides(member, NULL, "game_probe"),
         "rejects players: the probe measures one loss, and a game has several; use --probe icr");
 }
 
-static void of_clip(parts *p, const void *member, const void *keys)
+static void of_clip(parts *p, const void *member)
 {
-    bool global = !keys || *(const int *)keys == TALLY_CLIP_AGREED;
+    bool global = !p->keys || *(const int *)p->keys == TALLY_CLIP_AGREED;
     bool splits = tally_clip_steps_of(&(tally_clip){.ops = member}) != NULL;
 
     add(p, global, "provides global_clipping");
@@ -281,8 +268,8 @@ static void of_clip(parts *p, const void *member, const void *keys)
 typedef struct option_terms {
     const char *name;
     tally_option_use use;
-    void (*of_member)(parts *p, const void *member, const void *keys); /* optional */
-    const char *if_changed; /* a declaration; optional */
+    void (*of_member)(parts *p, const void *member); /* optional */
+    const char *if_changed;                          /* a declaration; optional */
 } option_terms;
 
 /* clang-format off */
@@ -375,7 +362,9 @@ bool tally_option_has_terms(const char *option)
     return t->use != TALLY_ALWAYS_READ || t->if_changed;
 }
 
-bool tally_option_borrows(const char *option)
+/* Whether the option takes its members from the family of another option, as --outer does
+ * from the optimizers.  What they declare is about that other option. */
+static bool borrows(const char *option)
 {
     return strcmp(option, "outer") == 0 || strcmp(option, "batch_schedule") == 0 ||
            strcmp(option, "pipeline_compression") == 0;
@@ -386,11 +375,11 @@ tally_status tally_traits_declare(const char *option, bool changed,
                                   char **declaration)
 {
     const option_terms *t = terms_of(option);
-    parts p = {0};
+    parts p = {keys};
     size_t used = 0;
 
-    if (member) add(&p, !tally_option_borrows(option), member->brings);
-    if (member && t->of_member) t->of_member(&p, member, keys);
+    if (member) add(&p, !borrows(option), member->brings);
+    if (member && t->of_member) t->of_member(&p, member);
     add(&p, changed, t->if_changed);
     for (size_t i = 0; i < p.count; i++)
         used += strlen(p.at[i]) + 1;

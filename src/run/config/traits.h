@@ -18,10 +18,6 @@ tally_option_use tally_option_use_of(const char *option);
 /* Whether members can conflict with the option as a whole. */
 bool tally_option_has_terms(const char *option);
 
-/* Whether the option takes its members from the family of another option, as --outer does
- * from the optimizers.  What they declare is about that other option. */
-bool tally_option_borrows(const char *option);
-
 /* *declaration <- everything that holds when `option` selects `member` (or NULL) with
  * `keys` (NULL: with any); the caller frees it.  changed: that is not the default.
  * Returns TALLY_MEMORY. */

@@ -12,16 +12,12 @@
 #include "model/net.h"
 #include "run/config/precedence.h"
 #include "run/config/traits.h"
+#include "train/observer.h"
 
 #include <stdio.h>
 #include <string.h>
 
 enum { MESSAGE_MOST = 512 };
-
-static void warn(const tally_run *run, const char *message)
-{
-    run->observer.warned(run->observer.context, message);
-}
 
 bool tally_option_is_ignored(const tally_selection *s, const tally_choice *x)
 {
@@ -47,18 +43,15 @@ static void check_options(const tally_run *run, const tally_selection *s)
             tally_text_append(message, sizeof message, &used, "%s%s",
                               used ? ", " : "not read by this trainer: ",
                               tally_option_flag(c->option->name, flag));
-    if (used) warn(run, message);
+    if (used) run_warn(run, "%s", message);
     if (reference->changed && reference->read &&
         run->options->rate_scaling == TALLY_SCALING_NONE)
-        warn(run, "--lr-reference has no effect without --lr-scaling");
+        run_warn(run, "--lr-reference has no effect without --lr-scaling");
     if (run->options->zero && run->exchange.comm->size == 1)
-        warn(run, "--zero has no effect with one data-parallel rank");
+        run_warn(run, "--zero has no effect with one data-parallel rank");
     if (run->options->early_stop && run->sampler.validate_count == 0)
-        warn(run, run->source.overlaps
-                      ? "--early-stop has no effect without a validation set: add "
-                        "--data.validate 0.05"
-                      : "--early-stop has no effect without a validation set: add "
-                        "--validate 0.2");
+        run_warn(run, "--early-stop has no effect without a validation set: add %s",
+                 run->source.overlaps ? "--data.validate 0.05" : "--validate 0.2");
 }
 
 /* ---- keys of a member ---- */
@@ -68,13 +61,11 @@ static void warn_of_key(const tally_run *run, const tally_choice *c, const char 
 {
     char flag[TALLY_FLAG_MOST];
     char value[TALLY_OPTION_TEXT_MOST];
-    char message[2 * MESSAGE_MOST];
 
     if (!tally_choice_key_changed(c, key)) return;
-    snprintf(message, sizeof message, "%s %s: %s=%s has no effect %s",
+    run_warn(run, "%s %s: %s=%s has no effect %s",
              tally_option_flag(c->option->name, flag), c->member->name, key,
              tally_options_get(c->member, c->keys, key, value), reason);
-    warn(run, message);
 }
 
 /* "if KEY=A|B uses KEY...", where the condition does not hold. */
@@ -134,16 +125,14 @@ static void check_layers(const tally_run *run)
 {
     size_t count = 0;
     const tally_layer *l = tally_net_layers(&run->net, &count);
-    char message[MESSAGE_MOST];
 
     if (run->net.kept.length > 0) return;
     for (size_t i = 0; i < count && run->estimator.traits & TALLY_TAKES_NO_SLOPE; i++) {
         if (!tally_provides(&l[i].ops->about, NULL, "training_noise")) continue;
-        snprintf(message, sizeof message,
+        run_warn(run,
                  "layer %s has no effect with estimator %s, which runs the network in "
                  "evaluation mode",
                  l[i].name, run->estimator.ops->about.name);
-        warn(run, message);
         return;
     }
 }

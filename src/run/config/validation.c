@@ -10,7 +10,6 @@
 #include "run/config/traits.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* ---- finding a conflict ---- */
@@ -70,13 +69,11 @@ static const tally_about *first_with(const tally_choice *c, tally_verb verb,
     const tally_about *member;
 
     for (size_t i = 0; family && (member = tally_family_at(family, i)); i++) {
-        char *text = NULL;
-        bool found =
-            !tally_traits_declare(c->option->name, false, member, NULL, &text) &&
-            tally_declaration_has(text, verb, word, member, NULL);
+        TALLY_SCOPED char *text = NULL;
 
-        free(text);
-        if (found) return member;
+        if (!tally_traits_declare(c->option->name, false, member, NULL, &text) &&
+            tally_declaration_has(text, verb, word, member, NULL))
+            return member;
     }
     return NULL;
 }

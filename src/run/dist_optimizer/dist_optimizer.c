@@ -58,35 +58,26 @@ static tally_status check_not_open(const tally_dist_optimizer *o)
                    : TALLY_OK;
 }
 
-static bool is_option(const char *field, const char *option)
-{
-    size_t length = strcspn(field, ".");
-
-    return strlen(option) == length && strncmp(option, field, length) == 0;
-}
-
 tally_status tally_dist_optimizer_set(tally_dist_optimizer *o, const char *name,
                                       const char *value)
 {
-    static const char *const options[] = {
-        "strategy", "trainer", "consistency", "rule",   "mix",  "outer",    "groups",
-        "exchange", "codec",   "aggregate",   "bucket", "seed", "patience", "timeout"};
+    static const char options[] =
+        "strategy trainer consistency rule mix outer groups "
+        "exchange codec aggregate bucket seed patience timeout";
     char buffer[TALLY_LABEL_MOST];
     const char *field = tally_config_field(name, buffer), *nearest = NULL;
-    bool allowed = false;
 
     TALLY_TRY(check_not_open(o));
-    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
-        allowed |= is_option(field, options[i]);
-    if (!allowed && tally_config_knows(name, &nearest))
+    if (!tally_config_field_is_of(field, options) && tally_config_knows(name, &nearest))
         return TALLY_FAIL(
             OPTION,
             "a program with its own loop cannot set %s; it can set "
             "strategy, trainer, consistency, optimizer, mix, outer, groups, "
             "exchange, compression, aggregate, bucket, seed, stall_timeout and timeout",
             name);
-    o->has_optimizer |= is_option(field, "rule") ||
-                        (is_option(field, "strategy") && strcmp(value, "vote") == 0);
+    o->has_optimizer |=
+        tally_config_field_is_of(field, "rule") ||
+        (tally_config_field_is_of(field, "strategy") && strcmp(value, "vote") == 0);
     return tally_run_set(&o->run, name, value);
 }
 
