@@ -2,13 +2,14 @@
 
 #include "run/accounting.h"
 
+#include "base/allocation.h"
+#include "comm/collective/blocking.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
 #include "train/pipeline/pipeline.h"
 
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 enum { NO_INDEX = -1 };
 
@@ -146,19 +147,17 @@ tally_status job_counters_log_ranks(const job_counters *c, uint64_t steps,
                                     tally_result *result)
 {
     const int size = c->comm->size;
-    rank_totals mine = totals_of(c), *all = calloc((size_t)size, sizeof *all);
-    tally_status status = tally_agree(
-        c->comm, all ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the byte counts"));
+    const rank_totals mine = totals_of(c);
+    TALLY_SCOPED rank_totals *all = NULL;
     uint64_t sent = 0, away = 0;
 
-    if (!status) status = tally_gather_all(c->comm, &mine, sizeof mine, all);
-    for (int r = 0; all && !status && r < size; r++) {
+    TALLY_TRY(tally_gather_new(c->comm, &mine, sizeof mine, &all));
+    if (!steps) return TALLY_OK;
+    for (int r = 0; r < size; r++) {
         sent += all[r].bytes_sent;
         away += all[r].sent_away;
-        if (steps) status = log_rank(c, r, &all[r]);
+        TALLY_TRY(log_rank(c, r, &all[r]));
     }
-    free(all);
-    if (status || !steps) return status;
     result->bytes_sent_per_step = (double)sent / ((double)size * (double)steps);
     result->bytes_away_per_step = (double)away / ((double)size * (double)steps);
     return log_ledger(c, &result->ledger);

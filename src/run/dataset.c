@@ -9,7 +9,9 @@
 
 #include "run/dataset.h"
 
+#include "base/allocation.h"
 #include "base/declaration.h"
+#include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "comm/nodes.h"
 #include "data/progress.h"
@@ -19,23 +21,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { LOAN_NUMBER = 4 /* of the control channel, where the ledger has 3 */ };
-
-static tally_status send(tally_comm *c, int to, const void *p, size_t n)
-{
-    tally_request r = {0};
-
-    TALLY_TRY(tally_isend(c, to, TALLY_TAG(TALLY_CONTROL, LOAN_NUMBER), p, n, &r));
-    return tally_wait(c, &r, NULL);
-}
-
-static tally_status receive(tally_comm *c, int from, void *p, size_t n)
-{
-    tally_request r = {0};
-
-    TALLY_TRY(tally_irecv(c, from, TALLY_TAG(TALLY_CONTROL, LOAN_NUMBER), p, n, &r));
-    return tally_wait(c, &r, NULL);
-}
+enum { LOAN_TAG = TALLY_TAG(TALLY_CONTROL, 4) /* the ledger has 3 */ };
 
 static tally_status tell(tally_comm *c, int node, const char *loan)
 {
@@ -45,8 +31,8 @@ static tally_status tell(tally_comm *c, int node, const char *loan)
     for (int place = 1; place < tally_nodes_width(t, node); place++) {
         int to = tally_nodes_rank(t, node, place);
 
-        TALLY_TRY(send(c, to, &length, sizeof length));
-        if (length) TALLY_TRY(send(c, to, loan, length));
+        TALLY_TRY(tally_send(c, to, LOAN_TAG, &length, sizeof length));
+        if (length) TALLY_TRY(tally_send(c, to, LOAN_TAG, loan, length));
     }
     return TALLY_OK;
 }
@@ -57,23 +43,22 @@ static tally_status hear(tally_comm *c, int first, char **loan)
     uint64_t length;
 
     *loan = NULL;
-    TALLY_TRY(receive(c, first, &length, sizeof length));
+    TALLY_TRY(tally_receive(c, first, LOAN_TAG, &length, sizeof length));
     if (length == 0) return TALLY_OK;
     *loan = malloc(length);
     if (!*loan) return TALLY_FAIL(MEMORY, "no memory for %zu bytes", (size_t)length);
-    return receive(c, first, *loan, length);
+    return tally_receive(c, first, LOAN_TAG, *loan, length);
 }
 
 static tally_status lend(tally_run *run, int node, tally_status status,
                          const char *schema)
 {
-    char *loan = NULL;
+    TALLY_SCOPED char *loan = NULL;
 
     if (!status)
         status =
             tally_source_open_lending(&run->source, run->options->data, schema, &loan);
     tally_status told = tell(run->comm, node, loan);
-    free(loan);
     return status ? status : told;
 }
 
@@ -83,7 +68,7 @@ static tally_status borrow(tally_run *run, int first, tally_status status,
     const char *data = run->options->data;
     bool waits = !status && tally_source_lends(data);
     double patience = run->comm->patience;
-    char *loan;
+    TALLY_SCOPED char *loan = NULL;
 
     if (!status && !waits) status = tally_source_open_as(&run->source, data, schema);
     if (waits) run->comm->patience = 0; /* a large file is no reason for a warning */
@@ -91,7 +76,6 @@ static tally_status borrow(tally_run *run, int first, tally_status status,
     run->comm->patience = patience;
     bool has = !heard && waits && loan &&
                tally_source_borrow(&run->source, data, loan) == TALLY_OK;
-    free(loan);
     if (status || heard) return status ? status : heard;
     if (has || !waits) return TALLY_OK;
     tally_error_clear();
@@ -109,10 +93,10 @@ static tally_status share(tally_run *run, tally_status status, const char *schem
             status = tally_source_open_as(&run->source, run->options->data, schema);
         if (!status) common = tally_shared_source_create(&run->source);
         for (int to = 1; to < c->size; to++)
-            TALLY_TRY(send(c, to, &common, sizeof common));
+            TALLY_TRY(tally_send(c, to, LOAN_TAG, &common, sizeof common));
         return status;
     }
-    TALLY_TRY(receive(c, 0, &common, sizeof common));
+    TALLY_TRY(tally_receive(c, 0, LOAN_TAG, &common, sizeof common));
     if (status) return status;
     if (common) return tally_shared_source_attach(common, &run->source);
     return tally_source_open_as(&run->source, run->options->data, schema);

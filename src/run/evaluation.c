@@ -6,9 +6,10 @@
 
 #include "run/evaluation.h"
 
-#include "tally/collective.h"
-
+#include "base/allocation.h"
 #include "base/declaration.h"
+#include "base/scalar.h"
+#include "comm/collective/blocking.h"
 #include "data/holdout.h"
 #include "model/forward_gradient.h"
 #include "model/logits.h"
@@ -25,7 +26,7 @@ enum { BATCH = 256, SUMS = 4 };
 
 /* The sums of one rank.  Counts are doubles, which are exact up to 2^53. */
 typedef struct counts {
-    double *at; /* owned; SUMS, then classes × classes */
+    double *at; /* SUMS, then classes × classes */
     size_t count;
 } counts;
 
@@ -51,9 +52,9 @@ static void count_batch(counts *t, size_t classes, size_t n, const tally_real *z
     }
 }
 
-/* This rank's share of the split.  x and z hold one batch. */
+/* This rank's share of the split. */
 static tally_status count_share(counts *t, tally_run *run, tally_logits *model,
-                                tally_split split, tally_real *x, tally_real *z)
+                                tally_split split)
 {
     const tally_source *s = &run->source;
     const bool held_out = split == TALLY_VALIDATE && s->validate_count == 0;
@@ -62,11 +63,14 @@ static tally_status count_share(counts *t, tally_run *run, tally_logits *model,
     tally_sampler sampler = run->sampler;
     uint64_t rows[BATCH];
     int32_t label[BATCH];
+    TALLY_SCOPED tally_real *x = tally_allocate(BATCH * s->features, sizeof *x);
+    TALLY_SCOPED tally_real *z = tally_allocate(BATCH * s->classes, sizeof *z);
 
+    if (!x || !z) return TALLY_FAIL(MEMORY, "no memory for %d samples", BATCH);
     sampler.size = run->crew->size;
     uint64_t share = tally_sampler_share(&sampler, split, run->crew->rank);
     for (uint64_t first = 0; first < share; first += BATCH) {
-        size_t n = share - first < BATCH ? (size_t)(share - first) : BATCH;
+        size_t n = tally_min(share - first, BATCH);
 
         tally_sampler_rows(&sampler, split, run->crew->rank, first, n, rows);
         TALLY_TRY(s->ops->fetch(s, held_out ? TALLY_TRAIN : split, rows, n, x, label));
@@ -79,39 +83,30 @@ static tally_status count_share(counts *t, tally_run *run, tally_logits *model,
 static tally_status count(counts *t, tally_run *run, tally_split split)
 {
     const tally_config *o = run->options;
+    const net_options options = {
+        .model = o->model, .precision = o->compute, .source = &run->source};
     tally_logits model = {0};
-    tally_real *x = tally_allocate(BATCH * run->source.features, sizeof *x);
-    tally_real *z = tally_allocate(BATCH * run->source.classes, sizeof *z);
-    tally_status status =
-        x && z ? tally_logits_open(&model, (net_options){.model = o->model,
-                                                         .precision = o->compute,
-                                                         .source = &run->source})
-               : TALLY_FAIL(MEMORY, "no memory for %d samples", BATCH);
+    tally_status status = tally_logits_open(&model, options);
 
     if (!status && model.net.kept.length)
-        memcpy(model.net.buffers, run->net.buffers, model.net.kept.length * sizeof *x);
-    if (!status && x && z) status = count_share(t, run, &model, split, x, z);
+        memcpy(model.net.buffers, run->net.buffers,
+               model.net.kept.length * sizeof(tally_real));
+    if (!status) status = count_share(t, run, &model, split);
     tally_logits_close(&model);
-    free(x);
-    free(z);
     return status;
 }
 
 static tally_status sum_over_ranks(counts *t, tally_comm *c)
 {
-    size_t bytes = t->count * sizeof *t->at;
-    double *all = malloc((size_t)c->size * bytes);
-    tally_status status = tally_agree(
-        c, all ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a confusion matrix"));
+    TALLY_SCOPED double *all = NULL;
 
-    if (!status) status = tally_gather_all(c, t->at, bytes, all);
-    for (size_t i = 0; i < t->count && all && !status; i++) {
+    TALLY_TRY(tally_gather_new(c, t->at, t->count * sizeof *t->at, &all));
+    for (size_t i = 0; i < t->count; i++) {
         t->at[i] = 0;
         for (int r = 0; r < c->size; r++)
             t->at[i] += all[(size_t)r * t->count + i];
     }
-    free(all);
-    return status;
+    return TALLY_OK;
 }
 
 /* ---- names and units from the schema ---- */
@@ -161,7 +156,6 @@ tally_status tally_evaluation_open(tally_evaluation *v, tally_run *run,
                                    tally_split split)
 {
     size_t n = run->source.classes;
-    counts t = {.count = SUMS + n * n};
 
     *v = (tally_evaluation){0};
     if (!tally_is_net(&run->net) || run->options->pipeline > 1)
@@ -169,21 +163,21 @@ tally_status tally_evaluation_open(tally_evaluation *v, tally_run *run,
     if (n == 0 || n > TALLY_CONFUSION_MOST || run->source.labels > 1 ||
         run->source.label_bytes[TALLY_TRAIN] > 0)
         return TALLY_OK;
-    v->classes = n;
-    t.at = calloc(t.count, sizeof *t.at);
-    v->confusion = calloc(n * n, sizeof *v->confusion);
-    tally_status status = t.at && v->confusion
-                              ? count(&t, run, split)
-                              : TALLY_FAIL(MEMORY, "no memory for a confusion matrix");
-    status = tally_agree(run->crew, status);
-    if (!status && t.at) status = sum_over_ranks(&t, run->crew);
-    json_t *schema =
+    TALLY_SCOPED double *sums = calloc(SUMS + n * n, sizeof *sums);
+    json_auto_t *schema =
         run->source.schema ? json_loads(run->source.schema, 0, NULL) : NULL;
-    if (!status && t.at && v->confusion) finish(v, &t, schema);
+    counts t = {sums, SUMS + n * n};
+
+    v->classes = n;
+    v->confusion = calloc(n * n, sizeof *v->confusion);
     v->names = tally_class_names(schema, n);
-    json_decref(schema);
-    free(t.at);
-    return status;
+    if (!sums || !v->confusion)
+        return tally_agree(run->crew,
+                           TALLY_FAIL(MEMORY, "no memory for a confusion matrix"));
+    TALLY_TRY(tally_agree(run->crew, count(&t, run, split)));
+    TALLY_TRY(sum_over_ranks(&t, run->crew));
+    finish(v, &t, schema);
+    return TALLY_OK;
 }
 
 void tally_evaluation_close(tally_evaluation *v)
@@ -207,7 +201,7 @@ static tally_status measure_variance(const tally_run *run, tally_split split,
     all.size = 1;
     uint64_t count = tally_sampler_share(&all, split, 0);
     for (uint64_t first = 0; first < count; first += BATCH) {
-        size_t n = count - first < BATCH ? (size_t)(count - first) : BATCH;
+        size_t n = tally_min(count - first, BATCH);
 
         tally_sampler_rows(&all, split, 0, first, n, rows);
         TALLY_TRY(tally_source_labels(&run->source, from, rows, n, label));
@@ -230,10 +224,9 @@ tally_status tally_regression_prepare(tally_run *run)
     if (!tally_is_net(&run->net) || s->classes != 1 || s->labels > 1 ||
         !tally_provides(&tally_net_loss(&run->net)->ops->about, NULL, "squared_error"))
         return TALLY_OK;
-    json_t *schema = s->schema ? json_loads(s->schema, 0, NULL) : NULL;
+    json_auto_t *schema = s->schema ? json_loads(s->schema, 0, NULL) : NULL;
 
     internals->target_unit = target_unit(schema);
-    json_decref(schema);
     for (tally_split split = TALLY_VALIDATE; split <= TALLY_TEST; split++)
         TALLY_TRY(measure_variance(run, split, &internals->target_variance[split]));
     return TALLY_OK;

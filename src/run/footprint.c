@@ -11,6 +11,7 @@
 #include "run/config/precedence.h"
 #include "run/memory/fit.h"
 #include "train/learner/shared_weights.h"
+#include "train/observer.h"
 #include "train/trainer.h"
 
 #include <stdio.h>
@@ -52,19 +53,15 @@ tally_status tally_footprint_check_plan(const tally_run *run)
     TALLY_TRY(memory_fit_check(&job, run->comm));
     if (run->comm->rank != 0 || !run->observer.warned) return TALLY_OK;
     TALLY_TRY(memory_plan_judge_recompute(&job, warning, sizeof warning));
-    if (warning[0]) run->observer.warned(run->observer.context, warning);
+    if (warning[0]) run_warn(run, "%s", warning);
     return TALLY_OK;
 }
 
 tally_status tally_footprint_check(const tally_run *run)
 {
-    const char *spec = run->options->rule;
+    const tally_about *rule = tally_spec_member(&tally_rule_family, run->options->rule);
     size_t length = run->f->layout.length, remembered = 0;
-    const tally_about *rule;
-    char name[64], more[160] = "";
-
-    snprintf(name, sizeof name, "%.*s", (int)strcspn(spec, ":"), spec);
-    TALLY_TRY(tally_family_find(&tally_rule_family, name, &rule));
+    char more[160] = "";
     double part = 1 / (double)count_sharers(run, (const void *)rule);
     double vectors = part + tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE);
 
@@ -77,7 +74,7 @@ tally_status tally_footprint_check(const tally_run *run)
     }
     if (remembered)
         snprintf(more, sizeof more, " and %zu state vector%s of optimizer %s",
-                 remembered, tally_text_plural(remembered), name);
+                 remembered, tally_text_plural(remembered), rule->name);
     return tally_memory_check(
         vectors * (double)length * sizeof(tally_real),
         "the %.1f million weights of the model, with their gradient%s,",

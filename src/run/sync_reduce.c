@@ -8,6 +8,7 @@
  * is stored. */
 
 #include "base/declaration.h"
+#include "base/scalar.h"
 #include "run/sync.h"
 
 #include <string.h>
@@ -22,22 +23,6 @@ typedef struct reduction {
     bool in_place;               /* the exchange sums a bucket wherever it is */
 } reduction;
 
-/* The index of the tensor that holds coordinate i. */
-static size_t tensor_at(const tally_layout *layout, size_t i)
-{
-    size_t low = 0, high = layout->count - 1;
-
-    while (low < high) {
-        size_t middle = low + (high - low + 1) / 2;
-
-        if (layout->tensors[middle].span.first <= i)
-            low = middle;
-        else
-            high = middle - 1;
-    }
-    return low;
-}
-
 /* The front of a span that lies inside one tensor. */
 typedef struct piece {
     size_t count;
@@ -47,11 +32,11 @@ typedef struct piece {
 
 static piece first_piece(const reduction *r, size_t first, size_t end)
 {
-    size_t t = tensor_at(r->layout, first);
+    size_t t = (size_t)(tally_layout_tensor(r->layout, first) - r->layout->tensors);
     tally_span tensor = r->layout->tensors[t].span;
     size_t left = tensor.first + tensor.count - first;
 
-    return (piece){.count = left < end - first ? left : end - first,
+    return (piece){.count = tally_min(left, end - first),
                    .values =
                        r->tensors[t] ? r->tensors[t] + (first - tensor.first) : NULL,
                    .weight = (tally_real)r->weights[t]};

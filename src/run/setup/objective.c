@@ -17,6 +17,7 @@
 #include "run/internals.h"
 #include "run/setup/setup.h"
 #include "run/setup/stages.h"
+#include "train/observer.h"
 #include "train/task/adversarial/adversarial_training.h"
 
 #include <stdlib.h>
@@ -28,11 +29,10 @@ static tally_status embed_model(tally_run *run)
     bool fits, kept = run->resume || run->options->out;
 
     TALLY_TRY(tally_config_hold(run, &fits));
-    if (!fits && kept && run->comm->rank == 0 && run->observer.warned)
-        run->observer.warned(
-            run->observer.context,
-            "the model definition is too long to be stored in the run folder, "
-            "which refers to its file instead; do not move or change that file");
+    if (!fits && kept)
+        run_warn(run,
+                 "the model definition is too long to be stored in the run folder, "
+                 "which refers to its file instead; do not move or change that file");
     return TALLY_OK;
 }
 
@@ -65,8 +65,8 @@ static tally_status open_sampler(tally_run *run, const tally_saved_schema *earli
 static void report_class_weights(const tally_run *run, const tally_class_weights *w)
 {
     const tally_source *s = &run->source;
-    json_t *schema = s->schema ? json_loads(s->schema, 0, NULL) : NULL;
-    json_t *names = tally_class_names(schema, s->classes);
+    json_auto_t *schema = s->schema ? json_loads(s->schema, 0, NULL) : NULL;
+    json_auto_t *names = tally_class_names(schema, s->classes);
     char text[256];
     size_t used = 0, c = 0;
 
@@ -76,10 +76,7 @@ static void report_class_weights(const tally_run *run, const tally_class_weights
                              json_string_value(json_array_get(names, c)),
                              w->of_class[c] * w->scale))
         c++;
-    if (c < s->classes) tally_text_append(text, sizeof text, &used, ", ...");
-    run->observer.said(run->observer.context, text);
-    json_decref(names);
-    json_decref(schema);
+    run_say(run, "%s%s", text, c < s->classes ? ", ..." : "");
 }
 
 /* Before augmentation, which builds the loss into a graph. */

@@ -2,8 +2,7 @@
 
 #include "run/setup/stages.h"
 
-#include "tally/collective.h"
-
+#include "comm/collective/blocking.h"
 #include "data/sequences.h"
 #include "run/internals.h"
 #include "train/loop/loop.h"
@@ -134,15 +133,12 @@ static tally_status log_stage(tally_run *run, const pipeline *p, size_t s)
 tally_status run_log_stages(tally_run *run, uint64_t steps)
 {
     pipeline *p = run_pipeline_of(run);
-    tally_comm *c = run->comm;
 
     if (!p) return TALLY_OK;
     const stage_totals mine = own_totals(run, p);
 
-    if (!p->totals) p->totals = calloc((size_t)c->size, sizeof *p->totals);
-    TALLY_TRY(tally_agree(
-        c, p->totals ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the totals")));
-    TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, p->totals));
+    free(p->totals);
+    TALLY_TRY(tally_gather_new(run->comm, &mine, sizeof mine, &p->totals));
     average_replicas(p);
     for (size_t s = 0; steps && s < p->schedule.stages; s++)
         TALLY_TRY(log_stage(run, p, s));

@@ -102,15 +102,14 @@ static tally_status end_epoch(tally_run *run, bool saved)
 
 static tally_status stopped(const tally_run *run)
 {
-    char message[512];
+    tally_status status = TALLY_FAIL(
+        STOPPED, "stopped by a signal after step %" PRIu64 " of %" PRIu64 "; %s%s",
+        run->step, run->steps,
+        run->folder ? "continue with --resume "
+                    : "nothing was saved because --output is not set",
+        run->folder ? tally_folder_path(run->folder) : "");
 
-    snprintf(message, sizeof message,
-             "stopped by a signal after step %" PRIu64 " of %" PRIu64 "; %s%s",
-             run->step, run->steps,
-             run->folder ? "continue with --resume "
-                         : "nothing was saved because --output is not set",
-             run->folder ? tally_folder_path(run->folder) : "");
-    return tally_error_adopt(TALLY_FAIL(STOPPED, "%s", message), message);
+    return tally_error_adopt(status, tally_error_sentence());
 }
 
 tally_status tally_observe_hook(void *context, const step_event *event)

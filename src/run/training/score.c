@@ -5,6 +5,9 @@
 
 #include "run/training/score.h"
 
+#include "base/allocation.h"
+#include "base/scalar.h"
+#include "comm/collective/blocking.h"
 #include "comm/monitor/trace.h"
 #include "model/score.h"
 #include "run/accounting.h"
@@ -16,7 +19,6 @@
 
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 /* Samples in one call of the objective; fewer if the trainer must poll in between. */
 enum { CHUNK = 1024, CHUNK_BETWEEN_POLLS = 128 };
@@ -33,7 +35,7 @@ static tally_status score_own_samples(tally_run *run, const tally_real *w,
     uint64_t count = tally_sampler_share(&sampler, split, c->rank);
     uint64_t chunk = run->breathe ? CHUNK_BETWEEN_POLLS : CHUNK;
     for (uint64_t first = 0; first < count; first += chunk) {
-        size_t n = (size_t)(count - first < chunk ? count - first : chunk);
+        size_t n = tally_min(count - first, chunk);
 
         tally_sampler_rows(&sampler, split, c->rank, first, n, rows);
         tally_samples s = {.split = split, .rows = rows, .count = n, .weight = 1};
@@ -58,17 +60,17 @@ static tally_status score_locally(tally_run *run, tally_split split, tally_score
 
 static tally_status score_split(tally_run *run, tally_split split, tally_score *score)
 {
-    tally_score mine = {0}, *all = calloc((size_t)run->crew->size, sizeof *all);
-    tally_status status =
-        tally_agree(run->crew, all ? score_locally(run, split, &mine)
-                                   : TALLY_FAIL(MEMORY, "no memory for the scores"));
+    TALLY_SCOPED tally_score *all = NULL;
+    tally_score mine = {0};
+    tally_status status = score_locally(run, split, &mine);
 
     *score = (tally_score){0};
-    if (!status) status = tally_gather_all(run->crew, &mine, sizeof mine, all);
-    for (int r = 0; all && !status && r < run->crew->size; r++)
+    if (status)
+        return tally_agree(run->crew, status); /* as the others do in the gather */
+    TALLY_TRY(tally_gather_new(run->crew, &mine, sizeof mine, &all));
+    for (int r = 0; r < run->crew->size; r++)
         tally_score_add(score, &all[r]);
-    free(all);
-    return status;
+    return TALLY_OK;
 }
 
 tally_status tally_run_score(tally_run *run, tally_split split, tally_score *score)
