@@ -396,3 +396,15 @@ tally_status tally_options_print(const tally_about *about, const void *options,
                           most);
     return TALLY_OK;
 }
+
+tally_status tally_spec_print(const tally_about *about, const void *options, char *text,
+                              size_t most)
+{
+    size_t used = 0;
+
+    if (!tally_text_append(text, most, &used, "%s:", about->name))
+        return TALLY_FAIL(MEMORY, "%s does not fit in %zu bytes", about->name, most);
+    TALLY_TRY(tally_options_print(about, options, text + used, most - used));
+    if (!text[used]) text[used - 1] = '\0';
+    return TALLY_OK;
+}

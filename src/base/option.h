@@ -16,6 +16,11 @@ enum { TALLY_OPTION_TEXT_MOST = 128 };
 const char *tally_options_get(const tally_about *about, const void *options,
                               const char *name, char text[TALLY_OPTION_TEXT_MOST]);
 
+/* text <- "adam:beta1=0.9,...", or the name alone if no option has a value.  Fails as
+ * tally_options_print does. */
+tally_status tally_spec_print(const tally_about *about, const void *options, char *text,
+                              size_t most);
+
 /* The option with this name or alias, or NULL. */
 const tally_option *tally_options_find(const tally_about *about, const char *name);
 

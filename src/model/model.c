@@ -5,7 +5,6 @@
 #include "base/declaration.h"
 #include "base/file.h"
 #include "base/option.h"
-#include "base/text.h"
 
 static const tally_about *const members[] = {
 
@@ -27,19 +26,6 @@ tally_status tally_register_model(const tally_model_ops *ops)
     return tally_family_register(&tally_model_family, &ops->about);
 }
 
-/* "file", {.lines = "relu;dense"} -> "file:lines=relu;dense"; false: it does not fit. */
-static bool print(const tally_about *about, const void *options, char *text,
-                  size_t most)
-{
-    size_t used = 0;
-
-    if (!tally_text_append(text, most, &used, "%s:", about->name) ||
-        tally_options_print(about, options, text + used, most - used))
-        return false;
-    if (text[used] == '\0') text[used - 1] = '\0'; /* none of them has a value */
-    return true;
-}
-
 tally_status tally_model_hold(const char *spec, char *text, size_t most, bool *fits)
 {
     const tally_about *about;
@@ -49,7 +35,7 @@ tally_status tally_model_hold(const char *spec, char *text, size_t most, bool *f
     TALLY_TRY(tally_family_open(&tally_model_family, spec, &about, &options));
     const tally_model_ops *ops = (const tally_model_ops *)(const void *)about;
     if (ops->hold) status = ops->hold(options);
-    *fits = !status && print(about, options, text, most);
+    *fits = !status && !tally_spec_print(about, options, text, most);
     tally_options_close(about, options);
     return status;
 }
@@ -92,7 +78,7 @@ tally_status tally_model_without_weights(const char *spec, const char *dir, char
 
     if (!status)
         status = tally_options_set(about->name, about, options, "init", "random");
-    if (!status && !print(about, options, text, most))
+    if (!status && tally_spec_print(about, options, text, most))
         status = TALLY_FAIL(OPTION, "the path %.64s... is too long", dir);
     tally_options_close(about, options);
     return status;

@@ -183,15 +183,8 @@ static tally_status resolve_member(const settings *s, const tally_option *o,
     else if (!tally_spec_is_word(family, spec))
         TALLY_TRY(tally_family_open(family, spec, &about, &opened));
     status = set_keys(s, o, from, about, opened);
-    if (!status &&
-        !tally_text_append(text, most, &used, "%s%s", used ? "+" : "", about->name))
-        status = TALLY_FAIL(MEMORY, "%s %s is too long", o->name, about->name);
-    if (!status && about->options && about->options->name) {
-        tally_text_append(text, most, &used, ":");
-        status = tally_options_print(about, opened, text + used, most - used);
-    }
-    if (!status && used && text[used] == '\0' && text[used - 1] == ':')
-        text[used - 1] = '\0'; /* none of its options has a value */
+    if (used) tally_text_append(text, most, &used, "+");
+    if (!status) status = tally_spec_print(about, opened, text + used, most - used);
     tally_options_close(about, opened);
     return status;
 }

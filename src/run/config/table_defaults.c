@@ -76,9 +76,7 @@ static tally_status set_decay(tally_run *run, const tally_choice *optimizer,
     snprintf(text, sizeof text, "%.2g", decay);
     TALLY_TRY(
         tally_options_set("table", optimizer->member, optimizer->keys, "decay", text));
-    TALLY_TRY(
-        tally_options_print(optimizer->member, optimizer->keys, text, sizeof text));
-    snprintf(spec, sizeof spec, "%s:%s", optimizer->member->name, text);
+    TALLY_TRY(tally_spec_print(optimizer->member, optimizer->keys, spec, sizeof spec));
     return tally_config_record(run, "rule", spec);
 }
 

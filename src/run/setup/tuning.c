@@ -3,6 +3,7 @@
 #include "model/tuning/tuning.h"
 
 #include "base/allocation.h"
+#include "base/option.h"
 #include "model/tuning/peft.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
@@ -13,7 +14,6 @@
 #include "run/weights/import.h"
 #include "train/observer.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 tally_status run_record_base_model(tally_run *run)
@@ -27,11 +27,8 @@ tally_status run_record_base_model(tally_run *run)
         run_warn(run, "the dropout rates in config.json are not applied; to "
                       "train with dropout, add --model.dropout 0.1");
     if (!net || !net->tuning || !net->tuning->adapter) return TALLY_OK;
-    const tally_about *about = &net->tuning->adapter->about;
-    const size_t used = (size_t)snprintf(spec, sizeof spec, "%s:", about->name);
-
-    TALLY_TRY(tally_options_print(about, net->tuning->options, spec + used,
-                                  sizeof spec - used));
+    TALLY_TRY(tally_spec_print(&net->tuning->adapter->about, net->tuning->options, spec,
+                               sizeof spec));
     return tally_config_record(run, "adapter", spec);
 }
 
