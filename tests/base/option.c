@@ -142,6 +142,9 @@ Test(option, brackets_hold_commas_and_are_else_part_of_a_text)
         {"dir=(a:b=1,c=(2,3)),keep=7", "a:b=1,c=(2,3)"},
         {"dir=(old),keep=7",           "(old)"        },
         {"dir=(old,keep=7",            "(old"         },
+        {"dir=(a,b(c),keep=7",         "a,b(c"        },
+        {"dir=(a,b)c),keep=7",         "a,b)c"        },
+        {"keep=7,dir=(a),b)",          "a),b"         },
         {"keep=7,dir=(1) of (2)",      "(1) of (2)"   }
     };
     char printed[256];
