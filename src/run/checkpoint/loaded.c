@@ -12,7 +12,6 @@
 #include "run/checkpoint/split/reader.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 #include <xxhash.h>
 

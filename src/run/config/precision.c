@@ -64,5 +64,6 @@ tally_status tally_precision_agree(tally_run *run, tally_status earlier)
 
     run_say(run, "--precision auto: %s, the fastest on %s", name,
             run->comm->size > 1 ? "the CPUs of all ranks" : "this CPU");
-    return tally_config_record(run, "compute", name);
+    return tally_options_set("--precision", &tally_config_about, s->resolved, "compute",
+                             name);
 }

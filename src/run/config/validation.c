@@ -9,7 +9,6 @@
 #include "run/config/precedence.h"
 #include "run/config/traits.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* ---- finding a conflict ---- */
