@@ -163,7 +163,7 @@ tally_status tally_evaluation_open(tally_evaluation *v, tally_run *run,
     if (n == 0 || n > TALLY_CONFUSION_MOST || run->source.labels > 1 ||
         run->source.label_bytes[TALLY_TRAIN] > 0)
         return TALLY_OK;
-    TALLY_SCOPED double *sums = calloc(SUMS + n * n, sizeof *sums);
+    TALLY_SCOPED double *sums = tally_allocate(SUMS + n * n, sizeof *sums);
     json_auto_t *schema =
         run->source.schema ? json_loads(run->source.schema, 0, NULL) : NULL;
     counts t = {sums, SUMS + n * n};

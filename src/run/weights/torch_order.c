@@ -17,8 +17,6 @@
 #include "model/net.h"
 #include "run/weights/torch.h"
 
-#include <stdlib.h>
-
 static const tally_torch_axis unpermuted = {0, 0};
 
 static tally_torch_axis flattened(const tally_shape *s)
@@ -165,7 +163,7 @@ static void set_axes(tally_torch_model *m, activation *all, size_t i)
 
 tally_status tally_torch_permute(tally_torch_model *m)
 {
-    TALLY_SCOPED activation *all = calloc(m->layer_count + 1, sizeof *all);
+    TALLY_SCOPED activation *all = tally_allocate(m->layer_count + 1, sizeof *all);
 
     if (!all) return TALLY_FAIL(MEMORY, "no memory for %zu layers", m->layer_count);
     TALLY_TRY(solve(all, m->layers, m->layer_count));

@@ -48,7 +48,8 @@ static tally_status fail_missing(split_folder s, size_t i)
 
 static tally_status hash_file(FILE *file, const char *path, uint64_t *hash)
 {
-    TALLY_SCOPED char *block = malloc(BLOCK_BYTES);
+    TALLY_SCOPED_ARENA arena = {0};
+    char *block = tally_arena_adopt(&arena, malloc(BLOCK_BYTES));
     XXH3_state_t *state = block ? XXH3_createState() : NULL;
 
     if (!state) return TALLY_FAIL(MEMORY, "no memory to read %s", path);
