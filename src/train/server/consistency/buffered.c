@@ -96,6 +96,7 @@ static tally_status open(tally_store *s)
         return TALLY_FAIL(OPTION,
                           "consistency buffered: buffers=%llu exceeds the %d workers",
                           (unsigned long long)wanted, s->count);
+    s->version /= count; /* after a resume: the updates of equally fast workers */
     buffers *b = s->inner = tally_arena_allocate(&s->arena, 1, sizeof *b);
 
     if (b) {
@@ -109,7 +110,6 @@ static tally_status open(tally_store *s)
         return TALLY_FAIL(MEMORY, "no memory for %zu gradient buffers", count);
     for (size_t k = 0; k < count; k++)
         b->h[k] = b->values + k * s->slice.count;
-    s->version /= count; /* after a resume: the updates of equally fast workers */
     return tally_aggregate_open(&b->aggregate, job->aggregate, &job->f->layout, count,
                                 1, job->seed);
 }
