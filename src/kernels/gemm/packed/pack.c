@@ -15,6 +15,7 @@
 
 #include "kernels/gemm/packed/octet.h"
 #include "kernels/gemm/packed/panels.h"
+#include "kernels/vector/transpose.h"
 
 enum { DEEPEST = 2 * TALLY_WORDS, PREFETCH_ROWS = 12 };
 
@@ -195,32 +196,6 @@ static void read_panels(const tally_lines *l, size_t first, float *scratch, floa
 
 /* ---- from rows to panels and back ---- */
 
-/* 8 × 8 words; the strides are those of the rows of `from` and `to`. */
-INLINE void transpose(const float *from, size_t from_stride, float *to,
-                      size_t to_stride)
-{
-#ifdef __AVX2__
-    for (size_t half = 0; half < 2; half++, from += 4, to += 4 * to_stride) {
-        __m256 v[4];
-
-        for (size_t i = 0; i < 4; i++)
-            v[i] = _mm256_loadu2_m128(from + (i + 4) * from_stride,
-                                      from + i * from_stride);
-        __m256 a = _mm256_unpacklo_ps(v[0], v[1]), b = _mm256_unpacklo_ps(v[2], v[3]);
-        __m256 c = _mm256_unpackhi_ps(v[0], v[1]), d = _mm256_unpackhi_ps(v[2], v[3]);
-
-        _mm256_storeu_ps(to, _mm256_shuffle_ps(a, b, 0x44));
-        _mm256_storeu_ps(to + to_stride, _mm256_shuffle_ps(a, b, 0xee));
-        _mm256_storeu_ps(to + 2 * to_stride, _mm256_shuffle_ps(c, d, 0x44));
-        _mm256_storeu_ps(to + 3 * to_stride, _mm256_shuffle_ps(c, d, 0xee));
-    }
-#else
-    for (size_t i = 0; i < OCTET; i++)
-        for (size_t j = 0; j < OCTET; j++)
-            memcpy(to + j * to_stride + i, from + i * from_stride + j, sizeof *to);
-#endif
-}
-
 /* Where line i begins among panels. */
 static size_t column_at(size_t i, size_t words)
 {
@@ -242,7 +217,8 @@ static void pack_rows(const tally_lines *a, float *scratch, float *to)
         for (size_t r = 0; a->int16 && r < OCTET; r++)
             to[r * TALLY_ROW + TALLY_WORDS] = from[r];
         for (size_t k = 0; k < words; k += OCTET)
-            transpose(from + (k + 1) * TALLY_PANEL, TALLY_PANEL, to + k, TALLY_ROW);
+            tally_transpose_8x8(from + (k + 1) * TALLY_PANEL, TALLY_PANEL, to + k,
+                                TALLY_ROW);
     }
 }
 
@@ -263,7 +239,8 @@ static void pack_panels(const tally_lines *b, float *scratch, float *panels)
         for (size_t r = 0; b->int16 && r < OCTET; r++)
             to[r] = rows[r * TALLY_ROW + TALLY_WORDS];
         for (size_t k = 0; k < words; k += OCTET)
-            transpose(rows + k, TALLY_ROW, to + (k + 1) * TALLY_PANEL, TALLY_PANEL);
+            tally_transpose_8x8(rows + k, TALLY_ROW, to + (k + 1) * TALLY_PANEL,
+                                TALLY_PANEL);
     }
 }
 
