@@ -14,8 +14,6 @@
 #include "kernels/vector/normal_cdf.h"
 #include "kernels/vector/ranges.h"
 
-#include <string.h>
-
 static void shape(tally_graph *g, tally_node *y)
 {
     const tally_shape *x = &y->x[0]->shape, *w = &y->x[1]->shape;
@@ -31,35 +29,38 @@ static void shape(tally_graph *g, tally_node *y)
 
 /* A block of rows of the results. */
 typedef struct block {
-    const tally_real *b;
     tally_real *y, *derivative; /* the derivative may be NULL */
     size_t out;
 } block;
 
-static void copy_bias(const void *context, size_t first, size_t end)
+/* y <- gelu(y) for n vectors from index i on; each has at most `left` values. */
+INLINE void gelu_at(block k, size_t i, size_t n, size_t left)
 {
-    const block *k = context;
+    tally_lanes z[TALLY_CHAINS];
+    tally_normal_cdf p[TALLY_CHAINS];
 
-    for (size_t row = first; row < end; row++)
-        memcpy(k->y + row * k->out, k->b, k->out * sizeof *k->b);
+    UNROLLED
+    for (size_t j = 0; j < n; j++)
+        z[j] = tally_lanes_load(k.y + i + j * TALLY_LANES, left);
+    tally_lanes_normal_cdf(n, z, p);
+    UNROLLED
+    for (size_t j = 0; j < n; j++, i += TALLY_LANES) {
+        tally_lanes_store(z[j] * p[j].below, k.y + i, left);
+        if (k.derivative)
+            tally_lanes_store(p[j].below + z[j] * p[j].density, k.derivative + i, left);
+    }
 }
 
-/* y <- gelu(y + b) */
 static void apply_gelu(const void *context, size_t first, size_t end)
 {
     const block k = *(const block *)context;
+    const size_t at_once = TALLY_CHAINS * TALLY_LANES, last = end * k.out;
+    size_t i = first * k.out;
 
-    for (size_t at = first * k.out; at < end * k.out; at += k.out)
-        for (size_t i = 0; i < k.out; i += TALLY_LANES) {
-            const size_t left = k.out - i;
-            const tally_lanes z =
-                tally_lanes_load(k.y + at + i, left) + tally_lanes_load(k.b + i, left);
-            const tally_normal_cdf p = tally_lanes_normal_cdf(z);
-
-            tally_lanes_store(z * p.below, k.y + at + i, left);
-            if (k.derivative)
-                tally_lanes_store(p.below + z * p.density, k.derivative + at + i, left);
-        }
+    for (; i + at_once <= last; i += at_once)
+        gelu_at(k, i, TALLY_CHAINS, TALLY_LANES);
+    for (; i < last; i += TALLY_LANES)
+        gelu_at(k, i, 1, last - i);
 }
 
 static tally_status run(const tally_call *c)
@@ -72,14 +73,15 @@ static tally_status run(const tally_call *c)
 
     for (size_t first = 0; first < rows; first += most) {
         size_t count = rows - first < most ? rows - first : most;
-        const block k = {c->x[2]->at, c->y[0]->at + first * out,
+        const block k = {c->y[0]->at + first * out,
                          c->y[1]->at ? c->y[1]->at + first * out : NULL, out};
 
-        if (!o->has_gelu) tally_share_range(count, out, copy_bias, &k);
-        tally_affine_multiply(
+        tally_gemm g = tally_affine_gemm(
             c, TALLY_NT, (tally_product){count, out, in},
-            tally_affine_factor(c, c->x[0]->at + first * in, count * in, r.x), w,
-            !o->has_gelu, k.y);
+            tally_affine_factor(c, c->x[0]->at + first * in, count * in, r.x), w, k.y);
+
+        g.bias = c->x[2]->at;
+        tally_gemm_share(&g);
         if (o->has_gelu) tally_share_range(count, out, apply_gelu, &k);
     }
     return TALLY_OK;

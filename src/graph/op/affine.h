@@ -49,14 +49,27 @@ static inline const void *tally_affine_factor(const tally_call *c, const tally_r
     return to;
 }
 
+/* to <- a b, for factors from tally_affine_factor. */
+static inline tally_gemm tally_affine_gemm(const tally_call *c, tally_turn turn,
+                                           tally_product p, const void *a,
+                                           const void *b, tally_real *to)
+{
+    tally_gemm g = c->compute == TALLY_COMPUTE_BF16
+                       ? tally_bf16_gemm_of(turn, p, a, b, to)
+                       : tally_gemm_of(turn, p, a, b, to);
+
+    g.int16 = c->compute == TALLY_COMPUTE_INT16;
+    return g;
+}
+
 static inline void tally_affine_multiply(const tally_call *c, tally_turn turn,
                                          tally_product p, const void *a, const void *b,
                                          bool add, tally_real *to)
 {
-    if (c->compute == TALLY_COMPUTE_BF16)
-        tally_bf16_gemm(turn, p, a, b, add, to);
-    else
-        tally_gemm_in(c->compute == TALLY_COMPUTE_INT16, turn, p, a, b, add, to);
+    tally_gemm g = tally_affine_gemm(c, turn, p, a, b, to);
+
+    g.add = add;
+    tally_gemm_share(&g);
 }
 
 /* The workspace of a call; each array starts on a cache line. */

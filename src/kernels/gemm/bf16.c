@@ -34,18 +34,22 @@ const tally_real *tally_bf16_rounded(const tally_real *x, size_t n, tally_real *
     return to;
 }
 
+tally_gemm tally_bf16_gemm_of(tally_turn turn, tally_product p, const void *a,
+                              const void *b, tally_real *c)
+{
+    if (!tally_bf16_is_native()) return tally_gemm_of(turn, p, a, b, c);
+    tally_gemm g = tally_gemm_of(turn, p, NULL, NULL, c);
+
+    g.half_a = a;
+    g.half_b = b;
+    return g;
+}
+
 void tally_bf16_gemm(tally_turn turn, tally_product p, const void *a, const void *b,
                      bool add, tally_real *c)
 {
-    tally_gemm g = tally_gemm_of(turn, p, NULL, NULL, c);
+    tally_gemm g = tally_bf16_gemm_of(turn, p, a, b, c);
 
     g.add = add;
-    if (tally_bf16_is_native()) {
-        g.half_a = a;
-        g.half_b = b;
-    } else {
-        g.a = a;
-        g.b = b;
-    }
     tally_gemm_share(&g);
 }

@@ -26,6 +26,10 @@ const tally_real *tally_bf16_rounded(const tally_real *x, size_t n, tally_real *
 void tally_bf16_gemm(tally_turn turn, tally_product p, const void *a, const void *b,
                      bool add, tally_real *c);
 
+/* The same multiplication, for tally_gemm_share. */
+tally_gemm tally_bf16_gemm_of(tally_turn turn, tally_product p, const void *a,
+                              const void *b, tally_real *c);
+
 /* ---- the loops, one for each instruction set: see kernels/machine/isa.h ---- */
 
 typedef struct tally_bf16_loops {

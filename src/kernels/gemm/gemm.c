@@ -152,7 +152,7 @@ static bool has_few_rows(tally_turn turn, tally_product p)
  * copy their factors first, which they do where 1 / rows + 1 / columns < 0.0038.  Those
  * that do not are ahead too, but where they go down columns of values that lie a multiple
  * of 2 KiB apart, and so share a few places of the cache; in a^T b it is both factors.
- * Ours are level with the better library, and ahead for few rows and for short sums. */
+ * Ours are ahead for few rows, and for large operands that come from main memory. */
 static tally_way way_of_avx2(tally_turn turn, tally_product p)
 {
     bool ahead = 1 / (double)p.rows + 1 / (double)p.columns < 0.0038;
@@ -160,8 +160,8 @@ static tally_way way_of_avx2(tally_turn turn, tally_product p)
     if (is_float() && turn == TALLY_NT && p.rows > 1 && has_few_rows(turn, p) &&
         p.columns * p.inner >= 1 << 18)
         return TALLY_DOTS;
-    if (is_float() && turn == TALLY_TN && p.rows >= 128 && p.columns >= 128 &&
-        p.inner >= 32 && p.inner <= 64)
+    if (is_float() && p.columns >= 128 && p.inner >= 32 &&
+        p.rows >= (turn == TALLY_TN ? 128 : 256))
         return TALLY_PACKED;
     if (turn == TALLY_NT) ahead = true;
     if (turn == TALLY_NN) ahead = ahead || p.columns % 512 > 0;
@@ -254,18 +254,34 @@ static void by_converting(const tally_gemm *g, size_t i, size_t j)
     } while (k < g->p.inner);
 }
 
+/* For the ways that cannot add a bias: c <- the bias, and they add to c. */
+static tally_gemm start_from_bias(tally_gemm g)
+{
+    for (size_t i = 0; g.bias && i < g.p.rows; i++)
+        memcpy(g.c + i * g.row_c, g.bias, g.p.columns * sizeof *g.c);
+    g.add = g.add || g.bias;
+    g.bias = NULL;
+    return g;
+}
+
 bool tally_gemm_by(tally_way way, const tally_gemm *g)
 {
-    bool done = false;
-
     assert(g->p.rows <= INT_MAX && g->p.columns <= INT_MAX && g->p.inner <= INT_MAX);
     assert(!g->stored_b.at || way == TALLY_BLAS || way >= TALLY_PACKED);
+    if (way == TALLY_INT16 && tally_packed_multiply(tally_packed_int16(0), g))
+        return true;
+    if (way == TALLY_PACKED && is_float() &&
+        tally_packed_multiply(tally_packed_float(), g))
+        return true;
+    const tally_gemm plain = start_from_bias(*g);
+    bool done = false;
+
+    g = &plain;
     if (way == TALLY_SGEMM) done = tally_onednn_sgemm(g);
     if (way == TALLY_MATMUL) done = tally_onednn_matmul(g);
     if (way == TALLY_STREAM) done = streams[tally_isa_best()](g);
-    if (way == TALLY_INT16) done = tally_packed_multiply(tally_packed_int16(0), g);
     /* oneDNN has no good bf16 kernel for some shapes. */
-    if ((way == TALLY_PACKED || (g->half_a && !done)) && is_float())
+    if (g->half_a && !done && is_float())
         done = tally_packed_multiply(tally_packed_float(), g);
     if (way == TALLY_DOTS && is_float() && g->turn != TALLY_TN) {
         tally_packed_dots(g);

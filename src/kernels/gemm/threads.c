@@ -68,6 +68,7 @@ static void multiply_block(const grid *k, size_t part)
     g.p.rows = least(k->rows, g.p.rows - i);
     g.p.columns = least(k->columns, g.p.columns - j);
     g.c += i * g.row_c + j;
+    if (g.bias) g.bias += j;
     if (g.half_a) {
         g.half_a += in_a;
         g.half_b += in_b;

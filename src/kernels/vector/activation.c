@@ -7,8 +7,6 @@
 
 #include "kernels/vector/exp_negative.h"
 
-#define INLINE static inline __attribute__((always_inline))
-
 static const tally_real rsqrt_2 = (tally_real)0.70710678118654752440;
 static const tally_real rsqrt_2_pi = (tally_real)0.39894228040143267794;
 static const tally_real sqrt_2_over_pi = (tally_real)0.79788456080286535588;

@@ -127,6 +127,40 @@ Test(gemm, every_way_takes_every_shape)
             check_shapes(way, (tally_turn)t);
 }
 
+static void check_bias(tally_way way, tally_product p)
+{
+    tally_real *a = random_reals(1, p.rows * p.inner),
+               *bias = random_reals(3, p.columns);
+    tally_real *b = random_reals(2, p.columns * p.inner);
+    tally_real *c = random_reals(4, p.rows * p.columns);
+    tally_real *want = random_reals(5, p.rows * p.columns);
+    tally_gemm g = tally_gemm_of(TALLY_NT, p, a, b, want);
+
+    for (size_t i = 0; i < p.rows * p.columns; i++)
+        want[i] = bias[i % p.columns];
+    g.add = true;
+    tally_gemm_by(way, &g);
+    g = tally_gemm_of(TALLY_NT, p, a, b, c);
+    g.bias = bias;
+    tally_gemm_by(way, &g);
+    cr_expect(eq(int, memcmp(c, want, p.rows * p.columns * sizeof *c), 0),
+              "way %d, %zu x %zu x %zu", (int)way, p.rows, p.columns, p.inner);
+    free(a);
+    free(b);
+    free(c);
+    free(bias);
+    free(want);
+}
+
+Test(gemm, a_bias_gives_the_bits_of_adding_to_its_copies)
+{
+    for (tally_way way = TALLY_BLAS; way <= TALLY_INT16; way++) {
+        for (size_t i = 0; i < sizeof shapes / sizeof *shapes; i++)
+            check_bias(way, shapes[i]);
+        check_bias(way, (tally_product){50, 530, 800}); /* several blocks */
+    }
+}
+
 Test(gemm, a_way_is_there_or_says_that_it_is_not)
 {
     tally_real a = 2, b = 3, c = 0;
@@ -295,7 +329,7 @@ Test(gemm, a_table_says_which_way)
     }
 }
 
-Test(gemm, avx2_takes_onednn_where_it_reads_or_copies_well)
+Test(gemm, avx2_takes_the_way_that_was_fastest_for_a_shape)
 {
     static const tally_product small = {32, 32, 64}, wide = {128, 512, 784},
                                tall = {512, 784, 128};
@@ -306,9 +340,9 @@ Test(gemm, avx2_takes_onednn_where_it_reads_or_copies_well)
     cr_assert(eq(int, tally_gemm_way(TALLY_NT, small), TALLY_BLAS));
     cr_assert(eq(int, tally_gemm_way(TALLY_NT, wide), TALLY_SGEMM));
     cr_assert(eq(int, tally_gemm_way(TALLY_NN, wide), TALLY_BLAS));
-    cr_assert(eq(int, tally_gemm_way(TALLY_NN, tall), TALLY_SGEMM));
-    cr_assert(eq(int, tally_gemm_way(TALLY_TN, tall), TALLY_SGEMM));
-    cr_assert(eq(int, tally_gemm_way(TALLY_TN, wide), TALLY_BLAS));
+    cr_assert(eq(int, tally_gemm_way(TALLY_NN, tall), TALLY_PACKED));
+    cr_assert(eq(int, tally_gemm_way(TALLY_TN, tall), TALLY_PACKED));
+    cr_assert(eq(int, tally_gemm_way(TALLY_TN, wide), TALLY_PACKED));
 }
 
 /* A value of c has the bits that it has alone: stream.c says so. */

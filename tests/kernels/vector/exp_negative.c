@@ -40,10 +40,12 @@ Test(normal_cdf, is_the_normal_distribution)
 
     for (int i = 0; i < 1387; i++) {
         double x = (double)(tally_real)(0.0173 * i - 12);
-        tally_normal_cdf p = tally_lanes_normal_cdf((tally_real)x - (tally_lanes){0});
+        const tally_lanes lanes = repeat((tally_real)x);
+        tally_normal_cdf p;
         double below = erfc(-x / sqrt(2)) / 2,
                density = exp(-x * x / 2) / sqrt(2 * M_PI);
 
+        tally_lanes_normal_cdf(1, &lanes, &p);
         cr_assert(fabs((double)first_of(p.below) - below) <= most, "below %g: %g", x,
                   (double)first_of(p.below));
         cr_assert(fabs((double)first_of(p.density) - density) <= most, "at %g: %g", x,

@@ -6,28 +6,30 @@
  *                 for each few columns: one tile of c
  *
  * After Goto and van de Geijn, Anatomy of High-Performance Matrix Multiplication, 2008,
- * with a and b exchanged for row-major matrices.
+ * with a and b exchanged for row-major matrices.  The tiles prefetch what is packed next.
  *
  * State: 2 MiB for each thread that multiplies at the same time. */
 
 #include "kernels/gemm/packed/packed.h"
 
+#include "base/scalar.h"
 #include "kernels/gemm/packed/panels.h"
 #include "kernels/gemm/workspace.h"
 #include "kernels/machine/isa.h"
+#include "kernels/vector/prefetcher.h"
 
 #include <string.h>
 
 enum {
     BLOCK_ROWS = 1032,
-    BLOCK_COLUMNS = 128,
-    ROWS_AT_ONCE = 24,                   /* packed together */
-    TRANSPOSED_AT_ONCE = 3 * TALLY_STRIP /* both are multiples of 8 and of a tile */
+    BLOCK_WORDS = 128 * TALLY_WORDS, /* of b */
+    BLOCK_COLUMNS = 512,             /* at most, if the inner dimension is short */
+    ROWS_AT_ONCE = 48 /* packed together; a multiple of 8 and of a tile */
 };
 
 typedef struct buffers {
     float a[BLOCK_ROWS * TALLY_ROW];
-    float b[BLOCK_COLUMNS * (TALLY_WORDS + 1)];
+    float b[BLOCK_WORDS + BLOCK_COLUMNS]; /* with the scales */
     float scratch[TALLY_PACK_SCRATCH];
 } buffers;
 
@@ -36,25 +38,17 @@ typedef struct job {
     const tally_packed_kernel *kernel;
     const tally_pack_loops *pack;
     buffers *buffers;
-    size_t depth; /* of a block */
+    tally_lines a, b;
+    size_t height, width, depth; /* of a block */
+    tally_prefetcher next_a, next_b;
 } job;
 
 static const tally_pack_loops *const packs[] = TALLY_EACH_ISA(&tally_pack_table);
 
-static size_t least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
-static size_t divide_up(size_t a, size_t b)
-{
-    return (a + b - 1) / b;
-}
-
 /* The size of the fewest equal blocks of at most `most`, as a multiple of `unit`. */
 static size_t block_size(size_t n, size_t most, size_t unit)
 {
-    return divide_up(divide_up(n, divide_up(n, most)), unit) * unit;
+    return tally_round_up(tally_divide_up(n, tally_divide_up(n, most)), unit);
 }
 
 /* `count` lines from `first` on, in the block that begins at k. */
@@ -63,26 +57,54 @@ static tally_lines block_of(const job *j, tally_lines all, size_t first, size_t 
 {
     all.first = tally_stored_from(all.first, all.transposed ? k * all.stride + first
                                                             : first * all.stride + k);
-    all.count = least(count, all.count - first);
-    all.depth = least(j->depth, all.depth - k);
+    all.count = tally_min(count, all.count - first);
+    all.depth = tally_min(j->depth, all.depth - k);
     return all;
 }
 
-/* One row of tiles: t has all its columns. */
-static void multiply_tiles(const tally_packed_kernel *kernel, tally_packed_tile t)
+/* What is packed after the lines [first, first + count) at k: the following lines, or the
+ * first ones of the next k. */
+static tally_runs next_block(const job *j, const tally_lines *all, size_t first,
+                             size_t count, size_t k)
 {
+    const bool wraps = first + count >= all->count;
+
+    if (wraps && k + j->depth >= all->depth) return (tally_runs){0};
+    const tally_lines l = wraps ? block_of(j, *all, 0, count, k + j->depth)
+                                : block_of(j, *all, first + count, count, k);
+    const size_t size = tally_stored_size(l.first.type);
+
+    if (l.transposed)
+        return (tally_runs){l.first.at, l.depth, l.count * size, l.stride * size};
+    return (tally_runs){l.first.at, l.count, l.depth * size, l.stride * size};
+}
+
+static size_t count_tiles(const job *j, size_t rows, size_t columns)
+{
+    return tally_divide_up(rows, j->kernel->rows) *
+           tally_divide_up(columns, j->kernel->columns);
+}
+
+/* One row of tiles: t has all its columns. */
+static void multiply_tiles(job *j, tally_packed_tile t)
+{
+    const tally_packed_kernel *kernel = j->kernel;
     const float *b = t.b;
+    const tally_real *bias = t.bias;
     tally_real *c = t.c;
     size_t columns = t.columns;
 
-    for (size_t j = 0; j < columns; j += kernel->columns) {
-        t.b = b + j / TALLY_PANEL * tally_panel_words(t.words);
-        t.c = c + j;
-        t.columns = least(kernel->columns, columns - j);
+    for (size_t first = 0; first < columns; first += kernel->columns) {
+        t.b = b + first / TALLY_PANEL * tally_panel_words(t.words);
+        t.bias = bias ? bias + first : NULL;
+        t.c = c + first;
+        t.columns = tally_min(kernel->columns, columns - first);
         for (size_t i = 0; i < t.rows; i++) {
             __builtin_prefetch(t.c + i * t.row_c + (t.columns - 1) / 2, 1);
             __builtin_prefetch(t.c + i * t.row_c + t.columns - 1, 1);
         }
+        tally_prefetcher_advance(&j->next_a);
+        tally_prefetcher_advance(&j->next_b);
         kernel->multiply(&t);
     }
 }
@@ -90,7 +112,7 @@ static void multiply_tiles(const tally_packed_kernel *kernel, tally_packed_tile 
 /* A kernel that is two panels wide reads one past an odd number of them. */
 static void pack_b(const job *j, const tally_lines *b)
 {
-    size_t panels = divide_up(b->count, TALLY_PANEL);
+    size_t panels = tally_divide_up(b->count, TALLY_PANEL);
     size_t each = tally_panel_words(tally_lines_words(b));
 
     j->pack->panels(b, j->buffers->scratch, j->buffers->b);
@@ -98,68 +120,84 @@ static void pack_b(const job *j, const tally_lines *b)
         memset(j->buffers->b + panels * each, 0, each * sizeof(float));
 }
 
-/* c <- a b (+ c when add) for one block of each; a is packed on the way if asked. */
-static void multiply_block(const job *j, const tally_lines *a, bool packs_a,
+/* c <- a b (+ c when add) for the block of a at k; it is packed on the way if asked. */
+static void multiply_block(job *j, const tally_lines *a, size_t k, bool packs_a,
                            tally_packed_tile t)
 {
-    size_t at_once = a->transposed ? TRANSPOSED_AT_ONCE : ROWS_AT_ONCE;
+    const bool keeps_a = j->width < j->b.count; /* for the next columns */
     tally_real *c = t.c;
 
     for (size_t i = 0; i < a->count; i += j->kernel->rows) {
-        float *packed = j->buffers->a + i * TALLY_ROW;
+        float *packed = j->buffers->a + (keeps_a ? i : i % ROWS_AT_ONCE) * TALLY_ROW;
 
-        if (packs_a && i % at_once == 0) {
-            tally_lines rows = block_of(j, *a, i, at_once, 0);
+        if (packs_a && i % ROWS_AT_ONCE == 0) {
+            const tally_lines rows = block_of(j, *a, i, ROWS_AT_ONCE, k);
+            const tally_runs next = next_block(j, a, i, ROWS_AT_ONCE, k);
 
             j->pack->rows(&rows, j->buffers->scratch, packed);
+            tally_prefetcher_start(&j->next_a, &next, 1,
+                                   count_tiles(j, rows.count, t.columns));
         }
         t.a = packed;
         t.c = c + i * t.row_c;
-        t.rows = least(j->kernel->rows, a->count - i);
-        multiply_tiles(j->kernel, t);
+        t.rows = tally_min(j->kernel->rows, a->count - i);
+        multiply_tiles(j, t);
     }
 }
 
-/* Adds what the block a, which begins at row i and value k, contributes to c. */
-static void multiply_columns(const job *j, const tally_lines *a, size_t i, size_t k)
+/* Adds what the rows a, which begin at row i, contribute to c in the block at k. */
+static void multiply_columns(job *j, const tally_lines *a, size_t i, size_t k)
 {
     const tally_gemm *g = j->g;
-    const tally_lines all = {tally_gemm_b(g), g->p.columns,        g->p.inner,
-                             g->row_b,        g->turn != TALLY_NT, a->int16};
-    size_t width = block_size(all.count, BLOCK_COLUMNS, TALLY_PACKED_COLUMNS);
 
-    for (size_t first = 0; first < all.count; first += width) {
-        tally_lines b = block_of(j, all, first, width, k);
+    for (size_t first = 0; first < j->b.count; first += j->width) {
+        const tally_lines b = block_of(j, j->b, first, j->width, k);
+        const tally_runs next = next_block(j, &j->b, first, j->width, k);
         tally_packed_tile t = {.b = j->buffers->b,
                                .words = tally_lines_words(&b),
                                .columns = b.count,
                                .c = g->c + i * g->row_c + first,
                                .row_c = g->row_c,
-                               .add = g->add || k > 0};
+                               .add = g->add || k > 0,
+                               .bias = g->bias && k == 0 ? g->bias + first : NULL};
 
         pack_b(j, &b);
-        multiply_block(j, a, first == 0, t);
+        tally_prefetcher_start(&j->next_b, &next, 1, count_tiles(j, a->count, b.count));
+        multiply_block(j, a, k, first == 0, t);
     }
 }
 
 bool tally_packed_multiply(const tally_packed_kernel *kernel, const tally_gemm *g)
 {
-    if (g->p.rows == 0 || g->p.columns == 0 || g->p.inner == 0) return false;
-    const job j = {g, kernel, packs[tally_isa_used()],
-                   tally_gemm_workspace_acquire(sizeof(buffers)),
-                   block_size(g->p.inner, kernel->int16 ? 2 * TALLY_WORDS : TALLY_WORDS,
-                              TALLY_GROUP)};
-    const tally_lines all = {tally_gemm_a(g), g->p.rows,           g->p.inner,
-                             g->row_a,        g->turn == TALLY_TN, kernel->int16};
-    size_t height = block_size(all.count, BLOCK_ROWS, ROWS_AT_ONCE);
+    const tally_product p = g->p;
+    const size_t values = kernel->int16 ? 2 : 1; /* per word */
+
+    if (p.rows == 0 || p.columns == 0 || p.inner == 0) return false;
+    job j = {
+        g,
+        kernel,
+        packs[tally_isa_used()],
+        tally_gemm_workspace_acquire(sizeof(buffers)),
+        {tally_gemm_a(g), p.rows,    p.inner, g->row_a, g->turn == TALLY_TN,
+                           kernel->int16},
+        {tally_gemm_b(g), p.columns, p.inner, g->row_b, g->turn != TALLY_NT,
+                           kernel->int16},
+        .height = block_size(p.rows, BLOCK_ROWS, ROWS_AT_ONCE),
+        .depth = block_size(p.inner, values * TALLY_WORDS, TALLY_GROUP)
+    };
+    const size_t fitting = BLOCK_WORDS * values / j.depth / TALLY_PACKED_COLUMNS;
 
     if (!j.buffers) return false;
-    for (size_t i = 0; i < all.count; i += height)
-        for (size_t k = 0; k < all.depth; k += j.depth) {
-            tally_lines a = block_of(&j, all, i, height, k);
+    j.width =
+        block_size(p.columns, tally_min(fitting * TALLY_PACKED_COLUMNS, BLOCK_COLUMNS),
+                   TALLY_PACKED_COLUMNS);
+    for (size_t i = 0; i < p.rows; i += j.height) {
+        tally_lines a = block_of(&j, j.a, i, j.height, 0);
 
+        a.depth = p.inner;
+        for (size_t k = 0; k < p.inner; k += j.depth)
             multiply_columns(&j, &a, i, k);
-        }
+    }
     tally_gemm_workspace_release(j.buffers);
     return true;
 }

@@ -58,6 +58,7 @@ typedef struct tally_packed_tile {
     tally_real *c;
     size_t row_c;
     bool add;
+    const tally_real *bias; /* without add: a row that is added to each; may be NULL */
 } tally_packed_tile;
 
 struct tally_packed_kernel {

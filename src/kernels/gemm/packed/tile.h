@@ -58,10 +58,11 @@ static void store_part(const tally_packed_tile *t, const float *values)
 {
     for (size_t i = 0; i < t->rows; i++) {
         tally_real *c = t->c + i * t->row_c;
+        const tally_real *old = t->add ? c : t->bias;
         const float *row = values + i * COLUMNS;
 
         for (size_t j = 0; j < t->columns; j++)
-            c[j] = t->add ? c[j] + (tally_real)row[j] : (tally_real)row[j];
+            c[j] = old ? old[j] + (tally_real)row[j] : (tally_real)row[j];
     }
 }
 
@@ -88,7 +89,7 @@ INLINE void multiply_rows(size_t rows, const tally_packed_tile *t)
     float part[ROWS * COLUMNS];
     bool whole =
         sizeof(tally_real) == sizeof(float) && t->rows == rows && t->columns == COLUMNS;
-    bool add = whole && t->add;
+    bool add = whole && (t->add || t->bias);
     char *to = whole ? (char *)t->c : (char *)part;
     size_t stride = (whole ? t->row_c : COLUMNS) * sizeof(float);
 
@@ -100,7 +101,7 @@ INLINE void multiply_rows(size_t rows, const tally_packed_tile *t)
                                          b + vector_at(v, depth));
 
             if (add) {
-                memcpy(&old, to + v * BYTES, BYTES);
+                memcpy(&old, (t->add ? to : (const char *)t->bias) + v * BYTES, BYTES);
                 value += old;
             }
             memcpy(to + v * BYTES, &value, BYTES);
