@@ -47,20 +47,19 @@ static tally_real *resize(tally_frame *f, size_t bytes)
     return realloc(f->cell, bytes);
 }
 
-/* Requests huge pages (2 MiB), which cause far fewer page faults. */
+/* Requests huge pages (2 MiB), which cause far fewer page faults.  The advice covers the
+ * first page too: otherwise it splits the mapping, which then cannot be remapped. */
 static bool grow(tally_frame *f, size_t capacity)
 {
-    size_t most = SIZE_MAX / sizeof *f->cell / f->width;
-    tally_real *grown =
-        capacity > most ? NULL : resize(f, capacity * f->width * sizeof *grown);
-    uintptr_t page = (uintptr_t)grown & ~(uintptr_t)4095;
+    const size_t row = f->width * sizeof *f->cell;
+    tally_real *grown = capacity > SIZE_MAX / row ? NULL : resize(f, capacity * row);
+    const size_t offset = (uintptr_t)grown % 4096;
 
     if (!grown) return false;
     f->cell = grown;
     f->capacity = capacity;
-    if (capacity * f->width * sizeof *grown >= HUGE)
-        madvise((void *)(page + 4096), capacity * f->width * sizeof *grown - 4096,
-                MADV_HUGEPAGE);
+    if (capacity * row >= HUGE)
+        madvise((char *)grown - offset, offset + capacity * row, MADV_HUGEPAGE);
     return true;
 }
 

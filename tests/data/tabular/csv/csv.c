@@ -453,6 +453,26 @@ Test(csv, another_process_has_the_same_rows_without_reading_them)
     expect_lent(with_test);
 }
 
+/* Long first rows make the estimate too low, as it always is for a compressed file. */
+Test(csv, shared_rows_grow_beyond_a_huge_page)
+{
+    enum { LONG_ROWS = 1000, ROWS = 600000 };
+
+    FILE *file = fopen(scratch_path("train"), "w");
+    tally_source s;
+    char *loan;
+
+    cr_assert(file != NULL);
+    for (int i = 0; i < ROWS; i++)
+        fprintf(file, "%.*f,%d\n", i < LONG_ROWS ? 20 : 0, (double)(i % 7), i % 2);
+    fclose(file);
+    expect_ok(tally_source_open_lending(&s, spec(",label=2"), NULL, &loan));
+    cr_assert(eq(sz, s.train_count, ROWS));
+    cr_assert(loan != NULL);
+    free(loan);
+    tally_source_close(&s);
+}
+
 Test(csv, what_is_no_longer_lent_is_refused)
 {
     tally_source owner, other;
