@@ -26,6 +26,18 @@ tally_status tally_register_source(const tally_source_ops *ops)
     return tally_family_register(&tally_source_family, &ops->about);
 }
 
+tally_status tally_source_check_rows(const tally_source *s, const uint64_t *rows,
+                                     size_t n, size_t count)
+{
+    for (size_t i = 0; i < n; i++)
+        if (rows[i] >= count)
+            return TALLY_FAIL(OPTION,
+                              "data %s: sample %" PRIu64
+                              " is out of range, expected less than %zu",
+                              s->ops->about.name, rows[i], count);
+    return TALLY_OK;
+}
+
 /* Options become the source's, also after a failure. */
 static tally_status open(tally_source *s, const tally_about *about, void *options)
 {

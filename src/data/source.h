@@ -9,6 +9,10 @@
 #include "data/list.def"
 #undef SOURCE
 
+/* For a member's fetch: returns TALLY_OPTION unless rows[0..n) are all below count. */
+tally_status tally_source_check_rows(const tally_source *s, const uint64_t *rows,
+                                     size_t n, size_t count);
+
 /* As tally_source_open_as, of samples to be answered: what they are is not known, and
  * labels in the data count for nothing.  The options, of `about`, become those of the
  * source, also after a failure. */

@@ -201,12 +201,8 @@ static tally_status fetch(const tally_source *s, tally_split split,
     const samples *g = s->inner;
     size_t first = first_row(g, split);
 
+    TALLY_TRY(tally_source_check_rows(s, rows, n, g->split.count[split]));
     for (size_t i = 0; i < n; i++) {
-        if (rows[i] >= g->split.count[split])
-            return TALLY_FAIL(
-                OPTION,
-                "data graph: sample %llu is out of range, expected less than %zu",
-                (unsigned long long)rows[i], g->split.count[split]);
         size_t row = first + (size_t)rows[i];
 
         tally_hops_row(&g->hops, row, x + i * s->features);

@@ -15,6 +15,8 @@
 
 #include "data/image/images.h"
 
+#include "data/source.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
@@ -288,16 +290,13 @@ tally_status tally_images_fetch(const tally_source *s, tally_split split,
         s->unlabelled ? NULL
                       : p->idx[test ? TALLY_TEST_LABELS : TALLY_TRAIN_LABELS].values;
 
+    TALLY_TRY(tally_source_check_rows(s, rows, n, count));
     size_t ahead = 1 + AHEAD_BYTES / s->features;
     for (size_t i = 0; i < n; i++) {
-        if (i + ahead < n && rows[i + ahead] < count) {
+        if (i + ahead < n) {
             ask_for(pixels + rows[i + ahead] * s->features, s->features);
             if (labels) ask_for(labels + rows[i + ahead], 1);
         }
-        if (rows[i] >= count)
-            return TALLY_FAIL(
-                OPTION, "data %s: sample %llu is out of range, expected less than %zu",
-                s->ops->about.name, (unsigned long long)rows[i], count);
         tally_image_convert(p->value, p->schema.mean, pixels + rows[i] * s->features,
                             s->features, x + i * s->features);
         label[i] = labels ? labels[rows[i]] : 0;

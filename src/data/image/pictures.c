@@ -14,7 +14,6 @@
 #include "data/source.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -214,12 +213,8 @@ static tally_status fetch(const tally_source *s, tally_split split,
 
     if (split == TALLY_VALIDATE && !s->validate_count) split = TALLY_TRAIN;
     const tally_image_samples *of = &p->splits.of[split];
+    TALLY_TRY(tally_source_check_rows(s, rows, n, of->count));
     for (size_t i = 0; i < n; i++, x += s->features) {
-        if (rows[i] >= of->count)
-            return TALLY_FAIL(
-                OPTION,
-                "data images: sample %llu is out of range, expected less than %zu",
-                (unsigned long long)rows[i], of->count);
         if (p->cache.format.deep)
             tally_image_convert_deep(&p->schema, of->pixels[rows[i]], s->features, x);
         else

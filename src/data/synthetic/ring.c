@@ -50,15 +50,11 @@ static tally_status fetch(const tally_source *s, tally_split split,
     const ring *o = s->options;
     size_t count = split == TALLY_TEST ? s->test_count : s->train_count;
 
+    TALLY_TRY(tally_source_check_rows(s, rows, n, count));
     for (size_t i = 0; i < n; i++) {
         uint64_t step = 2 * rows[i] + (split == TALLY_TEST);
         double e[2], angle;
 
-        if (rows[i] >= count)
-            return TALLY_FAIL(
-                OPTION,
-                "data ring: sample %llu is out of range, expected less than %zu",
-                (unsigned long long)rows[i], count);
         angle = tally_random_uniform(o->seed, TALLY_FOR_RING, step, 2);
         label[i] = (int32_t)(angle * (double)o->modes);
         angle = 2 * M_PI * label[i] / (double)o->modes;

@@ -59,13 +59,8 @@ static tally_status fetch(const tally_source *s, tally_split split,
     const sinusoids *o = s->options;
     size_t count = split == TALLY_TEST ? s->test_count : s->train_count;
 
+    TALLY_TRY(tally_source_check_rows(s, rows, n, count));
     for (size_t i = 0; i < n; i++) {
-        if (rows[i] >= count)
-            return TALLY_FAIL(
-                OPTION,
-                "data sinusoids: sample %llu is out of range, expected less "
-                "than %zu",
-                (unsigned long long)rows[i], count);
         uint64_t task = rows[i] / o->per_task * 2 + (split == TALLY_TEST);
         double a = uniform(o, task, AMPLITUDE, 0.1, 5),
                p = uniform(o, task, PHASE, 0, 3.14159265358979323846);

@@ -84,13 +84,8 @@ static tally_status fetch(const tally_source *s, tally_split split,
     const synthetic *o = s->options;
     size_t count = split == TALLY_TEST ? s->test_count : s->train_count;
 
+    TALLY_TRY(tally_source_check_rows(s, rows, n, count));
     for (size_t i = 0; i < n; i++) {
-        if (rows[i] >= count)
-            return TALLY_FAIL(
-                OPTION,
-                "data synthetic: sample %llu is out of range, expected less "
-                "than %zu",
-                (unsigned long long)rows[i], count);
         uint64_t step = step_of(split, rows[i]);
 
         label[i] = label_of(o, step);

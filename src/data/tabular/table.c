@@ -14,6 +14,7 @@
 #include "data/tabular/table.h"
 
 #include "data/io/stream.h"
+#include "data/source.h"
 #include "data/tabular/sparse_schema.h"
 
 #include <math.h>
@@ -315,11 +316,8 @@ tally_status tally_table_fetch(const tally_source *s, tally_split split,
     const table *t = s->inner;
     const tally_rows *r = tally_table_rows(s, split);
 
+    TALLY_TRY(tally_source_check_rows(s, rows, n, r->count));
     for (size_t i = 0; i < n; i++) {
-        if (rows[i] >= r->count)
-            return TALLY_FAIL(
-                OPTION, "data %s: sample %llu is out of range, expected less than %zu",
-                s->ops->about.name, (unsigned long long)rows[i], r->count);
         tally_real *to = x + i * s->features;
 
         memset(to, 0, s->features * sizeof *to);

@@ -14,7 +14,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <xxhash.h>
 
 static const tally_option options[] = {
@@ -175,32 +174,17 @@ static tally_status open(tally_source *s)
     return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the vocabulary");
 }
 
-/* *first <- the first token of a sample.  Returns TALLY_OPTION if it is out of
- * range. */
-static tally_status find_sample(const tally_source *s, tally_split split, uint64_t row,
-                                size_t *first)
-{
-    const text *t = s->inner;
-
-    if (split == TALLY_VALIDATE && !s->validate_count) split = TALLY_TRAIN;
-    if (row >= samples_in(s, split))
-        return TALLY_FAIL(OPTION,
-                          "data text: sample %" PRIu64
-                          " is out of range, expected less "
-                          "than %zu",
-                          row, samples_in(s, split));
-    *first = t->corpus.part[split].first + (size_t)row * t->stride[split];
-    return TALLY_OK;
-}
-
 static tally_status fetch(const tally_source *s, tally_split split,
                           const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
 {
-    const tally_corpus *c = &((const text *)s->inner)->corpus;
-    size_t first = 0;
+    const text *t = s->inner;
+    const tally_corpus *c = &t->corpus;
 
+    if (split == TALLY_VALIDATE && !s->validate_count) split = TALLY_TRAIN;
+    TALLY_TRY(tally_source_check_rows(s, rows, n, samples_in(s, split)));
     for (size_t i = 0; i < n; i++, x += s->features, label += s->features) {
-        TALLY_TRY(find_sample(s, split, rows[i], &first));
+        const size_t first = c->part[split].first + (size_t)rows[i] * t->stride[split];
+
         for (size_t k = 0; k < s->features; k++) {
             x[k] = (tally_real)tally_corpus_token(c, first + k);
             label[k] = (int32_t)tally_corpus_token(c, first + k + 1);

@@ -297,14 +297,10 @@ static tally_status fetch(const tally_source *s, tally_split split,
     bool apart = split == TALLY_TEST && !is_one_file(s->options);
     const tally_frame *f = apart ? &t->test : &t->train;
 
-    for (size_t i = 0; i < n; i++) {
-        if (rows[i] >= f->count)
-            return TALLY_FAIL(
-                OPTION, "data csv: sample %llu is out of range, expected less than %zu",
-                (unsigned long long)rows[i], f->count);
+    TALLY_TRY(tally_source_check_rows(s, rows, n, f->count));
+    for (size_t i = 0; i < n; i++)
         tally_frame_sample(f, &t->schema, (size_t)rows[i], x + i * s->features,
                            &label[i]);
-    }
     return TALLY_OK;
 }
 
