@@ -4,7 +4,6 @@
  * Byte 0 chooses the options.  What opens must keep the promises of a source. */
 
 #include "data/source.h"
-#include "data/tabular/libsvm_parse.h"
 #include "fuzz.h"
 #include "table.h"
 
@@ -18,9 +17,8 @@ static void check_answers(tally_libsvm *o, const uint8_t *bytes, size_t count)
                       .options = o,
                       .schema = strdup("{\"features\": 9, \"classes\": [1, 2]}"),
                       .unlabelled = true};
-    tally_reading file = {.name = "input", .bytes = bytes, .count = count};
-    tally_status status = tally_table_read(
-        &s, (tally_table_options){0}, tally_libsvm_parse, file, (tally_reading){0});
+    tally_libsvm_input file = {.name = "input", .bytes = bytes, .count = count};
+    tally_status status = tally_table_read(&s, file, (tally_libsvm_input){0});
 
     assert(status == TALLY_OK || status == TALLY_FORMAT);
     if (!status) {
@@ -33,13 +31,13 @@ static void check_answers(tally_libsvm *o, const uint8_t *bytes, size_t count)
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
 {
     if (count == 0) return 0;
-    tally_libsvm o = {.zero_based = bytes[0] & 4};
+    tally_libsvm o = {.features = bytes[0] & 8 ? FEATURES : 0,
+                      .classes_most = 5,
+                      .zero_based = bytes[0] & 4,
+                      .scale = bytes[0] % 4 % 3};
     tally_source s = {.ops = &tally_source_libsvm, .options = &o};
-    tally_table_options table = {.classes_most = 5,
-                                 .features = bytes[0] & 8 ? FEATURES : 0,
-                                 .scale = bytes[0] % 4 % 3};
 
-    check_table(&s, table, tally_libsvm_parse, bytes + 1, count - 1);
-    check_answers(&o, bytes + 1, count - 1);
+    check_table(&s, bytes + 1, count - 1);
+    check_answers(&(tally_libsvm){.zero_based = o.zero_based}, bytes + 1, count - 1);
     return 0;
 }

@@ -33,22 +33,22 @@ static inline void forget(tally_source *s)
 }
 
 /* The bytes must end where the fuzzer's do: reading past them is then seen. */
-static inline void check_table(tally_source *s, tally_table_options o,
-                               tally_reader read, const uint8_t *bytes, size_t count)
+static inline void check_table(tally_source *s, const uint8_t *bytes, size_t count)
 {
     const size_t wide = 100000; /* dense rows beyond this only cost time */
-    tally_reading file = {.name = "input", .bytes = bytes, .count = count};
+    tally_libsvm_input file = {.name = "input", .bytes = bytes, .count = count};
+    tally_libsvm *o = s->options;
     tally_status status;
 
-    if (o.features == 0 && o.scale) { /* how wide is it? */
-        int scale = o.scale;
+    if (o->features == 0 && o->scale) { /* how wide is it? */
+        int scale = o->scale;
 
-        o.scale = 0;
-        status = tally_table_read(s, o, read, file, (tally_reading){0});
-        if (!status && s->features <= wide) o.scale = scale;
+        o->scale = 0;
+        status = tally_table_read(s, file, (tally_libsvm_input){0});
+        if (!status && s->features <= wide) o->scale = scale;
         forget(s);
     }
-    status = tally_table_read(s, o, read, file, file);
+    status = tally_table_read(s, file, file);
     if (status) {
         assert(status == TALLY_FORMAT || status == TALLY_OPTION);
         assert(*tally_error_sentence());

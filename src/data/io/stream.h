@@ -59,4 +59,7 @@ uint64_t tally_stream_hash(tally_stream *s);
 
 void tally_stream_close(tally_stream *s);
 
+/* A local stream that is closed on every return; it starts as {0}. */
+#define TALLY_SCOPED_STREAM __attribute__((cleanup(tally_stream_close))) tally_stream
+
 #endif

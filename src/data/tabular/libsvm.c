@@ -6,8 +6,9 @@
  * test file a tenth of the rows is held out for validation. */
 
 #include "data/holdout.h"
+#include "data/io/stream.h"
 #include "data/source.h"
-#include "data/tabular/libsvm_parse.h"
+#include "data/tabular/table.h"
 
 static const tally_option options[] = {
     TALLY_OPTION(TEXT, tally_libsvm, train, NULL, NULL, "the training file; required"),
@@ -24,16 +25,29 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
+/* *in <- the whole of a text file, in UTF-8. */
+static tally_status read_text(tally_stream *s, const char *path, tally_libsvm_input *in)
+{
+    TALLY_TRY(tally_stream_open(s, path, NULL));
+    TALLY_TRY(tally_stream_expect_table(s));
+    TALLY_TRY(tally_stream_whole(s));
+    *in = (tally_libsvm_input){
+        .name = s->name, .bytes = (const uint8_t *)s->at, .count = s->used};
+    return TALLY_OK;
+}
+
 static tally_status open(tally_source *s)
 {
     const tally_libsvm *o = s->options;
-    tally_table_options table = {.train = o->train,
-                                 .test = o->test,
-                                 .features = o->features,
-                                 .classes_most = o->classes_most,
-                                 .scale = o->scale};
+    TALLY_SCOPED_STREAM train_file = {0}, test_file = {0};
+    tally_libsvm_input train, test = {0};
 
-    return tally_table_open(s, table, tally_libsvm_parse);
+    if (!o->train || !*o->train)
+        return TALLY_FAIL(OPTION,
+                          "data libsvm: train is required, such as libsvm:train=FILE");
+    TALLY_TRY(read_text(&train_file, o->train, &train));
+    if (o->test) TALLY_TRY(read_text(&test_file, o->test, &test));
+    return tally_table_read(s, train, test);
 }
 
 const tally_source_ops tally_source_libsvm = {

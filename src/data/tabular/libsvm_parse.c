@@ -11,16 +11,67 @@
 
 #include "data/tabular/libsvm_parse.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 static const size_t line_most = (size_t)1 << 20;
+
+/* ---- rows ---- */
+
+/* Unlike tally_array_reserve it leaves new pages untouched, so they cost no memory. */
+static tally_status resize(void *array, size_t room, size_t size)
+{
+    void *at;
+
+    memcpy(&at, array, sizeof at);
+    at = reallocarray(at, room, size);
+    if (!at) return TALLY_FAIL(MEMORY, "no memory for %zu values", room);
+    memcpy(array, &at, sizeof at);
+    return TALLY_OK;
+}
+
+/* Appends an entry to the row that has not ended. */
+static tally_status add_entry(tally_sparse_rows *r, size_t column, double value)
+{
+    if (r->entries == r->entry_room) {
+        r->entry_room = 2 * r->entry_room + 1024;
+        TALLY_TRY(resize(&r->column, r->entry_room, sizeof *r->column));
+        TALLY_TRY(resize(&r->value, r->entry_room, sizeof *r->value));
+    }
+    r->column[r->entries] = (uint32_t)column;
+    r->value[r->entries++] = (tally_real)value;
+    if (column >= r->columns) r->columns = column + 1;
+    return TALLY_OK;
+}
+
+static tally_status end_row(tally_sparse_rows *r, int32_t label)
+{
+    if (r->count == r->row_room) {
+        r->row_room = 2 * r->row_room + 1024;
+        TALLY_TRY(resize(&r->end, r->row_room, sizeof *r->end));
+        TALLY_TRY(resize(&r->label, r->row_room, sizeof *r->label));
+    }
+    r->label[r->count] = label;
+    r->end[r->count++] = r->entries;
+    return TALLY_OK;
+}
+
+void tally_sparse_rows_close(tally_sparse_rows *r)
+{
+    free(r->end);
+    free(r->label);
+    free(r->column);
+    free(r->value);
+    *r = (tally_sparse_rows){0};
+}
+
+/* ---- lines ---- */
 
 /* One line, without its end; p is where reading is. */
 typedef struct cursor {
     const uint8_t *first, *p, *end;
     size_t line;
-    const tally_reading *in;
-    bool zero_based;
+    const tally_libsvm_input *in;
 } cursor;
 
 static tally_place place_of(const cursor *c, const uint8_t *p)
@@ -78,11 +129,11 @@ static tally_status read_index(const cursor *c, tally_place place, const char *t
         index = 10 * index + (uint64_t)(*p - '0');
     if (index > INT32_MAX)
         return tally_refuse(place, "index %s is more than %d", text, INT32_MAX);
-    if (index == 0 && !c->zero_based)
+    if (index == 0 && !c->in->zero_based)
         return tally_refuse(place,
                             "index 0, expected 1 or more; zero_based=true is for "
                             "files that count from 0");
-    *column = (size_t)index - !c->zero_based;
+    *column = (size_t)index - !c->in->zero_based;
     if (c->in->features && *column >= c->in->features)
         return tally_refuse(place, "index %s is beyond the %zu features%s", text,
                             c->in->features,
@@ -107,11 +158,11 @@ static tally_status read_entry(cursor *c, tally_place place, char *word, size_t 
     TALLY_TRY(read_index(c, place, word, &column));
     if (column < *next)
         return tally_refuse(place, "index %s is not ascending: it follows %zu", word,
-                            *next - 1 + !c->zero_based);
+                            *next - 1 + !c->in->zero_based);
     place.at += (size_t)(colon + 1 - word);
     const char *wrong = tally_decimal(colon + 1, &value);
     if (wrong) return tally_refuse(place, "value %s %s", colon + 1, wrong);
-    TALLY_TRY(tally_rows_add(c->in->rows, column, value));
+    TALLY_TRY(add_entry(c->in->rows, column, value));
     *next = column + 1;
     return TALLY_OK;
 }
@@ -152,7 +203,7 @@ static tally_status read_line(cursor *c)
         if (first && strncmp(word, "qid:", 4) == 0 && is_digits(word + 4)) continue;
         TALLY_TRY(read_entry(c, place, word, &next));
     }
-    return tally_rows_end(c->in->rows, label);
+    return end_row(c->in->rows, label);
 }
 
 /* LF, CR LF or CR: the first of them, or end. */
@@ -165,11 +216,10 @@ static const uint8_t *find_line_end(const uint8_t *p, const uint8_t *end)
     return back ? back : last;
 }
 
-tally_status tally_libsvm_parse(const void *options, const tally_reading *in)
+tally_status tally_libsvm_parse(const tally_libsvm_input *in)
 {
-    const tally_libsvm *o = options;
     const uint8_t *end = in->bytes + in->count, *next = in->bytes;
-    cursor c = {.in = in, .zero_based = o->zero_based};
+    cursor c = {.in = in};
 
     if (in->count >= 3 && memcmp(in->bytes, "\xef\xbb\xbf", 3) == 0) next += 3;
     while (next < end) {

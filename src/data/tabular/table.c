@@ -13,7 +13,6 @@
 
 #include "data/tabular/table.h"
 
-#include "data/io/stream.h"
 #include "data/source.h"
 #include "data/tabular/sparse_schema.h"
 
@@ -24,68 +23,11 @@
 #include <xxhash.h>
 
 typedef struct table {
-    tally_rows train, test;
+    tally_sparse_rows train, test;
     tally_labels labels;
     tally_sparse_scale scale;
     tally_real *zero; /* owned; what 0 becomes, of each feature; NULL: 0 */
 } table;
-
-/* ---- rows ---- */
-
-static tally_status grow(void **array, size_t room, size_t size)
-{
-    void *grown = room > SIZE_MAX / size ? NULL : realloc(*array, room * size);
-
-    if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu values", room);
-    *array = grown;
-    return TALLY_OK;
-}
-
-tally_status tally_rows_add(tally_rows *r, size_t column, double value)
-{
-    if (r->entries == r->entry_room) {
-        size_t room = 2 * r->entry_room + 1024;
-        void *columns = r->column, *values = r->value;
-        tally_status status = grow(&columns, room, sizeof *r->column);
-
-        r->column = columns;
-        if (!status) status = grow(&values, room, sizeof *r->value);
-        r->value = values;
-        TALLY_TRY(status);
-        r->entry_room = room;
-    }
-    r->column[r->entries] = (uint32_t)column;
-    r->value[r->entries++] = (tally_real)value;
-    if (column >= r->columns) r->columns = column + 1;
-    return TALLY_OK;
-}
-
-tally_status tally_rows_end(tally_rows *r, int32_t label)
-{
-    if (r->count == r->row_room) {
-        size_t room = 2 * r->row_room + 1024;
-        void *ends = r->end, *labels = r->label;
-        tally_status status = grow(&ends, room, sizeof *r->end);
-
-        r->end = ends;
-        if (!status) status = grow(&labels, room, sizeof *r->label);
-        r->label = labels;
-        TALLY_TRY(status);
-        r->row_room = room;
-    }
-    r->label[r->count] = label;
-    r->end[r->count++] = r->entries;
-    return TALLY_OK;
-}
-
-void tally_rows_close(tally_rows *r)
-{
-    free(r->end);
-    free(r->label);
-    free(r->column);
-    free(r->value);
-    *r = (tally_rows){0};
-}
 
 /* ---- scaling ---- */
 
@@ -97,7 +39,7 @@ typedef struct feature {
 
 /* Sums first, then the squares of distances from the mean: their difference would
  * cancel. */
-static void measure(const tally_rows *r, feature *features, size_t n)
+static void measure(const tally_sparse_rows *r, feature *features, size_t n)
 {
     double rows = (double)r->count;
 
@@ -159,7 +101,7 @@ static tally_status learn_scale(table *t, size_t n, int scale)
     return TALLY_OK;
 }
 
-static bool scale_rows(tally_rows *r, const tally_sparse_scale *s)
+static bool scale_rows(tally_sparse_rows *r, const tally_sparse_scale *s)
 {
     for (size_t k = 0; k < r->entries; k++) {
         size_t i = r->column[k];
@@ -198,46 +140,33 @@ static tally_status scale_table(table *t, size_t n)
 
 /* ---- reading ---- */
 
-static tally_status read_train(tally_source *s, const tally_table_options *o,
-                               tally_reader read, tally_reading *in)
+static tally_status read_rows(tally_source *s, tally_libsvm_input in, bool known,
+                              tally_sparse_rows *rows)
 {
+    const tally_libsvm *o = s->options;
     table *t = s->inner;
 
-    in->known = s->features > 0;
-    in->features = in->known ? s->features : (size_t)o->features;
-    in->labels = s->unlabelled ? NULL : &t->labels;
-    in->rows = &t->train;
-    TALLY_TRY(read(s->options, in));
-    if (!t->labels.closed)
-        TALLY_TRY(tally_labels_end(&t->labels, t->train.label, t->train.count));
-    if (t->train.count == 0) return TALLY_FAIL(FORMAT, "%s holds no rows", in->name);
-    s->features = in->features ? in->features : t->train.columns;
+    in.zero_based = o->zero_based;
+    in.features = s->features ? s->features : (size_t)o->features;
+    in.known = known;
+    in.labels = s->unlabelled ? NULL : &t->labels;
+    in.rows = rows;
+    TALLY_TRY(tally_libsvm_parse(&in));
+    if (rows->count == 0) return TALLY_FAIL(FORMAT, "%s holds no rows", in.name);
+    s->features = in.features ? in.features : rows->columns;
     if (s->features == 0)
-        return TALLY_FAIL(FORMAT, "%s: no row has a feature", in->name);
+        return TALLY_FAIL(FORMAT, "%s: no row has a feature", in.name);
     if (t->labels.count < 2)
         return TALLY_FAIL(
-            FORMAT, "%s: all rows have the same label, expected two or more", in->name);
-    return TALLY_OK;
+            FORMAT, "%s: all rows have the same label, expected two or more", in.name);
+    return t->labels.closed ? TALLY_OK
+                            : tally_labels_end(&t->labels, rows->label, rows->count);
 }
 
-static tally_status read_test(tally_source *s, tally_reader read, bool known,
-                              tally_reading *in)
+tally_status tally_table_read(tally_source *s, tally_libsvm_input train,
+                              tally_libsvm_input test)
 {
-    table *t = s->inner;
-
-    if (!in->bytes) return TALLY_OK;
-    in->features = s->features;
-    in->known = known;
-    in->labels = s->unlabelled ? NULL : &t->labels;
-    in->rows = &t->test;
-    TALLY_TRY(read(s->options, in));
-    if (t->test.count) return TALLY_OK;
-    return TALLY_FAIL(FORMAT, "%s holds no rows", in->name);
-}
-
-tally_status tally_table_read(tally_source *s, tally_table_options o, tally_reader read,
-                              tally_reading train, tally_reading test)
-{
+    tally_libsvm o = *(const tally_libsvm *)s->options;
     table *t = calloc(1, sizeof *t);
     bool known = s->schema && *s->schema, before = s->schema && !known;
 
@@ -246,8 +175,8 @@ tally_status tally_table_read(tally_source *s, tally_table_options o, tally_read
     t->labels = (tally_labels){.most = (size_t)o.classes_most};
     if (known)
         TALLY_TRY(tally_sparse_parse(s->schema, &s->features, &t->labels, &t->scale));
-    TALLY_TRY(read_train(s, &o, read, &train));
-    TALLY_TRY(read_test(s, read, known, &test));
+    TALLY_TRY(read_rows(s, train, known, &t->train));
+    if (test.bytes) TALLY_TRY(read_rows(s, test, known, &t->test));
     if (o.scale == TALLY_TABLE_AUTO && !known && s->features <= TALLY_SPARSE_SCALED)
         o.scale = TALLY_TABLE_UNIT;
     if (!known && o.scale != TALLY_TABLE_NONE && o.scale != TALLY_TABLE_AUTO)
@@ -268,41 +197,9 @@ tally_status tally_table_read(tally_source *s, tally_table_options o, tally_read
     return TALLY_OK;
 }
 
-/* The whole of a text file, in UTF-8. */
-static tally_status read_text(tally_stream *s, const char *path)
-{
-    TALLY_TRY(tally_stream_open(s, path, NULL));
-    TALLY_TRY(tally_stream_expect_table(s));
-    return tally_stream_whole(s);
-}
-
-static tally_reading reading_of(const tally_stream *s)
-{
-    return (tally_reading){
-        .name = s->name, .bytes = (const uint8_t *)s->at, .count = s->used};
-}
-
-tally_status tally_table_open(tally_source *s, tally_table_options o, tally_reader read)
-{
-    tally_stream train = {0}, test = {0};
-    const char *name = s->ops->about.name;
-
-    if (!o.train || !*o.train)
-        return TALLY_FAIL(OPTION, "data %s: train is required, such as %s:train=FILE",
-                          name, name);
-    tally_status status = read_text(&train, o.train);
-    if (!status && o.test) status = read_text(&test, o.test);
-    if (!status)
-        status = tally_table_read(s, o, read, reading_of(&train), reading_of(&test));
-    tally_stream_close(&train);
-    tally_stream_close(&test);
-    TALLY_TRY(status);
-    return TALLY_OK;
-}
-
 /* ---- the table's functions ---- */
 
-const tally_rows *tally_table_rows(const tally_source *s, tally_split split)
+const tally_sparse_rows *tally_table_rows(const tally_source *s, tally_split split)
 {
     const table *t = s->inner;
 
@@ -314,7 +211,7 @@ tally_status tally_table_fetch(const tally_source *s, tally_split split,
                                int32_t *label)
 {
     const table *t = s->inner;
-    const tally_rows *r = tally_table_rows(s, split);
+    const tally_sparse_rows *r = tally_table_rows(s, split);
 
     TALLY_TRY(tally_source_check_rows(s, rows, n, r->count));
     for (size_t i = 0; i < n; i++) {
@@ -334,8 +231,8 @@ void tally_table_close(tally_source *s)
     table *t = s->inner;
 
     if (!t) return;
-    tally_rows_close(&t->train);
-    tally_rows_close(&t->test);
+    tally_sparse_rows_close(&t->train);
+    tally_sparse_rows_close(&t->test);
     tally_labels_close(&t->labels);
     free(t->zero);
     free(t->scale.from);

@@ -355,7 +355,7 @@ Test(libsvm, files_and_options_are_checked)
 static void check_split(const tally_source *s, tally_split split, size_t rows,
                         size_t entries, size_t second)
 {
-    const tally_rows *r = tally_table_rows(s, split);
+    const tally_sparse_rows *r = tally_table_rows(s, split);
     size_t count = 0;
 
     for (size_t i = 0; i < r->count; i++)
