@@ -12,6 +12,8 @@
 #include "data/text/characters.h"
 
 #include <stdbool.h>
+#include <string.h>
+#include <unicode/utf8.h>
 
 enum { SHOWN = 188, OTHERS = 0x100 };
 
@@ -48,42 +50,35 @@ static uint32_t letter(unsigned char byte)
     return OTHERS + (byte <= 0x20 ? byte : byte <= 0xa0 ? 33u + byte - 0x7f : 67u);
 }
 
-size_t tally_alphabet_write(const char *bytes, size_t n, char *to)
+tally_passage tally_alphabet_write(tally_passage bytes, tally_strbuf *to)
 {
-    size_t used = 0;
+    to->n = 0;
+    uint8_t *text = tally_strbuf_extend(to, 2 * bytes.n);
 
-    for (size_t i = 0; i < n; i++) {
-        uint32_t c = letter((unsigned char)bytes[i]);
-
-        if (c < 0x80) {
-            to[used++] = (char)c;
-        } else {
-            to[used++] = (char)(0xc0 | c >> 6);
-            to[used++] = (char)(0x80 | (c & 0x3f));
-        }
-    }
-    to[used] = '\0';
-    return used;
+    to->n = 0;
+    for (size_t i = 0; text && i < bytes.n; i++)
+        U8_APPEND_UNSAFE(text, to->n, letter((unsigned char)bytes.at[i]));
+    if (text) text[to->n] = '\0';
+    return tally_strbuf_text(to);
 }
 
-size_t tally_alphabet_read(const char *text, size_t n, char *to)
+void tally_alphabet_read(tally_passage text, tally_strbuf *to)
 {
-    const char *end = text + n;
-    size_t used = 0;
+    char *out = tally_strbuf_extend(to, text.n);
     uint32_t code;
 
-    while (text < end) {
-        size_t length = tally_character_next(text, end, &code);
+    if (!out) return;
+    for (const char *p = text.at, *end = p + text.n; p < end;) {
+        const size_t length = tally_character_next(p, end, &code);
 
-        if (code < OTHERS && is_printable(code)) {
-            to[used++] = (char)code;
-        } else if (code >= OTHERS && code < OTHERS + 256 - SHOWN) {
-            to[used++] = (char)tally_alphabet_byte(SHOWN + code - OTHERS);
-        } else {
-            for (size_t i = 0; i < length; i++)
-                to[used++] = text[i];
-        }
-        text += length;
+        if (code < OTHERS && is_printable(code))
+            *out++ = (char)code;
+        else if (code >= OTHERS && code < OTHERS + 256 - SHOWN)
+            *out++ = (char)tally_alphabet_byte(SHOWN + code - OTHERS);
+        else
+            out = mempcpy(out, p, length);
+        p += length;
     }
-    return used;
+    *out = '\0';
+    to->n = (size_t)(out - (char *)to->at);
 }

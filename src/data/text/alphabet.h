@@ -3,17 +3,15 @@
 #ifndef TALLY_DATA_TEXT_ALPHABET_H
 #define TALLY_DATA_TEXT_ALPHABET_H
 
-#include <stddef.h>
+#include "data/text/strbuf.h"
 
 /* The byte of character i of 256, in GPT-2's order. */
 unsigned char tally_alphabet_byte(size_t i);
 
-/* to <- one UTF-8 character per byte (at most 2 n bytes) and a NUL.  Returns the
- * length. */
-size_t tally_alphabet_write(const char *bytes, size_t n, char *to);
+/* to <- one UTF-8 character per byte, in place of what it held.  Returns its text. */
+tally_passage tally_alphabet_write(tally_passage bytes, tally_strbuf *to);
 
-/* The inverse: decodes text[0..n) into `to`, copying unmapped characters.  Returns the
- * length. */
-size_t tally_alphabet_read(const char *text, size_t n, char *to);
+/* The inverse, which appends to `to`.  Unmapped characters are copied. */
+void tally_alphabet_read(tally_passage text, tally_strbuf *to);
 
 #endif

@@ -8,27 +8,23 @@
 
 #include "data/text/characters.h"
 
+#include "base/scalar.h"
+
 #include <stdbool.h>
 #include <string.h>
 #include <unicode/uchar.h>
+#include <unicode/utf8.h>
 
 size_t tally_character_long(const char *p, const char *end, uint32_t *code)
 {
-    const unsigned char *b = (const unsigned char *)p;
-    uint32_t c = *b;
-    size_t n = c < 0xc2 || c > 0xf4 ? 0 : 2 + (size_t)(c >= 0xe0) + (c >= 0xf0);
+    const uint8_t *bytes = (const uint8_t *)p;
+    const size_t most = tally_min((size_t)(end - p), U8_MAX_LENGTH);
+    size_t n = 0;
+    UChar32 c;
 
-    *code = TALLY_BROKEN + c;
-    if (n == 0 || n > (size_t)(end - p)) return 1;
-    c &= 0x7fu >> n;
-    for (size_t i = 1; i < n; i++) {
-        if ((b[i] & 0xc0) != 0x80) return 1;
-        c = c << 6 | (b[i] & 0x3f);
-    }
-    bool too_long = (n == 3 && c < 0x800) || (n == 4 && c < 0x10000);
-    if (too_long || (c >= 0xd800 && c < 0xe000) || c > 0x10ffff) return 1;
-    *code = c;
-    return n;
+    U8_NEXT(bytes, n, most, c);
+    *code = c < 0 ? TALLY_BROKEN + (uint32_t)*bytes : (uint32_t)c;
+    return c < 0 ? 1 : n;
 }
 
 /* ---- pieces ---- */

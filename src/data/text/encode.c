@@ -127,11 +127,7 @@ static uint32_t find_whole(tally_encoder *e, tally_passage piece)
 {
     const tally_tokenizer *k = tokenizer_of(e);
 
-    e->spelling.n = 0;
-    if (k->steps.byte_level && tally_strbuf_extend(&e->spelling, 2 * piece.n)) {
-        e->spelling.n = tally_alphabet_write(piece.at, piece.n, e->spelling.at);
-        piece = tally_strbuf_text(&e->spelling);
-    }
+    if (k->steps.byte_level) piece = tally_alphabet_write(piece, &e->spelling);
     return tally_lexicon_find(&k->spellings, piece);
 }
 

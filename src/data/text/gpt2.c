@@ -9,13 +9,16 @@
 
 #include "data/text/gpt2.h"
 
+#include "tally/layout.h"
+
+#include "base/allocation.h"
 #include "base/file.h"
 #include "data/text/alphabet.h"
+#include "data/text/lexicon.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 
 static const size_t file_most = (size_t)256 << 20;
 
@@ -41,109 +44,71 @@ static tally_status order_words(const char *name, json_t *json, const char **wor
     return TALLY_OK;
 }
 
-static tally_status add_words(tally_tokens *t, const char *const *words, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        assert(words[i]); /* `count` distinct IDs below count fill every entry */
-        size_t n = strlen(words[i]);
-        char *bytes = malloc(n + 1);
-
-        if (!bytes) return TALLY_FAIL(MEMORY, "no memory for a token");
-        n = tally_alphabet_read(words[i], n, bytes);
-        if (n == 1) t->bpe.byte[(unsigned char)*bytes] = (uint32_t)i;
-        tally_status status = tally_tokens_add(t, bytes, n);
-        free(bytes);
-        TALLY_TRY(status);
-    }
-    return TALLY_OK;
-}
-
 static tally_status read_words(tally_tokens *t, const char *name, tally_passage file)
 {
     json_error_t error;
-    json_t *json = json_loadb(file.at, file.n, JSON_REJECT_DUPLICATES, &error);
-    size_t count = json_object_size(json);
-    const char **words = calloc(count + 1, sizeof *words);
-    tally_status status = TALLY_OK;
+    json_auto_t *json = json_loadb(file.at, file.n, JSON_REJECT_DUPLICATES, &error);
+    const size_t count = json_object_size(json);
 
     if (!json)
-        status =
-            TALLY_FAIL(FORMAT, "%s:%d: invalid JSON: %s", name, error.line, error.text);
-    else if (count == 0)
-        status = TALLY_FAIL(FORMAT, "%s holds no tokens", name);
-    else if (!words)
-        status = TALLY_FAIL(MEMORY, "no memory for %zu tokens", count);
-    if (!status && words) status = order_words(name, json, words);
-    if (!status && words) status = add_words(t, words, count);
-    free(words);
-    json_decref(json);
-    return status;
-}
+        return TALLY_FAIL(FORMAT, "%s:%d: invalid JSON: %s", name, error.line,
+                          error.text);
+    if (count == 0) return TALLY_FAIL(FORMAT, "%s holds no tokens", name);
+    TALLY_SCOPED const char **words = tally_allocate(count, sizeof *words);
 
-static tally_status check_bytes(const tally_tokens *t, const char *name)
-{
-    for (size_t i = 0; i < 256; i++) {
-        tally_passage text = tally_token_text(t, t->bpe.byte[i]);
-
-        if (text.n != 1 || (unsigned char)*text.at != i)
-            return TALLY_FAIL(FORMAT, "%s has no token for byte %02zx", name, i);
+    if (!words) return TALLY_FAIL(MEMORY, "no memory for %zu tokens", count);
+    TALLY_TRY(order_words(name, json, words));
+    for (size_t i = 0; i < count; i++) {
+        assert(words[i]); /* `count` distinct IDs below count fill every entry */
+        TALLY_TRY(tally_tokens_add_spelled(t, tally_passage_of(words[i])));
     }
-    return TALLY_OK;
+    const size_t byte = tally_tokens_missing_byte(t);
+
+    if (byte == 256) return TALLY_OK;
+    return TALLY_FAIL(FORMAT, "%s has no token for byte %02zx", name, byte);
 }
 
 /* ---- merges.txt ---- */
 
-/* An index of tokens by their bytes. */
-typedef struct by_bytes {
-    tally_hash_map hashes;
-    uint32_t *token; /* owned; by index in hashes */
-    bool *made;      /* owned; a byte, or the result of an earlier merge */
-} by_bytes;
+/* All owned. */
+typedef struct merges {
+    tally_lexicon tokens; /* by their bytes */
+    bool *made; /* of each token: it is a byte, or the result of an earlier merge */
+    tally_strbuf both; /* the bytes of the current merge */
+} merges;
 
-static tally_status make_index(by_bytes *x, const tally_tokens *t)
+static tally_status make_index(merges *x, const tally_tokens *t)
 {
-    x->token = calloc(t->count, sizeof *x->token);
     x->made = calloc(t->count, sizeof *x->made);
-    if (!x->token || !x->made)
-        return TALLY_FAIL(MEMORY, "no memory for %zu tokens", t->count);
+    if (!x->made) return TALLY_FAIL(MEMORY, "no memory for %zu tokens", t->count);
     for (uint32_t i = 0; i < t->count; i++) {
-        tally_passage text = tally_token_text(t, i);
-        size_t at;
-
-        TALLY_TRY(tally_hash_map_insert(&x->hashes, XXH3_64bits(text.at, text.n), &at));
-        x->token[at] = i;
-        x->made[i] = text.n == 1;
+        TALLY_TRY(tally_lexicon_set(&x->tokens, tally_token_text(t, i), i));
+        x->made[i] = tally_token_text(t, i).n == 1;
     }
     return TALLY_OK;
 }
 
-/* The token with these bytes, or t->count. */
-static uint32_t find(const by_bytes *x, const tally_tokens *t, const char *bytes,
-                     size_t n)
-{
-    size_t at = tally_hash_map_find(&x->hashes, XXH3_64bits(bytes, n));
-
-    if (at < x->hashes.count) {
-        tally_passage text = tally_token_text(t, x->token[at]);
-
-        if (text.n == n && memcmp(text.at, bytes, n) == 0) return x->token[at];
-    }
-    return (uint32_t)t->count;
-}
-
-/* Parses one line such as "\u0120t he".  buffer holds line.n bytes. */
-static tally_status read_pair(tally_tokens *t, by_bytes *x, tally_passage line,
-                              char *buffer, const char *name, size_t number)
+/* Parses one line such as "\u0120t he". */
+static tally_status read_pair(tally_tokens *t, merges *x, tally_passage line,
+                              const char *name, size_t number)
 {
     const char *gap = memchr(line.at, ' ', line.n);
-    size_t left = gap ? (size_t)(gap - line.at) : line.n;
-    size_t a = tally_alphabet_read(line.at, left, buffer);
-    size_t both = a;
+    const size_t left = gap ? (size_t)(gap - line.at) : line.n;
 
-    if (gap) both += tally_alphabet_read(gap + 1, line.n - left - 1, buffer + a);
-    uint32_t first = find(x, t, buffer, a), second = find(x, t, buffer + a, both - a),
-             joined = find(x, t, buffer, both);
-    if (!gap || first == t->count || second == t->count || joined == t->count)
+    x->both.n = 0;
+    tally_alphabet_read((tally_passage){line.at, left}, &x->both);
+    const size_t a = x->both.n;
+
+    if (gap) tally_alphabet_read((tally_passage){gap + 1, line.n - left - 1}, &x->both);
+    TALLY_TRY(tally_strbuf_status(&x->both));
+    const tally_passage both = tally_strbuf_text(&x->both);
+    const uint32_t first = tally_lexicon_find(&x->tokens, (tally_passage){both.at, a});
+    const uint32_t second =
+        tally_lexicon_find(&x->tokens, (tally_passage){both.at + a, both.n - a});
+    const uint32_t joined = tally_lexicon_find(&x->tokens, both);
+
+    if (!gap || first == TALLY_ABSENT || second == TALLY_ABSENT ||
+        joined == TALLY_ABSENT)
         return TALLY_FAIL(FORMAT,
                           "%s:%zu: invalid merge: both parts and the result must be in "
                           "the vocabulary",
@@ -156,26 +121,23 @@ static tally_status read_pair(tally_tokens *t, by_bytes *x, tally_passage line,
     return tally_bpe_add(&t->bpe, first, second, joined);
 }
 
-static tally_status read_pairs(tally_tokens *t, by_bytes *x, const char *name,
+static tally_status read_pairs(tally_tokens *t, merges *x, const char *name,
                                tally_passage file)
 {
     const char *p = file.at, *end = p + file.n;
-    char *buffer = malloc(file.n + 1);
-    tally_status status =
-        buffer ? make_index(x, t) : TALLY_FAIL(MEMORY, "no memory to read %s", name);
 
-    for (size_t number = 1; p < end && !status; number++) {
+    TALLY_TRY(make_index(x, t));
+    for (size_t number = 1; p < end; number++) {
         const char *stop = memchr(p, '\n', (size_t)(end - p));
         size_t n = (size_t)((stop ? stop : end) - p);
         bool comments = number == 1 && n > 8 && memcmp(p, "#version", 8) == 0;
 
         if (n > 0 && p[n - 1] == '\r') n--;
         if (n > 0 && !comments)
-            status = read_pair(t, x, (tally_passage){p, n}, buffer, name, number);
+            TALLY_TRY(read_pair(t, x, (tally_passage){p, n}, name, number));
         p = stop ? stop + 1 : end;
     }
-    free(buffer);
-    return status;
+    return TALLY_OK;
 }
 
 /* ---- both files ---- */
@@ -183,34 +145,29 @@ static tally_status read_pairs(tally_tokens *t, by_bytes *x, const char *name,
 tally_status tally_gpt2_parse(tally_tokens *t, const char *names[2],
                               const tally_passage files[2])
 {
-    by_bytes x = {0};
+    merges x = {0};
 
     *t = tally_tokens_empty(TALLY_BY_BPE);
     TALLY_TRY(read_words(t, names[0], files[0]));
-    TALLY_TRY(check_bytes(t, names[0]));
     tally_status status = read_pairs(t, &x, names[1], files[1]);
-    tally_hash_map_close(&x.hashes);
-    free(x.token);
+    tally_lexicon_close(&x.tokens);
+    tally_strbuf_close(&x.both);
     free(x.made);
     return status;
 }
 
 tally_status tally_gpt2_read(tally_tokens *t, const char *folder)
 {
-    char words[TALLY_PATH_MOST], pairs[TALLY_PATH_MOST], *text[2] = {0};
-    size_t n[2];
+    char words[TALLY_PATH_MOST], pairs[TALLY_PATH_MOST];
+    TALLY_SCOPED char *vocabulary = NULL, *list = NULL;
+    const char *names[] = {words, pairs};
+    tally_passage files[2];
 
     TALLY_TRY(tally_path(words, "%s/vocab.json", folder));
     TALLY_TRY(tally_path(pairs, "%s/merges.txt", folder));
-    tally_status status = tally_file_read(words, file_most, &text[0], &n[0]);
-    if (!status) status = tally_file_read(pairs, file_most, &text[1], &n[1]);
-    if (!status)
-        status = tally_gpt2_parse(t,
-                                  (const char *[]){
-                                      words, pairs
-        },
-                                  (tally_passage[]){{text[0], n[0]}, {text[1], n[1]}});
-    free(text[0]);
-    free(text[1]);
-    return status;
+    TALLY_TRY(tally_file_read(words, file_most, &vocabulary, &files[0].n));
+    TALLY_TRY(tally_file_read(pairs, file_most, &list, &files[1].n));
+    files[0].at = vocabulary;
+    files[1].at = list;
+    return tally_gpt2_parse(t, names, files);
 }

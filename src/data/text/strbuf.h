@@ -38,4 +38,7 @@ tally_passage tally_strbuf_text(const tally_strbuf *b);
 tally_status tally_strbuf_status(const tally_strbuf *b); /* TALLY_MEMORY */
 void tally_strbuf_close(tally_strbuf *b);
 
+/* A local buffer that is closed on every return; it starts as {0}. */
+#define TALLY_SCOPED_STRBUF __attribute__((cleanup(tally_strbuf_close))) tally_strbuf
+
 #endif

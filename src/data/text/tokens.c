@@ -9,12 +9,14 @@
 
 #include "data/text/tokens.h"
 
+#include "base/allocation.h"
 #include "data/text/alphabet.h"
 #include "data/text/characters.h"
 #include "data/text/tokenizer/tokenizer.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include <unicode/utf8.h>
 
 static const char *const kinds[] = {"chars", "bytes", "bpe"};
 
@@ -26,29 +28,39 @@ tally_tokens tally_tokens_empty(tally_token_kind kind)
                           .unknown = TALLY_NO_TOKEN};
 }
 
+/* What was appended to t->text since the last token becomes the next one. */
+static tally_status end_token(tally_tokens *t)
+{
+    TALLY_TRY(tally_strbuf_status(&t->text));
+    TALLY_TRY(tally_array_reserve(&t->end, &t->capacity, t->count + 1, sizeof *t->end));
+    t->end[t->count++] = t->text.n;
+    return TALLY_OK;
+}
+
 tally_status tally_tokens_add(tally_tokens *t, const char *bytes, size_t n)
 {
-    size_t used = t->count ? t->end[t->count - 1] : 0;
+    tally_strbuf_add(&t->text, bytes, n);
+    return end_token(t);
+}
 
-    if (t->count == t->capacity) {
-        size_t capacity = t->capacity ? 2 * t->capacity : 512;
-        size_t *grown = realloc(t->end, capacity * sizeof *grown);
+tally_status tally_tokens_add_spelled(tally_tokens *t, tally_passage spelling)
+{
+    const size_t first = t->text.n;
 
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu tokens", capacity);
-        t->end = grown;
-        t->capacity = capacity;
+    tally_alphabet_read(spelling, &t->text);
+    if (t->text.n == first + 1)
+        t->bpe.byte[((const uint8_t *)t->text.at)[first]] = (uint32_t)t->count;
+    return end_token(t);
+}
+
+size_t tally_tokens_missing_byte(const tally_tokens *t)
+{
+    for (size_t i = 0; i < 256; i++) {
+        const tally_passage text = tally_token_text(t, t->bpe.byte[i]);
+
+        if (text.n != 1 || (unsigned char)*text.at != i) return i;
     }
-    if (n >= t->text_capacity - used) {
-        size_t capacity = 2 * (used + n) + 1024;
-        char *grown = realloc(t->text, capacity);
-
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu bytes", capacity);
-        t->text = grown;
-        t->text_capacity = capacity;
-    }
-    memcpy(t->text + used, bytes, n);
-    t->end[t->count++] = used + n;
-    return TALLY_OK;
+    return 256;
 }
 
 tally_passage tally_token_text(const tally_tokens *t, uint32_t token)
@@ -56,7 +68,7 @@ tally_passage tally_token_text(const tally_tokens *t, uint32_t token)
     if (token >= t->count) return tally_passage_of(NULL);
     size_t first = token ? t->end[token - 1] : 0;
 
-    return (tally_passage){t->text + first, t->end[token] - first};
+    return (tally_passage){(const char *)t->text.at + first, t->end[token] - first};
 }
 
 tally_token_type tally_token_type_of(const tally_tokens *t, uint32_t token)
@@ -111,27 +123,17 @@ tally_status tally_tokens_check(const tally_tokens *t, uint32_t token, const cha
 
 /* ---- training ---- */
 
-/* bytes <- the UTF-8 encoding of a character; returns its length. */
-static size_t encode_utf8(uint32_t c, char bytes[4])
-{
-    size_t n = c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
-
-    if (c >= TALLY_BROKEN || n == 1) {
-        bytes[0] = (char)(c >= TALLY_BROKEN ? c - TALLY_BROKEN : c);
-        return 1;
-    }
-    for (size_t i = n; i-- > 1; c >>= 6)
-        bytes[i] = (char)(0x80 | (c & 0x3f));
-    bytes[0] = (char)(0xf00 >> n | c);
-    return n;
-}
-
 static tally_status add_character(tally_tokens *t, uint32_t code)
 {
-    char bytes[4];
+    uint8_t bytes[U8_MAX_LENGTH];
+    size_t n = 0;
 
+    if (code >= TALLY_BROKEN)
+        bytes[n++] = (uint8_t)(code - TALLY_BROKEN);
+    else
+        U8_APPEND_UNSAFE(bytes, n, code);
     t->number[code] = (uint32_t)t->count + 1;
-    return tally_tokens_add(t, bytes, encode_utf8(code, bytes));
+    return tally_tokens_add(t, (const char *)bytes, n);
 }
 
 static tally_status open_numbers(tally_tokens *t)
@@ -171,15 +173,13 @@ static tally_status add_bytes(tally_tokens *t)
 /* Adds the token that a merge produces. */
 static tally_status add_merged(tally_tokens *t, uint32_t left, uint32_t right)
 {
-    tally_passage a = tally_token_text(t, left), b = tally_token_text(t, right);
-    char *both = malloc(a.n + b.n);
+    const tally_passage a = tally_token_text(t, left), b = tally_token_text(t, right);
+    TALLY_SCOPED_STRBUF both = {0};
 
-    if (!both) return TALLY_FAIL(MEMORY, "no memory for a token");
-    memcpy(both, a.at, a.n);
-    memcpy(both + a.n, b.at, b.n);
-    tally_status status = tally_tokens_add(t, both, a.n + b.n);
-    free(both);
-    return status;
+    tally_strbuf_add(&both, a.at, a.n);
+    tally_strbuf_add(&both, b.at, b.n);
+    TALLY_TRY(tally_strbuf_status(&both));
+    return tally_tokens_add(t, both.at, both.n);
 }
 
 tally_status tally_tokens_learn(tally_tokens *t, tally_token_kind kind, size_t most,
@@ -200,13 +200,14 @@ tally_status tally_tokens_learn(tally_tokens *t, tally_token_kind kind, size_t m
 
 /* ---- to JSON ---- */
 
-static json_t *word_to_json(const tally_tokens *t, uint32_t token, char *buffer)
+static json_t *word_to_json(const tally_tokens *t, uint32_t token,
+                            tally_strbuf *scratch)
 {
     tally_passage text = tally_token_text(t, token);
     uint32_t code;
 
     if (t->kind == TALLY_BY_BPE)
-        return json_stringn(buffer, tally_alphabet_write(text.at, text.n, buffer));
+        return json_string(tally_alphabet_write(text, scratch).at);
     tally_character_next(text.at, text.at + text.n, &code);
     if (code == 0 || code >= TALLY_BROKEN)
         return json_integer((unsigned char)text.at[0]);
@@ -215,13 +216,12 @@ static json_t *word_to_json(const tally_tokens *t, uint32_t token, char *buffer)
 
 static json_t *words_to_json(const tally_tokens *t)
 {
-    char *buffer = malloc(2 * t->text_capacity + 1);
-    json_t *words = buffer ? json_array() : NULL;
+    TALLY_SCOPED_STRBUF scratch = {0};
+    json_auto_t *words = json_array();
 
-    for (uint32_t i = 0; words && i < t->count; i++)
-        json_array_append_new(words, word_to_json(t, i, buffer));
-    free(buffer);
-    return words;
+    for (uint32_t i = 0; i < t->count; i++)
+        json_array_append_new(words, word_to_json(t, i, &scratch));
+    return scratch.failed ? NULL : json_incref(words);
 }
 
 static json_t *pairs_to_json(const tally_bpe *b)
@@ -272,27 +272,10 @@ static tally_status read_character(tally_tokens *t, const json_t *word)
 
 static tally_status read_word(tally_tokens *t, const json_t *word)
 {
-    size_t n = json_string_length(word);
-    char *bytes = n ? malloc(n) : NULL;
+    const tally_passage spelling = {json_string_value(word), json_string_length(word)};
 
-    if (n == 0)
-        return TALLY_FAIL(FORMAT, "schema: token %zu is not a string", t->count);
-    if (!bytes) return TALLY_FAIL(MEMORY, "no memory for a token");
-    n = tally_alphabet_read(json_string_value(word), n, bytes);
-    if (n == 1) t->bpe.byte[(unsigned char)*bytes] = (uint32_t)t->count;
-    tally_status status = tally_tokens_add(t, bytes, n);
-    free(bytes);
-    return status;
-}
-
-static bool has_all_bytes(const tally_tokens *t)
-{
-    for (size_t i = 0; i < 256; i++) {
-        tally_passage text = tally_token_text(t, t->bpe.byte[i]);
-
-        if (text.n != 1 || (unsigned char)*text.at != i) return false;
-    }
-    return true;
+    if (spelling.n) return tally_tokens_add_spelled(t, spelling);
+    return TALLY_FAIL(FORMAT, "schema: token %zu is not a string", t->count);
 }
 
 /* Whether token of[2] is of[0] followed by of[1]. */
@@ -310,7 +293,7 @@ static bool is_concatenation(const tally_tokens *t, const json_int_t of[3])
 
 static tally_status read_pairs(tally_tokens *t, const json_t *pairs)
 {
-    if (t->count == 0 || !has_all_bytes(t))
+    if (tally_tokens_missing_byte(t) < 256)
         return TALLY_FAIL(FORMAT, "schema: a byte has no token");
     for (size_t i = 0; i < json_array_size(pairs); i += 3) {
         json_int_t of[3];
@@ -360,7 +343,7 @@ tally_status tally_tokens_from_json(tally_tokens *t, const json_t *json)
 
 void tally_tokens_close(tally_tokens *t)
 {
-    free(t->text);
+    tally_strbuf_close(&t->text);
     free(t->end);
     free(t->number);
     free(t->folder);

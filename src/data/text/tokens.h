@@ -35,11 +35,11 @@ enum { TALLY_STOPS_MOST = 16, TALLY_TOKENS_MOST = 1 << 22 };
 typedef struct tally_tokens {
     tally_token_kind kind;
     size_t count;
-    char *text;       /* owned; the bytes of all tokens, concatenated */
-    size_t *end;      /* owned; end offset of token i in text */
-    uint32_t *number; /* owned; for characters: 1 + the token of each code; 0: none */
+    tally_strbuf text; /* owned; the bytes of all tokens, concatenated */
+    size_t *end;       /* owned; end offset of token i in text */
+    uint32_t *number;  /* owned; for characters: 1 + the token of each code; 0: none */
     tally_bpe bpe;
-    size_t capacity, text_capacity;
+    size_t capacity; /* of end */
 
     size_t
         model_vocabulary; /* vocab_size of config.json, which may exceed count; or 0 */
@@ -106,6 +106,12 @@ tally_status tally_tokens_import(tally_tokens *t, const char *path);
 
 /* Appends a token of n bytes.  Returns TALLY_MEMORY. */
 tally_status tally_tokens_add(tally_tokens *t, const char *bytes, size_t n);
+
+/* The same for a token of byte-level BPE, spelled as in alphabet.h. */
+tally_status tally_tokens_add_spelled(tally_tokens *t, tally_passage spelling);
+
+/* The first byte that has no token; 256 if all have one. */
+size_t tally_tokens_missing_byte(const tally_tokens *t);
 
 /* {"tokens": "chars", "vocabulary": ["\n", " ", "!"]}.  The caller frees it; NULL if
  * out of memory. */

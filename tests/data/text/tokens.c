@@ -133,13 +133,13 @@ Test(tokens, bpe_stops_when_no_pair_repeats)
 static char *write_words(const char *const *more)
 {
     json_t *words = json_object();
-    char letter[3];
+    TALLY_SCOPED_STRBUF letter = {0};
 
     for (size_t i = 0; i < 256; i++) {
         char byte = (char)tally_alphabet_byte(i);
 
-        tally_alphabet_write(&byte, 1, letter);
-        json_object_set_new(words, letter, json_integer((json_int_t)i));
+        tally_alphabet_write((tally_passage){&byte, 1}, &letter);
+        json_object_set_new(words, letter.at, json_integer((json_int_t)i));
     }
     for (; *more; more++)
         json_object_set_new(words, *more,

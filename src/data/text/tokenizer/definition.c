@@ -117,14 +117,15 @@ static tally_status read_added(reader *r, const json_t *list)
 static tally_status find_bytes(reader *r)
 {
     for (unsigned byte = 0; byte < 256; byte++) {
-        char word[8];
+        char name[8];
 
-        if (r->k->steps.byte_level)
-            tally_alphabet_write(&(char){(char)byte}, 1, word);
-        else
-            snprintf(word, sizeof word, "<0x%02X>", byte);
-        const uint32_t id =
-            tally_lexicon_find(&r->k->spellings, tally_passage_of(word));
+        snprintf(name, sizeof name, "<0x%02X>", byte);
+        const tally_passage word =
+            r->k->steps.byte_level
+                ? tally_alphabet_write((tally_passage){&(char){(char)byte}, 1},
+                                       &r->scratch)
+                : tally_passage_of(name);
+        const uint32_t id = tally_lexicon_find(&r->k->spellings, word);
 
         r->t->bpe.byte[byte] = id;
         if (id != TALLY_ABSENT && r->k->byte_fallback && !r->k->steps.byte_level)
@@ -147,8 +148,8 @@ static tally_status add_token(reader *r, uint32_t id)
         tally_strbuf_add_replacing(text, word, TALLY_METASPACE, " ");
     } else if (flags & TALLY_IS_ADDED) {
         tally_strbuf_add(text, word.at, word.n);
-    } else if (tally_strbuf_extend(text, word.n)) {
-        text->n = tally_alphabet_read(word.at, word.n, text->at);
+    } else {
+        tally_alphabet_read(word, text);
     }
     TALLY_TRY(tally_strbuf_status(text));
     return tally_tokens_add(r->t, text->at, text->n);

@@ -117,20 +117,15 @@ const char *tally_tokenizer_settings_metaspace(const json_t *settings)
 static tally_status add_tokenizer(tally_tokens *t)
 {
     tally_tokenizer *k = t->tokenizer = calloc(1, sizeof *k);
-    char *word = malloc(2 * t->text_capacity + 1);
-    tally_status status = k && word
-                              ? tally_steps_add(&k->steps, TALLY_STEP_GPT2, "", "")
-                              : TALLY_FAIL(MEMORY, "no memory for a tokenizer");
+    TALLY_SCOPED_STRBUF word = {0};
 
-    for (uint32_t i = 0; k && word && !status && i < t->count; i++) {
-        const tally_passage text = tally_token_text(t, i);
-        const size_t n = tally_alphabet_write(text.at, text.n, word);
-
-        k->steps.byte_level = true;
-        status = tally_lexicon_set(&k->spellings, (tally_passage){word, n}, i);
-    }
-    free(word);
-    return status;
+    if (!k) return TALLY_FAIL(MEMORY, "no memory for a tokenizer");
+    k->steps.byte_level = true;
+    TALLY_TRY(tally_steps_add(&k->steps, TALLY_STEP_GPT2, "", ""));
+    for (uint32_t i = 0; i < t->count; i++)
+        TALLY_TRY(tally_lexicon_set(
+            &k->spellings, tally_alphabet_write(tally_token_text(t, i), &word), i));
+    return tally_strbuf_status(&word);
 }
 
 /* *id <- the token that JSON names, as a string or an object; it is made an added token,

@@ -5,10 +5,10 @@
 
 #include "data/text/tokenizer/vocabulary.h"
 
+#include "data/text/alphabet.h"
 #include "data/text/tokenizer/tokenizer.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define WORDS "(?i:'s|'t|'re|'ve|'m|'ll|'d)|[^\\r\\n\\p{L}\\p{N}]?\\p{L}+|"
@@ -59,25 +59,6 @@ static const char *name_sentencepiece(const tally_tokenizer *k)
     return k->byte_fallback && !k->ignore_merges ? "default" : NULL;
 }
 
-/* GPT-2 writes a printable byte as that code point, and the others as U+0100, U+0101, ... */
-static char *spell_bytes(tally_passage text)
-{
-    char *spelling = malloc(2 * text.n + 1), *to = spelling;
-
-    for (size_t i = 0; to && i < text.n; i++) {
-        const unsigned byte = (unsigned char)text.at[i];
-        const unsigned code = byte <= ' '                 ? 0x100 + byte
-                              : byte >= 127 && byte < 161 ? 0x121 + byte - 127
-                              : byte == 173               ? 0x143
-                                                          : byte;
-
-        if (code >= 0x80) *to++ = (char)(0xC0 | code >> 6);
-        *to++ = (char)(code >= 0x80 ? 0x80 | (code & 0x3F) : code);
-    }
-    if (to) *to = '\0';
-    return spelling;
-}
-
 /* Bytes, or BPE that Tally learned or read from GPT-2's two files. */
 static bool is_own_byte_level(const tally_tokens *t)
 {
@@ -85,53 +66,57 @@ static bool is_own_byte_level(const tally_tokens *t)
            !(t->tokenizer && t->tokenizer->is_published);
 }
 
+static char *keep(tally_vocabulary *v, tally_passage text)
+{
+    return tally_arena_adopt(&v->memory, strndup(text.at, text.n));
+}
+
 static bool spell_tokens(tally_vocabulary *v, const tally_tokens *t)
 {
     const tally_lexicon *spellings =
         is_own_byte_level(t) ? NULL : &t->tokenizer->spellings;
+    TALLY_SCOPED_STRBUF scratch = {0};
     uint32_t id;
 
-    v->token = calloc(v->count, sizeof *v->token);
-    for (size_t i = 0; v->token && spellings && i < spellings->hashes.count; i++) {
+    v->token = tally_arena_allocate(&v->memory, v->count, sizeof *v->token);
+    if (!v->token) return false;
+    for (size_t i = 0; spellings && i < spellings->hashes.count; i++) {
         const tally_passage word = tally_lexicon_at(spellings, i, &id);
 
-        if (id < v->count && word.n && !(v->token[id] = strndup(word.at, word.n)))
-            return false;
+        if (id < v->count && word.n) v->token[id] = keep(v, word);
     }
-    for (id = 0; v->token && id < v->count; id++) {
-        const tally_passage text = tally_token_text(t, id);
+    for (id = 0; id < v->count; id++) {
+        tally_passage text = tally_token_text(t, id);
         char unused[32];
 
         if (v->token[id]) continue;
         snprintf(unused, sizeof unused, "[PAD%u]", (unsigned)id);
         if (!spellings && tally_token_type_of(t, id) == TALLY_TOKEN_NORMAL)
-            v->token[id] = spell_bytes(text);
-        else
-            v->token[id] = text.n ? strndup(text.at, text.n) : strdup(unused);
-        if (!v->token[id]) return false;
+            text = tally_alphabet_write(text, &scratch);
+        v->token[id] = keep(v, text.n ? text : tally_passage_of(unused));
     }
-    return v->token != NULL;
+    return !v->memory.failed && !scratch.failed;
 }
 
 static bool spell_merges(tally_vocabulary *v, const tally_bpe *b)
 {
-    v->merge = calloc(b->pairs.count + 1, sizeof *v->merge);
+    v->merge = tally_arena_allocate(&v->memory, b->pairs.count, sizeof *v->merge);
     for (size_t i = 0; v->merge && i < b->pairs.count; i++) {
         const size_t left = (size_t)(b->pairs.key[i] >> 32),
                      right = (uint32_t)b->pairs.key[i];
+        char *merge;
 
         if (left >= v->count || right >= v->count) continue;
-        if (asprintf(&v->merge[v->merges], "%s %s", v->token[left], v->token[right]) <
-            0)
+        if (asprintf(&merge, "%s %s", v->token[left], v->token[right]) < 0)
             return false;
-        v->merges++;
+        v->merge[v->merges++] = tally_arena_adopt(&v->memory, merge);
     }
-    return v->merge != NULL;
+    return !v->memory.failed;
 }
 
 static bool score_tokens(tally_vocabulary *v, const tally_bpe *b)
 {
-    v->score = malloc(v->count * sizeof *v->score);
+    v->score = tally_arena_allocate(&v->memory, v->count, sizeof *v->score);
     for (size_t i = 0; v->score && i < v->count; i++)
         v->score[i] = -1e9f;
     for (size_t i = b->pairs.count; v->score && i-- > 0;)
@@ -163,12 +148,6 @@ tally_status tally_vocabulary_open(tally_vocabulary *v, const tally_tokens *t)
 
 void tally_vocabulary_close(tally_vocabulary *v)
 {
-    for (size_t i = 0; v->token && i < v->count; i++)
-        free(v->token[i]);
-    for (size_t i = 0; i < v->merges; i++)
-        free(v->merge[i]);
-    free(v->token);
-    free(v->merge);
-    free(v->score);
+    tally_arena_free(&v->memory);
     *v = (tally_vocabulary){0};
 }

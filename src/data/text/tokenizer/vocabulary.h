@@ -3,6 +3,7 @@
 #ifndef TALLY_DATA_TEXT_TOKENIZER_VOCABULARY_H
 #define TALLY_DATA_TEXT_TOKENIZER_VOCABULARY_H
 
+#include "base/allocation.h"
 #include "data/text/tokens.h"
 
 /* All owned.  Types and special tokens are those of the tally_tokens. */
@@ -14,6 +15,7 @@ typedef struct tally_vocabulary {
     float *score;      /* of each token; NULL with merges */
     char **merge;      /* "left right" */
     size_t merges;
+    tally_arena memory;
 } tally_vocabulary;
 
 /* Close v also after a failure.  Returns TALLY_UNSUPPORTED if llama.cpp would tokenize
