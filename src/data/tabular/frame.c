@@ -13,6 +13,7 @@
 
 #include "data/tabular/frame.h"
 
+#include "base/allocation.h"
 #include "data/tabular/heavy_tails.h"
 
 #include <math.h>
@@ -22,14 +23,19 @@
 
 enum { HUGE = 1 << 21 };
 
+static tally_status allocate(tally_frame *f, size_t columns)
+{
+    f->place_count = columns;
+    f->place = calloc(columns + 1, sizeof *f->place);
+    f->base = calloc(columns + 1, sizeof *f->base);
+    if (f->place && f->base) return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory for %zu columns", columns);
+}
+
 tally_status tally_frame_open(tally_frame *f, const tally_schema *schema)
 {
-    *f = (tally_frame){.place_count = schema->count, .lends = f->lends};
-    f->place = malloc((schema->count + 1) * sizeof *f->place);
-    f->base = malloc((schema->count + 1) * sizeof *f->base);
-    f->order = calloc(schema->count + 1, sizeof *f->order);
-    if (!f->place || !f->base || !f->order)
-        return TALLY_FAIL(MEMORY, "no memory for %zu columns", schema->count);
+    *f = (tally_frame){.lends = f->lends};
+    TALLY_TRY(allocate(f, schema->count));
     for (size_t c = 0; c < schema->count; c++)
         f->place[c] = schema->column[c].kind == TALLY_IGNORED ? 0 : f->width++;
     f->width++; /* the label */
@@ -79,17 +85,13 @@ tally_status tally_frame_next_row(tally_frame *f, tally_real **row)
     return TALLY_OK;
 }
 
-void tally_frame_renumber(tally_frame *f, size_t i, int32_t *order)
+void tally_frame_renumber(tally_frame *f, size_t i, const int32_t *order)
 {
-    f->order[i] = order;
-}
+    for (size_t r = 0; r < f->count; r++) {
+        tally_real *stored = &f->cell[r * f->width + i];
 
-/* The final category number for a value stored at position i. */
-static int32_t category_at(const tally_frame *f, size_t i, tally_real stored)
-{
-    int32_t category = (int32_t)stored;
-
-    return f->order[i] && category >= 0 ? f->order[i][category] : category;
+        if (*stored >= 0) *stored = (tally_real)order[(size_t)*stored];
+    }
 }
 
 /* ---- missing values ---- */
@@ -209,19 +211,18 @@ static tally_status fit_scale(tally_column *c, const column_stats *m, size_t i,
 tally_status tally_frame_measure(const tally_frame *f, tally_schema *schema, int scale)
 {
     const size_t n = f->width;
-    double *all = calloc(n, 5 * sizeof *all);
+    TALLY_SCOPED double *all = tally_allocate(n, 5 * sizeof *all);
     const column_stats m = {all, all + n, all + 2 * n, all + 3 * n, all + 4 * n};
-    tally_status status = TALLY_OK;
 
     if (!all) return TALLY_FAIL(MEMORY, "no memory to scale %zu columns", n);
     measure_all(f, &m);
-    for (size_t c = 0; c < schema->count && !status; c++) {
+    for (size_t c = 0; c < schema->count; c++) {
         tally_column *column = &schema->column[c];
         size_t i = f->place[c];
 
         if (column->kind != TALLY_NUMBER) continue;
-        status = fit_scale(column, &m, i, f->base[i], scale);
-        if (status || scale != TALLY_TABLE_AUTO) continue;
+        TALLY_TRY(fit_scale(column, &m, i, f->base[i], scale));
+        if (scale != TALLY_TABLE_AUTO) continue;
         const tally_column_values values = {
             .x = f->cell + i,
             .target = schema->target.kind == TALLY_NUMBER ? f->cell + n - 1 : NULL,
@@ -232,11 +233,8 @@ tally_status tally_frame_measure(const tally_frame *f, tally_schema *schema, int
             .target_mean = m.sum[n - 1]};
         tally_heavy_tails_fit(column, &values);
     }
-    if (!status && schema->target.kind == TALLY_NUMBER)
-        status =
-            fit_scale(&schema->target, &m, n - 1, f->base[n - 1], TALLY_TABLE_STANDARD);
-    free(all);
-    return status;
+    if (schema->target.kind != TALLY_NUMBER) return TALLY_OK;
+    return fit_scale(&schema->target, &m, n - 1, f->base[n - 1], TALLY_TABLE_STANDARD);
 }
 
 /* ---- samples ---- */
@@ -246,7 +244,7 @@ static int32_t label_of(const tally_frame *f, const tally_column *c, tally_real 
     size_t i = f->width - 1;
 
     if (isnan(stored)) return 0;
-    if (c->kind == TALLY_CATEGORY) return category_at(f, i, stored);
+    if (c->kind == TALLY_CATEGORY) return (int32_t)stored;
     double units = ((double)stored + f->base[i] - c->from) / c->by / TALLY_TARGET_UNIT;
     return (int32_t)lrint(fmax(fmin(units, INT32_MAX), INT32_MIN));
 }
@@ -263,7 +261,7 @@ void tally_frame_sample(const tally_frame *f, const tally_schema *schema, size_t
         if (c->kind == TALLY_IGNORED) continue;
         if (c->kind == TALLY_CATEGORY) {
             memset(x, 0, c->words.count * sizeof *x);
-            if (stored >= 0) x[category_at(f, f->place[k], stored)] = 1;
+            if (stored >= 0) x[(size_t)stored] = 1;
             x += c->words.count;
         } else {
             double value =
@@ -278,26 +276,11 @@ void tally_frame_sample(const tally_frame *f, const tally_schema *schema, size_t
 
 /* ---- sharing rows between processes ---- */
 
-static void finalize_categories(tally_frame *f)
-{
-    for (size_t r = 0; r < f->count; r++)
-        for (size_t i = 0; i < f->width; i++) {
-            tally_real *at = &f->cell[r * f->width + i];
-
-            if (f->order[i] && *at >= 0) *at = (tally_real)f->order[i][(int32_t)*at];
-        }
-    for (size_t i = 0; i < f->width; i++) {
-        free(f->order[i]);
-        f->order[i] = NULL;
-    }
-}
-
-json_t *tally_frame_lend(tally_frame *f)
+json_t *tally_frame_lend(const tally_frame *f)
 {
     json_t *pages = tally_shared_array_export(&f->pages), *place, *base;
 
     if (!pages) return NULL;
-    finalize_categories(f);
     place = json_array();
     base = json_array();
     for (size_t c = 0; c < f->place_count; c++)
@@ -313,19 +296,14 @@ tally_status tally_frame_borrow(tally_frame *f, const json_t *handle)
     const json_t *place = json_object_get(handle, "place");
     const json_t *base = json_object_get(handle, "base");
 
-    *f = (tally_frame){.count =
-                           (size_t)json_integer_value(json_object_get(handle, "rows")),
-                       .width = json_array_size(base),
-                       .place_count = json_array_size(place)};
+    *f = (tally_frame){.width = json_array_size(base)};
+    f->count = (size_t)json_integer_value(json_object_get(handle, "rows"));
     TALLY_TRY(tally_shared_array_attach(&f->pages, json_object_get(handle, "pages")));
     f->cell = f->pages.at;
-    if (f->width == 0 || f->count > f->pages.bytes / sizeof *f->cell / f->width)
+    if (f->width == 0 || f->width > json_array_size(place) + 1 ||
+        f->count > f->pages.bytes / sizeof *f->cell / f->width)
         return TALLY_FAIL(FORMAT, "the table shared by another rank is truncated");
-    f->place = malloc((f->place_count + 1) * sizeof *f->place);
-    f->base = malloc(f->width * sizeof *f->base);
-    f->order = calloc(f->place_count + 1, sizeof *f->order);
-    if (!f->place || !f->base || !f->order)
-        return TALLY_FAIL(MEMORY, "no memory for %zu columns", f->place_count);
+    TALLY_TRY(allocate(f, json_array_size(place)));
     for (size_t c = 0; c < f->place_count; c++)
         f->place[c] = (size_t)json_integer_value(json_array_get(place, c));
     for (size_t i = 0; i < f->width; i++)
@@ -335,9 +313,6 @@ tally_status tally_frame_borrow(tally_frame *f, const json_t *handle)
 
 void tally_frame_close(tally_frame *f)
 {
-    for (size_t i = 0; f->order && i <= f->place_count; i++)
-        free(f->order[i]);
-    free(f->order);
     if (!f->pages.at) free(f->cell);
     tally_shared_array_close(&f->pages);
     free(f->base);

@@ -29,7 +29,6 @@ typedef struct tally_frame {
     size_t count, capacity, width;
     tally_real *cell; /* count × width; owned, unless it lies in `pages` */
     double *base;     /* owned; per position: the offset subtracted before storing */
-    int32_t **order;  /* owned; per position: final category numbers, or NULL */
     size_t *place;    /* owned; position in a row of each schema column */
     size_t place_count;
     bool lends; /* set before opening: store the cells in `pages` */
@@ -53,9 +52,8 @@ static inline tally_real tally_frame_encode(tally_frame *f, size_t i, double val
     return (tally_real)(value - f->base[i]);
 }
 
-/* Renumbers category k at position i to order[k].  The frame takes ownership of
- * order. */
-void tally_frame_renumber(tally_frame *f, size_t i, int32_t *order);
+/* Category k at position i becomes order[k]. */
+void tally_frame_renumber(tally_frame *f, size_t i, const int32_t *order);
 
 /* Reserves `rows` rows at once; untouched pages cost no memory. */
 void tally_frame_reserve(tally_frame *f, size_t rows);
@@ -74,9 +72,9 @@ tally_status tally_frame_measure(const tally_frame *f, tally_schema *schema, int
 void tally_frame_sample(const tally_frame *f, const tally_schema *schema, size_t i,
                         tally_real *x, int32_t *label);
 
-/* A handle with which other processes of the machine can map the rows while f is open;
- * categories are renumbered first.  NULL: they must read the file themselves. */
-json_t *tally_frame_lend(tally_frame *f);
+/* A handle with which other processes of the machine can map the rows while f is open.
+ * NULL: they must read the file themselves. */
+json_t *tally_frame_lend(const tally_frame *f);
 
 /* Maps the rows of another process.  Returns TALLY_FILE, TALLY_FORMAT or
  * TALLY_MEMORY. */

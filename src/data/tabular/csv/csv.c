@@ -9,6 +9,7 @@
  * dropped, whether missing values are imputed, and the scaling.  Any other file is read
  * with the schema of the training file. */
 
+#include "base/allocation.h"
 #include "data/holdout.h"
 #include "data/source.h"
 #include "data/tabular/csv/csv_parse.h"
@@ -74,13 +75,14 @@ typedef struct table {
 /* Words were numbered as they came; classes are numbered in sorted order. */
 static tally_status sort_words(tally_frame *f, size_t place, tally_labels *l)
 {
-    int32_t *order = malloc((l->count + 1) * sizeof *order);
+    TALLY_SCOPED int32_t *order = malloc((l->count + 1) * sizeof *order);
 
     if (!order) return TALLY_FAIL(MEMORY, "no memory for %zu categories", l->count);
     for (size_t i = 0; i < l->count; i++)
         order[i] = (int32_t)i;
+    TALLY_TRY(tally_labels_end(l, order, l->count));
     tally_frame_renumber(f, place, order);
-    return tally_labels_end(l, order, l->count);
+    return TALLY_OK;
 }
 
 enum { OWN_WORDS = 16 }; /* more, in most rows another one: they name the rows */

@@ -5,6 +5,7 @@
 
 #include "data/tabular/csv/similar_labels.h"
 
+#include "base/allocation.h"
 #include "base/text.h"
 
 #include <stdio.h>
@@ -29,8 +30,8 @@ static int compare(const void *first, const void *second)
     return a->category < b->category ? -1 : 1;
 }
 
-static void list_spellings(const tally_labels *l, const tally_frame *f, size_t place,
-                           spelling *all)
+/* Returns whether any two have the same key. */
+static bool list_spellings(const tally_labels *l, spelling *all)
 {
     char name[TALLY_WORD_MOST];
 
@@ -39,12 +40,10 @@ static void list_spellings(const tally_labels *l, const tally_frame *f, size_t p
         tally_string_fold(name, all[i].key);
         all[i].category = i;
     }
-    for (size_t r = 0; r < f->count; r++) {
-        const tally_real stored = f->cell[r * f->width + place];
-
-        if (stored >= 0) all[f->order[place][(size_t)stored]].rows++;
-    }
     qsort(all, l->count, sizeof *all, compare);
+    for (size_t i = 1; i < l->count; i++)
+        if (strcmp(all[i - 1].key, all[i].key) == 0) return true;
+    return false;
 }
 
 /* Sets the id of each category that is merged to that of its common spelling. */
@@ -74,38 +73,46 @@ static tally_status choose_merges(tally_column *c, const spelling *all, int alik
     return TALLY_OK;
 }
 
-/* Removes the merged categories and renumbers the others, in order[] as well. */
-static void merge(tally_labels *l, int32_t *order, spelling *scratch)
+/* Removes the merged categories; order[k] <- the new number of category k. */
+static void merge(tally_labels *l, int32_t *order)
 {
-    size_t kept = 0;
+    int32_t kept = 0;
 
     for (size_t i = 0; i < l->count; i++)
-        if ((size_t)l->at[i].id == i) scratch[i].category = kept++;
-    for (size_t i = 0; i < l->count; i++)
-        order[i] = (int32_t)scratch[l->at[order[i]].id].category;
+        if ((size_t)l->at[i].id == i) order[i] = kept++;
     for (size_t i = 0; i < l->count; i++) {
         tally_label label = l->at[i];
+        const bool is_merged = (size_t)label.id != i;
 
-        if ((size_t)label.id != i) {
+        label.id = order[i] = order[label.id];
+        if (is_merged)
             free(label.text);
-            continue;
-        }
-        label.id = (int32_t)scratch[i].category;
-        l->at[label.id] = label;
+        else
+            l->at[label.id] = label;
     }
-    l->count = kept;
+    l->count = (size_t)kept;
 }
 
-tally_status tally_similar_labels_resolve(tally_column *c, const tally_frame *f,
-                                          size_t place, int alike, const char *file)
+tally_status tally_similar_labels_resolve(tally_column *c, tally_frame *f, size_t place,
+                                          int alike, const char *file)
 {
-    if (alike == TALLY_SIMILAR_KEEP || c->words.count < 2) return TALLY_OK;
-    spelling *all = calloc(c->words.count, sizeof *all);
-    if (!all) return TALLY_FAIL(MEMORY, "no memory for %zu categories", c->words.count);
-    list_spellings(&c->words, f, place, all);
-    tally_status status =
-        choose_merges(c, all, alike, place == f->width - 1 ? file : NULL);
-    if (!status) merge(&c->words, f->order[place], all);
-    free(all);
-    return status;
+    const size_t count = c->words.count;
+
+    if (alike == TALLY_SIMILAR_KEEP || count < 2) return TALLY_OK;
+    TALLY_SCOPED_ARENA arena = {0};
+    spelling *all = tally_arena_allocate(&arena, count, sizeof *all);
+    size_t *rows = tally_arena_allocate(&arena, count, sizeof *rows);
+    int32_t *order = tally_arena_allocate(&arena, count, sizeof *order);
+
+    TALLY_TRY(tally_arena_check(&arena, "%zu categories", count));
+    if (!list_spellings(&c->words, all)) return TALLY_OK;
+    for (size_t i = place; i < f->count * f->width; i += f->width)
+        if (f->cell[i] >= 0) rows[(size_t)f->cell[i]]++;
+    for (size_t i = 0; i < count; i++)
+        all[i].rows = rows[all[i].category];
+    qsort(all, count, sizeof *all, compare);
+    TALLY_TRY(choose_merges(c, all, alike, place == f->width - 1 ? file : NULL));
+    merge(&c->words, order);
+    tally_frame_renumber(f, place, order);
+    return TALLY_OK;
 }
