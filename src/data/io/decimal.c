@@ -26,8 +26,6 @@ tally_status tally_refuse(tally_place place, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(what, sizeof what, format, arguments);
     va_end(arguments);
-    for (char *p = what; *p; p++) /* a cell may hold what moves a terminal's cursor */
-        if ((unsigned char)*p < ' ' || *p == 0x7f) *p = '?';
     return TALLY_FAIL(FORMAT, "%s: line %zu, %s %zu: %s", place.file, place.line,
                       place.unit, place.at, what);
 }

@@ -162,18 +162,9 @@ static tally_status measure(tally_matrix *a)
 
 /* ---- the file ---- */
 
-static bool is_workbook(const tally_stream *s)
-{
-    static const char first[] = "[Content_Types].xml";
-
-    return s->used > 30 + sizeof first && memcmp(s->at + 30, first, strlen(first)) == 0;
-}
-
 tally_status tally_matrix_open(tally_matrix *a, tally_stream *s, tally_matrix_part part)
 {
     *a = (tally_matrix){0};
-    if (is_workbook(s))
-        return TALLY_FAIL(FORMAT, "%s is an Excel workbook; export it as CSV", s->name);
     TALLY_TRY(tally_stream_whole(s));
     const uint8_t *bytes = (const uint8_t *)s->at;
     a->is_whole = *s->at != 'P';

@@ -165,9 +165,14 @@ static tally_status find_label(const tally_dialect *f, const tally_csv *o,
                       "for regression");
 }
 
-static tally_status describe(tally_schema *schema, const tally_csv *o,
-                             const tally_dialect *f, listing *listed)
+tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,
+                                const tally_dialect *f)
 {
+    TALLY_SCOPED listing *listed = tally_allocate(f->columns, sizeof *listed);
+
+    schema->column = calloc(f->columns + 1, sizeof *schema->column);
+    if (!listed || !schema->column)
+        return TALLY_FAIL(MEMORY, "no memory for %zu columns", f->columns);
     TALLY_TRY(find_label(f, o, &schema->label));
     TALLY_TRY(read_list(f, o->numbers, IN_NUMBERS, listed));
     TALLY_TRY(read_list(f, o->words, IN_WORDS, listed));
@@ -180,20 +185,6 @@ static tally_status describe(tally_schema *schema, const tally_csv *o,
         TALLY_TRY(describe_column(&schema->column[k], o, f, k, listed[k]));
     }
     return describe_label(schema, o, listed[schema->label]);
-}
-
-tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,
-                                const tally_dialect *dialect)
-{
-    listing *listed = calloc(dialect->columns, sizeof *listed);
-
-    schema->column = calloc(dialect->columns + 1, sizeof *schema->column);
-    tally_status status =
-        listed && schema->column
-            ? describe(schema, o, dialect, listed)
-            : TALLY_FAIL(MEMORY, "no memory for %zu columns", dialect->columns);
-    free(listed);
-    return status;
 }
 
 /* ---- any file ---- */

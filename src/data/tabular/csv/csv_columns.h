@@ -6,12 +6,6 @@
 #include "data/tabular/csv/dialect.h"
 #include "data/tabular/frame.h"
 
-typedef struct tally_csv {
-    char *train, *test, *label, *target, *ignore, *words, *numbers, *missing, *encoding;
-    int header, separator, point, alike, scale, fill;
-    uint64_t classes_most, words_most;
-} tally_csv;
-
 /* Where a cell of a record goes. */
 typedef struct tally_csv_slot {
     size_t cell;      /* in the record */

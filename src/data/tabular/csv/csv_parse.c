@@ -148,17 +148,9 @@ tally_status tally_csv_reader_next(tally_csv_reader *r, bool *found)
 
 static tally_status open_text(tally_csv_reader *r)
 {
-    const tally_csv *o = r->options;
     tally_csv_values *v = &r->values;
-    const tally_dialect_options known = {
-        .separator = o->separator,
-        .header = o->header,
-        .notation = {.missing = o->missing, .exact = v->schema->exact},
-        .label = o->target ? o->target : o->label,
-        .trained = v->learns ? NULL : v->schema
-    };
 
-    TALLY_TRY(tally_dialect_detect(&v->dialect, r->stream, &known));
+    TALLY_TRY(tally_dialect_detect(&v->dialect, r->stream, r->options, v->schema));
     v->around = v->dialect.first - (v->dialect.name != NULL);
     v->record = (tally_records){.name = r->stream->name,
                                 .separator = v->dialect.separator,

@@ -20,7 +20,9 @@ static const char separators[] = {'\0', ',', ';', '\t', ' ', '|'};
 
 typedef struct detector {
     tally_dialect *f;
-    const tally_dialect_options *options;
+    int header;                  /* the option */
+    const char *label;           /* a column's name or number; NULL: none */
+    const tally_schema *trained; /* NULL: this is the training file */
     tally_column_names expected;
     size_t needed; /* of these names, by a file without the label */
     tally_preview preview;
@@ -86,14 +88,12 @@ static bool has_category(const detector *d, size_t i)
 static bool is_distinct(const tally_preview *p, size_t i)
 {
     const size_t n = tally_preview_width(p, i);
-    json_t *seen = json_object();
+    json_auto_t *seen = json_object();
 
     for (const tally_cell *c = p->cell + p->first[i]; c < p->cell + p->first[i + 1];
          c++)
         json_object_setn_new_nocheck(seen, c->at, c->n, json_null());
-    const bool distinct = json_object_size(seen) == n;
-    json_decref(seen);
-    return distinct;
+    return json_object_size(seen) == n;
 }
 
 /* A spreadsheet pads a title with empty cells. */
@@ -126,8 +126,8 @@ static size_t find_table(const detector *d)
 
 static tally_status index_expected(detector *d)
 {
-    const tally_schema *schema = d->options->trained;
-    const char *label = d->options->label;
+    const tally_schema *schema = d->trained;
+    const char *label = d->label;
     double number;
 
     if (!schema && label && !tally_text_real(label, &number))
@@ -225,7 +225,7 @@ static series read_series(const detector *d, size_t i)
 /* Whether record i has the label, a number such as 2020 that cannot be a column's position. */
 static bool has_label(const detector *d, size_t i)
 {
-    const char *label = d->options->label;
+    const char *label = d->label;
     double number;
 
     if (!label || !tally_text_real(label, &number) ||
@@ -267,7 +267,7 @@ static tally_status is_numeric_header(const detector *d, size_t i, bool *is_head
 /* Whether record i is a header although it has no expected name. */
 static tally_status guess_header(const detector *d, size_t i, bool *is_header)
 {
-    const tally_schema *trained = d->options->trained;
+    const tally_schema *trained = d->trained;
     bool numeric = false;
 
     *is_header = has_strings(d, i, false);
@@ -292,8 +292,8 @@ static tally_status read_header(const detector *d, size_t i)
     const size_t shift =
         tally_preview_width(&d->preview, i) + 1 == f->columns && !bare_end;
 
-    f->name = calloc(f->columns, sizeof *f->name);
-    if (!f->name) return TALLY_FAIL(MEMORY, "no memory for %zu names", f->columns);
+    f->name = tally_arena_allocate(&f->memory, f->columns, sizeof *f->name);
+    TALLY_TRY(tally_arena_check(&f->memory, "%zu names", f->columns));
     for (size_t k = 0; k < f->columns; k++) {
         const tally_place place = {d->f->file, "field", d->preview.line[i], k + 1};
         tally_cell c =
@@ -306,17 +306,15 @@ static tally_status read_header(const detector *d, size_t i)
         }
         TALLY_TRY(
             tally_cell_string(&c, place, f->notation.exact, name, &f->transcoded));
-        f->name[k] = strdup(name);
-        if (!f->name[k])
-            return TALLY_FAIL(MEMORY, "no memory for the name of a column");
+        f->name[k] = tally_arena_adopt(&f->memory, strdup(name));
         TALLY_TRY(tally_column_names_add(&f->index, name, k));
     }
-    return TALLY_OK;
+    return tally_arena_check(&f->memory, "the name of a column");
 }
 
 static tally_status find_header(const detector *d)
 {
-    const int asked = d->options->header;
+    const int asked = d->header;
     const size_t named = asked == TALLY_HEADER_FALSE ? SIZE_MAX : find_named(d);
     tally_dialect *f = d->f;
     bool has = asked == TALLY_HEADER_TRUE || named != SIZE_MAX;
@@ -340,10 +338,9 @@ static tally_status find_header(const detector *d)
 
 static tally_status allocate(tally_dialect *f)
 {
-    f->profile = calloc(f->columns, sizeof *f->profile);
-    f->mark = calloc(f->columns, sizeof *f->mark);
-    if (f->profile && f->mark) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for %zu columns", f->columns);
+    f->profile = tally_arena_allocate(&f->memory, f->columns, sizeof *f->profile);
+    f->mark = tally_arena_allocate(&f->memory, f->columns, sizeof *f->mark);
+    return tally_arena_check(&f->memory, "%zu columns", f->columns);
 }
 
 /* The file for a model of one column may have no separator at all: its commas and blanks
@@ -356,14 +353,13 @@ static bool read_one_column(detector *d, const tally_stream *s, char separator)
            tally_preview_read(&d->preview, s, separator, false) == TALLY_OK &&
            p->columns == 1 &&
            (count_names(d, 0) == 1 ||
-            (!d->options->trained->named &&
-             separator == d->options->trained->separator && !is_string(d, p->cell)));
+            (!d->trained->named && separator == d->trained->separator &&
+             !is_string(d, p->cell)));
 }
 
-static tally_status detect(detector *d, tally_stream *s)
+static tally_status detect(detector *d, tally_stream *s, char separator)
 {
-    const tally_schema *trained = d->options->trained;
-    const char separator = separators[d->options->separator];
+    const tally_schema *trained = d->trained;
     tally_dialect *f = d->f;
 
     TALLY_TRY(tally_preview_extend(s));
@@ -381,13 +377,17 @@ static tally_status detect(detector *d, tally_stream *s)
     return TALLY_OK;
 }
 
-tally_status tally_dialect_detect(tally_dialect *f, tally_stream *s,
-                                  const tally_dialect_options *options)
+tally_status tally_dialect_detect(tally_dialect *f, tally_stream *s, const tally_csv *o,
+                                  const tally_schema *schema)
 {
-    detector d = {.f = f, .options = options};
+    detector d = {.f = f,
+                  .header = o->header,
+                  .label = o->target ? o->target : o->label,
+                  .trained = schema->count ? schema : NULL};
 
-    *f = (tally_dialect){.file = s->name, .notation = options->notation};
-    tally_status status = detect(&d, s);
+    *f = (tally_dialect){.file = s->name};
+    f->notation = (tally_notation){.missing = o->missing, .exact = schema->exact};
+    tally_status status = detect(&d, s, separators[o->separator]);
     tally_column_names_close(&d.expected);
     free(d.preview.cell);
     return status;
@@ -405,10 +405,6 @@ tally_status tally_dialect_numeric(tally_dialect *f, const char *file, size_t co
 void tally_dialect_close(tally_dialect *f)
 {
     tally_column_names_close(&f->index);
-    for (size_t k = 0; f->name && k < f->columns; k++)
-        free(f->name[k]);
-    free(f->name);
-    free(f->profile);
-    free(f->mark);
+    tally_arena_free(&f->memory);
     *f = (tally_dialect){0};
 }

@@ -3,6 +3,7 @@
 #ifndef TALLY_DATA_TABULAR_CSV_DIALECT_H
 #define TALLY_DATA_TABULAR_CSV_DIALECT_H
 
+#include "base/allocation.h"
 #include "data/schema.h"
 #include "data/tabular/csv/column_names.h"
 #include "data/tabular/csv/preview.h"
@@ -13,35 +14,36 @@
 
 enum { TALLY_HEADER_AUTO, TALLY_HEADER_TRUE, TALLY_HEADER_FALSE };
 
-/* What is known of a file beforehand. */
-typedef struct tally_dialect_options {
-    int separator, header; /* indices into those lists */
-    tally_notation notation;
-    char *label;                 /* borrowed; a column's name or number; NULL: none */
-    const tally_schema *trained; /* borrowed; NULL: this is the training file */
-} tally_dialect_options;
+/* The options of the source csv. */
+typedef struct tally_csv {
+    char *train, *test, *label, *target, *ignore, *words, *numbers, *missing, *encoding;
+    int header, separator, point, alike, scale, fill;
+    uint64_t classes_most, words_most;
+} tally_csv;
 
 typedef struct tally_dialect {
     const char *file;      /* borrowed; for error messages */
     char separator, point; /* point: the decimal mark of the file as a whole */
     tally_notation notation;
     size_t columns;
-    size_t seen, bytes;     /* data records, and bytes, that detection examined */
-    char **name;            /* owned, with its strings; NULL: no header */
-    size_t first;           /* non-blank records before the data */
-    tally_profile *profile; /* owned; of each column */
-    char *mark;             /* owned; each column's decimal mark, 0 if it is not read as
+    size_t seen, bytes;       /* data records, and bytes, that detection examined */
+    char **name;              /* NULL: no header */
+    size_t first;             /* non-blank records before the data */
+    tally_profile *profile;   /* of each column */
+    char *mark;               /* each column's decimal mark, 0 if it is not read as
                                  numbers; NULL: none is */
-    bool transcoded;        /* some text was not UTF-8 */
-    size_t label;           /* the default label column, from 1; 0: none */
-    const char *label_name; /* borrowed; an alias for it; NULL: none */
+    bool transcoded;          /* some text was not UTF-8 */
+    size_t label;             /* the default label column, from 1; 0: none */
+    const char *label_name;   /* borrowed; an alias for it; NULL: none */
     tally_column_names index; /* of name; owned */
+    tally_arena memory;       /* holds name with its strings, profile and mark */
 } tally_dialect;
 
 /* Examines the start of s.  If the text is ambiguous, returns TALLY_FORMAT and names the
- * option to set.  Close f also after a failure. */
-tally_status tally_dialect_detect(tally_dialect *f, tally_stream *s,
-                                  const tally_dialect_options *options);
+ * option to set.  schema has no columns if this is the training file.  Close f also
+ * after a failure. */
+tally_status tally_dialect_detect(tally_dialect *f, tally_stream *s, const tally_csv *o,
+                                  const tally_schema *schema);
 
 /* f <- the dialect of `columns` numeric columns without a header. */
 tally_status tally_dialect_numeric(tally_dialect *f, const char *file, size_t columns);
