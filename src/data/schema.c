@@ -112,12 +112,7 @@ static tally_status read_categories(tally_labels *l, const json_t *words)
 {
     size_t n = json_array_size(words);
 
-    *l = (tally_labels){.at = calloc(n + 1, sizeof *l->at),
-                        .room = n + 1,
-                        .most = n,
-                        .words = true,
-                        .closed = true};
-    if (!l->at) return TALLY_FAIL(MEMORY, "no memory for %zu categories", n);
+    *l = (tally_labels){.most = n, .words = true, .closed = true};
     while (l->count < n) {
         const json_t *word = json_array_get(words, l->count);
 

@@ -15,6 +15,7 @@
 
 #include "data/image/cache.h"
 
+#include "base/allocation.h"
 #include "base/file.h"
 #include "data/image/cache_folder.h"
 #include "data/image/decode/decode.h"
@@ -100,13 +101,8 @@ static tally_status split_into_blocks(tally_image_cache *c, const tally_image_li
         if (hash % BLOCK && i + 1 - first < BLOCK_MOST && kilobytes < KILOBYTES_MOST &&
             i + 1 < l->count)
             continue;
-        if (c->count == capacity) {
-            capacity = 2 * capacity + 16;
-            tally_image_block *grown = realloc(c->block, capacity * sizeof *grown);
-
-            if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu blocks", capacity);
-            c->block = grown;
-        }
+        TALLY_TRY(
+            tally_array_reserve(&c->block, &capacity, c->count + 1, sizeof *c->block));
         c->block[c->count++] =
             (tally_image_block){.first = first, .count = i + 1 - first, .key = key};
         first = i + 1;

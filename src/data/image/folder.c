@@ -9,6 +9,7 @@
 
 #include "data/image/folder.h"
 
+#include "base/allocation.h"
 #include "base/file.h"
 #include "data/tabular/csv/cells.h"
 
@@ -39,9 +40,9 @@ static tally_status intern_class(tally_image_list *l, const char *folder,
             *class = (int32_t)i;
             return TALLY_OK;
         }
-    char **grown = realloc(l->class, (l->classes + 1) * sizeof *grown);
-    if (grown) l->class = grown;
-    if (!grown || !(grown[l->classes] = strdup(name)))
+    TALLY_TRY(tally_array_reserve(&l->class, &l->class_capacity, l->classes + 1,
+                                  sizeof *l->class));
+    if (!(l->class[l->classes] = strdup(name)))
         return TALLY_FAIL(MEMORY, "no memory for %zu classes", l->classes + 1);
     *class = (int32_t)l->classes++;
     return TALLY_OK;
@@ -60,23 +61,21 @@ static int compare_classes(const void *a, const void *b)
 /* Classes were numbered in the order of discovery, split by split. */
 static tally_status sort_classes(tally_image_list *l)
 {
-    class_entry *sorted = calloc(l->classes + 1, sizeof *sorted);
-    int32_t *new_index = calloc(l->classes + 1, sizeof *new_index);
+    TALLY_SCOPED class_entry *sorted = tally_allocate(l->classes + 1, sizeof *sorted);
+    TALLY_SCOPED int32_t *new_index = tally_allocate(l->classes + 1, sizeof *new_index);
 
-    for (size_t i = 0; sorted && i < l->classes; i++)
+    if (!sorted || !new_index) return TALLY_FAIL(MEMORY, "no memory for classes");
+    for (size_t i = 0; i < l->classes; i++)
         sorted[i] = (class_entry){l->class[i], (int32_t)i};
-    if (sorted) qsort(sorted, l->classes, sizeof *sorted, compare_classes);
-    for (size_t i = 0; sorted && new_index && i < l->classes; i++) {
+    qsort(sorted, l->classes, sizeof *sorted, compare_classes);
+    for (size_t i = 0; i < l->classes; i++) {
         l->class[i] = sorted[i].name;
         new_index[sorted[i].old_index] = (int32_t)i;
     }
-    for (size_t i = 0; sorted && new_index && i < l->count; i++)
+    for (size_t i = 0; i < l->count; i++)
         if (l->file[i].class != TALLY_NO_CLASS)
             l->file[i].class = new_index[l->file[i].class];
-    bool good = sorted && new_index;
-    free(sorted);
-    free(new_index);
-    return good ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for classes");
+    return TALLY_OK;
 }
 
 /* ---- files ---- */
@@ -87,37 +86,22 @@ static tally_status add_file(tally_image_list *l, const FTSENT *entry, int32_t c
     const char *name = entry->fts_path + strlen(l->root) + 1;
     size_t n = strlen(name) + 1;
 
-    if (l->used + n > UINT32_MAX)
+    if (l->names.n + n > UINT32_MAX)
         return TALLY_FAIL(UNSUPPORTED, "%s has more than 4 GB of file names", l->root);
-    if (l->used + n > l->capacity) {
-        size_t capacity = 2 * (l->used + n) + 4096;
-        char *grown = realloc(l->names, capacity);
-
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for the names of files");
-        l->names = grown;
-        l->capacity = capacity;
-    }
-    if (l->count == l->file_capacity) {
-        size_t capacity = 2 * l->count + 256;
-        tally_image_file *grown = realloc(l->file, capacity * sizeof *grown);
-
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu files", capacity);
-        l->file = grown;
-        l->file_capacity = capacity;
-    }
+    TALLY_TRY(tally_array_reserve(&l->file, &l->file_capacity, l->count + 1,
+                                  sizeof *l->file));
     const struct stat *info = entry->fts_statp;
     const int64_t written[] = {info->st_size, info->st_mtim.tv_sec,
                                info->st_mtim.tv_nsec, info->st_ctim.tv_sec,
                                info->st_ctim.tv_nsec};
     l->file[l->count++] =
-        (tally_image_file){.name = (uint32_t)l->used,
+        (tally_image_file){.name = (uint32_t)l->names.n,
                            .kilobytes = (uint32_t)(info->st_size >> 10),
                            .stamp = XXH3_64bits(written, sizeof written),
                            .class = class,
                            .set = set};
-    memcpy(l->names + l->used, name, n);
-    l->used += n;
-    return TALLY_OK;
+    tally_strbuf_add(&l->names, name, n);
+    return tally_strbuf_status(&l->names);
 }
 
 /* A validation set without a test set serves as the test set. */
@@ -221,7 +205,7 @@ tally_status tally_image_list_read(tally_image_list *l, const char *root,
 
 const char *tally_image_list_name(const tally_image_list *l, size_t i)
 {
-    return l->names + l->file[i].name;
+    return (const char *)l->names.at + l->file[i].name;
 }
 
 void tally_image_list_close(tally_image_list *l)
@@ -229,7 +213,7 @@ void tally_image_list_close(tally_image_list *l)
     for (size_t i = 0; i < l->classes; i++)
         free(l->class[i]);
     free(l->class);
-    free(l->names);
+    tally_strbuf_close(&l->names);
     free(l->file);
     free(l->root);
     *l = (tally_image_list){0};

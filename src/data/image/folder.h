@@ -4,6 +4,7 @@
 #define TALLY_DATA_IMAGE_FOLDER_H
 
 #include "data/image/layout.h"
+#include "data/text/strbuf.h"
 
 enum { TALLY_NO_CLASS = -1 };
 
@@ -18,12 +19,11 @@ typedef struct tally_image_file {
 /* All owned. */
 typedef struct tally_image_list {
     char *root;
-    char *names;
-    size_t used, capacity;
+    tally_strbuf names;
     tally_image_file *file; /* sorted by path within each split */
     size_t count, file_capacity;
     char **class; /* sorted: names in UTF-8 */
-    size_t classes;
+    size_t classes, class_capacity;
     bool has_test; /* folders give a test set; otherwise all files are TALLY_TRAIN */
     tally_name_list skipped; /* folders and broken links that were not read */
 } tally_image_list;

@@ -7,6 +7,7 @@
 
 #include "data/tabular/labels.h"
 
+#include "base/allocation.h"
 #include "data/tabular/csv/cells.h"
 
 #include <math.h>
@@ -96,14 +97,7 @@ static tally_status read_label(const tally_labels *l, tally_place place, char *t
 
 static tally_status insert(tally_labels *l, size_t i, tally_label label)
 {
-    if (l->count == l->room) {
-        size_t room = 2 * l->room + 16;
-        tally_label *grown = realloc(l->at, room * sizeof *grown);
-
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu labels", room);
-        l->at = grown;
-        l->room = room;
-    }
+    TALLY_TRY(tally_array_reserve(&l->at, &l->room, l->count + 1, sizeof *l->at));
     if (label.text) {
         label.text = strdup(label.text);
         if (!label.text) return TALLY_FAIL(MEMORY, "no memory for a label");
@@ -167,6 +161,7 @@ void tally_labels_name(const tally_labels *l, size_t class, char text[TALLY_WORD
 
 tally_status tally_labels_restore(tally_labels *l, const char *text, double number)
 {
+    TALLY_TRY(tally_array_reserve(&l->at, &l->room, l->count + 1, sizeof *l->at));
     tally_label *label = &l->at[l->count];
     char *copy = text ? strdup(text) : NULL;
 

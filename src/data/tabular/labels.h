@@ -42,8 +42,8 @@ int32_t tally_labels_find(const tally_labels *l, const char *text);
 /* The label of a class as text, without a sign of its own. */
 void tally_labels_name(const tally_labels *l, size_t class, char text[TALLY_WORD_MOST]);
 
-/* Appends a label of a stored set, in its order; text NULL: the number.  There must be
- * room.  Returns TALLY_MEMORY. */
+/* Appends a label of a stored set, in its order; text NULL: the number.  Returns
+ * TALLY_MEMORY. */
 tally_status tally_labels_restore(tally_labels *l, const char *text, double number);
 
 void tally_labels_close(tally_labels *l);

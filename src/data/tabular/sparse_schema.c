@@ -49,16 +49,10 @@ static tally_status read_numbers(const json_t *json, size_t n, double **to)
 
 static tally_status read_classes(const json_t *json, tally_labels *classes)
 {
-    size_t n = json_array_size(json);
-
-    *classes = (tally_labels){.at = tally_allocate(n + 1, sizeof *classes->at),
-                              .room = n + 1,
-                              .closed = true};
-    if (!classes->at) return TALLY_FAIL(MEMORY, "no memory for %zu classes", n);
-    for (size_t i = 0; i < n; i++)
-        classes->at[i] = (tally_label){
-            .number = json_number_value(json_array_get(json, i)), .id = (int32_t)i};
-    classes->count = n;
+    *classes = (tally_labels){.closed = true};
+    for (size_t i = 0; i < json_array_size(json); i++)
+        TALLY_TRY(tally_labels_restore(classes, NULL,
+                                       json_number_value(json_array_get(json, i))));
     return TALLY_OK;
 }
 

@@ -9,6 +9,8 @@
 
 #include "data/text/bpe.h"
 
+#include "base/allocation.h"
+
 #include <stdlib.h>
 
 static const uint32_t none = UINT32_MAX; /* no neighbor, or a merged-away token */
@@ -22,14 +24,8 @@ tally_status tally_bpe_add(tally_bpe *b, uint32_t left, uint32_t right, uint32_t
 {
     size_t at;
 
-    if (b->pairs.count == b->capacity) {
-        size_t capacity = b->capacity ? 2 * b->capacity : 1024;
-        uint32_t *grown = realloc(b->joined, capacity * sizeof *grown);
-
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu merges", capacity);
-        b->joined = grown;
-        b->capacity = capacity;
-    }
+    TALLY_TRY(tally_array_reserve(&b->joined, &b->capacity, b->pairs.count + 1,
+                                  sizeof *b->joined));
     TALLY_TRY(tally_hash_map_insert(&b->pairs, key_of(left, right), &at));
     b->joined[at] = joined;
     return TALLY_OK;

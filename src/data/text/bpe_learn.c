@@ -11,6 +11,7 @@
  * The occurrences of a pair form a linked list, so a merge costs time proportional to
  * the positions that it changes.  32 bytes per position. */
 
+#include "base/allocation.h"
 #include "data/text/bpe.h"
 #include "data/text/characters.h"
 
@@ -68,14 +69,7 @@ static tally_status count_piece(pieces *p, const char *at, size_t n)
         TALLY_TRY(tally_hash_map_insert(&p->hashes, hash, &i));
         if (i == known || (p->at[i].n == n && memcmp(p->at[i].at, at, n) == 0)) break;
     }
-    if (i == p->capacity) {
-        size_t capacity = p->capacity ? 2 * p->capacity : 4096;
-        piece *grown = realloc(p->at, capacity * sizeof *grown);
-
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu categories", capacity);
-        p->at = grown;
-        p->capacity = capacity;
-    }
+    TALLY_TRY(tally_array_reserve(&p->at, &p->capacity, i + 1, sizeof *p->at));
     if (i == known) {
         p->at[i] = (piece){at, n, 0};
         p->bytes += n;
@@ -91,14 +85,8 @@ static tally_status find_pair(trainer *l, uint64_t key, uint32_t *found)
     size_t known = l->keys.count, i;
 
     TALLY_TRY(tally_hash_map_insert(&l->keys, key, &i));
-    if (i == l->pair_capacity) {
-        size_t capacity = l->pair_capacity ? 2 * l->pair_capacity : 4096;
-        pair *grown = realloc(l->pairs, capacity * sizeof *grown);
-
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu merges", capacity);
-        l->pairs = grown;
-        l->pair_capacity = capacity;
-    }
+    TALLY_TRY(
+        tally_array_reserve(&l->pairs, &l->pair_capacity, i + 1, sizeof *l->pairs));
     if (i == known) l->pairs[i] = (pair){0, none};
     *found = (uint32_t)i;
     return TALLY_OK;
@@ -188,15 +176,8 @@ static tally_status sort_positions(trainer *l, uint32_t of, size_t *count)
 {
     *count = 0;
     for (uint32_t i = l->pairs[of].first; i != none; i = l->at[i].after) {
-        if (*count == l->sorted_capacity) {
-            size_t capacity = l->sorted_capacity ? 2 * l->sorted_capacity : 4096;
-            uint32_t *grown = realloc(l->sorted, capacity * sizeof *grown);
-
-            if (!grown)
-                return TALLY_FAIL(MEMORY, "no memory for %zu positions", capacity);
-            l->sorted = grown;
-            l->sorted_capacity = capacity;
-        }
+        TALLY_TRY(tally_array_reserve(&l->sorted, &l->sorted_capacity, *count + 1,
+                                      sizeof *l->sorted));
         l->sorted[(*count)++] = i;
     }
     if (*count) qsort(l->sorted, *count, sizeof *l->sorted, compare);

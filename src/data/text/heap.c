@@ -6,6 +6,8 @@
 
 #include "data/text/heap.h"
 
+#include "base/allocation.h"
+
 #include <stdlib.h>
 
 static bool precedes(tally_heap_entry a, tally_heap_entry b)
@@ -17,14 +19,7 @@ tally_status tally_heap_push(tally_heap *h, tally_heap_entry entry)
 {
     size_t i = h->count;
 
-    if (h->count == h->capacity) {
-        size_t capacity = h->capacity ? 2 * h->capacity : 64;
-        tally_heap_entry *grown = realloc(h->at, capacity * sizeof *grown);
-
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for a heap of %zu", capacity);
-        h->at = grown;
-        h->capacity = capacity;
-    }
+    TALLY_TRY(tally_array_reserve(&h->at, &h->capacity, i + 1, sizeof *h->at));
     for (; i > 0 && precedes(entry, h->at[(i - 1) / 2]); i = (i - 1) / 2)
         h->at[i] = h->at[(i - 1) / 2];
     h->at[i] = entry;

@@ -11,6 +11,8 @@
 
 #include "data/image/decode/resample.h"
 
+#include "base/allocation.h"
+
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -53,26 +55,6 @@ void tally_blend_on_white(uint8_t *row, size_t width)
     }
 }
 
-/* Grows the array to at least n elements.  On failure frees it and returns NULL. */
-static void *grow(void *at, size_t *capacity, size_t n, size_t size)
-{
-    if (n <= *capacity) return at;
-    void *grown = realloc(at, n * size);
-    if (!grown) free(at);
-    *capacity = grown ? n : 0;
-    return grown;
-}
-
-static bool reserve_taps(tally_taps *t)
-{
-    const size_t n = t->outputs;
-
-    t->first = grow(t->first, &t->first_capacity, n, sizeof *t->first);
-    t->count = grow(t->count, &t->count_capacity, n, sizeof *t->count);
-    t->weight = grow(t->weight, &t->weight_capacity, n * t->most, sizeof *t->weight);
-    return t->first && t->count && t->weight;
-}
-
 /* Sets the taps of output i: a triangle of radius r around c, clipped to [0, size). */
 static void set_taps(tally_taps *t, size_t i, size_t size, double c, double r)
 {
@@ -103,7 +85,12 @@ static tally_status set_all_taps(tally_taps *t, size_t size, size_t outputs,
 
     t->outputs = outputs;
     t->most = (size_t)ceil(2 * r) + 2;
-    if (!reserve_taps(t)) return TALLY_FAIL(MEMORY, "no memory for an image");
+    TALLY_TRY(
+        tally_array_reserve(&t->first, &t->first_capacity, outputs, sizeof *t->first));
+    TALLY_TRY(
+        tally_array_reserve(&t->count, &t->count_capacity, outputs, sizeof *t->count));
+    TALLY_TRY(tally_array_reserve(&t->weight, &t->weight_capacity, outputs * t->most,
+                                  sizeof *t->weight));
     for (size_t i = 0; i < outputs; i++)
         set_taps(t, i, size, from + ((double)i + 0.5) * s, r);
     return TALLY_OK;
@@ -130,9 +117,8 @@ tally_status tally_resample_begin(tally_resample *r, size_t height, size_t width
     TALLY_TRY(set_all_taps(&r->down, height, down, less > 0 ? less / tall : 1));
     TALLY_TRY(set_all_taps(&r->across, width, across, less > 0 ? less / wide : 1));
     const size_t line = 3 * across, sum = line * down;
-    r->line = grow(r->line, &r->line_capacity, line, sizeof *r->line);
-    r->sum = grow(r->sum, &r->sum_capacity, sum, sizeof *r->sum);
-    if (!r->line || !r->sum) return TALLY_FAIL(MEMORY, "no memory for an image");
+    TALLY_TRY(tally_array_reserve(&r->line, &r->line_capacity, line, sizeof *r->line));
+    TALLY_TRY(tally_array_reserve(&r->sum, &r->sum_capacity, sum, sizeof *r->sum));
     memset(r->sum, 0, sum * sizeof *r->sum);
     return TALLY_OK;
 }

@@ -5,6 +5,8 @@
 
 #include "data/tabular/csv/preview.h"
 
+#include "base/allocation.h"
+
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -47,14 +49,8 @@ static tally_status append(tally_preview *p, const tally_records *r)
     size_t used = p->first[p->count];
 
     if (r->count == 0) return TALLY_OK;
-    if (used + r->count > p->capacity) {
-        size_t capacity = 2 * (used + r->count);
-        tally_cell *grown = realloc(p->cell, capacity * sizeof *grown);
-
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu cells", capacity);
-        p->cell = grown;
-        p->capacity = capacity;
-    }
+    TALLY_TRY(
+        tally_array_reserve(&p->cell, &p->capacity, used + r->count, sizeof *p->cell));
     memcpy(p->cell + used, r->cell, r->count * sizeof *r->cell);
     p->line[p->count++] = r->line;
     p->first[p->count] = used + r->count;

@@ -16,6 +16,7 @@
 
 #include "data/tabular/csv/records.h"
 
+#include "base/allocation.h"
 #include "data/io/decimal.h"
 
 #include <stdlib.h>
@@ -39,11 +40,8 @@ static tally_status add_slowly(tally_records *r, const char *at, size_t n, bool 
     if (r->count >= TALLY_CELLS_MOST)
         return TALLY_FAIL(FORMAT, "%s: line %zu has more than %d columns", r->name,
                           r->line, TALLY_CELLS_MOST);
-    size_t capacity = 2 * r->capacity + 64;
-    tally_cell *grown = realloc(r->cell, capacity * sizeof *grown);
-    if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu cells", capacity);
-    r->cell = grown;
-    r->capacity = capacity;
+    TALLY_TRY(
+        tally_array_reserve(&r->cell, &r->capacity, r->count + 1, sizeof *r->cell));
     r->cell[r->count++] = (tally_cell){at, (uint32_t)n, doubled};
     return TALLY_OK;
 }
