@@ -12,7 +12,8 @@
 
 #include "data/schema.h"
 
-#include <jansson.h>
+#include "data/json.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -40,14 +41,12 @@ size_t tally_schema_classes(const tally_schema *schema)
 /* NULL if a category is not UTF-8, which an exact schema allows. */
 static json_t *categories_to_json(const tally_labels *l)
 {
-    json_t *words = json_array();
+    json_auto_t *words = json_array();
 
     for (size_t i = 0; i < l->count; i++)
         json_array_append_new(words, l->at[i].text ? json_string(l->at[i].text)
                                                    : json_real(l->at[i].number));
-    if (json_array_size(words) == l->count) return words;
-    json_decref(words);
-    return NULL;
+    return json_array_size(words) == l->count ? json_incref(words) : NULL;
 }
 
 /* NULL for '\0', so that the key is left out. */
@@ -71,23 +70,17 @@ static json_t *column_to_json(const tally_column *c)
 
 char *tally_schema_print(const tally_schema *schema)
 {
-    json_t *columns = json_array();
+    json_auto_t *columns = json_array();
 
     for (size_t i = 0; i < schema->count; i++)
         json_array_append_new(columns, column_to_json(&schema->column[i]));
-    if (json_array_size(columns) != schema->count) {
-        json_decref(columns);
-        return NULL;
-    }
-    json_t *json = json_pack("{s:o, s:o, s:I, s:b, s:b, s:b, s:o*}", "label",
-                             column_to_json(&schema->target), "columns", columns, "at",
-                             (json_int_t)schema->label, "named", schema->named, "exact",
-                             schema->exact, "fills", schema->fills, "separator",
-                             character_to_json(schema->separator));
-    char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
-
-    json_decref(json);
-    return text;
+    if (json_array_size(columns) != schema->count) return NULL;
+    json_auto_t *json = json_pack(
+        "{s:o, s:O, s:I, s:b, s:b, s:b, s:o*}", "label",
+        column_to_json(&schema->target), "columns", columns, "at",
+        (json_int_t)schema->label, "named", schema->named, "exact", schema->exact,
+        "fills", schema->fills, "separator", character_to_json(schema->separator));
+    return json_dumps(json, JSON_COMPACT);
 }
 
 /* ---- from JSON ---- */
@@ -98,14 +91,6 @@ static bool read_number(const json_t *json, const char *key, double *to)
 
     *to = json_number_value(value);
     return json_is_number(value);
-}
-
-/* "" if there is none. */
-static const char *read_text(const json_t *json, const char *key)
-{
-    const char *text = json_string_value(json_object_get(json, key));
-
-    return text ? text : "";
 }
 
 static tally_status read_categories(tally_labels *l, const json_t *words)
@@ -140,9 +125,9 @@ static tally_status read_column(tally_column *c, const json_t *json)
     }
     c->kind = words ? TALLY_CATEGORY : TALLY_NUMBER;
     if (words) return read_categories(&c->words, words);
-    c->mark = *read_text(json, "point");
+    c->mark = *tally_json_text_at(json, "point");
     c->asinh = json_is_true(json_object_get(json, "asinh"));
-    tally_string_cut(read_text(json, "unit"), c->unit, sizeof c->unit);
+    tally_string_cut(tally_json_text_at(json, "unit"), c->unit, sizeof c->unit);
     if (!read_number(json, "from", &c->from) || !read_number(json, "by", &c->by) ||
         !read_number(json, "empty", &c->empty) || !(c->by < 0 || c->by > 0))
         return TALLY_FAIL(FORMAT, "schema: column %s lacks from, by or empty", name);
@@ -157,7 +142,7 @@ static tally_status read_schema(tally_schema *schema, const json_t *json)
     if (n == 0)
         return TALLY_FAIL(FORMAT, "the model was not trained on a table with columns");
     schema->label = (size_t)json_integer_value(json_object_get(json, "at"));
-    schema->separator = *read_text(json, "separator");
+    schema->separator = *tally_json_text_at(json, "separator");
     schema->named = json_is_true(json_object_get(json, "named"));
     schema->exact = json_is_true(json_object_get(json, "exact"));
     schema->fills = json_is_true(json_object_get(json, "fills"));
@@ -174,16 +159,14 @@ static tally_status read_schema(tally_schema *schema, const json_t *json)
 tally_status tally_schema_parse(tally_schema *schema, const char *text)
 {
     json_error_t error;
-    json_t *json = json_loads(text, 0, &error);
+    json_auto_t *json = json_loads(text, 0, &error);
 
     *schema = (tally_schema){0};
     if (!json) return TALLY_FAIL(FORMAT, "schema: %s", error.text);
-    tally_status status = read_schema(schema, json);
-    json_decref(json);
-    if (!status &&
-        (tally_schema_features(schema) == 0 || schema->target.kind == TALLY_IGNORED))
+    TALLY_TRY(read_schema(schema, json));
+    if (tally_schema_features(schema) == 0 || schema->target.kind == TALLY_IGNORED)
         return TALLY_FAIL(FORMAT, "schema: the features or the label are missing");
-    return status;
+    return TALLY_OK;
 }
 
 static void close_column(tally_column *c)

@@ -2,8 +2,10 @@
 
 #include "data/source.h"
 
+#include "base/allocation.h"
+#include "data/json.h"
+
 #include <inttypes.h>
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -93,16 +95,15 @@ bool tally_source_lends(const char *spec)
 
 static char *lend(const tally_source *s, const char *spec)
 {
-    char *rows = s->schema ? s->ops->lend(s) : NULL, hash[24], *text;
+    TALLY_SCOPED char *rows = s->schema ? s->ops->lend(s) : NULL;
+    char hash[24];
 
     if (!rows) return NULL;
     snprintf(hash, sizeof hash, "%" PRIx64, s->hash);
-    json_t *json = json_pack("{s:s, s:s, s:s, s:s, s:s}", "data", spec, "hash", hash,
-                             "note", s->note, "schema", s->schema, "rows", rows);
-    text = json ? json_dumps(json, JSON_COMPACT) : NULL;
-    json_decref(json);
-    free(rows);
-    return text;
+    json_auto_t *json =
+        json_pack("{s:s, s:s, s:s, s:s, s:s}", "data", spec, "hash", hash, "note",
+                  s->note, "schema", s->schema, "rows", rows);
+    return json_dumps(json, JSON_COMPACT);
 }
 
 tally_status tally_source_open_lending(tally_source *s, const char *spec,
@@ -121,35 +122,27 @@ tally_status tally_source_open_lending(tally_source *s, const char *spec,
     return TALLY_OK;
 }
 
-static const char *text_of(const json_t *json, const char *key)
-{
-    const char *text = json_string_value(json_object_get(json, key));
-
-    return text ? text : "";
-}
-
 static tally_status borrow(tally_source *s, const char *spec, const json_t *json)
 {
     const tally_about *about;
 
-    if (strcmp(text_of(json, "data"), spec) != 0)
+    if (strcmp(tally_json_text_at(json, "data"), spec) != 0)
         return TALLY_FAIL(OPTION, "another rank on this machine has different data");
     TALLY_TRY(tally_family_open(&tally_source_family, spec, &about, &s->options));
     s->ops = (const void *)about;
-    s->schema = strdup(text_of(json, "schema"));
-    s->hash = strtoull(text_of(json, "hash"), NULL, 16);
-    snprintf(s->note, sizeof s->note, "%s", text_of(json, "note"));
+    s->schema = strdup(tally_json_text_at(json, "schema"));
+    s->hash = strtoull(tally_json_text_at(json, "hash"), NULL, 16);
+    snprintf(s->note, sizeof s->note, "%s", tally_json_text_at(json, "note"));
     if (!s->schema) return TALLY_FAIL(MEMORY, "no memory for a schema");
-    return s->ops->borrow(s, text_of(json, "rows"));
+    return s->ops->borrow(s, tally_json_text_at(json, "rows"));
 }
 
 tally_status tally_source_borrow(tally_source *s, const char *spec, const char *loan)
 {
-    json_t *json = json_loads(loan, 0, NULL);
+    json_auto_t *json = json_loads(loan, 0, NULL);
 
     *s = (tally_source){0};
     tally_status status = borrow(s, spec, json);
-    json_decref(json);
     if (status) tally_source_close(s);
     return status;
 }

@@ -21,14 +21,15 @@ static size_t pixels_of(const tally_image_schema *schema)
 
 char *tally_image_schema_print(const tally_image_schema *schema)
 {
-    json_t *shape = json_array(), *classes = json_array();
+    json_t *shape =
+        json_pack("[I, I, I]", (json_int_t)schema->shape[0],
+                  (json_int_t)schema->shape[1], (json_int_t)schema->shape[2]);
+    json_t *classes = json_array();
 
-    for (int i = 0; i < 3; i++)
-        json_array_append_new(shape, json_integer((json_int_t)schema->shape[i]));
     for (size_t i = 0; i < schema->classes; i++)
         json_array_append_new(classes, schema->name ? json_string(schema->name[i])
                                                     : json_integer((json_int_t)i));
-    json_t *json =
+    json_auto_t *json =
         json_pack("{s:o, s:o, s:f, s:f, s:f}", "picture", shape, "classes", classes,
                   "from", schema->from, "by", schema->by, "white", schema->white);
     if (json && schema->mean) {
@@ -42,9 +43,7 @@ char *tally_image_schema_print(const tally_image_schema *schema)
         json_object_set_new(json, "fit", json_string(fits[schema->fit]));
     if (json && schema->bits)
         json_object_set_new(json, "bits", json_integer(schema->bits));
-    char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
-    json_decref(json);
-    return text;
+    return json_dumps(json, JSON_COMPACT);
 }
 
 static tally_status read_mean(tally_image_schema *schema, const json_t *mean)
@@ -111,11 +110,9 @@ tally_status tally_image_schema_parse(tally_image_schema *schema, const char *te
 
     *schema = (tally_image_schema){.fit = TALLY_FIT_UNKNOWN};
     if (!text || !*text) return TALLY_OK;
-    json_t *json = json_loads(text, 0, &error);
+    json_auto_t *json = json_loads(text, 0, &error);
     if (!json) return TALLY_FAIL(FORMAT, "schema: %s", error.text);
-    tally_status status = read(schema, json);
-    json_decref(json);
-    return status;
+    return read(schema, json);
 }
 
 /*     mean = S1 / n,  deviation^2 = (n S2 - S1^2) / n^2, its numerator exact */

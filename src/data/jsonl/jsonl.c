@@ -295,16 +295,14 @@ static void close(tally_source *s)
 static char *lend(const tally_source *s)
 {
     const examples *x = s->inner;
-    json_t *handle = json_pack("[o, o, I, I, I, I, f, f]",
-                               tally_shared_array_export(&x->token.pages),
-                               tally_shared_array_export(&x->start.pages),
-                               (json_int_t)s->train_count, (json_int_t)s->test_count,
-                               (json_int_t)s->classes, (json_int_t)x->sequences.longest,
-                               s->label_bytes[TALLY_TRAIN], s->label_bytes[TALLY_TEST]);
-    char *text = handle ? json_dumps(handle, JSON_COMPACT) : NULL;
+    json_auto_t *handle = json_pack(
+        "[o, o, I, I, I, I, f, f]", tally_shared_array_export(&x->token.pages),
+        tally_shared_array_export(&x->start.pages), (json_int_t)s->train_count,
+        (json_int_t)s->test_count, (json_int_t)s->classes,
+        (json_int_t)x->sequences.longest, s->label_bytes[TALLY_TRAIN],
+        s->label_bytes[TALLY_TEST]);
 
-    json_decref(handle);
-    return text;
+    return json_dumps(handle, JSON_COMPACT);
 }
 
 static size_t count_at(const json_t *handle, size_t i)
@@ -317,20 +315,17 @@ static tally_status borrow(tally_source *s, const char *text)
     examples *x = s->inner = calloc(1, sizeof *x);
 
     if (!x) return TALLY_FAIL(MEMORY, "no memory for examples");
-    json_t *handle = json_loads(text, 0, NULL);
-    tally_status status =
-        tally_shared_array_attach(&x->token.pages, json_array_get(handle, 0));
+    json_auto_t *handle = json_loads(text, 0, NULL);
 
-    if (!status)
-        status = tally_shared_array_attach(&x->start.pages, json_array_get(handle, 1));
+    TALLY_TRY(tally_shared_array_attach(&x->token.pages, json_array_get(handle, 0)));
+    TALLY_TRY(tally_shared_array_attach(&x->start.pages, json_array_get(handle, 1)));
     s->train_count = count_at(handle, 2);
     s->test_count = count_at(handle, 3);
     s->classes = count_at(handle, 4);
     s->label_bytes[TALLY_TRAIN] = json_number_value(json_array_get(handle, 6));
     s->label_bytes[TALLY_TEST] = json_number_value(json_array_get(handle, 7));
     publish(s, count_at(handle, 5));
-    json_decref(handle);
-    return status;
+    return TALLY_OK;
 }
 
 const tally_source_ops tally_source_jsonl = {

@@ -24,15 +24,13 @@ char *tally_sparse_print(size_t features, const tally_labels *classes,
     json_t *labels = json_array();
     for (size_t i = 0; i < classes->count; i++)
         json_array_append_new(labels, json_real(classes->at[i].number));
-    json_t *json =
+    json_auto_t *json =
         json_pack("{s:I, s:o}", "features", (json_int_t)features, "classes", labels);
     if (scale->from) {
         json_object_set_new(json, "from", numbers_to_json(scale->from, features));
         json_object_set_new(json, "by", numbers_to_json(scale->by, features));
     }
-    char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
-    json_decref(json);
-    return text;
+    return json_dumps(json, JSON_COMPACT);
 }
 
 static tally_status read_numbers(const json_t *json, size_t n, double **to)
@@ -56,12 +54,15 @@ static tally_status read_classes(const json_t *json, tally_labels *classes)
     return TALLY_OK;
 }
 
-static tally_status read(const json_t *json, size_t *features, tally_labels *classes,
-                         tally_sparse_scale *scale)
+tally_status tally_sparse_parse(const char *text, size_t *features,
+                                tally_labels *classes, tally_sparse_scale *scale)
 {
+    json_error_t error;
+    json_auto_t *json = json_loads(text, 0, &error);
     json_int_t n = json_integer_value(json_object_get(json, "features"));
     const json_t *from = json_object_get(json, "from");
 
+    if (!json) return TALLY_FAIL(FORMAT, "schema: %s", error.text);
     if (n < 1 || n > INT32_MAX)
         return TALLY_FAIL(FORMAT, "the model was not trained on LIBSVM data");
     *features = (size_t)n;
@@ -69,16 +70,4 @@ static tally_status read(const json_t *json, size_t *features, tally_labels *cla
     if (!from) return TALLY_OK;
     TALLY_TRY(read_numbers(from, *features, &scale->from));
     return read_numbers(json_object_get(json, "by"), *features, &scale->by);
-}
-
-tally_status tally_sparse_parse(const char *text, size_t *features,
-                                tally_labels *classes, tally_sparse_scale *scale)
-{
-    json_error_t error;
-    json_t *json = json_loads(text, 0, &error);
-
-    if (!json) return TALLY_FAIL(FORMAT, "schema: %s", error.text);
-    tally_status status = read(json, features, classes, scale);
-    json_decref(json);
-    return status;
 }

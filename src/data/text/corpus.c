@@ -213,22 +213,20 @@ void tally_corpus_close(tally_corpus *c)
 
 char *tally_corpus_lend(const tally_corpus *c)
 {
-    json_t *pages = tally_shared_array_export(&c->pages);
+    json_auto_t *handle =
+        json_pack("{s:o, s:[I, I, I]}", "pages", tally_shared_array_export(&c->pages),
+                  "parts", (json_int_t)c->part[0].count, (json_int_t)c->part[1].count,
+                  (json_int_t)c->part[2].count);
 
-    if (!pages) return NULL;
-    json_t *handle = json_pack(
-        "{s:o, s:[I, I, I]}", "pages", pages, "parts", (json_int_t)c->part[0].count,
-        (json_int_t)c->part[1].count, (json_int_t)c->part[2].count);
-    char *text = handle ? json_dumps(handle, JSON_COMPACT) : NULL;
-
-    json_decref(handle);
-    return text;
+    return json_dumps(handle, JSON_COMPACT);
 }
 
-static tally_status borrow(tally_corpus *c, const json_t *handle)
+tally_status tally_corpus_borrow(tally_corpus *c, const char *schema, const char *text)
 {
+    json_auto_t *handle = json_loads(text, 0, NULL);
     const json_t *parts = json_object_get(handle, "parts");
 
+    TALLY_TRY(tally_tokens_parse(&c->tokens, schema));
     TALLY_TRY(tally_shared_array_attach(&c->pages, json_object_get(handle, "pages")));
     c->at = c->pages.at;
     c->width = width_of(&c->tokens);
@@ -242,14 +240,4 @@ static tally_status borrow(tally_corpus *c, const json_t *handle)
         return TALLY_FAIL(FORMAT,
                           "another rank on this machine shared a different text");
     return TALLY_OK;
-}
-
-tally_status tally_corpus_borrow(tally_corpus *c, const char *schema,
-                                 const char *handle)
-{
-    TALLY_TRY(tally_tokens_parse(&c->tokens, schema));
-    json_t *json = json_loads(handle, 0, NULL);
-    tally_status status = borrow(c, json);
-    json_decref(json);
-    return status;
 }

@@ -101,7 +101,7 @@ static tally_status read_folder(tally_tokens *t, const char *folder, json_t *set
 
 static tally_status read_path(tally_tokens *t, const char *path, bool of_model)
 {
-    json_t *settings = NULL;
+    json_auto_t *settings = NULL;
     struct stat info;
 
     *t = (tally_tokens){0};
@@ -109,11 +109,8 @@ static tally_status read_path(tally_tokens *t, const char *path, bool of_model)
         return TALLY_FAIL(FILE, "cannot open the tokenizer %s: %s", path,
                           strerror(errno));
     if (!S_ISDIR(info.st_mode)) return read_definition(t, path, NULL, true);
-    tally_status status = tally_tokenizer_settings_read(&settings, path);
-
-    if (!status) status = read_folder(t, path, settings, of_model);
-    json_decref(settings);
-    return status;
+    TALLY_TRY(tally_tokenizer_settings_read(&settings, path));
+    return read_folder(t, path, settings, of_model);
 }
 
 tally_status tally_tokens_read(tally_tokens *t, const char *path)
@@ -144,7 +141,7 @@ static json_t *published_to_json(const tally_tokens *t)
 char *tally_tokens_print(const tally_tokens *t)
 {
     const tally_tokenizer *k = t->tokenizer;
-    json_t *json =
+    json_auto_t *json =
         k && k->is_published ? published_to_json(t) : tally_tokens_to_json(t);
     int bad = 0;
 
@@ -153,10 +150,7 @@ char *tally_tokens_print(const tally_tokens *t)
         bad |= json_object_set_new(json, "chat", json_string(t->chat_format));
     if (t->chat_was_named)
         bad |= json_object_set_new(json, "chat_was_named", json_true());
-    char *text = bad ? NULL : json_dumps(json, JSON_COMPACT);
-
-    json_decref(json);
-    return text;
+    return bad ? NULL : json_dumps(json, JSON_COMPACT);
 }
 
 static tally_status read_reference(tally_tokens *t, const json_t *schema,
@@ -175,14 +169,17 @@ static tally_status read_reference(tally_tokens *t, const json_t *schema,
         path);
 }
 
-static tally_status read_schema(tally_tokens *t, json_t *schema, const char *path)
+tally_status tally_tokens_parse_at(tally_tokens *t, const char *text,
+                                   const char *folder)
 {
+    json_auto_t *schema = json_loads(text, 0, NULL);
     json_t *definition = json_object_get(schema, "definition");
     json_t *settings = json_object_get(schema, "settings");
     const char *chat = json_string_value(json_object_get(schema, "chat"));
 
+    *t = (tally_tokens){0};
     if (json_object_get(schema, "folder")) {
-        TALLY_TRY(read_reference(t, schema, path));
+        TALLY_TRY(read_reference(t, schema, folder));
     } else if (definition) {
         TALLY_TRY(tally_definition_read(t, definition, settings, "schema"));
         t->tokenizer->definition = json_incref(definition);
@@ -195,17 +192,6 @@ static tally_status read_schema(tally_tokens *t, json_t *schema, const char *pat
         snprintf(t->chat_format, sizeof t->chat_format, "%s", chat);
     t->chat_was_named = json_is_true(json_object_get(schema, "chat_was_named"));
     return TALLY_OK;
-}
-
-tally_status tally_tokens_parse_at(tally_tokens *t, const char *text,
-                                   const char *folder)
-{
-    json_t *json = json_loads(text, 0, NULL);
-
-    *t = (tally_tokens){0};
-    tally_status status = read_schema(t, json, folder);
-    json_decref(json);
-    return status;
 }
 
 tally_status tally_tokens_parse(tally_tokens *t, const char *text)

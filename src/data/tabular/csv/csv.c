@@ -269,11 +269,9 @@ static char *lend(const tally_source *s)
     table *t = s->inner;
     json_t *train = tally_frame_lend(&t->train);
     json_t *test = t->test.count ? tally_frame_lend(&t->test) : json_null();
-    json_t *loan = json_pack("{s:o, s:o}", "train", train, "test", test);
-    char *text = loan ? json_dumps(loan, JSON_COMPACT) : NULL;
+    json_auto_t *loan = json_pack("{s:o, s:o}", "train", train, "test", test);
 
-    json_decref(loan);
-    return text;
+    return json_dumps(loan, JSON_COMPACT);
 }
 
 static tally_status borrow(tally_source *s, const char *text)
@@ -283,13 +281,12 @@ static tally_status borrow(tally_source *s, const char *text)
     s->inner = t;
     if (!t) return TALLY_FAIL(MEMORY, "no memory for a table");
     TALLY_TRY(tally_schema_parse(&t->schema, s->schema));
-    json_t *loan = json_loads(text, 0, NULL);
+    json_auto_t *loan = json_loads(text, 0, NULL);
     const json_t *test = json_object_get(loan, "test");
-    tally_status status = tally_frame_borrow(&t->train, json_object_get(loan, "train"));
-    if (!status && !json_is_null(test)) status = tally_frame_borrow(&t->test, test);
-    json_decref(loan);
-    if (!status) count(s);
-    return status;
+    TALLY_TRY(tally_frame_borrow(&t->train, json_object_get(loan, "train")));
+    if (!json_is_null(test)) TALLY_TRY(tally_frame_borrow(&t->test, test));
+    count(s);
+    return TALLY_OK;
 }
 
 static tally_status fetch(const tally_source *s, tally_split split,

@@ -7,6 +7,7 @@
 
 #include "data/text/tokenizer/definition.h"
 
+#include "data/json.h"
 #include "data/text/alphabet.h"
 #include "data/text/tokenizer/settings.h"
 #include "data/text/tokenizer/tokenizer.h"
@@ -34,18 +35,13 @@ static tally_passage passage_of(const json_t *json)
                : tally_passage_of(NULL);
 }
 
-static bool is_type(const json_t *json, const char *type)
-{
-    return strcmp(passage_of(json_object_get(json, "type")).at, type) == 0;
-}
-
 static tally_status check_model(const reader *r, const json_t *model)
 {
     static const char *const affixes[] = {"continuing_subword_prefix",
                                           "end_of_word_suffix"};
     const json_t *type = json_object_get(model, "type");
 
-    if (type && !is_type(model, "BPE"))
+    if (type && !tally_json_has_type(model, "BPE"))
         return TALLY_FAIL(UNSUPPORTED,
                           "%s: the model \"%.40s\" is not supported; expected BPE",
                           r->name, passage_of(type).at);
@@ -228,8 +224,7 @@ static bool keeps_words_apart(const reader *r)
 static bool read_item(const reader *r, const json_t *processor, const json_t *item,
                       uint32_t *token)
 {
-    const char *name =
-        passage_of(json_object_get(json_object_get(item, "SpecialToken"), "id")).at;
+    const char *name = tally_json_text_at(json_object_get(item, "SpecialToken"), "id");
     const json_t *ids = json_object_get(
         json_object_get(json_object_get(processor, "special_tokens"), name), "ids");
     const json_int_t id = json_integer_value(json_array_get(ids, 0));
@@ -267,13 +262,14 @@ static tally_status read_post_processor(reader *r, const json_t *json)
 {
     const json_t *list = json_object_get(json, "processors");
 
-    if (!json || json_is_null(json) || is_type(json, "ByteLevel")) return TALLY_OK;
-    if (is_type(json, "TemplateProcessing")) return read_template(r, json);
-    if (!is_type(json, "Sequence"))
+    if (!json || json_is_null(json) || tally_json_has_type(json, "ByteLevel"))
+        return TALLY_OK;
+    if (tally_json_has_type(json, "TemplateProcessing")) return read_template(r, json);
+    if (!tally_json_has_type(json, "Sequence"))
         return TALLY_FAIL(UNSUPPORTED,
                           "%s: the post-processor \"%.40s\" is not supported; expected "
                           "ByteLevel or TemplateProcessing",
-                          r->name, passage_of(json_object_get(json, "type")).at);
+                          r->name, tally_json_text_at(json, "type"));
     for (size_t i = 0; i < json_array_size(list); i++)
         TALLY_TRY(read_post_processor(r, json_array_get(list, i)));
     return TALLY_OK;

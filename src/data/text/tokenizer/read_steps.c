@@ -5,6 +5,7 @@
  *
  * Any other is refused by name. */
 
+#include "data/json.h"
 #include "data/text/tokenizer/steps.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
@@ -14,18 +15,6 @@
 #include <unicode/unorm2.h>
 
 enum { PATTERN_MOST = 4096, GROWTH_MOST = 256 }; /* bytes; factor of all replacements */
-
-static const char *text_at(const json_t *json, const char *key)
-{
-    const char *text = json_string_value(json_object_get(json, key));
-
-    return text ? text : "";
-}
-
-static bool is_type(const json_t *json, const char *type)
-{
-    return strcmp(text_at(json, "type"), type) == 0;
-}
 
 tally_status tally_steps_add(tally_text_steps *s, tally_step_kind kind,
                              const char *from, const char *to)
@@ -75,26 +64,29 @@ static tally_status read_normalizer(tally_text_steps *s, const json_t *json,
                                     const char *name)
 {
     const json_t *list = json_object_get(json, "normalizers");
-    const char *from = text_at(json_object_get(json, "pattern"), "String");
+    const char *type = tally_json_text_at(json, "type");
+    const char *from = tally_json_text_at(json_object_get(json, "pattern"), "String");
 
     if (!json || json_is_null(json)) return TALLY_OK;
-    if (is_type(json, "Sequence")) {
+    if (strcmp(type, "Sequence") == 0) {
         for (size_t i = 0; i < json_array_size(list); i++)
             TALLY_TRY(read_normalizer(s, json_array_get(list, i), name));
         return TALLY_OK;
     }
-    if (is_type(json, "NFC") || is_type(json, "NFD") || is_type(json, "NFKC") ||
-        is_type(json, "NFKD"))
-        return add_form(s, text_at(json, "type"));
-    if (is_type(json, "Prepend"))
-        return tally_steps_add(s, TALLY_STEP_PREPEND, "", text_at(json, "prepend"));
-    if (is_type(json, "Replace") && *from)
-        return tally_steps_add(s, TALLY_STEP_REPLACE, from, text_at(json, "content"));
+    if (strcmp(type, "NFC") == 0 || strcmp(type, "NFD") == 0 ||
+        strcmp(type, "NFKC") == 0 || strcmp(type, "NFKD") == 0)
+        return add_form(s, type);
+    if (strcmp(type, "Prepend") == 0)
+        return tally_steps_add(s, TALLY_STEP_PREPEND, "",
+                               tally_json_text_at(json, "prepend"));
+    if (strcmp(type, "Replace") == 0 && *from)
+        return tally_steps_add(s, TALLY_STEP_REPLACE, from,
+                               tally_json_text_at(json, "content"));
     return TALLY_FAIL(
         UNSUPPORTED,
         "%s: the normalizer \"%.40s\" is not supported; expected NFC, NFD, "
         "NFKC, NFKD, Prepend, or Replace of a string",
-        name, text_at(json, "type"));
+        name, type);
 }
 
 /* ---- pre-tokenizers ---- */
@@ -136,25 +128,26 @@ static tally_status read_split(tally_text_steps *s, const json_t *json,
     const bool literal = json_object_get(pattern, "String") != NULL;
 
     for (size_t i = 0; i < sizeof behaviors / sizeof *behaviors; i++) {
-        if (strcmp(text_at(json, "behavior"), behaviors[i]) != 0) continue;
-        TALLY_TRY(add_split(s, text_at(pattern, literal ? "String" : "Regex"), literal,
-                            (tally_split_behavior)i, name));
+        if (strcmp(tally_json_text_at(json, "behavior"), behaviors[i]) != 0) continue;
+        TALLY_TRY(add_split(s,
+                            tally_json_text_at(pattern, literal ? "String" : "Regex"),
+                            literal, (tally_split_behavior)i, name));
         s->at[s->count - 1].invert = json_is_true(json_object_get(json, "invert"));
         return TALLY_OK;
     }
     return TALLY_FAIL(UNSUPPORTED, "%s: the Split behavior \"%.40s\" is not supported",
-                      name, text_at(json, "behavior"));
+                      name, tally_json_text_at(json, "behavior"));
 }
 
 static tally_status read_metaspace(tally_text_steps *s, const json_t *json,
                                    const char *name)
 {
-    const char *scheme = text_at(json, "prepend_scheme");
+    const char *scheme = tally_json_text_at(json, "prepend_scheme");
 
-    if (strcmp(text_at(json, "replacement"), TALLY_METASPACE) != 0)
+    if (strcmp(tally_json_text_at(json, "replacement"), TALLY_METASPACE) != 0)
         return TALLY_FAIL(UNSUPPORTED,
                           "%s: the Metaspace replacement \"%.8s\" is not supported",
-                          name, text_at(json, "replacement"));
+                          name, tally_json_text_at(json, "replacement"));
     if (json_is_false(json_object_get(json, "add_prefix_space"))) scheme = "never";
     TALLY_TRY(tally_steps_add_metaspace(s, *scheme ? scheme : "always"));
     if (json_is_false(json_object_get(json, "split"))) return TALLY_OK;
@@ -177,7 +170,7 @@ static tally_status read_pre_tokenizer(tally_text_steps *s, const json_t *json,
     const bool each = json_is_true(json_object_get(json, "individual_digits"));
 
     if (!json || json_is_null(json)) return TALLY_OK;
-    if (is_type(json, "Sequence")) {
+    if (tally_json_has_type(json, "Sequence")) {
         for (size_t i = 0; i < json_array_size(list); i++)
             TALLY_TRY(read_pre_tokenizer(s, json_array_get(list, i), name));
         return TALLY_OK;
@@ -186,16 +179,16 @@ static tally_status read_pre_tokenizer(tally_text_steps *s, const json_t *json,
         return TALLY_FAIL(
             UNSUPPORTED,
             "%s: the pre-tokenizer \"%.40s\" is not supported after ByteLevel", name,
-            text_at(json, "type"));
-    if (is_type(json, "ByteLevel")) return read_byte_level(s, json);
-    if (is_type(json, "Split")) return read_split(s, json, name);
-    if (is_type(json, "Metaspace")) return read_metaspace(s, json, name);
-    if (is_type(json, "Digits"))
+            tally_json_text_at(json, "type"));
+    if (tally_json_has_type(json, "ByteLevel")) return read_byte_level(s, json);
+    if (tally_json_has_type(json, "Split")) return read_split(s, json, name);
+    if (tally_json_has_type(json, "Metaspace")) return read_metaspace(s, json, name);
+    if (tally_json_has_type(json, "Digits"))
         return add_split(s, each ? "\\p{N}" : "\\p{N}+", false, TALLY_ISOLATED, name);
     return TALLY_FAIL(UNSUPPORTED,
                       "%s: the pre-tokenizer \"%.40s\" is not supported; expected "
                       "ByteLevel, Digits, Metaspace or Split",
-                      name, text_at(json, "type"));
+                      name, tally_json_text_at(json, "type"));
 }
 
 tally_status tally_steps_read(tally_text_steps *s, const json_t *file, const char *name)

@@ -5,7 +5,9 @@
 
 #include "data/text/tokenizer/settings.h"
 
+#include "base/allocation.h"
 #include "base/file.h"
+#include "data/json.h"
 #include "data/text/alphabet.h"
 #include "data/text/tokenizer/tokenizer.h"
 
@@ -13,13 +15,6 @@
 #include <string.h>
 
 static const size_t file_most = (size_t)16 << 20;
-
-static const char *text_at(const json_t *json, const char *key)
-{
-    const char *text = json_string_value(json_object_get(json, key));
-
-    return text ? text : "";
-}
 
 /* ---- the files ---- */
 
@@ -40,15 +35,15 @@ static tally_status take_keys(json_t *settings, const char *folder, const char *
                               const char *const *keys)
 {
     json_error_t error;
-    char *text;
+    TALLY_SCOPED char *text = NULL;
     size_t n;
 
     TALLY_TRY(read_optional(folder, name, &text, &n));
     if (!text) return TALLY_OK;
     const size_t skip = strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-    json_t *file = json_loadb(text + skip, n - skip, JSON_DECODE_INT_AS_REAL, &error);
+    json_auto_t *file =
+        json_loadb(text + skip, n - skip, JSON_DECODE_INT_AS_REAL, &error);
 
-    free(text);
     if (!file)
         return TALLY_FAIL(FORMAT, "%s/%s:%d: invalid JSON: %s", folder, name,
                           error.line, error.text);
@@ -60,7 +55,6 @@ static tally_status take_keys(json_t *settings, const char *folder, const char *
     for (; *keys; keys++)
         if (json_object_get(file, *keys))
             json_object_set(settings, *keys, json_object_get(file, *keys));
-    json_decref(file);
     return TALLY_OK;
 }
 
@@ -80,7 +74,7 @@ tally_status tally_tokenizer_settings_read(json_t **settings, const char *folder
     static const char *const of_map[] = {"bos_token", "eos_token", NULL};
     static const char *const of_model[] = {"model_type", "vocab_size", "bos_token_id",
                                            NULL};
-    char *text;
+    TALLY_SCOPED char *text = NULL;
     size_t n;
 
     *settings = json_pack("{s:[]}", "eos_token_id");
@@ -91,20 +85,18 @@ tally_status tally_tokenizer_settings_read(json_t **settings, const char *folder
     TALLY_TRY(
         take_keys(*settings, folder, "generation_config.json", (const char *[]){NULL}));
     TALLY_TRY(read_optional(folder, "chat_template.jinja", &text, &n));
-    const bool bad =
-        text && json_object_set_new(*settings, "chat_template", json_string(text));
-
-    free(text);
-    return bad ? TALLY_FAIL(FORMAT, "%s/chat_template.jinja is not UTF-8", folder)
-               : TALLY_OK;
+    if (text && json_object_set_new(*settings, "chat_template", json_string(text)))
+        return TALLY_FAIL(FORMAT, "%s/chat_template.jinja is not UTF-8", folder);
+    return TALLY_OK;
 }
 
 const char *tally_tokenizer_settings_metaspace(const json_t *settings)
 {
     static const char llama[] = "LlamaTokenizer";
-    const char *type = text_at(settings, "model_type");
+    const char *type = tally_json_text_at(settings, "model_type");
 
-    if (strncmp(text_at(settings, "tokenizer_class"), llama, sizeof llama - 1) != 0 ||
+    if (strncmp(tally_json_text_at(settings, "tokenizer_class"), llama,
+                sizeof llama - 1) != 0 ||
         (*type && strcmp(type, "llama") != 0))
         return NULL;
     if (json_is_false(json_object_get(settings, "add_prefix_space"))) return "never";
@@ -132,8 +124,8 @@ static tally_status add_tokenizer(tally_tokens *t)
  * and a new one if necessary.  *id stays if JSON names none. */
 static tally_status add_special(tally_tokens *t, const json_t *json, uint32_t *id)
 {
-    const char *word =
-        json_is_string(json) ? json_string_value(json) : text_at(json, "content");
+    const char *word = json_is_string(json) ? json_string_value(json)
+                                            : tally_json_text_at(json, "content");
     unsigned flags = TALLY_IS_SPECIAL;
 
     if (!*word) return TALLY_OK;
@@ -220,9 +212,9 @@ static const char *template_of(const json_t *settings)
     const json_t *list = json_object_get(settings, "chat_template");
 
     for (size_t i = 0; i < json_array_size(list); i++)
-        if (strcmp(text_at(json_array_get(list, i), "name"), "default") == 0)
-            return text_at(json_array_get(list, i), "template");
-    return text_at(settings, "chat_template");
+        if (strcmp(tally_json_text_at(json_array_get(list, i), "name"), "default") == 0)
+            return tally_json_text_at(json_array_get(list, i), "template");
+    return tally_json_text_at(settings, "chat_template");
 }
 
 tally_status tally_tokenizer_settings_apply(tally_tokens *t, json_t *settings)

@@ -1,0 +1,24 @@
+/* json.h — optional strings of a JSON object. */
+
+#ifndef TALLY_DATA_JSON_H
+#define TALLY_DATA_JSON_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <string.h>
+
+/* "" if the key is absent or is no string. */
+static inline const char *tally_json_text_at(const json_t *json, const char *key)
+{
+    const char *text = json_string_value(json_object_get(json, key));
+
+    return text ? text : "";
+}
+
+/* Whether its "type" is that one, as in tokenizer.json. */
+static inline bool tally_json_has_type(const json_t *json, const char *type)
+{
+    return strcmp(tally_json_text_at(json, "type"), type) == 0;
+}
+
+#endif
