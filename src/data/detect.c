@@ -90,16 +90,13 @@ static tally_status detect_contents(const tally_stream *s, const char **source)
 static tally_status detect_file(const char *path, tally_data_hint hint,
                                 const char **source)
 {
-    tally_stream stream = {0};
+    TALLY_SCOPED_STREAM stream = {0};
 
     *source = hint == TALLY_HINT_BYTES ? "text:file" : "csv:train";
     if (hint != TALLY_HINT_NONE || tally_name_is_of(path, tables)) return TALLY_OK;
     if (tally_name_is_of(path, ".npz")) return detect_archive(path, source);
-    tally_status status = tally_stream_open(&stream, path, NULL);
-
-    if (!status) status = detect_contents(&stream, source);
-    tally_stream_close(&stream);
-    return status;
+    TALLY_TRY(tally_stream_open(&stream, path, NULL));
+    return detect_contents(&stream, source);
 }
 
 tally_status tally_source_detect(const char *path, tally_data_hint hint, char *spec,

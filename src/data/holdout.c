@@ -9,6 +9,8 @@
 
 #include "data/holdout.h"
 
+#include "base/allocation.h"
+#include "base/scalar.h"
 #include "base/text.h"
 
 #include <math.h>
@@ -67,19 +69,18 @@ bool tally_source_has_classes(const tally_source *s)
 tally_status tally_source_labels(const tally_source *s, tally_split split,
                                  const uint64_t *rows, size_t n, int32_t *label)
 {
-    tally_real *x = tally_allocate(CHUNK * s->features, sizeof *x);
-    tally_status status = x ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory to read labels");
+    TALLY_SCOPED tally_real *x = tally_allocate(CHUNK * s->features, sizeof *x);
     uint64_t chunk[CHUNK];
 
-    for (size_t first = 0; !status && first < n; first += CHUNK) {
-        size_t count = n - first < CHUNK ? n - first : CHUNK;
+    if (!x) return TALLY_FAIL(MEMORY, "no memory to read labels");
+    for (size_t first = 0; first < n; first += CHUNK) {
+        size_t count = tally_min(n - first, CHUNK);
 
         for (size_t i = 0; i < count; i++)
             chunk[i] = rows ? rows[first + i] : first + i;
-        status = s->ops->fetch(s, split, chunk, count, x, label + first);
+        TALLY_TRY(s->ops->fetch(s, split, chunk, count, x, label + first));
     }
-    free(x);
-    return status;
+    return TALLY_OK;
 }
 
 /* ---- a source with renumbered rows ---- */
@@ -111,7 +112,7 @@ static tally_status fetch(const tally_source *s, tally_split split,
 
     if (split != TALLY_TRAIN) return t->base->fetch(s, split, rows, n, x, label);
     for (size_t first = 0; first < n; first += CHUNK) {
-        size_t count = n - first < CHUNK ? n - first : CHUNK;
+        size_t count = tally_min(n - first, CHUNK);
 
         for (size_t i = 0; i < count; i++) {
             const swap *found = bsearch(&rows[first + i], t->swaps, t->count,
@@ -192,17 +193,23 @@ static void choose_swaps(stratified *t, const tally_sampler *p, const int32_t *l
     qsort(t->swaps, t->count, sizeof *t->swaps, compare_rows);
 }
 
-static tally_status stratify(tally_source *s, const tally_sampler *p, int32_t *label,
-                             stratum *of)
+tally_status tally_source_stratify(tally_source *s, uint64_t seed, uint64_t count)
 {
+    TALLY_SCOPED int32_t *label = tally_allocate(s->train_count, sizeof *label);
+    TALLY_SCOPED stratum *of = tally_allocate(s->classes, sizeof *of);
+    tally_sampler sampler;
+
+    TALLY_TRY(tally_sampler_open(&sampler, s, seed, count, 1, 1));
+    if (!label || !of)
+        return TALLY_FAIL(MEMORY, "no memory for %zu labels", s->train_count);
     TALLY_TRY(tally_source_labels(s, TALLY_TRAIN, NULL, s->train_count, label));
     for (size_t i = 0; i < s->train_count; i++)
         of[label[i]].rows++;
-    set_quotas(of, s->classes, s->train_count, p->held_out);
-    stratified *t = calloc(1, sizeof *t + 2 * p->held_out * sizeof *t->swaps);
+    set_quotas(of, s->classes, s->train_count, count);
+    stratified *t = calloc(1, sizeof *t + 2 * count * sizeof *t->swaps);
 
     if (!t) return TALLY_FAIL(MEMORY, "no memory for a stratified validation set");
-    choose_swaps(t, p, label, of);
+    choose_swaps(t, &sampler, label, of);
     t->self = t;
     t->base = s->ops;
     t->ops = *s->ops;
@@ -210,20 +217,4 @@ static tally_status stratify(tally_source *s, const tally_sampler *p, int32_t *l
     t->ops.close = close_stratified;
     s->ops = &t->ops;
     return TALLY_OK;
-}
-
-tally_status tally_source_stratify(tally_source *s, uint64_t seed, uint64_t count)
-{
-    tally_sampler sampler;
-
-    TALLY_TRY(tally_sampler_open(&sampler, s, seed, count, 1, 1));
-    int32_t *label = calloc(s->train_count, sizeof *label);
-    stratum *of = calloc(s->classes, sizeof *of);
-    tally_status status =
-        label && of ? stratify(s, &sampler, label, of)
-                    : TALLY_FAIL(MEMORY, "no memory for %zu labels", s->train_count);
-
-    free(label);
-    free(of);
-    return status;
 }

@@ -3,14 +3,12 @@
 #include "data/loader.h"
 
 #include <assert.h>
-#include <stdlib.h>
 #include <string.h>
 
-/* NULL if the size overflows or there is no memory. */
-static void *allocate(const tally_loader *l, size_t per_sample, size_t bytes)
+/* An array for a micro-batch. */
+static void *allocate(tally_loader *l, size_t per_sample, size_t bytes)
 {
-    if (per_sample > SIZE_MAX / 64 / l->capacity) return NULL;
-    return tally_allocate(l->capacity * per_sample, bytes);
+    return tally_arena_allocate(&l->memory, l->capacity, per_sample * bytes);
 }
 
 size_t tally_loader_capacity(const tally_source *s, size_t batch)
@@ -29,24 +27,17 @@ tally_status tally_loader_open(tally_loader *l, const tally_source *s, size_t ba
     if (l->sequences) {
         l->position = allocate(l, 1, sizeof *l->position);
         l->token_number = allocate(l, 1, sizeof *l->token_number);
-        if (!l->position || !l->token_number)
-            return TALLY_FAIL(MEMORY, "no memory for %zu tokens", capacity);
     }
     l->x = allocate(l, s->features, sizeof *l->x);
     l->label = allocate(l, s->labels ? s->labels : 1, sizeof *l->label);
     l->prefetched.rows = allocate(l, 1, sizeof *l->prefetched.rows);
-    if (l->x && l->label && l->prefetched.rows) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for %zu samples", capacity);
+    return tally_arena_check(&l->memory, "%zu %s", capacity,
+                             l->sequences ? "tokens" : "samples");
 }
 
 void tally_loader_close(tally_loader *l)
 {
-    free(l->x);
-    free(l->label);
-    free(l->target);
-    free(l->position);
-    free(l->token_number);
-    free(l->prefetched.rows);
+    tally_arena_free(&l->memory);
     tally_augment_close(&l->augment);
     *l = (tally_loader){0};
 }
@@ -57,10 +48,8 @@ tally_status tally_loader_augment(tally_loader *l, const char *spec,
     TALLY_TRY(tally_augment_open(&l->augment, spec, l->source, partners, l->capacity));
     if (!l->augment.mixes) return TALLY_OK;
     l->target = allocate(l, l->source->classes, sizeof *l->target);
-    if (l->target) return TALLY_OK;
-    return TALLY_FAIL(MEMORY,
-                      "no memory for the soft targets of %zu samples, %zu classes",
-                      l->capacity, l->source->classes);
+    return tally_arena_check(&l->memory, "the soft targets of %zu samples, %zu classes",
+                             l->capacity, l->source->classes);
 }
 
 /* Augmented samples are valid only for training, and only in their own step. */

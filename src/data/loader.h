@@ -33,7 +33,7 @@ typedef struct tally_batch {
 typedef struct tally_loader {
     const tally_source *source; /* borrowed */
     size_t capacity;            /* rows in a micro-batch */
-    tally_real *x;              /* owned, as is all below */
+    tally_real *x;
     int32_t *label;
     tally_real *target;
     tally_augment augment;
@@ -51,6 +51,8 @@ typedef struct tally_loader {
         tally_split split;
         uint64_t step;
     } prefetched;
+
+    tally_arena memory; /* holds the arrays */
 } tally_loader;
 
 /* Rows in a micro-batch of a loader for `batch` samples: batch, or a number of tokens. */

@@ -16,7 +16,6 @@
 
 #include <ctype.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 static const tally_about *const members[] = {
@@ -45,11 +44,16 @@ const char *tally_augment_next(const char *spec, size_t *length)
 
 /* ---- opening ---- */
 
+static bool has_images(const tally_source *s)
+{
+    return s->shape[0] * s->shape[1] * s->shape[2] == s->features;
+}
+
 static tally_status check(const tally_augment_ops *ops, const tally_source *s)
 {
     const char *name = ops->about.name;
 
-    if (ops->needs_images && s->shape[0] * s->shape[1] * s->shape[2] != s->features)
+    if (ops->needs_images && !has_images(s))
         return TALLY_FAIL(
             OPTION, "augment %s needs images, and the data has none: remove it", name);
     if (ops->mix && s->labels > 1)
@@ -87,17 +91,15 @@ static tally_status open_all(tally_augment *a, const char *spec)
         TALLY_TRY(add(a, spec, length));
         if (!next) break;
     }
-    a->scratch = tally_allocate(features, sizeof *a->scratch);
+    a->scratch = tally_arena_allocate(&a->memory, features, sizeof *a->scratch);
     if (a->mixes) {
-        a->partner = tally_allocate(a->most, sizeof *a->partner);
-        a->label = tally_allocate(a->most, sizeof *a->label);
-        a->other = features > SIZE_MAX / 64 / a->most
-                       ? NULL
-                       : tally_allocate(a->most * features, sizeof *a->other);
+        a->partner = tally_arena_allocate(&a->memory, a->most, sizeof *a->partner);
+        a->label = tally_arena_allocate(&a->memory, a->most, sizeof *a->label);
+        a->other =
+            tally_arena_allocate(&a->memory, a->most, features * sizeof *a->other);
     }
-    if (!a->scratch || (a->mixes && (!a->partner || !a->label || !a->other)))
-        return TALLY_FAIL(MEMORY, "no memory to mix %zu samples", a->most);
-    return TALLY_OK;
+    if (!a->memory.failed) return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory to mix %zu samples", a->most);
 }
 
 tally_status tally_augment_open(tally_augment *a, const char *spec,
@@ -106,6 +108,8 @@ tally_status tally_augment_open(tally_augment *a, const char *spec,
 {
     *a = (tally_augment){.source = s, .partners = partners, .most = most};
     if (strcmp(spec, "none") == 0) return TALLY_OK;
+    memcpy(a->shape, has_images(s) ? s->shape : (size_t[]){1, 1, s->features},
+           sizeof a->shape);
     tally_status status = open_all(a, spec);
     if (status) tally_augment_close(a);
     return status;
@@ -115,10 +119,7 @@ void tally_augment_close(tally_augment *a)
 {
     for (size_t k = 0; k < a->count; k++)
         tally_options_close(&a->at[k].ops->about, a->at[k].options);
-    free(a->partner);
-    free(a->other);
-    free(a->scratch);
-    free(a->label);
+    tally_arena_free(&a->memory);
     *a = (tally_augment){0};
 }
 
@@ -129,20 +130,10 @@ static uint64_t rng_key(const tally_augment *a, uint64_t step, size_t k)
     return tally_random(a->partners.sampler->seed, TALLY_FOR_SAMPLES, step, k);
 }
 
-/* Images keep their shape; other samples are 1 × 1 × features. */
-static const size_t *shape_of(const tally_source *s, size_t line[3])
-{
-    line[0] = line[1] = 1;
-    line[2] = s->features;
-    return s->shape[0] * s->shape[1] * s->shape[2] == s->features ? s->shape : line;
-}
-
 static void transform(const tally_augment *a, uint64_t step, const uint64_t *rows,
                       size_t n, tally_real *x)
 {
     const size_t features = a->source->features;
-    size_t line[3];
-    const size_t *shape = shape_of(a->source, line);
 
     for (size_t k = 0; k < a->count; k++) {
         const tally_augment_ops *ops = a->at[k].ops;
@@ -150,7 +141,8 @@ static void transform(const tally_augment *a, uint64_t step, const uint64_t *row
 
         for (size_t i = 0; ops->transform && i < n; i++) {
             rng.row = rows[i];
-            ops->transform(a->at[k].options, &rng, shape, x + i * features, a->scratch);
+            ops->transform(a->at[k].options, &rng, a->shape, x + i * features,
+                           a->scratch);
         }
     }
 }
@@ -194,13 +186,11 @@ static tally_status mix(tally_augment *a, size_t k, uint64_t step, const uint64_
 {
     const size_t features = a->source->features, classes = a->source->classes;
     tally_augment_rng rng = {.key = rng_key(a, step, k)};
-    size_t line[3];
-    const size_t *shape = shape_of(a->source, line);
 
     TALLY_TRY(fetch_partners(a, step, rng, rows, n));
     for (size_t i = 0; i < n; i++, target += classes) {
         rng.row = rows[i];
-        double lambda = a->at[k].ops->mix(a->at[k].options, &rng, shape,
+        double lambda = a->at[k].ops->mix(a->at[k].options, &rng, a->shape,
                                           a->other + i * features, x + i * features);
 
         for (size_t j = 0; j < classes; j++)

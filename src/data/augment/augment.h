@@ -6,6 +6,8 @@
 
 #include "tally/source.h"
 
+#include "base/allocation.h"
+
 /* The random stream of one transform of one sample in one step.  It is the same on any
  * rank and after a resume. */
 typedef struct tally_augment_rng {
@@ -67,11 +69,13 @@ typedef struct tally_augment {
     size_t count;
     bool mixes;
     const tally_source *source; /* borrowed */
+    size_t shape[3]; /* images keep theirs; other samples are 1 × 1 × features */
     tally_partners partners;
     size_t most;       /* maximum batch size */
-    uint64_t *partner; /* owned, as are the next three */
+    uint64_t *partner; /* in `memory`, as are the next three */
     tally_real *other, *scratch;
     int32_t *label;
+    tally_arena memory;
 } tally_augment;
 
 /* *length <- the length of the first member of "crop+flip+mixup:alpha=0.2".  Returns

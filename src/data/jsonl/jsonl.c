@@ -84,7 +84,7 @@ static tally_status check_options(const jsonl *o)
 static tally_status open_tokenizer(const tally_source *s, tally_tokens *t)
 {
     const jsonl *o = s->options;
-    tally_stream file = {0};
+    TALLY_SCOPED_STREAM file = {0};
 
     if (s->schema && *s->schema)
         return tally_tokens_parse_at(t, s->schema, o->tokenizer);
@@ -93,24 +93,19 @@ static tally_status open_tokenizer(const tally_source *s, tally_tokens *t)
         return TALLY_FAIL(OPTION,
                           "data jsonl: standard input cannot be read twice to learn a "
                           "tokenizer; set tokenizer, or save the examples in a file");
-    tally_status status = tally_stream_open(&file, o->train, o->encoding);
-
-    if (!status)
-        status = tally_tokenizer_learn_from(
-            t, &file, o->vocabulary ? (size_t)o->vocabulary : VOCABULARY);
-    tally_stream_close(&file);
-    return status;
+    TALLY_TRY(tally_stream_open(&file, o->train, o->encoding));
+    return tally_tokenizer_learn_from(
+        t, &file, o->vocabulary ? (size_t)o->vocabulary : VOCABULARY);
 }
 
 static tally_status read_file(tally_tokenizing *z, const char *path,
                               const char *encoding, tally_example_counts *counts)
 {
-    tally_stream file = {0};
-    tally_status status = tally_stream_open(&file, path, encoding);
+    TALLY_SCOPED_STREAM file = {0};
 
-    if (!status) status = tally_tokenize_file(z, &file, counts);
-    tally_stream_close(&file);
-    if (status || counts->examples) return status;
+    TALLY_TRY(tally_stream_open(&file, path, encoding));
+    TALLY_TRY(tally_tokenize_file(z, &file, counts));
+    if (counts->examples) return TALLY_OK;
     if (counts->too_long)
         return TALLY_FAIL(
             FORMAT,

@@ -21,13 +21,9 @@ enum { LEARNED_BYTES_MOST = 16 << 20, SPECIAL_TOKENS = 3 };
 /* Puts the file and the line before the message of a failure. */
 static tally_status at_line(tally_status status, const tally_objects *r)
 {
-    char reason[512];
-
     if (status != TALLY_FORMAT && status != TALLY_UNSUPPORTED) return status;
-    snprintf(reason, sizeof reason, "%s", tally_error_sentence());
-    if (status == TALLY_FORMAT)
-        return TALLY_FAIL(FORMAT, "%s:%zu: %s", r->stream->name, r->line, reason);
-    return TALLY_FAIL(UNSUPPORTED, "%s:%zu: %s", r->stream->name, r->line, reason);
+    return tally_fail(status, __FILE__, __LINE__, __func__, "%s:%zu: %s",
+                      r->stream->name, r->line, tally_error_sentence());
 }
 
 /* ---- one example ---- */
@@ -86,7 +82,7 @@ static size_t useful(const uint32_t *token, size_t n)
 static void write_preview(tally_tokenizing *z, const uint32_t *token, size_t n,
                           const tally_objects *r)
 {
-    tally_strbuf raw = {0};
+    TALLY_SCOPED_STRBUF raw = {0};
     char head[256];
     bool marked = false, shown;
 
@@ -113,7 +109,6 @@ static void write_preview(tally_tokenizing *z, const uint32_t *token, size_t n,
             tally_strbuf_add_text(&z->preview, "?");
         p += length;
     }
-    tally_strbuf_close(&raw);
 }
 
 static tally_status keep(tally_tokenizing *z, const tally_objects *r,
@@ -205,20 +200,18 @@ static tally_status collect_text(tally_stream *file, tally_example *x,
 tally_status tally_tokenizer_learn_from(tally_tokens *t, tally_stream *file,
                                         size_t size)
 {
-    json_t *settings =
+    json_auto_t *settings =
         json_pack("{s:s, s:[s, s]}", "eos_token", "<|endoftext|>",
                   "additional_special_tokens", "<|im_start|>", "<|im_end|>");
+    TALLY_SCOPED_STRBUF text = {0};
     tally_example x = {0};
-    tally_strbuf text = {0};
-    tally_status status = settings ? collect_text(file, &x, &text)
-                                   : TALLY_FAIL(MEMORY, "no memory for a tokenizer");
+
+    if (!settings) return TALLY_FAIL(MEMORY, "no memory for a tokenizer");
+    const tally_status status = collect_text(file, &x, &text);
     const tally_passage all = tally_strbuf_text(&text);
 
-    if (!status)
-        status = tally_tokens_learn(t, TALLY_BY_BPE, size - SPECIAL_TOKENS, &all, 1);
-    if (!status) status = tally_tokenizer_settings_apply(t, settings);
-    json_decref(settings);
     tally_example_close(&x);
-    tally_strbuf_close(&text);
-    return status;
+    TALLY_TRY(status);
+    TALLY_TRY(tally_tokens_learn(t, TALLY_BY_BPE, size - SPECIAL_TOKENS, &all, 1));
+    return tally_tokenizer_settings_apply(t, settings);
 }

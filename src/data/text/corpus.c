@@ -177,28 +177,18 @@ static tally_status encode(tally_corpus *c, const tally_text *o, bool lends,
     return TALLY_OK;
 }
 
-static tally_status read(tally_corpus *c, const tally_text *o, const char *schema,
-                         bool lends, tally_stream from[2])
-{
-    bool same = o->test && strcmp(o->file, o->test) == 0;
-    tally_passage text = {0}, other = {0}, part[3];
-
-    TALLY_TRY(read_file(&from[0], o->file, o, &text));
-    if (o->test && !same) TALLY_TRY(read_file(&from[1], o->test, o, &other));
-    split_text(o, text, same ? text : other, part);
-    TALLY_TRY(find_tokens(c, o, schema, part));
-    return encode(c, o, lends, part);
-}
-
 tally_status tally_corpus_read(tally_corpus *c, const tally_text *o, const char *schema,
                                bool lends)
 {
-    tally_stream from[2] = {0};
-    tally_status status = read(c, o, schema, lends, from);
+    TALLY_SCOPED_STREAM file = {0}, test_file = {0};
+    bool same = o->test && strcmp(o->file, o->test) == 0;
+    tally_passage text = {0}, other = {0}, part[3];
 
-    tally_stream_close(&from[0]);
-    tally_stream_close(&from[1]);
-    return status;
+    TALLY_TRY(read_file(&file, o->file, o, &text));
+    if (o->test && !same) TALLY_TRY(read_file(&test_file, o->test, o, &other));
+    split_text(o, text, same ? text : other, part);
+    TALLY_TRY(find_tokens(c, o, schema, part));
+    return encode(c, o, lends, part);
 }
 
 void tally_corpus_close(tally_corpus *c)

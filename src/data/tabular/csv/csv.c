@@ -75,7 +75,7 @@ typedef struct table {
 /* Words were numbered as they came; classes are numbered in sorted order. */
 static tally_status sort_words(tally_frame *f, size_t place, tally_labels *l)
 {
-    TALLY_SCOPED int32_t *order = malloc((l->count + 1) * sizeof *order);
+    TALLY_SCOPED int32_t *order = tally_allocate(l->count, sizeof *order);
 
     if (!order) return TALLY_FAIL(MEMORY, "no memory for %zu categories", l->count);
     for (size_t i = 0; i < l->count; i++)
@@ -208,16 +208,15 @@ static tally_status read_file(tally_source *s, const char *path, tally_frame *f)
 {
     const table *t = s->inner;
     const tally_csv *o = s->options;
-    tally_stream from;
-    tally_status status = tally_stream_open(&from, path, o->encoding);
-
-    if (!status && t->schema.count && s->hash) tally_stream_seed(&from, s->hash);
-    tally_matrix_part part =
+    TALLY_SCOPED_STREAM from = {0};
+    const tally_matrix_part part =
         is_one_file(o) || f != &t->train ? TALLY_PART_TEST : TALLY_PART_TRAIN;
-    if (!status) status = read_stream(s, &from, part, f);
-    if (!status) s->hash = tally_stream_hash(&from);
-    tally_stream_close(&from);
-    return status;
+
+    TALLY_TRY(tally_stream_open(&from, path, o->encoding));
+    if (t->schema.count && s->hash) tally_stream_seed(&from, s->hash);
+    TALLY_TRY(read_stream(s, &from, part, f));
+    s->hash = tally_stream_hash(&from);
+    return TALLY_OK;
 }
 
 static tally_status check_options(const tally_csv *o)
