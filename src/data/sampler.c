@@ -21,6 +21,7 @@
 
 #include "tally/source.h"
 
+#include "base/scalar.h"
 #include "data/shards.h"
 #include "kernels/random/random.h"
 
@@ -112,15 +113,10 @@ typedef struct draw {
     uint64_t permutation; /* its number */
 } draw;
 
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Where step k of an epoch of `steps` begins, if they divide n rows evenly. */
 static uint64_t begin_of(uint64_t n, uint64_t k, uint64_t steps)
 {
-    return n / steps * k + least(k, n % steps);
+    return n / steps * k + tally_min(k, n % steps);
 }
 
 static draw draw_own(const tally_sampler *p, uint64_t step, int rank, uint64_t joined)
@@ -130,10 +126,10 @@ static draw draw_own(const tally_sampler *p, uint64_t step, int rank, uint64_t j
     draw d = {.from = own.first, .rows = own.count};
 
     if (p->anew) {
-        d.count = least(own.count, joined * p->batch);
+        d.count = tally_min(own.count, joined * p->batch);
     } else {
         d.first = begin_of(own.count, k, steps);
-        d.count = begin_of(own.count, least(k + joined, steps), steps) - d.first;
+        d.count = begin_of(own.count, tally_min(k + joined, steps), steps) - d.first;
     }
     d.permutation =
         (p->anew ? step : step / steps) * (uint64_t)p->size + (uint64_t)rank;
@@ -148,7 +144,7 @@ static draw draw_all(const tally_sampler *p, uint64_t step, uint64_t joined)
               .first = p->anew ? 0 : step % steps * together,
               .permutation = p->anew ? step : step / steps};
 
-    d.count = least(d.rows - d.first, joined * together);
+    d.count = tally_min(d.rows - d.first, joined * together);
     return d;
 }
 

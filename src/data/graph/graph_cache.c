@@ -11,6 +11,7 @@
 #include "data/graph/graph_cache.h"
 
 #include "base/file.h"
+#include "data/io/file.h"
 #include "data/io/private.h"
 
 #include <errno.h>
@@ -50,19 +51,12 @@ static tally_status describe(const tally_hops *h, uint64_t key, header *of)
 
 static tally_status read_bytes(int file, const char *path, void *to, size_t n)
 {
-    char *at = to;
+    size_t got;
+    const bool good = tally_read_up_to(file, to, n, &got);
 
-    while (n > 0) {
-        ssize_t got = read(file, at, n);
-
-        if (got < 0 && errno == EINTR) continue;
-        if (got <= 0)
-            return TALLY_FAIL(FILE, "cannot read %s: %s", path,
-                              got < 0 ? strerror(errno) : "unexpected end of file");
-        at += got;
-        n -= (size_t)got;
-    }
-    return TALLY_OK;
+    if (got == n) return TALLY_OK;
+    return TALLY_FAIL(FILE, "cannot read %s: %s", path,
+                      good ? "unexpected end of file" : strerror(errno));
 }
 
 /* The rows into h, which has room for them. */

@@ -9,6 +9,8 @@
 
 #include "data/image/idx_parse.h"
 
+#include "data/io/file.h"
+
 #include <stdbool.h>
 
 enum { UNSIGNED_BYTE = 0x08, MAGIC = 4 };
@@ -76,9 +78,7 @@ static tally_status read_shape(tally_idx *idx, const char *name, const uint8_t *
     *total = 1;
     for (size_t i = 0; i < idx->dimensions; i++) {
         size_t at = MAGIC + 4 * i;
-        const uint8_t *b = bytes + at;
-        uint32_t n = (uint32_t)b[0] << 24 | (uint32_t)b[1] << 16 | (uint32_t)b[2] << 8 |
-                     (uint32_t)b[3];
+        uint32_t n = (uint32_t)tally_unsigned_at(bytes + at, 4, false);
 
         if (n == 0)
             return TALLY_FAIL(FORMAT,

@@ -18,6 +18,7 @@
 
 #include "tally/layout.h"
 
+#include "base/scalar.h"
 #include "base/system/memory.h"
 #include "data/io/unpack.h"
 
@@ -35,11 +36,6 @@ enum { DEFLATE_RATIO_MOST = 1032, ROOM_LEAST = 4096, GZIP_LEAST = 18, FILE_NAME 
 
 /* zlib counts in 32 bits; it is fed and drained in pieces of this many bytes. */
 static const size_t piece_most = (size_t)1 << 30;
-
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
 
 static tally_status set_name(tally_data_file *f, const char *name)
 {
@@ -59,11 +55,9 @@ static bool is_gzip(const uint8_t *bytes, size_t count)
 static size_t first_room(const uint8_t *bytes, size_t count)
 {
     if (count < GZIP_LEAST) return ROOM_LEAST;
-    const uint8_t *length = bytes + count - 4;
-    size_t says = (size_t)length[0] | (size_t)length[1] << 8 | (size_t)length[2] << 16 |
-                  (size_t)length[3] << 24;
+    size_t says = tally_unsigned_at(bytes + count - 4, 4, true);
 
-    return smaller(says, count * DEFLATE_RATIO_MOST) + ROOM_LEAST;
+    return tally_min(says, count * DEFLATE_RATIO_MOST) + ROOM_LEAST;
 }
 
 static tally_status grow(tally_data_file *f, size_t *room)
@@ -71,7 +65,7 @@ static tally_status grow(tally_data_file *f, size_t *room)
     if (*room >= TALLY_DATA_FILE_MOST)
         return TALLY_FAIL(FORMAT, "%s decompresses to more than %llu bytes", f->name,
                           (unsigned long long)TALLY_DATA_FILE_MOST);
-    size_t more = smaller(*room * 2, TALLY_DATA_FILE_MOST);
+    size_t more = tally_min(*room * 2, TALLY_DATA_FILE_MOST);
     uint8_t *grown =
         more - *room > tally_memory_left() ? NULL : realloc(f->bytes, more);
     if (!grown) return TALLY_FAIL(MEMORY, "%s: no memory for %zu bytes", f->name, more);
@@ -121,8 +115,8 @@ static tally_status run_inflate(tally_data_file *f, z_stream *z, const uint8_t *
     size_t used = 0;
 
     for (;;) {
-        size_t in = smaller(count - used, piece_most);
-        size_t out = smaller(room - f->count, piece_most / 64);
+        size_t in = tally_min(count - used, piece_most);
+        size_t out = tally_min(room - f->count, piece_most / 64);
 
         z->next_in = bytes + used;
         z->avail_in = (uInt)in;
@@ -179,6 +173,18 @@ static tally_status unpack(tally_data_file *f, const uint8_t *bytes, size_t coun
 
 /* ---- files ---- */
 
+bool tally_read_up_to(int file, void *to, size_t n, size_t *got)
+{
+    for (*got = 0; *got < n;) {
+        ssize_t done = read(file, (char *)to + *got, tally_min(n - *got, piece_most));
+
+        if (done < 0 && errno == EINTR) continue;
+        if (done <= 0) return done == 0;
+        *got += (size_t)done;
+    }
+    return true;
+}
+
 tally_status tally_data_file_check(const char *path, int file, uint64_t *size)
 {
     struct stat facts;
@@ -221,20 +227,13 @@ static tally_status read_bytes(tally_data_file *f, int file)
     f->bytes = malloc(count);
     if (!f->bytes)
         return TALLY_FAIL(MEMORY, "%s: no memory for %zu bytes", f->name, count);
-    while (done < count) {
-        ssize_t got = read(file, f->bytes + done, smaller(count - done, piece_most));
-
-        if (got < 0 && errno == EINTR) continue;
-        if (got < 0)
-            return TALLY_FAIL(FILE, "cannot read %s at byte %zu: %s", f->name, done,
-                              strerror(errno));
-        if (got == 0)
-            return TALLY_FAIL(FILE,
-                              "%s ended at byte %zu while it was read, expected "
-                              "%zu bytes",
-                              f->name, done, count);
-        done += (size_t)got;
-    }
+    if (!tally_read_up_to(file, f->bytes, count, &done))
+        return TALLY_FAIL(FILE, "cannot read %s at byte %zu: %s", f->name, done,
+                          strerror(errno));
+    if (done < count)
+        return TALLY_FAIL(FILE,
+                          "%s ended at byte %zu while it was read, expected %zu bytes",
+                          f->name, done, count);
     f->count = count;
     return TALLY_OK;
 }

@@ -31,4 +31,19 @@ void tally_data_file_close(tally_data_file *f);
  * errors. */
 tally_status tally_data_file_check(const char *path, int file, uint64_t *size);
 
+/* Reads n bytes of an open file; *got is less only at its end.  Returns false, with errno,
+ * if reading fails after *got bytes. */
+bool tally_read_up_to(int file, void *to, size_t n, size_t *got);
+
+/* The unsigned integer in these 1 to 8 bytes. */
+static inline uint64_t tally_unsigned_at(const uint8_t *at, size_t bytes,
+                                         bool little_endian)
+{
+    uint64_t n = 0;
+
+    for (size_t i = 0; i < bytes; i++)
+        n = n << 8 | at[little_endian ? bytes - 1 - i : i];
+    return n;
+}
+
 #endif

@@ -13,8 +13,10 @@
 
 #include "data/io/npy.h"
 
+#include "data/io/file.h"
+#include "kernels/bits/half.h"
+
 #include <ctype.h>
-#include <math.h>
 #include <string.h>
 
 enum { MAGIC = 6, VERSION = 8, HEADER_MOST = 1 << 20 };
@@ -291,12 +293,7 @@ tally_status tally_npy_parse(tally_npy *a, const char *name, const uint8_t *byte
 
 static uint64_t bits_of(const tally_npy *a, size_t i)
 {
-    const uint8_t *b = a->values + i * a->size;
-    uint64_t bits = 0;
-
-    for (size_t k = 0; k < a->size; k++)
-        bits = bits << 8 | b[a->big_endian ? k : a->size - 1 - k];
-    return bits;
+    return tally_unsigned_at(a->values + i * a->size, a->size, !a->big_endian);
 }
 
 /* The sign bit of a shorter integer fills the bits above it. */
@@ -320,17 +317,6 @@ tally_status tally_npy_integer(const tally_npy *a, size_t i, int64_t *value)
     return TALLY_OK;
 }
 
-/* IEEE 754 binary16: 1 sign, 5 exponent, 10 fraction. */
-static double half_of(uint64_t bits)
-{
-    int exponent = (int)(bits >> 10 & 31);
-    double fraction = (double)(bits & 1023), sign = bits >> 15 ? -1 : 1;
-
-    if (exponent == 31) return fraction > 0 ? (double)NAN : sign * (double)INFINITY;
-    if (exponent == 0) return sign * ldexp(fraction, -24);
-    return sign * ldexp(fraction + 1024, exponent - 25);
-}
-
 double tally_npy_real(const tally_npy *a, size_t i)
 {
     uint64_t bits = bits_of(a, i);
@@ -340,7 +326,7 @@ double tally_npy_real(const tally_npy *a, size_t i)
 
     if (a->kind == 'i') return (double)signed_of(bits, a->size);
     if (a->kind != 'f') return (double)bits;
-    if (a->size == 2) return half_of(bits);
+    if (a->size == 2) return (double)tally_fp16_to_float((uint16_t)bits);
     memcpy(&single, &low, sizeof single);
     memcpy(&value, &bits, sizeof value);
     return a->size == 4 ? (double)single : value;

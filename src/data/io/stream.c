@@ -71,16 +71,21 @@ static tally_status read_file(const tally_stream *s, source *r, uint8_t *to,
     return TALLY_OK;
 }
 
-/* After a gzip member, another member or the end of the file must follow. */
-static tally_status next_member(const tally_stream *s, source *r)
+static tally_status feed_inflater(const tally_stream *s, source *r)
 {
     size_t got = 0;
 
-    if (r->inflater.avail_in == 0) {
-        TALLY_TRY(read_file(s, r, r->in, sizeof r->in, &got));
-        r->inflater.next_in = r->in;
-        r->inflater.avail_in = (uInt)got;
-    }
+    if (r->inflater.avail_in > 0) return TALLY_OK;
+    TALLY_TRY(read_file(s, r, r->in, sizeof r->in, &got));
+    r->inflater.next_in = r->in;
+    r->inflater.avail_in = (uInt)got;
+    return TALLY_OK;
+}
+
+/* After a gzip member, another member or the end of the file must follow. */
+static tally_status next_member(const tally_stream *s, source *r)
+{
+    TALLY_TRY(feed_inflater(s, r));
     r->drained = r->inflater.avail_in == 0;
     if (r->drained) return TALLY_OK;
     if (*r->inflater.next_in != 0x1f)
@@ -97,16 +102,10 @@ static tally_status decompress(const tally_stream *s, source *r, uint8_t *to,
     z->next_out = to;
     z->avail_out = (uInt)most;
     while (z->avail_out > 0 && !r->drained) {
-        size_t in = 0;
-
-        if (z->avail_in == 0) {
-            TALLY_TRY(read_file(s, r, r->in, sizeof r->in, &in));
-            z->next_in = r->in;
-            z->avail_in = (uInt)in;
-            if (in == 0)
-                return TALLY_FAIL(FORMAT, "%s: the file ends inside its gzip member",
-                                  s->name);
-        }
+        TALLY_TRY(feed_inflater(s, r));
+        if (z->avail_in == 0)
+            return TALLY_FAIL(FORMAT, "%s: the file ends inside its gzip member",
+                              s->name);
         int code = inflate(z, Z_NO_FLUSH);
         if (code == Z_STREAM_END)
             TALLY_TRY(next_member(s, r));

@@ -7,6 +7,7 @@
  * Memory: the whole image. */
 
 #include "data/image/decode/formats.h"
+#include "data/io/file.h"
 
 #include <stb_image.h>
 #include <stdlib.h>
@@ -16,15 +17,6 @@ enum { PIXELS_AT = 10, HEADER_SIZE = 14, OS2_BITS = 24, BITS = 28, COMPRESSION =
 
 enum { OS2_HEADER = 12, FILE_LEAST = 34, BIT_FIELDS = 3 };
 
-static uint32_t number(const uint8_t *at, size_t bytes)
-{
-    uint32_t n = 0;
-
-    while (bytes--)
-        n = n << 8 | at[bytes];
-    return n;
-}
-
 static tally_status check_header(const uint8_t *bytes, size_t n, tally_resample *to,
                                  bool *has_alpha)
 {
@@ -32,9 +24,9 @@ static tally_status check_header(const uint8_t *bytes, size_t n, tally_resample 
 
     if (n < FILE_LEAST)
         return TALLY_FAIL(FORMAT, "corrupt file: unexpected end of file");
-    bool os2 = number(bytes + HEADER_SIZE, 4) == OS2_HEADER;
-    uint64_t bits = number(bytes + (os2 ? OS2_BITS : BITS), 2);
-    uint32_t compression = os2 ? 0 : number(bytes + COMPRESSION, 4);
+    bool os2 = tally_unsigned_at(bytes + HEADER_SIZE, 4, true) == OS2_HEADER;
+    uint64_t bits = tally_unsigned_at(bytes + (os2 ? OS2_BITS : BITS), 2, true);
+    uint64_t compression = os2 ? 0 : tally_unsigned_at(bytes + COMPRESSION, 4, true);
 
     if ((compression != 0 && compression != BIT_FIELDS) || (os2 && bits < 24))
         return TALLY_FAIL(FORMAT, "%s BMP; convert it to PNG",
@@ -46,7 +38,7 @@ static tally_status check_header(const uint8_t *bytes, size_t n, tally_resample 
              row = ((uint64_t)width * bits + 31) / 32 * 4;
 
     TALLY_TRY(tally_resample_begin(to, rows, (size_t)width, 1));
-    if (number(bytes + PIXELS_AT, 4) + rows * row > n)
+    if (tally_unsigned_at(bytes + PIXELS_AT, 4, true) + rows * row > n)
         return TALLY_FAIL(FORMAT, "corrupt file: unexpected end of file");
     *has_alpha = compression == BIT_FIELDS;
     return TALLY_OK;

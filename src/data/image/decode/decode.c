@@ -6,6 +6,7 @@
 #include "data/image/decode/decode.h"
 
 #include "data/image/decode/formats.h"
+#include "data/io/file.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -43,21 +44,9 @@ static decoder *const decoders[TALLY_FILE_OTHER_IMAGE + 1] = {
     [TALLY_FILE_OTHER_IMAGE] = NULL,
 };
 
-/* Reads up to n bytes; *got is less at the end of the file. */
-static tally_status read_some(int file, const char *path, uint8_t *to, size_t n,
-                              size_t *got)
+static tally_status read_error(const char *path)
 {
-    *got = 0;
-    while (*got < n) {
-        ssize_t done = read(file, to + *got, n - *got);
-
-        if (done < 0 && errno == EINTR) continue;
-        if (done < 0)
-            return TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
-        if (done == 0) break;
-        *got += (size_t)done;
-    }
-    return TALLY_OK;
+    return TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
 }
 
 static tally_status reserve(tally_image_decoder *r, size_t n)
@@ -83,7 +72,7 @@ static tally_status read_file(tally_image_decoder *r, int file, const char *path
     size_t rest;
 
     TALLY_TRY(reserve(r, FIRST));
-    TALLY_TRY(read_some(file, path, r->bytes, FIRST, n));
+    if (!tally_read_up_to(file, r->bytes, FIRST, n)) return read_error(path);
     const tally_file_type type = tally_file_type_of(r->bytes, *n);
 
     r->kind = type.kind;
@@ -96,13 +85,13 @@ static tally_status read_file(tally_image_decoder *r, int file, const char *path
                           "%s is %s, and Tally was built without its library; run "
                           "launch/setup and rebuild",
                           path, type.name);
-    if (fstat(file, &info) != 0)
-        return TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
+    if (fstat(file, &info) != 0) return read_error(path);
     if ((uint64_t)info.st_size > bytes_most)
         return TALLY_FAIL(FORMAT, "larger than %d MB", (int)(bytes_most >> 20));
     size_t size = (size_t)info.st_size > *n ? (size_t)info.st_size : *n;
     TALLY_TRY(reserve(r, size + END_MARK));
-    TALLY_TRY(read_some(file, path, r->bytes + *n, size - *n, &rest));
+    if (!tally_read_up_to(file, r->bytes + *n, size - *n, &rest))
+        return read_error(path);
     *n += rest;
     return TALLY_OK;
 }
@@ -136,10 +125,9 @@ bool tally_image_is_file(const char *path)
     size_t n = 0;
 
     if (file < 0) return false;
-    bool good = read_some(file, path, first, FIRST, &n) == TALLY_OK &&
+    bool good = tally_read_up_to(file, first, FIRST, &n) &&
                 is_image(tally_file_type_of(first, n).kind);
     close(file);
-    tally_error_clear();
     return good;
 }
 

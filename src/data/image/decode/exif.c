@@ -7,37 +7,29 @@
  * of the first directory (CIPA DC-008, Exif 2.32, 4.6.4). */
 
 #include "data/image/decode/formats.h"
+#include "data/io/file.h"
 
 #include <string.h>
 
 enum { TIFF_HEADER = 8, ENTRY = 12, ORIENTATION = 0x0112, SHORT = 3 };
-
-static uint32_t number(const uint8_t *at, size_t bytes, bool little_endian)
-{
-    uint32_t n = 0;
-
-    for (size_t i = 0; i < bytes; i++)
-        n = n << 8 | at[little_endian ? bytes - 1 - i : i];
-    return n;
-}
 
 int tally_exif_orientation(const uint8_t *tiff, size_t n)
 {
     if (n < TIFF_HEADER || (memcmp(tiff, "II", 2) != 0 && memcmp(tiff, "MM", 2) != 0))
         return 1;
     bool little_endian = *tiff == 'I';
-    size_t at = number(tiff + 4, 4, little_endian);
+    size_t at = tally_unsigned_at(tiff + 4, 4, little_endian);
     if (at > n - 2) return 1;
-    size_t entries = number(tiff + at, 2, little_endian);
+    size_t entries = tally_unsigned_at(tiff + at, 2, little_endian);
 
     at += 2;
     for (size_t i = 0; i < entries && n - at >= ENTRY; i++, at += ENTRY) {
         const uint8_t *entry = tiff + at;
 
-        if (number(entry, 2, little_endian) != ORIENTATION ||
-            number(entry + 2, 2, little_endian) != SHORT)
+        if (tally_unsigned_at(entry, 2, little_endian) != ORIENTATION ||
+            tally_unsigned_at(entry + 2, 2, little_endian) != SHORT)
             continue;
-        uint32_t is = number(entry + 8, 2, little_endian);
+        uint64_t is = tally_unsigned_at(entry + 8, 2, little_endian);
         return is >= 1 && is <= 8 ? (int)is : 1;
     }
     return 1;

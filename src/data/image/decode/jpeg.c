@@ -5,11 +5,11 @@
  * such warnings mark the image as corrupt.  A file that lacks only its end marker is
  * accepted. */
 
+#include "base/scalar.h"
 #include "data/image/decode/formats.h"
 
 #include <setjmp.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 /* These two need the headers above, in this order. */
 /* clang-format off */
@@ -24,7 +24,6 @@ typedef struct reader {
     jmp_buf jump;
     char why[JMSG_LENGTH_MAX];
     tally_resample *to;
-    tally_status status;
 } reader;
 
 /* ---- errors ---- */
@@ -66,10 +65,8 @@ static int orientation_of(const struct jpeg_decompress_struct *jpeg)
 static void choose_output(struct jpeg_decompress_struct *jpeg,
                           const tally_image_format *format)
 {
-    size_t most = format->shape[1] > format->shape[2] ? format->shape[1]
-                                                      : format->shape[2],
-           least = jpeg->image_height < jpeg->image_width ? jpeg->image_height
-                                                          : jpeg->image_width;
+    const size_t most = tally_max(format->shape[1], format->shape[2]);
+    const size_t least = tally_min(jpeg->image_height, jpeg->image_width);
 
     jpeg->out_color_space = jpeg->num_components == 4 ? JCS_CMYK : JCS_RGB;
     while (jpeg->scale_denom < 8 && least / (2 * jpeg->scale_denom) >= 2 * most)
@@ -91,7 +88,7 @@ static void cmyk_to_rgb(uint8_t *row, size_t width, bool adobe)
 
 /* ---- the image ---- */
 
-static void decode(reader *r, const uint8_t *bytes, size_t n)
+static tally_status decode(reader *r, const uint8_t *bytes, size_t n)
 {
     struct jpeg_decompress_struct *jpeg = &r->jpeg;
 
@@ -99,14 +96,12 @@ static void decode(reader *r, const uint8_t *bytes, size_t n)
     jpeg_save_markers(jpeg, JPEG_APP0 + 1, 0xffff);
     jpeg_mem_src(jpeg, bytes, n);
     jpeg_read_header(jpeg, TRUE);
-    r->status = tally_image_check_size(jpeg->image_height, jpeg->image_width);
-    if (r->status) return;
+    TALLY_TRY(tally_image_check_size(jpeg->image_height, jpeg->image_width));
     jpeg->scale_num = jpeg->scale_denom = 1;
     choose_output(jpeg, &r->to->format);
     jpeg_calc_output_dimensions(jpeg);
-    r->status = tally_resample_begin(r->to, jpeg->output_height, jpeg->output_width,
-                                     orientation_of(jpeg));
-    if (r->status) return;
+    TALLY_TRY(tally_resample_begin(r->to, jpeg->output_height, jpeg->output_width,
+                                   orientation_of(jpeg)));
     jpeg_start_decompress(jpeg);
     JSAMPARRAY row = jpeg->mem->alloc_sarray(
         (j_common_ptr)jpeg, JPOOL_IMAGE,
@@ -118,29 +113,24 @@ static void decode(reader *r, const uint8_t *bytes, size_t n)
             cmyk_to_rgb(*row, jpeg->output_width, jpeg->saw_Adobe_marker);
         tally_resample_row(r->to, *row);
     }
+    return TALLY_OK;
 }
 
-static bool try_decode(reader *r, const uint8_t *bytes, size_t n)
+static tally_status try_decode(reader *r, const uint8_t *bytes, size_t n)
 {
-    if (setjmp(r->jump)) return false;
-    decode(r, bytes, n);
-    return true;
+    if (setjmp(r->jump)) return TALLY_FAIL(FORMAT, "corrupt file: %s", r->why);
+    return decode(r, bytes, n);
 }
 
 tally_status tally_jpeg_read(const uint8_t *bytes, size_t n, tally_resample *to)
 {
-    reader *r = calloc(1, sizeof *r);
+    reader r = {.to = to};
 
-    if (!r) return TALLY_FAIL(MEMORY, "no memory for an image");
-    r->to = to;
-    r->jpeg.err = jpeg_std_error(&r->errors);
-    r->jpeg.client_data = r;
-    r->errors.error_exit = on_error;
-    r->errors.emit_message = on_message;
-    bool good = try_decode(r, bytes, n);
-    tally_status status =
-        good ? r->status : TALLY_FAIL(FORMAT, "corrupt file: %s", r->why);
-    jpeg_destroy_decompress(&r->jpeg);
-    free(r);
+    r.jpeg.err = jpeg_std_error(&r.errors);
+    r.jpeg.client_data = &r;
+    r.errors.error_exit = on_error;
+    r.errors.emit_message = on_message;
+    tally_status status = try_decode(&r, bytes, n);
+    jpeg_destroy_decompress(&r.jpeg);
     return status;
 }

@@ -6,6 +6,7 @@
  * Memory: one row, or all rows of an interlaced image. */
 
 #include "data/image/decode/formats.h"
+#include "data/io/file.h"
 
 #include <png.h>
 #include <setjmp.h>
@@ -22,7 +23,6 @@ typedef struct reader {
     size_t left; /* unread bytes */
     uint8_t *rows;
     tally_resample *to;
-    tally_status status;
 } reader;
 
 static void on_error(png_structp png, png_const_charp why)
@@ -55,8 +55,7 @@ static int orientation_of(const uint8_t *png, size_t n)
     enum { SIGNATURE = 8, AROUND = 12 };
 
     for (size_t at = SIGNATURE; n > AROUND && at < n - AROUND;) {
-        size_t length = (size_t)png[at] << 24 | (size_t)png[at + 1] << 16 |
-                        (size_t)png[at + 2] << 8 | png[at + 3];
+        size_t length = tally_unsigned_at(png + at, 4, false);
 
         if (length > n - AROUND - at) break;
         if (memcmp(png + at + 4, "eXIf", 4) == 0)
@@ -66,15 +65,13 @@ static int orientation_of(const uint8_t *png, size_t n)
     return 1;
 }
 
-static void read_rows(reader *r, size_t height, size_t width, int passes, bool deep)
+static tally_status read_rows(reader *r, size_t height, size_t width, int passes,
+                              bool deep)
 {
     const size_t stride = (deep ? 8 : 4) * width;
 
     r->rows = calloc(passes > 1 ? height : 1, stride);
-    if (!r->rows) {
-        r->status = TALLY_FAIL(MEMORY, "no memory for an image");
-        return;
-    }
+    if (!r->rows) return TALLY_FAIL(MEMORY, "no memory for an image");
     for (int pass = 1; pass < passes; pass++)
         for (size_t y = 0; y < height; y++)
             png_read_row(r->png, r->rows + y * stride, NULL);
@@ -89,9 +86,10 @@ static void read_rows(reader *r, size_t height, size_t width, int passes, bool d
             tally_resample_row(r->to, row);
         }
     }
+    return TALLY_OK;
 }
 
-static void decode(reader *r)
+static tally_status decode(reader *r)
 {
     png_structp png = r->png;
     const int orientation = orientation_of(r->bytes, r->left);
@@ -100,8 +98,7 @@ static void decode(reader *r)
     png_read_info(png, r->info);
     size_t height = png_get_image_height(png, r->info),
            width = png_get_image_width(png, r->info);
-    r->status = tally_resample_begin(r->to, height, width, orientation);
-    if (r->status) return;
+    TALLY_TRY(tally_resample_begin(r->to, height, width, orientation));
     r->to->has_16_bits = png_get_bit_depth(png, r->info) == 16;
     const bool deep = r->to->has_16_bits && r->to->format.deep;
 
@@ -112,34 +109,24 @@ static void decode(reader *r)
     png_set_add_alpha(png, deep ? 0xffff : 0xff, PNG_FILLER_AFTER);
     int passes = png_set_interlace_handling(png);
     png_read_update_info(png, r->info);
-    read_rows(r, height, width, passes, deep);
+    return read_rows(r, height, width, passes, deep);
 }
 
-static bool try_decode(reader *r)
+static tally_status try_decode(reader *r)
 {
-    if (setjmp(r->jump)) return false;
-    decode(r);
-    return true;
+    if (!r->info) return TALLY_FAIL(MEMORY, "no memory for an image");
+    if (setjmp(r->jump)) return TALLY_FAIL(FORMAT, "corrupt file: %s", r->why);
+    return decode(r);
 }
 
 tally_status tally_png_read(const uint8_t *bytes, size_t n, tally_resample *to)
 {
-    reader *r = calloc(1, sizeof *r);
+    reader r = {.to = to, .bytes = bytes, .left = n};
 
-    if (!r) return TALLY_FAIL(MEMORY, "no memory for an image");
-    r->to = to;
-    r->bytes = bytes;
-    r->left = n;
-    r->png = png_create_read_struct(PNG_LIBPNG_VER_STRING, r, on_error, ignore);
-    r->info = r->png ? png_create_info_struct(r->png) : NULL;
-    tally_status status = TALLY_OK;
-    if (!r->info)
-        status = TALLY_FAIL(MEMORY, "no memory for an image");
-    else
-        status =
-            try_decode(r) ? r->status : TALLY_FAIL(FORMAT, "corrupt file: %s", r->why);
-    png_destroy_read_struct(&r->png, &r->info, NULL);
-    free(r->rows);
-    free(r);
+    r.png = png_create_read_struct(PNG_LIBPNG_VER_STRING, &r, on_error, ignore);
+    r.info = r.png ? png_create_info_struct(r.png) : NULL;
+    tally_status status = try_decode(&r);
+    png_destroy_read_struct(&r.png, &r.info, NULL);
+    free(r.rows);
     return status;
 }
