@@ -21,6 +21,7 @@
 #include "data/image/decode/decode.h"
 #include "data/io/private.h"
 #include "data/progress.h"
+#include "data/text/strbuf.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -184,13 +185,18 @@ static tally_status map_block(const tally_image_cache *c, tally_image_block *b,
 
 /* ---- writing ---- */
 
+/* A block that is being written. */
 typedef struct writer {
+    const tally_image_block *block;
+    const tally_image_list *list;
+    tally_image_decoder *decoder;
+    const char *path;
+    bool superseded; /* another process has finished the block */
     FILE *file;
     XXH3_state_t *hash;
     tally_image_stats *stats; /* owned, as are the next two */
     uint8_t *pixels;          /* of the current image */
-    char *text;
-    size_t used;
+    tally_strbuf text;
 } writer;
 
 static bool put(const writer *w, const void *bytes, size_t n)
@@ -203,22 +209,17 @@ static bool put(const writer *w, const void *bytes, size_t n)
 static tally_status record_failure(writer *w, tally_image_stats *f, bool unsupported)
 {
     const char *why = tally_error_sentence();
-    size_t n = strlen(why) + 1;
-    char *grown = unsupported ? w->text : realloc(w->text, w->used + n);
 
     f->state = unsupported ? TALLY_IMAGE_UNSUPPORTED : TALLY_IMAGE_DAMAGED;
     if (unsupported) return TALLY_OK;
-    if (!grown) return TALLY_FAIL(MEMORY, "no memory for an error message");
-    w->text = grown;
-    memcpy(w->text + w->used, why, n);
-    f->why = (uint32_t)w->used;
-    w->used += n;
-    return TALLY_OK;
+    f->why = (uint32_t)w->text.n;
+    tally_strbuf_add(&w->text, why, strlen(why) + 1);
+    return tally_strbuf_status(&w->text);
 }
 
-static tally_status decode(tally_image_decoder *r, const char *path, writer *w,
-                           tally_image_stats *f)
+static tally_status decode(writer *w, const char *path, tally_image_stats *f)
 {
+    tally_image_decoder *r = w->decoder;
     const size_t n = tally_image_bytes(&r->to.format);
     bool unsupported;
     tally_status status = tally_image_decode(r, path, w->pixels, &unsupported);
@@ -242,52 +243,41 @@ static tally_status write_error(const char *path)
                       path, strerror(errno));
 }
 
-static tally_status write_pixels(writer *w, const tally_image_cache *c,
-                                 const tally_image_block *b, const tally_image_list *l,
-                                 tally_image_decoder *r, const char *path,
-                                 bool *superseded)
-{
-    const size_t n = tally_image_bytes(&c->format);
-    char name[TALLY_PATH_MOST];
-
-    for (size_t i = 0; i < b->count && !*superseded; i++) {
-        TALLY_TRY(
-            tally_path(name, "%s/%s", l->root, tally_image_list_name(l, b->first + i)));
-        TALLY_TRY(decode(r, name, w, &w->stats[i]));
-        if (!put(w, w->pixels, n)) return write_error(path);
-        *superseded = i % POLL_EVERY == 0 && tally_file_exists(path);
-    }
-    return TALLY_OK;
-}
-
-static tally_status write_rest(const writer *w, const tally_image_cache *c,
-                               const tally_image_block *b, const char *path)
+static tally_status write_rest(const writer *w, const tally_image_cache *c)
 {
     static const uint8_t zeros[8];
+    const tally_image_block *b = w->block;
     const size_t gap = stats_offset(c, b) - b->count * tally_image_bytes(&c->format);
-    trailer end = {.key = b->key, .count = b->count, .text = w->used};
+    trailer end = {.key = b->key, .count = b->count, .text = w->text.n};
 
     memcpy(end.magic, magic, sizeof magic);
     bool good = put(w, zeros, gap) && put(w, w->stats, b->count * sizeof *w->stats) &&
-                put(w, w->text ? w->text : "", w->used);
+                put(w, tally_strbuf_text(&w->text).at, w->text.n);
     end.checksum = XXH3_64bits_digest(w->hash);
     good = good && fwrite(&end, 1, sizeof end, w->file) == sizeof end &&
            fflush(w->file) == 0;
-    return good ? TALLY_OK : write_error(path);
+    return good ? TALLY_OK : write_error(w->path);
 }
 
-static tally_status write_block(writer *w, const tally_image_cache *c,
-                                const tally_image_block *b, const tally_image_list *l,
-                                tally_image_decoder *r, const char *path,
-                                bool *superseded)
+static tally_status write_block(writer *w, const tally_image_cache *c)
 {
+    const tally_image_block *b = w->block;
+    const size_t n = tally_image_bytes(&c->format);
+    char name[TALLY_PATH_MOST];
+
     w->hash = XXH3_createState();
     w->stats = calloc(b->count, sizeof *w->stats);
-    w->pixels = malloc(tally_image_bytes(&c->format));
+    w->pixels = malloc(n);
     if (!w->hash || !w->stats || !w->pixels || XXH3_64bits_reset(w->hash) != XXH_OK)
         return TALLY_FAIL(MEMORY, "no memory for %zu images", b->count);
-    TALLY_TRY(write_pixels(w, c, b, l, r, path, superseded));
-    return *superseded ? TALLY_OK : write_rest(w, c, b, path);
+    for (size_t i = 0; i < b->count && !w->superseded; i++) {
+        TALLY_TRY(tally_path(name, "%s/%s", w->list->root,
+                             tally_image_list_name(w->list, b->first + i)));
+        TALLY_TRY(decode(w, name, &w->stats[i]));
+        if (!put(w, w->pixels, n)) return write_error(w->path);
+        w->superseded = i % POLL_EVERY == 0 && tally_file_exists(w->path);
+    }
+    return w->superseded ? TALLY_OK : write_rest(w, c);
 }
 
 static uint64_t random_number(void)
@@ -303,8 +293,7 @@ static tally_status create_block(const tally_image_cache *c, const tally_image_b
                                  const char *path)
 {
     char temporary[TALLY_PATH_MOST];
-    writer w = {0};
-    bool superseded = false;
+    writer w = {.block = b, .list = l, .decoder = r, .path = path};
 
     TALLY_TRY(
         tally_path(temporary, "%s.%llx", path, (unsigned long long)random_number()));
@@ -312,16 +301,15 @@ static tally_status create_block(const tally_image_cache *c, const tally_image_b
 
     w.file = file < 0 ? NULL : fdopen(file, "wb");
     if (file >= 0 && !w.file) close(file);
-    tally_status status = w.file ? write_block(&w, c, b, l, r, path, &superseded)
-                                 : write_error(temporary);
+    tally_status status = w.file ? write_block(&w, c) : write_error(temporary);
     if (w.file && fclose(w.file) != 0 && !status) status = write_error(temporary);
-    if (!status && !superseded && rename(temporary, path) != 0)
+    if (!status && !w.superseded && rename(temporary, path) != 0)
         status = write_error(path);
-    if (w.file && (status || superseded)) unlink(temporary);
+    if (w.file && (status || w.superseded)) unlink(temporary);
     XXH3_freeState(w.hash);
     free(w.stats);
     free(w.pixels);
-    free(w.text);
+    tally_strbuf_close(&w.text);
     return status;
 }
 

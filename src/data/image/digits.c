@@ -5,7 +5,6 @@
  * the training set, the last 360, by other writers, the test set. */
 
 #include "data/image/embedded.h"
-#include "data/image/images.h"
 #include "data/source.h"
 
 typedef struct digits {
@@ -17,23 +16,11 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static const char *const names[TALLY_PICTURE_PARTS] = {
-    [TALLY_TRAIN_IMAGES] = "digits8x8-train-images-idx3-ubyte.gz",
-    [TALLY_TRAIN_LABELS] = "digits8x8-train-labels-idx1-ubyte.gz",
-    [TALLY_TEST_IMAGES] = "digits8x8-test-images-idx3-ubyte.gz",
-    [TALLY_TEST_LABELS] = "digits8x8-test-labels-idx1-ubyte.gz",
-};
-
 static tally_status open(tally_source *s)
 {
     const digits *o = s->options;
-    tally_images *p;
 
-    TALLY_TRY(tally_images_new(s, &p));
-    for (int i = 0; i < TALLY_PICTURE_PARTS; i++)
-        TALLY_TRY(tally_embedded_open(&p->file[i], names[i]));
-    TALLY_TRY(tally_images_open(s, 10, o->scale, 16));
-    return TALLY_OK;
+    return tally_embedded_digits(s, "digits8x8", o->scale, 16);
 }
 
 const tally_source_ops tally_source_digits = {

@@ -7,6 +7,7 @@
 #include "data/image/embedded.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <string.h>
 
 #define FILE_LIST(X)                                                                   \
@@ -59,4 +60,21 @@ tally_status tally_embedded_open(tally_data_file *f, const char *name)
     assert(i < count);
     TALLY_TRY(tally_data_file_unpack(f, name, files[i].bytes, *files[i].count));
     return TALLY_OK;
+}
+
+tally_status tally_embedded_digits(tally_source *s, const char *set, int scale,
+                                   unsigned white)
+{
+    static const char *const parts[TALLY_PICTURE_PARTS] = {
+        "train-images-idx3", "train-labels-idx1", "test-images-idx3",
+        "test-labels-idx1"};
+    char name[64];
+    tally_images *p;
+
+    TALLY_TRY(tally_images_new(s, &p));
+    for (int i = 0; i < TALLY_PICTURE_PARTS; i++) {
+        snprintf(name, sizeof name, "%s-%s-ubyte.gz", set, parts[i]);
+        TALLY_TRY(tally_embedded_open(&p->file[i], name));
+    }
+    return tally_images_open(s, 10, scale, white);
 }

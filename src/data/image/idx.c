@@ -45,14 +45,19 @@ static const char *const standard_names[TALLY_PICTURE_PARTS] = {
     [TALLY_TEST_LABELS] = "t10k-labels-idx1-ubyte",
 };
 
-static tally_status check_folder(const char *dir)
+static bool is_folder(const char *path)
 {
     struct stat facts;
 
+    return stat(path, &facts) == 0 && S_ISDIR(facts.st_mode);
+}
+
+static tally_status check_folder(const char *dir)
+{
     if (!dir || !*dir)
         return TALLY_FAIL(OPTION, "data idx: dir is required, such as "
                                   "idx:dir=data/mnist; tally get-data fetches MNIST");
-    if (stat(dir, &facts) != 0 || !S_ISDIR(facts.st_mode))
+    if (!is_folder(dir))
         return TALLY_FAIL(FILE,
                           "data idx: dir=%s is not a folder; tally get-data mnist "
                           "creates data/mnist",
@@ -94,13 +99,6 @@ static tally_status open_file(tally_source *s, const char *path)
     TALLY_TRY(tally_images_new(s, &p));
     TALLY_TRY(tally_data_file_read(&p->file[TALLY_TEST_IMAGES], path));
     return tally_images_open_bare(s);
-}
-
-static bool is_folder(const char *path)
-{
-    struct stat facts;
-
-    return stat(path, &facts) == 0 && S_ISDIR(facts.st_mode);
 }
 
 static tally_status open(tally_source *s)

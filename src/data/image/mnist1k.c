@@ -6,7 +6,6 @@
  * is not accuracy on MNIST. */
 
 #include "data/image/embedded.h"
-#include "data/image/images.h"
 #include "data/source.h"
 
 typedef struct mnist1k {
@@ -18,23 +17,11 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static const char *const names[TALLY_PICTURE_PARTS] = {
-    [TALLY_TRAIN_IMAGES] = "mnist1k-train-images-idx3-ubyte.gz",
-    [TALLY_TRAIN_LABELS] = "mnist1k-train-labels-idx1-ubyte.gz",
-    [TALLY_TEST_IMAGES] = "mnist1k-test-images-idx3-ubyte.gz",
-    [TALLY_TEST_LABELS] = "mnist1k-test-labels-idx1-ubyte.gz",
-};
-
 static tally_status open(tally_source *s)
 {
     const mnist1k *o = s->options;
-    tally_images *p;
 
-    TALLY_TRY(tally_images_new(s, &p));
-    for (int i = 0; i < TALLY_PICTURE_PARTS; i++)
-        TALLY_TRY(tally_embedded_open(&p->file[i], names[i]));
-    TALLY_TRY(tally_images_open(s, 10, o->scale, 255));
-    return TALLY_OK;
+    return tally_embedded_digits(s, "mnist1k", o->scale, 255);
 }
 
 const tally_source_ops tally_source_mnist1k = {
