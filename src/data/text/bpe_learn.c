@@ -14,10 +14,9 @@
 #include "base/allocation.h"
 #include "data/text/bpe.h"
 #include "data/text/characters.h"
+#include "data/text/lexicon.h"
 
 #include <stdlib.h>
-#include <string.h>
-#include <xxhash.h>
 
 static const uint32_t none = UINT32_MAX;
 
@@ -36,7 +35,7 @@ typedef struct pair {
 
 typedef struct trainer {
     position *at; /* owned, like all below */
-    size_t count, capacity;
+    size_t count;
     tally_hash_map keys; /* of pairs: left << 32 | right */
     pair *pairs;
     size_t pair_capacity;
@@ -47,34 +46,27 @@ typedef struct trainer {
 
 /* ---- distinct pieces ---- */
 
-typedef struct piece {
-    const char *at;
-    size_t n;
-    uint64_t count;
-} piece;
-
+/* All owned. */
 typedef struct pieces {
-    tally_hash_map hashes;
-    piece *at; /* owned */
-    size_t capacity, bytes;
+    tally_lexicon words; /* to their index in `frequency` */
+    uint64_t *frequency;
+    size_t capacity;
 } pieces;
 
-/* A hash collision is resolved by trying the next hash value. */
-static tally_status count_piece(pieces *p, const char *at, size_t n)
+static tally_status count_pieces(pieces *p, const char *text, size_t n)
 {
-    uint64_t hash = XXH3_64bits(at, n);
-    size_t known = p->hashes.count, i;
+    for (tally_passage piece = {text, 0}; piece.at < text + n; piece.at += piece.n) {
+        piece.n = tally_piece_next(piece.at, text + n);
+        uint32_t i = tally_lexicon_find(&p->words, piece);
 
-    for (;; hash++) {
-        TALLY_TRY(tally_hash_map_insert(&p->hashes, hash, &i));
-        if (i == known || (p->at[i].n == n && memcmp(p->at[i].at, at, n) == 0)) break;
+        if (i == TALLY_ABSENT) {
+            i = (uint32_t)p->words.hashes.count;
+            TALLY_TRY(tally_lexicon_set(&p->words, piece, i));
+        }
+        TALLY_TRY(tally_array_reserve(&p->frequency, &p->capacity, i + 1,
+                                      sizeof *p->frequency));
+        p->frequency[i]++;
     }
-    TALLY_TRY(tally_array_reserve(&p->at, &p->capacity, i + 1, sizeof *p->at));
-    if (i == known) {
-        p->at[i] = (piece){at, n, 0};
-        p->bytes += n;
-    }
-    p->at[i].count++;
     return TALLY_OK;
 }
 
@@ -137,21 +129,23 @@ static tally_status enqueue(trainer *l, uint32_t i)
 
 static tally_status lay_out(trainer *l, const tally_bpe *b, const pieces *p)
 {
-    l->at = p->bytes < none ? malloc((p->bytes + 1) * sizeof *l->at) : NULL;
-    if (!l->at)
-        return TALLY_FAIL(MEMORY,
-                          "no memory to train the tokenizer on %zu distinct words",
-                          p->hashes.count);
-    for (size_t k = 0; k < p->hashes.count; k++) {
-        const piece *of = &p->at[k];
+    const size_t bytes = p->words.text.n, count = p->words.hashes.count;
 
-        for (size_t i = 0; i < of->n; i++, l->count++) {
+    l->at = bytes < none ? malloc((bytes + 1) * sizeof *l->at) : NULL;
+    if (!l->at)
+        return TALLY_FAIL(
+            MEMORY, "no memory to train the tokenizer on %zu distinct words", count);
+    for (size_t k = 0; k < count; k++) {
+        uint32_t index;
+        const tally_passage of = tally_lexicon_at(&p->words, k, &index);
+
+        for (size_t i = 0; i < of.n; i++, l->count++) {
             uint32_t here = (uint32_t)l->count;
 
-            l->at[here] = (position){.token = b->byte[(unsigned char)of->at[i]],
+            l->at[here] = (position){.token = b->byte[(unsigned char)of.at[i]],
                                      .left = i ? here - 1 : none,
-                                     .right = i + 1 < of->n ? here + 1 : none,
-                                     .weight = of->count};
+                                     .right = i + 1 < of.n ? here + 1 : none,
+                                     .weight = p->frequency[index]};
         }
     }
     for (uint32_t i = 0; i < l->count; i++)
@@ -233,17 +227,6 @@ static tally_status learn(trainer *l, tally_bpe *b, size_t tokens)
     return TALLY_OK;
 }
 
-static tally_status count_pieces(pieces *p, const char *text, size_t n)
-{
-    for (const char *end = text + n; text < end;) {
-        size_t length = tally_piece_next(text, end);
-
-        TALLY_TRY(count_piece(p, text, length));
-        text += length;
-    }
-    return TALLY_OK;
-}
-
 tally_status tally_bpe_learn(tally_bpe *b, const char *text, size_t n, size_t tokens)
 {
     trainer l = {0};
@@ -251,8 +234,8 @@ tally_status tally_bpe_learn(tally_bpe *b, const char *text, size_t n, size_t to
     tally_status status = count_pieces(&p, text, n);
 
     if (!status) status = lay_out(&l, b, &p);
-    tally_hash_map_close(&p.hashes);
-    free(p.at);
+    tally_lexicon_close(&p.words);
+    free(p.frequency);
     if (!status) status = learn(&l, b, tokens);
     free(l.at);
     free(l.pairs);
