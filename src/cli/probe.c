@@ -31,8 +31,9 @@ typedef struct job {
     tally_status asked; /* of reading the words; agreed on once there are ranks */
 } job;
 
-static const char *const used[] = {"probe", "comm", "data",    "model",    "loss",
-                                   "batch", "seed", "threads", "patience", "validate"};
+static const char *const used[] = {
+    "probe",   "comm",     "data",     "model",   "loss",   "batch",    "seed",
+    "threads", "patience", "validate", "adapter", "freeze", "base_hash"};
 
 static bool takes(const char *name)
 {

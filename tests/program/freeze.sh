@@ -47,6 +47,13 @@ grep -qa 'q_proj.weight' "$(weights "$work/a" 4)" && fail "a checkpoint has froz
 [ "$(train "${lora[@]}" --steps 4 --recompute | field test_loss)" = "${loss:-none}" ] || fail "--recompute"
 train "${lora[@]}" --steps 2 --output "$work/b" >/dev/null
 
+# A probe of the saved adapter finds what the same probe found during training.
+probe=(--probe "trace:rows=2,samples=2")
+train "${lora[@]}" "${probe[@]}" --steps 2 --output "$work/probed" >/dev/null
+trace=$(grep probe/trace/trace "$work/probed/metrics.jsonl" | field value)
+"$TALLY" probe "$work/probed" "${probe[@]}" --threads 1 --json | grep -q "\"value\":${trace:-none}" ||
+    fail "probe with an adapter"
+
 # The first gradient of A is 0.  A vote leaves A as SGD does, which moves it by exactly that.
 train "${lora[@]}" --steps 1 --ranks 2 --strategy vote --output "$work/vote" >/dev/null
 train "${lora[@]}" --steps 1 --optimizer sgd --output "$work/sgd" >/dev/null
