@@ -9,12 +9,11 @@
 #include "model/pretrained/pretrained.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
-#include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/evaluation.h"
 #include "tools/console/help.h"
 #include "tools/console/json.h"
-#include "tools/console/weights.h"
+#include "tools/console/saved_run.h"
 #include "train/task/adversarial/adversary.h"
 
 #include <math.h>
@@ -23,46 +22,31 @@
 #include <string.h>
 
 typedef struct job {
-    cli_failure *failure;
     bool help, json;
     const char *run; /* the first argument, which stands for --checkpoint; or NULL */
     const char *checkpoint, *split_name;
     const char *like; /* the run that says model and data; NULL: what is scored does */
     tally_split split;
-    bool may_validate;  /* the validation set stands in for a missing test set */
-    bool is_published;  /* a Hugging Face folder: its weights are the initial ones */
-    bool may_train;     /* the training file stands in for a missing test set */
-    bool has_schema;    /* the run says what its data means */
-    json_t *options;    /* resolved; owned */
-    tally_status asked; /* of reading the words; agreed on once there are ranks */
+    bool may_validate; /* the validation set stands in for a missing test set */
+    bool is_published; /* a Hugging Face folder: its weights are the initial ones */
+    bool may_train;    /* the training file stands in for a missing test set */
+    bool has_schema;   /* the run says what its data means */
 } job;
 
-static const char *const used[] = {
-    "comm",    "data",     "adversary", "model",   "loss",   "batch",    "seed",
-    "threads", "patience", "validate",  "adapter", "freeze", "base_hash"};
-
-/* Options that decide a score, and "data.dir" with "data". */
+/* Options that decide a score. */
 static bool takes(const char *name)
 {
-    size_t length = strcspn(name, ".");
-
-    for (size_t i = 0; i < sizeof used / sizeof *used; i++)
-        if (strlen(used[i]) == length && strncmp(used[i], name, length) == 0)
-            return true;
-    return false;
+    return cli_saved_takes(name) || cli_saved_is_option(name, "adversary");
 }
 
-/* Those that a run leaves behind: where it ran does not bind an evaluation. */
 static bool inherits(const char *name)
 {
-    return (takes(name) && strcmp(name, "comm") != 0 && strcmp(name, "threads") != 0) ||
-           strcmp(name, "trainer") == 0 || strcmp(name, "task") == 0 ||
-           strcmp(name, "game") == 0;
+    return cli_saved_inherits(name) || cli_saved_is_option(name, "adversary");
 }
 
 static tally_status read_manifest(job *j, tally_run *run)
 {
-    json_t *description;
+    json_auto_t *description = NULL;
 
     if (j->is_published) {
         TALLY_TRY(tally_description_of_published(&description, j->checkpoint,
@@ -73,10 +57,8 @@ static tally_status read_manifest(job *j, tally_run *run)
     } else {
         TALLY_TRY(tally_description_read(&description, j->like));
     }
-    tally_status status = tally_config_read(run, j->like, description, inherits);
     j->has_schema = json_object_get(description, "schema") != NULL;
-    json_decref(description);
-    return status;
+    return tally_config_read(run, j->like, description, inherits);
 }
 
 /* With a schema the test file says all by itself, and is read as if it were the training
@@ -103,22 +85,15 @@ static tally_status leave_training_file(const job *j, tally_run *run)
 
 static tally_status read_split(job *j)
 {
-    static const char *const names[] = {"train", "validate", "test"};
+    const char *name = j->split_name ? j->split_name : "test";
 
-    if (strcmp(j->split_name, "validation") == 0 || strcmp(j->split_name, "val") == 0)
-        j->split_name = names[TALLY_VALIDATE];
-    for (int i = 0; i < 3; i++) {
-        if (strcmp(j->split_name, names[i]) != 0) continue;
-        j->split = (tally_split)i;
-        return TALLY_OK;
-    }
-    return TALLY_FAIL(OPTION, "tally eval: split=%s is not one of train|validate|test",
-                      j->split_name);
+    if (strcmp(name, "validation") == 0 || strcmp(name, "val") == 0) name = "validate";
+    return cli_split_parse("tally eval", name, &j->split);
 }
 
 static const char *split_label(const job *j)
 {
-    return j->split == TALLY_VALIDATE ? "validation" : j->split_name;
+    return j->split == TALLY_VALIDATE ? "validation" : cli_split_names[j->split];
 }
 
 static tally_status fail_empty_split(const job *j)
@@ -130,8 +105,10 @@ static tally_status fail_empty_split(const job *j)
                           : "choose another --split");
 }
 
-static tally_status resolve(job *j, tally_run *run)
+static tally_status resolve(void *context, tally_run *run)
 {
+    job *j = context;
+
     if (j->run && j->checkpoint)
         return TALLY_FAIL(OPTION, "tally eval takes %s or --checkpoint %s, not both",
                           j->run, j->checkpoint);
@@ -144,13 +121,11 @@ static tally_status resolve(job *j, tally_run *run)
         return TALLY_FAIL(OPTION, "%s is a model itself; remove --model and --like",
                           j->checkpoint);
     if (!j->like) j->like = j->checkpoint;
+    run->like = j->like;
     bool other_data = tally_config_says(run, "data");
     bool holds_out = tally_config_says(run, "validate");
 
     j->may_validate = !j->split_name && !other_data;
-    const bool has_split = j->split_name != NULL;
-
-    if (!has_split) j->split_name = "test";
     TALLY_TRY(read_split(j));
     TALLY_TRY(read_manifest(j, run));
     if (j->is_published && !other_data)
@@ -160,18 +135,15 @@ static tally_status resolve(job *j, tally_run *run)
         TALLY_TRY(tally_run_set(run, "validate", "0"));
     TALLY_TRY(tally_config_resolve(run));
     j->may_train =
-        !has_split && other_data &&
+        !j->split_name && other_data &&
         (j->is_published ||
          tally_spec_provides(&tally_source_family, run->options->data, "sequences"));
     if (j->may_train && !holds_out) {
         TALLY_TRY(tally_run_set(run, "validate", "0"));
         TALLY_TRY(tally_config_resolve(run));
     }
-    TALLY_TRY(cli_weights_leave_trainer(run));
-    TALLY_TRY(leave_training_file(j, run));
-    j->options = tally_config_json(run->options);
-    if (!j->options) return TALLY_FAIL(OPTION, "%s", tally_error_sentence());
-    return TALLY_OK;
+    TALLY_TRY(cli_saved_leave_trainer(run));
+    return leave_training_file(j, run);
 }
 
 /* What the weights score, and what they do where an adversary moves the samples. */
@@ -200,7 +172,7 @@ static tally_status print_json(const job *j, const tally_run *run, const scores 
     json_t *json = json_object();
     int bad = 0;
 
-    bad |= json_object_set_new(json, "split", json_string(j->split_name));
+    bad |= json_object_set_new(json, "split", json_string(cli_split_names[j->split]));
     double accuracy = run->f->classifies ? (double)s->correct / n : (double)NAN;
     bad |= json_object_set_new(json, "accuracy", cli_json_number(accuracy));
     bad |= json_object_set_new(json, "loss", cli_json_number(s->loss_sum / n));
@@ -263,23 +235,16 @@ static tally_status score_opposed(const job *j, tally_run *run, tally_score *sco
     return status;
 }
 
-static tally_status evaluate(job *j, tally_run *run, tally_comm *c)
+static tally_status evaluate(const void *context, tally_run *run)
 {
+    job own = *(const job *)context, *j = &own; /* ranks may be threads */
+    tally_comm *c = run->comm;
     scores of = {0};
 
-    TALLY_TRY(cli_meet(c, j->asked));
-    TALLY_TRY(tally_config_take(run, j->options, NULL));
-    run->like = j->like;
-    TALLY_TRY(tally_run_open(run, c));
-    if (j->may_validate && !run->sampler.test_count && run->sampler.validate_count) {
+    if (j->may_validate && !run->sampler.test_count && run->sampler.validate_count)
         j->split = TALLY_VALIDATE;
-        j->split_name = "validate";
-    }
-    if (j->may_train && !run->sampler.test_count) {
-        j->split = TALLY_TRAIN;
-        j->split_name = "train";
-    }
-    if (!j->is_published) TALLY_TRY(cli_weights_load(run, j->checkpoint, &of.step));
+    if (j->may_train && !run->sampler.test_count) j->split = TALLY_TRAIN;
+    if (!j->is_published) TALLY_TRY(cli_saved_load(run, j->checkpoint, &of.step));
     TALLY_TRY(tally_run_score(run, j->split, &of.plain));
     if (of.plain.count == 0) TALLY_TRY(tally_agree(c, fail_empty_split(j)));
     TALLY_TRY(score_opposed(j, run, &of.opposed));
@@ -287,17 +252,6 @@ static tally_status evaluate(job *j, tally_run *run, tally_comm *c)
     tally_status status = tally_evaluation_open(&verdict, run, j->split);
     if (!status && c->rank == 0) status = print_score(j, run, &of, &verdict);
     tally_evaluation_close(&verdict);
-    return status;
-}
-
-static tally_status on_rank(tally_comm *c, void *context)
-{
-    job j = *(const job *)context; /* ranks may be threads */
-    tally_run run = {0};
-    tally_status status = evaluate(&j, &run, c);
-
-    status = cli_failure_on_rank(j.failure, c, status);
-    tally_run_close(&run);
     return status;
 }
 
@@ -310,14 +264,14 @@ static void print_help(const cli_flag *flags)
         "                              model folder\n",
         stdout);
     cli_help_flags(stdout, flags);
-    fputs("\nOptions of tally train that apply: --test-data", stdout);
-    cli_help_names(stdout, used, sizeof used / sizeof *used);
+    fputs("\nOptions of tally train that apply: --test-data --adversary", stdout);
+    cli_saved_print_options();
     fputs("\n(`tally train --help`).\n", stdout);
 }
 
 static tally_status run_eval(cli_failure *failure, int count, char *const *words)
 {
-    job j = {.failure = failure};
+    job j = {0};
     const cli_flag flags[] = {
         {"checkpoint", &j.checkpoint, NULL,    "RUN",  "the same as the first argument"     },
         {"like",       &j.like,       NULL,    "RUN",
@@ -328,22 +282,11 @@ static tally_status run_eval(cli_failure *failure, int count, char *const *words
         {"json",       NULL,          &j.json, NULL,   "one line of JSON on standard output"},
         CLI_LAST_FLAGS(&j.help),
     };
-    const cli_grammar grammar = {"tally eval", flags, takes, false};
-    bool named = count > 0 && words[0][0] != '-';
-    tally_run run = {0};
-    tally_status status = TALLY_OK;
+    const cli_grammar grammar = {"tally eval", flags, takes};
+    const cli_saved_command command = {&grammar, &j.run,   &j.help, print_help,
+                                       resolve,  evaluate, &j};
 
-    if (named) j.run = words[0];
-    j.asked = cli_arguments_read(&grammar, count - named, words + named, &run);
-    if (j.help) {
-        print_help(flags);
-    } else {
-        if (!j.asked) j.asked = resolve(&j, &run);
-        status = tally_launch(j.asked ? "auto" : run.options->comm, on_rank, &j);
-    }
-    json_decref(j.options);
-    tally_config_close(&run);
-    return status;
+    return cli_saved_run(&command, failure, count, words);
 }
 
 const cli_command cli_eval = {"eval", "evaluate saved weights on a split of the data",

@@ -6,6 +6,7 @@
  * mode, so the samples are independent, and neither the number of ranks nor the batch size
  * changes the result beyond rounding. */
 
+#include "base/allocation.h"
 #include "data/io/file_name.h"
 #include "kernels/vector/dot.h"
 #include "model/hessian.h"
@@ -13,73 +14,40 @@
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/weights/import.h"
-#include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/help.h"
 #include "tools/console/json.h"
-#include "tools/console/weights.h"
+#include "tools/console/saved_run.h"
 #include "tools/console/words.h"
 #include "train/learner/batch_statistics.h"
 #include "train/synchronous/report.h"
 
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct job {
-    cli_failure *failure;
     bool help, json;
     const char *weights, *vector, *output, *split_name;
     tally_split split;
-    json_t *options;    /* resolved; owned */
-    tally_status asked; /* of reading the arguments; agreed on once there are ranks */
 } job;
 
-/* Of one rank; all memory is owned. */
+/* Of one rank. */
 typedef struct product {
     tally_real *v, *hv;
-    uint64_t *rows;
     tally_samples samples;
-    learner_peers peers;
     double loss, count; /* of all ranks; count: samples or tokens */
 } product;
 
 /* ---- arguments ---- */
 
-/* A run's own options count, except for the first LOCAL. */
-static const char *const used[] = {"comm",     "threads", "patience", "data",
-                                   "model",    "loss",    "batch",    "seed",
-                                   "validate", "adapter", "freeze",   "base_hash"};
-
-enum { LOCAL = 3, USED = sizeof used / sizeof *used };
-
-static bool is_listed(const char *name, size_t first)
-{
-    size_t length = strcspn(name, ".");
-
-    for (size_t i = first; i < USED; i++)
-        if (strlen(used[i]) == length && strncmp(used[i], name, length) == 0)
-            return true;
-    return false;
-}
-
-static bool takes(const char *name)
-{
-    return is_listed(name, 0);
-}
-
 static bool inherits(const char *name)
 {
-    return is_listed(name, LOCAL) || strcmp(name, "trainer") == 0 ||
-           strcmp(name, "task") == 0 || strcmp(name, "game") == 0;
+    return cli_saved_inherits(name) && strcmp(name, "patience") != 0;
 }
 
 static tally_status check_arguments(job *j)
 {
-    static const char *const splits[] = {
-        [TALLY_TRAIN] = "train", [TALLY_VALIDATE] = "validate", [TALLY_TEST] = "test"};
-
     if (!j->weights || !j->vector || !j->output)
         return TALLY_FAIL(
             OPTION, "tally hvp needs weights, a vector and an output, such as "
@@ -88,35 +56,22 @@ static tally_status check_arguments(job *j)
         return TALLY_FAIL(OPTION, "--vector %s is not a .safetensors file", j->vector);
     if (!tally_name_ends_in(j->output, ".safetensors"))
         return TALLY_FAIL(OPTION, "--output %s is not a .safetensors file", j->output);
-    for (int i = 0; i < 3; i++) {
-        j->split = (tally_split)i;
-        if (strcmp(j->split_name, splits[i]) == 0) return TALLY_OK;
-    }
-    return TALLY_FAIL(OPTION, "tally hvp: split=%s is not one of train|validate|test",
-                      j->split_name);
+    return cli_split_parse("tally hvp", j->split_name, &j->split);
 }
 
-static tally_status resolve(job *j, tally_run *run)
+static tally_status resolve(void *context, tally_run *run)
 {
+    job *j = context;
     const bool all_samples =
         tally_config_says(run, "data") && !tally_config_says(run, "validate");
-    json_t *description = NULL;
 
     TALLY_TRY(check_arguments(j));
-    TALLY_TRY(tally_description_is_embedded(j->weights)
-                  ? tally_description_find(&description, j->weights)
-                  : tally_description_read(&description, j->weights));
-    tally_status status =
-        description ? tally_config_read(run, j->weights, description, inherits)
-                    : TALLY_OK;
-    json_decref(description);
-    TALLY_TRY(status);
+    run->like = j->weights;
+    TALLY_TRY(cli_saved_read(run, j->weights, true, inherits));
     if (all_samples && j->split == TALLY_TRAIN)
         TALLY_TRY(tally_run_set(run, "validate", "0"));
     TALLY_TRY(tally_config_resolve(run));
-    TALLY_TRY(cli_weights_leave_trainer(run));
-    j->options = tally_config_json(run->options);
-    return j->options ? TALLY_OK : TALLY_FAIL(OPTION, "%s", tally_error_sentence());
+    return cli_saved_leave_trainer(run);
 }
 
 /* ---- the product ---- */
@@ -134,7 +89,8 @@ static tally_status read_vector(const job *j, const tally_objective *f, tally_re
     return TALLY_FAIL(FORMAT, "%s has values that are not finite", j->vector);
 }
 
-static tally_status open_product(const job *j, const tally_run *run, product *p)
+static tally_status open_product(const job *j, const tally_run *run, product *p,
+                                 tally_arena *arena)
 {
     const size_t n = run->net.layout.length;
     const int rank = run->comm->rank;
@@ -145,22 +101,21 @@ static tally_status open_product(const job *j, const tally_run *run, product *p)
                           "was trained on another objective",
                           j->weights);
     const size_t count = (size_t)tally_sampler_share(&run->sampler, j->split, rank);
+    uint64_t *rows = tally_arena_allocate(arena, count + 1, sizeof *rows);
 
-    p->v = tally_allocate(n, sizeof *p->v);
-    p->hv = tally_allocate(n, sizeof *p->hv);
-    p->rows = tally_allocate(count + 1, sizeof *p->rows);
-    if (!p->v || !p->hv || !p->rows)
-        return TALLY_FAIL(MEMORY, "no memory for 2 vectors of %zu weights", n);
-    tally_sampler_rows(&run->sampler, j->split, rank, 0, count, p->rows);
-    p->samples = (tally_samples){j->split, p->rows, count, .weight = 1};
+    p->v = tally_arena_allocate(arena, n, sizeof *p->v);
+    p->hv = tally_arena_allocate(arena, n, sizeof *p->hv);
+    TALLY_TRY(tally_arena_check(arena, "2 vectors of %zu weights", n));
+    tally_sampler_rows(&run->sampler, j->split, rank, 0, count, rows);
+    p->samples = (tally_samples){j->split, rows, count, .weight = 1};
     return rank == 0 ? read_vector(j, &run->net, p->v) : TALLY_OK;
 }
 
 /* The loss comes first, because it counts the tokens that weight each rank's part. */
-static tally_status multiply(const job *j, tally_run *run, product *p)
+static tally_status multiply(const job *j, tally_run *run, const tally_peers *all,
+                             product *p)
 {
     tally_objective *f = &run->net;
-    const tally_peers *all = &p->peers.all;
     tally_score score = {0};
 
     TALLY_TRY(tally_broadcast(run->comm, 0, p->v, f->layout.length * sizeof *p->v));
@@ -205,35 +160,22 @@ static tally_status report(const job *j, const tally_run *run, const product *p)
     return json ? cli_json_print(json) : TALLY_FAIL(MEMORY, "no memory for JSON");
 }
 
-static tally_status compute(const job *j, tally_run *run, tally_comm *c, product *p)
-{
-    uint64_t step;
-
-    TALLY_TRY(cli_meet(c, j->asked));
-    TALLY_TRY(tally_config_take(run, j->options, NULL));
-    run->like = j->weights;
-    TALLY_TRY(tally_run_open(run, c));
-    TALLY_TRY(tally_agree(c, open_product(j, run, p)));
-    TALLY_TRY(cli_weights_load(run, j->weights, &step));
-    TALLY_TRY(multiply(j, run, p));
-    return tally_agree(c, c->rank == 0 ? report(j, run, p) : TALLY_OK);
-}
-
-static tally_status on_rank(tally_comm *c, void *context)
+static tally_status compute(const void *context, tally_run *run)
 {
     const job *j = context;
-    tally_run run = {0};
+    tally_comm *c = run->comm;
+    TALLY_SCOPED_ARENA arena = {0};
     product p = {0};
+    learner_peers peers;
+    uint64_t step;
 
-    learner_peers_open(&p.peers, c);
-    tally_status status = cli_failure_on_rank(j->failure, c, compute(j, &run, c, &p));
-
-    learner_peers_close(&p.peers);
-    free(p.v);
-    free(p.hv);
-    free(p.rows);
-    tally_run_close(&run);
-    return status;
+    TALLY_TRY(tally_agree(c, open_product(j, run, &p, &arena)));
+    TALLY_TRY(cli_saved_load(run, j->weights, &step));
+    learner_peers_open(&peers, c);
+    tally_status status = multiply(j, run, &peers.all, &p);
+    learner_peers_close(&peers);
+    TALLY_TRY(status);
+    return tally_agree(c, c->rank == 0 ? report(j, run, &p) : TALLY_OK);
 }
 
 /* ---- the command ---- */
@@ -247,13 +189,13 @@ static void print_help(const cli_flag *flags)
         stdout);
     cli_help_flags(stdout, flags);
     fputs("\nOther options of tally train that apply:", stdout);
-    cli_help_names(stdout, used, USED - 1);
+    cli_saved_print_options();
     fputs(".\n", stdout);
 }
 
 static tally_status run_hvp(cli_failure *failure, int count, char *const *words)
 {
-    job j = {.failure = failure, .split_name = "train"};
+    job j = {.split_name = "train"};
     const cli_flag flags[] = {
         {"vector", &j.vector,     NULL,    "FILE",
          ".safetensors with a tensor for each parameter"                                },
@@ -263,22 +205,11 @@ static tally_status run_hvp(cli_failure *failure, int count, char *const *words)
         {"json",   NULL,          &j.json, NULL,   "one line of JSON on standard output"},
         CLI_LAST_FLAGS(&j.help),
     };
-    const cli_grammar grammar = {"tally hvp", flags, takes, false};
-    const bool named = count > 0 && words[0][0] != '-';
-    tally_run run = {0};
-    tally_status status = TALLY_OK;
+    const cli_grammar grammar = {"tally hvp", flags, cli_saved_takes};
+    const cli_saved_command command = {&grammar, &j.weights, &j.help, print_help,
+                                       resolve,  compute,    &j};
 
-    if (named) j.weights = words[0];
-    j.asked = cli_arguments_read(&grammar, count - named, words + named, &run);
-    if (j.help) {
-        print_help(flags);
-    } else {
-        if (!j.asked) j.asked = resolve(&j, &run);
-        status = tally_launch(j.asked ? "auto" : run.options->comm, on_rank, &j);
-    }
-    json_decref(j.options);
-    tally_config_close(&run);
-    return status;
+    return cli_saved_run(&command, failure, count, words);
 }
 
 const cli_command cli_hvp = {"hvp", "multiply the Hessian of the loss by a vector",

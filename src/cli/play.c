@@ -4,12 +4,11 @@
  * takes the place of the one before; elsewhere they follow each other without a pause. */
 
 #include "base/declaration.h"
-#include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/weights/import.h"
-#include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/help.h"
+#include "tools/console/saved_run.h"
 #include "tools/console/words.h"
 #include "train/task/rl/policy.h"
 
@@ -23,12 +22,9 @@
 enum { PICTURE_MOST = 4096 };
 
 typedef struct job {
-    cli_failure *failure;
     bool help;
     const char *path, *speed;
-    double pause;       /* seconds between pictures */
-    json_t *options;    /* resolved; owned */
-    tally_status asked; /* of reading the words; agreed on once there are ranks */
+    double pause; /* seconds between pictures */
 } job;
 
 static bool takes(const char *name)
@@ -132,25 +128,14 @@ static tally_status load(const job *j, tally_run *run)
     return TALLY_OK;
 }
 
-static tally_status look_on(const job *j, tally_run *run, tally_comm *c)
-{
-    TALLY_TRY(cli_meet(c, j->asked));
-    TALLY_TRY(tally_config_take(run, j->options, NULL));
-    TALLY_TRY(tally_run_open(run, c));
-    tally_status status = c->rank == 0 ? load(j, run) : TALLY_OK;
-    if (c->rank == 0 && !status) status = play(j, run->held, run->options->seed);
-    return tally_agree(c, status);
-}
-
-static tally_status on_rank(tally_comm *c, void *context)
+static tally_status look_on(const void *context, tally_run *run)
 {
     const job *j = context;
-    tally_run run = {0};
-    tally_status status = look_on(j, &run, c);
+    tally_comm *c = run->comm;
+    tally_status status = c->rank == 0 ? load(j, run) : TALLY_OK;
 
-    status = cli_failure_on_rank(j->failure, c, status);
-    tally_run_close(&run);
-    return status;
+    if (c->rank == 0 && !status) status = play(j, run->held, run->options->seed);
+    return tally_agree(c, status);
 }
 
 /* ---- words ---- */
@@ -166,15 +151,15 @@ static tally_status read_speed(job *j)
     return TALLY_OK;
 }
 
-static tally_status resolve(job *j, tally_run *run)
+static tally_status resolve(void *context, tally_run *run)
 {
-    json_t *description;
+    job *j = context;
 
+    if (!j->path)
+        return TALLY_FAIL(OPTION, "tally play needs a run folder first, such as tally "
+                                  "play runs/a");
     TALLY_TRY(read_speed(j));
-    TALLY_TRY(tally_description_read(&description, j->path));
-    tally_status status = tally_config_read(run, j->path, description, inherits);
-    json_decref(description);
-    TALLY_TRY(status);
+    TALLY_TRY(cli_saved_read(run, j->path, false, inherits));
     TALLY_TRY(tally_config_resolve(run));
     if (!tally_spec_provides(&tally_trainer_family, run->options->trainer,
                              "reinforcement_learning"))
@@ -182,49 +167,30 @@ static tally_status resolve(job *j, tally_run *run)
             OPTION,
             "%s was not trained by reinforcement learning (--trainer policy); use tally predict or tally eval",
             j->path);
-    j->options = tally_config_json(run->options);
-    return j->options ? TALLY_OK : TALLY_FAIL(OPTION, "%s", tally_error_sentence());
+    return TALLY_OK;
 }
 
-static tally_status read_words(job *j, const cli_grammar *grammar, int count,
-                               char *const *words, tally_run *run)
+static void print_help(const cli_flag *flags)
 {
-    bool named = count > 0 && words[0][0] != '-';
-
-    TALLY_TRY(cli_arguments_read(grammar, count - named, words + named, run));
-    if (j->help) return TALLY_OK;
-    if (!named)
-        return TALLY_FAIL(OPTION, "tally play needs a run folder first, such as tally "
-                                  "play runs/a");
-    j->path = words[0];
-    return resolve(j, run);
+    puts("tally play RUN [--seed N] [--speed N]\n\n"
+         "  RUN    a run folder of tally train --trainer policy --output RUN, or one "
+         "checkpoint\n"
+         "  --seed the random seed of the episode (1)\n");
+    cli_help_flags(stdout, flags);
 }
 
 static tally_status run_play(cli_failure *failure, int count, char *const *words)
 {
-    job j = {.failure = failure, .speed = "10"};
+    job j = {.speed = "10"};
     const cli_flag flags[] = {
         {"speed", &j.speed, NULL, "N", "time steps per second, on a terminal (10)"},
         CLI_LAST_FLAGS(&j.help),
     };
-    const cli_grammar grammar = {"tally play", flags, takes, false};
-    tally_run run = {0};
-    tally_status status = TALLY_OK;
+    const cli_grammar grammar = {"tally play", flags, takes};
+    const cli_saved_command command = {&grammar, &j.path, &j.help, print_help,
+                                       resolve,  look_on, &j};
 
-    j.asked = read_words(&j, &grammar, count, words, &run);
-    if (j.help) {
-        puts(
-            "tally play RUN [--seed N] [--speed N]\n\n"
-            "  RUN    a run folder of tally train --trainer policy --output RUN, or one "
-            "checkpoint\n"
-            "  --seed the random seed of the episode (1)\n");
-        cli_help_flags(stdout, flags);
-    } else {
-        status = tally_launch("auto", on_rank, &j);
-    }
-    json_decref(j.options);
-    tally_config_close(&run);
-    return status;
+    return cli_saved_run(&command, failure, count, words);
 }
 
 const cli_command cli_play = {"play", "show one episode of a trained policy", run_play};

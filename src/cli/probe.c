@@ -5,16 +5,14 @@
  * metrics of that step, where `tally report` finds it. */
 
 #include "base/file.h"
-#include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/metrics/probe_output.h"
 #include "run/metrics/probes.h"
-#include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/help.h"
 #include "tools/console/json.h"
+#include "tools/console/saved_run.h"
 #include "tools/console/table.h"
-#include "tools/console/weights.h"
 #include "tools/console/words.h"
 #include "tools/report/folder.h"
 
@@ -24,54 +22,33 @@
 #include <string.h>
 
 typedef struct job {
-    cli_failure *failure;
     bool help, json;
     const char *folder;
-    json_t *options;    /* resolved; owned */
-    tally_status asked; /* of reading the words; agreed on once there are ranks */
 } job;
 
-static const char *const used[] = {
-    "probe",   "comm",     "data",     "model",   "loss",   "batch",    "seed",
-    "threads", "patience", "validate", "adapter", "freeze", "base_hash"};
-
+/* The probes that the run itself had are not inherited. */
 static bool takes(const char *name)
 {
-    size_t length = strcspn(name, ".");
-
-    for (size_t i = 0; i < sizeof used / sizeof *used; i++)
-        if (strlen(used[i]) == length && strncmp(used[i], name, length) == 0)
-            return true;
-    return false;
+    return cli_saved_takes(name) || cli_saved_is_option(name, "probe");
 }
 
-/* Where the run was, and what it measured itself, binds nobody. */
-static bool inherits(const char *name)
+static tally_status resolve(void *context, tally_run *run)
 {
-    if (strcmp(name, "trainer") == 0 || strcmp(name, "task") == 0 ||
-        strcmp(name, "game") == 0)
-        return true;
-    return takes(name) && strcmp(name, "comm") != 0 && strcmp(name, "threads") != 0 &&
-           strcmp(name, "probe") != 0;
-}
+    const job *j = context;
 
-static tally_status resolve(job *j, tally_run *run)
-{
-    json_t *description;
-
-    TALLY_TRY(tally_description_read(&description, j->folder));
-    tally_status status = tally_config_read(run, j->folder, description, inherits);
-    json_decref(description);
-    TALLY_TRY(status);
+    if (!j->folder)
+        return TALLY_FAIL(OPTION, "tally probe needs a run folder first, such as "
+                                  "tally probe runs/a --probe spectrum");
+    run->like = j->folder;
+    TALLY_TRY(cli_saved_read(run, j->folder, false, cli_saved_inherits));
     TALLY_TRY(tally_config_resolve(run));
-    TALLY_TRY(cli_weights_leave_trainer(run));
+    TALLY_TRY(cli_saved_leave_trainer(run));
     if (strcmp(run->options->probe, "none") == 0)
         return TALLY_FAIL(OPTION,
                           "name a probe, as in tally probe %s --probe "
                           "spectrum; tally info probe lists them",
                           j->folder);
-    j->options = tally_config_json(run->options);
-    return j->options ? TALLY_OK : TALLY_FAIL(OPTION, "%s", tally_error_sentence());
+    return TALLY_OK;
 }
 
 /* ---- how the run went ---- */
@@ -184,17 +161,15 @@ static tally_status check_history(const tally_run *run)
     return TALLY_OK;
 }
 
-static tally_status look(const job *j, tally_run *run, tally_comm *c)
+static tally_status look(const void *context, tally_run *run)
 {
+    const job *j = context;
+    tally_comm *c = run->comm;
     uint64_t step = 0;
     cli_table t;
 
-    TALLY_TRY(cli_meet(c, j->asked));
-    TALLY_TRY(tally_config_take(run, j->options, NULL));
-    run->like = j->folder;
-    TALLY_TRY(tally_run_open(run, c));
     TALLY_TRY(tally_agree(c, check_history(run)));
-    TALLY_TRY(cli_weights_load(run, j->folder, &step));
+    TALLY_TRY(cli_saved_load(run, j->folder, &step));
     if (c->rank == 0) {
         if (!j->json) printf("weights of step %llu\n\n", (unsigned long long)step);
         cli_table_open(&t, j->json ? CLI_JSON : CLI_TEXT, columns);
@@ -203,17 +178,6 @@ static tally_status look(const job *j, tally_run *run, tally_comm *c)
     if (c->rank != 0) return status;
     if (!status && j->json) status = print_json(run, step, &t);
     cli_table_close(&t);
-    return status;
-}
-
-static tally_status on_rank(tally_comm *c, void *context)
-{
-    const job *j = context;
-    tally_run run = {0};
-    tally_status status = look(j, &run, c);
-
-    status = cli_failure_on_rank(j->failure, c, status);
-    tally_run_close(&run);
     return status;
 }
 
@@ -229,37 +193,22 @@ static void print_help(const cli_flag *flags)
         "\n`tally info probe` lists what can be measured, `tally info probe trace` its "
         "options.\nOther options of tally train that apply:",
         stdout);
-    cli_help_names(stdout, used + 1, sizeof used / sizeof *used - 1);
+    cli_saved_print_options();
     fputs(".\n", stdout);
 }
 
 static tally_status run_probe(cli_failure *failure, int count, char *const *words)
 {
-    job j = {.failure = failure};
+    job j = {0};
     const cli_flag flags[] = {
         {"json", NULL, &j.json, NULL, "one line of JSON on standard output"},
         CLI_LAST_FLAGS(&j.help),
     };
-    const cli_grammar grammar = {"tally probe", flags, takes, false};
-    bool named = count > 0 && words[0][0] != '-';
-    tally_run run = {0};
-    tally_status status = TALLY_OK;
+    const cli_grammar grammar = {"tally probe", flags, takes};
+    const cli_saved_command command = {&grammar, &j.folder, &j.help, print_help,
+                                       resolve,  look,      &j};
 
-    if (named) j.folder = words[0];
-    j.asked = cli_arguments_read(&grammar, count - named, words + named, &run);
-    if (j.help) {
-        print_help(flags);
-    } else {
-        if (!j.asked && !named)
-            j.asked =
-                TALLY_FAIL(OPTION, "tally probe needs a run folder first, such as "
-                                   "tally probe runs/a --probe spectrum");
-        if (!j.asked) j.asked = resolve(&j, &run);
-        status = tally_launch(j.asked ? "auto" : run.options->comm, on_rank, &j);
-    }
-    json_decref(j.options);
-    tally_config_close(&run);
-    return status;
+    return cli_saved_run(&command, failure, count, words);
 }
 
 const cli_command cli_probe = {

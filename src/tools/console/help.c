@@ -123,14 +123,6 @@ static void option_line(FILE *to, const char *name, bool all)
             line(to, extras[i].flag, extras[i].value, extras[i].help, NULL);
 }
 
-void cli_help_names(FILE *to, const char *const *options, size_t count)
-{
-    char label[TALLY_LABEL_MOST];
-
-    for (size_t i = 0; i < count; i++)
-        fprintf(to, " --%s", tally_flag_label(options[i], label));
-}
-
 void cli_help_options(FILE *to, const tally_option *options)
 {
     for (const tally_option *o = options; o->name; o++)

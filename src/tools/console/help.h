@@ -16,9 +16,6 @@ void cli_help_options(FILE *to, const tally_option *options);
 /* The common options of a run, or all in groups; then the command's own flags. */
 void cli_help_train(FILE *to, const cli_flag *flags, bool all);
 
-/* " --data --batch-size": these options of a run, on one line. */
-void cli_help_names(FILE *to, const char *const *options, size_t count);
-
 /* Group i, NULL past the end, and its options' names, ending with NULL. */
 const char *cli_help_group(size_t i, const char *const **names);
 

@@ -1,0 +1,176 @@
+/* saved_run.c — opens a saved run for evaluation: its options, its ranks, its weights. */
+
+#include "tools/console/saved_run.h"
+
+#include "base/declaration.h"
+#include "run/checkpoint/description.h"
+#include "run/config/config.h"
+#include "run/weights/import.h"
+#include "tools/console/words.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* ---- options ---- */
+
+static const char *const used[] = {"comm",     "data",    "model",   "loss",
+                                   "batch",    "seed",    "threads", "patience",
+                                   "validate", "adapter", "freeze",  "base_hash"};
+
+enum { USED = sizeof used / sizeof *used };
+
+bool cli_saved_is_option(const char *name, const char *option)
+{
+    const size_t length = strcspn(name, ".");
+
+    return strlen(option) == length && strncmp(option, name, length) == 0;
+}
+
+bool cli_saved_takes(const char *name)
+{
+    for (size_t i = 0; i < USED; i++)
+        if (cli_saved_is_option(name, used[i])) return true;
+    return false;
+}
+
+/* Where a run was trained does not bind its evaluation. */
+bool cli_saved_inherits(const char *name)
+{
+    if (strcmp(name, "comm") == 0 || strcmp(name, "threads") == 0) return false;
+    return cli_saved_takes(name) || strcmp(name, "trainer") == 0 ||
+           strcmp(name, "task") == 0 || strcmp(name, "game") == 0;
+}
+
+void cli_saved_print_options(void)
+{
+    char label[TALLY_LABEL_MOST];
+
+    for (size_t i = 0; i < USED; i++)
+        printf(" --%s", tally_flag_label(used[i], label));
+}
+
+tally_status cli_saved_read(tally_run *run, const char *path, bool optional,
+                            bool (*inherits)(const char *name))
+{
+    json_auto_t *description = NULL;
+
+    TALLY_TRY(optional && tally_description_is_embedded(path)
+                  ? tally_description_find(&description, path)
+                  : tally_description_read(&description, path));
+    return description ? tally_config_read(run, path, description, inherits) : TALLY_OK;
+}
+
+tally_status cli_saved_leave_trainer(tally_run *run)
+{
+    const char *spec = run->options->trainer;
+    const tally_about *about;
+    char name[64];
+
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(spec, ":"), spec);
+    TALLY_TRY(tally_family_find(&tally_trainer_family, name, &about));
+    const tally_trainer_ops *ops = (const void *)about;
+    if (ops->objective && (!ops->roles || tally_provides(about, NULL, "players")))
+        return TALLY_OK;
+    if (tally_provides(about, NULL, "reinforcement_learning"))
+        return TALLY_FAIL(OPTION,
+                          "this is a reinforcement learning run and has no data set to "
+                          "evaluate; use tally play RUN");
+    TALLY_TRY(
+        tally_run_set(run, "task", run->options->task)); /* the trainer may imply it */
+    TALLY_TRY(tally_run_set(run, "trainer", "lockstep"));
+    TALLY_TRY(tally_run_set(run, "pipeline", "1"));
+    TALLY_TRY(tally_run_set(run, "pipeline_compression", "fp32"));
+    return tally_config_resolve(run);
+}
+
+const char *const cli_split_names[] = {
+    [TALLY_TRAIN] = "train", [TALLY_VALIDATE] = "validate", [TALLY_TEST] = "test"};
+
+tally_status cli_split_parse(const char *command, const char *name, tally_split *split)
+{
+    for (int i = 0; i < 3; i++) {
+        *split = (tally_split)i;
+        if (strcmp(name, cli_split_names[i]) == 0) return TALLY_OK;
+    }
+    return TALLY_FAIL(OPTION, "%s: split=%s is not one of train|validate|test", command,
+                      name);
+}
+
+/* ---- weights ---- */
+
+/* All ranks use rank 0's checkpoint: the run may save a newer one meanwhile, and the
+ * disks of two nodes may hold different ones. */
+tally_status cli_saved_load(tally_run *run, const char *path, uint64_t *step)
+{
+    const tally_objective *f = &run->net;
+    tally_checkpoint what = {
+        .layout = &f->layout, .w = run->w, .kept = &f->kept, .buffers = f->buffers};
+    tally_comm *c = run->comm;
+    tally_status status = TALLY_OK;
+    char why[512] = "";
+
+    if (c->rank == 0) status = tally_weights_read(path, f, &what, why, sizeof why);
+    *step = what.step;
+    if (!status && why[0]) cli_say(stderr, "tally: warning: ", why);
+    TALLY_TRY(tally_agree(c, status));
+    TALLY_TRY(tally_broadcast(c, 0, run->w, f->layout.length * sizeof *run->w));
+    TALLY_TRY(tally_broadcast(c, 0, f->buffers, f->kept.length * sizeof *run->w));
+    return TALLY_OK;
+}
+
+/* ---- the command ---- */
+
+typedef struct launch {
+    const cli_saved_command *command;
+    cli_failure *failure;
+    tally_run given;     /* resolved, not opened */
+    json_t *options;     /* its options; owned */
+    tally_status parsed; /* of reading the arguments; agreed on once there are ranks */
+} launch;
+
+static tally_status open_and_work(const launch *l, tally_run *run, tally_comm *c)
+{
+    TALLY_TRY(cli_meet(c, l->parsed));
+    TALLY_TRY(tally_config_take(run, l->options, NULL));
+    run->like = l->given.like;
+    TALLY_TRY(tally_run_open(run, c));
+    return l->command->work(l->command->job, run);
+}
+
+static tally_status on_rank(tally_comm *c, void *context)
+{
+    const launch *l = context;
+    tally_run run = {0};
+    tally_status status = cli_failure_on_rank(l->failure, c, open_and_work(l, &run, c));
+
+    tally_run_close(&run);
+    return status;
+}
+
+static tally_status resolve(launch *l)
+{
+    TALLY_TRY(l->command->resolve(l->command->job, &l->given));
+    l->options = tally_config_json(l->given.options);
+    return l->options ? TALLY_OK : TALLY_FAIL(OPTION, "%s", tally_error_sentence());
+}
+
+tally_status cli_saved_run(const cli_saved_command *command, cli_failure *failure,
+                           int count, char *const *words)
+{
+    const bool named = count > 0 && words[0][0] != '-';
+    launch l = {command, failure};
+    tally_status status = TALLY_OK;
+
+    if (named) *command->path = words[0];
+    l.parsed =
+        cli_arguments_read(command->grammar, count - named, words + named, &l.given);
+    if (*command->help) {
+        command->print_help(command->grammar->flags);
+    } else {
+        if (!l.parsed) l.parsed = resolve(&l);
+        status = tally_launch(l.parsed ? "auto" : l.given.options->comm, on_rank, &l);
+    }
+    json_decref(l.options);
+    tally_config_close(&l.given);
+    return status;
+}
