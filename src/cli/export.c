@@ -11,7 +11,6 @@
 #include "tools/console/words.h"
 
 #include <stdio.h>
-#include <string.h>
 
 typedef struct job {
     const char *run, *model;
@@ -42,29 +41,10 @@ static const char usage[] =
 
 /* ---- arguments ---- */
 
-static tally_status parse_argument(job *j, int count, char *const *arguments, int *at)
+static tally_status set_run(void *context, const char *argument)
 {
-    const char *argument = arguments[*at];
+    job *j = context;
 
-    const struct {
-        const char *flag, *short_flag, **value;
-    } flags[] = {
-        {"--out",    "-o",       &j->arguments.path  },
-        {"--format", "--format", &j->arguments.format},
-        {"--names",  "--names",  &j->arguments.names },
-        {"--dtype",  "--dtype",  &j->arguments.dtype },
-        {"--model",  "--model",  &j->model           }
-    };
-
-    bool found = false;
-
-    for (size_t i = 0; i < sizeof flags / sizeof *flags && !found; i++)
-        TALLY_TRY(cli_arguments_value(flags[i].flag, flags[i].short_flag, count,
-                                      arguments, at, flags[i].value, &found));
-    if (found || strcmp(argument, "--backtrace") == 0) return TALLY_OK;
-    j->help |= strcmp(argument, "--help") == 0 || strcmp(argument, "-h") == 0;
-    j->quiet |= strcmp(argument, "--quiet") == 0;
-    if (j->help || strcmp(argument, "--quiet") == 0) return TALLY_OK;
     if (argument[0] == '-' || j->run)
         return TALLY_FAIL(
             OPTION,
@@ -78,8 +58,17 @@ static tally_status parse_argument(job *j, int count, char *const *arguments, in
 
 static tally_status parse_arguments(job *j, int count, char *const *arguments)
 {
-    for (int i = 0; i < count; i++)
-        TALLY_TRY(parse_argument(j, count, arguments, &i));
+    const cli_flag flags[] = {
+        {"out",    .text = &j->arguments.path  },
+        {"format", .text = &j->arguments.format},
+        {"names",  .text = &j->arguments.names },
+        {"dtype",  .text = &j->arguments.dtype },
+        {"model",  .text = &j->model           },
+        {"quiet",  .set = &j->quiet            },
+        CLI_LAST_FLAGS(&j->help),
+    };
+
+    TALLY_TRY(cli_arguments_read_own(flags, count, arguments, set_run, j));
     if (j->help) return TALLY_OK;
     if (!j->run || !j->arguments.path)
         return TALLY_FAIL(OPTION, "tally export needs a run and a file, such as "

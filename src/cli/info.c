@@ -16,6 +16,7 @@
 #include "kernels/machine/isa.h"
 #include "kernels/machine/topology.h"
 #include "model/precision/precision.h"
+#include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/layers.h"
 #include "tools/console/markdown.h"
@@ -226,40 +227,17 @@ static void print_help(void)
         "tally info --markdown [FAMILY]     a page of the reference; FAMILY may be train");
 }
 
-/* The value of --data, after = or as the next word; NULL: this is another word. */
-static const char *read_data(int count, char *const *words, int *i)
+static tally_status add_word(void *context, const char *word)
 {
-    if (strncmp(words[*i], "--data=", 7) == 0) return words[*i] + 7;
-    if (strcmp(words[*i], "--data") != 0 || *i + 1 == count) return NULL;
-    return words[++*i];
-}
+    question *q = context;
 
-static tally_status read_words(int count, char *const *words, question *q, bool *help)
-{
-    for (int i = 0; i < count; i++) {
-        const char *data = read_data(count, words, &i);
-
-        if (data) {
-            q->data = data;
-        } else if (strcmp(words[i], "--markdown") == 0) {
-            q->markdown = true;
-        } else if (strcmp(words[i], "--backtrace") == 0) {
-            continue; /* main has seen it */
-        } else if (strcmp(words[i], "--help") == 0 || strcmp(words[i], "-h") == 0) {
-            *help = true;
-        } else if (strcmp(words[i], "--data") == 0) {
-            return TALLY_FAIL(OPTION, "--data needs a value");
-        } else if (words[i][0] == '-') {
-            return TALLY_FAIL(
-                OPTION, "tally info has no option %s; it has --markdown and --data",
-                words[i]);
-        } else if (q->name) {
-            return TALLY_FAIL(OPTION, "tally info takes a family and a member, not %s",
-                              words[i]);
-        } else {
-            *(q->topic ? &q->name : &q->topic) = words[i];
-        }
-    }
+    if (word[0] == '-')
+        return TALLY_FAIL(
+            OPTION, "tally info has no option %s; it has --markdown and --data", word);
+    if (q->name)
+        return TALLY_FAIL(OPTION, "tally info takes a family and a member, not %s",
+                          word);
+    *(q->topic ? &q->name : &q->topic) = word;
     return TALLY_OK;
 }
 
@@ -268,8 +246,13 @@ static tally_status run_info(cli_failure *failure, int count, char *const *words
     (void)failure;
     question q = {0};
     bool help = false;
+    const cli_flag flags[] = {
+        {"data",     .text = &q.data   },
+        {"markdown", .set = &q.markdown},
+        CLI_LAST_FLAGS(&help),
+    };
 
-    TALLY_TRY(read_words(count, words, &q, &help));
+    TALLY_TRY(cli_arguments_read_own(flags, count, words, add_word, &q));
     if (help) {
         print_help();
     } else if (q.data) {

@@ -4,6 +4,7 @@
  *
  * Memory does not depend on the size of the file.  Under a launcher only rank 0 works. */
 
+#include "base/allocation.h"
 #include "base/text.h"
 #include "data/io/file_name.h"
 #include "run/config/names.h"
@@ -19,7 +20,7 @@
 #include <string.h>
 
 typedef struct job {
-    const char **files; /* owned */
+    const char **files; /* has room for all arguments */
     size_t count;
     const char *run, *data, *out, *format, *read, *like, *model;
     bool help, all_classes, quiet;
@@ -51,35 +52,10 @@ static const char usage[] =
 
 /* ---- arguments ---- */
 
-static tally_status parse_argument(job *j, int count, char *const *arguments, int *at)
+static tally_status add_path(void *context, const char *argument)
 {
-    const char *argument = arguments[*at];
-    bool found;
+    job *j = context;
 
-    TALLY_TRY(
-        cli_arguments_value("--out", "-o", count, arguments, at, &j->out, &found));
-    if (found) return TALLY_OK;
-    TALLY_TRY(cli_arguments_value("--data", "--data", count, arguments, at, &j->data,
-                                  &found));
-    if (found) return TALLY_OK;
-    TALLY_TRY(cli_arguments_value("--format", "--format", count, arguments, at,
-                                  &j->format, &found));
-    if (found) return TALLY_OK;
-    TALLY_TRY(cli_arguments_value("--like", "--like", count, arguments, at, &j->like,
-                                  &found));
-    if (found) return TALLY_OK;
-    TALLY_TRY(cli_arguments_value("--model", "--model", count, arguments, at, &j->model,
-                                  &found));
-    if (found) return TALLY_OK;
-    TALLY_TRY(cli_arguments_value("--read", "--read", count, arguments, at, &j->read,
-                                  &found));
-    if (found || strcmp(argument, "--backtrace") == 0) return TALLY_OK;
-    j->help |= strcmp(argument, "--help") == 0 || strcmp(argument, "-h") == 0;
-    j->all_classes |= strcmp(argument, "--probabilities") == 0;
-    j->quiet |= strcmp(argument, "--quiet") == 0;
-    if (j->help || strcmp(argument, "--probabilities") == 0 ||
-        strcmp(argument, "--quiet") == 0)
-        return TALLY_OK;
     if (argument[0] == '-' && argument[1])
         return TALLY_FAIL(OPTION,
                           "tally predict has no option %s; tally predict --help lists "
@@ -111,10 +87,20 @@ static tally_status check_output(const job *j)
 
 static tally_status parse_arguments(job *j, int count, char *const *arguments)
 {
-    j->files = calloc((size_t)count + 1, sizeof *j->files);
+    const cli_flag flags[] = {
+        {"out",           .text = &j->out       },
+        {"data",          .text = &j->data      },
+        {"format",        .text = &j->format    },
+        {"like",          .text = &j->like      },
+        {"model",         .text = &j->model     },
+        {"read",          .text = &j->read      },
+        {"probabilities", .set = &j->all_classes},
+        {"quiet",         .set = &j->quiet      },
+        CLI_LAST_FLAGS(&j->help),
+    };
+
     if (!j->files) return TALLY_FAIL(MEMORY, "no memory for %d arguments", count);
-    for (int i = 0; i < count; i++)
-        TALLY_TRY(parse_argument(j, count, arguments, &i));
+    TALLY_TRY(cli_arguments_read_own(flags, count, arguments, add_path, j));
     if (j->help) return TALLY_OK;
     if (!j->run)
         return TALLY_FAIL(OPTION, "tally predict needs a run folder, such as "
@@ -278,17 +264,15 @@ static tally_status run_locally(const void *context)
 
 static tally_status run_predict(cli_failure *failure, int count, char *const *arguments)
 {
-    job j = {0};
+    TALLY_SCOPED const char **files = tally_allocate((size_t)count + 1, sizeof *files);
+    job j = {files};
 
     tally_status parsed = parse_arguments(&j, count, arguments);
     if (j.help) {
         fputs(usage, stdout);
-        free(j.files);
         return TALLY_OK;
     }
-    tally_status status = cli_launch_on_first_rank(failure, parsed, run_locally, &j);
-    free(j.files);
-    return status;
+    return cli_launch_on_first_rank(failure, parsed, run_locally, &j);
 }
 
 const cli_command cli_predict = {"predict", "predict classes or values for new samples",

@@ -7,7 +7,6 @@
 #include "tools/console/command.h"
 
 #include <stdio.h>
-#include <string.h>
 
 static const char usage[] =
     "tally report RUN... [--output FILE] [--format html|markdown] [--tensorboard DIR]\n\n"
@@ -26,36 +25,10 @@ static const char usage[] =
     "breakdown by run and rank; scaling; bytes by tensor and link; staleness; options and\n"
     "command lines. Plots need gnuplot (Debian: gnuplot-nox).\n";
 
-/* The value of --out FILE, --out=FILE or -o FILE; *found: this is the flag. */
-static tally_status read_flag(const char *name, const char *letter, int count,
-                              char *const *words, int *at, const char **value,
-                              bool *found)
+static tally_status add_run(void *job, const char *word)
 {
-    const char *before = *value;
+    report_job *j = job;
 
-    TALLY_TRY(cli_arguments_value(name, letter, count, words, at, value, found));
-    if (*found && before) return TALLY_FAIL(OPTION, "%s is given twice", name);
-    return TALLY_OK;
-}
-
-static tally_status read_word(report_job *j, bool *help, int count, char *const *words,
-                              int *at)
-{
-    const char *word = words[*at];
-    bool found;
-
-    TALLY_TRY(read_flag("--out", "-o", count, words, at, &j->out, &found));
-    if (found) return TALLY_OK;
-    TALLY_TRY(read_flag("--format", "--format", count, words, at, &j->format, &found));
-    if (found) return TALLY_OK;
-    TALLY_TRY(read_flag("--tensorboard", "--tensorboard", count, words, at,
-                        &j->tensorboard, &found));
-    if (found || strcmp(word, "--backtrace") == 0)
-        return TALLY_OK; /* main has seen it */
-    if (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0) {
-        *help = true;
-        return TALLY_OK;
-    }
     if (word[0] == '-')
         return TALLY_FAIL(
             OPTION,
@@ -73,9 +46,14 @@ static tally_status run_report(cli_failure *failure, int count, char *const *wor
     (void)failure;
     report_job j = {0};
     bool help = false;
+    const cli_flag flags[] = {
+        {"out",         &j.out,         .most = 1},
+        {"format",      &j.format,      .most = 1},
+        {"tensorboard", &j.tensorboard, .most = 1},
+        CLI_LAST_FLAGS(&help),
+    };
 
-    for (int i = 0; i < count; i++)
-        TALLY_TRY(read_word(&j, &help, count, words, &i));
+    TALLY_TRY(cli_arguments_read_own(flags, count, words, add_run, &j));
     if (help) {
         fputs(usage, stdout);
         return TALLY_OK;

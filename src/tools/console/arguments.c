@@ -157,12 +157,12 @@ tally_status cli_arguments_read_file(const char *path, tally_run *run)
     return status;
 }
 
-static const cli_flag *own_flag(const cli_grammar *g, const char *name)
+static const cli_flag *own_flag(const cli_flag *flags, const char *name)
 {
-    for (const cli_flag *f = g->flags; f->name; f++)
+    for (const cli_flag *f = flags; f->name; f++)
         if (strcmp(f->name, name) == 0) return f;
     name = tally_alias_resolve(TALLY_ALIAS_FLAG, NULL, name);
-    for (const cli_flag *f = g->flags; f->name; f++)
+    for (const cli_flag *f = flags; f->name; f++)
         if (!f->unaliased && strcmp(f->name, name) == 0) return f;
     return NULL;
 }
@@ -228,6 +228,8 @@ static tally_status keep_text(const cli_flag *flag, const char *value)
     }
     while (i < flag->most && flag->text[i])
         i++;
+    if (i == 1 && flag->most == 1)
+        return TALLY_FAIL(OPTION, "--%s is given twice", flag->name);
     if (i == flag->most)
         return TALLY_FAIL(OPTION, "--%s is given more than %zu times", flag->name,
                           flag->most);
@@ -235,41 +237,48 @@ static tally_status keep_text(const cli_flag *flag, const char *value)
     return TALLY_OK;
 }
 
-/* -h is --help; there is no other short flag. */
+/* -h is --help; a command with options of a run has no other short flag. */
 static bool asks_for_help(const cli_grammar *g, const char *word)
 {
-    const cli_flag *flag = own_flag(g, "help");
+    const cli_flag *flag = own_flag(g->flags, "help");
 
     if (strcmp(word, "-h") != 0 || !flag || !flag->set) return false;
     *flag->set = true;
     return true;
 }
 
+/* words[*at] is this flag, which the user called `name`. */
+static tally_status read_flag(const cli_flag *flag, const char *name, int count,
+                              char *const *words, int *at)
+{
+    const char *equals = strchr(words[*at], '=');
+
+    if (flag->set) *flag->set = true;
+    if (!flag->text)
+        return equals ? TALLY_FAIL(OPTION, "--%s takes no value", name) : TALLY_OK;
+    const char *value = value_of(equals, count, words, at);
+
+    if (!value || !*value) return TALLY_FAIL(OPTION, "--%s needs a value", name);
+    return keep_text(flag, value);
+}
+
 static tally_status read_option(const cli_grammar *g, int count, char *const *words,
                                 int *at, tally_run *run)
 {
-    const char *word = words[*at] + 2, *equals = strchr(word, '='), *nearest = NULL;
+    const char *word = words[*at] + 2, *nearest = NULL;
     char name[64], field[TALLY_LABEL_MOST];
-    const cli_flag *flag;
-    const char *value;
 
     snprintf(name, sizeof name, "%.*s", (int)strcspn(word, "="), word);
-    flag = own_flag(g, name);
-    if (flag && flag->set) *flag->set = true;
-    if (flag && !flag->text)
-        return equals ? TALLY_FAIL(OPTION, "--%s takes no value", name) : TALLY_OK;
-    if (!flag && !tally_config_knows(name, &nearest)) return unknown(g, name, nearest);
-    if (!flag && g->takes && !g->takes(tally_config_field(name, field)))
+    const cli_flag *flag = own_flag(g->flags, name);
+
+    if (flag) return read_flag(flag, name, count, words, at);
+    if (!tally_config_knows(name, &nearest)) return unknown(g, name, nearest);
+    if (g->takes && !g->takes(tally_config_field(name, field)))
         return TALLY_FAIL(OPTION, "%s does not use --%s", g->command, name);
-    value = flag ? value_of(equals, count, words, at)
-                 : option_value(name, equals, count, words, at);
-    if (!value || (flag && !*value))
-        return TALLY_FAIL(OPTION, "--%s needs a value", name);
-    if (flag)
-        TALLY_TRY(keep_text(flag, value));
-    else
-        TALLY_TRY(set(run, name, value));
-    return TALLY_OK;
+    const char *value = option_value(name, strchr(word, '='), count, words, at);
+
+    return value ? set(run, name, value)
+                 : TALLY_FAIL(OPTION, "--%s needs a value", name);
 }
 
 static tally_status unknown_short(const cli_grammar *g, const char *word)
@@ -318,23 +327,22 @@ tally_status cli_arguments_read(const cli_grammar *grammar, int count,
     return TALLY_OK;
 }
 
-tally_status cli_arguments_value(const char *name, const char *letter, int count,
-                                 char *const *words, int *at, const char **value,
-                                 bool *found)
+tally_status cli_arguments_read_own(
+    const cli_flag *flags, int count, char *const *words,
+    tally_status (*other)(void *job, const char *argument), void *job)
 {
-    const char *word = words[*at];
-    size_t n = strcspn(word, "=");
-    char typed[TALLY_LABEL_MOST] = "";
+    for (int i = 0; i < count; i++) {
+        const char *word = words[i];
+        char name[64] = "";
 
-    if (strncmp(word, "--", 2) == 0)
-        snprintf(typed, sizeof typed, "%.*s", (int)n - 2, word + 2);
-    *found = strcmp(word, letter) == 0 || strcmp(typed, name + 2) == 0 ||
-             strcmp(tally_alias_resolve(TALLY_ALIAS_FLAG, NULL, typed), name + 2) == 0;
-    if (!*found) return TALLY_OK;
-    if (word[n] == '=')
-        *value = word + n + 1;
-    else
-        *value = *at + 1 < count ? words[++*at] : NULL;
-    if (!*value || !**value) return TALLY_FAIL(OPTION, "%s needs a value", name);
+        if (strcmp(word, "-h") == 0) word = "--help";
+        if (strcmp(word, "-o") == 0) word = "--out";
+        if (strncmp(word, "--", 2) == 0)
+            snprintf(name, sizeof name, "%.*s", (int)strcspn(word + 2, "="), word + 2);
+        const cli_flag *flag = own_flag(flags, name);
+
+        TALLY_TRY(flag ? read_flag(flag, name, count, words, &i)
+                       : other(job, words[i]));
+    }
     return TALLY_OK;
 }

@@ -39,12 +39,11 @@ typedef struct cli_grammar {
 tally_status cli_arguments_read(const cli_grammar *grammar, int count,
                                 char *const *words, tally_run *run);
 
-/* For commands that read their own words: the value of --out FILE, --out=FILE or -o FILE,
- * when words[*at] is that flag; *found says so, and *at is then the last word taken.
- * Returns TALLY_OPTION when it has no value. */
-tally_status cli_arguments_value(const char *name, const char *letter, int count,
-                                 char *const *words, int *at, const char **value,
-                                 bool *found);
+/* The same for a command that takes no options of a run; -o is --out.  Every argument that
+ * is not one of the flags goes to other(job, argument). */
+tally_status cli_arguments_read_own(
+    const cli_flag *flags, int count, char *const *words,
+    tally_status (*other)(void *job, const char *argument), void *job);
 
 /* Reads a run file: lines "name = value", comments after ; or #.  Returns TALLY_FILE,
  * TALLY_FORMAT or TALLY_OPTION, with file and line. */
