@@ -136,19 +136,18 @@ static tally_status open_input(const job *j, predictor *k)
 
     TALLY_TRY(tally_inference_describe(&k->model, &origin));
     const json_t *schema = k->model->schema;
-    char *text = schema ? json_dumps(schema, JSON_COMPACT) : NULL;
+    TALLY_SCOPED char *text = schema ? json_dumps(schema, JSON_COMPACT) : NULL;
     if (schema && !text) return TALLY_FAIL(MEMORY, "no memory for a schema");
-    tally_status status = predict_input_open(
-        &k->input, &(predict_request){.file = j->files[0],
-                                      .files = j->files,
-                                      .count = j->count,
-                                      .data = j->data,
-                                      .read = j->read,
-                                      .run = j->run,
-                                      .training_data = k->model->run.options->data,
-                                      .schema = text});
-    free(text);
-    return status;
+    const predict_request request = {.files = j->files,
+                                     .count = j->count,
+                                     .data = j->data,
+                                     .read = j->read,
+                                     .run = j->run,
+                                     .training_data = k->model->run.options->data,
+                                     .schema = schema,
+                                     .schema_text = text};
+
+    return predict_input_open(&k->input, &request);
 }
 
 static tally_status load_model(predictor *k)
@@ -168,13 +167,14 @@ static tally_status load_model(predictor *k)
 
 static tally_status read_batch(predictor *k, bool *found)
 {
-    predict_input_begin_batch(&k->input);
+    k->input.reader->begin_batch(&k->input);
     k->count = 0;
     while (k->count < PREDICT_BATCH) {
-        TALLY_TRY(predict_input_next(&k->input, found));
+        TALLY_TRY(k->input.reader->next(&k->input, found));
         if (!*found) return TALLY_OK;
         TALLY_TRY(predict_writer_keep(&k->writer, k->input.cells, &k->from[k->count]));
         k->count++;
+        k->input.count++;
     }
     return TALLY_OK;
 }
@@ -231,7 +231,6 @@ static tally_status predict(const job *j, predictor *k)
         .schema = &k->input.schema,
         .form = k->input.form};
     TALLY_TRY(predict_writer_open(&k->writer));
-    TALLY_TRY(predict_writer_header(&k->writer));
     while (found) {
         TALLY_TRY(read_batch(k, &found));
         TALLY_TRY(predict_batch(k));
@@ -241,24 +240,16 @@ static tally_status predict(const job *j, predictor *k)
     return TALLY_OK;
 }
 
-static void release(predictor *k)
-{
-    predict_writer_close(&k->writer);
-    tally_inference_close(k->model);
-    predict_input_close(&k->input);
-    free(k->x);
-    free(k->y);
-    free(k);
-}
-
 static tally_status run_locally(const void *context)
 {
-    const job *j = context;
-    predictor *k = calloc(1, sizeof *k);
+    predictor k = {0};
+    tally_status status = predict(context, &k);
 
-    if (!k) return TALLY_FAIL(MEMORY, "no memory to predict");
-    tally_status status = predict(j, k);
-    release(k);
+    predict_writer_close(&k.writer);
+    tally_inference_close(k.model);
+    predict_input_close(&k.input);
+    free(k.x);
+    free(k.y);
     return status;
 }
 

@@ -1,11 +1,10 @@
 /* id_column.c — input that is not a table, presented as a table of one column: the number
  * of each sample, or the name of its file. */
 
+#include "base/allocation.h"
 #include "tools/predict/input.h"
 
-#include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 static json_t *class_indices(size_t classes)
@@ -17,31 +16,27 @@ static json_t *class_indices(size_t classes)
     return words;
 }
 
-static tally_status name_classes(predict_input *r, const char *schema,
+static tally_status name_classes(predict_input *r, const json_t *schema,
                                  const char *column)
 {
-    json_t *parsed = schema ? json_loads(schema, 0, NULL) : NULL;
-    json_t *words = json_incref(json_object_get(parsed, "classes"));
+    json_auto_t *words = json_incref(json_object_get(schema, "classes"));
 
-    json_decref(parsed);
     if (!words) words = class_indices(r->source.classes);
     json_t *label =
         json_pack("{s:s, s:i, s:i, s:i}", "name", "", "from", 0, "by", 1, "empty", 0);
     if (r->source.classes > 1)
         json_object_set(label, "words", words); /* else regression */
-    json_decref(words);
-    json_t *json = json_pack("{s:o, s:[{s:s, s:i, s:i, s:i}]}", "label", label,
-                             "columns", "name", column, "from", 0, "by", 1, "empty", 0);
-    char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
-    json_decref(json);
+    json_auto_t *json =
+        json_pack("{s:o, s:[{s:s, s:i, s:i, s:i}]}", "label", label, "columns", "name",
+                  column, "from", 0, "by", 1, "empty", 0);
+    TALLY_SCOPED char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
+
     if (!text) return TALLY_FAIL(MEMORY, "no memory for the classes");
-    tally_status status = tally_schema_parse(&r->schema, text);
-    free(text);
-    return status;
+    return tally_schema_parse(&r->schema, text);
 }
 
 tally_status predict_id_column_open(predict_id_column *p, predict_input *r,
-                                    const char *schema, const char *column)
+                                    const json_t *schema, const char *column)
 {
     TALLY_TRY(name_classes(r, schema, column));
     p->names[0] = r->schema.column[0].name;

@@ -6,6 +6,7 @@
  * Each image is resized and normalized as in training.  A file that cannot be decoded is
  * skipped with a warning. */
 
+#include "base/allocation.h"
 #include "data/image/decode/decode.h"
 #include "data/image/folder.h"
 #include "data/image/image_schema.h"
@@ -91,17 +92,6 @@ static tally_status find_next(images *p, char path[4096], bool *in_folder, bool 
     return TALLY_OK;
 }
 
-static tally_status reserve(images *p, size_t bytes)
-{
-    if (p->rows < p->capacity) return TALLY_OK;
-    size_t capacity = 2 * p->capacity + 16;
-    uint8_t *grown = realloc(p->pixels, capacity * bytes);
-    if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu images", capacity);
-    p->pixels = grown;
-    p->capacity = capacity;
-    return TALLY_OK;
-}
-
 static void skip_file(predict_input *r, const char *path)
 {
     char line[4096 + 512];
@@ -121,7 +111,7 @@ static tally_status next(predict_input *r, bool *found)
     for (;;) {
         TALLY_TRY(find_next(p, path, &in_folder, found));
         if (!*found) break;
-        TALLY_TRY(reserve(p, bytes));
+        TALLY_TRY(tally_array_reserve(&p->pixels, &p->capacity, p->rows + 1, bytes));
         tally_status status =
             tally_image_decode(&p->reader, path, p->pixels + p->rows * bytes, &foreign);
         if (status && status != TALLY_FORMAT) return status;
@@ -142,7 +132,7 @@ static tally_status open(predict_input *r, const predict_request *a)
 {
     images *p = r->inner;
 
-    TALLY_TRY(tally_image_schema_parse(&p->schema, a->schema));
+    TALLY_TRY(tally_image_schema_parse(&p->schema, a->schema_text));
     if (p->schema.white > 0) { /* white is 255 in these files */
         p->schema.from *= 255 / p->schema.white;
         p->schema.by *= 255 / p->schema.white;

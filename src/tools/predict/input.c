@@ -8,19 +8,13 @@
 
 #include "data/image/decode/decode.h"
 
-#include <jansson.h>
 #include <stdlib.h>
 
 static const predict_reader *choose_reader(const predict_request *a)
 {
-    json_t *json = a->schema ? json_loads(a->schema, 0, NULL) : NULL;
-    bool columns = json_object_get(json, "columns") != NULL,
-         images = json_object_get(json, "picture") != NULL,
-         files = json_object_get(json, "fit") != NULL;
-
-    json_decref(json);
-    if (columns) return &predict_table;
-    return images && a->count && (files || tally_image_is_file(a->file))
+    if (json_object_get(a->schema, "columns")) return &predict_table;
+    if (!json_object_get(a->schema, "picture") || !a->count) return &predict_source;
+    return json_object_get(a->schema, "fit") || tally_image_is_file(a->files[0])
                ? &predict_images
                : &predict_source;
 }
@@ -36,18 +30,6 @@ tally_status predict_input_open(predict_input *r, const predict_request *a)
     r->inner = calloc(1, r->reader->size);
     if (!r->inner) return TALLY_FAIL(MEMORY, "no memory for the input");
     return r->reader->open(r, a);
-}
-
-void predict_input_begin_batch(predict_input *r)
-{
-    r->reader->begin_batch(r);
-}
-
-tally_status predict_input_next(predict_input *r, bool *found)
-{
-    TALLY_TRY(r->reader->next(r, found));
-    r->count += *found;
-    return TALLY_OK;
 }
 
 void predict_input_close(predict_input *r)

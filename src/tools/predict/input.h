@@ -9,16 +9,19 @@
 #include "data/schema.h"
 #include "data/tabular/csv/dialect.h"
 
+#include <jansson.h>
+
 enum { PREDICT_BATCH = 1024 }; /* samples */
 
 /* What the command line and the run say about the input; all borrowed. */
 typedef struct predict_request {
-    const char *file, *data, *read; /* from the command line; NULL: not given */
-    const char *const *files;       /* all of them, file is the first */
+    const char *data, *read;  /* from the command line; NULL: not given */
+    const char *const *files; /* from there too; they end with NULL */
     size_t count;
     const char *run;           /* for error messages */
     const char *training_data; /* the data of that run, as --data has it */
-    const char *schema;        /* of that data; NULL: the run has none */
+    const json_t *schema;      /* of that data; NULL: the run has none */
+    const char *schema_text;   /* the same as text */
 } predict_request;
 
 typedef struct predict_input predict_input;
@@ -28,9 +31,9 @@ typedef struct predict_input predict_input;
 typedef struct predict_reader {
     size_t size; /* of r->inner, which is zeroed */
     tally_status (*open)(predict_input *r, const predict_request *a);
-    void (*begin_batch)(predict_input *r);
-    tally_status (*next)(predict_input *r, bool *found);
-    void (*close)(predict_input *r); /* also after a failed open */
+    void (*begin_batch)(predict_input *r); /* of at most PREDICT_BATCH samples */
+    tally_status (*next)(predict_input *r, bool *found); /* false: none is left */
+    void (*close)(predict_input *r);                     /* also after a failed open */
 } predict_reader;
 
 extern const predict_reader predict_table, predict_source, predict_images;
@@ -54,10 +57,6 @@ struct predict_input {
  * with TALLY_OPTION when the input does not fit the run. */
 tally_status predict_input_open(predict_input *r, const predict_request *a);
 
-/* A batch has at most PREDICT_BATCH samples.  *found <- false after the last sample. */
-void predict_input_begin_batch(predict_input *r);
-tally_status predict_input_next(predict_input *r, bool *found);
-
 void predict_input_close(predict_input *r);
 
 /* Input that is not a table has one cell per sample: its number or its file name. */
@@ -72,7 +71,7 @@ typedef struct predict_id_column {
 /* r->schema <- the classes that `schema` has (NULL: as many as the source), and a column
  * of that name; r->form and r->cells are then those of p.  TALLY_MEMORY. */
 tally_status predict_id_column_open(predict_id_column *p, predict_input *r,
-                                    const char *schema, const char *column);
+                                    const json_t *schema, const char *column);
 
 /* Sets the cell of the current sample. */
 void predict_id_column_set(predict_id_column *p, const char *text);

@@ -11,7 +11,6 @@
 #include "data/tabular/libsvm_parse.h"
 #include "tools/predict/input.h"
 
-#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -74,18 +73,18 @@ static tally_status open_sparse(const predict_request *a, const tally_about **ab
         TALLY_TRY(
             tally_options_set("data libsvm", *about, *options, "zero_based", "true"));
     return tally_options_set("data libsvm", *about, *options, "train",
-                             a->file ? a->file : "-");
+                             a->count ? a->files[0] : "-");
 }
 
 static tally_status open_images(const predict_request *a, const tally_about **about,
                                 void **options)
 {
-    if (!a->file)
+    if (!a->count)
         return TALLY_FAIL(OPTION,
                           "images cannot be read from standard input; give files like "
                           "those of training");
     TALLY_TRY(tally_family_open(&tally_source_family, "idx", about, options));
-    return tally_options_set("data idx", *about, *options, "dir", a->file);
+    return tally_options_set("data idx", *about, *options, "dir", a->files[0]);
 }
 
 /* What --data names, or else a file of the kind that the schema is of. */
@@ -98,14 +97,11 @@ static tally_status choose_source(const predict_request *a, const tally_about **
         return table && !a->schema ? refuse_run(a) : TALLY_OK;
     }
     if (!a->schema) return refuse_run(a);
-    json_t *schema = json_loads(a->schema, 0, NULL);
-    bool images = json_object_get(schema, "picture") != NULL,
-         text = json_object_get(schema, "tokens") != NULL;
-    json_decref(schema);
-    if (text)
+    if (json_object_get(a->schema, "tokens"))
         return TALLY_FAIL(OPTION, "%s was trained on a text: use tally generate %s",
                           a->run, a->run);
-    return images ? open_images(a, about, options) : open_sparse(a, about, options);
+    return json_object_get(a->schema, "picture") ? open_images(a, about, options)
+                                                 : open_sparse(a, about, options);
 }
 
 static tally_status open_source(tally_source *s, const predict_request *a)
@@ -115,7 +111,7 @@ static tally_status open_source(tally_source *s, const predict_request *a)
     tally_status status = choose_source(a, &about, &options);
 
     if (!status) status = predict_read_options(a, about, options);
-    if (!status) return tally_source_answer(s, about, options, a->schema);
+    if (!status) return tally_source_answer(s, about, options, a->schema_text);
     if (about) tally_options_close(about, options);
     return status;
 }

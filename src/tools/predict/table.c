@@ -85,7 +85,7 @@ static tally_status open_options(table *t, const predict_request *a)
 
 static const char *choose_file(const predict_request *a, const tally_csv *o)
 {
-    if (!a->data) return a->file ? a->file : "-";
+    if (!a->data) return a->count ? a->files[0] : "-";
     return o->test ? o->test : o->train;
 }
 
@@ -93,7 +93,7 @@ static tally_status open(predict_input *r, const predict_request *a)
 {
     table *t = r->inner;
 
-    TALLY_TRY(tally_schema_parse(&r->schema, a->schema));
+    TALLY_TRY(tally_schema_parse(&r->schema, a->schema_text));
     TALLY_TRY(open_options(t, a));
     const tally_csv *o = t->options;
     const char *file = choose_file(a, o);

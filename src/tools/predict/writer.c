@@ -9,12 +9,12 @@
 
 #include "tools/predict/writer.h"
 
+#include "base/allocation.h"
 #include "data/io/file_name.h"
 
 #include <ctype.h>
 #include <errno.h>
 #include <math.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -24,15 +24,7 @@
 
 static tally_status add(predict_writer *w, const char *text, size_t n)
 {
-    if (w->used + n + 1 > w->capacity) {
-        size_t capacity = 2 * (w->used + n + 1) + 4096;
-        char *grown = realloc(w->line, capacity);
-
-        if (!grown)
-            return TALLY_FAIL(MEMORY, "no memory for %zu bytes of rows", capacity);
-        w->line = grown;
-        w->capacity = capacity;
-    }
+    TALLY_TRY(tally_array_reserve(&w->line, &w->capacity, w->used + n + 1, 1));
     memcpy(w->line + w->used, text, n);
     w->used += n;
     w->line[w->used] = '\0';
@@ -95,7 +87,7 @@ static bool classifies(const predict_writer *w)
     return w->schema->target.kind == TALLY_CATEGORY;
 }
 
-tally_status predict_writer_header(predict_writer *w)
+static tally_status write_header(predict_writer *w)
 {
     char name[TALLY_WORD_MOST + 16], class[TALLY_WORD_MOST];
 
@@ -163,7 +155,7 @@ static json_t *value_of(const predict_writer *w, const tally_cell *c, size_t k,
 /* The cells as a JSON object without its last brace. */
 static tally_status keep_object(predict_writer *w, const tally_records *cells)
 {
-    json_t *row = json_object();
+    json_auto_t *row = json_object();
     char name[32];
 
     for (size_t k = 0; k < w->form->columns && k < cells->count; k++) {
@@ -173,12 +165,11 @@ static tally_status keep_object(predict_writer *w, const tally_records *cells)
                             value_of(w, &cells->cell[k], k, text ? text : ""));
         free(text);
     }
-    char *line = json_dumps(row, JSON_COMPACT | JSON_REAL_PRECISION(15));
-    json_decref(row);
-    tally_status status = line ? add(w, line, strlen(line) - 1)
-                               : TALLY_FAIL(MEMORY, "no memory for a row as JSON");
-    free(line);
-    return status ? status : add(w, "", 1);
+    TALLY_SCOPED char *line = json_dumps(row, JSON_COMPACT | JSON_REAL_PRECISION(15));
+
+    if (!line) return TALLY_FAIL(MEMORY, "no memory for a row as JSON");
+    TALLY_TRY(add(w, line, strlen(line) - 1));
+    return add(w, "", 1);
 }
 
 tally_status predict_writer_keep(predict_writer *w, const tally_records *cells,
@@ -228,7 +219,7 @@ static tally_status put_object(predict_writer *w, size_t from, const char *class
                                size_t best, const tally_real *p)
 {
     char name[TALLY_WORD_MOST + 16];
-    json_t *prediction = json_object();
+    json_auto_t *prediction = json_object();
     int digits;
     const double y = to_number(w, p[0], &digits);
 
@@ -243,15 +234,13 @@ static tally_status put_object(predict_writer *w, size_t from, const char *class
         name[1] = '_';
         json_object_set_new(prediction, name, json_real((double)p[i]));
     }
-    char *text =
+    TALLY_SCOPED char *text =
         json_dumps(prediction, JSON_COMPACT | (size_t)JSON_REAL_PRECISION(digits));
-    json_decref(prediction);
     if (!text) return TALLY_FAIL(MEMORY, "no memory for a prediction as JSON");
     *text = w->line[from + 1] ? ',' : ' '; /* a row without cells is "{" */
-    tally_status status = put(w, w->line + from, strlen(w->line + from));
-    if (!status) status = put(w, text, strlen(text));
-    free(text);
-    return status ? status : put(w, "\n", 1);
+    TALLY_TRY(put(w, w->line + from, strlen(w->line + from)));
+    TALLY_TRY(put(w, text, strlen(text)));
+    return put(w, "\n", 1);
 }
 
 tally_status predict_writer_row(predict_writer *w, size_t from, size_t best,
@@ -297,12 +286,13 @@ tally_status predict_writer_open(predict_writer *w)
     struct stat facts;
 
     w->separator = choose_separator(w);
-    if (!w->path) return TALLY_OK;
+    if (!w->path) return write_header(w);
     if (stat(w->path, &facts) == 0 && !S_ISREG(facts.st_mode))
         return TALLY_FAIL(
             FILE, "cannot write predictions to %s: it is not a regular file", w->path);
     TALLY_TRY(tally_path(w->temporary, "%s.new", w->path));
-    return tally_file_create(&w->file, w->temporary);
+    TALLY_TRY(tally_file_create(&w->file, w->temporary));
+    return write_header(w);
 }
 
 tally_status predict_writer_finish(predict_writer *w)

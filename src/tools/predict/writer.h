@@ -22,11 +22,9 @@ typedef struct predict_writer {
     size_t used, capacity;
 } predict_writer;
 
-/* Opens a temporary file that replaces `path` at the end.  TALLY_FILE. */
+/* Opens a temporary file that replaces `path` at the end, and writes the header line of
+ * delimited text, if the input has one.  TALLY_FILE. */
 tally_status predict_writer_open(predict_writer *w);
-
-/* Writes the header line of delimited text, if the input has one. */
-tally_status predict_writer_header(predict_writer *w);
 
 /* Keeps the cells of a row until its prediction is known: *from <- their offset. */
 tally_status predict_writer_keep(predict_writer *w, const tally_records *cells,
