@@ -78,17 +78,12 @@ tally_status tune_record_write(const tune_plan *plan, const tally_search *s,
                                uint64_t validate)
 {
     char path[TALLY_PATH_MOST];
-    json_t *json = describe(plan, s, validate);
-    char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
-    tally_status status = tally_path(path, "%s/tune.json", plan->out);
+    json_auto_t *json = describe(plan, s, validate);
+    TALLY_SCOPED char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
 
-    if (!text)
-        status = TALLY_FAIL(MEMORY, "no memory to save the trials");
-    else if (!status)
-        status = tally_file_replace(path, text, strlen(text));
-    free(text);
-    json_decref(json);
-    return status;
+    if (!text) return TALLY_FAIL(MEMORY, "no memory to save the trials");
+    TALLY_TRY(tally_path(path, "%s/tune.json", plan->out));
+    return tally_file_replace(path, text, strlen(text));
 }
 
 /* ---- reading ---- */

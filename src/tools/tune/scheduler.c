@@ -5,33 +5,21 @@
  *
  * A finished trial is saved before the next one is assigned. */
 
+#include "comm/collective/blocking.h"
 #include "tools/console/words.h"
 #include "tools/tune/tune.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { TAG = TALLY_TAG(TALLY_USER, 1) };
 
 /* Rank 0's state for another group. */
-typedef struct peer {
+typedef struct tune_peer {
     int rank; /* of its leader */
     tune_report report;
     tally_request request; /* the pending receive; inactive once the group is done */
 } peer;
-
-struct tune_scheduler {
-    const tune_plan *plan;
-    tally_comm *all;
-    tally_search search;
-    tally_trial *trials; /* owned */
-    uint64_t validate;
-    peer *peers; /* owned */
-    size_t peer_count;
-    size_t ended;
-    bool stopped;
-};
 
 /* ---- progress ---- */
 
@@ -64,7 +52,7 @@ static tally_status save_record(tune_scheduler *d)
 
 static tally_status end_trial(tune_scheduler *d, const tune_report *r)
 {
-    tally_trial *t = &d->trials[r->trial];
+    tally_trial *t = &d->search.trials[r->trial];
 
     if (r->stopped) {
         d->stopped = true;
@@ -118,21 +106,13 @@ tally_status tune_scheduler_answer(tune_scheduler *d, const tune_report *report,
 
 /* ---- messages ---- */
 
-static tally_status send(tally_comm *c, int to, const void *p, size_t n)
-{
-    tally_request r = {0};
-
-    TALLY_TRY(tally_isend(c, to, TAG, p, n, &r));
-    return tally_wait(c, &r, NULL);
-}
-
 tally_status tune_scheduler_ask(tally_comm *all, const tune_report *report,
                                 tune_reply *reply)
 {
     tally_request r = {0};
 
     TALLY_TRY(tally_irecv(all, 0, TAG, reply, sizeof *reply, &r));
-    TALLY_TRY(send(all, 0, report, sizeof *report));
+    TALLY_TRY(tally_send(all, 0, TAG, report, sizeof *report));
     return tally_wait(all, &r, NULL);
 }
 
@@ -148,32 +128,20 @@ static tally_status answer(tune_scheduler *d, peer *from)
     bool is_check = from->report.check_epoch > 0;
 
     TALLY_TRY(tune_scheduler_answer(d, &from->report, &reply));
-    TALLY_TRY(send(d->all, from->rank, &reply, sizeof reply));
+    TALLY_TRY(tally_send(d->all, from->rank, TAG, &reply, sizeof reply));
     return is_check || reply.trial >= 0 ? post_receive(d, from) : TALLY_OK;
-}
-
-static tally_status wait_for_one(tune_scheduler *d, bool *none)
-{
-    tally_request **requests = calloc(d->peer_count, sizeof *requests);
-    int which = -1;
-
-    if (!requests) return TALLY_FAIL(MEMORY, "no memory for %zu groups", d->peer_count);
-    for (size_t i = 0; i < d->peer_count; i++)
-        requests[i] = &d->peers[i].request;
-    tally_status status = tally_wait_some(d->all, requests, d->peer_count,
-                                          (double)INFINITY, &which, NULL);
-    free(requests);
-    TALLY_TRY(status);
-    *none = which < 0;
-    return *none ? TALLY_OK : answer(d, &d->peers[which]);
 }
 
 tally_status tune_scheduler_serve(tune_scheduler *d, bool wait)
 {
-    bool none = d->peer_count == 0;
+    while (wait && d->peer_count > 0) {
+        int which = -1;
 
-    while (wait && !none)
-        TALLY_TRY(wait_for_one(d, &none));
+        TALLY_TRY(tally_wait_some(d->all, d->requests, d->peer_count, (double)INFINITY,
+                                  &which, NULL));
+        if (which < 0) break;
+        TALLY_TRY(answer(d, &d->peers[which]));
+    }
     for (size_t i = 0; !wait && i < d->peer_count; i++) {
         bool done = false;
 
@@ -190,61 +158,43 @@ static tally_status open_peers(tune_scheduler *d)
 {
     int together = (int)d->plan->together;
 
-    d->peers = calloc((size_t)d->all->size, sizeof *d->peers);
-    if (!d->peers) return TALLY_FAIL(MEMORY, "no memory for %d ranks", d->all->size);
+    d->peers = tally_arena_allocate(&d->arena, (size_t)d->all->size, sizeof *d->peers);
+    d->requests =
+        tally_arena_allocate(&d->arena, (size_t)d->all->size, sizeof(tally_request *));
+    TALLY_TRY(tally_arena_check(&d->arena, "%d ranks", d->all->size));
     for (int rank = together; rank < d->all->size; rank += together) {
-        peer *from = &d->peers[d->peer_count++];
+        peer *from = &d->peers[d->peer_count];
 
+        d->requests[d->peer_count++] = &from->request;
         from->rank = rank;
         TALLY_TRY(post_receive(d, from));
     }
     return TALLY_OK;
 }
 
-tally_status tune_scheduler_open(tune_scheduler **scheduler, tally_comm *all,
+tally_status tune_scheduler_open(tune_scheduler *d, tally_comm *all,
                                  const tune_plan *plan, uint64_t validate)
 {
-    tune_scheduler *d = *scheduler = calloc(1, sizeof *d);
-
-    if (!d) return TALLY_FAIL(MEMORY, "no memory for the trials");
     *d = (tune_scheduler){.plan = plan, .all = all, .validate = validate};
-    d->trials = calloc(plan->trials, sizeof *d->trials);
-    if (!d->trials)
-        return TALLY_FAIL(MEMORY, "no memory for %llu trials",
-                          (unsigned long long)plan->trials);
+    tally_trial *trials = tally_arena_allocate(&d->arena, plan->trials, sizeof *trials);
+
+    TALLY_TRY(
+        tally_arena_check(&d->arena, "%llu trials", (unsigned long long)plan->trials));
     d->search = (tally_search){.seed = plan->asked.options->seed,
                                .ranges = plan->ranges,
                                .range_count = plan->range_count,
-                               .trials = d->trials,
+                               .trials = trials,
                                .count = plan->trials};
     TALLY_TRY(tally_search_open(&d->search, plan->search));
-    if (plan->record) TALLY_TRY(tune_record_trials(plan, d->trials, plan->trials));
+    if (plan->record) TALLY_TRY(tune_record_trials(plan, trials, plan->trials));
     for (size_t i = 0; i < plan->trials; i++)
-        d->ended += d->trials[i].state == TALLY_TRIAL_ENDED;
+        d->ended += trials[i].state == TALLY_TRIAL_ENDED;
     TALLY_TRY(save_record(d));
     return open_peers(d);
 }
 
-const tally_search *tune_scheduler_search(const tune_scheduler *d)
-{
-    return &d->search;
-}
-
-bool tune_scheduler_stopped(const tune_scheduler *d)
-{
-    return d->stopped;
-}
-
-size_t tune_scheduler_ended(const tune_scheduler *d)
-{
-    return d->ended;
-}
-
 void tune_scheduler_close(tune_scheduler *d)
 {
-    if (!d) return;
     tally_search_close(&d->search);
-    free(d->peers);
-    free(d->trials);
-    free(d);
+    tally_arena_free(&d->arena);
 }

@@ -16,26 +16,24 @@
 
 /* ---- the result ---- */
 
-static tally_status print_json(const tune_plan *plan, const tally_search *s,
-                               const tally_trial *best, const char *command,
-                               double seconds)
+static tally_status print_json(const tune_scheduler *scheduler, const tally_trial *best,
+                               const char *command, double seconds)
 {
+    const tune_plan *plan = scheduler->plan;
     json_t *values = json_object();
     char text[TALLY_CHOSEN_MOST];
-    size_t ended = 0, number = (size_t)(best - s->trials) + 1;
+    size_t number = (size_t)(best - scheduler->search.trials) + 1;
 
-    for (size_t i = 0; i < s->count; i++)
-        ended += s->trials[i].state == TALLY_TRIAL_ENDED;
     for (size_t d = 0; d < plan->range_count; d++) {
         tally_range_print(&plan->ranges[d], best->at[d], text);
         json_object_set_new(values, plan->ranges[d].name, json_string(text));
     }
-    return cli_json_print(json_pack("{s:I s:I s:o s:o s:o s:o s:s}", "trials",
-                                    (json_int_t)ended, "best", (json_int_t)number,
-                                    "values", values, "validate_loss",
-                                    cli_json_number(best->loss), "validate_accuracy",
-                                    cli_json_number(best->accuracy), "seconds",
-                                    cli_json_number(seconds), "command", command));
+    return cli_json_print(
+        json_pack("{s:I s:I s:o s:o s:o s:o s:s}", "trials",
+                  (json_int_t)scheduler->ended, "best", (json_int_t)number, "values",
+                  values, "validate_loss", cli_json_number(best->loss),
+                  "validate_accuracy", cli_json_number(best->accuracy), "seconds",
+                  cli_json_number(seconds), "command", command));
 }
 
 static const char *last_error(const tally_search *s)
@@ -49,7 +47,7 @@ static const char *last_error(const tally_search *s)
 
 static tally_status print_result(const tune_job *j, const tune_group *g, double seconds)
 {
-    const tally_search *s = tune_scheduler_search(g->scheduler);
+    const tally_search *s = &g->scheduler->search;
     const tally_trial *best = tally_search_best(s);
     report_text command = {0};
     char time[CLI_QUANTITY_MOST];
@@ -68,7 +66,7 @@ static tally_status print_result(const tune_job *j, const tune_group *g, double 
     tune_settings_command(&j->plan, best->at, g->validate, &command);
     tally_status status = report_text_check(&command);
     if (!status && j->json)
-        status = print_json(&j->plan, s, best, command.at, seconds);
+        status = print_json(g->scheduler, best, command.at, seconds);
     else if (!status)
         puts(command.at);
     report_text_close(&command);
@@ -81,7 +79,7 @@ static tally_status stopped(const tune_job *j, const tune_group *g)
     char what[128];
 
     snprintf(what, sizeof what, "stopped by a signal after %zu of %llu trials",
-             tune_scheduler_ended(g->scheduler), (unsigned long long)j->plan.trials);
+             g->scheduler->ended, (unsigned long long)j->plan.trials);
     if (j->plan.out)
         return TALLY_FAIL(STOPPED, "%s; resume with tally tune --resume %s", what,
                           j->plan.out);
@@ -114,23 +112,26 @@ static tally_status prepare(const tune_job *j, tune_group *g)
     return status;
 }
 
+static tally_status open_scheduler(tune_group *g, tally_lock *lock)
+{
+    if (g->plan->out) {
+        TALLY_TRY(tally_directory_make(g->plan->out));
+        TALLY_TRY(tally_lock_take(lock, g->plan->out));
+    }
+    return tune_scheduler_open(g->scheduler, g->all, g->plan, g->validate);
+}
+
 static tally_status search(const tune_job *j, tune_group *g, tally_lock *lock)
 {
-    const char *out = j->plan.out;
     tally_status status = TALLY_OK;
 
-    if (g->all->rank == 0 && out) status = tally_directory_make(out);
-    if (g->all->rank == 0 && out && !status) status = tally_lock_take(lock, out);
-    if (g->all->rank == 0 && !status)
-        status = tune_scheduler_open(&g->scheduler, g->all, &j->plan, g->validate);
-    TALLY_TRY(agree(g->all, status));
+    TALLY_TRY(agree(g->all, g->scheduler ? open_scheduler(g, lock) : TALLY_OK));
     double begin = tally_now(g->all);
     tally_stop_on_signals();
     TALLY_TRY(tune_group_work(g));
-    if (g->all->rank == 0)
-        status = tune_scheduler_stopped(g->scheduler)
-                     ? stopped(j, g)
-                     : print_result(j, g, tally_now(g->all) - begin);
+    if (g->scheduler)
+        status = g->scheduler->stopped ? stopped(j, g)
+                                       : print_result(j, g, tally_now(g->all) - begin);
     return agree(g->all, status);
 }
 
@@ -153,13 +154,15 @@ static tally_status tune(const tune_job *j, tune_group *g, tally_lock *lock)
 tally_status tune_search_run(tally_comm *c, void *context)
 {
     const tune_job *j = context;
-    tune_group g = {.plan = &j->plan, .all = c};
+    tune_scheduler scheduler = {0};
+    tune_group g = {
+        .plan = &j->plan, .all = c, .scheduler = c->rank == 0 ? &scheduler : NULL};
     tally_lock lock = TALLY_LOCK_NONE;
     tally_status status = tune(j, &g, &lock);
     bool together = !status || tally_error_agreed();
 
     status = cli_failure_on_rank(j->failure, c, status);
-    tune_scheduler_close(g.scheduler);
+    tune_scheduler_close(&scheduler);
     tally_lock_release(&lock);
     if (g.comm && together) tally_comm_close(g.comm);
     return status;

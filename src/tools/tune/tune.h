@@ -12,6 +12,7 @@
 
 #include "tally/run.h"
 
+#include "base/allocation.h"
 #include "optim/search/search.h"
 #include "tools/console/failure.h"
 #include "tools/report/text.h"
@@ -87,7 +88,19 @@ typedef struct tune_reply {
     double at[TALLY_RANGES_MOST];
 } tune_reply;
 
-typedef struct tune_scheduler tune_scheduler;
+/* Rank 0's state of the search. */
+typedef struct tune_scheduler {
+    const tune_plan *plan;
+    tally_comm *all;
+    tally_search search;
+    uint64_t validate;
+    size_t ended;             /* trials */
+    bool stopped;             /* by a signal */
+    struct tune_peer *peers;  /* the other groups */
+    tally_request **requests; /* one of each peer */
+    size_t peer_count;
+    tally_arena arena;
+} tune_scheduler;
 
 /* ---- trial.c ---- */
 
@@ -108,7 +121,8 @@ tally_status tune_group_work(tune_group *g);
 
 /* ---- scheduler.c, on rank 0 ---- */
 
-tally_status tune_scheduler_open(tune_scheduler **scheduler, tally_comm *all,
+/* d is zeroed, and may be closed without being opened. */
+tally_status tune_scheduler_open(tune_scheduler *d, tally_comm *all,
                                  const tune_plan *plan, uint64_t validate);
 
 /* Computes the reply to a report.  Local. */
@@ -122,11 +136,7 @@ tally_status tune_scheduler_serve(tune_scheduler *d, bool wait);
 tally_status tune_scheduler_ask(tally_comm *all, const tune_report *report,
                                 tune_reply *reply);
 
-/* The search so far; whether a signal stopped it; trials that have ended. */
-const tally_search *tune_scheduler_search(const tune_scheduler *d);
-bool tune_scheduler_stopped(const tune_scheduler *d);
-size_t tune_scheduler_ended(const tune_scheduler *d);
-void tune_scheduler_close(tune_scheduler *d); /* NULL is fine */
+void tune_scheduler_close(tune_scheduler *d);
 
 /* ---- record.c ---- */
 
