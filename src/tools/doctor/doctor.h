@@ -76,9 +76,11 @@ void doctor_fix_setting(const doctor *d, const char *name, const char *value,
 void doctor_fix_variable(const doctor *d, const char *name, const char *value,
                          char fix[192]);
 
-/* " on node7 and 2 more hosts": where the first and `count` in all of what was found
- * is; "" when there is one host. */
-const char *doctor_where(const doctor *d, int rank, int count, char text[128]);
+/* " on node7": the host of a rank; "" when there is one host. */
+const char *doctor_where(const doctor *d, int rank, char text[128]);
+
+/* The ranks and threads on the machine of a rank, and its processors. */
+tally_crowd doctor_crowd(const doctor *d, int rank);
 
 /* The first rank of a node: what it sees of the machine is what all there see. */
 int doctor_leader(const doctor *d, int node);

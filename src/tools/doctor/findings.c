@@ -1,7 +1,6 @@
 /* findings.c — how a check reports a finding and words its fix. */
 
 #include "base/printable.h"
-#include "base/text.h"
 #include "tools/doctor/doctor.h"
 
 #include <stdarg.h>
@@ -55,18 +54,17 @@ void doctor_fix_variable(const doctor *d, const char *name, const char *value,
         snprintf(fix, 192, "export %s=%s", name, value);
 }
 
-const char *doctor_where(const doctor *d, int rank, int count, char text[128])
+const char *doctor_where(const doctor *d, int rank, char text[128])
 {
-    const char *host = d->places[rank].host;
-
     text[0] = '\0';
-    if (d->comm->nodes == 1) return text;
-    if (count > 1)
-        snprintf(text, 128, " on %s and %d more host%s", host, count - 1,
-                 tally_text_plural((uint64_t)count - 1));
-    else
-        snprintf(text, 128, " on %s", host);
+    if (d->comm->nodes > 1) snprintf(text, 128, " on %s", d->places[rank].host);
     return text;
+}
+
+tally_crowd doctor_crowd(const doctor *d, int rank)
+{
+    return tally_binding_crowd(d->bindings, d->comm->size,
+                               d->bindings[rank].place.machine);
 }
 
 int doctor_leader(const doctor *d, int node)

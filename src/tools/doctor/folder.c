@@ -97,7 +97,7 @@ static void judge(doctor *d, const void *all)
 
     if (!d->folder) return;
     for (int i = 0; i < d->comm->size; i++) {
-        doctor_where(d, i, 1, where);
+        doctor_where(d, i, where);
         sharers += r[i].sees;
         if (r[i].error == 0 && r[i].left >= too_little) continue;
         doctor_say(d, DOCTOR_WRONG, "--output DIR, a writable folder with free space",

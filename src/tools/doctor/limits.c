@@ -48,7 +48,7 @@ static void judge(doctor *d, const void *all)
     char fix[64], where[128], locked[16], core[16];
 
     for (int i = 0; i < d->comm->size; i++) {
-        doctor_where(d, i, 1, where);
+        doctor_where(d, i, where);
         if (r[i].files >= 0 && r[i].files < files) {
             snprintf(fix, sizeof fix, "ulimit -n %.0f", files < 4096 ? 4096 : files);
             doctor_say(d, DOCTOR_WRONG, fix,

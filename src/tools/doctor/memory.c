@@ -4,14 +4,13 @@
  * read from the sender's memory (CMA) in one copy, where the system allows it: a
  * container may not, and Open MPI then fails with "Read -1" or hangs. */
 
-#include "tally/collective.h"
-
+#include "base/allocation.h"
+#include "comm/collective/blocking.h"
 #include "comm/transport/mpi/library.h"
 #include "tools/doctor/doctor.h"
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
@@ -40,26 +39,21 @@ static tally_status read_leader(const doctor *d, int *error)
     static uint64_t number;
     tally_comm *c = d->comm;
     target mine = {getpid(), (uint64_t)(uintptr_t)&number, 0};
-    target *all = calloc((size_t)c->size, sizeof *all);
+    TALLY_SCOPED target *all = NULL;
 
     number = mine.value = 0x1234abcd00000000u + (uint64_t)getpid();
-    TALLY_TRY(tally_agree(
-        c, all ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %d addresses", c->size)));
-    tally_status status = tally_gather_all(c, &mine, sizeof mine, all);
+    TALLY_TRY(tally_gather_new(c, &mine, sizeof mine, &all));
     const target *leader = &all[doctor_leader(d, c->topology->node[c->rank])];
     uint64_t seen = 0;
     struct iovec to = {&seen, sizeof seen},
                  from = {(void *)(uintptr_t)leader->address, sizeof seen};
 
-    if (!status && c->node_rank > 0 &&
-        process_vm_readv((pid_t)leader->process, &to, 1, &from, 1, 0) !=
-            (ssize_t)sizeof seen)
+    if (c->node_rank > 0 && process_vm_readv((pid_t)leader->process, &to, 1, &from, 1,
+                                             0) != (ssize_t)sizeof seen)
         *error = errno;
-    else if (!status && c->node_rank > 0 && seen != leader->value)
-        *error = ESRCH;                     /* another process has that number here */
-    if (!status) status = tally_barrier(c); /* nobody ends while it is read */
-    free(all);
-    return status;
+    else if (c->node_rank > 0 && seen != leader->value)
+        *error = ESRCH;      /* another process has that number here */
+    return tally_barrier(c); /* nobody ends while it is read */
 }
 
 static tally_status look(const doctor *d, void *mine)
@@ -85,7 +79,7 @@ static void judge_room(doctor *d, const record *all, int leader, int width)
     const record *r = &all[leader];
     char where[128], left[16], size[16], fix[TALLY_SHARED_MOST + 96];
 
-    doctor_where(d, leader, 1, where);
+    doctor_where(d, leader, where);
     if (r->size <= 0 || !r->writable) {
         snprintf(fix, sizeof fix, "mount -t tmpfs -o mode=1777,size=2g tmpfs %s",
                  r->place);

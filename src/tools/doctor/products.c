@@ -72,8 +72,7 @@ static void judge_threads(doctor *d)
     char fix[192], value[24], who[96], processors[48];
 
     for (int r = 0; r < d->comm->size; r++) {
-        tally_crowd c = tally_binding_crowd(d->bindings, d->comm->size,
-                                            d->bindings[r].place.machine);
+        tally_crowd c = doctor_crowd(d, r);
         size_t each = c.allowed / (size_t)c.ranks;
 
         if (c.most_threads <= 1 || c.threads <= c.allowed || !c.allowed) continue;

@@ -8,16 +8,9 @@
 
 #include <stdio.h>
 
-typedef struct record {
-    tally_crowd crowd; /* of the rank's machine */
-} record;
-
 static tally_status look(const doctor *d, void *mine)
 {
-    record *r = mine;
-
-    r->crowd = tally_binding_crowd(d->bindings, d->comm->size,
-                                   d->bindings[d->comm->rank].place.machine);
+    *(tally_crowd *)mine = doctor_crowd(d, d->comm->rank);
     return TALLY_OK;
 }
 
@@ -32,11 +25,11 @@ const char *doctor_processors(const tally_crowd *c, char text[48])
 
 static void judge(doctor *d, const void *all)
 {
-    const record *records = all;
+    const tally_crowd *crowds = all;
     char fix[64], who[96], processors[48];
 
     for (int r = 0; r < d->comm->size; r++) {
-        const tally_crowd *c = &records[r].crowd;
+        const tally_crowd *c = &crowds[r];
 
         if (!c->allowed || (size_t)c->ranks <= c->allowed) continue;
         snprintf(fix, sizeof fix, "-n %zu, or more hosts",
@@ -52,4 +45,4 @@ static void judge(doctor *d, const void *all)
 
 const doctor_check tally_check_ranks = {"ranks",
                                         "whether there are enough CPUs for the ranks",
-                                        sizeof(record), look, judge};
+                                        sizeof(tally_crowd), look, judge};

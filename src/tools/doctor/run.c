@@ -9,11 +9,11 @@
 
 #include "tools/doctor/run.h"
 
-#include "tally/collective.h"
-
+#include "base/allocation.h"
 #include "base/declaration.h"
 #include "base/status.h"
 #include "base/text.h"
+#include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
 #include "comm/nodes.h"
@@ -45,37 +45,24 @@ static tally_status gather_bindings(doctor *d)
                           .near = d->comm->node_size};
 
     if (!tally_topology_place(&mine.place)) mine.place.bound = (tally_units){{0}};
-    d->bindings = calloc((size_t)d->comm->size, sizeof *d->bindings);
-    TALLY_TRY(tally_agree(
-        d->comm, d->bindings
-                     ? TALLY_OK
-                     : TALLY_FAIL(MEMORY, "no memory for %d bindings", d->comm->size)));
-    return tally_gather_all(d->comm, &mine, sizeof mine, d->bindings);
-}
-
-static tally_status look(doctor *d, unsigned char *mine, unsigned char *all)
-{
-    TALLY_TRY(d->check->look(d, mine));
-    TALLY_TRY(tally_gather_all(d->comm, mine, d->check->record, all));
-    if (d->comm->rank == 0) d->check->judge(d, all);
-    fflush(stdout); /* the next check may hang */
-    return TALLY_OK;
+    return tally_gather_new(d->comm, &mine, sizeof mine, &d->bindings);
 }
 
 static tally_status run_check(doctor *d, const doctor_check *check)
 {
-    size_t ranks = (size_t)d->comm->size;
-    unsigned char *mine = calloc(1, check->record), *all = calloc(ranks, check->record);
+    TALLY_SCOPED void *mine = tally_allocate(1, check->record);
+    TALLY_SCOPED void *all = tally_allocate((size_t)d->comm->size, check->record);
     tally_status status =
         mine && all ? TALLY_OK
                     : TALLY_FAIL(MEMORY, "no memory for check %s", check->name);
 
     d->check = check;
-    status = tally_agree(d->comm, status);
-    if (!status) status = look(d, mine, all);
-    free(mine);
-    free(all);
-    return status;
+    TALLY_TRY(tally_agree(d->comm, status));
+    TALLY_TRY(check->look(d, mine));
+    TALLY_TRY(tally_gather_all(d->comm, mine, check->record, all));
+    if (d->comm->rank == 0) check->judge(d, all);
+    fflush(stdout); /* the next check may hang */
+    return TALLY_OK;
 }
 
 /* ---- output and launch ---- */

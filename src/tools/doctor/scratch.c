@@ -52,7 +52,7 @@ static void judge(doctor *d, const void *all)
 
     doctor_fix_variable(d, "TMPDIR", "/tmp", fix);
     for (int i = 0; i < d->comm->size; i++) {
-        doctor_where(d, i, 1, where);
+        doctor_where(d, i, where);
         if (r[i].left < 0 || !r[i].writable) {
             doctor_say(d, DOCTOR_WRONG, fix, "TMPDIR=%s%s is %s", r[i].path, where,
                        r[i].left < 0 ? "missing" : "not writable");

@@ -30,8 +30,7 @@ static void judge(doctor *d, const void *all)
     char fix[192], who[96];
 
     for (int i = 0; i < d->comm->size; i++) {
-        tally_crowd c = tally_binding_crowd(d->bindings, d->comm->size,
-                                            d->bindings[i].place.machine);
+        tally_crowd c = doctor_crowd(d, i);
 
         if ((size_t)c.ranks <= c.allowed) continue;
         shared = true;
