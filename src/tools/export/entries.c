@@ -1,23 +1,10 @@
 /* entries.c — what the ONNX translator knows of each node: whether it is constant, and
  * which node defines it. */
 
+#include "base/allocation.h"
 #include "tools/export/translate.h"
 
 #include <stdlib.h>
-#include <string.h>
-
-static bool reserve(onnx_translator *t)
-{
-    if (t->g->count <= t->capacity) return true;
-    const size_t capacity = 2 * t->g->count;
-    onnx_entry **grown = realloc(t->entries, capacity * sizeof(onnx_entry *));
-
-    if (!grown) return false;
-    memset(grown + t->capacity, 0, (capacity - t->capacity) * sizeof(onnx_entry *));
-    t->entries = grown;
-    t->capacity = capacity;
-    return true;
-}
 
 static bool is_constant(onnx_translator *t, tally_node *n)
 {
@@ -33,8 +20,11 @@ onnx_entry *onnx_entry_of(onnx_translator *t, tally_node *n)
 {
     if (t->g->status) return &t->failed;
     if (n->number < t->capacity && t->entries[n->number]) return t->entries[n->number];
-    onnx_entry *e = reserve(t) ? calloc(1, sizeof *e) : NULL;
+    onnx_entry *e = NULL;
 
+    if (!tally_array_reserve(&t->entries, &t->capacity, t->g->count,
+                             sizeof(onnx_entry *)))
+        e = calloc(1, sizeof *e);
     if (!e) {
         tally_graph_refuse(t->g, TALLY_MEMORY, "no memory for node %zu", n->number);
         return &t->failed;

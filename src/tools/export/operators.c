@@ -4,63 +4,46 @@
 
 /* ---- elementwise ---- */
 
-static bool apply(onnx_translator *t, tally_node *n, const char *type)
+typedef struct elementwise {
+    const tally_operation *op;
+    const char *type;
+    bool has_number; /* the second operand is the number in the node's options */
+} elementwise;
+
+static const elementwise operators[] = {
+    {&tally_op_add,   "Add",  false},
+    {&tally_op_mul,   "Mul",  false},
+    {&tally_op_times, "Mul",  true },
+    {&tally_op_plus,  "Add",  true },
+    {&tally_op_power, "Pow",  true },
+    {&tally_op_exp,   "Exp",  false},
+    {&tally_op_log,   "Log",  false},
+    {&tally_op_tanh,  "Tanh", false},
+    {&tally_op_erf,   "Erf",  false},
+};
+
+static const elementwise *operator_of(const tally_node *n)
 {
-    return onnx_elementwise(t, n, type, n->operands, n->x, NULL);
+    for (size_t i = 0; i < sizeof operators / sizeof *operators; i++)
+        if (tally_node_is(n, operators[i].op)) return &operators[i];
+    return NULL;
 }
 
-/* The second operand is the number in the node's options. */
-static bool apply_number(onnx_translator *t, tally_node *n, const char *type)
+static bool write_elementwise(onnx_translator *t, tally_node *n)
 {
+    const elementwise *e = operator_of(n);
+
+    if (!e) return false;
+    if (!e->has_number) return onnx_elementwise(t, n, e->type, n->operands, n->x, NULL);
     tally_node *const x[] = {n->x[0],
                              tally_constant(t->g, *(const double *)n->options)};
 
-    return onnx_elementwise(t, n, type, 2, x, NULL);
+    return onnx_elementwise(t, n, e->type, 2, x, NULL);
 }
 
-bool onnx_write_add(onnx_translator *t, tally_node *n)
+onnx_writer *onnx_elementwise_writer(const tally_node *n)
 {
-    return apply(t, n, "Add");
-}
-
-bool onnx_write_mul(onnx_translator *t, tally_node *n)
-{
-    return apply(t, n, "Mul");
-}
-
-bool onnx_write_times(onnx_translator *t, tally_node *n)
-{
-    return apply_number(t, n, "Mul");
-}
-
-bool onnx_write_plus(onnx_translator *t, tally_node *n)
-{
-    return apply_number(t, n, "Add");
-}
-
-bool onnx_write_power(onnx_translator *t, tally_node *n)
-{
-    return apply_number(t, n, "Pow");
-}
-
-bool onnx_write_exp(onnx_translator *t, tally_node *n)
-{
-    return apply(t, n, "Exp");
-}
-
-bool onnx_write_log(onnx_translator *t, tally_node *n)
-{
-    return apply(t, n, "Log");
-}
-
-bool onnx_write_tanh(onnx_translator *t, tally_node *n)
-{
-    return apply(t, n, "Tanh");
-}
-
-bool onnx_write_erf(onnx_translator *t, tally_node *n)
-{
-    return apply(t, n, "Erf");
+    return operator_of(n) ? write_elementwise : NULL;
 }
 
 bool onnx_write_positive(onnx_translator *t, tally_node *n)

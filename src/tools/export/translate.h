@@ -93,9 +93,8 @@ onnx_value onnx_initializer(onnx_translator *t, tally_node *n,
 onnx_writer onnx_write_pattern; /* patterns.c */
 
 /* operators.c */
-onnx_writer onnx_write_add, onnx_write_mul, onnx_write_times, onnx_write_plus,
-    onnx_write_power, onnx_write_exp, onnx_write_log, onnx_write_tanh, onnx_write_erf,
-    onnx_write_positive, onnx_write_matmul, onnx_write_sum_over, onnx_write_top,
+onnx_writer *onnx_elementwise_writer(const tally_node *n); /* NULL: n is not one */
+onnx_writer onnx_write_positive, onnx_write_matmul, onnx_write_sum_over, onnx_write_top,
     onnx_write_spread, onnx_write_reshape, onnx_write_permute, onnx_write_slice,
     onnx_write_pad, onnx_write_row_count;
 

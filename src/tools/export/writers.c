@@ -2,20 +2,11 @@
 
 #include "tools/export/translate.h"
 
-/* Other operations, except views, are expanded by their definition. */
+/* Other operations, except views and the elementwise ones of operators.c, are expanded by their definition. */
 static const struct {
     const tally_operation *op;
     onnx_writer *write;
 } writers[] = {
-    {&tally_op_add,        onnx_write_add       },
-    {&tally_op_mul,        onnx_write_mul       },
-    {&tally_op_times,      onnx_write_times     },
-    {&tally_op_plus,       onnx_write_plus      },
-    {&tally_op_power,      onnx_write_power     },
-    {&tally_op_exp,        onnx_write_exp       },
-    {&tally_op_log,        onnx_write_log       },
-    {&tally_op_tanh,       onnx_write_tanh      },
-    {&tally_op_erf,        onnx_write_erf       },
     {&tally_op_positive,   onnx_write_positive  },
     {&tally_op_matmul,     onnx_write_matmul    },
     {&tally_op_sum_over,   onnx_write_sum_over  },
@@ -40,7 +31,7 @@ static onnx_writer *writer_of(const tally_node *n)
     if (n->op && n->op->is_view) return onnx_write_reshape;
     for (size_t i = 0; i < sizeof writers / sizeof *writers; i++)
         if (tally_node_is(n, writers[i].op)) return writers[i].write;
-    return NULL;
+    return onnx_elementwise_writer(n);
 }
 
 onnx_translator onnx_translator_of(tally_graph *g, const tally_torch_model *tensors,
