@@ -2,13 +2,13 @@
 
 #include "tools/console/evaluation.h"
 
+#include "base/allocation.h"
 #include "base/file.h"
 #include "run/checkpoint/checkpoint.h"
 #include "tools/console/json.h"
 #include "tools/console/words.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { NAME_MOST = 24, SHOWN = 20 }; /* characters of a name; classes in a table */
@@ -123,20 +123,16 @@ static tally_status write(const tally_run *run, tally_split split,
                           const tally_evaluation *v)
 {
     char path[TALLY_PATH_MOST];
-    json_t *json =
+    json_auto_t *json =
         json_pack("{s:s, s:I, s:I}", "split", split == TALLY_TEST ? "test" : "validate",
                   "step", (json_int_t)run->step, "samples", (json_int_t)v->count);
-    tally_status status = cli_evaluation_json(json, v);
-    char *text = status ? NULL : json_dumps(json, JSON_COMPACT);
 
-    json_decref(json);
-    if (!status && !text)
-        status = TALLY_FAIL(MEMORY, "no memory for the confusion matrix");
-    if (!status)
-        status = tally_path(path, "%s/verdict.json", tally_folder_path(run->folder));
-    if (!status) status = tally_file_replace(path, text, strlen(text));
-    free(text);
-    return status;
+    TALLY_TRY(cli_evaluation_json(json, v));
+    TALLY_SCOPED char *text = json_dumps(json, JSON_COMPACT);
+
+    if (!text) return TALLY_FAIL(MEMORY, "no memory for the confusion matrix");
+    TALLY_TRY(tally_path(path, "%s/verdict.json", tally_folder_path(run->folder)));
+    return tally_file_replace(path, text, strlen(text));
 }
 
 void cli_evaluation_save(tally_run *run)

@@ -5,26 +5,24 @@
  *
  *     one_hot(x)[k] = relu(1 - |x - k|),     y = one_hot(x) W */
 
+#include "base/allocation.h"
 #include "graph/op/attend.h"
 #include "tools/export/translate.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 /* A constant with the value f(row, column, columns) at each position; rows 0: a vector. */
 static onnx_value tabulate(onnx_graph *g, size_t rows, size_t columns,
                            float (*f)(size_t row, size_t column, size_t columns))
 {
     const size_t shape[] = {rows, columns}, count = (rows ? rows : 1) * columns;
-    float *v = calloc(count + 1, sizeof *v);
-    onnx_value table = {""};
+    TALLY_SCOPED float *v = tally_allocate(count + 1, sizeof *v);
 
     g->constants.failed |= !v;
-    for (size_t i = 0; v && i < count; i++)
+    if (!v) return (onnx_value){""};
+    for (size_t i = 0; i < count; i++)
         v[i] = f(i / columns, i % columns, columns);
-    if (v) table = onnx_constant(g, NULL, rows ? 2 : 1, rows ? shape : &columns, v);
-    free(v);
-    return table;
+    return onnx_constant(g, NULL, rows ? 2 : 1, rows ? shape : &columns, v);
 }
 
 static float one(size_t row, size_t column, size_t columns)

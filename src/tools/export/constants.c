@@ -3,10 +3,9 @@
  * A weight or buffer keeps its PyTorch name.  A function of weights, such as the matrix of
  * weight normalization, is computed once here (constant folding). */
 
+#include "base/allocation.h"
 #include "model/net.h"
 #include "tools/export/translate.h"
-
-#include <stdlib.h>
 
 /* The tensor that a leaf reads; NULL for other nodes. */
 static const tally_torch_tensor *tensor_of(const onnx_translator *t,
@@ -35,12 +34,10 @@ static tally_status run(const tally_node *y, const tally_values *const *x,
     const tally_graph_pass pass = {.weight = 1};
     tally_call call = {.options = y->options, .x = x, .y = results, .pass = &pass};
     const size_t bytes = y->op->room ? y->op->room(&call) : 0;
+    TALLY_SCOPED void *room = call.room = tally_allocate(bytes + 1, 1);
 
-    call.room = tally_allocate(bytes + 1, 1);
-    if (!call.room) return TALLY_FAIL(MEMORY, "no memory for %zu bytes", bytes);
-    tally_status status = y->op->run(&call);
-    free(call.room);
-    return status;
+    if (!room) return TALLY_FAIL(MEMORY, "no memory for %zu bytes", bytes);
+    return y->op->run(&call);
 }
 
 static tally_values values_of(const tally_node *n, tally_real *at)
@@ -98,7 +95,8 @@ onnx_value onnx_initializer(onnx_translator *t, tally_node *n, const tally_shape
 {
     const size_t count = tally_shape_values(shape);
     const tally_real *values = fold(t, n);
-    float *floats = values ? calloc(count + 1, sizeof *floats) : NULL;
+    TALLY_SCOPED float *floats =
+        values ? tally_allocate(count + 1, sizeof *floats) : NULL;
 
     if (!floats) {
         tally_graph_refuse(t->g, TALLY_MEMORY, "no memory for %zu values", count);
@@ -108,8 +106,6 @@ onnx_value onnx_initializer(onnx_translator *t, tally_node *n, const tally_shape
         floats[i] = (float)values[i];
     const tally_torch_tensor *tensor =
         tally_shape_equal(shape, &n->shape) ? tensor_of(t, n) : NULL;
-    const onnx_value v = onnx_constant(t->out, tensor ? tensor->name : NULL,
-                                       shape->count, shape->size, floats);
-    free(floats);
-    return v;
+    return onnx_constant(t->out, tensor ? tensor->name : NULL, shape->count,
+                         shape->size, floats);
 }

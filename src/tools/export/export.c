@@ -8,13 +8,13 @@
 
 #include "tools/export/export.h"
 
+#include "base/allocation.h"
 #include "base/declaration.h"
 #include "model/tuning/tuning.h"
 #include "run/checkpoint/checked_json.h"
 #include "run/weights/torch.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* In the order of export_format. */
@@ -105,46 +105,38 @@ static tally_status describe(const tally_inference *m, char **text)
         json_object_set(kept, "trainer", json_object_get(options, "trainer"));
         json_object_set(kept, "task", json_object_get(options, "task"));
     }
-    json_t *json = json_pack("{s:O, s:o, s:i}", "format",
-                             json_object_get(m->description, "format"), "options", kept,
-                             TALLY_TORCH_ORDER_KEY, TALLY_TORCH_ORDER);
+    json_auto_t *json = json_pack("{s:O, s:o, s:i}", "format",
+                                  json_object_get(m->description, "format"), "options",
+                                  kept, TALLY_TORCH_ORDER_KEY, TALLY_TORCH_ORDER);
     json_t *held_out = json_object_get(m->description, "held_out");
 
     if (held_out) json_object_set(json, "held_out", held_out);
-    tally_status status = json ? tally_checked_json_print(json, text)
-                               : TALLY_FAIL(MEMORY, "no memory for a description");
-    json_decref(json);
-    return status;
-}
-
-static tally_status print_metadata(const tally_inference *m, export_metadata *to)
-{
-    to->classes = m->classes ? json_dumps(m->classes, JSON_COMPACT) : strdup("[]");
-    to->schema = m->schema ? json_dumps(m->schema, JSON_COMPACT) : NULL;
-    if (!to->classes || (m->schema && !to->schema))
-        return TALLY_FAIL(MEMORY, "no memory for the metadata");
-    return describe(m, &to->description);
+    return json ? tally_checked_json_print(json, text)
+                : TALLY_FAIL(MEMORY, "no memory for a description");
 }
 
 static tally_status export_file(tally_inference *model, const export_request *r)
 {
-    export_metadata metadata = {0};
-
     if (tally_tuned_net(&model->logits.net) && r->format != EXPORT_ONNX)
         return TALLY_FAIL(
             UNSUPPORTED,
             "%s has frozen tensors, which stay in their files; export it as .gguf or .onnx, "
             "or with --format hf or --format peft",
             model->path);
-    tally_status status = print_metadata(model, &metadata);
-    if (!status)
-        status = r->format == EXPORT_ONNX
-                     ? export_onnx(model, &metadata, r->path)
-                     : export_safetensors(model, &metadata, r->path, r->torch_names);
-    free(metadata.description);
-    free(metadata.classes);
-    free(metadata.schema);
-    return status;
+    TALLY_SCOPED char *description = NULL;
+    TALLY_SCOPED char *classes =
+        model->classes ? json_dumps(model->classes, JSON_COMPACT) : NULL;
+    TALLY_SCOPED char *schema =
+        model->schema ? json_dumps(model->schema, JSON_COMPACT) : NULL;
+
+    if ((model->classes && !classes) || (model->schema && !schema))
+        return TALLY_FAIL(MEMORY, "no memory for the metadata");
+    TALLY_TRY(describe(model, &description));
+    const export_metadata metadata = {description, classes ? classes : "[]", schema};
+
+    return r->format == EXPORT_ONNX
+               ? export_onnx(model, &metadata, r->path)
+               : export_safetensors(model, &metadata, r->path, r->torch_names);
 }
 
 tally_status export_model(tally_inference *model, const export_request *r)

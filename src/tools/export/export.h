@@ -36,12 +36,12 @@ tally_status export_model(tally_inference *m, const export_request *r);
 /* language/staging.c: GGUF, Hugging Face and PEFT. */
 tally_status export_language_model(tally_inference *m, const export_request *r);
 
-/* The metadata of safetensors and ONNX files, as JSON texts; all owned. */
+/* The metadata of safetensors and ONNX files, as JSON texts. */
 typedef struct export_metadata {
-    char *
-        description; /* the options that the model and its data need, with a checksum */
-    char *classes;
-    char *schema; /* NULL: the data has none */
+    const char
+        *description; /* the options of the model and its data, with a checksum */
+    const char *classes;
+    const char *schema; /* NULL: the data has none */
 } export_metadata;
 
 /* Both write path, or leave it as it was.  TALLY_UNSUPPORTED names what the format cannot

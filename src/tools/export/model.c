@@ -5,6 +5,7 @@
  * The file computes what tally_inference_predict does, except that it gives the heads of a
  * multi-task model separately. */
 
+#include "base/allocation.h"
 #include "base/declaration.h"
 #include "model/net.h"
 #include "run/checkpoint/description.h"
@@ -36,7 +37,7 @@ static tally_status normalize(onnx_graph *g, const tally_input_encoding *e,
                 "the 32-bit floats in an ONNX file",
                 i + 1, e[i].from, e[i].by);
 
-    float *from = calloc(3 * count + 1, sizeof *from);
+    TALLY_SCOPED float *from = tally_allocate(3 * count + 1, sizeof *from);
     if (!from) return TALLY_FAIL(MEMORY, "no memory for %zu features", count);
     float *factor = from + count, *rest = factor + count;
 
@@ -48,7 +49,6 @@ static tally_status normalize(onnx_graph *g, const tally_input_encoding *e,
     *x = onnx_binary(g, "Sub", *x, onnx_constant(g, NULL, 1, &count, from));
     *x = onnx_binary(g, "Mul", *x, onnx_constant(g, NULL, 1, &count, factor));
     *x = onnx_binary(g, "Add", *x, onnx_constant(g, NULL, 1, &count, rest));
-    free(from);
     return TALLY_OK;
 }
 
@@ -56,7 +56,7 @@ static tally_status normalize(onnx_graph *g, const tally_input_encoding *e,
 static tally_status apply_asinh(onnx_graph *g, const tally_input_encoding *e,
                                 size_t count, onnx_value *x)
 {
-    float *curved = calloc(2 * count + 1, sizeof *curved);
+    TALLY_SCOPED float *curved = tally_allocate(2 * count + 1, sizeof *curved);
     bool any = false;
 
     if (!curved) return TALLY_FAIL(MEMORY, "no memory for %zu features", count);
@@ -73,7 +73,6 @@ static tally_status apply_asinh(onnx_graph *g, const tally_input_encoding *e,
         *x = onnx_binary(g, "Mul", *x, onnx_constant(g, NULL, 1, &count, linear));
         *x = onnx_binary(g, "Add", *x, y);
     }
-    free(curved);
     return TALLY_OK;
 }
 

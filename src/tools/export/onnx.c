@@ -10,11 +10,11 @@
 
 #include "tally/tally.h"
 
+#include "base/allocation.h"
 #include "base/file.h"
 
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { IR_VERSION = 6, OPSET = 11 };
@@ -178,18 +178,13 @@ onnx_value onnx_constant(onnx_graph *g, const char *name, size_t dimensions,
 
 onnx_value onnx_filled(onnx_graph *g, size_t count, double value)
 {
-    float *v = calloc(count + 1, sizeof *v);
-    onnx_value constant = {""};
+    TALLY_SCOPED float *v = tally_allocate(count + 1, sizeof *v);
 
-    if (!v) {
-        g->constants.failed = true;
-        return constant;
-    }
+    g->constants.failed |= !v;
+    if (!v) return (onnx_value){""};
     for (size_t i = 0; i < count; i++)
         v[i] = (float)value;
-    constant = onnx_constant(g, NULL, 1, &count, v);
-    free(v);
-    return constant;
+    return onnx_constant(g, NULL, 1, &count, v);
 }
 
 onnx_value onnx_scalar(onnx_graph *g, double value)

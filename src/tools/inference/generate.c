@@ -8,6 +8,7 @@
  * so the KV cache is valid until then.  A model that cannot use the cache evaluates the whole
  * context for each token. */
 
+#include "base/allocation.h"
 #include "model/kv_cache.h"
 #include "model/pretrained/pretrained.h"
 #include "tools/inference/inference.h"
@@ -24,12 +25,13 @@ typedef struct generator {
     tally_prompt prompt;
     size_t vocabulary;
     size_t length;         /* of the longest context */
-    tally_kv_cache *cache; /* owned, as are the arrays; NULL: none is used */
+    tally_kv_cache *cache; /* owned; NULL: none is used */
     uint32_t *context;
     tally_real *input;    /* the context as the network reads it without a cache */
     size_t count, cached; /* tokens in the context, and how many the cache has */
     tally_real *logits;   /* of one position; without a cache, of all */
     tally_real *scratch;  /* one value per token of the vocabulary */
+    tally_arena arena;
 } generator;
 
 /* A model that was trained with BOS keeps it at the start. */
@@ -137,13 +139,12 @@ static tally_status open_context(generator *g)
         return TALLY_FAIL(OPTION,
                           "the prompt has %zu tokens, but the context holds %zu",
                           g->prompt.count, g->length);
-    g->context = calloc(g->length, sizeof *g->context);
-    g->input = tally_allocate(g->length, sizeof *g->input);
-    g->scratch = tally_allocate(g->vocabulary, sizeof *g->scratch);
-    g->logits =
-        tally_allocate((g->cache ? 1 : g->length) * g->vocabulary, sizeof *g->logits);
-    if (!g->context || !g->input || !g->scratch || !g->logits)
-        return TALLY_FAIL(MEMORY, "no memory for a context of %zu tokens", g->length);
+    g->context = tally_arena_allocate(&g->arena, g->length, sizeof *g->context);
+    g->input = tally_arena_allocate(&g->arena, g->length, sizeof *g->input);
+    g->scratch = tally_arena_allocate(&g->arena, g->vocabulary, sizeof *g->scratch);
+    g->logits = tally_arena_allocate(
+        &g->arena, (g->cache ? 1 : g->length) * g->vocabulary, sizeof *g->logits);
+    TALLY_TRY(tally_arena_check(&g->arena, "a context of %zu tokens", g->length));
     if (!g->cache) TALLY_TRY(check_causal(g));
     for (size_t i = 0; i < g->prompt.count; i++)
         append(g, g->prompt.token[i]);
@@ -206,10 +207,7 @@ tally_status tally_inference_complete(tally_inference *model,
 
     tally_kv_cache_close(g.cache);
     free(g.prompt.token);
-    free(g.context);
-    free(g.input);
-    free(g.scratch);
-    free(g.logits);
+    tally_arena_free(&g.arena);
     return status;
 }
 

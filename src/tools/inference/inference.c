@@ -6,6 +6,7 @@
 
 #include "tools/inference/inference.h"
 
+#include "base/allocation.h"
 #include "base/declaration.h"
 #include "data/text/text.h"
 #include "model/model.h"
@@ -79,10 +80,9 @@ static tally_status read_published(tally_inference *m)
     TALLY_TRY(tally_config_hold(&m->run, &fits));
     TALLY_TRY(tally_config_fit(&m->run));
     TALLY_TRY(tally_tokens_read(&m->tokens, m->path));
-    char *schema = tally_tokens_print(&m->tokens);
+    TALLY_SCOPED char *schema = tally_tokens_print(&m->tokens);
 
     m->schema = schema ? json_loads(schema, 0, NULL) : NULL;
-    free(schema);
     return m->schema ? describe_rows(m) : TALLY_FAIL(MEMORY, "no memory for a schema");
 }
 
@@ -110,11 +110,9 @@ static tally_status read_schema(tally_inference *m)
         read_numbers(m);
         return TALLY_OK;
     }
-    char *text = json_dumps(m->schema, JSON_COMPACT);
+    TALLY_SCOPED char *text = json_dumps(m->schema, JSON_COMPACT);
     if (!text) return TALLY_FAIL(MEMORY, "no memory for a schema");
-    tally_status status = is_table ? read_table(m, text) : read_text(m, text);
-    free(text);
-    return status;
+    return is_table ? read_table(m, text) : read_text(m, text);
 }
 
 /* ---- the two steps ---- */

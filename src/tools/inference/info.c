@@ -110,9 +110,8 @@ static tally_inference_array describe_output(const tally_source *s)
 
 /* ---- names ---- */
 
-/* Writes the classes, then the categories of each column, with a NUL after each name.
- * offset[i] <- where name i begins. */
-static bool print_names(const tally_inference *m, FILE *to, long *offset)
+/* Writes the classes, then the categories of each column, with a NUL after each name. */
+static bool print_names(const tally_inference *m, FILE *to)
 {
     const bool is_text = m->kind == TALLY_INPUT_TEXT;
     json_t *classes = tally_class_names(m->schema, is_text ? 0 : m->info.class_count);
@@ -124,7 +123,6 @@ static bool print_names(const tally_inference *m, FILE *to, long *offset)
 
         if (is_text) text = tally_token_text(&m->tokens, (uint32_t)i);
         complete = complete && (text.at || is_text);
-        *offset++ = ftell(to);
         fprintf(to, "%.*s%c", (int)text.n, text.at ? text.at : "", '\0');
     }
     json_decref(classes);
@@ -133,7 +131,6 @@ static bool print_names(const tally_inference *m, FILE *to, long *offset)
             char name[TALLY_WORD_MOST];
 
             tally_labels_name(m->encoding[k].categories, i, name);
-            *offset++ = ftell(to);
             fprintf(to, "%s%c", name, '\0');
         }
     return complete && !ferror(to);
@@ -146,15 +143,13 @@ static tally_status collect_names(tally_inference *m)
     for (size_t k = 0; k < m->info.column_count; k++)
         count += m->columns[k].category_count;
     m->names = calloc(count + 1, sizeof *m->names);
-    long *offset = calloc(count + 1, sizeof *offset);
-    FILE *text = m->names && offset ? open_memstream(&m->name_text, &bytes) : NULL;
-    bool complete = text && print_names(m, text, offset);
+    FILE *text = m->names ? open_memstream(&m->name_text, &bytes) : NULL;
+    bool complete = text && print_names(m, text);
 
     if (text && fclose(text) != 0) complete = false;
-    for (size_t i = 0; complete && i < count; i++)
-        m->names[i] = m->name_text + offset[i];
-    free(offset);
     if (!complete) return TALLY_FAIL(MEMORY, "no memory for %zu names", count);
+    for (size_t i = 0; i < count; i++)
+        m->names[i] = i ? strchr(m->names[i - 1], '\0') + 1 : m->name_text;
     m->info.classes = m->names;
     for (size_t k = 0, next = m->info.class_count; k < m->info.column_count; k++) {
         m->columns[k].categories = m->names + next;

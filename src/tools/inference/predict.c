@@ -5,11 +5,12 @@
  * Inputs are doubles, so that a column with a large mean keeps its digits until it is
  * normalized. */
 
+#include "base/allocation.h"
+#include "base/scalar.h"
 #include "tools/inference/inference.h"
 
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { BATCH = 1024 }; /* samples that are encoded at a time */
@@ -30,18 +31,17 @@ static tally_status predict_tasks(tally_inference *m, const tally_real *x, size_
                                   tally_real *y, size_t *best)
 {
     const size_t classes = m->source.classes, outputs = m->heads.source.classes;
-    tally_real *z = tally_allocate(count * outputs, sizeof *z);
+    TALLY_SCOPED tally_real *z = tally_allocate(count * outputs, sizeof *z);
 
     if (!z) return TALLY_FAIL(MEMORY, "no memory for the logits of %zu samples", count);
-    tally_status status = tally_logits_compute(&m->logits, m->weights.w, x, count, z);
-    for (size_t i = 0; !status && i < count; i++) {
+    TALLY_TRY(tally_logits_compute(&m->logits, m->weights.w, x, count, z));
+    for (size_t i = 0; i < count; i++) {
         size_t top = tally_output_heads_decode(
             &m->heads, m->run.options->loss, z + i * outputs, classes, y + i * classes);
 
         if (best) best[i] = top;
     }
-    free(z);
-    return status;
+    return TALLY_OK;
 }
 
 tally_status tally_inference_predict_features(tally_inference *m, const tally_real *x,
@@ -105,11 +105,20 @@ static tally_status encode(const tally_inference *m, size_t sample, const double
     return TALLY_OK;
 }
 
-static tally_status predict_batches(tally_inference *m, const double *x, size_t count,
-                                    tally_real *features, tally_real *y)
+tally_status tally_inference_predict(tally_inference *m, const double *x, size_t count,
+                                     tally_real *y)
 {
+    const size_t batch = tally_min(count, BATCH);
+
+    TALLY_TRY(tally_inference_check_predicts(m));
+    TALLY_TRY(tally_inference_check_encoding(m));
+    if (count == 0) return TALLY_OK;
+    TALLY_SCOPED tally_real *features =
+        tally_allocate(batch * m->source.features, sizeof *features);
+
+    if (!features) return TALLY_FAIL(MEMORY, "no memory for %zu samples", batch);
     for (size_t first = 0; first < count; first += BATCH) {
-        const size_t n = count - first < BATCH ? count - first : BATCH;
+        const size_t n = tally_min(count - first, BATCH);
 
         for (size_t i = 0; i < n; i++)
             TALLY_TRY(encode(m, first + i, x + (first + i) * m->info.input.size,
@@ -121,20 +130,4 @@ static tally_status predict_batches(tally_inference *m, const double *x, size_t 
     for (size_t i = 0; target->kind == TALLY_NUMBER && i < count; i++)
         y[i] = (tally_real)((double)y[i] * target->by + target->from);
     return TALLY_OK;
-}
-
-tally_status tally_inference_predict(tally_inference *model, const double *x,
-                                     size_t count, tally_real *y)
-{
-    const size_t batch = count < BATCH ? count : BATCH;
-
-    TALLY_TRY(tally_inference_check_predicts(model));
-    TALLY_TRY(tally_inference_check_encoding(model));
-    if (count == 0) return TALLY_OK;
-    tally_real *features =
-        tally_allocate(batch * model->source.features, sizeof *features);
-    if (!features) return TALLY_FAIL(MEMORY, "no memory for %zu samples", batch);
-    tally_status status = predict_batches(model, x, count, features, y);
-    free(features);
-    return status;
 }

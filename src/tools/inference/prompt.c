@@ -2,22 +2,18 @@
 
 #include "tools/inference/prompt.h"
 
+#include "base/allocation.h"
 #include "data/text/chat.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 static void append(void *prompt, const uint32_t *token, size_t n)
 {
     tally_prompt *p = prompt;
 
-    if (n > p->capacity - p->count) {
-        uint32_t *grown = realloc(p->token, 2 * (p->count + n) * sizeof *grown);
-
-        p->lacks_memory |= !grown;
-        if (!grown) return;
-        p->token = grown;
-        p->capacity = 2 * (p->count + n);
+    if (tally_array_reserve(&p->token, &p->capacity, p->count + n, sizeof *token)) {
+        p->lacks_memory = true;
+        return;
     }
     for (size_t i = 0; i < n; i++)
         p->token[p->count++] = token[i];
@@ -75,7 +71,8 @@ static tally_status convert(const tally_chat_message *from, size_t i, tally_mess
 static tally_status encode_chat(tally_prompt *p, const tally_tokens *t,
                                 const tally_completion *o)
 {
-    tally_message *messages = calloc(o->message_count, sizeof *messages);
+    TALLY_SCOPED tally_message *messages =
+        tally_allocate(o->message_count, sizeof *messages);
     tally_chat chat = {0};
 
     if (!messages)
@@ -90,7 +87,6 @@ static tally_status encode_chat(tally_prompt *p, const tally_tokens *t,
     p->end_of_turn = chat.end_of_turn;
     p->starts_text = true;
     tally_chat_close(&chat);
-    free(messages);
     return status;
 }
 

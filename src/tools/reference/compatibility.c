@@ -6,13 +6,13 @@
 #include "tools/reference/compatibility.h"
 
 #include "base/aliases.h"
+#include "base/allocation.h"
 #include "base/text.h"
 #include "run/config/precedence.h"
 #include "run/config/traits.h"
 #include "run/config/unused.h"
 #include "run/config/validation.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 enum { LINE_MOST = 1024, MEMBERS_MOST = 64 };
@@ -156,14 +156,12 @@ static void print_groups(FILE *to, const char *flag, const group *groups)
 static tally_status print_family(FILE *to, const char *column, const tally_option *o)
 {
     char flag[TALLY_FLAG_MOST];
-    group *groups = calloc(MEMBERS_MOST, sizeof *groups);
+    TALLY_SCOPED group *groups = tally_allocate(MEMBERS_MOST, sizeof *groups);
 
     if (!groups) return TALLY_FAIL(MEMORY, "out of memory for the compatibility table");
-    tally_status status = group_members(column, o, groups);
-
-    if (!status) print_groups(to, tally_option_flag(o->name, flag), groups);
-    free(groups);
-    return status;
+    TALLY_TRY(group_members(column, o, groups));
+    print_groups(to, tally_option_flag(o->name, flag), groups);
+    return TALLY_OK;
 }
 
 static tally_status print_table(FILE *to, const char *column)

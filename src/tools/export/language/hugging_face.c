@@ -2,9 +2,9 @@
  *
  *     config.json  generation_config.json  model.safetensors  and the tokenizer's files */
 
+#include "base/allocation.h"
 #include "tools/export/language/language_model.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 static const struct {
@@ -115,11 +115,13 @@ static tally_status write_generation_config(const language_model *lm,
 }
 
 static tally_status write_tensors(const language_model *lm, tally_stored_type type,
-                                  tally_array *arrays, size_t (*shapes)[2],
                                   tally_file *f)
 {
     const tally_pretrained_tensor *t = lm->hf->tensors;
+    TALLY_SCOPED tally_array *arrays = tally_allocate(lm->hf->count, sizeof *arrays);
+    TALLY_SCOPED size_t(*shapes)[2] = tally_allocate(lm->hf->count, sizeof *shapes);
 
+    if (!arrays || !shapes) return TALLY_FAIL(MEMORY, "no memory to write %s", f->path);
     for (size_t i = 0; i < lm->hf->count; i++) {
         shapes[i][0] = t[i].shape[t[i].transposed];
         shapes[i][1] = t[i].shape[!t[i].transposed];
@@ -142,16 +144,10 @@ static tally_status write_weights(const language_model *lm, tally_stored_type ty
     tally_file file = {0};
 
     TALLY_TRY(tally_path(path, "%s/model.safetensors", folder));
-    tally_array *arrays = calloc(lm->hf->count, sizeof *arrays);
-    size_t(*shapes)[2] = calloc(lm->hf->count, sizeof *shapes);
     tally_status status = tally_file_create(&file, path);
 
-    if (!status)
-        status = arrays && shapes ? write_tensors(lm, type, arrays, shapes, &file)
-                                  : TALLY_FAIL(MEMORY, "no memory to write %s", path);
+    if (!status) status = write_tensors(lm, type, &file);
     tally_file_close(&file);
-    free(arrays);
-    free(shapes);
     return status;
 }
 

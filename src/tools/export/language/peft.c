@@ -4,13 +4,14 @@
 
 #include "model/tuning/peft.h"
 
+#include "base/allocation.h"
 #include "model/tuning/patterns.h"
 #include "model/tuning/tuning.h"
 #include "tools/export/language/language_model.h"
 
 #include <stdlib.h>
 
-/* For each tensor of the base model; all owned. */
+/* For each tensor of the base model. */
 typedef struct adapter_tensors {
     bool *adapted;
     tally_array *arrays; /* A and B of the adapted ones */
@@ -86,33 +87,23 @@ static tally_status write_config(const language_model *lm, const adapter_tensors
             "inference_mode", 1));
 }
 
-static tally_status write_files(const language_model *lm, adapter_tensors *a,
-                                const char *folder)
-{
-    list_tensors(lm, a);
-    TALLY_TRY(write_config(lm, a, folder));
-    TALLY_TRY(write_weights(a, folder));
-    return export_tokenizer(lm, folder);
-}
-
 tally_status export_peft(const language_model *lm, const char *folder)
 {
     const size_t count = lm->hf->count;
+    TALLY_SCOPED_ARENA arena = {0};
 
     if (!lm->net->tuning || !lm->net->tuning->adapter)
         return TALLY_FAIL(OPTION,
                           "%s was trained without --adapter, so it has no adapter to "
                           "export; use --format hf",
                           lm->m->path);
-    adapter_tensors a = {calloc(count, sizeof *a.adapted),
-                         calloc(2 * count, sizeof *a.arrays),
-                         calloc(2 * count, sizeof *a.names)};
-    tally_status status = a.adapted && a.arrays && a.names
-                              ? write_files(lm, &a, folder)
-                              : TALLY_FAIL(MEMORY, "no memory for %zu tensors", count);
+    adapter_tensors a = {tally_arena_allocate(&arena, count, sizeof *a.adapted),
+                         tally_arena_allocate(&arena, 2 * count, sizeof *a.arrays),
+                         tally_arena_allocate(&arena, 2 * count, sizeof *a.names)};
 
-    free(a.adapted);
-    free(a.arrays);
-    free(a.names);
-    return status;
+    TALLY_TRY(tally_arena_check(&arena, "%zu tensors", count));
+    list_tensors(lm, &a);
+    TALLY_TRY(write_config(lm, &a, folder));
+    TALLY_TRY(write_weights(&a, folder));
+    return export_tokenizer(lm, folder);
 }

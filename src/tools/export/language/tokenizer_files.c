@@ -3,11 +3,11 @@
  * A tokenizer that came from a Hugging Face folder is copied.  Tally's own are written as a
  * tokenizer.json: bytes and BPE as GPT-2's byte-level BPE, characters as BPE without merges. */
 
+#include "base/allocation.h"
 #include "data/text/tokenizer/tokenizer.h"
 #include "data/text/tokenizer/vocabulary.h"
 #include "tools/export/language/language_model.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 enum { FILE_BYTES_MOST = 256 << 20 };
@@ -40,27 +40,24 @@ static tally_status read_file(const char *folder, const char *name, char **text,
 
 tally_status export_json(const char *folder, const char *name, json_t *json)
 {
-    char *text = json_dumps(json, JSON_INDENT(2) | JSON_REAL_PRECISION(15));
+    TALLY_SCOPED char *text =
+        json_dumps(json, JSON_INDENT(2) | JSON_REAL_PRECISION(15));
 
     json_decref(json);
     if (!text) return TALLY_FAIL(MEMORY, "no memory to write %s", name);
-    tally_status status = write_file(folder, name, text, strlen(text));
-
-    free(text);
-    return status;
+    return write_file(folder, name, text, strlen(text));
 }
 
 tally_status export_read_json(const char *folder, const char *name, json_t **json)
 {
     json_error_t error = {0};
-    char *text;
+    TALLY_SCOPED char *text = NULL;
     size_t n;
 
     TALLY_TRY(read_file(folder, name, &text, &n));
     const size_t mark = text && strncmp(text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
 
     *json = text ? json_loadb(text + mark, n - mark, 0, &error) : json_object();
-    free(text);
     if (*json) return TALLY_OK;
     return TALLY_FAIL(FORMAT, "%s/%s:%d: %s", folder, name, error.line, error.text);
 }
@@ -72,14 +69,11 @@ static tally_status copy_files(const char *from, const char *to)
         "vocab.json",     "merges.txt", "tokenizer.model"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        char *text;
+        TALLY_SCOPED char *text = NULL;
         size_t n;
 
         TALLY_TRY(read_file(from, names[i], &text, &n));
-        tally_status status = text ? write_file(to, names[i], text, n) : TALLY_OK;
-
-        free(text);
-        TALLY_TRY(status);
+        if (text) TALLY_TRY(write_file(to, names[i], text, n));
     }
     return TALLY_OK;
 }
