@@ -70,17 +70,6 @@ static void on_warned(void *context, const char *sentence)
     if (p->to)
         say(p, "tally: warning: ", sentence);
     else
-        fprintf(stderr, "tally: warning: %s\n", sentence);
-}
-
-/* Also where nothing but errors is asked for. */
-static void on_alarmed(void *context, const char *sentence)
-{
-    cli_progress *p = context;
-
-    if (p->to)
-        on_warned(context, sentence);
-    else
         cli_say(stderr, "tally: warning: ", sentence);
 }
 
@@ -268,7 +257,7 @@ tally_observer cli_progress_observer(cli_progress *p)
 {
     return (tally_observer){.said = on_said,
                             .warned = on_warned,
-                            .alarmed = on_alarmed,
+                            .alarmed = on_warned,
                             .stalled = on_stalled,
                             .stepped = on_stepped,
                             .epoch_ended = on_epoch_ended,

@@ -2,6 +2,8 @@
 
 #include "support/expect.h"
 
+#include <criterion/redirect.h>
+
 static double clock_now;
 
 static double fake_clock(void)
@@ -123,6 +125,16 @@ Test(progress, quiet_says_nothing)
     cli_progress_end(&p, &run, &facts);
     cli_progress_release(&p);
     cr_assert(not(p.drawn));
+}
+
+Test(progress, a_quiet_warning_has_no_control_characters, .init = cr_redirect_stderr)
+{
+    cli_progress p = {0};
+    tally_observer o = cli_progress_observer(&p);
+
+    o.warned(o.context, "host \033[2J is slow");
+    fflush(stderr);
+    cr_assert_stderr_eq_str("tally: warning: host ?[2J is slow\n");
 }
 
 Test(progress, a_sentence_replaces_the_line_being_drawn)
