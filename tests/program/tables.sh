@@ -24,6 +24,7 @@ grep -q "^green;x;4,2;c;0,[0-9]*$" "$work/answers.csv" || fail "$(cat "$work/ans
 (($(wc -l <"$work/answers.csv") == 4)) || fail "not an answer a row: $(cat "$work/answers.csv")"
 "$TALLY" predict "$work/run/best" --format jsonl --quiet <"$work/new.csv" >"$work/out" || fail "predict from a pipe"
 grep -q '^{"colour":"red","note":"=1+1","size":0.3,"predicted_kind":"a","probability":' "$work/out" || fail "$(cat "$work/out")"
+expect 2 '"header" is not key=value' "$TALLY" predict "$work/run" "$work/new.csv" --read header,point=auto
 
 # Scored without the training file, by its names and units.
 printf 'kind,size,colour\na,0.1,red\nb,2.2,blue\nc,4.4,red\n' >"$work/later.csv"

@@ -12,10 +12,8 @@ tally_status predict_read_options(const predict_request *a, const tally_about *a
 
     snprintf(pairs, sizeof pairs, "%s", a->read ? a->read : "");
     while (rest && *rest) {
-        char *pair = rest, *value = strchr(pair, '=');
+        char *pair = strsep(&rest, ","), *value = strchr(pair, '=');
 
-        rest = strchr(pair, ',');
-        if (rest) *rest++ = '\0';
         if (!value) return TALLY_FAIL(OPTION, "--read: \"%s\" is not key=value", pair);
         *value = '\0';
         TALLY_TRY(tally_options_set("--read", about, options, pair, value + 1));
