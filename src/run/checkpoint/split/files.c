@@ -66,7 +66,7 @@ tally_status split_file_verify(split_folder s, size_t i)
 {
     char path[TALLY_PATH_MOST];
     uint64_t hash = 0;
-    bool there;
+    bool there = false;
 
     TALLY_TRY(split_file_look(s, &s.manifest->files[i], path, &there));
     if (!there) return fail_missing(s, i);
