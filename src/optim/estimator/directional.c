@@ -15,9 +15,8 @@
 #include "optim/estimator/blocks.h"
 #include "optim/estimator/directions.h"
 #include "optim/estimator/estimator.h"
-#include "optim/estimator/passes.h"
+#include "optim/wrapper.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct directional {
@@ -50,9 +49,7 @@ static tally_status open(tally_estimator *e)
 {
     const directional *o = e->options;
     const bool learns = o->direction == LEARNED;
-    estimator_directions *d = e->inner = calloc(1, sizeof *d);
 
-    if (!d) return TALLY_FAIL(MEMORY, "no memory for estimator directional");
     if (learns) TALLY_TRY(tally_state_resize(&e->state, 0, e->of->layout.length));
     if (o->direction != FIXED)
         TALLY_TRY(estimator_blocks_open(
@@ -60,7 +57,7 @@ static tally_status open(tally_estimator *e)
                                       learns ? TALLY_LOSSES_NONE : TALLY_LOSSES_BLOCK,
                                   .forward = learns,
                                   .seed = e->seed}));
-    return estimator_directions_open(d, e, 1);
+    return estimator_directions_open(e, 1);
 }
 
 static tally_status along_fixed(tally_estimator *e, const tally_real *at,
@@ -70,10 +67,9 @@ static tally_status along_fixed(tally_estimator *e, const tally_real *at,
     const estimator_directions *d = e->inner;
     const uint64_t count = o->directions < o->subspace ? o->directions : o->subspace;
 
-    TALLY_TRY(estimator_center_loss(e, at, s, score));
+    TALLY_TRY(estimator_loss(e, at, s, true, score));
     for (uint64_t j = 0; j < count; j++) {
-        estimator_directions_draw(e, d, 0,
-                                  (size_t)((s.step * count + j) % o->subspace));
+        estimator_directions_draw(e, 0, (size_t)((s.step * count + j) % o->subspace));
         TALLY_TRY(estimator_add_projection(e, at, s, d->u, g));
     }
     return TALLY_OK;
@@ -101,14 +97,7 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
 
     memset(g, 0, e->of->layout.length * sizeof *g);
     TALLY_TRY((is_fixed ? along_fixed : along_own)(e, at, s, g, score));
-    return estimator_notify(e, l);
-}
-
-static void close(tally_estimator *e)
-{
-    if (!e->inner) return;
-    estimator_directions_close(e->inner);
-    free(e->inner);
+    return objective_notify(e->of, l);
 }
 
 static const char declaration[] =
@@ -133,5 +122,5 @@ const tally_estimator_ops tally_estimator_directional = {
               .brings = declaration},
     .open = open,
     .gradient = gradient,
-    .close = close,
+    .close = estimator_directions_close,
 };

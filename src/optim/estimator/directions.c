@@ -10,36 +10,36 @@
 #include "kernels/random/random.h"
 #include "kernels/vector/dot.h"
 #include "model/forward_gradient.h"
-#include "optim/estimator/passes.h"
+#include "optim/wrapper.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-tally_status estimator_directions_open(estimator_directions *d,
-                                       const tally_estimator *e, uint64_t count)
+tally_status estimator_directions_open(tally_estimator *e, uint64_t count)
 {
     size_t length = e->of->layout.length;
+    estimator_directions *d = e->inner = calloc(1, sizeof *d);
 
-    *d = (estimator_directions){.count = (size_t)count};
+    if (!d) return TALLY_FAIL(MEMORY, "no memory for estimator %s", e->ops->about.name);
+    d->count = (size_t)count;
     if (e->of->kept.length > 0 && !tally_is_net(e->of))
         return TALLY_FAIL(
             UNSUPPORTED,
             "estimator %s does not backpropagate, but %s is updated only "
             "by backpropagation in objective %s: choose a model without it",
             e->ops->about.name, e->of->kept.tensors[0].name, e->of->ops->name);
-    d->derivative = tally_allocate(d->count, sizeof *d->derivative);
-    d->u = tally_allocate(length, sizeof *d->u);
-    d->scratch = tally_allocate(length, sizeof *d->scratch);
-    if (d->derivative && d->u && d->scratch) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for a direction of %zu weights", length);
+    d->derivative = tally_arena_allocate(&d->memory, d->count, sizeof *d->derivative);
+    d->u = tally_arena_allocate(&d->memory, length, sizeof *d->u);
+    d->scratch = tally_arena_allocate(&d->memory, length, sizeof *d->scratch);
+    return tally_arena_check(&d->memory, "a direction of %zu weights", length);
 }
 
-void estimator_directions_close(estimator_directions *d)
+void estimator_directions_close(tally_estimator *e)
 {
-    free(d->derivative);
-    free(d->u);
-    free(d->scratch);
-    *d = (estimator_directions){0};
+    estimator_directions *d = e->inner;
+
+    if (d) tally_arena_free(&d->memory);
+    free(d);
 }
 
 /* u[i] <- an independent random sign. */
@@ -64,24 +64,26 @@ static void draw_signs(uint64_t seed, uint64_t step, size_t number, size_t n,
     }
 }
 
-void estimator_directions_draw(const tally_estimator *e, const estimator_directions *d,
-                               uint64_t step, size_t number)
+void estimator_directions_draw(const tally_estimator *e, uint64_t step, size_t number)
 {
+    const estimator_directions *d = e->inner;
+
     if (e->direct)
         e->direct(e->context, step, number, d->u);
     else
         draw_signs(e->seed, step, number, e->of->layout.length, d->u);
 }
 
-tally_status estimator_directions_estimate(tally_estimator *e, estimator_directions *d,
+tally_status estimator_directions_estimate(tally_estimator *e,
                                            estimator_derivative *derivative,
                                            const tally_real *at, tally_samples s,
                                            tally_real *g, tally_listener l)
 {
+    const estimator_directions *d = e->inner;
     size_t length = e->of->layout.length;
 
     for (size_t j = 0; j < d->count; j++) {
-        estimator_directions_draw(e, d, s.step, j);
+        estimator_directions_draw(e, s.step, j);
         TALLY_TRY(derivative(e, at, s, &d->derivative[j]));
     }
     if (e->agrees && s.peers)
@@ -90,11 +92,11 @@ tally_status estimator_directions_estimate(tally_estimator *e, estimator_directi
     for (size_t j = 0; j < d->count; j++) {
         tally_real c = (tally_real)(d->derivative[j] / (double)d->count);
 
-        if (d->count > 1) estimator_directions_draw(e, d, s.step, j);
+        if (d->count > 1) estimator_directions_draw(e, s.step, j);
         for (size_t i = 0; i < length; i++)
             g[i] += c * d->u[i];
     }
-    return estimator_notify(e, l);
+    return objective_notify(e->of, l);
 }
 
 tally_status estimator_add_projection(const tally_estimator *e, const tally_real *at,
@@ -113,18 +115,10 @@ tally_status estimator_add_projection(const tally_estimator *e, const tally_real
     return TALLY_OK;
 }
 
-/* ---- losses ---- */
-
 tally_status estimator_loss(const tally_estimator *e, const tally_real *at,
-                            tally_samples s, tally_score *score)
+                            tally_samples s, bool is_center, tally_score *score)
 {
-    if (e->of->kept.length > 0) return tally_net_batch_loss(e->of, at, s, false, score);
-    return e->of->ops->value(e->of, at, s, score);
-}
-
-tally_status estimator_center_loss(const tally_estimator *e, const tally_real *at,
-                                   tally_samples s, tally_score *score)
-{
-    if (e->of->kept.length > 0) return tally_net_batch_loss(e->of, at, s, true, score);
+    if (e->of->kept.length > 0)
+        return tally_net_batch_loss(e->of, at, s, is_center, score);
     return e->of->ops->value(e->of, at, s, score);
 }

@@ -11,22 +11,25 @@
 
 #include "tally/estimator.h"
 
+#include "base/allocation.h"
+
+/* The `inner` of these estimators. */
 typedef struct estimator_directions {
     size_t count;
-    double *derivative;  /* owned, as are the next two */
+    tally_arena memory; /* owns the arrays */
+    double *derivative;
     tally_real *u;       /* the current direction */
     tally_real *scratch; /* same length; for the caller */
+    tally_score score;   /* for the caller: of the current step */
 } estimator_directions;
 
 /* count: directions per step.  Returns TALLY_UNSUPPORTED for an objective that has
  * running statistics and is no network, since only its gradient updates them. */
-tally_status estimator_directions_open(estimator_directions *d,
-                                       const tally_estimator *e, uint64_t count);
-void estimator_directions_close(estimator_directions *d);
+tally_status estimator_directions_open(tally_estimator *e, uint64_t count);
+void estimator_directions_close(tally_estimator *e);
 
 /* d->u <- direction `number` of a step. */
-void estimator_directions_draw(const tally_estimator *e, const estimator_directions *d,
-                               uint64_t step, size_t number);
+void estimator_directions_draw(const tally_estimator *e, uint64_t step, size_t number);
 
 /* *derivative <- the derivative along d->u of s.weight times the summed loss at
  * `at`. */
@@ -34,7 +37,7 @@ typedef tally_status estimator_derivative(tally_estimator *e, const tally_real *
                                           tally_samples s, double *derivative);
 
 /* Computes g as above and notifies l. */
-tally_status estimator_directions_estimate(tally_estimator *e, estimator_directions *d,
+tally_status estimator_directions_estimate(tally_estimator *e,
                                            estimator_derivative *derivative,
                                            const tally_real *at, tally_samples s,
                                            tally_real *g, tally_listener l);
@@ -45,10 +48,8 @@ tally_status estimator_add_projection(const tally_estimator *e, const tally_real
                                       tally_real *g);
 
 /* Adds the loss at `at` to *score.  A model with running statistics runs in training mode,
- * and the second function, for the step's own weights, also updates them. */
+ * and updates them if `at` is the center: the step's own weights. */
 tally_status estimator_loss(const tally_estimator *e, const tally_real *at,
-                            tally_samples s, tally_score *score);
-tally_status estimator_center_loss(const tally_estimator *e, const tally_real *at,
-                                   tally_samples s, tally_score *score);
+                            tally_samples s, bool is_center, tally_score *score);
 
 #endif

@@ -4,6 +4,10 @@
 
 #include "optim/estimator/estimator.h"
 
+#include "optim/wrapper.h"
+
+#include <stddef.h>
+
 static const tally_about *const members[] = {
 #define ESTIMATOR(name) &tally_estimator_##name.about,
 #include "optim/estimator/list.def"
@@ -55,78 +59,40 @@ void tally_estimator_close(tally_estimator *e)
 
 /* ---- the objective ---- */
 
-static tally_objective *inside(const tally_objective *f)
+/* f->inner is the address of the estimator's member `of`. */
+static tally_estimator *estimator_of(const tally_objective *f)
 {
-    return ((const tally_estimator *)f->inner)->of;
-}
-
-static tally_status init(tally_objective *f, uint64_t seed, tally_real *w)
-{
-    tally_objective *of = inside(f);
-
-    return of->ops->init ? of->ops->init(of, seed, w) : TALLY_OK;
+    return (void *)((char *)f->inner - offsetof(tally_estimator, of));
 }
 
 static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
                              tally_real *g, tally_listener l, tally_score *score)
 {
-    tally_estimator *e = f->inner;
+    tally_estimator *e = estimator_of(f);
 
     if (!e->ops->gradient) return e->of->ops->gradient(e->of, w, s, g, l, score);
     return e->ops->gradient(e, w, s, g, l, score);
 }
 
-static tally_status fetch(tally_objective *f, tally_samples s)
-{
-    tally_objective *of = inside(f);
-
-    return of->ops->fetch ? of->ops->fetch(of, s) : TALLY_OK;
-}
-
-static tally_status value(tally_objective *f, const tally_real *w, tally_samples s,
-                          tally_score *score)
-{
-    return inside(f)->ops->value(inside(f), w, s, score);
-}
-
-static tally_cost cost(const tally_objective *f, tally_samples s)
-{
-    const tally_objective *of = inside(f);
-
-    return of->ops->cost ? of->ops->cost(of, s) : (tally_cost){0};
-}
-
 static tally_status along(tally_objective *f, const tally_real *w, tally_samples s,
                           const tally_real *v, tally_real *product, double *derivative)
 {
-    return product ? tally_hessian_product(inside(f), w, s, v, product)
-                   : tally_slope_along(inside(f), w, s, v, derivative);
-}
-
-static void forget(tally_objective *f)
-{
-    f->layout = f->kept = (tally_layout){0}; /* borrowed, as is buffers */
-    f->buffers = NULL;
+    return product ? tally_hessian_product(estimator_of(f)->of, w, s, v, product)
+                   : tally_slope_along(estimator_of(f)->of, w, s, v, derivative);
 }
 
 static const tally_objective_ops ops = {
     .name = "estimated",
-    .init = init,
+    .init = wrapper_init,
     .gradient = gradient,
-    .fetch = fetch,
-    .value = value,
-    .cost = cost,
-    .close = forget,
+    .fetch = wrapper_fetch,
+    .value = wrapper_value,
+    .cost = wrapper_cost,
+    .close = wrapper_release,
     .along = along,
 };
 
 void tally_estimate(tally_objective *f, tally_estimator *e)
 {
-    *f = (tally_objective){.ops = &ops,
-                           .layout = e->of->layout,
-                           .source = e->of->source,
-                           .classifies = e->of->classifies,
-                           .inner = e,
-                           .kept = e->of->kept,
-                           .buffers = e->of->buffers};
+    *f = wrapper_of(e->of, &ops, &e->of);
 }

@@ -18,9 +18,8 @@
 #include "optim/estimator/blocks.h"
 #include "optim/estimator/directions.h"
 #include "optim/estimator/estimator.h"
-#include "optim/estimator/passes.h"
+#include "optim/wrapper.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct forward {
@@ -52,13 +51,10 @@ static tally_status open(tally_estimator *e)
                            .groups = (size_t)o->groups,
                            .forward = o->of == ACTIVITY,
                            .seed = e->seed};
-    estimator_directions *d = e->inner = calloc(1, sizeof *d);
 
-    if (!d) return TALLY_FAIL(MEMORY, "no memory for estimator forward");
     if (o->of != WEIGHT) e->traits &= ~(unsigned)TALLY_AGREES;
     if (o->of != WEIGHT) TALLY_TRY(estimator_blocks_open(e, &how));
-    return o->of == ACTIVITY ? TALLY_OK
-                             : estimator_directions_open(d, e, o->directions);
+    return o->of == ACTIVITY ? TALLY_OK : estimator_directions_open(e, o->directions);
 }
 
 static tally_status derivative(tally_estimator *e, const tally_real *at,
@@ -79,7 +75,7 @@ static tally_status project(tally_estimator *e, const tally_real *at, tally_samp
     TALLY_TRY(estimator_blocks_gradient(e, at, s, d->u, (tally_listener){0}, score));
     memset(g, 0, e->of->layout.length * sizeof *g);
     TALLY_TRY(estimator_add_projection(e, at, s, d->u, g));
-    return estimator_notify(e, l);
+    return objective_notify(e->of, l);
 }
 
 static tally_status gradient(tally_estimator *e, const tally_real *at, tally_samples s,
@@ -89,15 +85,8 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
 
     if (o->of == ACTIVITY) return estimator_blocks_gradient(e, at, s, g, l, score);
     if (o->of == DIRECTION) return project(e, at, s, g, l, score);
-    TALLY_TRY(estimator_center_loss(e, at, s, score));
-    return estimator_directions_estimate(e, e->inner, derivative, at, s, g, l);
-}
-
-static void close(tally_estimator *e)
-{
-    if (!e->inner) return;
-    estimator_directions_close(e->inner);
-    free(e->inner);
+    TALLY_TRY(estimator_loss(e, at, s, true, score));
+    return estimator_directions_estimate(e, derivative, at, s, g, l);
 }
 
 static const char declaration[] =
@@ -120,5 +109,5 @@ const tally_estimator_ops tally_estimator_forward = {
     .traits = TALLY_AGREES,
     .open = open,
     .gradient = gradient,
-    .close = close,
+    .close = estimator_directions_close,
 };

@@ -4,6 +4,7 @@
 
 #include "model/buffers.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,11 +17,14 @@ static int by_row(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-tally_status estimator_shard_open(estimator_shard *own, const tally_estimator *e)
+tally_status estimator_shard_open(tally_estimator *e)
 {
     const tally_sampler *p = e->sampler;
+    const size_t length = e->of->layout.length;
+    estimator_shard *own = e->inner = calloc(1, sizeof *own);
 
-    *own = (estimator_shard){0};
+    if (!own)
+        return TALLY_FAIL(MEMORY, "no memory for estimator %s", e->ops->about.name);
     if (!p)
         return TALLY_FAIL(UNSUPPORTED,
                           "estimator %s needs a data set, and the objective has none",
@@ -28,18 +32,32 @@ tally_status estimator_shard_open(estimator_shard *own, const tally_estimator *e
     own->count = (size_t)tally_sampler_share(p, TALLY_TRAIN, e->rank);
     own->most = (size_t)tally_sampler_share(p, TALLY_TRAIN, 0);
     own->weight = 1 / (double)p->train_count;
-    own->rows = tally_allocate(own->count, sizeof *own->rows);
-    if (!own->rows) return TALLY_FAIL(MEMORY, "no memory for %zu samples", own->count);
+    own->rows = tally_arena_allocate(&own->memory, own->count, sizeof *own->rows);
+    own->buffers =
+        tally_arena_allocate(&own->memory, e->of->kept.length, sizeof *own->buffers);
+    own->correction =
+        tally_arena_allocate(&own->memory, length, sizeof *own->correction);
+    TALLY_TRY(tally_arena_check(&own->memory, "%zu samples and %zu weights", own->count,
+                                length));
     tally_sampler_rows(p, TALLY_TRAIN, e->rank, 0, own->count, own->rows);
     qsort(own->rows, own->count, sizeof *own->rows, by_row);
-    return tally_buffers_allocate(e->of, &own->buffers);
+    return TALLY_OK;
 }
 
-void estimator_shard_close(estimator_shard *own)
+void estimator_shard_close(tally_estimator *e)
 {
-    free(own->rows);
-    free(own->buffers);
-    *own = (estimator_shard){0};
+    estimator_shard *own = e->inner;
+
+    if (own) tally_arena_free(&own->memory);
+    free(own);
+}
+
+size_t estimator_shard_find(const estimator_shard *own, uint64_t row)
+{
+    const uint64_t *found = bsearch(&row, own->rows, own->count, sizeof row, by_row);
+
+    assert(found);
+    return (size_t)(found - own->rows);
 }
 
 tally_samples estimator_shard_samples(const estimator_shard *own, tally_samples s)
@@ -60,10 +78,10 @@ double estimator_period(const tally_estimator *e, uint64_t step, uint64_t epochs
 
 /* ---- passes ---- */
 
-tally_status estimator_shard_gradient(const tally_estimator *e, estimator_shard *own,
-                                      const tally_real *at, tally_samples s,
-                                      tally_real *g)
+tally_status estimator_shard_gradient(const tally_estimator *e, const tally_real *at,
+                                      tally_samples s, tally_real *g)
 {
+    const estimator_shard *own = e->inner;
     tally_score unused = {0};
 
     tally_buffers_save(e->of, own->buffers);
@@ -109,33 +127,4 @@ tally_status estimator_last_pass(const tally_estimator *e, const tally_real *at,
         e->of->ops->gradient(e->of, at, s, g, (tally_listener){ready, &p}, score));
     finish_down_to(&p, 0);
     return TALLY_OK;
-}
-
-tally_status estimator_notify(const tally_estimator *e, tally_listener l)
-{
-    return l.ready ? l.ready(l.context, (tally_span){0, e->of->layout.length})
-                   : TALLY_OK;
-}
-
-/* ---- estimators with a correction ---- */
-
-tally_status estimator_corrected_open(tally_estimator *e)
-{
-    estimator_corrected *x = e->inner = calloc(1, sizeof *x);
-
-    if (!x) return TALLY_FAIL(MEMORY, "no memory for estimator %s", e->ops->about.name);
-    TALLY_TRY(estimator_shard_open(&x->own, e));
-    x->correction = tally_allocate(e->of->layout.length, sizeof *x->correction);
-    if (x->correction) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for %zu weights", e->of->layout.length);
-}
-
-void estimator_corrected_close(tally_estimator *e)
-{
-    estimator_corrected *x = e->inner;
-
-    if (!x) return;
-    estimator_shard_close(&x->own);
-    free(x->correction);
-    free(x);
 }

@@ -12,6 +12,7 @@
 #include "optim/estimator/estimator.h"
 #include "optim/estimator/passes.h"
 #include "optim/estimator/table.h"
+#include "optim/wrapper.h"
 
 static tally_status gradient(tally_estimator *e, const tally_real *at, tally_samples s,
                              tally_real *g, tally_listener l, tally_score *score)
@@ -23,7 +24,7 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
         g[i] = c.part * c.sum[i] + c.mean[i];
         c.mean[i] += c.one * c.sum[i];
     }
-    return estimator_notify(e, l);
+    return objective_notify(e->of, l);
 }
 
 static const char declaration[] =
@@ -39,5 +40,5 @@ const tally_estimator_ops tally_estimator_saga = {
     .traits = TALLY_REMEMBERS | TALLY_OWNS_ROWS,
     .open = estimator_table_open,
     .gradient = gradient,
-    .close = estimator_table_close,
+    .close = estimator_shard_close,
 };

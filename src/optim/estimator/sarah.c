@@ -37,20 +37,19 @@ static tally_status estimate(tally_estimator *e, const tally_real *at, tally_sam
                              tally_real *g, tally_listener l, tally_score *score)
 {
     const sarah *o = e->options;
-    estimator_corrected *x = e->inner;
+    const estimator_shard *own = e->inner;
     double period = estimator_period(e, s.step, o->every), *begun = e->state.at[PERIOD];
     tally_real *kept = e->state.at[ESTIMATE];
 
     if (*begun < period) {
         *begun = period;
-        return estimator_last_pass(e, at, estimator_shard_samples(&x->own, s), NULL,
-                                   kept, g, l, score);
+        return estimator_last_pass(e, at, estimator_shard_samples(own, s), NULL, kept,
+                                   g, l, score);
     }
-    TALLY_TRY(
-        estimator_shard_gradient(e, &x->own, e->state.at[BEFORE], s, x->correction));
+    TALLY_TRY(estimator_shard_gradient(e, e->state.at[BEFORE], s, own->correction));
     for (size_t i = 0; i < e->of->layout.length; i++)
-        x->correction[i] = kept[i] - x->correction[i];
-    return estimator_last_pass(e, at, s, x->correction, kept, g, l, score);
+        own->correction[i] = kept[i] - own->correction[i];
+    return estimator_last_pass(e, at, s, own->correction, kept, g, l, score);
 }
 
 static tally_status gradient(tally_estimator *e, const tally_real *at, tally_samples s,
@@ -70,7 +69,7 @@ const tally_estimator_ops tally_estimator_sarah = {
               .slots = slots,
               .brings = "rule=sgd rate=0.05"},
     .traits = TALLY_REMEMBERS,
-    .open = estimator_corrected_open,
+    .open = estimator_shard_open,
     .gradient = gradient,
-    .close = estimator_corrected_close,
+    .close = estimator_shard_close,
 };

@@ -41,7 +41,7 @@ static tally_status take_snapshot(tally_estimator *e, const tally_real *at,
                                   tally_samples s)
 {
     const svrg *o = e->options;
-    estimator_corrected *x = e->inner;
+    const estimator_shard *own = e->inner;
     double period = estimator_period(e, s.step, o->every), *taken = e->state.at[PERIOD];
     size_t length = e->of->layout.length;
     tally_real *mean = e->state.at[MEAN];
@@ -49,22 +49,20 @@ static tally_status take_snapshot(tally_estimator *e, const tally_real *at,
     if (*taken >= period) return TALLY_OK;
     *taken = period;
     memcpy(e->state.at[SNAPSHOT], at, length * sizeof *at);
-    TALLY_TRY(estimator_shard_gradient(e, &x->own, at,
-                                       estimator_shard_samples(&x->own, s), mean));
+    TALLY_TRY(estimator_shard_gradient(e, at, estimator_shard_samples(own, s), mean));
     return s.peers ? s.peers->add(s.peers->context, mean, length) : TALLY_OK;
 }
 
 static tally_status gradient(tally_estimator *e, const tally_real *at, tally_samples s,
                              tally_real *g, tally_listener l, tally_score *score)
 {
-    estimator_corrected *x = e->inner;
-    tally_real *correction = x->correction;
+    const estimator_shard *own = e->inner;
+    tally_real *correction = own->correction;
     const tally_real *mean = e->state.at[MEAN],
                      share = (tally_real)((double)s.count * s.weight);
 
     TALLY_TRY(take_snapshot(e, at, s));
-    TALLY_TRY(
-        estimator_shard_gradient(e, &x->own, e->state.at[SNAPSHOT], s, correction));
+    TALLY_TRY(estimator_shard_gradient(e, e->state.at[SNAPSHOT], s, correction));
     for (size_t i = 0; i < e->of->layout.length; i++)
         correction[i] = share * mean[i] - correction[i];
     return estimator_last_pass(e, at, s, correction, NULL, g, l, score);
@@ -79,7 +77,7 @@ const tally_estimator_ops tally_estimator_svrg = {
               .slots = slots,
               .brings = "rule=sgd rate=0.05"},
     .traits = TALLY_REMEMBERS,
-    .open = estimator_corrected_open,
+    .open = estimator_shard_open,
     .gradient = gradient,
-    .close = estimator_corrected_close,
+    .close = estimator_shard_close,
 };

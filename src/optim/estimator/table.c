@@ -10,8 +10,6 @@
 
 #include "optim/estimator/passes.h"
 
-#include <assert.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { TABLE, MEAN, FILLED };
@@ -23,20 +21,13 @@ const tally_slot estimator_table_slots[] = {
     TALLY_END
 };
 
-typedef struct inner {
-    estimator_shard own;
-    tally_real *fresh, *sum; /* owned: one sample's gradient; the changes of a step */
-} inner;
-
-static tally_status allocate(tally_estimator *e, inner *x)
+static tally_status allocate(tally_estimator *e, estimator_shard *own)
 {
-    size_t length = e->of->layout.length, rows = x->own.count;
+    size_t length = e->of->layout.length, rows = own->count;
     const char *name = e->ops->about.name;
 
-    x->fresh = tally_allocate(length, sizeof *x->fresh);
-    x->sum = tally_allocate(length, sizeof *x->sum);
-    if (!x->fresh || !x->sum)
-        return TALLY_FAIL(MEMORY, "no memory for %zu weights", length);
+    own->fresh = tally_arena_allocate(&own->memory, length, sizeof *own->fresh);
+    TALLY_TRY(tally_arena_check(&own->memory, "%zu weights", length));
     if (rows <= SIZE_MAX / 64 / length &&
         !tally_state_resize(&e->state, TABLE, rows * length))
         return TALLY_OK;
@@ -45,14 +36,12 @@ static tally_status allocate(tally_estimator *e, inner *x)
                       "samples, %.3g GB, which does not fit in memory: use more "
                       "ranks, or estimator svrg, which needs two vectors",
                       name, length, rows,
-                      1e-9 * (double)rows * (double)length * (double)sizeof *x->sum);
+                      1e-9 * (double)rows * (double)length *
+                          (double)sizeof(tally_real));
 }
 
 tally_status estimator_table_open(tally_estimator *e)
 {
-    inner *x = e->inner = calloc(1, sizeof *x);
-
-    if (!x) return TALLY_FAIL(MEMORY, "no memory for a table of gradients");
     if (e->of->kept.length > 0)
         return TALLY_FAIL(
             UNSUPPORTED,
@@ -60,48 +49,22 @@ tally_status estimator_table_open(tally_estimator *e)
             "%s, which depends on the whole batch: choose a model without "
             "it, or estimator svrg",
             e->ops->about.name, e->of->kept.tensors[0].name);
-    TALLY_TRY(estimator_shard_open(&x->own, e));
-    return allocate(e, x);
+    TALLY_TRY(estimator_shard_open(e));
+    return allocate(e, e->inner);
 }
 
-void estimator_table_close(tally_estimator *e)
-{
-    inner *x = e->inner;
-
-    if (!x) return;
-    estimator_shard_close(&x->own);
-    free(x->fresh);
-    free(x->sum);
-    free(x);
-}
-
-static tally_real *find(tally_estimator *e, uint64_t row)
-{
-    const estimator_shard *own = &((inner *)e->inner)->own;
-    size_t low = 0, high = own->count;
-
-    while (high - low > 1) {
-        size_t middle = low + (high - low) / 2;
-
-        if (own->rows[middle] <= row)
-            low = middle;
-        else
-            high = middle;
-    }
-    assert(own->count > 0 && own->rows[low] == row);
-    return (tally_real *)e->state.at[TABLE] + low * e->of->layout.length;
-}
-
-/* sum <- sum + grad f(at; row) - table[row];  table[row] <- grad f(at; row) */
+/* correction += grad f(at; row) - table[row];  table[row] <- grad f(at; row) */
 static tally_status update_one(tally_estimator *e, const tally_real *at,
                                tally_samples row, tally_score *score)
 {
-    inner *x = e->inner;
-    const tally_real *restrict fresh = x->fresh;
-    tally_real *restrict old = find(e, *row.rows), *restrict sum = x->sum;
+    const estimator_shard *own = e->inner;
+    const tally_real *restrict fresh = own->fresh;
+    tally_real *table = e->state.at[TABLE], *restrict sum = own->correction;
+    tally_real *restrict old =
+        table + estimator_shard_find(own, *row.rows) * e->of->layout.length;
 
     TALLY_TRY(
-        e->of->ops->gradient(e->of, at, row, x->fresh, (tally_listener){0}, score));
+        e->of->ops->gradient(e->of, at, row, own->fresh, (tally_listener){0}, score));
     for (size_t i = 0; i < e->of->layout.length; i++) {
         sum[i] += fresh[i] - old[i];
         old[i] = fresh[i];
@@ -118,7 +81,8 @@ static tally_status update_all(tally_estimator *e, const tally_real *at,
     row.count = row.most = 1;
     row.weight = 1;
     row.peers = NULL;
-    memset(((inner *)e->inner)->sum, 0, e->of->layout.length * sizeof(tally_real));
+    memset(((estimator_shard *)e->inner)->correction, 0,
+           e->of->layout.length * sizeof(tally_real));
     for (size_t i = 0; i < s.count; i++) {
         row.rows = s.rows + i;
         TALLY_TRY(update_one(e, at, row, score));
@@ -128,16 +92,16 @@ static tally_status update_all(tally_estimator *e, const tally_real *at,
 
 static tally_status fill(tally_estimator *e, const tally_real *at, tally_samples s)
 {
-    inner *x = e->inner;
+    const estimator_shard *own = e->inner;
     double *filled = e->state.at[FILLED];
     tally_real *mean = e->state.at[MEAN];
     tally_score unused = {0};
 
     if (*filled > 0) return TALLY_OK;
     *filled = 1;
-    TALLY_TRY(update_all(e, at, estimator_shard_samples(&x->own, s), &unused));
+    TALLY_TRY(update_all(e, at, estimator_shard_samples(own, s), &unused));
     for (size_t i = 0; i < e->of->layout.length; i++)
-        mean[i] = (tally_real)x->own.weight * x->sum[i];
+        mean[i] = (tally_real)own->weight * own->correction[i];
     return TALLY_OK;
 }
 
@@ -145,16 +109,16 @@ tally_status estimator_table_update(tally_estimator *e, const tally_real *at,
                                     tally_samples s, estimator_change *change,
                                     tally_score *score)
 {
-    const inner *x = e->inner;
-    double own = (double)x->own.count * x->own.weight;
+    const estimator_shard *own = e->inner;
+    double share = (double)own->count * own->weight;
 
     TALLY_TRY(fill(e, at, s));
     TALLY_TRY(update_all(e, at, s, score));
     *change = (estimator_change){
-        .sum = x->sum,
+        .sum = own->correction,
         .mean = e->state.at[MEAN],
-        .one = (tally_real)x->own.weight,
-        .part = s.count ? (tally_real)(own / (double)s.count) : 0,
+        .one = (tally_real)own->weight,
+        .part = s.count ? (tally_real)(share / (double)s.count) : 0,
     };
     return TALLY_OK;
 }

@@ -5,10 +5,10 @@
 
 #include "tally/estimator.h"
 
-/* The state slots and the open and close callbacks of such an estimator. */
+/* The state slots and the open callback of such an estimator, whose close is that of
+ * passes.h. */
 extern const tally_slot estimator_table_slots[];
 tally_status estimator_table_open(tally_estimator *e);
-void estimator_table_close(tally_estimator *e);
 
 /* n is the size of the training set, `own` the size of this rank's shard. */
 typedef struct estimator_change {

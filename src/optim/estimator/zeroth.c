@@ -15,8 +15,6 @@
 #include "optim/estimator/directions.h"
 #include "optim/estimator/estimator.h"
 
-#include <stdlib.h>
-
 typedef struct zeroth {
     uint64_t directions;
     double distance;
@@ -35,31 +33,21 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-typedef struct inner {
-    estimator_directions d;
-    tally_score
-        score; /* of the current step: at the weights, or averaged around them */
-} inner;
-
 static tally_status open(tally_estimator *e)
 {
-    const zeroth *o = e->options;
-    inner *x = e->inner = calloc(1, sizeof *x);
-
-    if (!x) return TALLY_FAIL(MEMORY, "no memory for estimator zeroth");
-    return estimator_directions_open(&x->d, e, o->directions);
+    return estimator_directions_open(e, ((const zeroth *)e->options)->directions);
 }
 
 /* *result <- the loss at `at` + distance u */
 static tally_status evaluate(tally_estimator *e, const tally_real *at, tally_samples s,
                              double distance, tally_score *result)
 {
-    const estimator_directions *d = &((inner *)e->inner)->d;
+    const estimator_directions *d = e->inner;
 
     for (size_t i = 0; i < e->of->layout.length; i++)
         d->scratch[i] = at[i] + (tally_real)distance * d->u[i];
     *result = (tally_score){0};
-    return estimator_loss(e, d->scratch, s, result);
+    return estimator_loss(e, d->scratch, s, false, result);
 }
 
 /* A score sums over labels, of which a sample of text has many. */
@@ -73,7 +61,7 @@ static double label_weight(tally_samples s, const tally_score *score)
 static tally_status central_difference(tally_estimator *e, const tally_real *at,
                                        tally_samples s, double *derivative)
 {
-    inner *x = e->inner;
+    estimator_directions *d = e->inner;
     double h = ((const zeroth *)e->options)->distance;
     tally_score ahead, behind;
 
@@ -81,9 +69,9 @@ static tally_status central_difference(tally_estimator *e, const tally_real *at,
     TALLY_TRY(evaluate(e, at, s, -h, &behind));
     *derivative =
         label_weight(s, &ahead) * (ahead.loss_sum - behind.loss_sum) / (2 * h);
-    x->score.loss_sum += (ahead.loss_sum + behind.loss_sum) / (2 * (double)x->d.count);
-    x->score.correct = ahead.correct;
-    x->score.count = ahead.count;
+    d->score.loss_sum += (ahead.loss_sum + behind.loss_sum) / (2 * (double)d->count);
+    d->score.correct = ahead.correct;
+    d->score.count = ahead.count;
     return TALLY_OK;
 }
 
@@ -94,34 +82,27 @@ static tally_status forward_difference(tally_estimator *e, const tally_real *at,
     tally_score ahead;
 
     TALLY_TRY(evaluate(e, at, s, h, &ahead));
-    *derivative = label_weight(s, &ahead) *
-                  (ahead.loss_sum - ((inner *)e->inner)->score.loss_sum) / h;
+    *derivative =
+        label_weight(s, &ahead) *
+        (ahead.loss_sum - ((estimator_directions *)e->inner)->score.loss_sum) / h;
     return TALLY_OK;
 }
 
+/* d->score is that at the weights, or averaged around them. */
 static tally_status gradient(tally_estimator *e, const tally_real *at, tally_samples s,
                              tally_real *g, tally_listener l, tally_score *score)
 {
-    inner *x = e->inner;
+    estimator_directions *d = e->inner;
     bool central = ((const zeroth *)e->options)->difference == CENTRAL;
 
-    x->score = (tally_score){0};
+    d->score = (tally_score){0};
     if (!central || e->of->kept.length > 0)
         TALLY_TRY(
-            estimator_center_loss(e, at, s, central ? &(tally_score){0} : &x->score));
+            estimator_loss(e, at, s, true, central ? &(tally_score){0} : &d->score));
     TALLY_TRY(estimator_directions_estimate(
-        e, &x->d, central ? central_difference : forward_difference, at, s, g, l));
-    tally_score_add(score, &x->score);
+        e, central ? central_difference : forward_difference, at, s, g, l));
+    tally_score_add(score, &d->score);
     return TALLY_OK;
-}
-
-static void close(tally_estimator *e)
-{
-    inner *x = e->inner;
-
-    if (!x) return;
-    estimator_directions_close(&x->d);
-    free(x);
 }
 
 static const char declaration[] =
@@ -141,5 +122,5 @@ const tally_estimator_ops tally_estimator_zeroth = {
     .traits = TALLY_AGREES | TALLY_TAKES_NO_SLOPE,
     .open = open,
     .gradient = gradient,
-    .close = close,
+    .close = estimator_directions_close,
 };

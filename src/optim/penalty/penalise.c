@@ -10,11 +10,12 @@
 
 #include "data/sequences.h"
 #include "optim/penalty/penalty.h"
+#include "optim/wrapper.h"
 
 #include <stdlib.h>
 
 typedef struct penalised {
-    tally_objective *of;    /* borrowed */
+    tally_objective *of;    /* borrowed; first, for wrapper.h */
     const tally_penalty *p; /* borrowed */
     bool whole;             /* each rank adds all of the slope */
 } penalised;
@@ -49,13 +50,6 @@ static tally_status ready(void *context, tally_span s)
     return TALLY_OK;
 }
 
-static tally_status init(tally_objective *f, uint64_t seed, tally_real *w)
-{
-    tally_objective *of = ((const penalised *)f->inner)->of;
-
-    return of->ops->init ? of->ops->init(of, seed, w) : TALLY_OK;
-}
-
 /* The losses that s adds to a score: one for each label, or counted token. */
 static size_t count_losses(const tally_source *source, tally_samples s)
 {
@@ -84,42 +78,19 @@ static tally_status gradient(tally_objective *f, const tally_real *w, tally_samp
     return TALLY_OK;
 }
 
-static tally_status fetch(tally_objective *f, tally_samples s)
-{
-    tally_objective *of = ((const penalised *)f->inner)->of;
-
-    return of->ops->fetch ? of->ops->fetch(of, s) : TALLY_OK;
-}
-
-static tally_status value(tally_objective *f, const tally_real *w, tally_samples s,
-                          tally_score *score)
-{
-    tally_objective *of = ((const penalised *)f->inner)->of;
-
-    return of->ops->value(of, w, s, score);
-}
-
-static tally_cost cost(const tally_objective *f, tally_samples s)
-{
-    const tally_objective *of = ((const penalised *)f->inner)->of;
-
-    return of->ops->cost ? of->ops->cost(of, s) : (tally_cost){0};
-}
-
 static void close(tally_objective *f)
 {
     free(f->inner);
-    f->layout = f->kept = (tally_layout){0}; /* borrowed, as is buffers */
-    f->buffers = NULL;
+    wrapper_release(f);
 }
 
 static const tally_objective_ops ops = {
     .name = "penalised",
-    .init = init,
+    .init = wrapper_init,
     .gradient = gradient,
-    .fetch = fetch,
-    .value = value,
-    .cost = cost,
+    .fetch = wrapper_fetch,
+    .value = wrapper_value,
+    .cost = wrapper_cost,
     .close = close,
 };
 
@@ -130,13 +101,7 @@ tally_status tally_penalise(tally_objective *f, tally_objective *of,
 
     if (!x) return TALLY_FAIL(MEMORY, "no memory for a penalty");
     *x = (penalised){.of = of, .p = p};
-    *f = (tally_objective){.ops = &ops,
-                           .layout = of->layout,
-                           .source = of->source,
-                           .classifies = of->classifies,
-                           .inner = x,
-                           .kept = of->kept,
-                           .buffers = of->buffers};
+    *f = wrapper_of(of, &ops, x);
     return TALLY_OK;
 }
 
