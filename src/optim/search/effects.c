@@ -11,7 +11,6 @@
 #include "optim/search/gp.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 enum { OTHERS = 256, ENDED_LEAST = 6 };
 
@@ -33,23 +32,13 @@ static double variance_of(const double *v, size_t n)
     return sum / (double)n;
 }
 
-static double position_of(const tally_range *r, size_t i)
-{
-    double position = (double)i / (TALLY_EFFECT_PLACES - 1);
-
-    if (!r->count) return position;
-    return (fmin(floor(position * r->count), r->count - 1) + 0.5) / r->count;
-}
-
 /* x <- a random point of the unit cube. */
 static void draw(const tally_search *s, size_t i, double *x)
 {
-    for (size_t d = 0; d < s->range_count; d++) {
-        double u = tally_random_uniform(s->seed, TALLY_FOR_TRIALS, UINT64_MAX - i, d);
-        int words = s->ranges[d].count;
-
-        x[d] = words ? (floor(u * words) + 0.5) / words : u;
-    }
+    for (size_t d = 0; d < s->range_count; d++)
+        x[d] = tally_range_snap(
+            &s->ranges[d],
+            tally_random_uniform(s->seed, TALLY_FOR_TRIALS, UINT64_MAX - i, d));
 }
 
 /* loss <- the mean of m at each grid position of range d, over the other ranges. */
@@ -61,7 +50,8 @@ static void find_one(const tally_search *s, const tally_gp *p, size_t d,
     for (size_t i = 0; i < TALLY_EFFECT_PLACES; i++) {
         for (size_t k = 0; k < OTHERS; k++) {
             draw(s, k, x);
-            x[d] = position_of(&s->ranges[d], i);
+            x[d] =
+                tally_range_snap(&s->ranges[d], (double)i / (TALLY_EFFECT_PLACES - 1));
             at[k] = tally_gp_predict(p, x, NULL);
         }
         loss[i] = mean_of(at, OTHERS);
@@ -79,43 +69,28 @@ static double whole_variance(const tally_search *s, const tally_gp *p)
     return variance_of(at, 4 * OTHERS);
 }
 
-static tally_status find(const tally_search *s, tally_gp *p, tally_effect *effects,
-                         const double *x, double *y, size_t n)
+tally_status tally_effects_find(const tally_search *s, tally_effect *effects,
+                                bool *known)
 {
-    tally_loss_transform view = tally_loss_transform_fit(y, n);
+    TALLY_SCOPED_ARENA arena = {0};
+    tally_gp p;
 
-    TALLY_TRY(tally_gp_fit(p, x, y, n));
-    double whole = whole_variance(s, p);
+    *known = false;
+    TALLY_TRY(tally_gp_open(&p, s, &arena));
+    *known = p.count >= ENDED_LEAST && variance_of(p.y, p.count) > 0;
+    if (!*known) return TALLY_OK;
+    tally_loss_transform view = tally_loss_transform_fit(p.y, p.count);
+
+    TALLY_TRY(tally_gp_fit(&p));
+    double whole = whole_variance(s, &p);
     for (size_t d = 0; d < s->range_count; d++) {
         tally_effect *e = &effects[d];
 
-        find_one(s, p, d, e->loss);
+        find_one(s, &p, d, e->loss);
         e->share =
             whole > 0 ? fmin(variance_of(e->loss, TALLY_EFFECT_PLACES) / whole, 1) : 0;
         for (size_t i = 0; i < TALLY_EFFECT_PLACES; i++)
             e->loss[i] = tally_loss_transform_invert(view, e->loss[i]);
     }
     return TALLY_OK;
-}
-
-tally_status tally_effects_find(const tally_search *s, tally_effect *effects,
-                                bool *known)
-{
-    double *x = calloc(s->count * s->range_count, sizeof *x),
-           *y = calloc(s->count, sizeof *y);
-    tally_gp p = {.dims = s->range_count};
-    tally_status status = TALLY_OK;
-
-    for (size_t d = 0; d < s->range_count; d++)
-        p.words[d] = s->ranges[d].count > 0;
-    size_t n = x && y ? tally_search_observations(s, x, y) : 0;
-    *known = n >= ENDED_LEAST && variance_of(y, n) > 0;
-    if (!x || !y)
-        status = TALLY_FAIL(MEMORY, "no memory for the losses of %zu trials", s->count);
-    else if (*known)
-        status = find(s, &p, effects, x, y, n);
-    tally_gp_close(&p);
-    free(x);
-    free(y);
-    return status;
 }

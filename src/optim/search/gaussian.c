@@ -13,7 +13,6 @@
 #include "optim/search/search.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct gaussian {
@@ -55,9 +54,12 @@ static double expected_improvement(const choice *c, const double *x)
     return gain * erfc(-z * M_SQRT1_2) / 2 + s * exp(-z * z / 2) / sqrt(2 * M_PI);
 }
 
-/* at <- x if its expected improvement exceeds *most. */
-static void keep_better(const choice *c, const double *x, double *at, double *most)
+/* at <- x if its expected improvement exceeds *most.  Categorical coordinates move to the
+ * centers that tally_search_start will use. */
+static void keep_better(const choice *c, double *x, double *at, double *most)
 {
+    for (size_t d = 0; d < c->search->range_count; d++)
+        x[d] = tally_range_snap(&c->search->ranges[d], x[d]);
     double gain = expected_improvement(c, x);
 
     if (gain <= *most) return;
@@ -81,16 +83,6 @@ static void perturb(choice *c, const double *from, double radius, double *x)
     }
 }
 
-/* Moves categorical coordinates to the centers that tally_search_start will use. */
-static void snap_categories(const tally_search *s, double *x)
-{
-    for (size_t d = 0; d < s->range_count; d++) {
-        int words = s->ranges[d].count;
-
-        if (words) x[d] = (fmin(floor(x[d] * words), words - 1) + 0.5) / words;
-    }
-}
-
 /* Tries random points in the cube, then points around the best trial, then refines the
  * best candidate by local search. */
 static void maximize_improvement(choice *c, double *at)
@@ -102,38 +94,29 @@ static void maximize_improvement(choice *c, double *at)
     for (int i = 0; i < DRAWN; i++) {
         for (size_t d = 0; d < s->range_count; d++)
             x[d] = next_uniform(c);
-        snap_categories(s, x);
         keep_better(c, x, at, &most);
     }
     for (int i = 0; best && i < NEAR; i++) {
         perturb(c, best->at, i % 2 ? 0.1 : 0.02, x);
-        snap_categories(s, x);
         keep_better(c, x, at, &most);
     }
     for (int i = 0; i < STEPS * (int)s->range_count; i++) {
         double before = most;
 
         perturb(c, at, radius, x);
-        snap_categories(s, x);
         keep_better(c, x, at, &most);
         radius *= most > before ? 1.2 : 0.93;
     }
 }
 
-/* Appends the running trials to the n finished ones. */
-static size_t add_pending(const tally_search *s, double *x, double *y, size_t n)
+/* Appends the running trials to the finished ones, to which p is fitted. */
+static void add_pending(const tally_search *s, tally_gp *p)
 {
-    size_t ended = n;
-    double mean = 0;
-
-    for (size_t i = 0; i < ended; i++)
-        mean += y[i] / (double)ended;
     for (size_t i = 0; i < s->count; i++) {
         if (s->trials[i].state != TALLY_TRIAL_RUNNING) continue;
-        memcpy(x + n * s->range_count, s->trials[i].at, s->range_count * sizeof *x);
-        y[n++] = mean;
+        memcpy(p->x + p->count * p->dims, s->trials[i].at, p->dims * sizeof *p->x);
+        p->y[p->count++] = p->mean;
     }
-    return n;
 }
 
 static double deviation(const double *y, size_t n, double *least)
@@ -150,40 +133,23 @@ static double deviation(const double *y, size_t n, double *least)
     return sqrt(square);
 }
 
-static tally_status choose(choice *c, size_t n, double *x, double *y, double *at)
-{
-    const tally_search *s = c->search;
-    const gaussian *o = s->options;
-
-    tally_loss_transform_fit(y, n);
-    c->margin = o->xi * deviation(y, n, &c->best);
-    TALLY_TRY(tally_gp_fit(&c->gp, x, y, n));
-    TALLY_TRY(tally_gp_condition(&c->gp, x, y, add_pending(s, x, y, n)));
-    maximize_improvement(c, at);
-    return TALLY_OK;
-}
-
 static tally_status propose(tally_search *s, size_t i)
 {
     const gaussian *o = s->options;
     uint64_t first = o->first ? o->first : 2 + s->range_count;
-    double *x = calloc(s->count * s->range_count, sizeof *x),
-           *y = calloc(s->count, sizeof *y);
-    choice c = {.search = s, .trial = i, .gp = {.dims = s->range_count}};
-    tally_status status = TALLY_OK;
+    TALLY_SCOPED_ARENA arena = {0};
+    choice c = {.search = s, .trial = i};
 
-    for (size_t d = 0; d < s->range_count; d++)
-        c.gp.words[d] = s->ranges[d].count > 0;
-    tally_search_draw(s, i, s->trials[i].at);
-    size_t n = x && y ? tally_search_observations(s, x, y) : 0;
-    if (!x || !y)
-        status = TALLY_FAIL(MEMORY, "no memory for the losses of %zu trials", s->count);
-    else if (n >= first)
-        status = choose(&c, n, x, y, s->trials[i].at);
-    tally_gp_close(&c.gp);
-    free(x);
-    free(y);
-    return status;
+    TALLY_TRY(tally_search_draw(s, i));
+    TALLY_TRY(tally_gp_open(&c.gp, s, &arena));
+    if (c.gp.count < first) return TALLY_OK;
+    tally_loss_transform_fit(c.gp.y, c.gp.count);
+    c.margin = o->xi * deviation(c.gp.y, c.gp.count, &c.best);
+    TALLY_TRY(tally_gp_fit(&c.gp));
+    add_pending(s, &c.gp);
+    TALLY_TRY(tally_gp_condition(&c.gp));
+    maximize_improvement(&c, s->trials[i].at);
+    return TALLY_OK;
 }
 
 const tally_search_ops tally_search_gaussian = {

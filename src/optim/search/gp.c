@@ -4,10 +4,7 @@
 
 #include "kernels/linalg/symmetric.h"
 
-#include <assert.h>
 #include <math.h>
-#include <stdlib.h>
-#include <string.h>
 
 static const double least_noise = 1e-6, most_noise = 1;
 static const double least_length = 0.02, most_length = 20;
@@ -17,7 +14,7 @@ static double kernel(const tally_gp *p, const double *x, const double *y)
     double sum = 0;
 
     for (size_t d = 0; d < p->dims; d++) {
-        double apart = p->words[d] ? x[d] != y[d] : x[d] - y[d];
+        double apart = p->ranges[d].count ? x[d] != y[d] : x[d] - y[d];
 
         sum += apart * apart / (p->length[d] * p->length[d]);
     }
@@ -25,30 +22,20 @@ static double kernel(const tally_gp *p, const double *x, const double *y)
     return (1 + a + a * a / 3) * exp(-a);
 }
 
-static void free_arrays(tally_gp *p)
+tally_status tally_gp_open(tally_gp *p, const tally_search *s, tally_arena *a)
 {
-    free(p->x);
-    free(p->y);
-    free(p->factor);
-    free(p->solved);
-    free(p->scratch);
-    p->x = p->y = p->factor = p->solved = p->scratch = NULL;
-    p->capacity = 0;
-}
+    size_t n = 0;
 
-static tally_status reserve(tally_gp *p, size_t n)
-{
-    assert(n > 0 && p->dims > 0);
-    if (n <= p->capacity) return TALLY_OK;
-    free_arrays(p);
-    p->x = calloc(n * p->dims, sizeof *p->x);
-    p->y = calloc(n, sizeof *p->y);
-    p->factor = calloc(n * n, sizeof *p->factor);
-    p->solved = calloc(n, sizeof *p->solved);
-    p->scratch = calloc(n, sizeof *p->scratch);
-    if (!p->x || !p->y || !p->factor || !p->solved || !p->scratch)
-        return TALLY_FAIL(MEMORY, "no memory for a Gaussian process of %zu trials", n);
-    p->capacity = n;
+    for (size_t i = 0; i < s->count; i++)
+        n += s->trials[i].state != TALLY_TRIAL_NEW;
+    *p = (tally_gp){.dims = s->range_count, .ranges = s->ranges};
+    p->x = tally_arena_allocate(a, n * p->dims, sizeof *p->x);
+    p->y = tally_arena_allocate(a, n, sizeof *p->y);
+    p->factor = tally_arena_allocate(a, n * n, sizeof *p->factor);
+    p->solved = tally_arena_allocate(a, n, sizeof *p->solved);
+    p->scratch = tally_arena_allocate(a, n, sizeof *p->scratch);
+    TALLY_TRY(tally_arena_check(a, "a Gaussian process of %zu trials", n));
+    p->count = tally_search_observations(s, p->x, p->y);
     return TALLY_OK;
 }
 
@@ -72,10 +59,13 @@ static tally_status factorise(tally_gp *p)
                             "the trials are too similar to fit a Gaussian process");
 }
 
-static tally_status solve(tally_gp *p)
+tally_status tally_gp_condition(tally_gp *p)
 {
     double square = 0;
 
+    p->mean = 0;
+    for (size_t i = 0; i < p->count; i++)
+        p->mean += p->y[i] / (double)p->count;
     TALLY_TRY(factorise(p));
     for (size_t i = 0; i < p->count; i++)
         p->solved[i] = p->y[i] - p->mean;
@@ -85,18 +75,6 @@ static tally_status solve(tally_gp *p)
     p->scale = sqrt(fmax(square / (double)p->count, 1e-300));
     tally_solve_lower(p->count, p->factor, true, p->solved);
     return TALLY_OK;
-}
-
-tally_status tally_gp_condition(tally_gp *p, const double *x, const double *y, size_t n)
-{
-    TALLY_TRY(reserve(p, n));
-    p->count = n;
-    p->mean = 0;
-    memcpy(p->x, x, n * p->dims * sizeof *x);
-    memcpy(p->y, y, n * sizeof *y);
-    for (size_t i = 0; i < n; i++)
-        p->mean += y[i] / (double)n;
-    return solve(p);
 }
 
 double tally_gp_predict(const tally_gp *p, const double *x, double *deviation)
@@ -130,7 +108,7 @@ static double negative_log_posterior(tally_gp *p)
 {
     double sum = log_normal_penalty(p->noise, 1e-3, 3);
 
-    if (solve(p)) {
+    if (tally_gp_condition(p)) {
         tally_error_clear();
         return (double)INFINITY;
     }
@@ -172,21 +150,16 @@ static void improve(tally_gp *p, double factor, double *best)
     }
 }
 
-tally_status tally_gp_fit(tally_gp *p, const double *x, const double *y, size_t n)
+tally_status tally_gp_fit(tally_gp *p)
 {
     static const double factors[] = {2.7, 2.7, 1.6, 1.6, 1.25};
 
     p->noise = 1e-3;
     for (size_t d = 0; d < p->dims; d++)
         p->length[d] = 0.5;
-    TALLY_TRY(tally_gp_condition(p, x, y, n));
+    TALLY_TRY(tally_gp_condition(p));
     double best = negative_log_posterior(p);
     for (size_t i = 0; i < sizeof factors / sizeof *factors; i++)
         improve(p, factors[i], &best);
-    return solve(p);
-}
-
-void tally_gp_close(tally_gp *p)
-{
-    free_arrays(p);
+    return tally_gp_condition(p);
 }

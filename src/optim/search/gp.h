@@ -9,33 +9,31 @@
 #ifndef TALLY_OPTIM_SEARCH_GP_H
 #define TALLY_OPTIM_SEARCH_GP_H
 
-#include "optim/search/range.h"
+#include "base/allocation.h"
+#include "optim/search/search.h"
 
-#include <stddef.h>
-
-/* Zero-initialize it and set dims and words. */
 typedef struct tally_gp {
     size_t dims;
-    bool words[TALLY_RANGES_MOST];   /* categorical coordinates: equal or different */
-    size_t count, capacity;          /* observations */
-    double *x, *y, *factor, *solved; /* owned: points, values, L of K = L L', K^-1 y */
-    double *scratch;                 /* owned: a row */
+    const tally_range *ranges; /* categorical coordinates are equal or different */
+    size_t count;              /* observations */
+    double *x, *y, *factor, *solved; /* points, values, L of K = L L', K^-1 y */
+    double *scratch;                 /* a row */
     double length[TALLY_RANGES_MOST],
         noise; /* noise: variance relative to the signal's */
     double mean, scale;
 } tally_gp;
 
-/* Fits the length scales and noise by maximum likelihood with a weak prior.  x: n
- * points, y: their values.  Returns TALLY_MEMORY. */
-tally_status tally_gp_fit(tally_gp *p, const double *x, const double *y, size_t n);
+/* Observes the finished trials of s.  The arrays come from `a`, and have room for the
+ * running trials too.  Returns TALLY_MEMORY. */
+tally_status tally_gp_open(tally_gp *p, const tally_search *s, tally_arena *a);
 
-/* Conditions on these observations with the current length scales. */
-tally_status tally_gp_condition(tally_gp *p, const double *x, const double *y,
-                                size_t n);
+/* Fits the length scales and noise by maximum likelihood with a weak prior. */
+tally_status tally_gp_fit(tally_gp *p);
+
+/* Conditions on the observations with the current length scales. */
+tally_status tally_gp_condition(tally_gp *p);
 
 /* Returns the posterior mean at x; *deviation (optional) <- the standard deviation. */
 double tally_gp_predict(const tally_gp *p, const double *x, double *deviation);
-
-void tally_gp_close(tally_gp *p);
 
 #endif

@@ -23,12 +23,6 @@ static const tally_option options[] = {
                  "the epochs"),
     TALLY_END};
 
-static tally_status propose(tally_search *s, size_t i)
-{
-    tally_search_draw(s, i, s->trials[i].at);
-    return TALLY_OK;
-}
-
 /* The epoch of a rung; INFINITY: there are no more. */
 static double epoch_of(const halving *h, size_t rung)
 {
@@ -72,7 +66,7 @@ const tally_search_ops tally_search_halving = {
                   "successive halving: random trials, the worst of which stop early", .paper = "Li et al. 2020, arXiv:1810.05934",
               .options = options,
               .options_size = sizeof(halving)},
-    .propose = propose,
+    .propose = tally_search_draw,
     .next = next,
     .goes_on = goes_on,
 };

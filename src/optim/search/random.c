@@ -5,16 +5,10 @@
 
 #include "optim/search/search.h"
 
-static tally_status propose(tally_search *s, size_t i)
-{
-    tally_search_draw(s, i, s->trials[i].at);
-    return TALLY_OK;
-}
-
 const tally_search_ops tally_search_random = {
     .about = {.name = "random",
               .brief = "random search",
               .paper = "Bergstra and Bengio 2012, Random Search for Hyper-Parameter "
                        "Optimization"},
-    .propose = propose,
+    .propose = tally_search_draw,
 };

@@ -81,6 +81,12 @@ tally_status tally_range_read(tally_range *r, const char *text, bool whole)
 
 /* ---- positions and values ---- */
 
+double tally_range_snap(const tally_range *r, double position)
+{
+    if (!r->count) return position;
+    return (fmin(floor(position * r->count), r->count - 1) + 0.5) / r->count;
+}
+
 /* Three significant digits on a log scale; otherwise a thousandth of the range. */
 static void print_real(const tally_range *r, double x, char text[TALLY_CHOSEN_MOST])
 {

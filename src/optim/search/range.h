@@ -33,6 +33,9 @@ typedef struct tally_range {
 /* Parses text into r.  whole: the option takes integers.  Returns TALLY_OPTION. */
 tally_status tally_range_read(tally_range *r, const char *text, bool whole);
 
+/* The center of the category at a position; of numbers, the position itself. */
+double tally_range_snap(const tally_range *r, double position);
+
 /* The value at a position, as a user would type it. */
 void tally_range_print(const tally_range *r, double position,
                        char text[TALLY_CHOSEN_MOST]);

@@ -116,8 +116,9 @@ double tally_loss_transform_invert(tally_loss_transform view, double y)
     return view.least + view.half * expm1(y);
 }
 
-void tally_search_draw(const tally_search *s, size_t i, double *at)
+tally_status tally_search_draw(tally_search *s, size_t i)
 {
     for (size_t d = 0; d < s->range_count; d++)
-        at[d] = tally_random_uniform(s->seed, TALLY_FOR_TRIALS, i, d);
+        s->trials[i].at[d] = tally_random_uniform(s->seed, TALLY_FOR_TRIALS, i, d);
+    return TALLY_OK;
 }

@@ -85,7 +85,7 @@ typedef struct tally_loss_transform {
 tally_loss_transform tally_loss_transform_fit(double *y, size_t n);
 double tally_loss_transform_invert(tally_loss_transform view, double y);
 
-/* at <- point i of a random search. */
-void tally_search_draw(const tally_search *s, size_t i, double *at);
+/* The `propose` of a random search. */
+tally_status tally_search_draw(tally_search *s, size_t i);
 
 #endif
