@@ -8,12 +8,7 @@
 
 #include "optim/optimizer/bounds.h"
 #include "optim/optimizer/rule.h"
-
-static const tally_slot slots[] = {
-    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
-    {"v", TALLY_SHARED, TALLY_EACH_WEIGHT},
-    TALLY_END
-};
+#include "optim/optimizer/two_moments.h"
 
 const tally_rule_ops tally_rule_adabound = {
     .about = {.name = "adabound",
@@ -21,7 +16,7 @@ const tally_rule_ops tally_rule_adabound = {
               .paper = "arXiv:1902.09843",
               .options = tally_bounds_options,
               .options_size = sizeof(tally_bounds),
-              .slots = slots,
+              .slots = tally_two_moments_slots,
               .brings = "rate=0.001"},
     .apply = tally_bounds_apply,
 };

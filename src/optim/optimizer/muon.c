@@ -13,6 +13,8 @@
  * The matrices are distributed over the ranks: each orthogonalizes some and sends them
  * to the others.  State: 1 vector.  Not elementwise: it needs whole matrices. */
 
+#include "base/allocation.h"
+#include "base/scalar.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/vector/dot.h"
 #include "optim/optimizer/rule.h"
@@ -35,6 +37,7 @@ static const tally_option options[] = {
 
 /* r->inner.  The short side of a matrix is the smaller of its dimensions. */
 typedef struct workspace {
+    tally_arena memory;       /* owns the arrays */
     tally_real *x;            /* the matrices, in the layout of the weights */
     tally_real *next;         /* the size of the largest one */
     tally_real *gram, *cubed; /* each the square of the largest short side */
@@ -60,12 +63,7 @@ static void close(tally_rule *r)
 {
     workspace *x = r->inner;
 
-    if (!x) return;
-    free(x->x);
-    free(x->next);
-    free(x->gram);
-    free(x->cubed);
-    free(x->spans);
+    if (x) tally_arena_free(&x->memory);
     free(x);
 }
 
@@ -76,20 +74,19 @@ static tally_status open(tally_rule *r)
     workspace *x = r->inner = calloc(1, sizeof *x);
 
     if (!x) return TALLY_FAIL(MEMORY, "no memory for optimizer muon");
-    x->spans = calloc(layout->count, sizeof *x->spans);
+    x->spans = tally_arena_allocate(&x->memory, layout->count, sizeof *x->spans);
     for (size_t k = 0; k < layout->count && x->spans; k++) {
         const tally_tensor *t = &layout->tensors[k];
 
         x->spans[k] = t->span;
-        longest = t->span.count > longest ? t->span.count : longest;
-        side = short_side(t) > side ? short_side(t) : side;
+        longest = tally_max(longest, t->span.count);
+        side = tally_max(side, short_side(t));
     }
-    x->x = tally_allocate(layout->length, sizeof *x->x);
-    x->next = tally_allocate(longest, sizeof *x->next);
-    x->gram = tally_allocate(side * side, sizeof *x->gram);
-    x->cubed = tally_allocate(side * side, sizeof *x->cubed);
-    if (x->spans && x->x && x->next && x->gram && x->cubed) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for the matrices of optimizer muon");
+    x->x = tally_arena_allocate(&x->memory, layout->length, sizeof *x->x);
+    x->next = tally_arena_allocate(&x->memory, longest, sizeof *x->next);
+    x->gram = tally_arena_allocate(&x->memory, side * side, sizeof *x->gram);
+    x->cubed = tally_arena_allocate(&x->memory, side * side, sizeof *x->cubed);
+    return tally_arena_check(&x->memory, "the matrices of optimizer muon");
 }
 
 /* next <- a x + (b G + c G^2) x with G = x x', or the same from the right with x' x. */

@@ -15,6 +15,7 @@
 
 #include "optim/optimizer/decay.h"
 #include "optim/optimizer/rule.h"
+#include "optim/optimizer/two_moments.h"
 
 #include <stddef.h>
 #include <stdlib.h>
@@ -119,19 +120,13 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
     return TALLY_OK;
 }
 
-static const tally_slot slots[] = {
-    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
-    {"v", TALLY_SHARED, TALLY_EACH_WEIGHT},
-    TALLY_END
-};
-
 const tally_rule_ops tally_rule_nadam = {
     .about = {.name = "nadam",
               .brief = "NAdam: Adam with Nesterov momentum",
               .paper = "Dozat 2016",
               .options = options,
               .options_size = sizeof(nadam),
-              .slots = slots,
+              .slots = tally_two_moments_slots,
               .brings = "rate=0.001"},
     .open = open,
     .apply = apply,

@@ -46,7 +46,9 @@ static double rectify(const tally_two_moments *o, const tally_step *t)
            sqrt(1 - power);
 }
 
-static void move(const tally_stretch *p, tally_two_moments_weights a,
+/* Unless `adapts`, v is gathered, but not used.  The condition does not depend on i: the
+ * compiler makes a loop for each case. */
+static void move(const tally_stretch *p, tally_two_moments_weights a, bool adapts,
                  const tally_real *restrict g, tally_real *const *mv,
                  tally_real *restrict w)
 {
@@ -57,23 +59,9 @@ static void move(const tally_stretch *p, tally_two_moments_weights a,
 
         m[i] = a.beta1 * m[i] + a.rest1 * slope;
         v[i] = a.beta2 * v[i] + a.rest2 * slope * slope;
-        w[i] -= p->shrink * w[i] + a.step * m[i] / (sqrt(v[i]) + a.epsilon);
-    }
-}
-
-/* v is gathered, but not used. */
-static void move_by_mean(const tally_stretch *p, tally_two_moments_weights a,
-                         const tally_real *restrict g, tally_real *const *mv,
-                         tally_real *restrict w)
-{
-    tally_real *restrict m = mv[0], *restrict v = mv[1];
-
-    for (size_t i = p->first; i < p->end; i++) {
-        tally_real slope = g[i] + p->l2 * w[i];
-
-        m[i] = a.beta1 * m[i] + a.rest1 * slope;
-        v[i] = a.beta2 * v[i] + a.rest2 * slope * slope;
-        w[i] -= p->shrink * w[i] + a.step * m[i];
+        tally_real step = a.step * m[i];
+        if (adapts) step /= sqrt(v[i]) + a.epsilon;
+        w[i] -= p->shrink * w[i] + step;
     }
 }
 
@@ -88,12 +76,8 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
     tally_stretch p;
 
     if (rectified > 0) a.step *= (tally_real)rectified;
-    while (tally_stretches_next(&all, &p)) {
-        if (rectified > 0)
-            move(&p, a, agreed.values, mv, w);
-        else
-            move_by_mean(&p, a, agreed.values, mv, w);
-    }
+    while (tally_stretches_next(&all, &p))
+        move(&p, a, rectified > 0, agreed.values, mv, w);
     return TALLY_OK;
 }
 

@@ -16,6 +16,7 @@
 
 #include "kernels/vector/dot.h"
 #include "optim/optimizer/rule.h"
+#include "optim/optimizer/two_moments.h"
 
 #include <stddef.h>
 #include <string.h>
@@ -48,18 +49,14 @@ static const tally_slot slots[] = {
     TALLY_END
 };
 
-typedef struct coefficients {
-    tally_real keep1, rest1, keep2, rest2, step, epsilon;
-} coefficients;
-
 /* p <- Adam's update for n weights; all arrays start at the same index. */
-static void step_of(size_t n, coefficients a, const tally_real *restrict g,
+static void step_of(size_t n, tally_two_moments_weights a, const tally_real *restrict g,
                     tally_real *restrict m, tally_real *restrict v,
                     tally_real *restrict p)
 {
     for (size_t i = 0; i < n; i++) {
-        m[i] = a.keep1 * m[i] + a.rest1 * g[i];
-        v[i] = a.keep2 * v[i] + a.rest2 * g[i] * g[i];
+        m[i] = a.beta1 * m[i] + a.rest1 * g[i];
+        v[i] = a.beta2 * v[i] + a.rest2 * g[i] * g[i];
         p[i] = -a.step * m[i] / (sqrt(v[i]) + a.epsilon);
     }
 }
@@ -72,12 +69,11 @@ static double move_as_adam(tally_rule *r, const tally_step *t, const tally_real 
     tally_real *m = r->state.at[MEAN], *v = r->state.at[SQUARE], p[BLOCK];
     double number = (double)t->number, size = 0, slope = 0;
     double root = sqrt(1 - pow(o->beta2, number));
-    const coefficients a = {(tally_real)o->beta1,
-                            (tally_real)(1 - o->beta1),
-                            (tally_real)o->beta2,
-                            (tally_real)(1 - o->beta2),
-                            (tally_real)(t->rate * root / (1 - pow(o->beta1, number))),
-                            (tally_real)o->epsilon};
+    /* The bias correction of v is part of the learning rate. */
+    const tally_two_moments_weights a = tally_two_moments_weights_of(
+        &(tally_two_moments){
+            .beta1 = o->beta1, .beta2 = o->beta2, .epsilon = o->epsilon},
+        &(tally_step){.number = t->number, .rate = t->rate * root});
 
     for (size_t first = 0; first < r->layout->length; first += BLOCK) {
         size_t left = r->layout->length - first, n = left < BLOCK ? left : BLOCK;

@@ -44,40 +44,26 @@ static const tally_option options[] = {
                  "maximum Hessian-vector products to refine each direction"),
     TALLY_END};
 
-/* r->inner: vectors as long as the weights. */
-typedef struct workspace {
-    tally_real *u, *product, *other, *at, *best;
-} workspace;
-
+/* r->inner holds the vectors of a search. */
 static tally_status open(tally_rule *r)
 {
-    size_t n = r->layout->length;
-    tally_real *all = tally_allocate(n, 5 * sizeof *all);
-    workspace *x = r->inner = calloc(1, sizeof *x);
-
-    if (!x || !all) {
-        free(all);
-        return TALLY_FAIL(MEMORY, "no memory for optimizer third_order");
-    }
-    *x = (workspace){all, all + n, all + 2 * n, all + 3 * n, all + 4 * n};
-    return TALLY_OK;
+    r->inner = tally_allocate(r->layout->length, 5 * sizeof(tally_real));
+    if (r->inner) return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory for optimizer third_order");
 }
 
 static void close(tally_rule *r)
 {
-    workspace *x = r->inner;
-
-    if (x) free(x->u);
-    free(x);
+    free(r->inner);
 }
 
 /* One search for an escape direction. */
 typedef struct search {
     const third_order *o;
     const tally_oracle *oracle;
-    const workspace *workspace;
     const tally_real *w;
     size_t n;
+    tally_real *u, *product, *other, *at, *best; /* as long as the weights */
 } search;
 
 /* v <- v / |v|; false when v is 0 or not finite. */
@@ -93,7 +79,7 @@ static bool normalise(tally_real *v, size_t n)
 
 static void random_direction(const search *x, uint64_t step, uint64_t k)
 {
-    tally_real *u = x->workspace->u;
+    tally_real *u = x->u;
     double pair[2];
 
     for (size_t i = 0; i < x->n; i++) {
@@ -107,7 +93,7 @@ static void random_direction(const search *x, uint64_t step, uint64_t k)
  * noise. */
 static tally_status remove_positive_curvature(const search *x, double *curve)
 {
-    tally_real *u = x->workspace->u, *hu = x->workspace->product;
+    tally_real *u = x->u, *hu = x->product;
     double greatest = 0;
 
     for (uint64_t k = 0; k < x->o->rounds; k++) {
@@ -127,14 +113,12 @@ static tally_status remove_positive_curvature(const search *x, double *curve)
 static tally_status differentiate(const search *x, double *third)
 {
     const double h = 1e-2 * x->o->reach;
-    tally_real *u = x->workspace->u, *up = x->workspace->product,
-               *down = x->workspace->other;
+    tally_real *u = x->u, *up = x->product, *down = x->other;
 
     for (int side = 1; side >= -1; side -= 2) {
         for (size_t i = 0; i < x->n; i++)
-            x->workspace->at[i] = x->w[i] + (tally_real)(side * h) * u[i];
-        TALLY_TRY(x->oracle->curve(x->oracle->context, x->workspace->at, u,
-                                   side > 0 ? up : down));
+            x->at[i] = x->w[i] + (tally_real)(side * h) * u[i];
+        TALLY_TRY(x->oracle->curve(x->oracle->context, x->at, u, side > 0 ? up : down));
     }
     for (size_t i = 0; i < x->n; i++)
         up[i] = (tally_real)(((double)up[i] - (double)down[i]) / (2 * h));
@@ -145,7 +129,7 @@ static tally_status differentiate(const search *x, double *third)
 /* Rotates u toward the most negative third derivative. */
 static tally_status descend_third(const search *x, double *third)
 {
-    tally_real *u = x->workspace->u, *slope = x->workspace->product;
+    tally_real *u = x->u, *slope = x->product;
 
     for (uint64_t k = 0; k < x->o->rounds; k++) {
         TALLY_TRY(differentiate(x, third));
@@ -158,7 +142,7 @@ static tally_status descend_third(const search *x, double *third)
     return TALLY_OK;
 }
 
-/* workspace->best <- the steepest escape direction; *descent <- its derivative, below
+/* x->best <- the steepest escape direction; *descent <- its derivative, below
  * 0. */
 static tally_status find_escape(const search *x, uint64_t step, double *descent)
 {
@@ -176,7 +160,7 @@ static tally_status find_escape(const search *x, uint64_t step, double *descent)
         if (curves == curved && rate >= *descent) continue;
         curved = curves;
         *descent = rate;
-        memcpy(x->workspace->best, x->workspace->u, x->n * sizeof *x->workspace->u);
+        memcpy(x->best, x->u, x->n * sizeof *x->u);
     }
     return TALLY_OK;
 }
@@ -192,12 +176,10 @@ static tally_status escape(const search *x, tally_real *w)
             double t = ldexp(x->o->reach, -halved);
 
             for (size_t i = 0; i < x->n; i++)
-                x->workspace->at[i] =
-                    w[i] + (tally_real)(side * t) * x->workspace->best[i];
-            TALLY_TRY(x->oracle->slope(x->oracle->context, x->workspace->at,
-                                       x->workspace->other, &there));
+                x->at[i] = w[i] + (tally_real)(side * t) * x->best[i];
+            TALLY_TRY(x->oracle->slope(x->oracle->context, x->at, x->other, &there));
             if (!(there < now)) continue;
-            memcpy(w, x->workspace->at, x->n * sizeof *w);
+            memcpy(w, x->at, x->n * sizeof *w);
             return TALLY_OK;
         }
     return TALLY_OK;
@@ -207,7 +189,9 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
                           tally_real *w, tally_view agreed)
 {
     const third_order *o = r->options;
-    const search x = {o, t->oracle, r->inner, w, s.count};
+    const size_t n = s.count;
+    tally_real *v = r->inner;
+    const search x = {o, t->oracle, w, n, v, v + n, v + 2 * n, v + 3 * n, v + 4 * n};
     const tally_real rate = (tally_real)t->rate;
     double norm = sqrt(tally_dot(agreed.values, agreed.values, s.count)), descent = 0;
 
