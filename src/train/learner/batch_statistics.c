@@ -44,20 +44,23 @@ static tally_status sum(void *context, double *v, size_t n)
     return TALLY_OK;
 }
 
-/* Rare, such as once in two epochs: it takes its memory each time. */
+tally_status learner_sum_once(tally_comm *c, int number, tally_real *v, size_t n)
+{
+    tally_sum all = {0};
+    tally_status status = tally_agree(
+        c, tally_sum_open(&all, c, TALLY_CONTROL, number, TALLY_SUM_RING, n));
+
+    if (!status) status = tally_sum_start(&all, v, n);
+    if (!status) status = tally_sum_wait(&all);
+    tally_sum_close(&all);
+    return status;
+}
+
 static tally_status add(void *context, tally_real *v, size_t n)
 {
     tally_comm *c = ((learner_peers *)context)->comm;
-    tally_sum all = {0};
 
-    if (c->size == 1) return TALLY_OK;
-    tally_status status =
-        tally_sum_open(&all, c, TALLY_CONTROL, ADD_NUMBER, TALLY_SUM_RING, n);
-    status = tally_agree(c, status);
-    if (!status) status = tally_sum_start(&all, v, n);
-    if (!status) status = tally_sum_wait(&all);
-    if (all.task.comm) tally_sum_close(&all);
-    return status;
+    return c->size == 1 ? TALLY_OK : learner_sum_once(c, ADD_NUMBER, v, n);
 }
 
 void learner_peers_open(learner_peers *p, tally_comm *comm)

@@ -18,4 +18,8 @@ typedef struct learner_peers {
 void learner_peers_open(learner_peers *p, tally_comm *comm);
 void learner_peers_close(learner_peers *p);
 
+/* v <- its sum over the ranks, with that number of the control channel.  For rare sums,
+ * such as one in two epochs: it takes its memory each time.  Collective. */
+tally_status learner_sum_once(tally_comm *c, int number, tally_real *v, size_t n);
+
 #endif

@@ -8,23 +8,17 @@
 
 #include "train/learner/byzantine.h"
 
-#include "base/system/clock.h"
-
-/* CPU time of this thread; simulated ranks declare theirs instead. */
-static double cpu_seconds(const tally_attack *a)
-{
-    return a->comm->ops->spend ? 0 : tally_thread_seconds();
-}
+#include "train/nap.h"
 
 /* A straggler is slower by a factor on this time. */
 static tally_status timed_gradient(tally_learner *l, const tally_real *at,
                                    tally_samples s, tally_listener listener,
                                    tally_score *score)
 {
-    double begin = cpu_seconds(l->attack);
+    double begin = trainer_busy(l->attack->comm);
 
     TALLY_TRY(l->f->ops->gradient(l->f, at, s, l->g, listener, score));
-    l->attack->worked += l->declared + cpu_seconds(l->attack) - begin;
+    l->attack->worked += l->declared + trainer_busy(l->attack->comm) - begin;
     return TALLY_OK;
 }
 

@@ -218,22 +218,6 @@ tally_status tally_learner_apply(tally_learner *l, const tally_step *t, tally_sp
 
 /* ---- snapshot and score ---- */
 
-/* v <- the mean of v over the ranks of c. */
-static tally_status average(tally_comm *c, tally_real *v, size_t n)
-{
-    tally_sum sum = {0};
-
-    for (size_t i = 0; i < n; i++)
-        v[i] /= (tally_real)c->size;
-    tally_status status =
-        tally_sum_open(&sum, c, TALLY_CONTROL, MEAN_NUMBER, TALLY_SUM_RING, n);
-    status = tally_agree(c, status);
-    if (!status) status = tally_sum_start(&sum, v, n);
-    if (!status) status = tally_sum_wait(&sum);
-    if (sum.task.comm) tally_sum_close(&sum);
-    return status;
-}
-
 static tally_status average_buffers(tally_learner *l, tally_comm *c)
 {
     learner_peers peers;
@@ -259,7 +243,8 @@ tally_status tally_learner_snapshot(tally_learner *l, tally_comm *c, bool differ
                                                   "no memory for the mean of "
                                                   "%zu weights",
                                                   length)));
-    memcpy(l->mean, l->w, length * sizeof *l->mean);
+    for (size_t i = 0; i < length; i++)
+        l->mean[i] = l->w[i] / (tally_real)c->size;
     *w = l->mean;
-    return average(c, l->mean, length);
+    return learner_sum_once(c, MEAN_NUMBER, l->mean, length);
 }

@@ -14,10 +14,10 @@
 
 #include "train/learner/oracle.h"
 
+#include "base/scalar.h"
 #include "comm/collective/in_order.h"
 #include "model/buffers.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 enum { SUM_NUMBER = 6, WORK_NUMBER = 7 }; /* of the control channel, after peers.c */
@@ -30,14 +30,10 @@ void learner_oracle_open(learner_oracle *o, tally_objective *f, tally_comm *comm
 
 void learner_oracle_close(learner_oracle *o)
 {
-    if (o->comm) learner_peers_close(&o->peers);
-    if (o->open && o->comm) tally_sharded_close(&o->sum);
-    if (o->work.alltoall.task.comm) tally_alltoall_close(&o->work.alltoall);
-    free(o->work.owner);
-    free(o->work.bytes);
-    free(o->work.at);
-    free(o->work.packed);
-    free(o->buffers);
+    learner_peers_close(&o->peers);
+    tally_sharded_close(&o->sum);
+    tally_alltoall_close(&o->work.alltoall);
+    tally_arena_free(&o->memory);
     *o = (learner_oracle){0};
 }
 
@@ -53,16 +49,15 @@ void learner_oracle_record(learner_oracle *o, tally_samples s,
 
 static tally_status reserve(learner_oracle *o)
 {
-    size_t length = o->f->layout.length;
+    const size_t length = o->f->layout.length, kept = o->f->kept.length;
 
-    if (o->open) return TALLY_OK;
-    TALLY_TRY(tally_buffers_allocate(o->f, &o->buffers));
-    if (o->comm)
-        TALLY_TRY(tally_sharded_open(&o->sum, o->comm, TALLY_CONTROL, SUM_NUMBER,
-                                     sizeof(tally_real), sizeof(tally_real), length,
-                                     tally_add_in_order, o->comm));
-    o->open = true;
-    return TALLY_OK;
+    if (o->buffers) return TALLY_OK;
+    o->buffers = tally_arena_allocate(&o->memory, kept, sizeof *o->buffers);
+    TALLY_TRY(tally_arena_check(&o->memory, "a copy of %zu buffer values", kept));
+    if (!o->comm) return TALLY_OK;
+    return tally_sharded_open(&o->sum, o->comm, TALLY_CONTROL, SUM_NUMBER,
+                              sizeof(tally_real), sizeof(tally_real), length,
+                              tally_add_in_order, o->comm);
 }
 
 static tally_status add_up(learner_oracle *o, tally_real *v)
@@ -131,19 +126,16 @@ static tally_status open_messages(learner_oracle *o, size_t count,
 {
     size_t size = (size_t)o->comm->size, most = 0;
 
-    o->work.owner = calloc(count, sizeof *o->work.owner);
-    o->work.bytes = calloc(2 * size, sizeof *o->work.bytes);
-    o->work.at = calloc(size, sizeof *o->work.at);
-    if (!o->work.owner || !o->work.bytes || !o->work.at)
-        return TALLY_FAIL(MEMORY, "no memory to distribute %zu work items", count);
+    o->work.owner = tally_arena_allocate(&o->memory, count, sizeof *o->work.owner);
+    o->work.bytes = tally_arena_allocate(&o->memory, 2 * size, sizeof *o->work.bytes);
+    o->work.at = tally_arena_allocate(&o->memory, size, sizeof *o->work.at);
+    TALLY_TRY(tally_arena_check(&o->memory, "the owners of %zu work items", count));
     choose_owners(o, count, spans);
     size_t mine = o->work.bytes[o->comm->rank];
-    for (size_t r = 0; r < size; r++)
-        most = o->work.bytes[r] > most ? o->work.bytes[r] : most;
-    o->work.packed = tally_allocate(mine / sizeof(tally_real) + 1, sizeof(tally_real));
-    if (!o->work.packed)
-        return TALLY_FAIL(MEMORY, "no memory for a message of %zu bytes", mine);
+    o->work.packed = tally_arena_allocate(&o->memory, mine, 1);
+    TALLY_TRY(tally_arena_check(&o->memory, "a message of %zu bytes", mine));
     for (size_t r = 0; r < size; r++) {
+        most = tally_max(most, o->work.bytes[r]);
         o->work.bytes[size + r] = mine;
         o->work.at[r] = o->work.packed;
     }

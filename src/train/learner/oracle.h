@@ -6,6 +6,7 @@
 #include "tally/objective.h"
 #include "tally/rule.h"
 
+#include "base/allocation.h"
 #include "train/learner/batch_statistics.h"
 
 typedef struct learner_oracle {
@@ -15,17 +16,17 @@ typedef struct learner_oracle {
     tally_score score; /* theirs, where the gradient was taken */
     learner_peers peers; /* for losses */
     tally_sharded sum;   /* of gradients and products */
-    tally_real *buffers; /* owned: a copy of f's buffers during a query */
+    tally_arena memory;  /* owns the arrays below */
+    tally_real *buffers; /* f's, saved during a query; NULL before the first */
 
     struct {
-        int *owner;         /* owned: of each item; NULL before the first use */
-        size_t *bytes;      /* owned: received from each rank, then sent to each */
-        const void **at;    /* owned: mine, once a rank */
-        tally_real *packed; /* owned: its values */
+        int *owner;         /* of each item; NULL before the first use */
+        size_t *bytes;      /* received from each rank, then sent to each */
+        const void **at;    /* mine, once a rank */
+        tally_real *packed; /* its values */
         tally_alltoall alltoall;
     } work;
 
-    bool open; /* sums are */
 } learner_oracle;
 
 /* Allocates and sends nothing before the first query.  Local. */

@@ -9,6 +9,7 @@
 
 #include "train/learner/shared_weights.h"
 
+#include "comm/collective/blocking.h"
 #include "comm/transport/virtual/pool.h"
 
 enum { UPDATED_NUMBER = 9 }; /* of the control channel, after peers.c */
@@ -51,17 +52,12 @@ tally_status shared_weights_wait(const tally_learner *l)
 {
     const int tag = TALLY_TAG(TALLY_CONTROL, UPDATED_NUMBER);
     tally_comm *c = l->sharing_comm;
-    tally_request r = {0};
 
     if (!c) return TALLY_OK;
     tally_span ranks = tally_pool_ranks(c);
-    if (shared_weights_is_reader(l)) {
-        TALLY_TRY(tally_irecv(c, (int)ranks.first, tag, NULL, 0, &r));
-        return tally_wait(c, &r, NULL);
-    }
-    for (size_t i = 1; i < ranks.count; i++) {
-        TALLY_TRY(tally_isend(c, (int)(ranks.first + i), tag, NULL, 0, &r));
-        TALLY_TRY(tally_wait(c, &r, NULL));
-    }
+    if (shared_weights_is_reader(l))
+        return tally_receive(c, (int)ranks.first, tag, NULL, 0);
+    for (size_t i = 1; i < ranks.count; i++)
+        TALLY_TRY(tally_send(c, (int)(ranks.first + i), tag, NULL, 0));
     return TALLY_OK;
 }

@@ -12,8 +12,6 @@
 #include "train/pipeline/pipeline.h"
 #include "train/trainer.h"
 
-#include <stdlib.h>
-
 /* ---- a step ---- */
 
 bool train_loop_is_observed(const train_loop *l)
@@ -227,10 +225,8 @@ static tally_status open_loop(train_loop *l)
 
     TALLY_TRY(l->ops->open(l));
     TALLY_TRY(step_timing_open(&l->timing, run->options->patience));
-    l->rows = tally_allocate(count, sizeof *l->rows);
-    if (!l->rows)
-        return TALLY_FAIL(MEMORY, "no memory for a batch of %llu samples",
-                          (unsigned long long)count);
+    l->rows = tally_arena_allocate(&l->memory, count, sizeof *l->rows);
+    TALLY_TRY(tally_arena_check(&l->memory, "a batch of %zu samples", (size_t)count));
     TALLY_TRY(tally_learner_prepare(l->learner, run->exchange.ops->form == TALLY_BITS));
     return step_agreement_open(&l->agreement);
 }
@@ -298,7 +294,7 @@ tally_status train_loop_run(train_loop *l, const train_loop_ops *ops, tally_run 
     if (!status) status = train(l);
     step_agreement_close(&l->agreement);
     step_timing_close(&l->timing);
-    free(l->rows);
     ops->close(l);
+    tally_arena_free(&l->memory);
     return status;
 }

@@ -11,6 +11,7 @@
 #ifndef TALLY_TRAIN_LOOP_LOOP_H
 #define TALLY_TRAIN_LOOP_LOOP_H
 
+#include "base/allocation.h"
 #include "parallel/buckets/gradient_sync.h"
 #include "train/learner/learner.h"
 #include "train/loop/agreement.h"
@@ -43,6 +44,7 @@ struct train_loop {
     tally_mix *mix;
     const tally_sampler *sampler; /* NULL: the objective reads no data */
 
+    tally_arena memory; /* is freed after close */
     gradient_sync sync; /* sends what the learner proposes; the loop sets its buffer */
     size_t syncs_per_step; /* 1, unless the loop's open says otherwise */
     uint64_t step;         /* completed steps */
@@ -53,7 +55,7 @@ struct train_loop {
     const train_loop_ops *ops;
     tally_run *run;
     double flops;
-    uint64_t *rows;  /* owned: indices of a batch */
+    uint64_t *rows;  /* indices of a batch */
     uint64_t merged; /* steps that the current one stands for, by the batch schedule */
     bool agrees;     /* in the current step */
     step_verdict verdict;

@@ -6,6 +6,7 @@
 #include "kernels/machine/isa.h"
 #include "kernels/vector/finite.h"
 #include "kernels/vector/ranges.h"
+#include "model/score.h"
 
 #include <math.h>
 #include <stdatomic.h>
@@ -97,9 +98,7 @@ tally_status step_report_read(const step_report *all, int size, uint64_t step,
 {
     *verdict = (step_verdict){.ready = all[0].ready};
     for (int r = 0; r < size; r++) {
-        verdict->score.loss_sum += all[r].score.loss_sum;
-        verdict->score.correct += all[r].score.correct;
-        verdict->score.count += all[r].score.count;
+        tally_score_add(&verdict->score, &all[r].score);
         verdict->stop |= all[r].stop != 0;
         if (all[r].ready > verdict->ready) verdict->ready = all[r].ready;
     }

@@ -18,8 +18,6 @@
 #include "train/learner/batch_statistics.h"
 #include "train/learner/shared_weights.h"
 
-#include <stdlib.h>
-
 typedef struct synchronous {
     train_loop loop;
     learner_peers peers; /* for sums inside a gradient, as in synchronized batch norm */
@@ -91,15 +89,14 @@ static tally_status open_synchronous(train_loop *l)
     l->learner->comm = l->replicas;
     TALLY_TRY(tally_exchange_room(l->sync.exchange, &shared));
     if (shared) return TALLY_OK;
-    l->sync.buffer = tally_allocate(length + 1, sizeof *l->sync.buffer);
-    if (l->sync.buffer) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for the gradient of %zu weights", length);
+    l->sync.buffer =
+        tally_arena_allocate(&l->memory, length + 1, sizeof *l->sync.buffer);
+    return tally_arena_check(&l->memory, "the gradient of %zu weights", length);
 }
 
 static void close_synchronous(train_loop *l)
 {
     learner_peers_close(&((synchronous *)l)->peers);
-    free(l->sync.buffer);
 }
 
 tally_status synchronous_train(tally_run *run, train_speed speed)
