@@ -96,7 +96,7 @@ int64_t mix_clients_turn(mix_clients *c, uint64_t step)
 }
 
 double mix_clients_share(mix_clients *c, uint64_t round, uint64_t length,
-                         int64_t client, bool even)
+                         int64_t client)
 {
     select_clients(c, round, length);
     if (client < 0) return 0;
@@ -104,21 +104,21 @@ double mix_clients_share(mix_clients *c, uint64_t round, uint64_t length,
              steps = work_of(c, (uint64_t)client, begin_of(c, place), length);
     double rows = (double)rows_of(c, (uint64_t)client);
     if (!steps || !(rows > 0)) return 0;
-    return rows / c->rows * (even ? c->work / c->rows / (double)steps : 1);
+    return rows / c->rows * (c->even ? c->work / c->rows / (double)steps : 1);
 }
 
 /* The factor that all shares of a round have in common. */
-static double scale_of(mix_clients *c, uint64_t round, uint64_t length, bool even)
+static double scale_of(mix_clients *c, uint64_t round, uint64_t length)
 {
     select_clients(c, round, length);
-    return c->rows > 0 ? (even ? c->work / c->rows : 1) / c->rows : 0;
+    return c->rows > 0 ? (c->even ? c->work / c->rows : 1) / c->rows : 0;
 }
 
-double mix_clients_growth(mix_clients *c, uint64_t round, uint64_t length, bool even)
+double mix_clients_growth(mix_clients *c, uint64_t round, uint64_t length)
 {
-    double whole = scale_of(c, round, mix_clients_round(c), even);
+    double whole = scale_of(c, round, mix_clients_round(c));
 
-    return whole > 0 ? scale_of(c, round, length, even) / whole : 0;
+    return whole > 0 ? scale_of(c, round, length) / whole : 0;
 }
 
 tally_status mix_clients_open(mix_clients *c)

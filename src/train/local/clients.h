@@ -12,6 +12,7 @@ typedef struct mix_clients {
     uint64_t every,
         passes; /* steps of a turn; local epochs that end it earlier, or 0 */
     bool hosted;
+    bool even; /* shares are as if all clients had taken as many steps */
     int rank, ranks;
     uint64_t seed;
     const tally_sampler *sampler; /* borrowed; NULL: no data */
@@ -33,14 +34,13 @@ uint64_t mix_clients_round(const mix_clients *c);
 /* This rank's client in a step (from 1), whose samples it uses from now on; or -1. */
 int64_t mix_clients_turn(mix_clients *c, uint64_t step);
 
-/* What a client's x - w counts in a round of `length` steps, which may be the run's last.
- * even: as if all had taken as many steps. */
+/* What a client's x - w counts in a round of `length` steps, which may be the run's last. */
 double mix_clients_share(mix_clients *c, uint64_t round, uint64_t length,
-                         int64_t client, bool even);
+                         int64_t client);
 
 /* By how much the shares of clients that have finished grow when a round is cut to `length`
  * steps, and later clients do not work. */
-double mix_clients_growth(mix_clients *c, uint64_t round, uint64_t length, bool even);
+double mix_clients_growth(mix_clients *c, uint64_t round, uint64_t length);
 
 /* A client's fraction of the samples of all clients, selected or not. */
 double mix_clients_part(const mix_clients *c, uint64_t client);

@@ -41,7 +41,6 @@
 #include "train/local/clients.h"
 #include "train/local/mix.h"
 #include "train/local/rounds.h"
-#include "train/local/state_copy.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -105,13 +104,11 @@ static const tally_slot slots[] = {
 };
 
 typedef struct parts {
-    mix_rounds rounds;
+    mix_rounds rounds; /* first, for mix_rounds_close */
     mix_clients clients;
-    state_copy fresh;        /* of the optimizer, for hosted clients */
     const tally_real *start; /* of the round under way; NULL: not looked up yet */
-    tally_sum sum;
-    bool previewed;      /* the exchange was used once more than `rounds` counts */
-    learner_peers peers; /* for the buffers */
+    bool previewed;          /* the exchange was used once more than `rounds` counts */
+    learner_peers peers;     /* for the buffers */
 } parts;
 
 /* ---- the clients and their weights ---- */
@@ -235,8 +232,8 @@ static tally_status move_controls(tally_mix *m)
         for (size_t i = 0; i < n; i++)
             c[i] += part * own[i];
     }
-    TALLY_TRY(tally_sum_start(&p->sum, c, n));
-    return tally_sum_wait(&p->sum);
+    TALLY_TRY(tally_sum_start(&p->rounds.sum, c, n));
+    return tally_sum_wait(&p->rounds.sum);
 }
 
 /* v <- the update of this rank's steps, which has weight `share` in a round of
@@ -246,11 +243,10 @@ static double collect(tally_mix *m, uint64_t step, uint64_t length, const tally_
     parts *p = m->inner;
     uint64_t whole = mix_clients_round(&p->clients), round = (step - 1) / whole;
     int64_t client = p->clients.roster[(step - 1) % whole / p->clients.every];
-    bool even = ((const federated *)m->options)->method == FEDNOVA;
 
     for (size_t i = 0; i < m->layout->length; i++)
         p->rounds.v[i] = p->start[i] - w[i];
-    return mix_clients_share(&p->clients, round, length, client, even);
+    return mix_clients_share(&p->clients, round, length, client);
 }
 
 /* The same of hosted clients: banked <- banked + share v, until the round ends.  The next
@@ -264,7 +260,7 @@ static double bank(tally_mix *m, double share, bool ends, tally_real *w)
     for (size_t i = 0; i < n; i++)
         banked[i] += (tally_real)share * v[i];
     banked[n] += (tally_real)share;
-    state_copy_restore(&p->fresh, &m->terms.learner->rule->state);
+    state_copy_restore(&p->rounds.fresh, &m->terms.learner->rule->state);
     memcpy(w, p->start, n * sizeof *w);
     if (!ends) return 0;
     double all = (double)banked[n];
@@ -272,15 +268,6 @@ static double bank(tally_mix *m, double share, bool ends, tally_real *w)
         v[i] = all > 0 ? banked[i] / (tally_real)all : 0;
     memset(banked, 0, (n + 1) * sizeof *banked);
     return all;
-}
-
-static tally_status merge_buffers(tally_mix *m, double share)
-{
-    rank_buffers *buffers = &m->terms.learner->buffers;
-
-    TALLY_TRY(rank_buffers_average(buffers, &((parts *)m->inner)->peers, share));
-    rank_buffers_adopt(buffers);
-    return TALLY_OK;
 }
 
 /* x <- x moved by the v of all ranks;  w <- where the next round begins. */
@@ -303,12 +290,11 @@ static tally_status cut_round(tally_mix *m, uint64_t step, tally_real *w)
     parts *p = m->inner;
     const size_t n = m->layout->length;
     uint64_t whole = mix_clients_round(&p->clients), length = step % whole;
-    bool even = ((const federated *)m->options)->method == FEDNOVA;
 
     TALLY_TRY(find_start(m));
     double share = collect(m, step, length, w);
     if (p->clients.hosted) {
-        double growth = mix_clients_growth(&p->clients, step / whole, length, even);
+        double growth = mix_clients_growth(&p->clients, step / whole, length);
         tally_real *banked = m->state.at[BANKED];
 
         for (size_t i = 0; i <= n; i++)
@@ -365,6 +351,7 @@ static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
 {
     const federated *o = m->options;
     parts *p = m->inner;
+    rank_buffers *buffers = &m->terms.learner->buffers;
     bool ends = !differs(m, step);
 
     *(double *)m->state.at[FINAL_STEP] = *(double *)m->state.at[FINAL_SHARE] = 0;
@@ -378,7 +365,9 @@ static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
     if (o->method == SCAFFOLD) TALLY_TRY(move_controls(m));
     TALLY_TRY(move_common(m, share, w));
     *(double *)m->state.at[TRAVELLED] = 0;
-    return merge_buffers(m, share);
+    TALLY_TRY(rank_buffers_average(buffers, &p->peers, share));
+    rank_buffers_adopt(buffers);
+    return TALLY_OK;
 }
 
 static uint64_t count_rounds(const tally_mix *m)
@@ -400,7 +389,8 @@ static tally_status open_controls(tally_mix *m, parts *p)
     TALLY_TRY(tally_state_resize(&m->state, CONTROL, length));
     TALLY_TRY(tally_state_resize(
         &m->state, OWN, p->clients.hosted ? length * p->clients.count : length));
-    return tally_sum_open(&p->sum, m->comm, TALLY_MIX, 0, TALLY_SUM_AUTO, length);
+    return tally_sum_open(&p->rounds.sum, m->comm, TALLY_MIX, 0, TALLY_SUM_AUTO,
+                          length);
 }
 
 static tally_status open_hosted(tally_mix *m, parts *p)
@@ -419,7 +409,7 @@ static tally_status open_hosted(tally_mix *m, parts *p)
                     "move between ranks; use one rank, or one rank per client and "
                     "clients=0");
     TALLY_TRY(tally_state_resize(&m->state, BANKED, m->layout->length + 1));
-    return state_copy_open(&p->fresh, &m->terms.learner->rule->state);
+    return state_copy_open(&p->rounds.fresh, &m->terms.learner->rule->state);
 }
 
 static tally_status open_clients(tally_mix *m, parts *p)
@@ -433,6 +423,7 @@ static tally_status open_clients(tally_mix *m, parts *p)
                       .every = o->every,
                       .passes = o->passes,
                       .hosted = o->clients > 0,
+                      .even = o->method == FEDNOVA,
                       .rank = m->comm->rank,
                       .ranks = m->comm->size,
                       .seed = m->terms.seed,
@@ -444,15 +435,10 @@ static tally_status open_clients(tally_mix *m, parts *p)
 static tally_status open(tally_mix *m)
 {
     const federated *o = m->options;
-    parts *p = calloc(1, sizeof *p);
-    tally_real *v = tally_allocate(m->layout->length, sizeof *v);
+    parts *p = m->inner = calloc(1, sizeof *p);
 
-    m->inner = p;
-    if (!p || !v) {
-        free(v);
-        return TALLY_FAIL(MEMORY, "no memory for the rounds of a mix");
-    }
-    TALLY_TRY(mix_rounds_open(&p->rounds, m, m->state.at[COMMON], v,
+    if (!p) return TALLY_FAIL(MEMORY, "no memory for the rounds of a mix");
+    TALLY_TRY(mix_rounds_open(&p->rounds, m, m->state.at[COMMON], NULL,
                               m->state.at[ROUNDS], o->rate));
     learner_peers_open(&p->peers, m->comm);
     m->terms.learner->buffers.weight = m->state.at[FINAL_SHARE];
@@ -465,13 +451,9 @@ static void close(tally_mix *m)
     parts *p = m->inner;
 
     if (!p) return;
-    if (p->sum.task.comm) tally_sum_close(&p->sum);
-    free(p->rounds.v);
     learner_peers_close(&p->peers);
     mix_clients_close(&p->clients);
-    state_copy_close(&p->fresh);
-    mix_rounds_close(&p->rounds, m);
-    free(p);
+    mix_rounds_close(m);
 }
 
 static const char declaration[] = "rule=sgd\n"

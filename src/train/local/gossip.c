@@ -59,15 +59,14 @@ static const tally_slot slots[] = {
 static tally_status open_messages(tally_mix *m, gossiper *o)
 {
     size_t most = (o->length + 1) * sizeof(tally_real);
-    tally_codec codec;
 
     if (o->method->codes) {
-        TALLY_TRY(tally_codec_open(&codec, o->codec, o->length, 0, 0));
-        most = tally_codec_bound(&codec, o->length);
-        tally_codec_close(&codec);
+        TALLY_TRY(tally_codec_open(&o->codec, m->terms.exchange->codec, o->length,
+                                   m->terms.seed, (uint64_t)m->comm->rank));
+        most = tally_codec_bound(&o->codec, o->length);
     }
-    return gossip_messages_open(&o->messages, m->comm, &o->graph, o->method->weigh,
-                                most);
+    return gossip_messages_open(&o->messages, &o->memory, m->comm, &o->graph,
+                                o->method->weigh, most);
 }
 
 /* The attack applies to a rank's messages instead of its gradients. */
@@ -75,25 +74,21 @@ static tally_status open_attack(tally_learner *l, gossiper *o)
 {
     if (!l->attack || !l->attack->ops->lie) return TALLY_OK;
     byzantine_defer(l);
-    o->before = tally_allocate(o->length, sizeof *o->before);
-    if (o->before) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for an attack on %zu weights", o->length);
+    o->before = tally_arena_allocate(&o->memory, o->length, sizeof *o->before);
+    return tally_arena_check(&o->memory, "an attack on %zu weights", o->length);
 }
 
 static tally_status open(tally_mix *m)
 {
     const gossip *g = m->options;
-    gossiper *o = calloc(1, sizeof *o);
+    gossiper *o = m->inner = calloc(1, sizeof *o);
 
-    m->inner = o;
     if (!o) return TALLY_FAIL(MEMORY, "no memory for a mix");
     o->method = methods[g->method];
     o->length = m->layout->length;
-    o->codec = m->terms.exchange->codec;
     o->pull = g->pull;
     o->f = g->f;
     o->tau = g->tau;
-    o->seed = m->terms.seed;
     TALLY_TRY(gossip_graph_open(&o->graph, (gossip_shape)g->graph, g->file,
                                 o->method == &gossip_push_sum, m->comm->size));
     TALLY_TRY(open_messages(m, o));
@@ -110,10 +105,9 @@ static void close(tally_mix *m)
     gossiper *o = m->inner;
 
     if (!o) return;
-    if (o->method->close) o->method->close(o);
-    gossip_messages_close(&o->messages);
+    tally_codec_close(&o->codec);
     gossip_graph_close(&o->graph);
-    free(o->before);
+    tally_arena_free(&o->memory);
     free(o);
 }
 
@@ -150,8 +144,9 @@ static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
     gossiper *o = m->inner;
 
     o->sent = w;
+    o->is_last = step == m->terms.steps;
     if (o->before) TALLY_TRY(falsify(o, m->terms.learner->attack, step, w));
-    return o->method->mix(o, step, w, step == m->terms.steps);
+    return o->method->mix(o, step, w);
 }
 
 /* Nothing is lost: what was sent is sent again. */

@@ -12,14 +12,11 @@
 #include "train/local/local.h"
 
 #include "train/local/mix.h"
-#include "train/local/replica_group.h"
-
-#include <stdlib.h>
 
 typedef struct local_loop {
     train_loop loop;
-    tally_real *g; /* owned */
-    replica_group group;
+    tally_real *g; /* with capacity for one more value */
+    tally_sum sum; /* over mix->group, whose ranks take each step together */
 } local_loop;
 
 static tally_samples batch(train_loop *l, uint64_t step)
@@ -34,6 +31,22 @@ static tally_status poll_mix(void *mix, tally_span s)
     return tally_poll(((tally_mix *)mix)->comm);
 }
 
+/* g <- sum over r of count_r g_r / sum over r of count_r, and *count <- that sum.  The counts
+ * travel behind the gradient. */
+static tally_status average_in_group(tally_sum *sum, tally_real *g, size_t length,
+                                     double *count)
+{
+    for (size_t i = 0; i < length; i++)
+        g[i] *= (tally_real)*count;
+    g[length] = (tally_real)*count;
+    TALLY_TRY(tally_sum_start(sum, g, length + 1));
+    TALLY_TRY(tally_sum_wait(sum));
+    *count = (double)g[length];
+    for (size_t i = 0; *count > 0 && i < length; i++)
+        g[i] /= (tally_real)*count;
+    return TALLY_OK;
+}
+
 /* Computes g_r, and tells the mix how many samples it stands for. */
 static tally_status compute_gradient(local_loop *local)
 {
@@ -46,7 +59,9 @@ static tally_status compute_gradient(local_loop *local)
                                      (tally_listener){poll_mix, l->mix}, &l->score));
     train_loop_end_gradient(l);
     l->mix->mine = (double)s.count;
-    return replica_group_mean(&local->group, l->learner->g, &l->mix->mine);
+    if (!l->mix->group) return TALLY_OK;
+    return average_in_group(&local->sum, l->learner->g, l->learner->f->layout.length,
+                            &l->mix->mine);
 }
 
 static tally_status update(train_loop *l)
@@ -55,20 +70,23 @@ static tally_status update(train_loop *l)
     const tally_span all = {0, learner->f->layout.length};
     tally_view v = {0};
 
-    TALLY_TRY(tally_mix_steer(l->mix, &l->t, learner->w, learner->g));
+    if (l->mix->ops->steer)
+        TALLY_TRY(l->mix->ops->steer(l->mix, &l->t, learner->w, learner->g));
     TALLY_TRY(tally_learner_propose(learner, &l->t, all, &v));
     return tally_learner_apply(learner, &l->t, all, v);
 }
 
 static tally_status step(train_loop *l)
 {
+    const tally_mix_ops *ops = l->mix->ops;
     const uint64_t number = l->step + 1;
-    const bool agrees = tally_mix_meets(l->mix, number) || train_loop_is_observed(l);
+    const bool agrees =
+        (ops->meets && ops->meets(l->mix, number)) || train_loop_is_observed(l);
 
     train_loop_begin_step(l, agrees);
     l->mix->all =
         l->sampler ? (double)tally_sampler_global(l->sampler, l->step) : l->comm->size;
-    if (tally_mix_rests(l->mix, number)) {
+    if (ops->rests && ops->rests(l->mix, number)) {
         l->mix->mine = 0;
         train_loop_end_gradient(l);
     } else {
@@ -91,18 +109,16 @@ static tally_status open_local(train_loop *l)
     local_loop *local = (local_loop *)l;
     size_t length = l->learner->f->layout.length;
 
-    local->g = tally_allocate(length + 1, sizeof *local->g);
-    if (!local->g)
-        return TALLY_FAIL(MEMORY, "no memory for the gradient of %zu weights", length);
-    return replica_group_open(&local->group, l->mix->group, length);
+    local->g = tally_arena_allocate(&l->memory, length + 1, sizeof *local->g);
+    TALLY_TRY(tally_arena_check(&l->memory, "the gradient of %zu weights", length));
+    if (!l->mix->group) return TALLY_OK;
+    return tally_sum_open(&local->sum, l->mix->group, TALLY_EXCHANGE, 0, TALLY_SUM_AUTO,
+                          length + 1);
 }
 
 static void close_local(train_loop *l)
 {
-    local_loop *local = (local_loop *)l;
-
-    replica_group_close(&local->group);
-    free(local->g);
+    tally_sum_close(&((local_loop *)l)->sum);
 }
 
 tally_status local_train(tally_run *run, train_speed speed)

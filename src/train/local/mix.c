@@ -141,17 +141,6 @@ bool tally_mix_differs(const tally_mix *m, uint64_t step)
     return m->ops && m->ops->differs && m->ops->differs(m, step);
 }
 
-bool tally_mix_meets(const tally_mix *m, uint64_t step)
-{
-    return m->ops->meets && m->ops->meets(m, step);
-}
-
-tally_status tally_mix_steer(tally_mix *m, const tally_step *t, tally_real *w,
-                             tally_real *g)
-{
-    return m->ops->steer ? m->ops->steer(m, t, w, g) : TALLY_OK;
-}
-
 tally_status tally_mix_pause(tally_mix *m)
 {
     return tally_mix_apart(m) && m->ops->pause ? m->ops->pause(m) : TALLY_OK;
@@ -161,11 +150,6 @@ uint64_t tally_mix_rounds(const tally_mix *m, uint64_t step)
 {
     if (!tally_mix_apart(m)) return step;
     return m->ops->rounds ? m->ops->rounds(m) : 0;
-}
-
-bool tally_mix_rests(const tally_mix *m, uint64_t step)
-{
-    return m->ops->rests && m->ops->rests(m, step);
 }
 
 tally_real *tally_mix_common(const tally_mix *m)

@@ -9,11 +9,7 @@
 #include "train/local/list.def"
 #undef MIX
 
-/* The optional callbacks of a mix with local steps; a missing one does nothing. */
-bool tally_mix_meets(const tally_mix *m, uint64_t step);
-bool tally_mix_rests(const tally_mix *m, uint64_t step);
-tally_status tally_mix_steer(tally_mix *m, const tally_step *t, tally_real *w,
-                             tally_real *g);
+/* ops->pause of a mix with local steps, or nothing. */
 tally_status tally_mix_pause(tally_mix *m);
 
 /* ops->common and ops->owners of what a spec names; NULL and 0 where there is none. */

@@ -32,7 +32,6 @@
 
 #include "train/local/mix.h"
 #include "train/local/rounds.h"
-#include "train/local/state_copy.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -81,12 +80,6 @@ static const tally_slot slots[] = {
     TALLY_END
 };
 
-typedef struct parts {
-    mix_rounds rounds;
-    tally_sum sum;    /* of the inner optimizer's state */
-    state_copy fresh; /* that state as it was at first, for state=reset */
-} parts;
-
 static double *number(const tally_mix *m, int slot)
 {
     return m->state.at[slot];
@@ -122,12 +115,12 @@ static tally_status send(tally_mix *m)
     double all = *number(m, ALL), share = all > 0 ? *number(m, MINE) / all : 0;
 
     *number(m, ALL) = *number(m, MINE) = 0;
-    return mix_rounds_send(&((parts *)m->inner)->rounds, share);
+    return mix_rounds_send(m->inner, share);
 }
 
 static tally_status receive(tally_mix *m)
 {
-    mix_rounds *r = &((parts *)m->inner)->rounds;
+    mix_rounds *r = m->inner;
 
     if (r->sync.unfinished) *number(m, RECEIVED) = 1;
     return mix_rounds_receive(r);
@@ -139,7 +132,7 @@ static tally_status move(tally_mix *m)
     TALLY_TRY(receive(m));
     if (*number(m, RECEIVED) < 1) return TALLY_OK;
     *number(m, RECEIVED) = 0;
-    return mix_rounds_apply(&((parts *)m->inner)->rounds);
+    return mix_rounds_apply(m->inner);
 }
 
 /* ---- the inner optimizer ---- */
@@ -148,9 +141,9 @@ static tally_status settle_state(tally_mix *m)
 {
     const tally_state *inner = &m->terms.learner->rule->state;
     int what = ((const outer *)m->options)->state;
-    parts *p = m->inner;
+    mix_rounds *r = m->inner;
 
-    state_copy_restore(&p->fresh, inner); /* nothing, unless it was opened */
+    state_copy_restore(&r->fresh, inner); /* nothing, unless it was opened */
     for (size_t k = 0; what == AVERAGE && k < inner->count; k++) {
         tally_real *v = inner->at[k];
         size_t n = m->layout->length;
@@ -158,8 +151,8 @@ static tally_status settle_state(tally_mix *m)
         if (inner->slots[k].extent != TALLY_EACH_WEIGHT) continue;
         for (size_t i = 0; i < n; i++)
             v[i] /= (tally_real)m->comm->size;
-        TALLY_TRY(tally_sum_start(&p->sum, v, n));
-        TALLY_TRY(tally_sum_wait(&p->sum));
+        TALLY_TRY(tally_sum_start(&r->sum, v, n));
+        TALLY_TRY(tally_sum_wait(&r->sum));
     }
     return TALLY_OK;
 }
@@ -169,7 +162,7 @@ static tally_status settle_state(tally_mix *m)
 /* x is as old as the end of the round before, and is compared with that. */
 static tally_status end_late(tally_mix *m, tally_real *w)
 {
-    mix_rounds *r = &((parts *)m->inner)->rounds;
+    mix_rounds *r = m->inner;
     const tally_real ranks = (tally_real)m->comm->size, *unsent, *x;
     const tally_real pull = (tally_real)((const outer *)m->options)->pull;
     tally_real *start = m->state.at[START], *pulled = m->state.at[PULLED];
@@ -189,7 +182,7 @@ static tally_status end_late(tally_mix *m, tally_real *w)
 
 static tally_status end_now(tally_mix *m, tally_real *w)
 {
-    mix_rounds *r = &((parts *)m->inner)->rounds;
+    mix_rounds *r = m->inner;
     const outer *o = m->options;
     const tally_real *x, *from;
 
@@ -224,44 +217,28 @@ static uint64_t count_rounds(const tally_mix *m)
     return (uint64_t)*number(m, ROUNDS);
 }
 
-/* ---- open and close ---- */
+/* ---- opening ---- */
 
 static tally_status open(tally_mix *m)
 {
     const tally_learner *inner = m->terms.learner;
     size_t length = m->layout->length;
     const outer *o = m->options;
-    parts *p = calloc(1, sizeof *p);
-    tally_real *v;
+    mix_rounds *r = m->inner = calloc(1, sizeof *r);
 
-    m->inner = p;
-    if (!p) return TALLY_FAIL(MEMORY, "no memory for the rounds of a mix");
+    if (!r) return TALLY_FAIL(MEMORY, "no memory for the rounds of a mix");
     if (o->delay) {
         TALLY_TRY(tally_state_resize(&m->state, START, length));
         TALLY_TRY(tally_state_resize(&m->state, PULLED, length));
         TALLY_TRY(tally_state_resize(&m->state, AGREED, length));
         memcpy(m->state.at[START], inner->w, length * sizeof *inner->w);
     }
-    v = o->delay ? m->state.at[AGREED] : tally_allocate(length, sizeof *v);
-    if (!v) return TALLY_FAIL(MEMORY, "no memory for %zu differences", length);
-    TALLY_TRY(mix_rounds_open(&p->rounds, m, m->state.at[COMMON], v, number(m, ROUNDS),
+    TALLY_TRY(mix_rounds_open(r, m, m->state.at[COMMON],
+                              o->delay ? m->state.at[AGREED] : NULL, number(m, ROUNDS),
                               o->rate));
-    if (o->state == RESET) return state_copy_open(&p->fresh, &inner->rule->state);
+    if (o->state == RESET) return state_copy_open(&r->fresh, &inner->rule->state);
     if (o->state != AVERAGE) return TALLY_OK;
-    return tally_sum_open(&p->sum, m->comm, TALLY_MIX, 0, TALLY_SUM_AUTO, length);
-}
-
-static void close(tally_mix *m)
-{
-    const outer *o = m->options;
-    parts *p = m->inner;
-
-    if (!p) return;
-    if (p->sum.task.comm) tally_sum_close(&p->sum);
-    state_copy_close(&p->fresh);
-    if (!o->delay) free(p->rounds.v);
-    mix_rounds_close(&p->rounds, m);
-    free(p);
+    return tally_sum_open(&r->sum, m->comm, TALLY_MIX, 0, TALLY_SUM_AUTO, length);
 }
 
 static const char declaration[] = "reads groups\n"
@@ -279,7 +256,7 @@ const tally_mix_ops tally_mix_outer = {
     .open = open,
     .mix = mix,
     .differs = differs,
-    .close = close,
+    .close = mix_rounds_close,
     .apart = true,
     .meets = meets,
     .pause = receive,

@@ -42,29 +42,33 @@ tally_status mix_rounds_open(mix_rounds *r, tally_mix *m, tally_real *x, tally_r
     const tally_learner *inner = m->terms.learner;
 
     memcpy(x, inner->w, m->layout->length * sizeof *x);
-    *r = (mix_rounds){
-        .common = {.rule = &m->outer,
-
-                   .f = inner->f,
-                   .w = x      },
-        .sync = { .exchange = m->terms.exchange,
-                   .buffer = v,
-                   .produce = propose,
-                   .context = r},
-        .v = v,
-        .count = count,
-        .rate = rate
-    };
+    r->common = (tally_learner){.rule = &m->outer, .f = inner->f, .w = x};
+    r->owns_v = !v;
+    r->v = v ? v : tally_allocate(m->layout->length, sizeof *v);
+    if (!r->v)
+        return TALLY_FAIL(MEMORY, "no memory for %zu differences", m->layout->length);
+    r->sync = (gradient_sync){.exchange = m->terms.exchange,
+                              .buffer = r->v,
+                              .produce = propose,
+                              .context = r};
+    r->count = count;
     byzantine_wrap(&r->common, inner->attack);
     TALLY_TRY(tally_rule_open(&m->outer, m->terms.outer, m->layout));
-    if (isnan(rate)) r->rate = usual_rate(&m->outer);
+    r->rate = isnan(rate) ? usual_rate(&m->outer) : rate;
     return tally_learner_prepare(&r->common, false);
 }
 
-void mix_rounds_close(mix_rounds *r, tally_mix *m)
+void mix_rounds_close(tally_mix *m)
 {
+    mix_rounds *r = m->inner;
+
+    if (!r) return;
+    tally_sum_close(&r->sum);
+    state_copy_close(&r->fresh);
     tally_rule_close(&m->outer);
+    if (r->owns_v) free(r->v);
     free(r->common.room);
+    free(r);
 }
 
 /* later: 1 for the round that comes, 0 for the one that was sent. */

@@ -8,21 +8,29 @@
 
 #include "parallel/buckets/gradient_sync.h"
 #include "train/learner/learner.h"
+#include "train/local/state_copy.h"
 
 typedef struct mix_rounds {
     tally_learner common; /* its weights are x; a round is its pseudo-gradient */
     gradient_sync sync;
     tally_step sent; /* the round that was sent last */
-    tally_real *v;   /* borrowed: this rank's update, then the exchanged one */
+    tally_real *v;   /* this rank's update, then the exchanged one */
     double *count;   /* of rounds sent: state of the mix */
     double rate;     /* of the outer optimizer */
+    bool owns_v;
+    /* Opened by a mix that needs them, and closed with the rest. */
+    tally_sum sum;    /* of a vector beside the update */
+    state_copy fresh; /* the first state of the inner optimizer */
 } mix_rounds;
 
-/* Opens m->outer.  x <- the learner's weights, and is the common weights from now
- * on.  rate NAN: a default for that optimizer.  x, v and count are borrowed. */
+/* Opens m->outer; r is zeroed.  x <- the learner's weights, and is the common weights from now
+ * on.  rate NAN: a default for that optimizer.  x, v and count are borrowed; v NULL: it is
+ * allocated. */
 tally_status mix_rounds_open(mix_rounds *r, tally_mix *m, tally_real *x, tally_real *v,
                              double *count, double rate);
-void mix_rounds_close(mix_rounds *r, tally_mix *m);
+
+/* The close of a mix whose `inner` is from calloc, and begins with its rounds. */
+void mix_rounds_close(tally_mix *m);
 
 /* *x <- where ranks begin a round. */
 tally_status mix_rounds_place(mix_rounds *r, const tally_real **x);

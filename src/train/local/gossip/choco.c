@@ -15,13 +15,11 @@
 #include "train/local/gossip/method.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct coder {
-    tally_codec codec;
-    tally_real *v;    /* owned: a difference, then a decoded message */
-    void *message;    /* owned */
+    tally_real *v; /* a difference, then a decoded message */
+    void *message;
     tally_real scale; /* on decoded messages */
 } coder;
 
@@ -38,22 +36,17 @@ static double share_sent(const tally_codec *k, size_t length)
 static tally_status open(gossiper *o, const tally_real *w)
 {
     const double least = 0.05; /* for a compressor without a known bound */
-    coder *c = calloc(1, sizeof *c);
+    coder *c = o->inner = tally_arena_allocate(&o->memory, 1, sizeof *c);
 
-    o->inner = c;
     if (!c) return TALLY_FAIL(MEMORY, "no memory for a compressor");
-    TALLY_TRY(tally_codec_open(&c->codec, o->codec, o->length, o->seed,
-                               (uint64_t)o->messages.comm->rank));
-    double sent = share_sent(&c->codec, o->length);
+    double sent = share_sent(&o->codec, o->length);
     if (isnan(o->pull)) o->pull = fmax(sent, least);
-    c->scale = (tally_real)(c->codec.biased ? 1 : fmax(sent, least));
-    c->v = tally_allocate(o->length, sizeof *c->v);
-    c->message = tally_allocate(tally_codec_bound(&c->codec, o->length), 1);
-    if (!c->v || !c->message)
-        return TALLY_FAIL(MEMORY, "no memory for messages of %zu weights", o->length);
+    c->scale = (tally_real)(o->codec.biased ? 1 : fmax(sent, least));
+    c->v = tally_arena_allocate(&o->memory, o->length, sizeof *c->v);
+    c->message = tally_arena_allocate(&o->memory, o->messages.most, 1);
     for (int k = 0; k < 2; k++) /* ranks begin with the same weights */
         memcpy(o->vector[k], w, o->length * sizeof *w);
-    return TALLY_OK;
+    return tally_arena_check(&o->memory, "messages of %zu weights", o->length);
 }
 
 /* sum <- sum + weight q, and h likewise where it is given. */
@@ -63,7 +56,7 @@ static tally_status receive(gossiper *o, tally_piece piece, const void *message,
     tally_real *sum = o->vector[1];
     coder *c = o->inner;
 
-    TALLY_TRY(tally_codec_decode(&c->codec, piece, message, bytes, c->v));
+    TALLY_TRY(tally_codec_decode(&o->codec, piece, message, bytes, c->v));
     for (size_t i = 0; i < o->length; i++) {
         sum[i] += weight * c->scale * c->v[i];
         if (h) h[i] += c->scale * c->v[i];
@@ -71,7 +64,7 @@ static tally_status receive(gossiper *o, tally_piece piece, const void *message,
     return TALLY_OK;
 }
 
-static tally_status mix(gossiper *o, uint64_t step, tally_real *w, bool last)
+static tally_status mix(gossiper *o, uint64_t step, tally_real *w)
 {
     const tally_piece piece = {.step = step, .count = o->length};
     const tally_real pull = (tally_real)o->pull;
@@ -79,10 +72,9 @@ static tally_status mix(gossiper *o, uint64_t step, tally_real *w, bool last)
     coder *c = o->inner;
     size_t bytes;
 
-    (void)last;
     for (size_t i = 0; i < o->length; i++)
         c->v[i] = w[i] - h[i];
-    TALLY_TRY(tally_codec_encode(&c->codec, piece, c->v, c->message, &bytes));
+    TALLY_TRY(tally_codec_encode(&o->codec, piece, c->v, c->message, &bytes));
     TALLY_TRY(gossip_messages_start(&o->messages, step, c->message, bytes));
     TALLY_TRY(receive(o, piece, c->message, bytes, o->messages.own, h));
     TALLY_TRY(gossip_messages_wait(&o->messages));
@@ -94,20 +86,8 @@ static tally_status mix(gossiper *o, uint64_t step, tally_real *w, bool last)
     return TALLY_OK;
 }
 
-static void close(gossiper *o)
-{
-    coder *c = o->inner;
-
-    if (!c) return;
-    tally_codec_close(&c->codec);
-    free(c->v);
-    free(c->message);
-    free(c);
-}
-
 const gossip_method gossip_choco = {.vectors = 2,
                                     .codes = true,
                                     .weigh = gossip_graph_weight,
                                     .open = open,
-                                    .mix = mix,
-                                    .close = close};
+                                    .mix = mix};

@@ -14,7 +14,6 @@
 #include "train/local/gossip/method.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 static double squared_distance(const tally_real *x, const tally_real *y, size_t n)
 {
@@ -47,12 +46,11 @@ static double adaptive_radius(const gossiper *o, const double *squares)
     return sqrt(sum);
 }
 
-static tally_status mix(gossiper *o, uint64_t step, tally_real *w, bool last)
+static tally_status mix(gossiper *o, uint64_t step, tally_real *w)
 {
     gossip_messages *p = &o->messages;
     double *squares = o->inner, *weight = squares + p->comm->size, own = 1;
 
-    (void)last;
     TALLY_TRY(gossip_messages_start(p, step, o->sent, o->length * sizeof *w));
     TALLY_TRY(gossip_messages_wait(p));
     for (size_t k = 0; k < p->count; k++)
@@ -86,15 +84,10 @@ static tally_status open(gossiper *o, const tally_real *w)
             "mix gossip: f=%g must be a whole number and at most half of the "
             "%zu neighbors of rank %d; use a denser graph, such as complete",
             o->f, p->count, p->comm->rank);
-    o->inner = tally_allocate(2 * (size_t)p->comm->size, sizeof(double));
-    if (o->inner) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for %d neighbors", p->comm->size);
-}
-
-static void close(gossiper *o)
-{
-    free(o->inner);
+    o->inner =
+        tally_arena_allocate(&o->memory, 2 * (size_t)p->comm->size, sizeof(double));
+    return tally_arena_check(&o->memory, "%d neighbors", p->comm->size);
 }
 
 const gossip_method gossip_clipped = {
-    .weigh = gossip_graph_weight, .open = open, .mix = mix, .close = close};
+    .weigh = gossip_graph_weight, .open = open, .mix = mix};

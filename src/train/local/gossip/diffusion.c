@@ -18,11 +18,10 @@ static double lazy(const gossip_graph *g, uint64_t step, int to, int from)
     return ((to == from) + gossip_graph_weight(g, step, to, from)) / 2;
 }
 
-static tally_status mix(gossiper *o, uint64_t step, tally_real *w, bool last)
+static tally_status mix(gossiper *o, uint64_t step, tally_real *w)
 {
     tally_real *taken = o->vector[0];
 
-    (void)last;
     for (size_t i = 0; i < o->length; i++) {
         tally_real psi = w[i];
 

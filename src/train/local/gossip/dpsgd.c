@@ -12,9 +12,8 @@
 
 #include "train/local/gossip/method.h"
 
-static tally_status adapt(gossiper *o, uint64_t step, tally_real *w, bool last)
+static tally_status adapt(gossiper *o, uint64_t step, tally_real *w)
 {
-    (void)last;
     TALLY_TRY(
         gossip_messages_start(&o->messages, step, o->sent, o->length * sizeof *w));
     TALLY_TRY(gossip_messages_wait(&o->messages));
@@ -37,9 +36,9 @@ static tally_status combine(gossiper *o, uint64_t step, tally_real *w, tally_rea
     return TALLY_OK;
 }
 
-static tally_status send_ahead(gossiper *o, uint64_t step, tally_real *w, bool last)
+static tally_status send_ahead(gossiper *o, uint64_t step, tally_real *w)
 {
-    if (last) return TALLY_OK;
+    if (o->is_last) return TALLY_OK;
     return gossip_messages_start(&o->messages, step, w, o->length * sizeof *w);
 }
 

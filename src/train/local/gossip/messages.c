@@ -7,20 +7,10 @@
 
 #include "train/local/gossip/messages.h"
 
-#include <stdlib.h>
+#include "base/scalar.h"
 
-static tally_status reserve(gossip_messages *p)
-{
-    if (p->count <= p->room) return TALLY_OK;
-    free(p->inbox);
-    p->room = p->count;
-    p->inbox = tally_allocate(p->room, p->stride);
-    if (p->inbox) return TALLY_OK;
-    p->room = 0;
-    return TALLY_FAIL(MEMORY, "no memory for the weights of %zu neighbors", p->count);
-}
-
-static tally_status find_neighbors(gossip_messages *p, uint64_t step)
+/* Their number is the same in every step. */
+static void find_neighbors(gossip_messages *p, uint64_t step)
 {
     const int me = p->comm->rank;
 
@@ -31,10 +21,9 @@ static tally_status find_neighbors(gossip_messages *p, uint64_t step)
         p->from[p->count] = from;
         p->weight[p->count++] = (tally_real)p->weigh(p->graph, step, me, from);
     }
-    return reserve(p);
 }
 
-tally_status gossip_messages_open(gossip_messages *p, tally_comm *comm,
+tally_status gossip_messages_open(gossip_messages *p, tally_arena *a, tally_comm *comm,
                                   const gossip_graph *graph, gossip_weigher weigh,
                                   size_t most)
 {
@@ -44,24 +33,15 @@ tally_status gossip_messages_open(gossip_messages *p, tally_comm *comm,
                            .graph = graph,
                            .weigh = weigh,
                            .most = most,
-                           .stride = (most + 63) / 64 * 64};
-    p->from = calloc(n, sizeof *p->from);
-    p->weight = calloc(n, sizeof *p->weight);
-    p->bytes = calloc(n, sizeof *p->bytes);
-    p->requests = calloc(2 * n, sizeof *p->requests);
-    if (!p->from || !p->weight || !p->bytes || !p->requests)
-        return TALLY_FAIL(MEMORY, "no memory for %zu neighbors", n);
-    return find_neighbors(p, 0);
-}
-
-void gossip_messages_close(gossip_messages *p)
-{
-    free(p->from);
-    free(p->weight);
-    free(p->bytes);
-    free(p->inbox);
-    free(p->requests);
-    *p = (gossip_messages){0};
+                           .stride = tally_round_up(most, 64)};
+    p->from = tally_arena_allocate(a, n, sizeof *p->from);
+    p->weight = tally_arena_allocate(a, n, sizeof *p->weight);
+    p->bytes = tally_arena_allocate(a, n, sizeof *p->bytes);
+    p->requests = tally_arena_allocate(a, 2 * n, sizeof *p->requests);
+    TALLY_TRY(tally_arena_check(a, "%zu neighbors", n));
+    find_neighbors(p, 0);
+    p->inbox = tally_arena_allocate(a, p->count, p->stride);
+    return tally_arena_check(a, "the weights of %zu neighbors", p->count);
 }
 
 tally_status gossip_messages_start(gossip_messages *p, uint64_t step,
@@ -71,7 +51,7 @@ tally_status gossip_messages_start(gossip_messages *p, uint64_t step,
     tally_request *next = p->requests;
     tally_comm *c = p->comm;
 
-    if (!gossip_graph_is_fixed(p->graph)) TALLY_TRY(find_neighbors(p, step));
+    if (!gossip_graph_is_fixed(p->graph)) find_neighbors(p, step);
     for (size_t k = 0; k < p->count; k++)
         TALLY_TRY(
             tally_irecv(c, p->from[k], tag, p->inbox + k * p->stride, p->most, next++));

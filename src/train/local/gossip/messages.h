@@ -5,6 +5,7 @@
 
 #include "tally/comm.h"
 
+#include "base/allocation.h"
 #include "train/local/gossip/topology.h"
 
 typedef double (*gossip_weigher)(const gossip_graph *g, uint64_t step, int to,
@@ -16,22 +17,21 @@ typedef struct gossip_messages {
     gossip_weigher weigh;
     size_t most; /* bytes of the longest message */
     bool under_way;
-    /* Owned, one entry for each in-neighbor of a step: */
+    /* One entry for each in-neighbor of a step: */
     size_t count;
     int *from;
     tally_real *weight;
     size_t *bytes;        /* of what came */
     unsigned char *inbox; /* a message every `stride` bytes */
-    size_t stride, room;
+    size_t stride;
     tally_real own;          /* the weight of this rank's own vector */
-    tally_request *requests; /* owned: two a rank */
+    tally_request *requests; /* two a rank */
 } gossip_messages;
 
-/* Local. */
-tally_status gossip_messages_open(gossip_messages *p, tally_comm *comm,
+/* Its arrays come from `a`.  Local. */
+tally_status gossip_messages_open(gossip_messages *p, tally_arena *a, tally_comm *comm,
                                   const gossip_graph *graph, gossip_weigher weigh,
                                   size_t most);
-void gossip_messages_close(gossip_messages *p);
 
 /* Sends it to all out-neighbors; it must not change before wait.  Collective. */
 tally_status gossip_messages_start(gossip_messages *p, uint64_t step,

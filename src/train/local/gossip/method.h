@@ -20,14 +20,15 @@ typedef struct gossiper {
     /* State, kept by the mix: as many as the method asks for, each `length` long and one
      * value more. */
     tally_real *vector[GOSSIP_VECTORS];
-    const char *codec; /* a spec, for methods that have one; borrowed */
+    tally_codec codec; /* open if the method `codes` */
     double pull;       /* of choco; NAN: the default for its compressor */
     double f, tau;     /* of clipped; NAN: the defaults */
     /* What adapt and clipped send in a step: the weights, or what an attack makes of them. */
     const tally_real *sent;
-    tally_real *before; /* owned: the weights before the step; NULL without an attack */
-    uint64_t seed;
-    void *inner; /* a method's own */
+    tally_real *before; /* the weights before the step; NULL without an attack */
+    bool is_last;       /* the current step ends the run */
+    tally_arena memory; /* owns `before`, `inner` and the messages' arrays */
+    void *inner;        /* a method's own */
 } gossiper;
 
 /* One algorithm, one file.  w: this rank's weights; g: its gradient there. */
@@ -36,10 +37,9 @@ struct gossip_method {
     bool codes; /* its messages are compressed */
     gossip_weigher weigh;
     tally_status (*open)(gossiper *o, const tally_real *w); /* optional */
-    /* Before the optimizer applies g; optional.  Collective, as are the next two. */
+    /* Before the optimizer applies g; optional.  Collective, as is the next. */
     tally_status (*steer)(gossiper *o, uint64_t step, tally_real *w, tally_real *g);
-    tally_status (*mix)(gossiper *o, uint64_t step, tally_real *w, bool last);
-    void (*close)(gossiper *o); /* optional */
+    tally_status (*mix)(gossiper *o, uint64_t step, tally_real *w);
 };
 
 extern const gossip_method gossip_adapt, gossip_combine, gossip_push_sum,

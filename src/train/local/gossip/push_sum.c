@@ -24,11 +24,10 @@ static tally_status open(gossiper *o, const tally_real *w)
     return TALLY_OK;
 }
 
-static tally_status mix(gossiper *o, uint64_t step, tally_real *w, bool last)
+static tally_status mix(gossiper *o, uint64_t step, tally_real *w)
 {
     tally_real *x = o->vector[0], *s = &x[o->length];
 
-    (void)last;
     for (size_t i = 0; i < o->length; i++)
         x[i] += w[i] - x[i] / *s; /* the optimizer's update of z */
     TALLY_TRY(gossip_messages_mix(&o->messages, step, x, o->length + 1));

@@ -17,6 +17,9 @@
 
 #include "train/local/gossip/topology.h"
 
+#include "tally/layout.h"
+
+#include "base/allocation.h"
 #include "base/file.h"
 
 #include <ctype.h>
@@ -41,32 +44,28 @@ static bool read_rank(const char **at, int ranks, int *rank)
 static tally_status read_edges(gossip_graph *g, const char *path, bool one_way)
 {
     size_t n = (size_t)g->ranks, length, line = 1;
-    char *text;
+    TALLY_SCOPED char *text = NULL;
 
     g->edge = calloc(n * n, 1);
     if (!g->edge) return TALLY_FAIL(MEMORY, "no memory for the edges of %zu ranks", n);
     TALLY_TRY(tally_file_read(path, FILE_MOST, &text, &length));
-    tally_status status = TALLY_OK;
-    for (const char *at = text; *at && !status; line++) {
+    for (const char *at = text; *at; line++) {
         int from, to;
 
         while (isblank((unsigned char)*at))
             at++;
         if (*at != '\n' && *at != '#') {
-            if (read_rank(&at, g->ranks, &from) && read_rank(&at, g->ranks, &to)) {
-                g->edge[(size_t)to * n + (size_t)from] = from != to;
-                if (!one_way) g->edge[(size_t)from * n + (size_t)to] = from != to;
-            } else {
-                status = TALLY_FAIL(
+            if (!read_rank(&at, g->ranks, &from) || !read_rank(&at, g->ranks, &to))
+                return TALLY_FAIL(
                     FORMAT, "%s:%zu: expected two ranks below %d, such as \"0 1\"",
                     path, line, g->ranks);
-            }
+            g->edge[(size_t)to * n + (size_t)from] = from != to;
+            if (!one_way) g->edge[(size_t)from * n + (size_t)to] = from != to;
         }
         at += strcspn(at, "\n");
         at += *at == '\n';
     }
-    free(text);
-    return status;
+    return TALLY_OK;
 }
 
 /* Marks the ranks that are reachable from rank 0, or with `back` those that reach
@@ -93,16 +92,14 @@ static int reach(const gossip_graph *g, bool back, bool *reached)
 
 static tally_status check_chain(const gossip_graph *g, const char *path)
 {
-    bool *reached = calloc((size_t)g->ranks, sizeof *reached);
+    TALLY_SCOPED bool *reached = tally_allocate((size_t)g->ranks, sizeof *reached);
     int isolated = 0;
 
     if (!reached) return TALLY_FAIL(MEMORY, "no memory for %d ranks", g->ranks);
-    bool whole =
-        reach(g, false, reached) == g->ranks && reach(g, true, reached) == g->ranks;
-    while (!whole && isolated + 1 < g->ranks && reached[isolated])
+    if (reach(g, false, reached) == g->ranks && reach(g, true, reached) == g->ranks)
+        return TALLY_OK;
+    while (isolated + 1 < g->ranks && reached[isolated])
         isolated++;
-    free(reached);
-    if (whole) return TALLY_OK;
     return TALLY_FAIL(OPTION,
                       "%s: the graph is not strongly connected: no path joins ranks 0 "
                       "and %d in both directions",

@@ -27,9 +27,8 @@ static tally_status follow(gossiper *o, uint64_t step, tally_real *w, tally_real
     return TALLY_OK;
 }
 
-static tally_status mix(gossiper *o, uint64_t step, tally_real *w, bool last)
+static tally_status mix(gossiper *o, uint64_t step, tally_real *w)
 {
-    (void)last;
     TALLY_TRY(gossip_messages_mix(&o->messages, step, w, o->length));
     return gossip_messages_mix(&o->messages, step, o->vector[0], o->length);
 }
