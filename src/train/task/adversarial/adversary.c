@@ -8,7 +8,6 @@
 #include "data/image/image_schema.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 static const tally_about *const members[] = {
@@ -35,11 +34,9 @@ static tally_status bound(tally_adversary *a, const tally_source *s)
     a->unit = 1;
     if (!status && pixels == a->features && schema.by > 0) {
         a->unit = white / schema.by;
-        a->least = tally_allocate(a->features, sizeof *a->least);
-        a->greatest = tally_allocate(a->features, sizeof *a->greatest);
-        if (!a->least || !a->greatest)
-            status =
-                TALLY_FAIL(MEMORY, "no memory for the bounds of %zu pixels", pixels);
+        a->least = tally_arena_allocate(&a->memory, pixels, sizeof *a->least);
+        a->greatest = tally_arena_allocate(&a->memory, pixels, sizeof *a->greatest);
+        status = tally_arena_check(&a->memory, "the bounds of %zu pixels", pixels);
     }
     for (size_t i = 0; a->least && a->greatest && !status && i < a->features; i++) {
         double mean = schema.mean ? (double)schema.mean[i] : 0;
@@ -55,15 +52,13 @@ static tally_status open_member(tally_adversary *a, const char *spec,
                                 const tally_source *s)
 {
     const tally_about *about;
-    size_t most = a->features > SIZE_MAX / 64 / a->most ? 0 : a->most * a->features;
 
     TALLY_TRY(tally_family_open(&tally_adversary_family, spec, &about, &a->options));
     a->ops = (const tally_adversary_ops *)(const void *)about;
-    if (most) a->clean = tally_allocate(2 * most, sizeof *a->clean);
-    if (!a->clean)
-        return TALLY_FAIL(MEMORY, "no memory for adversary %s: %zu samples",
-                          about->name, a->most);
-    a->slope = a->clean + most;
+    a->clean = tally_arena_allocate(&a->memory, a->most, a->features * sizeof *a->x);
+    a->slope = tally_arena_allocate(&a->memory, a->most, a->features * sizeof *a->x);
+    TALLY_TRY(tally_arena_check(&a->memory, "adversary %s: %zu samples", about->name,
+                                a->most));
     return bound(a, s);
 }
 
@@ -87,9 +82,7 @@ tally_status tally_adversary_open(tally_adversary *a, const char *spec,
 void tally_adversary_close(tally_adversary *a)
 {
     if (a->ops) tally_options_close(&a->ops->about, a->options);
-    free(a->clean);
-    free(a->least);
-    free(a->greatest);
+    tally_arena_free(&a->memory);
     *a = (tally_adversary){0};
 }
 

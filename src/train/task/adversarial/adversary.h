@@ -9,6 +9,8 @@
 
 #include "tally/source.h"
 
+#include "base/allocation.h"
+
 typedef struct tally_adversary tally_adversary;
 
 typedef struct tally_adversary_ops {
@@ -38,7 +40,8 @@ typedef struct tally_victim {
 
 struct tally_adversary {
     const tally_adversary_ops *ops; /* NULL: nobody */
-    void *options;                  /* owned, as is all that follows */
+    void *options;                  /* owned */
+    tally_arena memory;             /* owns the arrays that follow */
     tally_real *clean, *slope;      /* most × features */
     tally_real *least, *greatest;   /* that each feature can have; NULL: anything */
     size_t most, features;

@@ -14,6 +14,7 @@
  * gradient. */
 
 #include "model/buffers.h"
+#include "optim/wrapper.h"
 #include "train/synchronous/lockstep.h"
 #include "train/task/bilevel/problem.h"
 #include "train/task/task.h"
@@ -61,11 +62,10 @@ typedef struct training {
     const bilevel *o; /* borrowed, as is the sampler */
     const tally_sampler *sampler;
     int worker, workers;
-    uint64_t *rows;   /* owned: the validation samples of a step */
-    tally_real *part; /* owned: this rank's part of the hypergradient */
-    double *all;      /* owned: the hypergradient, summed over ranks */
-    tally_real
-        *buffers; /* owned: a copy, so that validation samples do not change them */
+    uint64_t *rows;      /* the validation samples of a step; in the problem's arena */
+    tally_real *part;    /* this rank's part of the hypergradient */
+    double *all;         /* the hypergradient, summed over ranks */
+    tally_real *buffers; /* a copy, so that validation samples do not change them */
 } training;
 
 /* ---- the hypergradient ---- */
@@ -169,7 +169,7 @@ static tally_status gradient(tally_objective *f, const tally_real *w, tally_samp
     for (size_t i = 0; i < p->length; i++)
         g[i] += decay * w[i];
     memcpy(g + p->length, t->part, p->classes * sizeof *g);
-    return l.ready ? l.ready(l.context, (tally_span){0, f->layout.length}) : TALLY_OK;
+    return objective_notify(f, l);
 }
 
 static tally_status value(tally_objective *f, const tally_real *w, tally_samples s,
@@ -193,12 +193,7 @@ static void close_objective(tally_objective *f)
 {
     training *t = f->inner;
 
-    if (!t) return;
     bilevel_close(&t->problem);
-    free(t->rows);
-    free(t->part);
-    free(t->all);
-    free(t->buffers);
     free(t);
 }
 
@@ -251,17 +246,17 @@ static tally_status open_task(tally_objective *f, const void *values,
 static tally_status prepare(tally_objective *f)
 {
     training *t = f->inner;
+    tally_arena *a = &t->problem.memory;
 
     if (t->sampler->validate_count == 0)
         return TALLY_FAIL(
             OPTION,
             "--task bilevel needs a validation set; set its size with --validate");
-    t->rows = tally_allocate(t->sampler->batch, sizeof *t->rows);
-    t->part = calloc(t->problem.classes, sizeof *t->part);
-    t->all = calloc(t->problem.classes, sizeof *t->all);
-    if (!t->rows || !t->part || !t->all)
-        return TALLY_FAIL(MEMORY, "no memory for a validation batch");
-    return tally_buffers_allocate(f, &t->buffers);
+    t->rows = tally_arena_allocate(a, t->sampler->batch, sizeof *t->rows);
+    t->part = tally_arena_allocate(a, t->problem.classes, sizeof *t->part);
+    t->all = tally_arena_allocate(a, t->problem.classes, sizeof *t->all);
+    t->buffers = tally_arena_allocate(a, f->kept.length, sizeof *t->buffers);
+    return tally_arena_check(a, "a validation batch");
 }
 
 /* ---- metrics ---- */

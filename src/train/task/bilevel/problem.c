@@ -4,7 +4,6 @@
 
 #include "train/task/bilevel/problem.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 enum { PARAMETERS = 5 }; /* the input slot of u, after the network's */
@@ -63,7 +62,7 @@ static void write_gradients(void *context, tally_graph *g, tally_node *z,
 {
     bilevel_problem *p = context;
     tally_node *loss = add_up(p, g, z, add_parameters(p, g));
-    tally_node **dw = calloc(w->count + 1, sizeof(tally_node *));
+    TALLY_SCOPED tally_node **dw = tally_allocate(w->count + 1, sizeof(tally_node *));
 
     if (!dw) {
         tally_graph_refuse(g, TALLY_MEMORY, "no memory for %zu tensors", w->count);
@@ -72,7 +71,6 @@ static void write_gradients(void *context, tally_graph *g, tally_node *z,
     tally_gradient(g, loss, NULL, w->count, w->node, dw);
     for (size_t i = w->count; i-- > 0;)
         tally_output(g, dw[i], BY_WEIGHTS, w->offset[i]);
-    free(dw);
 }
 
 /* How the gradient by w and u moves with w along a direction: the second part is also how
@@ -83,7 +81,7 @@ static void write_hessian_products(void *context, tally_graph *g, tally_node *z,
     bilevel_problem *p = context;
     size_t n = w->count;
     tally_node *u = add_parameters(p, g), *loss = add_up(p, g, z, u);
-    tally_node **at = calloc(4 * (n + 1), sizeof(tally_node *));
+    TALLY_SCOPED tally_node **at = tally_allocate(4 * (n + 1), sizeof(tally_node *));
     tally_node **dw = at + n + 1, **v = dw + n + 1, **moved = v + n + 1;
 
     if (!at) {
@@ -99,7 +97,6 @@ static void write_hessian_products(void *context, tally_graph *g, tally_node *z,
     for (size_t i = n; i-- > 0;)
         tally_output(g, moved[i], BY_WEIGHTS, w->offset[i]);
     tally_output(g, moved[n], BY_PARAMETERS, 0);
-    free(at);
 }
 
 tally_status bilevel_open(bilevel_problem *p, custom_specs specs, size_t batch,
@@ -122,16 +119,12 @@ tally_status bilevel_open(bilevel_problem *p, custom_specs specs, size_t batch,
                                write_hessian_products, p));
     TALLY_TRY(
         custom_plan_open(&p->values, &p->net, TALLY_EVALUATES, false, write_values, p));
-    p->zero_u = tally_allocate(p->classes, sizeof *p->zero_u);
-    p->v = tally_allocate(p->length, sizeof *p->v);
-    p->q = tally_allocate(p->length, sizeof *p->q);
-    if (p->length < SIZE_MAX / 64 / points)
-        p->path = tally_allocate(points * p->length, sizeof *p->path);
-    if (!p->zero_u || !p->v || !p->q || !p->path)
-        return TALLY_FAIL(MEMORY, "no memory for %zu vectors of %zu weights",
-                          points + 2, p->length);
-    memset(p->zero_u, 0, p->classes * sizeof *p->zero_u);
-    return TALLY_OK;
+    p->zero_u = tally_arena_allocate(&p->memory, p->classes, sizeof *p->zero_u);
+    p->v = tally_arena_allocate(&p->memory, p->length, sizeof *p->v);
+    p->q = tally_arena_allocate(&p->memory, p->length, sizeof *p->q);
+    p->path = tally_arena_allocate(&p->memory, points, p->length * sizeof *p->path);
+    return tally_arena_check(&p->memory, "%zu vectors of %zu weights", points + 2,
+                             p->length);
 }
 
 void bilevel_close(bilevel_problem *p)
@@ -141,10 +134,7 @@ void bilevel_close(bilevel_problem *p)
     custom_plan_close(&p->hessian);
     custom_plan_close(&p->values);
     custom_net_close(&p->net);
-    free(p->zero_u);
-    free(p->v);
-    free(p->q);
-    free(p->path);
+    tally_arena_free(&p->memory);
 }
 
 static tally_status run_gradient(bilevel_problem *p, custom_plan *plan,

@@ -6,6 +6,7 @@
 #ifndef TALLY_TRAIN_TASK_BILEVEL_PROBLEM_H
 #define TALLY_TRAIN_TASK_BILEVEL_PROBLEM_H
 
+#include "base/allocation.h"
 #include "model/custom.h"
 
 typedef struct bilevel_problem {
@@ -14,7 +15,8 @@ typedef struct bilevel_problem {
     custom_plan training, hessian, values;
     custom_plan exact; /* `training` in full precision, if that has a reduced one */
     size_t length, classes; /* of w, and of u */
-    tally_real *zero_u;     /* owned: u = 0, where all classes count alike */
+    tally_arena memory;     /* owns all arrays */
+    tally_real *zero_u;     /* u = 0, where all classes count alike */
     /* Set before open. */
     double decay;
     double rate;     /* unroll, neumann: of the steps */
@@ -24,7 +26,7 @@ typedef struct bilevel_problem {
     /* Of the step. */
     tally_samples train, validation;
     const tally_real *w, *u;
-    /* Owned: as long as w each; path: products + 1 of them for unroll, 4 for others. */
+    /* As long as w each; path: products + 1 of them for unroll, 4 for others. */
     tally_real *v, *q, *path;
 } bilevel_problem;
 

@@ -8,11 +8,11 @@
  * expectations are exact: S itself stands in the place of samples.  The distance is that of
  * V V' and S, as a share of S. */
 
+#include "base/allocation.h"
 #include "kernels/random/random.h"
 #include "train/task/games/game.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 typedef struct covariance {
     uint64_t size, seed;
@@ -50,21 +50,13 @@ static tally_status open(tally_game *game)
 {
     const covariance *o = game->options;
     const size_t square[] = {(size_t)o->size, (size_t)o->size};
-    double *u = calloc(square[0] * square[0], sizeof *u);
-    tally_real *s = tally_allocate(square[0] * square[0], sizeof *s);
+    TALLY_SCOPED double *u = tally_allocate(square[0] * square[0], sizeof *u);
+    tally_real *s = tally_game_allocate_given(game, square[0] * square[0]);
 
-    game->inner = s;
-    game->given = s;
-    if (u && s) fill(o, u, s);
-    free(u);
     if (!u || !s) return TALLY_FAIL(MEMORY, "no memory for game covariance");
+    fill(o, u, s);
     TALLY_TRY(tally_game_add(game, "generator", 2, square));
     return tally_game_add(game, "judge", 2, square);
-}
-
-static void close(tally_game *game)
-{
-    free(game->inner);
 }
 
 static void define(const tally_game *game, tally_graph *g, tally_node *const *w,
@@ -117,5 +109,4 @@ const tally_game_ops tally_game_covariance = {
     .define = define,
     .init = init,
     .distance = distance,
-    .close = close,
 };

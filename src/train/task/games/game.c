@@ -2,6 +2,8 @@
 
 #include "train/task/games/game.h"
 
+#include "model/net.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -79,7 +81,20 @@ tally_status tally_game_add(tally_game *game, const char *name, size_t dimension
     return TALLY_OK;
 }
 
+tally_status tally_game_init_net(const tally_net *net, uint64_t seed, tally_real *w)
+{
+    for (size_t i = 0; i < net->count; i++)
+        if (net->layers[i].ops->init)
+            TALLY_TRY(net->layers[i].ops->init(&net->layers[i], seed, w));
+    return TALLY_OK;
+}
+
 /* ---- what define reads ---- */
+
+tally_node *tally_game_tensor(tally_graph *g, size_t slot, const tally_tensor *t)
+{
+    return tally_input(g, slot, t->span.first, tally_shape_of(t->dimensions, t->shape));
+}
 
 tally_node *tally_game_samples(const tally_game *game, tally_graph *g)
 {

@@ -4,6 +4,7 @@
 #define TALLY_TRAIN_TASK_GAMES_GAME_H
 
 #include "tally/game.h"
+#include "tally/model.h"
 #include "tally/objective.h"
 
 #include "base/option.h"
@@ -53,6 +54,16 @@ bool tally_game_draws(const tally_game *game);
  * the same ones for the same weights and seed.  Local. */
 tally_status tally_game_draw(tally_objective *f, const tally_real *w, uint64_t first,
                              size_t count, tally_real *x);
+
+/* For open: game->given <- `count` zeros, which are returned and later freed with the game.
+ * NULL: no memory. */
+tally_real *tally_game_allocate_given(tally_game *game, size_t count);
+
+/* The node of a tensor in an input slot that holds a flat vector. */
+tally_node *tally_game_tensor(tally_graph *g, size_t slot, const tally_tensor *t);
+
+/* Initializes the layers of one player's network, and leaves the rest of w alone. */
+tally_status tally_game_init_net(const tally_net *net, uint64_t seed, tally_real *w);
 
 /* Renames the tensors from `first` on: "dense1.weight" becomes "PLAYER.dense1.weight". */
 void tally_game_prefix_tensors(tally_layout *layout, size_t first, const char *player);

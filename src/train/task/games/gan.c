@@ -98,21 +98,13 @@ static void close(tally_game *game)
     free(n);
 }
 
-static tally_status init_net(const tally_net *net, uint64_t seed, tally_real *w)
-{
-    for (size_t i = 0; i < net->count; i++)
-        if (net->layers[i].ops->init)
-            TALLY_TRY(net->layers[i].ops->init(&net->layers[i], seed, w));
-    return TALLY_OK;
-}
-
 static tally_status init(const tally_game *game, uint64_t seed, tally_real *w)
 {
     const nets *n = game->inner;
 
     memset(w, 0, game->layout->length * sizeof *w);
-    TALLY_TRY(init_net(&n->discriminator, seed, w));
-    return init_net(&n->generator, seed, w);
+    TALLY_TRY(tally_game_init_net(&n->discriminator, seed, w));
+    return tally_game_init_net(&n->generator, seed, w);
 }
 
 /* ---- the loss ---- */

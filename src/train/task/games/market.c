@@ -13,7 +13,6 @@
 
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 typedef struct market {
     uint64_t firms, hours, seed;
@@ -37,10 +36,9 @@ static tally_status open(tally_game *game)
 {
     const market *o = game->options;
     const size_t firms = (size_t)o->firms, hours = (size_t)o->hours;
-    tally_real *given = tally_allocate(hours + firms, sizeof *given);
+    /* Demands, then costs. */
+    tally_real *given = tally_game_allocate_given(game, hours + firms);
 
-    game->inner = given;
-    game->given = given; /* demands, then costs */
     if (!given) return TALLY_FAIL(MEMORY, "no memory for game market");
     for (size_t i = 0; i < hours + firms; i++) {
         double u = tally_random_uniform(o->seed, TALLY_FOR_GAMES, (uint64_t)2 << 32, i);
@@ -54,11 +52,6 @@ static tally_status open(tally_game *game)
         TALLY_TRY(tally_game_add(game, name, 1, &hours));
     }
     return TALLY_OK;
-}
-
-static void close(tally_game *game)
-{
-    free(game->inner);
 }
 
 static void define(const tally_game *game, tally_graph *g, tally_node *const *q,
@@ -110,5 +103,4 @@ const tally_game_ops tally_game_market = {
     .open = open,
     .define = define,
     .distance = distance,
-    .close = close,
 };

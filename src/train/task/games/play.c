@@ -8,8 +8,10 @@
  * samples than `batch` are split into micro-batches, whose results add up.  A sample's
  * noise depends only on the seed, the step and its index. */
 
+#include "base/allocation.h"
 #include "data/loader.h"
 #include "kernels/random/random.h"
+#include "optim/wrapper.h"
 #include "train/task/games/game.h"
 
 #include <stdlib.h>
@@ -22,13 +24,13 @@ enum { GRADIENT, VALUE, DRAW, MIXED, ASKS = MIXED + TALLY_GAME_MOST };
 static const uint64_t DRAWN = (uint64_t)1 << 62;
 
 typedef struct play {
-    tally_game game;
-    size_t batch; /* samples in one pass */
+    tally_game game; /* must be first */
+    size_t batch;    /* samples in one pass */
     uint64_t seed;
     tally_graph *graph[ASKS]; /* owned, as is all below */
     tally_graph_plan *plan[ASKS];
     tally_loader loader; /* if the game has a data source */
-    tally_real *noise;
+    tally_real *noise, *given;
 } play;
 
 /* ---- graphs ---- */
@@ -54,12 +56,9 @@ static void add_mixed(const tally_game *game, tally_graph *g, size_t i,
 
     tally_gradient(g, loss, NULL, p->tensors, w + p->first_tensor, slope);
     for (size_t t = 0; t < game->layout->count; t++) {
-        const tally_tensor *tensor = &game->layout->tensors[t];
-
         if (t >= p->first_tensor && t < end) continue;
         at[others] = w[t];
-        v[others++] = tally_input(g, GAME_DIRECTION, tensor->span.first,
-                                  tally_shape_of(tensor->dimensions, tensor->shape));
+        v[others++] = tally_game_tensor(g, GAME_DIRECTION, &game->layout->tensors[t]);
     }
     tally_tangent(g, p->tensors, slope, others, at, v, moved);
     for (size_t t = 0; t < p->tensors; t++)
@@ -87,22 +86,17 @@ static tally_status plan(play *p, size_t ask)
     tally_node *loss[TALLY_GAME_MOST] = {NULL};
 
     if (p->plan[ask]) return TALLY_OK;
-    tally_node **w = calloc(5 * layout->count + 1, sizeof(tally_node *));
+    TALLY_SCOPED tally_node **w =
+        tally_allocate(5 * layout->count + 1, sizeof(tally_node *));
     tally_graph *g = p->graph[ask] = tally_graph_open(ask == GRADIENT ? TALLY_TRAINS
                                                       : ask == VALUE  ? TALLY_EVALUATES
                                                                       : TALLY_PROBES);
 
-    if (!w || !g) {
-        free(w);
+    if (!w || !g)
         return TALLY_FAIL(MEMORY, "no memory for the graph of game %s",
                           game->ops->about.name);
-    }
-    for (size_t t = 0; t < layout->count; t++) {
-        const tally_tensor *tensor = &layout->tensors[t];
-
-        w[t] = tally_input(g, GAME_WEIGHTS, tensor->span.first,
-                           tally_shape_of(tensor->dimensions, tensor->shape));
-    }
+    for (size_t t = 0; t < layout->count; t++)
+        w[t] = tally_game_tensor(g, GAME_WEIGHTS, &layout->tensors[t]);
     if (ask == DRAW)
         tally_output(g, game->ops->draw(game, g, w), 0, 0);
     else
@@ -111,9 +105,7 @@ static tally_status plan(play *p, size_t ask)
     if (ask >= MIXED)
         add_mixed(game, g, ask - MIXED, w, loss[ask - MIXED], w + layout->count);
     if (ask < DRAW) tally_output(g, loss[0], 1, 0);
-    free(w);
-    TALLY_TRY(tally_graph_plan_open(&p->plan[ask], g, p->batch));
-    return TALLY_OK;
+    return tally_graph_plan_open(&p->plan[ask], g, p->batch);
 }
 
 /* ---- running ---- */
@@ -167,6 +159,18 @@ static tally_status run(play *p, size_t ask, const tally_real *w, const tally_re
     return TALLY_OK;
 }
 
+static tally_status run_scored(play *p, size_t ask, const tally_real *w,
+                               tally_samples s, tally_real *to, tally_score *score)
+{
+    tally_real loss = 0;
+
+    if (s.count == 0) return TALLY_OK;
+    TALLY_TRY(run(p, ask, w, NULL, s, to, &loss));
+    score->loss_sum += (double)loss / s.weight;
+    score->count += s.count;
+    return TALLY_OK;
+}
+
 /* ---- the objective ---- */
 
 static tally_status init(tally_objective *f, uint64_t seed, tally_real *w)
@@ -187,28 +191,15 @@ static tally_status init(tally_objective *f, uint64_t seed, tally_real *w)
 static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
                              tally_real *g, tally_listener l, tally_score *score)
 {
-    tally_span all = {0, f->layout.length};
-    tally_real loss = 0;
-
-    memset(g, 0, all.count * sizeof *g);
-    if (s.count > 0) {
-        TALLY_TRY(run(f->inner, GRADIENT, w, NULL, s, g, &loss));
-        score->loss_sum += (double)loss / s.weight;
-        score->count += s.count;
-    }
-    return l.ready ? l.ready(l.context, all) : TALLY_OK;
+    memset(g, 0, f->layout.length * sizeof *g);
+    TALLY_TRY(run_scored(f->inner, GRADIENT, w, s, g, score));
+    return objective_notify(f, l);
 }
 
 static tally_status value(tally_objective *f, const tally_real *w, tally_samples s,
                           tally_score *score)
 {
-    tally_real loss = 0;
-
-    if (s.count == 0) return TALLY_OK;
-    TALLY_TRY(run(f->inner, VALUE, w, NULL, s, NULL, &loss));
-    score->loss_sum += (double)loss / s.weight;
-    score->count += s.count;
-    return TALLY_OK;
+    return run_scored(f->inner, VALUE, w, s, NULL, score);
 }
 
 static void close(tally_objective *f)
@@ -224,6 +215,7 @@ static void close(tally_objective *f)
     if (p->game.ops) tally_options_close(&p->game.ops->about, p->game.options);
     tally_loader_close(&p->loader);
     free(p->noise);
+    free(p->given);
     free(p);
 }
 
@@ -279,6 +271,14 @@ tally_status tally_game_draw(tally_objective *f, const tally_real *w, uint64_t f
 }
 
 /* ---- opening ---- */
+
+tally_real *tally_game_allocate_given(tally_game *game, size_t count)
+{
+    play *p = (play *)game;
+
+    game->given = p->given = tally_allocate(count, sizeof *p->given);
+    return p->given;
+}
 
 static tally_status open_play(tally_objective *f, const char *spec, size_t batch)
 {

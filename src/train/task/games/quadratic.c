@@ -12,7 +12,6 @@
 
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 typedef struct quadratic {
     uint64_t players, size, seed;
@@ -65,10 +64,8 @@ static tally_status open(tally_game *game)
 {
     const quadratic *o = game->options;
     const size_t n = (size_t)o->players, d = (size_t)o->size;
-    tally_real *given = tally_allocate(place(o, n, 0) + n * d, sizeof *given);
+    tally_real *given = tally_game_allocate_given(game, place(o, n, 0) + n * d);
 
-    game->inner = given;
-    game->given = given;
     if (!given) return TALLY_FAIL(MEMORY, "no memory for game quadratic");
     fill(o, given);
     for (size_t i = 0; i < n; i++) {
@@ -78,11 +75,6 @@ static tally_status open(tally_game *game)
         TALLY_TRY(tally_game_add(game, name, 2, (size_t[]){d, 1}));
     }
     return TALLY_OK;
-}
-
-static void close(tally_game *game)
-{
-    free(game->inner);
 }
 
 static void define(const tally_game *game, tally_graph *g, tally_node *const *w,
@@ -131,5 +123,4 @@ const tally_game_ops tally_game_quadratic = {
     .open = open,
     .define = define,
     .distance = distance,
-    .close = close,
 };

@@ -10,29 +10,23 @@
 #include "model/buffers.h"
 #include "model/score.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 tally_status meta_adapter_open(meta_adapter *a)
 {
-    size_t length = a->f->layout.length, points = a->steps + 1;
+    size_t length = a->f->layout.length;
 
-    a->path = length + 1 > SIZE_MAX / 64 / points
-                  ? NULL
-                  : tally_allocate(points * length + 1, sizeof *a->path);
-    a->v = tally_allocate(length + 1, sizeof *a->v);
-    a->product = tally_allocate(length + 1, sizeof *a->product);
-    if (a->path && a->v && a->product) return tally_buffers_allocate(a->f, &a->buffers);
-    return TALLY_FAIL(MEMORY, "no memory for %zu steps of %zu weights", a->steps,
-                      length);
+    a->path = tally_arena_allocate(&a->memory, a->steps + 1, length * sizeof *a->path);
+    a->v = tally_arena_allocate(&a->memory, length, sizeof *a->v);
+    a->product = tally_arena_allocate(&a->memory, length, sizeof *a->product);
+    a->buffers =
+        tally_arena_allocate(&a->memory, a->f->kept.length, sizeof *a->buffers);
+    return tally_arena_check(&a->memory, "%zu steps of %zu weights", a->steps, length);
 }
 
 void meta_adapter_close(meta_adapter *a)
 {
-    free(a->path);
-    free(a->v);
-    free(a->product);
-    free(a->buffers);
+    tally_arena_free(&a->memory);
 }
 
 tally_status meta_step(meta_adapter *a, size_t k, tally_samples s, tally_score *score)
@@ -60,8 +54,7 @@ tally_status meta_evaluate(meta_adapter *a, const tally_real *w, const meta_task
         if (k > 0) TALLY_TRY(meta_step(a, k - 1, task->support, &ignored));
         TALLY_TRY(a->f->ops->value(a->f, a->path + k * length, task->query, &after));
         loss[k] += after.loss_sum * task->query.weight;
-        if (k < a->steps) continue;
-        tally_score_add(score, &after);
+        if (k == a->steps) tally_score_add(score, &after);
     }
     tally_buffers_restore(a->f, a->buffers);
     return TALLY_OK;

@@ -5,6 +5,8 @@
 
 #include "tally/objective.h"
 
+#include "base/allocation.h"
+
 /* Samples of one task, each weighted by 1 / their number. */
 typedef struct meta_task {
     tally_samples support, query; /* for adaptation, and for evaluation */
@@ -14,10 +16,10 @@ typedef struct meta_adapter {
     tally_objective *f; /* borrowed: the loss of samples */
     double rate;        /* of the steps within a task */
     size_t steps;
-    tally_real *path; /* owned: w[0], w[1], ... w[steps] */
-    tally_real *v;    /* owned, as is the next: as long as weights */
-    tally_real *product;
-    tally_real *buffers; /* owned: those of f, during meta_evaluate */
+    tally_arena memory;      /* owns what follows */
+    tally_real *path;        /* w[0], w[1], ... w[steps] */
+    tally_real *v, *product; /* as long as the weights */
+    tally_real *buffers;     /* those of f, during meta_evaluate */
 } meta_adapter;
 
 /* f, rate and steps are set.  Local. */
@@ -27,11 +29,10 @@ void meta_adapter_close(meta_adapter *a);
 /* w[k + 1] <- w[k] - rate grad f(w[k]; s); *score is added to. */
 tally_status meta_step(meta_adapter *a, size_t k, tally_samples s, tally_score *score);
 
-/* *v <- a gradient of the weights w with which a task begins, in memory of a; *score is
- * added to: the loss of its queries once it was learnt.  Local. */
+/* a->v <- a gradient of the weights w with which a task begins; *score is added to: the
+ * loss of its queries once it was learnt.  Local. */
 typedef tally_status meta_method(meta_adapter *a, const tally_real *w,
-                                 const meta_task *task, const tally_real **v,
-                                 tally_score *score);
+                                 const meta_task *task, tally_score *score);
 
 meta_method meta_maml, meta_fomaml, meta_reptile;
 

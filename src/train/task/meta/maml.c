@@ -17,7 +17,7 @@
 #include <string.h>
 
 tally_status meta_fomaml(meta_adapter *a, const tally_real *w, const meta_task *task,
-                         const tally_real **v, tally_score *score)
+                         tally_score *score)
 {
     size_t length = a->f->layout.length;
     tally_score ignored = {0};
@@ -25,18 +25,17 @@ tally_status meta_fomaml(meta_adapter *a, const tally_real *w, const meta_task *
     memcpy(a->path, w, length * sizeof *w);
     for (size_t k = 0; k < a->steps; k++)
         TALLY_TRY(meta_step(a, k, task->support, &ignored));
-    *v = a->v;
     return a->f->ops->gradient(a->f, a->path + a->steps * length, task->query, a->v,
                                (tally_listener){0}, score);
 }
 
 tally_status meta_maml(meta_adapter *a, const tally_real *w, const meta_task *task,
-                       const tally_real **v, tally_score *score)
+                       tally_score *score)
 {
     size_t length = a->f->layout.length;
     tally_real rate = (tally_real)a->rate;
 
-    TALLY_TRY(meta_fomaml(a, w, task, v, score));
+    TALLY_TRY(meta_fomaml(a, w, task, score));
     for (size_t k = a->steps; k-- > 0;) {
         TALLY_TRY(tally_hessian_product(a->f, a->path + k * length, task->support, a->v,
                                         a->product));

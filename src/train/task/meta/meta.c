@@ -9,7 +9,9 @@
  *
  * Memory: the weights after each inner step. */
 
-#include "comm/comm.h"
+#include "base/scalar.h"
+#include "comm/collective/blocking.h"
+#include "optim/wrapper.h"
 #include "train/synchronous/lockstep.h"
 #include "train/task/meta/adapt.h"
 #include "train/task/meta/tasks.h"
@@ -55,8 +57,8 @@ typedef struct meta_objective {
     meta_tasks tasks;
     tally_objective f; /* owned: the loss of samples */
     meta_adapter adapter;
-    uint64_t *rows; /* owned: of a task */
-    double *curve;  /* owned: loss after 0, 1, ... steps, summed over tasks */
+    uint64_t *rows; /* of a task; in the adapter's arena, as is the next */
+    double *curve;  /* loss after 0, 1, ... steps, summed over tasks */
 } meta_objective;
 
 static meta_task task_of(meta_objective *m, tally_samples s, size_t i)
@@ -94,13 +96,12 @@ static tally_status gradient(tally_objective *f, const tally_real *w, tally_samp
     memset(g, 0, length * sizeof *g);
     for (size_t k = 0; k < s.count; k++) {
         const meta_task task = task_of(m, s, k);
-        const tally_real *v;
 
-        TALLY_TRY(m->method(&m->adapter, w, &task, &v, score));
+        TALLY_TRY(m->method(&m->adapter, w, &task, score));
         for (size_t i = 0; i < length; i++)
-            g[i] += weight * v[i];
+            g[i] += weight * m->adapter.v[i];
     }
-    return l.ready ? l.ready(l.context, (tally_span){0, length}) : TALLY_OK;
+    return objective_notify(f, l);
 }
 
 static tally_status value(tally_objective *f, const tally_real *w, tally_samples s,
@@ -132,14 +133,10 @@ static void close_objective(tally_objective *f)
 {
     meta_objective *m = f->inner;
 
-    f->layout = f->kept = (tally_layout){0}; /* those of m->f */
-    f->buffers = NULL;
-    if (!m) return;
+    wrapper_release(f);
     meta_adapter_close(&m->adapter);
     tally_objective_close(&m->f);
     meta_tasks_close(&m->tasks);
-    free(m->rows);
-    free(m->curve);
     free(m);
 }
 
@@ -167,16 +164,22 @@ static tally_status open_adapter(meta_objective *m, const meta *o)
     m->adapter.rate = o->inner_rate;
     m->adapter.steps = (size_t)o->inner;
     if (!o->inner) m->adapter.steps = o->method == REPTILE ? 5 : 1;
-    m->rows = calloc(m->tasks.each, sizeof *m->rows);
-    m->curve = calloc(m->adapter.steps + 1, sizeof *m->curve);
-    if (!m->rows || !m->curve)
-        return TALLY_FAIL(MEMORY, "no memory for tasks of %zu samples", m->tasks.each);
+    m->rows = tally_arena_allocate(&m->adapter.memory, m->tasks.each, sizeof *m->rows);
+    m->curve = tally_arena_allocate(&m->adapter.memory, m->adapter.steps + 1,
+                                    sizeof *m->curve);
+    TALLY_TRY(
+        tally_arena_check(&m->adapter.memory, "tasks of %zu samples", m->tasks.each));
     return meta_adapter_open(&m->adapter);
 }
 
-static tally_status open_objective(meta_objective *m, const meta *o,
-                                   const task_terms *terms)
+static tally_status open_task(tally_objective *f, const void *values,
+                              const task_terms *terms)
 {
+    const meta *o = values;
+    meta_objective *m = calloc(1, sizeof *m);
+
+    if (!m) return TALLY_FAIL(MEMORY, "no memory for --task meta");
+    *f = (tally_objective){.ops = &ops, .inner = m};
     m->tasks = (meta_tasks){.shots = o->shots,
                             .queries = o->queries,
                             .ways = o->ways,
@@ -185,27 +188,13 @@ static tally_status open_objective(meta_objective *m, const meta *o,
                             .test_count = o->test_tasks,
                             .seed = terms->seed};
     TALLY_TRY(meta_tasks_open(&m->tasks, terms->source));
-    size_t most = m->tasks.query > m->tasks.support ? m->tasks.query : m->tasks.support;
-
     TALLY_TRY(tally_net_open_in(&m->f, terms->precision, terms->model, terms->loss,
-                                &m->tasks.samples, most));
-    return open_adapter(m, o);
-}
-
-static tally_status open_task(tally_objective *f, const void *values,
-                              const task_terms *terms)
-{
-    meta_objective *m = calloc(1, sizeof *m);
-
-    if (!m) return TALLY_FAIL(MEMORY, "no memory for --task meta");
-    *f = (tally_objective){.ops = &ops, .inner = m};
-    TALLY_TRY(open_objective(m, values, terms));
-    f->layout = m->f.layout;
-    f->kept = m->f.kept;
-    f->buffers = m->f.buffers;
+                                &m->tasks.samples,
+                                tally_max(m->tasks.query, m->tasks.support)));
+    *f = wrapper_of(&m->f, &ops, m);
     f->source = &m->tasks.tasks;
     f->classifies = m->tasks.samples.classes > 1;
-    return TALLY_OK;
+    return open_adapter(m, o);
 }
 
 /* ---- metrics: the mean query loss of the test tasks after each inner step ---- */
@@ -220,25 +209,20 @@ static void begin_test(tally_objective *f)
 static tally_status log_test(tally_objective *f, tally_comm *c, metric_writer out)
 {
     const meta_objective *m = f->inner;
-    size_t points = m->adapter.steps + 1, bytes = points * sizeof *m->curve;
-    double *all = calloc((size_t)c->size, bytes);
+    size_t points = m->adapter.steps + 1;
+    TALLY_SCOPED double *all = NULL;
     char name[64];
-    tally_status status = tally_agree(
-        c, all ? TALLY_OK
-               : TALLY_FAIL(MEMORY, "no memory for the losses of %zu inner steps",
-                            points));
 
-    if (!status) status = tally_gather_all(c, m->curve, bytes, all);
-    for (size_t k = 0; all && k < points && !status; k++) {
+    TALLY_TRY(tally_gather_new(c, m->curve, points * sizeof *m->curve, &all));
+    for (size_t k = 0; k < points; k++) {
         double sum = 0;
 
         for (size_t r = 0; r < (size_t)c->size; r++)
             sum += all[r * points + k];
         snprintf(name, sizeof name, "adapted/loss/%zu", k);
-        status = out.write(out.context, name, sum / (double)f->source->test_count);
+        TALLY_TRY(out.write(out.context, name, sum / (double)f->source->test_count));
     }
-    free(all);
-    return status;
+    return TALLY_OK;
 }
 
 const training_task_ops tally_task_meta = {

@@ -14,7 +14,7 @@
 #include <string.h>
 
 tally_status meta_reptile(meta_adapter *a, const tally_real *w, const meta_task *task,
-                          const tally_real **v, tally_score *score)
+                          tally_score *score)
 {
     size_t length = a->f->layout.length;
     const tally_real *last = a->path + a->steps * length;
@@ -28,6 +28,5 @@ tally_status meta_reptile(meta_adapter *a, const tally_real *w, const meta_task 
     }
     for (size_t i = 0; i < length; i++)
         a->v[i] = w[i] - last[i];
-    *v = a->v;
     return TALLY_OK;
 }

@@ -11,6 +11,9 @@
 
 #include "train/task/meta/tasks.h"
 
+#include "base/allocation.h"
+#include "base/option.h"
+#include "base/scalar.h"
 #include "kernels/random/random.h"
 
 #include <stdlib.h>
@@ -23,11 +26,10 @@ enum { ROWS_AT_A_TIME = 256 };
 /* Samples per task; 0: the data has no tasks of its own. */
 static uint64_t rows_of_a_task(const tally_source *s)
 {
-    for (const tally_option *o = s->ops->about.options; o && o->name; o++)
-        if (o->kind == TALLY_COUNT && strcmp(o->name, "per_task") == 0)
-            return *(const uint64_t *)(const void *)((const char *)s->options +
-                                                     o->offset);
-    return 0;
+    const tally_option *o = tally_options_find(&s->ops->about, "per_task");
+
+    if (!o || o->kind != TALLY_COUNT) return 0;
+    return *(const uint64_t *)(const void *)((const char *)s->options + o->offset);
 }
 
 static tally_status take(meta_tasks *t, uint64_t each)
@@ -51,43 +53,23 @@ static tally_status take(meta_tasks *t, uint64_t each)
 
 /* ---- tasks that are made of classes ---- */
 
-/* Calls visit for each training or test sample. */
-static tally_status scan(const meta_tasks *t, tally_split split,
-                         void (*visit)(struct meta_classes *to, uint64_t row,
-                                       int32_t label),
-                         struct meta_classes *to)
+/* label <- that of the first `count` samples of a split. */
+static tally_status read_labels(const tally_source *s, tally_split split, size_t count,
+                                int32_t *label)
 {
-    const tally_source *s = t->of;
-    size_t count = split == TALLY_TEST ? s->test_count : s->train_count;
-    tally_real *x = tally_allocate(ROWS_AT_A_TIME * s->features, sizeof *x);
+    TALLY_SCOPED tally_real *x =
+        tally_allocate(ROWS_AT_A_TIME * s->features, sizeof *x);
     uint64_t rows[ROWS_AT_A_TIME];
-    int32_t label[ROWS_AT_A_TIME];
-    tally_status status =
-        x ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %d samples", ROWS_AT_A_TIME);
 
-    for (size_t first = 0; first < count && !status; first += ROWS_AT_A_TIME) {
-        size_t n = count - first < ROWS_AT_A_TIME ? count - first : ROWS_AT_A_TIME;
+    if (!x) return TALLY_FAIL(MEMORY, "no memory for %d samples", ROWS_AT_A_TIME);
+    for (size_t first = 0; first < count; first += ROWS_AT_A_TIME) {
+        size_t n = tally_min(count - first, ROWS_AT_A_TIME);
 
         for (size_t i = 0; i < n; i++)
             rows[i] = first + i;
-        status = s->ops->fetch(s, split, rows, n, x, label);
-        for (size_t i = 0; i < n && !status; i++)
-            visit(to, rows[i], label[i]);
+        TALLY_TRY(s->ops->fetch(s, split, rows, n, x, label + first));
     }
-    free(x);
-    return status;
-}
-
-static void count_row(struct meta_classes *to, uint64_t row, int32_t label)
-{
-    (void)row;
-    to->first[label + 1]++;
-}
-
-/* first[c] is the next free index of class c, and ends as first[c + 1]. */
-static void place_row(struct meta_classes *to, uint64_t row, int32_t label)
-{
-    to->rows[to->first[label]++] = row;
+    return TALLY_OK;
 }
 
 static tally_status index_rows(meta_tasks *t, tally_split split)
@@ -95,17 +77,20 @@ static tally_status index_rows(meta_tasks *t, tally_split split)
     struct meta_classes *to = &t->classes[split == TALLY_TEST];
     size_t count = split == TALLY_TEST ? t->of->test_count : t->of->train_count,
            classes = t->of->classes;
+    TALLY_SCOPED int32_t *label = tally_allocate(count + 1, sizeof *label);
 
     to->rows = calloc(count + 1, sizeof *to->rows);
     to->first = calloc(classes + 1, sizeof *to->first);
-    if (!to->rows || !to->first)
+    if (!label || !to->rows || !to->first)
         return TALLY_FAIL(MEMORY, "no memory for the classes of %zu samples", count);
-    TALLY_TRY(scan(t, split, count_row, to));
+    TALLY_TRY(read_labels(t->of, split, count, label));
+    for (size_t row = 0; row < count; row++)
+        to->first[label[row]]++;
     for (size_t c = 0; c < classes; c++)
         to->first[c + 1] += to->first[c];
-    TALLY_TRY(scan(t, split, place_row, to));
-    memmove(to->first + 1, to->first, classes * sizeof *to->first);
-    to->first[0] = 0;
+    /* first[c] is now where class c ends; filling from the end moves it to the start. */
+    for (size_t row = count; row-- > 0;)
+        to->rows[--to->first[label[row]]] = row;
     return TALLY_OK;
 }
 

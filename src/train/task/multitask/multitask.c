@@ -11,6 +11,8 @@
  * task, and one more for its sum.  pcgrad and mgda send one more gradient per task,
  * gradnorm that of one layer. */
 
+#include "base/allocation.h"
+#include "optim/wrapper.h"
 #include "train/synchronous/lockstep.h"
 #include "train/task/multitask/objective.h"
 #include "train/task/task.h"
@@ -74,7 +76,7 @@ static void write_gradients(void *context, tally_graph *g, tally_node *z,
 {
     multitask_objective *m = context;
     tally_node *each = task_losses(m, g, z);
-    tally_node **dw = calloc(w->count + 1, sizeof(tally_node *));
+    TALLY_SCOPED tally_node **dw = tally_allocate(w->count + 1, sizeof(tally_node *));
 
     if (!dw) {
         tally_graph_refuse(g, TALLY_MEMORY, "no memory for %zu tensors", w->count);
@@ -89,7 +91,6 @@ static void write_gradients(void *context, tally_graph *g, tally_node *z,
         for (size_t k = w->count; k-- > 0;)
             tally_output(g, dw[k], GRADIENTS, i * m->length + w->offset[k]);
     }
-    free(dw);
 }
 
 /* ---- the objective ---- */
@@ -179,7 +180,7 @@ static tally_status gradient(tally_objective *f, const tally_real *w, tally_samp
     multitask_objective *m = f->inner;
 
     TALLY_TRY(custom_net_gradient(&m->net, combined_gradient, f, w, s, g, score));
-    return l.ready ? l.ready(l.context, (tally_span){0, f->layout.length}) : TALLY_OK;
+    return objective_notify(f, l);
 }
 
 static tally_status value(tally_objective *f, const tally_real *w, tally_samples s,
@@ -206,7 +207,6 @@ static void close_objective(tally_objective *f)
 {
     multitask_objective *m = f->inner;
 
-    if (!m) return;
     custom_plan_close(&m->gradients);
     custom_plan_close(&m->values);
     custom_net_close(&m->net);
@@ -268,22 +268,27 @@ static tally_status allocate(multitask_objective *m, int workers)
     size_t n = m->count;
     bool sums = workers > 1 && m->trunk.count > 0;
 
-    if (m->length > SIZE_MAX / 64 / n)
-        return TALLY_FAIL(MEMORY, "no memory for %zu gradients", n);
-    m->each = tally_allocate(n * m->length, sizeof *m->each);
+    m->each = tally_allocate(m->length, n * sizeof *m->each);
     if (sums) m->all = tally_allocate(n * m->trunk.count, sizeof *m->all);
     if (m->each && (m->all || !sums)) return TALLY_OK;
     return TALLY_FAIL(MEMORY, "no memory for %zu gradients of %zu weights", n,
                       m->length);
 }
 
-static tally_status open_objective(multitask_objective *m, tally_objective *f,
-                                   const multitask *o, const task_terms *terms)
+static tally_status open_task(tally_objective *f, const void *values,
+                              const task_terms *terms)
 {
     static multitask_combine *const all[] = {multitask_weighted, multitask_uncertainty,
                                              multitask_pcgrad, multitask_mgda,
                                              multitask_gradnorm};
+    const multitask *o = values;
+    multitask_objective *m = calloc(1, sizeof *m);
 
+    if (!m) return TALLY_FAIL(MEMORY, "no memory for --task multitask");
+    *f = (tally_objective){
+        .ops = &ops, .inner = m, .source = &m->targets.samples, .classifies = true};
+    m->is_logged = terms->is_logged;
+    m->context = terms->context;
     m->options = o;
     m->combine = all[o->combine];
     TALLY_TRY(multitask_targets_open(&m->targets, terms->source,
@@ -312,19 +317,6 @@ static tally_status open_objective(multitask_objective *m, tally_objective *f,
         tally_layout_add(&f->layout, "trainer.log_variance", TALLY_BIAS, 1, &m->count));
     m->learned = &f->layout.tensors[f->layout.count - 1];
     return TALLY_OK;
-}
-
-static tally_status open_task(tally_objective *f, const void *values,
-                              const task_terms *terms)
-{
-    multitask_objective *m = calloc(1, sizeof *m);
-
-    if (!m) return TALLY_FAIL(MEMORY, "no memory for --task multitask");
-    m->is_logged = terms->is_logged;
-    m->context = terms->context;
-    *f = (tally_objective){
-        .ops = &ops, .inner = m, .source = &m->targets.samples, .classifies = true};
-    return open_objective(m, f, values, terms);
 }
 
 /* ---- metrics ---- */

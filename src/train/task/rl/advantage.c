@@ -11,11 +11,11 @@
  * fitted to the very episodes that it is taken from, which needs no state and costs a bias of
  * the order of features / rows.  No sum runs from one episode into the next. */
 
+#include "base/scalar.h"
 #include "base/status.h"
 #include "kernels/linalg/symmetric.h"
 #include "train/task/rl/policy.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* Of more values than this, products of two are left out, and what changes with time. */
@@ -134,13 +134,13 @@ static void compare(const policy *p, size_t player, size_t n, const double *b,
 /* All ranks have the same sums, and find the same. */
 static tally_status explain_failure(size_t player)
 {
-    char message[256];
+    tally_status status =
+        TALLY_FAIL(DIVERGED,
+                   "the observations or rewards of player %zu have diverged: lower "
+                   "--trainer.rate or --trainer.delta",
+                   player + 1);
 
-    snprintf(message, sizeof message,
-             "the observations or rewards of player %zu have diverged: lower "
-             "--trainer.rate or --trainer.delta",
-             player + 1);
-    return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", message), message);
+    return tally_error_adopt(status, tally_error_sentence());
 }
 
 tally_status policy_advantages(policy *p)
@@ -167,12 +167,9 @@ tally_status policy_advantages_open(policy *p)
 {
     size_t most = 0;
 
-    for (size_t i = 0; i < p->environment.players; i++) {
-        size_t n = count_features(p, &p->net[i]);
-
-        most = n > most ? n : most;
-    }
-    p->features = tally_allocate(most * most + 2 * most, sizeof *p->features);
-    if (p->features) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for %zu features of the observations", most);
+    for (size_t i = 0; i < p->environment.players; i++)
+        most = tally_max(most, count_features(p, &p->net[i]));
+    p->features =
+        tally_arena_allocate(&p->memory, most * most + 2 * most, sizeof *p->features);
+    return tally_arena_check(&p->memory, "%zu features of the observations", most);
 }

@@ -4,90 +4,58 @@
  * plays it does not matter.  A rank's episodes run side by side, so that one forward
  * pass serves all of them. */
 
+#include "base/scalar.h"
 #include "train/task/rl/policy.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-static tally_status open_rollout(policy_rollout *s, const policy *p, size_t episodes)
+static tally_status open_rollout(policy *p, size_t episodes)
 {
     const tally_environment *e = &p->environment;
+    policy_rollout *s = &p->rollout;
+    tally_arena *a = &p->memory;
     size_t outputs = 0;
 
     for (size_t i = 0; i < e->players; i++)
-        if (p->net[i].outputs > outputs) outputs = p->net[i].outputs;
-    s->live = tally_allocate(episodes, sizeof *s->live);
-    s->chance = tally_allocate(episodes, sizeof *s->chance);
-    s->length = tally_allocate(episodes, sizeof *s->length);
-    s->states = tally_allocate(episodes * e->holds, sizeof *s->states);
-    s->observation = tally_allocate(episodes * e->sees + 1, sizeof *s->observation);
-    s->z = tally_allocate(episodes * outputs, sizeof *s->z);
-    s->earned = tally_allocate(e->players, sizeof *s->earned);
-    s->actions = tally_allocate(e->players * p->width, sizeof *s->actions);
-    if (s->live && s->chance && s->length && s->states && s->observation && s->z &&
-        s->earned && s->actions)
-        return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory to play %zu episodes", episodes);
-}
-
-static void close_rollout(policy_rollout *s)
-{
-    free(s->live);
-    free(s->chance);
-    free(s->length);
-    free(s->states);
-    free(s->observation);
-    free(s->z);
-    free(s->earned);
-    free(s->actions);
+        outputs = tally_max(outputs, p->net[i].outputs);
+    s->live = tally_arena_allocate(a, episodes, sizeof *s->live);
+    s->chance = tally_arena_allocate(a, episodes, sizeof *s->chance);
+    s->length = tally_arena_allocate(a, episodes, sizeof *s->length);
+    s->states = tally_arena_allocate(a, episodes * e->holds, sizeof *s->states);
+    s->observation =
+        tally_arena_allocate(a, episodes * e->sees + 1, sizeof *s->observation);
+    s->z = tally_arena_allocate(a, episodes * outputs, sizeof *s->z);
+    s->earned = tally_arena_allocate(a, e->players, sizeof *s->earned);
+    s->actions = tally_arena_allocate(a, e->players * p->width, sizeof *s->actions);
+    return tally_arena_check(a, "the rollouts of %zu episodes", episodes);
 }
 
 tally_status policy_episodes_open(policy *p, size_t most)
 {
     const tally_environment *e = &p->environment;
     size_t rows = most * e->horizon;
-    bool whole = true;
+    tally_arena *a = &p->memory;
 
     p->width = e->numbers ? e->numbers : 1;
-    p->first = tally_allocate(most + 1, sizeof *p->first);
-    p->others = tally_allocate(rows, sizeof *p->others);
+    p->first = tally_arena_allocate(a, most + 1, sizeof *p->first);
+    p->others = tally_arena_allocate(a, rows, sizeof *p->others);
     for (size_t i = 0; i < e->players; i++) {
         policy_played *of = &p->of[i];
         size_t outputs = p->net[i].outputs;
 
-        of->observation = tally_allocate(rows * e->sees + 1, sizeof *of->observation);
-        of->z = tally_allocate(rows * outputs, sizeof *of->z);
-        of->dz = tally_allocate(rows * outputs, sizeof *of->dz);
-        of->action = tally_allocate(rows * p->width, sizeof *of->action);
-        of->earned = tally_allocate(rows, sizeof *of->earned);
-        of->advantage = tally_allocate(rows, sizeof *of->advantage);
-        of->weight = tally_allocate(rows, sizeof *of->weight);
-        of->slope = tally_allocate(rows, sizeof *of->slope);
-        whole &= of->observation && of->z && of->dz && of->action && of->earned &&
-                 of->advantage && of->weight && of->slope;
+        of->observation =
+            tally_arena_allocate(a, rows * e->sees + 1, sizeof *of->observation);
+        of->z = tally_arena_allocate(a, rows * outputs, sizeof *of->z);
+        of->dz = tally_arena_allocate(a, rows * outputs, sizeof *of->dz);
+        of->action = tally_arena_allocate(a, rows * p->width, sizeof *of->action);
+        of->earned = tally_arena_allocate(a, rows, sizeof *of->earned);
+        of->advantage = tally_arena_allocate(a, rows, sizeof *of->advantage);
+        of->weight = tally_arena_allocate(a, rows, sizeof *of->weight);
+        of->slope = tally_arena_allocate(a, rows, sizeof *of->slope);
     }
-    if (whole && p->first && p->others) return open_rollout(&p->rollout, p, most);
-    return TALLY_FAIL(MEMORY, "no memory for %zu episodes of up to %zu time steps",
-                      most, e->horizon);
-}
-
-void policy_episodes_close(policy *p)
-{
-    for (size_t i = 0; i < TALLY_PLAYERS_MOST; i++) {
-        policy_played *of = &p->of[i];
-
-        free(of->observation);
-        free(of->z);
-        free(of->dz);
-        free(of->action);
-        free(of->earned);
-        free(of->advantage);
-        free(of->weight);
-        free(of->slope);
-    }
-    free(p->first);
-    free(p->others);
-    close_rollout(&p->rollout);
+    TALLY_TRY(
+        tally_arena_check(a, "%zu episodes of up to %zu time steps", most, e->horizon));
+    return open_rollout(p, most);
 }
 
 /* ---- rollouts: time step t of episode e is sample e horizon + t until all end ---- */

@@ -16,7 +16,6 @@
 #include "kernels/linalg/symmetric.h"
 #include "optim/scalar_adam.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 static const double LEAST_NOISE = 1e-4, LOG_2_PI = 1.8378770664093453;
@@ -30,15 +29,15 @@ static tally_status open_player(policy *p, size_t player, size_t rows)
     const tally_tensor *t = net->layout->tensors + net->first;
     const tally_span last = t[net->tensors - 1].span;
     fisher_kernel *f = &gp->fisher;
+    tally_arena *a = &p->memory;
 
-    TALLY_TRY(state_kernel_open(&gp->state, net->sees, rows));
+    TALLY_TRY(state_kernel_open(&gp->state, a, net->sees, rows));
     f->span = (tally_span){t->span.first, last.first + last.count - t->span.first};
-    f->vectors = tally_allocate(f->span.count, p->o.rank * sizeof *f->vectors);
-    f->x = tally_allocate(rows, p->o.rank * sizeof *f->x);
-    gp->slope = tally_allocate(gp->state.layout.length, sizeof *gp->slope);
-    gp->sums = tally_allocate(gp->state.layout.length, sizeof *gp->sums);
-    if (f->vectors && f->x && gp->slope && gp->sums) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for the Fisher kernel of %zu samples", rows);
+    f->vectors = tally_arena_allocate(a, f->span.count, p->o.rank * sizeof *f->vectors);
+    f->x = tally_arena_allocate(a, rows, p->o.rank * sizeof *f->x);
+    gp->slope = tally_arena_allocate(a, gp->state.layout.length, sizeof *gp->slope);
+    gp->sums = tally_arena_allocate(a, gp->state.layout.length, sizeof *gp->sums);
+    return tally_arena_check(a, "the Fisher kernel of %zu samples", rows);
 }
 
 tally_status policy_processes_open(policy *p, size_t rows, uint64_t seed,
@@ -50,8 +49,8 @@ tally_status policy_processes_open(policy *p, size_t rows, uint64_t seed,
     };
     const size_t players = p->environment.players;
 
-    p->process = calloc(players, sizeof *p->process);
-    if (!p->process) return TALLY_FAIL(MEMORY, "no memory for a Gaussian process");
+    p->process = tally_arena_allocate(&p->memory, players, sizeof *p->process);
+    TALLY_TRY(tally_arena_check(&p->memory, "a Gaussian process"));
     for (size_t i = 0; i < players; i++)
         TALLY_TRY(open_player(p, i, rows));
     const size_t each = 3 * p->process->state.layout.length + 1;
@@ -70,14 +69,8 @@ tally_status policy_processes_open(policy *p, size_t rows, uint64_t seed,
 
 void policy_processes_close(policy *p)
 {
-    for (size_t i = 0; p->process && i < p->environment.players; i++) {
+    for (size_t i = 0; p->process && i < p->environment.players; i++)
         state_kernel_close(&p->process[i].state);
-        free(p->process[i].fisher.vectors);
-        free(p->process[i].fisher.x);
-        free(p->process[i].slope);
-        free(p->process[i].sums);
-    }
-    free(p->process);
 }
 
 /* ---- the posterior ---- */

@@ -39,7 +39,7 @@ typedef struct fisher_kernel {
     tally_real *x;                  /* samples × rank */
 } fisher_kernel;
 
-/* Of one player.  All memory is owned, except theta. */
+/* Of one player.  Its arrays are in the policy's arena, except theta. */
 typedef struct policy_process {
     state_kernel state;
     fisher_kernel fisher;
@@ -60,7 +60,8 @@ typedef struct policy_process {
 /* ---- state_kernel.c ---- */
 
 /* rows: the most samples of this rank.  Must be closed also after a failure.  Local. */
-tally_status state_kernel_open(state_kernel *k, size_t sees, size_t rows);
+tally_status state_kernel_open(state_kernel *k, tally_arena *a, size_t sees,
+                               size_t rows);
 void state_kernel_close(state_kernel *k);
 tally_status state_kernel_init(const state_kernel *k, uint64_t seed, tally_real *theta);
 

@@ -10,10 +10,5 @@
 
 #include "train/task/rl/policy.h"
 
-static tally_status step(policy *p)
-{
-    return policy_trpo.step(p);
-}
-
 const policy_solver policy_gtrpo = {
-    .name = "gtrpo", .step = step, .is_natural = true, .recalls = true};
+    .name = "gtrpo", .step = policy_trpo_step, .is_natural = true, .recalls = true};

@@ -16,6 +16,7 @@
 
 #include "train/task/rl/policy.h"
 
+#include "base/scalar.h"
 #include "base/status.h"
 #include "base/stop.h"
 #include "comm/monitor/trace.h"
@@ -182,22 +183,10 @@ static tally_status complete(policy *p, tally_sizes *hidden)
     return status;
 }
 
-static tally_status open_players(policy *p, tally_run *run)
-{
-    const tally_environment *e = &p->environment;
-    tally_sizes hidden;
-
-    TALLY_TRY(complete(p, &hidden));
-    for (size_t i = 0; i < e->players; i++)
-        TALLY_TRY(policy_net_open(&p->net[i], e, i + 1, &hidden, &run->net.layout));
-    for (size_t i = 0; i < e->players; i++)
-        TALLY_TRY(policy_net_prepare(&p->net[i]));
-    return TALLY_OK;
-}
-
 static tally_status objective(tally_run *run)
 {
     policy *p = run->held = calloc(1, sizeof *p);
+    tally_sizes hidden;
 
     if (!p) return TALLY_FAIL(MEMORY, "no memory for trainer policy");
     p->comm = run->comm;
@@ -211,7 +200,10 @@ static tally_status objective(tally_run *run)
             "solver %s is for games, but environment %s has one player; use "
             "--trainer.solver trpo",
             p->solver->name, p->environment.ops->about.name);
-    TALLY_TRY(open_players(p, run));
+    TALLY_TRY(complete(p, &hidden));
+    for (size_t i = 0; i < p->environment.players; i++)
+        TALLY_TRY(policy_net_open(&p->net[i], &p->environment, i + 1, &hidden,
+                                  &run->net.layout));
     run->net.ops = &objective_ops;
     run->net.inner = p;
     run->steps_per_epoch = p->o.every;
@@ -222,13 +214,12 @@ static tally_status objective(tally_run *run)
 static tally_status open(tally_run *run)
 {
     policy *p = run->held;
-    size_t size = (size_t)p->comm->size,
-           most = ((size_t)p->o.episodes + size - 1) / size;
+    size_t most = tally_divide_up((size_t)p->o.episodes, (size_t)p->comm->size);
 
     p->w = run->w;
-    p->room = tally_allocate(POLICY_VECTORS * p->length, sizeof *p->room);
-    if (!p->room)
-        return TALLY_FAIL(MEMORY, "no memory for steps of %zu weights", p->length);
+    p->room =
+        tally_arena_allocate(&p->memory, POLICY_VECTORS * p->length, sizeof *p->room);
+    TALLY_TRY(tally_arena_check(&p->memory, "steps of %zu weights", p->length));
     TALLY_TRY(policy_advantages_open(p));
     TALLY_TRY(policy_episodes_open(p, most));
     if (p->gradient == policy_monte_carlo) return TALLY_OK;
@@ -241,15 +232,13 @@ static void close(tally_run *run)
     policy *p = run->held;
 
     if (!p) return;
-    if (p->sum.task.comm) tally_sum_close(&p->sum);
-    if (p->peers.comm) learner_peers_close(&p->peers);
+    tally_sum_close(&p->sum);
+    learner_peers_close(&p->peers);
     policy_processes_close(p);
-    policy_episodes_close(p);
     for (size_t i = 0; i < TALLY_PLAYERS_MOST; i++)
         policy_net_close(&p->net[i]);
     tally_environment_close(&p->environment);
-    free(p->room);
-    free(p->features);
+    tally_arena_free(&p->memory);
     free(p);
     run->held = NULL;
 }
@@ -338,20 +327,16 @@ static tally_status take_step(policy *p, tally_run *run, trainer_pace *pace)
     return run->after_step(run, &score, (double)NAN, stop);
 }
 
-static tally_status connect(policy *p)
-{
-    learner_peers_open(&p->peers, p->comm);
-    return tally_sum_open(&p->sum, p->comm, TALLY_EXCHANGE, SUM_NUMBER, TALLY_SUM_AUTO,
-                          p->length);
-}
-
 static tally_status train(tally_run *run)
 {
     policy *p = run->held;
     trainer_pace pace = {0};
     tally_status status = trainer_pace_open(&pace);
 
-    if (!status) status = connect(p);
+    learner_peers_open(&p->peers, p->comm);
+    if (!status)
+        status = tally_sum_open(&p->sum, p->comm, TALLY_EXCHANGE, SUM_NUMBER,
+                                TALLY_SUM_AUTO, p->length);
     status = tally_agree(run->comm, status);
     while (!status && run->step < run->steps)
         status = take_step(p, run, &pace);

@@ -11,6 +11,7 @@
 #include "tally/collective.h"
 #include "tally/run.h"
 
+#include "base/allocation.h"
 #include "train/learner/batch_statistics.h"
 #include "train/task/rl/policy_network.h"
 
@@ -71,6 +72,7 @@ struct policy {
     size_t width;                       /* doubles of an action */
     size_t length;                      /* of vectors over the weights */
     tally_real *w;                      /* borrowed: the run's */
+    tally_arena memory; /* owns the arrays below, and those of the processes */
 
     /* The episodes of this step: episode e has the samples [first[e], first[e + 1]). */
     size_t episodes, rows, *first;
@@ -103,7 +105,6 @@ enum {
 
 /* Memory for as many episodes as this rank may have to play.  Local. */
 tally_status policy_episodes_open(policy *p, size_t most);
-void policy_episodes_close(policy *p);
 
 /* One time step after another, for viewers: p->rollout has the states, and sample t of
  * of[] is time step t of the first episode.  Local. */
@@ -150,16 +151,7 @@ void policy_processes_close(policy *p);
 /* After policy_uncertain: scales each direction of a step d by its certainty.  Local. */
 void policy_scale_by_certainty(const policy *p, tally_real *d);
 
-/* ---- trust.c ---- */
-
-/* What the weights w + step would change, by the episodes that were played. */
-typedef struct policy_step_evaluation {
-    double divergence;               /* a mean over samples, or over episodes */
-    double gain[TALLY_PLAYERS_MOST]; /* of advantage, by importance sampling */
-} policy_step_evaluation;
-
-tally_status policy_evaluate_step(policy *p, const tally_real *at,
-                                  policy_step_evaluation *v);
+/* ---- trust_region.c ---- */
 
 /* d <- about F^-1 g, as long as a divergence of delta allows.  Collective. */
 tally_status policy_natural(policy *p, const tally_real *g, tally_real *d);
@@ -171,13 +163,15 @@ tally_status policy_search(policy *p, const tally_real *d);
 /* w <- w + times d; then the divergence is measured.  Collective. */
 tally_status policy_move(policy *p, double times, const tally_real *d);
 
-/* ---- mixed.c ---- */
+/* ---- mixed_derivatives.c ---- */
 
 /* product <- D v, where row i of D holds the mixed second derivatives of player i's
  * return, by its own weights and by those of the others.  Collective. */
 tally_status policy_mixed(policy *p, const tally_real *v, tally_real *product);
 
 /* ---- solvers, one a file ---- */
+
+tally_status policy_trpo_step(policy *p); /* also that of gtrpo */
 
 extern const policy_solver policy_pg, policy_npg, policy_trpo, policy_gtrpo,
     policy_copg, policy_trcopo;

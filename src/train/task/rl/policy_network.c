@@ -43,6 +43,73 @@ static tally_status add_mlp(policy_net *n, const tally_sizes *hidden)
     return tally_net_build(&n->mlp, spec, &sizes);
 }
 
+/* A policy with observations starts nearly uniform.  One without them starts at
+ * random, because uniform is the equilibrium of many games. */
+tally_status policy_net_init(const policy_net *n, uint64_t seed, double deviation,
+                             tally_real *w)
+{
+    const tally_tensor *t = n->layout->tensors + n->first;
+    bool continuous = n->action == &policy_continuous;
+
+    if (n->sees) {
+        const tally_span last = t[n->tensors - continuous - 2].span;
+
+        TALLY_TRY(tally_game_init_net(&n->mlp, seed, w));
+        for (size_t k = 0; k < last.count; k++)
+            w[last.first + k] *= (tally_real)0.01;
+    } else {
+        tally_init_normal(seed, n->first, 1, n->actions, w + t[0].span.first);
+    }
+    for (size_t i = 0; continuous && i < n->actions; i++)
+        w[t[n->tensors - 1].span.first + i] = (tally_real)log(deviation);
+    return TALLY_OK;
+}
+
+/* ---- the graph ---- */
+
+/* w <- the nodes of the player's tensors. */
+static tally_node *define(const policy_net *n, tally_graph *g, tally_node **w)
+{
+    const tally_tensor *t = n->layout->tensors + n->first;
+    const tally_shape row = tally_rows_of(1, &n->actions);
+    net_weights weights = {0};
+    tally_node *x = n->sees ? tally_net_nodes(&n->mlp, g, true, &weights) : NULL;
+
+    for (size_t i = 0; i < n->tensors; i++)
+        w[i] =
+            i < weights.count ? weights.node[i] : tally_game_tensor(g, WEIGHTS, &t[i]);
+    tally_net_weights_close(&weights);
+    if (!n->sees) x = tally_spread(g, w[0], row);
+    if (n->action != &policy_continuous) return x;
+    tally_node *deviation = tally_spread(g, w[n->tensors - 1], row);
+
+    return tally_add(g, tally_pad(g, x, 1, 0, n->outputs),
+                     tally_pad(g, deviation, 1, n->actions, n->outputs));
+}
+
+static tally_status plan(policy_net *n, policy_pass what)
+{
+    const tally_tensor *t = n->layout->tensors + n->first;
+    tally_node *w[TENSORS_MOST] = {0}, *v[TENSORS_MOST] = {0}, *dw[TENSORS_MOST] = {0};
+    tally_graph *g = n->graph[what] = tally_graph_open(TALLY_EVALUATES);
+
+    if (!g) return TALLY_FAIL(MEMORY, "no memory for the graph of a policy");
+    tally_node *z = define(n, g, w);
+    for (size_t i = 0; what == POLICY_JVP && i < n->tensors; i++)
+        v[i] = tally_game_tensor(g, DIRECTION, &t[i]);
+    if (what == POLICY_JVP) tally_tangent(g, 1, &z, n->tensors, w, v, &z);
+    if (what == POLICY_VJP) {
+        tally_node *seed = tally_input(g, SEED, 0, tally_rows_of(1, &n->outputs));
+
+        tally_gradient(g, z, seed, n->tensors, w, dw);
+        for (size_t i = n->tensors; i-- > 0;)
+            tally_output(g, dw[i], 0, t[i].span.first);
+    } else {
+        tally_output(g, z, 0, 0);
+    }
+    return tally_graph_plan_open(&n->plan[what], g, POLICY_ROWS);
+}
+
 tally_status policy_net_open(policy_net *n, const tally_environment *e, size_t number,
                              const tally_sizes *hidden, tally_layout *layout)
 {
@@ -65,83 +132,6 @@ tally_status policy_net_open(policy_net *n, const tally_environment *e, size_t n
     n->tensors = layout->count - n->first;
     snprintf(player, sizeof player, "player%zu", number);
     tally_game_prefix_tensors(layout, n->first, player);
-    return TALLY_OK;
-}
-
-/* A policy with observations starts nearly uniform.  One without them starts at
- * random, because uniform is the equilibrium of many games. */
-tally_status policy_net_init(const policy_net *n, uint64_t seed, double deviation,
-                             tally_real *w)
-{
-    const tally_tensor *t = n->layout->tensors + n->first;
-    bool continuous = n->action == &policy_continuous;
-
-    if (!n->sees) tally_init_normal(seed, n->first, 1, n->actions, w + t[0].span.first);
-    for (const tally_layer *l = n->mlp.layers;
-         n->sees && l < n->mlp.layers + n->mlp.count; l++)
-        if (l->ops->init) TALLY_TRY(l->ops->init(l, seed, w));
-    if (n->sees) {
-        const tally_span last = t[n->tensors - continuous - 2].span;
-
-        for (size_t k = 0; k < last.count; k++)
-            w[last.first + k] *= (tally_real)0.01;
-    }
-    for (size_t i = 0; continuous && i < n->actions; i++)
-        w[t[n->tensors - 1].span.first + i] = (tally_real)log(deviation);
-    return TALLY_OK;
-}
-
-/* ---- the graph ---- */
-
-static tally_node *read_tensor(tally_graph *g, size_t slot, const tally_tensor *t)
-{
-    return tally_input(g, slot, t->span.first, tally_shape_of(t->dimensions, t->shape));
-}
-
-/* w <- the nodes of the player's tensors. */
-static tally_node *define(const policy_net *n, tally_graph *g, tally_node **w)
-{
-    const tally_tensor *t = n->layout->tensors + n->first;
-    const tally_shape row = tally_rows_of(1, &n->actions);
-    net_weights weights = {0};
-    tally_node *x = n->sees ? tally_net_nodes(&n->mlp, g, true, &weights) : NULL;
-
-    for (size_t i = 0; i < n->tensors; i++)
-        w[i] = i < weights.count ? weights.node[i] : read_tensor(g, WEIGHTS, &t[i]);
-    tally_net_weights_close(&weights);
-    if (!n->sees) x = tally_spread(g, w[0], row);
-    if (n->action != &policy_continuous) return x;
-    tally_node *deviation = tally_spread(g, w[n->tensors - 1], row);
-
-    return tally_add(g, tally_pad(g, x, 1, 0, n->outputs),
-                     tally_pad(g, deviation, 1, n->actions, n->outputs));
-}
-
-static tally_status plan(policy_net *n, policy_pass what)
-{
-    const tally_tensor *t = n->layout->tensors + n->first;
-    tally_node *w[TENSORS_MOST] = {0}, *v[TENSORS_MOST] = {0}, *dw[TENSORS_MOST] = {0};
-    tally_graph *g = n->graph[what] = tally_graph_open(TALLY_EVALUATES);
-
-    if (!g) return TALLY_FAIL(MEMORY, "no memory for the graph of a policy");
-    tally_node *z = define(n, g, w);
-    for (size_t i = 0; what == POLICY_JVP && i < n->tensors; i++)
-        v[i] = read_tensor(g, DIRECTION, &t[i]);
-    if (what == POLICY_JVP) tally_tangent(g, 1, &z, n->tensors, w, v, &z);
-    if (what == POLICY_VJP) {
-        tally_node *seed = tally_input(g, SEED, 0, tally_rows_of(1, &n->outputs));
-
-        tally_gradient(g, z, seed, n->tensors, w, dw);
-        for (size_t i = n->tensors; i-- > 0;)
-            tally_output(g, dw[i], 0, t[i].span.first);
-    } else {
-        tally_output(g, z, 0, 0);
-    }
-    return tally_graph_plan_open(&n->plan[what], g, POLICY_ROWS);
-}
-
-tally_status policy_net_prepare(policy_net *n)
-{
     for (policy_pass what = POLICY_VALUES; what < POLICY_PASSES; what++)
         TALLY_TRY(plan(n, what));
     return TALLY_OK;

@@ -30,11 +30,9 @@ typedef struct policy_net {
     tally_graph_plan *plan[POLICY_PASSES];
 } policy_net;
 
-/* Adds the tensors of player `number`, from 1, to the layout, which is borrowed.  Then,
- * once those of all are there, prepare.  Local. */
+/* Adds the tensors of player `number`, from 1, to the layout, which is borrowed.  Local. */
 tally_status policy_net_open(policy_net *n, const tally_environment *e, size_t number,
                              const tally_sizes *hidden, tally_layout *layout);
-tally_status policy_net_prepare(policy_net *n);
 void policy_net_close(policy_net *n);
 
 /* Draws the first weights into the flat vector w.  deviation: of numbers. */

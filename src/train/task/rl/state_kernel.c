@@ -14,13 +14,13 @@
 #include "train/task/rl/gaussian_process.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 static const double PI = 3.141592653589793, L = 2.5;
 
 enum { HIDDEN = 32 };
 
-tally_status state_kernel_open(state_kernel *k, size_t sees, size_t rows)
+tally_status state_kernel_open(state_kernel *k, tally_arena *a, size_t sees,
+                               size_t rows)
 {
     const tally_environment shape = {.sees = sees + 1, .choices = STATE_FEATURES};
     const tally_sizes hidden = {.count = 1, .at = {HIDDEN}};
@@ -28,23 +28,17 @@ tally_status state_kernel_open(state_kernel *k, size_t sees, size_t rows)
     TALLY_TRY(
         tally_layout_add(&k->layout, "scalars", TALLY_BIAS, 1, (size_t[]){GP_SCALARS}));
     TALLY_TRY(policy_net_open(&k->net, &shape, 1, &hidden, &k->layout));
-    TALLY_TRY(policy_net_prepare(&k->net));
-    k->input = tally_allocate(rows, shape.sees * sizeof *k->input);
-    k->z = tally_allocate(rows, STATE_FEATURES * sizeof *k->z);
-    k->dz = tally_allocate(rows, STATE_FEATURES * sizeof *k->dz);
-    k->sums = tally_allocate(2 * shape.sees, sizeof *k->sums);
-    if (k->input && k->z && k->dz && k->sums) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for the state kernel of %zu samples", rows);
+    k->input = tally_arena_allocate(a, rows, shape.sees * sizeof *k->input);
+    k->z = tally_arena_allocate(a, rows, STATE_FEATURES * sizeof *k->z);
+    k->dz = tally_arena_allocate(a, rows, STATE_FEATURES * sizeof *k->dz);
+    k->sums = tally_arena_allocate(a, 2 * shape.sees, sizeof *k->sums);
+    return tally_arena_check(a, "the state kernel of %zu samples", rows);
 }
 
 void state_kernel_close(state_kernel *k)
 {
     policy_net_close(&k->net);
     tally_layout_close(&k->layout);
-    free(k->input);
-    free(k->z);
-    free(k->dz);
-    free(k->sums);
 }
 
 tally_status state_kernel_init(const state_kernel *k, uint64_t seed, tally_real *theta)

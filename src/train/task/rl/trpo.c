@@ -9,7 +9,7 @@
 
 #include "train/task/rl/policy.h"
 
-static tally_status step(policy *p)
+tally_status policy_trpo_step(policy *p)
 {
     tally_real *g = p->room, *d = g + p->length;
 
@@ -18,4 +18,5 @@ static tally_status step(policy *p)
     return policy_search(p, d);
 }
 
-const policy_solver policy_trpo = {.name = "trpo", .step = step, .is_natural = true};
+const policy_solver policy_trpo = {
+    .name = "trpo", .step = policy_trpo_step, .is_natural = true};

@@ -50,8 +50,11 @@ static double gain(const policy *p, size_t player)
     return sum;
 }
 
-tally_status policy_evaluate_step(policy *p, const tally_real *at,
-                                  policy_step_evaluation *v)
+/* What the weights `at` would change, by the episodes that were played.  *divergence: a mean
+ * over samples, or over episodes.  *gains: no player loses advantage, by importance
+ * sampling. */
+static tally_status evaluate(policy *p, const tally_real *at, double *divergence,
+                             bool *gains)
 {
     double sums[1 + TALLY_PLAYERS_MOST] = {0};
     size_t players = p->environment.players;
@@ -64,9 +67,10 @@ tally_status policy_evaluate_step(policy *p, const tally_real *at,
     for (size_t i = 0; i < players; i++)
         sums[1 + i] = gain(p, i);
     TALLY_TRY(policy_add_up(p, sums, 1 + players));
-    v->divergence = sums[0] / (p->solver->recalls ? p->all_episodes : p->all_rows);
+    *divergence = sums[0] / (p->solver->recalls ? p->all_episodes : p->all_rows);
+    *gains = true;
     for (size_t i = 0; i < players; i++)
-        v->gain[i] = sums[1 + i] / p->all_rows;
+        *gains = *gains && sums[1 + i] >= 0;
     return TALLY_OK;
 }
 
@@ -99,27 +103,21 @@ static void place(const policy *p, double times, const tally_real *d, tally_real
         to[i] = p->w[i] + (tally_real)times * d[i];
 }
 
-static bool gains(const policy *p, const policy_step_evaluation *v)
-{
-    for (size_t i = 0; i < p->environment.players; i++)
-        if (!(v->gain[i] >= 0)) return false;
-    return true;
-}
-
 tally_status policy_search(policy *p, const tally_real *d)
 {
     enum { HALVINGS_MOST = 10 };
 
     tally_real *at = p->room + POLICY_OWN * p->length;
-    policy_step_evaluation v = {0};
+    double divergence;
+    bool gains;
 
     p->divergence = 0;
     for (int k = 0; k < HALVINGS_MOST; k++) {
         place(p, ldexp(1, -k), d, at);
-        TALLY_TRY(policy_evaluate_step(p, at, &v));
-        if (!(v.divergence <= p->o.delta) || !gains(p, &v)) continue;
+        TALLY_TRY(evaluate(p, at, &divergence, &gains));
+        if (!(divergence <= p->o.delta) || !gains) continue;
         memcpy(p->w, at, p->length * sizeof *at);
-        p->divergence = v.divergence;
+        p->divergence = divergence;
         return TALLY_OK;
     }
     return TALLY_OK;
@@ -127,12 +125,8 @@ tally_status policy_search(policy *p, const tally_real *d)
 
 tally_status policy_move(policy *p, double times, const tally_real *d)
 {
-    tally_real *at = p->room + POLICY_OWN * p->length;
-    policy_step_evaluation v = {0};
+    bool gains;
 
-    place(p, times, d, at);
-    TALLY_TRY(policy_evaluate_step(p, at, &v));
-    memcpy(p->w, at, p->length * sizeof *at);
-    p->divergence = v.divergence;
-    return TALLY_OK;
+    place(p, times, d, p->w);
+    return evaluate(p, p->w, &p->divergence, &gains);
 }

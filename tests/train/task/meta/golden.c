@@ -84,11 +84,10 @@ static void follow(const json_t *json, const char *name, meta_method *method)
 
         for (uint64_t k = 0; k < TASKS; k++) {
             tally_samples s = {.rows = &k, .count = 1, .weight = 1};
-            const tally_real *v;
 
-            expect_ok(method(&a, w, &(meta_task){s, s}, &v, &(tally_score){0}));
+            expect_ok(method(&a, w, &(meta_task){s, s}, &(tally_score){0}));
             for (size_t i = 0; i < N; i++)
-                sum[i] += v[i];
+                sum[i] += a.v[i];
         }
         for (size_t i = 0; i < N; i++)
             w[i] -= (tally_real)rate * sum[i];
@@ -143,10 +142,9 @@ static void compare_nets(const char *name, const json_t *data)
     for (size_t i = 0; i < sizeof methods / sizeof *methods; i++) {
         const char *wanted = i ? "fomaml_grad" : "meta_grad";
         tally_score score = {0};
-        const tally_real *v;
 
-        expect_ok(methods[i].method(&a, w, &task, &v, &score));
-        expect_golden(wanted, v, length, golden_at(json, wanted), tolerance);
+        expect_ok(methods[i].method(&a, w, &task, &score));
+        expect_golden(wanted, a.v, length, golden_at(json, wanted), tolerance);
         expect_golden("adapted", a.path + length, length, golden_at(json, "adapted"),
                       tolerance);
         cr_assert(eq(u64, score.count, 4));

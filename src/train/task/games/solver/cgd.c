@@ -15,11 +15,6 @@ static const tally_slot slots[] = {
     TALLY_END
 };
 
-static size_t room(const game_loop *l)
-{
-    return 2 + game_compete_workspace(l);
-}
-
 static tally_status direct(game_loop *l)
 {
     const size_t n = l->game->layout->length;
@@ -35,5 +30,5 @@ const game_solver game_cgd = {.name = "cgd",
                               .gradients = 1,
                               .is_whole = true,
                               .slots = slots,
-                              .room = room,
+                              .room = game_compete_workspace,
                               .direct = direct};

@@ -60,7 +60,7 @@ static tally_status right_side(pair *c, const tally_real *xi, tally_real *b)
 
 size_t game_compete_workspace(const game_loop *l)
 {
-    return 2 + (l->game->ops->opposed ? 3 : l->o->basis + 1);
+    return 4 + (l->game->ops->opposed ? 3 : l->o->basis + 1);
 }
 
 tally_status game_compete(game_loop *l, const tally_real *rate, const tally_real *xi,

@@ -15,11 +15,10 @@
 #include "train/task/games/solver/game.h"
 
 #include "comm/collective/in_order.h"
+#include "train/observer.h"
 #include "train/trainer.h"
 
 #include <math.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum {
@@ -159,12 +158,12 @@ static tally_status open_loop(train_loop *loop)
 
     loop->syncs_per_step = l->solver->gradients;
     loop->learner->comm = loop->comm;
-    loop->sync.buffer = tally_allocate(length, sizeof *loop->sync.buffer);
-    l->d = tally_allocate(length, sizeof *l->d);
-    l->room = tally_allocate(room * length + 1, sizeof *l->room);
-    if (!l->d || !loop->sync.buffer || !l->room)
-        return TALLY_FAIL(MEMORY, "no memory for %zu vectors of %zu weights", room + 2,
-                          length);
+    loop->sync.buffer =
+        tally_arena_allocate(&loop->memory, length, sizeof *loop->sync.buffer);
+    l->d = tally_arena_allocate(&loop->memory, length, sizeof *l->d);
+    l->room = tally_arena_allocate(&loop->memory, room * length + 1, sizeof *l->room);
+    TALLY_TRY(tally_arena_check(&loop->memory, "%zu vectors of %zu weights", room + 2,
+                                length));
     if (!l->solver->is_whole) return TALLY_OK;
     return tally_sharded_open(&l->sum, loop->comm, TALLY_MIX, SUM_NUMBER,
                               sizeof(tally_real), sizeof(tally_real), length,
@@ -173,23 +172,7 @@ static tally_status open_loop(train_loop *loop)
 
 static void close_loop(train_loop *loop)
 {
-    game_loop *l = (game_loop *)loop;
-
-    if (l->sum.task.comm) tally_sharded_close(&l->sum);
-    free(loop->sync.buffer);
-    free(l->d);
-    free(l->room);
-}
-
-static void report_distance(const tally_run *run, double before, double after)
-{
-    char message[160];
-
-    if (isnan(after) || !run->observer.said || run->comm->rank != 0) return;
-    snprintf(message, sizeof message,
-             "distance to the equilibrium: %.3g before, %.3g after %llu steps", before,
-             after, (unsigned long long)run->step);
-    run->observer.said(run->observer.context, message);
+    tally_sharded_close(&((game_loop *)loop)->sum);
 }
 
 static tally_status train(tally_run *run)
@@ -206,7 +189,10 @@ static tally_status train(tally_run *run)
     double before = distance(&l);
 
     TALLY_TRY(train_loop_run(&l.loop, &ops, run, (train_speed){.flops = l.o->flops}));
-    report_distance(run, before, distance(&l));
+    double after = distance(&l);
+    if (!isnan(after))
+        run_say(run, "distance to the equilibrium: %.3g before, %.3g after %llu steps",
+                before, after, (unsigned long long)run->step);
     return TALLY_OK;
 }
 

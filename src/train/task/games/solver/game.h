@@ -73,7 +73,7 @@ tally_status game_write_samples(game_loop *l, const char *out);
 tally_status game_compete(game_loop *l, const tally_real *rate, const tally_real *xi,
                           tally_real *first, tally_real *room);
 
-/* The number of workspace vectors that it needs. */
+/* The number of workspace vectors that it needs, with two for rate and xi. */
 size_t game_compete_workspace(const game_loop *l);
 
 #endif

@@ -4,11 +4,11 @@
  *
  * Written anew at the end of an epoch, whole or not at all. */
 
+#include "base/allocation.h"
 #include "base/file.h"
 #include "train/task/games/solver/game.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 enum { NUMBER_MOST = 16 }; /* bytes of one, with what stands behind it */
 
@@ -22,22 +22,6 @@ static size_t print(const tally_real *x, size_t count, size_t features, char *te
     return used;
 }
 
-static tally_status draw_and_write(game_loop *l, const char *path, size_t count)
-{
-    const size_t features = l->net->source->features;
-    tally_real *x = tally_allocate(count * features, sizeof *x);
-    char *text = x ? tally_allocate(count * features * NUMBER_MOST + 1, 1) : NULL;
-    tally_status status =
-        text ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %zu samples", count);
-
-    if (text) status = tally_game_draw(l->net, l->loop.learner->w, 0, count, x);
-    if (text && !status)
-        status = tally_file_replace(path, text, print(x, count, features, text));
-    free(x);
-    free(text);
-    return status;
-}
-
 tally_status game_write_samples(game_loop *l, const char *out)
 {
     char path[TALLY_PATH_MOST];
@@ -45,5 +29,11 @@ tally_status game_write_samples(game_loop *l, const char *out)
     if (!out || !l->o->samples || l->loop.comm->rank != 0 || !tally_game_draws(l->game))
         return TALLY_OK;
     TALLY_TRY(tally_path(path, "%s/samples.csv", out));
-    return draw_and_write(l, path, (size_t)l->o->samples);
+    const size_t count = (size_t)l->o->samples, features = l->net->source->features;
+    TALLY_SCOPED tally_real *x = tally_allocate(count * features, sizeof *x);
+    TALLY_SCOPED char *text = tally_allocate(count * features * NUMBER_MOST + 1, 1);
+
+    if (!x || !text) return TALLY_FAIL(MEMORY, "no memory for %zu samples", count);
+    TALLY_TRY(tally_game_draw(l->net, l->loop.learner->w, 0, count, x));
+    return tally_file_replace(path, text, print(x, count, features, text));
 }

@@ -7,12 +7,6 @@
 
 #include "train/task/rl/environment/environment.h"
 
-static void begin(const tally_environment *e, tally_chance *chance, double *state)
-{
-    (void)e, (void)chance;
-    *state = 0;
-}
-
 static bool act(const tally_environment *e, tally_chance *chance, const double *action,
                 double *state, double *earned)
 {
@@ -29,6 +23,6 @@ const tally_environment_ops tally_environment_bilinear = {
               .brings = "trainer.rate=0.5 trainer.episodes=2000"},
     .players = 2,
     .numbers = 1,
-    .begin = begin,
+    .begin = environment_begin_stateless,
     .act = act,
 };

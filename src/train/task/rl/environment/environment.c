@@ -34,6 +34,13 @@ double tally_chance_normal(tally_chance *chance)
     return pair[0];
 }
 
+void environment_begin_stateless(const tally_environment *e, tally_chance *chance,
+                                 double *state)
+{
+    (void)e, (void)chance;
+    *state = 0;
+}
+
 tally_status tally_register_environment(const tally_environment_ops *ops)
 {
     const char *name = ops->about.name;

@@ -9,4 +9,8 @@
 #include "train/task/rl/environment/list.def"
 #undef ENVIRONMENT
 
+/* The `begin` of a game with a single move. */
+void environment_begin_stateless(const tally_environment *e, tally_chance *chance,
+                                 double *state);
+
 #endif

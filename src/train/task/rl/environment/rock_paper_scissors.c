@@ -6,12 +6,6 @@
 
 #include "train/task/rl/environment/environment.h"
 
-static void begin(const tally_environment *e, tally_chance *chance, double *state)
-{
-    (void)e, (void)chance;
-    *state = 0;
-}
-
 static bool act(const tally_environment *e, tally_chance *chance, const double *action,
                 double *state, double *earned)
 {
@@ -30,6 +24,6 @@ const tally_environment_ops tally_environment_rock_paper_scissors = {
               .brings = "trainer.rate=2 trainer.episodes=4000"},
     .players = 2,
     .words = "rock|paper|scissors",
-    .begin = begin,
+    .begin = environment_begin_stateless,
     .act = act,
 };
