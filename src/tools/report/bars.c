@@ -5,7 +5,6 @@
 
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 static double piece(const report_bars *b, size_t row, size_t part)
@@ -124,57 +123,33 @@ static void describe(const report_bars *b, report_text *text)
     }
 }
 
-tally_status report_draw(report_page *page, report_plot *plot, const report_text *text,
-                         const char *caption, const char *note)
+tally_status report_draw(report_page *page, report_plot *plot, const char *caption,
+                         const char *note)
 {
-    report_text svg = {0};
+    REPORT_SCOPED_TEXT svg = {0};
 
-    plot->description = text->at ? text->at : "";
     plot->number = ++page->pictures;
-    tally_status status = report_plot_draw(plot, &svg);
-    if (!status) sheet_picture(&page->sheet, svg.at, caption, note);
-    report_text_close(&svg);
-    return status;
-}
-
-/* Their labels, short enough, and the names of their parts; owned. */
-static char (*words_of(const report_bars *b, const char ***words))[64]
-{
-    char(*labels)[64] = calloc(b->rows, sizeof *labels);
-
-    *words = calloc(b->rows + b->parts, sizeof **words);
-    if (!labels || !*words) return labels;
-    for (size_t i = 0; i < b->rows; i++) {
-        plot_shorten(b->labels[i], LABEL_MOST, labels[i], sizeof labels[i]);
-        (*words)[i] = labels[i];
-    }
-    for (size_t i = 0; i < b->parts; i++)
-        (*words)[b->rows + i] = b->names[i];
-    return labels;
+    TALLY_TRY(report_plot_draw(plot, &svg));
+    sheet_picture(&page->sheet, svg.at, caption, note);
+    return TALLY_OK;
 }
 
 tally_status report_draw_bars(report_page *page, const report_bars *b,
                               const char *caption)
 {
-    report_plot plot = {.title = b->title, .height = 62 + 24 * (int)b->rows};
-    report_text text = {0};
-    const char **words;
-    tally_status status = TALLY_OK;
-
     if (!page->draws || b->rows == 0) return TALLY_OK;
-    char(*labels)[64] = words_of(b, &words);
-    if (!labels || !words) {
-        status = TALLY_FAIL(MEMORY, "no memory for %zu labels", b->rows);
-    } else {
-        plot.words = words;
-        describe(b, &text);
-        add_bar_axes(b, words, plot.height, &plot.script);
-        add_bars(b, &plot.script);
-        status = report_draw(page, &plot, &text, caption, "");
-    }
-    report_text_close(&plot.script);
-    report_text_close(&text);
-    free(labels);
-    free(words);
-    return status;
+    /* Their labels, short enough, and the names of their parts. */
+    const char **words =
+        tally_arena_allocate(&page->memory, b->rows + b->parts, sizeof *words);
+    report_plot plot = {
+        .title = b->title, .words = words, .height = 62 + 24 * (int)b->rows};
+
+    TALLY_TRY(tally_arena_check(&page->memory, "%zu labels", b->rows));
+    for (size_t i = 0; i < b->rows; i++)
+        words[i] = report_shorten(page, b->labels[i], LABEL_MOST);
+    memcpy(words + b->rows, b->names, b->parts * sizeof *words);
+    describe(b, &plot.description);
+    add_bar_axes(b, words, plot.height, &plot.script);
+    add_bars(b, &plot.script);
+    return report_draw(page, &plot, caption, "");
 }

@@ -19,16 +19,26 @@ typedef struct report_page {
     report_sheet sheet;
     report_run *runs; /* borrowed */
     size_t count;
-    char label[REPORT_RUNS_MOST][96]; /* of each run, short enough for a picture */
-    size_t colour[REPORT_RUNS_MOST];  /* of each run; colours.c */
-    size_t groups;                    /* of runs of one colour; 0: each by itself */
-    char group[REPORT_GROUPS_MOST][96];
-    size_t leader[REPORT_GROUPS_MOST]; /* the first run of each */
-    bool draws;                        /* HTML, and gnuplot is there */
-    int pictures;                      /* so far */
-    size_t left_out;                   /* folders that cannot be read */
-    report_text reasons;               /* why, each a clause */
+    tally_arena memory;   /* labels, metrics, and the results of report_format */
+    const char **metrics; /* the names that any run has, in order of appearance */
+    size_t metric_count;
+    const char *label[REPORT_RUNS_MOST]; /* of each run, short enough for a picture */
+    size_t colour[REPORT_RUNS_MOST];     /* of each run; colours.c */
+    size_t groups;                       /* of runs of one colour; 0: each by itself */
+    const char *group[REPORT_GROUPS_MOST]; /* what the runs of each share */
+    bool draws;                            /* HTML, and gnuplot is there */
+    int pictures;                          /* so far */
+    size_t left_out;                       /* folders that cannot be read */
+    report_text reasons;                   /* why, each a clause */
 } report_page;
+
+/* A string that lasts as long as the page.  Without memory it is "", and writing the page
+ * fails at its end. */
+const char *report_format(report_page *p, const char *format, ...) TALLY_PRINTF(2, 3);
+
+/* The last characters of a longer word, at most `most`: paths and tensors differ at
+ * their ends. */
+const char *report_shorten(report_page *p, const char *word, size_t most);
 
 /* One or more metrics over steps, seconds and bytes, of all runs in one picture each.
  */
@@ -55,9 +65,9 @@ typedef struct report_bars {
 tally_status report_draw_bars(report_page *p, const report_bars *bars,
                               const char *caption);
 
-/* Draws plot->script, and puts it on the page; text: what there is to see; note: what
- * must be known of it, or "". */
-tally_status report_draw(report_page *p, report_plot *plot, const report_text *text,
-                         const char *caption, const char *note);
+/* Draws a plot, closes its texts, and puts it on the page; note: what must be known of
+ * it, or "". */
+tally_status report_draw(report_page *p, report_plot *plot, const char *caption,
+                         const char *note);
 
 #endif

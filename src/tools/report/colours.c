@@ -4,35 +4,19 @@
  * ranks agree, or else the first option of two to eight values. */
 
 #include "base/aliases.h"
-#include "tools/report/options.h"
 #include "tools/report/page.h"
 #include "tools/report/plot.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* How ranks agree (option is NULL), or an option's text. */
-static void add_feature(const report_run *r, const char *option, report_text *text)
+static const char *feature_of(report_page *p, const report_run *r, const char *option)
 {
     char label[TALLY_LABEL_MOST];
 
-    if (!option) {
-        report_add_method(r, text);
-        return;
-    }
-    report_add(text, "%s ", tally_flag_label(option, label));
-    option_add_shown(text, option, report_run_option(r, option));
-}
-
-static bool is_group(const report_page *p, size_t group, const char *option,
-                     const char *feature)
-{
-    report_text first = {0};
-
-    add_feature(&p->runs[p->leader[group]], option, &first);
-    bool same = strcmp(first.at ? first.at : "", feature) == 0;
-    report_text_close(&first);
-    return same;
+    if (!option) return report_method(p, r);
+    return report_format(p, "%s %s", tally_flag_label(option, label),
+                         report_shown(p, option, report_run_option(r, option)));
 }
 
 /* False: it has one value alone, or too many. */
@@ -40,19 +24,13 @@ static bool group_by(report_page *p, const char *option)
 {
     p->groups = 0;
     for (size_t k = 0; k < p->count; k++) {
-        report_text feature = {0};
+        const char *feature = feature_of(p, &p->runs[k], option);
         size_t g = 0;
 
-        add_feature(&p->runs[k], option, &feature);
-        const char *words = feature.at ? feature.at : "";
-        while (g < p->groups && !is_group(p, g, option, words))
+        while (g < p->groups && strcmp(p->group[g], feature) != 0)
             g++;
-        if (g < PLOT_RUNS && g == p->groups) {
-            plot_shorten(words, 40, p->group[g], sizeof p->group[g]);
-            p->leader[p->groups++] = k;
-        }
-        report_text_close(&feature);
         if (g == PLOT_RUNS) return false;
+        if (g == p->groups) p->group[p->groups++] = feature;
         p->colour[k] = PLOT_RUN + g;
     }
     return p->groups > 1;
@@ -89,7 +67,7 @@ void report_write_colours(report_page *p)
               p->groups ? "Runs of one color share the setting shown in the legend."
                         : "Colors repeat after eight runs.");
     for (size_t g = 0; g < p->groups; g++) {
-        names[g] = p->group[g];
+        names[g] = report_shorten(p, p->group[g], 40);
         colours[g] = PLOT_RUN + g;
     }
     if (p->groups) sheet_legend(&p->sheet, p->groups, colours, names);

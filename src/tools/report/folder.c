@@ -5,6 +5,7 @@
 #include "tools/report/folder.h"
 
 #include "base/status.h"
+#include "base/text.h"
 #include "model/weights/weight_files.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
@@ -14,19 +15,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-static tally_status read_manifest(report_run *r)
+static tally_status read_metrics(report_run *r)
 {
-    TALLY_TRY(tally_description_read(&r->manifest, r->path));
-    r->options = json_object_get(r->manifest, "options");
-    return TALLY_OK;
-}
-
-static tally_status read_lines(report_run *r, const char *path, const char *text,
-                               size_t n)
-{
-    char where[TALLY_PATH_MOST];
+    char path[TALLY_PATH_MOST], where[TALLY_PATH_MOST];
+    TALLY_SCOPED char *text = NULL;
+    size_t n;
     int number = 1;
 
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", r->path));
+    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &text, &n));
     for (size_t at = 0; at < n; number++) {
         const char *end = memchr(text + at, '\n', n - at);
 
@@ -39,18 +36,6 @@ static tally_status read_lines(report_run *r, const char *path, const char *text
         at = (size_t)(end - text) + 1;
     }
     return TALLY_OK;
-}
-
-static tally_status read_metrics(report_run *r)
-{
-    char path[TALLY_PATH_MOST], *text;
-    size_t n;
-
-    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", r->path));
-    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &text, &n));
-    tally_status status = read_lines(r, path, text, n);
-    free(text);
-    return status;
 }
 
 /* ---- the verdict ---- */
@@ -99,33 +84,21 @@ static tally_status read_verdict(report_run *r)
 
 static tally_status add_tensor(report_run *r, const tally_array *a)
 {
-    report_tensor *t = &r->tensors[r->tensor_count];
     char shape[256] = "1";
     size_t used = 0;
+    uint64_t weights = 1;
 
-    *t = (report_tensor){.weights = 1};
-    for (size_t i = 0; i < a->dimensions && used < sizeof shape; i++) {
-        used += (size_t)snprintf(shape + used, sizeof shape - used, "%s%zu",
-                                 i ? " x " : "", a->shape[i]);
-        t->weights *= a->shape[i];
+    for (size_t i = 0; i < a->dimensions; i++) {
+        tally_text_append(shape, sizeof shape, &used, "%s%zu", i ? " x " : "",
+                          a->shape[i]);
+        weights *= a->shape[i];
     }
-    t->name = strdup(a->name);
-    t->shape = strdup(shape);
-    r->tensor_count++;
-    return t->name && t->shape ? TALLY_OK
-                               : TALLY_FAIL(MEMORY, "no memory for %s", a->name);
-}
-
-static tally_status take_tensors(report_run *r, const tally_weight_files *file)
-{
-    report_tensor *grown =
-        realloc(r->tensors, (r->tensor_count + file->count + 1) * sizeof *grown);
-
-    if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu tensors", file->count);
-    r->tensors = grown;
-    for (size_t i = 0; i < file->count; i++)
-        TALLY_TRY(add_tensor(r, &file->arrays[i]));
-    return TALLY_OK;
+    TALLY_TRY(tally_array_reserve(&r->tensors, &r->tensor_room, r->tensor_count + 1,
+                                  sizeof *r->tensors));
+    r->tensors[r->tensor_count++] =
+        (report_tensor){tally_arena_adopt(&r->strings, strdup(a->name)),
+                        tally_arena_adopt(&r->strings, strdup(shape)), weights};
+    return tally_arena_check(&r->strings, "%s", a->name);
 }
 
 static tally_status read_weights_file(report_run *r, const char *path)
@@ -133,7 +106,8 @@ static tally_status read_weights_file(report_run *r, const char *path)
     tally_weight_files file;
     tally_status status = tally_weight_files_read(&file, path);
 
-    if (!status) status = take_tensors(r, &file);
+    for (size_t i = 0; !status && i < file.count; i++)
+        status = add_tensor(r, &file.arrays[i]);
     tally_weight_files_close(&file);
     return status;
 }
@@ -177,13 +151,15 @@ static tally_status read_tensors(report_run *r)
 
 tally_status report_run_open(report_run *r, const char *path)
 {
-    *r = (report_run){.path = strdup(path)};
-    if (!r->path) return TALLY_FAIL(MEMORY, "no memory for the path %s", path);
+    *r = (report_run){0};
+    r->path = tally_arena_adopt(&r->strings, strdup(path));
+    TALLY_TRY(tally_arena_check(&r->strings, "the path %s", path));
     for (size_t n = strlen(r->path); n > 1 && r->path[n - 1] == '/'; n--)
         r->path[n - 1] = '\0';
     const char *slash = strrchr(r->path, '/');
     r->name = slash && slash[1] ? slash + 1 : r->path;
-    TALLY_TRY(read_manifest(r));
+    TALLY_TRY(tally_description_read(&r->manifest, r->path));
+    r->options = json_object_get(r->manifest, "options");
     TALLY_TRY(read_metrics(r));
     TALLY_TRY(read_verdict(r));
     return read_tensors(r);
@@ -192,21 +168,14 @@ tally_status report_run_open(report_run *r, const char *path)
 void report_run_close(report_run *r)
 {
     for (size_t i = 0; i < r->column_count; i++) {
-        free(r->columns[i].name);
         free(r->columns[i].row);
         free(r->columns[i].value);
-    }
-    for (size_t i = 0; i < r->entry_count; i++)
-        free(r->entries[i].name);
-    for (size_t i = 0; i < r->tensor_count; i++) {
-        free(r->tensors[i].name);
-        free(r->tensors[i].shape);
     }
     free(r->columns);
     free(r->entries);
     free(r->tensors);
     free(r->steps);
-    free(r->path);
+    tally_arena_free(&r->strings);
     json_decref(r->manifest);
     json_decref(r->verdict);
     *r = (report_run){0};
@@ -217,4 +186,9 @@ const char *report_run_option(const report_run *r, const char *name)
     const char *text = json_string_value(json_object_get(r->options, name));
 
     return text ? text : "";
+}
+
+double report_run_number(const report_run *r, const char *name)
+{
+    return json_number_value(json_object_get(r->manifest, name));
 }

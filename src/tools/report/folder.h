@@ -5,6 +5,8 @@
 
 #include "tally/status.h"
 
+#include "base/allocation.h"
+
 #include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -12,8 +14,8 @@
 
 /* A metric over the steps: value[i] stands at row[i] of its run, rows rising. */
 typedef struct report_column {
-    char *name; /* owned: "train/loss" */
-    size_t count, room;
+    const char *name; /* "train/loss" */
+    size_t count, row_room, value_room;
     size_t *row;   /* owned */
     double *value; /* owned; what counts "so far" is summed over processes */
     double before; /* of a count: what earlier processes came to */
@@ -21,19 +23,19 @@ typedef struct report_column {
 
 /* A metric of one rank, or of one staleness: "exchange/bytes_sent/3". */
 typedef struct report_entry {
-    char *name; /* owned: "exchange/bytes_sent" */
+    const char *name; /* "exchange/bytes_sent" */
     uint64_t index;
     double value; /* summed over the processes that ended */
 } report_entry;
 
 typedef struct report_tensor {
-    char *name;  /* owned */
-    char *shape; /* owned: "512 x 784" */
+    const char *name, *shape; /* "512 x 784" */
     uint64_t weights;
 } report_tensor;
 
 /* All pointers owned but `name` and `options`. */
 typedef struct report_run {
+    tally_arena strings; /* the path, and all names and shapes */
     char *path;
     const char *name; /* of the folder, the end of its path */
     json_t *manifest; /* run/checkpoint/description.h */
@@ -47,7 +49,7 @@ typedef struct report_run {
     report_entry *entries; /* by name, then index */
     uint64_t entries_step; /* of the last one */
     bool torn;             /* the last line was cut off and is left out */
-    size_t tensor_count;
+    size_t tensor_count, tensor_room;
     report_tensor *tensors; /* of the newest checkpoint; none: see `note` */
     char note[512];
 } report_run;
@@ -75,12 +77,18 @@ double report_run_per_step(const report_run *r, const char *name);
 /* Whether some rank or staleness has this metric. */
 bool report_run_has_entries(const report_run *r, const char *name);
 
+/* The step of the last row; 0 without any. */
+uint64_t report_run_steps(const report_run *r);
+
 /* The value of a rank or staleness; false when there is none. */
 bool report_run_entry(const report_run *r, const char *name, uint64_t index,
                       double *value);
 
 /* An option of the manifest as text; "" when there is none. */
 const char *report_run_option(const report_run *r, const char *name);
+
+/* A number of the manifest; 0 when there is none. */
+double report_run_number(const report_run *r, const char *name);
 
 /* Adds one line of metrics.jsonl; where: "runs/a/metrics.jsonl:3", for sentences. */
 tally_status report_run_add_line(report_run *r, const char *where, const char *line,

@@ -3,6 +3,7 @@
  * A colour is a run, a stroke (solid, dashed, dotted) a metric.  Names stand at the
  * ends of the lines, moved apart where the ends lie together. */
 
+#include "base/scalar.h"
 #include "tools/report/page.h"
 
 #include <math.h>
@@ -39,8 +40,8 @@ static const char *metric_word(const report_chart *chart, size_t m)
 
 typedef struct curve {
     size_t run, metric;
-    size_t count;
-    double *x, *y; /* owned */
+    size_t count; /* at least 1 */
+    double *x, *y;
 } curve;
 
 typedef struct panel {
@@ -66,7 +67,7 @@ static bool x_of(const report_run *r, axis by, size_t row, double *x)
     return report_column_at(report_run_column(r, axes[by].metric), row, x);
 }
 
-static tally_status add_curve(panel *p, size_t run, size_t metric)
+static tally_status add_curve(panel *p, tally_arena *arena, size_t run, size_t metric)
 {
     const report_run *r = &p->page->runs[run];
     const report_column *c = report_run_column(r, p->chart->metrics[metric]);
@@ -74,11 +75,10 @@ static tally_status add_curve(panel *p, size_t run, size_t metric)
 
     if (!c || !c->count) return TALLY_OK;
     *k = (curve){.run = run, .metric = metric};
-    k->x = calloc(c->count, sizeof *k->x);
-    k->y = calloc(c->count, sizeof *k->y);
-    p->count++;
-    if (!k->x || !k->y) return TALLY_FAIL(MEMORY, "no memory for %zu points", c->count);
-    size_t stride = (c->count + POINTS_MOST - 1) / POINTS_MOST;
+    k->x = tally_arena_allocate(arena, POINTS_MOST + 1, sizeof *k->x);
+    k->y = tally_arena_allocate(arena, POINTS_MOST + 1, sizeof *k->y);
+    TALLY_TRY(tally_arena_check(arena, "%zu points", c->count));
+    size_t stride = tally_divide_up(c->count, POINTS_MOST);
     for (size_t i = 0; i < c->count; i++) {
         if (i % stride && i + 1 < c->count) continue;
         double x, y = plot_value(c->value[i]);
@@ -89,14 +89,7 @@ static tally_status add_curve(panel *p, size_t run, size_t metric)
         k->x[k->count] = plot_value(x);
         k->y[k->count++] = (p->chart->share ? 100 : 1) * y;
     }
-    return TALLY_OK;
-}
-
-static tally_status collect(panel *p)
-{
-    for (size_t run = 0; run < p->page->count; run++)
-        for (size_t m = 0; m < CHART_METRICS_MOST && p->chart->metrics[m]; m++)
-            TALLY_TRY(add_curve(p, run, m));
+    if (k->count) p->count++;
     return TALLY_OK;
 }
 
@@ -117,13 +110,15 @@ static bool ends_differ(const panel *p)
     for (size_t k = 0; k < p->count; k++) {
         const curve *c = &p->curves[k];
 
-        if (c->count && c->x[c->count - 1] > 0) widen(ends, c->x[c->count - 1]);
+        if (c->x[c->count - 1] > 0) widen(ends, c->x[c->count - 1]);
     }
     return ends[1] > 8 * ends[0];
 }
 
 static void drop_zeros(panel *p)
 {
+    size_t left = 0;
+
     for (size_t k = 0; k < p->count; k++) {
         curve *c = &p->curves[k];
         size_t kept = 0;
@@ -133,9 +128,11 @@ static void drop_zeros(panel *p)
             c->x[kept] = c->x[i];
             c->y[kept++] = c->y[i];
         }
-        p->dropped = p->dropped || (kept == 0 && c->count > 0);
         c->count = kept;
+        if (kept) p->curves[left++] = *c;
     }
+    p->dropped = left < p->count;
+    p->count = left;
 }
 
 static double highest(const curve *c)
@@ -154,12 +151,12 @@ static double top_of(const panel *p)
     double top = (double)INFINITY, above = (double)INFINITY;
 
     for (size_t k = 0; k < p->count; k++)
-        if (p->curves[k].count) top = fmin(top, highest(&p->curves[k]));
+        top = fmin(top, highest(&p->curves[k]));
     do {
         if (isfinite(above)) top = above;
         above = (double)INFINITY;
         for (size_t k = 0; k < p->count; k++)
-            if (p->curves[k].count && highest(&p->curves[k]) > top)
+            if (highest(&p->curves[k]) > top)
                 above = fmin(above, highest(&p->curves[k]));
     } while (isfinite(above) && (top <= 0 || above < 1e6 * top));
     return top;
@@ -231,12 +228,10 @@ static void move_apart(name *names, size_t n)
 
 static bool is_named(const panel *p, size_t k)
 {
-    if (!p->curves[k].count) return false;
     if (p->page->count == 1) return p->chart->metrics[1] != NULL;
     if (p->page->count > PLOT_RUNS) return false; /* too many: colours.c says whose */
-    for (size_t j = 0; j < k; j++) /* a run's first curve stands for it */
-        if (p->curves[j].count && p->curves[j].run == p->curves[k].run) return false;
-    return true;
+    /* A run's first curve stands for it. */
+    return k == 0 || p->curves[k - 1].run != p->curves[k].run;
 }
 
 /* Word @i@ is that of run i; @m + page->count@ that of metric m. */
@@ -343,7 +338,6 @@ static void add_data(const panel *p, report_text *script)
     for (size_t k = 0; k < p->count; k++) {
         const curve *c = &p->curves[k];
 
-        if (!c->count) continue;
         report_add(script, "$c%zu << EOD\n", k);
         for (size_t i = 0; i < c->count; i++)
             report_add(script, "%.10g %.10g\n", c->x[i], c->y[i]);
@@ -354,20 +348,17 @@ static void add_data(const panel *p, report_text *script)
 static void add_curves(const panel *p, report_text *script)
 {
     static const char *const strokes[CHART_METRICS_MOST] = {"1", "(9,5)", "(2,4)"};
-    const char *before = "plot ";
 
     for (size_t k = 0; k < p->count; k++) {
         const curve *c = &p->curves[k];
 
-        if (!c->count) continue;
-        report_add(script, "%s$c%zu with ", before, k);
+        report_add(script, "%s$c%zu with ", k ? ", " : "plot ", k);
         if (c->count == 1)
             report_add(script, "points pt 7 ps 0.8");
         else
             report_add(script, "lines lw 2.2 dt %s", strokes[c->metric]);
         report_add(script, " lc rgb '%s' title '@%zu@'",
                    plot_colour(p->page->colour[c->run]), c->run);
-        before = ", ";
     }
     report_add(script, "\n");
 }
@@ -378,7 +369,6 @@ static void describe(const panel *p, report_text *text)
     for (size_t k = 0; k < p->count; k++) {
         const curve *c = &p->curves[k];
 
-        if (!c->count) continue;
         report_add(text, "%s, %s: ", p->page->label[c->run],
                    p->chart->metrics[c->metric]);
         if (c->count > 1) report_add(text, "from %.4g at %.4g ", c->y[0], c->x[0]);
@@ -387,19 +377,10 @@ static void describe(const panel *p, report_text *text)
     }
 }
 
-static bool is_worth_drawing(const panel *p)
-{
-    for (size_t k = 0; k < p->count; k++)
-        if (p->curves[k].count)
-            return p->x[1] > 0 && p->x[1] > (p->log_x ? p->x[0] : 0);
-    return false;
-}
-
 static tally_status draw(report_page *page, panel *p)
 {
     const char *words[REPORT_RUNS_MOST + CHART_METRICS_MOST];
     char title[128], note[192];
-    report_text text = {0};
     report_plot plot = {.height = HEIGHT, .title = title, .words = words};
 
     for (size_t i = 0; i < page->count; i++)
@@ -407,7 +388,7 @@ static tally_status draw(report_page *page, panel *p)
     for (size_t m = 0; m < CHART_METRICS_MOST; m++)
         words[page->count + m] = metric_word(p->chart, m);
     snprintf(title, sizeof title, "%s against %s", p->chart->title, axes[p->by].over);
-    describe(p, &text);
+    describe(p, &plot.description);
     snprintf(note, sizeof note, "%s%s",
              p->dropped ? "Runs that sent nothing are left out. " : "",
              p->cut
@@ -417,31 +398,20 @@ static tally_status draw(report_page *page, panel *p)
     add_names(p, &plot.script);
     add_data(p, &plot.script);
     add_curves(p, &plot.script);
-    tally_status status = report_draw(page, &plot, &text, title, note);
-    report_text_close(&plot.script);
-    report_text_close(&text);
-    return status;
+    return report_draw(page, &plot, title, note);
 }
 
 static tally_status draw_panel(report_page *page, const report_chart *chart, axis by)
 {
-    panel *p = calloc(1, sizeof *p);
-    tally_status status = p ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a plot");
+    TALLY_SCOPED_ARENA arena = {0};
+    panel p = {.page = page, .chart = chart, .by = by};
 
-    if (!status) {
-        *p = (panel){.page = page, .chart = chart, .by = by};
-        status = collect(p);
-    }
-    if (!status) {
-        measure(p);
-        if (is_worth_drawing(p)) status = draw(page, p);
-    }
-    for (size_t k = 0; p && k < p->count; k++) {
-        free(p->curves[k].x);
-        free(p->curves[k].y);
-    }
-    free(p);
-    return status;
+    for (size_t run = 0; run < page->count; run++)
+        for (size_t m = 0; m < CHART_METRICS_MOST && chart->metrics[m]; m++)
+            TALLY_TRY(add_curve(&p, &arena, run, m));
+    measure(&p);
+    bool has_width = p.count && p.x[1] > 0 && p.x[1] > p.x[0];
+    return has_width ? draw(page, &p) : TALLY_OK;
 }
 
 tally_status report_draw_lines(report_page *page, const report_chart *chart)

@@ -11,7 +11,6 @@
 #include "tools/report/folder.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 static const char *const counts[] = {
@@ -26,32 +25,15 @@ bool report_is_count(const char *name)
     return false;
 }
 
-/* items, which hold count of *room, with a place more at their end; NULL without
- * memory: then they stay as they are. */
-static void *enlarge(void *items, size_t count, size_t *room, size_t size)
-{
-    if (count < *room) return items;
-    size_t more = *room ? 2 * *room : 16;
-    void *larger = realloc(items, more * size);
-    if (larger) *room = more;
-    return larger;
-}
-
-static tally_status no_memory(const char *name)
-{
-    return TALLY_FAIL(MEMORY, "no memory for the metric %s", name);
-}
-
 static tally_status add_row(report_run *r, const char *where, uint64_t step)
 {
-    if (r->rows > 0 && r->steps[r->rows - 1] == step) return TALLY_OK;
-    if (r->rows > 0 && r->steps[r->rows - 1] > step)
+    const uint64_t last = report_run_steps(r);
+
+    if (r->rows > 0 && last == step) return TALLY_OK;
+    if (last > step)
         return TALLY_FAIL(FORMAT, "%s: step %llu comes after step %llu", where,
-                          (unsigned long long)step,
-                          (unsigned long long)r->steps[r->rows - 1]);
-    uint64_t *steps = enlarge(r->steps, r->rows, &r->rows_room, sizeof *steps);
-    if (!steps) return no_memory("of the next step");
-    r->steps = steps;
+                          (unsigned long long)step, (unsigned long long)last);
+    TALLY_TRY(tally_array_reserve(&r->steps, &r->rows_room, r->rows + 1, sizeof step));
     r->steps[r->rows++] = step;
     return TALLY_OK;
 }
@@ -62,13 +44,11 @@ static tally_status column_named(report_run *r, const char *name, report_column 
         *c = &r->columns[i];
         if (strcmp((*c)->name, name) == 0) return TALLY_OK;
     }
-    report_column *columns =
-        enlarge(r->columns, r->column_count, &r->column_room, sizeof *columns);
-    if (!columns) return no_memory(name);
-    r->columns = columns;
+    TALLY_TRY(tally_array_reserve(&r->columns, &r->column_room, r->column_count + 1,
+                                  sizeof **c));
     *c = &r->columns[r->column_count];
-    **c = (report_column){.name = strdup(name)};
-    if (!(*c)->name) return no_memory(name);
+    (*c)->name = tally_arena_adopt(&r->strings, strdup(name));
+    TALLY_TRY(tally_arena_check(&r->strings, "the metric %s", name));
     r->column_count++;
     return TALLY_OK;
 }
@@ -86,13 +66,10 @@ static void begin_process(report_run *r)
 /* A value more, at the last row. */
 static tally_status add_value(const report_run *r, report_column *c)
 {
-    size_t room = c->room;
-    size_t *row = enlarge(c->row, c->count, &room, sizeof *row);
-    if (!row) return no_memory(c->name);
-    c->row = row;
-    double *value = enlarge(c->value, c->count, &c->room, sizeof *value);
-    if (!value) return no_memory(c->name);
-    c->value = value;
+    const size_t n = c->count + 1;
+
+    TALLY_TRY(tally_array_reserve(&c->row, &c->row_room, n, sizeof *c->row));
+    TALLY_TRY(tally_array_reserve(&c->value, &c->value_room, n, sizeof *c->value));
     c->row[c->count++] = r->rows - 1;
     return TALLY_OK;
 }
@@ -150,17 +127,13 @@ static tally_status add_to_entry(report_run *r, const char *name, size_t length,
         r->entries[place].value += value;
         return TALLY_OK;
     }
-    report_entry *entries =
-        enlarge(r->entries, r->entry_count, &r->entry_room, sizeof *entries);
-    char *copy = strndup(name, length);
-    if (entries) r->entries = entries;
-    if (!entries || !copy) {
-        free(copy);
-        return no_memory(name);
-    }
-    memmove(&entries[place + 1], &entries[place],
-            (r->entry_count - place) * sizeof *entries);
-    entries[place] = (report_entry){copy, index, value};
+    const char *copy = tally_arena_adopt(&r->strings, strndup(name, length));
+    TALLY_TRY(tally_arena_check(&r->strings, "the metric %s", name));
+    TALLY_TRY(tally_array_reserve(&r->entries, &r->entry_room, r->entry_count + 1,
+                                  sizeof *r->entries));
+    memmove(&r->entries[place + 1], &r->entries[place],
+            (r->entry_count - place) * sizeof *r->entries);
+    r->entries[place] = (report_entry){copy, index, value};
     r->entry_count++;
     return TALLY_OK;
 }
@@ -259,6 +232,11 @@ double report_run_per_step(const report_run *r, const char *name)
     if (!c || r->steps[c->row[c->count - 1]] == r->steps[0]) return (double)NAN;
     return c->value[c->count - 1] /
            (double)(r->steps[c->row[c->count - 1]] - r->steps[0]);
+}
+
+uint64_t report_run_steps(const report_run *r)
+{
+    return r->rows ? r->steps[r->rows - 1] : 0;
 }
 
 bool report_run_has_entries(const report_run *r, const char *name)

@@ -2,9 +2,6 @@
 
 #include "tools/report/options.h"
 
-#include "base/aliases.h"
-#include "run/config/precedence.h"
-
 #include <stdio.h>
 #include <string.h>
 
@@ -64,18 +61,4 @@ static bool holds(const char *b, const char *a, const char *const *but)
 bool option_same_but(const char *a, const char *b, const char *const *but)
 {
     return option_same_member(a, b) && holds(b, a, but) && holds(a, b, but);
-}
-
-void option_add_shown(report_text *to, const char *option, const char *text)
-{
-    const tally_family *family = tally_settings_family(option);
-    size_t length = strcspn(text, ":");
-    char member[OPTION_WORD];
-
-    if (!family || length >= sizeof member) {
-        report_add(to, "%s", text);
-        return;
-    }
-    snprintf(member, sizeof member, "%.*s", (int)length, text);
-    report_add(to, "%s%s", tally_member_label(family, member), text + length);
 }

@@ -3,8 +3,6 @@
 #ifndef TALLY_CLI_REPORT_OPTIONS_H
 #define TALLY_CLI_REPORT_OPTIONS_H
 
-#include "tools/report/text.h"
-
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -27,9 +25,5 @@ void option_value(const char *text, const char *key, char value[OPTION_WORD]);
 
 /* Whether two texts say the same but for the keys of `but`, which ends with NULL. */
 bool option_same_but(const char *a, const char *b, const char *const *but);
-
-/* Adds the text of an option with its member under the standard name: "mse" for the loss
- * "squared". */
-void option_add_shown(report_text *to, const char *option, const char *text);
 
 #endif

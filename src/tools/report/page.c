@@ -4,6 +4,7 @@
 
 #include "tally/tally.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -29,24 +30,88 @@ static const report_chart divergence = {
     .metrics = {"policy/kl"},
 };
 
+/* ---- what the sections share ---- */
+
+const char *report_format(report_page *p, const char *format, ...)
+{
+    va_list arguments;
+    char *text;
+
+    va_start(arguments, format);
+    if (vasprintf(&text, format, arguments) < 0) text = NULL;
+    va_end(arguments);
+    return tally_arena_adopt(&p->memory, text) ? text : "";
+}
+
+const char *report_shorten(report_page *p, const char *word, size_t most)
+{
+    const char *tail = plot_tail(word, most);
+
+    return report_format(p, "%s%s", tail > word ? "\xe2\x80\xa6" : "", tail);
+}
+
+static bool begins(const char *name, const char *prefix)
+{
+    return strncmp(name, prefix, strlen(prefix)) == 0;
+}
+
+bool report_has_metric(const report_page *p, const char *name)
+{
+    for (size_t i = 0; i < p->metric_count; i++)
+        if (strcmp(p->metrics[i], name) == 0) return true;
+    return false;
+}
+
+static bool has_prefix(const report_page *p, const char *prefix)
+{
+    for (size_t i = 0; i < p->metric_count; i++)
+        if (begins(p->metrics[i], prefix)) return true;
+    return false;
+}
+
+bool report_has_entries(const report_page *p, const char *name)
+{
+    for (size_t k = 0; k < p->count; k++)
+        if (report_run_has_entries(&p->runs[k], name)) return true;
+    return false;
+}
+
+static tally_status list_metrics(report_page *p)
+{
+    size_t most = 1;
+
+    for (size_t k = 0; k < p->count; k++)
+        most += p->runs[k].column_count;
+    p->metrics = tally_arena_allocate(&p->memory, most, sizeof *p->metrics);
+    TALLY_TRY(tally_arena_check(&p->memory, "the report"));
+    for (const report_run *r = p->runs; r < p->runs + p->count; r++)
+        for (size_t i = 0; i < r->column_count; i++)
+            if (!report_has_metric(p, r->columns[i].name))
+                p->metrics[p->metric_count++] = r->columns[i].name;
+    return TALLY_OK;
+}
+
+/* ---- sections of metrics ---- */
+
+static bool is_in(const report_chart *chart, const char *name)
+{
+    for (size_t m = 0; m < CHART_METRICS_MOST && chart->metrics[m]; m++)
+        if (strcmp(chart->metrics[m], name) == 0) return true;
+    return false;
+}
+
 /* Metrics that have a place of their own; the others are shown under their names. */
 static bool has_a_place(const char *name)
 {
-    static const char *const names[] = {
-        "train/loss",    "validate/loss", "test/loss",       "validate/accuracy",
-        "test/accuracy", "policy/return", "policy/return_2", "policy/kl"};
-
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (strcmp(names[i], name) == 0) return true;
-    return report_is_count(name) || report_is_of_probes(name) ||
-           report_is_of_quantization(name);
+    return is_in(&loss, name) || is_in(&accuracy, name) || is_in(&returns, name) ||
+           is_in(&divergence, name) || report_is_count(name) ||
+           begins(name, REPORT_PROBES) || begins(name, REPORT_QUANTIZATION);
 }
 
 static bool is_there(const report_page *p, const report_chart *chart)
 {
-    for (size_t i = 0; i < p->count; i++)
-        for (size_t m = 0; m < CHART_METRICS_MOST && chart->metrics[m]; m++)
-            if (report_run_column(&p->runs[i], chart->metrics[m])) return true;
+    for (size_t i = 0; i < p->metric_count; i++)
+        if (is_in(chart, p->metrics[i])) return true;
     return false;
 }
 
@@ -72,74 +137,58 @@ static tally_status write_chart(report_page *p, const report_chart *chart,
     return TALLY_OK;
 }
 
+static bool has_returns(const report_page *p)
+{
+    return is_there(p, &returns);
+}
+
 /* What players earn, and how far their policies move in a step. */
 static tally_status write_returns(report_page *p)
 {
-    if (!is_there(p, &returns)) return TALLY_OK;
-    sheet_section(&p->sheet, "returns", "Returns");
     TALLY_TRY(write_chart(p, &returns, "Solid: player 1. Dashed: player 2."));
     return write_chart(p, &divergence,
                        "KL divergence between the policies before and after a step.");
 }
 
-static tally_status write_progress(report_page *p)
+static tally_status write_loss(report_page *p)
 {
-    TALLY_TRY(write_returns(p));
-    sheet_section(&p->sheet, "loss", "Loss");
     TALLY_TRY(
         write_chart(p, &loss,
                     "Solid: training loss, averaged over the epoch so far. Dashed: "
                     "validation loss. Final dot: test loss."));
-    TALLY_TRY(report_write_adaptation(p));
-    sheet_section(&p->sheet, "accuracy", "Accuracy");
+    return report_write_adaptation(p);
+}
+
+static tally_status write_accuracy(report_page *p)
+{
     return write_chart(p, &accuracy,
                        "Solid: validation accuracy. Final dot: test accuracy.");
 }
 
-/* Whether a run before run k has this metric, which then is shown already. */
-static bool was_shown(const report_page *p, size_t k, const char *name)
-{
-    for (size_t i = 0; i < k; i++)
-        if (report_run_column(&p->runs[i], name)) return true;
-    return false;
-}
-
-/* The next metric that has no place of its own, from this run and column on. */
-static const char *next_other(const report_page *p, size_t *run, size_t *column)
-{
-    for (; *run < p->count; (*run)++, *column = 0)
-        while (*column < p->runs[*run].column_count) {
-            const char *name = p->runs[*run].columns[(*column)++].name;
-
-            if (!has_a_place(name) && !was_shown(p, *run, name)) return name;
-        }
-    return NULL;
-}
-
 static bool has_others(const report_page *p)
 {
-    size_t run = 0, column = 0;
-
-    return next_other(p, &run, &column) != NULL;
+    for (size_t i = 0; i < p->metric_count; i++)
+        if (!has_a_place(p->metrics[i])) return true;
+    return false;
 }
 
 enum { OTHERS_DRAWN = 24 };
 
 static tally_status draw_others(report_page *p)
 {
-    size_t run = 0, column = 0, drawn = 0;
-    const char *name;
+    size_t count = 0;
 
-    if (!p->draws) return TALLY_OK;
     report_write_colours(p);
     sheet_pictures_begin(&p->sheet);
-    while ((name = next_other(p, &run, &column)) && drawn++ < OTHERS_DRAWN) {
+    for (size_t i = 0; i < p->metric_count; i++) {
+        const char *name = p->metrics[i];
         report_chart chart = {.title = name, .metrics = {name}, .by_step_alone = true};
 
-        TALLY_TRY(report_draw_lines(p, &chart));
+        if (!has_a_place(name) && count++ < OTHERS_DRAWN)
+            TALLY_TRY(report_draw_lines(p, &chart));
     }
     sheet_pictures_end(&p->sheet);
-    if (name)
+    if (count > OTHERS_DRAWN)
         sheet_say(&p->sheet,
                   "The first %d metrics are plotted; the others appear only as tables.",
                   OTHERS_DRAWN);
@@ -148,42 +197,63 @@ static tally_status draw_others(report_page *p)
 
 static tally_status write_others(report_page *p)
 {
-    size_t run = 0, column = 0;
-    const char *name;
-
-    if (!has_others(p)) return TALLY_OK;
-    sheet_section(&p->sheet, "others", "Other metrics");
-    TALLY_TRY(draw_others(p));
+    if (p->draws) TALLY_TRY(draw_others(p));
     sheet_tables_begin(&p->sheet);
-    while ((name = next_other(p, &run, &column))) {
-        report_chart chart = {.title = name, .metrics = {name}};
+    for (size_t i = 0; i < p->metric_count; i++) {
+        report_chart chart = {.title = p->metrics[i], .metrics = {p->metrics[i]}};
 
-        report_write_rows(p, &chart);
+        if (!has_a_place(chart.title)) report_write_rows(p, &chart);
     }
     sheet_tables_end(&p->sheet);
     return TALLY_OK;
 }
 
+/* ---- the page ---- */
+
+static bool has_probes(const report_page *p)
+{
+    return has_prefix(p, REPORT_PROBES);
+}
+
+static bool has_quantization(const report_page *p)
+{
+    return has_prefix(p, REPORT_QUANTIZATION);
+}
+
+static const struct {
+    const char *id, *title;
+    bool (*is_there)(const report_page *p); /* NULL: always */
+    tally_status (*write)(report_page *p);
+} sections[] = {
+    {"summary",      "Summary",                  NULL,               report_write_summary     },
+    {"returns",      "Returns",                  has_returns,        write_returns            },
+    {"loss",         "Loss",                     NULL,               write_loss               },
+    {"accuracy",     "Accuracy",                 NULL,               write_accuracy           },
+    {"classes",      "Evaluation",               report_has_classes, report_write_classes     },
+    {"samples",      "Samples",                  report_has_samples, report_write_samples     },
+    {"scaling",      "Scaling",                  report_has_scaling, report_write_scaling     },
+    {"probes",       "Loss landscape",           has_probes,         report_write_probes      },
+    {"quantization", "Quantization",             has_quantization,   report_write_quantization},
+    {"time",         "Time breakdown",           NULL,               report_write_time        },
+    {"bytes",        "Bytes by tensor and link", NULL,               report_write_tensors     },
+    {"others",       "Other metrics",            has_others,         write_others             },
+    {"runs",         "Runs",                     NULL,               report_write_runs        },
+};
+
+enum { SECTIONS = sizeof sections / sizeof *sections };
+
+static bool has_section(const report_page *p, size_t i)
+{
+    return !sections[i].is_there || sections[i].is_there(p);
+}
+
 static void write_contents(report_page *p)
 {
-    sheet_link links[14];
-    size_t n = 0;
+    sheet_link links[SECTIONS + 1] = {0};
 
-    links[n++] = (sheet_link){"summary", "Summary"};
-    if (is_there(p, &returns)) links[n++] = (sheet_link){"returns", "Returns"};
-    links[n++] = (sheet_link){"loss", "Loss"};
-    links[n++] = (sheet_link){"accuracy", "Accuracy"};
-    if (report_has_classes(p)) links[n++] = (sheet_link){"classes", "Evaluation"};
-    if (report_has_samples(p)) links[n++] = (sheet_link){"samples", "Samples"};
-    if (report_has_scaling(p)) links[n++] = (sheet_link){"scaling", "Scaling"};
-    if (report_has_probes(p)) links[n++] = (sheet_link){"probes", "Loss landscape"};
-    if (report_has_quantization(p))
-        links[n++] = (sheet_link){"quantization", "Quantization"};
-    links[n++] = (sheet_link){"time", "Time breakdown"};
-    links[n++] = (sheet_link){"bytes", "Bytes by tensor and link"};
-    if (has_others(p)) links[n++] = (sheet_link){"others", "Other metrics"};
-    links[n++] = (sheet_link){"runs", "Runs"};
-    links[n] = (sheet_link){NULL, NULL};
+    for (size_t i = 0, n = 0; i < SECTIONS; i++)
+        if (has_section(p, i))
+            links[n++] = (sheet_link){sections[i].id, sections[i].title};
     sheet_contents(&p->sheet, links);
 }
 
@@ -191,20 +261,19 @@ enum { TITLE_MOST = 5 }; /* runs whose names stand in it */
 
 static void write_title(report_page *p)
 {
-    report_text title = {0};
+    const char *runs =
+        p->count > TITLE_MOST ? report_format(p, "%zu runs", p->count) : p->label[0];
 
-    report_add(&title, "Tally report:");
-    if (p->count > TITLE_MOST) report_add(&title, " %zu runs", p->count);
-    for (size_t i = 0; i < p->count && p->count <= TITLE_MOST; i++)
-        report_add(&title, "%s %s", i ? "," : "", p->label[i]);
-    sheet_begin(&p->sheet, title.at ? title.at : "Tally report");
-    report_text_close(&title);
+    for (size_t i = 1; i < p->count && p->count <= TITLE_MOST; i++)
+        runs = report_format(p, "%s, %s", runs, p->label[i]);
+    sheet_begin(&p->sheet, report_format(p, "Tally report: %s", runs));
 }
 
 tally_status report_page_write(report_page *p)
 {
     report_sheet *s = &p->sheet;
 
+    TALLY_TRY(list_metrics(p));
     write_title(p);
     write_contents(p);
     if (s->style == REPORT_HTML && !p->draws)
@@ -213,19 +282,14 @@ tally_status report_page_write(report_page *p)
     if (p->left_out)
         sheet_say(s, "Left out, since %s cannot be read: %s.",
                   p->left_out == 1 ? "it" : "they", p->reasons.at);
-    TALLY_TRY(report_write_summary(p));
-    TALLY_TRY(write_progress(p));
-    if (report_has_classes(p)) report_write_classes(p);
-    if (report_has_samples(p)) TALLY_TRY(report_write_samples(p));
-    if (report_has_scaling(p)) TALLY_TRY(report_write_scaling(p));
-    if (report_has_probes(p)) TALLY_TRY(report_write_probes(p));
-    if (report_has_quantization(p)) report_write_quantization(p);
-    TALLY_TRY(report_write_time(p));
-    TALLY_TRY(report_write_tensors(p));
-    TALLY_TRY(write_others(p));
-    TALLY_TRY(report_write_runs(p));
+    for (size_t i = 0; i < SECTIONS; i++) {
+        if (!has_section(p, i)) continue;
+        sheet_section(s, sections[i].id, sections[i].title);
+        TALLY_TRY(sections[i].write(p));
+    }
     sheet_end(s, "Written by tally " TALLY_VERSION
                  ". Times are those of the training steps on rank 0, excluding "
                  "evaluation and checkpoints.");
+    TALLY_TRY(tally_arena_check(&p->memory, "the report"));
     return report_text_check(&s->text);
 }

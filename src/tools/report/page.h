@@ -8,8 +8,16 @@
 /* Writes all of it into p->sheet; p->sheet.style, runs, count and draws are set. */
 tally_status report_page_write(report_page *p);
 
-/* runs.c: how ranks agreed in a run, "vote" or "gather, topk". */
-void report_add_method(const report_run *r, report_text *text);
+/* Whether some run has this metric, or entries of that name. */
+bool report_has_metric(const report_page *p, const char *name);
+bool report_has_entries(const report_page *p, const char *name);
+
+/* summary.c: how ranks agreed in a run, "vote" or "gather, topk". */
+const char *report_method(report_page *p, const report_run *r);
+
+/* runs.c: the text of an option with its member under the standard name: "mse" for the
+ * loss "squared". */
+const char *report_shown(report_page *p, const char *option, const char *text);
 
 /* summary.c: whether a run's seconds are those of a virtual clock. */
 bool report_is_simulated(const report_run *r);
@@ -54,14 +62,9 @@ void report_write_parts(report_page *p);
 /* classes.c: whether some run says what its classes were taken for. */
 bool report_has_classes(const report_page *p);
 
-/* probes.c: whether some run has measured the loss around its weights; whether a metric is
- * of that. */
-bool report_has_probes(const report_page *p);
-bool report_is_of_probes(const char *metric);
-
-/* quantization.c: whether some run has measured its rounding; whether a metric is of that. */
-bool report_has_quantization(const report_page *p);
-bool report_is_of_quantization(const char *metric);
+/* How the metrics of probes.c and of quantization.c begin. */
+#define REPORT_PROBES       "probe/"
+#define REPORT_QUANTIZATION "quantization/"
 
 /* samples.c: whether a player of some run makes any. */
 bool report_has_samples(const report_page *p);
@@ -69,21 +72,28 @@ bool report_has_samples(const report_page *p);
 /* scaling.c: whether some runs differ in their ranks alone. */
 bool report_has_scaling(const report_page *p);
 
-/* The sections that need more than a line. */
+/* What stands under the headings of sections and of their parts. */
 tally_status report_write_summary(report_page *p);
 tally_status report_write_adaptation(report_page *p);
-tally_status report_write_differences(report_page *p);
-void report_write_classes(report_page *p);
+void report_write_differences(report_page *p);
+tally_status report_write_classes(report_page *p);
 tally_status report_write_samples(report_page *p);
 tally_status report_write_scaling(report_page *p);
 tally_status report_write_time(report_page *p);
 void report_write_stages(report_page *p);
 tally_status report_write_ranks(report_page *p);
 tally_status report_write_probes(report_page *p);
-void report_write_quantization(report_page *p);
+tally_status report_write_quantization(report_page *p);
 tally_status report_write_staleness(report_page *p);
 tally_status report_write_tensors(report_page *p);
 tally_status report_write_runs(report_page *p);
+
+/* landscape.c: the newest curves or surfaces that a probe has saved, of all runs side by
+ * side.  An unreadable table is skipped with a warning. */
+tally_status report_draw_landscapes(report_page *p, const char *probe);
+
+/* A cell with the last value of a metric; empty if the run has none. */
+void report_write_last(report_sheet *s, const report_run *r, const char *metric);
 
 /* Seconds, bytes and metrics of a chart row by row, a table for each run. */
 void report_write_rows(report_page *p, const report_chart *chart);

@@ -23,15 +23,6 @@ static bool goes_on(char c)
     return ((unsigned char)c & 0xc0) == 0x80;
 }
 
-static size_t characters(const char *word)
-{
-    size_t n = 0;
-
-    for (; *word; word++)
-        n += !goes_on(*word);
-    return n;
-}
-
 /* DejaVu Sans of 13 pixels; of three bytes are "..." in one, and Chinese. */
 size_t plot_width(const char *word)
 {
@@ -46,14 +37,13 @@ size_t plot_width(const char *word)
     return width;
 }
 
-void plot_shorten(const char *word, size_t most, char *to, size_t room)
+const char *plot_tail(const char *word, size_t most)
 {
-    const char *tail = word;
+    const char *tail = word + strlen(word);
 
-    for (size_t n = characters(word); n > most; n--)
-        while (goes_on(*++tail))
-            continue;
-    snprintf(to, room, "%s%s", tail > word ? "\xe2\x80\xa6" : "", tail);
+    while (tail > word && most > 0)
+        most -= !goes_on(*--tail);
+    return tail;
 }
 
 /* ---- gnuplot ---- */
@@ -155,16 +145,6 @@ static tally_status run_gnuplot(const report_plot *p, report_text *raw)
     return status;
 }
 
-tally_status report_plot_try(void)
-{
-    const report_plot p = {.height = PLOT_WIDTH};
-    report_text raw = {0};
-    tally_status status = run_gnuplot(&p, &raw);
-
-    report_text_close(&raw);
-    return status;
-}
-
 /* ---- colours and words ---- */
 
 const char *plot_colour(size_t i)
@@ -237,33 +217,48 @@ static void dress(const report_plot *p, const char *at, const char *end,
     }
 }
 
-tally_status report_plot_draw(const report_plot *p, report_text *svg)
+static tally_status add_svg(const report_plot *p, const char *raw, report_text *svg)
 {
-    report_text raw = {0};
+    const char *begin = raw ? strstr(raw, "<g id=\"gnuplot_canvas\">") : NULL;
+    const char *end = begin ? strstr(begin, "</svg>") : NULL;
+
+    if (!end)
+        return TALLY_FAIL(
+            FILE, "gnuplot produced no SVG; check that it supports the svg terminal");
+    report_add(svg,
+               "<svg xmlns=\"http://www.w3.org/2000/svg\" "
+               "xmlns:xlink=\"http://www.w3.org/1999/xlink\" viewBox=\"0 0 %d %d\" "
+               "role=\"img\" aria-labelledby=\"p%d-title p%d-text\">\n"
+               "<title id=\"p%d-title\">",
+               PLOT_WIDTH, p->height, p->number, p->number, p->number);
+    report_add_escaped(svg, p->title);
+    report_add(svg, "</title>\n<desc id=\"p%d-text\">", p->number);
+    if (p->description.at) report_add_escaped(svg, p->description.at);
+    report_add(svg, "</desc>\n");
+    dress(p, begin, end, svg);
+    report_add(svg, "</svg>\n");
+    return report_text_check(svg);
+}
+
+tally_status report_plot_draw(report_plot *p, report_text *svg)
+{
+    REPORT_SCOPED_TEXT raw = {0};
     tally_status status = report_text_check(&p->script);
 
     if (!status) status = run_gnuplot(p, &raw);
-    const char *begin = raw.at ? strstr(raw.at, "<g id=\"gnuplot_canvas\">") : NULL;
-    const char *end = begin ? strstr(begin, "</svg>") : NULL;
-    if (!status && !end)
-        status = TALLY_FAIL(
-            FILE, "gnuplot produced no SVG; check that it supports the svg terminal");
-    if (!status) {
-        report_add(svg,
-                   "<svg xmlns=\"http://www.w3.org/2000/svg\" "
-                   "xmlns:xlink=\"http://www.w3.org/1999/xlink\" viewBox=\"0 0 %d %d\" "
-                   "role=\"img\" aria-labelledby=\"p%d-title p%d-text\">\n"
-                   "<title id=\"p%d-title\">",
-                   PLOT_WIDTH, p->height, p->number, p->number, p->number);
-        report_add_escaped(svg, p->title);
-        report_add(svg, "</title>\n<desc id=\"p%d-text\">", p->number);
-        report_add_escaped(svg, p->description);
-        report_add(svg, "</desc>\n");
-        dress(p, begin, end, svg);
-        report_add(svg, "</svg>\n");
-    }
-    report_text_close(&raw);
+    if (!status) status = add_svg(p, raw.at, svg);
+    report_text_close(&p->script);
+    report_text_close(&p->description);
     return status;
+}
+
+tally_status report_plot_try(void)
+{
+    REPORT_SCOPED_TEXT svg = {0};
+    report_plot nothing = {.title = "", .height = 100};
+
+    report_add(&nothing.script, "plot 0\n");
+    return report_plot_draw(&nothing, &svg);
 }
 
 double plot_value(double x)

@@ -24,18 +24,18 @@ enum {
 typedef struct report_plot {
     int number;               /* of the picture in the page, from 1 */
     const char *title;        /* what is shown */
-    const char *description;  /* what there is to see, for those who do not */
     const char *const *words; /* of the script's "@0@", "@1@", ...: see below */
     int height;               /* PLOT_WIDTH is the width */
     report_text script;       /* owned: how gnuplot draws it, but for the head */
+    report_text description;  /* owned: what there is to see, for those who do not */
 } report_plot;
 
 /* Nothing that a run folder says enters a script but numbers: words stand there as @0@,
  * and colours as plot_colour says, and are put in afterwards.
  *
- * Appends an SVG element to *svg.  Returns TALLY_UNSUPPORTED when there is no gnuplot,
- * TALLY_FILE when it fails, TALLY_MEMORY. */
-tally_status report_plot_draw(const report_plot *p, report_text *svg);
+ * Appends an SVG element to *svg, and closes the texts of p.  Returns TALLY_UNSUPPORTED
+ * when there is no gnuplot, TALLY_FILE when it fails, TALLY_MEMORY. */
+tally_status report_plot_draw(report_plot *p, report_text *svg);
 
 /* Draws nothing: whether gnuplot is there and works.  Returns what drawing returns. */
 tally_status report_plot_try(void);
@@ -51,9 +51,8 @@ double plot_amount(double x);
 /* The width of a word of UTF-8 in a picture, about. */
 size_t plot_width(const char *word);
 
-/* The last characters of a longer word, at most `most`: paths and tensors differ at
- * their ends. */
-void plot_shorten(const char *word, size_t most, char *to, size_t room);
+/* Where the last `most` characters of a word of UTF-8 begin. */
+const char *plot_tail(const char *word, size_t most);
 
 /* "#010110": what stands for colour i, i < PLOT_COLOURS. */
 const char *plot_colour(size_t i);

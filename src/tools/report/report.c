@@ -4,6 +4,7 @@
  *     page.c                    the sections
  *     summary.c ... runs.c      one section each; rows.c: the table behind lines
  *     landscape.c               curves and surfaces that probes have kept
+ *     indexed.c                 adaptation and staleness
  *     lines.c, bars.c           plots, drawn by gnuplot: plot.c; colours.c
  *     events.c                  instead of a page, what TensorBoard reads
  *     sheet.c, text.c, style.c  HTML or Markdown, everything escaped
@@ -63,13 +64,11 @@ static void label_runs(report_page *p)
 {
     for (size_t i = 0; i < p->count; i++) {
         const report_run *r = &p->runs[i];
-        char label[64];
 
-        plot_shorten(is_shared(p, i, r->name) ? r->path : r->name, SHOWN, label,
-                     sizeof label);
-        snprintf(p->label[i], sizeof p->label[i], "%s", label);
+        p->label[i] =
+            report_shorten(p, is_shared(p, i, r->name) ? r->path : r->name, SHOWN);
         if (is_taken(p, i))
-            snprintf(p->label[i], sizeof p->label[i], "%u: %s", (unsigned)i + 1, label);
+            p->label[i] = report_format(p, "%zu: %s", i + 1, p->label[i]);
     }
 }
 
@@ -78,14 +77,8 @@ static void label_runs(report_page *p)
 /* Without a working gnuplot the page has tables only. */
 static tally_status find_gnuplot(report_page *p)
 {
-    report_text svg = {0};
-    report_plot nothing = {.title = "", .description = "", .height = 100};
-
     if (p->sheet.style != REPORT_HTML) return TALLY_OK;
-    report_add(&nothing.script, "plot 0\n");
-    tally_status status = report_plot_draw(&nothing, &svg);
-    report_text_close(&nothing.script);
-    report_text_close(&svg);
+    tally_status status = report_plot_try();
     p->draws = status == TALLY_OK;
     if (status == TALLY_OK || status == TALLY_MEMORY) return status;
     fprintf(stderr, "tally: %s; the report has tables only\n", tally_error_sentence());
@@ -230,5 +223,6 @@ tally_status report_write(report_job *j)
         report_run_close(&runs[i]);
     report_text_close(&page.sheet.text);
     report_text_close(&page.reasons);
+    tally_arena_free(&page.memory);
     return status;
 }

@@ -2,8 +2,6 @@
 
 #include "tools/report/page.h"
 
-#include <stdio.h>
-
 enum { ROWS_MOST = 500, HEADS_MOST = 3 + CHART_METRICS_MOST };
 
 /* What a table of one run shows. */
@@ -38,12 +36,15 @@ static bool has_metric(const rows *t, size_t row)
 
 static void write_cell(report_sheet *s, const report_column *c, size_t row)
 {
-    double value;
+    double value = 0;
+    bool known = report_column_at(c, row, &value);
 
-    if (report_column_at(c, row, &value))
-        sheet_number(s, value);
-    else
-        sheet_no_cell(s);
+    sheet_number_if(s, known, value);
+}
+
+void report_write_last(report_sheet *s, const report_run *r, const char *metric)
+{
+    sheet_number_if(s, report_run_column(r, metric), report_run_last(r, metric));
 }
 
 /* Long runs show every stride-th row, and the last one. */
@@ -66,14 +67,12 @@ static void write_table(report_page *p, size_t k, const report_chart *chart)
 {
     rows t = choose(&p->runs[k], chart);
     const char *heads[HEADS_MOST] = {"#step", "#seconds", "#bytes sent by rank 0"};
-    char names[CHART_METRICS_MOST][96], caption[256], thinned[64] = "";
+    const char *caption = report_format(p, "%s of %s", chart->title, p->label[k]);
     size_t all = 0, last = 0;
 
     if (t.count == 0) return;
-    for (size_t m = 0; m < t.count; m++) {
-        snprintf(names[m], sizeof names[m], "#%s", t.metrics[m]->name);
-        heads[3 + m] = names[m];
-    }
+    for (size_t m = 0; m < t.count; m++)
+        heads[3 + m] = report_format(p, "#%s", t.metrics[m]->name);
     for (size_t row = 0; row < t.run->rows; row++) {
         if (!has_metric(&t, row)) continue;
         all++;
@@ -81,8 +80,7 @@ static void write_table(report_page *p, size_t k, const report_chart *chart)
     }
     size_t stride = (all + ROWS_MOST - 1) / ROWS_MOST;
     if (stride > 1)
-        snprintf(thinned, sizeof thinned, ", every %zuth row of %zu", stride, all);
-    snprintf(caption, sizeof caption, "%s of %s%s", chart->title, p->label[k], thinned);
+        caption = report_format(p, "%s, every %zuth row of %zu", caption, stride, all);
     sheet_table_begin(&p->sheet, true, caption, 3 + t.count, heads);
     write_body(&p->sheet, &t, stride ? stride : 1, last);
     sheet_table_end(&p->sheet);

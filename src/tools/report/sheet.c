@@ -326,6 +326,22 @@ void sheet_no_cell(report_sheet *s)
     close_cell(s);
 }
 
+void sheet_number_if(report_sheet *s, bool known, double x)
+{
+    if (known)
+        sheet_number(s, x);
+    else
+        sheet_no_cell(s);
+}
+
+void sheet_percent_if(report_sheet *s, bool known, double share)
+{
+    if (known)
+        sheet_percent(s, share);
+    else
+        sheet_no_cell(s);
+}
+
 void sheet_table_end(report_sheet *s)
 {
     report_add(&s->text, "%s%s\n", is_html(s) ? "</tbody>\n</table>\n</div>" : "",

@@ -73,4 +73,8 @@ void sheet_percent(report_sheet *s, double share); /* 0.984 is shown as 98.40 % 
 void sheet_no_cell(report_sheet *s);               /* there is no value */
 void sheet_table_end(report_sheet *s);
 
+/* The value if it is known, else an empty cell. */
+void sheet_number_if(report_sheet *s, bool known, double x);
+void sheet_percent_if(report_sheet *s, bool known, double share);
+
 #endif

@@ -2,6 +2,7 @@
 
 #include "tools/report/text.h"
 
+#include "base/allocation.h"
 #include "base/printable.h"
 
 #include <math.h>
@@ -13,20 +14,9 @@
 /* Room for n bytes more and a NUL. */
 static bool make_room(report_text *t, size_t n)
 {
-    size_t room = t->room ? t->room : 4096;
-
-    if (t->lost) return false;
-    while (room - t->used <= n)
-        room *= 2;
-    if (room == t->room) return true;
-    char *at = realloc(t->at, room);
-    if (!at) {
+    if (!t->lost && tally_array_reserve(&t->at, &t->room, t->used + n + 1, 1))
         t->lost = true;
-        return false;
-    }
-    t->at = at;
-    t->room = room;
-    return true;
+    return !t->lost;
 }
 
 void report_add_bytes(report_text *t, const char *bytes, size_t n)

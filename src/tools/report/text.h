@@ -38,4 +38,7 @@ void report_add_word(report_text *t, const char *word);
 tally_status report_text_check(const report_text *t);
 void report_text_close(report_text *t);
 
+/* The type of a local text that is closed on every return. */
+#define REPORT_SCOPED_TEXT __attribute__((cleanup(report_text_close))) report_text
+
 #endif

@@ -103,7 +103,6 @@ static tally_status draw(view *v, size_t d)
     const char *words[TALLY_CHOSEN_MOST];
     char texts[TALLY_CHOSEN_MOST][TALLY_CHOSEN_MOST];
     report_plot plot = {.title = r->name, .words = words, .height = HEIGHT};
-    report_text text = {0};
 
     words[0] = r->name;
     for (int i = 0; i < r->count && i + 1 < TALLY_CHOSEN_MOST; i++) {
@@ -112,14 +111,11 @@ static tally_status draw(view *v, size_t d)
     }
     add_axes(v, r, &plot.script);
     add_points(v, d, &plot.script);
-    report_add(&text,
+    report_add(&plot.description,
                "Validation loss against %s. Each dot is a trial; the line is the "
                "expected loss, averaged over the other hyperparameters.",
                r->name);
-    tally_status status = report_draw(&v->page, &plot, &text, r->name, "");
-    report_text_close(&plot.script);
-    report_text_close(&text);
-    return status;
+    return report_draw(&v->page, &plot, r->name, "");
 }
 
 /* ---- sections ---- */

@@ -5,8 +5,6 @@
 
 #include "tools/report/page.h"
 
-#include <stdio.h>
-
 enum { SHOWN = 20 }; /* most classes in a confusion matrix */
 
 bool report_has_classes(const report_page *p)
@@ -34,24 +32,17 @@ static double confusion(const json_t *evaluation, size_t c, size_t p)
 static void begin(report_page *p, size_t k, const char *what, size_t count,
                   const char *const *heads)
 {
-    report_text caption = {0};
-
-    report_add(&caption, "%s of %s", what, p->label[k]);
-    sheet_table_begin(&p->sheet, p->count > 1, caption.at ? caption.at : what, count,
-                      heads);
-    report_text_close(&caption);
+    sheet_table_begin(&p->sheet, p->count > 1,
+                      report_format(p, "%s of %s", what, p->label[k]), count, heads);
 }
 
 static void write_confusion(report_page *p, size_t k, size_t n)
 {
     const json_t *evaluation = p->runs[k].verdict;
     const char *heads[SHOWN + 1] = {"true / predicted"};
-    report_text names[SHOWN] = {0};
 
-    for (size_t i = 0; i < n; i++) {
-        report_add(&names[i], "#%s", name_of(evaluation, i));
-        heads[i + 1] = names[i].at ? names[i].at : "#";
-    }
+    for (size_t i = 0; i < n; i++)
+        heads[i + 1] = report_format(p, "#%s", name_of(evaluation, i));
     begin(p, k, "Confusion matrix", n + 1, heads);
     for (size_t c = 0; c < n; c++) {
         sheet_words(&p->sheet, name_of(evaluation, c));
@@ -59,16 +50,6 @@ static void write_confusion(report_page *p, size_t k, size_t n)
             sheet_number(&p->sheet, confusion(evaluation, c, i));
     }
     sheet_table_end(&p->sheet);
-    for (size_t i = 0; i < n; i++)
-        report_text_close(&names[i]);
-}
-
-static void write_share(report_sheet *s, double part, double of)
-{
-    if (of > 0)
-        sheet_percent(s, part / of);
-    else
-        sheet_no_cell(s);
 }
 
 static void write_class_scores(report_page *p, size_t k, size_t n)
@@ -78,7 +59,7 @@ static void write_class_scores(report_page *p, size_t k, size_t n)
 
     begin(p, k, "Recall and precision", 4, heads);
     for (size_t c = 0; c < n; c++) {
-        double rows = 0, predicted = 0;
+        double rows = 0, predicted = 0, correct = confusion(evaluation, c, c);
 
         for (size_t i = 0; i < n; i++) {
             rows += confusion(evaluation, c, i);
@@ -86,8 +67,8 @@ static void write_class_scores(report_page *p, size_t k, size_t n)
         }
         sheet_words(&p->sheet, name_of(evaluation, c));
         sheet_number(&p->sheet, rows);
-        write_share(&p->sheet, confusion(evaluation, c, c), rows);
-        write_share(&p->sheet, confusion(evaluation, c, c), predicted);
+        sheet_percent_if(&p->sheet, rows > 0, correct / rows);
+        sheet_percent_if(&p->sheet, predicted > 0, correct / predicted);
     }
     sheet_table_end(&p->sheet);
 }
@@ -106,9 +87,8 @@ static void write_regression(report_page *p, size_t k)
     sheet_table_end(&p->sheet);
 }
 
-void report_write_classes(report_page *p)
+tally_status report_write_classes(report_page *p)
 {
-    sheet_section(&p->sheet, "classes", "Evaluation");
     sheet_say(&p->sheet,
               "In a confusion matrix, rows are true classes and columns are "
               "predictions. Recall is the share of a class's samples that were "
@@ -124,4 +104,5 @@ void report_write_classes(report_page *p)
         if (n > 0) write_class_scores(p, k, n);
         sheet_tables_end(&p->sheet);
     }
+    return TALLY_OK;
 }

@@ -7,7 +7,6 @@
 #include "tools/report/page.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { DIFFERENCES_MOST = 48, DIFFERENCE_ROOM = 256, RUNS_ACROSS = 4 };
@@ -20,7 +19,7 @@ typedef struct difference {
 } difference;
 
 typedef struct differences {
-    const report_page *page;
+    report_page *page;
     size_t count;
     difference at[DIFFERENCES_MOST];
 } differences;
@@ -135,12 +134,12 @@ static void collect(differences *d)
         }
 }
 
-static void name_difference(const difference *of, char *to, size_t room)
+static const char *name_of(const differences *d, const difference *of)
 {
     char label[TALLY_LABEL_MOST];
 
-    snprintf(to, room, "%s%s%s", tally_flag_label(of->option, label),
-             *of->key ? "." : "", of->key);
+    return report_format(d->page, "%s%s%s", tally_flag_label(of->option, label),
+                         *of->key ? "." : "", of->key);
 }
 
 static const char caption[] =
@@ -150,24 +149,20 @@ static void write_value(report_sheet *s, const differences *d, const difference 
                         size_t run)
 {
     char room[DIFFERENCE_ROOM];
-    report_text shown = {0};
 
-    option_add_shown(&shown, *of->key ? "" : of->option, value_of(d, of, run, room));
-    sheet_words(s, shown.at ? shown.at : "");
-    report_text_close(&shown);
+    sheet_words(s, report_shown(d->page, *of->key ? "" : of->option,
+                                value_of(d, of, run, room)));
 }
 
 static void write_across(report_sheet *s, const differences *d)
 {
     const char *heads[1 + RUNS_ACROSS] = {"option"};
-    char name[2 * OPTION_WORD];
 
     for (size_t run = 0; run < d->page->count; run++)
         heads[1 + run] = d->page->label[run];
     sheet_table_begin(s, false, caption, 1 + d->page->count, heads);
     for (size_t i = 0; i < d->count; i++) {
-        name_difference(&d->at[i], name, sizeof name);
-        sheet_words(s, name);
+        sheet_words(s, name_of(d, &d->at[i]));
         for (size_t run = 0; run < d->page->count; run++)
             write_value(s, d, &d->at[i], run);
     }
@@ -177,12 +172,9 @@ static void write_across(report_sheet *s, const differences *d)
 static void write_down(report_sheet *s, const differences *d)
 {
     const char *heads[1 + DIFFERENCES_MOST] = {"run"};
-    char names[DIFFERENCES_MOST][2 * OPTION_WORD];
 
-    for (size_t i = 0; i < d->count; i++) {
-        name_difference(&d->at[i], names[i], sizeof names[i]);
-        heads[1 + i] = names[i];
-    }
+    for (size_t i = 0; i < d->count; i++)
+        heads[1 + i] = name_of(d, &d->at[i]);
     sheet_table_begin(s, false, caption, 1 + d->count, heads);
     for (size_t run = 0; run < d->page->count; run++) {
         sheet_words(s, d->page->label[run]);
@@ -192,16 +184,15 @@ static void write_down(report_sheet *s, const differences *d)
     sheet_table_end(s);
 }
 
-tally_status report_write_differences(report_page *p)
+void report_write_differences(report_page *p)
 {
-    differences *d = calloc(1, sizeof *d);
+    differences d = {.page = p};
 
-    if (!d) return TALLY_FAIL(MEMORY, "no memory to compare the runs");
-    d->page = p;
-    collect(d);
-    if (d->count) sheet_part(&p->sheet, "Differences");
-    if (d->count && p->count <= RUNS_ACROSS) write_across(&p->sheet, d);
-    if (d->count && p->count > RUNS_ACROSS) write_down(&p->sheet, d);
-    free(d);
-    return TALLY_OK;
+    collect(&d);
+    if (!d.count) return;
+    sheet_part(&p->sheet, "Differences");
+    if (p->count <= RUNS_ACROSS)
+        write_across(&p->sheet, &d);
+    else
+        write_down(&p->sheet, &d);
 }

@@ -2,10 +2,9 @@
  *
  * All runs share the axes and contour levels, so that their sharpness can be compared. */
 
-#include "tools/report/section/landscape.h"
-
 #include "base/file.h"
 #include "base/text.h"
+#include "tools/report/page.h"
 
 #include <dirent.h>
 #include <math.h>
@@ -15,11 +14,13 @@
 
 enum { HEIGHT = 270, CONTOURS = 8, BYTES_MOST = 1 << 26 };
 
-void report_landscape_close(report_landscape *t)
-{
-    free(t->cells);
-    *t = (report_landscape){0};
-}
+/* RUN/probes/NAME-STEP.csv */
+typedef struct landscape {
+    uint64_t step;
+    char columns[3][32];
+    size_t width, rows; /* width 2: a curve; 3: a surface over a grid */
+    double *cells;
+} landscape;
 
 /* ---- reading ---- */
 
@@ -51,7 +52,7 @@ static bool find_newest(const char *folder, const char *name, uint64_t *step)
 }
 
 /* Parses the header line; returns the rest. */
-static char *read_heads(report_landscape *t, char *text)
+static char *read_heads(landscape *t, char *text)
 {
     char *end = text + strcspn(text, "\n");
 
@@ -73,14 +74,15 @@ static size_t count_lines(const char *text)
     return n;
 }
 
-static tally_status parse(report_landscape *t, const char *path, char *text)
+static tally_status parse(landscape *t, tally_arena *arena, const char *path,
+                          char *text)
 {
     char *at = read_heads(t, text);
 
     t->rows = count_lines(at);
     if (t->width < 2) return TALLY_FAIL(FORMAT, "%s is not a table of numbers", path);
-    t->cells = calloc(t->rows + 1, 3 * sizeof *t->cells);
-    if (!t->cells) return TALLY_FAIL(MEMORY, "no memory for %s", path);
+    t->cells = tally_arena_allocate(arena, t->rows + 1, t->width * sizeof *t->cells);
+    TALLY_TRY(tally_arena_check(arena, "%s", path));
     for (size_t i = 0; i < t->rows * t->width; i++) {
         char *end;
 
@@ -92,22 +94,21 @@ static tally_status parse(report_landscape *t, const char *path, char *text)
     return TALLY_OK;
 }
 
-tally_status report_landscape_read(report_landscape *t, const char *run,
-                                   const char *name)
+/* Reads a run's newest table of this name, if it has one.  Returns TALLY_FORMAT if it is
+ * malformed. */
+static tally_status read_newest(landscape *t, tally_arena *arena, const char *run,
+                                const char *name)
 {
-    char path[TALLY_PATH_MOST], *text;
+    char path[TALLY_PATH_MOST];
+    TALLY_SCOPED char *text = NULL;
     size_t n;
 
-    *t = (report_landscape){0};
     TALLY_TRY(tally_path(path, "%s/probes", run));
     if (!find_newest(path, name, &t->step)) return TALLY_OK;
     TALLY_TRY(tally_path(path, "%s/probes/%s-%llu.csv", run, name,
                          (unsigned long long)t->step));
     TALLY_TRY(tally_file_read(path, BYTES_MOST, &text, &n));
-    tally_status status = parse(t, path, text);
-    free(text);
-    if (status) report_landscape_close(t);
-    return status;
+    return parse(t, arena, path, text);
 }
 
 /* ---- drawing ---- */
@@ -118,7 +119,7 @@ typedef struct frame {
     bool logarithmic; /* the last column of curves */
 } frame;
 
-static frame measure(const report_page *p, const report_landscape *of)
+static frame measure(const report_page *p, const landscape *of)
 {
     frame f;
 
@@ -140,7 +141,7 @@ static frame measure(const report_page *p, const report_landscape *of)
     return f;
 }
 
-static void add_axes(const report_landscape *t, const frame *f, report_text *script)
+static void add_axes(const landscape *t, const frame *f, report_text *script)
 {
     report_add(script,
                "set lmargin at screen 0.2\nset rmargin at screen 0.96\n"
@@ -156,7 +157,7 @@ static void add_axes(const report_landscape *t, const frame *f, report_text *scr
 }
 
 /* gnuplot needs a blank line between the rows of a surface's grid. */
-static void add_data(const report_landscape *t, report_text *script)
+static void add_data(const landscape *t, report_text *script)
 {
     report_add(script, "$d << EOD\n");
     for (size_t i = 0; i < t->rows; i++) {
@@ -188,7 +189,7 @@ static void add_surface(const frame *f, const char *colour, report_text *script)
                colour);
 }
 
-static void describe(const report_landscape *t, const frame *f, report_text *text)
+static const char *describe(report_page *p, const landscape *t, const frame *f)
 {
     double least = (double)INFINITY, most = -(double)INFINITY;
 
@@ -196,46 +197,61 @@ static void describe(const report_landscape *t, const frame *f, report_text *tex
         least = fmin(least, t->cells[(i + 1) * t->width - 1]);
         most = fmax(most, t->cells[(i + 1) * t->width - 1]);
     }
-    report_add(text, "%s from %.4g to %.4g.", t->columns[t->width - 1], least, most);
-    if (t->width == 2) return;
-    report_add(text, " Contours at");
+    const char *text = report_format(p, "%s from %.4g to %.4g.",
+                                     t->columns[t->width - 1], least, most);
+
+    if (t->width == 2) return text;
     for (int i = CONTOURS; i > 0; i--)
-        report_add(text, "%s %.3g", i < CONTOURS ? "," : "", contour(f, i));
-    report_add(text, ".");
+        text = report_format(p, "%s%s %.3g", text, i < CONTOURS ? "," : " Contours at",
+                             contour(f, i));
+    return report_format(p, "%s.", text);
 }
 
 static tally_status draw_one(report_page *p, const char *name, size_t k,
-                             const report_landscape *t, const frame *f)
+                             const landscape *t, const frame *f)
 {
     const char *words[] = {t->columns[0], t->columns[1], p->label[k]};
     const char *colour = plot_colour(p->colour[k]);
-    char caption[192];
+    const char *text = describe(p, t, f);
+    const char *caption = report_format(p, "%s of %s, step %llu", name, p->label[k],
+                                        (unsigned long long)t->step);
     report_plot plot = {.title = caption, .height = HEIGHT, .words = words};
-    report_text text = {0};
 
-    snprintf(caption, sizeof caption, "%s of %s, step %llu", name, p->label[k],
-             (unsigned long long)t->step);
     add_axes(t, f, &plot.script);
     add_data(t, &plot.script);
-    describe(t, f, &text);
+    report_add(&plot.description, "%s", text);
     if (t->width == 3)
         add_surface(f, colour, &plot.script);
     else
         report_add(&plot.script, "plot $d with lines lw 2.2 lc rgb '%s' title '@2@'\n",
                    colour);
-    tally_status status =
-        report_draw(p, &plot, &text, caption, t->width == 3 && text.at ? text.at : "");
-    report_text_close(&plot.script);
-    report_text_close(&text);
-    return status;
+    return report_draw(p, &plot, caption, t->width == 3 ? text : "");
 }
 
-tally_status report_landscape_draw(report_page *p, const char *name,
-                                   const report_landscape *of)
+tally_status report_draw_landscapes(report_page *p, const char *probe)
 {
+    TALLY_SCOPED_ARENA arena = {0};
+    landscape of[REPORT_RUNS_MOST] = {0};
+    bool any = false;
+
+    for (size_t k = 0; k < p->count; k++) {
+        tally_status status = read_newest(&of[k], &arena, p->runs[k].path, probe);
+
+        if (status == TALLY_MEMORY) return status;
+        if (status) {
+            fprintf(stderr, "tally: %s; the report leaves it out\n",
+                    tally_error_sentence());
+            tally_error_clear();
+            of[k].rows = 0;
+        }
+        any = any || of[k].rows > 0;
+    }
+    if (!any) return TALLY_OK;
     const frame f = measure(p, of);
 
+    sheet_pictures_begin(&p->sheet);
     for (size_t k = 0; k < p->count; k++)
-        if (of[k].rows) TALLY_TRY(draw_one(p, name, k, &of[k], &f));
+        if (of[k].rows) TALLY_TRY(draw_one(p, probe, k, &of[k], &f));
+    sheet_pictures_end(&p->sheet);
     return TALLY_OK;
 }

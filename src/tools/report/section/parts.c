@@ -80,7 +80,7 @@ tally_status report_draw_parts(report_page *p, const report_bars *bars,
         from[used++] = i;
     }
     if (used == 0) return TALLY_OK;
-    double *value = calloc(bars->rows * used, sizeof *value);
+    TALLY_SCOPED double *value = calloc(bars->rows * used, sizeof *value);
     if (!value) return TALLY_FAIL(MEMORY, "no memory for %zu bars", bars->rows);
     for (size_t row = 0; row < bars->rows; row++)
         for (size_t i = 0; i < used; i++)
@@ -89,9 +89,7 @@ tally_status report_draw_parts(report_page *p, const report_bars *bars,
     some.names = names;
     some.colours = colours;
     some.value = value;
-    tally_status status = report_draw_bars(p, &some, caption);
-    free(value);
-    return status;
+    return report_draw_bars(p, &some, caption);
 }
 
 /* Whether some run's steps have the part. */

@@ -6,24 +6,12 @@
 #include <stdio.h>
 #include <string.h>
 
-static const char prefix[] = "quantization/";
-
-bool report_is_of_quantization(const char *metric)
-{
-    return strncmp(metric, prefix, sizeof prefix - 1) == 0;
-}
+static const char prefix[] = REPORT_QUANTIZATION;
 
 static bool has_quantization(const report_run *r)
 {
     for (size_t i = 0; i < r->column_count; i++)
-        if (report_is_of_quantization(r->columns[i].name)) return true;
-    return false;
-}
-
-bool report_has_quantization(const report_page *p)
-{
-    for (size_t k = 0; k < p->count; k++)
-        if (has_quantization(&p->runs[k])) return true;
+        if (strncmp(r->columns[i].name, prefix, sizeof prefix - 1) == 0) return true;
     return false;
 }
 
@@ -37,15 +25,10 @@ static void write_figure(report_sheet *s, const report_run *r, const char *tenso
     snprintf(name, sizeof name, "%s%s/%s/%s", prefix, tensor, operand, figure);
     const report_column *c = report_run_column(r, name);
 
-    if (!c || !c->count) {
-        sheet_no_cell(s);
-        sheet_no_cell(s);
-        return;
-    }
-    for (size_t i = 0; i < c->count; i++)
+    for (size_t i = 0; c && i < c->count; i++)
         largest = fmax(largest, c->value[i]);
-    sheet_percent(s, c->value[c->count - 1]);
-    sheet_percent(s, largest);
+    sheet_percent_if(s, c, report_run_last(r, name));
+    sheet_percent_if(s, c, largest);
 }
 
 static void write_run(report_sheet *s, const report_run *r, const char *label)
@@ -71,9 +54,8 @@ static void write_run(report_sheet *s, const report_run *r, const char *label)
     sheet_table_end(s);
 }
 
-void report_write_quantization(report_page *p)
+tally_status report_write_quantization(report_page *p)
 {
-    sheet_section(&p->sheet, "quantization", "Quantization");
     sheet_say(
         &p->sheet,
         "What rounding does to each weight tensor, to the input that it multiplies "
@@ -84,4 +66,5 @@ void report_write_quantization(report_page *p)
     for (size_t k = 0; k < p->count; k++)
         if (has_quantization(&p->runs[k]))
             write_run(&p->sheet, &p->runs[k], p->label[k]);
+    return TALLY_OK;
 }

@@ -2,10 +2,9 @@
  *
  * Ranks from RANKS_MOST on, which no run has, are left out. */
 
+#include "base/scalar.h"
 #include "tools/report/page.h"
 
-#include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -49,25 +48,15 @@ static uint64_t ranks_of(const report_run *r)
 typedef struct crew {
     const report_run *run;
     uint64_t rank[RANKS_DRAWN];
-    char label[RANKS_DRAWN][32];
     const char *labels[RANKS_DRAWN];
     size_t count;
-    bool all;
+    const char *note; /* for captions, if ranks are left out */
 } crew;
 
 typedef struct worker {
     uint64_t rank;
     double seconds; /* of computing gradients */
 } worker;
-
-static int by_seconds(const void *a, const void *b)
-{
-    const worker *x = a, *y = b;
-
-    if (x->seconds < y->seconds || x->seconds > y->seconds)
-        return x->seconds < y->seconds ? 1 : -1;
-    return (x->rank > y->rank) - (x->rank < y->rank);
-}
 
 static int by_rank(const void *a, const void *b)
 {
@@ -76,13 +65,21 @@ static int by_rank(const void *a, const void *b)
     return (x->rank > y->rank) - (x->rank < y->rank);
 }
 
-static tally_status gather(crew *c, const report_run *r)
+static int by_seconds(const void *a, const void *b)
+{
+    const worker *x = a, *y = b;
+    int order = tally_compare_doubles(&y->seconds, &x->seconds);
+
+    return order ? order : by_rank(a, b);
+}
+
+static tally_status gather(report_page *p, crew *c, const report_run *r)
 {
     uint64_t ranks = ranks_of(r);
-    worker *workers = calloc(ranks ? ranks : 1, sizeof *workers);
+    worker *workers = tally_arena_allocate(&p->memory, ranks, sizeof *workers);
     size_t n = 0;
 
-    if (!workers) return TALLY_FAIL(MEMORY, "no memory to compare ranks");
+    TALLY_TRY(tally_arena_check(&p->memory, "a comparison of ranks"));
     for (uint64_t rank = 0; rank < ranks; rank++) {
         double seconds[REPORT_PARTS];
 
@@ -90,24 +87,20 @@ static tally_status gather(crew *c, const report_run *r)
         report_parts_of_rank(r, rank, seconds);
         workers[n++] = (worker){rank, seconds[REPORT_GRADIENT]};
     }
-    *c = (crew){.run = r, .all = n <= RANKS_DRAWN};
-    c->count = c->all ? n : RANKS_DRAWN;
+    *c = (crew){.run = r, .count = tally_min(n, RANKS_DRAWN)};
+    c->note = n > RANKS_DRAWN ? " (the 16 slowest)" : "";
     qsort(workers, n, sizeof *workers, by_seconds);
     qsort(workers, c->count, sizeof *workers, by_rank);
     for (size_t i = 0; i < c->count; i++) {
         c->rank[i] = workers[i].rank;
-        snprintf(c->label[i], sizeof *c->label, "rank %llu",
-                 (unsigned long long)c->rank[i]);
-        c->labels[i] = c->label[i];
+        c->labels[i] = report_format(p, "rank %llu", (unsigned long long)c->rank[i]);
     }
-    free(workers);
     return TALLY_OK;
 }
 
 static tally_status draw_seconds(report_page *p, const crew *c, const char *of)
 {
     double value[RANKS_DRAWN * REPORT_PARTS];
-    char caption[192];
     report_bars bars = {.title = "Time per rank",
                         .axis = "seconds of all steps",
                         .rows = c->count,
@@ -116,17 +109,15 @@ static tally_status draw_seconds(report_page *p, const crew *c, const char *of)
 
     for (size_t row = 0; row < c->count; row++)
         report_parts_of_rank(c->run, c->rank[row], &value[row * REPORT_PARTS]);
-    snprintf(caption, sizeof caption, "%s: total time by rank%s", of,
-             c->all ? "" : " (the 16 slowest)");
-    return report_draw_parts(p, &bars, caption);
+    return report_draw_parts(p, &bars,
+                             report_format(p, "%s: total time by rank%s", of, c->note));
 }
 
 static tally_status draw_bytes(report_page *p, const crew *c, const char *of,
                                size_t colour)
 {
     static const char *const names[] = {"sent"};
-    double value[RANKS_DRAWN], sum = 0;
-    char caption[192];
+    double value[RANKS_DRAWN] = {0}, sum = 0;
     report_bars bars = {.title = "Megabytes sent by each rank",
                         .axis = "megabytes sent in all steps",
                         .rows = c->count,
@@ -137,12 +128,11 @@ static tally_status draw_bytes(report_page *p, const crew *c, const char *of,
                         .value = value};
 
     for (size_t row = 0; row < c->count; row++) {
-        if (!report_run_entry(c->run, "exchange/bytes_sent", c->rank[row], &value[row]))
-            value[row] = 0;
+        report_run_entry(c->run, "exchange/bytes_sent", c->rank[row], &value[row]);
         sum += value[row] *= 1e-6;
     }
-    snprintf(caption, sizeof caption, "%s: megabytes sent, by rank%s", of,
-             c->all ? "" : " (the 16 slowest)");
+    const char *caption =
+        report_format(p, "%s: megabytes sent, by rank%s", of, c->note);
     return sum > 0 ? report_draw_bars(p, &bars, caption) : TALLY_OK;
 }
 
@@ -150,46 +140,34 @@ static tally_status draw_run(report_page *p, size_t k)
 {
     crew c;
 
-    TALLY_TRY(gather(&c, &p->runs[k]));
+    TALLY_TRY(gather(p, &c, &p->runs[k]));
     TALLY_TRY(draw_seconds(p, &c, p->label[k]));
     return draw_bytes(p, &c, p->label[k], p->colour[k]);
 }
 
 /* ---- tables ---- */
 
-static size_t choose(const report_run *r, const char *columns[COLUMNS])
-{
-    size_t n = 0;
-
-    for (size_t i = 0; i < COLUMNS; i++)
-        if (report_run_has_entries(r, column(i))) columns[n++] = column(i);
-    return n;
-}
-
 static void write_ranks(report_page *p, const report_run *r, const char *label)
 {
     const char *columns[COLUMNS], *heads[1 + COLUMNS] = {"rank"};
-    char names[COLUMNS][64], words[64], caption[128];
-    size_t n = choose(r, columns);
+    size_t n = 0;
     uint64_t ranks = ranks_of(r);
 
-    for (size_t i = 0; i < n; i++) {
-        snprintf(names[i], sizeof names[i], "#%s", columns[i]);
-        heads[1 + i] = names[i];
+    for (size_t i = 0; i < COLUMNS; i++) {
+        if (!report_run_has_entries(r, column(i))) continue;
+        columns[n++] = column(i);
+        heads[n] = report_format(p, "#%s", column(i));
     }
-    snprintf(caption, sizeof caption, "Ranks of %s", label);
-    sheet_table_begin(&p->sheet, true, caption, 1 + n, heads);
+    sheet_table_begin(&p->sheet, true, report_format(p, "Ranks of %s", label), 1 + n,
+                      heads);
     for (uint64_t rank = 0; rank < ranks; rank++) {
         if (!told(r, rank)) continue;
-        snprintf(words, sizeof words, "%llu", (unsigned long long)rank);
-        sheet_words(&p->sheet, words);
+        sheet_words(&p->sheet, report_format(p, "%llu", (unsigned long long)rank));
         for (size_t i = 0; i < n; i++) {
-            double value;
+            double value = 0;
+            bool known = report_run_entry(r, columns[i], rank, &value);
 
-            if (report_run_entry(r, columns[i], rank, &value))
-                sheet_number(&p->sheet, value);
-            else
-                sheet_no_cell(&p->sheet);
+            sheet_number_if(&p->sheet, known, value);
         }
     }
     sheet_table_end(&p->sheet);

@@ -3,10 +3,9 @@
 #include "base/aliases.h"
 #include "base/declaration.h"
 #include "run/config/config.h"
-#include "tools/report/options.h"
+#include "run/config/precedence.h"
 #include "tools/report/page.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* Where it was started and kept does not change what it did. */
@@ -17,21 +16,33 @@ static bool is_told(const char *name, const char *value)
            tally_spec_provides(&tally_comm_family, value, "simulated_ranks");
 }
 
-static void write_option(report_sheet *s, const char *name, const char *value)
+const char *report_shown(report_page *p, const char *option, const char *text)
 {
-    report_text flag = {0}, shown = {0}, both = {0};
+    const tally_family *family = tally_settings_family(option);
+    const size_t length = strcspn(text, ":");
+
+    if (!family) return text;
+    const char *member = report_format(p, "%.*s", (int)length, text);
+    return report_format(p, "%s%s", tally_member_label(family, member), text + length);
+}
+
+/* An option under the name that the command line shows. */
+static const char *flag_of(report_page *p, const char *name)
+{
     char label[TALLY_LABEL_MOST];
 
-    report_add(&flag, "--%s",
-               strlen(name) < sizeof label ? tally_flag_label(name, label) : name);
-    option_add_shown(&shown, name, value);
-    report_add_word(&both, flag.at ? flag.at : "");
+    return report_format(
+        p, "--%s", strlen(name) < sizeof label ? tally_flag_label(name, label) : name);
+}
+
+static void write_option(report_page *p, const char *name, const char *value)
+{
+    REPORT_SCOPED_TEXT both = {0};
+
+    report_add_word(&both, flag_of(p, name));
     report_add(&both, " ");
-    report_add_word(&both, shown.at ? shown.at : "");
-    sheet_code_word(s, both.at ? both.at : "");
-    report_text_close(&flag);
-    report_text_close(&shown);
-    report_text_close(&both);
+    report_add_word(&both, report_shown(p, name, value));
+    sheet_code_word(&p->sheet, both.at ? both.at : "");
 }
 
 /* Members have defaults of their own for these. */
@@ -41,18 +52,16 @@ static bool may_be_brought(const char *name)
 }
 
 /* What differs from the defaults of this program. */
-static void write_command(report_sheet *s, const report_run *r, const json_t *defaults)
+static void write_command(report_page *p, const report_run *r, const json_t *defaults)
 {
-    double ranks = json_number_value(json_object_get(r->manifest, "ranks"));
-    char launcher[64];
+    report_sheet *s = &p->sheet;
+    double ranks = report_run_number(r, "ranks");
     const char *name;
     json_t *value;
 
     sheet_code_begin(s);
-    if (ranks > 1 && !report_is_simulated(r)) {
-        snprintf(launcher, sizeof launcher, "mpirun -n %.0f", ranks);
-        sheet_code_word(s, launcher);
-    }
+    if (ranks > 1 && !report_is_simulated(r))
+        sheet_code_word(s, report_format(p, "mpirun -n %.0f", ranks));
     sheet_code_word(s, "tally train");
     json_object_foreach(r->options, name, value)
     {
@@ -63,57 +72,38 @@ static void write_command(report_sheet *s, const report_run *r, const json_t *de
 
         if (!text || !is_told(name, text) || (is_usual && !may_be_brought(name)))
             continue;
-        write_option(s, name, text);
+        write_option(p, name, text);
     }
     sheet_code_end(s);
 }
 
-static void write_value(report_sheet *s, const json_t *value)
+/* option: that the value belongs to, or "". */
+static void write_value(report_page *p, const char *option, const json_t *value)
 {
     if (json_is_string(value))
-        sheet_words(s, json_string_value(value));
-    else if (json_is_number(value))
-        sheet_number(s, json_number_value(value));
+        sheet_words(&p->sheet, report_shown(p, option, json_string_value(value)));
     else
-        sheet_no_cell(s);
-}
-
-/* An option under the names that the command line shows. */
-static void write_setting(report_sheet *s, const char *name, const json_t *value)
-{
-    report_text flag = {0}, shown = {0};
-    char label[TALLY_LABEL_MOST];
-
-    report_add(&flag, "--%s",
-               strlen(name) < sizeof label ? tally_flag_label(name, label) : name);
-    sheet_words(s, flag.at ? flag.at : "");
-    if (json_is_string(value)) option_add_shown(&shown, name, json_string_value(value));
-    if (shown.at)
-        sheet_words(s, shown.at);
-    else
-        write_value(s, value);
-    report_text_close(&flag);
-    report_text_close(&shown);
+        sheet_number_if(&p->sheet, json_is_number(value), json_number_value(value));
 }
 
 static void write_manifest(report_page *p, const report_run *r, const char *label)
 {
     static const char *const heads[] = {"entry", "value"};
-    char caption[96];
     const char *name;
     json_t *value;
 
-    snprintf(caption, sizeof caption, "Manifest of %s", label);
-    sheet_table_begin(&p->sheet, true, caption, 2, heads);
+    sheet_table_begin(&p->sheet, true, report_format(p, "Manifest of %s", label), 2,
+                      heads);
     json_object_foreach(r->manifest, name, value)
     {
         if (value == r->options) continue;
         sheet_words(&p->sheet, name);
-        write_value(&p->sheet, value);
+        write_value(p, "", value);
     }
     json_object_foreach(r->options, name, value)
     {
-        write_setting(&p->sheet, name, value);
+        sheet_words(&p->sheet, flag_of(p, name));
+        write_value(p, name, value);
     }
     sheet_table_end(&p->sheet);
 }
@@ -124,12 +114,11 @@ tally_status report_write_runs(report_page *p)
     tally_status status = tally_config_resolve(&usual);
     json_t *defaults = status ? NULL : tally_config_json(usual.options);
 
-    sheet_section(&p->sheet, "runs", "Runs");
     for (size_t k = 0; k < p->count; k++) {
         sheet_part(&p->sheet, p->runs[k].path);
         sheet_say(&p->sheet,
                   "Command line with the options that differ from the defaults:");
-        write_command(&p->sheet, &p->runs[k], defaults);
+        write_command(p, &p->runs[k], defaults);
         sheet_tables_begin(&p->sheet);
         write_manifest(p, &p->runs[k], p->label[k]);
         sheet_tables_end(&p->sheet);

@@ -3,8 +3,6 @@
 #include "base/file.h"
 #include "tools/report/page.h"
 
-#include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -114,15 +112,16 @@ static void add_images(const double *x, size_t tiles, const size_t size[2],
     report_add(script, "EOD\nplot $d matrix with image pixels\n");
 }
 
-static tally_status draw(report_page *p, size_t k, const char *text, double *x)
+static tally_status draw(report_page *p, size_t k, const char *path)
 {
-    const size_t features = count_features(text);
-    size_t size[2], tiles = 1;
-    char caption[160];
-    report_plot plot = {.title = caption, .height = HEIGHT};
-    report_text words = {0};
+    TALLY_SCOPED char *text = NULL;
+    double x[PIXELS_MOST] = {0};
+    size_t bytes, size[2], tiles = 1;
+    report_plot plot = {.title = report_format(p, "Samples of %s", p->label[k]),
+                        .height = HEIGHT};
 
-    snprintf(caption, sizeof caption, "Samples of %s", p->label[k]);
+    TALLY_TRY(tally_file_read(path, BYTES_MOST, &text, &bytes));
+    const size_t features = count_features(text);
     if (features == 2) {
         add_points(x, parse(text, 2 * (size_t)POINTS_MOST, x),
                    plot_colour(p->colour[k]), &plot.script);
@@ -136,36 +135,23 @@ static tally_status draw(report_page *p, size_t k, const char *text, double *x)
         if (tiles) add_range(&p->runs[k], &plot.script);
         if (tiles) add_images(x, tiles, size, &plot.script);
     }
-    report_add(&words, "%s generated from noise.", features == 2 ? "Points" : "Images");
-    tally_status status =
-        plot.script.used ? report_draw(p, &plot, &words, caption, "") : TALLY_OK;
-    report_text_close(&plot.script);
-    report_text_close(&words);
-    return status;
+    if (!plot.script.used) return TALLY_OK;
+    report_add(&plot.description, "%s generated from noise.",
+               features == 2 ? "Points" : "Images");
+    return report_draw(p, &plot, plot.title, "");
 }
 
 tally_status report_write_samples(report_page *p)
 {
-    double *x = calloc(PIXELS_MOST, sizeof *x);
-    tally_status status = TALLY_OK;
-    char path[TALLY_PATH_MOST], *text;
-    size_t n;
+    char path[TALLY_PATH_MOST];
 
-    if (!x) return TALLY_FAIL(MEMORY, "no memory for samples");
-    sheet_section(&p->sheet, "samples", "Samples");
     sheet_say(
         &p->sheet,
         "Output of the generator: the first samples of samples.csv in the run folder.");
-    if (p->draws) sheet_pictures_begin(&p->sheet);
-    for (size_t k = 0; k < p->count && p->draws && !status; k++) {
-        if (!find(&p->runs[k], path)) continue;
-        status = tally_file_read(path, BYTES_MOST, &text, &n);
-        if (!status) {
-            status = draw(p, k, text, x);
-            free(text);
-        }
-    }
-    if (p->draws) sheet_pictures_end(&p->sheet);
-    free(x);
-    return status;
+    if (!p->draws) return TALLY_OK;
+    sheet_pictures_begin(&p->sheet);
+    for (size_t k = 0; k < p->count; k++)
+        if (find(&p->runs[k], path)) TALLY_TRY(draw(p, k, path));
+    sheet_pictures_end(&p->sheet);
+    return TALLY_OK;
 }

@@ -9,12 +9,12 @@
  * step takes (seed, rate, epochs, ...) may differ.  The first step takes many times as
  * long as others, so a run of a few has no speed. */
 
+#include "base/scalar.h"
 #include "tools/report/options.h"
 #include "tools/report/page.h"
 #include "train/trainer.h"
 
 #include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,7 +28,8 @@ typedef struct point {
 } point;
 
 typedef struct series {
-    char name[96];
+    size_t first; /* run */
+    bool weak;
     double base, base_speed; /* the fewest ranks, and their mean speed */
 } series;
 
@@ -36,17 +37,13 @@ typedef struct scaling {
     const report_page *page;
     point points[REPORT_RUNS_MOST];
     series all[REPORT_RUNS_MOST];
-    size_t count; /* of series */
+    const char *names[REPORT_RUNS_MOST]; /* of the series */
+    size_t count;                        /* of series */
 } scaling;
 
 enum { ALONE = REPORT_RUNS_MOST }; /* the series of a run that is in none */
 
 /* ---- a run's speed ---- */
-
-static double manifest_number(const report_run *r, const char *name)
-{
-    return json_number_value(json_object_get(r->manifest, name));
-}
 
 /* A step has as many batches as ranks that do not only serve; without a rule it has all
  * rows, whose number does not matter. */
@@ -66,11 +63,11 @@ static void measure(scaling *s, size_t run)
 {
     const report_run *r = &s->page->runs[run];
     point *p = &s->points[run];
-    double on_node_0 = manifest_number(r, "ranks_on_node_0");
+    double on_node_0 = report_run_number(r, "ranks_on_node_0");
     double seconds = report_run_per_step(r, "train/seconds");
-    bool warm = r->rows && r->steps[r->rows - 1] >= STEPS_LEAST;
+    bool warm = report_run_steps(r) >= STEPS_LEAST;
 
-    *p = (point){.run = run, .series = ALONE, .ranks = manifest_number(r, "ranks")};
+    *p = (point){.run = run, .series = ALONE, .ranks = report_run_number(r, "ranks")};
     p->nodes = on_node_0 > 0 ? ceil(p->ranks / on_node_0) : (double)NAN;
     p->samples = samples_of(r, p->ranks);
     bool counts = warm && seconds > 0 && p->ranks > 0 && p->samples > 0;
@@ -176,29 +173,24 @@ static double mean_speed(const scaling *s, size_t i, double ranks)
     return sum / n;
 }
 
-static void name_series(scaling *s, size_t first, bool weak)
+/* By how their ranks agree, or by the first run where that is taken. */
+static void name_series(report_page *page, scaling *s, size_t i)
 {
-    report_text method = {0};
-    series *of = &s->all[s->count];
-    bool iterates = fabs(s->points[first].samples - 1) < 0.5;
+    const series *of = &s->all[i];
+    const char *name = report_method(page, &page->runs[of->first]);
+    bool iterates = fabs(s->points[of->first].samples - 1) < 0.5, taken = false;
 
-    report_add_method(&s->page->runs[first], &method);
-    snprintf(of->name, sizeof of->name, "%s", method.at ? method.at : "");
-    report_text_close(&method);
-    for (size_t i = 0; i < s->count; i++)
-        if (strcmp(s->all[i].name, of->name) == 0) {
-            snprintf(of->name, sizeof of->name, "%s", s->page->label[first]);
-            break;
-        }
-    if (!weak && !iterates)
-        strncat(of->name, " (strong)", sizeof of->name - strlen(of->name) - 1);
+    for (size_t k = 0; k < i; k++)
+        taken = taken || strcmp(s->names[k], name) == 0;
+    s->names[i] = report_format(page, "%s%s", taken ? page->label[of->first] : name,
+                                of->weak || iterates ? "" : " (strong)");
 }
 
-static void finish(scaling *s)
+static void finish(scaling *s, size_t first, bool weak)
 {
     series *of = &s->all[s->count];
 
-    of->base = (double)INFINITY;
+    *of = (series){.first = first, .weak = weak, .base = (double)INFINITY};
     for (size_t k = 0; k < s->page->count; k++)
         if (s->points[k].series == s->count)
             of->base = fmin(of->base, s->points[k].ranks);
@@ -223,20 +215,16 @@ static void find_series(scaling *s, const report_page *page)
             if (s->points[k].series != ALONE || isnan(s->points[k].speed) ||
                 !gather(s, k, weak == 1))
                 continue;
-            name_series(s, k, weak == 1);
-            finish(s);
+            finish(s, k, weak == 1);
         }
 }
 
 bool report_has_scaling(const report_page *p)
 {
-    scaling *s = calloc(1, sizeof *s);
+    scaling s;
 
-    if (!s) return false; /* the report runs out of memory soon after */
-    find_series(s, p);
-    bool any = s->count > 0;
-    free(s);
-    return any;
+    find_series(&s, p);
+    return s.count > 0;
 }
 
 /* ---- pictures ---- */
@@ -245,7 +233,7 @@ static int by_ranks(const void *a, const void *b)
 {
     const point *const *x = a, *const *y = b;
 
-    return ((*x)->ranks > (*y)->ranks) - ((*x)->ranks < (*y)->ranks);
+    return tally_compare_doubles(&(*x)->ranks, &(*y)->ranks);
 }
 
 /* The points of series i by their ranks; returns how many. */
@@ -270,7 +258,7 @@ static void add_data(const scaling *s, bool efficiency, report_text *script,
         double last = 0;
 
         report_add(script, "$s%zu << EOD\n", i);
-        report_add(text, "%s:", s->all[i].name);
+        report_add(text, "%s:", s->names[i]);
         for (size_t k = 0; k < n; k++) {
             double ranks = points[k]->ranks;
             double y = mean_speed(s, i, ranks) / s->all[i].base_speed;
@@ -288,9 +276,9 @@ static void add_data(const scaling *s, bool efficiency, report_text *script,
 }
 
 /* What the pictures have to hold; an efficiency above 1 is a cache's, or noise. */
-static void span(const scaling *s, double ranks[2], double *base, double *best)
+static void span(const scaling *s, double ranks[2], double *best)
 {
-    ranks[0] = *base = (double)INFINITY;
+    ranks[0] = (double)INFINITY;
     ranks[1] = 0;
     *best = 1;
     for (size_t k = 0; k < s->page->count; k++) {
@@ -299,16 +287,14 @@ static void span(const scaling *s, double ranks[2], double *base, double *best)
         ranks[1] = fmax(ranks[1], s->points[k].ranks);
         *best = fmax(*best, s->points[k].efficiency);
     }
-    for (size_t i = 0; i < s->count; i++)
-        *base = fmin(*base, s->all[i].base);
 }
 
 /* Ranks and speed-up by powers of two; the dashed line is what is ideal. */
 static void add_plot(const scaling *s, bool efficiency, report_text *script)
 {
-    double ranks[2], base, best;
+    double ranks[2], best;
 
-    span(s, ranks, &base, &best);
+    span(s, ranks, &best);
     report_add(script,
                "set lmargin at screen 0.16\nset rmargin at screen 0.95\n"
                "set tmargin at screen 0.95\nset bmargin at screen 0.2\n"
@@ -320,7 +306,7 @@ static void add_plot(const scaling *s, bool efficiency, report_text *script)
                    105 * best);
     else
         report_add(script, "set logscale y 2\nset yrange [*:%.10g]\nplot x / %.10g",
-                   1.2 * best * ranks[1] / base, base);
+                   1.2 * best * ranks[1] / ranks[0], ranks[0]);
     report_add(script, " lc rgb '#010102' lw 1.4 dt (6,5)");
     for (size_t i = 0; i < s->count; i++)
         report_add(script,
@@ -332,33 +318,23 @@ static void add_plot(const scaling *s, bool efficiency, report_text *script)
 
 static tally_status draw(report_page *page, const scaling *s, bool efficiency)
 {
-    const char *words[REPORT_RUNS_MOST];
     const char *title =
         efficiency ? "Efficiency against ranks" : "Speedup against ranks";
-    report_plot plot = {.height = HEIGHT, .title = title, .words = words};
-    report_text text = {0};
+    report_plot plot = {.height = HEIGHT, .title = title, .words = s->names};
 
-    for (size_t i = 0; i < s->count; i++)
-        words[i] = s->all[i].name;
-    add_data(s, efficiency, &plot.script, &text);
+    add_data(s, efficiency, &plot.script, &plot.description);
     add_plot(s, efficiency, &plot.script);
-    tally_status status = report_draw(page, &plot, &text, title, "");
-    report_text_close(&plot.script);
-    report_text_close(&text);
-    return status;
+    return report_draw(page, &plot, title, "");
 }
 
 static tally_status draw_both(report_page *p, const scaling *s)
 {
-    const char *names[REPORT_RUNS_MOST];
     size_t colours[REPORT_RUNS_MOST];
 
     if (!p->draws) return TALLY_OK;
-    for (size_t i = 0; i < s->count; i++) {
-        names[i] = s->all[i].name;
+    for (size_t i = 0; i < s->count; i++)
         colours[i] = PLOT_RUN + i % PLOT_RUNS;
-    }
-    sheet_legend(&p->sheet, s->count, colours, names);
+    sheet_legend(&p->sheet, s->count, colours, s->names);
     sheet_pictures_begin(&p->sheet);
     TALLY_TRY(draw(p, s, false));
     TALLY_TRY(draw(p, s, true));
@@ -373,21 +349,12 @@ static void write_point(report_sheet *s, const scaling *of, const point *p)
     bool counts = fabs(p->samples - 1) > 0.5;
 
     sheet_words(s, of->page->label[p->run]);
-    sheet_words(s, of->all[p->series].name);
+    sheet_words(s, of->names[p->series]);
     sheet_number(s, p->ranks);
-    if (isnan(p->nodes))
-        sheet_no_cell(s);
-    else
-        sheet_number(s, p->nodes);
-    if (counts)
-        sheet_number(s, p->samples);
-    else
-        sheet_no_cell(s);
+    sheet_number_if(s, !isnan(p->nodes), p->nodes);
+    sheet_number_if(s, counts, p->samples);
     sheet_number(s, 1000 * p->samples / p->speed);
-    if (counts)
-        sheet_number(s, p->speed);
-    else
-        sheet_no_cell(s);
+    sheet_number_if(s, counts, p->speed);
     sheet_number(s, p->speedup);
     sheet_percent(s, p->efficiency);
 }
@@ -412,11 +379,11 @@ static void write_table(report_page *p, const scaling *s)
 
 tally_status report_write_scaling(report_page *p)
 {
-    scaling *s = calloc(1, sizeof *s);
+    scaling s;
 
-    if (!s) return TALLY_FAIL(MEMORY, "no memory to compare the runs");
-    find_series(s, p);
-    sheet_section(&p->sheet, "scaling", "Scaling");
+    find_series(&s, p);
+    for (size_t i = 0; i < s.count; i++)
+        name_series(p, &s, i);
     sheet_say(&p->sheet,
               "A series consists of runs that differ in the number of ranks and "
               "in nothing else that affects step time. Speedup is throughput "
@@ -425,8 +392,7 @@ tally_status report_write_scaling(report_page *p)
               "fixed per rank (weak scaling) or, where marked strong, in total. "
               "Runs of fewer than %d steps are omitted.",
               STEPS_LEAST);
-    tally_status status = draw_both(p, s);
-    write_table(p, s);
-    free(s);
-    return status;
+    TALLY_TRY(draw_both(p, &s));
+    write_table(p, &s);
+    return TALLY_OK;
 }

@@ -2,26 +2,23 @@
 
 #include "tools/report/page.h"
 
-#include <stdio.h>
+static const char busy[] = "pipeline/compute_seconds";
 
 static void write_stages(report_page *p, const report_run *r, const char *label)
 {
     static const char *const heads[] = {"stage", "#compute (s)", "#idle (s)",
                                         "#idle (%)", "#sent to other stages (MB)"};
-    char text[128];
     double compute;
 
-    snprintf(text, sizeof text, "Stages of %s", label);
-    sheet_table_begin(&p->sheet, false, text, sizeof heads / sizeof *heads, heads);
-    for (unsigned s = 0; report_run_entry(r, "pipeline/compute_seconds", s, &compute);
-         s++) {
+    sheet_table_begin(&p->sheet, false, report_format(p, "Stages of %s", label),
+                      sizeof heads / sizeof *heads, heads);
+    for (unsigned s = 0; report_run_entry(r, busy, s, &compute); s++) {
         double idle = 0, bytes = 0, seconds = 0;
 
         report_run_entry(r, "pipeline/idle_seconds", s, &idle);
         report_run_entry(r, "pipeline/step_seconds", s, &seconds);
         report_run_entry(r, "pipeline/bytes_sent", s, &bytes);
-        snprintf(text, sizeof text, "%u", s);
-        sheet_words(&p->sheet, text);
+        sheet_words(&p->sheet, report_format(p, "%u", s));
         sheet_number(&p->sheet, compute);
         sheet_number(&p->sheet, idle);
         sheet_number(&p->sheet, seconds > 0 ? 100 * idle / seconds : 0);
@@ -32,12 +29,8 @@ static void write_stages(report_page *p, const report_run *r, const char *label)
 
 void report_write_stages(report_page *p)
 {
-    bool begun = false;
-
-    for (size_t k = 0; k < p->count; k++) {
-        if (!report_run_has_entries(&p->runs[k], "pipeline/compute_seconds")) continue;
-        if (!begun) sheet_part(&p->sheet, "Pipeline");
-        begun = true;
-        write_stages(p, &p->runs[k], p->label[k]);
-    }
+    if (report_has_entries(p, busy)) sheet_part(&p->sheet, "Pipeline");
+    for (size_t k = 0; k < p->count; k++)
+        if (report_run_has_entries(&p->runs[k], busy))
+            write_stages(p, &p->runs[k], p->label[k]);
 }

@@ -11,24 +11,20 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Writes how ranks mix their weights; false: by that alone, without an exchange. */
-static bool add_mix(const report_run *r, report_text *text)
+/* The mix by which ranks combine their weights; NULL: none, or a program's. */
+static const tally_mix_ops *mix_of(const report_run *r)
 {
     const char *mix = report_run_option(r, "mix");
     char name[64];
     const tally_about *about;
 
     snprintf(name, sizeof name, "%.*s", (int)strcspn(mix, ":"), mix);
-    if (!*name || strcmp(name, "none") == 0) return true;
-    if (tally_family_find(&tally_mix_family, name, &about))
-        return true; /* a program's */
-    bool exchanges = ((const tally_mix_ops *)(const void *)about)->rounds;
-
-    report_add(text, "%s%s", name, exchanges ? ", " : "");
-    return exchanges;
+    if (!*name || strcmp(name, "none") == 0) return NULL;
+    return tally_family_find(&tally_mix_family, name, &about) ? NULL
+                                                              : (const void *)about;
 }
 
-void report_add_method(const report_run *r, report_text *text)
+const char *report_method(report_page *p, const report_run *r)
 {
     static const char *const shown[][2] = {
         {"exchange",  ""    },
@@ -39,32 +35,34 @@ void report_add_method(const report_run *r, report_text *text)
     const char *trainer = report_run_option(r, "trainer");
     int length = (int)strcspn(trainer, ":");
 
-    if (!tally_trainer_spec_has(trainer, TALLY_EXCHANGES)) {
-        report_add(text, "%.*s", length, trainer);
-        if (tally_trainer_spec_has(trainer, TALLY_HAS_CONSISTENCY))
-            report_add(text, ", %s", report_run_option(r, "consistency"));
-        return;
-    }
-    if (!add_mix(r, text)) return;
+    if (!tally_trainer_spec_has(trainer, TALLY_EXCHANGES))
+        return tally_trainer_spec_has(trainer, TALLY_HAS_CONSISTENCY)
+                   ? report_format(p, "%.*s, %s", length, trainer,
+                                   report_run_option(r, "consistency"))
+                   : report_format(p, "%.*s", length, trainer);
+    const tally_mix_ops *mix = mix_of(r);
+
+    if (mix && !mix->rounds) return mix->about.name; /* there is no exchange */
+    const char *text = mix ? report_format(p, "%s, ", mix->about.name) : "";
     for (size_t i = 0; i < 4; i++) {
         const char *value = report_run_option(r, shown[i][0]);
 
         length = (int)strcspn(value, ":");
         if (length == 0 || strncmp(value, shown[i][1], (size_t)length) == 0) continue;
-        report_add(text, "%s%.*s", i ? ", " : "", length, value);
+        text = report_format(p, "%s%s%.*s", text, i ? ", " : "", length, value);
     }
+    return text;
 }
 
 /* ---- one run alone ---- */
 
 static void add_count(report_sheet *s, const char *name, double x, const char *unit)
 {
-    report_text value = {0};
+    REPORT_SCOPED_TEXT value = {0};
 
     report_add_number(&value, x);
     report_add(&value, "%s", unit);
     sheet_fact(s, name, value.at ? value.at : "");
-    report_text_close(&value);
 }
 
 /* A number with its unit; what is not finite is left out. */
@@ -104,8 +102,8 @@ static void write_facts(report_sheet *s, const report_run *r)
              100 * report_run_last(r, tested ? "test/accuracy" : "validate/accuracy"),
              4, " %");
     add_fact(s, "training loss", report_run_last(r, "train/loss"), 3, "");
-    add_count(s, "steps", r->rows ? (double)r->steps[r->rows - 1] : 0, "");
-    add_count(s, "ranks", json_number_value(json_object_get(r->manifest, "ranks")), "");
+    add_count(s, "steps", (double)report_run_steps(r), "");
+    add_count(s, "ranks", report_run_number(r, "ranks"), "");
     if (isfinite(step))
         sheet_fact(s, report_is_simulated(r) ? "mean step, simulated" : "mean step",
                    cli_words_seconds(step, time));
@@ -116,20 +114,9 @@ static void write_facts(report_sheet *s, const report_run *r)
 
 /* ---- a row for each run ---- */
 
-static void number_or_none(report_sheet *s, const report_run *r, const char *name)
-{
-    if (report_run_column(r, name))
-        sheet_number(s, report_run_last(r, name));
-    else
-        sheet_no_cell(s);
-}
-
 static void percent_or_none(report_sheet *s, const report_run *r, const char *name)
 {
-    if (report_run_column(r, name))
-        sheet_percent(s, report_run_last(r, name));
-    else
-        sheet_no_cell(s);
+    sheet_percent_if(s, report_run_column(r, name), report_run_last(r, name));
 }
 
 /* A count "so far" per step, `scale` times. */
@@ -138,31 +125,25 @@ static void per_step(report_sheet *s, const report_run *r, const char *name,
 {
     double each = scale * report_run_per_step(r, name);
 
-    if (isnan(each))
-        sheet_no_cell(s);
-    else
-        sheet_number(s, each);
+    sheet_number_if(s, !isnan(each), each);
 }
 
-static void write_run(report_sheet *s, const report_run *r, const char *label)
+static void write_run(report_page *p, const report_run *r, const char *label)
 {
-    report_text method = {0};
-    const json_t *ranks = json_object_get(r->manifest, "ranks");
+    report_sheet *s = &p->sheet;
 
-    report_add_method(r, &method);
     sheet_words(s, label);
-    sheet_words(s, method.at ? method.at : "");
-    sheet_number(s, json_number_value(ranks));
-    sheet_number(s, r->rows ? (double)r->steps[r->rows - 1] : 0);
-    number_or_none(s, r, "train/loss");
+    sheet_words(s, report_method(p, r));
+    sheet_number(s, report_run_number(r, "ranks"));
+    sheet_number(s, (double)report_run_steps(r));
+    report_write_last(s, r, "train/loss");
     percent_or_none(s, r, "validate/accuracy");
     percent_or_none(s, r, "test/accuracy");
     sheet_words(s, report_is_simulated(r) ? "simulated" : "measured");
-    number_or_none(s, r, "train/seconds");
+    report_write_last(s, r, "train/seconds");
     per_step(s, r, "train/seconds", 1000);
-    number_or_none(s, r, "exchange/bytes_sent");
+    report_write_last(s, r, "exchange/bytes_sent");
     per_step(s, r, "exchange/bytes_sent", 1);
-    report_text_close(&method);
 }
 
 static void write_table(report_page *p)
@@ -182,7 +163,7 @@ static void write_table(report_page *p)
 
     sheet_table_begin(&p->sheet, false, "Results", sizeof heads / sizeof *heads, heads);
     for (size_t k = 0; k < p->count; k++)
-        write_run(&p->sheet, &p->runs[k], p->label[k]);
+        write_run(p, &p->runs[k], p->label[k]);
     sheet_table_end(&p->sheet);
 }
 
@@ -233,8 +214,7 @@ static bool has_ended(const report_run *r)
     const report_column *test = report_run_column(r, "test/loss");
 
     if (test && test->row[test->count - 1] + 1 == r->rows) return true;
-    return r->entry_count > 0 &&
-           (r->rows == 0 || r->entries_step >= r->steps[r->rows - 1]);
+    return r->entry_count > 0 && r->entries_step >= report_run_steps(r);
 }
 
 /* The loss of the step that failed is the last that a run says. */
@@ -255,7 +235,7 @@ static void say_unfinished(report_page *p, size_t k)
                   p->label[k]);
     else if (!has_ended(r) && has_diverged(r))
         sheet_say(&p->sheet, "%s diverged: its loss was not finite in step %llu.",
-                  p->label[k], (unsigned long long)r->steps[r->rows - 1]);
+                  p->label[k], (unsigned long long)report_run_steps(r));
     else if (!has_ended(r))
         sheet_say(&p->sheet,
                   "%s has not finished: it is still running, was stopped, or failed.",
@@ -264,14 +244,12 @@ static void say_unfinished(report_page *p, size_t k)
 
 tally_status report_write_summary(report_page *p)
 {
-    report_sheet *s = &p->sheet;
-
-    sheet_section(s, "summary", "Summary");
-    if (p->count == 1) write_facts(s, &p->runs[0]);
+    if (p->count == 1) write_facts(&p->sheet, &p->runs[0]);
     write_table(p);
     for (size_t k = 0; k < p->count; k++)
         say_simulated(p, k);
     for (size_t k = 0; k < p->count; k++)
         say_unfinished(p, k);
-    return p->count > 1 ? report_write_differences(p) : TALLY_OK;
+    if (p->count > 1) report_write_differences(p);
+    return TALLY_OK;
 }

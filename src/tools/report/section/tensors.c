@@ -5,7 +5,6 @@
 
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 enum { DRAWN = 24 };
 
@@ -20,6 +19,7 @@ static double weights_of(const report_run *r)
 
 /* ---- with a ledger ---- */
 
+static const char ledger_metric[] = "ledger/same_node/sent"; /* every ledger has it */
 static const char *const links[] = {"same_node", "other_node"};
 static const char *const link_names[] = {"same node", "other node"};
 static const size_t link_colours[] = {PLOT_LINK, PLOT_LINK + 1};
@@ -28,7 +28,7 @@ enum { LINKS = sizeof links / sizeof *links };
 
 static bool has_ledger(const report_run *r)
 {
-    return report_run_has_entries(r, "ledger/same_node/sent");
+    return report_run_has_entries(r, ledger_metric);
 }
 
 static double entry_of(const report_run *r, size_t link, const char *figure, size_t t)
@@ -52,7 +52,6 @@ static bool has_bytes(const report_run *r)
 
 static tally_status draw_ledger(report_page *p, const report_run *r, const char *label)
 {
-    char caption[192];
     const char *labels[DRAWN];
     double value[DRAWN * LINKS], sum = 0;
     report_bars bars = {.title = "Megabytes sent per tensor",
@@ -69,8 +68,9 @@ static tally_status draw_ledger(report_page *p, const report_run *r, const char 
             sum += value[i * LINKS + k] = 1e-6 * entry_of(r, k, "sent", i);
     }
     if (sum <= 0) return TALLY_OK;
-    snprintf(caption, sizeof caption, "%s: megabytes by tensor and link%s", label,
-             r->tensor_count > DRAWN ? " (the first 24)" : "");
+    const char *caption =
+        report_format(p, "%s: megabytes by tensor and link%s", label,
+                      r->tensor_count > DRAWN ? " (the first 24)" : "");
     return report_draw_bars(p, &bars, caption);
 }
 
@@ -79,10 +79,9 @@ static void write_ledger(report_page *p, const report_run *r, const char *label)
     static const char *const heads[] = {"tensor",   "link",       "#logical",
                                         "#encoded", "#predicted", "#sent"};
     static const char *const figures[] = {"logical", "encoded", "predicted", "sent"};
-    char caption[96];
 
-    snprintf(caption, sizeof caption, "Ledger of %s", label);
-    sheet_table_begin(&p->sheet, true, caption, 6, heads);
+    sheet_table_begin(&p->sheet, true, report_format(p, "Ledger of %s", label), 6,
+                      heads);
     for (size_t i = 0; i < r->tensor_count; i++)
         for (size_t k = 0; k < LINKS; k++) {
             if (entry_of(r, k, "predicted", i) + entry_of(r, k, "sent", i) <= 0)
@@ -101,7 +100,6 @@ static tally_status draw_shares(report_page *p, size_t run)
 {
     static const char *const name[] = {"share"};
     const report_run *r = &p->runs[run];
-    char caption[192];
     const char *labels[DRAWN];
     double value[DRAWN], all = weights_of(r);
     report_bars bars = {.title = "Share of the weights, by tensor",
@@ -118,8 +116,9 @@ static tally_status draw_shares(report_page *p, size_t run)
         bars.rows++;
     }
     if (bars.rows == 0 || all <= 0) return TALLY_OK;
-    snprintf(caption, sizeof caption, "%s: percent of the weights, by tensor%s",
-             p->label[run], r->tensor_count > DRAWN ? " (the first 24)" : "");
+    const char *caption =
+        report_format(p, "%s: percent of the weights, by tensor%s", p->label[run],
+                      r->tensor_count > DRAWN ? " (the first 24)" : "");
     return report_draw_bars(p, &bars, caption);
 }
 
@@ -130,10 +129,9 @@ static void write_shares(report_page *p, const report_run *r, const char *label)
                                         "#estimated bytes/step"};
     double bytes = report_run_per_step(r, "exchange/bytes_sent"), all = weights_of(r);
     bool estimates = !has_ledger(r);
-    char caption[96];
 
-    snprintf(caption, sizeof caption, "Tensors of %s", label);
-    sheet_table_begin(&p->sheet, true, caption, estimates ? 5 : 4, heads);
+    sheet_table_begin(&p->sheet, true, report_format(p, "Tensors of %s", label),
+                      estimates ? 5 : 4, heads);
     for (size_t i = 0; i < r->tensor_count; i++) {
         double share = all > 0 ? (double)r->tensors[i].weights / all : 0;
 
@@ -141,11 +139,7 @@ static void write_shares(report_page *p, const report_run *r, const char *label)
         sheet_words(&p->sheet, r->tensors[i].shape);
         sheet_number(&p->sheet, (double)r->tensors[i].weights);
         sheet_number(&p->sheet, 100 * share);
-        if (!estimates) continue;
-        if (isnan(bytes))
-            sheet_no_cell(&p->sheet);
-        else
-            sheet_number(&p->sheet, bytes * share);
+        if (estimates) sheet_number_if(&p->sheet, !isnan(bytes), bytes * share);
     }
     sheet_table_end(&p->sheet);
 }
@@ -153,16 +147,14 @@ static void write_shares(report_page *p, const report_run *r, const char *label)
 /* The pictures of all runs, and what the colours of links are. */
 static tally_status draw(report_page *p)
 {
-    bool ledgers = false;
 
     if (!p->draws) return TALLY_OK;
     if (p->count > REPORT_DRAWN_MOST) {
         sheet_say(&p->sheet, "Too many runs to plot; see the tables.");
         return TALLY_OK;
     }
-    for (size_t k = 0; k < p->count; k++)
-        ledgers = ledgers || has_ledger(&p->runs[k]);
-    if (ledgers) sheet_legend(&p->sheet, LINKS, link_colours, link_names);
+    if (report_has_entries(p, ledger_metric))
+        sheet_legend(&p->sheet, LINKS, link_colours, link_names);
     sheet_pictures_begin(&p->sheet);
     for (size_t k = 0; k < p->count; k++)
         TALLY_TRY(has_ledger(&p->runs[k]) ? draw_ledger(p, &p->runs[k], p->label[k])
@@ -175,7 +167,6 @@ tally_status report_write_tensors(report_page *p)
 {
     report_sheet *s = &p->sheet;
 
-    sheet_section(s, "bytes", "Bytes by tensor and link");
     sheet_say(s,
               "The ledger counts the bytes that all ranks sent for each tensor, "
               "within a node and between nodes, over all steps of processes that "

@@ -1,10 +1,10 @@
 /* time.c — where the time of the steps of each run went; and how evenly ranks computed.
  */
 
+#include "base/scalar.h"
 #include "tools/report/page.h"
 
 #include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -66,29 +66,15 @@ static tally_status draw_runs(report_page *p)
     return TALLY_OK;
 }
 
-/* Metrics that some run has, and their heads; returns how many. */
-static size_t choose(const report_page *p, const char *metrics[REPORT_PARTS])
-{
-    size_t n = 0;
-
-    for (size_t i = 0; i < REPORT_PARTS; i++)
-        for (size_t k = 0; k < p->count; k++)
-            if (report_run_column(&p->runs[k], report_part_metrics[i])) {
-                metrics[n++] = report_part_metrics[i];
-                break;
-            }
-    return n;
-}
-
 static void write_runs(report_page *p)
 {
     const char *metrics[REPORT_PARTS], *heads[2 + REPORT_PARTS] = {"run", "#seconds"};
-    char names[REPORT_PARTS][64];
-    size_t n = choose(p, metrics);
+    size_t n = 0;
 
-    for (size_t i = 0; i < n; i++) {
-        snprintf(names[i], sizeof names[i], "#%s", metrics[i]);
-        heads[2 + i] = names[i];
+    for (size_t i = 0; i < REPORT_PARTS; i++) {
+        if (!report_has_metric(p, report_part_metrics[i])) continue;
+        heads[2 + n] = report_format(p, "#%s", report_part_metrics[i]);
+        metrics[n++] = report_part_metrics[i];
     }
     sheet_table_begin(&p->sheet, true, "Total seconds on rank 0", 2 + n, heads);
     for (size_t k = 0; k < p->count; k++) {
@@ -96,24 +82,13 @@ static void write_runs(report_page *p)
 
         sheet_words(&p->sheet, p->label[k]);
         sheet_number(&p->sheet, report_run_last(r, "train/seconds"));
-        for (size_t i = 0; i < n; i++) {
-            if (report_run_column(r, metrics[i]))
-                sheet_number(&p->sheet, report_run_last(r, metrics[i]));
-            else
-                sheet_no_cell(&p->sheet);
-        }
+        for (size_t i = 0; i < n; i++)
+            report_write_last(&p->sheet, r, metrics[i]);
     }
     sheet_table_end(&p->sheet);
 }
 
 /* ---- stragglers ---- */
-
-static int compare(const void *a, const void *b)
-{
-    const double *x = a, *y = b;
-
-    return (*x > *y) - (*x < *y);
-}
 
 typedef struct evenness {
     size_t ranks;
@@ -140,7 +115,7 @@ static tally_status measure(const report_run *r, evenness *e)
         }
         seconds[e->ranks++] = of->value;
     }
-    qsort(seconds, e->ranks, sizeof *seconds, compare);
+    qsort(seconds, e->ranks, sizeof *seconds, tally_compare_doubles);
     if (e->ranks)
         e->median = 0.5 * (seconds[(e->ranks - 1) / 2] + seconds[e->ranks / 2]);
     free(seconds);
@@ -182,7 +157,6 @@ static tally_status write_stragglers(report_page *p)
 
 tally_status report_write_time(report_page *p)
 {
-    sheet_section(&p->sheet, "time", "Time breakdown");
     report_write_parts(p);
     TALLY_TRY(draw_runs(p));
     sheet_tables_begin(&p->sheet);
