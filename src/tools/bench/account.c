@@ -3,13 +3,12 @@
 
 #include "tools/bench/account.h"
 
-#include "tally/collective.h"
-
+#include "base/allocation.h"
+#include "comm/collective/blocking.h"
 #include "run/accounting.h"
 #include "run/training/hooks.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 /* What one rank saw; bytes are sums. */
 typedef struct record {
@@ -172,20 +171,6 @@ static bench_account join(const record *all, int size, double first, double last
     return sum;
 }
 
-static tally_status gather(tally_run *run, const meter *m, bench_account *account)
-{
-    tally_comm *c = run->comm;
-    record mine = record_of(run, m), *all = calloc((size_t)c->size, sizeof *all);
-    tally_status status =
-        all ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %d accounts", c->size);
-
-    status = tally_agree(c, status);
-    if (!status) status = tally_gather_all(c, &mine, sizeof mine, all);
-    if (!status) *account = join(all, c->size, (double)m->step, (double)run->step);
-    free(all);
-    return status;
-}
-
 tally_status bench_account_take(tally_run *run, tally_comm *c,
                                 const bench_target *target, bench_account *account)
 {
@@ -199,5 +184,10 @@ tally_status bench_account_take(tally_run *run, tally_comm *c,
     tally_status status = tally_run_train(run);
     if (status != TALLY_STOPPED || !run->enough) TALLY_TRY(status);
     tally_error_clear();
-    return gather(run, &m, account);
+    const record mine = record_of(run, &m);
+    TALLY_SCOPED record *all = NULL;
+
+    TALLY_TRY(tally_gather_new(run->comm, &mine, sizeof mine, &all));
+    *account = join(all, run->comm->size, (double)m.step, (double)run->step);
+    return TALLY_OK;
 }

@@ -9,12 +9,11 @@
 #include "tools/console/failure.h"
 #include "tools/console/table.h"
 
-/* Rows of a bench's flags. */
-#define BENCH_STYLE_FLAGS(as_json, as_csv)                                             \
-    {.name = "json", .set = as_json, .help = "print one line of JSON"},                \
-    {                                                                                  \
-        .name = "csv", .set = as_csv, .help = "print comma-separated values"           \
-    }
+/* The last rows of every bench's flags. */
+#define BENCH_LAST_FLAGS(call)                                                         \
+    {.name = "json", .set = &(call).json, .help = "print one line of JSON"},           \
+        {.name = "csv", .set = &(call).csv, .help = "print comma-separated values"},   \
+        CLI_LAST_FLAGS(&(call).help)
 
 /* The flag of a bench that takes no options of a run. */
 #define BENCH_TIMEOUT_FLAG(words)                                                      \
@@ -30,50 +29,58 @@ tally_status bench_net(cli_failure *failure, int count, char *const *words);
 tally_status bench_train(cli_failure *failure, int count, char *const *words);
 tally_status bench_predict(cli_failure *failure, int count, char *const *words);
 
-/* Benches use no option of a run: false for every name. */
-bool bench_takes(const char *name);
-
 /* Those of a run that is not kept: all but --out, --trace and --strategy. */
 bool bench_takes_run(const char *name);
 
-/* *options <- those of a run by an entry of --compare (compare.h; NULL: as the words
- * say), resolved, owned by the caller; of so many steps (NULL: as tally train), unless
- * the words say how many.  Reads the words anew.  Returns TALLY_OPTION or TALLY_MEMORY.
- */
-tally_status bench_run_options(const cli_grammar *grammar, int count,
-                               char *const *words, const char *entry, const char *steps,
-                               json_t **options);
+/* What distinguishes a bench.  `job` is its own state, as given to bench_launch. */
+typedef struct bench_topic {
+    const char *command;             /* "tally bench exchange" */
+    const char *about, *examples;    /* for help; examples may be NULL */
+    bool (*takes)(const char *name); /* which options of a run; NULL: none */
+    /* Parses the flags' values; given: the options of a run among the words. */
+    tally_status (*read)(void *job, const tally_run *given);
+    tally_status (*run)(tally_comm *c, const void *job); /* on every rank */
+} bench_topic;
 
-/* How a bench of several ranks was started. */
+/* How a bench was started, and the flags that benches share. */
 typedef struct bench_call {
-    const char *topic; /* "exchange" */
+    const bench_topic *topic;
+    cli_failure *failure;
     int count;
-    char *const *words; /* what followed it */
-    tally_status asked; /* of reading the words; agreed on once there are ranks */
-    double timeout;     /* seconds in one wait that end the bench; 0: never */
+    char *const *words; /* what followed the topic */
+    const char *comm;   /* at first the default, on which bad words are reported */
+    const char *timeout_words; /* NULL: 600 seconds */
+    bool help, json, csv;
+    /* Set by bench_launch. */
+    cli_grammar grammar;
+    cli_style style;
 } bench_call;
 
-/* call->timeout <- --timeout; NULL: 600.  Returns TALLY_OPTION. */
-tally_status bench_read_timeout(const char *text, bench_call *call);
+/* Reads the words, and prints the help or runs the topic on all ranks.  Returns
+ * TALLY_MISMATCH, agreed by all, when ranks run other builds of Tally, or were given another
+ * bench or other words.  While it runs SIGUSR2 has a table printed of what each rank does,
+ * and a wait that reaches the timeout ends the bench with it.  Where ranks are simulated a
+ * deadlock is told anyway. */
+tally_status bench_launch(bench_call *call, const cli_flag *flags, void *job);
 
-/* Agrees on call->asked.  Returns TALLY_MISMATCH, agreed by all, when ranks run other
- * builds of Tally, or were given another bench or other words.  From here on SIGUSR2
- * has a table printed of what each rank does, and a wait that reaches the timeout ends
- * the bench with it; until tally_watch_close.  Where ranks are simulated a deadlock is
- * told anyway.  Collective. */
-tally_status bench_meet(tally_comm *c, const bench_call *call);
-
-/* Returns TALLY_OPTION when both forms are asked for. */
-tally_status bench_check_style(bool json, bool csv);
+/* *options <- those of a run by an entry of --compare (compare.h; NULL: as the words
+ * say), resolved, owned by the caller; of so many steps (NULL: as tally train), unless
+ * the words say how many.  Reads the words anew.  The first options give the call its comm
+ * and timeout, and must outlive it.  Returns TALLY_OPTION or TALLY_MEMORY. */
+tally_status bench_run_options(bench_call *call, const char *entry, const char *steps,
+                               json_t **options);
 
 /* head (may be NULL for want of memory; given back) with the table's rows, as one line
  * on standard output.  Returns TALLY_MEMORY or TALLY_FILE. */
 tally_status bench_print_json(json_t *head, cli_table *table);
 
-/* ---- clocks and rates: machine.c ---- */
+/* Of messages between ranks, outside what is measured. */
+enum { BENCH_TAG = TALLY_TAG(TALLY_USER, 1) };
 
-double bench_now(void);  /* seconds of a clock that never turns back */
-double bench_work(void); /* seconds that this thread has had a processor */
+/* Receives such a message, but the core is left to those who are measured. */
+tally_status bench_sleep_until_told(tally_comm *c, int from, void *p, size_t n);
+
+/* ---- rates: machine.c ---- */
 
 typedef struct bench_times {
     double least, median, most; /* seconds */
@@ -96,12 +103,20 @@ enum { BENCH_MEMORY = 128 << 20 }; /* bytes that no cache holds */
 tally_status bench_memory_measure(size_t bytes, bench_memory *m);
 
 /* *flops <- operations a second of a product of n x n matrices, at best, by a clock of
- * the above, with as many threads as products have.  Returns TALLY_MEMORY. */
+ * base/system/clock.h, with as many threads as products have.  Returns TALLY_MEMORY. */
 tally_status bench_product_measure(size_t n, double (*clock)(void), double *flops);
 
 /* Reads n values of v, reads and writes n values of w: the least that moving w by the
  * signs of v asks of memory. */
 void bench_traffic(const tally_real *v, tally_real *w, size_t n);
+
+/* ---- cells of tables: shared.c ---- */
+
+/* Three cells: the minimum, the median and the maximum, in microseconds. */
+void bench_write_times(cli_table *table, bench_times times);
+
+/* Three cells: the median, the minimum and the maximum, each times `unit`. */
+void bench_write_spread(cli_table *table, double unit, bench_times times);
 
 /* ---- vectors whose sums are known: values.c ---- */
 

@@ -19,6 +19,13 @@
 
 /* ---- the vectors ---- */
 
+/* From calloc: most of it is never touched, and there may be thousands of simulated ranks. */
+static double *allocate_times(bench_arena *a)
+{
+    return tally_arena_adopt(
+        &a->memory, calloc(BENCH_WARM_UPS + BENCH_REPEATS_MOST, sizeof(double)));
+}
+
 /* As square a matrix as powers of two make it: powersgd compresses no vector. */
 static size_t rows_of(size_t n)
 {
@@ -36,27 +43,18 @@ tally_status bench_arena_open(bench_arena *a, size_t bytes)
     size_t rows = rows_of(n), shape[2] = {rows, n / rows};
 
     TALLY_TRY(tally_layout_add(&a->layout, "v", TALLY_WEIGHT, 2, shape));
-    a->v = tally_allocate(n, sizeof *a->v);
-    if (!a->v) return TALLY_FAIL(MEMORY, "no memory for a vector of %zu values", n);
-    if (!a->update) return TALLY_OK;
-    a->w = tally_allocate(n, sizeof *a->w);
-    a->room = tally_allocate(n, sizeof *a->room);
-    a->traffic = calloc(BENCH_REPEATS_MOST + BENCH_WARM_UPS, sizeof *a->traffic);
-    if (!a->w || !a->room || !a->traffic)
-        return TALLY_FAIL(MEMORY, "no memory for %zu weights", n);
-    memset(a->w, 0, n * sizeof *a->w);
-    memset(a->room, 0, n * sizeof *a->room);
-    return TALLY_OK;
+    a->v = tally_arena_allocate(&a->memory, n, sizeof *a->v);
+    if (a->update) {
+        a->w = tally_arena_allocate(&a->memory, n, sizeof *a->w);
+        a->room = tally_arena_allocate(&a->memory, n, sizeof *a->room);
+        a->traffic = allocate_times(a);
+    }
+    return tally_arena_check(&a->memory, "a vector of %zu values", n);
 }
 
 void bench_arena_close(bench_arena *a)
 {
-    free(a->v);
-    free(a->w);
-    free(a->room);
-    free(a->traffic);
-    a->v = a->w = a->room = NULL;
-    a->traffic = NULL;
+    tally_arena_free(&a->memory);
     tally_layout_close(&a->layout);
 }
 
@@ -125,10 +123,9 @@ tally_status bench_contender_open(bench_contender *o, const char *spec,
     TALLY_TRY(bench_exchange_find(spec, &about));
     bool whole = ((const tally_exchange_ops *)(const void *)about)->whole;
     TALLY_TRY(tally_plan(&a->layout, whole ? 0 : a->bucket, &o->plan, &o->spans));
-    o->agreed = calloc(o->spans, sizeof *o->agreed);
-    o->times = calloc(BENCH_REPEATS_MOST + BENCH_WARM_UPS, sizeof *o->times);
-    if (!o->agreed || !o->times)
-        return TALLY_FAIL(MEMORY, "no memory for the times of %s", o->name);
+    o->agreed = tally_arena_allocate(&a->memory, o->spans, sizeof *o->agreed);
+    o->times = allocate_times(a);
+    TALLY_TRY(tally_arena_check(&a->memory, "the times of %s", o->name));
     TALLY_TRY(
         tally_exchange_open(&o->x, spec, a->comm, &a->layout, o->plan, o->spans, 1));
     o->check = check_of(&o->x);
@@ -144,8 +141,6 @@ void bench_contender_close(bench_contender *o)
     tally_exchange_close(&o->x);
     tally_rule_close(&o->rule);
     free(o->plan);
-    free(o->agreed);
-    free(o->times);
     *o = (bench_contender){0};
 }
 
@@ -190,19 +185,10 @@ static tally_status check_bytes(const bench_contender *o, uint64_t step, uint64_
                       was, promised);
 }
 
-/* What this rank sees of a repeat; `all` when the records have come. */
-static tally_status check(const bench_contender *o, bench_arena *a, uint64_t repeat,
-                          const bench_record *mine, const bench_record *all)
+/* Says in a failure which repeat it was. */
+static tally_status name_repeat(const bench_contender *o, size_t n, uint64_t repeat,
+                                tally_status status)
 {
-    size_t n = a->layout.length;
-    tally_status status;
-
-    if (all) {
-        status = compare(all, a->comm->size);
-    } else {
-        status = check_bytes(o, repeat, mine->sent);
-        if (!status) status = bench_values_check(&a->values, o->check, o->tie, a->v, n);
-    }
     if (!status) return TALLY_OK;
     return TALLY_FAIL(MISMATCH, "exchange %s of %zu values, repeat %llu: %s", o->name,
                       n, (unsigned long long)repeat, tally_error_sentence());
@@ -212,9 +198,14 @@ static tally_status check(const bench_contender *o, bench_arena *a, uint64_t rep
 static tally_status sum_up(bench_contender *o, bench_arena *a, uint64_t repeat,
                            const bench_record *mine)
 {
-    TALLY_TRY(tally_agree(a->comm, check(o, a, repeat, mine, NULL)));
+    const size_t n = a->layout.length;
+    tally_status status = check_bytes(o, repeat, mine->sent);
+
+    if (!status) status = bench_values_check(&a->values, o->check, o->tie, a->v, n);
+    TALLY_TRY(tally_agree(a->comm, name_repeat(o, n, repeat, status)));
     TALLY_TRY(tally_gather_all(a->comm, mine, sizeof *mine, a->records));
-    TALLY_TRY(tally_agree(a->comm, check(o, a, repeat, mine, a->records)));
+    status = compare(a->records, a->comm->size);
+    TALLY_TRY(tally_agree(a->comm, name_repeat(o, n, repeat, status)));
     o->times[repeat] = o->sent = 0;
     for (int r = 0; r < a->comm->size; r++) {
         o->times[repeat] = fmax(o->times[repeat], a->records[r].seconds);

@@ -5,6 +5,7 @@
 
 #include "tally/rule.h"
 
+#include "base/allocation.h"
 #include "tools/bench/bench.h"
 
 enum { BENCH_WARM_UPS = 2, BENCH_REPEATS_MOST = 10000 };
@@ -23,22 +24,23 @@ typedef struct bench_arena {
     bench_record *records; /* one a rank */
     bench_values values;
     tally_layout layout;
-    tally_real *v;        /* owned */
-    tally_real *w, *room; /* owned; with update */
-    double *traffic;      /* owned; with update: seconds of the slowest rank */
+    tally_arena memory; /* owns the arrays below, and those of the contenders */
+    tally_real *v;
+    tally_real *w, *room; /* with update */
+    double *traffic;      /* with update: seconds of the slowest rank */
 } bench_arena;
 
 typedef struct bench_contender {
     char name[160]; /* "gather codec=sign" */
     tally_exchange x;
     tally_span *plan;   /* owned */
-    tally_view *agreed; /* owned: one a span */
+    tally_view *agreed; /* one a span */
     size_t spans;
     bench_check check;
     bench_tie tie;
     tally_rule rule; /* with update */
     tally_step step; /* of it */
-    double *times;   /* owned: seconds of the slowest rank, warm-ups first */
+    double *times;   /* seconds of the slowest rank, warm-ups first */
     double sent;     /* bytes, of the rank that sends most */
     double error;    /* of the first repeat: later ones carry what it left behind */
 } bench_contender;

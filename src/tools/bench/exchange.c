@@ -14,21 +14,16 @@
  * At each size the exchanges take turns (contender.c), so that all see the same
  * machine. */
 
+#include "base/allocation.h"
 #include "base/text.h"
-#include "comm/monitor/watch.h"
+#include "comm/collective/blocking.h"
 #include "tools/bench/contender.h"
 #include "tools/bench/entries.h"
-#include "tools/bench/talk.h"
-#include "tools/console/arguments.h"
-#include "tools/console/help.h"
 #include "tools/console/json.h"
 #include "tools/console/sizes.h"
-#include "tools/console/table.h"
 
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 enum {
     REPEATS_LEAST = 5,
@@ -38,10 +33,8 @@ enum {
 static const double seconds_a_size = 1; /* when nobody says how many repeats */
 
 typedef struct job {
-    cli_failure *failure;
-    bool help, json, csv, update;
-    const char *comm, *size_words, *rank_words, *repeat_words, *bucket_words;
-    const char *timeout_words;
+    bool update;
+    const char *size_words, *rank_words, *repeat_words, *bucket_words;
     const char *given[BENCH_ENTRIES_MOST + 1];  /* --exchange; ends with NULL */
     const char *codecs[BENCH_ENTRIES_MOST + 1]; /* --codec; likewise */
     cli_sizes sizes, ranks;                     /* no ranks: all */
@@ -78,18 +71,24 @@ static const cli_column columns[] = {
     {NULL,                 NULL,         0,   0 },
 };
 
-static void report_traffic(bench *b, uint64_t repeats)
+/* The cells of a row up to its algorithm bandwidth, which is returned. */
+static double write_times(bench *b, const char *name, double *times, uint64_t repeats)
 {
     double bytes = (double)(b->arena.layout.length * sizeof(tally_real));
-    bench_times t = bench_summary(b->arena.traffic + BENCH_WARM_UPS, repeats);
+    bench_times t = bench_summary(times + BENCH_WARM_UPS, repeats);
+    double rate = bytes / t.median / 1e9;
 
     cli_table_number(&b->table, b->arena.comm->size);
     cli_table_number(&b->table, bytes);
-    cli_table_text(&b->table, "traffic");
-    cli_table_number(&b->table, 1e6 * t.least);
-    cli_table_number(&b->table, 1e6 * t.median);
-    cli_table_number(&b->table, 1e6 * t.most);
-    cli_table_number(&b->table, bytes / t.median / 1e9);
+    cli_table_text(&b->table, name);
+    bench_write_times(&b->table, t);
+    cli_table_number(&b->table, rate);
+    return rate;
+}
+
+static void report_traffic(bench *b, uint64_t repeats)
+{
+    write_times(b, "traffic", b->arena.traffic, repeats);
     cli_table_number(&b->table, (double)NAN);
     cli_table_number(&b->table, 0);
     cli_table_text(&b->table, "exact");
@@ -100,22 +99,13 @@ static void report_traffic(bench *b, uint64_t repeats)
 static void report(bench *b, uint64_t repeats)
 {
     static const char *const words[] = {"exact", "majority", "agreed"};
-    double bytes = (double)(b->arena.layout.length * sizeof(tally_real));
     int ranks = b->arena.comm->size;
     double share = 2.0 * (ranks - 1) / ranks;
 
     for (size_t k = 0; k < b->entries.count; k++) {
         const bench_contender *o = &b->contenders[k];
-        bench_times t = bench_summary(o->times + BENCH_WARM_UPS, repeats);
-        double rate = bytes / t.median / 1e9;
+        double rate = write_times(b, o->name, o->times, repeats);
 
-        cli_table_number(&b->table, ranks);
-        cli_table_number(&b->table, bytes);
-        cli_table_text(&b->table, o->name);
-        cli_table_number(&b->table, 1e6 * t.least);
-        cli_table_number(&b->table, 1e6 * t.median);
-        cli_table_number(&b->table, 1e6 * t.most);
-        cli_table_number(&b->table, rate);
         cli_table_number(&b->table, rate * share);
         cli_table_number(&b->table, o->sent);
         cli_table_text(&b->table, tally_certainty_name(o->x.certainty));
@@ -183,7 +173,7 @@ static tally_status measure_among(bench *b, size_t bytes, int ranks)
     }
     if (!some) return status;
     for (int r = ranks; all->rank == 0 && r < all->size; r++)
-        TALLY_TRY(bench_tell(all, r, &word, sizeof word));
+        TALLY_TRY(tally_send(all, r, BENCH_TAG, &word, sizeof word));
     if (!works) status = bench_sleep_until_told(all, 0, &word, sizeof word);
     tally_comm_close(crew);
     return tally_agree(all, status);
@@ -200,25 +190,19 @@ typedef struct machine {
 /* All ranks at once, as they will exchange. */
 static tally_status measure_machine(const bench *b, machine *m)
 {
-    machine *all = calloc((size_t)b->comm->size, sizeof *all);
-    tally_status status =
-        all ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %d rates", b->comm->size);
+    TALLY_SCOPED machine *all = NULL;
 
-    *m = (machine){
-        .memory = {(double)NAN, (double)NAN},
-          .first_of_host = b->comm->node_rank == 0
-    };
-    if (!status && !b->simulated)
-        status = bench_memory_measure(BENCH_MEMORY, &m->memory);
-    status = tally_agree(b->comm, status);
-    if (!status) status = tally_gather_all(b->comm, m, sizeof *m, all);
-    for (int r = 0; !status && r < b->comm->size; r++) {
+    *m = (machine){.first_of_host = b->comm->node_rank == 0};
+    m->memory.read = m->memory.copy = (double)NAN;
+    if (!b->simulated)
+        TALLY_TRY(tally_agree(b->comm, bench_memory_measure(BENCH_MEMORY, &m->memory)));
+    TALLY_TRY(tally_gather_new(b->comm, m, sizeof *m, &all));
+    for (int r = 0; r < b->comm->size; r++) {
         m->memory.read = fmin(m->memory.read, all[r].memory.read);
         m->memory.copy = fmin(m->memory.copy, all[r].memory.copy);
         m->hosts += (int)all[r].first_of_host;
     }
-    free(all);
-    return status;
+    return TALLY_OK;
 }
 
 static void print_head(const bench *b, const machine *m)
@@ -265,17 +249,14 @@ static tally_status check_ranks(const bench *b)
 static tally_status run(bench *b)
 {
     const job *j = b->job;
-    cli_style style = j->json ? CLI_JSON : j->csv ? CLI_CSV : CLI_TEXT;
+    cli_style style = j->call.style;
+    TALLY_SCOPED_ARENA memory = {0};
     machine m;
 
-    TALLY_TRY(bench_meet(b->comm, &j->call));
-    b->simulated = b->comm->ops->spend != NULL;
-    b->arena.records = calloc((size_t)b->comm->size, sizeof *b->arena.records);
-    TALLY_TRY(tally_agree(b->comm, b->arena.records ? TALLY_OK
-                                                    : TALLY_FAIL(MEMORY,
-                                                                 "no memory for %d "
-                                                                 "records",
-                                                                 b->comm->size)));
+    b->arena.records =
+        tally_arena_allocate(&memory, (size_t)b->comm->size, sizeof *b->arena.records);
+    TALLY_TRY(
+        tally_agree(b->comm, tally_arena_check(&memory, "%d records", b->comm->size)));
     TALLY_TRY(tally_agree(b->comm, check_ranks(b)));
     TALLY_TRY(tally_agree(
         b->comm, bench_entries_choose(&b->entries, b->comm, j->given, j->codecs)));
@@ -294,59 +275,53 @@ static tally_status run(bench *b)
     return print_json(b, &m);
 }
 
-static tally_status on_rank(tally_comm *c, void *context)
+static tally_status on_rank(tally_comm *c, const void *context)
 {
     const job *j = context;
     bench b = {
         .job = j,
         .comm = c,
-        .arena = {.comm = c, .bucket = (size_t)j->bucket * 1024, .update = j->update}
+        .simulated = c->ops->spend != NULL,
+        .arena = {.bucket = (size_t)j->bucket * 1024, .update = j->update}
     };
     tally_status status = run(&b);
 
-    tally_watch_close(c);
     cli_table_close(&b.table);
-    free(b.arena.records);
-    return cli_failure_on_rank(j->failure, c, status);
+    return status;
 }
 
-static tally_status read_values(job *j)
+static tally_status read_values(void *context, const tally_run *given)
 {
+    job *j = context;
+
+    (void)given;
     TALLY_TRY(cli_sizes_read(j->size_words, &j->sizes));
     TALLY_TRY(cli_sizes_count("repeats", j->repeat_words, 1, BENCH_REPEATS_MOST,
                               &j->repeats));
     TALLY_TRY(cli_sizes_count("bucket", j->bucket_words, 0, 1 << 30, &j->bucket));
     TALLY_TRY(cli_sizes_counts("ranks", j->rank_words, 1, 1 << 20, &j->ranks));
-    TALLY_TRY(bench_read_timeout(j->timeout_words, &j->call));
-    TALLY_TRY(bench_check_style(j->json, j->csv));
     return bench_entries_check(j->given, j->codecs);
 }
 
-static void print_help(const cli_flag *flags)
-{
-    fputs(
-        "tally bench exchange [--option value | --option=value] ...\n\n"
+static const bench_topic topic = {
+    .command = "tally bench exchange",
+    .about =
         "Measures gradient synchronization for each exchange and vector size: the minimum,\n"
         "median and maximum time of the slowest rank, the bandwidth, and the bytes that the\n"
-        "busiest rank sends. Every result is verified.\n\n",
-        stdout);
-    cli_help_flags(stdout, flags);
-    fputs(
-        "\nExamples\n"
+        "busiest rank sends. Every result is verified.\n",
+    .examples =
         "  tally launch -n 2 bench exchange --sizes 1MiB..64MiB\n"
         "  tally launch -n 4 bench exchange --exchange allreduce --exchange vote\n"
         "  tally launch -n 8 bench exchange --exchange gather --compression all --ranks 2,4,8\n"
         "  tally bench exchange --comm sim:ranks=16,alpha=50e-6,beta=8e-9 --sizes 4KiB..4MiB\n",
-        stdout);
-}
+    .read = read_values,
+    .run = on_rank,
+};
 
 tally_status bench_exchange(cli_failure *failure, int count, char *const *words)
 {
     job j = {
-        .failure = failure,
-        .comm = "auto",
-        .size_words = "4KiB..256MiB",
-        .call = {.topic = "exchange", .count = count, .words = words}
+        .size_words = "4KiB..256MiB", .call = {&topic, failure, count, words, "auto"}
     };
     const cli_flag flags[] = {
         {"exchange", j.given,         NULL,      "NAME",
@@ -357,25 +332,16 @@ tally_status bench_exchange(cli_failure *failure, int count, char *const *words)
          "measure on the first N ranks only (all)",                                       0                 },
         {"sizes",    &j.size_words,   NULL,      "SIZES",
          "vector sizes: 32MiB, a range in factors of 4, or a list (4KiB..256MiB)",        0                 },
-        {"comm",     &j.comm,         NULL,      "NAME",  "communication backend (auto)", 0                 },
+        {"comm",     &j.call.comm,    NULL,      "NAME",  "communication backend (auto)", 0                 },
         {"bucket",   &j.bucket_words, NULL,      "N",
          "bucket size in KiB, as in training; 0: whole vectors (0)",                      0                 },
         {"update",   NULL,            &j.update, NULL,
          "include the weight update, and compare with the memory traffic alone",          0                 },
         {"repeats",  &j.repeat_words, NULL,      "N",
          "repetitions of each measurement (as many as fit in one second)",                0                 },
-        BENCH_TIMEOUT_FLAG(&j.timeout_words),
-        BENCH_STYLE_FLAGS(&j.json, &j.csv),
-        CLI_LAST_FLAGS(&j.help),
+        BENCH_TIMEOUT_FLAG(&j.call.timeout_words),
+        BENCH_LAST_FLAGS(j.call),
     };
-    const cli_grammar grammar = {"tally bench exchange", flags, bench_takes, false};
-    tally_run run = {0};
 
-    j.call.asked = cli_arguments_read(&grammar, count, words, &run);
-    if (j.help) {
-        print_help(flags);
-        return TALLY_OK;
-    }
-    if (!j.call.asked) j.call.asked = read_values(&j);
-    return tally_launch(j.call.asked ? "auto" : j.comm, on_rank, &j);
+    return bench_launch(&j.call, flags, &j);
 }

@@ -15,12 +15,12 @@
 
 #include "tools/bench/links.h"
 
+#include "base/allocation.h"
 #include "base/text.h"
+#include "comm/collective/blocking.h"
 #include "comm/nodes.h"
-#include "tools/bench/talk.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { PAIRS_MOST = 4, REPEATS_MOST = 200, TAG = TALLY_TAG(TALLY_USER, 0) };
@@ -43,9 +43,9 @@ typedef struct tour {
     uint64_t rounds;
     pair pairs[BENCH_LINKS * PAIRS_MOST];
     int count;
-    unsigned char *ball; /* owned: of the largest size */
-    sample *samples;     /* owned: count × rounds */
-    double *one;         /* owned: scratch, one figure of each sample */
+    unsigned char *ball; /* of the largest size */
+    sample *samples;     /* count × rounds */
+    double *one;         /* scratch, one figure of each sample */
 } tour;
 
 const char *bench_link_name(bench_link_class k)
@@ -114,17 +114,12 @@ static int walk_pairs(tour *l, bench_link_class class, int of)
 static tally_status play(const tour *l, int other, bool serves, size_t bytes)
 {
     tally_comm *c = l->comm;
-    tally_request in = {0}, out = {0};
+    tally_request in = {0};
 
     TALLY_TRY(tally_irecv(c, other, TAG, l->ball, bytes, &in));
-    if (serves) {
-        TALLY_TRY(tally_isend(c, other, TAG, l->ball, bytes, &out));
-        TALLY_TRY(tally_wait(c, &out, NULL));
-        return tally_wait(c, &in, NULL);
-    }
+    if (serves) TALLY_TRY(tally_send(c, other, TAG, l->ball, bytes));
     TALLY_TRY(tally_wait(c, &in, NULL));
-    TALLY_TRY(tally_isend(c, other, TAG, l->ball, bytes, &out));
-    return tally_wait(c, &out, NULL);
+    return serves ? TALLY_OK : tally_send(c, other, TAG, l->ball, bytes);
 }
 
 /* The first game warms up, and says how many there is time for. */
@@ -137,9 +132,9 @@ static tally_status serve(const tour *l, int other, size_t bytes, bench_times *o
     double fit = seconds_a_size / fmax(tally_now(c) - begin, 1e-9);
     uint64_t repeats =
         c->ops->spend ? 1 : (uint64_t)fmin(fmax(fit, 1), (double)REPEATS_MOST);
-    TALLY_TRY(bench_tell(c, other, &repeats, sizeof repeats));
-    TALLY_TRY(
-        bench_hear(c, other, &repeats, sizeof repeats)); /* the link is free again */
+    TALLY_TRY(tally_send(c, other, BENCH_TAG, &repeats, sizeof repeats));
+    /* With the answer the link is free again. */
+    TALLY_TRY(tally_receive(c, other, BENCH_TAG, &repeats, sizeof repeats));
     for (uint64_t i = 0; i < repeats; i++) {
         begin = tally_now(c);
         TALLY_TRY(play(l, other, true, bytes));
@@ -154,8 +149,8 @@ static tally_status give_back(const tour *l, int other, size_t bytes)
     uint64_t repeats;
 
     TALLY_TRY(play(l, other, false, bytes));
-    TALLY_TRY(bench_hear(l->comm, other, &repeats, sizeof repeats));
-    TALLY_TRY(bench_tell(l->comm, other, &repeats, sizeof repeats));
+    TALLY_TRY(tally_receive(l->comm, other, BENCH_TAG, &repeats, sizeof repeats));
+    TALLY_TRY(tally_send(l->comm, other, BENCH_TAG, &repeats, sizeof repeats));
     for (uint64_t i = 0; i < repeats; i++)
         TALLY_TRY(play(l, other, false, bytes));
     return TALLY_OK;
@@ -177,7 +172,7 @@ static tally_status take_round(const tour *l, const pair *p, sample *s)
     }
     if (c->rank != p->first) return bench_sleep_until_told(c, p->first, s, sizeof *s);
     for (int r = 0; r < c->size; r++)
-        if (r != c->rank) TALLY_TRY(bench_tell(c, r, s, sizeof *s));
+        if (r != c->rank) TALLY_TRY(tally_send(c, r, BENCH_TAG, s, sizeof *s));
     return TALLY_OK;
 }
 
@@ -216,7 +211,7 @@ static void sum_up(const tour *l, bench_link_class class, bench_link *link)
     }
 }
 
-static tally_status open(tour *l, bench_link *of)
+static tally_status open(tour *l, tally_arena *arena, bench_link *of)
 {
     size_t largest = 1;
 
@@ -226,48 +221,38 @@ static tally_status open(tour *l, bench_link *of)
         int before = l->count;
 
         of[k] = (bench_link){.pairs = walk_pairs(l, class, 0)};
-        l->count = before;
         walk_pairs(l, class, of[k].pairs);
         of[k].measured = l->count - before;
     }
     for (size_t i = 0; i < l->sizes->count; i++)
         if (l->sizes->at[i] > largest) largest = l->sizes->at[i];
     size_t rounds = (size_t)l->count * l->rounds;
-    l->ball = tally_allocate(largest, 1);
-    l->samples = calloc(rounds, sizeof *l->samples);
-    l->one = calloc(rounds, sizeof *l->one);
-    if (!l->ball || !l->samples || !l->one)
-        return TALLY_FAIL(MEMORY, "no memory for messages of %zu bytes", largest);
+    l->ball = tally_arena_allocate(arena, largest, 1);
+    l->samples = tally_arena_allocate(arena, rounds, sizeof *l->samples);
+    l->one = tally_arena_allocate(arena, rounds, sizeof *l->one);
+    TALLY_TRY(tally_arena_check(arena, "messages of %zu bytes", largest));
     memset(l->ball, 1, largest);
-    return TALLY_OK;
-}
-
-static tally_status measure(tour *l)
-{
-    for (uint64_t r = 0; r < l->rounds; r++)
-        for (int p = 0; p < l->count; p++)
-            TALLY_TRY(
-                take_round(l, &l->pairs[p], &l->samples[(uint64_t)p * l->rounds + r]));
     return TALLY_OK;
 }
 
 tally_status bench_links_measure(tally_comm *c, const cli_sizes *sizes, uint64_t rounds,
                                  bench_link of[BENCH_LINKS])
 {
+    TALLY_SCOPED_ARENA arena = {0};
     tour l = {.comm = c, .sizes = sizes, .rounds = rounds};
 
     if (c->size < 2)
         return TALLY_FAIL(
             OPTION, "one rank has no links to measure; start more, as in tally launch "
                     "-n 2 bench net");
-    tally_status status = tally_agree(c, open(&l, of));
-    if (!status) status = measure(&l);
-    for (int k = 0; !status && k < BENCH_LINKS; k++)
+    TALLY_TRY(tally_agree(c, open(&l, &arena, of)));
+    for (uint64_t r = 0; r < rounds; r++)
+        for (int p = 0; p < l.count; p++)
+            TALLY_TRY(
+                take_round(&l, &l.pairs[p], &l.samples[(uint64_t)p * rounds + r]));
+    for (int k = 0; k < BENCH_LINKS; k++)
         if (of[k].measured) sum_up(&l, (bench_link_class)k, &of[k]);
-    free(l.ball);
-    free(l.samples);
-    free(l.one);
-    return status;
+    return TALLY_OK;
 }
 
 tally_status bench_links_ping(tally_comm *c, int first, int second, void *ball,

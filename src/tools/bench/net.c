@@ -7,11 +7,8 @@
  * and the comm of `tally train --comm` that simulates these links. */
 
 #include "base/text.h"
-#include "comm/monitor/watch.h"
 #include "comm/nodes.h"
 #include "tools/bench/links.h"
-#include "tools/console/arguments.h"
-#include "tools/console/help.h"
 #include "tools/console/json.h"
 #include "tools/console/places.h"
 
@@ -23,9 +20,7 @@
 enum { ROUNDS_MOST = 1000 };
 
 typedef struct job {
-    cli_failure *failure;
-    bool help, json, csv;
-    const char *comm, *size_words, *round_words, *timeout_words;
+    const char *size_words, *round_words;
     const char *table; /* of CSV; NULL: links */
     cli_sizes sizes;
     uint64_t rounds;
@@ -84,9 +79,7 @@ static void write_sizes(net *b, cli_style style)
 
             cli_table_text(t, bench_link_name((bench_link_class)k));
             cli_table_number(t, bytes);
-            cli_table_number(t, 1e6 * l->at[i].least);
-            cli_table_number(t, 1e6 * l->at[i].median);
-            cli_table_number(t, 1e6 * l->at[i].most);
+            bench_write_times(t, l->at[i]);
             cli_table_number(t, bytes / l->at[i].median / 1e9);
             cli_table_number(t, 1e6 * (l->alpha.median + bytes * l->beta.median));
         }
@@ -105,12 +98,8 @@ static void write_links(net *b, cli_style style)
         cli_table_text(t, bench_link_name((bench_link_class)k));
         cli_table_number(t, l->pairs);
         cli_table_number(t, l->measured);
-        cli_table_number(t, 1e6 * l->alpha.median);
-        cli_table_number(t, 1e6 * l->alpha.least);
-        cli_table_number(t, 1e6 * l->alpha.most);
-        cli_table_number(t, 1e9 * l->beta.median);
-        cli_table_number(t, 1e9 * l->beta.least);
-        cli_table_number(t, 1e9 * l->beta.most);
+        bench_write_spread(t, 1e6, l->alpha);
+        bench_write_spread(t, 1e9, l->beta);
         cli_table_number(t, 1e-9 / l->beta.median);
         cli_table_number(t, l->misfit);
     }
@@ -173,42 +162,30 @@ static tally_status run(net *b)
 {
     const job *j = b->job;
 
-    TALLY_TRY(bench_meet(b->comm, &j->call));
-    b->simulated = b->comm->ops->spend != NULL;
     TALLY_TRY(bench_links_measure(b->comm, &j->sizes, j->rounds, b->links));
     TALLY_TRY(cli_places_gather(b->comm, &b->places));
     if (b->comm->rank != 0) return TALLY_OK;
     if (!bench_links_sim(b->comm, b->links, b->sim, sizeof b->sim))
         return TALLY_FAIL(MEMORY,
                           "the --comm value that simulates these links is too long");
-    if (j->json) return print_json(b);
-    if (j->csv)
+    if (j->call.json) return print_json(b);
+    if (j->call.csv)
         print_csv(b);
     else
         print_text(b);
     return TALLY_OK;
 }
 
-static tally_status on_rank(tally_comm *c, void *context)
+static tally_status on_rank(tally_comm *c, const void *context)
 {
-    const job *j = context;
-    net *b = calloc(1, sizeof *b);
-    tally_status status;
+    net b = {.job = context, .comm = c, .simulated = c->ops->spend != NULL};
+    tally_status status = run(&b);
 
-    if (!b) {
-        status = TALLY_FAIL(MEMORY, "no memory for the benchmark");
-    } else {
-        b->job = j;
-        b->comm = c;
-        status = run(b);
-        tally_watch_close(c);
-        cli_table_close(&b->places_table);
-        cli_table_close(&b->sizes_table);
-        cli_table_close(&b->links_table);
-        free(b->places);
-    }
-    free(b);
-    return cli_failure_on_rank(j->failure, c, status);
+    cli_table_close(&b.places_table);
+    cli_table_close(&b.sizes_table);
+    cli_table_close(&b.links_table);
+    free(b.places);
+    return status;
 }
 
 /* A CSV holds one table, text and JSON hold all. */
@@ -217,7 +194,7 @@ static tally_status check_table(const job *j)
     static const char *const tables[] = {"links", "sizes", "places"};
 
     if (!j->table) return TALLY_OK;
-    if (!j->csv)
+    if (!j->call.csv)
         return TALLY_FAIL(OPTION,
                           "table=%s needs --csv; the other formats show all tables",
                           j->table);
@@ -233,8 +210,11 @@ static bool differ(const cli_sizes *sizes)
     return false;
 }
 
-static tally_status read_values(job *j)
+static tally_status read_values(void *context, const tally_run *given)
 {
+    job *j = context;
+
+    (void)given;
     TALLY_TRY(cli_sizes_read(j->size_words, &j->sizes));
     if (!differ(&j->sizes))
         return TALLY_FAIL(
@@ -242,55 +222,39 @@ static tally_status read_values(job *j)
             "sizes=%s: the fit needs at least two different sizes, as in 8,1MiB",
             j->size_words);
     TALLY_TRY(cli_sizes_count("rounds", j->round_words, 1, ROUNDS_MOST, &j->rounds));
-    TALLY_TRY(bench_read_timeout(j->timeout_words, &j->call));
-    TALLY_TRY(check_table(j));
-    return bench_check_style(j->json, j->csv);
+    return check_table(j);
 }
 
-static void print_help(const cli_flag *flags)
-{
-    fputs(
-        "tally bench net [--option value | --option=value] ...\n\n"
+static const bench_topic topic = {
+    .command = "tally bench net",
+    .about =
         "Measures latency (alpha, seconds) and inverse bandwidth (beta, seconds per byte) by\n"
         "ping-pong, within a node and between nodes. Also prints the placement of each rank and\n"
-        "the --comm value that simulates these links.\n\n",
-        stdout);
-    cli_help_flags(stdout, flags);
-    fputs("\nExamples\n"
-          "  tally launch -n 2 bench net\n"
-          "  tally cluster mpirun -n 4 tally bench net --rounds 3\n"
-          "  tally bench net --comm sim:ranks=8,node=4,alpha=20e-6,beta=1e-9\n",
-          stdout);
-}
+        "the --comm value that simulates these links.\n",
+    .examples = "  tally launch -n 2 bench net\n"
+                "  tally cluster mpirun -n 4 tally bench net --rounds 3\n"
+                "  tally bench net --comm sim:ranks=8,node=4,alpha=20e-6,beta=1e-9\n",
+    .read = read_values,
+    .run = on_rank,
+};
 
 tally_status bench_net(cli_failure *failure, int count, char *const *words)
 {
     job j = {
-        .failure = failure,
-        .comm = "auto",
         .size_words = "8,1KiB..4MiB",
         .round_words = "5",
-        .call = {.topic = "net", .count = count, .words = words}
+        .call = {&topic, failure, count, words, "auto"}
     };
     const cli_flag flags[] = {
         {"sizes",  &j.size_words,  NULL, "SIZES",
          "message sizes, as for tally bench exchange (8,1KiB..4MiB)"                      },
         {"rounds", &j.round_words, NULL, "N",     "measurements of each pair of ranks (5)"},
-        {"comm",   &j.comm,        NULL, "NAME",  "communication backend (auto)"          },
+        {"comm",   &j.call.comm,   NULL, "NAME",  "communication backend (auto)"          },
         {"table",  &j.table,       NULL, "TABLE",
          "table that --csv prints: links, sizes or places (links)"                        },
-        BENCH_TIMEOUT_FLAG(&j.timeout_words),
-        BENCH_STYLE_FLAGS(&j.json, &j.csv),
-        CLI_LAST_FLAGS(&j.help),
+        BENCH_TIMEOUT_FLAG(&j.call.timeout_words),
+        BENCH_LAST_FLAGS(j.call),
     };
-    const cli_grammar grammar = {"tally bench net", flags, bench_takes, false};
-    tally_run run = {0};
 
-    j.call.asked = cli_arguments_read(&grammar, count, words, &run);
-    if (j.help) {
-        print_help(flags);
-        return TALLY_OK;
-    }
-    if (!j.call.asked) j.call.asked = read_values(&j);
-    return tally_launch(j.call.asked ? "auto" : j.comm, on_rank, &j);
+    return bench_launch(&j.call, flags, &j);
 }

@@ -12,7 +12,6 @@
 
 #include <math.h>
 #include <stddef.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { SCREEN = 100 };
@@ -70,23 +69,17 @@ static const cli_column of_rate[] = {
 tally_status bench_ranking_open(bench_ranking *r)
 {
     size_t rounds = (size_t)r->rounds;
-    bool fine;
 
-    r->column = calloc(rounds, sizeof *r->column);
-    fine = r->column != NULL;
-    for (int k = 0; k < r->count; k++) {
-        r->of[k] = calloc(rounds, sizeof *r->of[k]);
-        fine &= r->of[k] != NULL;
-    }
-    return fine ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %zu rounds", rounds);
+    r->column = tally_arena_allocate(&r->memory, rounds, sizeof *r->column);
+    for (int k = 0; k < r->count; k++)
+        r->of[k] = tally_arena_allocate(&r->memory, rounds, sizeof *r->of[k]);
+    return tally_arena_check(&r->memory, "%zu rounds", rounds);
 }
 
 void bench_ranking_close(bench_ranking *r)
 {
     cli_table_close(&r->table);
-    for (int k = 0; k < r->count; k++)
-        free(r->of[k]);
-    free(r->column);
+    tally_arena_free(&r->memory);
 }
 
 /* ---- over the rounds ---- */
@@ -201,19 +194,13 @@ static void open_table(bench_ranking *r, cli_style style)
     cli_table_open(&r->table, style, r->columns);
 }
 
-static void write_spread(cli_table *t, double unit, bench_times times)
-{
-    cli_table_number(t, unit * times.median);
-    cli_table_number(t, unit * times.least);
-    cli_table_number(t, unit * times.most);
-}
-
 static void write_target(bench_ranking *r, int k)
 {
     cli_table *t = &r->table;
 
     cli_table_number(t, count_arrivals(r, k));
-    write_spread(t, 1, over_rounds(r, k, offsetof(bench_account, arrival.seconds)));
+    bench_write_spread(t, 1,
+                       over_rounds(r, k, offsetof(bench_account, arrival.seconds)));
     cli_table_number(t,
                      over_rounds(r, k, offsetof(bench_account, arrival.steps)).median);
     cli_table_number(t,
@@ -269,11 +256,11 @@ static void write_for_programs(bench_ranking *r, int first, int k)
     cli_table *t = &r->table;
 
     if (r->target) write_target(r, k);
-    write_spread(t, 1e3, over_rounds(r, k, offsetof(bench_account, step)));
+    bench_write_spread(t, 1e3, over_rounds(r, k, offsetof(bench_account, step)));
     write_parts(r, k);
     cli_table_number(t, over_rounds(r, k, offsetof(bench_account, bytes)).median);
     cli_table_number(t, median_speed(r, k));
-    write_spread(t, 1, ratios(r, first, k));
+    bench_write_spread(t, 1, ratios(r, first, k));
 }
 
 void bench_ranking_write(bench_ranking *r, cli_style style)

@@ -3,6 +3,7 @@
 #ifndef TALLY_CLI_BENCH_RANKING_H
 #define TALLY_CLI_BENCH_RANKING_H
 
+#include "base/allocation.h"
 #include "tools/bench/account.h"
 #include "tools/bench/compare.h"
 #include "tools/console/table.h"
@@ -14,8 +15,9 @@ typedef struct bench_ranking {
     const char (*names)[BENCH_ENTRY_MOST];    /* of them; borrowed */
     uint64_t rounds;                          /* at least 1 */
     bool target;                              /* they are ranked by their arrival */
-    bench_account *of[BENCH_STRATEGIES_MOST]; /* owned: one a round */
-    double *column;                           /* owned: scratch, one a round */
+    tally_arena memory;                       /* owns the next two */
+    bench_account *of[BENCH_STRATEGIES_MOST]; /* one a round */
+    double *column;                           /* scratch, one a round */
     cli_column columns[24];
     cli_table table;
 } bench_ranking;

@@ -1,26 +1,21 @@
-/* shared.c — what benches have in common: the words they take, the options of a run
- * that these make, and the JSON they print. */
+/* shared.c — what benches have in common: the options of a run that their words make,
+ * the cells and the JSON that they print, and waiting without a core. */
 
+#include "comm/collective/blocking.h"
 #include "run/config/config.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/compare.h"
 #include "tools/console/json.h"
 
-#include <string.h>
+#include <time.h>
 
-bool bench_takes(const char *name)
-{
-    (void)name;
-    return false;
-}
-
-static tally_status resolve(tally_run *run, const cli_grammar *grammar, int count,
-                            char *const *words, const char *entry, const char *steps)
+static tally_status resolve(tally_run *run, const bench_call *call, const char *entry,
+                            const char *steps)
 {
     TALLY_TRY(tally_config_from(run, TALLY_FROM_FILE, NULL));
     if (steps) TALLY_TRY(tally_run_set(run, "steps", steps));
     TALLY_TRY(tally_config_from(run, TALLY_FROM_COMMAND, NULL));
-    TALLY_TRY(cli_arguments_read(grammar, count, words, run));
+    TALLY_TRY(cli_arguments_read(&call->grammar, call->count, call->words, run));
     if (entry) TALLY_TRY(bench_compare_set(run, entry));
     TALLY_TRY(tally_config_resolve(run));
     if (run->options->steps != 1) return TALLY_OK;
@@ -28,24 +23,34 @@ static tally_status resolve(tally_run *run, const cli_grammar *grammar, int coun
         OPTION, "steps=1: the first step is not timed, so at least two are needed");
 }
 
-tally_status bench_run_options(const cli_grammar *grammar, int count,
-                               char *const *words, const char *entry, const char *steps,
+tally_status bench_run_options(bench_call *call, const char *entry, const char *steps,
                                json_t **options)
 {
     tally_run run = {0};
-    tally_status status = resolve(&run, grammar, count, words, entry, steps);
+    tally_status status = resolve(&run, call, entry, steps);
 
     if (!status) *options = tally_config_json(run.options);
     tally_config_close(&run);
-    if (!status && !*options) return TALLY_FAIL(OPTION, "%s", tally_error_sentence());
-    return status;
+    TALLY_TRY(status);
+    if (!*options) return TALLY_FAIL(OPTION, "%s", tally_error_sentence());
+    if (call->timeout_words) return TALLY_OK;
+    call->comm = json_string_value(json_object_get(*options, "comm"));
+    call->timeout_words = json_string_value(json_object_get(*options, "timeout"));
+    return TALLY_OK;
 }
 
-tally_status bench_check_style(bool json, bool csv)
+void bench_write_times(cli_table *table, bench_times times)
 {
-    if (json && csv)
-        return TALLY_FAIL(OPTION, "tally bench: --json and --csv exclude each other");
-    return TALLY_OK;
+    cli_table_number(table, 1e6 * times.least);
+    cli_table_number(table, 1e6 * times.median);
+    cli_table_number(table, 1e6 * times.most);
+}
+
+void bench_write_spread(cli_table *table, double unit, bench_times times)
+{
+    cli_table_number(table, unit * times.median);
+    cli_table_number(table, unit * times.least);
+    cli_table_number(table, unit * times.most);
 }
 
 tally_status bench_print_json(json_t *head, cli_table *table)
@@ -55,4 +60,19 @@ tally_status bench_print_json(json_t *head, cli_table *table)
         return TALLY_FAIL(MEMORY, "no memory for the table as JSON");
     }
     return cli_json_print(head);
+}
+
+tally_status bench_sleep_until_told(tally_comm *c, int from, void *p, size_t n)
+{
+    static const struct timespec nap = {.tv_nsec = 200000};
+    tally_request r = {0};
+    bool done = false;
+
+    if (c->ops->spend) return tally_receive(c, from, BENCH_TAG, p, n);
+    TALLY_TRY(tally_irecv(c, from, BENCH_TAG, p, n, &r));
+    while (!done) {
+        nanosleep(&nap, NULL);
+        TALLY_TRY(tally_test(c, &r, &done, NULL));
+    }
+    return TALLY_OK;
 }

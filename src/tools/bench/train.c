@@ -19,13 +19,10 @@
 
 #include "base/status.h"
 #include "base/text.h"
-#include "comm/monitor/watch.h"
 #include "run/config/config.h"
 #include "run/setup/stages.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/ranking.h"
-#include "tools/console/arguments.h"
-#include "tools/console/help.h"
 #include "tools/console/json.h"
 #include "tools/console/sizes.h"
 
@@ -35,8 +32,6 @@
 enum { ROUNDS_MOST = 1000 };
 
 typedef struct job {
-    cli_failure *failure;
-    bool help, json, csv;
     const char *compare, *round_words, *target_words, *every_words;
     uint64_t rounds;
     bench_target target; /* accuracy 0: none */
@@ -146,8 +141,7 @@ static json_t *head_as_json(const bench *b)
 
 static tally_status report(bench *b)
 {
-    const job *j = b->job;
-    cli_style style = j->json ? CLI_JSON : j->csv ? CLI_CSV : CLI_TEXT;
+    cli_style style = b->job->call.style;
 
     if (style == CLI_TEXT) write_head(b);
     bench_ranking_write(&b->ranking, style);
@@ -159,7 +153,6 @@ static tally_status run(bench *b)
 {
     const job *j = b->job;
 
-    TALLY_TRY(bench_meet(b->comm, &j->call));
     TALLY_TRY(tally_agree(b->comm, bench_ranking_open(&b->ranking)));
     for (uint64_t i = 0; i < j->rounds; i++)
         for (int k = 0; k < j->count; k++)
@@ -167,7 +160,7 @@ static tally_status run(bench *b)
     return b->comm->rank == 0 ? report(b) : TALLY_OK;
 }
 
-static tally_status on_rank(tally_comm *c, void *context)
+static tally_status on_rank(tally_comm *c, const void *context)
 {
     const job *j = context;
     bench b = {
@@ -180,9 +173,8 @@ static tally_status on_rank(tally_comm *c, void *context)
     };
     tally_status status = run(&b);
 
-    tally_watch_close(c);
     bench_ranking_close(&b.ranking);
-    return cli_failure_on_rank(j->failure, c, status);
+    return status;
 }
 
 /* ---- words ---- */
@@ -204,7 +196,7 @@ static tally_status read_target(job *j)
 }
 
 /* With a target it is epochs that bound a run. */
-static tally_status read_strategies(job *j, const cli_grammar *grammar)
+static tally_status read_strategies(job *j)
 {
     const char *list = j->compare, *steps = j->target.accuracy > 0 ? NULL : "20";
 
@@ -213,31 +205,26 @@ static tally_status read_strategies(job *j, const cli_grammar *grammar)
             return TALLY_FAIL(OPTION, "compare: more than %d strategies",
                               BENCH_STRATEGIES_MOST);
         TALLY_TRY(bench_compare_next(&list, j->names[j->count]));
-        TALLY_TRY(bench_run_options(grammar, j->call.count, j->call.words,
-                                    j->names[j->count], steps, &j->options[j->count]));
+        TALLY_TRY(bench_run_options(&j->call, j->names[j->count], steps,
+                                    &j->options[j->count]));
         j->count++;
     } while (*list);
     return TALLY_OK;
 }
 
-static const char *option_of(const job *j, const char *name)
+static tally_status read_values(void *context, const tally_run *given)
 {
-    return json_string_value(json_object_get(j->options[0], name));
-}
+    job *j = context;
 
-static tally_status read_values(job *j, const cli_grammar *grammar)
-{
+    (void)given;
     TALLY_TRY(read_target(j));
-    TALLY_TRY(read_strategies(j, grammar));
-    TALLY_TRY(bench_read_timeout(option_of(j, "timeout"), &j->call));
-    TALLY_TRY(cli_sizes_count("rounds", j->round_words, 1, ROUNDS_MOST, &j->rounds));
-    return bench_check_style(j->json, j->csv);
+    TALLY_TRY(read_strategies(j));
+    return cli_sizes_count("rounds", j->round_words, 1, ROUNDS_MOST, &j->rounds);
 }
 
-static void print_help(const cli_flag *flags)
-{
-    fputs(
-        "tally bench train [--option value | --option=value] ...\n\n"
+static const bench_topic topic = {
+    .command = "tally bench train",
+    .about =
         "Trains the same model on the same data with several strategies, in interleaved rounds,\n"
         "and ranks them by throughput, with the time of each phase of a step and the bytes sent.\n"
         "With --target, each trains until it reaches that accuracy on the validation set\n"
@@ -245,24 +232,22 @@ static void print_help(const cli_flag *flags)
         "ranked by training time, not counting evaluation.\n\n"
         "Takes the options of tally train except --output, --trace and --strategy; --steps is 20\n"
         "unless a target is given. A strategy in --compare may have its own options:\n\n"
-        "    allreduce,vote:lr=1e-3,optimizer.beta=0.95,allreduce:exchange=gather,compression=bf16\n\n",
-        stdout);
-    cli_help_flags(stdout, flags);
-    fputs(
-        "\nExamples\n"
+        "    allreduce,vote:lr=1e-3,optimizer.beta=0.95,allreduce:exchange=gather,compression=bf16\n",
+    .examples =
         "  tally launch -n 2 bench train --data digits --compare allreduce,vote,powersgd\n"
         "  tally bench train --comm sim:ranks=16,alpha=50e-6,beta=8e-9 --model.hidden 512x512\n"
         "  tally launch -n 4 bench train --target 0.95 --validate 200 --compare allreduce:lr=0.05,vote\n",
-        stdout);
-}
+    .takes = bench_takes_run,
+    .read = read_values,
+    .run = on_rank,
+};
 
 tally_status bench_train(cli_failure *failure, int count, char *const *words)
 {
     job j = {
-        .failure = failure,
         .compare = "allreduce,vote,powersgd,async,pdadmm",
         .round_words = "5",
-        .call = {.topic = "train", .count = count, .words = words}
+        .call = {&topic, failure, count, words, "auto"}
     };
     const cli_flag flags[] = {
         {"compare",    &j.compare,      NULL, "NAMES",
@@ -271,21 +256,10 @@ tally_status bench_train(cli_failure *failure, int count, char *const *words)
         {"target",     &j.target_words, NULL, "X",     "train to this accuracy, 0..1"},
         {"look-every", &j.every_words,  NULL, "N",
          "steps between evaluations (a tenth of an epoch)"                           },
-        BENCH_STYLE_FLAGS(&j.json, &j.csv),
-        CLI_LAST_FLAGS(&j.help),
+        BENCH_LAST_FLAGS(j.call),
     };
-    const cli_grammar grammar = {"tally bench train", flags, bench_takes_run, false};
-    tally_run first = {0};
+    tally_status status = bench_launch(&j.call, flags, &j);
 
-    j.call.asked = cli_arguments_read(&grammar, count, words, &first);
-    tally_config_close(&first);
-    if (j.help) {
-        print_help(flags);
-        return TALLY_OK;
-    }
-    if (!j.call.asked) j.call.asked = read_values(&j, &grammar);
-    tally_status status =
-        tally_launch(j.call.asked ? "auto" : option_of(&j, "comm"), on_rank, &j);
     for (int k = 0; k < j.count; k++)
         json_decref(j.options[k]);
     return status;

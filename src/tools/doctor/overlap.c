@@ -10,6 +10,7 @@
 
 #include "tally/collective.h"
 
+#include "base/system/clock.h"
 #include "comm/progress.h"
 #include "tools/bench/bench.h"
 #include "tools/console/words.h"
@@ -44,12 +45,12 @@ static void compute(tally_real *w, uint64_t rounds)
 static uint64_t fit(tally_real *w, double seconds, double *took)
 {
     uint64_t rounds = 0;
-    double begin = bench_now();
+    double begin = tally_monotonic_seconds();
 
     do {
         compute(w, 16);
         rounds += 16;
-    } while ((*took = bench_now() - begin) < seconds);
+    } while ((*took = tally_monotonic_seconds() - begin) < seconds);
     return rounds;
 }
 
@@ -57,11 +58,11 @@ static uint64_t fit(tally_real *w, double seconds, double *took)
 static tally_status run(trial *t, uint64_t rounds, double *seconds)
 {
     TALLY_TRY(tally_barrier(t->sum.task.comm));
-    double begin = bench_now();
+    double begin = tally_monotonic_seconds();
     TALLY_TRY(tally_sum_start(&t->sum, t->v, t->n));
     compute(t->w, rounds);
     TALLY_TRY(tally_sum_wait(&t->sum));
-    *seconds = bench_now() - begin;
+    *seconds = tally_monotonic_seconds() - begin;
     return TALLY_OK;
 }
 

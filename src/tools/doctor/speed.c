@@ -4,6 +4,7 @@
  * What else runs there takes caches and the other half of a core, now and then: a
  * machine is as fast as the best turn of its best rank, and alone it is never slow. */
 
+#include "base/system/clock.h"
 #include "kernels/gemm/gemm.h"
 #include "tools/bench/bench.h"
 #include "tools/doctor/doctor.h"
@@ -28,7 +29,8 @@ static tally_status look(const doctor *d, void *mine)
 
     tally_gemm_threads(1);
     tally_status status = bench_memory_measure(BYTES, &memory);
-    if (!status) status = bench_product_measure(WIDTH, bench_work, &r->product);
+    if (!status)
+        status = bench_product_measure(WIDTH, tally_thread_seconds, &r->product);
     r->copy = memory.copy;
     return tally_agree(d->comm, status);
 }

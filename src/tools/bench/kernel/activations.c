@@ -25,20 +25,18 @@ static tally_status backward(kernel *k)
     return TALLY_OK;
 }
 
-static tally_status measure(kernel_bench *b, tally_layer *l, const char *verb,
-                            tally_status (*run)(kernel *k), int vectors)
+static tally_status measure(kernel_bench *b, tally_layer *l)
 {
-    size_t values = KERNEL_BATCH * KERNEL_WIDTH;
-    kernel k = {.run = run,
-                .on = b,
+    const size_t values = KERNEL_BATCH * KERNEL_WIDTH;
+    const double vector = (double)values * sizeof(tally_real);
+    kernel k = {
+        .run = forward, .on = b, .bytes = 2 * vector, .values = values, .what = l};
 
-                .bytes = (double)values * vectors * sizeof(tally_real),
-                .values = values,
-                .what = l};
-
-    snprintf(k.name, sizeof k.name, "%s %s", l->ops->about.name, verb);
     snprintf(k.shape, sizeof k.shape, "%dx%d", KERNEL_BATCH, KERNEL_WIDTH);
-    return kernel_measure(&k);
+    TALLY_TRY(kernel_measure(&k, "%s forward", l->ops->about.name));
+    k.run = backward;
+    k.bytes = 3 * vector;
+    return kernel_measure(&k, "%s backward", l->ops->about.name);
 }
 
 /* Layers that need options are none, nor are those without a kernel. */
@@ -58,12 +56,9 @@ tally_status kernel_activations(kernel_bench *b)
     for (size_t i = 0; (about = tally_family_at(&tally_layer_family, i)); i++) {
         tally_layout layout = {0};
         tally_layer l = {0};
-        tally_status status = TALLY_OK;
+        tally_status status =
+            opens(&l, about->name, &layout) ? measure(b, &l) : TALLY_OK;
 
-        if (opens(&l, about->name, &layout)) {
-            status = measure(b, &l, "forward", forward, 2);
-            if (!status) status = measure(b, &l, "backward", backward, 3);
-        }
         tally_layer_close(&l);
         tally_layout_close(&layout);
         TALLY_TRY(status);

@@ -7,7 +7,6 @@
 #include "tools/bench/kernel/kernel.h"
 
 #include <stdio.h>
-#include <string.h>
 
 static tally_status pack(kernel *k)
 {
@@ -44,14 +43,11 @@ static tally_status measure(kernel_bench *b, const char *name,
 {
     kernel k = {.run = run,
                 .on = b,
-
                 .bytes = KERNEL_WEIGHTS * bits / 8,
                 .values = KERNEL_WEIGHTS,
                 .what = &n};
 
-    snprintf(k.name, sizeof k.name, "%s", name);
-    snprintf(k.shape, sizeof k.shape, "%d", KERNEL_WEIGHTS);
-    return kernel_measure(&k);
+    return kernel_measure(&k, "%s", name);
 }
 
 tally_status kernel_bits(kernel_bench *b)

@@ -8,7 +8,6 @@
 
 #include "tools/bench/kernel/kernel.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 typedef struct task {
@@ -33,32 +32,20 @@ static tally_status decode(kernel *k)
     return tally_codec_decode(&t->codec, whole, t->message, t->size, k->on->c);
 }
 
-/* numbers: bytes of those that are read or written. */
-static tally_status measure(kernel_bench *b, task *t, const char *verb,
-                            tally_status (*run)(kernel *k), size_t numbers)
-{
-    kernel k = {.run = run,
-                .on = b,
-
-                .bytes = (double)(numbers + t->size),
-                .values = KERNEL_WEIGHTS,
-                .what = t};
-
-    snprintf(k.name, sizeof k.name, "%s %s", t->codec.ops->about.name, verb);
-    snprintf(k.shape, sizeof k.shape, "%d", KERNEL_WEIGHTS);
-    return kernel_measure(&k);
-}
-
 static tally_status measure_codec(kernel_bench *b, task *t)
 {
     size_t bound = tally_codec_bound(&t->codec, KERNEL_WEIGHTS);
     size_t all = KERNEL_WEIGHTS * sizeof(tally_real);
+    kernel k = {.run = encode, .on = b, .values = KERNEL_WEIGHTS, .what = t};
 
     t->message = malloc(bound);
     if (!t->message) return TALLY_FAIL(MEMORY, "no memory for %zu bytes", bound);
     TALLY_TRY(tally_codec_encode(&t->codec, whole, b->a, t->message, &t->size));
-    TALLY_TRY(measure(b, t, "encode", encode, t->codec.ops->summable ? t->size : all));
-    return measure(b, t, "decode", decode, all);
+    k.bytes = (double)((t->codec.ops->summable ? t->size : all) + t->size);
+    TALLY_TRY(kernel_measure(&k, "%s encode", t->codec.ops->about.name));
+    k.run = decode;
+    k.bytes = (double)(all + t->size);
+    return kernel_measure(&k, "%s decode", t->codec.ops->about.name);
 }
 
 tally_status kernel_codecs(kernel_bench *b)

@@ -7,28 +7,24 @@
 
 #include "tools/bench/kernel/kernel.h"
 
+#include "base/system/clock.h"
 #include "base/text.h"
 #include "kernels/bits/bits.h"
-#include "tools/console/arguments.h"
-#include "tools/console/help.h"
 #include "tools/console/json.h"
 #include "tools/console/sizes.h"
 
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { ONLY_MOST = 8 };
 
 typedef struct job {
-    cli_failure *failure;
-    bool help, json, csv;
     const char *only[ONLY_MOST + 1]; /* groups; ends with NULL: all */
     const char *second_words, *thread_words;
     double seconds; /* a row */
     uint64_t threads;
-    tally_status asked;
+    bench_call call;
 } job;
 
 static const struct {
@@ -82,37 +78,21 @@ static void fill(tally_real *v, size_t n)
 static tally_status open_bench(kernel_bench *b)
 {
     size_t words = tally_bits_words(KERNEL_WEIGHTS), n = KERNEL_WEIGHTS;
-    bool all = true;
 
-    b->a = tally_allocate(n, sizeof *b->a);
-    b->b = tally_allocate(n, sizeof *b->b);
-    b->c = tally_allocate(n, sizeof *b->c);
-    b->minus = tally_allocate(words, sizeof *b->minus);
-    b->tie = tally_allocate(words, sizeof *b->tie);
-    b->times = calloc(KERNEL_BLOCKS_MOST, sizeof *b->times);
+    b->a = tally_arena_allocate(&b->arrays, n, sizeof *b->a);
+    b->b = tally_arena_allocate(&b->arrays, n, sizeof *b->b);
+    b->c = tally_arena_allocate(&b->arrays, n, sizeof *b->c);
+    b->minus = tally_arena_allocate(&b->arrays, words, sizeof *b->minus);
+    b->tie = tally_arena_allocate(&b->arrays, words, sizeof *b->tie);
+    b->times = tally_arena_allocate(&b->arrays, KERNEL_BLOCKS_MOST, sizeof *b->times);
     for (int i = 0; i < KERNEL_BALLOTS; i++)
-        all &= (b->bits[i] = tally_allocate(words, sizeof *b->bits[i])) != NULL;
-    if (!b->a || !b->b || !b->c || !b->minus || !b->tie || !b->times || !all)
-        return TALLY_FAIL(MEMORY, "no memory for vectors of %zu values", n);
+        b->bits[i] = tally_arena_allocate(&b->arrays, words, sizeof *b->bits[i]);
+    TALLY_TRY(tally_arena_check(&b->arrays, "vectors of %zu values", n));
     fill(b->a, n);
     fill(b->b, n);
     for (int i = 0; i < KERNEL_BALLOTS; i++)
         tally_bits_pack(i % 2 ? b->a : b->b, kernel_all(), b->bits[i]);
     return tally_layout_add(&b->layout, "w", TALLY_WEIGHT, 1, &n);
-}
-
-static void close_bench(kernel_bench *b)
-{
-    free(b->a);
-    free(b->b);
-    free(b->c);
-    free(b->minus);
-    free(b->tie);
-    free(b->times);
-    for (int i = 0; i < KERNEL_BALLOTS; i++)
-        free(b->bits[i]);
-    tally_layout_close(&b->layout);
-    cli_table_close(&b->table);
 }
 
 static void print_head(const job *j, const kernel_bench *b)
@@ -126,13 +106,12 @@ static void print_head(const job *j, const kernel_bench *b)
 
 static tally_status run(const job *j, kernel_bench *b)
 {
-    cli_style style = j->json ? CLI_JSON : j->csv ? CLI_CSV : CLI_TEXT;
+    cli_style style = j->call.style;
 
-    TALLY_TRY(j->asked);
     tally_gemm_threads(j->threads);
     TALLY_TRY(open_bench(b));
     TALLY_TRY(bench_memory_measure(BENCH_MEMORY, &b->memory));
-    TALLY_TRY(bench_product_measure(1024, bench_now, &b->gemm));
+    TALLY_TRY(bench_product_measure(1024, tally_monotonic_seconds, &b->gemm));
     b->seconds = j->seconds;
     if (style == CLI_TEXT) print_head(j, b);
     cli_table_open(&b->table, style, columns);
@@ -150,14 +129,16 @@ static tally_status run(const job *j, kernel_bench *b)
         &b->table);
 }
 
-static tally_status on_rank(tally_comm *c, void *context)
+static tally_status on_rank(tally_comm *c, const void *context)
 {
-    const job *j = context;
     kernel_bench b = {.seconds = 0};
-    tally_status status = run(j, &b);
+    tally_status status = run(context, &b);
 
-    close_bench(&b);
-    return cli_failure_on_rank(j->failure, c, status);
+    (void)c;
+    tally_arena_free(&b.arrays);
+    tally_layout_close(&b.layout);
+    cli_table_close(&b.table);
+    return status;
 }
 
 static tally_status check_groups(const job *j)
@@ -184,48 +165,44 @@ static tally_status check_groups(const job *j)
     return TALLY_OK;
 }
 
-static tally_status read_values(job *j)
+static tally_status read_values(void *context, const tally_run *given)
 {
+    job *j = context;
+
+    (void)given;
     if (!tally_text_real(j->second_words, &j->seconds) ||
         !(j->seconds > 0 && j->seconds <= 3600))
         return TALLY_FAIL(OPTION, "seconds=%s is not in (0, 3600]", j->second_words);
     TALLY_TRY(cli_sizes_count("threads", j->thread_words, 1, 4096, &j->threads));
-    TALLY_TRY(bench_check_style(j->json, j->csv));
     return check_groups(j);
 }
 
-static void print_help(const cli_flag *flags)
-{
-    fputs(
-        "tally bench kernel [--option value | --option=value] ...\n\n"
+static const bench_topic topic = {
+    .command = "tally bench kernel",
+    .about =
         "Measures compute kernels on one core: the matrix multiplications of the MLPs\n"
         "784-512-512-10 and 784-2048-2048-10 at batch size 128, optimizers, majority votes,\n"
         "activations and compressors. Each is compared with the memory bandwidth or with a\n"
-        "1024x1024x1024 matrix multiplication measured in the same run.\n\n",
-        stdout);
-    cli_help_flags(stdout, flags);
-}
+        "1024x1024x1024 matrix multiplication measured in the same run.\n",
+    .read = read_values,
+    .run = on_rank,
+};
 
 tally_status bench_kernel(cli_failure *failure, int count, char *const *words)
 {
-    job j = {.failure = failure, .second_words = "0.1", .thread_words = "1"};
+    job j = {
+        .second_words = "0.1",
+        .thread_words = "1",
+        .call = {&topic, failure, count, words, "self"}
+    };
     const cli_flag flags[] = {
         {"only",    j.only,          NULL, "GROUP",
          "matmul, optimizers, bits, activations or compressors; repeatable (all)",           ONLY_MOST},
         {"seconds", &j.second_words, NULL, "X",     "measuring time per kernel (0.1)",       0        },
         {"threads", &j.thread_words, NULL, "N",     "threads for matrix multiplication (1)",
          0                                                                                            },
-        BENCH_STYLE_FLAGS(&j.json, &j.csv),
-        CLI_LAST_FLAGS(&j.help),
+        BENCH_LAST_FLAGS(j.call),
     };
-    const cli_grammar grammar = {"tally bench kernel", flags, bench_takes, false};
-    tally_run run = {0};
 
-    j.asked = cli_arguments_read(&grammar, count, words, &run);
-    if (j.help) {
-        print_help(flags);
-        return TALLY_OK;
-    }
-    if (!j.asked) j.asked = read_values(&j);
-    return tally_launch("self", on_rank, &j);
+    return bench_launch(&j.call, flags, &j);
 }

@@ -5,6 +5,7 @@
 #ifndef TALLY_CLI_BENCH_KERNEL_H
 #define TALLY_CLI_BENCH_KERNEL_H
 
+#include "base/allocation.h"
 #include "kernels/gemm/gemm.h"
 #include "tools/bench/bench.h"
 
@@ -17,9 +18,10 @@ enum {
     KERNEL_BLOCKS_MOST = 1000
 };
 
-/* What the kernels work on.  All pointers owned. */
+/* What the kernels work on. */
 typedef struct kernel_bench {
-    double seconds; /* how long a row is measured */
+    tally_arena arrays; /* owns those below */
+    double seconds;     /* how long a row is measured */
     bench_memory memory;
     double gemm;                    /* FLOP/s at 1024^3 */
     tally_real *a, *b, *c;          /* KERNEL_WEIGHTS values; a and b of both signs */
@@ -36,14 +38,14 @@ typedef struct kernel kernel;
 struct kernel {
     tally_status (*run)(kernel *k);
     kernel_bench *on;
-    char name[32], shape[32];
+    char shape[32];      /* "": the number of values */
     double bytes, flops; /* of one run; one of them is 0 */
     size_t values;       /* that it works on; 0: say nothing of bytes a value */
     void *what;          /* the group's own */
 };
 
-/* Writes the row of k.  Returns what run returns. */
-tally_status kernel_measure(kernel *k);
+/* Writes the row of k, with a name in printf form.  Returns what run returns. */
+tally_status kernel_measure(kernel *k, const char *format, ...) TALLY_PRINTF(2, 3);
 
 /* The span of all weights. */
 tally_span kernel_all(void);

@@ -2,9 +2,12 @@
  *
  * A row is the median over blocks of runs; a block is long enough for the clock. */
 
+#include "base/system/clock.h"
 #include "tools/bench/kernel/kernel.h"
 
 #include <math.h>
+#include <stdarg.h>
+#include <stdio.h>
 
 enum { BLOCKS_LEAST = 3 };
 
@@ -18,12 +21,12 @@ tally_span kernel_all(void)
 /* *seconds <- the mean time of `runs` runs. */
 static tally_status run_block(kernel *k, uint64_t runs, double *seconds)
 {
-    double begin = bench_now();
+    double begin = tally_monotonic_seconds();
 
     *seconds = 0;
     for (uint64_t i = 0; i < runs; i++)
         TALLY_TRY(k->run(k));
-    *seconds = (bench_now() - begin) / (double)runs;
+    *seconds = (tally_monotonic_seconds() - begin) / (double)runs;
     return TALLY_OK;
 }
 
@@ -44,21 +47,25 @@ static tally_status time_blocks(kernel *k, bench_times *t)
     return TALLY_OK;
 }
 
-tally_status kernel_measure(kernel *k)
+tally_status kernel_measure(kernel *k, const char *format, ...)
 {
     cli_table *table = &k->on->table;
     bool computes = k->flops > 0;
     double machine = computes ? k->on->gemm : k->on->memory.copy;
     bench_times t = {0};
+    char name[32];
+    va_list arguments;
 
+    va_start(arguments, format);
+    vsnprintf(name, sizeof name, format, arguments);
+    va_end(arguments);
+    if (!*k->shape) snprintf(k->shape, sizeof k->shape, "%zu", k->values);
     TALLY_TRY(time_blocks(k, &t));
     double rate = (computes ? k->flops : k->bytes) / t.median;
     cli_table_text(table, k->on->group);
-    cli_table_text(table, k->name);
+    cli_table_text(table, name);
     cli_table_text(table, k->shape);
-    cli_table_number(table, 1e6 * t.least);
-    cli_table_number(table, 1e6 * t.median);
-    cli_table_number(table, 1e6 * t.most);
+    bench_write_times(table, t);
     cli_table_number(table, rate / 1e9);
     cli_table_text(table, computes ? "GFLOP/s" : "GB/s");
     cli_table_number(table, rate / machine);

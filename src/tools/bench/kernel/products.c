@@ -24,20 +24,6 @@ static tally_status multiply(kernel *k)
     return TALLY_OK;
 }
 
-static kernel of_task(kernel_bench *b, const char *name, task *t)
-{
-    tally_product p = t->product;
-    kernel k = {.run = multiply,
-                .on = b,
-
-                .flops = 2.0 * (double)p.rows * (double)p.columns * (double)p.inner,
-                .what = t};
-
-    snprintf(k.name, sizeof k.name, "%s", name);
-    snprintf(k.shape, sizeof k.shape, "%zux%zux%zu", p.rows, p.columns, p.inner);
-    return k;
-}
-
 /* The first layer has no use for the gradient of its inputs. */
 static tally_status measure_layer(kernel_bench *b, size_t in, size_t out, bool first)
 {
@@ -49,9 +35,12 @@ static tally_status measure_layer(kernel_bench *b, size_t in, size_t out, bool f
     static const char *const names[] = {"forward nt", "inputs nn", "weights tn"};
 
     for (int i = 0; i < 3; i++) {
-        kernel k = of_task(b, names[i], &tasks[i]);
+        const tally_product p = tasks[i].product;
+        kernel k = {.run = multiply, .on = b, .what = &tasks[i]};
 
-        if (i != 1 || !first) TALLY_TRY(kernel_measure(&k));
+        k.flops = 2.0 * (double)p.rows * (double)p.columns * (double)p.inner;
+        snprintf(k.shape, sizeof k.shape, "%zux%zux%zu", p.rows, p.columns, p.inner);
+        if (i != 1 || !first) TALLY_TRY(kernel_measure(&k, "%s", names[i]));
     }
     return TALLY_OK;
 }

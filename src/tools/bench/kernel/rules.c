@@ -8,8 +8,6 @@
 
 #include "tools/bench/kernel/kernel.h"
 
-#include <stdio.h>
-
 typedef struct task {
     tally_rule rule;
     tally_step step;
@@ -49,32 +47,19 @@ static double state_bytes(const tally_rule *r)
     return bytes;
 }
 
-static tally_status measure_verb(kernel_bench *b, task *t, const char *verb,
-                                 tally_status (*run)(kernel *k), double bytes)
-{
-    kernel k = {.run = run,
-                .on = b,
-
-                .bytes = KERNEL_WEIGHTS * bytes,
-                .values = KERNEL_WEIGHTS,
-                .what = t};
-
-    snprintf(k.name, sizeof k.name, "%s %s", t->rule.ops->about.name, verb);
-    snprintf(k.shape, sizeof k.shape, "%d", KERNEL_WEIGHTS);
-    return kernel_measure(&k);
-}
-
 static tally_status measure_rule(kernel_bench *b, task *t)
 {
     const double number = sizeof(tally_real), state = state_bytes(&t->rule);
     double agreed = votes(&t->rule) ? 0.125 : number;
     bool first = t->rule.ops->propose != NULL;
+    kernel k = {.run = propose, .on = b, .values = KERNEL_WEIGHTS, .what = t};
 
     t->step = (tally_step){.number = 1000000, .rate = 1e-6}; /* after any warm-up */
-    if (first)
-        TALLY_TRY(measure_verb(b, t, "propose", propose, number + state + agreed));
-    return measure_verb(b, t, "apply", apply,
-                        2 * number + agreed + (first ? 0 : state));
+    k.bytes = KERNEL_WEIGHTS * (number + state + agreed);
+    if (first) TALLY_TRY(kernel_measure(&k, "%s propose", t->rule.ops->about.name));
+    k.run = apply;
+    k.bytes = KERNEL_WEIGHTS * (2 * number + agreed + (first ? 0 : state));
+    return kernel_measure(&k, "%s apply", t->rule.ops->about.name);
 }
 
 tally_status kernel_rules(kernel_bench *b)

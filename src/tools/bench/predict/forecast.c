@@ -5,7 +5,6 @@
 
 #include <math.h>
 #include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 static const cli_column columns[] = {
@@ -45,9 +44,8 @@ static void note(bench_predictor *b, const char *format, ...)
 {
     va_list arguments;
 
-    if (b->note_count == BENCH_NOTES_MOST) return;
     va_start(arguments, format);
-    vsnprintf(b->notes[b->note_count++], sizeof *b->notes, format, arguments);
+    json_array_append_new(b->notes, json_vsprintf(format, arguments));
     va_end(arguments);
 }
 

@@ -21,29 +21,6 @@ typedef struct bench_failure_flags {
     const char *failures, *takeover, *restart, *save, *learners;
 } bench_failure_flags;
 
-#define BENCH_FAILURE_FLAGS(words)                                                     \
-    {.name = "failures",                                                               \
-     .text = &(words)->failures,                                                       \
-     .value = "HOURS",                                                                 \
-     .help = "mean time between failures of a process; predicts goodput"},             \
-        {.name = "takeover",                                                           \
-         .text = &(words)->takeover,                                                   \
-         .value = "X",                                                                 \
-         .help =                                                                       \
-             "seconds until the survivors take over a failed process's ranks (1)"},    \
-        {.name = "restart",                                                            \
-         .text = &(words)->restart,                                                    \
-         .value = "X",                                                                 \
-         .help = "seconds to restart a failed job (60)"},                              \
-        {.name = "save",                                                               \
-         .text = &(words)->save,                                                       \
-         .value = "X",                                                                 \
-         .help = "seconds to save a checkpoint (10)"},                                 \
-    {                                                                                  \
-        .name = "learners", .text = &(words)->learners, .value = "N",                  \
-        .help = "independent groups with local steps; a failure stops one (8)"         \
-    }
-
 /* Parses the flags; without --failures, `between` is 0.  Returns TALLY_OPTION. */
 tally_status bench_failures_read(const bench_failure_flags *words,
                                  bench_failures *failure_model);

@@ -259,7 +259,7 @@ static tally_status report(forecast *f)
 {
     bench_predictor *b = f->b;
     const bench_request *j = b->job;
-    const cli_style style = j->json ? CLI_JSON : j->csv ? CLI_CSV : CLI_TEXT;
+    const cli_style style = j->call.style;
 
     TALLY_TRY(count_stages(f));
     if (style == CLI_TEXT) print_head(f);

@@ -7,8 +7,9 @@
 
 #include "tools/bench/predict/pipeline_step.h"
 
+#include "base/allocation.h"
+
 #include <math.h>
-#include <stdlib.h>
 
 typedef struct timeline {
     double now;
@@ -76,16 +77,15 @@ tally_status bench_pipeline_step(const pipeline_schedule *schedule,
                                  const bench_stage *stages, size_t count,
                                  double *seconds)
 {
-    timeline *all = calloc(schedule->stages, sizeof *all);
-    double *times = tally_allocate(2 * schedule->stages * count, sizeof *times);
-    const bool allocated = all && times;
+    TALLY_SCOPED_ARENA arena = {0};
+    timeline *all = tally_arena_allocate(&arena, schedule->stages, sizeof *all);
+    double *times =
+        tally_arena_allocate(&arena, 2 * schedule->stages * count, sizeof *times);
 
-    for (size_t s = 0; allocated && s < schedule->stages; s++)
+    TALLY_TRY(tally_arena_check(&arena, "%zu micro-batches", count));
+    for (size_t s = 0; s < schedule->stages; s++)
         all[s] = (timeline){.inputs = times + 2 * s * count,
                             .gradients = times + (2 * s + 1) * count};
-    if (allocated) *seconds = simulate(schedule, stages, all, count);
-    free(all);
-    free(times);
-    return allocated ? TALLY_OK
-                     : TALLY_FAIL(MEMORY, "no memory for %zu micro-batches", count);
+    *seconds = simulate(schedule, stages, all, count);
+    return TALLY_OK;
 }

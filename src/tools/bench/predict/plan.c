@@ -10,7 +10,10 @@
 
 #include "tools/bench/predict/plan.h"
 
+#include "base/allocation.h"
 #include "base/declaration.h"
+#include "base/system/clock.h"
+#include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "parallel/exchange/exchange.h"
 #include "run/config/config.h"
@@ -18,7 +21,6 @@
 
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum {
@@ -40,12 +42,11 @@ static tally_status measure_work(planner *m, const tally_run *run, const char *s
     const tally_layout *layout = &run->f->layout;
     tally_span all = {0, layout->length};
     tally_exchange x = {.codec = codec};
-    tally_real *v = tally_allocate(layout->length, sizeof *v);
+    TALLY_SCOPED tally_real *v = tally_allocate(layout->length, sizeof *v);
     double times[REPEATS];
-    tally_status status =
-        v ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %zu values", layout->length);
 
-    if (!status) status = tally_exchange_open(&x, spec, m->alone, layout, &all, 1, 1);
+    if (!v) return TALLY_FAIL(MEMORY, "no memory for %zu values", layout->length);
+    tally_status status = tally_exchange_open(&x, spec, m->alone, layout, &all, 1, 1);
     for (uint64_t i = 0; i < REPEATS && !status; i++) {
         memcpy(v, run->w, layout->length * sizeof *v);
         double begin = tally_now(m->alone);
@@ -54,7 +55,6 @@ static tally_status measure_work(planner *m, const tally_run *run, const char *s
     }
     if (!status) *seconds = bench_summary(times, REPEATS).median;
     tally_exchange_close(&x);
-    free(v);
     return status;
 }
 
@@ -98,7 +98,7 @@ static tally_status measure_core(planner *m)
 
     if (!m->comm->ops->spend || m->comm->rank == 0) {
         TALLY_TRY(bench_memory_measure(BYTES, &memory));
-        TALLY_TRY(bench_product_measure(1024, bench_now, &products));
+        TALLY_TRY(bench_product_measure(1024, tally_monotonic_seconds, &products));
     }
     m->plan->core = (bench_core){products, memory.read};
     return TALLY_OK;
@@ -133,19 +133,15 @@ static tally_status look_at(planner *m, tally_run *run)
 static tally_status agree_on_least(tally_comm *c, bench_plan *p)
 {
     double mine[] = {1 / p->compute, p->core.products, p->core.memory};
-    double(*all)[3] = calloc((size_t)c->size, sizeof *all);
-    tally_status status =
-        all ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %d ranks", c->size);
+    TALLY_SCOPED double(*all)[3] = NULL;
 
-    status = tally_agree(c, status);
-    if (!status) status = tally_gather_all(c, mine, sizeof mine, all);
-    for (int r = 0; !status && r < c->size; r++)
+    TALLY_TRY(tally_gather_new(c, mine, sizeof mine, &all));
+    for (int r = 0; r < c->size; r++)
         for (int k = 0; k < 3; k++)
             mine[k] = fmin(mine[k], all[r][k]);
-    free(all);
     p->compute = 1 / mine[0];
     p->core = (bench_core){mine[1], mine[2]};
-    return status;
+    return TALLY_OK;
 }
 
 /* Computing that was measured here, on the cores that are given. */
@@ -161,25 +157,19 @@ static void move_to_core(planner *m)
                       bench_load_seconds(&p->load, &here, 1);
 }
 
-static tally_status measure(planner *m)
-{
-    tally_run run = {0};
-    tally_status status = look_at(m, &run);
-
-    tally_run_close(&run);
-    TALLY_TRY(tally_agree(m->comm, status));
-    TALLY_TRY(agree_on_least(m->comm, m->plan));
-    move_to_core(m);
-    return TALLY_OK;
-}
-
 tally_status bench_plan_measure(tally_comm *c, const json_t *options,
                                 const bench_given *given, bench_plan *p)
 {
     planner m = {.given = given, .options = options, .comm = c, .plan = p};
+    tally_run run = {0};
 
     TALLY_TRY(tally_comm_split(c, c->rank, 0, &m.alone));
-    tally_status status = measure(&m);
+    tally_status status = look_at(&m, &run);
+
+    tally_run_close(&run);
+    status = tally_agree(c, status);
+    if (!status) status = agree_on_least(c, p);
+    if (!status) move_to_core(&m);
     tally_comm_close(m.alone);
     return status;
 }

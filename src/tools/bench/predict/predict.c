@@ -11,19 +11,15 @@
 #include "tools/bench/predict/predict.h"
 
 #include "base/text.h"
-#include "comm/monitor/watch.h"
 #include "comm/nodes.h"
 #include "comm/transport/sim/sim.h"
 #include "run/config/config.h"
 #include "run/config/precedence.h"
-#include "tools/console/help.h"
 #include "tools/console/json.h"
 #include "tools/console/words.h"
 
 #include <math.h>
-#include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { ROUNDS = 3 };
@@ -77,12 +73,8 @@ static void print_head(const bench_predictor *b)
 
 static tally_status print_json(bench_predictor *b)
 {
-    json_t *notes = json_array();
-
-    for (int i = 0; i < b->note_count; i++)
-        json_array_append_new(notes, json_string(b->notes[i]));
     return bench_print_json(
-        json_pack("{s:s s:I s:f s:f s:f s:f s:f s:f s:i s:s s:o s:o}", "bench",
+        json_pack("{s:s s:I s:f s:f s:f s:f s:f s:f s:i s:s s:o s:O}", "bench",
                   "predict", "weights", (json_int_t)b->plan.values, "batch",
                   b->plan.batch, "compute_ms", 1e3 * b->plan.compute, "compute_gflop",
                   b->plan.load.flops / 1e9, "compute_mb",
@@ -90,21 +82,20 @@ static tally_status print_json(bench_predictor *b)
                   "product_gflop_per_s", b->plan.core.products / 1e9, "memory_gb_per_s",
                   b->plan.core.memory / 1e9, "ranks_a_node", b->cluster.node, "scaling",
                   b->job->given.strong ? "strong" : "weak", "links",
-                  bench_describe_links(b), "notes", notes),
+                  bench_describe_links(b), "notes", b->notes),
         &b->table);
 }
 
 static tally_status report(bench_predictor *b)
 {
-    const bench_request *j = b->job;
-    cli_style style = j->json ? CLI_JSON : j->csv ? CLI_CSV : CLI_TEXT;
+    cli_style style = b->job->call.style;
 
     if (style == CLI_TEXT) print_head(b);
     bench_forecast_write(b, style);
     if (style == CLI_JSON) return print_json(b);
     if (style == CLI_TEXT) putchar('\n');
-    for (int i = 0; i < b->note_count && style == CLI_TEXT; i++)
-        puts(b->notes[i]);
+    for (size_t i = 0; i < json_array_size(b->notes) && style == CLI_TEXT; i++)
+        puts(json_string_value(json_array_get(b->notes, i)));
     return TALLY_OK;
 }
 
@@ -128,7 +119,6 @@ static tally_status run(bench_predictor *b)
 {
     tally_comm *c = b->comm;
 
-    TALLY_TRY(bench_meet(c, &b->job->call));
     TALLY_TRY(tally_agree(c, measure_net(b)));
     TALLY_TRY(tally_agree(c, check_ranks(b)));
     if (b->job->stages > 1) return bench_predict_pipeline(b);
@@ -136,24 +126,15 @@ static tally_status run(bench_predictor *b)
     return c->rank == 0 ? report(b) : TALLY_OK;
 }
 
-static tally_status on_rank(tally_comm *c, void *context)
+static tally_status on_rank(tally_comm *c, const void *context)
 {
-    const bench_request *j = context;
-    bench_predictor *b = calloc(1, sizeof *b);
-    tally_status status;
+    bench_predictor b = {.job = context, .comm = c, .notes = json_array()};
+    tally_status status = run(&b);
 
-    if (!b) {
-        status = TALLY_FAIL(MEMORY, "no memory for the benchmark");
-    } else {
-        b->job = j;
-        b->comm = c;
-        status = run(b);
-        cli_table_close(&b->table);
-        bench_plan_close(&b->plan);
-        tally_watch_close(c);
-    }
-    free(b);
-    return cli_failure_on_rank(j->failure, c, status);
+    json_decref(b.notes);
+    cli_table_close(&b.table);
+    bench_plan_close(&b.plan);
+    return status;
 }
 
 /* ---- words ---- */
@@ -177,83 +158,77 @@ static tally_status check_compression(const tally_run *run)
                       x->value);
 }
 
-static void print_help(const cli_flag *flags)
+static tally_status read_values(void *context, const tally_run *given)
 {
-    fputs(
-        "tally bench predict [--option value | --option=value] ...\n\n"
+    bench_request *j = context;
+
+    TALLY_TRY(check_compression(given));
+    TALLY_TRY(bench_run_options(&j->call, NULL, "10", &j->options));
+    return bench_request_read(j);
+}
+
+static const bench_topic topic = {
+    .command = "tally bench predict",
+    .about =
         "Predicts the step time of every exchange on more ranks or on another network, from the\n"
         "links' latency (alpha) and inverse bandwidth (beta), one rank's compute time, and the\n"
         "cost of encoding and decoding. Reports the fastest exchange and where scaling stops.\n"
         "Takes the model and data options of tally train; --compression applies to exchange\n"
-        "gather. With --pipeline it simulates the stages, also of a model that does not fit here.\n\n",
-        stdout);
-    cli_help_flags(stdout, flags);
-    fputs(
-        "\nExamples\n"
+        "gather. With --pipeline it simulates the stages, also of a model that does not fit here.\n",
+    .examples =
         "  tally bench predict --ranks 8,64,512 --net sim:alpha=50e-6,beta=8e-9 --model.hidden 2048x2048\n"
         "  tally cluster mpirun -n 4 tally bench predict --ranks 4,16,64 --compression topk:k=0.01\n"
         "  tally bench predict --pipeline 4 --ranks 4,8 --net sim:beta=8e-8 --model.hidden 512x512x512\n"
         "  tally bench predict --ranks 1200000 --failures 8760 --takeover "
         "33 --net sim:alpha=5e-6,beta=2e-11\n",
-        stdout);
-}
-
-static const char *comm_of(const bench_request *j)
-{
-    return json_string_value(json_object_get(j->options, "comm"));
-}
+    .takes = takes,
+    .read = read_values,
+    .run = on_rank,
+};
 
 tally_status bench_predict(cli_failure *failure, int count, char *const *words)
 {
     bench_request j = {
-        .failure = failure,
         .scaling = "weak",
         .factor_words = "4",
-        .call = {.topic = "predict", .count = count, .words = words}
+        .call = {&topic, failure, count, words, "auto"}
     };
     const cli_flag flags[] = {
-        {"ranks",           &j.rank_words,    NULL,          "COUNTS",
-         "numbers of ranks, separated by commas (8,64,512,4096, or one pipeline)"                 },
-        {"net",             &j.net_words,     NULL,          "SIM",
-         "the links, as tally bench net prints them (measured here)"                              },
+        {"ranks",           &j.rank_words,             NULL,          "COUNTS",
+         "numbers of ranks, separated by commas (8,64,512,4096, or one pipeline)"                                       },
+        {"net",             &j.net_words,              NULL,          "SIM",
+         "the links, as tally bench net prints them (measured here)"                                                    },
         {.name = "compute",
          .text = &j.compute_words,
          .value = "X",
          .unaliased = true,
-         .help = "compute time of a step on one rank, in seconds (measured here)"                 },
-        {"products",        &j.product_words, NULL,          "X",           "the same as --matmul"},
-        {"matmul",          &j.product_words, NULL,          "X",
-         "matmul GFLOP/s of a target core (measured here)"                                        },
-        {"memory",          &j.memory_words,  NULL,          "X",
-         "memory GB/s of a target core (measured here)"                                           },
-        {"scaling",         &j.scaling,       NULL,          "weak|strong",
-         "fixed batch size per rank, or fixed global batch size (weak)"                           },
-        {"factors",         &j.factor_words,  NULL,          "N",
-         "rank of the PowerSGD approximation (4)"                                                 },
-        {"own-links",       NULL,             &j.own_links,  NULL,
-         "each rank has its own network link, as in sim (one per node)"                           },
-        {"bare",            NULL,             &j.given.bare, NULL,
-         "ignore the time for encoding and decoding"                                              },
-        BENCH_FAILURE_FLAGS(&j.failure_flags),
-        BENCH_STYLE_FLAGS(&j.json, &j.csv),
-        CLI_LAST_FLAGS(&j.help),
+         .help = "compute time of a step on one rank, in seconds (measured here)"                                       },
+        {"products",        &j.product_words,          NULL,          "X",           "the same as --matmul"             },
+        {"matmul",          &j.product_words,          NULL,          "X",
+         "matmul GFLOP/s of a target core (measured here)"                                                              },
+        {"memory",          &j.memory_words,           NULL,          "X",
+         "memory GB/s of a target core (measured here)"                                                                 },
+        {"scaling",         &j.scaling,                NULL,          "weak|strong",
+         "fixed batch size per rank, or fixed global batch size (weak)"                                                 },
+        {"factors",         &j.factor_words,           NULL,          "N",
+         "rank of the PowerSGD approximation (4)"                                                                       },
+        {"own-links",       NULL,                      &j.own_links,  NULL,
+         "each rank has its own network link, as in sim (one per node)"                                                 },
+        {"bare",            NULL,                      &j.given.bare, NULL,
+         "ignore the time for encoding and decoding"                                                                    },
+        {"failures",        &j.failure_flags.failures, NULL,          "HOURS",
+         "mean time between failures of a process; predicts goodput"                                                    },
+        {"takeover",        &j.failure_flags.takeover, NULL,          "X",
+         "seconds until the survivors take over a failed process's ranks (1)"                                           },
+        {"restart",         &j.failure_flags.restart,  NULL,          "X",
+         "seconds to restart a failed job (60)"                                                                         },
+        {"save",            &j.failure_flags.save,     NULL,          "X",           "seconds to save a checkpoint (10)"},
+        {"learners",        &j.failure_flags.learners, NULL,          "N",
+         "independent groups with local steps; a failure stops one (8)"                                                 },
+        BENCH_LAST_FLAGS(j.call),
     };
-    const cli_grammar grammar = {"tally bench predict", flags, takes, false};
-    tally_run first = {0};
+    tally_status status = bench_launch(&j.call, flags, &j);
 
-    j.call.asked = cli_arguments_read(&grammar, count, words, &first);
-    if (!j.call.asked) j.call.asked = check_compression(&first);
-    tally_config_close(&first);
-    if (j.help) {
-        print_help(flags);
-        return TALLY_OK;
-    }
-    if (!j.call.asked)
-        j.call.asked =
-            bench_run_options(&grammar, count, words, NULL, "10", &j.options);
-    if (!j.call.asked) j.call.asked = bench_request_read(&j);
-    tally_status status =
-        tally_launch(j.call.asked ? "auto" : comm_of(&j), on_rank, &j);
     json_decref(j.options);
     return status;
 }

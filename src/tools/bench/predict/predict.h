@@ -8,14 +8,9 @@
 #include "tools/bench/predict/plan.h"
 #include "tools/console/sizes.h"
 
-enum {
-    BENCH_NOTES_MOST = 5 * CLI_SIZES_MOST /* at most 5 per number of ranks */
-};
-
 /* The command line, as text and parsed. */
 typedef struct bench_request {
-    cli_failure *failure;
-    bool help, json, csv, own_links;
+    bool own_links;
     const char *rank_words, *net_words, *compute_words, *scaling, *factor_words;
     const char *product_words, *memory_words;
     bench_given given;
@@ -34,13 +29,12 @@ typedef struct bench_predictor {
     tally_comm *comm;
     bench_plan plan;
     bench_cluster cluster;
-    char notes[BENCH_NOTES_MOST][512];
-    int note_count;
+    json_t *notes; /* owned: an array of strings */
     cli_table table;
 } bench_predictor;
 
-/* request.c: checks the arguments and parses them into j->ranks, net, given,
- * failure_model and call.  Returns TALLY_OPTION. */
+/* request.c: checks the arguments and parses them into j->ranks, net, given and
+ * failure_model.  Returns TALLY_OPTION. */
 tally_status bench_request_read(bench_request *j);
 
 /* forecast.c: opens the table and writes a row for each exchange and number of ranks,

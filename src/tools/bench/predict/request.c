@@ -77,9 +77,6 @@ static void take_interval(bench_request *j, const char *name, uint64_t *steps)
 
 tally_status bench_request_read(bench_request *j)
 {
-    const json_t *timeout = json_object_get(j->options, "timeout");
-
-    TALLY_TRY(bench_read_timeout(json_string_value(timeout), &j->call));
     TALLY_TRY(read_ranks(j));
     TALLY_TRY(read_net(j));
     TALLY_TRY(bench_failures_read(&j->failure_flags, &j->failure_model));
@@ -100,5 +97,5 @@ tally_status bench_request_read(bench_request *j)
         return TALLY_FAIL(
             OPTION,
             "--pipeline is predicted only with --scaling weak and without --failures");
-    return bench_check_style(j->json, j->csv);
+    return TALLY_OK;
 }

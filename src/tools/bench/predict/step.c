@@ -22,29 +22,9 @@
 #include <math.h>
 #include <stdlib.h>
 
-static double by_ring(const bench_plan *p, const bench_cluster *c)
-{
-    return bench_cost_sum(c, TALLY_SUM_RING, p->values);
-}
-
-static double by_halving(const bench_plan *p, const bench_cluster *c)
-{
-    return bench_cost_sum(c, TALLY_SUM_HALVING, p->values);
-}
-
-static double by_tree(const bench_plan *p, const bench_cluster *c)
-{
-    return bench_cost_sum(c, TALLY_SUM_TREE, p->values);
-}
-
 static bool is_hierarchy(const bench_cluster *c)
 {
     return c->node > 1 && c->node < c->ranks;
-}
-
-static double by_hier(const bench_plan *p, const bench_cluster *c)
-{
-    return is_hierarchy(c) ? bench_cost_sum(c, TALLY_SUM_HIER, p->values) : (double)NAN;
 }
 
 static double by_vote(const bench_plan *p, const bench_cluster *c)
@@ -93,24 +73,33 @@ static double by_powersgd(const bench_plan *p, const bench_cluster *c)
 
 typedef struct contender {
     const char *name;
-    double (*cost)(const bench_plan *p, const bench_cluster *c); /* NAN: not there */
-    int work;                                                    /* which of a plan's */
+    /* NAN: not there.  NULL: a sum of all values by `algorithm`. */
+    double (*cost)(const bench_plan *p, const bench_cluster *c);
+    int work;   /* which of a plan's */
     bool whole; /* nothing of it can hide behind the backward pass */
+    tally_sum_algorithm algorithm;
 } contender;
 
 static const contender contenders[] = {
-    {"allreduce:algorithm=ring",    by_ring,        BENCH_NONE,     false},
-    {"allreduce:algorithm=halving", by_halving,     BENCH_NONE,     false},
-    {"allreduce:algorithm=tree",    by_tree,        BENCH_NONE,     false},
-    {"allreduce:algorithm=hier",    by_hier,        BENCH_NONE,     false},
-    {"vote",                        by_vote,        BENCH_VOTE,     false},
-    {"vote:form=server",            by_vote_server, BENCH_VOTE,     false},
-    {"vote:form=hier",              by_vote_hier,   BENCH_VOTE,     false},
-    {"gather",                      by_gather,      BENCH_GATHER,   false},
-    {"powersgd",                    by_powersgd,    BENCH_POWERSGD, true },
+    {"allreduce:algorithm=ring",    NULL,           BENCH_NONE,     false, TALLY_SUM_RING   },
+    {"allreduce:algorithm=halving", NULL,           BENCH_NONE,     false, TALLY_SUM_HALVING},
+    {"allreduce:algorithm=tree",    NULL,           BENCH_NONE,     false, TALLY_SUM_TREE   },
+    {"allreduce:algorithm=hier",    NULL,           BENCH_NONE,     false, TALLY_SUM_HIER   },
+    {"vote",                        by_vote,        BENCH_VOTE,     false, TALLY_SUM_AUTO   },
+    {"vote:form=server",            by_vote_server, BENCH_VOTE,     false, TALLY_SUM_AUTO   },
+    {"vote:form=hier",              by_vote_hier,   BENCH_VOTE,     false, TALLY_SUM_AUTO   },
+    {"gather",                      by_gather,      BENCH_GATHER,   false, TALLY_SUM_AUTO   },
+    {"powersgd",                    by_powersgd,    BENCH_POWERSGD, true,  TALLY_SUM_AUTO   },
 };
 
 enum { CONTENDERS = sizeof contenders / sizeof *contenders };
+
+static double cost_of(const contender *o, const bench_plan *p, const bench_cluster *c)
+{
+    if (o->cost) return o->cost(p, c);
+    if (o->algorithm == TALLY_SUM_HIER && !is_hierarchy(c)) return (double)NAN;
+    return bench_cost_sum(c, o->algorithm, p->values);
+}
 
 double bench_load_seconds(const bench_load *l, const bench_core *core, double share)
 {
@@ -140,7 +129,7 @@ static bool predict(const bench_plan *p, const bench_cluster *c, const contender
                     bench_step *of)
 {
     double compute = compute_of(p, c->ranks), work = p->work[o->work];
-    double exchange = c->ranks == 1 ? 0 : o->cost(p, c);
+    double exchange = c->ranks == 1 ? 0 : cost_of(o, p, c);
 
     *of = (bench_step){.name = o->name, .exchange = exchange, .work = work};
     of->step = compute + work + exchange;
