@@ -15,7 +15,6 @@
 #include "train/probe/surface.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 typedef struct condition {
     tally_probe_terms terms; /* must be first */
@@ -79,14 +78,13 @@ static tally_status spectral_ratio(tally_surface *s, probe_matrix a,
                                    const tally_real *start, size_t steps, double *ratio)
 {
     double most = 0, mean = 0;
-    probe_lanczos l;
+    PROBE_SCOPED_LANCZOS l = {0};
 
     TALLY_TRY(probe_lanczos_open(&l, s, a, start, steps));
     for (size_t i = 0; i < l.steps; i++) {
         most = fmax(most, fabs(l.value[i]));
         mean += l.weight[i] * fabs(l.value[i]);
     }
-    probe_lanczos_close(&l);
     *ratio = most / mean;
     return TALLY_OK;
 }
@@ -97,17 +95,14 @@ static tally_status measure(const void *options_, tally_surface *s,
     const condition *o = options_;
     size_t n = s->f->layout.length;
     double plain = 0, after = 0;
-    tally_real *start;
+    TALLY_SCOPED tally_real *start = NULL;
 
     TALLY_TRY(tally_surface_room(s, 3, &start));
     scaled x = {s, start + n, start + 2 * n};
     tally_surface_signs(s, 0, start);
-    tally_status status = spectral_ratio(s, probe_hessian(s), start, o->steps, &plain);
-    if (!status) status = prepare(o, &x);
-    if (!status)
-        status = spectral_ratio(s, (probe_matrix){times, &x}, start, o->steps, &after);
-    free(start);
-    TALLY_TRY(status);
+    TALLY_TRY(spectral_ratio(s, probe_hessian(s), start, o->steps, &plain));
+    TALLY_TRY(prepare(o, &x));
+    TALLY_TRY(spectral_ratio(s, (probe_matrix){times, &x}, start, o->steps, &after));
     tally_tell(finding, "plain", plain);
     tally_tell(finding, "scaled", after);
     return TALLY_OK;

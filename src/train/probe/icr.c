@@ -18,7 +18,6 @@
 #include "train/task/games/game.h"
 
 #include <assert.h>
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct icr {
@@ -94,12 +93,9 @@ static tally_status overtrain(const icr *o, tally_surface *s, tally_span player,
 {
     const uint64_t every = (o->steps + INTERVALS - 1) / INTERVALS;
 
-    finding->cells = calloc(INTERVALS + 1, 2 * sizeof *finding->cells);
-    TALLY_TRY(tally_agree(s->comm, finding->cells
-                                       ? TALLY_OK
-                                       : TALLY_FAIL(MEMORY, "no memory for a curve")));
-    finding->columns[0] = "step";
-    finding->columns[1] = "loss";
+    TALLY_TRY(tally_agree(
+        s->comm, probe_table_open(finding, INTERVALS + 1, "step", "loss", NULL)));
+    finding->rows = 0; /* add_point counts them */
     memcpy(v, s->w, s->f->layout.length * sizeof *v);
     TALLY_TRY(add_point(s, v, 0, finding));
     for (uint64_t step = 1; step <= o->steps; step++) {
@@ -120,16 +116,14 @@ static tally_status measure(const void *options_, tally_surface *s,
                             tally_finding *finding)
 {
     const tally_game *game = tally_game_of(s->f);
-    tally_real *v;
+    TALLY_SCOPED tally_real *v = NULL;
 
     if (!game) return TALLY_FAIL(OPTION, "probe icr needs a run of --trainer game");
     if (s->rows && s->count < 2)
         return TALLY_FAIL(OPTION, "probe icr has %zu sample, expected at least 2",
                           s->count);
     TALLY_TRY(tally_surface_room(s, VECTORS, &v));
-    tally_status status = overtrain(options_, s, game->player[0].span, v, finding);
-    free(v);
-    return status;
+    return overtrain(options_, s, game->player[0].span, v, finding);
 }
 
 const tally_probe_ops tally_probe_icr = {

@@ -126,19 +126,14 @@ tally_status probe_lanczos_open(probe_lanczos *l, tally_surface *s, probe_matrix
                                 const tally_real *start, size_t steps)
 {
     size_t n = s->f->layout.length;
-    tally_status status;
     bool breakdown = false;
 
     if (steps > n) steps = n;
     *l = (probe_lanczos){0};
-    status = allocate(l, s, steps);
-    if (!status) {
-        memcpy(l->basis, start, n * sizeof *start);
-        normalize(l->basis, n, sqrt(tally_dot(start, start, n)));
-    }
-    for (size_t j = 0; j < steps && !breakdown && !status; j++)
-        status = step(l, a, n, j, &breakdown);
-    if (!status) status = solve(l);
-    if (status) probe_lanczos_close(l);
-    return status;
+    TALLY_TRY(allocate(l, s, steps));
+    memcpy(l->basis, start, n * sizeof *start);
+    normalize(l->basis, n, sqrt(tally_dot(start, start, n)));
+    for (size_t j = 0; j < steps && !breakdown; j++)
+        TALLY_TRY(step(l, a, n, j, &breakdown));
+    return solve(l);
 }

@@ -29,6 +29,9 @@ typedef struct probe_lanczos {
 /* start: any nonzero vector with the length of the weights.  Collective. */
 tally_status probe_lanczos_open(probe_lanczos *l, tally_surface *s, probe_matrix a,
                                 const tally_real *start, size_t steps);
-void probe_lanczos_close(probe_lanczos *l);
+void probe_lanczos_close(probe_lanczos *l); /* also after a failure */
+
+/* The type of a local iteration that is closed on every return; starts as {0}. */
+#define PROBE_SCOPED_LANCZOS __attribute__((cleanup(probe_lanczos_close))) probe_lanczos
 
 #endif

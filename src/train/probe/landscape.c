@@ -15,7 +15,6 @@
 #include "train/probe/surface.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 typedef struct landscape {
     tally_probe_terms terms; /* must be first */
@@ -108,15 +107,9 @@ static tally_status evaluate_grid(const landscape *o, tally_surface *s, tally_re
 
 static tally_status make_table(const landscape *o, tally_finding *finding)
 {
-    bool flat = o->directions == 1;
-
-    finding->rows = flat ? o->points : o->points * o->points;
-    finding->columns[0] = "along";
-    finding->columns[1] = flat ? "loss" : "across";
-    finding->columns[2] = flat ? NULL : "loss";
-    finding->cells = calloc(finding->rows, (o->directions + 1) * sizeof(double));
-    if (finding->cells) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for %zu points", finding->rows);
+    if (o->directions == 1)
+        return probe_table_open(finding, o->points, "along", "loss", NULL);
+    return probe_table_open(finding, o->points * o->points, "along", "across", "loss");
 }
 
 static void report(const landscape *o, double here, tally_finding *finding)
@@ -139,17 +132,16 @@ static tally_status measure(const void *options_, tally_surface *s,
 {
     const landscape *o = options_;
     double here;
-    tally_real *v;
+    TALLY_SCOPED tally_real *v = NULL;
 
     TALLY_TRY(tally_agree(s->comm, make_table(o, finding)));
     TALLY_TRY(tally_surface_room(s, 3, &v));
     for (uint64_t k = 0; k < o->directions; k++)
         make_direction(s, k, v + k * s->f->layout.length);
-    tally_status status = tally_surface_loss(s, s->w, &here);
-    if (!status) status = evaluate_grid(o, s, v, finding);
-    free(v);
-    if (!status) report(o, here, finding);
-    return status;
+    TALLY_TRY(tally_surface_loss(s, s->w, &here));
+    TALLY_TRY(evaluate_grid(o, s, v, finding));
+    report(o, here, finding);
+    return TALLY_OK;
 }
 
 const tally_probe_ops tally_probe_landscape = {

@@ -11,7 +11,6 @@
 #include "train/probe/surface.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 typedef struct largest {
     tally_probe_terms terms; /* must be first */
@@ -29,20 +28,17 @@ static tally_status measure(const void *options_, tally_surface *s,
                             tally_finding *finding)
 {
     const largest *o = options_;
-    probe_lanczos l;
-    tally_real *v;
+    PROBE_SCOPED_LANCZOS l = {0};
+    TALLY_SCOPED tally_real *v = NULL;
 
     TALLY_TRY(tally_surface_room(s, 1, &v));
     tally_surface_signs(s, 0, v);
-    tally_status status = probe_lanczos_open(&l, s, probe_hessian(s), v, o->steps);
-    free(v);
-    TALLY_TRY(status);
+    TALLY_TRY(probe_lanczos_open(&l, s, probe_hessian(s), v, o->steps));
     size_t m = l.steps;
     tally_tell(finding, "largest", l.value[m - 1]);
     tally_tell(finding, "within",
                fmax(fabs(l.beta[m - 1] * l.vector[m * m - 1]), l.rounding));
     tally_tell(finding, "smallest", l.value[0]);
-    probe_lanczos_close(&l);
     return TALLY_OK;
 }
 

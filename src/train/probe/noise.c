@@ -15,7 +15,6 @@
 #include "train/probe/surface.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 typedef struct noise {
     tally_probe_terms terms; /* must be first */
@@ -60,7 +59,7 @@ static tally_status measure(const void *options_, tally_surface *s,
 {
     const noise *o = options_;
     size_t parts = probe_parts(s, o->part);
-    sums x = {.length = s->f->layout.length};
+    TALLY_SCOPED tally_real *g = NULL;
 
     if (parts < 2)
         return TALLY_FAIL(
@@ -68,13 +67,14 @@ static tally_status measure(const void *options_, tally_surface *s,
             "probe noise compares gradients of %llu samples each, but has "
             "only %zu samples: increase rows or decrease part",
             (unsigned long long)o->part, s->count);
-    TALLY_TRY(tally_surface_room(s, 1, &x.g));
-    tally_status status = probe_parts_visit(s, o->part, accumulate, &x);
-    if (!status) status = tally_surface_add(s, x.g);
-    if (!status) status = tally_surface_sum(s, &x.squares, 1);
-    if (!status) report(&x, (double)parts, (double)o->part, finding);
-    free(x.g);
-    return status;
+    TALLY_TRY(tally_surface_room(s, 1, &g));
+    sums x = {.length = s->f->layout.length, .g = g};
+
+    TALLY_TRY(probe_parts_visit(s, o->part, accumulate, &x));
+    TALLY_TRY(tally_surface_add(s, g));
+    TALLY_TRY(tally_surface_sum(s, &x.squares, 1));
+    report(&x, (double)parts, (double)o->part, finding);
+    return TALLY_OK;
 }
 
 const tally_probe_ops tally_probe_noise = {

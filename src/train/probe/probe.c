@@ -3,6 +3,7 @@
 #include "train/probe/probe.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
 static const tally_about *const members[] = {
 #define PROBE(name) &tally_probe_##name.about,
@@ -31,4 +32,16 @@ void tally_tell(tally_finding *finding, const char *name, double value)
 {
     assert(finding->count < TALLY_FIGURES_MOST);
     finding->figures[finding->count++] = (tally_figure){name, value};
+}
+
+tally_status probe_table_open(tally_finding *finding, size_t rows, const char *first,
+                              const char *second, const char *third)
+{
+    finding->columns[0] = first;
+    finding->columns[1] = second;
+    finding->columns[2] = third;
+    finding->rows = rows;
+    finding->cells = calloc(rows, (third ? 3 : 2) * sizeof *finding->cells);
+    return finding->cells ? TALLY_OK
+                          : TALLY_FAIL(MEMORY, "no memory for %zu points", rows);
 }

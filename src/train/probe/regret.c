@@ -14,7 +14,6 @@
 #include "train/probe/probe.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct regret {
@@ -71,7 +70,7 @@ static tally_status measure(const void *options_, tally_surface *s,
     size_t n = s->f->layout.length;
     double least = (double)INFINITY, steps = (double)s->steps;
     tally_rule rule = {0};
-    tally_real *w;
+    TALLY_SCOPED tally_real *w = NULL;
 
     TALLY_TRY(tally_surface_room(s, 3, &w));
     memcpy(w, s->w, n * sizeof *w);
@@ -79,7 +78,6 @@ static tally_status measure(const void *options_, tally_surface *s,
         tally_agree(s->comm, tally_rule_open(&rule, "lbfgs", &s->f->layout));
     if (!status) status = descend(o, s, &rule, w, &least);
     tally_rule_close(&rule);
-    free(w);
     TALLY_TRY(status);
     tally_tell(finding, "regret", s->paid - steps * least);
     tally_tell(finding, "a_step", s->paid / steps - least);

@@ -13,7 +13,6 @@
 #include "train/probe/probe.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 typedef struct sharpness {
     tally_probe_terms terms; /* must be first */
@@ -44,22 +43,18 @@ static tally_status measure(const void *options_, tally_surface *s,
                             tally_finding *finding)
 {
     const sharpness *o = options_;
-    double here = 0, highest = 0;
-    tally_real *at;
+    double here, loss;
+    TALLY_SCOPED tally_real *at = NULL;
 
     TALLY_TRY(tally_surface_room(s, 2, &at));
     tally_real *g = at + s->f->layout.length;
-    tally_status status = tally_surface_slope(s, s->w, g, &here);
-    highest = here;
-    for (uint64_t k = 0; k < o->steps && !status; k++) {
-        double loss;
-
+    TALLY_TRY(tally_surface_slope(s, s->w, g, &here));
+    double highest = here;
+    for (uint64_t k = 0; k < o->steps; k++) {
         go_to_corner(s, o->epsilon, g, at);
-        status = tally_surface_slope(s, at, g, &loss);
-        if (!status && loss > highest) highest = loss;
+        TALLY_TRY(tally_surface_slope(s, at, g, &loss));
+        if (loss > highest) highest = loss;
     }
-    free(at);
-    TALLY_TRY(status);
     tally_tell(finding, "lower_bound", 100 * (highest - here) / (1 + here));
     tally_tell(finding, "loss", here);
     return TALLY_OK;

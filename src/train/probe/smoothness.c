@@ -11,7 +11,6 @@
 #include "train/probe/probe.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 typedef struct smoothness {
     tally_probe_terms terms; /* must be first */
@@ -30,23 +29,18 @@ static const tally_option options[] = {
 
 enum { COLUMNS = 2 };
 
-static tally_status make_table(const smoothness *o, tally_finding *finding)
+static tally_status measure(const void *options_, tally_surface *s,
+                            tally_finding *finding)
 {
-    finding->columns[0] = "rate";
-    finding->columns[1] = "change";
-    finding->rows = o->points;
-    finding->cells = calloc(o->points, COLUMNS * sizeof *finding->cells);
-    if (finding->cells) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for %zu points", finding->rows);
-}
-
-/* g: space for three vectors: the gradient, a trial point and its gradient. */
-static tally_status walk(const smoothness *o, tally_surface *s, tally_real *g,
-                         tally_finding *finding)
-{
+    const smoothness *o = options_;
     size_t n = s->f->layout.length;
-    tally_real *at = g + n, *there = at + n;
     double loss, change = 0, least, most;
+    TALLY_SCOPED tally_real *g = NULL;
+
+    TALLY_TRY(tally_agree(
+        s->comm, probe_table_open(finding, o->points, "rate", "change", NULL)));
+    TALLY_TRY(tally_surface_room(s, 3, &g));
+    tally_real *at = g + n, *there = at + n; /* a trial point and its gradient */
 
     TALLY_TRY(tally_surface_slope(s, s->w, g, &loss));
     double length = sqrt(tally_dot(g, g, n));
@@ -69,19 +63,6 @@ static tally_status walk(const smoothness *o, tally_surface *s, tally_real *g,
     tally_tell(finding, "change", change);
     tally_tell(finding, "spread", most - least);
     return TALLY_OK;
-}
-
-static tally_status measure(const void *options_, tally_surface *s,
-                            tally_finding *finding)
-{
-    const smoothness *o = options_;
-    tally_real *v;
-
-    TALLY_TRY(tally_agree(s->comm, make_table(o, finding)));
-    TALLY_TRY(tally_surface_room(s, 3, &v));
-    tally_status status = walk(o, s, v, finding);
-    free(v);
-    return status;
 }
 
 const tally_probe_ops tally_probe_smoothness = {

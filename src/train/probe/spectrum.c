@@ -13,9 +13,7 @@
 #include "train/probe/probe.h"
 #include "train/probe/surface.h"
 
-#include <assert.h>
 #include <math.h>
-#include <stdlib.h>
 
 typedef struct spectrum {
     tally_probe_terms terms; /* must be first */
@@ -39,7 +37,7 @@ enum { POINTS = 200 };
 
 /* The quadrature nodes and weights of all start vectors, concatenated. */
 typedef struct nodes {
-    double *value, *weight; /* owned: one block */
+    double *value, *weight;
     size_t count;
     double least, most;
     double sum, squares; /* of the trace estimates */
@@ -49,7 +47,6 @@ static void add(nodes *n, const probe_lanczos *l, size_t length, double samples)
 {
     double trace = 0;
 
-    assert(n->value); /* all ranks have confirmed the allocation */
     for (size_t i = 0; i < l->steps; i++) {
         n->value[n->count] = l->value[i];
         n->weight[n->count++] = l->weight[i] / samples;
@@ -63,21 +60,17 @@ static void add(nodes *n, const probe_lanczos *l, size_t length, double samples)
 
 static tally_status collect(const spectrum *o, tally_surface *s, nodes *n)
 {
-    size_t length = s->f->layout.length;
-    probe_lanczos l;
-    tally_real *v;
+    TALLY_SCOPED tally_real *v = NULL;
 
     TALLY_TRY(tally_surface_room(s, 1, &v));
-    tally_status status = TALLY_OK;
-    for (uint64_t k = 0; k < o->samples && !status; k++) {
+    for (uint64_t k = 0; k < o->samples; k++) {
+        PROBE_SCOPED_LANCZOS l = {0};
+
         tally_surface_signs(s, k, v);
-        status = probe_lanczos_open(&l, s, probe_hessian(s), v, o->steps);
-        if (status) break;
-        add(n, &l, length, (double)o->samples);
-        probe_lanczos_close(&l);
+        TALLY_TRY(probe_lanczos_open(&l, s, probe_hessian(s), v, o->steps));
+        add(n, &l, s->f->layout.length, (double)o->samples);
     }
-    free(v);
-    return status;
+    return TALLY_OK;
 }
 
 static double density(const nodes *n, double x, double width)
@@ -97,11 +90,7 @@ static tally_status tabulate_density(const nodes *n, double blur,
 {
     double range = fmax(n->most - n->least, 1e-9), width = blur * range;
 
-    finding->cells = calloc(POINTS, 2 * sizeof *finding->cells);
-    if (!finding->cells) return TALLY_FAIL(MEMORY, "no memory for a spectrum");
-    finding->columns[0] = "eigenvalue";
-    finding->columns[1] = "density";
-    finding->rows = POINTS;
+    TALLY_TRY(probe_table_open(finding, POINTS, "eigenvalue", "density", NULL));
     for (size_t i = 0; i < POINTS; i++) {
         double x = n->least - 4 * width +
                    (range + 8 * width) * (double)i / (double)(POINTS - 1);
@@ -133,17 +122,13 @@ static tally_status measure(const void *options_, tally_surface *s,
     const spectrum *o = options_;
     nodes n = {.least = (double)INFINITY, .most = -(double)INFINITY};
     size_t most = o->samples * o->steps;
+    TALLY_SCOPED_ARENA arena = {0};
 
-    n.value = calloc(most, 2 * sizeof *n.value);
-    n.weight = n.value + most;
-    tally_status status =
-        n.value ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %zu eigenvalues", most);
-
-    status = tally_agree(s->comm, status);
-    if (!status) status = collect(o, s, &n);
-    if (!status) status = report(o, &n, finding);
-    free(n.value);
-    return status;
+    n.value = tally_arena_allocate(&arena, most, sizeof *n.value);
+    n.weight = tally_arena_allocate(&arena, most, sizeof *n.weight);
+    TALLY_TRY(tally_agree(s->comm, tally_arena_check(&arena, "%zu eigenvalues", most)));
+    TALLY_TRY(collect(o, s, &n));
+    return report(o, &n, finding);
 }
 
 const tally_probe_ops tally_probe_spectrum = {

@@ -15,7 +15,6 @@
 #include "train/probe/surface.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct stability {
@@ -77,11 +76,10 @@ static tally_status times(void *context, const tally_real *v, tally_real *produc
 static tally_status largest(tally_surface *s, probe_matrix a, const tally_real *start,
                             size_t steps, double *value)
 {
-    probe_lanczos l;
+    PROBE_SCOPED_LANCZOS l = {0};
 
     TALLY_TRY(probe_lanczos_open(&l, s, a, start, steps));
     *value = l.value[l.steps - 1];
-    probe_lanczos_close(&l);
     return TALLY_OK;
 }
 
@@ -100,7 +98,7 @@ static tally_status measure(const void *options_, tally_surface *s,
     const stability *o = options_;
     size_t n = s->f->layout.length;
     double curvature = 0, square = 0;
-    tally_real *start;
+    TALLY_SCOPED tally_real *start = NULL;
 
     TALLY_TRY(tally_surface_room(s, 4, &start));
     spread x = {s, o->samples < s->count ? o->samples : s->count, start + n,
@@ -108,11 +106,9 @@ static tally_status measure(const void *options_, tally_surface *s,
     bool spreads = s->rows && x.count > 1 && !s->f->kept.length;
 
     tally_surface_signs(s, 0, start);
-    tally_status status = largest(s, probe_hessian(s), start, o->steps, &curvature);
-    if (!status && spreads)
-        status = largest(s, (probe_matrix){times, &x}, start, SPREAD_STEPS, &square);
-    free(start);
-    TALLY_TRY(status);
+    TALLY_TRY(largest(s, probe_hessian(s), start, o->steps, &curvature));
+    if (spreads)
+        TALLY_TRY(largest(s, (probe_matrix){times, &x}, start, SPREAD_STEPS, &square));
     tally_tell(finding, "largest", curvature);
     tally_tell(finding, "descent", s->rate * curvature / 2);
     if (!spreads) return TALLY_OK;

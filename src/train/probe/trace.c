@@ -13,7 +13,6 @@
 #include "train/probe/surface.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 typedef struct trace {
     tally_probe_terms terms; /* must be first */
@@ -69,14 +68,12 @@ static tally_status measure(const void *options_, tally_surface *s,
                             tally_finding *finding)
 {
     const trace *o = options_;
-    tally_real *v;
+    TALLY_SCOPED tally_real *v = NULL;
 
     TALLY_TRY(tally_surface_room(s, 2, &v));
     tally_real *product = v + s->f->layout.length;
-    tally_status status = o->exact ? sum_up(s, v, product, finding)
-                                   : estimate(o->samples, s, v, product, finding);
-    free(v);
-    return status;
+    return o->exact ? sum_up(s, v, product, finding)
+                    : estimate(o->samples, s, v, product, finding);
 }
 
 const tally_probe_ops tally_probe_trace = {
