@@ -10,6 +10,7 @@
 
 #include "run/metrics/metrics.h"
 
+#include "base/allocation.h"
 #include "base/file.h"
 
 #include <errno.h>
@@ -25,63 +26,64 @@ struct tally_metrics {
     char path[TALLY_PATH_MOST];
 };
 
-/* The next whole line from *at on, without its newline; NULL: there is none. */
-static char *next_line(char *text, size_t n, size_t *at, size_t *length)
-{
-    char *line = text + *at, *end = memchr(line, '\n', n - *at);
-
-    if (!end) return NULL;
-    *length = (size_t)(end - line);
-    *at += *length + 1;
-    return line;
-}
-
-/* A line as JSON, and its step; NULL: it is none of ours. */
-static json_t *parse(const char *line, size_t n, uint64_t *step)
-{
-    json_t *json = json_loadb(line, n, 0, NULL);
-    const json_t *of = json_object_get(json, "step");
-
-    *step = (uint64_t)json_integer_value(of);
-    if (json_is_integer(of) && json_integer_value(of) >= 0) return json;
-    json_decref(json);
-    return NULL;
-}
-
-/* Moves the lines to keep to the front of text; returns their length.  What a kill tore
- * has no end, and is none. */
-static size_t keep_lines(char *text, size_t n, uint64_t step)
-{
-    size_t used = 0, at = 0, length;
-    uint64_t of;
+/* The text of a file, and the line at which reading stands. */
+typedef struct reader {
+    char *text; /* owned */
+    size_t n;
     char *line;
+    size_t length;    /* with its newline */
+    json_t *json;     /* owned */
+    uint64_t step;    /* 0 if the line is none of ours */
+    const char *name; /* NULL, likewise */
+} reader;
 
-    while ((line = next_line(text, n, &at, &length))) {
-        json_t *json = parse(line, length, &of);
-
-        if (!json || of <= step) {
-            memmove(text + used, line, length + 1);
-            used += length + 1;
-        }
-        json_decref(json);
-    }
-    return used;
+static void close_reader(reader *r)
+{
+    json_decref(r->json);
+    free(r->text);
 }
 
+#define SCOPED_READER __attribute__((cleanup(close_reader))) reader
+
+/* Goes to the next whole line.  What a kill tore has no end, and is none. */
+static bool next_line(reader *r)
+{
+    r->line = r->line ? r->line + r->length : r->text;
+    const char *end = memchr(r->line, '\n', r->n - (size_t)(r->line - r->text));
+
+    if (!end) return false;
+    r->length = (size_t)(end - r->line) + 1;
+    json_decref(r->json);
+    r->json = json_loadb(r->line, r->length, 0, NULL);
+    const json_t *step = json_object_get(r->json, "step");
+    const bool is_ours = json_is_integer(step) && json_integer_value(step) >= 0;
+
+    r->step = is_ours ? (uint64_t)json_integer_value(step) : 0;
+    r->name = is_ours ? json_string_value(json_object_get(r->json, "name")) : NULL;
+    return true;
+}
+
+static bool is_named(const reader *r, const char *name)
+{
+    return r->name && strcmp(r->name, name) == 0;
+}
+
+/* Moves the lines to keep to the front of the text. */
 static tally_status cut_back(const char *path, uint64_t step)
 {
-    tally_status status = TALLY_OK;
-    char *text;
-    size_t n;
+    SCOPED_READER r = {0};
+    size_t kept = 0;
     bool there;
 
     TALLY_TRY(tally_file_look(path, &there, NULL));
     if (!there) return TALLY_OK;
-    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &text, &n));
-    size_t kept = keep_lines(text, n, step);
-    if (kept < n) status = tally_file_replace(path, text, kept);
-    free(text);
-    return status;
+    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &r.text, &r.n));
+    while (next_line(&r)) {
+        if (r.step > step) continue;
+        memmove(r.text + kept, r.line, r.length);
+        kept += r.length;
+    }
+    return kept < r.n ? tally_file_replace(path, r.text, kept) : TALLY_OK;
 }
 
 tally_status tally_metrics_open(tally_metrics **metrics, const char *path,
@@ -141,13 +143,11 @@ static tally_status read_back(tally_metrics *metrics, char **text, size_t *n)
 
 tally_status tally_metrics_move(tally_metrics *metrics, const char *path)
 {
-    char *text;
+    TALLY_SCOPED char *text = NULL;
     size_t n;
 
     TALLY_TRY(read_back(metrics, &text, &n));
-    tally_status status = tally_file_replace(path, text, n);
-    free(text);
-    TALLY_TRY(status);
+    TALLY_TRY(tally_file_replace(path, text, n));
     FILE *file = fopen(path, "ae");
     if (!file) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
     fclose(metrics->file);
@@ -156,81 +156,58 @@ tally_status tally_metrics_move(tally_metrics *metrics, const char *path)
 }
 
 /* Written after a checkpoint, and only then; the first one since format 2. */
-static bool tells_of_a_save(const char *name)
+static bool tells_of_a_save(const reader *r)
 {
-    return name &&
-           (strcmp(name, "checkpoint/seconds") == 0 || strcmp(name, "test/loss") == 0);
+    return is_named(r, "checkpoint/seconds") || is_named(r, "test/loss");
 }
 
 tally_status tally_metrics_saved(const char *path, uint64_t *step)
 {
-    size_t n, at = 0, length;
-    char *text, *line;
-    uint64_t of;
+    SCOPED_READER r = {0};
     bool there;
 
     *step = 0;
     TALLY_TRY(tally_file_look(path, &there, NULL));
     if (!there) return TALLY_OK;
-    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &text, &n));
-    while ((line = next_line(text, n, &at, &length))) {
-        json_t *json = parse(line, length, &of);
-
-        if (of > *step &&
-            tells_of_a_save(json_string_value(json_object_get(json, "name"))))
-            *step = of;
-        json_decref(json);
-    }
-    free(text);
+    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &r.text, &r.n));
+    while (next_line(&r))
+        if (r.step > *step && tells_of_a_save(&r)) *step = r.step;
     return TALLY_OK;
 }
 
 tally_status tally_metrics_hold(tally_metrics *metrics, const char *name, uint64_t step,
                                 bool *hold)
 {
-    size_t n, at = 0, length;
-    char *text, *line;
-    uint64_t of;
+    SCOPED_READER r = {0};
 
     *hold = false;
     if (!metrics) return TALLY_OK;
-    TALLY_TRY(read_back(metrics, &text, &n));
-    while (!*hold && (line = next_line(text, n, &at, &length))) {
-        json_t *json = parse(line, length, &of);
-        const char *there = json_string_value(json_object_get(json, "name"));
-
-        *hold = there && of == step && strcmp(there, name) == 0;
-        json_decref(json);
-    }
-    free(text);
+    TALLY_TRY(read_back(metrics, &r.text, &r.n));
+    while (!*hold && next_line(&r))
+        *hold = r.step == step && is_named(&r, name);
     return TALLY_OK;
 }
 
-static bool is_among(const char *name, const tally_reading *readings, size_t count)
+static bool is_among(const reader *r, const tally_reading *readings, size_t count)
 {
-    for (size_t i = 0; name && i < count; i++)
-        if (strcmp(readings[i].name, name) == 0) return true;
+    for (size_t i = 0; i < count; i++)
+        if (is_named(r, readings[i].name)) return true;
     return false;
 }
 
 /* The lines of a file with `readings` among them; false: there was no room. */
-static bool merge(FILE *to, char *text, size_t n, uint64_t step,
-                  const tally_reading *readings, size_t count)
+static bool merge(FILE *to, reader *r, uint64_t step, const tally_reading *readings,
+                  size_t count)
 {
-    size_t at = 0, length, done = 0;
+    size_t done = 0;
     bool ok = true;
-    uint64_t of;
-    char *line;
 
-    while (ok && (line = next_line(text, n, &at, &length))) {
-        json_t *json = parse(line, length, &of);
-        const char *name = json_string_value(json_object_get(json, "name"));
-        bool old = json && of == step && is_among(name, readings, count);
+    while (ok && next_line(r)) {
+        bool old = r->step == step && is_among(r, readings, count);
 
-        for (; ok && json && of > step && done < count; done++)
+        for (; ok && r->step > step && done < count; done++)
             ok = print(to, step, readings[done]);
-        if (ok && !old) ok = fwrite(line, 1, length + 1, to) == length + 1;
-        json_decref(json);
+        if (ok && !old) ok = fwrite(r->line, 1, r->length, to) == r->length;
     }
     for (; ok && done < count; done++)
         ok = print(to, step, readings[done]);
@@ -240,18 +217,16 @@ static bool merge(FILE *to, char *text, size_t n, uint64_t step,
 tally_status tally_metrics_add(const char *path, uint64_t step,
                                const tally_reading *readings, size_t count)
 {
-    char *text, *merged = NULL;
-    size_t n, length = 0;
+    SCOPED_READER r = {0};
+    TALLY_SCOPED char *merged = NULL;
+    size_t length = 0;
 
-    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &text, &n));
+    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &r.text, &r.n));
     FILE *to = open_memstream(&merged, &length);
-    bool ok = to && merge(to, text, n, step, readings, count);
+    bool ok = to && merge(to, &r, step, readings, count);
     if (to && fclose(to) != 0) ok = false;
-    tally_status status = ok ? tally_file_replace(path, merged, length)
-                             : TALLY_FAIL(MEMORY, "no memory for the metrics %s", path);
-    free(merged);
-    free(text);
-    return status;
+    return ok ? tally_file_replace(path, merged, length)
+              : TALLY_FAIL(MEMORY, "no memory for the metrics %s", path);
 }
 
 void tally_metrics_close(tally_metrics *metrics)
