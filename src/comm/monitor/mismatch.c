@@ -11,12 +11,12 @@
 
 #include "tally/collective.h"
 
+#include "base/allocation.h"
 #include "base/status.h"
 #include "comm/monitor/trail.h"
 #include "comm/monitor/watch.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 typedef struct mark {
     uint64_t number, signature;
@@ -77,44 +77,25 @@ static void tell_difference(const memory *all, uint64_t number, int rank,
              (unsigned long long)signature_of(&all[0], number));
 }
 
-typedef struct inquest {
-    tally_act acts[TALLY_TRAIL_MOST];
-    memory mine;
-    memory *all;                   /* owned: one a rank */
-    char (*texts)[TALLY_ACT_TEXT]; /* owned: one a rank */
-} inquest;
-
-static tally_status compare(tally_comm *c, inquest *q)
-{
-    size_t count = tally_watch_recent(c, q->acts, TALLY_TRAIL_MOST);
-    char mine[TALLY_ACT_TEXT] = "", sentence[1024];
-    int rank = 0;
-
-    for (size_t k = 0; k < count; k++)
-        q->mine.marks[k] = (mark){q->acts[k].number, q->acts[k].signature};
-    TALLY_TRY(tally_gather_all(c, &q->mine, sizeof q->mine, q->all));
-    uint64_t number = first_difference(q->all, c->size, &rank);
-    describe_act(c, q->acts, count, number, mine);
-    TALLY_TRY(tally_gather_all(c, mine, sizeof mine, q->texts));
-    tell_difference(q->all, number, rank, q->texts, sentence, sizeof sentence);
-    return tally_error_adopt(TALLY_FAIL(MISMATCH, "%s", sentence), sentence);
-}
-
 tally_status tally_mismatch_name(tally_comm *c)
 {
-    size_t size = (size_t)c->size;
-    inquest *q = calloc(1, sizeof *q);
-    tally_status status = TALLY_OK;
+    const size_t size = (size_t)c->size;
+    TALLY_SCOPED_ARENA arena = {0};
+    tally_act *acts = tally_arena_allocate(&arena, TALLY_TRAIL_MOST, sizeof *acts);
+    memory mine = {0}, *all = tally_arena_allocate(&arena, size, sizeof *all);
+    char(*texts)[TALLY_ACT_TEXT] = tally_arena_allocate(&arena, size, sizeof *texts);
+    char text[TALLY_ACT_TEXT] = "", sentence[1024];
+    int rank = 0;
 
-    if (q) q->all = calloc(size, sizeof *q->all);
-    if (q) q->texts = calloc(size, sizeof *q->texts);
-    if (!q || !q->all || !q->texts)
-        status = TALLY_FAIL(MEMORY, "no memory to compare the collectives of %d ranks",
-                            c->size);
-    status = tally_agree(c, status);
-    if (!status) status = compare(c, q);
-    if (q) free(q->all);
-    if (q) free(q->texts);
-    free(q);
-    return status;
+    TALLY_TRY(tally_agree(
+        c, tally_arena_check(&arena, "the collectives of %d ranks", c->size)));
+    size_t count = tally_watch_recent(c, acts, TALLY_TRAIL_MOST);
+    for (size_t k = 0; k < count; k++)
+        mine.marks[k] = (mark){acts[k].number, acts[k].signature};
+    TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, all));
+    uint64_t number = first_difference(all, c->size, &rank);
+    describe_act(c, acts, count, number, text);
+    TALLY_TRY(tally_gather_all(c, text, sizeof text, texts));
+    tell_difference(all, number, rank, texts, sentence, sizeof sentence);
+    return tally_error_adopt(TALLY_FAIL(MISMATCH, "%s", sentence), sentence);
 }

@@ -35,17 +35,24 @@ static void name_rank(const tally_survey *s, int r, char text[96])
              alone ? "" : s->hosts[r]);
 }
 
+static int count(const tally_survey *s, bool (*marked)(const tally_survey *, int))
+{
+    int n = 0;
+
+    for (int r = 0; r < s->size; r++)
+        n += marked(s, r);
+    return n;
+}
+
 /* Names the ranks that are marked: "ranks 2 and 5 on node7" is said as "rank 2 on node7
  * and rank 5 on node7"; after so many, how many more. */
 static void name_ranks(const tally_survey *s, bool (*marked)(const tally_survey *, int),
                        char *text, size_t most)
 {
-    int all = 0, told = 0;
+    int all = count(s, marked), told = 0;
     size_t used = 0;
 
     text[0] = '\0';
-    for (int r = 0; r < s->size; r++)
-        all += marked(s, r);
     for (int r = 0; r < s->size && told < NAMED_MOST; r++) {
         char who[96];
 
@@ -149,15 +156,6 @@ static bool is_silent(const tally_survey *s, int r)
 static bool is_waiting(const tally_survey *s, int r)
 {
     return s->rows[r].answered && s->rows[r].waits;
-}
-
-static int count(const tally_survey *s, bool (*marked)(const tally_survey *, int))
-{
-    int n = 0;
-
-    for (int r = 0; r < s->size; r++)
-        n += marked(s, r);
-    return n;
 }
 
 static int longest_waiter(const tally_survey *s)

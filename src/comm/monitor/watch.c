@@ -18,12 +18,12 @@
 
 #include "comm/monitor/watch.h"
 
-#include "tally/collective.h"
-
+#include "base/allocation.h"
 #include "base/status.h"
 #include "base/stop.h"
 #include "base/system/thread.h"
 #include "base/text.h"
+#include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "comm/monitor/datagram.h"
 #include "comm/monitor/survey.h"
@@ -90,7 +90,8 @@ struct tally_watch {
     neighbour *peers;     /* owned */
 
     /* The thread's own. */
-    tally_row *rows, *before; /* owned, made by the first survey; of the look before */
+    tally_arena memory;       /* the arrays, made by the first survey */
+    tally_row *rows, *before; /* of the last look, and of the one before */
     tally_fate *fates;
     char (*hosts)[TALLY_HOST_NAME];
     packet in, out;
@@ -100,24 +101,17 @@ struct tally_watch {
     double stop_seen;     /* when this rank was told to end; 0: it was not */
     bool left;            /* and has asked who keeps it from that */
     bool speaks;          /* its last words, or has */
-    char *text;           /* owned: TEXT_MOST */
+    char *text;           /* TEXT_MOST */
 };
 
 /* ---- the trail ---- */
 
-static tally_trail *trail_of(const tally_comm *c)
-{
-    return c->watch ? &c->watch->trail : NULL;
-}
-
 void tally_watch_step(tally_comm *c, uint64_t step)
 {
-    tally_trail *t = trail_of(c);
-
-    if (!t) return;
-    pthread_mutex_lock(&t->lock);
-    t->step = step;
-    pthread_mutex_unlock(&t->lock);
+    if (!c->watch) return;
+    pthread_mutex_lock(&c->watch->trail.lock);
+    c->watch->trail.step = step;
+    pthread_mutex_unlock(&c->watch->trail.lock);
 }
 
 /* From inside another collective, one may start at another time on each rank. */
@@ -153,7 +147,7 @@ static void go_on(const tally_comm *c)
 
 void tally_watch_sum(const tally_comm *c, uint64_t *number, uint64_t *sum)
 {
-    tally_trail *t = trail_of(c);
+    tally_trail *t = c->watch ? &c->watch->trail : NULL;
 
     *number = *sum = 0;
     if (!t) return;
@@ -325,13 +319,14 @@ static bool make_room(tally_watch *w)
 {
     size_t size = (size_t)w->size;
 
-    if (w->rows) return true;
-    w->fates = calloc(size, sizeof *w->fates);
-    w->hosts = calloc(size, sizeof *w->hosts);
-    w->text = calloc(1, TEXT_MOST);
-    w->before = calloc(size, sizeof *w->before);
-    w->rows = calloc(size, sizeof *w->rows);
-    if (!w->fates || !w->hosts || !w->text || !w->before || !w->rows) return false;
+    if (w->rows && !w->memory.failed) return true;
+    tally_arena_free(&w->memory); /* of an attempt that failed */
+    w->fates = tally_arena_allocate(&w->memory, size, sizeof *w->fates);
+    w->hosts = tally_arena_allocate(&w->memory, size, sizeof *w->hosts);
+    w->text = tally_arena_allocate(&w->memory, 1, TEXT_MOST);
+    w->before = tally_arena_allocate(&w->memory, size, sizeof *w->before);
+    w->rows = tally_arena_allocate(&w->memory, size, sizeof *w->rows);
+    if (w->memory.failed) return false;
     for (int r = 0; r < w->size; r++)
         memcpy(w->hosts[r], w->peers[r].host, TALLY_HOST_NAME);
     return true;
@@ -620,19 +615,6 @@ static bool has_thread(const tally_comm *c)
            c->ops != &tally_comm_hosted;
 }
 
-static tally_status meet(tally_comm *c, tally_watch *w)
-{
-    neighbour mine = {.process = tally_process_self()};
-    tally_status status = TALLY_OK;
-
-    gethostname(mine.host, sizeof mine.host - 1);
-    w->peers = calloc((size_t)c->size, sizeof *w->peers);
-    if (!w->peers) status = TALLY_FAIL(MEMORY, "no memory for %d ranks", c->size);
-    status = tally_agree(c, status);
-    if (!status) status = tally_gather_all(c, &mine, sizeof mine, w->peers);
-    return status ? status : open_channel(c, w);
-}
-
 static void let_go(tally_watch *w)
 {
     tally_datagrams_close(w->channel);
@@ -640,17 +622,17 @@ static void let_go(tally_watch *w)
         if (w->bell[k] >= 0) close(w->bell[k]);
     tally_trail_close(&w->trail);
     free(w->peers);
-    free(w->rows);
-    free(w->before);
-    free(w->fates);
-    free(w->hosts);
-    free(w->text);
+    tally_arena_free(&w->memory);
     free(w);
 }
 
 static tally_status start(tally_comm *c, tally_watch *w)
 {
-    TALLY_TRY(meet(c, w));
+    neighbour mine = {.process = tally_process_self()};
+
+    gethostname(mine.host, sizeof mine.host - 1);
+    TALLY_TRY(tally_gather_new(c, &mine, sizeof mine, &w->peers));
+    TALLY_TRY(open_channel(c, w));
     if (pipe2(w->bell, O_CLOEXEC | O_NONBLOCK) != 0)
         return TALLY_FAIL(MEMORY, "cannot create a pipe for the watchdog: %s",
                           strerror(errno));

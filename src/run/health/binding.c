@@ -10,9 +10,9 @@
 
 #include "run/health/binding.h"
 
-#include "tally/collective.h"
-
+#include "base/allocation.h"
 #include "base/declaration.h"
+#include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "kernels/machine/quota.h"
 
@@ -231,21 +231,17 @@ tally_status tally_binding_check(const tally_run *run)
 {
     tally_comm *c = run->comm;
     tally_binding mine = {.threads = tally_run_threads(run), .near = c->node_size};
+    TALLY_SCOPED tally_binding *all = NULL;
     tally_advice advice;
     char sentence[sizeof advice.said + sizeof advice.fix + 4];
 
     if (is_beyond_doubt(c, mine.threads)) return TALLY_OK;
     if (!tally_topology_place(&mine.place)) mine.place.bound = (tally_units){{0}};
-    tally_binding *all = calloc((size_t)c->size, sizeof *all);
-    tally_status status = tally_agree(
-        c, all ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %d bindings", c->size));
-    if (!status) status = tally_gather_all(c, &mine, sizeof mine, all);
-    if (!status &&
-        tally_binding_starves(all, c->size, tally_launcher_kind(getenv), &advice) &&
+    TALLY_TRY(tally_gather_new(c, &mine, sizeof mine, &all));
+    if (tally_binding_starves(all, c->size, tally_launcher_kind(getenv), &advice) &&
         advice.rank == c->rank && run->observer.warned) {
         snprintf(sentence, sizeof sentence, "%s: %s", advice.said, advice.fix);
         run->observer.warned(run->observer.context, sentence);
     }
-    free(all);
-    return status;
+    return TALLY_OK;
 }

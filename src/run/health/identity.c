@@ -9,11 +9,12 @@
 
 #include "run/health/identity.h"
 
-#include "tally/collective.h"
 #include "tally/tally.h"
 
+#include "base/allocation.h"
 #include "base/status.h"
 #include "base/system/build.h"
+#include "comm/collective/blocking.h"
 #include "run/config/config.h"
 
 #include <stdio.h>
@@ -187,16 +188,14 @@ static void contrast_options(const identity *all, int r, const char *mine,
 static tally_status settle_options(tally_comm *c, const identity *all, int r,
                                    const char *mine, char *sentence, size_t most)
 {
-    char *theirs = malloc(OPTIONS_MOST);
+    TALLY_SCOPED_ARENA arena = {0};
+    char *theirs = tally_arena_allocate(&arena, 1, OPTIONS_MOST);
 
-    TALLY_TRY(tally_agree(
-        c, theirs ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for rank 0's options")));
+    TALLY_TRY(tally_agree(c, tally_arena_check(&arena, "rank 0's options")));
     if (c->rank == 0) memcpy(theirs, mine, OPTIONS_MOST);
-    tally_status status = tally_broadcast(c, 0, theirs, OPTIONS_MOST);
-    if (c->rank == r && !status) contrast_options(all, r, mine, theirs, sentence, most);
-    free(theirs);
-    if (!status) status = tally_broadcast(c, r, sentence, most);
-    return status;
+    TALLY_TRY(tally_broadcast(c, 0, theirs, OPTIONS_MOST));
+    if (c->rank == r) contrast_options(all, r, mine, theirs, sentence, most);
+    return tally_broadcast(c, r, sentence, most);
 }
 
 /* ---- the check ---- */
@@ -225,34 +224,27 @@ static tally_status compare(const job_outline *job, const identity *all,
 
 tally_status tally_identity_check_program(tally_comm *c)
 {
-    identity mine, *all = calloc((size_t)c->size, sizeof *all);
+    identity mine;
+    TALLY_SCOPED identity *all = NULL;
     char sentence[768];
 
     describe_program(&mine);
-    tally_status status = tally_agree(
-        c, all ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %d identities", c->size));
-    if (!status) status = tally_gather_all(c, &mine, sizeof mine, all);
-    for (int r = 1; r < c->size && !status; r++)
+    TALLY_TRY(tally_gather_new(c, &mine, sizeof mine, &all));
+    for (int r = 1; r < c->size; r++)
         if (contrast_programs(all, r, sentence, sizeof sentence))
-            status = tally_error_adopt(TALLY_FAIL(MISMATCH, "%s", sentence), sentence);
-    free(all);
-    return status;
+            return tally_error_adopt(TALLY_FAIL(MISMATCH, "%s", sentence), sentence);
+    return TALLY_OK;
 }
 
 tally_status tally_identity_check(const job_outline *job, const tally_real *initial)
 {
     tally_comm *c = job->comm;
-    identity mine, *all = calloc((size_t)c->size, sizeof *all);
-    char *options = calloc(1, OPTIONS_MOST);
-    tally_status status = TALLY_OK;
+    TALLY_SCOPED_ARENA arena = {0};
+    identity mine, *all = tally_arena_allocate(&arena, (size_t)c->size, sizeof *all);
+    char *options = tally_arena_adopt(&arena, calloc(1, OPTIONS_MOST));
+    tally_status status = tally_arena_check(&arena, "%d identities", c->size);
 
-    if (!all || !options)
-        status = TALLY_FAIL(MEMORY, "no memory for %d identities", c->size);
-    if (!status) status = describe(job, initial, &mine, options);
-    status = tally_agree(c, status);
-    if (!status) status = tally_gather_all(c, &mine, sizeof mine, all);
-    if (!status) status = compare(job, all, options);
-    free(options);
-    free(all);
-    return status;
+    TALLY_TRY(tally_agree(c, status ? status : describe(job, initial, &mine, options)));
+    TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, all));
+    return compare(job, all, options);
 }

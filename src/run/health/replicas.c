@@ -11,11 +11,12 @@
 
 #include "run/health/replicas.h"
 
+#include "base/allocation.h"
 #include "base/status.h"
+#include "comm/collective/blocking.h"
 #include "run/setup/stages.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
 
@@ -52,26 +53,23 @@ static uint64_t hash_tensor(const tally_run *run, size_t t)
 /* The first tensor in which any rank differs from rank `right`. */
 static tally_status find_tensor(tally_run *run, int right, size_t *first)
 {
-    size_t count = run->f->layout.count, mine = count;
-    uint64_t *hash = calloc(count, sizeof *hash);
-    size_t *all = calloc((size_t)replicas_of(run)->size, sizeof *all);
-    tally_status status =
-        hash && all ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %zu hashes", count);
+    tally_comm *c = replicas_of(run);
+    size_t count = run->f->layout.count, mine = 0;
+    TALLY_SCOPED_ARENA arena = {0};
+    uint64_t *hash = tally_arena_allocate(&arena, count, sizeof *hash);
+    size_t *all = tally_arena_allocate(&arena, (size_t)c->size, sizeof *all);
 
-    for (size_t t = 0; !status && t < count; t++)
+    TALLY_TRY(tally_agree(c, tally_arena_check(&arena, "%zu hashes", count)));
+    for (size_t t = 0; t < count; t++)
         hash[t] = hash_tensor(run, t);
-    status = tally_agree(replicas_of(run), status);
-    if (!status)
-        status = tally_broadcast(replicas_of(run), right, hash, count * sizeof *hash);
-    for (size_t t = count; !status && t-- > 0;)
-        if (hash[t] != hash_tensor(run, t)) mine = t;
-    if (!status) status = tally_gather_all(replicas_of(run), &mine, sizeof mine, all);
+    TALLY_TRY(tally_broadcast(c, right, hash, count * sizeof *hash));
+    while (mine < count && hash[mine] == hash_tensor(run, mine))
+        mine++;
+    TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, all));
     *first = count;
-    for (int r = 0; !status && r < replicas_of(run)->size; r++)
+    for (int r = 0; r < c->size; r++)
         if (all[r] < *first) *first = all[r];
-    free(hash);
-    free(all);
-    return status;
+    return TALLY_OK;
 }
 
 /* "rank 2", "ranks 2 and 5", "ranks 2, 5 and 6"; after so many, "and others". */
@@ -118,7 +116,7 @@ static tally_status settle(tally_run *run, const uint64_t *hash, bool repair)
     int right = find_right(hash, replicas_of(run)->size);
     int base = run->crew->rank - replicas_of(run)->rank; /* of a pipeline stage */
     char ranks[256], sentence[512];
-    size_t first;
+    size_t first = 0;
 
     TALLY_TRY(find_tensor(run, right, &first));
     list_ranks(hash, replicas_of(run)->size, right, base, ranks);
@@ -143,16 +141,10 @@ static tally_status settle(tally_run *run, const uint64_t *hash, bool repair)
 tally_status tally_replicas_check(tally_run *run, bool repair)
 {
     uint64_t mine = XXH3_64bits(run->w, run->f->layout.length * sizeof *run->w);
-    uint64_t *all = calloc((size_t)replicas_of(run)->size, sizeof *all);
-    tally_status status =
-        all ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the hashes");
-    bool alike = true;
+    TALLY_SCOPED uint64_t *all = NULL;
 
-    status = tally_agree(replicas_of(run), status);
-    if (!status) status = tally_gather_all(replicas_of(run), &mine, sizeof mine, all);
-    for (int r = 1; !status && r < replicas_of(run)->size; r++)
-        alike &= all[r] == all[0];
-    if (!status && !alike) status = settle(run, all, repair);
-    free(all);
-    return status;
+    TALLY_TRY(tally_gather_new(replicas_of(run), &mine, sizeof mine, &all));
+    for (int r = 1; r < replicas_of(run)->size; r++)
+        if (all[r] != all[0]) return settle(run, all, repair);
+    return TALLY_OK;
 }

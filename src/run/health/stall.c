@@ -30,14 +30,8 @@ static void name_tag(void *context, int tag, char *text, size_t capacity)
 
     text[0] = '\0';
     if (tag / TALLY_TAG(1, 0) != TALLY_EXCHANGE || k >= job->bucket_count) return;
-    const tally_layout *layout = job->layout;
-    for (size_t t = 0; t < layout->count; t++) {
-        tally_span s = layout->tensors[t].span;
-
-        if (job->buckets[k].first >= s.first + s.count) continue;
-        snprintf(text, capacity, "%s", layout->tensors[t].name);
-        return;
-    }
+    snprintf(text, capacity, "%s",
+             tally_layout_tensor(job->layout, job->buckets[k].first)->name);
 }
 
 void tally_stall_open(stall_monitor *m, tally_comm *c, const tally_observer *observer,

@@ -6,33 +6,26 @@
 #include "comm/transport/mpi/library.h"
 #include "kernels/machine/topology.h"
 #include "run/checkpoint/folder.h"
+#include "train/observer.h"
 #include "train/trainer.h"
 
 #include <stdio.h>
 
 void tally_report_data_note(const tally_run *run)
 {
-    char message[sizeof run->source.note + 64];
-
-    if (!*run->source.note || !run->observer.said || run->comm->rank != 0) return;
-    snprintf(message, sizeof message, "data %s: %s", run->source.ops->about.name,
-             run->source.note);
-    run->observer.said(run->observer.context, message);
+    if (*run->source.note)
+        run_say(run, "data %s: %s", run->source.ops->about.name, run->source.note);
 }
 
 void tally_warn_checkpoints_without_output(const tally_run *run)
 {
     const tally_config *o = run->options;
-    char message[256];
 
-    if (!o->checkpoint_every || o->out || run->resume || run->comm->rank != 0 ||
-        !run->observer.warned)
-        return;
-    snprintf(message, sizeof message,
+    if (!o->checkpoint_every || o->out || run->resume) return;
+    run_warn(run,
              "--checkpoint-every %llu saves nothing without an output folder: add "
              "--output DIR",
              (unsigned long long)o->checkpoint_every);
-    run->observer.warned(run->observer.context, message);
 }
 
 /* Does not apply to simulated ranks, whose time is modelled. */
@@ -41,31 +34,26 @@ void tally_report_shared_cores(const tally_run *run)
     const tally_attack *a = &run->attack;
     const tally_comm *c = run->comm;
     size_t cores = tally_topology_cores();
-    char message[256];
 
-    if (!a->ops || !a->ops->delay || c->ops->spend || !run->observer.said ||
-        c->rank != 0 || (size_t)c->node_size <= cores)
+    if (!a->ops || !a->ops->delay || c->ops->spend || (size_t)c->node_size <= cores)
         return;
-    snprintf(message, sizeof message,
-             "attack %s: %d ranks share %zu core%s, so factor applies to a "
-             "gradient's CPU time plus --trainer.nap, and a delayed rank sleeps",
-             a->ops->about.name, c->node_size, cores, tally_text_plural(cores));
-    run->observer.said(run->observer.context, message);
+    run_say(run,
+            "attack %s: %d ranks share %zu core%s, so factor applies to a "
+            "gradient's CPU time plus --trainer.nap, and a delayed rank sleeps",
+            a->ops->about.name, c->node_size, cores, tally_text_plural(cores));
 }
 
 void tally_warn_small_shared_memory(const tally_run *run)
 {
-    char path[TALLY_SHARED_MOST], message[2 * TALLY_SHARED_MOST + 256];
+    char path[TALLY_SHARED_MOST];
 
-    if (!run->comm->cramped || !tally_trainer_has(run->trainer, TALLY_EXCHANGES) ||
-        !run->observer.warned || run->comm->rank != 0)
+    if (!run->comm->cramped || !tally_trainer_has(run->trainer, TALLY_EXCHANGES))
         return;
-    snprintf(message, sizeof message,
+    run_warn(run,
              "%s has no room for the all-reduce in shared memory, so it uses messages "
              "instead: enlarge it (mount -o remount,size=2g %s; for a container, "
              "--shm-size=2g)",
              tally_library_shared(path), path);
-    run->observer.warned(run->observer.context, message);
 }
 
 void tally_warn_no_file_locks(const tally_run *run, const char *path)
@@ -84,7 +72,6 @@ void tally_report_sparsity(const tally_run *run)
 {
     const tally_layout *layout = &run->f->layout;
     size_t zeros = 0, count = 0;
-    char message[128];
 
     if (!run->prox.ops || !run->observer.said || run->comm->rank != 0) return;
     for (size_t k = 0; k < layout->count; k++) {
@@ -93,8 +80,7 @@ void tally_report_sparsity(const tally_run *run)
         for (size_t i = 0; t->decays && i < t->span.count; i++, count++)
             zeros += !(run->w[t->span.first + i] < 0 || run->w[t->span.first + i] > 0);
     }
-    snprintf(message, sizeof message, "%zu of %zu weights%s are 0 after prox %s", zeros,
-             count, run->options->pipeline > 1 ? " of the first stage" : "",
-             run->prox.ops->about.name);
-    run->observer.said(run->observer.context, message);
+    run_say(run, "%zu of %zu weights%s are 0 after prox %s", zeros, count,
+            run->options->pipeline > 1 ? " of the first stage" : "",
+            run->prox.ops->about.name);
 }

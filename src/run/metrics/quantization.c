@@ -4,13 +4,13 @@
 
 #include "run/metrics/quantization.h"
 
+#include "base/allocation.h"
 #include "model/net.h"
 #include "model/precision/quantization.h"
 #include "run/accounting.h"
 #include "train/learner/learner.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 static tally_status log_operand(tally_run *run, const char *tensor, const char *operand,
                                 const tally_quantization *q)
@@ -27,11 +27,22 @@ static tally_status log_operand(tally_run *run, const char *tensor, const char *
     return TALLY_OK;
 }
 
-static tally_status measure(tally_run *run, uint64_t step, uint64_t *rows,
-                            tally_quantization *q)
+tally_status run_log_quantization(tally_run *run)
 {
     static const char *const operands[] = {"weight", "input", "gradient"};
     const tally_layout *layout = &run->net.layout;
+    TALLY_SCOPED_ARENA arena = {0};
+
+    if (!run->metrics || !tally_net_quantizes(&run->net)) return TALLY_OK;
+    /* The first step of the epoch has a whole batch. */
+    const uint64_t epoch = tally_sampler_steps(&run->sampler);
+    const uint64_t step = (run->step - 1) / epoch * epoch;
+    const size_t count = layout->count * QUANTIZED_OPERANDS;
+    uint64_t *rows = tally_arena_allocate(
+        &arena, tally_sampler_count(&run->sampler, step, 0) + 1, sizeof *rows);
+    tally_quantization *q = tally_arena_allocate(&arena, count, sizeof *q);
+
+    TALLY_TRY(tally_arena_check(&arena, "measuring the quantization error"));
     tally_samples s = {.rows = rows,
                        .count = tally_sampler_train(&run->sampler, step, 0, rows),
                        .weight = 1 / (double)tally_sampler_global(&run->sampler, step),
@@ -39,27 +50,8 @@ static tally_status measure(tally_run *run, uint64_t step, uint64_t *rows,
 
     if (s.count > run->options->batch) s.count = (size_t)run->options->batch;
     TALLY_TRY(tally_net_quantization(&run->net, run->learner->w, s, q));
-    for (size_t i = 0; i < layout->count * QUANTIZED_OPERANDS; i++)
+    for (size_t i = 0; i < count; i++)
         TALLY_TRY(log_operand(run, layout->tensors[i / QUANTIZED_OPERANDS].name,
                               operands[i % QUANTIZED_OPERANDS], &q[i]));
     return TALLY_OK;
-}
-
-tally_status run_log_quantization(tally_run *run)
-{
-    if (!run->metrics || !tally_net_quantizes(&run->net)) return TALLY_OK;
-    /* The first step of the epoch has a whole batch. */
-    const uint64_t epoch = tally_sampler_steps(&run->sampler);
-    const uint64_t step = (run->step - 1) / epoch * epoch;
-    uint64_t *rows =
-        calloc(tally_sampler_count(&run->sampler, step, 0) + 1, sizeof *rows);
-    tally_quantization *q =
-        calloc(run->net.layout.count * QUANTIZED_OPERANDS, sizeof *q);
-    tally_status status =
-        rows && q ? measure(run, step, rows, q)
-                  : TALLY_FAIL(MEMORY, "no memory to measure the quantization error");
-
-    free(rows);
-    free(q);
-    return status;
 }

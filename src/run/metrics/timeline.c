@@ -15,7 +15,9 @@
 
 #include "tally/tally.h"
 
+#include "base/allocation.h"
 #include "base/file.h"
+#include "comm/collective/blocking.h"
 #include "comm/monitor/trace.h"
 #include "comm/monitor/trail.h"
 #include "comm/progress.h"
@@ -30,7 +32,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { SPANS_AT_A_TIME = 512 };
+enum { SPANS_AT_A_TIME = 512, TAG = TALLY_TAG(TALLY_STATE, 0) };
 
 /* A look at the common clock: at its own time `at` a rank was so far ahead. */
 typedef struct look {
@@ -112,13 +114,13 @@ void tally_timeline_close(tally_timeline *t)
 
 typedef struct teller {
     const job_outline *job;
-    const char *fresh; /* the file that is written before it is renamed */
     const tally_trace *trace;
     chrome_file *to; /* NULL: they are sent to rank 0 */
     look before, after;
     double from; /* common: what began before then is left out */
     uint32_t ready_step;
     double ready; /* when the last rank had the gradient of that step */
+    double *ends; /* of the last collective in each lane */
     chrome_span spans[SPANS_AT_A_TIME];
     size_t count;
     tally_status status;
@@ -137,22 +139,14 @@ static double common(const teller *t, double time)
     return time - ahead_at(t->before, t->after, time);
 }
 
-static int tag(void)
-{
-    return TALLY_TAG(TALLY_STATE, 0);
-}
-
 /* A short batch is the last one. */
 static void hand_over(teller *t)
 {
-    tally_request r = {0};
-
     for (size_t i = 0; t->to && i < t->count; i++)
         chrome_put_span(t->to, &t->spans[i]);
     if (!t->to && !t->status)
-        t->status = tally_isend(t->job->comm, 0, tag(), t->spans,
-                                t->count * sizeof *t->spans, &r);
-    if (!t->to && !t->status) t->status = tally_wait(t->job->comm, &r, NULL);
+        t->status =
+            tally_send(t->job->comm, 0, TAG, t->spans, t->count * sizeof *t->spans);
     t->count = 0;
 }
 
@@ -226,30 +220,23 @@ static void describe(const job_outline *job, const tally_trace_span *s, char *te
 }
 
 /* In the order of their beginnings; what never ended lasts until now. */
-static void tell_collectives(teller *t, double *ends)
+static void tell_collectives(teller *t)
 {
     const tally_trace_ring *r = &t->trace->collectives;
 
+    for (size_t i = 0; i <= r->room; i++)
+        t->ends[i] = -(double)INFINITY;
     for (uint64_t k = tally_trace_first(r); k < r->count; k++) {
         const tally_trace_span *s = tally_trace_at(r, k);
         double end = isfinite(s->end) ? s->end : t->after.at;
         const tally_trace_amount *of = tally_trace_amount_at(r, k);
         chrome_span *to = next(t, s->begin, end, tally_trace_step_of(t->trace, s));
 
-        to->lane = find_lane(ends, s->begin, end);
+        to->lane = find_lane(t->ends, s->begin, end);
         snprintf(to->name, sizeof to->name, "%s %llu %s", s->name,
                  (unsigned long long)of->amount, of->unit);
         describe(t->job, s, to->about, sizeof to->about);
     }
-}
-
-static double *make_lanes(const tally_trace *trace)
-{
-    double *ends = calloc(trace->collectives.room + 1, sizeof *ends);
-
-    for (size_t i = 0; ends && i <= trace->collectives.room; i++)
-        ends[i] = -(double)INFINITY;
-    return ends;
 }
 
 /* ---- together ---- */
@@ -308,7 +295,7 @@ static tally_status receive(teller *t, int rank)
         tally_request r = {0};
         tally_note note;
 
-        TALLY_TRY(tally_irecv(c, rank, tag(), t->spans, sizeof t->spans, &r));
+        TALLY_TRY(tally_irecv(c, rank, TAG, t->spans, sizeof t->spans, &r));
         TALLY_TRY(tally_wait(c, &r, &note));
         t->count = note.bytes / sizeof *t->spans;
         for (size_t i = 0; i < t->count; i++)
@@ -318,10 +305,10 @@ static tally_status receive(teller *t, int rank)
     return TALLY_OK;
 }
 
-static void tell(teller *t, double *ends)
+static void tell(teller *t)
 {
     tell_parts(t);
-    tell_collectives(t, ends);
+    tell_collectives(t);
     if (t->count == SPANS_AT_A_TIME) hand_over(t);
     hand_over(t);
 }
@@ -336,7 +323,7 @@ static void begin_rank(const teller *t, const head *all, int rank)
     chrome_begin_rank(t->to, rank, stages > 1 ? place : all[rank].host);
 }
 
-static tally_status write_file(teller *t, const head *all, double *ends)
+static tally_status write_file(teller *t, const char *fresh, const head *all)
 {
     const job_outline *job = t->job;
     chrome_file *w = t->to;
@@ -345,10 +332,10 @@ static tally_status write_file(teller *t, const head *all, double *ends)
 
     for (int r = 0; r < job->comm->size; r++)
         zero = fmin(zero, fmax(all[r].first, t->from));
-    chrome_open(w, t->fresh, zero, facts);
+    chrome_open(w, fresh, zero, facts);
     free(facts);
     begin_rank(t, all, 0);
-    tell(t, ends);
+    tell(t);
     for (int r = 1; r < job->comm->size && !t->status; r++) {
         begin_rank(t, all, r);
         t->status = receive(t, r);
@@ -357,7 +344,8 @@ static tally_status write_file(teller *t, const head *all, double *ends)
     return chrome_publish(w, job->options->trace);
 }
 
-static tally_status meet(teller *t, head *all, double *ends)
+/* fresh: the file that is written before it is renamed. */
+static tally_status meet(teller *t, const char *fresh, head *all)
 {
     tally_comm *c = t->job->comm;
     head mine = head_of(t);
@@ -366,8 +354,8 @@ static tally_status meet(teller *t, head *all, double *ends)
     t->from = -(double)INFINITY;
     for (int r = 0; r < c->size; r++)
         t->from = fmax(t->from, all[r].lost);
-    if (c->rank == 0) return write_file(t, all, ends);
-    tell(t, ends);
+    if (c->rank == 0) return write_file(t, fresh, all);
+    tell(t);
     return t->status;
 }
 
@@ -380,26 +368,16 @@ tally_status tally_timeline_write(const tally_timeline *timeline)
     tally_trace_do(c, NULL);
     tally_trace *trace = timeline->trace;
     use(c, NULL);
-    teller *t = calloc(1, sizeof *t);
-    chrome_file *w = c->rank == 0 ? calloc(1, sizeof *w) : NULL;
-    head *all = calloc((size_t)c->size, sizeof *all);
-    double *ends = make_lanes(trace);
-    bool fine = t && (w || c->rank > 0) && all && ends;
-    tally_status status = tally_agree(
-        c, fine ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory to write a trace"));
+    TALLY_SCOPED_ARENA arena = {0};
+    teller *t = tally_arena_allocate(&arena, 1, sizeof *t);
+    chrome_file *w = c->rank == 0 ? tally_arena_allocate(&arena, 1, sizeof *w) : NULL;
+    head *all = tally_arena_allocate(&arena, (size_t)c->size, sizeof *all);
+    double *ends =
+        tally_arena_allocate(&arena, trace->collectives.room + 1, sizeof *ends);
 
-    if (!status) {
-        *t = (teller){.job = job,
-                      .fresh = timeline->fresh,
-                      .trace = trace,
-                      .to = w,
-                      .before = timeline->before};
-        status = look_at_clock(c, &t->after);
-    }
-    if (!status) status = tally_agree(c, meet(t, all, ends));
-    free(ends);
-    free(all);
-    free(w);
-    free(t);
-    return status;
+    TALLY_TRY(tally_agree(c, tally_arena_check(&arena, "writing a trace")));
+    *t = (teller){
+        .job = job, .trace = trace, .to = w, .before = timeline->before, .ends = ends};
+    TALLY_TRY(look_at_clock(c, &t->after));
+    return tally_agree(c, meet(t, timeline->fresh, all));
 }
