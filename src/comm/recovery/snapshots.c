@@ -11,28 +11,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const tally_virtual_rank *rank_of(const tally_comm *c)
-{
-    const tally_hosted_comm *s = c->inner;
-
-    return s->me;
-}
-
 bool tally_snapshots_enabled(const tally_comm *c)
 {
     return strcmp(c->ops->about.name, "hosted") == 0 &&
-           rank_of(c)->process->job->options->guard;
+           tally_hosted_rank(c)->process->job->options->guard;
 }
 
 bool tally_snapshots_single_process(const tally_comm *c)
 {
-    return rank_of(c)->process->recovery->count == 1;
+    return tally_hosted_rank(c)->process->recovery->count == 1;
 }
 
 bool tally_snapshots_record_step(const tally_comm *c, uint64_t step,
                                  tally_recovery_stats *stats)
 {
-    tally_recovery *recovery = rank_of(c)->process->recovery;
+    tally_recovery *recovery = tally_hosted_rank(c)->process->recovery;
     bool first = recovery->reported_epoch != recovery->epoch;
 
     if (first)
@@ -46,7 +39,7 @@ bool tally_snapshots_record_step(const tally_comm *c, uint64_t step,
 
 bool tally_snapshots_is_leader(const tally_comm *c)
 {
-    return rank_of(c)->rank == rank_of(c)->process->first_rank;
+    return tally_hosted_rank(c)->rank == tally_hosted_rank(c)->process->first_rank;
 }
 
 static tally_status put(tally_host_process *proc, uint64_t step, int rank, void *bytes,
@@ -60,7 +53,7 @@ static tally_status put(tally_host_process *proc, uint64_t step, int rank, void 
 tally_status tally_snapshots_save_shared(const tally_comm *c, uint64_t step,
                                          void *bytes, size_t size)
 {
-    tally_host_process *proc = rank_of(c)->process;
+    tally_host_process *proc = tally_hosted_rank(c)->process;
 
     pthread_mutex_lock(&proc->lock);
     tally_status status = put(proc, step, TALLY_SNAPSHOT_SHARED, bytes, size);
@@ -91,8 +84,8 @@ static tally_status send_replica(tally_host_process *proc, uint64_t step, int ra
 tally_status tally_snapshots_save_private(const tally_comm *c, uint64_t step,
                                           void *bytes, size_t size)
 {
-    int rank = rank_of(c)->rank;
-    tally_host_process *proc = rank_of(c)->process;
+    int rank = tally_hosted_rank(c)->rank;
+    tally_host_process *proc = tally_hosted_rank(c)->process;
 
     pthread_mutex_lock(&proc->lock);
     tally_status status = send_replica(proc, step, rank, bytes, size);
@@ -111,20 +104,20 @@ tally_status tally_snapshots_receive_replica(tally_host_process *proc,
     uint64_t step = (uint64_t)envelope->context << 31 | (uint64_t)envelope->tag;
     size_t size = (size_t)envelope->bytes;
     void *buffer = malloc(size + 1);
-    tally_request unused;
+    tally_letter *letter;
 
     if (!buffer)
         return TALLY_FAIL(MEMORY, "no memory for a snapshot of %zu bytes", size);
     if (data) return put(proc, step, envelope->from, memcpy(buffer, data, size), size);
-    tally_letter *letter = tally_letter_open(&proc->requests, &unused);
-    if (!letter) {
+    tally_status status = tally_letter_open(&proc->requests, NULL, NULL, envelope->from,
+                                            envelope->tag, &letter);
+
+    if (status) {
         free(buffer);
-        return TALLY_FAIL(MEMORY, "no memory for a message");
+        return status;
     }
     letter->owner = TALLY_SNAPSHOT_OWNER;
     letter->context = envelope->context;
-    letter->tag = envelope->tag;
-    letter->peer = envelope->from;
     letter->room = buffer;
     letter->bytes = size;
     return tally_mux_fetch(&proc->mux, process, envelope->ticket, buffer, size, letter);
@@ -151,12 +144,13 @@ void tally_snapshots_drop_pending(tally_host_process *proc)
 
 bool tally_snapshots_restarted(const tally_comm *c)
 {
-    return tally_snapshots_enabled(c) && rank_of(c)->process->recovery->epoch > 0;
+    return tally_snapshots_enabled(c) &&
+           tally_hosted_rank(c)->process->recovery->epoch > 0;
 }
 
 static const tally_snapshot *find(const tally_comm *c, int rank)
 {
-    tally_host_process *proc = rank_of(c)->process;
+    tally_host_process *proc = tally_hosted_rank(c)->process;
 
     if (!proc->recovery->step) return NULL;
     pthread_mutex_lock(&proc->lock);
@@ -173,5 +167,5 @@ const tally_snapshot *tally_snapshots_shared(const tally_comm *c)
 
 const tally_snapshot *tally_snapshots_private(const tally_comm *c)
 {
-    return find(c, rank_of(c)->rank);
+    return find(c, tally_hosted_rank(c)->rank);
 }

@@ -57,24 +57,27 @@ void tally_letter_let_go(tally_request *r)
     hold(r, NULL);
 }
 
-tally_letter *tally_letter_open(tally_desk *desk, tally_request *r)
+tally_status tally_letter_open(tally_desk *desk, tally_request *r,
+                               const tally_local_comm *owner, int peer, int tag,
+                               tally_letter **letter)
 {
-    tally_letter *letter = desk->spare;
+    tally_letter *made = *letter = desk->spare ? desk->spare : malloc(sizeof *made);
 
-    if (letter) {
-        tally_letter blank = {.older = letter->older};
-
-        desk->spare = letter->next;
-        *letter = blank;
+    if (!made) return TALLY_FAIL(MEMORY, "no memory for a message");
+    if (desk->spare) {
+        desk->spare = made->next;
     } else {
-        letter = calloc(1, sizeof *letter);
-        if (!letter) return NULL;
-        letter->older = desk->all;
-        desk->all = letter;
+        made->older = desk->all;
+        desk->all = made;
     }
-    letter->time = (double)INFINITY;
-    hold(r, letter);
-    return letter;
+    *made = (tally_letter){.older = made->older,
+                           .context = owner ? owner->context : 0,
+                           .peer = peer,
+                           .tag = tag,
+                           .owner = owner ? owner->me : 0,
+                           .time = (double)INFINITY};
+    if (r) hold(r, made);
+    return TALLY_OK;
 }
 
 void tally_letter_close(tally_desk *desk, tally_letter *letter)

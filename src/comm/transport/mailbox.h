@@ -3,7 +3,7 @@
 #ifndef TALLY_COMM_MAILBOX_H
 #define TALLY_COMM_MAILBOX_H
 
-#include "tally/comm.h"
+#include "comm/transport/local.h"
 
 /* One send, or one receive, until its owner has been told that it is done. */
 typedef struct tally_letter tally_letter;
@@ -41,8 +41,11 @@ typedef struct tally_desk {
     tally_copy *copies[TALLY_COPY_SIZES]; /* spare ones, by size */
 } tally_desk;
 
-/* A blank letter that *r holds from now on; NULL when memory ran out. */
-tally_letter *tally_letter_open(tally_desk *desk, tally_request *r);
+/* *letter <- a letter of a rank's communicator that *r holds from now on; a blank one if
+ * both are NULL.  Returns TALLY_MEMORY. */
+tally_status tally_letter_open(tally_desk *desk, tally_request *r,
+                               const tally_local_comm *owner, int peer, int tag,
+                               tally_letter **letter);
 void tally_letter_close(tally_desk *desk, tally_letter *letter);
 void tally_desk_close(tally_desk *desk);
 

@@ -3,6 +3,7 @@
  * Messages to oneself are buffered.  A wait that nothing can satisfy any more is a
  * deadlock and says so at once.  Time is the wall clock. */
 
+#include "base/system/clock.h"
 #include "comm/comm.h"
 #include "comm/transport/mailbox.h"
 #include "comm/transport/mpi/launcher.h"
@@ -18,26 +19,17 @@ typedef struct home { /* of a rank and all comms split from it */
     bool aborted;
 } home;
 
-typedef struct seat { /* a comm's place in it */
-    home *home;
-    int context;
-    home *own; /* owned: of a comm that a program has opened; else NULL */
-} seat;
-
 static home *home_of(const tally_comm *c)
 {
-    const seat *s = c->inner;
+    const tally_local_comm *s = c->inner;
 
-    return s->home;
+    return s->transport;
 }
 
 static double now(tally_comm *c)
 {
-    struct timespec t;
-
     (void)c;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
+    return tally_monotonic_seconds();
 }
 
 static tally_status enter(const tally_comm *c)
@@ -46,27 +38,14 @@ static tally_status enter(const tally_comm *c)
     return TALLY_OK;
 }
 
-/* NULL when memory ran out. */
-static tally_letter *blank(const tally_comm *c, int peer, int tag, tally_request *r)
-{
-    const seat *s = c->inner;
-    tally_letter *letter = tally_letter_open(&s->home->desk, r);
-
-    if (!letter) return NULL;
-    letter->context = s->context;
-    letter->peer = peer;
-    letter->tag = tag;
-    return letter;
-}
-
 static tally_status isend(tally_comm *c, int to, int tag, const void *p, size_t n,
                           tally_request *r)
 {
     home *h = home_of(c);
+    tally_letter *send;
 
     TALLY_TRY(enter(c));
-    tally_letter *send = blank(c, to, tag, r);
-    if (!send) return TALLY_FAIL(MEMORY, "no memory for a message");
+    TALLY_TRY(tally_letter_open(&h->desk, r, c->inner, to, tag, &send));
     send->data = p;
     send->bytes = n;
     tally_letter_let_go(r);
@@ -81,10 +60,10 @@ static tally_status irecv(tally_comm *c, int from, int tag, void *p, size_t most
                           tally_request *r)
 {
     home *h = home_of(c);
+    tally_letter *receive;
 
     TALLY_TRY(enter(c));
-    tally_letter *receive = blank(c, from, tag, r);
-    if (!receive) return TALLY_FAIL(MEMORY, "no memory for a message");
+    TALLY_TRY(tally_letter_open(&h->desk, r, c->inner, from, tag, &receive));
     receive->room = p;
     receive->bytes = most;
     tally_letter *send = tally_mailbox_receive(&h->mailbox, receive);
@@ -151,84 +130,32 @@ static void abandon(tally_comm *c, tally_request *r)
 
 static tally_status split(tally_comm *c, int color, int key, tally_comm **sub)
 {
-    home *h = home_of(c);
-    tally_comm *made = calloc(1, sizeof *made);
-    seat *s = calloc(1, sizeof *s);
-
     (void)color;
     (void)key;
-    if (!made || !s) {
-        free(made);
-        free(s);
-        return TALLY_FAIL(MEMORY, "no memory for a comm");
-    }
-    *s = (seat){.home = h, .context = ++h->contexts};
-    *made = (tally_comm){.ops = c->ops,
-                         .options = c->options,
-                         .size = 1,
-                         .node_size = 1,
-                         .nodes = 1,
-                         .inner = s};
-    *sub = made;
-    return TALLY_OK;
+    return tally_local_open(c, home_of(c), NULL, ++home_of(c)->contexts, sub);
 }
 
+/* A comm that a program has opened owns its home. */
 static void close_comm(tally_comm *c)
 {
-    seat *s = c->inner;
-
-    if (s->own) tally_desk_close(&s->own->desk);
-    free(s->own);
-    free(s);
-    free(c);
+    if (c->opened) {
+        tally_desk_close(&home_of(c)->desk);
+        free(home_of(c));
+    }
+    tally_local_close(c);
 }
 
 static tally_status open(const void *options, const void *from, tally_comm **c)
 {
     TALLY_TRY(tally_launcher_check(getenv, "self", 1));
-    tally_comm *made = calloc(1, sizeof *made);
-    seat *s = calloc(1, sizeof *s);
+    const tally_comm job = {.ops = &tally_comm_self, .options = options, .size = 1};
     home *h = calloc(1, sizeof *h);
+    tally_status status = h ? tally_local_open(&job, h, NULL, 0, c)
+                            : TALLY_FAIL(MEMORY, "no memory for a comm");
 
     (void)from;
-    if (!made || !s || !h) {
-        free(made);
-        free(s);
-        free(h);
-        return TALLY_FAIL(MEMORY, "no memory for a comm");
-    }
-    *s = (seat){.home = h, .own = h};
-    *made = (tally_comm){.ops = &tally_comm_self,
-                         .options = options,
-                         .size = 1,
-                         .node_size = 1,
-                         .nodes = 1,
-                         .inner = s};
-    *c = made;
-    return TALLY_OK;
-}
-
-static tally_status share(tally_comm *c, size_t bytes, tally_window **w)
-{
-    tally_window *made = calloc(1, sizeof *made);
-    void *base = tally_allocate(bytes, 1);
-
-    (void)c;
-    if (!made || !base) {
-        free(made);
-        free(base);
-        return TALLY_FAIL(MEMORY, "no memory for a window of %zu bytes", bytes);
-    }
-    *made = (tally_window){.base = base, .bytes = bytes};
-    *w = made;
-    return TALLY_OK;
-}
-
-static void leave_window(tally_comm *c, tally_window *w)
-{
-    (void)c;
-    free(w->base);
-    free(w);
+    if (status) free(h);
+    return status;
 }
 
 static void abort_rank(tally_comm *c, int code)
@@ -240,11 +167,9 @@ static void abort_rank(tally_comm *c, int code)
 tally_status tally_self_enter(tally_body body, void *context)
 {
     home h = {.contexts = 0};
-    seat s = {.home = &h};
-    tally_comm c = {
-        .ops = &tally_comm_self, .size = 1, .node_size = 1, .nodes = 1, .inner = &s};
+    const tally_comm job = {.ops = &tally_comm_self, .size = 1};
+    tally_status status = tally_local_run(&job, &h, body, context);
 
-    tally_status status = body(&c, context);
     if (!status && h.aborted) status = TALLY_FAIL(ABORTED, "the rank was aborted");
     tally_desk_close(&h.desk);
     return status;
@@ -268,8 +193,8 @@ const tally_comm_ops tally_comm_self = {
     .wait_some = wait_some,
     .abandon = abandon,
     .split = split,
-    .share = share,
-    .unshare = leave_window,
+    .share = tally_local_window,
+    .unshare = tally_local_unshare,
     .abort = abort_rank,
     .now = now,
     .close = close_comm,

@@ -9,12 +9,10 @@
 
 #include "comm/transport/sim/baton.h"
 
-#include "base/system/thread.h"
+#include "comm/transport/local.h"
 
 #include <math.h>
 #include <stdlib.h>
-
-static const size_t stack_bytes = (size_t)8 << 20; /* virtual: a body may train nets */
 
 static double key_of(const tally_runner *r)
 {
@@ -159,26 +157,14 @@ void tally_baton_close(tally_baton *b)
     *b = (tally_baton){0};
 }
 
-/* Starts threads until one fails; they wait for the baton.  Returns how many run. */
-static int start(tally_baton *b)
-{
-    pthread_attr_t attributes;
-    int started = 0;
-
-    pthread_attr_init(&attributes);
-    pthread_attr_setstacksize(&attributes, stack_bytes);
-    while (started < b->count &&
-           tally_thread_start(&b->runners[started].thread, &attributes, run,
-                              &b->runners[started]) == 0)
-        started++;
-    pthread_attr_destroy(&attributes);
-    return started;
-}
-
 tally_status tally_baton_run(tally_baton *b)
 {
-    int started = start(b), wanted = b->count;
+    int started = 0, wanted = b->count;
 
+    /* Starts threads until one fails; they wait for the baton. */
+    while (started < wanted && tally_rank_thread_start(&b->runners[started].thread, run,
+                                                       &b->runners[started]) == 0)
+        started++;
     if (started == 0) return TALLY_FAIL(MEMORY, "cannot start a thread");
     b->called_off = started < wanted;
     for (int i = started; i < wanted; i++)

@@ -24,11 +24,38 @@
 #include "comm/transport/sim/sim.h"
 
 #include "base/text.h"
+#include "comm/transport/local.h"
+#include "comm/transport/mailbox.h"
 #include "comm/transport/mpi/launcher.h"
+#include "comm/transport/sim/baton.h"
 
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+
+typedef tally_local_comm seat;
+
+typedef struct citizen { /* what a rank has besides its clock */
+    double in_free, out_free;
+    tally_mailbox mailbox;
+    const seat *waiting; /* while blocked: on what; for the report of a deadlock */
+    tally_request *const *waits;
+    size_t wait_count;
+    int max_context;
+} citizen;
+
+typedef struct world {
+    const sim *options;
+    tally_baton baton;
+    citizen *citizens;
+    tally_desk desk;
+    tally_rank_failure failure; /* of the bodies */
+    bool failed;                /* one rank failed alone: all others end too */
+    char reason[TALLY_SENTENCE_MOST];
+    char deadlock[TALLY_SENTENCE_MOST]; /* the last one: who waits for whom */
+    tally_body body;
+    void *context;
+} world;
 
 enum { FREE_TESTS = 1000 };
 
@@ -51,16 +78,27 @@ static const tally_option options_table[] = {
     TALLY_END,
 };
 
+static world *world_of(const seat *s)
+{
+    return s->transport;
+}
+
+/* The node where a rank of the world lives. */
+static int node_of(const world *w, int rank)
+{
+    return w->options->node ? rank / (int)w->options->node : 0;
+}
+
 static double clock_of(const seat *s)
 {
-    return s->world->baton.runners[s->me].clock;
+    return world_of(s)->baton.runners[s->me].clock;
 }
 
 /* Before each operation: those with lower clocks first. */
 static tally_status enter(const seat *s)
 {
-    tally_baton_yield(&s->world->baton, s->me);
-    if (s->world->failed) return TALLY_FAIL(ABORTED, "%s", s->world->reason);
+    tally_baton_yield(&world_of(s)->baton, s->me);
+    if (world_of(s)->failed) return TALLY_FAIL(ABORTED, "%s", world_of(s)->reason);
     return TALLY_OK;
 }
 
@@ -72,7 +110,7 @@ static void transfer(world *w, tally_letter *send, int to, double now)
 {
     const sim *o = w->options;
     citizen *source = &w->citizens[send->owner], *target = &w->citizens[to];
-    bool near = tally_sim_node(w, send->owner) == tally_sim_node(w, to);
+    bool near = node_of(w, send->owner) == node_of(w, to);
     double alpha = near ? o->alpha_node : o->alpha;
     double length = (double)send->bytes * (near ? o->beta_node : o->beta);
 
@@ -103,29 +141,16 @@ static void meet(world *w, tally_letter *send, tally_letter *receive, double now
         tally_letter_close(&w->desk, send);
 }
 
-/* NULL when memory ran out. */
-static tally_letter *blank(const seat *s, int peer, int tag, tally_request *r)
-{
-    tally_letter *letter = tally_letter_open(&s->world->desk, r);
-
-    if (!letter) return NULL;
-    letter->context = s->context;
-    letter->owner = s->me;
-    letter->peer = peer;
-    letter->tag = tag;
-    return letter;
-}
-
 static tally_status isend(tally_comm *c, int to, int tag, const void *p, size_t n,
                           tally_request *r)
 {
     const seat *s = c->inner;
-    world *w = s->world;
+    world *w = world_of(s);
     int there = s->members[to];
+    tally_letter *send;
 
     TALLY_TRY(enter(s));
-    tally_letter *send = blank(s, c->rank, tag, r);
-    if (!send) return TALLY_FAIL(MEMORY, "no memory for a message");
+    TALLY_TRY(tally_letter_open(&w->desk, r, s, c->rank, tag, &send));
     send->data = p;
     send->bytes = n;
     if (!w->options->rendezvous) {
@@ -144,11 +169,11 @@ static tally_status irecv(tally_comm *c, int from, int tag, void *p, size_t most
                           tally_request *r)
 {
     const seat *s = c->inner;
-    world *w = s->world;
+    world *w = world_of(s);
+    tally_letter *receive;
 
     TALLY_TRY(enter(s));
-    tally_letter *receive = blank(s, from, tag, r);
-    if (!receive) return TALLY_FAIL(MEMORY, "no memory for a message");
+    TALLY_TRY(tally_letter_open(&w->desk, r, s, from, tag, &receive));
     receive->room = p;
     receive->bytes = most;
     tally_letter *send = tally_mailbox_receive(&w->citizens[s->me].mailbox, receive);
@@ -159,7 +184,7 @@ static tally_status irecv(tally_comm *c, int from, int tag, void *p, size_t most
 static void ask_in_vain(const seat *s, tally_letter *letter)
 {
     if (++letter->asked > FREE_TESTS)
-        s->world->baton.runners[s->me].clock += test_seconds;
+        world_of(s)->baton.runners[s->me].clock += test_seconds;
 }
 
 static tally_status test(tally_comm *c, tally_request *r, bool *done, tally_note *note)
@@ -170,7 +195,7 @@ static tally_status test(tally_comm *c, tally_request *r, bool *done, tally_note
     TALLY_TRY(enter(s));
     *done = !letter || letter->time <= clock_of(s);
     if (*done)
-        TALLY_TRY(tally_letter_finish(&s->world->desk, r, note));
+        TALLY_TRY(tally_letter_finish(&world_of(s)->desk, r, note));
     else
         ask_in_vain(s, letter);
     return TALLY_OK;
@@ -200,7 +225,7 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
                               double deadline, int *which, tally_note *note)
 {
     const seat *s = c->inner;
-    world *w = s->world;
+    world *w = world_of(s);
     citizen *me = &w->citizens[s->me];
     double time;
 
@@ -232,8 +257,8 @@ static void abandon(tally_comm *c, tally_request *r)
     if (!letter) return;
     int holder = s->me;
     if (!letter->matched && !r->is_receive) holder = s->members[r->peer];
-    tally_mailbox_remove(&s->world->citizens[holder].mailbox, letter);
-    tally_letter_close(&s->world->desk, letter);
+    tally_mailbox_remove(&world_of(s)->citizens[holder].mailbox, letter);
+    tally_letter_close(&world_of(s)->desk, letter);
 }
 
 /* ---- when all wait ---- */
@@ -282,7 +307,7 @@ static void spend(tally_comm *c, double seconds)
 {
     const seat *s = c->inner;
 
-    s->world->baton.runners[s->me].clock += seconds;
+    world_of(s)->baton.runners[s->me].clock += seconds;
 }
 
 static double now(tally_comm *c)
@@ -290,71 +315,55 @@ static double now(tally_comm *c)
     return clock_of(c->inner);
 }
 
-static void end_all(const seat *s, const char *verb, const char *why)
+static int host_of(const tally_comm *c, int rank)
 {
-    world *w = s->world;
+    const seat *s = c->inner;
+
+    return node_of(world_of(s), s->members[rank]);
+}
+
+static tally_status split(tally_comm *c, int color, int key, tally_comm **sub)
+{
+    const seat *s = c->inner;
+
+    return tally_local_split(c, color, key, &world_of(s)->citizens[s->me].max_context,
+                             sub);
+}
+
+static void end_all(world *w, int me, const char *verb, const char *why)
+{
     size_t used = 0;
 
     if (w->failed) return;
     w->failed = true;
-    if (!tally_text_append(w->reason, sizeof w->reason, &used, "rank %d %s: %s", s->me,
+    if (!tally_text_append(w->reason, sizeof w->reason, &used, "rank %d %s: %s", me,
                            verb, why))
-        tally_text_append(w->reason, sizeof w->reason, &used, "rank %d %s", s->me,
-                          verb);
-    tally_baton_wake_all(&w->baton, s->me);
+        tally_text_append(w->reason, sizeof w->reason, &used, "rank %d %s", me, verb);
+    tally_baton_wake_all(&w->baton, me);
 }
 
 static void abort_all(tally_comm *c, int code)
 {
+    const seat *s = c->inner;
     char why[32];
     size_t used = 0;
 
     tally_text_append(why, sizeof why, &used, "code %d", code);
-    end_all(c->inner, "aborted", why);
+    end_all(world_of(s), s->me, "aborted", why);
 }
 
 static void live(void *context, int me)
 {
     world *w = context;
-    int count = w->baton.count;
-    seat s = {.world = w, .me = me, .members = calloc((size_t)count, sizeof(int))};
-    tally_comm c = {.ops = &tally_comm_sim,
-                    .options = w->options,
-                    .rank = me,
-                    .size = count,
-                    .inner = &s};
+    const tally_comm job = {.ops = &tally_comm_sim,
+                            .options = w->options,
+                            .rank = me,
+                            .size = w->baton.count};
+    tally_status status = tally_local_run(&job, w, w->body, w->context);
 
-    if (!s.members) {
-        w->citizens[me].status = TALLY_FAIL(MEMORY, "no memory for rank %d", me);
-    } else {
-        for (int r = 0; r < count; r++)
-            s.members[r] = r;
-        tally_sim_place(&c);
-        w->citizens[me].status = w->body(&c, w->context);
-    }
-    tally_error_save(&w->citizens[me].error);
-    if (w->citizens[me].status && !tally_error_agreed())
-        end_all(&s, "failed first", tally_error_sentence());
-    free(s.members);
-}
-
-/* The first failure that is not just the end of another one. */
-static tally_status outcome(const world *w)
-{
-    const citizen *worst = NULL;
-
-    for (int i = 0; i < w->baton.count; i++) {
-        const citizen *each = &w->citizens[i];
-
-        if (each->status == TALLY_OK) continue;
-        if (!worst || (worst->status == TALLY_ABORTED && each->status != TALLY_ABORTED))
-            worst = each;
-    }
-    if (worst) {
-        tally_error_restore(&worst->error);
-        return worst->status;
-    }
-    return w->failed ? TALLY_FAIL(ABORTED, "%s", w->reason) : TALLY_OK;
+    tally_rank_failure_add(&w->failure, me, status);
+    if (status && !tally_error_agreed())
+        end_all(w, me, "failed first", tally_error_sentence());
 }
 
 static tally_status launch(const void *options, tally_body body, void *context)
@@ -370,7 +379,8 @@ static tally_status launch(const void *options, tally_body body, void *context)
     w.baton.stuck = report_deadlock;
     w.baton.context = &w;
     if (!status) status = tally_baton_run(&w.baton);
-    if (!status) status = outcome(&w);
+    if (!status) status = tally_rank_failure_raise(&w.failure);
+    if (!status && w.failed) status = TALLY_FAIL(ABORTED, "%s", w.reason);
     tally_desk_close(&w.desk);
     tally_baton_close(&w.baton);
     free(w.citizens);
@@ -390,12 +400,12 @@ const tally_comm_ops tally_comm_sim = {
     .test = test,
     .wait_some = wait_some,
     .abandon = abandon,
-    .split = tally_sim_split,
-    .share = tally_sim_share,
-    .unshare = tally_sim_unshare,
-    .host_of = tally_sim_host_of,
+    .split = split,
+    .share = tally_local_share,
+    .unshare = tally_local_unshare,
+    .host_of = host_of,
     .spend = spend,
     .abort = abort_all,
     .now = now,
-    .close = tally_sim_close,
+    .close = tally_local_close,
 };

@@ -37,14 +37,14 @@ static const tally_option options_table[] = {
     TALLY_END,
 };
 
-static tally_hosted_comm *state_of(const tally_comm *c)
+static const tally_local_comm *state_of(const tally_comm *c)
 {
     return c->inner;
 }
 
 static tally_host_process *process_of(const tally_comm *c)
 {
-    return state_of(c)->me->process;
+    return tally_hosted_rank(c)->process;
 }
 
 tally_host_process *tally_hosted_process(const tally_comm *c)
@@ -78,20 +78,6 @@ static tally_status complete_match(tally_host_process *proc, tally_letter *send,
     else
         tally_scheduler_complete(proc, send); /* the sender still holds the request */
     return status;
-}
-
-/* Returns NULL without memory. */
-static tally_letter *open_request(const tally_comm *c, int peer, int tag,
-                                  tally_request *r)
-{
-    tally_letter *letter = tally_letter_open(&process_of(c)->requests, r);
-
-    if (!letter) return NULL;
-    letter->context = state_of(c)->context;
-    letter->owner = state_of(c)->me->rank;
-    letter->peer = peer;
-    letter->tag = tag;
-    return letter;
 }
 
 /* A short send is buffered and completes at once; owner -1 marks that no rank waits for
@@ -134,15 +120,13 @@ static tally_status deliver(void *context, const tally_envelope *envelope, int p
                             const void *data)
 {
     tally_host_process *proc = context;
-    tally_request unused;
+    tally_letter *send;
 
     if (envelope->to == TALLY_SNAPSHOT_DESTINATION)
         return tally_snapshots_receive_replica(proc, envelope, process, data);
-    tally_letter *send = tally_letter_open(&proc->requests, &unused);
-    if (!send) return TALLY_FAIL(MEMORY, "no memory for a message");
+    TALLY_TRY(tally_letter_open(&proc->requests, NULL, NULL, envelope->from,
+                                envelope->tag, &send));
     send->context = envelope->context;
-    send->peer = envelope->from;
-    send->tag = envelope->tag;
     send->bytes = (size_t)envelope->bytes;
     send->data = data;
     send->process = process;
@@ -155,10 +139,10 @@ static tally_status send_locked(tally_comm *c, int to, int tag, const void *p, s
 {
     tally_host_process *proc = process_of(c);
     int destination = state_of(c)->members[to];
+    tally_letter *send;
 
     TALLY_TRY(check_aborted(proc));
-    tally_letter *send = open_request(c, c->rank, tag, r);
-    if (!send) return TALLY_FAIL(MEMORY, "no memory for a message");
+    TALLY_TRY(tally_letter_open(&proc->requests, r, state_of(c), c->rank, tag, &send));
     send->data = p ? p : "";
     send->bytes = n;
     return destination >= proc->first_rank &&
@@ -183,13 +167,13 @@ static tally_status receive_locked(tally_comm *c, int from, int tag, void *p,
                                    size_t capacity, tally_request *r)
 {
     tally_host_process *proc = process_of(c);
+    tally_letter *receive;
 
     TALLY_TRY(check_aborted(proc));
-    tally_letter *receive = open_request(c, from, tag, r);
-    if (!receive) return TALLY_FAIL(MEMORY, "no memory for a message");
+    TALLY_TRY(tally_letter_open(&proc->requests, r, state_of(c), from, tag, &receive));
     receive->room = p;
     receive->bytes = capacity;
-    tally_letter *send = tally_mailbox_receive(&state_of(c)->me->mailbox, receive);
+    tally_letter *send = tally_mailbox_receive(&tally_hosted_rank(c)->mailbox, receive);
     return send ? complete_match(proc, send, receive) : TALLY_OK;
 }
 
@@ -246,7 +230,7 @@ static tally_status test(tally_comm *c, tally_request *r, bool *done, tally_note
     if (!status && find_done(&r, 1, &any_active) < 0) status = poll_if_due(proc);
     *done = status || find_done(&r, 1, &any_active) == 0;
     if (!status && *done) status = tally_letter_finish(&proc->requests, r, note);
-    if (!*done) tally_scheduler_yield(state_of(c)->me);
+    if (!*done) tally_scheduler_yield(tally_hosted_rank(c));
     pthread_mutex_unlock(&proc->lock);
     return status;
 }
@@ -265,7 +249,7 @@ static double now(tally_comm *c)
  * sleep. */
 static tally_status poll_or_sleep(tally_comm *c, double deadline)
 {
-    tally_virtual_rank *me = state_of(c)->me;
+    tally_virtual_rank *me = tally_hosted_rank(c);
     tally_host_process *proc = me->process;
     bool idle = proc->runnable + proc->notified == 0,
          core_is_free = proc->tickets_granted > proc->tickets_issued;
@@ -318,13 +302,13 @@ static tally_status wait_locked(tally_comm *c, tally_request *const *r, size_t n
     if (*which < 0 && any_active && deadline > 0 && deadline > now(c)) {
         tally_scheduler_release_core(proc);
         tally_status status = block_until_done(c, r, n, deadline);
-        tally_scheduler_acquire_core(state_of(c)->me);
-        state_of(c)->me->failed_polls = 0;
+        tally_scheduler_acquire_core(tally_hosted_rank(c));
+        tally_hosted_rank(c)->failed_polls = 0;
         TALLY_TRY(status);
         *which = find_done(r, n, &any_active);
     }
     if (*which >= 0) return tally_letter_finish(&proc->requests, r[*which], note);
-    if (any_active) tally_scheduler_yield(state_of(c)->me);
+    if (any_active) tally_scheduler_yield(tally_hosted_rank(c));
     return TALLY_OK;
 }
 
@@ -360,7 +344,7 @@ static void poll(tally_comm *c)
 
     pthread_mutex_lock(&proc->lock);
     if (poll_if_due(proc)) tally_error_clear(); /* the next call reports it */
-    tally_scheduler_yield(state_of(c)->me);
+    tally_scheduler_yield(tally_hosted_rank(c));
     pthread_mutex_unlock(&proc->lock);
 }
 
@@ -376,6 +360,11 @@ static int host_of(const tally_comm *c, int rank)
     return base->ops->host_of ? base->ops->host_of(base, process) : 0;
 }
 
+static tally_status split(tally_comm *c, int color, int key, tally_comm **sub)
+{
+    return tally_local_split(c, color, key, &tally_hosted_rank(c)->max_context, sub);
+}
+
 /* Only the first abort is passed on: later ones follow from it, or from a lost
  * process. */
 static void abort_all(tally_comm *c, int code)
@@ -383,8 +372,8 @@ static void abort_all(tally_comm *c, int code)
     tally_host_process *proc = process_of(c);
     char reason[64];
 
-    snprintf(reason, sizeof reason, "rank %d aborted: code %d", state_of(c)->me->rank,
-             code);
+    snprintf(reason, sizeof reason, "rank %d aborted: code %d",
+             tally_hosted_rank(c)->rank, code);
     pthread_mutex_lock(&proc->lock);
     bool already_aborted = proc->aborted;
     tally_scheduler_abort(proc, reason);
@@ -415,10 +404,10 @@ const tally_comm_ops tally_comm_hosted = {
     .test = test,
     .wait_some = wait_some,
     .abandon = abandon,
-    .split = tally_hosted_split,
+    .split = split,
     .host_of = host_of,
     .poll = poll,
     .abort = abort_all,
     .now = now,
-    .close = tally_hosted_close,
+    .close = tally_local_close,
 };

@@ -3,7 +3,7 @@
  *     hosted.c          the communicator: send, receive, test, wait
  *     scheduler.c       which rank holds a core, and wake-ups
  *     mux.c             messages between processes, over the base communicator
- *     placement.c       ranks to processes; start-up, restart and splitting
+ *     placement.c       ranks to processes; start-up and restart
  *     process_ring.c    the ring all-reduce, once per process
  *     pool.c            memory shared by the ranks of a process
  *
@@ -65,8 +65,6 @@ typedef struct tally_virtual_rank {
     uint64_t ticket;       /* it holds a core once this ticket is granted */
     unsigned failed_polls; /* since it last blocked or yielded */
     int max_context;       /* highest context id of its communicators */
-    tally_status status;
-    tally_error error;
 } tally_virtual_rank;
 
 /* The state of this process.  The lock protects every field that changes. */
@@ -86,6 +84,7 @@ struct tally_host_process {
     tally_mux mux;
     bool aborted; /* every call of a rank now fails */
     char abort_reason[TALLY_SENTENCE_MOST];
+    tally_rank_failure failure;
     const struct tally_hosted_job *job;
     struct tally_pool_entry *pool; /* pool.c */
 };
@@ -102,11 +101,11 @@ typedef struct tally_hosted_job {
     void *context;
 } tally_hosted_job;
 
-typedef struct tally_hosted_comm { /* c->inner of a communicator */
-    tally_virtual_rank *me;
-    int context;
-    int *members; /* owned: maps its ranks to ranks of the job */
-} tally_hosted_comm;
+/* The rank that uses a communicator of this transport. */
+static inline tally_virtual_rank *tally_hosted_rank(const tally_comm *c)
+{
+    return ((const tally_local_comm *)c->inner)->transport;
+}
 
 /* Returns this process if c is the communicator of all virtual ranks, else NULL. */
 tally_host_process *tally_hosted_process(const tally_comm *c);
@@ -143,9 +142,5 @@ void tally_scheduler_abort(tally_host_process *proc, const char *reason);
 
 /* Runs the body once per rank of this process, and returns the first failure. */
 tally_status tally_hosted_run(tally_hosted_job *job);
-
-/* split and close of tally_comm_hosted. */
-tally_status tally_hosted_split(tally_comm *c, int color, int key, tally_comm **sub);
-void tally_hosted_close(tally_comm *c);
 
 #endif

@@ -1,4 +1,4 @@
-/* placement.c — places virtual ranks on processes; starts, restarts and splits them.
+/* placement.c — places virtual ranks on processes; starts and restarts them.
  *
  *     process p of P hosts the ranks in [p N / P, (p + 1) N / P)
  *
@@ -7,12 +7,10 @@
  * processes.  With fault tolerance, the loss of a process ends an epoch: the survivors
  * abort their ranks, agree on a new placement (recovery.c) and run the body again. */
 
-#include "base/system/thread.h"
 #include "base/text.h"
 #include "comm/recovery/snapshots.h"
 #include "comm/transport/mpi/settings.h"
 #include "comm/transport/mpi/slice.h"
-#include "comm/transport/sim/group.h"
 #include "comm/transport/virtual/hosted.h"
 #include "kernels/machine/topology.h"
 
@@ -21,61 +19,27 @@
 
 enum { STARTUP_TIMEOUT = 300 };
 
-static const size_t stack_bytes = (size_t)8 << 20; /* address space only */
-
 /* ---- a rank ---- */
-
-/* Fills in the host, the number of nodes, and this rank's position on its node. */
-static void set_topology(tally_comm *c)
-{
-    c->host = c->ops->host_of(c, c->rank);
-    c->node_rank = c->node_size = c->nodes = 0;
-    for (int r = 0; r < c->size; r++) {
-        int host = c->ops->host_of(c, r), first = 0;
-
-        while (c->ops->host_of(c, first) != host)
-            first++;
-        c->nodes += first == r;
-        if (host != c->host) continue;
-        if (r < c->rank) c->node_rank++;
-        c->node_size++;
-    }
-}
-
-static tally_status run_body(tally_virtual_rank *me)
-{
-    tally_host_process *proc = me->process;
-    tally_hosted_comm s = {
-        .me = me, .members = calloc((size_t)proc->recovery->ranks, sizeof(int))};
-    tally_comm c = {.ops = proc->job->ops,
-                    .options = proc->mux.base->options,
-                    .rank = me->rank,
-                    .size = proc->recovery->ranks,
-                    .inner = &s};
-
-    if (!s.members) return TALLY_FAIL(MEMORY, "no memory for rank %d", me->rank);
-    for (int r = 0; r < proc->recovery->ranks; r++)
-        s.members[r] = r;
-    set_topology(&c);
-    tally_status status = proc->job->body(&c, proc->job->context);
-    free(s.members);
-    return status;
-}
 
 static void *rank_main(void *argument)
 {
     tally_virtual_rank *me = argument;
     tally_host_process *proc = me->process;
+    const tally_comm job = {.ops = proc->job->ops,
+                            .options = proc->mux.base->options,
+                            .rank = me->rank,
+                            .size = proc->recovery->ranks};
     char reason[TALLY_SENTENCE_MOST];
 
     if (proc->recovery->count > 1) tally_slice_shorten();
     pthread_mutex_lock(&proc->lock);
     tally_scheduler_acquire_core(me);
     pthread_mutex_unlock(&proc->lock);
-    me->status = run_body(me);
-    tally_error_save(&me->error);
+    tally_status status =
+        tally_local_run(&job, me, proc->job->body, proc->job->context);
     pthread_mutex_lock(&proc->lock);
-    if (me->status && !tally_error_agreed()) {
+    tally_rank_failure_add(&proc->failure, me->rank, status);
+    if (status && !tally_error_agreed()) {
         snprintf(reason, sizeof reason, "rank %d failed first: %.900s", me->rank,
                  tally_error_sentence());
         tally_scheduler_abort(proc, reason);
@@ -144,45 +108,24 @@ static void close_process(tally_host_process *proc)
 /* If a thread cannot start, the others are aborted so that they do not wait for it. */
 static void run_threads(tally_host_process *proc)
 {
-    pthread_attr_t attributes;
     int started = 0;
 
-    pthread_attr_init(&attributes);
-    pthread_attr_setstacksize(&attributes, stack_bytes);
     while (started < proc->rank_count &&
-           tally_thread_start(&proc->ranks[started].thread, &attributes, rank_main,
-                              &proc->ranks[started]) == 0)
+           tally_rank_thread_start(&proc->ranks[started].thread, rank_main,
+                                   &proc->ranks[started]) == 0)
         started++;
-    pthread_attr_destroy(&attributes);
     if (started < proc->rank_count) {
-        tally_virtual_rank *first = &proc->ranks[started];
+        tally_status status =
+            TALLY_FAIL(MEMORY, "cannot start %d threads: only %d started",
+                       proc->rank_count, started);
 
-        first->status = TALLY_FAIL(MEMORY, "cannot start %d threads: only %d started",
-                                   proc->rank_count, started);
-        tally_error_save(&first->error);
         pthread_mutex_lock(&proc->lock);
+        tally_rank_failure_add(&proc->failure, proc->first_rank + started, status);
         tally_scheduler_abort(proc, tally_error_sentence());
         pthread_mutex_unlock(&proc->lock);
     }
     for (int i = 0; i < started; i++)
         pthread_join(proc->ranks[i].thread, NULL);
-}
-
-/* Prefers the root cause to the TALLY_ABORTED that it produced in other ranks. */
-static tally_status first_failure(const tally_host_process *proc)
-{
-    const tally_virtual_rank *cause = NULL;
-
-    for (int i = 0; i < proc->rank_count; i++) {
-        const tally_virtual_rank *each = &proc->ranks[i];
-
-        if (each->status == TALLY_OK) continue;
-        if (!cause || (cause->status == TALLY_ABORTED && each->status != TALLY_ABORTED))
-            cause = each;
-    }
-    if (!cause) return TALLY_OK;
-    tally_error_restore(&cause->error);
-    return cause->status;
 }
 
 /* Called by the failure detector.  process is -1 if the loss preceded this epoch. */
@@ -209,7 +152,7 @@ static tally_status run_epoch(const tally_hosted_job *job, tally_recovery *recov
         tally_recovery_on_loss(recovery, abort_on_loss, &proc);
         run_threads(&proc);
         tally_recovery_on_loss(recovery, NULL, NULL);
-        status = first_failure(&proc);
+        status = tally_rank_failure_raise(&proc.failure);
     }
     close_process(&proc);
     return status;
@@ -263,59 +206,4 @@ tally_status tally_hosted_run(tally_hosted_job *job)
 {
     if (job->options->guard) configure_open_mpi();
     return tally_launch("auto", process_main, job);
-}
-
-/* ---- splitting ---- */
-
-static tally_status open_subcomm(tally_comm *c, const tally_split_request *all,
-                                 int color, tally_comm **sub)
-{
-    const tally_hosted_comm *s = c->inner;
-    tally_comm *made = calloc(1, sizeof *made);
-    tally_hosted_comm *state = calloc(1, sizeof *state);
-    int *members = calloc((size_t)c->size, sizeof *members), max_context = 0;
-
-    if (!made || !state || !members) {
-        free(made);
-        free(state);
-        free(members);
-        return TALLY_FAIL(MEMORY, "no memory for a comm of %d ranks", c->size);
-    }
-    int size = tally_group_choose(all, c->size, color, members);
-    *made = (tally_comm){
-        .ops = c->ops, .options = c->options, .size = size, .inner = state};
-    for (int r = 0; r < size; r++) {
-        if (members[r] == c->rank) made->rank = r;
-        if (all[members[r]].max_context > max_context)
-            max_context = all[members[r]].max_context;
-        members[r] = s->members[members[r]];
-    }
-    /* The context id is new to every member.  Disjoint communicators may share it. */
-    s->me->max_context = max_context + 1;
-    *state = (tally_hosted_comm){s->me, max_context + 1, members};
-    set_topology(made);
-    *sub = made;
-    return TALLY_OK;
-}
-
-tally_status tally_hosted_split(tally_comm *c, int color, int key, tally_comm **sub)
-{
-    const tally_hosted_comm *s = c->inner;
-    tally_split_request mine = {color, key, s->me->max_context};
-    tally_split_request *all = calloc((size_t)c->size, sizeof *all);
-
-    if (!all) return TALLY_FAIL(MEMORY, "no memory to split %d ranks", c->size);
-    tally_status status = tally_gather_all(c, &mine, sizeof mine, all);
-    if (!status) status = open_subcomm(c, all, color, sub);
-    free(all);
-    return status;
-}
-
-void tally_hosted_close(tally_comm *c)
-{
-    tally_hosted_comm *s = c->inner;
-
-    free(s->members);
-    free(s);
-    free(c);
 }
