@@ -35,6 +35,7 @@ static void count_sent(tally_comm *c, int to, int tag, uint64_t bytes)
     tally_link link = tally_comm_link(c, to);
 
     traffic->bytes_sent += bytes;
+    traffic->messages_sent++;
     if (link == TALLY_AWAY) traffic->sent_away += bytes;
     if (m->count)
         m->sent[(size_t)(tag % TALLY_TAG(1, 0) / 2) % m->count][link] += bytes;
@@ -49,34 +50,43 @@ static void count_received(tally_comm *c, int from, int tag, uint64_t bytes)
     traffic->messages_received++;
 }
 
+tally_status tally_raw_isend(tally_comm *c, int to, int tag, const void *p, size_t n,
+                             tally_request *r)
+{
+    *r = (tally_request){.peer = to, .tag = tag, .bytes = n};
+    TALLY_TRY(c->ops->isend(c, to, tag, p, n, r));
+    r->active = true;
+    return TALLY_OK;
+}
+
+tally_status tally_raw_irecv(tally_comm *c, int from, int tag, void *p, size_t most,
+                             tally_request *r)
+{
+    *r = (tally_request){.is_receive = true, .peer = from, .tag = tag, .bytes = most};
+    TALLY_TRY(c->ops->irecv(c, from, tag, p, most, r));
+    r->active = true;
+    return TALLY_OK;
+}
+
 tally_status tally_isend(tally_comm *c, int to, int tag, const void *p, size_t n,
                          tally_request *r)
 {
     assert(!r->active && to >= 0 && to < c->size);
-    *r = (tally_request){.peer = to, .tag = tag, .bytes = n};
     tally_progress_enter(c);
-    tally_status status = c->ops->isend(c, to, tag, p, n, r);
-    if (!status) {
-        r->active = true;
-        traffic_of(c, tag)->messages_sent++;
-        count_sent(c, to, tag, n);
-    }
+    tally_status status = tally_raw_isend(c, to, tag, p, n, r);
+    if (!status) count_sent(c, to, tag, n);
     tally_progress_leave(c);
-    TALLY_TRY(status);
-    return TALLY_OK;
+    return status;
 }
 
 tally_status tally_irecv(tally_comm *c, int from, int tag, void *p, size_t most,
                          tally_request *r)
 {
     assert(!r->active && from >= TALLY_ANY && from < c->size && tag >= 0);
-    *r = (tally_request){.is_receive = true, .peer = from, .tag = tag, .bytes = most};
     tally_progress_enter(c);
-    tally_status status = c->ops->irecv(c, from, tag, p, most, r);
-    r->active = status == TALLY_OK;
+    tally_status status = tally_raw_irecv(c, from, tag, p, most, r);
     tally_progress_leave(c);
-    TALLY_TRY(status);
-    return TALLY_OK;
+    return status;
 }
 
 static bool tells(const tally_comm *c)
@@ -94,7 +104,6 @@ static bool may_stall(const tally_comm *c)
 void tally_count_written(tally_comm *c, int to, int tag, size_t bytes)
 {
     tally_progress_enter(c);
-    traffic_of(c, tag)->messages_sent++;
     count_sent(c, to, tag, bytes);
     tally_progress_leave(c);
 }

@@ -55,6 +55,13 @@ tally_status tally_launch_alone(tally_body body, void *context);
 /* What it becomes inside the comm. */
 tally_status tally_self_enter(tally_body body, void *context);
 
+/* tally_isend and tally_irecv for transports that build on c: they take no lock, count no
+ * traffic, and accept any tag that c does. */
+tally_status tally_raw_isend(tally_comm *c, int to, int tag, const void *p, size_t n,
+                             tally_request *r);
+tally_status tally_raw_irecv(tally_comm *c, int from, int tag, void *p, size_t most,
+                             tally_request *r);
+
 /* Tests every active request of r[0..n); *busy: one at least is still under way. */
 tally_status tally_requests_test(tally_comm *c, tally_request *r, size_t n, bool *busy);
 

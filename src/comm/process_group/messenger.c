@@ -14,6 +14,8 @@
 
 #include "comm/process_group/messenger.h"
 
+#include "base/allocation.h"
+
 #include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -337,19 +339,9 @@ static void retire(tally_messenger *m)
 
 static void add_request(tally_messenger *m, tally_request *r, size_t *count)
 {
-    if (!r->active) return;
-    if (*count == m->request_capacity) {
-        size_t capacity = 2 * *count + 16;
-        tally_request **more = realloc(m->requests, capacity * sizeof *more);
-
-        if (!more) {
-            check(m, TALLY_FAIL(MEMORY, "no memory to poll %zu messages", capacity));
-            return;
-        }
-        m->requests = more;
-        m->request_capacity = capacity;
-    }
-    m->requests[(*count)++] = r;
+    if (r->active && check(m, tally_array_reserve(&m->requests, &m->request_capacity,
+                                                  *count + 1, sizeof(tally_request *))))
+        m->requests[(*count)++] = r;
 }
 
 static size_t collect_requests(tally_messenger *m)

@@ -8,14 +8,12 @@
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
 #include "comm/progress.h"
-#include "comm/transport/mpi/library.h"
+#include "comm/progress_on_demand.h"
 
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
-
-static const double progress_nap = 200e-6; /* seconds between polls of the thread */
 
 /* ---- open ---- */
 
@@ -28,14 +26,6 @@ static tally_status advance(tally_task *task)
     task->done = m->leaving ? m->broken || tally_messenger_is_idle(m)
                             : m->failure || !world->unfinished;
     return TALLY_OK;
-}
-
-static bool lacks_thread(const tally_comm *c)
-{
-    const char *level = tally_library_threads();
-
-    return c->opened && c->size > 1 && !c->progress && !c->ops->spend &&
-           (strcmp(level, "serialized") == 0 || strcmp(level, "multiple") == 0);
 }
 
 static tally_status open_comm(tally_pg_world *world, tally_comm *c,
@@ -108,8 +98,7 @@ tally_status tally_pg_world_open(tally_pg_world **world, tally_comm *c,
 
 tally_status tally_pg_world_start_thread(tally_pg_world *world)
 {
-    if (lacks_thread(world->parent))
-        TALLY_TRY(tally_progress_open(world->parent, progress_nap, tally_task_advance));
+    TALLY_TRY(tally_progress_ensure(world->parent));
     if (!world->comm->progress) tally_progress_join(world->parent, world->comm);
     return TALLY_OK;
 }

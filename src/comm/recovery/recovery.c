@@ -111,23 +111,15 @@ static int count_losses(tally_recovery *rec)
 static tally_status send(const tally_recovery *rec, int index, int tag, const void *p,
                          size_t n, tally_request *r)
 {
-    *r = (tally_request){
-        .peer = rec->alive[index], .tag = tally_mux_tag(rec->epoch, tag), .bytes = n};
-    TALLY_TRY(rec->base->ops->isend(rec->base, r->peer, r->tag, p, n, r));
-    r->active = true;
-    return TALLY_OK;
+    return tally_raw_isend(rec->base, rec->alive[index], tally_mux_tag(rec->epoch, tag),
+                           p, n, r);
 }
 
 static tally_status receive(const tally_recovery *rec, int index, int tag, void *p,
                             size_t n, tally_request *r)
 {
-    *r = (tally_request){.is_receive = true,
-                         .peer = rec->alive[index],
-                         .tag = tally_mux_tag(rec->epoch, tag),
-                         .bytes = n};
-    TALLY_TRY(rec->base->ops->irecv(rec->base, r->peer, r->tag, p, n, r));
-    r->active = true;
-    return TALLY_OK;
+    return tally_raw_irecv(rec->base, rec->alive[index], tally_mux_tag(rec->epoch, tag),
+                           p, n, r);
 }
 
 /* Waits for all requests.  Sets *interrupted instead if another process is lost. */

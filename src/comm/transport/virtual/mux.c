@@ -14,6 +14,8 @@
 
 #include "comm/transport/virtual/mux.h"
 
+#include "base/allocation.h"
+
 #include <math.h>
 #include <stddef.h>
 #include <stdlib.h>
@@ -158,47 +160,27 @@ tally_status tally_mux_fetch(tally_mux *mux, int process, int ticket, void *to,
 
 /* ---- with io_lock, without the process lock ---- */
 
-/* These bypass tally_irecv and tally_isend, which count traffic and allow fewer
- * tags. */
-static tally_status receive(const tally_mux *mux, int from, int tag, void *data,
-                            size_t capacity, tally_request *r)
-{
-    *r = (tally_request){.is_receive = true,
-                         .peer = from,
-                         .tag = tally_mux_tag(mux->epoch, tag),
-                         .bytes = capacity};
-    TALLY_TRY(mux->base->ops->irecv(mux->base, from, r->tag, data, capacity, r));
-    r->active = true;
-    return TALLY_OK;
-}
-
-static tally_status send(const tally_mux *mux, int to, int tag, const void *data,
-                         size_t n, tally_request *r)
-{
-    *r = (tally_request){.peer = to, .tag = tally_mux_tag(mux->epoch, tag), .bytes = n};
-    TALLY_TRY(mux->base->ops->isend(mux->base, to, r->tag, data, n, r));
-    r->active = true;
-    return TALLY_OK;
-}
-
 static tally_status post_envelope_receive(tally_mux *mux)
 {
-    return receive(mux, TALLY_ANY, ENVELOPE_TAG, &mux->incoming->envelope,
-                   ENVELOPE_BYTES + TALLY_MUX_EAGER_BYTES, &mux->incoming->r);
+    return tally_raw_irecv(mux->base, TALLY_ANY,
+                           tally_mux_tag(mux->epoch, ENVELOPE_TAG),
+                           &mux->incoming->envelope,
+                           ENVELOPE_BYTES + TALLY_MUX_EAGER_BYTES, &mux->incoming->r);
 }
 
 /* Most eager sends complete at once. */
 static tally_status start(tally_mux *mux, tally_transfer *t)
 {
+    const int tag = tally_mux_tag(mux->epoch, t->tag);
     tally_note note;
     bool done = false;
 
     t->next = mux->in_flight;
     mux->in_flight = t;
     if (t->is_receive)
-        return receive(mux, t->process, t->tag, t->staged ? t->buffer : t->data,
-                       t->size, &t->r);
-    TALLY_TRY(send(mux, t->process, t->tag, t->data, t->size, &t->r));
+        return tally_raw_irecv(mux->base, t->process, tag,
+                               t->staged ? t->buffer : t->data, t->size, &t->r);
+    TALLY_TRY(tally_raw_isend(mux->base, t->process, tag, t->data, t->size, &t->r));
     if (!t->letter) TALLY_TRY(mux->base->ops->test(mux->base, &t->r, &done, &note));
     t->r.active = !done;
     return TALLY_OK;
@@ -237,13 +219,9 @@ static size_t list_requests(tally_mux *mux)
 
     for (const tally_transfer *t = mux->in_flight; t; t = t->next)
         count++;
-    if (count > mux->requests_capacity) {
-        tally_request **more = realloc(mux->requests, 2 * count * sizeof *more);
-
-        if (!more) return 0;
-        mux->requests = more;
-        mux->requests_capacity = 2 * count;
-    }
+    if (tally_array_reserve(&mux->requests, &mux->requests_capacity, count,
+                            sizeof(tally_request *)))
+        return 0;
     mux->requests[0] = &mux->incoming->r;
     count = 1;
     for (tally_transfer *t = mux->in_flight; t; t = t->next)

@@ -45,22 +45,12 @@ typedef struct tally_house_ring {
     tally_real *vectors[]; /* one per local rank; valid under the lock */
 } ring;
 
-/* Bypasses the traffic counters: count_traffic records what ring.c would send. */
-static tally_status send(tally_comm *c, int to, int tag, const tally_real *v, size_t n,
-                         tally_request *r)
-{
-    *r = (tally_request){.peer = to, .tag = tag, .bytes = n * sizeof *v};
-    TALLY_TRY(c->ops->isend(c, to, tag, v, r->bytes, r));
-    r->active = true;
-    return TALLY_OK;
-}
-
 /* An empty message within a process completes when it is sent. */
 static tally_status notify(tally_sum *s, int to)
 {
     tally_request r;
 
-    return send(s->task.comm, to, s->tag + 1, NULL, 0, &r);
+    return tally_raw_isend(s->task.comm, to, s->tag + 1, NULL, 0, &r);
 }
 
 static void count_sent(void *sum, int to, tally_span about, uint64_t bytes)
@@ -71,6 +61,7 @@ static void count_sent(void *sum, int to, tally_span about, uint64_t bytes)
     tally_count_written(s->task.comm, to, s->tag, bytes);
 }
 
+/* Sends bypass the traffic counters: this records what ring.c would send. */
 static void count_traffic(tally_sum *s, bool receives)
 {
     tally_comm *c = s->task.comm;
@@ -218,8 +209,9 @@ static tally_status run_next_stage(tally_sum *s)
     TALLY_TRY(reduce_stage(s, stage));
     r->at.processed++;
     if (stage >= r->messages) return TALLY_OK;
-    return send(s->task.comm, r->right, s->tag, buffer_of(s, stage) + block.first,
-                block.count, outgoing(s, stage));
+    return tally_raw_isend(s->task.comm, r->right, s->tag,
+                           buffer_of(s, stage) + block.first,
+                           block.count * sizeof *s->v, outgoing(s, stage));
 }
 
 /* Increments *completed if the oldest outstanding request has completed. */
