@@ -133,63 +133,67 @@ static bool may_lose_ranks(void)
     return recovers && strcmp(recovers, "1") == 0;
 }
 
-/* The first call that has to reach every rank: MPI_Init opens no connections. */
-static tally_status duplicate(tally_comm *c, MPI_Comm parent, mpi_state *s)
+/* Duplicates `from`, or MPI_COMM_WORLD.  That is the first call that has to reach every
+ * rank: MPI_Init opens no connections.  There is no timeout if the host program
+ * initialised MPI, since only it knows how late its ranks may be. */
+static tally_status connect_ranks(mpi_state *s, const void *from, bool owns_mpi)
 {
-    int code = MPI_Comm_dup(parent, &s->comm);
-
-    return code == MPI_SUCCESS ? mpi_state_open(c, s)
-                               : mpi_failed(code, "duplicating a communicator");
-}
-
-/* *skip_finalize: the other ranks may never reach another collective.  There is no
- * timeout if the host program initialised MPI, since only it knows how late its ranks
- * may be. */
-static tally_status run_body(tally_comm c, bool owns_mpi, tally_body body,
-                             void *context, bool *skip_finalize)
-{
-    mpi_state s = {
-        .comm = MPI_COMM_NULL, .node = MPI_COMM_NULL, .hides_failures = owns_mpi};
-    const mpi_options *options = c.options;
-    double timeout = owns_mpi ? options->start : 0;
+    tally_comm *c = &s->outer;
+    const mpi_options *o = c->options;
+    MPI_Comm parent = MPI_COMM_WORLD;
     tally_alarm *a;
 
-    set_alarm(&a, timeout, "MPI_Comm_dup");
-    tally_status status = duplicate(&c, MPI_COMM_WORLD, &s);
+    if (from) memcpy(&parent, from, sizeof parent);
+    set_alarm(&a, owns_mpi ? o->start : 0, "MPI_Comm_dup");
+    int code = MPI_Comm_dup(parent, &s->comm);
+    tally_status status = code == MPI_SUCCESS
+                              ? mpi_state_open(s)
+                              : mpi_failed(code, "duplicating a communicator");
     tally_alarm_close(a);
-    if (!status) status = tally_launcher_check(getenv, "mpi", (uint64_t)c.size);
-    if (!status && wants_thread(&c, owns_mpi))
-        status = tally_progress_open(&c, options->nap, tally_task_advance);
-    if (!status) status = body(&c, context);
-    tally_progress_close(&c);
-    *skip_finalize =
-        c.ragged || may_lose_ranks() || (status && c.size > 1 && !tally_error_agreed());
-    if (*skip_finalize) return status;
-    set_alarm(&a, timeout, "MPI_Comm_free");
-    mpi_state_close(&s);
-    tally_alarm_close(a);
-    return status;
+    TALLY_TRY(status);
+    if (!from) TALLY_TRY(tally_launcher_check(getenv, "mpi", (uint64_t)c->size));
+    return wants_thread(c, owns_mpi)
+               ? tally_progress_open(c, o->nap, tally_task_advance)
+               : TALLY_OK;
 }
 
-/* After a failure that not all ranks know of, or a lost rank, MPI_Finalize could hang.
- * It is skipped then, and the launcher ends the other processes when this one exits. */
+static void finalize(double timeout)
+{
+    tally_alarm *a;
+
+    set_alarm(&a, timeout, "MPI_Finalize");
+    MPI_Finalize();
+    tally_alarm_close(a);
+}
+
+/* After a failure that not all ranks know of, or a lost rank, the others may never reach
+ * another collective, and MPI_Finalize could hang.  It is skipped then, and the launcher
+ * ends the other processes when this one exits. */
 tally_status mpi_launch(const tally_comm_ops *ops, const void *options, tally_body body,
                         void *context)
 {
     const mpi_options *o = options;
-    bool owns_mpi, skip_finalize = false;
+    mpi_state s;
+    tally_comm *c = &s.outer;
+    bool owns_mpi;
     int level = 0;
-    tally_status status = initialise(o->start, &owns_mpi, &level);
     tally_alarm *a;
+    tally_status status = initialise(o->start, &owns_mpi, &level);
 
+    mpi_state_init(&s, ops, options, owns_mpi);
     if (!status) status = check_level(level);
-    if (!status)
-        status = run_body((tally_comm){.ops = ops, .options = options}, owns_mpi, body,
-                          context, &skip_finalize);
-    if (!owns_mpi || skip_finalize) return status;
-    set_alarm(&a, o->start, "MPI_Finalize");
-    MPI_Finalize();
-    tally_alarm_close(a);
+    if (!status) {
+        status = connect_ranks(&s, NULL, owns_mpi);
+        if (!status) status = body(c, context);
+        tally_progress_close(c);
+        if (c->ragged || may_lose_ranks() ||
+            (status && c->size > 1 && !tally_error_agreed()))
+            return status;
+        set_alarm(&a, owns_mpi ? o->start : 0, "MPI_Comm_free");
+        mpi_state_close(&s);
+        tally_alarm_close(a);
+    }
+    if (owns_mpi) finalize(o->start);
     return status;
 }
 
@@ -204,13 +208,9 @@ static double finalize_timeout;
 static void finalize_at_exit(void)
 {
     int finished;
-    tally_alarm *a;
 
     MPI_Finalized(&finished);
-    if (finished || open_comms > 0) return;
-    set_alarm(&a, finalize_timeout, "MPI_Finalize");
-    MPI_Finalize();
-    tally_alarm_close(a);
+    if (!finished && open_comms == 0) finalize(finalize_timeout);
 }
 
 static tally_status initialise_for_open(const mpi_options *o, const void *from,
@@ -232,50 +232,22 @@ static tally_status initialise_for_open(const mpi_options *o, const void *from,
     return o->progress == PROGRESS_THREAD ? check_level(level) : TALLY_OK;
 }
 
-static tally_status connect_ranks(tally_comm *c, mpi_state *s, const void *from,
-                                  bool owns_mpi)
-{
-    const mpi_options *o = c->options;
-    MPI_Comm parent = MPI_COMM_WORLD;
-    tally_alarm *a;
-
-    if (from) memcpy(&parent, from, sizeof parent);
-    set_alarm(&a, owns_mpi ? o->start : 0, "MPI_Comm_dup");
-    tally_status status = duplicate(c, parent, s);
-    tally_alarm_close(a);
-    if (!status && !from)
-        status = tally_launcher_check(getenv, "mpi", (uint64_t)c->size);
-    if (!status && wants_thread(c, owns_mpi))
-        status = tally_progress_open(c, o->nap, tally_task_advance);
-    return status;
-}
-
 tally_status mpi_open(const tally_comm_ops *ops, const void *options, const void *from,
                       tally_comm **c)
 {
-    tally_comm *made = calloc(1, sizeof *made);
-    mpi_state *s = calloc(1, sizeof *s);
-    tally_status status;
+    mpi_state *s = malloc(sizeof *s);
     bool owns_mpi = false;
 
-    if (!made || !s) {
-        free(made);
+    if (!s) return TALLY_FAIL(MEMORY, "no memory for a comm");
+    mpi_state_init(s, ops, options, false);
+    tally_status status = initialise_for_open(options, from, &owns_mpi);
+    if (!status) status = connect_ranks(s, from, owns_mpi);
+    if (!status || owns_mpi) open_comms++; /* a failure skips MPI_Finalize at exit */
+    if (status)
         free(s);
-        return TALLY_FAIL(MEMORY, "no memory for a comm");
-    }
-    *s = (mpi_state){.comm = MPI_COMM_NULL, .node = MPI_COMM_NULL};
-    *made = (tally_comm){.ops = ops, .options = options, .inner = s};
-    status = initialise_for_open(options, from, &owns_mpi);
-    if (!status) status = connect_ranks(made, s, from, owns_mpi);
-    if (status) {
-        if (owns_mpi) open_comms++; /* skips MPI_Finalize at exit */
-        free(s);
-        free(made);
-        return status;
-    }
-    open_comms++;
-    *c = made;
-    return TALLY_OK;
+    else
+        *c = &s->outer;
+    return status;
 }
 
 tally_status tally_comm_open_fortran(tally_comm **c, int mpi_comm)

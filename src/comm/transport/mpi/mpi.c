@@ -123,9 +123,13 @@ static bool keep_pending(const tally_comm *c, int code, MPI_Request *request)
 
 /* ---- messages ---- */
 
-/* One value of this type is n bytes, more than an int counts. */
-static int make_long_type(size_t n, MPI_Datatype *type)
+/* n bytes are *count values of *type.  If an int cannot count them, that is one value of a
+ * type made for it. */
+static int describe_bytes(size_t n, int *count, MPI_Datatype *type)
 {
+    *count = n <= INT_MAX ? (int)n : 1;
+    *type = MPI_BYTE;
+    if (n <= INT_MAX) return MPI_SUCCESS;
     MPI_Datatype block;
     int counts[2] = {(int)(n / megabyte), (int)(n % megabyte)};
     MPI_Aint places[2] = {0, (MPI_Aint)(n - n % megabyte)};
@@ -138,38 +142,17 @@ static int make_long_type(size_t n, MPI_Datatype *type)
     return code == MPI_SUCCESS ? MPI_Type_commit(type) : code;
 }
 
-static int send_long(MPI_Comm comm, int to, int tag, const void *p, size_t n,
-                     MPI_Request *request)
-{
-    MPI_Datatype type;
-    int code = make_long_type(n, &type);
-
-    if (code != MPI_SUCCESS) return code;
-    code = MPI_Isend(p, 1, type, to, tag, comm, request);
-    MPI_Type_free(&type); /* MPI keeps it until the message is done */
-    return code;
-}
-
-static int receive_long(MPI_Comm comm, int from, int tag, void *p, size_t most,
-                        MPI_Request *request)
-{
-    MPI_Datatype type;
-    int code = make_long_type(most, &type);
-
-    if (code != MPI_SUCCESS) return code;
-    code = MPI_Irecv(p, 1, type, from, tag, comm, request);
-    MPI_Type_free(&type);
-    return code;
-}
-
 static tally_status isend(tally_comm *c, int to, int tag, const void *p, size_t n,
                           tally_request *r)
 {
     MPI_Request request = MPI_REQUEST_NULL;
-    MPI_Comm comm = comm_of(c);
-    int code = n <= INT_MAX ? MPI_Isend(p, (int)n, MPI_BYTE, to, tag, comm, &request)
-                            : send_long(comm, to, tag, p, n, &request);
+    MPI_Datatype type;
+    int count, code = describe_bytes(n, &count, &type);
 
+    if (code == MPI_SUCCESS)
+        code = MPI_Isend(p, count, type, to, tag, comm_of(c), &request);
+    if (type != MPI_BYTE)
+        MPI_Type_free(&type); /* MPI keeps it until the message is done */
     put(r, request);
     if (code != MPI_SUCCESS) return message_failed(code, "sending to", to, tag);
     return TALLY_OK;
@@ -179,12 +162,13 @@ static tally_status irecv(tally_comm *c, int from, int tag, void *p, size_t most
                           tally_request *r)
 {
     MPI_Request request = MPI_REQUEST_NULL;
-    MPI_Comm comm = comm_of(c);
+    MPI_Datatype type;
     int source = from == TALLY_ANY ? MPI_ANY_SOURCE : from;
-    int code = most <= INT_MAX
-                   ? MPI_Irecv(p, (int)most, MPI_BYTE, source, tag, comm, &request)
-                   : receive_long(comm, source, tag, p, most, &request);
+    int count, code = describe_bytes(most, &count, &type);
 
+    if (code == MPI_SUCCESS)
+        code = MPI_Irecv(p, count, type, source, tag, comm_of(c), &request);
+    if (type != MPI_BYTE) MPI_Type_free(&type);
     put(r, request);
     if (code != MPI_SUCCESS) return message_failed(code, "receiving from", from, tag);
     return TALLY_OK;
@@ -349,42 +333,30 @@ static int host_of(const tally_comm *c, int rank)
     return s->hosts[rank];
 }
 
-static tally_status split(tally_comm *c, int color, int key, tally_comm **sub)
-{
-    tally_comm *made = calloc(1, sizeof *made);
-    seat *s = calloc(1, sizeof *s);
-    tally_status status = TALLY_OK;
-
-    if (!made || !s) {
-        free(made);
-        free(s);
-        return TALLY_FAIL(MEMORY, "no memory for a comm");
-    }
-    *s = (seat){.comm = MPI_COMM_NULL,
-                .node = MPI_COMM_NULL,
-                .hides_failures = ((const seat *)c->inner)->hides_failures};
-    *made = (tally_comm){.ops = c->ops, .options = c->options};
-    int code = MPI_Comm_split(comm_of(c), color, key, &s->comm);
-    if (code != MPI_SUCCESS)
-        status = mpi_failed(code, "splitting the communicator");
-    else
-        status = mpi_state_open(made, s);
-    if (status) {
-        mpi_state_close(s);
-        free(s);
-        free(made);
-        return status;
-    }
-    *sub = made;
-    return TALLY_OK;
-}
-
 static void close_comm(tally_comm *c)
 {
     if (c->opened) mpi_close_root(c);
     mpi_state_close(c->inner);
     free(c->inner);
-    free(c);
+}
+
+static tally_status split(tally_comm *c, int color, int key, tally_comm **sub)
+{
+    const seat *parent = c->inner;
+    seat *s = malloc(sizeof *s);
+
+    if (!s) return TALLY_FAIL(MEMORY, "no memory for a comm");
+    mpi_state_init(s, c->ops, c->options, parent->hides_failures);
+    int code = MPI_Comm_split(parent->comm, color, key, &s->comm);
+    tally_status status = code == MPI_SUCCESS
+                              ? mpi_state_open(s)
+                              : mpi_failed(code, "splitting the communicator");
+
+    if (status)
+        close_comm(&s->outer);
+    else
+        *sub = &s->outer;
+    return status;
 }
 
 /* ---- time and the end ---- */

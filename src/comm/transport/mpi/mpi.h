@@ -23,6 +23,7 @@ enum { PROGRESS_AUTO, PROGRESS_POLL, PROGRESS_THREAD };
 
 /* c->inner of an MPI communicator. */
 typedef struct mpi_state {
+    tally_comm outer; /* whose `inner` this is */
     MPI_Comm comm, node;
     int *hosts;                 /* owned: the host of each rank */
     struct mpi_window *windows; /* owned: newest first, same on the whole node */
@@ -40,8 +41,12 @@ static inline tally_status mpi_failed(int code, const char *what)
     return TALLY_FAIL(NETWORK, "%s failed: %s", what, text);
 }
 
-/* Fills in c from s->comm, and creates s->node.  Collective. */
-tally_status mpi_state_open(tally_comm *c, mpi_state *s);
+/* Makes s a communicator without ranks yet; it must not move afterwards. */
+void mpi_state_init(mpi_state *s, const tally_comm_ops *ops, const void *options,
+                    bool hides_failures);
+
+/* Fills in s->outer from s->comm, and creates s->node.  Collective. */
+tally_status mpi_state_open(mpi_state *s);
 void mpi_state_close(mpi_state *s); /* collective */
 
 /* launch and open of the table `ops`. */

@@ -21,8 +21,20 @@ static tally_status gather_hosts(tally_comm *c, mpi_state *s)
                                : mpi_failed(code, "querying the hosts of the ranks");
 }
 
-tally_status mpi_state_open(tally_comm *c, mpi_state *s)
+void mpi_state_init(mpi_state *s, const tally_comm_ops *ops, const void *options,
+                    bool hides_failures)
 {
+    *s = (mpi_state){
+        .outer = {.ops = ops, .options = options, .inner = s},
+        .comm = MPI_COMM_NULL,
+        .node = MPI_COMM_NULL,
+        .hides_failures = hides_failures
+    };
+}
+
+tally_status mpi_state_open(mpi_state *s)
+{
+    tally_comm *c = &s->outer;
     int code = MPI_Comm_set_errhandler(s->comm, MPI_ERRORS_RETURN);
 
     if (code == MPI_SUCCESS) code = MPI_Comm_rank(s->comm, &c->rank);
@@ -34,7 +46,6 @@ tally_status mpi_state_open(tally_comm *c, mpi_state *s)
     if (code == MPI_SUCCESS) code = MPI_Comm_rank(s->node, &c->node_rank);
     if (code == MPI_SUCCESS) code = MPI_Comm_size(s->node, &c->node_size);
     if (code != MPI_SUCCESS) return mpi_failed(code, "querying the communicator");
-    c->inner = s;
     return gather_hosts(c, s);
 }
 

@@ -7,7 +7,8 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
-typedef struct mpi_window { /* w->inner of a tally_window */
+typedef struct mpi_window {
+    tally_window outer; /* whose `inner` this is */
     MPI_Win window;
     bool unused; /* by this rank */
     struct mpi_window *next;
@@ -97,26 +98,19 @@ static tally_status open_window(tally_comm *c, MPI_Win *window, tally_window *w)
 
 tally_status mpi_share(tally_comm *c, size_t bytes, tally_window **w)
 {
-    tally_window *made = calloc(1, sizeof *made);
-    mpi_window *inner = calloc(1, sizeof *inner);
-    tally_status status = TALLY_OK;
+    mpi_state *s = c->inner;
+    mpi_window *made = calloc(1, sizeof *made);
 
-    if (!made || !inner) {
-        free(made);
-        free(inner);
-        return TALLY_FAIL(MEMORY, "no memory for a window");
-    }
-    *made = (tally_window){.bytes = bytes, .inner = inner};
-    status = open_window(c, &inner->window, made);
+    if (!made) return TALLY_FAIL(MEMORY, "no memory for a window");
+    made->outer = (tally_window){.bytes = bytes, .inner = made};
+    tally_status status = open_window(c, &made->window, &made->outer);
     if (status) {
         free(made);
-        free(inner);
         return status;
     }
-    mpi_state *s = c->inner;
-    inner->next = s->windows;
-    s->windows = inner;
-    *w = made;
+    made->next = s->windows;
+    s->windows = made;
+    *w = &made->outer;
     return TALLY_OK;
 }
 
@@ -126,7 +120,6 @@ void mpi_unshare(tally_comm *c, tally_window *w)
 
     (void)c;
     inner->unused = true;
-    free(w);
 }
 
 void mpi_windows_free(mpi_state *s)
