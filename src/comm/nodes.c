@@ -6,24 +6,6 @@
 
 #include <stdlib.h>
 
-static tally_status allocate(tally_nodes **nodes, int size)
-{
-    tally_nodes *t = calloc(1, sizeof *t);
-    int *all = calloc(4 * (size_t)size + 1, sizeof *all);
-
-    if (!t || !all) {
-        free(t);
-        free(all);
-        return TALLY_FAIL(MEMORY, "no memory for the placement of %d ranks", size);
-    }
-    *t = (tally_nodes){.node = all,
-                       .place = all + size,
-                       .ranks = all + 2 * (size_t)size,
-                       .first = all + 3 * (size_t)size};
-    *nodes = t;
-    return TALLY_OK;
-}
-
 /* The lowest rank of r's machine. */
 static int lowest(const int *host, int r)
 {
@@ -65,16 +47,21 @@ static void sort(tally_nodes *t, int size)
 
 tally_status tally_nodes_open(tally_nodes **nodes, const int *host, int size)
 {
-    TALLY_TRY(allocate(nodes, size));
-    number(*nodes, host, size);
-    sort(*nodes, size);
+    const size_t n = (size_t)size;
+    tally_nodes *t = *nodes = calloc(1, sizeof *t + (4 * n + 1) * sizeof(int));
+
+    if (!t) return TALLY_FAIL(MEMORY, "no memory for the placement of %d ranks", size);
+    t->node = (int *)(t + 1);
+    t->place = t->node + n;
+    t->ranks = t->place + n;
+    t->first = t->ranks + n;
+    number(t, host, size);
+    sort(t, size);
     return TALLY_OK;
 }
 
 void tally_nodes_close(tally_nodes *nodes)
 {
-    if (!nodes) return;
-    free(nodes->node);
     free(nodes);
 }
 

@@ -9,7 +9,7 @@
 typedef struct tally_nodes {
     int count;
     int least, most;   /* ranks of the smallest node, and of the largest */
-    int *node, *place; /* of each rank; owned, as is all below */
+    int *node, *place; /* of each rank; in the same allocation, as is all below */
     int *first;        /* where a node begins in `ranks`; count + 1 of them */
     int *ranks;        /* sorted by node, then place */
 } tally_nodes;

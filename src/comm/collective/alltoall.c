@@ -5,16 +5,13 @@
  * Each rank sends and receives size-1 messages at once; nothing is copied on the way
  * out.  The letters of the others wait in an inbox of size-1 times the bound. */
 
+#include "base/scalar.h"
 #include "comm/comm.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
-/* Whole cache lines, so that each letter starts on one. */
-static size_t stride(size_t most)
-{
-    return (most + 63) / 64 * 64;
-}
+enum { LINE = 64 }; /* each letter starts on a cache line */
 
 static tally_request *receive(tally_alltoall *a, int peer)
 {
@@ -52,7 +49,7 @@ tally_status tally_alltoall_open(tally_alltoall *a, tally_comm *c,
     *a = (tally_alltoall){
         .most = most,
         .tag = TALLY_TAG(channel, 2 * number),
-        .inbox = tally_allocate(size - 1, stride(most)),
+        .inbox = tally_allocate(size - 1, tally_round_up(most, LINE)),
         .letter = calloc(size, sizeof *a->letter),
         .bytes = calloc(size, sizeof *a->bytes),
         .requests = calloc(2 * size, sizeof *a->requests),
@@ -91,7 +88,7 @@ tally_status tally_alltoall_start(tally_alltoall *a, const tally_letters *out,
         *receive(a, q) = (tally_request){0};
         if (most[q])
             TALLY_TRY(tally_irecv(c, q, a->tag, inbox, most[q], receive(a, q)));
-        inbox += stride(a->most);
+        inbox += tally_round_up(a->most, LINE);
     }
     /* Nearest first, so that no rank is everyone's first. */
     for (int k = 1; k < c->size; k++) {

@@ -32,15 +32,6 @@ typedef struct plan {
     int segments_in, segments_across;
 } plan;
 
-static int log2_up(int n)
-{
-    int rounds = 0;
-
-    while (1 << rounds < n)
-        rounds++;
-    return rounds;
-}
-
 bool tally_hier_halves(int nodes, size_t n)
 {
     return n * sizeof(tally_real) / (size_t)nodes <= TALLY_HALVING_SHARE;
@@ -75,7 +66,7 @@ static plan plan_of(const tally_nodes *t, int rank, size_t n)
     } else {
         if (p.place == 0) p.lead = (tally_span){0, n};
         p.segments_in = 1;
-        p.in = log2_up(t->most);
+        p.in = tally_tree_rounds(t->most);
     }
     p.segments_across = p.halves ? 1 : tally_ring_segments(t->count, longest);
     p.across =
@@ -92,7 +83,7 @@ static void seat(const plan *p, tally_move *m)
 
 static void move_inside(const plan *p, int lap, int phase, tally_move *m)
 {
-    int rounds = log2_up(p->width);
+    int rounds = tally_tree_rounds(p->width);
 
     *m = (tally_move){.add = false};
     if (p->even) {

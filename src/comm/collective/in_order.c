@@ -2,30 +2,39 @@
 
 #include "comm/collective/in_order.h"
 
+#include "base/scalar.h"
+
 #include <string.h>
 
-enum { BLOCK = 512 };
+enum { BLOCK = 1024 }; /* values added at a time, in the first cache */
 
 /* Works in blocks, because the result overwrites this rank's own input. */
+void tally_sum_in_order(const void *const *each, int size, size_t n, tally_real *to,
+                        tally_real *also)
+{
+    const tally_real *first = each[0], *second = each[size > 1];
+    tally_real sum[BLOCK];
+
+    for (size_t at = 0; at < n; at += BLOCK) {
+        const size_t count = tally_min(n - at, BLOCK);
+
+        if (size == 1)
+            memcpy(sum, first + at, count * sizeof *sum);
+        else
+            for (size_t i = 0; i < count; i++)
+                sum[i] = first[at + i] + second[at + i];
+        for (int r = 2; r < size; r++)
+            tally_add_to(sum, (const tally_real *)each[r] + at, count);
+        memcpy(to + at, sum, count * sizeof *sum);
+        if (also) memcpy(also + at, sum, count * sizeof *sum);
+    }
+}
+
 tally_status tally_add_in_order(void *comm, const void *const *inputs, size_t first,
                                 size_t units, void *result)
 {
-    const tally_comm *c = comm;
-    tally_real sum[BLOCK];
-
     (void)first;
-    for (size_t at = 0; at < units; at += BLOCK) {
-        size_t n = units - at < BLOCK ? units - at : BLOCK;
-
-        memcpy(sum, (const tally_real *)inputs[0] + at, n * sizeof *sum);
-        for (int r = 1; r < c->size; r++) {
-            const tally_real *v = (const tally_real *)inputs[r] + at;
-
-            for (size_t i = 0; i < n; i++)
-                sum[i] += v[i];
-        }
-        memcpy((tally_real *)result + at, sum, n * sizeof *sum);
-    }
+    tally_sum_in_order(inputs, ((const tally_comm *)comm)->size, units, result, NULL);
     return TALLY_OK;
 }
 

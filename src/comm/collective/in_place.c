@@ -27,18 +27,16 @@
 
 #include "comm/collective/in_place.h"
 
+#include "base/scalar.h"
+#include "comm/collective/in_order.h"
 #include "comm/collective/shm.h"
 #include "comm/comm.h"
 #include "comm/progress.h"
 
 #include <assert.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 
-enum {
-    LINE = 128, /* bytes: two lines of cache, which come in pairs */
-    ALL_VECTORS = 16 << 20
-};
+enum { LINE = TALLY_SHM_LINE, ALL_VECTORS = 16 << 20 };
 
 typedef enum counter { STARTED, SUMMED, LEFT, COUNTERS } counter;
 
@@ -58,23 +56,16 @@ struct tally_in_place {
     const tally_span *spans; /* borrowed */
     size_t count;
     unsigned long long counted[COUNTERS],
-        left;      /* this rank's; left: at the last room */
-    size_t *order; /* owned: the spans in the order in which a step starts them */
-    vigil *vigils; /* owned: one a span, and one for leaving */
-    const tally_real **each; /* owned: where the vectors have the shard to be summed */
+        left;          /* this rank's; left: at the last room */
+    size_t *order;     /* owned: the spans in the order in which a step starts them */
+    vigil *vigils;     /* owned: one a span, and one for leaving */
+    const void **each; /* owned: where the vectors have the shard to be summed */
     int tag;
 };
 
-static size_t round_up(size_t values)
-{
-    const size_t line = LINE / sizeof(tally_real);
-
-    return (values + line - 1) / line * line;
-}
-
 static size_t window_bytes(int size, size_t length)
 {
-    return (size_t)size * (LINE + round_up(length) * sizeof(tally_real));
+    return (size_t)size * (LINE + tally_round_up(length * sizeof(tally_real), LINE));
 }
 
 bool tally_in_place_works(const tally_comm *c, size_t length)
@@ -90,29 +81,10 @@ static tally_real *vector_of(const tally_in_place *m, int rank)
     return (tally_real *)vectors + (size_t)rank * m->stride;
 }
 
-static atomic_ullong *counter_of(const tally_in_place *m, int rank, counter which)
-{
-    void *line = (unsigned char *)m->window->base + (size_t)rank * LINE;
-
-    return (atomic_ullong *)line + which;
-}
-
 static void count_to(tally_in_place *m, counter which, unsigned long long n)
 {
     m->counted[which] = n;
-    atomic_store_explicit(counter_of(m, m->rank, which), n, memory_order_release);
-}
-
-/* The next rank that has not counted to n; -1: all have. */
-static int late(const tally_in_place *m, counter which, unsigned long long n)
-{
-    for (int k = 1; k < m->size; k++) {
-        int r = (m->rank + k) % m->size;
-
-        if (atomic_load_explicit(counter_of(m, r, which), memory_order_acquire) < n)
-            return r;
-    }
-    return -1;
+    tally_shm_count(m->comm, m->window, (int)which, n);
 }
 
 /* ---- sums ---- */
@@ -123,8 +95,8 @@ static void sum_shard(tally_in_place *m, tally_span s)
 
     for (int r = 0; r < m->size; r++)
         m->each[r] = vector_of(m, r) + s.first + mine.first;
-    tally_shm_add(m->each, m->size, mine.count,
-                  vector_of(m, m->rank) + s.first + mine.first, NULL);
+    tally_sum_in_order(m->each, m->size, mine.count,
+                       vector_of(m, m->rank) + s.first + mine.first, NULL);
 }
 
 /* Sums what all have started, in order; the rank that the next one has to wait for, or
@@ -133,7 +105,7 @@ static int sum_started(tally_in_place *m)
 {
     while (m->counted[SUMMED] < m->counted[STARTED]) {
         unsigned long long i = m->counted[SUMMED];
-        int awaited = late(m, STARTED, i + 1);
+        int awaited = tally_shm_late(m->comm, m->window, STARTED, i + 1);
 
         if (awaited >= 0) return awaited;
         sum_shard(m, m->spans[m->order[i - m->left]]);
@@ -148,7 +120,7 @@ static tally_status advance_sum(tally_task *t)
 
     w->request.peer = sum_started(w->m);
     if (w->m->counted[SUMMED] >= w->until)
-        w->request.peer = late(w->m, SUMMED, w->until);
+        w->request.peer = tally_shm_late(w->m->comm, w->m->window, SUMMED, w->until);
     t->done = w->request.peer < 0;
     return TALLY_OK;
 }
@@ -157,7 +129,7 @@ static tally_status advance_leaving(tally_task *t)
 {
     vigil *w = (vigil *)t;
 
-    w->request.peer = late(w->m, LEFT, w->until);
+    w->request.peer = tally_shm_late(w->m->comm, w->m->window, LEFT, w->until);
     t->done = w->request.peer < 0;
     return TALLY_OK;
 }
@@ -251,16 +223,17 @@ tally_status tally_in_place_open(tally_in_place **m, tally_comm *c,
     assert(tally_in_place_works(c, length));
     if (!made) return TALLY_FAIL(MEMORY, "no memory for sums in place");
     *m = made;
-    *made = (tally_in_place){.comm = c,
-                             .rank = c->rank,
-                             .size = c->size,
-                             .stride = round_up(length),
-                             .spans = spans,
-                             .count = count,
-                             .order = calloc(count, sizeof *made->order),
-                             .vigils = calloc(count + 1, sizeof *made->vigils),
-                             .each = calloc((size_t)c->size, sizeof *made->each),
-                             .tag = TALLY_TAG(channel, 2 * number)};
+    *made =
+        (tally_in_place){.comm = c,
+                         .rank = c->rank,
+                         .size = c->size,
+                         .stride = tally_round_up(length, LINE / sizeof(tally_real)),
+                         .spans = spans,
+                         .count = count,
+                         .order = calloc(count, sizeof *made->order),
+                         .vigils = calloc(count + 1, sizeof *made->vigils),
+                         .each = calloc((size_t)c->size, sizeof *made->each),
+                         .tag = TALLY_TAG(channel, 2 * number)};
     tally_status status = TALLY_OK;
     if (!made->order || !made->vigils || !made->each)
         status = TALLY_FAIL(MEMORY, "no memory for %zu sums in place", count);

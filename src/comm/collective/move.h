@@ -31,8 +31,8 @@ bool tally_hier_move(const tally_nodes *t, int rank, size_t n, int phase,
 bool tally_move_of(tally_sum_algorithm algorithm, const tally_comm *c, size_t n,
                    int phase, tally_move *m);
 
-/* How many moves may be under way at most.  By halving and in a tree: one. */
-int tally_ring_depth(int size, size_t n);
+/* How many moves may be under way at most.  By halving and in a tree: one; in a
+ * ring: its segments. */
 int tally_hier_depth(const tally_nodes *t, size_t n);
 
 /* The longest span that a rank adds of vectors up to n: how much scratch each move
@@ -57,5 +57,8 @@ tally_span tally_ring_block(int k, int size, size_t n);
 int tally_ring_segments(int size, size_t n);
 bool tally_ring_turn(int rank, int size, size_t n, int segments, int phase,
                      tally_move *m);
+
+/* Of the tree, for hier: its rounds in one direction. */
+int tally_tree_rounds(int size);
 
 #endif

@@ -17,31 +17,26 @@
 
 enum { SEGMENT = (256 << 10) / sizeof(tally_real) }; /* about as many values */
 
-/* Piece k of n values in `pieces`: they differ by one value at most; the longer ones
- * come first. */
-static tally_span piece(int k, int pieces, size_t n)
+/* The blocks differ by one value at most; the longer ones come first. */
+tally_span tally_ring_block(int k, int size, size_t n)
 {
-    size_t each = n / (size_t)pieces, longer = n % (size_t)pieces, at = (size_t)k;
+    size_t each = n / (size_t)size, longer = n % (size_t)size, at = (size_t)k;
 
     return (tally_span){at * each + (at < longer ? at : longer),
                         each + (at < longer ? 1 : 0)};
 }
 
-tally_span tally_ring_block(int k, int size, size_t n)
-{
-    return piece(k, size, n);
-}
-
 int tally_ring_segments(int size, size_t n)
 {
-    size_t block = piece(0, size, n).count;
+    size_t block = tally_ring_block(0, size, n).count;
 
     return block > SEGMENT ? (int)((block + SEGMENT - 1) / SEGMENT) : 1;
 }
 
 static tally_span segment(int block, int k, int segments, int size, size_t n)
 {
-    tally_span whole = piece(block, size, n), s = piece(k, segments, whole.count);
+    tally_span whole = tally_ring_block(block, size, n),
+               s = tally_ring_block(k, segments, whole.count);
 
     s.first += whole.first;
     return s;
@@ -72,14 +67,9 @@ bool tally_ring_move(int rank, int size, size_t n, int phase, tally_move *m)
     return tally_ring_turn(rank, size, n, tally_ring_segments(size, n), phase, m);
 }
 
-int tally_ring_depth(int size, size_t n)
-{
-    return tally_ring_segments(size, n);
-}
-
 size_t tally_ring_scratch(int size, size_t n)
 {
-    size_t block = piece(0, size, n).count;
+    size_t block = tally_ring_block(0, size, n).count;
 
     return block < SEGMENT ? block : SEGMENT;
 }

@@ -41,6 +41,7 @@
 
 #include "comm/collective/shm.h"
 
+#include "comm/collective/in_order.h"
 #include "comm/comm.h"
 
 #include <stdatomic.h>
@@ -48,13 +49,13 @@
 #include <string.h>
 
 enum {
+    DONE = 0, /* the one counter of a rank */
     ROOMS = 4,
-    LINE = 128, /* bytes: two lines of cache, which come in pairs */
+    LINE = TALLY_SHM_LINE,
     LINE_VALUES = LINE / sizeof(tally_real),
     ROOM = 1 << 20,       /* bytes of a chunk at most: few enough to meet seldom */
     ALL_ROOMS = 16 << 20, /* bytes of a window at most: it stays in the last cache */
     SHORT = (64 << 10) / sizeof(tally_real), /* values that a rank may add by itself */
-    BLOCK = 1024 /* values added at a time, in the first cache */
 };
 
 _Static_assert(ATOMIC_LLONG_LOCK_FREE == 2 && sizeof(atomic_ullong) == 8,
@@ -69,8 +70,8 @@ struct tally_shm {
     unsigned long long step, first; /* the next one; the first one of this sum */
     tally_real *v;
     size_t n, chunks;
-    bool alone;              /* short: each rank sums all of it */
-    const tally_real **each; /* owned: where the ranks have what is to be summed */
+    bool alone;         /* short: each rank sums all of it */
+    const void *each[]; /* where the ranks have what is to be summed */
 };
 
 bool tally_shm_works(const tally_comm *c)
@@ -81,9 +82,11 @@ bool tally_shm_works(const tally_comm *c)
 
 /* ---- where things are ---- */
 
-static atomic_ullong *done_of(const tally_shm *m, int rank)
+static atomic_ullong *counter_of(const tally_window *w, int rank, int which)
 {
-    return (atomic_ullong *)((unsigned char *)m->window->base + (size_t)rank * LINE);
+    void *line = (unsigned char *)w->base + (size_t)rank * LINE;
+
+    return (atomic_ullong *)line + which;
 }
 
 /* Where rank keeps its part of the chunk that is published in a step. */
@@ -134,44 +137,15 @@ static void publish(const tally_shm *m, unsigned long long step, size_t i)
     memcpy(room + after, v + after, (chunk.count - after) * sizeof *v);
 }
 
-static void add(tally_real *restrict sum, const tally_real *restrict a,
-                const tally_real *restrict b, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        sum[i] = a[i] + b[i];
-}
-
-static void add_to(tally_real *restrict sum, const tally_real *restrict a, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        sum[i] += a[i];
-}
-
-void tally_shm_add(const tally_real *const *each, int size, size_t n, tally_real *to,
-                   tally_real *also)
-{
-    tally_real sum[BLOCK];
-
-    for (size_t at = 0; at < n; at += BLOCK) {
-        size_t left = n - at, some = left < BLOCK ? left : BLOCK;
-
-        add(sum, each[0] + at, each[1] + at, some);
-        for (int r = 2; r < size; r++)
-            add_to(sum, each[r] + at, some);
-        memcpy(to + at, sum, some * sizeof *sum);
-        if (also) memcpy(also + at, sum, some * sizeof *sum);
-    }
-}
-
-static void reduce(const tally_shm *m, unsigned long long published, size_t i)
+static void reduce(tally_shm *m, unsigned long long published, size_t i)
 {
     tally_span chunk = chunk_at(m, i), mine = shard_of(m, m->rank, chunk.count);
     tally_real *v = m->v + chunk.first + mine.first;
 
     for (int r = 0; r < m->size; r++)
         m->each[r] = r == m->rank ? v : room_of(m, published, r) + mine.first;
-    tally_shm_add(m->each, m->size, mine.count, v,
-                  m->alone ? NULL : room_of(m, published, m->rank) + mine.first);
+    tally_sum_in_order(m->each, m->size, mine.count, v,
+                       m->alone ? NULL : room_of(m, published, m->rank) + mine.first);
 }
 
 static void collect(const tally_shm *m, unsigned long long published, size_t i)
@@ -189,13 +163,19 @@ static void collect(const tally_shm *m, unsigned long long published, size_t i)
 
 /* ---- steps ---- */
 
-/* The next rank that has not yet finished the step before m->step; -1: all have. */
-static int late(const tally_shm *m)
+void tally_shm_count(const tally_comm *c, const tally_window *w, int which,
+                     unsigned long long n)
 {
-    for (int k = 1; k < m->size; k++) {
-        int r = (m->rank + k) % m->size;
+    atomic_store_explicit(counter_of(w, c->rank, which), n, memory_order_release);
+}
 
-        if (atomic_load_explicit(done_of(m, r), memory_order_acquire) < m->step)
+int tally_shm_late(const tally_comm *c, const tally_window *w, int which,
+                   unsigned long long n)
+{
+    for (int k = 1; k < c->size; k++) {
+        int r = (c->rank + k) % c->size;
+
+        if (atomic_load_explicit(counter_of(w, r, which), memory_order_acquire) < n)
             return r;
     }
     return -1;
@@ -208,8 +188,7 @@ static void take_step(tally_shm *m)
     if (i < m->chunks) publish(m, m->step, i);
     if (i >= 1 && i - 1 < m->chunks) reduce(m, m->step - 1, i - 1);
     if (i >= 2 && !m->alone) collect(m, m->step - 2, i - 2);
-    m->step++;
-    atomic_store_explicit(done_of(m, m->rank), m->step, memory_order_release);
+    tally_shm_count(m->comm, m->window, DONE, ++m->step);
 }
 
 void tally_shm_start(tally_shm *m, tally_real *v, size_t n)
@@ -226,7 +205,9 @@ int tally_shm_advance(tally_shm *m)
     unsigned long long end = m->first + m->chunks + (m->alone ? 1 : 2);
 
     while (m->step < end) {
-        int awaited = m->step == m->first ? -1 : late(m);
+        int awaited = m->step == m->first
+                          ? -1
+                          : tally_shm_late(m->comm, m->window, DONE, m->step);
 
         if (awaited >= 0) return awaited;
         take_step(m);
@@ -244,21 +225,13 @@ static tally_status make(tally_shm **m, tally_comm *c)
     size_t bytes = size * (LINE + ROOMS * room * sizeof(tally_real));
     tally_window *window;
     TALLY_TRY(tally_share(c, bytes, &window));
-    *m = malloc(sizeof **m);
-    const tally_real **each = calloc(size, sizeof *each);
-    if (!*m || !each) {
-        free(*m);
-        free(each);
-        *m = NULL;
+    *m = malloc(sizeof **m + size * sizeof *(*m)->each);
+    if (!*m) {
         tally_unshare(c, window);
         return TALLY_FAIL(MEMORY, "no memory for a sum in shared memory");
     }
-    **m = (tally_shm){.window = window,
-                      .comm = c,
-                      .rank = c->rank,
-                      .size = c->size,
-                      .room = room,
-                      .each = each};
+    **m = (tally_shm){
+        .window = window, .comm = c, .rank = c->rank, .size = c->size, .room = room};
     return TALLY_OK;
 }
 
@@ -276,6 +249,5 @@ void tally_shm_close(tally_shm *m, bool under_way)
     if ((under_way || m->users == 1) && m->comm->shm == m) m->comm->shm = NULL;
     if (--m->users > 0) return;
     tally_unshare(m->comm, m->window);
-    free(m->each);
     free(m);
 }

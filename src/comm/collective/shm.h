@@ -28,9 +28,15 @@ int tally_shm_advance(tally_shm *m);
  * write to the same one. */
 tally_span tally_shm_shard(int rank, int size, size_t n);
 
-/* to[0..n) <- ((v_0 + v_1) + v_2) + ..., where v_r is at each[r], and `to` may be one
- * of them; also: unless NULL, a second place for the sum. */
-void tally_shm_add(const tally_real *const *each, int size, size_t n, tally_real *to,
-                   tally_real *also);
+/* A window begins with one line of counters for each rank of c.  They only grow. */
+enum { TALLY_SHM_LINE = 128 }; /* bytes: two lines of cache, which come in pairs */
+
+/* Sets a counter of this rank (release). */
+void tally_shm_count(const tally_comm *c, const tally_window *w, int which,
+                     unsigned long long n);
+
+/* The next rank that has not counted to n (acquire); -1: all have. */
+int tally_shm_late(const tally_comm *c, const tally_window *w, int which,
+                   unsigned long long n);
 
 #endif

@@ -12,6 +12,7 @@
  * comm's own all-reduce, `shm` to the machine of shm.c; choice.c says which one it is.
  * Ranks that share processes go round the ring by process_ring.c. */
 
+#include "comm/collective/in_order.h"
 #include "comm/collective/move.h"
 #include "comm/collective/shm.h"
 #include "comm/comm.h"
@@ -22,7 +23,7 @@
 
 static int depth_of(tally_sum_algorithm algorithm, const tally_comm *c, size_t n)
 {
-    int depth = algorithm == TALLY_SUM_RING   ? tally_ring_depth(c->size, n)
+    int depth = algorithm == TALLY_SUM_RING   ? tally_ring_segments(c->size, n)
                 : algorithm == TALLY_SUM_HIER ? tally_hier_depth(c->topology, n)
                                               : 1;
 
@@ -69,20 +70,14 @@ static tally_status start_moves(tally_sum *s)
     return TALLY_OK;
 }
 
-static void add(tally_real *restrict v, const tally_real *restrict more, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        v[i] += more[i];
-}
-
 static void finish_move(tally_sum *s)
 {
     tally_move m;
 
     tally_move_of(s->algorithm, s->task.comm, s->n, s->phase, &m);
     if (m.add)
-        add(s->v + m.receive.first, scratch_of(s, s->phase, m.receive.count),
-            m.receive.count);
+        tally_add_to(s->v + m.receive.first, scratch_of(s, s->phase, m.receive.count),
+                     m.receive.count);
     s->phase++;
     s->task.oldest = (size_t)(2 * (s->phase % s->depth));
 }

@@ -11,7 +11,7 @@
 
 #include "comm/collective/move.h"
 
-static int rounds_of(int size)
+int tally_tree_rounds(int size)
 {
     int rounds = 0;
 
@@ -22,7 +22,7 @@ static int rounds_of(int size)
 
 bool tally_tree_move(int rank, int size, size_t n, int phase, tally_move *m)
 {
-    int rounds = rounds_of(size);
+    int rounds = tally_tree_rounds(size);
     bool up = phase < rounds;
 
     *m = (tally_move){.add = false};

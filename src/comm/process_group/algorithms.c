@@ -11,6 +11,7 @@
  * Rank r sends to r+1, r+2, ... in this order, so that the ranks do not all start with the
  * same destination. */
 
+#include "base/scalar.h"
 #include "comm/process_group/reduction.h"
 #include "comm/process_group/world.h"
 
@@ -86,11 +87,6 @@ static void broadcast(tally_pg_work *w, int round)
 
 /* ---- reductions ---- */
 
-static size_t round_up(size_t bytes)
-{
-    return (bytes + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
-}
-
 static bool is_short(const tally_pg_work *w)
 {
     return w->call.kind == TALLY_PG_ALL_REDUCE &&
@@ -101,7 +97,8 @@ static bool is_short(const tally_pg_work *w)
 static tally_pg_buffer shard_of(const tally_pg_work *w, int q)
 {
     const tally_pg_buffer whole = w->outputs[0];
-    const size_t n = (size_t)w->group->size, each = round_up((whole.bytes + n - 1) / n);
+    const size_t n = (size_t)w->group->size,
+                 each = tally_round_up(tally_divide_up(whole.bytes, n), ALIGNMENT);
     const size_t first = (size_t)q * each;
 
     if (w->call.kind == TALLY_PG_REDUCE_SCATTER) return w->inputs[q];
@@ -129,7 +126,7 @@ static void scatter_shards(tally_pg_work *w)
 {
     tally_pg *g = w->group;
     const tally_pg_buffer mine = shard_of(w, g->rank);
-    const size_t stride = round_up(mine.bytes);
+    const size_t stride = tally_round_up(mine.bytes, ALIGNMENT);
 
     if (!reserve_scratch(g, stride * (size_t)(g->size - 1))) return;
     g->parts[g->rank] = mine.data;

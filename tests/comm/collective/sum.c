@@ -78,7 +78,7 @@ Test(sum, moves_of_the_ring_need_only_old_ones)
 
     for (int size = 2; size <= 9; size++)
         for (size_t k = 0; k < LENGTHS; k++) {
-            int depth = tally_ring_depth(size, lengths[k]);
+            int depth = tally_ring_segments(size, lengths[k]);
 
             for (int p = depth; tally_ring_move(1, size, lengths[k], p, &m); p++) {
                 tally_ring_move(1, size, lengths[k], p - depth, &earlier);

@@ -18,6 +18,7 @@
 
 #include "comm/transport/virtual/process_ring.h"
 
+#include "comm/collective/in_order.h"
 #include "comm/collective/move.h"
 #include "comm/transport/virtual/hosted.h"
 
@@ -100,12 +101,6 @@ static tally_real *buffer_of(const tally_sum *s, int stage)
     return whole && !s->house_ring->scratch_in_mux ? s->v : s->scratch;
 }
 
-static void add(tally_real *restrict sum, const tally_real *restrict v, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        sum[i] += v[i];
-}
-
 /* With a single process, a block makes both laps of the ring in one stage. */
 static void reduce_chunk(const tally_sum *s, int stage, size_t first, size_t n)
 {
@@ -122,7 +117,7 @@ static void reduce_chunk(const tally_sum *s, int stage, size_t first, size_t n)
         if (hop == 0)
             memcpy(sum, v, n * sizeof *v);
         else if (hop < size)
-            add(sum, v, n);
+            tally_add_to(sum, v, n);
         if (hop >= size - 1 && v != sum && (local_rank == 0 || !r->leader_only))
             memcpy(v, sum, n * sizeof *v);
     }
