@@ -9,6 +9,7 @@
  * which they say; clocks drift apart again, some 10 us in a second.  Simulated ranks
  * have one clock. */
 
+#include "comm/collective/blocking.h"
 #include "comm/comm.h"
 
 #include <math.h>
@@ -29,14 +30,11 @@ typedef struct answer {
 static tally_status serve(tally_comm *c, int to)
 {
     for (int i = 0; i < ASKED; i++) {
-        tally_request r = {0};
         answer a;
 
-        TALLY_TRY(tally_irecv(c, to, tag(), &a, sizeof a, &r));
-        TALLY_TRY(tally_wait(c, &r, NULL));
+        TALLY_TRY(tally_receive(c, to, tag(), &a, sizeof a));
         a = (answer){tally_common_now(c), c->ahead_error};
-        TALLY_TRY(tally_isend(c, to, tag(), &a, sizeof a, &r));
-        TALLY_TRY(tally_wait(c, &r, NULL));
+        TALLY_TRY(tally_send(c, to, tag(), &a, sizeof a));
     }
     return TALLY_OK;
 }
