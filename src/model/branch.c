@@ -7,6 +7,7 @@
 
 #include "model/branch.h"
 
+#include "model/model.h"
 #include "model/net.h"
 
 #include <stdio.h>
@@ -25,25 +26,13 @@ tally_status tally_branch_open(tally_branch *b, const tally_net *net)
     return TALLY_OK;
 }
 
-/* Adds a layer that reads another by name. */
-static tally_status add_reader(tally_net *net, const char *kind, const char *name)
-{
-    char spec[2 * TALLY_NAME_MOST];
-
-    snprintf(spec, sizeof spec, "%s:from=%s", kind, name);
-    TALLY_TRY(tally_net_add(net, spec));
-    return TALLY_OK;
-}
-
 tally_status tally_branch_shortcut(tally_branch *b, tally_net *net)
 {
     snprintf(b->main, sizeof b->main, "%s", last_of(net));
-    TALLY_TRY(add_reader(net, "branch", b->start));
-    return TALLY_OK;
+    return tally_net_addf(net, "branch:from=%s", b->start);
 }
 
 tally_status tally_branch_close(const tally_branch *b, tally_net *net)
 {
-    TALLY_TRY(add_reader(net, "residual", b->main[0] ? b->main : b->start));
-    return TALLY_OK;
+    return tally_net_addf(net, "residual:from=%s", b->main[0] ? b->main : b->start);
 }

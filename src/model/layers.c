@@ -7,11 +7,13 @@
 #include "data/sequences.h"
 #include "graph/graph.h"
 #include "model/activity_perturbation.h"
+#include "model/model.h"
 #include "model/net.h"
 #include "model/pretrained/pretrained.h"
 #include "model/tuning/tuning.h"
 
 #include <assert.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -54,6 +56,17 @@ tally_status tally_net_add(tally_net *net, const char *spec)
         .from = *shape_at(net, index), .kept = net->kept, .net = net, .reads = {index}};
     TALLY_TRY(tally_layer_make(&grown[index], spec, number, net->layout));
     return TALLY_OK;
+}
+
+tally_status tally_net_addf(tally_net *net, const char *format, ...)
+{
+    char spec[640];
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(spec, sizeof spec, format, arguments);
+    va_end(arguments);
+    return tally_net_add(net, spec);
 }
 
 size_t tally_net_image_side(const tally_net *net)

@@ -9,6 +9,9 @@
 #include "model/arch/list.def"
 #undef MODEL
 
+/* tally_net_add with a spec in printf form, of at most 639 characters. */
+tally_status tally_net_addf(tally_net *net, const char *format, ...) TALLY_PRINTF(2, 3);
+
 /* text <- the spec of the same model, with what its files say in their place, where that
  * *fits into `most` bytes.  Fails as those files do. */
 tally_status tally_model_hold(const char *spec, char *text, size_t most, bool *fits);

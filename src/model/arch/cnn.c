@@ -12,8 +12,6 @@
 #include "model/model.h"
 #include "model/net.h"
 
-#include <stdio.h>
-
 typedef struct cnn {
     tally_sizes channels, hidden;
     uint64_t size;
@@ -47,7 +45,6 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
                           size_t classes)
 {
     const cnn *o = chosen;
-    char spec[128];
     size_t length;
     const char *init = tally_option_word(TALLY_INIT_WORDS, o->init, &length);
     size_t side = tally_net_image_side(net);
@@ -55,17 +52,15 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
 
     (void)features;
     for (size_t i = 0; i < o->channels.count; i++) {
-        snprintf(spec, sizeof spec, "conv:out=%llu,size=%llu,pad=%zu,init=%.*s",
-                 (unsigned long long)o->channels.at[i], (unsigned long long)o->size,
-                 pad, (int)length, init);
-        TALLY_TRY(tally_net_add(net, spec));
+        TALLY_TRY(tally_net_addf(net, "conv:out=%llu,size=%llu,pad=%zu,init=%.*s",
+                                 (unsigned long long)o->channels.at[i],
+                                 (unsigned long long)o->size, pad, (int)length, init));
         TALLY_TRY(tally_net_add(net, "relu"));
         side = tally_net_image_side(net);
         if (side > 1) TALLY_TRY(tally_net_add(net, "max_pool"));
     }
     tally_mlp_between between = {"relu", o->dropout};
-    TALLY_TRY(tally_mlp_build(net, &o->hidden, between, o->init, classes));
-    return TALLY_OK;
+    return tally_mlp_build(net, &o->hidden, between, o->init, classes);
 }
 
 const tally_model_ops tally_model_cnn = {

@@ -13,24 +13,11 @@
 #include "model/arch/decoder.h"
 
 #include "model/branch.h"
+#include "model/model.h"
 #include "model/net.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-static tally_status add(tally_net *net, const char *format, ...) TALLY_PRINTF(2, 3);
-
-static tally_status add(tally_net *net, const char *format, ...)
-{
-    char spec[640];
-    va_list arguments;
-
-    va_start(arguments, format);
-    vsnprintf(spec, sizeof spec, format, arguments);
-    va_end(arguments);
-    return tally_net_add(net, spec);
-}
 
 static const char *word(bool flag)
 {
@@ -44,12 +31,14 @@ static double out_deviation(const tally_decoder *d)
 
 static tally_status add_dropout(const tally_decoder *d, tally_net *net)
 {
-    return d->dropout > 0 ? add(net, "dropout:rate=%.17g", d->dropout) : TALLY_OK;
+    return d->dropout > 0 ? tally_net_addf(net, "dropout:rate=%.17g", d->dropout)
+                          : TALLY_OK;
 }
 
 static tally_status add_norm(const tally_decoder *d, tally_net *net)
 {
-    return add(net, "%s_norm:epsilon=%.17g", d->rms_norm ? "rms" : "layer", d->epsilon);
+    return tally_net_addf(net, "%s_norm:epsilon=%.17g", d->rms_norm ? "rms" : "layer",
+                          d->epsilon);
 }
 
 /* 0: the default. */
@@ -75,14 +64,15 @@ static tally_status add_attention(const tally_decoder *d, tally_net *net, size_t
                  "rope_low=%.17g,rope_high=%.17g,rope_context=%.0f",
                  r->theta, (int)length, scaling, r->factor, r->low, r->high,
                  r->context);
-    return add(net,
-               "attention:heads=%zu,kv_heads=%zu,head_width=%zu,window=%zu,"
-               "projections=%s,bias=%s,qk_norm=%s,epsilon=%.17g,scale=%.17g,"
-               "deviation=%.17g,out_deviation=%.17g%s",
-               d->heads, d->kv_heads, d->head_width, d->windowed[i] ? d->window : 0,
-               d->separate ? "separate" : "fused", d->out_bias ? "all" : bias,
-               word(d->qk_norm), d->epsilon, scale_of(d, i), d->deviation,
-               out_deviation(d), rope);
+    return tally_net_addf(net,
+                          "attention:heads=%zu,kv_heads=%zu,head_width=%zu,window=%zu,"
+                          "projections=%s,bias=%s,qk_norm=%s,epsilon=%.17g,scale=%.17g,"
+                          "deviation=%.17g,out_deviation=%.17g%s",
+                          d->heads, d->kv_heads, d->head_width,
+                          d->windowed[i] ? d->window : 0,
+                          d->separate ? "separate" : "fused",
+                          d->out_bias ? "all" : bias, word(d->qk_norm), d->epsilon,
+                          scale_of(d, i), d->deviation, out_deviation(d), rope);
 }
 
 static tally_status add_feed_forward(const tally_decoder *d, tally_net *net)
@@ -90,14 +80,15 @@ static tally_status add_feed_forward(const tally_decoder *d, tally_net *net)
     const bool fused = !d->activation && d->ffn_bias;
 
     if (d->swiglu)
-        return add(net, "swiglu:hidden=%zu,bias=%s,deviation=%.17g,out_deviation=%.17g",
-                   d->hidden, word(d->ffn_bias), d->deviation, out_deviation(d));
-    TALLY_TRY(add(net, "linear:out=%zu,bias=%s,gelu=%s,deviation=%.17g",
-                  d->hidden ? d->hidden : 4 * d->width, word(d->ffn_bias), word(fused),
-                  d->deviation));
+        return tally_net_addf(
+            net, "swiglu:hidden=%zu,bias=%s,deviation=%.17g,out_deviation=%.17g",
+            d->hidden, word(d->ffn_bias), d->deviation, out_deviation(d));
+    TALLY_TRY(tally_net_addf(net, "linear:out=%zu,bias=%s,gelu=%s,deviation=%.17g",
+                             d->hidden ? d->hidden : 4 * d->width, word(d->ffn_bias),
+                             word(fused), d->deviation));
     if (!fused) TALLY_TRY(tally_net_add(net, d->activation ? d->activation : "gelu"));
-    return add(net, "linear:out=%zu,bias=%s,deviation=%.17g", d->width,
-               word(d->ffn_bias), out_deviation(d));
+    return tally_net_addf(net, "linear:out=%zu,bias=%s,deviation=%.17g", d->width,
+                          word(d->ffn_bias), out_deviation(d));
 }
 
 static tally_status add_block(const tally_decoder *d, tally_net *net, size_t i)
@@ -130,15 +121,15 @@ tally_status tally_decoder_build(const tally_decoder *d, tally_net *net)
     net->decoder = malloc(sizeof *d);
     if (!net->decoder) return TALLY_FAIL(MEMORY, "no memory for a model");
     *net->decoder = *d;
-    TALLY_TRY(
-        add(net, "embedding:tokens=%zu,width=%zu,places=%s,context=%zu,deviation=%.17g",
-            d->vocabulary, d->width, word(!d->rotary), d->rotary ? 0 : d->context,
-            d->deviation));
+    TALLY_TRY(tally_net_addf(
+        net, "embedding:tokens=%zu,width=%zu,places=%s,context=%zu,deviation=%.17g",
+        d->vocabulary, d->width, word(!d->rotary), d->rotary ? 0 : d->context,
+        d->deviation));
     TALLY_TRY(add_dropout(d, net));
     for (size_t i = 0; i < d->layers; i++)
         TALLY_TRY(add_block(d, net, i));
     TALLY_TRY(add_norm(d, net));
     if (d->tied) return tally_net_add(net, "linear:tied=embedding1");
-    return add(net, "linear:out=%zu,bias=false,deviation=%.17g", d->vocabulary,
-               d->deviation);
+    return tally_net_addf(net, "linear:out=%zu,bias=false,deviation=%.17g",
+                          d->vocabulary, d->deviation);
 }

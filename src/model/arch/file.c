@@ -17,7 +17,6 @@
 #include "model/branch.h"
 #include "model/model.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -73,13 +72,12 @@ static tally_status continue_branch(open_branches *open, tally_net *net,
 static tally_status add_line(open_branches *open, tally_net *net, const tally_line *l,
                              bool last, size_t classes)
 {
-    char spec[64];
-
     if (strcmp(l->spec, "residual") == 0) return open_branch(open, net, l->number);
     if (strcmp(l->spec, "shortcut") == 0 || strcmp(l->spec, "end") == 0)
         return continue_branch(open, net, l->spec);
-    snprintf(spec, sizeof spec, "dense:out=%zu", classes);
-    return tally_net_add(net, last && strcmp(l->spec, "dense") == 0 ? spec : l->spec);
+    if (last && strcmp(l->spec, "dense") == 0)
+        return tally_net_addf(net, "dense:out=%zu", classes);
+    return tally_net_add(net, l->spec);
 }
 
 static tally_status at_line(tally_status status, const char *path, size_t line)

@@ -13,8 +13,6 @@
 #include "model/model.h"
 #include "model/net.h"
 
-#include <stdio.h>
-
 typedef struct lenet {
     int init;
 } lenet;
@@ -27,16 +25,13 @@ static const tally_option options[] = {
 
 static tally_status add_stage(const lenet *o, tally_net *net, int out, int pad)
 {
-    char spec[128];
     size_t length;
     const char *init = tally_option_word(TALLY_INIT_WORDS, o->init, &length);
 
-    snprintf(spec, sizeof spec, "conv:out=%d,size=5,pad=%d,init=%.*s", out, pad,
-             (int)length, init);
-    TALLY_TRY(tally_net_add(net, spec));
+    TALLY_TRY(tally_net_addf(net, "conv:out=%d,size=5,pad=%d,init=%.*s", out, pad,
+                             (int)length, init));
     TALLY_TRY(tally_net_add(net, "relu"));
-    TALLY_TRY(tally_net_add(net, "max_pool"));
-    return TALLY_OK;
+    return tally_net_add(net, "max_pool");
 }
 
 static tally_status build(const void *chosen, tally_net *net, size_t features,
@@ -50,9 +45,8 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
     (void)features;
     TALLY_TRY(add_stage(o, net, 6, 2));
     TALLY_TRY(add_stage(o, net, 16, tally_net_image_side(net) < 6 ? 2 : 0));
-    TALLY_TRY(tally_mlp_build(net, &hidden, (tally_mlp_between){"relu", 0}, o->init,
-                              classes));
-    return TALLY_OK;
+    return tally_mlp_build(net, &hidden, (tally_mlp_between){"relu", 0}, o->init,
+                           classes);
 }
 
 const tally_model_ops tally_model_lenet = {

@@ -11,9 +11,6 @@
 #include "model/model.h"
 #include "model/net.h"
 
-#include <stdarg.h>
-#include <stdio.h>
-
 typedef struct localmixer {
     uint64_t blocks, patches, channels, groups;
 } localmixer;
@@ -29,33 +26,24 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-TALLY_PRINTF(2, 3) static tally_status add(tally_net *net, const char *format, ...)
-{
-    char spec[128];
-    va_list arguments;
-
-    va_start(arguments, format);
-    vsnprintf(spec, sizeof spec, format, arguments);
-    va_end(arguments);
-    return tally_net_add(net, spec);
-}
-
 static tally_status add_block(const localmixer *o, tally_net *net, bool is_first,
                               size_t classes)
 {
     const size_t input = net->count - 1, groups = (size_t)o->groups;
 
     if (!is_first) {
-        TALLY_TRY(add(net, "mixer:mixes=patches"));
-        TALLY_TRY(add(net, "relu"));
+        TALLY_TRY(tally_net_add(net, "mixer:mixes=patches"));
+        TALLY_TRY(tally_net_add(net, "relu"));
     }
-    TALLY_TRY(add(net, "mixer:out=%zu,groups=%zu", (size_t)o->channels, groups));
-    TALLY_TRY(add(net, "relu"));
-    TALLY_TRY(add(net, "mixer:mixes=groups,groups=%zu", groups));
-    if (!is_first) TALLY_TRY(add(net, "residual:from=%s", net->layers[input].name));
-    TALLY_TRY(add(net, "relu"));
-    TALLY_TRY(add(net, "readout:out=%zu", classes));
-    return add(net, "branch:from=%s", net->layers[net->count - 2].name);
+    TALLY_TRY(
+        tally_net_addf(net, "mixer:out=%zu,groups=%zu", (size_t)o->channels, groups));
+    TALLY_TRY(tally_net_add(net, "relu"));
+    TALLY_TRY(tally_net_addf(net, "mixer:mixes=groups,groups=%zu", groups));
+    if (!is_first)
+        TALLY_TRY(tally_net_addf(net, "residual:from=%s", net->layers[input].name));
+    TALLY_TRY(tally_net_add(net, "relu"));
+    TALLY_TRY(tally_net_addf(net, "readout:out=%zu", classes));
+    return tally_net_addf(net, "branch:from=%s", net->layers[net->count - 2].name);
 }
 
 static tally_status build(const void *chosen, tally_net *net, size_t features,
@@ -68,10 +56,10 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
         return TALLY_FAIL(
             OPTION, "model localmixer normalizes each patch and each group, which "
                     "need at least 2 values; use fewer patches or groups");
-    TALLY_TRY(add(net, "patches:side=%zu", side));
+    TALLY_TRY(tally_net_addf(net, "patches:side=%zu", side));
     for (uint64_t b = 0; b < o->blocks; b++)
         TALLY_TRY(add_block(o, net, b == 0, classes));
-    return add(net, "readout:out=%zu", classes);
+    return tally_net_addf(net, "readout:out=%zu", classes);
 }
 
 static const char declaration[] =

@@ -7,6 +7,7 @@
 
 #include "model/arch/mlp.h"
 
+#include "base/option.h"
 #include "base/text.h"
 #include "model/layer/init.h"
 #include "model/layer/layer.h"
@@ -48,38 +49,24 @@ static const tally_option options[] = {
 
 static tally_status add_dense(tally_net *net, uint64_t out, int how)
 {
-    char spec[128];
     size_t length;
     const char *init = tally_option_word(TALLY_INIT_WORDS, how, &length);
 
-    snprintf(spec, sizeof spec, "dense:out=%llu,init=%.*s", (unsigned long long)out,
-             (int)length, init);
-    TALLY_TRY(tally_net_add(net, spec));
-    return TALLY_OK;
+    return tally_net_addf(net, "dense:out=%llu,init=%.*s", (unsigned long long)out,
+                          (int)length, init);
 }
 
 tally_status tally_mlp_build(tally_net *net, const tally_sizes *hidden,
                              tally_mlp_between between, int init, size_t classes)
 {
-    char dropout[64];
-
-    snprintf(dropout, sizeof dropout, "dropout:rate=%.17g", between.dropout);
     for (size_t i = 0; i < hidden->count; i++) {
         TALLY_TRY(add_dense(net, hidden->at[i], init));
         if (between.activation) TALLY_TRY(tally_net_add(net, between.activation));
-        if (between.dropout > 0) TALLY_TRY(tally_net_add(net, dropout));
+        if (between.dropout > 0)
+            TALLY_TRY(tally_net_addf(net, "dropout:rate=%.17g", between.dropout));
     }
     TALLY_TRY(add_dense(net, classes, init));
     return TALLY_OK;
-}
-
-static const tally_option *option_named(const char *name)
-{
-    const tally_option *o = options;
-
-    while (o->name && strcmp(o->name, name) != 0)
-        o++;
-    return o->name ? o : NULL;
 }
 
 /* "leaky_relu:slope=0.01": an option of the layer is the mlp's of the same name. */
@@ -93,7 +80,8 @@ static tally_status spell_activation(const mlp *o, const char *name, char *spec,
     TALLY_TRY(tally_family_find(&tally_layer_family, name, &layer));
     bool fits = tally_text_append(spec, most, &used, "%s", name);
     for (const tally_option *its = layer->options; its && its->name && fits; its++) {
-        const tally_option *ours = option_named(its->name);
+        const tally_option *ours =
+            tally_options_find(&tally_model_mlp.about, its->name);
 
         if (!ours) continue;
         TALLY_TRY(tally_option_print(ours, o, value, sizeof value));

@@ -13,8 +13,6 @@
 #include "model/branch.h"
 #include "model/model.h"
 
-#include <stdio.h>
-
 typedef struct resnet {
     uint64_t depth;
     bool sync;
@@ -37,13 +35,9 @@ static const tally_option options[] = {
 static tally_status add_conv(const resnet *o, tally_net *net, size_t out, size_t size,
                              size_t stride)
 {
-    char spec[128];
-
-    snprintf(spec, sizeof spec, "conv:out=%zu,size=%zu,stride=%zu,pad=%zu,bias=false",
-             out, size, stride, size / 2);
-    TALLY_TRY(tally_net_add(net, spec));
-    TALLY_TRY(tally_net_add(net, o->sync ? "batch_norm" : "batch_norm:sync=false"));
-    return TALLY_OK;
+    TALLY_TRY(tally_net_addf(net, "conv:out=%zu,size=%zu,stride=%zu,pad=%zu,bias=false",
+                             out, size, stride, size / 2));
+    return tally_net_add(net, o->sync ? "batch_norm" : "batch_norm:sync=false");
 }
 
 /* number: of the block, from 1. */
@@ -51,12 +45,9 @@ static tally_status add_stochastic_depth(const resnet *o, tally_net *net, size_t
 {
     const uint64_t blocks = o->depth / 6 * 3;
     double part = (double)number / (double)blocks;
-    char spec[80];
 
     if (o->survival >= 1) return TALLY_OK;
-    snprintf(spec, sizeof spec, "stochastic_depth:rate=%.17g",
-             part * (1 - o->survival));
-    return tally_net_add(net, spec);
+    return tally_net_addf(net, "stochastic_depth:rate=%.17g", part * (1 - o->survival));
 }
 
 /* A block with stride 2 halves the resolution and doubles the channels. */
@@ -84,7 +75,6 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
 {
     const resnet *o = chosen;
     size_t number = 0;
-    char spec[64];
 
     (void)features;
     if (o->depth % 6 != 2)
@@ -98,9 +88,7 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
             TALLY_TRY(
                 add_block(o, net, channels, i == 0 && channels > 16 ? 2 : 1, ++number));
     TALLY_TRY(tally_net_add(net, "avg_pool:size=0"));
-    snprintf(spec, sizeof spec, "dense:out=%zu", classes);
-    TALLY_TRY(tally_net_add(net, spec));
-    return TALLY_OK;
+    return tally_net_addf(net, "dense:out=%zu", classes);
 }
 
 const tally_model_ops tally_model_resnet = {

@@ -4,10 +4,9 @@
  *
  * Convex in W and b with that loss.  d = classes (features + 1). */
 
+#include "model/arch/mlp.h"
 #include "model/layer/init.h"
 #include "model/model.h"
-
-#include <stdio.h>
 
 typedef struct softmax {
     int init;
@@ -23,14 +22,10 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
                           size_t classes)
 {
     const softmax *o = chosen;
-    char spec[128];
-    size_t length;
-    const char *init = tally_option_word(TALLY_INIT_WORDS, o->init, &length);
+    const tally_sizes hidden = {.count = 0};
 
     (void)features;
-    snprintf(spec, sizeof spec, "dense:out=%zu,init=%.*s", classes, (int)length, init);
-    TALLY_TRY(tally_net_add(net, spec));
-    return TALLY_OK;
+    return tally_mlp_build(net, &hidden, (tally_mlp_between){0}, o->init, classes);
 }
 
 const tally_model_ops tally_model_softmax = {
