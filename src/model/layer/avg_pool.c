@@ -39,10 +39,8 @@ static tally_status find_window(const tally_layer *l, tally_sliding *s)
 
     for (size_t i = 0; i < size.count; i++)
         if (size.at[i] == 0) size = whole_image(l);
-    const tally_sizes *stride = o->stride.count > 0 ? &o->stride : &size;
-    TALLY_TRY(
-        tally_layer_slide(l, (tally_sliding_sizes){&size, stride, &o->pad, NULL}, s));
-    return TALLY_OK;
+    return tally_layer_slide(l, (tally_sliding_sizes){&size, &o->stride, &o->pad, NULL},
+                             s);
 }
 
 static tally_status shape(tally_layer *l, tally_layout *layout)

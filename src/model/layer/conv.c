@@ -12,8 +12,6 @@
 #include "model/layer/init.h"
 #include "model/layer/sliding.h"
 
-#include <math.h>
-
 typedef struct conv {
     uint64_t out, groups;
     tally_sizes size, stride, pad, dilation;
@@ -77,13 +75,8 @@ static tally_status init(const tally_layer *l, uint64_t seed, tally_real *w)
     TALLY_TRY(find_shape(l, &c));
     tally_fans fans = {tally_conv_fan_in(&c),
                        c.out / c.groups * c.x.size[0] * c.x.size[1]};
-    size_t n = c.out * fans.in;
-    tally_real *own = w + l->span.first;
 
-    tally_init_weights((tally_init)o->init, seed, l->first_tensor, fans, n, own);
-    if (o->bias)
-        tally_init_biases((tally_init)o->init, seed, l->first_tensor + 1, fans, c.out,
-                          own + n);
+    tally_init_layer(l, (tally_init)o->init, seed, fans, c.out, w);
     return TALLY_OK;
 }
 

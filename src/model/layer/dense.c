@@ -14,11 +14,7 @@
 #include "graph/op/frozen.h"
 #include "graph/op/op.h"
 #include "model/layer/init.h"
-#include "model/layer/layer.h"
-
-#include <math.h>
-#include <stdio.h>
-#include <string.h>
+#include "model/layer/projection.h"
 
 typedef struct dense {
     uint64_t out;
@@ -35,39 +31,19 @@ static const tally_option options[] = {
 static tally_status shape(tally_layer *l, tally_layout *layout)
 {
     const dense *o = l->options;
-    char name[TALLY_NAME_MOST + 8];
 
     l->out = (size_t)o->out;
     l->tensor[0] = layout->count;
-    snprintf(name, sizeof name, "%s.weight", l->name);
-    TALLY_TRY(tally_layout_add(layout, name, TALLY_WEIGHT, 2,
-                               (const size_t[]){l->out, l->in}));
-    l->tensor[1] = layout->count;
-    snprintf(name, sizeof name, "%s.bias", l->name);
-    TALLY_TRY(tally_layout_add(layout, name, TALLY_BIAS, 1, &l->out));
-    return TALLY_OK;
+    l->tensor[1] = layout->count + 1;
+    return tally_projection_add(l, layout, "", (size_t[]){l->out, l->in}, true);
 }
 
 static tally_status init(const tally_layer *l, uint64_t seed, tally_real *w)
 {
     const dense *o = l->options;
-    size_t n = l->out * l->in;
-    tally_real *weight = w + l->span.first, *bias = weight + n;
-    double in = (double)l->in, out = (double)l->out;
 
-    memset(bias, 0, l->out * sizeof *bias);
-    switch ((tally_init)o->init) {
-    case TALLY_INIT_HE:
-        tally_init_normal(seed, l->tensor[0], sqrt(2 / in), n, weight);
-        break;
-    case TALLY_INIT_GLOROT:
-        tally_init_uniform(seed, l->tensor[0], sqrt(6 / (in + out)), n, weight);
-        break;
-    case TALLY_INIT_UNIFORM:
-        tally_init_uniform(seed, l->tensor[0], 1 / sqrt(in), n, weight);
-        tally_init_uniform(seed, l->tensor[1], 1 / sqrt(in), l->out, bias);
-        break;
-    }
+    tally_init_layer(l, (tally_init)o->init, seed, (tally_fans){l->in, l->out}, l->out,
+                     w);
     return TALLY_OK;
 }
 

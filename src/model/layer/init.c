@@ -32,28 +32,25 @@ void tally_init_uniform(uint64_t seed, size_t tensor, double bound, size_t n,
     }
 }
 
-void tally_init_weights(tally_init how, uint64_t seed, size_t tensor, tally_fans fans,
-                        size_t n, tally_real *w)
+void tally_init_layer(const tally_layer *l, tally_init how, uint64_t seed,
+                      tally_fans fans, size_t units, tally_real *w)
 {
-    double in = (double)fans.in, out = (double)fans.out;
+    const size_t n = units * fans.in, biases = l->tensors > 1 ? units : 0;
+    const double in = (double)fans.in, out = (double)fans.out;
+    tally_real *weight = w + l->span.first, *bias = weight + l->span.count - biases;
 
+    memset(bias, 0, biases * sizeof *bias);
     switch (how) {
     case TALLY_INIT_HE:
-        tally_init_normal(seed, tensor, sqrt(2 / in), n, w);
+        tally_init_normal(seed, l->first_tensor, sqrt(2 / in), n, weight);
         break;
     case TALLY_INIT_GLOROT:
-        tally_init_uniform(seed, tensor, sqrt(6 / (in + out)), n, w);
+        tally_init_uniform(seed, l->first_tensor, sqrt(6 / (in + out)), n, weight);
         break;
     case TALLY_INIT_UNIFORM:
-        tally_init_uniform(seed, tensor, 1 / sqrt(in), n, w);
+        tally_init_uniform(seed, l->first_tensor, 1 / sqrt(in), n, weight);
+        tally_init_uniform(seed, l->first_tensor + l->tensors - 1, 1 / sqrt(in), biases,
+                           bias);
         break;
     }
-}
-
-void tally_init_biases(tally_init how, uint64_t seed, size_t tensor, tally_fans fans,
-                       size_t n, tally_real *w)
-{
-    memset(w, 0, n * sizeof *w);
-    if (how == TALLY_INIT_UNIFORM)
-        tally_init_uniform(seed, tensor, 1 / sqrt((double)fans.in), n, w);
 }

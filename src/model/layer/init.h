@@ -3,7 +3,7 @@
 #ifndef TALLY_MODEL_LAYER_INIT_H
 #define TALLY_MODEL_LAYER_INIT_H
 
-#include "tally/layout.h"
+#include "tally/model.h"
 
 /* The choices of an option `init`; tally_init is the index of the word. */
 #define TALLY_INIT_WORDS "he|glorot|uniform"
@@ -21,15 +21,14 @@ void tally_init_normal(uint64_t seed, size_t tensor, double deviation, size_t n,
 void tally_init_uniform(uint64_t seed, size_t tensor, double bound, size_t n,
                         tally_real *w);
 
-/* Weights and biases of a layer whose outputs are sums of `in` terms, and whose inputs
- * go into `out` sums: tensor number `tensor`, and the next. */
+/* The first tensor of a layer <- its weights; the last, if there is another, <- its `units`
+ * biases.  Each output is a sum of `in` terms, and each input goes into `out` sums.  w: the
+ * flat vector. */
 typedef struct tally_fans {
     size_t in, out;
 } tally_fans;
 
-void tally_init_weights(tally_init how, uint64_t seed, size_t tensor, tally_fans fans,
-                        size_t n, tally_real *w);
-void tally_init_biases(tally_init how, uint64_t seed, size_t tensor, tally_fans fans,
-                       size_t n, tally_real *w);
+void tally_init_layer(const tally_layer *l, tally_init how, uint64_t seed,
+                      tally_fans fans, size_t units, tally_real *w);
 
 #endif

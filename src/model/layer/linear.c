@@ -7,10 +7,7 @@
  * Wolf, Using the Output Embedding to Improve Language Models, 2017,
  * arXiv:1608.05859. */
 
-#include "graph/op/affine.h"
-#include "model/layer/layer.h"
-
-#include <string.h>
+#include "model/layer/projection.h"
 
 typedef struct linear {
     uint64_t out;
@@ -60,18 +57,14 @@ static tally_status shape(tally_layer *l, tally_layout *layout)
     if (o->tied) return shape_tied(l, o, width);
     l->to = l->from;
     l->to.size[l->to.count - 1] = out;
-    TALLY_TRY(tally_layer_tensor(l, layout, "weight", TALLY_WEIGHT, 2,
-                                 (size_t[]){out, width}));
-    if (o->bias) TALLY_TRY(tally_layer_tensor(l, layout, "bias", TALLY_BIAS, 1, &out));
-    return TALLY_OK;
+    return tally_projection_add(l, layout, "", (size_t[]){out, width}, o->bias);
 }
 
 static tally_status init(const tally_layer *l, uint64_t seed, tally_real *w)
 {
     const linear *o = l->options;
 
-    memset(w + l->span.first, 0, l->span.count * sizeof *w); /* biases stay 0 */
-    if (!o->tied) tally_layer_draw(l, 0, seed, o->deviation, w);
+    tally_layer_init_by_kind(l, seed, o->deviation, o->deviation, w);
     return TALLY_OK;
 }
 

@@ -25,11 +25,9 @@ static const tally_option options[] = {
 static tally_status find_window(const tally_layer *l, tally_sliding *s)
 {
     const max_pool *o = l->options;
-    const tally_sizes *stride = o->stride.count > 0 ? &o->stride : &o->size;
 
-    TALLY_TRY(tally_layer_slide(
-        l, (tally_sliding_sizes){&o->size, stride, &o->pad, NULL}, s));
-    return TALLY_OK;
+    return tally_layer_slide(
+        l, (tally_sliding_sizes){&o->size, &o->stride, &o->pad, NULL}, s);
 }
 
 static tally_status shape(tally_layer *l, tally_layout *layout)

@@ -11,6 +11,7 @@
 
 #include "graph/graph.h"
 #include "model/layer/norm.h"
+#include "model/layer/projection.h"
 
 #include <math.h>
 
@@ -66,9 +67,7 @@ static tally_status shape(tally_layer *l, tally_layout *layout)
     l->to = mixes == PATCHES
                 ? tally_rows_of(2, (size_t[]){s.patches, s.in})
                 : tally_rows_of(3, (size_t[]){s.patches, s.groups, s.out / s.groups});
-    TALLY_TRY(tally_layer_tensor(l, layout, "weight", TALLY_WEIGHT, 2,
-                                 (size_t[]){s.rows, s.columns}));
-    return tally_layer_tensor(l, layout, "bias", TALLY_BIAS, 1, &s.rows);
+    return tally_projection_add(l, layout, "", (size_t[]){s.rows, s.columns}, true);
 }
 
 static tally_status init(const tally_layer *l, uint64_t seed, tally_real *w)

@@ -21,13 +21,7 @@ tally_status tally_norm_shape(tally_layer *l, tally_layout *layout)
 
 tally_status tally_norm_init(const tally_layer *l, uint64_t seed, tally_real *w)
 {
-    size_t channels = tally_norm_channels(l);
-
-    (void)seed;
-    for (size_t i = 0; i < channels; i++) {
-        w[l->span.first + i] = 1;
-        w[l->span.first + channels + i] = 0;
-    }
+    tally_layer_init_by_kind(l, seed, 0, 0, w);
     return TALLY_OK;
 }
 

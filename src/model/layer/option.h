@@ -5,6 +5,8 @@
 
 #include "tally/model.h"
 
+#include "base/option.h"
+
 #include <assert.h>
 #include <string.h>
 
@@ -16,11 +18,9 @@ static inline bool tally_layer_is(const tally_layer *l, const char *kind)
 /* The value of an option that this kind of layer has, of the type in its table. */
 static inline const void *tally_layer_option(const tally_layer *l, const char *name)
 {
-    const tally_option *o = l->ops->about.options;
+    const tally_option *o = tally_options_find(&l->ops->about, name);
 
-    while (o && o->name && strcmp(o->name, name) != 0)
-        o++;
-    assert(o && o->name);
+    assert(o);
     return (const char *)l->options + o->offset;
 }
 

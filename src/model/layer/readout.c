@@ -6,6 +6,7 @@
  * Scaling Forward Gradient With Local Losses, 2022, arXiv:2210.03310. */
 
 #include "model/layer/norm.h"
+#include "model/layer/projection.h"
 
 #include <math.h>
 
@@ -26,9 +27,8 @@ static size_t channels_of(const tally_layer *l)
 static tally_status shape(tally_layer *l, tally_layout *layout)
 {
     l->out = (size_t)((const readout *)l->options)->out;
-    TALLY_TRY(tally_layer_tensor(l, layout, "weight", TALLY_WEIGHT, 2,
-                                 (size_t[]){l->out, channels_of(l)}));
-    return tally_layer_tensor(l, layout, "bias", TALLY_BIAS, 1, &l->out);
+    return tally_projection_add(l, layout, "", (size_t[]){l->out, channels_of(l)},
+                                true);
 }
 
 static tally_status init(const tally_layer *l, uint64_t seed, tally_real *w)

@@ -26,12 +26,6 @@ static tally_status shape(tally_layer *l, tally_layout *layout)
     return tally_layer_tensor(l, layout, "gain", TALLY_GAIN, 1, &channels);
 }
 
-static tally_status init(const tally_layer *l, uint64_t seed, tally_real *w)
-{
-    tally_layer_init_by_kind(l, seed, 0, 0, w);
-    return TALLY_OK;
-}
-
 static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *const *x,
                           tally_node *const *w)
 {
@@ -48,6 +42,6 @@ const tally_layer_ops tally_layer_rms_norm = {
               .options_size = sizeof(rms_norm),
               .brings = "provides replaceable"},
     .shape = shape,
-    .init = init,
+    .init = tally_norm_init,
     .define = define,
 };

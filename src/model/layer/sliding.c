@@ -28,6 +28,7 @@ tally_status tally_layer_slide(const tally_layer *l, tally_sliding_sizes o,
         .channels = from->size[3],
         .dilation = {1,             1            }
     };
+    if (!o.dilation && o.stride->count == 0) o.stride = o.size;
     TALLY_TRY(take(l, "size", o.size, s->size));
     TALLY_TRY(take(l, "stride", o.stride, s->stride));
     TALLY_TRY(take(l, "pad", o.pad, s->pad));

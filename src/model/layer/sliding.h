@@ -7,7 +7,8 @@
 #include "model/layer/layer.h"
 
 /* Each list has one size for both axes, or two: height x width.  dilation is NULL for a
- * pooling layer, whose every window must overlap the image. */
+ * pooling layer, whose every window must overlap the image; without a stride, its
+ * windows are adjacent. */
 typedef struct tally_sliding_sizes {
     const tally_sizes *size, *stride, *pad, *dilation;
 } tally_sliding_sizes;

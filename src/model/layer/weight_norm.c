@@ -41,13 +41,10 @@ static tally_status shape(tally_layer *l, tally_layout *layout)
 static tally_status init(const tally_layer *l, uint64_t seed, tally_real *w)
 {
     const weight_norm *o = l->options;
-    const tally_fans fans = {l->in, l->out};
-    size_t n = l->out * l->in;
-    tally_real *v = w + l->span.first, *length = v + n;
+    tally_real *v = w + l->span.first, *length = v + l->out * l->in;
 
-    tally_init_weights((tally_init)o->init, seed, l->first_tensor, fans, n, v);
-    tally_init_biases((tally_init)o->init, seed, l->first_tensor + BIAS, fans, l->out,
-                      length + l->out);
+    tally_init_layer(l, (tally_init)o->init, seed, (tally_fans){l->in, l->out}, l->out,
+                     w);
     for (size_t i = 0; i < l->out; i++) {
         double sum = 0;
 
