@@ -14,51 +14,46 @@
 
 #include <stdlib.h>
 
+typedef struct node_facts {
+    bool is_end;
+    bool is_seen;         /* of a first result */
+    bool is_on;           /* likewise: depends on an end */
+    tally_node *gradient; /* NULL: zero */
+} node_facts;
+
 /* The subgraph between y and the nodes that it is differentiated by, its ends. */
 typedef struct path {
     tally_graph *g;
-    bool *is_end;          /* by node number */
-    bool *is_seen;         /* by the number of a first result */
-    bool *is_on;           /* likewise: depends on an end */
-    tally_node **gradient; /* by node number; NULL: zero */
-    tally_node **order;    /* its first results, in topological order */
+    node_facts *nodes;  /* by node number */
+    tally_node **order; /* its first results, in topological order */
     size_t length;
-    size_t count; /* nodes in the graph when the path was opened */
 } path;
 
 static void close_path(path *p)
 {
-    free(p->is_end);
-    free(p->is_seen);
-    free(p->is_on);
-    free(p->gradient);
+    free(p->nodes);
     free(p->order);
+    *p = (path){0};
 }
 
 static bool open_path(path *p, tally_graph *g, size_t ends, tally_node *const *end)
 {
-    size_t count = g->count;
-
     *p = (path){.g = g,
-                .is_end = calloc(count, sizeof *p->is_end),
-                .is_seen = calloc(count, sizeof *p->is_seen),
-                .is_on = calloc(count, sizeof *p->is_on),
-                .gradient = calloc(count, sizeof(tally_node *)),
-                .order = calloc(count, sizeof(tally_node *)),
-                .count = count};
-    if (!p->is_end || !p->is_seen || !p->is_on || !p->gradient || !p->order) {
+                .nodes = calloc(g->count, sizeof *p->nodes),
+                .order = calloc(g->count, sizeof(tally_node *))};
+    if (!p->nodes || !p->order) {
         tally_graph_refuse(g, TALLY_MEMORY, "no memory to differentiate %zu nodes",
-                           count);
+                           g->count);
         return false;
     }
     for (size_t i = 0; i < ends; i++)
-        p->is_end[tally_node_now(end[i])->number] = true;
+        p->nodes[tally_node_now(end[i])->number].is_end = true;
     return true;
 }
 
 static bool is_on(const path *p, const tally_node *n)
 {
-    return p->is_end[n->number] || p->is_on[n->number - n->result];
+    return p->nodes[n->number].is_end || p->nodes[n->number - n->result].is_on;
 }
 
 /* Returns whether n depends on an end.  Recurses as deep as the graph. */
@@ -67,12 +62,13 @@ static bool walk(path *p, tally_node *n)
     n = tally_node_now(n);
     tally_node *first = n - n->result;
 
-    if (p->is_end[n->number] || p->is_seen[first->number]) return is_on(p, n);
-    p->is_seen[first->number] = true;
+    if (p->nodes[n->number].is_end || p->nodes[first->number].is_seen)
+        return is_on(p, n);
+    p->nodes[first->number].is_seen = true;
     for (size_t i = 0; i < first->operands && !first->op->is_flat; i++)
-        if (walk(p, first->x[i])) p->is_on[first->number] = true;
-    if (p->is_on[first->number]) p->order[p->length++] = first;
-    return p->is_on[first->number];
+        if (walk(p, first->x[i])) p->nodes[first->number].is_on = true;
+    if (p->nodes[first->number].is_on) p->order[p->length++] = first;
+    return p->nodes[first->number].is_on;
 }
 
 /* Replaces kernels that have no gradient by their definitions, which may contain
@@ -103,7 +99,6 @@ static bool find_path(path *p, tally_graph *g, size_t results, tally_node *const
             walk(p, y[k]);
         if (!expand_kernels(p)) return !g->status;
         close_path(p);
-        *p = (path){0};
     }
 }
 
@@ -154,7 +149,7 @@ static void accumulate(path *p, tally_node *at, tally_node *gradient)
     at = tally_node_now(at);
     if (!gradient || !is_on(p, at)) return;
     gradient = tally_fit(p->g, gradient, &at->shape);
-    tally_node **sum = &p->gradient[at->number];
+    tally_node **sum = &p->nodes[at->number].gradient;
 
     *sum = *sum ? add_term(p->g, *sum, gradient) : gradient;
 }
@@ -165,8 +160,8 @@ static void backpropagate(path *p, tally_node *first)
     bool any = false;
 
     for (size_t k = 0; k < (first->op->results ? first->op->results : 1); k++) {
-        if (p->is_end[first[k].number]) continue;
-        dy[k] = p->gradient[first[k].number];
+        if (p->nodes[first[k].number].is_end) continue;
+        dy[k] = p->nodes[first[k].number].gradient;
         any = any || dy[k];
     }
     if (!any) return;
@@ -188,7 +183,8 @@ static void derive(tally_graph *g, size_t results, tally_node *const *y,
     for (size_t i = p.length; found && !g->status && i-- > 0;)
         backpropagate(&p, p.order[i]);
     for (size_t i = 0; i < count; i++) {
-        dx[i] = found && !g->status ? p.gradient[tally_node_now(at[i])->number] : NULL;
+        dx[i] = found && !g->status ? p.nodes[tally_node_now(at[i])->number].gradient
+                                    : NULL;
         if (!dx[i]) dx[i] = tally_fit(g, tally_constant(g, 0), &at[i]->shape);
     }
     close_path(&p);

@@ -13,11 +13,11 @@
 
 #include "graph/incremental.h"
 
+#include "base/allocation.h"
 #include "graph/op/attend.h"
 #include "graph/op/op.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 /* Returns the incremental form of y, or NULL if y combines positions.  x: the converted
  * operands, of which at least one depends on the tokens. */
@@ -274,23 +274,10 @@ static tally_node *convert(tally_incremental *d, tally_node *y)
     return converted ? converted : refuse(d, y);
 }
 
-static bool reserve(tally_incremental *d)
-{
-    if (d->g->count <= d->capacity) return true;
-    size_t capacity = 2 * d->g->count;
-    tally_node **known = realloc(d->known, capacity * sizeof(tally_node *));
-
-    if (!known) return false;
-    memset(known + d->capacity, 0, (capacity - d->capacity) * sizeof(tally_node *));
-    d->known = known;
-    d->capacity = capacity;
-    return true;
-}
-
 tally_node *tally_incremental_node(tally_incremental *d, tally_node *y)
 {
     if (d->g->status) return d->g->nothing;
-    if (!reserve(d))
+    if (tally_array_reserve(&d->known, &d->capacity, d->g->count, sizeof(tally_node *)))
         return tally_graph_refuse(d->g, TALLY_MEMORY, "no memory for %zu nodes",
                                   d->g->count);
     if (d->known[y->number]) return d->known[y->number];

@@ -7,6 +7,8 @@
 
 #include "model/arch/layer_file.h"
 
+#include "base/allocation.h"
+
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -85,21 +87,6 @@ static void write_spec(const char *p, const char *end, char *spec)
     *to = '\0';
 }
 
-static tally_status add_line(tally_lines *l, size_t *capacity, size_t number,
-                             const char *spec)
-{
-    if (l->count == *capacity) {
-        size_t more = 2 * *capacity + 32;
-        tally_line *grown = realloc(l->at, more * sizeof *grown);
-
-        if (!grown) return TALLY_FAIL(MEMORY, "no memory for %zu layers", more);
-        l->at = grown;
-        *capacity = more;
-    }
-    l->at[l->count++] = (tally_line){number, spec};
-    return TALLY_OK;
-}
-
 /* Each spec overwrites its line, which is never shorter. */
 static tally_status split_lines(tally_lines *l, char *end)
 {
@@ -111,7 +98,9 @@ static tally_status split_lines(tally_lines *l, char *end)
 
         next = stop + (stop[0] == '\r' && stop[1] == '\n' ? 2 : 1);
         write_spec(p, comment ? comment : stop, p);
-        if (*p) TALLY_TRY(add_line(l, &capacity, number, p));
+        if (!*p) continue;
+        TALLY_TRY(tally_array_reserve(&l->at, &capacity, l->count + 1, sizeof *l->at));
+        l->at[l->count++] = (tally_line){number, p};
     }
     return TALLY_OK;
 }

@@ -9,6 +9,7 @@
 
 #include "model/loss/class_weights.h"
 
+#include "base/allocation.h"
 #include "base/text.h"
 #include "data/holdout.h"
 
@@ -70,20 +71,14 @@ tally_status tally_class_weights_open(tally_class_weights *w, const char *spec,
     if (!tally_source_has_classes(s))
         return TALLY_FAIL(OPTION, "--class-weights needs one class label per sample, "
                                   "which regression and text do not have");
-    double *samples = calloc(s->classes, sizeof *samples);
+    TALLY_SCOPED double *samples = tally_allocate(s->classes, sizeof *samples);
 
     w->of_class = calloc(s->classes, sizeof *w->of_class);
     w->label = calloc(s->train_count, sizeof *w->label);
-    if (!samples || !w->of_class || !w->label) {
-        free(samples);
+    if (!samples || !w->of_class || !w->label)
         return TALLY_FAIL(MEMORY, "no memory for %zu labels", s->train_count);
-    }
-    tally_status status =
-        tally_source_labels(s, TALLY_TRAIN, NULL, s->train_count, w->label);
-
-    if (!status) status = compute(w, spec, s->classes, *p, samples);
-    free(samples);
-    return status;
+    TALLY_TRY(tally_source_labels(s, TALLY_TRAIN, NULL, s->train_count, w->label));
+    return compute(w, spec, s->classes, *p, samples);
 }
 
 void tally_class_weights_close(tally_class_weights *w)

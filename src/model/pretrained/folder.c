@@ -5,6 +5,7 @@
  *     model.safetensors               the weights, or
  *     model.safetensors.index.json    the index of their shards */
 
+#include "base/allocation.h"
 #include "base/text.h"
 #include "model/pretrained/pretrained.h"
 
@@ -133,15 +134,13 @@ typedef tally_status parser(tally_pretrained_config *c, const char *path,
 static tally_status read_json(tally_pretrained_config *c, const char *dir,
                               const char *name, parser *parse)
 {
-    char path[TALLY_PATH_MOST], *text;
+    char path[TALLY_PATH_MOST];
+    TALLY_SCOPED char *text = NULL;
     size_t n;
 
     TALLY_TRY(tally_path(path, "%s%s%s", dir, ends_with(dir, "/") ? "" : "/", name));
     TALLY_TRY(tally_file_read(path, TALLY_CONFIG_BYTES_MOST, &text, &n));
-    tally_status status = parse(c, path, text, n);
-
-    free(text);
-    return status;
+    return parse(c, path, text, n);
 }
 
 tally_status tally_pretrained_read_config(tally_pretrained_config *c, const char *dir)

@@ -7,6 +7,7 @@
  * The files must hold exactly these tensors, apart from constants that old releases of
  * transformers saved. */
 
+#include "base/allocation.h"
 #include "base/text.h"
 #include "model/pretrained/pretrained.h"
 
@@ -193,10 +194,6 @@ static const char *print_shape(size_t dimensions, const size_t *shape, char text
 static tally_status bind(const tally_pretrained *p, tally_pretrained_tensor *t,
                          const tally_array *a)
 {
-    static const char *const dtypes[] = {[TALLY_STORED_F32] = "F32",
-                                         [TALLY_STORED_F16] = "F16",
-                                         [TALLY_STORED_BF16] = "BF16",
-                                         [TALLY_STORED_F64] = "F64"};
     const size_t shape[] = {t->shape[t->transposed], t->shape[!t->transposed]};
     const size_t dimensions = t->dimensions == 2 ? 2 : 1;
     char has[96], wanted[96];
@@ -207,10 +204,7 @@ static tally_status bind(const tally_pretrained *p, tally_pretrained_tensor *t,
                           "%s: tensor %s has shape [%s], but config.json implies [%s]",
                           p->dir, a->name, print_shape(a->dimensions, a->shape, has),
                           print_shape(dimensions, shape, wanted));
-    for (size_t i = 0; i < sizeof dtypes / sizeof *dtypes; i++)
-        if (strcmp(a->dtype, dtypes[i]) == 0)
-            t->values = (tally_stored){a->data, (tally_stored_type)i};
-    if (t->values.at) return TALLY_OK;
+    if (tally_array_stored(a, &t->values)) return TALLY_OK;
     return TALLY_FAIL(UNSUPPORTED,
                       "%s: tensor %s has dtype %s; quantized models are not supported: "
                       "use the original model in float32, float16 or bfloat16",
@@ -279,13 +273,10 @@ tally_status tally_pretrained_list(tally_pretrained *p)
         return TALLY_FAIL(MEMORY, "no memory for the tensors of %s", p->dir);
     add_all(p);
     if (p->files.file_count == 0) return TALLY_OK;
-    bool *used = calloc(p->files.count + 1, sizeof *used);
+    TALLY_SCOPED bool *used = tally_allocate(p->files.count + 1, sizeof *used);
 
     if (!used) return TALLY_FAIL(MEMORY, "no memory for the tensors of %s", p->dir);
-    tally_status status = bind_all(p, used);
-
-    free(used);
-    return status;
+    return bind_all(p, used);
 }
 
 /* ---- their values ---- */

@@ -8,6 +8,7 @@
 
 #include "model/stage/partition.h"
 
+#include "base/allocation.h"
 #include "model/stage/cuts.h"
 #include "model/tuning/tuning.h"
 
@@ -195,27 +196,21 @@ tally_status net_partition_open(net_partition *p, const tally_net *net,
          t < trained->tensors + trained->count; t++)
         TALLY_TRY(
             tally_layout_add(&p->model, t->name, t->kind, t->dimensions, t->shape));
+    TALLY_SCOPED_ARENA arena = {0};
     blocks b = {.count = count,
-                .first = calloc(count + 1, sizeof *b.first),
-                .sum = calloc(count + 1, sizeof *b.sum),
-                .least = calloc(count + 1, sizeof *b.least),
-                .from = calloc(stages * (count + 1), sizeof *b.from)};
+                .first = tally_arena_allocate(&arena, count + 1, sizeof *b.first),
+                .sum = tally_arena_allocate(&arena, count + 1, sizeof *b.sum),
+                .least = tally_arena_allocate(&arena, count + 1, sizeof *b.least),
+                .from =
+                    tally_arena_allocate(&arena, stages * (count + 1), sizeof *b.from)};
 
     p->stages = calloc(stages, sizeof *p->stages);
     p->ties = calloc(net->count + 1, sizeof *p->ties);
-    const bool allocated =
-        b.first && b.sum && b.least && b.from && p->stages && p->ties;
-
-    if (allocated) {
-        divide(p, &b, net, rows, recompute);
-        find_ties(p, net);
-    }
-    free(b.first);
-    free(b.sum);
-    free(b.least);
-    free(b.from);
-    if (allocated) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory to divide %zu layers", net->count);
+    if (arena.failed || !p->stages || !p->ties)
+        return TALLY_FAIL(MEMORY, "no memory to divide %zu layers", net->count);
+    divide(p, &b, net, rows, recompute);
+    find_ties(p, net);
+    return TALLY_OK;
 }
 
 void net_partition_close(net_partition *p)

@@ -9,6 +9,7 @@
 
 #include "model/tuning/peft.h"
 
+#include "base/allocation.h"
 #include "base/text.h"
 #include "model/tuning/patterns.h"
 #include "model/tuning/tuning.h"
@@ -147,24 +148,12 @@ void tally_peft_tensor_name(const tally_pretrained_tensor *t, size_t factor,
              module_length(t), t->published, "AB"[factor]);
 }
 
-static bool find_type(const tally_array *a, tally_stored_type *type)
-{
-    static const char *const dtypes[] = {[TALLY_STORED_F32] = "F32",
-                                         [TALLY_STORED_F16] = "F16",
-                                         [TALLY_STORED_BF16] = "BF16",
-                                         [TALLY_STORED_F64] = "F64"};
-
-    for (*type = TALLY_STORED_F32; *type <= TALLY_STORED_F64; ++*type)
-        if (strcmp(a->dtype, dtypes[*type]) == 0) return true;
-    return false;
-}
-
 static tally_status check_factor(const tally_peft *p, const tally_array *a, size_t rows,
                                  size_t columns)
 {
-    tally_stored_type type;
+    tally_stored values;
 
-    if (!find_type(a, &type))
+    if (!tally_array_stored(a, &values))
         return TALLY_FAIL(UNSUPPORTED, "%s: tensor %s has dtype %s", p->dir, a->name,
                           a->dtype);
     if (a->dimensions == 2 && a->shape[0] == rows && a->shape[1] == columns)
@@ -211,15 +200,13 @@ static tally_status find_all_factors(tally_peft *p, bool *used)
 
 static tally_status read_files(tally_peft *p)
 {
-    char path[TALLY_PATH_MOST], pickle[TALLY_PATH_MOST], *text;
+    char path[TALLY_PATH_MOST], pickle[TALLY_PATH_MOST];
+    TALLY_SCOPED char *text = NULL;
     size_t n;
 
     TALLY_TRY(tally_path(path, "%s/adapter_config.json", p->dir));
     TALLY_TRY(tally_file_read(path, TALLY_CONFIG_BYTES_MOST, &text, &n));
-    tally_status status = tally_peft_parse_config(&p->config, path, text, n);
-
-    free(text);
-    TALLY_TRY(status);
+    TALLY_TRY(tally_peft_parse_config(&p->config, path, text, n));
     TALLY_TRY(tally_path(path, "%s/adapter_model.safetensors", p->dir));
     TALLY_TRY(tally_path(pickle, "%s/adapter_model.bin", p->dir));
     if (!tally_file_exists(path) && tally_file_exists(pickle))
@@ -235,15 +222,11 @@ tally_status tally_peft_open(tally_peft *p, const char *dir,
     *p = (tally_peft){.dir = dir, .base = base};
     TALLY_TRY(read_files(p));
     assert(p->files.files);
-    bool *used = calloc(p->files.count + 1, sizeof *used);
+    TALLY_SCOPED bool *used = tally_allocate(p->files.count + 1, sizeof *used);
 
     p->factors = calloc(base->count, sizeof *p->factors);
-    tally_status status = used && p->factors
-                              ? find_all_factors(p, used)
-                              : TALLY_FAIL(MEMORY, "no memory to read %s", dir);
-
-    free(used);
-    return status;
+    if (!used || !p->factors) return TALLY_FAIL(MEMORY, "no memory to read %s", dir);
+    return find_all_factors(p, used);
 }
 
 void tally_peft_close(tally_peft *p)
@@ -308,15 +291,12 @@ tally_status tally_peft_name_targets(const tally_pretrained *base, const bool *a
 
 tally_status tally_peft_targets(const tally_peft *p, char **targets)
 {
-    bool *adapted = calloc(p->base->count, sizeof *adapted);
+    TALLY_SCOPED bool *adapted = tally_allocate(p->base->count, sizeof *adapted);
 
     if (!adapted) return TALLY_FAIL(MEMORY, "no memory to read %s", p->dir);
     for (size_t i = 0; i < p->base->count; i++)
         adapted[i] = p->factors[i][0] != NULL;
-    tally_status status = tally_peft_name_targets(p->base, adapted, targets);
-
-    free(adapted);
-    return status;
+    return tally_peft_name_targets(p->base, adapted, targets);
 }
 
 /* ---- loading ---- */
@@ -339,9 +319,9 @@ static tally_status load_matrix(const tally_peft *p, const tally_net *net, size_
     w += tuned->a;
     for (size_t k = 0; k < 2 && factor[k]; k++) {
         const size_t n = factor[k]->shape[0] * factor[k]->shape[1];
-        tally_stored values = {factor[k]->data};
+        tally_stored values;
 
-        find_type(factor[k], &values.type);
+        tally_array_stored(factor[k], &values);
         tally_stored_read(values, 0, n, w);
         w += n;
     }

@@ -3,6 +3,7 @@
  *     --freeze alone    freezes the tensors that it names
  *     --adapter         freezes all, and adapts its targets except those that --freeze names */
 
+#include "base/allocation.h"
 #include "base/text.h"
 #include "model/tuning/patterns.h"
 #include "model/tuning/tuning.h"
@@ -101,11 +102,14 @@ static tally_status check_layers(const tally_net *net)
     return TALLY_OK;
 }
 
-static tally_status select_tensors(const tally_net *net, const char *patterns,
-                                   bool *named, bool *targets)
+static tally_status select_tensors(const tally_net *net, const char *patterns)
 {
     tally_tuning *t = net->tuning;
-    size_t trained = 0;
+    size_t trained = 0, count = net->layout->count;
+    TALLY_SCOPED bool *named = tally_allocate(2 * count + 1, sizeof *named);
+
+    if (!named) return TALLY_FAIL(MEMORY, "no memory for %zu tensors", count);
+    bool *targets = named + count;
 
     TALLY_TRY(match(net, patterns, false, named));
     TALLY_TRY(match(net, t->low_rank.targets, true, targets));
@@ -155,11 +159,5 @@ tally_status tally_tuning_open(tally_net *net, const net_options *o)
     if (!t || !t->tensors)
         return TALLY_FAIL(MEMORY, "no memory for %zu tensors", count);
     if (adapts) TALLY_TRY(open_adapter(net, o->adapter));
-    bool *selected = calloc(2 * count + 1, sizeof *selected);
-
-    if (!selected) return TALLY_FAIL(MEMORY, "no memory for %zu tensors", count);
-    tally_status status = select_tensors(net, patterns, selected, selected + count);
-
-    free(selected);
-    return status;
+    return select_tensors(net, patterns);
 }
