@@ -9,7 +9,6 @@
 
 #include "graph/plan.h"
 #include "model/stage/cuts.h"
-#include "model/tuning/tuning.h"
 
 #include <stdlib.h>
 
@@ -30,16 +29,11 @@ static size_t list_tied(tally_graph *g, const tally_net *net, tally_node **to)
     size_t count = 0;
 
     for (size_t i = net->before; i < net->count - net->after; i++) {
-        const size_t shared = net->layers[i].shared;
-        const tally_tensor *t = shared ? &net->layout->tensors[shared - 1] : NULL;
-        size_t k = 0;
+        const tally_tensor *t = tally_net_tied_tensor(net, i);
 
-        if (!t || t->span.count > 0 || net_is_frozen(net, shared - 1)) continue;
-        to[count] = tally_input(g, NET_TIED, t->span.first,
-                                tally_shape_of(t->dimensions, t->shape));
-        while (to[k] != to[count])
-            k++;
-        count += k == count;
+        if (t)
+            to[count++] = tally_input(g, NET_TIED, t->span.first,
+                                      tally_shape_of(t->dimensions, t->shape));
     }
     return count;
 }

@@ -73,30 +73,31 @@ static tally_status keep_tensors(tally_layout *own, tally_layout *all, size_t fi
 
         t->span = (tally_span){0};
         if (i < first || i >= end) continue;
-        TALLY_TRY(tally_layout_add(own, t->name, t->kind, t->dimensions, t->shape));
-        own->tensors[i - first].decays = t->decays;
+        TALLY_TRY(tally_layout_add_like(own, t));
         t->span = own->tensors[i - first].span;
     }
     all->length = own->length;
     return TALLY_OK;
 }
 
-static bool is_shared_earlier(const tally_net *net, size_t i)
+tally_tensor *tally_net_tied_tensor(const tally_net *net, size_t i)
 {
+    const size_t shared = net->layers[i].shared;
+
+    if (!shared || net_is_frozen(net, shared - 1)) return NULL;
     for (size_t k = net->before; k < i; k++)
-        if (net->layers[k].shared == net->layers[i].shared) return true;
-    return false;
+        if (net->layers[k].shared == shared) return NULL;
+    tally_tensor *t = &net->layout->tensors[shared - 1];
+
+    return t->span.count == 0 ? t : NULL;
 }
 
 static void place_tied_tensors(tally_net *net)
 {
     for (size_t i = net->before; i < net->count - net->after; i++) {
-        size_t shared = net->layers[i].shared;
-        tally_tensor *t = shared ? &net->all_weights.tensors[shared - 1] : NULL;
+        tally_tensor *t = tally_net_tied_tensor(net, i);
 
-        if (!t || t->span.count > 0 || net_is_frozen(net, shared - 1) ||
-            is_shared_earlier(net, i))
-            continue;
+        if (!t) continue;
         const tally_shape shape = tally_shape_of(t->dimensions, t->shape);
 
         t->span.first = net->tied_length;

@@ -18,6 +18,10 @@ bool tally_net_is_of_other_stage(const tally_net *net, const char *tensor);
  * backward pass ends at layer i. */
 bool tally_net_trains_before(const tally_net *net, size_t i);
 
+/* The trained tensor of an earlier stage that layer i is the first of this stage to share;
+ * otherwise NULL. */
+tally_tensor *tally_net_tied_tensor(const tally_net *net, size_t i);
+
 /* Activation checkpointing (graph/recompute.h) at the cuts of a network whose forward pass
  * is w.  Call it when g has all its outputs. */
 void tally_net_recompute(const tally_net *net, tally_graph *g, const net_weights *w);

@@ -26,6 +26,13 @@ void tally_tuning_adapter_shapes(const tally_net *net, size_t tensor, tally_shap
 
 /* ---- the layout ---- */
 
+tally_status tally_layout_add_like(tally_layout *to, const tally_tensor *t)
+{
+    TALLY_TRY(tally_layout_add(to, t->name, t->kind, t->dimensions, t->shape));
+    to->tensors[to->count - 1].decays = t->decays;
+    return TALLY_OK;
+}
+
 static tally_status add_adapter(const tally_net *net, size_t i, tally_layout *trained)
 {
     const char *weight = net->layout->tensors[i].name;
@@ -52,9 +59,8 @@ static tally_status place_layer(tally_net *net, tally_layer *l, tally_layout *tr
         t->span = (tally_span){0};
         if (net->tuning->tensors[i].is_adapted) TALLY_TRY(add_adapter(net, i, trained));
         if (net_is_frozen(net, i)) continue;
-        TALLY_TRY(tally_layout_add(trained, t->name, t->kind, t->dimensions, t->shape));
+        TALLY_TRY(tally_layout_add_like(trained, t));
         t->span = trained->tensors[trained->count - 1].span;
-        trained->tensors[trained->count - 1].decays = t->decays;
     }
     l->span = (tally_span){first, trained->length - first};
     return TALLY_OK;
@@ -94,13 +100,6 @@ static bool is_copied(const tally_net *net, const tally_layer *owner)
     return false;
 }
 
-static tally_status add_like(tally_layout *to, const tally_tensor *t)
-{
-    TALLY_TRY(tally_layout_add(to, t->name, t->kind, t->dimensions, t->shape));
-    to->tensors[to->count - 1].decays = t->decays;
-    return TALLY_OK;
-}
-
 /* A layer initializes all its tensors at once, so a stage has all or none of them. */
 static tally_status lay_out_layer(const tally_net *net, size_t i)
 {
@@ -109,7 +108,7 @@ static tally_status lay_out_layer(const tally_net *net, size_t i)
     tally_layout *whole = &net->tuning->whole;
 
     for (size_t k = l->first_tensor; k < l->first_tensor + l->tensors; k++) {
-        TALLY_TRY(add_like(whole, &net->layout->tensors[k]));
+        TALLY_TRY(tally_layout_add_like(whole, &net->layout->tensors[k]));
         if (is_read) continue;
         whole->length -= whole->tensors[k].span.count;
         whole->tensors[k].span.count = 0;
@@ -125,7 +124,7 @@ static tally_status list_frozen(const tally_net *net, size_t first, size_t end)
         const tally_tensor *own = &t->whole.tensors[i];
 
         if (!net_is_frozen(net, i) || own->span.count == 0) continue;
-        TALLY_TRY(add_like(&t->frozen, own));
+        TALLY_TRY(tally_layout_add_like(&t->frozen, own));
         t->frozen.tensors[t->frozen.count - 1].span = own->span;
     }
     return TALLY_OK;

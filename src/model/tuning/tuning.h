@@ -48,6 +48,9 @@ static inline bool net_is_frozen(const tally_net *net, size_t tensor)
     return net->tuning && net->tuning->tensors[tensor].frozen.at;
 }
 
+/* Adds a tensor with the name, kind, shape and weight decay of t. */
+tally_status tally_layout_add_like(tally_layout *to, const tally_tensor *t);
+
 /* Reduces `trained`, the objective's layout, to what is trained.  Of a pipeline
  * stage, only its own layers count. */
 tally_status tally_tuning_place(tally_net *net, tally_layout *trained);
