@@ -2,12 +2,13 @@
 
 #include "model/logits.h"
 
+#include "model/graphs.h"
+
 /* Large batches are split so that no activation has more values than this. */
 enum { ACTIVATION_MOST = 1 << 26 };
 
 tally_status tally_logits_open(tally_logits *l, net_options o)
 {
-    TALLY_TRY(tally_precision_open(&l->precision, o.precision));
     /* An objective needs a loss; this one accepts any output, and is never computed. */
     o.loss = "squared";
     o.batch = 1;
@@ -20,7 +21,6 @@ void tally_logits_close(tally_logits *l)
     tally_graph_plan_close(l->plan);
     tally_graph_close(l->graph);
     tally_objective_close(&l->net);
-    tally_precision_close(&l->precision);
     *l = (tally_logits){0};
 }
 
@@ -35,7 +35,7 @@ static size_t largest_batch(const tally_net *net)
 
 static tally_status plan(tally_logits *l, const tally_net *net, size_t batch)
 {
-    const tally_precision_ops *precision = l->precision.ops;
+    const tally_precision *precision = &tally_net_graphs(&l->net)->precision;
     net_weights weights = {0};
 
     tally_graph_plan_close(l->plan);
@@ -44,9 +44,9 @@ static tally_status plan(tally_logits *l, const tally_net *net, size_t batch)
     l->capacity = 0;
     tally_graph *g = l->graph = tally_graph_open(TALLY_EVALUATES);
     if (!g) return TALLY_FAIL(MEMORY, "no memory for a graph");
-    tally_graph_compute_in(g, precision->compute);
-    if (precision->round)
-        tally_graph_round_by(g, precision->round, l->precision.options);
+    tally_graph_compute_in(g, precision->ops->compute);
+    if (precision->ops->round)
+        tally_graph_round_by(g, precision->ops->round, precision->options);
     tally_output(g, tally_net_nodes(net, g, false, &weights), 0, 0);
     tally_net_weights_close(&weights);
     TALLY_TRY(tally_graph_plan_open(&l->plan, g, batch));

@@ -7,8 +7,7 @@
 
 typedef struct tally_logits {
     tally_objective net; /* has the layers, the layout and the buffers */
-    tally_precision precision;
-    tally_graph *graph; /* owned, as is the plan; NULL before the first pass */
+    tally_graph *graph;  /* owned, as is the plan; NULL before the first pass */
     tally_graph_plan *plan;
     size_t capacity; /* samples that the plan has memory for */
 } tally_logits;
