@@ -90,7 +90,7 @@ if(openblas_openmp)
 endif()
 
 # ---- comm ----
-tally_test(comm comm/comm.c comm/transport/mpi/launcher.c comm/transport/mpi/settings.c comm/transport/self.c comm/transport/sim/sim.c comm/collective/sum.c
+tally_test(comm comm/comm.c comm/transport/mpi/launcher.c comm/transport/mpi/settings.c comm/transport/self.c comm/transport/sim/sim.c comm/collective/sum.c comm/collective/reduce.c
   comm/collective/choice.c comm/collective/sharded.c comm/collective/alltoall.c comm/task.c comm/nodes.c
   comm/transport/mpi/slice.c comm/recovery/snapshot_store.c comm/monitor/trail.c comm/monitor/trace.c comm/monitor/survey.c comm/monitor/datagram.c
   comm/recovery/failure_detector.c comm/recovery/membership.c IN double nompi)
