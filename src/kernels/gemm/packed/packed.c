@@ -75,8 +75,10 @@ static tally_runs next_block(const job *j, const tally_lines *all, size_t first,
     const size_t size = tally_stored_size(l.first.type);
 
     if (l.transposed)
-        return (tally_runs){l.first.at, l.depth, l.count * size, l.stride * size};
-    return (tally_runs){l.first.at, l.count, l.depth * size, l.stride * size};
+        return (tally_runs){(uintptr_t)l.first.at, l.depth, l.count * size,
+                            l.stride * size};
+    return (tally_runs){(uintptr_t)l.first.at, l.count, l.depth * size,
+                        l.stride * size};
 }
 
 static size_t count_tiles(const job *j, size_t rows, size_t columns)
@@ -99,10 +101,6 @@ static void multiply_tiles(job *j, tally_packed_tile t)
         t.bias = bias ? bias + first : NULL;
         t.c = c + first;
         t.columns = tally_min(kernel->columns, columns - first);
-        for (size_t i = 0; i < t.rows; i++) {
-            __builtin_prefetch(t.c + i * t.row_c + (t.columns - 1) / 2, 1);
-            __builtin_prefetch(t.c + i * t.row_c + t.columns - 1, 1);
-        }
         tally_prefetcher_advance(&j->next_a);
         tally_prefetcher_advance(&j->next_b);
         kernel->multiply(&t);

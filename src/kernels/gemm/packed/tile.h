@@ -20,7 +20,7 @@ enum { BYTES = 16, ROWS = 6, VECTORS = 4 };
 enum { BYTES = 16, ROWS = 3, VECTORS = 4 };
 #endif
 
-enum { WIDTH = BYTES / 4, COLUMNS = VECTORS * WIDTH, STEPS = 2 /* unrolled */ };
+enum { WIDTH = BYTES / 4, COLUMNS = VECTORS * WIDTH, STEPS = 4 /* unrolled */ };
 
 typedef int32_t words __attribute__((vector_size(BYTES)));
 typedef float floats __attribute__((vector_size(BYTES)));
@@ -72,6 +72,13 @@ INLINE void multiply_rows(size_t rows, const tally_packed_tile *t)
     const size_t depth = t->words;
     words sum[ROWS][VECTORS] = {{{0}}};
 
+    UNROLLED
+    for (size_t i = 0; i < rows; i++) {
+        const tally_real *c = t->c + (i < t->rows ? i : 0) * t->row_c;
+
+        __builtin_prefetch(c + t->columns - 1, 1);
+        if (VECTORS * BYTES > 64) __builtin_prefetch(c + (t->columns - 1) / 2, 1);
+    }
     for (const float *x = a, *y = b + TALLY_PANEL; x < a + depth;
          x += STEPS, y += STEPS * TALLY_PANEL) {
         UNROLLED
