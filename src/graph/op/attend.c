@@ -21,7 +21,6 @@
 #include "graph/op/attend.h"
 
 #include "graph/op/heads.h"
-#include "kernels/vector/exp_negative.h"
 
 enum { QKV, POSITIONS, CACHE };
 
@@ -48,35 +47,24 @@ static void shape(tally_graph *g, tally_node *y)
     y[1].shape.size[2] = o->heads;
 }
 
-/* s[0..n) <- softmax(s) times the returned sum, for whole panels.  *log_sum <- the
- * log-sum-exp of s, unless NULL. */
-static tally_real exponentiate(tally_real *s, size_t n, tally_real *log_sum)
+/* n: whole panels. */
+static tally_real maximum(const tally_real *s, size_t n)
 {
+    tally_lanes top = repeat(s[0]);
     tally_real most = s[0];
-    tally_lanes part[TALLY_PARTS] = {{0}}, top = repeat(most);
 
     for (size_t j = 0; j < n; j += TALLY_LANES)
         top = tally_lanes_choose(load(s + j) > top, load(s + j), top);
     for (size_t k = 0; k < TALLY_LANES; k++)
         if (top[k] > most) most = top[k];
-    for (size_t j = 0; j < n; j += TALLY_STRIDE)
-        for (size_t k = 0; k < TALLY_PARTS; k++) {
-            tally_real *at = s + j + k * TALLY_LANES;
-            tally_lanes power = tally_lanes_exp_negative(load(at) - most);
-
-            part[k] += power;
-            store(power, at);
-        }
-    const tally_real sum = tally_add_parts(part);
-
-    if (log_sum) *log_sum = (tally_real)((double)most + log((double)sum));
-    return sum;
+    return most;
 }
 
 /* The matrices of a task.  kt and v are in the KV cache if there is one. */
 typedef struct workspace {
     tally_panels q, s, y; /* of one block of queries */
     tally_panels kt, v;
+    tally_prefetcher next;
 } workspace;
 
 static size_t values_per_thread(const tally_heads *h)
@@ -122,11 +110,11 @@ static void load_keys(const tally_heads *h, const tally_head_task *t,
 }
 
 /* The block of queries from token `first` of the sequence on. */
-static void attend(const tally_heads *h, const tally_head_task *t, const workspace *r,
+static void attend(const tally_heads *h, const tally_head_task *t, workspace *r,
                    size_t first)
 {
     const tally_call *c = h->call;
-    const size_t heads = h->o->heads, count = least(t->length - first, TALLY_QUERIES);
+    const size_t heads = h->o->heads, count = least(t->length - first, h->queries);
     const size_t position = start_of(h) + first,
                  at = (t->first + first) * heads + t->head;
     const tally_key_range keys = tally_keys_of(h, position, count);
@@ -143,31 +131,51 @@ static void attend(const tally_heads *h, const tally_head_task *t, const workspa
         r->y
     };
     const tally_real *q = c->x[QKV]->at + tally_queries_at(h, t) + first * h->step;
-    tally_real *y = c->y[0]->at + at * h->width, sum[TALLY_QUERIES];
+    tally_real *y = c->y[0]->at + at * h->width, most[TALLY_QUERIES];
 
     tally_panels_copy(r->q, q, h->step, count, h->width, h->scale);
-    tally_panels_multiply(&scores, h->o->uses_fma);
+    tally_panels_multiply(&scores, h->o->uses_fma, &r->next);
     for (size_t i = 0; i < count; i++) {
-        tally_real *s = r->s.at + i * h->stride;
-
-        tally_prefetch_row(y + i * heads * h->width, h->width);
-        if (first + count + i < t->length)
-            tally_prefetch_row(q + (count + i) * h->step, h->width);
-        tally_mask_scores(h, keys, position + i, s);
-        sum[i] = exponentiate(s, keys.padded,
-                              c->y[1]->at ? c->y[1]->at + at + i * heads : NULL);
+        tally_mask_scores(h, keys, position + i, r->s.at + i * h->stride);
+        most[i] = maximum(r->s.at + i * h->stride, keys.padded);
     }
-    tally_panels_multiply(&output, h->o->uses_fma);
-    for (size_t i = 0; i < count; i++)
-        tally_panels_read(tally_panels_from(r->y, i, 0), 1, h->width, 1 / sum[i],
+    tally_exponentiate(h, count, r->s.at, keys.padded, most);
+    tally_panels_multiply(&output, h->o->uses_fma, &r->next);
+    for (size_t i = 0; i < count; i++) {
+        const tally_real sum =
+            tally_sum_across(r->s.at + i * h->stride, NULL, keys.padded);
+
+        tally_panels_read(tally_panels_from(r->y, i, 0), 1, h->width, 1 / sum,
                           y + i * heads * h->width, 0);
+        if (c->y[1]->at)
+            c->y[1]->at[at + i * heads] =
+                (tally_real)((double)most[i] + log((double)sum));
+    }
+}
+
+/* Prefetches for the task that this thread will probably take after t. */
+static void prefetch_after(const tally_heads *h, tally_head_task t, tally_prefetcher *p)
+{
+    const size_t tiles = tally_head_tiles(h, &t, 2), all = h->o->heads * h->width;
+
+    if (!tally_heads_seek(h, &t, t.number + h->threads)) return;
+    const tally_real *x = h->call->x[QKV]->at, *k = x + tally_keys_at(h, &t);
+    const tally_runs blocks[] = {
+        tally_head_runs(h, &t, h->call->y[0]->at + t.first * all + t.head * h->width,
+                        all),
+        tally_head_runs(h, &t, x + tally_queries_at(h, &t), h->step),
+        tally_head_runs(h, &t, k + h->kv_heads * h->width, h->step),
+        tally_head_runs(h, &t, k, h->step),
+    };
+
+    tally_prefetcher_start(p, blocks, t.has_new_keys ? 4 : 2, tiles);
 }
 
 static void work(void *heads, size_t thread)
 {
     tally_heads *h = heads;
     tally_real *at = (tally_real *)h->call->room + thread * values_per_thread(h);
-    workspace r;
+    workspace r = {0};
 
     r.q = tally_take_block(&at, h->padded);
     r.y = tally_take_block(&at, h->padded);
@@ -175,7 +183,8 @@ static void work(void *heads, size_t thread)
     for (tally_head_task t = {0}; tally_heads_next(h, &t);) {
         place_keys(h, h->o->capacity ? cache_of(h, t.kv_head) : at, &r);
         if (t.has_new_keys && !h->o->capacity) load_keys(h, &t, &r);
-        for (size_t i = 0; i < t.length; i += TALLY_QUERIES)
+        prefetch_after(h, t, &r.next);
+        for (size_t i = 0; i < t.length; i += h->queries)
             attend(h, &t, &r, i);
     }
 }

@@ -10,7 +10,6 @@
 
 #include "graph/graph.h"
 #include "graph/op/heads.h"
-#include "kernels/vector/exp_negative.h"
 #include "kernels/vector/ranges.h"
 
 enum { QKV, Y, LOG_SUM, DY, POSITIONS };
@@ -19,6 +18,7 @@ enum { QKV, Y, LOG_SUM, DY, POSITIONS };
 typedef struct workspace {
     tally_panels q, dy, dq, p, e; /* of one block of queries */
     tally_panels kt, vt, k, dk, dv;
+    tally_prefetcher next;
 } workspace;
 
 static size_t values_per_thread(const tally_heads *h)
@@ -30,7 +30,7 @@ static size_t values_per_thread(const tally_heads *h)
 static workspace workspace_of(const tally_heads *h, size_t thread)
 {
     tally_real *at = (tally_real *)h->call->room + thread * values_per_thread(h);
-    workspace r;
+    workspace r = {0};
 
     r.q = tally_take_block(&at, h->padded);
     r.dy = tally_take_block(&at, h->padded);
@@ -61,41 +61,51 @@ static size_t workspace_bytes(const tally_call *c)
     return (h.threads * values_per_thread(&h) + sums) * sizeof(tally_real);
 }
 
-/* p <- exp(p - l), e <- p (e - along), for whole panels. */
-static void softmax_gradient(tally_real *p, tally_real *e, size_t n, tally_real l,
+/* e <- p (e - along), for whole panels. */
+static void softmax_gradient(const tally_real *p, tally_real *e, size_t n,
                              tally_real along)
 {
-    for (size_t j = 0; j < n; j += TALLY_LANES) {
-        const tally_lanes power = tally_lanes_exp_negative(load(p + j) - l);
-
-        store(power, p + j);
-        store(power * (load(e + j) - along), e + j);
-    }
+    for (size_t j = 0; j < n; j += TALLY_LANES)
+        store(load(p + j) * (load(e + j) - along), e + j);
 }
 
-/* Prefetches where a token's gradients go, and what the next block reads in its place. */
-INLINE void prefetch(const tally_heads *h, const tally_head_task *t, size_t token)
+/* Prefetches where the gradients of t go, and what this thread will probably read next. */
+static void prefetch_after(const tally_heads *h, tally_head_task t, tally_prefetcher *p)
 {
     const tally_call *c = h->call;
-    const size_t q = tally_queries_at(h, t), next = token + TALLY_QUERIES;
-    const size_t y = ((t->first + next) * h->o->heads + t->head) * h->width;
-    const tally_real *dx = c->y[0]->at + token * h->step;
+    const size_t tiles = tally_head_tiles(h, &t, 5), all = h->o->heads * h->width;
+    const size_t to_values = h->kv_heads * h->width;
+    tally_runs blocks[8];
+    size_t n = 0;
 
-    tally_prefetch_row(dx + q, h->width);
-    tally_prefetch_row(dx + tally_keys_at(h, t), h->width);
-    tally_prefetch_row(dx + tally_keys_at(h, t) + h->kv_heads * h->width, h->width);
-    if (next >= t->length) return;
-    tally_prefetch_row(c->x[QKV]->at + q + next * h->step, h->width);
-    tally_prefetch_row(c->x[Y]->at + y, h->width);
-    tally_prefetch_row(c->x[DY]->at + y, h->width);
+    if (h->group == 1) {
+        const tally_real *dk = c->y[0]->at + tally_keys_at(h, &t);
+
+        blocks[n++] = tally_head_runs(h, &t, dk, h->step);
+        blocks[n++] = tally_head_runs(h, &t, dk + to_values, h->step);
+    }
+    if (tally_heads_seek(h, &t, t.number + h->threads)) {
+        const size_t q = tally_queries_at(h, &t), y = t.first * all + t.head * h->width;
+        const tally_real *k = c->x[QKV]->at + tally_keys_at(h, &t);
+
+        blocks[n++] = tally_head_runs(h, &t, c->y[0]->at + q, h->step);
+        blocks[n++] = tally_head_runs(h, &t, c->x[QKV]->at + q, h->step);
+        blocks[n++] = tally_head_runs(h, &t, c->x[Y]->at + y, all);
+        blocks[n++] = tally_head_runs(h, &t, c->x[DY]->at + y, all);
+        if (t.has_new_keys) {
+            blocks[n++] = tally_head_runs(h, &t, k, h->step);
+            blocks[n++] = tally_head_runs(h, &t, k + to_values, h->step);
+        }
+    }
+    tally_prefetcher_start(p, blocks, n, tiles);
 }
 
 /* The block of queries from token `first` of the sequence on. */
-static void backward_block(const tally_heads *h, const tally_head_task *t,
-                           const workspace *r, size_t first)
+static void backward_block(const tally_heads *h, const tally_head_task *t, workspace *r,
+                           size_t first)
 {
     const tally_call *c = h->call;
-    const size_t heads = h->o->heads, count = least(t->length - first, TALLY_QUERIES);
+    const size_t heads = h->o->heads, count = least(t->length - first, h->queries);
     const size_t at = (t->first + first) * heads + t->head;
     const size_t q = tally_queries_at(h, t) + first * h->step;
     const tally_key_range keys = tally_keys_of(h, first, count);
@@ -114,24 +124,26 @@ static void backward_block(const tally_heads *h, const tally_head_task *t,
         {per_key, pt, r->dy, tally_panels_from(r->dv, keys.begin, 0), .add = true},
     };
     /* clang-format on */
+    tally_real log_sum[TALLY_QUERIES];
 
     tally_panels_copy(r->q, c->x[QKV]->at + q, h->step, count, h->width, h->scale);
     tally_panels_copy(r->dy, c->x[DY]->at + at * h->width, heads * h->width, count,
                       h->width, 1);
     for (size_t i = 0; i < 2; i++)
-        tally_panels_multiply(&before[i], h->o->uses_fma);
+        tally_panels_multiply(&before[i], h->o->uses_fma, &r->next);
+    for (size_t i = 0; i < count; i++) {
+        tally_mask_scores(h, keys, first + i, r->p.at + i * h->stride);
+        log_sum[i] = c->x[LOG_SUM]->at[at + i * heads];
+    }
+    tally_exponentiate(h, count, r->p.at, keys.padded, log_sum);
     for (size_t i = 0; i < count; i++) {
         const tally_real *y = c->x[Y]->at + (at + i * heads) * h->width;
-        tally_real *p = r->p.at + i * h->stride;
 
-        prefetch(h, t, first + i);
-        tally_mask_scores(h, keys, first + i, p);
-        softmax_gradient(p, r->e.at + i * h->stride, keys.padded,
-                         c->x[LOG_SUM]->at[at + i * heads],
+        softmax_gradient(r->p.at + i * h->stride, r->e.at + i * h->stride, keys.padded,
                          tally_sum_across(r->dy.at + i * h->padded, y, h->width));
     }
     for (size_t i = 0; i < 3; i++)
-        tally_panels_multiply(&after[i], h->o->uses_fma);
+        tally_panels_multiply(&after[i], h->o->uses_fma, &r->next);
     tally_panels_read(r->dq, count, h->width, h->scale, c->y[0]->at + q, h->step);
 }
 
@@ -161,17 +173,18 @@ static void store_keys(const tally_heads *h, const tally_head_task *t,
 static void work(void *heads, size_t thread)
 {
     tally_heads *h = heads;
-    const workspace r = workspace_of(h, thread);
+    workspace r = workspace_of(h, thread);
 
     for (tally_head_task t = {0}; tally_heads_next(h, &t);) {
         const size_t bytes = t.length * TALLY_PANEL * sizeof(tally_real);
 
         if (t.has_new_keys) load_keys(h, &t, &r);
+        prefetch_after(h, t, &r.next);
         for (size_t k = 0; k < h->padded; k += TALLY_PANEL) {
             memset(tally_panels_from(r.dk, 0, k).at, 0, bytes);
             memset(tally_panels_from(r.dv, 0, k).at, 0, bytes);
         }
-        for (size_t i = 0; i < t.length; i += TALLY_QUERIES)
+        for (size_t i = 0; i < t.length; i += h->queries)
             backward_block(h, &t, &r, i);
         store_keys(h, &t, &r);
     }

@@ -10,10 +10,11 @@
 
 #include "graph/op/panels.h"
 #include "kernels/machine/team.h"
+#include "kernels/vector/exp_negative.h"
 
 #include <stdatomic.h>
 
-enum { TALLY_QUERIES = 24 }; /* in a block */
+enum { TALLY_QUERIES = 24 }; /* in a block, at most */
 
 typedef struct tally_heads {
     const tally_call *call;
@@ -26,6 +27,7 @@ typedef struct tally_heads {
     size_t step;                 /* values per token of the operand */
     size_t keys;                 /* padded: the most that a sequence has */
     size_t stride;               /* between the rows of a block of scores */
+    size_t queries;              /* in a block */
     size_t threads;
     tally_real scale;
     atomic_size_t next; /* the first task that no thread has taken */
@@ -51,6 +53,8 @@ static inline void tally_heads_open(tally_heads *h, const tally_call *c,
     h->padded = tally_attend_padded(h->width);
     h->keys = tally_attend_padded(o->capacity ? o->capacity : h->length);
     h->stride = h->keys | TALLY_PANEL; /* an odd number of cache lines */
+    /* In short sequences smaller blocks save more masked scores than they cost. */
+    h->queries = h->length <= 256 ? TALLY_PANEL : TALLY_QUERIES;
     h->scale = (tally_real)tally_attend_scale(o, h->width);
 }
 
@@ -65,18 +69,20 @@ static inline void tally_heads_share(tally_heads *h, size_t keys,
 
 /* A thread's current task.  It starts zeroed. */
 typedef struct tally_head_task {
+    size_t number;
     size_t first, length; /* the tokens of the sequence */
     size_t head, kv_head;
     bool has_new_keys; /* they are not those of the thread's previous task */
     size_t sequences;  /* up to and including this one */
 } tally_head_task;
 
-/* Takes the next task; false when there is none. */
-static inline bool tally_heads_next(tally_heads *h, tally_head_task *t)
+/* Advances t to a later task; false when there is none of that number. */
+static inline bool tally_heads_seek(const tally_heads *h, tally_head_task *t,
+                                    size_t number)
 {
-    const size_t number = atomic_fetch_add_explicit(&h->next, 1, memory_order_relaxed);
     const size_t previous = t->kv_head;
 
+    t->number = number;
     t->head = number % h->o->heads;
     t->kv_head = t->head / h->group;
     t->has_new_keys = t->kv_head != previous;
@@ -92,6 +98,13 @@ static inline bool tally_heads_next(tally_heads *h, tally_head_task *t)
     return true;
 }
 
+/* Takes the next task; false when there is none. */
+static inline bool tally_heads_next(tally_heads *h, tally_head_task *t)
+{
+    return tally_heads_seek(
+        h, t, atomic_fetch_add_explicit(&h->next, 1, memory_order_relaxed));
+}
+
 /* Offsets in the operand, at the first token of a task; its values follow its keys by
  * kv_heads × width. */
 static inline size_t tally_queries_at(const tally_heads *h, const tally_head_task *t)
@@ -102,6 +115,24 @@ static inline size_t tally_queries_at(const tally_heads *h, const tally_head_tas
 static inline size_t tally_keys_at(const tally_heads *h, const tally_head_task *t)
 {
     return t->first * h->step + (h->o->heads + t->kv_head) * h->width;
+}
+
+/* The rows of a task's head, from x on, in an array that has `step` values per token. */
+static inline tally_runs tally_head_runs(const tally_heads *h, const tally_head_task *t,
+                                         const tally_real *x, size_t step)
+{
+    return (tally_runs){(uintptr_t)x, t->length, h->width * sizeof *x,
+                        step * sizeof *x};
+}
+
+/* About how many tiles a task computes in so many matrix multiplications. */
+static inline size_t tally_head_tiles(const tally_heads *h, const tally_head_task *t,
+                                      size_t products)
+{
+    const size_t depth = tally_max(h->padded, 2 * h->queries);
+
+    return 1 + products * t->length * t->length / 2 * h->padded /
+                   (6 * 2 * TALLY_LANES * depth);
 }
 
 /* The first key that the query at a position sees. */
@@ -131,8 +162,48 @@ static inline void tally_mask_scores(const tally_heads *h, tally_key_range keys,
 {
     for (size_t j = 0; j < tally_first_key(h, position) - keys.begin; j++)
         s[j] = -(tally_real)INFINITY;
-    for (size_t j = position + 1 - keys.begin; j < keys.padded; j++)
-        s[j] = -(tally_real)INFINITY;
+    const size_t seen = position + 1 - keys.begin;
+    tally_lanes_mask kept = tally_lanes_where(((uint64_t)1 << seen % TALLY_LANES) - 1);
+
+    for (size_t j = seen - seen % TALLY_LANES; j < keys.padded; j += TALLY_LANES) {
+        store(tally_lanes_choose(kept, load(s + j), repeat(-(tally_real)INFINITY)),
+              s + j);
+        kept = (tally_lanes_mask){0};
+    }
+}
+
+INLINE void tally_exponentiate_rows(bool fma, size_t rows, tally_real *s, size_t stride,
+                                    size_t n, const tally_real *shift)
+{
+    for (size_t j = 0; j < n; j += TALLY_LANES) {
+        tally_lanes x[TALLY_CHAINS];
+
+        UNROLLED
+        for (size_t i = 0; i < rows; i++)
+            x[i] = load(s + i * stride + j) - shift[i];
+        tally_lanes_exp_negative_each(fma, rows, x);
+        UNROLLED
+        for (size_t i = 0; i < rows; i++)
+            store(x[i], s + i * stride + j);
+    }
+}
+
+/* s[i][j] <- exp(s[i][j] - shift[i]) in a block of scores; n: whole panels. */
+static inline void tally_exponentiate(const tally_heads *h, size_t rows, tally_real *s,
+                                      size_t n, const tally_real *shift)
+{
+    size_t i = 0;
+
+    for (; h->o->uses_fma && i + TALLY_CHAINS <= rows; i += TALLY_CHAINS)
+        tally_exponentiate_rows(true, TALLY_CHAINS, s + i * h->stride, h->stride, n,
+                                shift + i);
+    for (; i + TALLY_CHAINS <= rows; i += TALLY_CHAINS)
+        tally_exponentiate_rows(false, TALLY_CHAINS, s + i * h->stride, h->stride, n,
+                                shift + i);
+    for (; h->o->uses_fma && i < rows; i++)
+        tally_exponentiate_rows(true, 1, s + i * h->stride, h->stride, n, shift + i);
+    for (; i < rows; i++)
+        tally_exponentiate_rows(false, 1, s + i * h->stride, h->stride, n, shift + i);
 }
 
 /* ---- the matrices of a task; each takes its values from *at on ---- */

@@ -10,7 +10,8 @@
 #include "graph/op/across.h"
 #include "graph/op/attend.h"
 #include "kernels/gemm/gemm.h"
-#include "kernels/vector/fma.h"
+#include "kernels/vector/prefetcher.h"
+#include "kernels/vector/transpose.h"
 
 /* Element (i, j) is at[i * row + j / 16 * panel + j % 16]; row-major has panel = 16. */
 typedef struct tally_panels {
@@ -59,19 +60,20 @@ static inline void tally_panels_read(tally_panels from, size_t rows, size_t widt
                               x + i * step + k, width - k);
 }
 
-/* The rows of a head are too short and too far apart for the hardware to prefetch. */
-INLINE void tally_prefetch_row(const tally_real *x, size_t width)
-{
-    for (size_t k = 0; k < width; k += 64 / sizeof *x)
-        __builtin_prefetch(x + k, 0, 2);
-}
-
 /* Columns [first, first + rows) of `to` <- the rows of x; the rest of the panel <- 0. */
 static inline void tally_panels_transpose(tally_panels to, size_t first,
                                           const tally_real *x, size_t step, size_t rows,
                                           size_t width)
 {
-    for (size_t i = 0; first + i < tally_attend_padded(first + rows); i++) {
+    size_t i = 0;
+
+#ifndef TALLY_DOUBLE
+    for (; first % 8 == 0 && width % 8 == 0 && i + 8 <= rows; i += 8)
+        for (size_t k = 0; k < width; k += 8)
+            tally_transpose_8x8(x + i * step + k, step,
+                                to.at + tally_panels_offset(to, k, first + i), to.row);
+#endif
+    for (; first + i < tally_attend_padded(first + rows); i++) {
         tally_real *column = to.at + tally_panels_offset(to, 0, first + i);
 
         for (size_t k = 0; k < width; k++)
@@ -129,15 +131,17 @@ INLINE void tally_tile(const tally_panel_product *p, size_t row, size_t column,
 
 /* All tiles from `column` on that are `vectors` wide.  Returns the next column. */
 INLINE size_t tally_tiles(const tally_panel_product *p, size_t column, size_t vectors,
-                          bool fma)
+                          bool fma, tally_prefetcher *next)
 {
     const size_t rows = p->size.rows, width = vectors * TALLY_LANES;
 
     for (; column + width <= p->size.columns; column += width) {
         size_t i = 0;
 
-        for (; i + 6 <= rows && i + 8 != rows; i += 6)
+        for (; i + 6 <= rows && i + 8 != rows; i += 6) {
+            tally_prefetcher_advance(next);
             tally_tile(p, i, column, 6, vectors, fma);
+        }
         for (; i + 4 <= rows; i += 4)
             tally_tile(p, i, column, 4, vectors, fma);
         for (; i < rows; i++)
@@ -146,21 +150,24 @@ INLINE size_t tally_tiles(const tally_panel_product *p, size_t column, size_t ve
     return column;
 }
 
-INLINE void tally_all_tiles(const tally_panel_product *p, bool fma)
+INLINE void tally_all_tiles(const tally_panel_product *p, bool fma,
+                            tally_prefetcher *next)
 {
-    const size_t wide = TALLY_PARTS == 1 ? tally_tiles(p, 0, 4, fma) : 0;
-    const size_t done = tally_tiles(p, wide, 2, fma);
+    const size_t wide = TALLY_PARTS == 1 ? tally_tiles(p, 0, 4, fma, next) : 0;
+    const size_t done = tally_tiles(p, wide, 2, fma, next);
 
     if (done < p->size.columns && 2 * TALLY_LANES > TALLY_PANEL)
-        tally_tiles(p, done, 1, fma);
+        tally_tiles(p, done, 1, fma, next);
 }
 
-static inline void tally_panels_multiply(const tally_panel_product *p, bool fma)
+/* Advances `next` with each tile of 6 rows. */
+static inline void tally_panels_multiply(const tally_panel_product *p, bool fma,
+                                         tally_prefetcher *next)
 {
     if (fma)
-        tally_all_tiles(p, true);
+        tally_all_tiles(p, true, next);
     else
-        tally_all_tiles(p, false);
+        tally_all_tiles(p, false, next);
 }
 
 #endif
