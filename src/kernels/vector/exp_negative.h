@@ -69,14 +69,14 @@ INLINE void tally_lanes_exp_negative_each(bool fma, size_t n, tally_lanes *x)
 #endif
 }
 
-static inline tally_lanes tally_lanes_exp_negative(tally_lanes x)
+INLINE tally_lanes tally_lanes_exp_negative(tally_lanes x)
 {
     tally_lanes_exp_negative_each(false, 1, &x);
     return x;
 }
 
 /* 1 / (1 + e^-x) */
-static inline tally_lanes tally_lanes_sigmoid(tally_lanes x)
+INLINE tally_lanes tally_lanes_sigmoid(tally_lanes x)
 {
     const tally_lanes e = tally_lanes_exp_negative(-tally_lanes_abs(x));
 
