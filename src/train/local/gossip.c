@@ -111,6 +111,14 @@ static void close(tally_mix *m)
     free(o);
 }
 
+const char *gossip_warning(const tally_mix *m)
+{
+    if (m->ops != &tally_mix_gossip) return NULL;
+    const gossiper *o = m->inner;
+
+    return o->method->warning ? o->method->warning(o) : NULL;
+}
+
 /* ---- the verbs ---- */
 
 static tally_status steer(tally_mix *m, const tally_step *t, tally_real *w,

@@ -9,6 +9,7 @@
 
 #include <math.h>
 #include <stdio.h>
+#include <string.h>
 
 /* ---- weights ---- */
 
@@ -202,4 +203,37 @@ Test(gossip, a_radius_that_clips_nothing_gives_the_plain_average)
 
     cr_assert(epsilon_eq(dbl, loss_of("mix=gossip:graph=ring,method=clipped,tau=1e9"),
                          plain, 1e-4 * plain));
+}
+
+static void count_warning(void *count, const char *message)
+{
+    *(int *)count += strstr(message, "f defaults to 0") != NULL;
+}
+
+static int warnings_of(const char *comm, const char *options)
+{
+    char settings[128];
+    int count = 0;
+    errand e = {
+        .rows = 20,
+        .settings = settings,
+        .observer = {.warned = count_warning, .context = &count}
+    };
+
+    snprintf(settings, sizeof settings, "steps=1 batch=2 mix=gossip:%s", options);
+    expect_ok(errand_run(&e, comm));
+    errand_close(&e);
+    return count;
+}
+
+Test(gossip, clipping_warns_where_its_default_tolerates_no_attacker)
+{
+    cr_assert(eq(int, warnings_of("sim:ranks=3", "method=clipped"), 1));
+    cr_assert(eq(int, warnings_of("sim:ranks=4", "method=clipped"), 1));
+    cr_assert(eq(int, warnings_of("sim:ranks=5", "method=clipped,graph=star"), 1));
+    cr_assert(eq(int, warnings_of("sim:ranks=5", "method=clipped"), 0));
+    cr_assert(eq(int, warnings_of("sim:ranks=4", "method=clipped,graph=complete"), 0));
+    cr_assert(eq(int, warnings_of("sim:ranks=4", "method=clipped,f=1"), 0));
+    cr_assert(eq(int, warnings_of("sim:ranks=4", "method=clipped,tau=1"), 0));
+    cr_assert(eq(int, warnings_of("sim:ranks=4", "method=adapt"), 0));
 }

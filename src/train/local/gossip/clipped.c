@@ -89,5 +89,20 @@ static tally_status open(gossiper *o, const tally_real *w)
     return tally_arena_check(&o->memory, "%d neighbors", p->comm->size);
 }
 
+/* With f = 0 the radius grows with the distance of an attacker, who is not held back. */
+static const char *warning(const gossiper *o)
+{
+    if (!isnan(o->f) || !isnan(o->tau)) return NULL;
+    for (int rank = 0; rank < o->graph.ranks; rank++) {
+        int neighbors = gossip_graph_in_degree(&o->graph, 0, rank);
+
+        if (neighbors == 1 || neighbors == 2)
+            return "mix gossip: f defaults to 0 at ranks with fewer than 3 neighbors, "
+                   "so method=clipped does not protect them; use a denser graph, such "
+                   "as complete with 4 or more ranks, or set f or tau";
+    }
+    return NULL;
+}
+
 const gossip_method gossip_clipped = {
-    .weigh = gossip_graph_weight, .open = open, .mix = mix};
+    .weigh = gossip_graph_weight, .open = open, .warning = warning, .mix = mix};

@@ -170,7 +170,7 @@ bool gossip_graph_joins(const gossip_graph *g, uint64_t step, int to, int from)
     return false;
 }
 
-static int received(const gossip_graph *g, uint64_t step, int to)
+int gossip_graph_in_degree(const gossip_graph *g, uint64_t step, int to)
 {
     int count = 0;
 
@@ -196,7 +196,8 @@ double gossip_graph_weight(const gossip_graph *g, uint64_t step, int to, int fro
         if (j != to) rest -= gossip_graph_weight(g, step, to, j);
     if (to == from) return rest;
     if (!gossip_graph_joins(g, step, to, from)) return 0;
-    int a = received(g, step, to), b = received(g, step, from);
+    int a = gossip_graph_in_degree(g, step, to),
+        b = gossip_graph_in_degree(g, step, from);
 
     return 1.0 / (1 + (a > b ? a : b));
 }

@@ -38,6 +38,9 @@ void gossip_graph_close(gossip_graph *g);
 /* Whether `from` sends to `to` in a step; there are no self-loops. */
 bool gossip_graph_joins(const gossip_graph *g, uint64_t step, int to, int from);
 
+/* How many ranks send to `to` in a step. */
+int gossip_graph_in_degree(const gossip_graph *g, uint64_t step, int to);
+
 /* How much `from` counts for `to`: 1 in all for each `to`. */
 double gossip_graph_weight(const gossip_graph *g, uint64_t step, int to, int from);
 
