@@ -322,6 +322,7 @@ expect 2 "needs a run folder" "$TALLY" report
 expect 2 "has no option --ouput" "$TALLY" report sums --ouput x
 expect 2 "format=pdf is not one of html|markdown" "$TALLY" report sums --format pdf
 expect 2 "--out needs a value" "$TALLY" report sums --out
+if ! "$TALLY" report sums --out --sums.md >/dev/null 2>&1 || [ ! -s ./--sums.md ]; then fail "a value that begins with --"; fi
 expect 2 "--out is given twice" "$TALLY" report sums -o a -o b
 expect 3 "nowhere holds no run: there is no manifest.json" "$TALLY" report nowhere
 mkdir empty

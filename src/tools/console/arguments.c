@@ -247,9 +247,10 @@ static bool asks_for_help(const cli_grammar *g, const char *word)
     return true;
 }
 
-/* words[*at] is this flag, which the user called `name`. */
-static tally_status read_flag(const cli_flag *flag, const char *name, int count,
-                              char *const *words, int *at)
+/* words[*at] is this flag, which the user called `name`.  With `any`, its value may be a next
+ * word that begins with "--". */
+static tally_status read_flag(const cli_flag *flag, const char *name, bool any,
+                              int count, char *const *words, int *at)
 {
     const char *equals = strchr(words[*at], '=');
 
@@ -258,6 +259,7 @@ static tally_status read_flag(const cli_flag *flag, const char *name, int count,
         return equals ? TALLY_FAIL(OPTION, "--%s takes no value", name) : TALLY_OK;
     const char *value = value_of(equals, count, words, at);
 
+    if (!value && any && *at + 1 < count) value = words[++*at];
     if (!value || !*value) return TALLY_FAIL(OPTION, "--%s needs a value", name);
     return keep_text(flag, value);
 }
@@ -271,7 +273,7 @@ static tally_status read_option(const cli_grammar *g, int count, char *const *wo
     snprintf(name, sizeof name, "%.*s", (int)strcspn(word, "="), word);
     const cli_flag *flag = own_flag(g->flags, name);
 
-    if (flag) return read_flag(flag, name, count, words, at);
+    if (flag) return read_flag(flag, name, false, count, words, at);
     if (!tally_config_knows(name, &nearest)) return unknown(g, name, nearest);
     if (g->takes && !g->takes(tally_config_field(name, field)))
         return TALLY_FAIL(OPTION, "%s does not use --%s", g->command, name);
@@ -341,7 +343,7 @@ tally_status cli_arguments_read_own(
             snprintf(name, sizeof name, "%.*s", (int)strcspn(word + 2, "="), word + 2);
         const cli_flag *flag = own_flag(flags, name);
 
-        TALLY_TRY(flag ? read_flag(flag, name, count, words, &i)
+        TALLY_TRY(flag ? read_flag(flag, name, true, count, words, &i)
                        : other(job, words[i]));
     }
     return TALLY_OK;

@@ -39,8 +39,8 @@ typedef struct cli_grammar {
 tally_status cli_arguments_read(const cli_grammar *grammar, int count,
                                 char *const *words, tally_run *run);
 
-/* The same for a command that takes no options of a run; -o is --out.  Every argument that
- * is not one of the flags goes to other(job, argument). */
+/* The same for a command that takes no options of a run; -o is --out, and a value may begin
+ * with "--".  Every argument that is not one of the flags goes to other(job, argument). */
 tally_status cli_arguments_read_own(
     const cli_flag *flags, int count, char *const *words,
     tally_status (*other)(void *job, const char *argument), void *job);
