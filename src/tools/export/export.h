@@ -38,8 +38,8 @@ tally_status export_language_model(tally_inference *m, const export_request *r);
 
 /* The metadata of safetensors and ONNX files, as JSON texts. */
 typedef struct export_metadata {
-    const char
-        *description; /* the options of the model and its data, with a checksum */
+    /* The options of the model and its data, with a checksum. */
+    const char *description;
     const char *classes;
     const char *schema; /* NULL: the data has none */
 } export_metadata;

@@ -2,7 +2,8 @@
 
 #include "tools/export/translate.h"
 
-/* Other operations, except views and the elementwise ones of operators.c, are expanded by their definition. */
+/* Other operations, except views and the elementwise ones of operators.c, are expanded by
+ * their definition. */
 static const struct {
     const tally_operation *op;
     onnx_writer *write;

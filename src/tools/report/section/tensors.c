@@ -147,7 +147,6 @@ static void write_shares(report_page *p, const report_run *r, const char *label)
 /* The pictures of all runs, and what the colours of links are. */
 static tally_status draw(report_page *p)
 {
-
     if (!p->draws) return TALLY_OK;
     if (p->count > REPORT_DRAWN_MOST) {
         sheet_say(&p->sheet, "Too many runs to plot; see the tables.");
