@@ -11,6 +11,7 @@
 #include "kernels/vector/dot.h"
 #include "model/hessian.h"
 #include "model/net.h"
+#include "model/tuning/tuning.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/weights/import.h"
@@ -160,6 +161,15 @@ static tally_status report(const job *j, const tally_run *run, const product *p)
     return json ? cli_json_print(json) : TALLY_FAIL(MEMORY, "no memory for JSON");
 }
 
+static void warn_of_freeze(const tally_run *run)
+{
+    const char *freeze = run->options->freeze;
+
+    if (!freeze || strcmp(freeze, "none") == 0 || tally_tuned_net(&run->net)) return;
+    cli_say(stderr, "tally: warning: ",
+            "the product is that of all weights, including those that --freeze names");
+}
+
 static tally_status compute(const void *context, tally_run *run)
 {
     const job *j = context;
@@ -169,6 +179,7 @@ static tally_status compute(const void *context, tally_run *run)
     learner_peers peers;
     uint64_t step;
 
+    if (c->rank == 0) warn_of_freeze(run);
     TALLY_TRY(tally_agree(c, open_product(j, run, &p, &arena)));
     TALLY_TRY(cli_saved_load(run, j->weights, &step));
     learner_peers_open(&peers, c);

@@ -15,6 +15,7 @@ tensor() {
 }
 
 same_tensor() { cmp -s <(tensor "$1" "$3") <(tensor "$2" "$3"); }
+near() { awk -v a="$1" -v b="$2" 'BEGIN { exit !(a != "" && (a - b) ^ 2 <= (1e-3 * b) ^ 2) }'; }
 
 # ---- any model ----
 
@@ -28,6 +29,23 @@ rm -r "$work/base"
 [ "$(train --resume "$work/resumed" --steps 4 | field test_loss)" = "${loss:-none}" ] || fail "resuming with --freeze"
 "$TALLY" export "$work/frozen" -o "$work/frozen.safetensors" --quiet || fail "export with --freeze"
 [ "$("$TALLY" eval "$work/frozen.safetensors" --json | field loss | cut -c1-6)" = "${loss:0:6}" ] || fail "eval with --freeze"
+
+# A probe of the saved weights measures the trained ones, as it does during training; hvp takes all and says so.
+probe=(--probe "trace:rows=8,samples=2")
+saved_trace() { "$TALLY" probe "$@" "${probe[@]}" --json | grep -o '"value":[^,}]*' | head -1 | cut -d: -f2; }
+train --data mnist1k --init-from "$work/frozen" --freeze 'conv*' "${probe[@]}" --steps 1 \
+    --output "$work/traced" >/dev/null
+trace=$(grep probe/trace/trace "$work/traced/metrics.jsonl" | field value)
+"$TALLY" export "$work/traced" -o "$work/traced.safetensors" --quiet
+near "$(saved_trace "$work/traced" --comm sim:ranks=2)" "$trace" || fail "probe with --freeze"
+near "$(saved_trace "$work/traced.safetensors" --freeze 'conv*')" "$trace" || fail "probe of an export with --freeze"
+all=$(saved_trace "$work/traced" --freeze none)
+near "${all:-$trace}" "$trace" && fail "probe with --freeze none"
+train --data digits --model mlp:hidden=4 --freeze dense1 --steps 1 --output "$work/small" >/dev/null
+"$TALLY" export "$work/small" -o "$work/v.safetensors" --quiet
+"$TALLY" hvp "$work/small" --vector "$work/v.safetensors" --output "$work/hv.safetensors" 2>&1 >/dev/null |
+    grep -q "all weights" || fail "hvp with --freeze"
+
 expect 2 "dense9 matches no tensor" train --freeze dense1+dense9
 expect 2 "leaves nothing to train" train --freeze 'weight+bias'
 expect 2 "Hugging Face" train --adapter lora

@@ -26,6 +26,9 @@ tally_status run_size_holdout(tally_run *run);
 tally_status run_record_base_model(tally_run *run);
 tally_status run_read_initial_weights(tally_run *run);
 
+/* tuning.c: the run's model without freezing, as its checkpoints have it.  Local. */
+tally_status run_open_unfrozen(const tally_run *run, tally_objective *whole);
+
 /* optimization.c: the step count, the learner with its initial weights, the schedules and
  * the gradient buckets.  Local. */
 tally_status run_open_optimization(tally_run *run);

@@ -67,8 +67,7 @@ static tally_status read_weights(const tally_run *run, const tally_objective *f,
     return TALLY_OK;
 }
 
-/* The file has all tensors, so it is read into the same model without freezing. */
-static tally_status read_frozen_too(const tally_run *run, const tally_net *net)
+tally_status run_open_unfrozen(const tally_run *run, tally_objective *whole)
 {
     const tally_config *o = run->options;
     const net_options plain = {.model = o->model,
@@ -77,9 +76,16 @@ static tally_status read_frozen_too(const tally_run *run, const tally_net *net)
                                .source = run->net.source,
                                .batch = 1,
                                .is_inference = true};
+
+    return tally_net_open_with(whole, &plain);
+}
+
+/* The file has all tensors, so it is read into the same model without freezing. */
+static tally_status read_frozen_too(const tally_run *run, const tally_net *net)
+{
     tally_objective whole;
 
-    TALLY_TRY(tally_net_open_with(&whole, &plain));
+    TALLY_TRY(run_open_unfrozen(run, &whole));
     tally_status status = read_weights(run, &whole, &whole.layout, net->tuning->values);
 
     tally_objective_close(&whole);

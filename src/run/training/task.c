@@ -7,6 +7,8 @@
 #include "run/setup/stages.h"
 #include "train/trainer.h"
 
+#include <string.h>
+
 static tally_status write_metric(void *context, const char *name, double value)
 {
     tally_run *run = context;
@@ -66,6 +68,12 @@ tally_status run_task_describe(const tally_config *o, const tally_source *source
     return tally_task_supervised.open(f, NULL, &terms);
 }
 
+/* Probes measure only the trained weights, so they need the network of training. */
+static bool probes_frozen_model(const tally_config *o)
+{
+    return strcmp(o->probe, "none") != 0 && o->freeze && strcmp(o->freeze, "none") != 0;
+}
+
 tally_status run_task_open(run_task *t, tally_run *run)
 {
     const tally_config *o = run->options;
@@ -76,7 +84,7 @@ tally_status run_task_open(run_task *t, tally_run *run)
         network_terms(o, tally_attack_source(&run->attack, &run->source), &split);
     const tally_about *about;
 
-    terms.is_inference = run->like != NULL;
+    terms.is_inference = run->like && !probes_frozen_model(o);
     terms.sampler = &run->sampler;
     terms.workers = run->workers;
     terms.worker = o->pipeline > 1 ? run_replica_of(run)

@@ -3,8 +3,10 @@
 #include "tools/console/saved_run.h"
 
 #include "base/declaration.h"
+#include "model/tuning/tuning.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
+#include "run/setup/setup.h"
 #include "run/weights/import.h"
 #include "tools/console/words.h"
 
@@ -100,11 +102,13 @@ tally_status cli_split_parse(const char *command, const char *name, tally_split 
 
 /* All ranks use rank 0's checkpoint: the run may save a newer one meanwhile, and the
  * disks of two nodes may hold different ones. */
-tally_status cli_saved_load(tally_run *run, const char *path, uint64_t *step)
+static tally_status load(tally_run *run, const tally_objective *f, tally_real *w,
+                         const char *path, uint64_t *step)
 {
-    const tally_objective *f = &run->net;
-    tally_checkpoint what = {
-        .layout = &f->layout, .w = run->w, .kept = &f->kept, .buffers = f->buffers};
+    tally_checkpoint what = {.layout = &f->layout,
+                             .w = w,
+                             .kept = &run->net.kept,
+                             .buffers = run->net.buffers};
     tally_comm *c = run->comm;
     tally_status status = TALLY_OK;
     char why[512] = "";
@@ -113,9 +117,23 @@ tally_status cli_saved_load(tally_run *run, const char *path, uint64_t *step)
     *step = what.step;
     if (!status && why[0]) cli_say(stderr, "tally: warning: ", why);
     TALLY_TRY(tally_agree(c, status));
-    TALLY_TRY(tally_broadcast(c, 0, run->w, f->layout.length * sizeof *run->w));
-    TALLY_TRY(tally_broadcast(c, 0, f->buffers, f->kept.length * sizeof *run->w));
-    return TALLY_OK;
+    TALLY_TRY(tally_broadcast(c, 0, w, f->layout.length * sizeof *w));
+    return tally_broadcast(c, 0, what.buffers, what.kept->length * sizeof *w);
+}
+
+/* Frozen tensors that are not in the files of a base model are in the checkpoint. */
+tally_status cli_saved_load(tally_run *run, const char *path, uint64_t *step)
+{
+    const tally_net *net = tally_tuned_net(&run->net);
+    tally_objective whole = {0};
+
+    if (!net || !net->tuning->values) return load(run, &run->net, run->w, path, step);
+    tally_status status = tally_agree(run->comm, run_open_unfrozen(run, &whole));
+
+    if (!status) status = load(run, &whole, net->tuning->values, path, step);
+    tally_objective_close(&whole);
+    tally_tuning_copy_trained(net, run->w);
+    return status;
 }
 
 /* ---- the command ---- */
