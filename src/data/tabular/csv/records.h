@@ -5,8 +5,9 @@
 
 #include "data/io/stream.h"
 
-/* Limits on the number of columns and the length of a cell. */
-enum { TALLY_CELLS_MOST = 100000, TALLY_CELL_MOST = 1 << 20 };
+/* Limits on the number of columns and the length of a cell.  The first is checked when the
+ * array of cells doubles, so it must be a power of two. */
+enum { TALLY_CELLS_MOST = 1 << 17, TALLY_CELL_MOST = 1 << 20 };
 
 typedef struct tally_cell {
     const char *at; /* in the window; trimmed, and without its quotes */

@@ -372,11 +372,37 @@ Test(csv, what_is_beyond_a_limit_is_refused)
     memset(text, ',', n);
     write_text("train", text);
     expect_fail(tally_source_open(&s, spec(",label=y")), FORMAT,
-                "has more than 100000 columns");
+                "has more than 131072 columns");
     free(text);
     write_text("train", "a,y\n1,u\n2,v\n3,w\n");
     expect_fail(tally_source_open(&s, spec(",label=y,classes_most=2")), FORMAT,
                 "line 4, field 2: label w exceeds the limit of classes_most=2 classes");
+}
+
+/* Two rows of single digits: all 0, and all 1. */
+static void write_columns(size_t columns)
+{
+    char *text = malloc(4 * columns);
+
+    for (size_t i = 0; i < 2 * columns; i++) {
+        text[2 * i] = i < columns ? '0' : '1';
+        text[2 * i + 1] = (i + 1) % columns ? ',' : '\n';
+    }
+    scratch_write("train", text, 4 * columns);
+    free(text);
+}
+
+Test(csv, the_stated_limit_of_columns_is_exact)
+{
+    tally_source s;
+
+    write_columns(131072);
+    expect_ok(tally_source_open(&s, spec(",label=1")));
+    cr_assert(eq(sz, s.features, 131071));
+    tally_source_close(&s);
+    write_columns(131073);
+    expect_fail(tally_source_open(&s, spec(",label=1")), FORMAT,
+                "line 1 has more than 131072 columns");
 }
 
 Test(csv, options_are_checked)
