@@ -21,10 +21,11 @@
 #include <string.h>
 
 enum {
-    BLOCK_ROWS = 1032,
+    ROWS_AT_ONCE = 48, /* packed together; a multiple of 8 and of a tile */
+    BLOCK_ROWS = 22 * ROWS_AT_ONCE,
     BLOCK_WORDS = 128 * TALLY_WORDS, /* of b */
-    BLOCK_COLUMNS = 512,             /* at most, if the inner dimension is short */
-    ROWS_AT_ONCE = 48 /* packed together; a multiple of 8 and of a tile */
+    BLOCK_COLUMNS =
+        16 * TALLY_PACKED_COLUMNS /* at most, if the inner dimension is short */
 };
 
 typedef struct buffers {
@@ -32,6 +33,8 @@ typedef struct buffers {
     float b[BLOCK_WORDS + BLOCK_COLUMNS]; /* with the scales */
     float scratch[TALLY_PACK_SCRATCH];
 } buffers;
+
+_Static_assert(sizeof(buffers) <= 2 << 20, "one huge page");
 
 typedef struct job {
     const tally_gemm *g;

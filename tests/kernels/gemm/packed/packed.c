@@ -263,6 +263,45 @@ Test(packed, int16_has_the_same_bits_on_any_number_of_threads)
     }
 }
 
+/* Blocks have up to 1056 rows, 384 words and, with few words, 512 columns.  A full one
+ * that overran its buffer would spoil the next, where no sanitizer sees it.  Terms are at
+ * most 1, so int16 is off by about 3.5e-4 sqrt(inner) / 3. */
+Test(packed, full_blocks_and_their_remainders_agree_with_blas)
+{
+    static const tally_product full[] = {
+        {2112, 130,  384},
+        {1057, 513,  16 },
+        {49,   1024, 96 },
+        {49,   1024, 192},
+        {97,   256,  385},
+        {1056, 130,  768},
+        {2048, 130,  384},
+    };
+
+    for (size_t n = 0; n < 3 * sizeof full / sizeof *full; n++) {
+        problem x = problem_of((tally_turn)(n % 3), full[n / 3], false);
+        tally_gemm blas = x.g;
+
+        blas.c = copy_of_c(&x);
+        tally_gemm_by(TALLY_BLAS, &blas);
+        for (int int16 = 0; int16 < 2; int16++) {
+            double error = 0;
+
+            tally_gemm_by(int16 ? TALLY_INT16 : TALLY_PACKED, &x.g);
+            for (size_t i = 0; i < x.g.p.rows; i++)
+                for (size_t j = i * x.g.row_c; j < i * x.g.row_c + x.g.p.columns; j++) {
+                    const double off = fabs((double)(x.g.c[j] - blas.c[j]));
+
+                    if (off > error || isnan(off)) error = off;
+                }
+            cr_expect(error < (int16 ? 0.03 : 3e-4), "case %zu, int16 %d: %g", n, int16,
+                      error);
+        }
+        free(blas.c);
+        problem_close(&x);
+    }
+}
+
 Test(packed, small_shapes_stay_in_float)
 {
     cr_expect(tally_gemm_int16_pays((tally_product){128, 512, 784}));
