@@ -14,6 +14,7 @@
 
 #include "kernels/gemm/gemm.h"
 
+#include "kernels/gemm/bf16.h"
 #include "kernels/gemm/onednn.h"
 #include "kernels/gemm/packed/packed.h"
 #include "kernels/gemm/streaming.h"
@@ -277,6 +278,10 @@ bool tally_gemm_by(tally_way way, const tally_gemm *g)
     bool done = false;
 
     g = &plain;
+    if (g->panels) {
+        tally_bf16_multiply_panels(g);
+        return true;
+    }
     if (way == TALLY_SGEMM) done = tally_onednn_sgemm(g);
     if (way == TALLY_MATMUL) done = tally_onednn_matmul(g);
     if (way == TALLY_STREAM) done = streams[tally_isa_best()](g);

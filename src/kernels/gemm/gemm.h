@@ -78,7 +78,9 @@ typedef struct tally_gemm {
     size_t row_a, row_b, row_c;
     bool add;
     const uint16_t *half_a,
-        *half_b;            /* in the place of a and b: see kernels/gemm/bf16.h */
+        *half_b; /* in the place of a and b: see kernels/gemm/bf16.h */
+    bool
+        panels; /* half_b is packed as there; turn is NT, and row_b the padded inner size */
     tally_stored stored_b;  /* replaces b if its `at` is set; row_b counts its values */
     bool int16;             /* multiply in 16-bit integers if the shape pays for it */
     const tally_real *bias; /* without add: c <- a b + this row; may be NULL */

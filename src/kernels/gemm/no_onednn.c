@@ -17,6 +17,11 @@ bool tally_onednn_halves(void)
     return false;
 }
 
+bool tally_onednn_reads_panels(void)
+{
+    return false;
+}
+
 bool tally_onednn_sgemm(const tally_gemm *g)
 {
     (void)g;

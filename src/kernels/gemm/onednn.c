@@ -113,7 +113,7 @@ static bool is_alike(const tally_gemm *g, const tally_gemm *h)
     return g->turn == h->turn && g->p.rows == h->p.rows &&
            g->p.columns == h->p.columns && g->p.inner == h->p.inner &&
            g->row_a == h->row_a && g->row_b == h->row_b && g->row_c == h->row_c &&
-           g->add == h->add && !g->half_a == !h->half_a;
+           g->add == h->add && !g->half_a == !h->half_a && g->panels == h->panels;
 }
 
 static size_t hash_of(const tally_gemm *g)
@@ -133,6 +133,14 @@ static bool describe(tally_onednn_desc *s, dnnl_data_type_t type, size_t rows,
     return tally_onednn_desc_strided(s, type, 2, size, step);
 }
 
+static bool describe_b(tally_onednn_desc *s, dnnl_data_type_t type, const tally_gemm *g)
+{
+    dnnl_dims_t size = {(dnnl_dim_t)g->p.inner, (dnnl_dim_t)g->p.columns};
+
+    if (g->panels) return tally_onednn_desc_panels(s, size);
+    return describe(s, type, g->p.inner, g->p.columns, g->row_b, g->turn == TALLY_NT);
+}
+
 static bool describe_primitive(const tally_gemm *g, tally_onednn_desc abc[3],
                                dnnl_primitive_attr_t attributes,
                                dnnl_primitive_desc_t *d)
@@ -141,8 +149,7 @@ static bool describe_primitive(const tally_gemm *g, tally_onednn_desc abc[3],
     dnnl_data_type_t type = g->half_a ? dnnl_bf16 : dnnl_f32;
     bool done =
         describe(&abc[0], type, g->p.rows, g->p.inner, g->row_a, g->turn == TALLY_TN) &&
-        describe(&abc[1], type, g->p.inner, g->p.columns, g->row_b,
-                 g->turn == TALLY_NT) &&
+        describe_b(&abc[1], type, g) &&
         describe(&abc[2], dnnl_f32, g->p.rows, g->p.columns, g->row_c, false) &&
         !dnnl_post_ops_create(&after) && (!g->add || tally_onednn_append_sum(after)) &&
         !dnnl_primitive_attr_set_post_ops(attributes, after) &&
@@ -224,6 +231,32 @@ static compiled *compile(const tally_gemm *g)
     if (done) return k;
     discard(k);
     return NULL;
+}
+
+static bool reads_panels;
+
+static void try_panels(void)
+{
+    static const uint16_t unread;
+    tally_gemm g =
+        tally_gemm_of(TALLY_NT, (tally_product){64, 64, 64}, NULL, NULL, NULL);
+    int before = tally_openmp_threads(1);
+
+    g.half_a = &unread;
+    g.panels = true;
+    compiled *k = tally_onednn_halves() ? compile(&g) : NULL;
+
+    reads_panels = k && !k->refuses;
+    discard(k);
+    tally_openmp_threads(before);
+}
+
+bool tally_onednn_reads_panels(void)
+{
+    static pthread_once_t tried = PTHREAD_ONCE_INIT;
+
+    pthread_once(&tried, try_panels);
+    return reads_panels;
 }
 
 /* ---- the cache ---- */

@@ -16,6 +16,9 @@ bool tally_onednn_pays(void);
 /* Whether it has fast products of bf16 numbers (kernels/gemm/bf16.h) here. */
 bool tally_onednn_halves(void);
 
+/* Whether it has them for a b in panels too. */
+bool tally_onednn_reads_panels(void);
+
 /* Both compute g->c, or return false and leave it as it was: there is no oneDNN, or no
  * memory. */
 bool tally_onednn_sgemm(const tally_gemm *g);

@@ -26,6 +26,20 @@ bool tally_onednn_desc_strided(tally_onednn_desc *s, dnnl_data_type_t type,
                 dnnl_memory_desc_init_by_strides(made, dimensions, size, type, step));
 }
 
+bool tally_onednn_desc_panels(tally_onednn_desc *s, const dnnl_dims_t size)
+{
+#    if DNNL_VERSION_MINOR < 6
+    (void)s, (void)size;
+    return false;
+#    else
+    tally_onednn_desc made = malloc(sizeof *made);
+
+    return made && keep(s, made,
+                        dnnl_memory_desc_init_by_tag(made, 2, size, dnnl_bf16,
+                                                     dnnl_BA16a64b2a));
+#    endif
+}
+
 void tally_onednn_desc_destroy(tally_onednn_desc s)
 {
     free(s);

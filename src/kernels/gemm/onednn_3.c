@@ -11,6 +11,11 @@ bool tally_onednn_desc_strided(tally_onednn_desc *s, dnnl_data_type_t type,
     return !dnnl_memory_desc_create_with_strides(s, dimensions, size, type, step);
 }
 
+bool tally_onednn_desc_panels(tally_onednn_desc *s, const dnnl_dims_t size)
+{
+    return !dnnl_memory_desc_create_with_tag(s, 2, size, dnnl_bf16, dnnl_BA16a64b2a);
+}
+
 void tally_onednn_desc_destroy(tally_onednn_desc s)
 {
     if (s) dnnl_memory_desc_destroy(s);

@@ -22,6 +22,8 @@ typedef const_dnnl_memory_desc_t tally_onednn_const_desc;
 bool tally_onednn_desc_strided(tally_onednn_desc *s, dnnl_data_type_t type,
                                int dimensions, const dnnl_dims_t size,
                                const dnnl_dims_t step);
+/* Describes a matrix of bf16 in the panels of bf16.h; from oneDNN 2.6 on. */
+bool tally_onednn_desc_panels(tally_onednn_desc *s, const dnnl_dims_t size);
 void tally_onednn_desc_destroy(tally_onednn_desc s); /* NULL is fine */
 
 /* Makes the primitive add its result to the destination. */
