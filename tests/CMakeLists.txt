@@ -60,7 +60,7 @@ tally_test(model model/loss_scaling.c model/model.c model/objective.c model/net.
 # ---- precision ----
 tally_test(tuning model/output_loss.c model/tuning/lora.c graph/op/adapted.c IN double)
 tally_test(precision model/precision/conformance.c model/precision/numbers.c model/precision/lns.c model/precision/own.c
-  model/precision/int16.c model/precision/quantization.c IN double)
+  model/precision/bf16.c model/precision/int16.c model/precision/quantization.c IN double)
 
 # ---- penalty, rule, schedule, clip, prox ----
 tally_test(penalty optim/penalty/penalty.c optim/penalty/conformance.c IN double)

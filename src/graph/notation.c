@@ -212,7 +212,10 @@ static tally_node *multiply(tally_graph *g, tally_matmul_form form, tally_node *
 
     if (form == TALLY_MATMUL_TN) flat = false;
     if (flat) a = flat_rows(g, a);
-    tally_node *y = two(g, &tally_op_matmul, &form, factor(g, a), factor(g, b));
+    if (g->compute != TALLY_COMPUTE_BF16 || !tally_matmul_packs(form, &b->shape))
+        b = factor(g, b);
+    tally_node *y = two(g, &tally_op_matmul, &form, factor(g, a), b);
+
     if (!flat) return y;
     s.size[s.count - 1] = b->shape.size[form == TALLY_MATMUL_NN];
     return tally_reshape(g, y, s);

@@ -536,6 +536,9 @@ tally_status tally_graph_plan_measure(tally_graph *g, size_t rows, size_t *bytes
 void tally_graph_plan_close(tally_graph_plan *plan)
 {
     if (!plan) return;
+    for (size_t i = 0; plan->arrays && i < plan->array_count; i++)
+        for (size_t k = 0; k < 2; k++)
+            free(plan->arrays[i].packed[k].at);
     free(plan->steps);
     free(plan->arrays);
     free(plan->outside);

@@ -15,12 +15,20 @@ typedef enum plan_location {
     PLAN_OUTPUT /* the output itself, or plan->aside when accumulating */
 } plan_location;
 
+/* A packed copy of a matrix (factor.c). */
+typedef struct plan_packed {
+    void *at;             /* owned; NULL until it is needed */
+    const tally_real *of; /* NULL: it is out of date */
+} plan_packed;
+
 typedef struct plan_array {
-    tally_values array;
-    tally_shape shape; /* for one row */
+    tally_values array; /* first, so that an operand of a call leads here */
+    tally_shape shape;  /* for one row */
     plan_location location;
     size_t slot, offset;
     size_t aside; /* the offset in plan->aside */
+    plan_packed packed[2];
+    plan_packed *reused; /* `packed` while the plan reuses this input; else NULL */
 } plan_array;
 
 /* An output to write after a step. */
@@ -54,6 +62,7 @@ struct tally_graph_plan {
     size_t rows;                   /* the largest batch size */
     size_t count[TALLY_SETS_MOST]; /* the current batch sizes */
     unsigned overwritten;          /* as in the graph */
+    unsigned reused;               /* as tally_graph_plan_reuse said */
     size_t bytes;                  /* of block, room and aside */
 
     /* The first part of a pass is the steps before `pause`.  The values that it leaves for
@@ -65,6 +74,11 @@ struct tally_graph_plan {
 
 /* Sets shapes and counts to the batch sizes of a pass. */
 void tally_graph_plan_resize(tally_graph_plan *plan, const size_t *count);
+
+/* Promises that the inputs in these slots (bit i: slot i) do not change from a pass that does
+ * not add through the following passes that do.  Their matrices are then packed only once for
+ * all of these passes.  Holds until the next call. */
+void tally_graph_plan_reuse(tally_graph_plan *plan, unsigned slots);
 
 /* Returns the pages of a large workspace to the system, until the plan runs again. */
 void tally_graph_plan_trim(const tally_graph_plan *plan);

@@ -42,6 +42,25 @@ void tally_graph_plan_trim(const tally_graph_plan *plan)
     advise(plan, MADV_DONTNEED);
 }
 
+static void outdate_packed(tally_graph_plan *plan)
+{
+    for (size_t i = 0; i < plan->outside_count; i++)
+        plan->outside[i]->packed[0].of = plan->outside[i]->packed[1].of = NULL;
+}
+
+void tally_graph_plan_reuse(tally_graph_plan *plan, unsigned slots)
+{
+    if (slots == plan->reused) return;
+    plan->reused = slots;
+    outdate_packed(plan);
+    for (size_t i = 0; i < plan->outside_count; i++) {
+        plan_array *a = plan->outside[i];
+
+        a->reused =
+            a->location == PLAN_INPUT && slots >> a->slot & 1 ? a->packed : NULL;
+    }
+}
+
 /* Drops const: inputs and results share the type tally_values. */
 static tally_real *to_read(const tally_real *v)
 {
@@ -143,6 +162,7 @@ static tally_status run_steps(tally_graph_plan *plan, const tally_graph_pass *pa
 tally_status tally_graph_plan_start(tally_graph_plan *plan,
                                     const tally_graph_pass *pass, size_t copy)
 {
+    if (plan->reused && !pass->adds) outdate_packed(plan);
     TALLY_TRY(run_steps(plan, pass, copy, 0, plan->pause));
     for (size_t i = 0; i < plan->move_count; i++) {
         const plan_target *t = &plan->targets[plan->target_count + i];

@@ -288,6 +288,8 @@ tally_status net_graphs_run(net_graphs *n, const net_call *call,
 {
     tally_graph_pass pass = net_pass_of(batch, buffers, n->seed);
     const tally_peers *peers = batch->samples.peers;
+    const bool is_alone = batch->index == 0 && batch->is_last;
+    const unsigned weights = 1U << NET_WEIGHTS | 1U << NET_TIED;
     tally_real unused = 0;
 
     TALLY_TRY(net_graphs_plan(n, call->quantity));
@@ -299,6 +301,8 @@ tally_status net_graphs_run(net_graphs *n, const net_call *call,
     pass.output[UNUSED] = &unused;
     pass.weight /= (double)n->net.labels;
     pass.score = call->score;
+    if (recipes[call->quantity].mode == TALLY_TRAINS)
+        tally_graph_plan_reuse(n->plan[call->quantity], is_alone ? 0 : weights);
     if (batch->is_last) pass.listener = call->listener;
     if (peers) {
         pass.sum = peers->sum;

@@ -11,6 +11,7 @@
 
 #include "model/output_loss.h"
 
+#include "graph/factor.h"
 #include "graph/op/frozen.h"
 #include "kernels/vector/ranges.h"
 #include "model/score.h"
@@ -37,8 +38,9 @@ typedef struct chunk {
     int32_t *label;
     tally_score *score;
     tally_real *h, *z; /* dh replaces h, and dz replaces z */
-    /* In a bf16 graph: rounded copies. */
-    tally_real *half_h, *half_z, *half_w;
+    /* In a bf16 graph: rounded copies, and space to pack a trained W for each turn. */
+    void *half_h, *half_z, *packed[2];
+    const void *w[2]; /* a trained W as the factor of TALLY_NT and of TALLY_NN */
     size_t bytes;
 } chunk;
 
@@ -78,7 +80,10 @@ static chunk chunk_of(const tally_call *c)
     if (c->compute != TALLY_COMPUTE_BF16) return k;
     k.half_h = take(&k, rows * k.width * sizeof *k.h);
     k.half_z = take(&k, rows * k.classes * sizeof *k.z);
-    if (!o->w.at) k.half_w = take(&k, k.classes * k.width * tally_bf16_size());
+    if (o->w.at) return k;
+    k.packed[TALLY_NT] = take(&k, tally_factor_weights_bytes(c, W, TALLY_NT));
+    if (tally_bf16_uses_panels())
+        k.packed[TALLY_NN] = take(&k, tally_factor_weights_bytes(c, W, TALLY_NN));
     return k;
 }
 
@@ -103,23 +108,9 @@ static void gather(chunk *k, size_t most, size_t *next)
     }
 }
 
-/* c <- a b in the precision of the graph; in a bf16 graph both are rounded already. */
-static void multiply(const chunk *k, tally_turn turn, tally_product p, const void *a,
-                     const void *b, bool add, tally_real *c)
-{
-    tally_gemm g = tally_gemm_of(turn, p, a, b, c);
-
-    g.add = add;
-    g.int16 = k->call->compute == TALLY_COMPUTE_INT16;
-    if (k->half_h)
-        tally_bf16_gemm(turn, p, a, b, add, c);
-    else
-        tally_gemm_share(&g);
-}
-
-/* y <- a W^T or a W.  In a bf16 graph `half` <- a, rounded. */
+/* y <- a W^T or a W.  In a bf16 graph `half` is a, rounded; a frozen W rounds it here. */
 static void multiply_by_w(const chunk *k, tally_matmul_form form, const tally_real *a,
-                          tally_real *half, tally_real *y)
+                          void *half, tally_real *y)
 {
     const output_options *o = k->call->options;
     const bool nt = form == TALLY_MATMUL_NT;
@@ -131,8 +122,9 @@ static void multiply_by_w(const chunk *k, tally_matmul_form form, const tally_re
                               k->call->compute, k->count, a, half, y);
         return;
     }
-    multiply(k, nt ? TALLY_NT : TALLY_NN, p, half ? half : a,
-             half ? k->half_w : k->call->x[W]->at, false, y);
+    const tally_turn turn = nt ? TALLY_NT : TALLY_NN;
+
+    tally_factor_multiply(k->call, turn, p, half ? half : a, k->w[turn], false, y);
 }
 
 static void score_rows(const void *context, size_t first, size_t end)
@@ -152,7 +144,7 @@ static void score_rows(const void *context, size_t first, size_t end)
 /* Adds the scores in the order of the tokens, whatever the number of threads. */
 static void forward(chunk *k, tally_score *total)
 {
-    if (k->half_w) tally_bf16_round(k->h, k->count * k->width, k->half_h);
+    if (k->w[TALLY_NT]) tally_factor(k->call, k->h, k->count * k->width, k->half_h);
     multiply_by_w(k, TALLY_MATMUL_NT, k->h, k->half_h, k->z);
     tally_share_range(k->count, k->classes, score_rows, k);
     for (size_t i = 0; i < k->count; i++)
@@ -161,10 +153,11 @@ static void forward(chunk *k, tally_score *total)
 
 static void backward(const chunk *k, bool add, tally_real *dh, tally_real *dw)
 {
-    if (k->half_w) tally_bf16_round(k->z, k->count * k->classes, k->half_z);
+    if (k->w[TALLY_NT]) tally_factor(k->call, k->z, k->count * k->classes, k->half_z);
     if (dw)
-        multiply(k, TALLY_TN, (tally_product){k->classes, k->width, k->count},
-                 k->half_z ? k->half_z : k->z, k->half_h ? k->half_h : k->h, add, dw);
+        tally_factor_multiply(
+            k->call, TALLY_TN, (tally_product){k->classes, k->width, k->count},
+            k->half_z ? k->half_z : k->z, k->half_h ? k->half_h : k->h, add, dw);
     if (!dh) return;
     multiply_by_w(k, TALLY_MATMUL_NN, k->z, k->half_z, k->h);
     for (size_t i = 0; i < k->count; i++)
@@ -193,7 +186,12 @@ static double run_chunks(const tally_call *c, tally_real *dh, tally_real *dw)
     k.differentiates = dh || dw;
     if (dh) memset(dh, 0, c->x[H]->count * sizeof *dh);
     if (dw && chunks == 0) memset(dw, 0, k.classes * k.width * sizeof *dw);
-    if (k.half_w) tally_bf16_round(c->x[W]->at, c->x[W]->count, k.half_w);
+    if (!((const output_options *)c->options)->w.at) {
+        k.w[TALLY_NT] = tally_factor_weights(c, W, TALLY_NT, k.packed[TALLY_NT]);
+        k.w[TALLY_NN] = dh && k.packed[TALLY_NN]
+                            ? tally_factor_weights(c, W, TALLY_NN, k.packed[TALLY_NN])
+                            : k.w[TALLY_NT];
+    }
     for (size_t i = 0, next = 0; i < chunks; i++) {
         gather(&k, labeled * (i + 1) / chunks - labeled * i / chunks, &next);
         forward(&k, &score);
@@ -281,7 +279,6 @@ tally_node *tally_output_loss(tally_graph *g, const tally_loss *l, tally_node *l
     if (z->op != &tally_op_matmul || z->x[1]->shape.count != 2 ||
         *(const tally_matmul_form *)z->options != TALLY_MATMUL_NT)
         return NULL;
-    return tally_apply(
-        g, &output_loss, &(output_options){l, {.shape = z->x[1]->shape}}, 3,
-        (tally_node *[]){unrounded(z->x[0]), labels, unrounded(z->x[1])});
+    return tally_apply(g, &output_loss, &(output_options){l, {.shape = z->x[1]->shape}},
+                       3, (tally_node *[]){unrounded(z->x[0]), labels, z->x[1]});
 }

@@ -66,8 +66,8 @@ static void apply_gelu(const void *context, size_t first, size_t end)
 static tally_status run(const tally_call *c)
 {
     const tally_affine_options *o = c->options;
-    tally_affine_workspace r = tally_affine_workspace_of(c);
-    const void *w = tally_affine_factor(c, c->x[1]->at, c->x[1]->count, r.w);
+    tally_affine_workspace r = tally_affine_workspace_of(c, TALLY_NT);
+    const void *w = tally_factor_weights(c, 1, TALLY_NT, r.w);
     size_t out = c->x[1]->shape.size[0], in = c->x[1]->shape.size[1];
     size_t rows = c->y[0]->count / out, most = tally_affine_rows(in, out);
 
@@ -76,9 +76,9 @@ static tally_status run(const tally_call *c)
         const block k = {c->y[0]->at + first * out,
                          c->y[1]->at ? c->y[1]->at + first * out : NULL, out};
 
-        tally_gemm g = tally_affine_gemm(
+        tally_gemm g = tally_factor_gemm(
             c, TALLY_NT, (tally_product){count, out, in},
-            tally_affine_factor(c, c->x[0]->at + first * in, count * in, r.x), w, k.y);
+            tally_factor(c, c->x[0]->at + first * in, count * in, r.x), w, k.y);
 
         g.bias = c->x[2]->at;
         tally_gemm_share(&g);
@@ -91,7 +91,7 @@ static size_t room(const tally_call *c)
 {
     return c->compute != TALLY_COMPUTE_BF16
                ? 0
-               : tally_affine_workspace_of(c).values * sizeof(tally_real);
+               : tally_affine_workspace_of(c, TALLY_NT).values * sizeof(tally_real);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,

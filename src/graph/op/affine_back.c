@@ -55,7 +55,7 @@ static void prepare_strips(const void *context, size_t first, size_t end)
     }
 }
 
-/* Rows [first, first + count).  w is in the input precision. */
+/* Rows [first, first + count).  w is packed, or NULL without dx. */
 static void backward_block(const tally_call *c, const tally_affine_workspace *r,
                            const void *w, size_t first, size_t count)
 {
@@ -69,14 +69,13 @@ static void backward_block(const tally_call *c, const tally_affine_workspace *r,
                      count, out};
 
     tally_share_range((out + STRIP - 1) / STRIP, count * STRIP, prepare_strips, &k);
-    const void *factor = tally_affine_factor(c, dz, count * out, r->factor);
+    const void *factor = tally_factor(c, dz, count * out, r->factor);
 
     if (dw)
-        tally_affine_multiply(c, TALLY_TN, (tally_product){out, in, count}, factor,
-                              tally_affine_factor(c, x, count * in, r->x), first > 0,
-                              dw);
+        tally_factor_multiply(c, TALLY_TN, (tally_product){out, in, count}, factor,
+                              tally_factor(c, x, count * in, r->x), first > 0, dw);
     if (dx)
-        tally_affine_multiply(c, TALLY_NN, (tally_product){count, in, out}, factor, w,
+        tally_factor_multiply(c, TALLY_NN, (tally_product){count, in, out}, factor, w,
                               false, dx + first * in);
 }
 
@@ -84,8 +83,8 @@ static tally_status run(const tally_call *c)
 {
     size_t out = c->x[1]->shape.size[0], in = c->x[1]->shape.size[1];
     size_t rows = c->x[3]->count / out, most = tally_affine_rows(in, out);
-    tally_affine_workspace r = tally_affine_workspace_of(c);
-    const void *w = tally_affine_factor(c, c->x[1]->at, c->x[1]->count, r.w);
+    tally_affine_workspace r = tally_affine_workspace_of(c, TALLY_NN);
+    const void *w = c->y[0]->at ? tally_factor_weights(c, 1, TALLY_NN, r.w) : NULL;
 
     if (c->y[2]->at) memset(c->y[2]->at, 0, out * sizeof(tally_real));
     if (rows == 0 && c->y[1]->at) memset(c->y[1]->at, 0, out * in * sizeof(tally_real));
@@ -96,7 +95,7 @@ static tally_status run(const tally_call *c)
 
 static size_t room(const tally_call *c)
 {
-    return tally_affine_workspace_of(c).values * sizeof(tally_real);
+    return tally_affine_workspace_of(c, TALLY_NN).values * sizeof(tally_real);
 }
 
 static void define(tally_graph *g, const tally_node *dx, tally_node **to)

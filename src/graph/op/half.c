@@ -1,8 +1,8 @@
 /* half.c — x rounded to bfloat16, as an input of kernels/gemm/bf16.h.
  *
- * The constructors of matrix multiplications insert it in bf16 graphs.  Nothing else
- * may read it: its values are not tally_real.  Its gradient is the identity (the
- * straight-through estimator). */
+ * The constructors of matrix multiplications insert it in bf16 graphs, except for
+ * weights (graph/factor.h).  Nothing else may read it: its values are not tally_real.  Its
+ * gradient is the identity (the straight-through estimator). */
 
 #include "graph/op/op.h"
 #include "kernels/gemm/bf16.h"

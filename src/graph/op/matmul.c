@@ -6,6 +6,7 @@
  *
  * The three forms are closed under differentiation. */
 
+#include "graph/factor.h"
 #include "graph/graph.h"
 #include "graph/op/op.h"
 #include "kernels/gemm/bf16.h"
@@ -55,7 +56,7 @@ static void shape(tally_graph *g, tally_node *y)
     if (a->count == 2 && *form == TALLY_MATMUL_TN) y->shape.set = 0;
 }
 
-/* In a bf16 graph a and b hold bfloat16 values: see half.c. */
+/* a and b hold bfloat16 values: see half.c. */
 static tally_status run_halves(const tally_call *c, tally_product p)
 {
     const char *u = (const char *)c->x[0]->at, *v = (const char *)c->x[1]->at;
@@ -78,6 +79,12 @@ static tally_status run(const tally_call *c)
     tally_product p = product_of(*form, &a->shape, &b->shape);
     tally_real *y = c->y[0]->at, *end = y + c->y[0]->count;
 
+    if (tally_matmul_packs(*form, &b->shape) && y < end) {
+        tally_factor_multiply(c, turns[*form], p, u,
+                              tally_factor_weights(c, 1, turns[*form], c->room), false,
+                              y);
+        return TALLY_OK;
+    }
     if (c->compute == TALLY_COMPUTE_BF16) return run_halves(c, p);
     for (; y < end; y += p.rows * p.columns) {
         tally_gemm_in(c->compute == TALLY_COMPUTE_INT16, turns[*form], p, u, v, false,
@@ -86,6 +93,14 @@ static tally_status run(const tally_call *c)
         v += p.inner * p.columns;
     }
     return TALLY_OK;
+}
+
+static size_t room(const tally_call *c)
+{
+    const tally_matmul_form *form = c->options;
+
+    if (!tally_matmul_packs(*form, &c->x[1]->shape)) return 0;
+    return tally_factor_weights_bytes(c, 1, turns[*form]);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
@@ -113,4 +128,5 @@ const tally_operation tally_op_matmul = {
     .shape = shape,
     .run = run,
     .gradient = gradient,
+    .room = room,
 };

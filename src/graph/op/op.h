@@ -24,6 +24,13 @@ typedef enum tally_matmul_form {
     TALLY_MATMUL_TN
 } tally_matmul_form;
 
+/* Whether b, which then is a matrix of weights, is rounded by the multiplication itself in a
+ * bf16 graph (graph/factor.h).  Other operands are results of half.c. */
+static inline bool tally_matmul_packs(tally_matmul_form form, const tally_shape *b)
+{
+    return form != TALLY_MATMUL_TN && b->count == 2;
+}
+
 typedef struct tally_order {
     size_t at[TALLY_SHAPE_MOST];
 } tally_order;

@@ -109,6 +109,14 @@ static void add_partition(const net_partition *p, size_t stage, rank_memory *m)
             m->largest_stage = s;
 }
 
+/* Two copies in bf16, or one in tally_real, serve all micro-batches of a step. */
+static bool keeps_packed_weights(const memory_job *job, const net_graphs *graphs)
+{
+    return graphs->precision.ops->compute == TALLY_COMPUTE_BF16 &&
+           (job->options.accumulate != 1 || graphs->partition.count ||
+            graphs->is_packed);
+}
+
 static tally_status measure(const memory_job *job, const tally_objective *f,
                             const pipeline_schedule *schedule, size_t stage,
                             rank_memory *m)
@@ -129,6 +137,7 @@ static tally_status measure(const memory_job *job, const tally_objective *f,
         .parameters = f->layout.length,
         .stages_at_most = graphs->partition.count ? graphs->partition.limit
                                                   : net_partition_limit(&graphs->net)};
+    if (keeps_packed_weights(job, graphs)) m->weights += vector;
     if (graphs->partition.count) add_partition(&graphs->partition, stage, m);
     return TALLY_OK;
 }
