@@ -4,7 +4,6 @@
 
 #include "tally/tally.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -30,49 +29,17 @@ static const report_chart divergence = {
     .metrics = {"policy/kl"},
 };
 
-/* ---- what the sections share ---- */
-
-const char *report_format(report_page *p, const char *format, ...)
-{
-    va_list arguments;
-    char *text;
-
-    va_start(arguments, format);
-    if (vasprintf(&text, format, arguments) < 0) text = NULL;
-    va_end(arguments);
-    return tally_arena_adopt(&p->memory, text) ? text : "";
-}
-
-const char *report_shorten(report_page *p, const char *word, size_t most)
-{
-    const char *tail = plot_tail(word, most);
-
-    return report_format(p, "%s%s", tail > word ? "\xe2\x80\xa6" : "", tail);
-}
+/* ---- the metrics of all runs ---- */
 
 static bool begins(const char *name, const char *prefix)
 {
     return strncmp(name, prefix, strlen(prefix)) == 0;
 }
 
-bool report_has_metric(const report_page *p, const char *name)
-{
-    for (size_t i = 0; i < p->metric_count; i++)
-        if (strcmp(p->metrics[i], name) == 0) return true;
-    return false;
-}
-
 static bool has_prefix(const report_page *p, const char *prefix)
 {
     for (size_t i = 0; i < p->metric_count; i++)
         if (begins(p->metrics[i], prefix)) return true;
-    return false;
-}
-
-bool report_has_entries(const report_page *p, const char *name)
-{
-    for (size_t k = 0; k < p->count; k++)
-        if (report_run_has_entries(&p->runs[k], name)) return true;
     return false;
 }
 

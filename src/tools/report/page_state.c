@@ -1,0 +1,39 @@
+/* page_state.c — the strings that a page owns, and what its runs have logged. */
+
+#include "tools/report/page.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+const char *report_format(report_page *p, const char *format, ...)
+{
+    va_list arguments;
+    char *text;
+
+    va_start(arguments, format);
+    if (vasprintf(&text, format, arguments) < 0) text = NULL;
+    va_end(arguments);
+    return tally_arena_adopt(&p->memory, text) ? text : "";
+}
+
+const char *report_shorten(report_page *p, const char *word, size_t most)
+{
+    const char *tail = plot_tail(word, most);
+
+    return report_format(p, "%s%s", tail > word ? "\xe2\x80\xa6" : "", tail);
+}
+
+bool report_has_metric(const report_page *p, const char *name)
+{
+    for (size_t i = 0; i < p->metric_count; i++)
+        if (strcmp(p->metrics[i], name) == 0) return true;
+    return false;
+}
+
+bool report_has_entries(const report_page *p, const char *name)
+{
+    for (size_t k = 0; k < p->count; k++)
+        if (report_run_has_entries(&p->runs[k], name)) return true;
+    return false;
+}
