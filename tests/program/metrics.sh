@@ -109,4 +109,20 @@ wait $! 2>/dev/null
 newest=$(ls -d "$work"/killed/checkpoints/step-???????????? | tail -n 1 | sed 's/.*step-0*//')
 grep -q "{\"step\":$newest,\"name\":\"train/seconds\"" "$work/killed/metrics.jsonl" ||
     fail "no metrics of step $newest: $(tail -n 3 "$work/killed/metrics.jsonl")"
+
+# Between checkpoints each logged step is written at once, not when a buffer is full.
+"$TALLY" train $small --epochs 1000000 --checkpoint-every 100000000 --log-every 7 --out "$work/live" >"$work/out" 2>&1 &
+for _ in $(seq 300); do
+    grep -qs '"train/loss"' "$work/live/metrics.jsonl" && break
+    sleep 0.1
+done
+kill -STOP $!
+for _ in $(seq 100); do
+    grep -q "^State:.T" "/proc/$!/status" && break
+    sleep 0.1
+done
+tail -n 1 "$work/live/metrics.jsonl" | grep -q '/seconds",.*}$' ||
+    fail "an incomplete step: $(tail -n 2 "$work/live/metrics.jsonl")"
+kill -9 $!
+wait $! 2>/dev/null
 finish

@@ -15,6 +15,7 @@
 #include "run/checkpoint/rollback.h"
 #include "run/health/replicas.h"
 #include "run/internals.h"
+#include "run/metrics/metrics.h"
 #include "run/metrics/probes.h"
 #include "run/metrics/quantization.h"
 #include "run/setup/stages.h"
@@ -80,7 +81,8 @@ static tally_status log_progress(tally_run *run, double rate)
     }
     if (run->result.lost_values)
         TALLY_TRY(run_log(run, "lost_values", (double)run->result.lost_values));
-    return job_counters_log(&counters);
+    TALLY_TRY(job_counters_log(&counters));
+    return tally_metrics_flush(run->metrics);
 }
 
 /* ---- the hook ---- */
