@@ -14,7 +14,6 @@
 
 #include "kernels/gemm/gemm.h"
 
-#include "kernels/gemm/bf16.h"
 #include "kernels/gemm/onednn.h"
 #include "kernels/gemm/packed/packed.h"
 #include "kernels/gemm/streaming.h"
@@ -255,8 +254,7 @@ static void by_converting(const tally_gemm *g, size_t i, size_t j)
     } while (k < g->p.inner);
 }
 
-/* For the ways that cannot add a bias: c <- the bias, and they add to c. */
-static tally_gemm start_from_bias(tally_gemm g)
+tally_gemm tally_gemm_start_from_bias(tally_gemm g)
 {
     for (size_t i = 0; g.bias && i < g.p.rows; i++)
         memcpy(g.c + i * g.row_c, g.bias, g.p.columns * sizeof *g.c);
@@ -268,20 +266,17 @@ static tally_gemm start_from_bias(tally_gemm g)
 bool tally_gemm_by(tally_way way, const tally_gemm *g)
 {
     assert(g->p.rows <= INT_MAX && g->p.columns <= INT_MAX && g->p.inner <= INT_MAX);
+    assert(!g->panels);
     assert(!g->stored_b.at || way == TALLY_BLAS || way >= TALLY_PACKED);
     if (way == TALLY_INT16 && tally_packed_multiply(tally_packed_int16(0), g))
         return true;
     if (way == TALLY_PACKED && is_float() &&
         tally_packed_multiply(tally_packed_float(), g))
         return true;
-    const tally_gemm plain = start_from_bias(*g);
+    const tally_gemm plain = tally_gemm_start_from_bias(*g);
     bool done = false;
 
     g = &plain;
-    if (g->panels) {
-        tally_bf16_multiply_panels(g);
-        return true;
-    }
     if (way == TALLY_SGEMM) done = tally_onednn_sgemm(g);
     if (way == TALLY_MATMUL) done = tally_onednn_matmul(g);
     if (way == TALLY_STREAM) done = streams[tally_isa_best()](g);

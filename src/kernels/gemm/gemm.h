@@ -78,9 +78,8 @@ typedef struct tally_gemm {
     size_t row_a, row_b, row_c;
     bool add;
     const uint16_t *half_a,
-        *half_b; /* in the place of a and b: see kernels/gemm/bf16.h */
-    bool
-        panels; /* half_b is packed as there; turn is NT, and row_b the padded inner size */
+        *half_b;            /* in the place of a and b: see kernels/gemm/bf16.h */
+    bool panels;            /* half_b is packed, as NT; only for tally_gemm_share */
     tally_stored stored_b;  /* replaces b if its `at` is set; row_b counts its values */
     bool int16;             /* multiply in 16-bit integers if the shape pays for it */
     const tally_real *bias; /* without add: c <- a b + this row; may be NULL */
@@ -116,6 +115,9 @@ void tally_gemm_serialize_blas(void);
 
 /* The way that tally_gemm_share takes, given the shape and the types of the operands. */
 tally_way tally_gemm_way_of(const tally_gemm *g);
+
+/* For kernels that cannot add a bias: c <- the bias, and the result adds to c. */
+tally_gemm tally_gemm_start_from_bias(tally_gemm g);
 
 /* Computes it by this way, in one thread; by OpenBLAS if the way fails or is not there:
  * false. */

@@ -238,12 +238,16 @@ static bool reads_panels;
 static void try_panels(void)
 {
     static const uint16_t unread;
-    tally_gemm g =
-        tally_gemm_of(TALLY_NT, (tally_product){64, 64, 64}, NULL, NULL, NULL);
+    const tally_gemm g = {
+        .turn = TALLY_NT,
+        .p = {64, 64, 64},
+        .row_a = 64,
+        .row_b = 64,
+        .row_c = 64,
+        .half_a = &unread,
+        .panels = true
+    };
     int before = tally_openmp_threads(1);
-
-    g.half_a = &unread;
-    g.panels = true;
     compiled *k = tally_onednn_halves() ? compile(&g) : NULL;
 
     reads_panels = k && !k->refuses;

@@ -1,5 +1,6 @@
 /* threads.c — shares a matrix multiplication among the threads of a rank. */
 
+#include "kernels/gemm/bf16.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/gemm/packed/packed.h"
 #include "kernels/machine/team.h"
@@ -57,6 +58,17 @@ static grid grid_of(tally_way way, const tally_gemm *g, size_t threads)
     return best;
 }
 
+static void multiply(tally_way way, const tally_gemm *g)
+{
+    if (g->panels) {
+        const tally_gemm plain = tally_gemm_start_from_bias(*g);
+
+        tally_bf16_multiply_panels(&plain);
+    } else {
+        tally_gemm_by(way, g);
+    }
+}
+
 static void multiply_block(const grid *k, size_t part)
 {
     tally_gemm g = *k->whole;
@@ -79,7 +91,7 @@ static void multiply_block(const grid *k, size_t part)
         else
             g.b += in_b;
     }
-    tally_gemm_by(k->way, &g);
+    multiply(k->way, &g);
 }
 
 static void multiply_blocks(void *context, size_t thread)
@@ -114,7 +126,7 @@ void tally_gemm_share(const tally_gemm *g)
     size_t threads = atomic_load(&wanted), blocks = count_blocks(g, way, threads);
 
     if (blocks == 1 || g->p.rows == 0 || g->p.columns == 0) {
-        tally_gemm_by(way, g);
+        multiply(way, g);
         return;
     }
     grid k = grid_of(way, g, blocks);

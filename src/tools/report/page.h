@@ -19,7 +19,7 @@ const char *report_method(report_page *p, const report_run *r);
  * loss "squared". */
 const char *report_shown(report_page *p, const char *option, const char *text);
 
-/* summary.c: whether a run's seconds are those of a virtual clock. */
+/* Whether a run's seconds are those of a virtual clock. */
 bool report_is_simulated(const report_run *r);
 
 /* colours.c: sets colours and groups of the runs; says what they stand for, where names

@@ -37,3 +37,10 @@ bool report_has_entries(const report_page *p, const char *name)
         if (report_run_has_entries(&p->runs[k], name)) return true;
     return false;
 }
+
+bool report_is_simulated(const report_run *r)
+{
+    const char *comm = report_run_option(r, "comm");
+
+    return tally_spec_provides(&tally_comm_family, comm, "simulated_ranks");
+}

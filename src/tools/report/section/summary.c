@@ -169,13 +169,6 @@ static void write_table(report_page *p)
 
 /* ---- what must be known of the numbers ---- */
 
-bool report_is_simulated(const report_run *r)
-{
-    const char *comm = report_run_option(r, "comm");
-
-    return tally_spec_provides(&tally_comm_family, comm, "simulated_ranks");
-}
-
 static const char *const crew_keys[] = {"ranks", "node", NULL};
 
 /* Whether an earlier run was simulated on the same network. */
