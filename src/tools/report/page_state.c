@@ -1,5 +1,8 @@
 /* page_state.c — the strings that a page owns, and what its runs have logged. */
 
+#include "tally/comm.h"
+
+#include "base/declaration.h"
 #include "tools/report/page.h"
 
 #include <stdarg.h>
