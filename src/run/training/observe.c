@@ -81,8 +81,7 @@ static tally_status log_progress(tally_run *run, double rate)
     }
     if (run->result.lost_values)
         TALLY_TRY(run_log(run, "lost_values", (double)run->result.lost_values));
-    TALLY_TRY(job_counters_log(&counters));
-    return tally_metrics_flush(run->metrics);
+    return job_counters_log(&counters);
 }
 
 /* ---- the hook ---- */
@@ -137,6 +136,8 @@ tally_status tally_observe_hook(void *context, const step_event *event)
                               mean(score->loss_sum, (double)score->count), event->rate);
     TALLY_TRY(compare_replicas(run));
     if (logs) TALLY_TRY(log_progress(run, event->rate));
+    /* A checkpoint flushes by itself, and tells all ranks of a full disk. */
+    if (logs && !saves) TALLY_TRY(tally_metrics_flush(run->metrics));
     TALLY_TRY(log_optimizer(run, logs));
     TALLY_TRY(tally_probes_step(run, score, event->rate));
     if (epoch) *loss_sum = *count = 0;
