@@ -24,7 +24,7 @@ enum { PICTURE_MOST = 4096 };
 typedef struct job {
     bool help;
     const char *path, *speed;
-    double pause; /* seconds between pictures */
+    double pause; /* seconds between frames */
 } job;
 
 static bool takes(const char *name)

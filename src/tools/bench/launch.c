@@ -1,6 +1,6 @@
 /* launch.c — starts a bench: reads its words, and checks that all ranks have the same.
  *
- *     each rank to each:   a hash of its command, and as much of it as a sentence holds
+ *     each rank to each:   a hash of its command, and as much as an error message holds
  *
  * Where a bench opens a run its options are compared as in `tally train`; but ranks
  * that measure other sizes, or make other rounds, would wait for each other in vain.
