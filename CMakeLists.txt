@@ -135,6 +135,7 @@ endif()
 # ---- the program ----
 
 include(cmake/cli.cmake)
+include(cmake/switch.cmake)
 if(SKBUILD)
   include(cmake/wheel.cmake)
   return()

@@ -44,7 +44,7 @@ foreach(target ${modules} tally-loader tally-program)
   target_include_directories(${target} PRIVATE include src)
   target_link_libraries(${target} PRIVATE ${CMAKE_DL_LIBS})
 endforeach()
-add_custom_target(tally_wheel DEPENDS ${modules} tally-loader tally-program)
+add_custom_target(tally_wheel DEPENDS ${modules} tally-loader tally-program tally_switch)
 
 set_target_properties(${modules} PROPERTIES INSTALL_RPATH_USE_LINK_PATH ON)
 install(TARGETS ${modules} tally-loader tally-program DESTINATION tally/native)

@@ -85,7 +85,7 @@ def bundle(wheel: pathlib.Path, environment: pathlib.Path, folder: pathlib.Path,
     (tree,) = work.iterdir()
     native = tree / "tally/native"
     libraries = needed_libraries(native / "libtally-openmpi.so", environment)
-    for file in [*native.glob("*.so"), native / "tally"]:
+    for file in [*native.glob("*.so"), native / "tally", native / "tally-switch"]:
         run("patchelf", "--remove-rpath", file)
     staged = work / "lib"
     staged.mkdir()
