@@ -25,6 +25,8 @@
 
 enum { PATH = 8300 }; /* a cgroup folder plus a file name */
 
+enum { MIN_CHECKED = 1 << 18 }; /* bytes; a check reads a dozen files */
+
 /* The file names of one cgroup version. */
 typedef struct file_names {
     const char *limit, *usage;
@@ -144,6 +146,8 @@ double tally_memory_process_limit(char *flag)
 tally_status tally_memory_check(double bytes, const char *what, ...)
 {
     int ranks = atomic_load(&sharers);
+
+    if (bytes * ranks < MIN_CHECKED) return TALLY_OK;
     double limit = (double)tally_memory_limit(), left = (double)tally_memory_left();
     bool fits = bytes * ranks <= limit;
     char subject[256], each[64] = "", flag;
