@@ -17,6 +17,10 @@ add_library(test_hooks OBJECT support/hooks.c)
 tally_test_options(test_hooks)
 target_link_libraries(test_hooks PRIVATE PkgConfig::CRITERION)
 
+# Reference loops that take minutes without optimization.
+set_property(SOURCE comm/cases.c parallel/exchange/cases.c kernels/gemm/gemm.c kernels/conv/conv.c kernels/conv/direct.c
+  support/arrays.c PROPERTY COMPILE_OPTIONS -O2 -ffp-contract=off -Wno-null-dereference)
+
 # ---- base and num ----
 tally_test(base base/aliases.c base/allocation.c base/printable.c base/system/memory.c base/status.c base/option.c base/text.c base/layout.c base/family.c)
 tally_test(num kernels/machine/isa.c kernels/random/random.c kernels/bits/bits.c kernels/machine/team.c kernels/gemm/gemm.c kernels/gemm/bf16.c
