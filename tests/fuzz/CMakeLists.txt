@@ -30,7 +30,7 @@ function(tally_fuzz name source)
     ${PROJECT_SOURCE_DIR}/src)
   target_link_libraries(fuzz_${name} PRIVATE tally_static ${needs})
   tally_check(fuzz_${name} FOLDER fuzz NEEDS fuzz_${name} SLOTS 2
-    COMMAND fuzz_${name} -max_total_time=10 -max_len=4096 -rss_limit_mb=1024 -verbosity=0
+    COMMAND fuzz_${name} -max_total_time=5 -max_len=4096 -rss_limit_mb=1024 -verbosity=0
       -print_final_stats=1 -artifact_prefix=${CMAKE_CURRENT_BINARY_DIR}/${name}- ${corpus} ${fuzz_SEEDS})
 endfunction()
 

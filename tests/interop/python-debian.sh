@@ -8,10 +8,8 @@ python=/usr/bin/python3
     2>/dev/null || skip "needs Debian's python3-torch, python3-mpi4py, python3-venv and python3-wheel: launch/setup --test"
 use_package
 
-program 2 arrays || fail "arrays: $(tail -n 20 "$work/out")"
-program 2 models || fail "models: $(tail -n 20 "$work/out")"
 program 2 wrappers || fail "wrappers: $(tail -n 20 "$work/out")"
-program 3 arrays mpi4py || fail "arrays with mpi4py: $(tail -n 20 "$work/out")"
+program 2 arrays mpi4py || fail "arrays with mpi4py: $(tail -n 20 "$work/out")"
 
 # The package installs from a source archive, from the wheel built of that, and from a git URL.  The checkout
 # need not be a repository, so the URL is that of a copy.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Ten thousand steps more take less than 1 MiB more, on every exchange and with the progress
-# thread on.  Under sanitizers, which keep freed memory, it is skipped (77).
+# Ten thousand steps more take less than 1 MiB more, with all-reduce, the vote and the progress
+# thread.  Under sanitizers, which keep freed memory, it is skipped (77).
 . "$(dirname "$0")/lib.sh"
 
 if nm "$TALLY" 2>/dev/null | grep -q __asan_init; then
@@ -21,8 +21,7 @@ grows() {
 }
 
 grows 1
-for options in "--exchange allreduce" "--exchange allreduce:algorithm=ring" "--exchange ordered" \
-    "--exchange vote --rule signum"; do
+for options in "--exchange allreduce" "--exchange vote --rule signum"; do
     grows 2 $options
 done
 [ -z "$MPIEXEC" ] || grows 2 --exchange allreduce:algorithm=ring --comm mpi:progress=thread

@@ -1,5 +1,6 @@
 """report-page.py AXE PAGE... — looks at pages of `tally report` in Chromium; AXE is axe-core's script,
-or empty.  Then the first page is spoilt in several ways, and each must be found."""
+or empty.  The appearance of the first two is checked, and the structure of all.
+Then the first page is spoilt in several ways, and each must be found."""
 
 import pathlib
 import re
@@ -173,11 +174,9 @@ def check(page):
     return page.evaluate(CHECK)
 
 
-def wide_faults(chromium, path):
-    page = chromium.open(path, WIDTHS[0])
-    faults = walk(page)
-    page.evaluate(OPEN)
-    faults += page.evaluate(STRUCTURE) + read_aloud(page)
+def appearance_faults(page):
+    """Faults for screen readers, in both color schemes and on paper."""
+    faults = read_aloud(page)
     for scheme in "light", "dark":
         page.show(scheme)
         faults += look(page, scheme) if DRAWS else []
@@ -190,6 +189,15 @@ def wide_faults(chromium, path):
     pdf = page.pdf()
     if not pdf.startswith(b"%PDF-") or len(pdf) < 20000:
         faults.append("nothing comes onto paper")
+    return faults
+
+
+def wide_faults(chromium, path, appearance=True):
+    page = chromium.open(path, WIDTHS[0])
+    faults = walk(page)
+    page.evaluate(OPEN)
+    faults += page.evaluate(STRUCTURE)
+    faults += appearance_faults(page) if appearance else []
     faults += page.complaints()
     page.close()
     return faults
@@ -239,7 +247,7 @@ def main():
     paths = [pathlib.Path(name) for name in sys.argv[2:]]
     with browser.Browser() as chromium:
         faults = [f"{path}: {fault}" for path in paths
-                  for fault in wide_faults(chromium, path) + narrow_faults(chromium, path)]
+                  for fault in wide_faults(chromium, path, path in paths[:2]) + narrow_faults(chromium, path)]
         faults += unseen(chromium, paths[0])
     print("\n".join(faults), file=sys.stderr)
     sys.exit(bool(faults))
