@@ -5,7 +5,7 @@
  *
  * The gradient is computed while the chunk's logits exist, so no multiplication is repeated:
  * there are three for a trained W and two for a frozen one.  Tokens without a label cost
- * nothing.
+ * nothing.  Soft-capped logits are z = cap tanh(h W^T / cap).
  *
  * Workspace: the logits of one chunk. */
 
@@ -13,9 +13,11 @@
 
 #include "graph/factor.h"
 #include "graph/op/frozen.h"
+#include "kernels/vector/activation.h"
 #include "kernels/vector/ranges.h"
 #include "model/score.h"
 
+#include <math.h>
 #include <string.h>
 
 enum { H, LABELS, W }; /* operands; a frozen W is in the options instead */
@@ -26,6 +28,7 @@ enum { ROWS_LEAST = 256, ROWS_MOST = 1024, CHUNK_VALUES = 1 << 24 };
 typedef struct output_options {
     const tally_loss *loss;
     tally_frozen w; /* a trained one has only its shape */
+    double cap;     /* of the logits; 0: none */
 } output_options;
 
 typedef struct chunk {
@@ -38,6 +41,7 @@ typedef struct chunk {
     int32_t *label;
     tally_score *score;
     tally_real *h, *z; /* dh replaces h, and dz replaces z */
+    tally_real *tanh;  /* of soft-capped logits; otherwise NULL */
     /* In a bf16 graph: rounded copies, and space to pack a trained W for each turn. */
     void *half_h, *half_z, *packed[2];
     const void *w[2]; /* a trained W as the factor of TALLY_NT and of TALLY_NN */
@@ -77,6 +81,7 @@ static chunk chunk_of(const tally_call *c)
     k.score = take(&k, rows * sizeof *k.score);
     k.h = take(&k, rows * k.width * sizeof *k.h);
     k.z = take(&k, rows * k.classes * sizeof *k.z);
+    if (o->cap > 0) k.tanh = take(&k, rows * k.classes * sizeof *k.tanh);
     if (c->compute != TALLY_COMPUTE_BF16) return k;
     k.half_h = take(&k, rows * k.width * sizeof *k.h);
     k.half_z = take(&k, rows * k.classes * sizeof *k.z);
@@ -127,17 +132,34 @@ static void multiply_by_w(const chunk *k, tally_matmul_form form, const tally_re
     tally_factor_multiply(k->call, turn, p, half ? half : a, k->w[turn], false, y);
 }
 
+static const tally_activation tanh_function = {TALLY_ACTIVATION_TANH};
+
+/* t <- tanh(z / cap), and z <- cap t. */
+static void soft_cap(tally_real *z, size_t n, double cap, tally_real *t)
+{
+    for (size_t i = 0; i < n; i++)
+        t[i] = z[i] * (tally_real)(1 / cap);
+    tally_activation_forward(&tanh_function, t, n, t);
+    for (size_t i = 0; i < n; i++)
+        z[i] = t[i] * (tally_real)cap;
+}
+
 static void score_rows(const void *context, size_t first, size_t end)
 {
     const chunk *k = context;
-    const tally_loss *l = ((const output_options *)k->call->options)->loss;
+    const output_options *o = k->call->options;
+    const tally_loss *l = o->loss;
 
     for (size_t i = first; i < end; i++) {
         tally_real *z = k->z + i * k->classes;
+        tally_real *t = k->tanh ? k->tanh + i * k->classes : NULL;
 
+        if (t) soft_cap(z, k->classes, o->cap, t);
         k->score[i] = (tally_score){0};
         l->ops->score(l, z, &k->label[i], 1, k->classes, k->call->pass->weight,
                       k->differentiates ? z : NULL, &k->score[i]);
+        if (t && k->differentiates)
+            tally_activation_backward(&tanh_function, t, z, k->classes, z);
     }
 }
 
@@ -258,14 +280,36 @@ static tally_node *unrounded(tally_node *x)
     return x->op == &tally_op_half ? x->x[0] : x;
 }
 
+static const tally_node *unreshaped(const tally_node *x)
+{
+    while (x->op == &tally_op_reshape)
+        x = x->x[0];
+    return x;
+}
+
+/* If *z is cap tanh(x / cap), returns the cap and sets *z to x; otherwise returns 0. */
+static double remove_cap(const tally_node **z)
+{
+    const tally_node *outer = *z;
+
+    if (outer->op != &tally_op_times || outer->x[0]->op != &tally_op_tanh) return 0;
+    const tally_node *inner = outer->x[0]->x[0];
+    const double cap = *(const double *)outer->options;
+
+    if (inner->op != &tally_op_times || !(cap > 0) ||
+        fabs(cap * *(const double *)inner->options - 1) > 1e-15)
+        return 0;
+    *z = unreshaped(inner->x[0]);
+    return cap;
+}
+
 tally_node *tally_output_loss(tally_graph *g, const tally_loss *l, tally_node *logits,
                               tally_node *labels)
 {
-    const tally_node *z = logits;
-
     if (g->status || g->round) return NULL;
-    while (z->op == &tally_op_reshape)
-        z = z->x[0];
+    const tally_node *z = unreshaped(logits);
+    const double cap = remove_cap(&z);
+
     if (z->shape.size[z->shape.count - 1] !=
         logits->shape.size[logits->shape.count - 1])
         return NULL;
@@ -273,12 +317,13 @@ tally_node *tally_output_loss(tally_graph *g, const tally_loss *l, tally_node *l
         const tally_frozen_matmul_options *o = z->options;
 
         if (o->form != TALLY_MATMUL_NT || o->adds) return NULL;
-        return tally_apply(g, &output_loss, &(output_options){l, o->w}, 2,
+        return tally_apply(g, &output_loss, &(output_options){l, o->w, cap}, 2,
                            (tally_node *[]){z->x[0], labels});
     }
     if (z->op != &tally_op_matmul || z->x[1]->shape.count != 2 ||
         *(const tally_matmul_form *)z->options != TALLY_MATMUL_NT)
         return NULL;
-    return tally_apply(g, &output_loss, &(output_options){l, {.shape = z->x[1]->shape}},
-                       3, (tally_node *[]){unrounded(z->x[0]), labels, z->x[1]});
+    return tally_apply(g, &output_loss,
+                       &(output_options){l, {.shape = z->x[1]->shape}, cap}, 3,
+                       (tally_node *[]){unrounded(z->x[0]), labels, z->x[1]});
 }
