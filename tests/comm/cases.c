@@ -563,22 +563,26 @@ static tally_status sums_may_be_left(tally_comm *c, void *context)
 }
 
 /* Cheaper than share_of, and as little exact. */
+enum { PERIOD = 1009 }; /* of the shares */
+
 static tally_real cheap_share_of(int rank, size_t i)
 {
-    return (tally_real)((i * 31 + (size_t)rank * 7919) % 1009) / 7 - 71;
+    return (tally_real)((i * 31 + (size_t)rank * 7919) % PERIOD) / 7 - 71;
 }
 
 /* Block k of the ring is the sum from rank k on, around the ring. */
 static tally_status block_is_in_ring_order(tally_comm *c, const tally_real *v, size_t i,
                                            size_t end, int k)
 {
-    for (; i < end; i++) {
-        tally_real sum = cheap_share_of(k, i);
+    tally_real sums[PERIOD];
 
+    for (size_t j = 0; j < PERIOD; j++) {
+        sums[j] = cheap_share_of(k, j);
         for (int r = 1; r < c->size; r++)
-            sum += cheap_share_of((k + r) % c->size, i);
-        CHECK(memcmp(&sum, &v[i], sizeof sum) == 0);
+            sums[j] += cheap_share_of((k + r) % c->size, j);
     }
+    for (; i < end; i++)
+        CHECK(memcmp(&sums[i % PERIOD], &v[i], sizeof *v) == 0);
     return TALLY_OK;
 }
 

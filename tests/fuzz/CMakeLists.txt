@@ -1,5 +1,5 @@
 # Fuzz targets of the readers: clang's libFuzzer over memory, with the sanitizers of the
-# preset.  ctest runs each for ten seconds; by hand: fuzz_idx CORPUS tests/fuzz/seeds/idx
+# preset.  ctest runs each for five seconds; by hand: fuzz_idx CORPUS tests/fuzz/seeds/idx
 
 if(NOT CMAKE_C_COMPILER_ID STREQUAL Clang)
   message(FATAL_ERROR "TALLY_FUZZ needs clang: cmake --preset clang")
