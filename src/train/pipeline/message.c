@@ -3,6 +3,7 @@
 #include "train/pipeline/message.h"
 
 #include "comm/comm.h"
+#include "comm/progress.h"
 
 static tally_status advance(tally_task *t)
 {
@@ -19,8 +20,16 @@ static tally_status start(pipeline_message *m, tally_comm *c, const char *what)
                            .unit = "bytes",
                            .tag = m->request.tag,
                            .amount = m->request.bytes,
-                           .of_some = true};
+                           .of_some = true,
+                           .counted = m->task.counted};
     return tally_task_start(&m->task);
+}
+
+tally_status pipeline_message_open(pipeline_message *m, tally_comm *c)
+{
+    m->task = (tally_task){
+        .comm = c, .requests = &m->request, .request_count = 1, .done = true};
+    return tally_task_open(&m->task);
 }
 
 tally_status pipeline_message_send(pipeline_message *m, tally_comm *c, int to, int tag,
@@ -36,6 +45,16 @@ tally_status pipeline_message_receive(pipeline_message *m, tally_comm *c, int fr
 {
     TALLY_TRY(tally_irecv(c, from, tag, p, most, &m->request));
     return start(m, c, NULL);
+}
+
+bool pipeline_message_is_under_way(const pipeline_message *m)
+{
+    if (!m->task.comm) return false;
+    tally_progress_enter(m->task.comm);
+    const bool done = m->task.done;
+
+    tally_progress_leave(m->task.comm);
+    return !done;
 }
 
 tally_status pipeline_message_wait(pipeline_message *m)
