@@ -25,6 +25,8 @@ typedef struct server_job {
     uint64_t seed, steps;
     uint64_t checkpoint_every; /* steps; 0: the run is not saved */
     double patience;           /* --stall-timeout */
+    int in_flight;             /* the most batches that a worker may hold at once */
+    bool overlaps_on_demand;   /* only those that wait for other hosts take several */
 } server_job;
 
 #endif
