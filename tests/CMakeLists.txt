@@ -19,7 +19,7 @@ target_link_libraries(test_hooks PRIVATE PkgConfig::CRITERION)
 
 # Reference loops that take minutes without optimization.
 set_property(SOURCE comm/cases.c parallel/exchange/cases.c kernels/gemm/gemm.c kernels/conv/conv.c kernels/conv/direct.c
-  support/arrays.c PROPERTY COMPILE_OPTIONS -O2 -ffp-contract=off -Wno-null-dereference)
+  support/arrays.c support/errand.c PROPERTY COMPILE_OPTIONS -O2 -ffp-contract=off -Wno-null-dereference)
 
 # ---- base and num ----
 tally_test(base base/aliases.c base/allocation.c base/printable.c base/system/memory.c base/status.c base/option.c base/text.c base/layout.c base/family.c)
@@ -209,7 +209,7 @@ tally_test(policy train/task/rl/environment/conformance.c train/task/rl/policy.c
   train/task/rl/gaussian_process.c IN double)
 tally_test(server train/server/server.c train/nap.c train/server/consistency/conformance.c train/server/consistency/async.c
   train/server/consistency/ssp.c train/server/consistency/bsp.c train/server/consistency/backup.c
-  train/server/consistency/buffered.c train/server/prox.c
+  train/server/consistency/buffered.c train/server/prox.c train/server/overlap.c
   train/server/tickets.c train/server/slices.c train/server/arrivals.c train/server/lost.c
   train/server/coding.c train/server/consistency/easgd.c train/hogwild/hogwild.c train/server/hostile.c
   train/server/models.c train/server/buffers.c train/server/endings.c train/server/session.c data/io/archive.c data/scratch.c
@@ -253,6 +253,9 @@ tally_allocations_test(pdadmm_sim sim:ranks=3 ${options} IN tsan)
 tally_mpi_test(allocations_pdadmm_mpi RANKS 3 COMMAND allocations mpi ${options})
 tally_allocations_test(dladmm_sim sim:ranks=3 1 ${layers} trainer=admm:method=dladmm IN tsan)
 tally_allocations_test(mdlam_sim sim:ranks=3 1 ${layers} trainer=admm:method=mdlam IN tsan)
+tally_allocations_test(pdadmm_teams sim:ranks=6 1 ${layers} trainer=admm:grow=none)
+tally_mpi_test(allocations_server RANKS 2 COMMAND allocations mpi:progress=thread
+  20 trainer=server:servers=all,in_flight=2 consistency=ssp IN tsan)
 
 # ---- tune ----
 tally_test(tune optim/search/range.c optim/search/conformance.c)
@@ -289,7 +292,7 @@ tally_program_test(kept IN sanitize nompi)
 tally_program_test(outcome IN sanitize nompi)
 tally_program_test(hosted IN nompi SECONDS 30)
 tally_program_test(bad-input IN sanitize nompi SECONDS 60)
-tally_program_test(server IN sanitize nompi SECONDS 60)
+tally_program_test(server IN sanitize nompi SECONDS 30)
 tally_program_test(kill IN sanitize SECONDS 30)
 tally_program_test(readers IN sanitize)
 tally_program_test(options IN sanitize)
