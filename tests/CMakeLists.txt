@@ -22,7 +22,7 @@ set_property(SOURCE comm/cases.c parallel/exchange/cases.c kernels/gemm/gemm.c k
   support/arrays.c support/errand.c PROPERTY COMPILE_OPTIONS -O2 -ffp-contract=off -Wno-null-dereference)
 
 # ---- base and num ----
-tally_test(base base/aliases.c base/allocation.c base/printable.c base/system/memory.c base/status.c base/option.c base/text.c base/layout.c base/family.c)
+tally_test(base base/aliases.c base/allocation.c base/printable.c base/system/interface.c base/system/memory.c base/status.c base/option.c base/text.c base/layout.c base/family.c)
 tally_test(num kernels/machine/isa.c kernels/random/random.c kernels/bits/bits.c kernels/machine/team.c kernels/gemm/gemm.c kernels/gemm/bf16.c
   kernels/gemm/packed/packed.c kernels/machine/topology.c kernels/machine/quota.c
   kernels/conv/im2col.c kernels/conv/conv.c kernels/conv/direct.c kernels/vector/exp_negative.c kernels/linalg/symmetric.c kernels/linalg/solver.c IN double)
@@ -316,6 +316,7 @@ foreach(name bench report-page learns admm tune growth)
   tally_program_test(${name} SECONDS 50)
 endforeach()
 tally_program_test(links SECONDS 25)
+tally_program_test(wireguard SECONDS 40)
 foreach(name hosts partition ledger nodes slurm ssh faults)
   tally_program_test(${name} SECONDS 40 NEEDS mpi_cases)
 endforeach()
