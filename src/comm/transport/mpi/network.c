@@ -68,7 +68,7 @@ static tally_status confine(const tally_interface *chosen, bool started)
 }
 
 /* UCX's rendezvous takes several round trips: 148 ms instead of 31 for 128 KiB at a
- * latency of 20 ms.  Above 256 KiB the copies of an eager send slow a fast link down
+ * latency of 20 ms.  Above 128 KiB the copies of an eager send slow a fast link down
  * (bench/results/tcp.md).  RDMA and shared memory keep UCX's own choice. */
 static void raise_ucx_eager_limit(bool confined)
 {
@@ -76,7 +76,7 @@ static void raise_ucx_eager_limit(bool confined)
 
     if (local && strtoull(local, NULL, 10) < tally_launcher_count(getenv) &&
         (confined || access("/sys/class/infiniband", F_OK) != 0))
-        setenv("UCX_RNDV_THRESH", "256k", 0);
+        setenv("UCX_RNDV_THRESH", "128k", 0);
 }
 
 tally_status tally_network_configure(bool started)
