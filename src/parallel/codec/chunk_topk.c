@@ -1,0 +1,257 @@
+/* chunk_topk.c — top-k within each chunk, with quantized values and entropy-coded indices.
+ *
+ *     for each chunk of n consecutive values:
+ *         keep the c = ceil(k n) largest magnitudes; of equal ones the first
+ *         quantize them (levels.c), and code the gaps between their indices (rice.h)
+ *
+ * The compressor of Sarfi, Thérien, Lidin, Belilovsky, Communication Efficient LLM
+ * Pre-training with SparseLoCo, 2025, arXiv:2508.15706.  Every part of the model gets the same
+ * density, whatever the scale of its values.  Biased: it needs error feedback.
+ *
+ * Message: one stream of bits.  Each chunk has its table of levels, then c pairs of an index
+ * and a value.  NaN is larger than all values, and its message is refused. */
+
+#include "base/scalar.h"
+#include "parallel/codec/codec.h"
+#include "parallel/codec/levels.h"
+
+#include <math.h>
+#include <stddef.h>
+#include <string.h>
+
+typedef struct chunk_topk {
+    double k;
+    uint64_t chunk;
+    int values, indices;
+} chunk_topk;
+
+enum { FLOATS = TALLY_DEVIATIONS + 1 }; /* the other `values` are quantizers */
+
+enum { RICE, PLAIN };
+
+static const tally_option options[] = {
+    TALLY_OPTION(REAL, chunk_topk, k, "0.03125", "(0, 1]",
+                 "fraction of each chunk's values to send"),
+    TALLY_OPTION(COUNT, chunk_topk, chunk, "4096", "[1, 2147483647]",
+                 "consecutive values per chunk; a chunk ends with its bucket"),
+    TALLY_OPTION(CHOICE, chunk_topk, values, "two_bit", "two_bit|sign|sigma|fp32",
+                 "a sign and one of two magnitudes; a sign; 2 bits in steps of 1.5 "
+                 "standard deviations; or not quantized"),
+    TALLY_OPTION(CHOICE, chunk_topk, indices, "rice", "rice|plain",
+                 "Rice codes of the gaps, or log2(chunk) bits each"),
+    TALLY_END,
+};
+
+/* For one chunk; the arrays follow it in k->inner. */
+typedef struct workspace {
+    int32_t *magnitude; /* the bits of |v| as a float, which are ordered like |v| */
+    uint32_t *index;    /* of the kept values, as are the next two */
+    float *value;
+    unsigned char *code;
+} workspace;
+
+static tally_status open(tally_codec *k)
+{
+    const chunk_topk *o = k->options;
+    const size_t n = tally_min((size_t)o->chunk, k->most);
+    const size_t c = tally_codec_share(o->k, n);
+
+    TALLY_TRY(tally_codec_allocate(k, sizeof(workspace) + n * sizeof(int32_t) +
+                                          c * (sizeof(uint32_t) + sizeof(float) + 1)));
+    workspace *w = k->inner;
+
+    w->magnitude = (void *)(w + 1);
+    w->index = (void *)(w->magnitude + n);
+    w->value = (void *)(w->index + c);
+    w->code = (void *)(w->value + c);
+    return TALLY_OK;
+}
+
+static unsigned value_bits(const chunk_topk *o)
+{
+    return o->values == FLOATS ? 32
+                               : tally_levels_code_bits((tally_quantizer)o->values);
+}
+
+static size_t max_bits(const chunk_topk *o, size_t n)
+{
+    if (n == 0) return 0;
+    const size_t c = tally_codec_share(o->k, n);
+    const size_t table =
+        o->values == FLOATS ? 0 : tally_levels_table_bits((tally_quantizer)o->values);
+
+    return table + c * value_bits(o) +
+           (o->indices == RICE ? tally_rice_bound(c, n) : c * tally_packed_bits(n));
+}
+
+/* Does not fall as count grows, so a buffer for the longest piece holds any other. */
+static size_t bound(const tally_codec *k, size_t count)
+{
+    const chunk_topk *o = k->options;
+    const size_t chunk = (size_t)o->chunk;
+
+    return tally_divide_up(
+        count / chunk * max_bits(o, chunk) + max_bits(o, count % chunk), 8);
+}
+
+static double distortion(const tally_codec *k, size_t count)
+{
+    const chunk_topk *o = k->options;
+
+    (void)count;
+    return o->values == FLOATS ? 1 - o->k + 1e-6 : 1;
+}
+
+/* ---- selection ---- */
+
+static size_t count_at_least(const int32_t *magnitude, size_t n, int32_t cut)
+{
+    uint32_t count = 0;
+
+    for (size_t i = 0; i < n; i++)
+        count += magnitude[i] >= cut;
+    return count;
+}
+
+/* A cut with at least c magnitudes at or above it, and at most c above it.  It is built bit by
+ * bit, in passes that vectorize. */
+static int32_t find_cut(const int32_t *magnitude, size_t n, size_t c, size_t *above)
+{
+    int32_t cut = 0;
+
+    *above = 0;
+    for (int32_t bit = INT32_C(1) << 30; bit > 0; bit >>= 1) {
+        const size_t count = count_at_least(magnitude, n, cut | bit);
+
+        if (count <= c) *above = count;
+        if (count == c) return (cut | bit) - 1;
+        if (count > c) cut |= bit;
+    }
+    return cut;
+}
+
+static void select_largest(const workspace *w, const tally_real *v, size_t n, size_t c)
+{
+    int32_t *magnitude = w->magnitude;
+    size_t above;
+
+    for (size_t i = 0; i < n; i++) {
+        const float x = fabsf((float)v[i]);
+
+        memcpy(&magnitude[i], &x, sizeof x);
+    }
+    const int32_t cut = find_cut(magnitude, n, c, &above);
+
+    for (size_t i = 0, j = 0, ties = c - above; j < c; i++) {
+        if (magnitude[i] < cut || (magnitude[i] == cut && ties == 0)) continue;
+        if (magnitude[i] == cut) ties--;
+        w->index[j] = (uint32_t)i;
+        w->value[j++] = (float)v[i];
+    }
+}
+
+/* ---- messages ---- */
+
+static void write_chunk(const tally_codec *k, const tally_real *v, size_t n,
+                        tally_packer *to)
+{
+    const chunk_topk *o = k->options;
+    const workspace *w = k->inner;
+    const size_t c = tally_codec_share(o->k, n);
+    const unsigned r = tally_rice_parameter(c, n), index_bits = tally_packed_bits(n),
+                   bits = value_bits(o);
+
+    select_largest(w, v, n, c);
+    if (o->values != FLOATS)
+        tally_levels_write((tally_quantizer)o->values, w->value, c, w->code, to);
+    for (size_t j = 0, next = 0; j < c; next = (size_t)w->index[j++] + 1) {
+        uint32_t code = w->code[j];
+
+        if (o->indices == RICE)
+            tally_rice_write(to, w->index[j] - next, r);
+        else
+            tally_pack(to, w->index[j], index_bits);
+        if (o->values == FLOATS) memcpy(&code, &w->value[j], sizeof code);
+        tally_pack(to, code, bits);
+    }
+}
+
+static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
+                           void *bytes, size_t *size)
+{
+    const size_t chunk = (size_t)((const chunk_topk *)k->options)->chunk;
+    tally_packer to = {.to = bytes};
+
+    for (size_t i = 0; i < piece.count; i += chunk)
+        write_chunk(k, v + i, tally_min(chunk, piece.count - i), &to);
+    tally_pack_end(&to);
+    *size = (size_t)(to.to - (unsigned char *)bytes);
+    return TALLY_OK;
+}
+
+static tally_status read_chunk(const chunk_topk *o, tally_bit_reader *from, size_t n,
+                               tally_real *v)
+{
+    const size_t c = tally_codec_share(o->k, n);
+    const unsigned r = tally_rice_parameter(c, n), index_bits = tally_packed_bits(n),
+                   bits = value_bits(o);
+    float level[TALLY_MAX_LEVELS] = {0};
+
+    if (o->values != FLOATS) tally_levels_read((tally_quantizer)o->values, from, level);
+    memset(v, 0, n * sizeof *v);
+    for (uint64_t j = 0, next = 0; j < c; j++) {
+        const uint64_t i = o->indices == RICE ? next + tally_rice_read(from, r)
+                                              : tally_read_bits(from, index_bits);
+        const uint32_t code = (uint32_t)tally_read_bits(from, bits);
+        float x = level[code % TALLY_MAX_LEVELS];
+
+        if (o->values == FLOATS) memcpy(&x, &code, sizeof x);
+        if (from->overrun)
+            return TALLY_FAIL(FORMAT,
+                              "compressor chunk_topk: the message is truncated");
+        if (i < next || i >= n)
+            return TALLY_FAIL(FORMAT,
+                              "compressor chunk_topk: an entry has index %llu in its "
+                              "chunk, expected %llu to %zu",
+                              (unsigned long long)i, (unsigned long long)next, n - 1);
+        if (!isfinite(x))
+            return TALLY_FAIL(FORMAT, "compressor chunk_topk: an entry is not finite");
+        v[i] = (tally_real)x;
+        next = i + 1;
+    }
+    return TALLY_OK;
+}
+
+static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
+                           size_t size, tally_real *v)
+{
+    const chunk_topk *o = k->options;
+    const size_t chunk = (size_t)o->chunk;
+    tally_bit_reader from = {.bits = {.from = bytes},
+                             .end = (const unsigned char *)bytes + size};
+
+    for (size_t i = 0; i < piece.count; i += chunk)
+        TALLY_TRY(read_chunk(o, &from, tally_min(chunk, piece.count - i), v + i));
+    if (from.bits.from == from.end && tally_unpack_ended(&from.bits)) return TALLY_OK;
+    return TALLY_FAIL(
+        FORMAT, "compressor chunk_topk: the message continues after its last entry");
+}
+
+const tally_codec_ops tally_codec_chunk_topk = {
+    .about = {.name = "chunk_topk",
+              .brief = "top-k per chunk, with 2-bit values and Rice-coded indices",
+              .paper = "Sarfi et al. 2025, arXiv:2508.15706",
+              .options = options,
+              .options_size = sizeof(chunk_topk)},
+    .bytes =
+        "4 + c (2 + log2(4 / k)) / 8 per chunk of m values, c = ceil(k m), with the "
+        "default coding",
+    .biased = true,
+    .variable = true,
+    .open = open,
+    .bound = bound,
+    .distortion = distortion,
+    .encode = encode,
+    .decode = decode,
+    .close = tally_codec_free,
+};
