@@ -23,6 +23,9 @@
  *              --rule sgd
  *     auto     error for biased codecs
  *
+ *     decay=b      p = g + b e: old residuals fade.  Sarfi et al., SparseLoCo, 2025,
+ *                  arXiv:2508.15706
+ *
  *     back=coded   the owner of a shard answers through the codec as well, with an
  *                  error memory of its own, E:
  *                  u = a + E / rate, send Q(u), E <- rate (u - Q(u)).
@@ -60,6 +63,9 @@ static const tally_option options[] = {
                  "error feedback: how the compression residual is kept"),
     TALLY_OPTION(REAL, gather, beta, "0.9", "[0, 1)",
                  "momentum applied before compression, for memory=dgc"),
+    TALLY_OPTION(REAL, gather, decay, NULL, "(0, 1]",
+                 "factor by which the residual is multiplied before each use; "
+                 "default: 1"),
     TALLY_OPTION(COUNT, gather, bucket, "1", "[1, 1e6]",
                  "bucketing: average random groups of this many ranks before "
                  "aggregating"),
@@ -97,11 +103,13 @@ static void add_memory(const tally_exchange *x, const gather_bucket *p)
 {
     const gather_state *o = x->inner;
     const tally_real beta = (tally_real)((const gather *)x->options)->beta;
+    const double decay = ((const gather *)x->options)->decay;
 
     if (!o->error || p->up_codec == &o->plain) return;
     for (size_t i = 0, c = p->s.first; o->velocity && i < p->s.count; i++, c++)
         p->v[i] = o->velocity[c] = beta * o->velocity[c] + p->v[i];
-    tally_memory_add(o->error + p->s.first, p->rate, p->s.count, p->v);
+    tally_memory_add(o->error + p->s.first, isnan(decay) ? p->rate : p->rate / decay,
+                     p->s.count, p->v);
 }
 
 /* e <- what the message leaves out.  When that is not finite, a robust aggregate drops
@@ -327,6 +335,7 @@ static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
 
 static const char declaration[] =
     "provides optional_state\n"
+    "if memory=auto|error|dgc uses decay\n"
     "if form=sum needs summable_messages: form=sum adds the compressed messages\n"
     "if form=sum needs plain_mean: form=sum computes the mean\n"
     "if form=sum rejects .warmup: form=sum has no warm-up\n"

@@ -8,7 +8,7 @@
 
 typedef struct gather {
     int form, back, memory;
-    double beta;
+    double beta, decay;
     uint64_t bucket, warmup;
 } gather;
 
