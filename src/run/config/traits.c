@@ -148,6 +148,7 @@ static void of_exchange(parts *p, const void *member)
     const tally_exchange_ops *x = member;
 
     add(p, x->codes, "reads codec aggregate\nprovides encoded_messages");
+    add(p, x->whole, "provides whole_vector_exchange");
     add(p, x->form == TALLY_BITS, "provides signs_only");
     add(p, x->keeps,
         "provides no_messages\n"
@@ -237,6 +238,7 @@ static void of_outer(parts *p, const void *member)
     const tally_rule_ops *rule = member;
 
     add_stage_terms(p, rule);
+    add(p, rule->whole, "provides whole_vector_outer_update");
     add(p, rule->asks || rule->start,
         "rejects mix: an outer optimizer gets only the result of the local steps; use "
         "--outer momentum");

@@ -101,6 +101,7 @@ static const tally_objective_ops layout_only = {.name = "memory plan"};
 
 typedef struct trial {
     const tally_config *options;
+    uint64_t steps;
     tally_objective f;      /* its layout is borrowed */
     tally_comm all, mixing; /* with --groups, a mix has one rank of each group */
     tally_sampler sampler;
@@ -160,7 +161,7 @@ static tally_status open_mix(trial *t, uint64_t clients)
                                    .learner = &t->learner,
                                    .exchange = &t->exchange,
                                    .outer = t->options->outer,
-                                   .steps = 1,
+                                   .steps = t->steps,
                                    .sampler = &t->sampler};
 
     t->shards.count = calloc(clients + 1, sizeof *t->shards.count);
@@ -238,7 +239,7 @@ static uint64_t count_steps(const memory_job *job, uint64_t samples)
 
 /* A mix with a common model finishes the last round of a run early, and keeps copies of that
  * model, the weights and all state to continue from: train/local/federated.c. */
-static double unfinished_round_bytes(const trial *t, uint64_t steps)
+static double unfinished_round_bytes(const trial *t)
 {
     const tally_state *states[] = {&t->mix.own,
                                    &t->mix.own,
@@ -249,7 +250,8 @@ static double unfinished_round_bytes(const trial *t, uint64_t steps)
                                    &t->exchange.aggregator.state};
     double bytes[2] = {0};
 
-    if (!t->exchange.ops || !t->mix.ops->common || !tally_mix_differs(&t->mix, steps))
+    if (!t->exchange.ops || !t->mix.ops->common ||
+        !tally_mix_differs(&t->mix, t->steps))
         return 0;
     for (size_t i = 0; i < sizeof states / sizeof(tally_state *); i++)
         add_state(states[i], bytes);
@@ -263,6 +265,7 @@ static tally_status run_trial(const memory_job *job, const tally_layout *layout,
     const tally_config *o = &job->options;
     __attribute__((cleanup(close_trial))) trial t = {
         .options = o,
+        .steps = steps,
         .f = {.ops = &layout_only, .layout = *layout},
         .all = placeholder(tally_max((size_t)job->ranks, job->replicas)),
         .mixing = placeholder(o->groups ? (size_t)o->groups : job->replicas),
@@ -275,7 +278,7 @@ static tally_status run_trial(const memory_job *job, const tally_layout *layout,
     TALLY_TRY(unless_refused(status ? status : open_rest(&t, clients, scale)));
     sort_allocations(&t, (double)(middle - start),
                      (double)(tally_allocated_bytes() - middle), bytes);
-    bytes[COMPONENT_BUFFERS] += unfinished_round_bytes(&t, steps);
+    bytes[COMPONENT_BUFFERS] += unfinished_round_bytes(&t);
     return TALLY_OK;
 }
 

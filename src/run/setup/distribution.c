@@ -123,14 +123,16 @@ static tally_status open_exchange(tally_run *run)
 
     *x = (tally_exchange){.codec = o->codec,
                           .aggregate = o->aggregate,
+                          .plan = run->plan,
+                          .plan_count = run->plan_count,
                           .for_first = run->learner->sharing_comm != NULL,
                           .tamper = a->ops && a->ops->tamper && a->lies ? tamper : NULL,
                           .tamper_context = a};
-    TALLY_TRY(open_mix(run)); /* which may read x->codec */
+    TALLY_TRY(open_mix(run)); /* which may read x->codec and replace x->plan */
     if (o->zero && run->mix.comm->size > 1) return open_sharded_exchange(run);
     x->in_place = applies_in_place(run);
     TALLY_TRY(tally_exchange_open(x, o->exchange, run->mix.comm, &run->f->layout,
-                                  run->plan, run->plan_count, o->seed));
+                                  x->plan, x->plan_count, o->seed));
     run->estimator.agrees = x->ops->keeps;
     if (x->ops->keeps && run->penalty.ops) tally_penalise_whole(&run->penalised);
     return TALLY_OK;
