@@ -8,6 +8,14 @@
  * alone is Signum of arXiv:1802.04434, Algorithm 2.  Momentum comes before the vote and
  * never travels; decay comes after it.  An m of zero votes plus, unless the ballot has
  * a mask; sign(0) = 0 where numbers are agreed on.  beta = 0 gives signSGD.
+ *
+ * With beta2, the momentum that is kept decays at another rate than the one that is sent:
+ *
+ *     propose   send sign(beta m + (1 - beta) g);   m <- beta2 m + (1 - beta2) g
+ *
+ * This is Distributed Lion with a majority vote: Liu et al., Communication Efficient
+ * Distributed Training with Distributed Lion, 2024, arXiv:2404.00438.
+ *
  * State: 1 vector, private to the rank.  Elementwise; momentum and packing are one pass
  * over g and m. */
 
@@ -15,14 +23,18 @@
 #include "optim/optimizer/rule.h"
 #include "optim/optimizer/signs.h"
 
+#include <math.h>
 #include <stddef.h>
 
 typedef struct signum {
-    double beta, decay;
+    double beta, beta2, decay;
 } signum;
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, signum, beta, "0.9", "[0, 1)", "momentum factor"),
+    TALLY_OPTION(REAL, signum, beta2, NULL, "[0, 1)",
+                 "decay rate of the stored momentum; 0.99 gives Distributed Lion; "
+                 "default: beta"),
     TALLY_OPTION(REAL, signum, decay, "0", "[0, inf)",
                  "decoupled weight decay, after the vote"),
     TALLY_END};
@@ -71,6 +83,21 @@ static void propose_bits(tally_span s, double beta, const tally_real *g, tally_r
     v->scale = 1;
 }
 
+/* g <- what Lion takes the sign of. */
+static void interpolate(tally_span s, const signum *o, tally_real *restrict g,
+                        tally_real *restrict m)
+{
+    const tally_real old1 = (tally_real)o->beta, new1 = (tally_real)(1 - o->beta);
+    const tally_real old2 = (tally_real)o->beta2, new2 = (tally_real)(1 - o->beta2);
+
+    for (size_t i = s.first; i < s.first + s.count; i++) {
+        const tally_real sent = old1 * m[i] + new1 * g[i];
+
+        m[i] = old2 * m[i] + new2 * g[i];
+        g[i] = sent;
+    }
+}
+
 static tally_status propose(tally_rule *r, const tally_step *t, tally_span s,
                             tally_real *g, tally_view *v)
 {
@@ -78,6 +105,10 @@ static tally_status propose(tally_rule *r, const tally_step *t, tally_span s,
     tally_real *m = r->state.at[0];
 
     (void)t;
+    if (!isnan(o->beta2)) {
+        interpolate(s, o, g, m);
+        return TALLY_OK;
+    }
     if (v->bits) {
         propose_bits(s, o->beta, g, m, v);
         return TALLY_OK;
@@ -105,8 +136,8 @@ static const tally_slot slots[] = {
 
 const tally_rule_ops tally_rule_signum = {
     .about = {.name = "signum",
-              .brief = "Signum: the sign of each rank's local momentum",
-              .paper = "arXiv:1810.05291; arXiv:1802.04434",
+              .brief = "Signum and Distributed Lion: the sign of each rank's local "
+                       "momentum", .paper = "arXiv:1810.05291; arXiv:1802.04434; arXiv:2404.00438",
               .options = options,
               .options_size = sizeof(signum),
               .slots = slots,
