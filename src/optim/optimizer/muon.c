@@ -6,34 +6,67 @@
  *
  * Jordan et al., Muon: An Optimizer for Hidden Layers in Neural Networks, 2024;
  * arXiv:2502.16982 for decay.  The iteration brings all singular values near 1 (to
- * between 0.7 and 1.2) with only matrix multiplications.  Every tensor is a matrix of
- * shape[0] rows; a bias is a single column, whereas the authors leave such tensors to
- * Adam.
+ * between 0.7 and 1.2) with only matrix multiplications.  A tensor is a matrix of shape[0]
+ * rows.  As the authors advise, embeddings, the output layer, biases and gains are left to
+ * AdamW, at a fraction of the learning rate.  With tensors=all they are orthogonalized too,
+ * a bias as a single column.
  *
  * The matrices are distributed over the ranks: each orthogonalizes some and sends them
- * to the others.  State: 1 vector.  Not elementwise: it needs whole matrices. */
+ * to the others.  State: 2 vectors, or 1 with tensors=all.  Not elementwise: it needs whole matrices. */
 
 #include "base/allocation.h"
 #include "base/scalar.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/vector/dot.h"
 #include "optim/optimizer/rule.h"
+#include "optim/optimizer/two_moments.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <tgmath.h>
 
 typedef struct muon {
     double beta, decay;
     bool nesterov;
     uint64_t rounds;
+    int tensors;
+    char *output;
+    double adamw_ratio, beta1, beta2, epsilon;
 } muon;
+
+enum { HIDDEN, ALL };
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, muon, beta, "0.95", "[0, 1)", "momentum factor"),
     TALLY_OPTION(FLAG, muon, nesterov, "true", NULL, "use Nesterov momentum"),
     TALLY_OPTION(COUNT, muon, rounds, "5", "[1, 100]", "Newton-Schulz iterations"),
     TALLY_OPTION(REAL, muon, decay, "0", "[0, inf)", "decoupled weight decay"),
+    TALLY_OPTION(CHOICE, muon, tensors, "hidden", "hidden|all",
+                 "what is orthogonalized; hidden leaves embeddings, the output layer, "
+                 "biases and gains to AdamW"),
+    TALLY_OPTION(TEXT, muon, output, NULL, NULL,
+                 "name of the output layer, or none; default: the model's last layer "
+                 "with weights"),
+    TALLY_OPTION(REAL, muon, adamw_ratio, "0.1", "(0, inf)",
+                 "AdamW's learning rate divided by Muon's"),
+    TALLY_OPTION(REAL, muon, beta1, "0.9", "[0, 1)",
+                 "decay rate of AdamW's first moment"),
+    TALLY_OPTION(REAL, muon, beta2, "0.95", "[0, 1)",
+                 "decay rate of AdamW's second moment"),
+    TALLY_OPTION(REAL, muon, epsilon, "1e-10", "(0, inf)",
+                 "added to AdamW's denominator"),
     TALLY_END};
+
+static const tally_slot slots[] = {
+    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    {"v", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    TALLY_END
+};
+
+static const tally_slot slots_without_adamw[] = {
+    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    TALLY_END
+};
 
 /* r->inner.  The short side of a matrix is the smaller of its dimensions. */
 typedef struct workspace {
@@ -41,7 +74,9 @@ typedef struct workspace {
     tally_real *x;            /* the matrices, in the layout of the weights */
     tally_real *next;         /* the size of the largest one */
     tally_real *gram, *cubed; /* each the square of the largest short side */
-    tally_span *spans;        /* of the tensors */
+    size_t count;             /* of the tensors that are orthogonalized */
+    size_t *tensor;           /* their indices in the layout, ascending */
+    tally_span *spans;        /* and their spans */
 } workspace;
 
 static size_t rows_of(const tally_tensor *t)
@@ -57,6 +92,36 @@ static size_t columns_of(const tally_tensor *t)
 static size_t short_side(const tally_tensor *t)
 {
     return rows_of(t) < columns_of(t) ? rows_of(t) : columns_of(t);
+}
+
+static bool is_matrix(const tally_tensor *t)
+{
+    return t->kind == TALLY_WEIGHT && t->dimensions > 1;
+}
+
+/* Without the name of the output layer, it is taken to be the last matrix. */
+static bool is_output(const tally_rule *r, size_t k)
+{
+    const char *layer = ((const muon *)r->options)->output;
+    const tally_tensor *tensors = r->layout->tensors;
+
+    if (layer) {
+        const size_t n = strlen(layer);
+
+        return strncmp(tensors[k].name, layer, n) == 0 &&
+               (tensors[k].name[n] == '.' || tensors[k].name[n] == '\0');
+    }
+    while (++k < r->layout->count)
+        if (is_matrix(&tensors[k])) return false;
+    return true;
+}
+
+static bool is_orthogonalized(const tally_rule *r, size_t k)
+{
+    const tally_tensor *t = &r->layout->tensors[k];
+
+    if (((const muon *)r->options)->tensors == ALL) return true;
+    return is_matrix(t) && !strstr(t->name, "embed") && !is_output(r, k);
 }
 
 static void close(tally_rule *r)
@@ -75,10 +140,13 @@ static tally_status open(tally_rule *r)
 
     if (!x) return TALLY_FAIL(MEMORY, "no memory for optimizer muon");
     x->spans = tally_arena_allocate(&x->memory, layout->count, sizeof *x->spans);
-    for (size_t k = 0; k < layout->count && x->spans; k++) {
+    x->tensor = tally_arena_allocate(&x->memory, layout->count, sizeof *x->tensor);
+    for (size_t k = 0; k < layout->count && x->spans && x->tensor; k++) {
         const tally_tensor *t = &layout->tensors[k];
 
-        x->spans[k] = t->span;
+        if (!is_orthogonalized(r, k)) continue;
+        x->tensor[x->count] = k;
+        x->spans[x->count++] = t->span;
         longest = tally_max(longest, t->span.count);
         side = tally_max(side, short_side(t));
     }
@@ -86,7 +154,10 @@ static tally_status open(tally_rule *r)
     x->next = tally_arena_allocate(&x->memory, longest, sizeof *x->next);
     x->gram = tally_arena_allocate(&x->memory, side * side, sizeof *x->gram);
     x->cubed = tally_arena_allocate(&x->memory, side * side, sizeof *x->cubed);
-    return tally_arena_check(&x->memory, "the matrices of optimizer muon");
+    TALLY_TRY(tally_arena_check(&x->memory, "the matrices of optimizer muon"));
+    if (((const muon *)r->options)->tensors == HIDDEN) return TALLY_OK;
+    tally_state_close(&r->state);
+    return tally_state_open(&r->state, slots_without_adamw, layout);
 }
 
 /* next <- a x + (b G + c G^2) x with G = x x', or the same from the right with x' x. */
@@ -118,7 +189,7 @@ static tally_status orthogonalize(void *of, size_t k)
     const tally_rule *r = of;
     const muon *o = r->options;
     const workspace *inner = r->inner;
-    const tally_tensor *t = &r->layout->tensors[k];
+    const tally_tensor *t = &r->layout->tensors[inner->tensor[k]];
     tally_real *x = inner->x + t->span.first;
     double norm = sqrt(tally_dot(x, x, t->span.count));
     const tally_real scale = (tally_real)(norm > 0 ? 1 / norm : 0);
@@ -133,16 +204,39 @@ static tally_status orthogonalize(void *of, size_t k)
     return TALLY_OK;
 }
 
-static void update_momentum(const tally_rule *r, const tally_real *restrict g)
+static void update_momentum(const tally_rule *r, tally_span s,
+                            const tally_real *restrict g)
 {
     const muon *o = r->options;
     const tally_real beta = (tally_real)o->beta;
     tally_real *restrict m = r->state.at[0], *restrict u = ((workspace *)r->inner)->x;
 
-    for (size_t i = 0; i < r->layout->length; i++) {
+    for (size_t i = s.first; i < s.first + s.count; i++) {
         m[i] = beta * m[i] + g[i];
         u[i] = o->nesterov ? g[i] + beta * m[i] : m[i];
     }
+}
+
+/* Updates every tensor that is not orthogonalized. */
+static tally_status apply_adamw(const tally_rule *r, const tally_step *t, tally_real *w,
+                                tally_view agreed)
+{
+    const muon *o = r->options;
+    const workspace *inner = r->inner;
+    tally_two_moments moments = {
+        .beta1 = o->beta1, .beta2 = o->beta2, .epsilon = o->epsilon, .decay = o->decay};
+    tally_rule adamw = {.options = &moments, .layout = r->layout, .state = r->state};
+    const tally_step step = {.number = t->number, .rate = t->rate * o->adamw_ratio};
+
+    for (size_t k = 0, first = 0; k <= inner->count; k++) {
+        const size_t end = k < inner->count ? inner->spans[k].first : r->layout->length;
+
+        if (end > first)
+            TALLY_TRY(tally_two_moments_apply(
+                &adamw, &step, (tally_span){first, end - first}, w, agreed));
+        if (k < inner->count) first = end + inner->spans[k].count;
+    }
+    return TALLY_OK;
 }
 
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
@@ -154,12 +248,13 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
     const tally_oracle *all = t->oracle;
 
     (void)s;
-    update_momentum(r, agreed.values);
-    if (all)
-        TALLY_TRY(all->deal(all->context, orthogonalize, r, layout->count, inner->spans,
+    for (size_t k = 0; k < inner->count; k++)
+        update_momentum(r, inner->spans[k], agreed.values);
+    if (all && inner->count)
+        TALLY_TRY(all->deal(all->context, orthogonalize, r, inner->count, inner->spans,
                             inner->x));
-    for (size_t k = 0; k < layout->count; k++) {
-        const tally_tensor *x = &layout->tensors[k];
+    for (size_t k = 0; k < inner->count; k++) {
+        const tally_tensor *x = &layout->tensors[inner->tensor[k]];
         double aspect = (double)rows_of(x) / (double)columns_of(x);
         const tally_real step = (tally_real)(t->rate * sqrt(aspect > 1 ? aspect : 1));
         const tally_real shrink = x->decays ? (tally_real)(t->rate * o->decay) : 0;
@@ -168,23 +263,21 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
         for (size_t i = x->span.first; i < x->span.first + x->span.count; i++)
             w[i] -= shrink * w[i] + step * inner->x[i];
     }
-    return TALLY_OK;
+    return apply_adamw(r, t, w, agreed);
 }
 
-static const tally_slot slots[] = {
-    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
-    TALLY_END
-};
-
 const tally_rule_ops tally_rule_muon = {
-    .about = {.name = "muon",
-              .brief =
-                  "Muon: orthogonalized momentum, computed in parallel over the ranks", .paper = "arXiv:2502.16982",
-              .options = options,
-              .options_size = sizeof(muon),
-              .slots = slots,
-              .brings = "rate=0.02\n"
-                        "provides layerwise_update"},
+    .about =
+        {.name = "muon",
+                .brief =
+             "Muon: orthogonalized momentum for hidden matrices, AdamW for the rest", .paper = "arXiv:2502.16982",
+                .options = options,
+                .options_size = sizeof(muon),
+                .slots = slots,
+                .brings = "rate=0.02\n"
+                   "provides layerwise_update\n"
+                   "if tensors=hidden provides output_layer_option\n"
+                   "if tensors=hidden uses output adamw_ratio beta1 beta2 epsilon"},
     .whole = true,
     .open = open,
     .apply = apply,

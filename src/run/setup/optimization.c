@@ -1,5 +1,8 @@
 /* optimization.c — opens what updates the weights of a run. */
 
+#include "base/declaration.h"
+#include "base/text.h"
+#include "model/net.h"
 #include "parallel/buckets/plan.h"
 #include "run/checkpoint/policy.h"
 #include "run/config/config.h"
@@ -10,6 +13,7 @@
 #include "train/learner/byzantine.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 /* The run's own part of a checkpoint: see run/checkpoint/policy.h. */
 static const tally_slot slots[] = {
@@ -44,17 +48,64 @@ static tally_status count_steps(tally_run *run)
     return TALLY_OK;
 }
 
+/* The name of the last layer with a weight matrix; "none" if that is tied to an embedding, or in
+ * a later stage. */
+static const char *output_layer(const tally_net *net)
+{
+    for (size_t i = net->count; !net->after && i-- > net->before;) {
+        const tally_layer *l = &net->layers[i];
+
+        if (l->shared) break;
+        for (size_t k = l->first_tensor; k < l->first_tensor + l->tensors; k++)
+            if (net->layout->tensors[k].kind == TALLY_WEIGHT) return l->name;
+    }
+    return "none";
+}
+
+static tally_status check_layer_name(const tally_net *net, const char *name)
+{
+    const size_t length = strcspn(name, ",");
+
+    for (size_t i = 0; i <= net->count; i++)
+        if (tally_substring_is((tally_substring){name, length},
+                               i < net->count ? net->layers[i].name : "none"))
+            return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION,
+        "--optimizer.output %.*s: the model has no such layer; its output "
+        "layer is %s",
+        (int)length, name, output_layer(net));
+}
+
+/* spec <- the optimizer's, with the output layer if it asks: a layout does not tell. */
+static tally_status name_output_layer(const tally_run *run, char spec[TALLY_SPEC_MOST])
+{
+    static const char key[] = ",output=";
+    const char *rule = run->options->rule, *named = strstr(rule, key);
+    const tally_net *net = tally_net_of(&run->net);
+    size_t used = 0;
+
+    tally_text_append(spec, TALLY_SPEC_MOST, &used, "%s", rule);
+    if (!net || !tally_spec_provides(&tally_rule_family, rule, "output_layer_option"))
+        return TALLY_OK;
+    if (named) return check_layer_name(net, named + strlen(key));
+    tally_text_append(spec, TALLY_SPEC_MOST, &used, "%s%s", key, output_layer(net));
+    return TALLY_OK;
+}
+
 static tally_status open_learner(tally_run *run)
 {
     const tally_config *o = run->options;
     tally_learner *l = run->learner;
+    char rule[TALLY_SPEC_MOST];
 
+    TALLY_TRY(name_output_layer(run, rule));
     TALLY_TRY(tally_prox_open(&run->prox, o->prox));
     *l = (tally_learner){
         .rule = &run->rule, .clip = &run->clip, .prox = &run->prox, .shards = o->zero};
     if (o->class_weights) l->class_weights = &run_internals_of(run)->class_weights;
     byzantine_wrap(l, &run->attack);
-    TALLY_TRY(tally_learner_open(l, run->f, o->rule, o->clip, o->seed));
+    TALLY_TRY(tally_learner_open(l, run->f, rule, o->clip, o->seed));
     run->w = l->w;
     return TALLY_OK;
 }
