@@ -11,11 +11,13 @@
 
 #include "tally/tally.h"
 
+#include "base/aliases.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/gemm/packed/packed.h"
 #include "kernels/machine/isa.h"
 #include "kernels/machine/topology.h"
 #include "model/precision/precision.h"
+#include "run/config/precedence.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/layers.h"
@@ -98,13 +100,14 @@ static void print_options(const tally_about *about)
 
 static void print_row(const tally_about *about)
 {
-    const tally_strategy_ops *ops = (const tally_strategy_ops *)about;
+    char label[TALLY_LABEL_MOST];
 
     puts("\nSets");
-    if (ops->trainer) printf("  trainer   %s\n", ops->trainer);
-    if (ops->exchange) printf("  exchange  %s\n", ops->exchange);
-    if (ops->rule) printf("  optimizer %s\n", ops->rule);
-    if (ops->rate) printf("  lr        %s\n", ops->rate);
+    for (const char *const *option = tally_strategy_options; *option; option++) {
+        const char *value = tally_strategy_value(about, *option);
+
+        if (value) printf("  %-11s %s\n", tally_flag_label(*option, label), value);
+    }
 }
 
 static void print_codec(const tally_about *about)

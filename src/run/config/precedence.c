@@ -8,6 +8,8 @@
 
 #include "run/config/precedence.h"
 
+#include "base/text.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -49,16 +51,10 @@ const setting *tally_settings_winner(const settings *s, const char *name)
 static const char *row_says(const settings *s, const char *name)
 {
     const setting *chosen = tally_settings_winner(s, "strategy");
-    const tally_strategy_ops *row =
-        chosen ? (const void *)tally_spec_member(&tally_strategy_family, chosen->value)
-               : NULL;
+    const tally_about *row =
+        chosen ? tally_spec_member(&tally_strategy_family, chosen->value) : NULL;
 
-    if (!row) return NULL;
-    if (strcmp(name, "trainer") == 0) return row->trainer;
-    if (strcmp(name, "exchange") == 0) return row->exchange;
-    if (strcmp(name, "rule") == 0) return row->rule;
-    if (strcmp(name, "rate") == 0) return row->rate;
-    return NULL;
+    return row ? tally_strategy_value(row, name) : NULL;
 }
 
 /* The strategy, when its row beats what was set for the name itself; else NULL. */
@@ -90,6 +86,52 @@ const char *tally_settings_strategy(const settings *s, const char *name)
     return strategy ? strategy->value : NULL;
 }
 
+/* Keys that came with a default which changes what their member computes. */
+static const struct {
+    const char *member, *key, *earlier;
+} added_keys[] = {
+    {"muon", "tensors=", "all"}
+};
+
+static bool names_member(const char *spec, const char *member)
+{
+    const size_t n = strlen(member);
+
+    return strncmp(spec, member, n) == 0 && (spec[n] == ':' || spec[n] == '\0');
+}
+
+/* The spec of the run being resumed if it names that member, or NULL. */
+static const char *recorded_spec(const settings *s, const tally_option *o,
+                                 const char *member)
+{
+    for (const setting *x = s->at; s->count && x < s->at + s->count; x++)
+        if (x->origin == TALLY_FROM_MANIFEST && strcmp(x->name, o->name) == 0 &&
+            names_member(x->value, member))
+            return x->value;
+    return NULL;
+}
+
+/* A resumed run keeps its value of such a key, or else the earlier behavior.  So does a program
+ * with its own objective, whose checkpoints record no options. */
+static void keep_earlier_defaults(const settings *s, const tally_option *o,
+                                  char spec[TALLY_SPEC_MOST])
+{
+    for (size_t i = 0; i < sizeof added_keys / sizeof *added_keys; i++) {
+        const char *key = added_keys[i].key, *value = added_keys[i].earlier;
+        const char *recorded = recorded_spec(s, o, added_keys[i].member);
+        size_t used = strlen(spec);
+
+        if (!names_member(spec, added_keys[i].member) || strstr(spec, key) ||
+            !(recorded || s->selection.facts.own_objective))
+            continue;
+        if (recorded && strstr(recorded, key))
+            value = strstr(recorded, key) + strlen(key);
+        tally_text_append(spec, TALLY_SPEC_MOST, &used, "%c%s%.*s",
+                          strchr(spec, ':') ? ',' : ':', key, (int)strcspn(value, ","),
+                          value);
+    }
+}
+
 tally_status tally_settings_spec(const settings *s, const tally_option *o,
                                  const char *otherwise, char spec[TALLY_SPEC_MOST],
                                  tally_origin *from)
@@ -105,6 +147,7 @@ tally_status tally_settings_spec(const settings *s, const tally_option *o,
     if (length >= TALLY_SPEC_MOST)
         return TALLY_FAIL(OPTION, "%s has %d characters, expected at most %d", o->name,
                           length, TALLY_SPEC_MOST - 1);
+    keep_earlier_defaults(s, o, spec);
     return TALLY_OK;
 }
 

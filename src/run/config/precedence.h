@@ -56,6 +56,14 @@ tally_status tally_settings_spec(const settings *s, const tally_option *o,
 /* The value that a setting or the strategy gives to an option, or NULL. */
 const char *tally_settings_value(const settings *s, const tally_option *o);
 
+/* ---- strategy.c ---- */
+
+/* The options that a strategy may set, by their names in tally_config; ends with NULL. */
+extern const char *const tally_strategy_options[];
+
+/* The value that a strategy gives to an option, or NULL. */
+const char *tally_strategy_value(const tally_about *strategy, const char *option);
+
 /* ---- setting_check.c ---- */
 
 /* field: the option's name in tally_config; typed: as the user wrote it. */

@@ -4,6 +4,8 @@
  *     allreduce   lockstep    allreduce    as it is     as it is
  *     vote        lockstep    vote         signum       0.001: each weight moves so far
  *     powersgd    lockstep    powersgd     as it is     as it is
+ *     diloco      lockstep    allreduce    as it is     as it is; local steps, see below
+ *     sparseloco  lockstep    gather       as it is     as it is; likewise
  *     async       server      -            sgd          as it is
  *     pdadmm      admm        -            -            -
  *     dladmm      admm        -            -            -
@@ -13,7 +15,9 @@
  * Whatever the user sets by its own name (--rule lion) wins over the row; see config.h.
  * A strategy has no options of its own: those of its members do. */
 
-#include "tally/run.h"
+#include "run/config/precedence.h"
+
+#include <string.h>
 
 static const tally_strategy_ops allreduce = {
     .about = {.name = "allreduce",
@@ -39,6 +43,34 @@ static const tally_strategy_ops powersgd = {
               .paper = "Vogels et al. 2019, arXiv:1905.13727"},
     .trainer = "lockstep",
     .exchange = "powersgd",
+};
+
+static const tally_strategy_ops diloco = {
+    .about = {.name = "diloco",
+              .brief = "DiLoCo: local steps, and Nesterov momentum on their mean",
+              .paper = "Douillard et al. 2023, arXiv:2311.08105"},
+    .trainer = "lockstep",
+    .exchange = "allreduce",
+};
+
+static const tally_strategy_ops sparseloco = {
+    .about = {.name = "sparseloco",
+              .brief = "SparseLoCo: local steps, and sparse 2-bit updates with error "
+                       "feedback", .paper = "Sarfi et al. 2025, arXiv:2508.15706"},
+    .trainer = "lockstep",
+    .exchange = "gather:decay=0.98",
+};
+
+/* What a strategy sets beside the fields of the public struct. */
+static const struct {
+    const tally_strategy_ops *strategy;
+    const char *option, *value;
+} settings_of[] = {
+    {&diloco,     "mix",   "outer:every=30,rate=0.7"                            },
+    {&diloco,     "outer", "nesterov:beta=0.9"                                  },
+    {&sparseloco, "mix",
+     "streaming:every=5,fragments=1,overlap=2,merge=carry,residual=0.5,rate=1.5"},
+    {&sparseloco, "codec", "chunk_topk:k=0.0144"                                },
 };
 
 static const tally_strategy_ops async = {
@@ -78,9 +110,17 @@ static const tally_strategy_ops altmin = {
     .trainer = "admm:method=altmin",
 };
 
-static const tally_about *const members[] = {
-    &allreduce.about, &vote.about,  &powersgd.about, &async.about, &pdadmm.about,
-    &dladmm.about,    &mdlam.about, &altmin.about,   NULL};
+static const tally_about *const members[] = {&allreduce.about,
+                                             &vote.about,
+                                             &powersgd.about,
+                                             &diloco.about,
+                                             &sparseloco.about,
+                                             &async.about,
+                                             &pdadmm.about,
+                                             &dladmm.about,
+                                             &mdlam.about,
+                                             &altmin.about,
+                                             NULL};
 
 const tally_family tally_strategy_family = {
     .name = "strategy",
@@ -88,3 +128,21 @@ const tally_family tally_strategy_family = {
     .brief = "preset for distributed training",
     .members = members,
 };
+
+const char *const tally_strategy_options[] = {"trainer", "mix",  "outer", "exchange",
+                                              "codec",   "rule", "rate",  NULL};
+
+const char *tally_strategy_value(const tally_about *strategy, const char *option)
+{
+    const tally_strategy_ops *row = (const void *)strategy;
+
+    if (strcmp(option, "trainer") == 0) return row->trainer;
+    if (strcmp(option, "exchange") == 0) return row->exchange;
+    if (strcmp(option, "rule") == 0) return row->rule;
+    if (strcmp(option, "rate") == 0) return row->rate;
+    for (size_t i = 0; i < sizeof settings_of / sizeof *settings_of; i++)
+        if (settings_of[i].strategy == row &&
+            strcmp(settings_of[i].option, option) == 0)
+            return settings_of[i].value;
+    return NULL;
+}

@@ -9,6 +9,8 @@
 #include "tally/codec.h"
 #include "tally/run.h"
 
+#include "base/aliases.h"
+#include "run/config/precedence.h"
 #include "tools/console/words.h"
 
 #include <string.h>
@@ -62,13 +64,15 @@ static void state(FILE *to, const tally_about *about)
 /* What a strategy chooses. */
 static void row(FILE *to, const tally_about *about)
 {
-    const tally_strategy_ops *ops = (const tally_strategy_ops *)about;
+    char label[TALLY_LABEL_MOST];
 
     fputs("| option | value |\n|---|---|\n", to);
-    if (ops->trainer) fprintf(to, "| trainer | `%s` |\n", ops->trainer);
-    if (ops->exchange) fprintf(to, "| exchange | `%s` |\n", ops->exchange);
-    if (ops->rule) fprintf(to, "| optimizer | `%s` |\n", ops->rule);
-    if (ops->rate) fprintf(to, "| lr | `%s` |\n", ops->rate);
+    for (const char *const *option = tally_strategy_options; *option; option++) {
+        const char *value = tally_strategy_value(about, *option);
+
+        if (value)
+            fprintf(to, "| %s | `%s` |\n", tally_flag_label(*option, label), value);
+    }
     fputc('\n', to);
 }
 
