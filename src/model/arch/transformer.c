@@ -64,7 +64,7 @@ static const tally_option options[] = {
                  "RMSNorm on each head of queries and keys"),
     TALLY_OPTION(COUNT, transformer, window, "0", "[0, 2147483647]",
                  "sliding window: tokens that a token sees, itself included; 0: all"),
-    TALLY_ROPE_OPTIONS(transformer),
+    TALLY_ROPE_OPTIONS(transformer, TALLY_ROPE_BASIC_SCALINGS),
     TALLY_END,
 };
 
