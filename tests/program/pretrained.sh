@@ -65,7 +65,7 @@ refused() {
     "$TALLY" train --model "${1:-bad}" "${rows[@]}" --steps 1 >out 2>err && fail "accepted: $words"
     grep -qF -- "$words" err || fail "no \"$words\" in: $(cat err)"
 }
-copy qwen2 bad 's/"qwen2"/"phi3"/' && refused 'model_type is "phi3"'
+copy qwen2 bad 's/"qwen2"/"mamba"/' && refused 'model_type is "mamba"'
 copy qwen2 bad 's/"qwen2"/"llama"/' && refused "9 tensors that a llama model with this config.json does not use: model.layers.0"
 copy qwen2 bad 's/"tie_word_embeddings": true/"tie_word_embeddings": false/' && refused "lack 1 tensor that config.json implies: lm_head.weight"
 copy llama3-rope bad 's/"tie_word_embeddings": false/"tie_word_embeddings": true/' && refused "lm_head.weight differs"

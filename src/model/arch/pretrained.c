@@ -1,6 +1,6 @@
 /* pretrained.c — a published language model, from its Hugging Face folder.
  *
- * config.json gives the layers (decoder.c), and the safetensors files their initial weights
+ * config.json selects the architecture, and the safetensors files give its initial weights
  * (model/pretrained).  The config's dropout rates are not applied, so that the loss in
  * training is that of transformers in evaluation mode; the option `dropout` adds some. */
 
@@ -57,8 +57,9 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
             "data must use the model's tokenizer",
             o->dir, d.vocabulary, classes);
     d.dropout = o->dropout;
-    if (d.dropout > 0) net->pretrained->config.has_dropout = false;
-    return tally_decoder_build(&d, net);
+    if (d.dropout > 0) d.omits_dropout = false;
+    return tally_decoder_build(&d, &net->pretrained->config.architecture->parts, net,
+                               (tally_part_listener){0});
 }
 
 /* Checks the folder, and makes its path absolute.  The run can then be used from any working directory. */
@@ -99,8 +100,8 @@ static const char declaration[] =
 
 const tally_model_ops tally_model_pretrained = {
     .about = {.name = "pretrained",
-              .brief = "published language model from a Hugging Face folder: Llama, "
-                       "Mistral, Qwen or GPT-2", .paper = "arXiv:2302.13971",
+              .brief = "published language model from a Hugging Face folder, such as "
+                       "Llama, Qwen, Gemma or Phi", .paper = "arXiv:2302.13971",
               .options = options,
               .options_size = sizeof(pretrained),
               .brings = declaration},

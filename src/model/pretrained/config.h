@@ -3,7 +3,7 @@
 #ifndef TALLY_MODEL_PRETRAINED_CONFIG_H
 #define TALLY_MODEL_PRETRAINED_CONFIG_H
 
-#include "model/arch/decoder.h"
+#include "model/pretrained/architecture.h"
 
 enum {
     TALLY_CONFIG_BYTES_MOST = 1 << 20,
@@ -11,11 +11,9 @@ enum {
 };
 
 typedef struct tally_pretrained_config {
-    const char *model_type; /* "llama", "mistral", "qwen2", "qwen3" or "gpt2" */
-    bool is_llama_family;   /* all but gpt2 */
+    const tally_architecture *architecture;
     tally_decoder decoder;
-    bool has_dropout; /* the config asks for dropout, and the network has none */
-    int64_t bos;      /* -1: none */
+    int64_t bos; /* -1: none */
     uint32_t eos[TALLY_STOP_TOKENS_MOST];
     size_t eos_count;
 } tally_pretrained_config;

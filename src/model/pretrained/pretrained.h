@@ -7,13 +7,23 @@
 #include "model/pretrained/config.h"
 #include "model/weights/weight_files.h"
 
+typedef enum tally_tensor_place {
+    TALLY_BEFORE_BLOCKS,
+    TALLY_IN_BLOCK,
+    TALLY_AFTER_BLOCKS,
+    TALLY_IN_HEAD
+} tally_tensor_place;
+
 /* One tensor of the network, and where the folder has it. */
 typedef struct tally_pretrained_tensor {
     char name[TALLY_NAME_MOST];          /* "attention1.q_proj.weight" */
     char published[2 * TALLY_NAME_MOST]; /* "model.layers.0.self_attn.q_proj.weight" */
-    size_t dimensions, shape[2];         /* in the network: a matrix is out × in */
-    bool transposed;                     /* the file has in × out, as in GPT-2 */
-    tally_stored values;                 /* mapped; .at is NULL without weights */
+    char gguf[TALLY_NAME_MOST];          /* "blk.0.attn_q.weight" */
+    tally_tensor_place place;
+    tally_tensor_kind kind;
+    size_t dimensions, shape[2]; /* in the network: a matrix is out × in */
+    bool transposed;             /* the file has in × out, as in GPT-2 */
+    tally_stored values;         /* mapped; .at is NULL without weights */
 } tally_pretrained_tensor;
 
 /* Everything is owned. */
@@ -23,7 +33,8 @@ typedef struct tally_pretrained {
     /* In the order of the network.  `published` is the name that transformers saves today,
      * whatever prefix the files use.  A tied output layer has no entry. */
     tally_pretrained_tensor *tensors;
-    size_t count;
+    size_t count, capacity;
+    uint64_t layers_hash;     /* of the kinds and options of its layers */
     tally_weight_files files; /* none without weights */
 } tally_pretrained;
 
@@ -45,17 +56,33 @@ tally_status tally_pretrained_spec(const char *dir, char *spec, size_t most);
  * TALLY_FILE, TALLY_FORMAT, TALLY_UNSUPPORTED, TALLY_MISMATCH or TALLY_MEMORY.  Local. */
 tally_status tally_pretrained_open(tally_pretrained **p, const char *dir,
                                    bool with_weights);
-void tally_pretrained_close(tally_pretrained *p); /* NULL is allowed */
+
+/* ---- modules.c ---- */
+
+/* Lists the tensors of p->config, and finds them in p->files if there are any. */
+tally_status tally_pretrained_list(tally_pretrained *p);
 
 /* ---- hash.c ---- */
 
 /* Identifies the weights and the settings of a model that has weights.  Reads all of them. */
 uint64_t tally_pretrained_hash(const tally_pretrained *p);
 
+/* Identifies what the layers compute, whatever their weights. */
+uint64_t tally_layers_hash(const tally_layer *layers, size_t count);
+
 /* ---- tensors.c ---- */
 
-/* Lists the tensors of p->config, and finds them in p->files if there are any. */
-tally_status tally_pretrained_list(tally_pretrained *p);
+void tally_pretrained_close(tally_pretrained *p); /* NULL is allowed */
+
+/* Finds the listed tensors in p->files, which must have no others. */
+tally_status tally_pretrained_bind(tally_pretrained *p);
+
+/* Whether the tensor has this name in a file, with or without the base model's prefix. */
+bool tally_pretrained_is_named(const tally_pretrained *p,
+                               const tally_pretrained_tensor *t, const char *name);
+
+/* The embedding of a tied model, with the published names of the output layer. */
+tally_pretrained_tensor tally_pretrained_tied_head(const tally_pretrained *p);
 
 /* The tensor with this name in the network; NULL if the folder has none, as for an adapter. */
 const tally_pretrained_tensor *tally_pretrained_find(const tally_pretrained *p,

@@ -5,8 +5,6 @@
 
 #include "model/pretrained/pretrained.h"
 
-#include <string.h>
-
 /* W becomes W + scale B A in each target.  The strings belong to the adapter's options. */
 typedef struct tally_low_rank {
     size_t rank; /* 0: no adapter */
@@ -19,8 +17,7 @@ typedef struct tally_low_rank {
 /* Whether a tensor can be a target: the matrix of a linear layer in a transformer block. */
 static inline bool tally_can_adapt(const tally_pretrained_tensor *t)
 {
-    return t->dimensions == 2 &&
-           (strstr(t->published, ".layers.") || strstr(t->published, ".h."));
+    return t->dimensions == 2 && t->place == TALLY_IN_BLOCK;
 }
 
 typedef struct tally_adapter_ops {

@@ -22,8 +22,9 @@ typedef struct language_model {
 typedef struct tensor_form {
     tally_stored_type type;
     bool transposed;
-    /* In each group of this many rows, row i goes to 2i and row i + half to 2i + 1; 0: no. */
-    size_t interleaved;
+    /* Groups of outer × inner × run rows are written as inner × outer × run; 0: as they are. */
+    size_t outer, inner, run;
+    double shift, factor; /* of the values, in this order; a factor of 0 is 1 */
 } tensor_form;
 
 /* ---- language_model.c ---- */

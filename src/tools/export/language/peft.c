@@ -83,8 +83,8 @@ static tally_status write_config(const language_model *lm, const adapter_tensors
             json_string(lm->hf->dir), "r", (json_int_t)o->rank, "lora_alpha",
             (double)alpha < o->alpha ? json_real(o->alpha) : json_integer(alpha),
             "lora_dropout", o->dropout, "use_rslora", o->stabilized, "target_modules",
-            modules, "fan_in_fan_out", !lm->hf->config.is_llama_family, "bias", "none",
-            "inference_mode", 1));
+            modules, "fan_in_fan_out", lm->hf->config.architecture->transposed, "bias",
+            "none", "inference_mode", 1));
 }
 
 tally_status export_peft(const language_model *lm, const char *folder)
