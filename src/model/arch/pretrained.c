@@ -15,11 +15,17 @@
 
 typedef struct pretrained {
     char *dir;
-    int init;
+    int init, quantize;
     double dropout;
 } pretrained;
 
 enum { FROM_WEIGHTS, FROM_RANDOM };
+
+static const char quantized_types[] = "none"
+#define QUANTIZED(name) "|" #name
+#include "kernels/quantized/list.def"
+#undef QUANTIZED
+    ;
 
 static const tally_option options[] = {
     TALLY_OPTION(
@@ -31,6 +37,10 @@ static const tally_option options[] = {
     TALLY_OPTION(REAL, pretrained, dropout, "0", "[0, 1)",
                  "dropout probability after the embedding and on each residual branch; "
                  "the rates in config.json are not used"),
+    TALLY_OPTION(
+        CHOICE, pretrained, quantize, "none", quantized_types,
+        "keep the frozen matrices in 8 or 4 bits; the embedding and the output "
+        "layer get 8"),
     TALLY_END,
 };
 
@@ -56,6 +66,9 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
             "%s has a vocabulary of %zu tokens, but the data has %zu; the "
             "data must use the model's tokenizer",
             o->dir, d.vocabulary, classes);
+    if (o->quantize)
+        net->pretrained->quantized =
+            (tally_stored_type)(TALLY_STORED_QUANTIZED + o->quantize - 1);
     d.dropout = o->dropout;
     if (d.dropout > 0) d.omits_dropout = false;
     return tally_decoder_build(&d, &net->pretrained->config.architecture->parts, net,
@@ -95,6 +108,8 @@ static size_t length(const void *chosen)
 static const char declaration[] =
     "provides tokenizer pretrained\n"
     "if init=weights provides pretrained_weights\n"
+    "if !quantize=none !adapter needs freeze: only frozen weights are quantized; add --adapter lora\n"
+    "if init=random rejects .quantize: only the weights of a folder are quantized\n"
     "rule=adamw schedule=cosine warmup=100 clip=norm:max=1 batch=8 epochs=3\n"
     "if init=weights implies rate=2e-5 sgd.rate=0.01 momentum.rate=0.001 nesterov.rate=0.001";
 

@@ -4,6 +4,7 @@
  * It does not depend on the folder's path, on sharding, or on how config.json is written.
  * Models that release 0.4 could read keep the hash that its runs have recorded. */
 
+#include "kernels/quantized/quantized.h"
 #include "model/pretrained/pretrained.h"
 
 #include <stdlib.h>
@@ -61,6 +62,22 @@ static uint64_t hash_as_0_4(const tally_decoder *d)
                                 XXH3_64bits(settings, sizeof settings));
 }
 
+static uint64_t hash_quantization(const tally_pretrained *p)
+{
+    if (!tally_pretrained_is_quantized(p)) return 0;
+    return hash_text(tally_stored_quantized(p->quantized)->about.name, 0);
+}
+
+const char *tally_pretrained_quantization_for(const tally_pretrained *p, uint64_t hash,
+                                              uint64_t wanted)
+{
+    const uint64_t difference = hash ^ hash_quantization(p) ^ wanted;
+
+    for (const tally_about *const *type = tally_quantized_members; *type; type++)
+        if (difference == hash_text((*type)->name, 0)) return (*type)->name;
+    return difference ? NULL : "none";
+}
+
 uint64_t tally_pretrained_hash(const tally_pretrained *p)
 {
     const tally_decoder *d = &p->config.decoder;
@@ -77,5 +94,5 @@ uint64_t tally_pretrained_hash(const tally_pretrained *p)
                                     count * tally_stored_size(t->values.type), hash);
         tally_weight_files_release(&p->files); /* a pipeline stage needs only some */
     }
-    return hash;
+    return hash ^ hash_quantization(p);
 }

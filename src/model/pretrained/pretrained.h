@@ -36,7 +36,14 @@ typedef struct tally_pretrained {
     size_t count, capacity;
     uint64_t layers_hash;     /* of the kinds and options of its layers */
     tally_weight_files files; /* none without weights */
+    /* The type that the frozen matrices of its blocks get; below TALLY_STORED_QUANTIZED: none. */
+    tally_stored_type quantized;
 } tally_pretrained;
+
+static inline bool tally_pretrained_is_quantized(const tally_pretrained *p)
+{
+    return p && p->quantized >= TALLY_STORED_QUANTIZED;
+}
 
 /* Whether dir looks like a model folder rather than a run folder: it has a config.json. */
 bool tally_pretrained_is_folder(const char *dir);
@@ -64,8 +71,13 @@ tally_status tally_pretrained_list(tally_pretrained *p);
 
 /* ---- hash.c ---- */
 
-/* Identifies the weights and the settings of a model that has weights.  Reads all of them. */
+/* Identifies the weights, settings and quantization of a model that has weights.  Reads all
+ * of them. */
 uint64_t tally_pretrained_hash(const tally_pretrained *p);
+
+/* The value of the option `quantize` that would turn the hash of p into `wanted`, or NULL. */
+const char *tally_pretrained_quantization_for(const tally_pretrained *p, uint64_t hash,
+                                              uint64_t wanted);
 
 /* Identifies what the layers compute, whatever their weights. */
 uint64_t tally_layers_hash(const tally_layer *layers, size_t count);

@@ -76,8 +76,9 @@ static tally_status match(const tally_net *net, const char *patterns, bool is_ta
 
 /* ---- frozen tensors ---- */
 
-/* A tensor without a file has its values only after tally_tuning_allocate.  Until then its
- * address only tells it from the others. */
+/* A tensor that has no file or is quantized has its values only after tally_tuning_allocate.
+ * Until then its address only tells it from the others.  Errors in the embedding and the
+ * output layer cost the most, so they get the most precise type. */
 static void freeze(const tally_net *net, size_t i)
 {
     const tally_tensor *own = &net->layout->tensors[i];
@@ -88,6 +89,12 @@ static void freeze(const tally_net *net, size_t i)
     f->at = file ? file->values.at : (const void *)f;
     f->type = file ? file->values.type : TALLY_STORED_REAL;
     f->transposed = file && file->transposed;
+    if (!file || file->dimensions != 2 ||
+        !tally_pretrained_is_quantized(net->pretrained))
+        return;
+    f->type = file->place == TALLY_IN_BLOCK ? net->pretrained->quantized
+                                            : TALLY_STORED_QUANTIZED;
+    f->transposed = false;
 }
 
 /* Callbacks find their weights in the flat vector. */
@@ -152,6 +159,11 @@ tally_status tally_tuning_open(tally_net *net, const net_options *o)
 
     /* The checkpoints of a model that is not pretrained have all its tensors. */
     if (o->is_inference && !has_files(net)) patterns = NULL;
+    if (tally_pretrained_is_quantized(net->pretrained) &&
+        (!has_files(net) || (!adapts && !patterns)))
+        return TALLY_FAIL(
+            OPTION,
+            "only the frozen weights of a folder are quantized; add --adapter lora");
     if (!adapts && !patterns) return TALLY_OK;
     tally_tuning *t = net->tuning = calloc(1, sizeof *t);
 

@@ -9,6 +9,7 @@
 #include "model/tuning/tuning.h"
 #include "tools/export/language/language_model.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 /* For each tensor of the base model. */
@@ -102,6 +103,10 @@ tally_status export_peft(const language_model *lm, const char *folder)
                          tally_arena_allocate(&arena, 2 * count, sizeof *a.names)};
 
     TALLY_TRY(tally_arena_check(&arena, "%zu tensors", count));
+    if (tally_pretrained_is_quantized(lm->hf))
+        snprintf(lm->m->warning, sizeof lm->m->warning,
+                 "the adapter was trained on a quantized base, and computes slightly "
+                 "different values on the original; --format hf keeps the function");
     list_tensors(lm, &a);
     TALLY_TRY(write_config(lm, &a, folder));
     TALLY_TRY(write_weights(&a, folder));
