@@ -86,7 +86,7 @@ uint64_t tally_pretrained_hash(const tally_pretrained *p)
             ? hash_as_0_4(d)
             : p->layers_hash;
 
-    for (size_t i = 0; i < p->count; i++) {
+    for (size_t i = 0; i < p->count - p->is_untied; i++) {
         const tally_pretrained_tensor *t = &p->tensors[i];
         const size_t count = t->shape[0] * (t->dimensions == 2 ? t->shape[1] : 1);
 

@@ -84,3 +84,18 @@ tally_status tally_pretrained_list(tally_pretrained *p)
     TALLY_TRY(status);
     return p->files.file_count ? tally_pretrained_bind(p) : TALLY_OK;
 }
+
+tally_status tally_pretrained_untie(tally_pretrained *p, tally_net *net)
+{
+    const tally_decoder_part *head = tally_architecture_head(p->config.architecture);
+    tally_stack s = {net->decoder, net, .block = net->decoder->layers};
+    const size_t first = net->layout->count;
+
+    tally_layer_close(&net->layers[--net->count]);
+    p->config.decoder.tied = net->decoder->tied = false;
+    TALLY_TRY(head->add(&s));
+    TALLY_TRY(list_part(p, &s, head, first));
+    p->tensors[p->count - 1].values = p->tensors[0].values;
+    p->is_untied = true;
+    return TALLY_OK;
+}

@@ -34,6 +34,7 @@ typedef struct tally_pretrained {
      * whatever prefix the files use.  A tied output layer has no entry. */
     tally_pretrained_tensor *tensors;
     size_t count, capacity;
+    bool is_untied; /* the last tensor is a copy of the first, and not in the files */
     uint64_t layers_hash;     /* of the kinds and options of its layers */
     tally_weight_files files; /* none without weights */
     /* The type that the frozen matrices of its blocks get; below TALLY_STORED_QUANTIZED: none. */
@@ -68,6 +69,9 @@ tally_status tally_pretrained_open(tally_pretrained **p, const char *dir,
 
 /* Lists the tensors of p->config, and finds them in p->files if there are any. */
 tally_status tally_pretrained_list(tally_pretrained *p);
+
+/* Gives the tied network of p an output layer of its own, which starts as the embedding. */
+tally_status tally_pretrained_untie(tally_pretrained *p, tally_net *net);
 
 /* ---- hash.c ---- */
 

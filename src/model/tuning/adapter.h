@@ -12,6 +12,8 @@ typedef struct tally_low_rank {
     bool stabilized;     /* scale is alpha / sqrt(rank), not alpha / rank */
     const char *targets; /* patterns (patterns.h); "all": every matrix of the blocks */
     const char *init;    /* a PEFT folder with the initial A and B; NULL: none */
+    const char *saved;   /* patterns of modules that are trained in full; NULL: none */
+    bool unties;         /* a tied output layer becomes a copy of the embedding */
 } tally_low_rank;
 
 /* Whether a tensor can be a target: the matrix of a linear layer in a transformer block. */
