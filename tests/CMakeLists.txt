@@ -52,7 +52,7 @@ tally_test(graph graph/numbers.c graph/derive.c graph/fuse.c graph/plan.c graph/
 # ---- model ----
 tally_test(model model/loss_scaling.c model/model.c model/objective.c model/net.c model/hessian.c model/arch/mlp.c model/arch/gamlp.c model/arch/conformance.c
   model/arch/layer_file.c model/arch/images.c model/arch/transformer.c model/kv_cache.c model/samples.c model/stage/partition.c
-  model/pretrained/config.c model/pretrained/golden.c
+  model/pretrained/config.c model/pretrained/golden.c model/pretrained/conformance.c
   model/layer/golden.c model/layer/conformance.c model/layer/layer.c model/layer/shares.c model/layer/lone.c model/layer/init.c
   model/layer/dense.c model/layer/relu.c model/layer/leaky_relu.c model/layer/tanh.c
   model/layer/sigmoid.c model/layer/gelu.c model/layer/silu.c model/layer/softplus.c
@@ -62,7 +62,7 @@ tally_test(model model/loss_scaling.c model/model.c model/objective.c model/net.
   model/loss/squared.c IN double)
 
 # ---- precision ----
-tally_test(tuning model/output_loss.c model/tuning/lora.c graph/op/adapted.c IN double)
+tally_test(tuning model/output_loss.c model/tuning/lora.c graph/op/adapted.c kernels/quantized/conformance.c IN double)
 tally_test(precision model/precision/conformance.c model/precision/numbers.c model/precision/lns.c model/precision/own.c
   model/precision/bf16.c model/precision/int16.c model/precision/quantization.c IN double)
 
@@ -335,6 +335,7 @@ tally_program_test(simgrid NEEDS ${simgrid} ENVIRONMENT TALLY_HAS_SIMGRID=$<TARG
 tally_program_test(moving FOLDER python IN sanitize SECONDS 50)
 tally_program_test(interchange FOLDER python SECONDS 50)
 tally_program_test(finetune FOLDER python SECONDS 30)
+tally_program_test(architectures FOLDER python SECONDS 50)
 tally_program_test(class-weights FOLDER python)
 tally_program_test(research FOLDER python)
 add_executable(print_tokens data/jsonl/print_tokens.c)
@@ -348,6 +349,7 @@ tally_program_test(input-files FOLDER python IN sanitize)
 
 # ---- inference and export ----
 tally_program_test(pretrained IN sanitize SECONDS 10)
+tally_program_test(quantize IN sanitize SECONDS 10)
 tally_test(inference tools/inference/inference.c tools/inference/sampling.c IN double nompi)
 add_executable(custom_layers tools/export/custom_layers.c)
 tally_test_options(custom_layers)
