@@ -170,7 +170,7 @@ static void send_due_frames(int wire, int64_t now)
 }
 
 /* An idle switch waits for a frame.  A busy one sleeps until the next frame is due, or
- * one that enters meanwhile could be, and wakes at most once a tick: 1 % of the delay. */
+ * one that enters meanwhile could be, and wakes at most once a tick: 1/40 of the delay. */
 static void wait_for_work(int wire, int64_t woke, const sigset_t *signals)
 {
     struct pollfd input = {wire, POLLIN, 0};
@@ -179,7 +179,7 @@ static void wait_for_work(int wire, int64_t woke, const sigset_t *signals)
         ppoll(&input, 1, NULL, signals);
         return;
     }
-    int64_t tick = clamp(paths.min_delay / 100, MIN_TICK, MAX_TICK);
+    int64_t tick = clamp(paths.min_delay / 40, MIN_TICK, MAX_TICK);
     int64_t max_sleep = clamp(paths.min_delay, MIN_TICK, 4 * (int64_t)MAX_TICK);
     int64_t wake = woke + clamp(queue.frames[0].arrival - woke, tick, SECOND);
     /* With no delay to spare, an entering frame wakes the switch instead. */
