@@ -13,6 +13,7 @@
 #include "run/config/micro_batches.h"
 #include "run/config/table_defaults.h"
 #include "run/config/validation.h"
+#include "run/elastic/elastic.h"
 #include "run/footprint.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
@@ -171,7 +172,8 @@ static tally_status copy_options(job *j, int ranks)
     return copied ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the options");
 }
 
-static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progress *p)
+static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progress *p,
+                          elastic_run *elastic)
 {
     const cli_dry_job dry = dry_job_of(j);
     cli_facts facts;
@@ -184,13 +186,17 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
     tally_footprint_allow(run);
     tally_micro_batches_inherit(run, j->given);
     run->resume = j->resume;
+    TALLY_TRY(elastic_restore(elastic, run, j->given->options, c));
     run->observer = cli_progress_observer(p);
     TALLY_TRY(tally_run_open(run, c));
     TALLY_TRY(cli_facts_gather(run, &facts));
     cli_progress_begin(p, run, &facts);
     tally_stop_on_signals();
-    TALLY_TRY(tally_run_train(run));
-    cli_evaluation_save(run);
+    TALLY_TRY(elastic_begin(elastic, run));
+    const tally_status trained = tally_run_train(run);
+
+    if (!trained) cli_evaluation_save(run);
+    TALLY_TRY(elastic_end(elastic, run, trained));
     TALLY_TRY(report(j, run, &facts, p));
     return TALLY_OK;
 }
@@ -199,14 +205,20 @@ static tally_status on_rank(tally_comm *c, void *context)
 {
     job *shared = context, own = *shared, *j = &own;
     tally_run run = {0};
+    elastic_run elastic = {0};
     cli_progress progress = cli_progress_on(stderr);
 
     if (j->quiet) progress.to = NULL;
     if (!j->asked) j->asked = copy_options(j, c->size);
-    tally_status status = train(j, &run, c, &progress);
+    tally_status status = train(j, &run, c, &progress, &elastic);
 
     cli_progress_release(&progress);
-    status = cli_failure_on_rank(j->failure, c, status);
+    elastic_report(status);
+    if (status == TALLY_STOPPED && elastic.restarts)
+        j->failure->handled = true; /* the supervisor says what happens */
+    else
+        status = cli_failure_on_rank(j->failure, c, status);
+    elastic_close(&elastic);
     tally_run_close(&run);
     if (!shared->asked) json_decref(j->options);
     return status;

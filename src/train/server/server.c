@@ -119,6 +119,13 @@ static tally_status roles(tally_run *run)
                     : TALLY_OK;
 }
 
+static tally_status call_breathe(void *context)
+{
+    tally_run *run = context;
+
+    return run->breathe(run);
+}
+
 static server_job job_of(tally_run *run)
 {
     const tally_config *o = run->options;
@@ -150,6 +157,8 @@ static server_job job_of(tally_run *run)
                         .aggregate = o->aggregate,
                         .seed = o->seed,
                         .steps = run->steps,
+                        .after_push = run->breathe && !run->crew ? call_breathe : NULL,
+                        .context = run,
                         .checkpoint_every = o->out || run->resume ? every : 0,
                         .patience = o->patience};
 }

@@ -328,6 +328,7 @@ static tally_status work(worker *w)
     TALLY_TRY(wait_for_replies(w));
     while (!w->end) {
         TALLY_TRY(push(w));
+        if (w->job->after_push) TALLY_TRY(w->job->after_push(w->job->context));
         TALLY_TRY(wait_for_replies(w));
     }
     if (w->end->lost) w->job->comm->ragged = true;

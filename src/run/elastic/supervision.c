@@ -1,0 +1,43 @@
+/* supervision.c — what a rank knows of the supervisor of `tally launch --elastic`.
+ *
+ * The other end of the socket is cli/elastic/rank.c. */
+
+#include "run/elastic/supervision.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+
+supervision supervision_find(void)
+{
+    char *text = getenv(TALLY_SUPERVISION);
+    supervision s = {.socket = -1};
+
+    if (!text) return s;
+    s.socket = (int)strtol(text, &text, 10);
+    s.launch = strtoull(text, &text, 10);
+    s.saved = strtoull(text, &text, 10);
+    s.seconds = strtoull(text, &text, 10);
+    s.failures = strtoull(text, &text, 10);
+    return s;
+}
+
+/* The byte stays in the socket, for a run that --snapshot-every opens again. */
+supervision_request supervision_poll(const supervision *s)
+{
+    unsigned char request = SUPERVISION_NOTHING;
+
+    if (recv(s->socket, &request, 1, MSG_PEEK | MSG_DONTWAIT) != 1)
+        return SUPERVISION_NOTHING;
+    return (supervision_request)request;
+}
+
+void supervision_report(const supervision *s, const char *type, uint64_t value)
+{
+    char line[128];
+    int n = snprintf(line, sizeof line, "{\"type\":\"%s\",\"value\":%" PRIu64 "}\n",
+                     type, value);
+
+    if (s->launch) send(s->socket, line, (size_t)n, MSG_NOSIGNAL);
+}
