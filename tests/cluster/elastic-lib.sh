@@ -1,7 +1,6 @@
 # elastic-lib.sh — what the tests of `tally launch --elastic` on emulated hosts share.  Sourced after lib.sh.
 #
-# Hosts are reached by ssh, and each has its own $work/disk.  LATENCY is that of the links, TIMEOUT the
-# --host-timeout.
+# Hosts are reached by ssh, and each has its own $work/disk.
 # shellcheck shell=bash disable=SC2154,SC2034
 
 export CLUSTER=${CLUSTER:-e$$} CLUSTER_OWNER=$$ CLUSTER_SSH=yes
@@ -16,11 +15,12 @@ make_cluster() {
     local why
 
     [ -n "$MPIEXEC" ] || skip "there is no mpirun"
+    unset MPIEXEC # it has flags; tally launch knows its launcher
     why=$(cluster can 2>&1) || skip "$why"
     [ -x /usr/sbin/sshd ] || skip "there is no sshd"
     trap 'cluster down; rm -rf "$work"' EXIT
     mkdir "$work/disk"
-    cluster up "$1" none --latency "${LATENCY:-0}" && cluster private "$work/disk" || exit 1
+    cluster up "$1" && cluster private "$work/disk" || exit 1
     remote_shell=$(cluster ssh)
     cd "$work" || exit 1
 }
@@ -28,7 +28,7 @@ make_cluster() {
 # supervise HOST ARGUMENTS: starts the supervisor there.  Its process is $job, and its messages are added to $work/err.
 supervise() {
     "$TALLY" cluster exec "$1" "$TALLY" launch --elastic --hostfile "$hosts" --remote-shell "$remote_shell" \
-        --host-timeout "${TIMEOUT:-5}" "${@:2}" >"$work/out" 2>>"$work/err" </dev/null &
+        "${@:2}" >"$work/out" 2>>"$work/err" </dev/null &
     job=$!
 }
 
@@ -40,7 +40,9 @@ said_or_ended() { said "$1" || ended; }
 
 # await_message PATTERN
 await_message() {
-    await said_or_ended "$1" && said "$1" || fail "no message \"$1\": $(tail -n 8 "$work/err")"
+    await said_or_ended "$1" && said "$1" && return
+    fail "no message \"$1\": $(tail -n 8 "$work/err")"
+    finish
 }
 
 # The step from which the last launch went on.
