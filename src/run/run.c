@@ -2,13 +2,14 @@
  *
  *     each rank alone    options, trainer, data, objective, optimization
  *     one agreement      any failure so far becomes that of all ranks
- *     all together       identity check, watchdog, communication, run folder */
+ *     all together       identity check, watchdog, links, communication, run folder */
 
 #include "tally/tally.h"
 
 #include "base/declaration.h"
 #include "base/system/memory.h"
 #include "comm/comm.h"
+#include "comm/measurement.h"
 #include "comm/monitor/watch.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/isa.h"
@@ -30,6 +31,7 @@
 #include "run/metrics/timeline.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/setup.h"
+#include "run/setup/sum_order.h"
 #include "run/training/observe.h"
 #include "run/weights/base_model.h"
 
@@ -95,6 +97,7 @@ static tally_status open_roles(tally_run *run)
 static tally_status open_before_data(tally_run *run, tally_saved_schema *earlier)
 {
     TALLY_TRY(open_roles(run));
+    TALLY_TRY(run_open_sum_order(run));
     TALLY_TRY(tally_base_model_find(run->options));
     /* The data needs the folder of such a model, whose errors should come first. */
     if (tally_spec_provides(&tally_model_family, run->options->model, "tokenizer"))
@@ -178,6 +181,7 @@ static tally_status open_together(tally_run *run, tally_status alone)
 {
     TALLY_TRY(tally_agree(run->comm, alone));
     TALLY_TRY(open_monitors(run));
+    TALLY_TRY(tally_network_measure(run->comm));
     TALLY_TRY(run_open_communication(run));
     tally_unused_warn(run);
     tally_warn_small_shared_memory(run);
@@ -228,6 +232,7 @@ void tally_run_close(tally_run *run)
     run_close_trainer(run);
     tally_probes_close(run);
     close_monitors(run);
+    run_close_sum_order(run);
     run_close_optimization(run);
     run_close_objective(run);
     free(run_internals_of(run));
