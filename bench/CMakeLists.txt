@@ -17,3 +17,7 @@ if(TARGET MPI::MPI_C)
   tally_warnings(bench_tcp)
   target_link_libraries(bench_tcp PRIVATE MPI::MPI_C)
 endif()
+
+add_executable(bench_collectives EXCLUDE_FROM_ALL collectives.c)
+tally_warnings(bench_collectives)
+target_link_libraries(bench_collectives PRIVATE tally_static m)
