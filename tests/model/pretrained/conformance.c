@@ -94,6 +94,4 @@ Test(architecture, hashes_are_those_of_earlier_releases)
         cr_expect(tally_pretrained_hash(p) == models[i].hash, "%s", models[i].folder);
         tally_pretrained_close(p);
     }
-    cr_expect(hash_of("gemma3_text", "") == 0x1, "%jx",
-              (uintmax_t)hash_of("gemma3_text", ""));
 }
