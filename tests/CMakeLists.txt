@@ -171,7 +171,7 @@ endif()
 tally_test(codec parallel/codec/conformance.c parallel/codec/specs.c parallel/codec/codec.c parallel/codec/reference.c parallel/codec/pack.c
   parallel/codec/fp32.c parallel/codec/bf16.c
   parallel/codec/grid.c parallel/codec/sign.c parallel/codec/pass.c parallel/codec/fp16.c parallel/codec/two_mean.c parallel/codec/two_bit.c parallel/codec/ternary.c
-  parallel/codec/qsgd.c parallel/codec/natural.c parallel/codec/topk.c parallel/codec/threshold.c parallel/codec/randk.c IN double)
+  parallel/codec/qsgd.c parallel/codec/natural.c parallel/codec/topk.c parallel/codec/chunk_topk.c parallel/codec/threshold.c parallel/codec/randk.c IN double)
 
 # ---- aggregate ----
 tally_test(aggregate parallel/aggregate/conformance.c parallel/aggregate/aggregate.c IN double)
@@ -193,7 +193,7 @@ endif()
 # ---- shards, mix and learner ----
 tally_test(shards parallel/partition/conformance.c)
 tally_test(mix train/local/mix.c train/local/conformance.c train/local/outer.c train/local/gossip.c
-  train/local/bowls.c train/local/federated.c IN double)
+  train/local/bowls.c train/local/federated.c train/local/streaming.c train/local/golden.c IN double)
 tally_test(learner train/learner/learner.c train/learner/shared_weights.c train/learner/oracle.c train/learner/zero.c IN double)
 
 # ---- trainer ----

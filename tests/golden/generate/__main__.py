@@ -16,11 +16,13 @@ import layers
 import numpy as np
 import optimizers
 import others
+import slow_links
 
 GOLDEN = Path(__file__).resolve().parents[1]
 WRITE = sys.argv[1:] == ["--write"]
 TOLERANCE = 1e-8  # finite differences amplify rounding
-GENERATORS = {name: function for module in (constraints, estimators, games, layers, optimizers, others)
+GENERATORS = {name: function
+              for module in (constraints, estimators, games, layers, optimizers, others, slow_links)
               for name, function in module.GENERATORS.items()}
 
 

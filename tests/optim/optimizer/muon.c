@@ -1,8 +1,10 @@
 #include "tally/rule.h"
 
 #include "support/expect.h"
+#include "support/golden.h"
 
 #include <math.h>
+#include <stdlib.h>
 
 enum { ROWS = 3, COLUMNS = 5, D = ROWS * COLUMNS + ROWS };
 
@@ -23,7 +25,7 @@ Test(muon, a_step_is_nearly_orthogonal)
         g[i] = -4;
     expect_ok(tally_layout_add(&layout, "a", TALLY_WEIGHT, 2, shape));
     expect_ok(tally_layout_add(&layout, "b", TALLY_BIAS, 1, shape));
-    expect_ok(tally_rule_open(&r, "muon:rounds=12", &layout));
+    expect_ok(tally_rule_open(&r, "muon:rounds=12,tensors=all", &layout));
     expect_ok(tally_rule_apply(&r, &t, (tally_span){0, D}, w, (tally_view){.values = g},
                                NULL));
     for (size_t i = 0; i < ROWS; i++)
@@ -39,4 +41,57 @@ Test(muon, a_step_is_nearly_orthogonal)
         cr_assert(lt(dbl, fabs((double)w[i] - 1), 0.3), "%g", (double)w[i]);
     tally_rule_close(&r);
     tally_layout_close(&layout);
+}
+
+enum { LENGTH = 56 };
+
+/* w <- the weights after the steps of tests/golden/generate/slow_links.py. */
+static void train(const char *spec, tally_real w[LENGTH])
+{
+    static const tally_tensor tensors[] = {
+        {"embedding1.weight", TALLY_WEIGHT, true,  2, {4, 3}},
+        {"linear1.weight",    TALLY_WEIGHT, true,  2, {5, 3}},
+        {"linear1.bias",      TALLY_BIAS,   false, 1, {5}   },
+        {"linear10.weight",   TALLY_WEIGHT, true,  2, {3, 5}},
+        {"rms_norm1.gain",    TALLY_GAIN,   false, 1, {3}   },
+        {"linear11.weight",   TALLY_WEIGHT, true,  2, {2, 3}},
+    };
+    tally_layout layout = {0};
+    tally_real g[LENGTH];
+    tally_rule r;
+
+    for (const tally_tensor *t = tensors; t < tensors + 6; t++)
+        expect_ok(tally_layout_add(&layout, t->name, t->kind, t->dimensions, t->shape));
+    expect_ok(tally_rule_open(&r, spec, &layout));
+    for (int i = 0; i < LENGTH; i++)
+        w[i] = (tally_real)cos(i);
+    for (int t = 1; t <= 5; t++) {
+        for (int i = 0; i < LENGTH; i++)
+            g[i] = (tally_real)sin(t * i * i + 1);
+        expect_ok(tally_rule_apply(&r, &(tally_step){(uint64_t)t, 0.02},
+                                   (tally_span){0, LENGTH}, w,
+                                   (tally_view){.values = g}, NULL));
+    }
+    tally_rule_close(&r);
+    tally_layout_close(&layout);
+}
+
+Test(muon, leaves_embeddings_output_biases_and_gains_to_adamw)
+{
+    json_t *reference = golden_open("muon_with_adamw.a");
+    size_t count;
+    double *x = golden_numbers(golden_at(reference, "x"), &count);
+    tally_real w[LENGTH], named[LENGTH];
+
+    train("muon:decay=0.1", w);
+    cr_assert(eq(sz, count, LENGTH));
+    for (size_t i = 0; i < count; i++)
+        cr_assert(epsilon_eq(dbl, (double)w[i], x[i], 1e-5), "weight %zu", i);
+    train("muon:decay=0.1,output=linear11", named);
+    cr_assert_arr_eq(named, w, sizeof w);
+    train("muon:decay=0.1,output=none", named);
+    cr_assert_arr_eq(named, w, (LENGTH - 6) * sizeof *w);
+    cr_assert_arr_neq(named, w, sizeof w);
+    free(x);
+    json_decref(reference);
 }

@@ -31,6 +31,8 @@ static const char *const by_hand[] = {
     "qsgd:levels=7,norm=inf,bucket=1000",
     "topk:k=0.1",
     "topk:k=1",
+    "chunk_topk:k=0.2,chunk=50",
+    "chunk_topk:k=1,chunk=1,values=sigma",
     "threshold:threshold=0.5,most=1",
     "threshold:threshold=0,most=0.01",
     "randk:k=0.2,scale=true",

@@ -71,16 +71,20 @@ Test(mix_conformance, ranks_apart_need_a_learner)
 /* ---- ranks apart ---- */
 
 /* Beside every member at its defaults. */
-static const char *const more[] = {"outer:every=3,delay=1,state=average",
-                                   "outer:every=3,state=reset",
-                                   "gossip:graph=ring,method=combine",
-                                   "gossip:graph=ring,method=diffusion",
-                                   "gossip:method=push_sum",
-                                   "gossip:method=tracking",
-                                   "gossip:method=choco",
-                                   "federated:every=4,method=scaffold",
-                                   "federated:every=4,method=fednova",
-                                   NULL};
+static const char *const more[] = {
+    "outer:every=3,delay=1,state=average",
+    "outer:every=3,state=reset",
+    "streaming:every=4,fragments=4,overlap=3,alpha=0.8",
+    "streaming:every=3,fragments=20,overlap=0",
+    "streaming:every=5,overlap=5,merge=carry codec=chunk_topk:k=0.3 exchange.decay=0.9",
+    "gossip:graph=ring,method=combine",
+    "gossip:graph=ring,method=diffusion",
+    "gossip:method=push_sum",
+    "gossip:method=tracking",
+    "gossip:method=choco",
+    "federated:every=4,method=scaffold",
+    "federated:every=4,method=fednova",
+    NULL};
 
 static void for_each_apart(void (*check)(const char *mix))
 {
@@ -95,7 +99,7 @@ static void for_each_apart(void (*check)(const char *mix))
 /* Whatever they do, ranks end with the same weights, and a lower loss. */
 static void expect_to_learn(const char *mix)
 {
-    char settings[160];
+    char settings[200];
     errand e = {.rows = 32, .settings = settings};
 
     snprintf(settings, sizeof settings, "rule=sgd rate=0.5 batch=4 steps=40 mix=%s",
@@ -134,7 +138,7 @@ static tally_status train_a_part(errand *e, tally_run *part)
 static void expect_to_go_on(const char *mix)
 {
     const char *out = example_directory();
-    char settings[160], with_folder[256];
+    char settings[200], with_folder[400];
     errand through = {.rows = 32, .settings = settings};
     errand first = {.rows = 32, .settings = with_folder, .use = train_a_part};
     errand rest = {.rows = 32, .settings = settings, .resume = out};
