@@ -219,8 +219,11 @@ bool launch_is_over(supervisor *s)
     if (o->kind == OUTCOME_OPEN) return false;
     if (o->kind == OUTCOME_STOPPED && l->request != SUPERVISION_STOP) return true;
     if (o->kind == OUTCOME_FAILED) return now - o->since > settle_seconds;
-    return l->mpirun_end > 0 ||
-           now - o->since > fmax(s->job.timeout, min_flush_seconds);
+    /* The result is still on its way through mpirun, which would wait for a lost host. */
+    const bool has_result = o->kind == OUTCOME_FINISHED && !l->lost_host;
+    const double patience = has_result ? min_start_seconds : min_flush_seconds;
+
+    return l->mpirun_end > 0 || now - o->since > fmax(s->job.timeout, patience);
 }
 
 void launch_end(supervisor *s)
