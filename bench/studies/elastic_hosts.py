@@ -55,11 +55,11 @@ class Hosts:
         return self.alive[-1]
 
     def start(self, host: int, words: Sequence[object], log: str, **variables: str) -> subprocess.Popen[bytes]:
-        """Starts a command on a host; its output is appended to work/log."""
-        with open(self.work / log, "ab") as output:
+        """Starts a command on a host; its messages are appended to work/log, and its output to work/out."""
+        with open(self.work / log, "ab") as messages, open(self.work / "out", "ab") as output:
             return subprocess.Popen([self.tally, "cluster", "exec", str(host), *map(str, words)], cwd=self.work,
                                     env=dict(self.environment, **variables), stdin=subprocess.DEVNULL, stdout=output,
-                                    stderr=output)
+                                    stderr=messages)
 
     def keeper(self, host: int) -> pathlib.Path:
         return pathlib.Path("/proc", (self.state / f"keeper.{host}").read_text().strip())
