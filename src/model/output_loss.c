@@ -7,6 +7,9 @@
  * there are three for a trained W and two for a frozen one.  Tokens without a label cost
  * nothing.  Soft-capped logits are z = cap tanh(h W^T / cap).
  *
+ * The gradient of a preference pair has a factor that is known only after all its tokens.  It
+ * scales dh afterwards.  dW needs it before, so several chunks then take a forward pass more.
+ *
  * Workspace: the logits of one chunk. */
 
 #include "model/output_loss.h"
@@ -15,6 +18,7 @@
 #include "graph/op/frozen.h"
 #include "kernels/vector/activation.h"
 #include "kernels/vector/ranges.h"
+#include "model/loss/pairs.h"
 #include "model/score.h"
 
 #include <math.h>
@@ -27,8 +31,9 @@ enum { ROWS_LEAST = 256, ROWS_MOST = 1024, CHUNK_VALUES = 1 << 24 };
 
 typedef struct output_options {
     const tally_loss *loss;
-    tally_frozen w; /* a trained one has only its shape */
-    double cap;     /* of the logits; 0: none */
+    tally_frozen w;         /* a trained one has only its shape */
+    double cap;             /* of the logits; 0: none */
+    const net_pairs *pairs; /* NULL: the loss is the sum over the tokens */
 } output_options;
 
 typedef struct chunk {
@@ -166,11 +171,17 @@ static void score_rows(const void *context, size_t first, size_t end)
 /* Adds the scores in the order of the tokens, whatever the number of threads. */
 static void forward(chunk *k, tally_score *total)
 {
+    const net_pairs *pairs = ((const output_options *)k->call->options)->pairs;
+
     if (k->w[TALLY_NT]) tally_factor(k->call, k->h, k->count * k->width, k->half_h);
     multiply_by_w(k, TALLY_MATMUL_NT, k->h, k->half_h, k->z);
     tally_share_range(k->count, k->classes, score_rows, k);
-    for (size_t i = 0; i < k->count; i++)
-        tally_score_add(total, &k->score[i]);
+    for (size_t i = 0; i < k->count; i++) {
+        if (pairs)
+            pairs->token_loss[k->row[i]] = k->score[i].loss_sum;
+        else
+            tally_score_add(total, &k->score[i]);
+    }
 }
 
 static void backward(const chunk *k, bool add, tally_real *dh, tally_real *dw)
@@ -197,15 +208,22 @@ static size_t count_labeled(const tally_values *labels)
     return count;
 }
 
-/* Returns the sum of the losses.  dh and dw may be NULL.  Chunks are of equal size. */
+/* Chunks are of equal size. */
+static void gather_chunk(chunk *k, size_t i, size_t chunks, size_t labeled,
+                         size_t *next)
+{
+    gather(k, labeled * (i + 1) / chunks - labeled * i / chunks, next);
+}
+
+/* Returns the sum of the losses.  dh and dw may be NULL. */
 static double run_chunks(const tally_call *c, tally_real *dh, tally_real *dw)
 {
+    const net_pairs *pairs = ((const output_options *)c->options)->pairs;
     chunk k = chunk_of(c);
     const size_t labeled = count_labeled(c->x[LABELS]), most = rows_most(&k);
     const size_t chunks = (labeled + most - 1) / most;
     tally_score score = {0};
 
-    k.differentiates = dh || dw;
     if (dh) memset(dh, 0, c->x[H]->count * sizeof *dh);
     if (dw && chunks == 0) memset(dw, 0, k.classes * k.width * sizeof *dw);
     if (!((const output_options *)c->options)->w.at) {
@@ -214,11 +232,22 @@ static double run_chunks(const tally_call *c, tally_real *dh, tally_real *dw)
                             ? tally_factor_weights(c, W, TALLY_NN, k.packed[TALLY_NN])
                             : k.w[TALLY_NT];
     }
-    for (size_t i = 0, next = 0; i < chunks; i++) {
-        gather(&k, labeled * (i + 1) / chunks - labeled * i / chunks, &next);
+    for (size_t i = 0, next = 0; pairs && dw && chunks > 1 && i < chunks; i++) {
+        gather_chunk(&k, i, chunks, labeled, &next);
         forward(&k, &score);
+    }
+    k.differentiates = dh || dw;
+    for (size_t i = 0, next = 0; i < chunks; i++) {
+        gather_chunk(&k, i, chunks, labeled, &next);
+        forward(&k, &score);
+        if (pairs && dw && i == 0) net_pairs_score(pairs, &score);
+        for (size_t t = 0; pairs && dw && t < k.count; t++)
+            net_pairs_scale(pairs, k.row[t], k.z + t * k.classes, k.classes);
         if (k.differentiates) backward(&k, i > 0, dh, dw);
     }
+    if (pairs && !dw) net_pairs_score(pairs, &score);
+    for (size_t row = 0; pairs && !dw && dh && row < c->x[LABELS]->count; row++)
+        net_pairs_scale(pairs, row, dh + row * k.width, k.width);
     if (c->pass->score) tally_score_add(c->pass->score, &score);
     return score.loss_sum;
 }
@@ -303,7 +332,8 @@ static double remove_cap(const tally_node **z)
     return cap;
 }
 
-tally_node *tally_output_loss(tally_graph *g, const tally_loss *l, tally_node *logits,
+tally_node *tally_output_loss(tally_graph *g, const tally_loss *l,
+                              const net_pairs *pairs, tally_node *logits,
                               tally_node *labels)
 {
     if (g->status || g->round) return NULL;
@@ -317,13 +347,13 @@ tally_node *tally_output_loss(tally_graph *g, const tally_loss *l, tally_node *l
         const tally_frozen_matmul_options *o = z->options;
 
         if (o->form != TALLY_MATMUL_NT || o->adds) return NULL;
-        return tally_apply(g, &output_loss, &(output_options){l, o->w, cap}, 2,
+        return tally_apply(g, &output_loss, &(output_options){l, o->w, cap, pairs}, 2,
                            (tally_node *[]){z->x[0], labels});
     }
     if (z->op != &tally_op_matmul || z->x[1]->shape.count != 2 ||
         *(const tally_matmul_form *)z->options != TALLY_MATMUL_NT)
         return NULL;
     return tally_apply(g, &output_loss,
-                       &(output_options){l, {.shape = z->x[1]->shape}, cap}, 3,
+                       &(output_options){l, {.shape = z->x[1]->shape}, cap, pairs}, 3,
                        (tally_node *[]){unrounded(z->x[0]), labels, z->x[1]});
 }

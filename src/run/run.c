@@ -98,7 +98,7 @@ static tally_status open_before_data(tally_run *run, tally_saved_schema *earlier
 {
     TALLY_TRY(open_roles(run));
     TALLY_TRY(run_open_sum_order(run));
-    TALLY_TRY(tally_base_model_find(run->options));
+    TALLY_TRY(tally_base_model_find(run));
     /* The data needs the folder of such a model, whose errors should come first. */
     if (tally_spec_provides(&tally_model_family, run->options->model, "tokenizer"))
         TALLY_TRY(tally_config_hold(run, &(bool){false}));

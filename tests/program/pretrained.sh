@@ -75,7 +75,7 @@ copy gpt2 bad && truncate -s 9999 bad/model.safetensors && refused "do not lie i
 printf 'version https://git-lfs.github.com/spec/v1\nsize 1\n' >bad/model.safetensors && refused "git lfs pull"
 mv bad/model.safetensors bad/pytorch_model.bin && refused "save_pretrained"
 touch model.gguf && refused "does not read it" model.gguf
-refused "hf download Qwen/Qwen3-0.6B" Qwen/Qwen3-0.6B
+HF_HUB_OFFLINE=1 HF_HUB_CACHE=$work/hub refused "hf download Qwen/Qwen3-0.6B" Qwen/Qwen3-0.6B
 refused "it is a run folder" run
 "$TALLY" train --model pretrained:dir=bad,init=random "${rows[@]}" --steps 1 --quiet >/dev/null || fail "init=random"
 finish

@@ -8,6 +8,7 @@
 #include "run/checkpoint/rollback.h"
 #include "run/health/warnings.h"
 #include "run/metrics/metrics.h"
+#include "run/setup/reference.h"
 #include "run/setup/setup.h"
 
 #include <stdio.h>
@@ -35,13 +36,18 @@ static tally_status open_folder(tally_run *run, const char *path)
     return tally_agree(run->crew, status);
 }
 
-tally_status run_open_records(tally_run *run)
+static tally_status open_records(tally_run *run)
 {
     const char *path = run->resume ? run->resume : run->options->out;
 
     if (!path) return tally_rollback_restore(run);
     if (run->crew == run->comm) return open_folder(run, path);
     return tally_agree(run->comm, run->crew ? open_folder(run, path) : TALLY_OK);
+}
+
+tally_status run_open_records(tally_run *run)
+{
+    return run_open_with_reference(run, open_records);
 }
 
 static tally_status inspect_folder(tally_run *run, const char *path)

@@ -182,9 +182,33 @@ static void add_token(gguf *g, const char *name, uint32_t token)
     if (token != TALLY_NO_TOKEN) add_count(g, name, token);
 }
 
+static void add_templates(gguf *g, json_t *templates)
+{
+    const size_t named =
+        json_object_size(templates) - !!json_object_get(templates, "default");
+    char key[NAME_MOST];
+    const char *name;
+    json_t *text;
+
+    json_object_foreach(templates, name, text)
+    {
+        const bool is_default = strcmp(name, "default") == 0;
+
+        snprintf(key, sizeof key, "tokenizer.chat_template%s%.60s",
+                 is_default ? "" : ".", is_default ? "" : name);
+        add_string(g, key, json_string_value(text));
+    }
+    if (named) begin_array(g, "tokenizer.chat_templates", STRING, named);
+    json_object_foreach(templates, name, text)
+    {
+        if (strcmp(name, "default") != 0) put_string(g, name);
+    }
+}
+
 static void add_tokenizer(gguf *g, const tally_vocabulary *v)
 {
     const tally_tokens *t = &g->lm->m->tokens;
+    const llama_cpp_additions adds = export_chat_for_llama_cpp(&g->lm->chat, g->lm->m);
 
     add_string(g, "tokenizer.ggml.model", v->model);
     add_string(g, "tokenizer.ggml.pre", v->pre);
@@ -200,13 +224,12 @@ static void add_tokenizer(gguf *g, const tally_vocabulary *v)
     }
     add_token(g, "tokenizer.ggml.bos_token_id", t->bos);
     add_token(g, "tokenizer.ggml.eos_token_id", t->eos);
-    add_token(g, "tokenizer.ggml.eot_token_id", g->lm->end_of_turn);
+    add_token(g, "tokenizer.ggml.eot_token_id", g->lm->chat.ends.end_of_turn);
     add_token(g, "tokenizer.ggml.unknown_token_id", t->unknown);
-    add_flag(g, "tokenizer.ggml.add_bos_token", t->adds_bos);
-    add_flag(g, "tokenizer.ggml.add_eos_token", t->adds_eos);
-    add_flag(g, "tokenizer.ggml.add_space_prefix", t->adds_space);
-    if (g->lm->chat_template)
-        add_string(g, "tokenizer.chat_template", g->lm->chat_template);
+    add_flag(g, "tokenizer.ggml.add_bos_token", adds.bos);
+    add_flag(g, "tokenizer.ggml.add_eos_token", adds.eos);
+    add_flag(g, "tokenizer.ggml.add_space_prefix", adds.space);
+    add_templates(g, g->lm->chat.templates);
 }
 
 /* ---- tensors ---- */

@@ -66,8 +66,9 @@ static tally_status write_generation_config(const language_model *lm,
 
     for (size_t i = 0; i < t->stops; i++)
         json_array_append_new(stops, token_id(t->stop[i]));
-    if (lm->end_of_turn != TALLY_NO_TOKEN && !tally_token_stops(t, lm->end_of_turn))
-        json_array_append_new(stops, token_id(lm->end_of_turn));
+    if (lm->chat.ends.end_of_turn != TALLY_NO_TOKEN &&
+        !tally_token_stops(t, lm->chat.ends.end_of_turn))
+        json_array_append_new(stops, token_id(lm->chat.ends.end_of_turn));
     if (json_array_size(stops) > 0) json_object_set(json, "eos_token_id", stops);
     if (t->bos != TALLY_NO_TOKEN)
         json_object_set_new(json, "bos_token_id", token_id(t->bos));

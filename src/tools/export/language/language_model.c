@@ -73,22 +73,15 @@ static tally_status describe(language_model *lm)
 
 tally_status language_model_open(language_model *lm, tally_inference *m)
 {
-    *lm = (language_model){.m = m,
-                           .net = tally_net_of(&m->logits.net),
-                           .chat_template = m->tokens.chat_template,
-                           .end_of_turn = TALLY_NO_TOKEN};
+    *lm = (language_model){.m = m, .net = tally_net_of(&m->logits.net)};
     lm->hf = lm->net->pretrained;
     if (!lm->hf) TALLY_TRY(describe(lm));
-    if (!m->tokens.chat_format[0]) return TALLY_OK;
-    TALLY_TRY(tally_chat_open(&lm->chat, &m->tokens, NULL));
-    if (lm->chat.jinja) lm->chat_template = lm->chat.jinja;
-    lm->end_of_turn = lm->chat.end_of_turn;
-    return TALLY_OK;
+    return export_chat_open(&lm->chat, m);
 }
 
 void language_model_close(language_model *lm)
 {
-    tally_chat_close(&lm->chat);
+    export_chat_close(&lm->chat);
     free(lm->described.tensors);
 }
 

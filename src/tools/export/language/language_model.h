@@ -3,9 +3,8 @@
 #ifndef TALLY_TOOLS_EXPORT_LANGUAGE_LANGUAGE_MODEL_H
 #define TALLY_TOOLS_EXPORT_LANGUAGE_LANGUAGE_MODEL_H
 
-#include "data/text/chat.h"
 #include "model/pretrained/pretrained.h"
-#include "tools/inference/inference.h"
+#include "tools/export/language/chat.h"
 
 typedef struct language_model {
     tally_inference *m; /* borrowed; gets the warnings */
@@ -13,9 +12,7 @@ typedef struct language_model {
     /* Its config and the names of its tensors: net->pretrained, or `described`. */
     const tally_pretrained *hf;
     tally_pretrained described; /* of a model that was trained from scratch */
-    const char *chat_template;  /* NULL: none */
-    uint32_t end_of_turn;       /* TALLY_NO_TOKEN: it was not trained on chats */
-    tally_chat chat;
+    export_chat chat;
 } language_model;
 
 /* How a tensor is written. */
@@ -53,7 +50,7 @@ tally_status export_peft(const language_model *lm, const char *folder);
 
 /* ---- tokenizer_files.c ---- */
 
-/* The tokenizer and the chat template. */
+/* The tokenizer and the chat templates. */
 tally_status export_tokenizer(const language_model *lm, const char *folder);
 
 /* Writes folder/name, and takes the reference to json, which may be NULL. */

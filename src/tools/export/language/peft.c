@@ -7,6 +7,7 @@
 #include "base/allocation.h"
 #include "model/tuning/patterns.h"
 #include "model/tuning/tuning.h"
+#include "run/weights/hub.h"
 #include "tools/export/language/language_model.h"
 
 #include <stdio.h>
@@ -123,15 +124,19 @@ static tally_status write_config(const language_model *lm, const adapter_tensors
 
     TALLY_TRY(append_modules(lm, a->adapted, targets));
     TALLY_TRY(append_modules(lm, a->saved, saved));
+    tally_hub_model hub;
+    const bool is_on_hub = tally_hub_model_of(lm->hf->dir, &hub);
     json_t *json = json_pack(
         "{s:s, s:s, s:o?, s:I, s:o, s:f, s:b, s:O, s:b, s:s, s:b}", "peft_type", "LORA",
-        "task_type", "CAUSAL_LM", "base_model_name_or_path", json_string(lm->hf->dir),
-        "r", (json_int_t)o->rank, "lora_alpha",
+        "task_type", "CAUSAL_LM", "base_model_name_or_path",
+        json_string(is_on_hub ? hub.name : lm->hf->dir), "r", (json_int_t)o->rank,
+        "lora_alpha",
         (double)alpha < o->alpha ? json_real(o->alpha) : json_integer(alpha),
         "lora_dropout", o->dropout, "use_rslora", o->stabilized, "target_modules",
         targets, "fan_in_fan_out", lm->hf->config.architecture->transposed, "bias",
         "none", "inference_mode", 1);
 
+    if (is_on_hub) json_object_set_new(json, "revision", json_string(hub.revision));
     if (a->whole_count) json_object_set(json, "modules_to_save", saved);
     if (saves_tied(lm, a)) {
         json_array_append_new(saved, json_string("lm_head"));
