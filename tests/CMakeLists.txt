@@ -283,6 +283,8 @@ foreach(name aliases lost model-file metrics trace report graph players policy t
   tally_program_test(${name} IN sanitize)
 endforeach()
 tally_program_test(validation IN sanitize nompi)
+tally_program_test(chat SECONDS 15)
+tally_program_test(preferences SECONDS 15)
 tally_program_test(transformer)
 tally_program_test(pictures)
 tally_program_test(recompute IN sanitize)
@@ -348,6 +350,9 @@ tally_test_options(print_tokens)
 target_link_libraries(print_tokens PRIVATE tally_static PkgConfig::TALLY_NEEDS)
 tally_program_test(tokenization FOLDER python NEEDS print_tokens SECONDS 30
   ENVIRONMENT PRINT_TOKENS=$<TARGET_FILE:print_tokens>)
+tally_program_test(templates FOLDER python NEEDS print_tokens SECONDS 60
+  ENVIRONMENT PRINT_TOKENS=$<TARGET_FILE:print_tokens>)
+tally_program_test(hub FOLDER python SECONDS 10)
 tally_program_test(published FOLDER python NEEDS print_tokens SECONDS 30
   ENVIRONMENT PRINT_TOKENS=$<TARGET_FILE:print_tokens>)
 tally_program_test(input-files FOLDER python IN sanitize)
