@@ -145,12 +145,14 @@ Test(overlap, a_step_takes_the_longer_of_c_and_c_plus_r_over_k)
                   "%s %s", cases[i].trainer, cases[i].more);
 }
 
-Test(overlap, on_one_host_it_is_off_by_default)
+Test(overlap, it_is_off_by_default_on_one_host_and_on_a_saturated_link)
 {
     errand e = {.rows = 40};
 
     train(&e, "sim:ranks=5,node=0,alpha_node=0.02", "servers=1", "steps=10");
     cr_assert(eq(u64, e.rank[0].tale.staleness_most, 3));
+    train(&e, "sim:ranks=5,beta=1e-5", "servers=1", "steps=10");
+    cr_assert(le(u64, e.rank[0].tale.staleness_most, 3));
     errand_close(&e);
 }
 
