@@ -61,6 +61,11 @@ tally_status admm_poll(admm *a)
     return tally_poll(a->comm);
 }
 
+static size_t max_bytes(const admm *a, const admm_wire *wire, size_t count)
+{
+    return wire->codes ? tally_codec_bound(&a->grid, count) : count * sizeof(tally_real);
+}
+
 tally_status admm_send(admm *a, admm_wire *wire, int to, int tag, const tally_real *v,
                        size_t count)
 {
@@ -75,8 +80,7 @@ tally_status admm_send(admm *a, admm_wire *wire, int to, int tag, const tally_re
         TALLY_TRY(tally_codec_encode(&a->grid, piece, v, wire->codes, &bytes));
         p = wire->codes;
     }
-    TALLY_TRY(pipeline_message_send(&wire->message, a->comm, admm_peer(a, to), tag, p,
-                                    bytes));
+    TALLY_TRY(pipeline_message_send(&wire->message, a->comm, admm_peer(a, to), tag, p, bytes, max_bytes(a, wire, count)));
     double end = tally_now(a->comm);
     tally_trace_interrupt(a->comm->trace, "encode", begin, end);
     a->spent.encode += end - begin;
@@ -86,7 +90,7 @@ tally_status admm_send(admm *a, admm_wire *wire, int to, int tag, const tally_re
 tally_status admm_await(admm *a, admm_wire *wire, int from, int tag, tally_real *v,
                         size_t count)
 {
-    size_t bytes = wire->codes ? tally_codec_bound(&a->grid, count) : count * sizeof *v;
+    size_t bytes = max_bytes(a, wire, count);
 
     return pipeline_message_receive(&wire->message, a->comm, admm_peer(a, from), tag,
                                     wire->codes ? (void *)wire->codes : v, bytes);
@@ -103,7 +107,7 @@ tally_status admm_arrive(admm *a, admm_wire *wire, tally_real *v, size_t count)
     if (!wire->codes) return TALLY_OK;
     double begin = a->seen;
     TALLY_TRY(tally_codec_decode(&a->grid, (tally_piece){.count = count}, wire->codes,
-                                 wire->message.request.bytes, v));
+                                 pipeline_message_bytes(&wire->message), v));
     double end = tally_now(a->comm);
     tally_trace_interrupt(a->comm->trace, "decode", begin, end);
     a->spent.decode += end - begin;
