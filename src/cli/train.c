@@ -8,6 +8,8 @@
 
 #include "comm/transport/mpi/launcher.h"
 #include "data/io/file_name.h"
+#include "run/auto/options.h"
+#include "run/auto/suggestion.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/config/micro_batches.h"
@@ -138,6 +140,7 @@ static tally_status report(const job *j, const tally_run *run, cli_facts *facts,
 
     TALLY_TRY(cli_facts_renew(run, facts));
     cli_progress_end(p, run, facts);
+    auto_suggest(run, j->given);
     if (!j->json || run->comm->rank != 0) return TALLY_OK;
     TALLY_TRY(cli_json_result(run, facts, &json));
     TALLY_TRY(cli_json_print(json));
@@ -301,6 +304,7 @@ static tally_status start(job *j, const cli_grammar *grammar, int count,
         if (!j->options) j->asked = TALLY_FAIL(OPTION, "%s", tally_error_sentence());
     }
     if (!j->asked) j->asked = tally_table_defaults_leave_open(&run, j->options);
+    if (!j->asked) j->asked = auto_leave_open(&run, j->options);
     status = launch(j, run.options);
     json_decref(j->options);
     tally_config_close(&run);

@@ -1,6 +1,7 @@
 /* run.c — opens and closes a run; the parts are in run/setup.
  *
  *     each rank alone    options, trainer, data, objective, optimization
+ *     (all together)     after the data: the choice of --strategy auto
  *     one agreement      any failure so far becomes that of all ranks
  *     all together       identity check, watchdog, links, communication, run folder */
 
@@ -14,6 +15,7 @@
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/isa.h"
 #include "run/accounting.h"
+#include "run/auto/auto.h"
 #include "run/checkpoint/rollback.h"
 #include "run/config/config.h"
 #include "run/config/precision.h"
@@ -58,18 +60,24 @@ static bool computes(const tally_run *run)
 
 /* ---- each rank alone ---- */
 
-static tally_status open_options(tally_run *run)
+static tally_status open_internals(tally_run *run)
 {
     run_internals *internals = calloc(1, sizeof *internals);
-    tally_comm *c = run->comm;
 
     if (!internals) return TALLY_FAIL(MEMORY, "no memory for a run");
     run->learner = &internals->learner;
     run->after_step = run_hooks_call;
     run->metric = run_log;
-    TALLY_TRY(tally_config_resolve(run));
+    return tally_config_resolve(run);
+}
+
+static tally_status open_options(tally_run *run)
+{
+    tally_comm *c = run->comm;
+
+    TALLY_TRY(open_internals(run));
     tally_rollback_prepare(run);
-    tally_stall_open(&internals->stall, c, &run->observer, &run->step,
+    tally_stall_open(&run_internals_of(run)->stall, c, &run->observer, &run->step,
                      run->options->patience);
     c->limit = c->watch ? 0 : run->options->timeout;
     if (computes(run)) tally_gemm_threads(tally_run_threads(run));
@@ -135,10 +143,33 @@ static tally_status open_data(tally_run *run, tally_saved_schema *earlier)
     return run_fit_batch_norm(run);
 }
 
+/* ---- the run whose steps --strategy auto times ---- */
+
+static tally_status open_trial(tally_run *trial, tally_comm *c,
+                               const tally_source *source)
+{
+    trial->comm = c;
+    trial->source = *source;
+    tally_status status = open_internals(trial);
+
+    if (!status) status = run_open_trainer(trial);
+    if (!status) status = open_after_data(trial, &(tally_saved_schema){0});
+    TALLY_TRY(tally_agree(c, status));
+    return run_open_communication(trial);
+}
+
+static void close_trial(tally_run *trial)
+{
+    trial->source = (tally_source){0};
+    tally_run_close(trial);
+}
+
+static const trial_ops trials = {open_trial, close_trial};
+
 static tally_status open_alone(tally_run *run)
 {
     tally_saved_schema earlier = {0};
-    tally_status status = open_data(run, &earlier);
+    tally_status status = auto_choose(run, open_data(run, &earlier), &trials);
 
     if (!status) status = open_after_data(run, &earlier);
     free(earlier.schema);
@@ -217,7 +248,8 @@ tally_status tally_dry_run_open_data(tally_run *run, tally_comm *comm)
 tally_status tally_dry_run_open_rest(tally_run *run)
 {
     tally_saved_schema earlier = {0};
-    tally_status status = tally_saved_schema_find(&earlier, run);
+    tally_status status =
+        auto_choose(run, tally_saved_schema_find(&earlier, run), &trials);
 
     if (!status) status = open_after_data(run, &earlier);
     free(earlier.schema);

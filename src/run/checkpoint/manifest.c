@@ -6,6 +6,7 @@
 
 #include "base/allocation.h"
 #include "kernels/machine/topology.h"
+#include "run/auto/choice.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/saved_schema.h"
@@ -32,6 +33,10 @@ tally_status tally_manifest_write(const job_outline *job, tally_comm *writers,
         "layout", hash, "weights", (json_int_t)job->model->length, "sum_order",
         run_sum_order(job->comm), "options", options);
     bool whole = manifest && tally_saved_schema_write(job, manifest) == TALLY_OK;
+
+    if (whole && job->choice && job->choice->flags[0])
+        whole =
+            json_object_set_new(manifest, "auto", auto_choice_json(job->choice)) == 0;
     TALLY_SCOPED char *text = whole ? json_dumps(manifest, JSON_INDENT(2)) : NULL;
 
     TALLY_TRY(tally_agree(

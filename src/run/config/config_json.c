@@ -77,7 +77,11 @@ tally_status tally_config_take(tally_run *run, const json_t *options,
             return TALLY_FAIL(FORMAT, "option %s is not a string", o->name);
         TALLY_TRY(tally_run_set(run, o->name, json_string_value(value)));
     }
-    return TALLY_OK;
+    /* Only one that chooses when the run opens is left: run/auto/options.h. */
+    const char *strategy = json_string_value(json_object_get(options, "strategy"));
+
+    if (!strategy || (wants && !wants("strategy"))) return TALLY_OK;
+    return tally_run_set(run, "strategy", strategy);
 }
 
 /* Keys that earlier releases did not store, with the value that they worked by. */

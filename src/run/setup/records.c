@@ -7,6 +7,7 @@
 #include "run/checkpoint/policy.h"
 #include "run/checkpoint/rollback.h"
 #include "run/health/warnings.h"
+#include "run/internals.h"
 #include "run/metrics/metrics.h"
 #include "run/setup/reference.h"
 #include "run/setup/setup.h"
@@ -23,7 +24,9 @@ static tally_status open_folder(tally_run *run, const char *path)
     tally_warn_no_file_locks(run, path);
     if (run->resume) TALLY_TRY(tally_policy_resume(run));
     TALLY_TRY(tally_rollback_restore(run));
-    const job_outline job = job_outline_of(run);
+    job_outline job = job_outline_of(run);
+
+    job.choice = &run_internals_of(run)->choice;
     if (!run->resume || run->step < run->steps)
         TALLY_TRY(tally_manifest_write(&job, run->crew, run->folder));
     tally_status status = TALLY_OK;

@@ -203,6 +203,7 @@ static void expect_learns(const trial *t, const char *method, bool admm, bool ex
 
 static void try_strategy(const trial *t, const tally_strategy_ops *strategy)
 {
+    if (!strategy->trainer) return; /* it chooses one of the others */
     bool admm = strncmp(strategy->trainer, "admm", 4) == 0;
     char method[128];
 
