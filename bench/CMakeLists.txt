@@ -11,13 +11,3 @@ target_link_libraries(bench_diagnosis PRIVATE tally_static m)
 add_executable(bench_probes EXCLUDE_FROM_ALL probes.c)
 tally_warnings(bench_probes)
 target_link_libraries(bench_probes PRIVATE tally_static m)
-
-if(TARGET MPI::MPI_C)
-  add_executable(bench_tcp EXCLUDE_FROM_ALL tcp.c)
-  tally_warnings(bench_tcp)
-  target_link_libraries(bench_tcp PRIVATE MPI::MPI_C)
-endif()
-
-add_executable(bench_collectives EXCLUDE_FROM_ALL collectives.c)
-tally_warnings(bench_collectives)
-target_link_libraries(bench_collectives PRIVATE tally_static m)

@@ -24,8 +24,8 @@ set(isa_names tally_activation_forward tally_activation_backward
   tally_dense_open tally_dense_scale tally_dense_times tally_dense_row tally_dense_direction
   tally_multiplicative_start tally_multiplicative_walk tally_multiplicative_scale admm_loops_table
   tally_random_run tally_codec_coins tally_pack_codes tally_unpack_codes tally_code_beyond)
-set(families op precision rule layer loss codec quantized)
-set(folders graph/op model/precision optim/optimizer model/layer model/loss parallel/codec kernels/quantized)
+set(families op precision rule layer loss codec)
+set(folders graph/op model/precision optim/optimizer model/layer model/loss parallel/codec)
 foreach(family folder IN ZIP_LISTS families folders)
   set(members)
   tally_family(members src/${folder})

@@ -136,7 +136,6 @@ bool tally_declaration_has(const char *text, tally_verb verb, tally_substring wo
 {
     tally_clause clause;
 
-    if (!text || !memmem(text, strlen(text), word.at, word.length)) return false;
     while (tally_clause_next(&text, verb, &clause))
         if (tally_clause_has(&clause, word) &&
             tally_clause_applies(&clause, about, options))

@@ -26,7 +26,7 @@ static const char usage[] =
     "tally export RUN --output DIR --format hf|peft\n\n"
     "RUN is a run folder of tally train --output, one checkpoint, or a .safetensors file.\n"
     "The extension selects the format: .safetensors has the weights, for PyTorch and Tally;\n"
-    ".onnx the whole model, from raw inputs to predictions; .gguf a language model,\n"
+    ".onnx the whole model, from raw inputs to predictions; .gguf a model of the Llama family,\n"
     "for llama.cpp. With .gguf and hf an adapter is merged into the weights.\n\n";
 
 /* ---- arguments ---- */

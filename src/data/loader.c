@@ -2,8 +2,6 @@
 
 #include "data/loader.h"
 
-#include "data/pairs.h"
-
 #include <assert.h>
 #include <string.h>
 
@@ -98,15 +96,14 @@ static void append_example(tally_loader *l, tally_span example, tally_batch *bat
 {
     const uint32_t *token = l->sequences->token + example.first;
 
-    for (size_t k = 0, start = 0; k + 1 < example.count; k++) {
+    for (size_t k = 0; k + 1 < example.count; k++) {
         const size_t row = batch->samples.count++;
         const bool counted = token[k + 1] & TALLY_COUNTED;
 
-        if (token[k] & TALLY_RESTARTS) start = k;
-        l->x[row] = (tally_real)tally_token_id(token[k]);
+        l->x[row] = (tally_real)(token[k] & ~TALLY_COUNTED);
         l->label[row] =
             counted ? (int32_t)(token[k + 1] & ~TALLY_COUNTED) : TALLY_NOT_COUNTED;
-        l->position[row] = (tally_real)(k - start);
+        l->position[row] = (tally_real)k;
         l->token_number[row] = example.first + k;
         batch->counted += counted;
     }

@@ -16,7 +16,6 @@
 #include "base/allocation.h"
 #include "graph/op/attend.h"
 #include "graph/op/op.h"
-#include "graph/op/rope.h"
 
 #include <stdlib.h>
 
@@ -183,19 +182,13 @@ static bool is_sequence(const tally_incremental *d, const tally_node *y)
 
 static tally_node *rotate(tally_incremental *d, const tally_node *y, tally_node **x)
 {
-    tally_node *at[] = {positions(d),
-                        tally_input(d->g, d->length_slot, 0, (tally_shape){0})};
+    tally_node *at = positions(d);
 
     if (!is_sequence(d, y) || !tally_node_is(x[1], &tally_op_angles)) return NULL;
     tally_angles_options o = *(const tally_angles_options *)x[1]->options;
 
     o.length = 0;
-    o.has_sequence_length = 1;
-    if (o.rope.scaling == TALLY_ROPE_LONGROPE) {
-        if (d->stable_length && d->stable_length != (size_t)o.rope.context) return NULL;
-        d->stable_length = (size_t)o.rope.context;
-    }
-    x[1] = tally_apply(d->g, &tally_op_angles, &o, 2, at);
+    x[1] = tally_apply(d->g, &tally_op_angles, &o, 1, &at);
     return repeat(d, y, x);
 }
 

@@ -12,7 +12,6 @@
 
 #include "graph/plan.h"
 #include "kernels/gemm/bf16.h"
-#include "model/loss/pairs.h"
 #include "model/output_loss.h"
 #include "model/precision/quantization.h"
 #include "model/stage/cuts.h"
@@ -56,9 +55,6 @@ static tally_node *target(const builder *b)
 /* The loss by its definition, which has derivatives of any order. */
 static tally_node *defined_loss(const builder *b, bool scored)
 {
-    if (b->n->pairs)
-        return tally_graph_refuse(b->g, TALLY_UNSUPPORTED,
-                                  "the loss of preference pairs has only its gradient");
     tally_node *t = target(b), *each = tally_loss_rows(b->g, &b->n->loss, b->logits, t);
 
     if (scored)
@@ -76,8 +72,7 @@ static tally_node *loss(const builder *b, bool scored)
 
     if (b->soft_targets) return defined_loss(b, scored);
     if (n->is_packed || (n->net.labels > 1 && n->classes >= LARGE_VOCABULARY))
-        f = tally_output_loss(b->g, &n->loss, n->pairs, b->logits, labels(b));
-    if (!f && n->pairs) f = net_pairs_apply(b->g, n->pairs, b->logits, labels(b));
+        f = tally_output_loss(b->g, &n->loss, b->logits, labels(b));
     return f ? f : tally_loss_apply(b->g, &n->loss, b->logits, labels(b));
 }
 
@@ -311,7 +306,6 @@ tally_status net_graphs_run(net_graphs *n, const net_call *call,
     tally_real unused = 0;
 
     TALLY_TRY(net_graphs_plan(n, call->quantity));
-    if (n->pairs && !n->net.after) TALLY_TRY(net_pairs_begin(n->pairs, batch));
     trim_idle_plan(n, call->quantity);
     pass.input[NET_WEIGHTS] = call->w;
     pass.input[NET_DIRECTION] = call->direction;
@@ -339,7 +333,6 @@ void net_graphs_close(net_graphs *n)
         net_graphs_release(n, i);
     tally_net_close(&n->net);
     net_partition_close(&n->partition);
-    net_pairs_close(n->pairs);
     tally_loss_close(&n->loss);
     tally_precision_close(&n->precision);
     free(n->heads.at);

@@ -11,7 +11,6 @@
 #include "base/system/memory.h"
 #include "model/graphs.h"
 #include "model/hessian.h"
-#include "model/loss/pairs.h"
 #include "model/loss_scaling.h"
 #include "model/tuning/tuning.h"
 
@@ -308,8 +307,6 @@ static tally_status open_network(tally_objective *f, const net_options *o)
     graphs->classes = f->source->classes;
     graphs->recompute = o->recompute;
     TALLY_TRY(tally_loss_open(&graphs->loss, o->loss));
-    TALLY_TRY(
-        net_pairs_open(&graphs->pairs, &graphs->loss, f->source, graphs->batch_size));
     TALLY_TRY(tally_precision_open(&graphs->precision, o->precision));
     TALLY_TRY(tally_net_build(&graphs->net, o->model, f->source));
     TALLY_TRY(tally_tuning_open(&graphs->net, o));

@@ -9,7 +9,6 @@
 #include "tally/run.h"
 
 #include "model/loss/class_weights.h"
-#include "run/auto/choice.h"
 #include "run/health/outcome.h"
 #include "run/health/stall.h"
 #include "run/training/task.h"
@@ -25,7 +24,6 @@ typedef struct run_internals {
     double target_unit, target_variance[3];
     stall_monitor stall;
     run_outcome outcome;
-    auto_choice choice;
     step_hook *hooks; /* the first of the list */
     step_hook observe;
     uint64_t nonzero_scalars; /* bit i: scalar slot i of the optimizer was last not 0 */

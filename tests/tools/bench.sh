@@ -202,16 +202,6 @@ ranks 3 bench train --data digits --rounds 1 --target 0.8 --compare allreduce:ra
     >"$work/out" 2>"$work/err" || fail "train --target: $(cat "$work/err")"
 grep -q "time to test accuracy 0.8" "$work/out" || fail "which rows: $(cat "$work/out")"
 [ "$(grep -cE "^[a-z:.0-9=]+ +1 +[0-9.]+ " "$work/out")" -eq 3 ] || fail "not all came to 0.8: $(cat "$work/out")"
-"$TALLY" bench train $what --target-loss 0.5 --look-every 4 --rounds 1 --json \
-    --compare allreduce:lr=1e-9,allreduce:lr=0.01,allreduce:lr=0.05 >"$work/race" || fail "train --target-loss"
-python3 - "$work/race" <<'PYTHON' || fail "--target-loss: $(cat "$work/race")"
-import json, sys
-race = json.load(open(sys.argv[1]))
-first, second, never = race["rows"]
-assert race["target_loss"] == 0.5 and race["target"] is None
-assert first["strategy"] == "allreduce:lr=0.05" and first["reached"] == 1 and first["loss"] <= 0.5
-assert never["strategy"] == "allreduce:lr=1e-9" and never["reached"] == 0 and never["loss"] > second["loss"]
-PYTHON
 
 # ---- predict ----
 # The same exchanges by formula and on the clock of sim.
@@ -305,8 +295,6 @@ expect 2 "there is no strategy voet; did you mean vote" "$TALLY" bench train --c
 expect 2 "target=1.5 is not in (0, 1]" "$TALLY" bench train --target 1.5
 expect 2 "target= 0.5 is not in (0, 1]" "$TALLY" bench train --target " 0.5"
 expect 2 "look-every=0 is not a count" "$TALLY" bench train --target 0.5 --look-every 0
-expect 2 "either --target or --target-loss" "$TALLY" bench train --target 0.5 --target-loss 1
-expect 2 "target-loss=0 is not a positive number" "$TALLY" bench train --target-loss 0
 expect 2 "look-every=5 needs --target" "$TALLY" bench train --look-every 5
 expect 2 "has no test set" "$TALLY" bench train --comm self --target 0.5 --compare allreduce --data csv:train="$work/rows.csv",label=y
 expect 2 "share one communicator" "$TALLY" bench train --compare allreduce:comm=self

@@ -103,18 +103,3 @@ tally_status tally_text_fit(const char *data, const tally_family *models,
     tally_options_close(about, options);
     return status;
 }
-
-tally_status tally_text_fit_adapter(const char *data, const char *folder, char *fit,
-                                    size_t most)
-{
-    const tally_about *about;
-    void *options;
-    tally_status status = TALLY_OK;
-
-    TALLY_TRY(tally_family_open(&tally_source_family, data, &about, &options));
-    if (tally_options_find(about, "templates") && !text_of(about, options, "templates"))
-        status = tally_options_set(about->name, about, options, "templates", folder);
-    if (!status) status = tally_spec_print(about, options, fit, most);
-    tally_options_close(about, options);
-    return status;
-}

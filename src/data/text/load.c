@@ -6,8 +6,7 @@
  *     of a model        {"tokens": "published", "folder": "/models/m", "xxh3": "9f..."}
  *
  * A run needs the folder of its pretrained model anyway, so it does not copy that
- * tokenizer.  "chat" is the chat format that the run was trained with, and "chat_settings"
- * what chat/templates.h lists. */
+ * tokenizer.  "chat" is the chat format that the run was trained with. */
 
 #include "base/file.h"
 #include "data/text/gpt2.h"
@@ -151,10 +150,6 @@ char *tally_tokens_print(const tally_tokens *t)
         bad |= json_object_set_new(json, "chat", json_string(t->chat_format));
     if (t->chat_was_named)
         bad |= json_object_set_new(json, "chat_was_named", json_true());
-    if (!t->chat_is_guessed && (*t->chat_format || json_object_size(t->chat_settings)))
-        bad |= json_object_set_new(json, "chat_settings",
-                                   t->chat_settings ? json_incref(t->chat_settings)
-                                                    : json_object());
     return bad ? NULL : json_dumps(json, JSON_COMPACT);
 }
 
@@ -196,8 +191,6 @@ tally_status tally_tokens_parse_at(tally_tokens *t, const char *text,
     if (chat && strlen(chat) < sizeof t->chat_format)
         snprintf(t->chat_format, sizeof t->chat_format, "%s", chat);
     t->chat_was_named = json_is_true(json_object_get(schema, "chat_was_named"));
-    t->chat_settings = json_incref(json_object_get(schema, "chat_settings"));
-    t->chat_is_guessed = chat && !t->chat_settings;
     return TALLY_OK;
 }
 

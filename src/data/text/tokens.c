@@ -347,7 +347,7 @@ void tally_tokens_close(tally_tokens *t)
     free(t->end);
     free(t->number);
     free(t->folder);
-    json_decref(t->chat_settings);
+    free(t->chat_template);
     tally_tokenizer_free(t->tokenizer);
     tally_bpe_close(&t->bpe);
     *t = (tally_tokens){0};

@@ -8,7 +8,7 @@
  * as in section 3.2.3.  Consecutive query heads share a key and value head: Ainslie et al.,
  * GQA, 2023, arXiv:2305.13245.  As in Dao et al., FlashAttention, 2022, arXiv:2205.14135,
  * only l is saved and the backward pass recomputes s, so memory is linear in the sequence
- * length.  With a cap, s is cap tanh(s / cap): Gemma 2, 2024, arXiv:2408.00118, section 2.
+ * length.
  *
  * Operand: batch × positions × (q, k, v of all heads).  Results: y, and l for each
  * sample, position and head.
@@ -136,8 +136,6 @@ static void attend(const tally_heads *h, const tally_head_task *t, workspace *r,
     tally_panels_copy(r->q, q, h->step, count, h->width, h->scale);
     tally_panels_multiply(&scores, h->o->uses_fma, &r->next);
     for (size_t i = 0; i < count; i++) {
-        if (h->o->cap > 0)
-            tally_cap_scores(h, keys.padded, r->s.at + i * h->stride, NULL, 0);
         tally_mask_scores(h, keys, position + i, r->s.at + i * h->stride);
         most[i] = maximum(r->s.at + i * h->stride, keys.padded);
     }

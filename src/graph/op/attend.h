@@ -16,7 +16,6 @@ typedef struct tally_attend_options {
     size_t threads;  /* that the workspace is planned for; 0 is 1 */
     size_t uses_fma; /* 1: faster, but the bits depend on the CPU */
     double scale;    /* of the scores; 0: 1 / sqrt(the width of a head) */
-    double cap;      /* scores become cap tanh(s / cap); 0: they do not */
 } tally_attend_options;
 
 /* Matrices are stored in panels of this many columns, and padded to whole panels. */

@@ -6,7 +6,6 @@
  *
  * Dao et al., FlashAttention, 2022, arXiv:2205.14135, algorithm 4 in appendix B.  Query
  * heads that share keys compute their dk and dv apart; these are then added in order.
- * With soft-capped scores, e is also multiplied by 1 - (s / cap)^2.
  * Operands: the input of attend, its results y and l, dy, and packed positions. */
 
 #include "graph/graph.h"
@@ -125,7 +124,7 @@ static void backward_block(const tally_heads *h, const tally_head_task *t, works
         {per_key, pt, r->dy, tally_panels_from(r->dv, keys.begin, 0), .add = true},
     };
     /* clang-format on */
-    tally_real log_sum[TALLY_QUERIES], along[TALLY_QUERIES];
+    tally_real log_sum[TALLY_QUERIES];
 
     tally_panels_copy(r->q, c->x[QKV]->at + q, h->step, count, h->width, h->scale);
     tally_panels_copy(r->dy, c->x[DY]->at + at * h->width, heads * h->width, count,
@@ -133,21 +132,16 @@ static void backward_block(const tally_heads *h, const tally_head_task *t, works
     for (size_t i = 0; i < 2; i++)
         tally_panels_multiply(&before[i], h->o->uses_fma, &r->next);
     for (size_t i = 0; i < count; i++) {
-        const tally_real *y = c->x[Y]->at + (at + i * heads) * h->width;
-        tally_real *s = r->p.at + i * h->stride;
-
-        along[i] = tally_sum_across(r->dy.at + i * h->padded, y, h->width);
-        if (h->o->cap > 0) {
-            tally_cap_scores(h, keys.padded, s, r->e.at + i * h->stride, along[i]);
-            along[i] = 0;
-        }
-        tally_mask_scores(h, keys, first + i, s);
+        tally_mask_scores(h, keys, first + i, r->p.at + i * h->stride);
         log_sum[i] = c->x[LOG_SUM]->at[at + i * heads];
     }
     tally_exponentiate(h, count, r->p.at, keys.padded, log_sum);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
+        const tally_real *y = c->x[Y]->at + (at + i * heads) * h->width;
+
         softmax_gradient(r->p.at + i * h->stride, r->e.at + i * h->stride, keys.padded,
-                         along[i]);
+                         tally_sum_across(r->dy.at + i * h->padded, y, h->width));
+    }
     for (size_t i = 0; i < 3; i++)
         tally_panels_multiply(&after[i], h->o->uses_fma, &r->next);
     tally_panels_read(r->dq, count, h->width, h->scale, c->y[0]->at + q, h->step);

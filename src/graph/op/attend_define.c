@@ -59,7 +59,6 @@ static void define_whole(tally_graph *g, const tally_node *y, double scale,
     tally_node *v = swap_heads(g, part_of(g, y, VALUES));
     tally_node *s = tally_times(g, tally_matmul_nt(g, q, k), scale), *l;
 
-    s = tally_soft_cap(g, s, o->cap);
     s = tally_apply(g, &tally_op_lower, &(tally_lower_options){masked, o->window}, 1,
                     &s);
     if (g->status) return;
@@ -80,7 +79,6 @@ static void define_packed(tally_graph *g, const tally_node *y, double scale,
     tally_node *seen = tally_positive(g, tally_band(g, scores, one, one, positions));
     tally_node *s = tally_times(g, tally_band(g, scores, q, k, positions), scale);
 
-    s = tally_soft_cap(g, s, o->cap);
     s = tally_add(g, s, tally_times(g, tally_plus(g, seen, -1), -masked));
     if (g->status) return;
     tally_node *p = softmax(g, s, &to[1]);

@@ -156,21 +156,6 @@ static inline tally_key_range tally_keys_of(const tally_heads *h, size_t positio
     return (tally_key_range){begin, count, tally_attend_padded(count)};
 }
 
-/* s <- cap tanh(s / cap) for whole panels of scores.  Unless e is NULL, it becomes e - shift
- * times the derivative. */
-static inline void tally_cap_scores(const tally_heads *h, size_t n, tally_real *s,
-                                    tally_real *e, tally_real shift)
-{
-    const tally_real cap = (tally_real)h->o->cap, inverse = (tally_real)(1 / h->o->cap);
-
-    for (size_t j = 0; j < n; j += TALLY_LANES) {
-        const tally_lanes t = tally_lanes_tanh(load(s + j) * inverse);
-
-        store(t * cap, s + j);
-        if (e) store((load(e + j) - shift) * (1 - t * t), e + j);
-    }
-}
-
 /* s: the scores of the query at a position.  Those that it does not see <- -infinity. */
 static inline void tally_mask_scores(const tally_heads *h, tally_key_range keys,
                                      size_t position, tally_real *s)

@@ -5,6 +5,7 @@
 
 #include "tally/graph.h"
 
+#include "graph/op/rope.h"
 #include "kernels/conv/conv.h"
 #include "kernels/machine/isa.h"
 
@@ -101,6 +102,17 @@ typedef struct tally_lower_options {
     size_t window; /* diagonals that are kept; 0: all */
 } tally_lower_options;
 
+typedef struct tally_angles_options {
+    tally_rope rope;
+    size_t head;   /* the width of a head */
+    size_t length; /* positions in the table; 0: an operand has that of each row */
+} tally_angles_options;
+
+typedef struct tally_rotate_options {
+    size_t count; /* the values to rotate, in whole heads */
+    size_t back;  /* 1: the inverse rotation */
+} tally_rotate_options;
+
 typedef enum tally_band_form {
     TALLY_BAND_SCORES,
     TALLY_BAND_MIX,
@@ -125,12 +137,6 @@ static inline tally_node *tally_rms_norm(tally_graph *g, tally_node *x,
                                          tally_node *gain, double epsilon)
 {
     return tally_apply(g, &tally_op_rms_norm, &epsilon, 2, (tally_node *[]){x, gain});
-}
-
-/* cap tanh(x / cap); x itself if the cap is 0. */
-static inline tally_node *tally_soft_cap(tally_graph *g, tally_node *x, double cap)
-{
-    return cap > 0 ? tally_times(g, tally_tanh(g, tally_times(g, x, 1 / cap)), cap) : x;
 }
 
 /* Images to batch × windows down × windows across × taps × channels, and back. */

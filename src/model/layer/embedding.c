@@ -1,6 +1,6 @@
 /* embedding.c — a token embedding, with an optional learned position embedding.
  *
- *     y[t] = scale W[x[t]] + P[t]                            W: tokens × width
+ *     y[t] = W[x[t]] + P[t]                                  W: tokens × width
  *
  * Bengio et al., A Neural Probabilistic Language Model, 2003; learned positions:
  * Gehring et al., Convolutional Sequence to Sequence Learning, 2017, arXiv:1705.03122,
@@ -9,12 +9,10 @@
 #include "graph/op/op.h"
 #include "model/net.h"
 
-#include <math.h>
-
 typedef struct embedding {
     uint64_t tokens, width, context;
     bool places;
-    double deviation, scale, padding;
+    double deviation;
 } embedding;
 
 static const tally_option options[] = {
@@ -29,10 +27,6 @@ static const tally_option options[] = {
     TALLY_OPTION(
         COUNT, embedding, context, "0", "[0, 2147483647]",
         "positions in the position embedding; 0: the sequence length of the data"),
-    TALLY_OPTION(REAL, embedding, scale, "1", "(0, inf)",
-                 "factor of the token embedding"),
-    TALLY_OPTION(REAL, embedding, padding, NULL, "[0, 16777216]",
-                 "a token id whose embedding is not trained, as PyTorch's padding_idx"),
     TALLY_END,
 };
 
@@ -78,27 +72,12 @@ static tally_node *look_up(tally_graph *g, tally_node *index, tally_node *table)
     return tally_apply(g, &tally_op_gather, NULL, 2, (tally_node *[]){index, table});
 }
 
-/* The same y, whose gradient is 0 where the token is `padding`. */
-static tally_node *stop_padding(tally_graph *g, tally_node *tokens, tally_node *y,
-                                double padding)
-{
-    tally_node *distance = tally_plus(g, tokens, -padding), *value = tally_stop(g, y);
-    tally_node *is_other =
-        tally_reshape(g, tally_positive(g, tally_mul(g, distance, distance)),
-                      tally_rows_of(2, (size_t[]){tokens->shape.size[1], 1}));
-
-    return tally_add(g, value, tally_mul(g, tally_sub(g, y, value), is_other));
-}
-
 static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *const *x,
                           tally_node *const *w)
 {
     const embedding *o = l->options;
     tally_node *y = look_up(g, x[0], w[0]), *positions = net_positions(l->net, g);
 
-    if (!isnan(o->padding) && tally_graph_mode(g) == TALLY_TRAINS)
-        y = stop_padding(g, x[0], y, o->padding);
-    y = tally_times(g, y, o->scale);
     if (!o->places) return y;
     if (positions) return tally_add(g, y, look_up(g, positions, w[1]));
     if (w[1]->shape.size[0] == l->in) return tally_add(g, y, w[1]);

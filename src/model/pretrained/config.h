@@ -3,7 +3,7 @@
 #ifndef TALLY_MODEL_PRETRAINED_CONFIG_H
 #define TALLY_MODEL_PRETRAINED_CONFIG_H
 
-#include "model/pretrained/architecture.h"
+#include "model/arch/decoder.h"
 
 enum {
     TALLY_CONFIG_BYTES_MOST = 1 << 20,
@@ -11,9 +11,11 @@ enum {
 };
 
 typedef struct tally_pretrained_config {
-    const tally_architecture *architecture;
+    const char *model_type; /* "llama", "mistral", "qwen2", "qwen3" or "gpt2" */
+    bool is_llama_family;   /* all but gpt2 */
     tally_decoder decoder;
-    int64_t bos; /* -1: none */
+    bool has_dropout; /* the config asks for dropout, and the network has none */
+    int64_t bos;      /* -1: none */
     uint32_t eos[TALLY_STOP_TOKENS_MOST];
     size_t eos_count;
 } tally_pretrained_config;

@@ -198,3 +198,12 @@ tally_status tally_pretrained_open(tally_pretrained **opened, const char *dir,
     *opened = status ? NULL : p;
     return status;
 }
+
+void tally_pretrained_close(tally_pretrained *p)
+{
+    if (!p) return;
+    tally_weight_files_close(&p->files);
+    free(p->tensors);
+    free(p->dir);
+    free(p);
+}

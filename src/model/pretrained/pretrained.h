@@ -7,23 +7,13 @@
 #include "model/pretrained/config.h"
 #include "model/weights/weight_files.h"
 
-typedef enum tally_tensor_place {
-    TALLY_BEFORE_BLOCKS,
-    TALLY_IN_BLOCK,
-    TALLY_AFTER_BLOCKS,
-    TALLY_IN_HEAD
-} tally_tensor_place;
-
 /* One tensor of the network, and where the folder has it. */
 typedef struct tally_pretrained_tensor {
     char name[TALLY_NAME_MOST];          /* "attention1.q_proj.weight" */
     char published[2 * TALLY_NAME_MOST]; /* "model.layers.0.self_attn.q_proj.weight" */
-    char gguf[TALLY_NAME_MOST];          /* "blk.0.attn_q.weight" */
-    tally_tensor_place place;
-    tally_tensor_kind kind;
-    size_t dimensions, shape[2]; /* in the network: a matrix is out × in */
-    bool transposed;             /* the file has in × out, as in GPT-2 */
-    tally_stored values;         /* mapped; .at is NULL without weights */
+    size_t dimensions, shape[2];         /* in the network: a matrix is out × in */
+    bool transposed;                     /* the file has in × out, as in GPT-2 */
+    tally_stored values;                 /* mapped; .at is NULL without weights */
 } tally_pretrained_tensor;
 
 /* Everything is owned. */
@@ -33,18 +23,9 @@ typedef struct tally_pretrained {
     /* In the order of the network.  `published` is the name that transformers saves today,
      * whatever prefix the files use.  A tied output layer has no entry. */
     tally_pretrained_tensor *tensors;
-    size_t count, capacity;
-    bool is_untied; /* the last tensor is a copy of the first, and not in the files */
-    uint64_t layers_hash;     /* of the kinds and options of its layers */
+    size_t count;
     tally_weight_files files; /* none without weights */
-    /* The type that the frozen matrices of its blocks get; below TALLY_STORED_QUANTIZED: none. */
-    tally_stored_type quantized;
 } tally_pretrained;
-
-static inline bool tally_pretrained_is_quantized(const tally_pretrained *p)
-{
-    return p && p->quantized >= TALLY_STORED_QUANTIZED;
-}
 
 /* Whether dir looks like a model folder rather than a run folder: it has a config.json. */
 bool tally_pretrained_is_folder(const char *dir);
@@ -64,41 +45,17 @@ tally_status tally_pretrained_spec(const char *dir, char *spec, size_t most);
  * TALLY_FILE, TALLY_FORMAT, TALLY_UNSUPPORTED, TALLY_MISMATCH or TALLY_MEMORY.  Local. */
 tally_status tally_pretrained_open(tally_pretrained **p, const char *dir,
                                    bool with_weights);
-
-/* ---- modules.c ---- */
-
-/* Lists the tensors of p->config, and finds them in p->files if there are any. */
-tally_status tally_pretrained_list(tally_pretrained *p);
-
-/* Gives the tied network of p an output layer of its own, which starts as the embedding. */
-tally_status tally_pretrained_untie(tally_pretrained *p, tally_net *net);
+void tally_pretrained_close(tally_pretrained *p); /* NULL is allowed */
 
 /* ---- hash.c ---- */
 
-/* Identifies the weights, settings and quantization of a model that has weights.  Reads all
- * of them. */
+/* Identifies the weights and the settings of a model that has weights.  Reads all of them. */
 uint64_t tally_pretrained_hash(const tally_pretrained *p);
-
-/* The value of the option `quantize` that would turn the hash of p into `wanted`, or NULL. */
-const char *tally_pretrained_quantization_for(const tally_pretrained *p, uint64_t hash,
-                                              uint64_t wanted);
-
-/* Identifies what the layers compute, whatever their weights. */
-uint64_t tally_layers_hash(const tally_layer *layers, size_t count);
 
 /* ---- tensors.c ---- */
 
-void tally_pretrained_close(tally_pretrained *p); /* NULL is allowed */
-
-/* Finds the listed tensors in p->files, which must have no others. */
-tally_status tally_pretrained_bind(tally_pretrained *p);
-
-/* Whether the tensor has this name in a file, with or without the base model's prefix. */
-bool tally_pretrained_is_named(const tally_pretrained *p,
-                               const tally_pretrained_tensor *t, const char *name);
-
-/* The embedding of a tied model, with the published names of the output layer. */
-tally_pretrained_tensor tally_pretrained_tied_head(const tally_pretrained *p);
+/* Lists the tensors of p->config, and finds them in p->files if there are any. */
+tally_status tally_pretrained_list(tally_pretrained *p);
 
 /* The tensor with this name in the network; NULL if the folder has none, as for an adapter. */
 const tally_pretrained_tensor *tally_pretrained_find(const tally_pretrained *p,

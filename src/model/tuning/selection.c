@@ -1,15 +1,13 @@
 /* selection.c — decides which tensors of a network are frozen, and which get an adapter.
  *
  *     --freeze alone    freezes the tensors that it names
- *     --adapter         freezes all, and adapts its targets except those that --freeze names;
- *                       its modules_to_save are trained instead */
+ *     --adapter         freezes all, and adapts its targets except those that --freeze names */
 
 #include "base/allocation.h"
 #include "base/text.h"
 #include "model/tuning/patterns.h"
 #include "model/tuning/tuning.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -76,54 +74,10 @@ static tally_status match(const tally_net *net, const char *patterns, bool is_ta
     return TALLY_OK;
 }
 
-/* Modules are trained whole.  The usual names of the embedding and the output layer hold for
- * every architecture, and each stands for both where they are tied. */
-static bool is_saved_by(tally_substring pattern, const tally_pretrained *p,
-                        const tally_pretrained_tensor *t)
-{
-    const bool is_embedding = t == p->tensors;
-    char module[sizeof t->published];
-
-    snprintf(module, sizeof module, "%.*s",
-             (int)(strrchr(t->published, '.') - t->published), t->published);
-    if (is_embedding && tally_pattern_matches(pattern, "embed_tokens")) return true;
-    if (t->place == TALLY_IN_HEAD || (is_embedding && p->config.decoder.tied))
-        if (tally_pattern_matches(pattern, "lm_head")) return true;
-    return tally_pattern_matches(pattern, module);
-}
-
-static tally_status match_saved(const tally_net *net, const char *patterns,
-                                const bool *frozen, bool *saved)
-{
-    tally_substring pattern;
-
-    while (patterns && tally_pattern_next(&patterns, &pattern)) {
-        bool found = false;
-
-        for (size_t i = 0; i < net->layout->count; i++) {
-            const tally_pretrained_tensor *t = published(net, i);
-
-            if (!t || !is_saved_by(pattern, net->pretrained, t)) continue;
-            if (frozen[i])
-                return TALLY_FAIL(OPTION, "both --freeze and modules_to_save name %s",
-                                  t->published);
-            found = saved[i] = true;
-        }
-        if (!found)
-            return TALLY_FAIL(
-                OPTION,
-                "modules_to_save: %.*s matches no module; the embedding is "
-                "embed_tokens, and the output layer lm_head",
-                (int)pattern.length, pattern.at);
-    }
-    return TALLY_OK;
-}
-
 /* ---- frozen tensors ---- */
 
-/* A tensor that has no file or is quantized has its values only after tally_tuning_allocate.
- * Until then its address only tells it from the others.  Errors in the embedding and the
- * output layer cost the most, so they get the most precise type. */
+/* A tensor without a file has its values only after tally_tuning_allocate.  Until then its
+ * address only tells it from the others. */
 static void freeze(const tally_net *net, size_t i)
 {
     const tally_tensor *own = &net->layout->tensors[i];
@@ -134,12 +88,6 @@ static void freeze(const tally_net *net, size_t i)
     f->at = file ? file->values.at : (const void *)f;
     f->type = file ? file->values.type : TALLY_STORED_REAL;
     f->transposed = file && file->transposed;
-    if (!file || file->dimensions != 2 ||
-        !tally_pretrained_is_quantized(net->pretrained))
-        return;
-    f->type = file->place == TALLY_IN_BLOCK ? net->pretrained->quantized
-                                            : TALLY_STORED_QUANTIZED;
-    f->transposed = false;
 }
 
 /* Callbacks find their weights in the flat vector. */
@@ -158,20 +106,17 @@ static tally_status select_tensors(const tally_net *net, const char *patterns)
 {
     tally_tuning *t = net->tuning;
     size_t trained = 0, count = net->layout->count;
-    TALLY_SCOPED bool *named = tally_allocate(3 * count + 1, sizeof *named);
+    TALLY_SCOPED bool *named = tally_allocate(2 * count + 1, sizeof *named);
 
-    t->tensors = calloc(count + 1, sizeof *t->tensors);
-    if (!named || !t->tensors)
-        return TALLY_FAIL(MEMORY, "no memory for %zu tensors", count);
-    bool *targets = named + count, *saved = targets + count;
+    if (!named) return TALLY_FAIL(MEMORY, "no memory for %zu tensors", count);
+    bool *targets = named + count;
 
     TALLY_TRY(match(net, patterns, false, named));
     TALLY_TRY(match(net, t->low_rank.targets, true, targets));
-    TALLY_TRY(match_saved(net, t->low_rank.saved, named, saved));
     t->in_memory = !has_files(net);
     for (size_t i = 0; i < net->layout->count; i++) {
-        t->tensors[i].is_adapted = targets[i] && !named[i] && !saved[i];
-        if ((t->adapter && !saved[i]) || named[i]) freeze(net, i);
+        t->tensors[i].is_adapted = targets[i] && !named[i];
+        if (t->adapter || named[i]) freeze(net, i);
         trained += t->tensors[i].is_adapted || !net_is_frozen(net, i);
     }
     if (trained > 0) return check_layers(net);
@@ -182,7 +127,7 @@ static tally_status select_tensors(const tally_net *net, const char *patterns)
 
 /* ---- opening ---- */
 
-static tally_status open_adapter(tally_net *net, const char *spec)
+static tally_status open_adapter(const tally_net *net, const char *spec)
 {
     tally_tuning *t = net->tuning;
     const tally_about *about;
@@ -195,27 +140,24 @@ static tally_status open_adapter(tally_net *net, const char *spec)
             "adapter %s needs the weights of a Hugging Face model, such as "
             "--model DIR",
             about->name);
-    TALLY_TRY(t->adapter->configure(t->options, net->pretrained, &t->low_rank));
-    if (!t->low_rank.unties || !net->pretrained->config.decoder.tied) return TALLY_OK;
-    return tally_pretrained_untie(net->pretrained, net);
+    return t->adapter->configure(t->options, net->pretrained, &t->low_rank);
 }
 
 tally_status tally_tuning_open(tally_net *net, const net_options *o)
 {
     const bool adapts = o->adapter && strcmp(o->adapter, "none") != 0;
+    const size_t count = net->layout->count;
     const char *patterns =
         o->freeze && strcmp(o->freeze, "none") != 0 ? o->freeze : NULL;
 
     /* The checkpoints of a model that is not pretrained have all its tensors. */
     if (o->is_inference && !has_files(net)) patterns = NULL;
-    if (tally_pretrained_is_quantized(net->pretrained) &&
-        (!has_files(net) || (!adapts && !patterns)))
-        return TALLY_FAIL(
-            OPTION,
-            "only the frozen weights of a folder are quantized; add --adapter lora");
     if (!adapts && !patterns) return TALLY_OK;
-    net->tuning = calloc(1, sizeof *net->tuning);
-    if (!net->tuning) return TALLY_FAIL(MEMORY, "no memory for frozen tensors");
+    tally_tuning *t = net->tuning = calloc(1, sizeof *t);
+
+    if (t) t->tensors = calloc(count + 1, sizeof *t->tensors);
+    if (!t || !t->tensors)
+        return TALLY_FAIL(MEMORY, "no memory for %zu tensors", count);
     if (adapts) TALLY_TRY(open_adapter(net, o->adapter));
     return select_tensors(net, patterns);
 }

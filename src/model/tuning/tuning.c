@@ -151,8 +151,7 @@ tally_status tally_tuning_allocate(const tally_net *net)
 {
     tally_tuning *t = net->tuning;
 
-    if (!t) return TALLY_OK;
-    if (!t->in_memory) return tally_tuning_quantize(net);
+    if (!t || !t->in_memory) return TALLY_OK;
     t->values = tally_allocate(t->whole.length, sizeof *t->values);
     if (!t->values)
         return TALLY_FAIL(MEMORY, "no memory for %zu weights", t->whole.length);
@@ -243,7 +242,6 @@ void tally_tuning_close(tally_tuning *t)
     tally_layout_close(&t->whole);
     tally_layout_close(&t->frozen);
     free(t->values);
-    free(t->quantized);
     free(t->tensors);
     free(t);
 }

@@ -23,9 +23,7 @@ typedef struct tally_tuning {
     void *options;
     tally_low_rank low_rank;
 
-    char *quantized; /* the blocks of the quantized matrices that this stage reads */
-
-    /* Other frozen tensors of a pretrained model stay in its files.  Those of any other model are
+    /* Frozen tensors of a pretrained model stay in its files.  Those of any other model are
      * in memory, and in its checkpoints; otherwise these are empty. */
     bool in_memory;
     tally_layout
@@ -41,11 +39,6 @@ typedef struct tally_tuning {
  * NULL if all tensors are trained.  Returns TALLY_OPTION, or fails as the adapter does. */
 tally_status tally_tuning_open(tally_net *net, const net_options *o);
 
-/* ---- quantize.c ---- */
-
-/* Fills the frozen matrices that have a quantized type.  Returns TALLY_MEMORY. */
-tally_status tally_tuning_quantize(const tally_net *net);
-
 /* ---- tuning.c ---- */
 
 void tally_tuning_close(tally_tuning *t); /* NULL is allowed */
@@ -53,14 +46,6 @@ void tally_tuning_close(tally_tuning *t); /* NULL is allowed */
 static inline bool net_is_frozen(const tally_net *net, size_t tensor)
 {
     return net->tuning && net->tuning->tensors[tensor].frozen.at;
-}
-
-static inline size_t tally_frozen_bytes(const tally_frozen *f)
-{
-    const size_t rows = f->shape.size[0];
-
-    return rows * tally_stored_bytes((tally_stored_type)f->type,
-                                     tally_shape_values(&f->shape) / rows);
 }
 
 /* Adds a tensor with the name, kind, shape and weight decay of t. */
@@ -71,7 +56,7 @@ tally_status tally_layout_add_like(tally_layout *to, const tally_tensor *t);
 tally_status tally_tuning_place(tally_net *net, tally_layout *trained);
 
 /* Once the network has its final layers: lays out the values of a model that is not
- * pretrained, and then allocates them.  The second also quantizes a pretrained one. */
+ * pretrained, and then allocates them.  Both do nothing for any other. */
 tally_status tally_tuning_lay_out(const tally_net *net);
 tally_status tally_tuning_allocate(const tally_net *net);
 

@@ -5,7 +5,6 @@
 #include "base/declaration.h"
 #include "base/option.h"
 #include "base/text.h"
-#include "comm/measurement.h"
 #include "kernels/bits/bits.h"
 
 #include <assert.h>
@@ -47,7 +46,6 @@ static void check_plan(const tally_exchange *x)
 tally_status tally_exchange_open_with(tally_exchange *x, const tally_exchange_ops *ops)
 {
     check_plan(x);
-    TALLY_TRY(tally_network_measure(x->comm));
     x->ops = ops;
     x->channel = TALLY_EXCHANGE;
     /* One with optional state opens the slots that its options use. */
@@ -83,10 +81,9 @@ tally_status tally_exchange_open(tally_exchange *x, const char *spec, tally_comm
 }
 
 tally_status tally_exchange_open_sum(tally_exchange *x, tally_sum *sum, size_t number,
-                                     tally_sum_choice choice, size_t count)
+                                     tally_sum_algorithm algorithm, size_t count)
 {
-    choice.buckets = x->plan_count;
-    TALLY_TRY(tally_sum_open_as(sum, x->comm, x->channel, (int)number, &choice, count));
+    TALLY_TRY(tally_sum_open(sum, x->comm, x->channel, (int)number, algorithm, count));
     if (sum->algorithm == TALLY_SUM_NATIVE || sum->algorithm == TALLY_SUM_SHM)
         x->certainty = TALLY_MODELLED;
     return TALLY_OK;

@@ -155,7 +155,6 @@ static void revive(const tally_exchange *x, uint64_t step, const part *m)
 
 static tally_status open(tally_exchange *x)
 {
-    const tally_sum_choice choice = {TALLY_SUM_AUTO};
     factors *f = calloc(1, sizeof *f + x->layout->count * sizeof *f->parts);
 
     x->inner = f;
@@ -166,8 +165,8 @@ static tally_status open(tally_exchange *x)
         return TALLY_FAIL(MEMORY, "no memory for factors of %zu values", f->p_length);
     TALLY_TRY(tally_state_resize(&x->state, FACTORS, f->q_length));
     draw(x, 0, x->state.at[FACTORS], f->q_length);
-    TALLY_TRY(tally_exchange_open_sum(x, &f->p_sum, 0, choice, f->p_length));
-    return tally_exchange_open_sum(x, &f->q_sum, 1, choice, f->q_length);
+    TALLY_TRY(tally_exchange_open_sum(x, &f->p_sum, 0, TALLY_SUM_AUTO, f->p_length));
+    return tally_exchange_open_sum(x, &f->q_sum, 1, TALLY_SUM_AUTO, f->q_length);
 }
 
 /* ---- one step ---- */
@@ -339,8 +338,8 @@ static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *b
     tally_billed of = {bill, x->plan[k], x};
 
     (void)step;
-    tally_sum_tell_open(&f->p_sum, f->p_length, bill_first, &of);
-    tally_sum_tell_open(&f->q_sum, f->q_length, bill_second, &of);
+    tally_sum_tell(x->comm, f->p_sum.algorithm, f->p_length, bill_first, &of);
+    tally_sum_tell(x->comm, f->q_sum.algorithm, f->q_length, bill_second, &of);
 }
 
 static void close(tally_exchange *x)

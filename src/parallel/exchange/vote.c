@@ -18,8 +18,6 @@
  *               (k-1)/k bytes for k nodes, where sharded has 16 w m (k-1)/k with m
  *               ranks in a node.  Counts are whole numbers: the verdict is the same as
  *               that of the other forms, bit for bit
- *     all       every rank counts all, in one hop: 8 w (n-1) bytes
- *     auto      sharded, all, or hier over sites, nodes or blocks of ranks: vote_route.c
  *
  * Bernstein, Zhao, Azizzadenesheli, Anandkumar, signSGD with Majority Vote is
  * Communication Efficient and Fault Tolerant, 2018, arXiv:1810.05291.  Departures:
@@ -41,10 +39,10 @@
 
 #include "base/allocation.h"
 #include "base/scalar.h"
+#include "comm/nodes.h"
 #include "kernels/bits/bits.h"
 #include "kernels/random/random.h"
 #include "parallel/exchange/exchange.h"
-#include "parallel/exchange/vote_route.h"
 #include "parallel/exchange/vote_terms.h"
 
 #include <stdlib.h>
@@ -55,7 +53,7 @@ typedef struct vote {
     tally_sizes weights;
 } vote;
 
-enum { SHARDED, SERVER, HIER, ALL, AUTO_FORM };
+enum { SHARDED, SERVER, HIER };
 
 static const uint64_t WEIGHT_MOST = UINT64_C(1) << 31; /* two of it fit a count */
 
@@ -65,8 +63,8 @@ enum { TIE_COIN, TIE_PLUS, TIE_PREVIOUS, TIE_ZERO };
 
 static const tally_option options[] = {
     TALLY_OPTION(
-        CHOICE, vote, form, "auto", "sharded|server|hier|all|auto",
-        "where votes are counted: one shard per rank, on rank 0, per node first, or on every rank; auto: by the links"),
+        CHOICE, vote, form, "sharded", "sharded|server|hier",
+        "where votes are counted: one shard per rank, on rank 0, or per node first"),
     TALLY_OPTION(CHOICE, vote, zero, "coin", "coin|plus|minus|skip",
                  "how a value of exactly zero votes; coin: a random sign"),
     TALLY_OPTION(CHOICE, vote, tie, "coin", "coin|plus|previous|zero",
@@ -100,14 +98,13 @@ typedef struct polls {
     tally_arena arena; /* holds all that is owned here and by the boxes */
     uint64_t *bits;    /* owned: this rank's ballot on every coordinate */
     uint64_t *mask; /* owned: which of them have a sign; NULL: zero is +1, bits clear */
-    uint64_t *verdict;   /* the state's */
-    uint64_t *live;      /* owned: set = the verdict has a sign; NULL: all have */
-    uint64_t coins;      /* the seed of this rank's coins for zeros */
-    tally_nodes *groups; /* owned: hier, the ranks that count together first */
-    tally_group here;    /* who sends ballots to whom */
-    tally_group there;   /* hier: who sends counts to whom; size 0: not this rank */
-    uint64_t all;  /* what a vote comes to at most: all weights, twice with masks */
-    size_t planes; /* hier: bits of the count of a node */
+    uint64_t *verdict; /* the state's */
+    uint64_t *live;    /* owned: set = the verdict has a sign; NULL: all have */
+    uint64_t coins;    /* the seed of this rank's coins for zeros */
+    tally_group here;  /* who sends ballots to whom */
+    tally_group there; /* hier: who sends counts to whom; size 0: not this rank */
+    uint64_t all;      /* what a vote comes to at most: all weights, twice with masks */
+    size_t planes;     /* hier: bits of the count of a node */
     size_t up_unit, down_unit; /* bytes that a word takes on its way */
     ballot_box boxes[];
 } polls;
@@ -148,7 +145,7 @@ static void interleave(const tally_exchange *x, const ballot_box *box, size_t fi
     const polls *p = x->inner;
     uint64_t *to = box->up;
 
-    for (int q = 0; q == 0 || q < p->here.owners; q++) {
+    for (int q = 0; q < p->here.owners; q++) {
         tally_span s = tally_sharded_shard(q, p->here.owners, words);
 
         memcpy(to, p->bits + first + s.first, s.count * sizeof *to);
@@ -344,7 +341,7 @@ static tally_status add_weights(const tally_exchange *x, uint64_t *total,
                                 uint64_t *node)
 {
     const tally_sizes *weights = &((const vote *)x->options)->weights;
-    const tally_nodes *t = ((const polls *)x->inner)->groups;
+    const tally_nodes *t = x->comm->topology;
     size_t n = (size_t)x->comm->size;
 
     *total = *node = 0;
@@ -372,7 +369,7 @@ static tally_status add_weights(const tally_exchange *x, uint64_t *total,
 static tally_status seat_nodes(tally_exchange *x)
 {
     polls *p = x->inner;
-    const tally_nodes *t = p->groups;
+    const tally_nodes *t = x->comm->topology;
     int node = t->node[x->comm->rank], place = t->place[x->comm->rank];
 
     p->here = (tally_group){.ranks = t->ranks + t->first[node],
@@ -389,33 +386,16 @@ static tally_status seat_nodes(tally_exchange *x)
     return TALLY_OK;
 }
 
-static vote_route choose_route(const tally_exchange *x)
-{
-    const int form = ((const vote *)x->options)->form;
-    const polls *p = x->inner;
-    const tally_network net = tally_network_of(x->comm);
-    const size_t buckets = tally_max(x->plan_count, 1);
-
-    if (form != AUTO_FORM)
-        return (vote_route){form == ALL, form == HIER ? net.nodes : 0};
-    return vote_route_choose(
-        &net, (double)tally_bits_words(x->layout->length) / (double)buckets, p->up_unit,
-        p->down_unit, buckets);
-}
-
 static tally_status seat(tally_exchange *x)
 {
-    const vote_route route = choose_route(x);
     const vote *o = x->options;
     polls *p = x->inner;
     uint64_t node;
 
     p->here = tally_group_all(x->comm);
     if (o->form == SERVER) p->here.owners = 1;
-    if (route.one_hop) p->here.owners = 0;
-    if (route.groups) {
+    if (o->form == HIER) {
         TALLY_TRY(tally_comm_explore(x->comm));
-        TALLY_TRY(vote_route_groups(x->comm, route.groups, &p->groups));
         TALLY_TRY(seat_nodes(x));
     }
     TALLY_TRY(add_weights(x, &p->all, &node));
@@ -423,7 +403,7 @@ static tally_status seat(tally_exchange *x)
         p->all *= 2;
         node *= 2;
     }
-    p->planes = p->groups ? tally_bits_planes(node) : 0;
+    p->planes = o->form == HIER ? tally_bits_planes(node) : 0;
     return TALLY_OK;
 }
 
@@ -435,9 +415,9 @@ static tally_status open(tally_exchange *x)
 
     x->inner = p;
     if (!p) return TALLY_FAIL(MEMORY, "no memory for the vote");
+    TALLY_TRY(seat(x));
     p->up_unit = o->zero == ZERO_SKIP ? 16 : 8;
     p->down_unit = o->tie == TIE_ZERO ? 16 : 8;
-    TALLY_TRY(seat(x));
     p->bits = tally_arena_allocate(&p->arena, words, 8);
     if (o->zero != ZERO_PLUS) p->mask = tally_arena_allocate(&p->arena, words, 8);
     if (o->tie == TIE_ZERO) p->live = tally_arena_allocate(&p->arena, words, 8);
@@ -489,7 +469,6 @@ static void close(tally_exchange *x)
         tally_sharded_close(&p->boxes[k].across);
         tally_sharded_close(&p->boxes[k].sharded);
     }
-    tally_nodes_close(p->groups);
     tally_arena_free(&p->arena);
     free(p);
 }
@@ -507,7 +486,6 @@ const tally_exchange_ops tally_exchange_vote = {
         "16 with tie=zero; s = words of the rank's own shard, ceil(w / owners) at most\n"
         "form=sharded  (w - s) u + (n - 1) s v, n owners: 1/32 of an fp32 ring\n"
         "form=server   w u from each worker; (n - 1) w v from rank 0, the only owner\n"
-        "form=all      (n - 1) w u\n"
         "form=hier     (w - s) u + (m - 1) s v inside a node of m ranks, m owners;\n"
         "              8 p (s - t) + (k - 1) t v to the other k - 1 nodes, t = s / k,\n"
         "              p = bits of a node's greatest count",

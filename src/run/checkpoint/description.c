@@ -208,10 +208,14 @@ tally_status tally_description_read(json_t **description, const char *path)
                           "made by tally train --output; if it is on the local disk of "
                           "another host, copy it to this one",
                           path);
-    return TALLY_FAIL(FILE,
-                      "%s holds no run: there is no manifest.json; give a folder "
-                      "made by tally train --output",
-                      path);
+    return TALLY_FAIL(
+        FILE,
+        "%s holds no run: there is no manifest.json; give a folder "
+        "made by tally train --output%s",
+        path,
+        tally_file_exists(path)
+            ? ""
+            : "; a model on the Hugging Face Hub must be downloaded first");
 }
 
 uint64_t tally_description_count(const json_t *description, const char *option)

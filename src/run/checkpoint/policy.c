@@ -195,9 +195,8 @@ tally_status tally_policy_save(tally_run *run)
 
     tally_trace_leave(run->comm, what, begin);
     if (status || !run->folder) return status;
-    run->folder->save_seconds = tally_now(run->comm) - start;
     /* Written last, so that the record proves that the checkpoint existed. */
-    TALLY_TRY(run->metric(run, "checkpoint/seconds", run->folder->save_seconds));
+    TALLY_TRY(run->metric(run, "checkpoint/seconds", tally_now(run->comm) - start));
     return tally_metrics_flush(run->metrics);
 }
 

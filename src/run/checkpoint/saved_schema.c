@@ -18,7 +18,7 @@
 static tally_status extract(tally_saved_schema *m, const tally_run *run,
                             const json_t *description)
 {
-    json_t *schema = json_object_get(description, "schema");
+    const json_t *schema = json_object_get(description, "schema");
     const json_t *split_seed = json_object_get(description, "held_out");
     const json_t *options = json_object_get(description, "options");
 
@@ -30,10 +30,6 @@ static tally_status extract(tally_saved_schema *m, const tally_run *run,
         m->apart = strtoull(json_string_value(split_seed), NULL, 10);
     /* An older run that only supplies initial weights does not constrain the data. */
     if (!schema && !run->resume && !run->like) return TALLY_OK;
-    /* A new run renders chat templates exactly, whatever the older one took them for. */
-    if (!run->resume && !run->like && json_object_get(schema, "chat") &&
-        !json_object_get(schema, "chat_settings"))
-        json_object_set_new(schema, "chat_settings", json_object());
     m->schema = schema ? json_dumps(schema, JSON_COMPACT) : strdup("");
     return m->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a schema");
 }

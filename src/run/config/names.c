@@ -2,7 +2,6 @@
 
 #include "run/config/names.h"
 
-#include "base/allocation.h"
 #include "base/declaration.h"
 #include "base/file.h"
 #include "base/text.h"
@@ -10,8 +9,6 @@
 #include "model/pretrained/pretrained.h"
 #include "model/tuning/adapter.h"
 #include "run/config/players.h"
-#include "run/weights/adapter_folder.h"
-#include "run/weights/hub.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -63,15 +60,13 @@ const char *tally_config_canonical(char field[TALLY_LABEL_MOST], const char *val
 tally_status tally_config_detect_model(const char **model, char spec[TALLY_SPEC_MOST])
 {
     const char *dir = *model;
-    char found[TALLY_PATH_MOST];
 
     if (tally_spec_member(&tally_model_family, dir)) return TALLY_OK;
     if (access(dir, F_OK) != 0 &&
         (!strpbrk(dir, "./") || strchr(dir, ':') || tally_players_model(dir) != dir))
         return TALLY_OK;
     *model = spec;
-    TALLY_TRY(tally_hub_find(dir, found));
-    return tally_pretrained_spec(found, spec, TALLY_SPEC_MOST);
+    return tally_pretrained_spec(dir, spec, TALLY_SPEC_MOST);
 }
 
 const char *tally_config_detect_adapter(const char *adapter, char spec[TALLY_SPEC_MOST])
@@ -92,20 +87,6 @@ bool tally_config_is_path(const char *data)
     return access(data, F_OK) == 0 || (strpbrk(data, "./") && !strchr(data, ':'));
 }
 
-/* Whether the model or an option of the data says so. */
-static bool wants_examples(const settings *s)
-{
-    static const char *const keys[] = {"data.columns", "data.template", "data.mask"};
-    const setting *model = tally_settings_winner(s, "model");
-    const tally_model_ops *ops =
-        model ? (const void *)tally_spec_member(&tally_model_family, model->value)
-              : NULL;
-
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-        if (tally_settings_winner(s, keys[i])) return true;
-    return ops && ops->length;
-}
-
 static tally_data_hint find_hint(const settings *s)
 {
     const setting *tokens = tally_settings_winner(s, "data.tokens");
@@ -114,35 +95,12 @@ static tally_data_hint find_hint(const settings *s)
         tally_settings_winner(s, "data.target"))
         return TALLY_HINT_TABLE;
     if (!tokens) tokens = tally_settings_winner(s, "data.tokenizer");
-    if (tokens && strcmp(tokens->value, "bytes") == 0) return TALLY_HINT_BYTES;
-    return wants_examples(s) ? TALLY_HINT_EXAMPLES : TALLY_HINT_NONE;
-}
-
-/* An adapter's folder names its base model, which serves if nothing else names one. */
-static tally_status detect_base_model(settings *s)
-{
-    const setting *adapter = tally_settings_winner(s, "adapter");
-    char folder[TALLY_PATH_MOST], base[TALLY_PATH_MOST], spec[2 * TALLY_PATH_MOST];
-
-    if (!adapter || tally_settings_given(s, "model") ||
-        tally_settings_given(s, "start"))
-        return TALLY_OK;
-    TALLY_TRY(tally_adapter_folder(adapter->value, folder));
-    if (!tally_is_adapter_folder(folder)) return TALLY_OK;
-    TALLY_TRY(tally_adapter_find_base(folder, base));
-    TALLY_TRY(tally_pretrained_spec(base, spec, sizeof spec));
-    const setting model = {adapter->origin, adapter->where, "model",
-                           tally_settings_keep(s, spec)};
-
-    TALLY_TRY(tally_arena_check(&s->texts, "option model"));
-    TALLY_TRY(tally_array_reserve(&s->at, &s->room, s->count + 1, sizeof model));
-    s->at[s->count++] = model;
-    return TALLY_OK;
+    return tokens && strcmp(tokens->value, "bytes") == 0 ? TALLY_HINT_BYTES
+                                                         : TALLY_HINT_NONE;
 }
 
 tally_status tally_config_detect_data(settings *s)
 {
-    TALLY_TRY(detect_base_model(s));
     const setting *data = tally_settings_winner(s, "data");
     char spec[2 * TALLY_PATH_MOST];
 

@@ -16,7 +16,6 @@
 #include "base/system/build.h"
 #include "comm/collective/blocking.h"
 #include "run/config/config.h"
-#include "run/weights/hub.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -54,7 +53,6 @@ static tally_status describe(const job_outline *job, const tally_real *initial,
     }
     if (initial) mine->start = XXH3_64bits(initial, mine->weights * sizeof *initial);
     TALLY_TRY(tally_config_print(job->options, options, OPTIONS_MOST));
-    tally_hub_remove_cache_path(options);
     mine->options = XXH3_64bits(options, strlen(options));
     return TALLY_OK;
 }

@@ -52,7 +52,10 @@ static double at_least_one(size_t count)
 static double frozen_tensor_bytes(const tally_net *net, size_t i)
 {
     if (!net_is_frozen(net, i)) return 0;
-    return (double)tally_frozen_bytes(&net->tuning->tensors[i].frozen);
+    const tally_frozen *f = &net->tuning->tensors[i].frozen;
+
+    return (double)tally_shape_values(&f->shape) *
+           (double)tally_stored_size((tally_stored_type)f->type);
 }
 
 static double frozen_bytes(const tally_net *net)
@@ -334,9 +337,7 @@ static tally_status measure(const memory_job *job, tally_objective *f,
                                                   : net_partition_limit(&graphs->net)};
     if (keeps_packed_weights(job, graphs)) m->weights += s.vector;
     if (graphs->partition.count) add_partition(&graphs->partition, stage, m);
-    if (graphs->net.pretrained &&
-        !tally_pretrained_is_quantized(graphs->net.pretrained))
-        m->surplus += m->frozen; /* replicas map one file */
+    if (graphs->net.pretrained) m->surplus += m->frozen; /* replicas map one file */
     TALLY_TRY(add_communication(&s, m));
     add_program(&s, m);
     return TALLY_OK;

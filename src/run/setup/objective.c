@@ -14,7 +14,6 @@
 #include "run/config/config.h"
 #include "run/evaluation.h"
 #include "run/footprint.h"
-#include "run/health/end_of_turn.h"
 #include "run/internals.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/setup.h"
@@ -45,7 +44,6 @@ static tally_status open_net(tally_run *run)
     TALLY_TRY(tally_footprint_check_plan(run));
     TALLY_TRY(run_task_open(&run_internals_of(run)->task, run));
     TALLY_TRY(run_record_base_model(run));
-    tally_warn_untrained_end_of_turn(run);
     return embed_model(run);
 }
 

@@ -23,7 +23,7 @@ tally_status run_record_base_model(tally_run *run)
 
     TALLY_TRY(tally_base_model_check(&run->net, run->options->base_hash, hash));
     if (hash[0]) TALLY_TRY(tally_config_record(run, "base_hash", hash));
-    if (net && net->decoder && net->decoder->omits_dropout && !run->like)
+    if (net && net->pretrained && net->pretrained->config.has_dropout && !run->like)
         run_warn(run, "the dropout rates in config.json are not applied; to "
                       "train with dropout, add --model.dropout 0.1");
     if (!net || !net->tuning || !net->tuning->adapter) return TALLY_OK;

@@ -12,10 +12,9 @@ typedef enum bench_link_class {
     BENCH_LINKS
 } bench_link_class;
 
-/* Seconds that a message takes besides its bytes, seconds that a byte takes, and seconds
- * for which it occupies a link besides its bytes. */
+/* Seconds that a message takes besides its bytes, and seconds that a byte takes. */
 typedef struct bench_line {
-    double alpha, beta, gap;
+    double alpha, beta;
 } bench_line;
 
 /* A class of links.  Spreads are over the pairs measured and the rounds of each. */

@@ -5,7 +5,6 @@
 
 #include "tools/console/json.h"
 
-#include "run/auto/auto.h"
 #include "run/config/config.h"
 #include "run/evaluation.h"
 #include "run/setup/stages.h"
@@ -240,7 +239,6 @@ tally_status cli_json_result(const tally_run *run, const cli_facts *facts,
         json_object_set_new(object, "ledger", ledger(run)) ||
         json_object_set_new(object, "stages", cli_stages_json(run)) ||
         put_tale(object, run->result.tale) || put_facts(object, run, facts) ||
-        json_object_set_new(object, "auto", auto_choice_json(auto_choice_of(run))) ||
         json_object_set_new(object, "options", tally_config_json(run->options))) {
         json_decref(object);
         return TALLY_FAIL(MEMORY, "no memory for the result as JSON");

@@ -22,8 +22,7 @@ int admm_peer(const admm *a, int group)
 static void look(admm *a, bool waited)
 {
     double now = tally_now(a->comm);
-    bool sending = pipeline_message_is_under_way(&a->p_down.message) ||
-                   pipeline_message_is_under_way(&a->q_up.message);
+    bool sending = a->p_down.request.active || a->q_up.request.active;
 
     if (waited)
         a->exposed += now - a->seen;
@@ -32,11 +31,11 @@ static void look(admm *a, bool waited)
     a->seen = now;
 }
 
-static tally_status wait_for(admm *a, admm_wire *wire)
+static tally_status wait_for(admm *a, admm_wire *wire, tally_note *note)
 {
     look(a, false);
     double begin = a->seen;
-    TALLY_TRY(pipeline_message_wait(&wire->message));
+    TALLY_TRY(tally_wait(a->comm, &wire->request, note));
     look(a, true);
     tally_trace_interrupt(a->comm->trace, "wait", begin, a->seen);
     a->spent.wait += a->seen - begin;
@@ -57,13 +56,15 @@ void admm_solve_for(const admm *a, const char *unknowns, const admm_layer *l)
 
 tally_status admm_poll(admm *a)
 {
-    look(a, false);
-    return tally_poll(a->comm);
-}
+    bool done;
 
-static size_t max_bytes(const admm *a, const admm_wire *wire, size_t count)
-{
-    return wire->codes ? tally_codec_bound(&a->grid, count) : count * sizeof(tally_real);
+    look(a, false);
+    TALLY_TRY(tally_poll(a->comm));
+    if (a->p_down.request.active)
+        TALLY_TRY(tally_test(a->comm, &a->p_down.request, &done, NULL));
+    if (a->q_up.request.active)
+        TALLY_TRY(tally_test(a->comm, &a->q_up.request, &done, NULL));
+    return TALLY_OK;
 }
 
 tally_status admm_send(admm *a, admm_wire *wire, int to, int tag, const tally_real *v,
@@ -80,7 +81,7 @@ tally_status admm_send(admm *a, admm_wire *wire, int to, int tag, const tally_re
         TALLY_TRY(tally_codec_encode(&a->grid, piece, v, wire->codes, &bytes));
         p = wire->codes;
     }
-    TALLY_TRY(pipeline_message_send(&wire->message, a->comm, admm_peer(a, to), tag, p, bytes, max_bytes(a, wire, count)));
+    TALLY_TRY(tally_isend(a->comm, admm_peer(a, to), tag, p, bytes, &wire->request));
     double end = tally_now(a->comm);
     tally_trace_interrupt(a->comm->trace, "encode", begin, end);
     a->spent.encode += end - begin;
@@ -90,24 +91,27 @@ tally_status admm_send(admm *a, admm_wire *wire, int to, int tag, const tally_re
 tally_status admm_await(admm *a, admm_wire *wire, int from, int tag, tally_real *v,
                         size_t count)
 {
-    size_t bytes = max_bytes(a, wire, count);
+    size_t bytes = wire->codes ? tally_codec_bound(&a->grid, count) : count * sizeof *v;
 
-    return pipeline_message_receive(&wire->message, a->comm, admm_peer(a, from), tag,
-                                    wire->codes ? (void *)wire->codes : v, bytes);
+    return tally_irecv(a->comm, admm_peer(a, from), tag,
+                       wire->codes ? (void *)wire->codes : v, bytes, &wire->request);
 }
 
 tally_status admm_sent(admm *a, admm_wire *wire)
 {
-    return pipeline_message_is_under_way(&wire->message) ? wait_for(a, wire) : TALLY_OK;
+    if (!wire->request.active) return TALLY_OK;
+    return wait_for(a, wire, NULL);
 }
 
 tally_status admm_arrive(admm *a, admm_wire *wire, tally_real *v, size_t count)
 {
-    TALLY_TRY(wait_for(a, wire));
+    tally_note note;
+
+    TALLY_TRY(wait_for(a, wire, &note));
     if (!wire->codes) return TALLY_OK;
     double begin = a->seen;
     TALLY_TRY(tally_codec_decode(&a->grid, (tally_piece){.count = count}, wire->codes,
-                                 pipeline_message_bytes(&wire->message), v));
+                                 note.bytes, v));
     double end = tally_now(a->comm);
     tally_trace_interrupt(a->comm->trace, "decode", begin, end);
     a->spent.decode += end - begin;

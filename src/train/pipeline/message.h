@@ -5,30 +5,19 @@
 
 #include "tally/comm.h"
 
-enum { MESSAGE_PARTS_MAX = 5 };
-
 typedef struct pipeline_message {
     tally_task task; /* so that the progress thread advances it */
-    tally_request parts[MESSAGE_PARTS_MAX];
+    tally_request request;
 } pipeline_message;
 
-/* Optional: reserves what the comm needs to wait for m, so that no later call allocates. */
-tally_status pipeline_message_open(pipeline_message *m, tally_comm *c);
-
-/* All are local.  Zero-initialize m; it may be used again after a wait.  most: an upper
- * bound of the bytes, which is the same at both ends. */
+/* All are local.  Zero-initialize m; it may be used again after a wait. */
 tally_status pipeline_message_send(pipeline_message *m, tally_comm *c, int to, int tag,
-                                   const void *p, size_t bytes, size_t most);
+                                   const void *p, size_t bytes);
 tally_status pipeline_message_receive(pipeline_message *m, tally_comm *c, int from,
                                       int tag, void *p, size_t most);
 
-bool pipeline_message_is_under_way(const pipeline_message *m);
-
-/* Returns at once if nothing is under way. */
+/* Returns at once if nothing is under way.  m->request.bytes: how many arrived. */
 tally_status pipeline_message_wait(pipeline_message *m);
-
-/* How many arrived. */
-size_t pipeline_message_bytes(const pipeline_message *m);
 void pipeline_message_close(pipeline_message *m);
 
 #endif

@@ -6,7 +6,6 @@
 #include "graph/op/attend.h"
 #include "graph/op/frozen.h"
 #include "graph/op/op.h"
-#include "graph/op/rope.h"
 #include "graph/trial.h"
 #include "kernels/machine/isa.h"
 #include "kernels/vector/activation.h"
@@ -175,12 +174,8 @@ static tally_node *positions(tally_graph *g, tally_node *x)
     return tally_positive(g, x);
 }
 
-TRIAL(rotate, tally_apply(g, &tally_op_rotate, &(tally_rotate_options){8, 4}, 2,
+TRIAL(rotate, tally_apply(g, &tally_op_rotate, &(tally_rotate_options){8}, 2,
                           (tally_node *[]){x[0], angles(g)}))
-TRIAL(rotate_part, tally_apply(g, &tally_op_rotate, &(tally_rotate_options){10, 5}, 2,
-                               (tally_node *[]){x[0], angles(g)}))
-TRIAL(attend_capped,
-      tally_apply(g, &tally_op_attend, &(tally_attend_options){2, .cap = 0.4}, 1, x))
 TRIAL(band, tally_band(g, (tally_band_options){TALLY_BAND_SCORES, 2}, x[0], x[1],
                        positions(g, x[2])))
 TRIAL(band_mix, tally_band(g, (tally_band_options){TALLY_BAND_MIX, 2}, x[0], x[1],
@@ -318,8 +313,6 @@ static const trial trials[] = {
     {"band", band_mix, {ROWS(1, 1, 2, 2), ROWS(1, 1, 2, 3), ROWS(1, 1)}},
     {"angles", rotate, {ROWS(1, 3, 8)}},
     {"rotate", rotate, {ROWS(1, 3, 10)}},
-    {"rotate", rotate_part, {ROWS(1, 3, 11)}},
-    {"attend", attend_capped, {ROWS(1, 5, 12)}},
     {"concatenate", concatenate, {ROWS(1, 2, 3), ROWS(1, 2, 1), ROWS(1, 2, 2)}},
     {"rms_norm", rms_norm, {ROWS(1, 2, 5), FIXED(5)}},
     {"rms_norm_back", rms_norm, {ROWS(1, 19), FIXED(19)}},

@@ -56,7 +56,7 @@ static void expect_undisturbed(const char *method)
     session plain = {.model = model,
                      .settings = DATA "batch=4 rate=0.02",
                      .more = method,
-                     .ranks = strstr(method, "servers=2") ? 4 : 3};
+                     .ranks = 4};
     session saved = plain;
 
     expect_ok(session_run(&plain));

@@ -42,14 +42,6 @@ static inline unsigned tally_tokenizer_flags(const tally_tokenizer *k, uint32_t 
     return k && token < k->flags.n ? ((const uint8_t *)k->flags.at)[token] : 0;
 }
 
-static inline bool tally_tokenizer_has_step(const tally_tokenizer *k,
-                                            tally_step_kind kind)
-{
-    for (size_t i = 0; k && i < k->steps.count; i++)
-        if (k->steps.at[i].kind == kind) return true;
-    return false;
-}
-
 /* Sets the flags of a token.  Returns TALLY_MEMORY. */
 tally_status tally_tokenizer_flag(tally_tokenizer *k, uint32_t token, unsigned flags);
 

@@ -16,7 +16,6 @@
 #include "kernels/gemm/packed/panels.h"
 #include "kernels/gemm/workspace.h"
 #include "kernels/machine/isa.h"
-#include "kernels/quantized/quantized.h"
 #include "kernels/vector/prefetcher.h"
 
 #include <string.h>
@@ -36,9 +35,6 @@ typedef struct buffers {
 } buffers;
 
 _Static_assert(sizeof(buffers) <= 2 << 20, "one huge page");
-_Static_assert(TALLY_PACKED_COLUMNS % TALLY_QUANTIZED_BLOCK == 0 &&
-                   TALLY_WORDS % TALLY_QUANTIZED_BLOCK == 0,
-               "a block of b starts at a quantized block");
 
 typedef struct job {
     const tally_gemm *g;
@@ -79,11 +75,13 @@ static tally_runs next_block(const job *j, const tally_lines *all, size_t first,
     if (wraps && k + j->depth >= all->depth) return (tally_runs){0};
     const tally_lines l = wraps ? block_of(j, *all, 0, count, k + j->depth)
                                 : block_of(j, *all, first + count, count, k);
+    const size_t size = tally_stored_size(l.first.type);
 
-    return (tally_runs){
-        (uintptr_t)l.first.at, l.transposed ? l.depth : l.count,
-        tally_stored_bytes(l.first.type, l.transposed ? l.count : l.depth),
-        tally_stored_bytes(l.first.type, l.stride)};
+    if (l.transposed)
+        return (tally_runs){(uintptr_t)l.first.at, l.depth, l.count * size,
+                            l.stride * size};
+    return (tally_runs){(uintptr_t)l.first.at, l.count, l.depth * size,
+                        l.stride * size};
 }
 
 static size_t count_tiles(const job *j, size_t rows, size_t columns)
@@ -174,7 +172,6 @@ bool tally_packed_multiply(const tally_packed_kernel *kernel, const tally_gemm *
 {
     const tally_product p = g->p;
     const size_t values = kernel->int16 ? 2 : 1; /* per word */
-    const size_t unit = tally_stored_stride(tally_gemm_b(g).type, TALLY_GROUP);
 
     if (p.rows == 0 || p.columns == 0 || p.inner == 0) return false;
     job j = {
@@ -187,7 +184,7 @@ bool tally_packed_multiply(const tally_packed_kernel *kernel, const tally_gemm *
         {tally_gemm_b(g), p.columns, p.inner, g->row_b, g->turn != TALLY_NT,
                            kernel->int16},
         .height = block_size(p.rows, BLOCK_ROWS, ROWS_AT_ONCE),
-        .depth = block_size(p.inner, values * TALLY_WORDS, unit)
+        .depth = block_size(p.inner, values * TALLY_WORDS, TALLY_GROUP)
     };
     const size_t fitting = BLOCK_WORDS * values / j.depth / TALLY_PACKED_COLUMNS;
 

@@ -100,9 +100,8 @@ def _set_environment(comm: Comm) -> None:
     if comm.size == 1:
         _torchrun.set_variables(comm)
     os.environ.update(ROLE_NAME="default", ROLE_RANK=str(comm.rank), ROLE_WORLD_SIZE=str(comm.size),
-                      TORCH_DIST_INIT_BARRIER="0")
-    for name, value in (("RUN_ID", "tally"), ("RESTART_COUNT", "0"), ("MAX_RESTARTS", "0")):
-        os.environ.setdefault(f"TORCHELASTIC_{name}", value)  # tally launch --elastic sets them
+                      TORCHELASTIC_RUN_ID="tally", TORCHELASTIC_RESTART_COUNT="0",
+                      TORCHELASTIC_MAX_RESTARTS="0", TORCH_DIST_INIT_BARRIER="0")
     if comm.local_size > 1 and "OMP_NUM_THREADS" not in os.environ:
         os.environ["OMP_NUM_THREADS"] = "1"
         torch.set_num_threads(1)

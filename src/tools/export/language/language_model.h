@@ -3,8 +3,9 @@
 #ifndef TALLY_TOOLS_EXPORT_LANGUAGE_LANGUAGE_MODEL_H
 #define TALLY_TOOLS_EXPORT_LANGUAGE_LANGUAGE_MODEL_H
 
+#include "data/text/chat.h"
 #include "model/pretrained/pretrained.h"
-#include "tools/export/language/chat.h"
+#include "tools/inference/inference.h"
 
 typedef struct language_model {
     tally_inference *m; /* borrowed; gets the warnings */
@@ -12,16 +13,17 @@ typedef struct language_model {
     /* Its config and the names of its tensors: net->pretrained, or `described`. */
     const tally_pretrained *hf;
     tally_pretrained described; /* of a model that was trained from scratch */
-    export_chat chat;
+    const char *chat_template;  /* NULL: none */
+    uint32_t end_of_turn;       /* TALLY_NO_TOKEN: it was not trained on chats */
+    tally_chat chat;
 } language_model;
 
 /* How a tensor is written. */
 typedef struct tensor_form {
     tally_stored_type type;
     bool transposed;
-    /* Groups of outer × inner × run rows are written as inner × outer × run; 0: as they are. */
-    size_t outer, inner, run;
-    double shift, factor; /* of the values, in this order; a factor of 0 is 1 */
+    /* In each group of this many rows, row i goes to 2i and row i + half to 2i + 1; 0: no. */
+    size_t interleaved;
 } tensor_form;
 
 /* ---- language_model.c ---- */
@@ -50,7 +52,7 @@ tally_status export_peft(const language_model *lm, const char *folder);
 
 /* ---- tokenizer_files.c ---- */
 
-/* The tokenizer and the chat templates. */
+/* The tokenizer and the chat template. */
 tally_status export_tokenizer(const language_model *lm, const char *folder);
 
 /* Writes folder/name, and takes the reference to json, which may be NULL. */
