@@ -21,7 +21,7 @@ typedef void (*tally_teller)(void *context, int to, tally_span about, uint64_t b
 /* ---- v <- sum over ranks of v, in place ---- */
 
 typedef enum tally_sum_algorithm {
-    TALLY_SUM_AUTO, /* by a table of ranks, bytes and place: src/comm/collective/choice.c */
+    TALLY_SUM_AUTO, /* shared memory on one host; else chosen from the links and the size */
     TALLY_SUM_NATIVE,  /* the comm's own; ring where it has none */
     TALLY_SUM_RING,    /* 2(n-1)/n of v sent; Patarasuk and Yuan 2009 */
     TALLY_SUM_HALVING, /* recursive halving and doubling; Rabenseifner 2004 */

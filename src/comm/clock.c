@@ -7,14 +7,18 @@
  * Cristian, Probabilistic clock synchronization, Distributed Computing 3, 1989.  Wrong
  * by half of the shortest round trip at most, on top of what the answers are wrong by,
  * which they say; clocks drift apart again, some 10 us in a second.  Simulated ranks
- * have one clock. */
+ * have one clock.  A link with latency gets fewer questions, since they delay the start. */
 
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
+#include "comm/network.h"
 
 #include <math.h>
 
-enum { ASKED = 10 };
+static int questions(const tally_comm *c)
+{
+    return tally_network_has_latency(c) ? 3 : 10;
+}
 
 static int tag(void)
 {
@@ -29,7 +33,7 @@ typedef struct answer {
 
 static tally_status serve(tally_comm *c, int to)
 {
-    for (int i = 0; i < ASKED; i++) {
+    for (int i = 0; i < questions(c); i++) {
         answer a;
 
         TALLY_TRY(tally_receive(c, to, tag(), &a, sizeof a));
@@ -43,7 +47,7 @@ static tally_status ask(tally_comm *c, int from)
 {
     double soonest = (double)INFINITY;
 
-    for (int i = 0; i < ASKED; i++) {
+    for (int i = 0; i < questions(c); i++) {
         tally_request out = {0}, in = {0};
         double asked = tally_now(c);
         answer told, question = {0};

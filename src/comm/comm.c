@@ -8,6 +8,7 @@
 
 #include "base/digits.h"
 #include "comm/nodes.h"
+#include "comm/pieces.h"
 #include "comm/progress.h"
 
 #include <assert.h>
@@ -51,43 +52,79 @@ static void count_received(tally_comm *c, int from, int tag, uint64_t bytes)
     traffic->messages_received++;
 }
 
+/* Within a node a handshake costs nothing. */
+static tally_request request_for(const tally_comm *c, int peer, int tag, size_t bytes,
+                                 size_t piece)
+{
+    tally_request r = {.peer = peer, .tag = tag, .bytes = bytes};
+
+    if (piece && tally_comm_link(c, peer) == TALLY_AWAY)
+        r.room[TALLY_REQUEST_PIECE] = piece;
+    return r;
+}
+
+static tally_status start_send(tally_comm *c, const void *p, tally_request *r)
+{
+    TALLY_TRY(c->ops->isend(c, r->peer, r->tag, p, r->bytes, r));
+    r->active = true;
+    return TALLY_OK;
+}
+
+static tally_status start_receive(tally_comm *c, void *p, tally_request *r)
+{
+    r->is_receive = true;
+    TALLY_TRY(c->ops->irecv(c, r->peer, r->tag, p, r->bytes, r));
+    r->active = true;
+    return TALLY_OK;
+}
+
 tally_status tally_raw_isend(tally_comm *c, int to, int tag, const void *p, size_t n,
                              tally_request *r)
 {
-    *r = (tally_request){.peer = to, .tag = tag, .bytes = n};
-    TALLY_TRY(c->ops->isend(c, to, tag, p, n, r));
-    r->active = true;
-    return TALLY_OK;
+    *r = request_for(c, to, tag, n, 0);
+    return start_send(c, p, r);
 }
 
 tally_status tally_raw_irecv(tally_comm *c, int from, int tag, void *p, size_t most,
                              tally_request *r)
 {
-    *r = (tally_request){.is_receive = true, .peer = from, .tag = tag, .bytes = most};
-    TALLY_TRY(c->ops->irecv(c, from, tag, p, most, r));
-    r->active = true;
-    return TALLY_OK;
+    *r = request_for(c, from, tag, most, 0);
+    return start_receive(c, p, r);
 }
 
-tally_status tally_isend(tally_comm *c, int to, int tag, const void *p, size_t n,
-                         tally_request *r)
+tally_status tally_isend_pieces(tally_comm *c, int to, int tag, const void *p, size_t n,
+                                size_t piece, tally_request *r)
 {
     assert(!r->active && to >= 0 && to < c->size);
     tally_progress_enter(c);
-    tally_status status = tally_raw_isend(c, to, tag, p, n, r);
+    *r = request_for(c, to, tag, n, piece);
+    tally_status status = start_send(c, p, r);
     if (!status) count_sent(c, to, tag, n);
     tally_progress_leave(c);
     return status;
 }
 
-tally_status tally_irecv(tally_comm *c, int from, int tag, void *p, size_t most,
-                         tally_request *r)
+tally_status tally_irecv_pieces(tally_comm *c, int from, int tag, void *p, size_t most,
+                                size_t piece, tally_request *r)
 {
     assert(!r->active && from >= TALLY_ANY && from < c->size && tag >= 0);
     tally_progress_enter(c);
-    tally_status status = tally_raw_irecv(c, from, tag, p, most, r);
+    *r = request_for(c, from, tag, most, piece);
+    tally_status status = start_receive(c, p, r);
     tally_progress_leave(c);
     return status;
+}
+
+tally_status tally_isend(tally_comm *c, int to, int tag, const void *p, size_t n,
+                         tally_request *r)
+{
+    return tally_isend_pieces(c, to, tag, p, n, 0, r);
+}
+
+tally_status tally_irecv(tally_comm *c, int from, int tag, void *p, size_t most,
+                         tally_request *r)
+{
+    return tally_irecv_pieces(c, from, tag, p, most, 0, r);
 }
 
 static bool tells(const tally_comm *c)
@@ -250,24 +287,6 @@ void tally_abandon(tally_comm *c, tally_request *r)
 }
 
 /* ---- the rest ---- */
-
-tally_status tally_comm_split(tally_comm *c, int color, int key, tally_comm **sub)
-{
-    assert(color >= 0);
-    tally_progress_enter(c);
-    tally_tell_wait(c, TALLY_ANY, TALLY_TAG(TALLY_CONTROL, TALLY_OWN_SHARE));
-    tally_status status = c->ops->split(c, color, key, sub);
-    tally_tell_go_on(c);
-    tally_progress_leave(c);
-    TALLY_TRY(status);
-    (*sub)->watch = c->watch;
-    (*sub)->trace = c->trace;
-    tally_progress_join(c, *sub);
-    (*sub)->stalled = c->stalled;
-    (*sub)->stalled_context = c->stalled_context;
-    (*sub)->patience = c->patience;
-    return TALLY_OK;
-}
 
 int tally_comm_rank(const tally_comm *c)
 {

@@ -4,23 +4,26 @@
 
 #include "base/status.h"
 
+#include <limits.h>
 #include <stdlib.h>
 
-/* The lowest rank of r's machine. */
-static int lowest(const int *host, int r)
+/* An earlier rank of r's machine, or r if it is the first. */
+static int earlier(const int *host, int r)
 {
-    int q = 0;
+    int q = r - 1;
 
-    while (host[q] != host[r])
-        q++;
-    return q;
+    while (q >= 0 && host[q] != host[r])
+        q--;
+    return q < 0 ? r : q;
 }
 
+/* Takes linear time if the hosts ascend. */
 static void number(tally_nodes *t, const int *host, int size)
 {
-    for (int r = 0; r < size; r++) {
-        int q = lowest(host, r);
+    for (int r = 0, highest = INT_MIN; r < size; r++) {
+        int q = host[r] > highest ? r : earlier(host, r);
 
+        if (host[r] > highest) highest = host[r];
         t->node[r] = q == r ? t->count++ : t->node[q];
         t->place[r] = t->first[t->node[r]]++; /* for now: how many there are */
     }
@@ -62,6 +65,7 @@ tally_status tally_nodes_open(tally_nodes **nodes, const int *host, int size)
 
 void tally_nodes_close(tally_nodes *nodes)
 {
+    if (nodes) free(nodes->sites);
     free(nodes);
 }
 

@@ -3,7 +3,7 @@
 #ifndef TALLY_COMM_NODES_H
 #define TALLY_COMM_NODES_H
 
-#include "tally/status.h"
+#include "comm/network.h"
 
 /* Nodes are numbered by their lowest rank, places on a node by rank. */
 typedef struct tally_nodes {
@@ -12,6 +12,9 @@ typedef struct tally_nodes {
     int *node, *place; /* of each rank; in the same allocation, as is all below */
     int *first;        /* where a node begins in `ranks`; count + 1 of them */
     int *ranks;        /* sorted by node, then place */
+    /* Of a communicator's topology; see network.h. */
+    tally_network network;     /* no ranks: it was never set */
+    struct tally_nodes *sites; /* owned: the ranks by site; NULL: one site */
 } tally_nodes;
 
 /* host[r]: any number that the ranks of one machine have in common. */

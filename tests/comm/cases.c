@@ -340,6 +340,8 @@ static tally_status sum_lengths(tally_comm *c, tally_sum_algorithm algorithm)
         TALLY_TRY(tally_sum_wait(&s));
         TALLY_TRY(sum_is_right(c, v, n));
         TALLY_TRY(same_everywhere(c, v, n * sizeof *v));
+        if (s.algorithm == TALLY_SUM_AUTO && n < LONGEST)
+            continue; /* its shape is for that */
         CHECK(c->traffic[TALLY_EXCHANGE].bytes_sent - before ==
               tally_sum_bytes(c, s.algorithm, c->rank, n));
     }

@@ -160,7 +160,7 @@ for row in late["rows"]:
     assert abs(row["wait_ms"] - 375) < 1e-3 and row["wire_ms"] < 1e-3, row
 vote, powersgd = far["rows"]
 assert vote["strategy"] == "vote" and vote["ratio"] == 1 and powersgd["ratio"] > 1
-assert 19 < vote["wire_ms"] < 21 and vote["wait_ms"] < 1, vote   # there and back
+assert 9 < vote["wire_ms"] < 11 and vote["wait_ms"] < 1, vote   # one hop
 PYTHON
 
 # ---- train --target ----
@@ -202,6 +202,16 @@ ranks 3 bench train --data digits --rounds 1 --target 0.8 --compare allreduce:ra
     >"$work/out" 2>"$work/err" || fail "train --target: $(cat "$work/err")"
 grep -q "time to test accuracy 0.8" "$work/out" || fail "which rows: $(cat "$work/out")"
 [ "$(grep -cE "^[a-z:.0-9=]+ +1 +[0-9.]+ " "$work/out")" -eq 3 ] || fail "not all came to 0.8: $(cat "$work/out")"
+"$TALLY" bench train $what --target-loss 0.5 --look-every 4 --rounds 1 --json \
+    --compare allreduce:lr=1e-9,allreduce:lr=0.01,allreduce:lr=0.05 >"$work/race" || fail "train --target-loss"
+python3 - "$work/race" <<'PYTHON' || fail "--target-loss: $(cat "$work/race")"
+import json, sys
+race = json.load(open(sys.argv[1]))
+first, second, never = race["rows"]
+assert race["target_loss"] == 0.5 and race["target"] is None
+assert first["strategy"] == "allreduce:lr=0.05" and first["reached"] == 1 and first["loss"] <= 0.5
+assert never["strategy"] == "allreduce:lr=1e-9" and never["reached"] == 0 and never["loss"] > second["loss"]
+PYTHON
 
 # ---- predict ----
 # The same exchanges by formula and on the clock of sim.
@@ -265,7 +275,7 @@ awk -F, '$2 ~ /ring/ { compute[$1] = $5 } END {
 grep -q "warning: 65 ranks share 8 samples: 57 of them have none" "$work/out" || fail "no warning: $(cat "$work/out")"
 "$TALLY" bench predict --net sim:alpha=1e-5,beta=1e-9,node=4 --data digits --steps 3 --codec topk:k=0.01 --ranks 8 \
     --csv >"$work/out" || fail "bench predict"
-[ "$(wc -l <"$work/out")" -eq 11 ] || fail "not a head and 10 exchanges: $(cat "$work/out")"
+[ "$(wc -l <"$work/out")" -eq 12 ] || fail "not a head and 11 exchanges: $(cat "$work/out")"
 
 # Where products are slow a quarter of a batch takes a quarter of its time; where memory is, the weights still move.
 for rates in "1e-3 1e6" "1e6 1e-3"; do
@@ -295,6 +305,8 @@ expect 2 "there is no strategy voet; did you mean vote" "$TALLY" bench train --c
 expect 2 "target=1.5 is not in (0, 1]" "$TALLY" bench train --target 1.5
 expect 2 "target= 0.5 is not in (0, 1]" "$TALLY" bench train --target " 0.5"
 expect 2 "look-every=0 is not a count" "$TALLY" bench train --target 0.5 --look-every 0
+expect 2 "either --target or --target-loss" "$TALLY" bench train --target 0.5 --target-loss 1
+expect 2 "target-loss=0 is not a positive number" "$TALLY" bench train --target-loss 0
 expect 2 "look-every=5 needs --target" "$TALLY" bench train --look-every 5
 expect 2 "has no test set" "$TALLY" bench train --comm self --target 0.5 --compare allreduce --data csv:train="$work/rows.csv",label=y
 expect 2 "share one communicator" "$TALLY" bench train --compare allreduce:comm=self

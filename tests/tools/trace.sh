@@ -73,7 +73,8 @@ for r in 1, 2:
 assert served.of("wait", rank=0) and not served.of("gradient", rank=0)
 admm = check.read(f"{work}/admm.json")
 last = metrics("admm")
-assert len(admm.of("step")) == 24 and admm.of("p", about="dense3.weight", rank=2) and not admm.of("p", rank=0)
+# Rank 1 has no layer in the first iteration, which takes it no time.
+assert len(admm.of("step")) == 23 and admm.of("p", about="dense3.weight", rank=2) and not admm.of("p", rank=0)
 for r in range(3):
     near(admm.seconds_in_steps("wait", r), last[f"wait/seconds/{r}"])
     assert admm.of("W, b", rank=r) or r == 1

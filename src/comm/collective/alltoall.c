@@ -3,15 +3,35 @@
  *     send letter q to rank q, receive one from each; lengths come with the messages
  *
  * Each rank sends and receives size-1 messages at once; nothing is copied on the way
- * out.  The letters of the others wait in an inbox of size-1 times the bound. */
+ * out.  The letters of the others wait in an inbox of size-1 times the bound.  Letters
+ * that are the same for all may go through relays (relay.h). */
 
 #include "base/scalar.h"
+#include "comm/collective/relay.h"
 #include "comm/comm.h"
+#include "comm/pieces.h"
 
 #include <assert.h>
+#include <stddef.h>
 #include <stdlib.h>
 
 enum { LINE = 64 }; /* each letter starts on a cache line */
+
+/* tally_alltoall is public and cannot grow, so its requests have a header. */
+typedef struct messages {
+    tally_relay relay;
+    tally_request requests[];
+} messages;
+
+static messages *messages_of(const tally_alltoall *a)
+{
+    return (messages *)(void *)((char *)a->requests - offsetof(messages, requests));
+}
+
+const tally_nodes *tally_alltoall_relays(const tally_alltoall *a)
+{
+    return a->requests ? messages_of(a)->relay.groups : NULL;
+}
 
 static tally_request *receive(tally_alltoall *a, int peer)
 {
@@ -29,8 +49,12 @@ static tally_status advance(tally_task *t)
     size_t size = (size_t)t->comm->size;
     bool collecting, sending;
 
-    TALLY_TRY(tally_requests_test(t->comm, receive(a, 0), size, &collecting));
-    TALLY_TRY(tally_requests_test(t->comm, send(a, 0), size, &sending));
+    if (tally_alltoall_relays(a)) {
+        TALLY_TRY(tally_relay_advance(&messages_of(a)->relay, &collecting, &sending));
+    } else {
+        TALLY_TRY(tally_requests_test(t->comm, receive(a, 0), size, &collecting));
+        TALLY_TRY(tally_requests_test(t->comm, send(a, 0), size, &sending));
+    }
     if (!collecting && !a->read) {
         a->read = true;
         for (int q = 0; q < t->comm->size; q++)
@@ -41,24 +65,28 @@ static tally_status advance(tally_task *t)
     return TALLY_OK;
 }
 
-tally_status tally_alltoall_open(tally_alltoall *a, tally_comm *c,
-                                 tally_channel channel, int number, size_t most)
+tally_status tally_alltoall_open_relayed(tally_alltoall *a, tally_comm *c,
+                                         tally_channel channel, int number, size_t most,
+                                         const tally_nodes *groups)
 {
-    size_t size = (size_t)c->size;
+    const size_t size = (size_t)c->size,
+                 count = (groups ? TALLY_RELAY_REQUESTS : 2) * size;
+    messages *m = calloc(1, sizeof *m + count * sizeof *m->requests);
 
+    if (m) m->relay = (tally_relay){.groups = groups, .task = &a->task};
     *a = (tally_alltoall){
         .most = most,
         .tag = TALLY_TAG(channel, 2 * number),
         .inbox = tally_allocate(size - 1, tally_round_up(most, LINE)),
         .letter = calloc(size, sizeof *a->letter),
         .bytes = calloc(size, sizeof *a->bytes),
-        .requests = calloc(2 * size, sizeof *a->requests),
+        .requests = m ? m->requests : NULL,
     };
     a->task = (tally_task){
         .comm = c,
         .advance = advance,
         .requests = a->requests,
-        .request_count = a->requests ? 2 * size : 0,
+        .request_count = m ? count : 0,
         .what = "all-to-all between",
         .unit = "ranks", /* the longest letter may be another on each */
         .tag = a->tag,
@@ -71,11 +99,42 @@ tally_status tally_alltoall_open(tally_alltoall *a, tally_comm *c,
     return tally_task_open(&a->task);
 }
 
+tally_status tally_alltoall_open(tally_alltoall *a, tally_comm *c,
+                                 tally_channel channel, int number, size_t most)
+{
+    return tally_alltoall_open_relayed(a, c, channel, number, most, NULL);
+}
+
+/* a->bytes has the capacity for the letter of each other rank. */
+static tally_status start_directly(tally_alltoall *a, const tally_letters *out)
+{
+    tally_comm *c = a->task.comm;
+    const size_t piece = tally_network_piece(c);
+    unsigned char *inbox = a->inbox;
+
+    for (int q = 0; q < c->size; q++) {
+        if (q == c->rank) continue;
+        *receive(a, q) = (tally_request){0};
+        if (a->bytes[q])
+            TALLY_TRY(tally_irecv_pieces(c, q, a->tag, inbox, a->bytes[q], piece,
+                                         receive(a, q)));
+        inbox += tally_round_up(a->most, LINE);
+    }
+    /* Nearest first, so that no rank is everyone's first. */
+    for (int k = 1; k < c->size; k++) {
+        int q = (c->rank + k) % c->size;
+
+        if (out->bytes[q])
+            TALLY_TRY(tally_isend_pieces(c, q, a->tag, out->at[q], out->bytes[q], piece,
+                                         send(a, q)));
+    }
+    return TALLY_OK;
+}
+
 tally_status tally_alltoall_start(tally_alltoall *a, const tally_letters *out,
                                   const size_t *most)
 {
     tally_comm *c = a->task.comm;
-    unsigned char *inbox = a->inbox;
 
     assert(a->task.done);
     a->read = false;
@@ -84,19 +143,13 @@ tally_status tally_alltoall_start(tally_alltoall *a, const tally_letters *out,
     for (int q = 0; q < c->size; q++) {
         if (q == c->rank) continue;
         assert(most[q] <= a->most);
-        a->letter[q] = inbox;
-        *receive(a, q) = (tally_request){0};
-        if (most[q])
-            TALLY_TRY(tally_irecv(c, q, a->tag, inbox, most[q], receive(a, q)));
-        inbox += tally_round_up(a->most, LINE);
+        a->letter[q] =
+            a->inbox + (size_t)(q - (q > c->rank)) * tally_round_up(a->most, LINE);
+        a->bytes[q] = most[q];
     }
-    /* Nearest first, so that no rank is everyone's first. */
-    for (int k = 1; k < c->size; k++) {
-        int q = (c->rank + k) % c->size;
-
-        if (out->bytes[q])
-            TALLY_TRY(tally_isend(c, q, a->tag, out->at[q], out->bytes[q], send(a, q)));
-    }
+    TALLY_TRY(tally_alltoall_relays(a)
+                  ? tally_relay_start(&messages_of(a)->relay, a->letter, a->bytes)
+                  : start_directly(a, out));
     TALLY_TRY(tally_task_start(&a->task));
     return TALLY_OK;
 }
@@ -113,6 +166,6 @@ void tally_alltoall_close(tally_alltoall *a)
     free(a->inbox);
     free(a->letter);
     free(a->bytes);
-    free(a->requests);
+    if (a->requests) free(messages_of(a));
     *a = (tally_alltoall){0};
 }

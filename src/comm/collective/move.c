@@ -2,6 +2,7 @@
 
 #include "comm/collective/move.h"
 
+#include "comm/collective/butterfly/butterfly.h"
 #include "comm/comm.h"
 
 #include <assert.h>
@@ -24,7 +25,11 @@ static void visit_sends(const tally_comm *c, tally_sum_algorithm algorithm, int 
     tally_comm other = {.rank = rank, .size = c->size, .topology = c->topology};
     tally_move m;
 
-    assert(algorithm != TALLY_SUM_AUTO && (algorithm != TALLY_SUM_HIER || c->topology));
+    if (algorithm == TALLY_SUM_AUTO) {
+        butterfly_tell_default(c, rank, n, visit, context);
+        return;
+    }
+    assert(algorithm != TALLY_SUM_HIER || c->topology);
     for (int phase = 0; tally_move_of(algorithm, &other, n, phase, &m); phase++)
         if (m.send.count)
             visit(context, m.to, m.send, m.send.count * sizeof(tally_real));

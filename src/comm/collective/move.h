@@ -42,7 +42,7 @@ size_t tally_halving_scratch(int size, size_t n);
 size_t tally_tree_scratch(int size, size_t n);
 
 /* Bytes of a vector for each node up to which nodes halve it sooner than a ring goes
- * around (measured: choice.c). */
+ * around, on a link of 1 Gbit/s without latency. */
 enum { TALLY_HALVING_SHARE = 16 << 10 };
 
 /* Of hier: whether its nodes halve; and the longest span that it adds while nothing

@@ -3,11 +3,12 @@
  *     v_i <- ((v_0,i + v_1,i) + v_2,i) + ...        or minimum, maximum, product
  *
  * Each rank owns a shard: it receives every rank's values, combines them and sends the
- * result to all.  The result thus depends only on the inputs, for every type.  Long
+ * result to all; or, where one hop is faster, each combines all.  The result thus depends only on the inputs, for every type.  Long
  * sums of tally_real use sum.c, which is faster and may add in another order. */
 
 #include "tally/collective.h"
 
+#include "comm/collective/cost.h"
 #include "comm/process_group/reduction.h"
 
 enum { REDUCE_TAG = 1900 };
@@ -70,7 +71,8 @@ tally_status tally_all_reduce(tally_comm *c, void *v, size_t n, tally_kind kind,
     };
     const size_t size = tally_pg_dtype_size(dtypes[kind]);
     tally_status status =
-        tally_sharded_open(&s, c, TALLY_USER, REDUCE_TAG, size, size, n, combine, &r);
+        tally_sharded_open_among(&s, c, tally_group_for(c, n * size, 1), TALLY_USER,
+                                 REDUCE_TAG, size, size, n, combine, &r);
     status = tally_agree(c, status);
     if (!status) status = tally_sharded_start(&s, v, v, n);
     if (!status) status = tally_sharded_wait(&s);

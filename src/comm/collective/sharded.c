@@ -8,9 +8,14 @@
  * The sharded parameter server, or reduce-scatter and all-gather with any combine in
  * between; with one owner, a server.  Each member sends (units - mine) units in and
  * (size-1) mine units back.  Messages leave `from` and enter `to` without a copy;
- * ballots wait in an inbox of size-1 shards.  Empty shards send nothing. */
+ * ballots wait in an inbox of size-1 shards.  Empty shards send nothing.
+ *
+ * With no owners it takes one hop: each member sends all units to all, and combines them
+ * itself. */
 
 #include "comm/comm.h"
+#include "comm/network.h"
+#include "comm/pieces.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -37,6 +42,24 @@ static int rank_of(const tally_sharded *s, int member)
     return s->group.ranks ? s->group.ranks[member] : member;
 }
 
+static tally_status receive_from(tally_sharded *s, int kind, int member, void *p,
+                                 size_t bytes)
+{
+    tally_comm *c = s->task.comm;
+
+    return tally_irecv_pieces(c, rank_of(s, member), s->tag + (kind == RESULTS_IN), p,
+                              bytes, tally_network_piece(c), request(s, kind, member));
+}
+
+static tally_status send_to(tally_sharded *s, int kind, int member, const void *p,
+                            size_t bytes)
+{
+    tally_comm *c = s->task.comm;
+
+    return tally_isend_pieces(c, rank_of(s, member), s->tag + (kind == RESULTS_OUT), p,
+                              bytes, tally_network_piece(c), request(s, kind, member));
+}
+
 static tally_span shard_of(const tally_sharded *s, int member)
 {
     return tally_sharded_shard(member, s->group.owners, s->units);
@@ -44,6 +67,7 @@ static tally_span shard_of(const tally_sharded *s, int member)
 
 tally_span tally_sharded_shard(int member, int owners, size_t units)
 {
+    if (owners == 0) return (tally_span){0, units};
     size_t block = units / (size_t)owners + (units % (size_t)owners != 0);
     size_t first = (size_t)member * block;
 
@@ -61,7 +85,6 @@ static size_t stride(size_t units, size_t unit)
  * is everyone's first. */
 static tally_status ask(tally_sharded *s)
 {
-    tally_comm *c = s->task.comm;
     const tally_group *g = &s->group;
     tally_span mine = shard_of(s, g->me);
     unsigned char *inbox = s->inbox;
@@ -71,8 +94,7 @@ static tally_status ask(tally_sharded *s)
             s->ballots[q] = s->from + mine.first * s->from_unit;
             continue;
         }
-        TALLY_TRY(tally_irecv(c, rank_of(s, q), s->tag, inbox,
-                              mine.count * s->from_unit, request(s, BALLOTS_IN, q)));
+        TALLY_TRY(receive_from(s, BALLOTS_IN, q, inbox, mine.count * s->from_unit));
         s->ballots[q] = inbox;
         inbox += stride(mine.count, s->from_unit);
     }
@@ -81,9 +103,8 @@ static tally_status ask(tally_sharded *s)
         tally_span theirs = shard_of(s, q);
 
         if (theirs.count == 0) continue;
-        TALLY_TRY(tally_isend(c, rank_of(s, q), s->tag,
-                              s->from + theirs.first * s->from_unit,
-                              theirs.count * s->from_unit, request(s, BALLOTS_OUT, q)));
+        TALLY_TRY(send_to(s, BALLOTS_OUT, q, s->from + theirs.first * s->from_unit,
+                          theirs.count * s->from_unit));
     }
     return TALLY_OK;
 }
@@ -109,9 +130,8 @@ static tally_status answer(tally_sharded *s)
     for (int k = 1; k < g->size; k++) {
         int q = (g->me + k) % g->size;
 
-        TALLY_TRY(tally_isend(s->task.comm, rank_of(s, q), s->tag + 1,
-                              s->to + mine.first * s->to_unit, mine.count * s->to_unit,
-                              request(s, RESULTS_OUT, q)));
+        TALLY_TRY(send_to(s, RESULTS_OUT, q, s->to + mine.first * s->to_unit,
+                          mine.count * s->to_unit));
     }
     return TALLY_OK;
 }
@@ -125,9 +145,8 @@ static tally_status listen(tally_sharded *s)
         tally_span theirs = shard_of(s, q);
 
         if (q == g->me || theirs.count == 0) continue;
-        TALLY_TRY(tally_irecv(s->task.comm, rank_of(s, q), s->tag + 1,
-                              s->to + theirs.first * s->to_unit,
-                              theirs.count * s->to_unit, request(s, RESULTS_IN, q)));
+        TALLY_TRY(receive_from(s, RESULTS_IN, q, s->to + theirs.first * s->to_unit,
+                               theirs.count * s->to_unit));
     }
     return TALLY_OK;
 }
@@ -158,13 +177,27 @@ static tally_status advance(tally_task *t)
     return TALLY_OK;
 }
 
+/* The result may land where this member's own input lies. */
+static tally_status advance_one_hop(tally_task *t)
+{
+    tally_sharded *s = (tally_sharded *)t;
+    bool busy;
+
+    TALLY_TRY(
+        tally_requests_test(t->comm, s->requests, 2 * (size_t)s->group.size, &busy));
+    if (busy) return TALLY_OK;
+    TALLY_TRY(combine_mine(s));
+    t->done = true;
+    return TALLY_OK;
+}
+
 tally_status tally_sharded_open_among(tally_sharded *s, tally_comm *c,
                                       tally_group group, tally_channel channel,
                                       int number, size_t from_unit, size_t to_unit,
                                       size_t most, tally_combine combine, void *context)
 {
     size_t size = (size_t)group.size;
-    bool owns = group.me < group.owners;
+    bool owns = group.me < group.owners || group.owners == 0;
     size_t block = owns ? tally_sharded_shard(0, group.owners, most).count : 0;
 
     *s = (tally_sharded){
@@ -181,10 +214,9 @@ tally_status tally_sharded_open_among(tally_sharded *s, tally_comm *c,
     };
     s->task = (tally_task){
         .comm = c,
-        .advance = advance,
+        .advance = group.owners ? advance : advance_one_hop,
         .requests = s->requests,
         .request_count = s->requests ? 4 * size : 0,
-        .in_order = true,
         .what = "sharded reduction of",
         .unit = "units",
         .tag = s->tag,
@@ -215,6 +247,7 @@ tally_status tally_sharded_start(tally_sharded *s, const void *from, void *to,
     s->task.amount = units;
     s->phase = 0;
     s->task.follows = s->after != NULL;
+    s->task.in_order = !tally_network_piece(s->task.comm);
     TALLY_TRY(ask(s));
     TALLY_TRY(tally_task_start(&s->task));
     return TALLY_OK;
@@ -246,6 +279,6 @@ void tally_sharded_tell(tally_group g, size_t units, size_t from_unit, size_t to
 
         if (q == g.me) continue;
         if (theirs.count) tell(context, rank, theirs, theirs.count * from_unit);
-        if (mine.count) tell(context, rank, mine, mine.count * to_unit);
+        if (mine.count && g.owners) tell(context, rank, mine, mine.count * to_unit);
     }
 }

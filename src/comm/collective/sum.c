@@ -10,12 +10,18 @@
  *
  * ring.c, halving.c, tree.c and hier.c say what the moves are.  `native` hands v to the
  * comm's own all-reduce, `shm` to the machine of shm.c; choice.c says which one it is.
- * Ranks that share processes go round the ring by process_ring.c. */
+ * Ranks that share processes go round the ring by process_ring.c.  The default between
+ * hosts is in butterfly/. */
 
+#include "comm/collective/sum.h"
+
+#include "comm/collective/butterfly/butterfly.h"
+#include "comm/collective/butterfly/members.h"
 #include "comm/collective/in_order.h"
 #include "comm/collective/move.h"
 #include "comm/collective/shm.h"
 #include "comm/comm.h"
+#include "comm/measurement.h"
 #include "comm/transport/virtual/process_ring.h"
 
 #include <assert.h>
@@ -161,14 +167,37 @@ static tally_status open_scratch(tally_sum *s)
     return TALLY_OK;
 }
 
-tally_status tally_sum_open(tally_sum *s, tally_comm *c, tally_channel channel,
-                            int number, tally_sum_algorithm algorithm, size_t most)
+static tally_status open_butterfly(tally_sum *s, const tally_sum_choice *choice)
+{
+    tally_comm *c = s->task.comm;
+    const tally_sum *earlier = choice->earlier;
+
+    TALLY_TRY(tally_network_measure(c));
+    const tally_network net = butterfly_network_of(c);
+    const butterfly_shape shape = butterfly_choose(
+        &net, choice->family, s->most * sizeof(tally_real), choice->buckets);
+
+    return butterfly_open(
+        s, &shape, earlier && earlier->algorithm == TALLY_SUM_AUTO ? earlier : NULL);
+}
+
+static tally_status open_algorithm(tally_sum *s, const tally_sum_choice *choice)
+{
+    if (s->algorithm == TALLY_SUM_AUTO) return open_butterfly(s, choice);
+    if (s->algorithm == TALLY_SUM_RING && tally_process_ring_applies(s->task.comm))
+        return tally_process_ring_open(s);
+    return open_scratch(s);
+}
+
+tally_status tally_sum_open_as(tally_sum *s, tally_comm *c, tally_channel channel,
+                               int number, const tally_sum_choice *choice, size_t most)
 {
     bool crowded = c->nodes > 1 && c->nodes < c->size && !c->ops->spend;
-
+    tally_sum_algorithm algorithm = choice->is_butterfly
+                                        ? TALLY_SUM_AUTO
+                                        : tally_sum_resolve(c, choice->algorithm, most);
     tally_shm *shm = NULL;
 
-    algorithm = tally_sum_resolve(c, algorithm, most);
     tally_status shared =
         algorithm == TALLY_SUM_SHM ? tally_shm_open(&shm, c) : TALLY_OK;
     if (shared && !c->cramped) return shared;
@@ -192,9 +221,40 @@ tally_status tally_sum_open(tally_sum *s, tally_comm *c, tally_channel channel,
     s->requests[0].tag = s->tag;
     s->shm = shm;
     if (crowded || algorithm == TALLY_SUM_HIER) TALLY_TRY(tally_comm_explore(c));
-    bool housed = algorithm == TALLY_SUM_RING && tally_process_ring_applies(c);
-    TALLY_TRY(housed ? tally_process_ring_open(s) : open_scratch(s));
+    TALLY_TRY(open_algorithm(s, choice));
     return tally_task_open(&s->task);
+}
+
+tally_status tally_sum_open(tally_sum *s, tally_comm *c, tally_channel channel,
+                            int number, tally_sum_algorithm algorithm, size_t most)
+{
+    return tally_sum_open_as(s, c, channel, number, &(tally_sum_choice){algorithm},
+                             most);
+}
+
+tally_status tally_sum_open_portable(tally_sum *s, tally_comm *c, tally_channel channel,
+                                     int number, size_t most)
+{
+    const tally_sum_choice choice = {TALLY_SUM_RING,
+                                     !tally_network_of(c).adds_by_table};
+
+    return tally_sum_open_as(s, c, channel, number, &choice, most);
+}
+
+void tally_sum_tell_open(const tally_sum *s, size_t n, tally_teller tell, void *context)
+{
+    if (s->algorithm == TALLY_SUM_AUTO)
+        butterfly_tell(s, n, tell, context);
+    else
+        tally_sum_tell(s->task.comm, s->algorithm, n, tell, context);
+}
+
+void tally_sum_leader_only(tally_sum *s)
+{
+    if (s->algorithm == TALLY_SUM_AUTO)
+        butterfly_leader_only(s);
+    else
+        tally_process_ring_leader_only(s);
 }
 
 tally_status tally_sum_start(tally_sum *s, tally_real *v, size_t n)
@@ -221,7 +281,9 @@ void tally_sum_close(tally_sum *s)
 {
     tally_task_drop(&s->task);
     bool under_way = s->task.comm && !s->task.done;
-    if (s->algorithm == TALLY_SUM_RING)
+    if (s->algorithm == TALLY_SUM_AUTO)
+        butterfly_close(s);
+    else if (s->algorithm == TALLY_SUM_RING)
         tally_process_ring_close(s);
     else
         tally_shm_close(s->shm, under_way);

@@ -12,6 +12,7 @@
 #include "tally/collective.h"
 
 #include "base/status.h"
+#include "base/system/interface.h"
 
 #include <assert.h>
 #include <sodium.h>
@@ -35,7 +36,7 @@ _Static_assert(TALLY_DATAGRAM_KEY == crypto_auth_KEYBYTES, "the key is crypto_au
 /* What the ranks exchange before they bind. */
 typedef struct settings {
     tally_port_range range;
-    uint32_t address_count;
+    uint32_t address_count, has_interface;
 } settings;
 
 /* ---- sending and receiving ---- */
@@ -137,16 +138,34 @@ tally_status tally_datagrams_create(tally_datagrams **made, int me, int size)
     return TALLY_OK;
 }
 
+/* A rank without the variable has already let MPI use every interface. */
+static tally_status check_interfaces(tally_comm *c, const settings *all)
+{
+    for (int r = 1; r < c->size; r++)
+        if (all[r].has_interface != all[0].has_interface)
+            return tally_agree(
+                c,
+                TALLY_FAIL(OPTION,
+                           TALLY_INTERFACE " is set for rank %d, but not for rank %d: "
+                                           "use tally launch --interface, or mpirun "
+                                           "-x " TALLY_INTERFACE,
+                           all[r].has_interface ? r : 0, all[r].has_interface ? 0 : r));
+    return TALLY_OK;
+}
+
 /* Launchers do not pass the environment to other hosts unless they are asked to. */
 static tally_status share_settings(tally_datagrams *d, tally_comm *c)
 {
-    settings mine = {.address_count = (uint32_t)tally_udp_addresses(NULL, 0)};
+    const char *interface = getenv(TALLY_INTERFACE);
+    settings mine = {.address_count = (uint32_t)tally_udp_addresses(NULL, 0),
+                     .has_interface = interface && interface[0]};
     settings *all = calloc((size_t)c->size, sizeof *all);
     tally_status status = tally_agree(
         c, all ? tally_port_range_parse(getenv(TALLY_UDP_PORTS), &mine.range)
                : TALLY_FAIL(MEMORY, "no memory for %d port ranges", c->size));
 
     if (!status) status = tally_gather_all(c, &mine, sizeof mine, all);
+    if (all && !status) status = check_interfaces(c, all);
     d->range = mine.range;
     for (int r = 0; all && !status && r < c->size; r++) {
         if (d->range.first == 0) d->range = all[r].range;

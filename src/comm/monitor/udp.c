@@ -5,6 +5,8 @@
 
 #include "comm/monitor/udp.h"
 
+#include "base/system/interface.h"
+
 #include <ctype.h>
 #include <errno.h>
 #include <ifaddrs.h>
@@ -69,8 +71,17 @@ size_t tally_udp_addresses(struct in6_addr *addresses, size_t capacity)
 {
     struct ifaddrs *all = NULL;
     struct in6_addr address;
+    struct in_addr chosen;
     size_t count = 0;
 
+    if (tally_interface_address(getenv(TALLY_INTERFACE), &chosen)) {
+        tally_error_clear(); /* tally_udp_open reports it */
+        return 0;
+    }
+    if (chosen.s_addr != INADDR_ANY) {
+        if (capacity > 0) addresses[0] = map_ipv4(chosen.s_addr);
+        return 1;
+    }
     if (getifaddrs(&all) != 0) return 0;
     for (const struct ifaddrs *each = all; each; each = each->ifa_next) {
         if (!read_address(each, &address)) continue;
@@ -148,11 +159,14 @@ static bool bind_in_range(tally_udp *u, const struct in6_addr *address,
 tally_status tally_udp_open(tally_udp *u, tally_port_range range, bool loopback_only)
 {
     const struct in6_addr loopback = map_ipv4(htonl(INADDR_LOOPBACK));
+    struct in_addr chosen = {INADDR_ANY};
 
+    if (!loopback_only)
+        TALLY_TRY(tally_interface_address(getenv(TALLY_INTERFACE), &chosen));
     if (!create_socket(u))
         return TALLY_FAIL(NETWORK, "cannot open a UDP socket: %s", strerror(errno));
-    if (bind_in_range(u, loopback_only ? &loopback : &in6addr_any, range))
-        return TALLY_OK;
+    if (chosen.s_addr != INADDR_ANY) u->bound = map_ipv4(chosen.s_addr);
+    if (bind_in_range(u, loopback_only ? &loopback : &u->bound, range)) return TALLY_OK;
     if (loopback_only && errno == EADDRNOTAVAIL && u->family == AF_INET6 &&
         bind_in_range(u, &in6addr_loopback, range))
         return TALLY_OK;
@@ -187,6 +201,7 @@ void tally_udp_send(const tally_udp *u, const struct in6_addr *address, uint16_t
 {
     const struct in6_addr loopback = map_ipv4(htonl(INADDR_LOOPBACK));
 
+    if (!address && !IN6_IS_ADDR_UNSPECIFIED(&u->bound)) address = &u->bound;
     if (!send_to(u, address ? address : &loopback, port, data, bytes) && !address)
         send_to(u, &in6addr_loopback, port, data, bytes);
 }

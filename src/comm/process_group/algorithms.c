@@ -1,10 +1,11 @@
 /* algorithms.c — the messages of each operation, round by round.
  *
- *     broadcast        down a binomial tree
+ *     broadcast        down a binomial tree, or straight to all if that is faster
  *     reduce_scatter   each rank sends piece q to rank q, which reduces in rank order
  *     all_reduce       reduce_scatter of n shards, then every rank sends its shard to all:
  *                      2 (n-1)/n of the buffer per rank, as in a ring, in two rounds.
- *                      A short buffer goes whole to every rank, in one round
+ *                      A short buffer goes whole to every rank, in one round.  Between
+ *                      hosts, a sum of tally_real over all ranks is a butterfly
  *     reduce           the same, but the shards go to the root only
  *     all others       every buffer goes straight to its destination
  *
@@ -12,9 +13,12 @@
  * same destination. */
 
 #include "base/scalar.h"
+#include "comm/collective/butterfly/stage.h"
+#include "comm/collective/cost.h"
 #include "comm/process_group/reduction.h"
 #include "comm/process_group/world.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,17 +27,50 @@ enum {
     ALIGNMENT = 64
 };
 
+/* A collective's long message goes in pieces that need no handshake.  The last is shorter, so
+ * that buffers of different lengths do not match. */
+static void transfer(tally_pg_work *w, bool sends, int rank, tally_pg_buffer buffer)
+{
+    tally_pg_world *world = w->group->world;
+    const size_t piece =
+        w->transfers.signature.is_collective ? tally_network_piece(world->comm) : 0;
+    const int peer = rank == TALLY_ANY ? TALLY_ANY : w->group->ranks[rank];
+
+    for (;;) {
+        const bool is_last = !piece || buffer.bytes < piece;
+
+        (sends ? tally_messenger_send : tally_messenger_receive)(
+            &world->messenger, &w->transfers, peer,
+            is_last ? buffer : (tally_pg_buffer){buffer.data, piece});
+        if (is_last) return;
+        buffer = (tally_pg_buffer){(char *)buffer.data + piece, buffer.bytes - piece};
+    }
+}
+
 static void send_to(tally_pg_work *w, int rank, tally_pg_buffer buffer)
 {
-    tally_messenger_send(&w->group->world->messenger, &w->transfers,
-                         w->group->ranks[rank], buffer);
+    transfer(w, true, rank, buffer);
 }
 
 static void receive_from(tally_pg_work *w, int rank, tally_pg_buffer buffer)
 {
-    tally_messenger_receive(&w->group->world->messenger, &w->transfers,
-                            rank == TALLY_ANY ? TALLY_ANY : w->group->ranks[rank],
-                            buffer);
+    transfer(w, false, rank, buffer);
+}
+
+/* The members of a group are taken to be spread over the nodes and sites. */
+static tally_network network_of(const tally_pg *g)
+{
+    tally_network net = tally_network_of(g->world->comm);
+
+    net.ranks = g->size;
+    if (net.nodes > g->size) net.nodes = g->size;
+    if (net.sites > g->size) net.sites = g->size;
+    return net;
+}
+
+int tally_pg_concurrent(const tally_pg *group)
+{
+    return tally_network_has_latency(group->world->comm) ? TALLY_PG_CONCURRENT : 1;
 }
 
 /* ---- operations that only move data ---- */
@@ -68,6 +105,17 @@ static void exchange_directly(tally_pg_work *w)
         memmove(out.data, in.data, in.bytes);
 }
 
+static bool broadcasts_directly(const tally_pg_work *w)
+{
+    const tally_network net = network_of(w->group);
+    const double bytes = (double)w->outputs[0].bytes;
+    const tally_hop level = tally_hop_of(&net, 1, net.ranks, 1, bytes);
+
+    return net.known &&
+           tally_cost_saves(tally_cost_all_to_all(&net, bytes, 1),
+                            floor(log2(net.ranks)) * tally_hop_seconds(level, 1));
+}
+
 /* Counted from the root, the parent of i is i without its lowest set bit. */
 static void broadcast(tally_pg_work *w, int round)
 {
@@ -75,6 +123,12 @@ static void broadcast(tally_pg_work *w, int round)
     const int i = (w->group->rank - root + n) % n;
     int distance = 1;
 
+    if (broadcasts_directly(w)) {
+        if (round == 0 && i > 0) receive_from(w, root, w->outputs[0]);
+        for (int k = 1; round == 0 && i == 0 && k < n; k++)
+            send_to(w, (root + k) % n, w->outputs[0]);
+        return;
+    }
     if (round == 0) {
         if (i > 0) receive_from(w, ((i & (i - 1)) + root) % n, w->outputs[0]);
         return;
@@ -89,8 +143,11 @@ static void broadcast(tally_pg_work *w, int round)
 
 static bool is_short(const tally_pg_work *w)
 {
-    return w->call.kind == TALLY_PG_ALL_REDUCE &&
-           w->outputs[0].bytes * (size_t)(w->group->size - 1) <= SHORT_BYTES;
+    if (w->call.kind != TALLY_PG_ALL_REDUCE) return false;
+    if (w->outputs[0].bytes * (size_t)(w->group->size - 1) <= SHORT_BYTES) return true;
+    const tally_network net = network_of(w->group);
+
+    return tally_cost_prefers_one_hop(&net, (double)w->outputs[0].bytes, 1);
 }
 
 /* The part of this rank's data that rank q reduces. */
@@ -108,18 +165,33 @@ static tally_pg_buffer shard_of(const tally_pg_work *w, int q)
                              whole.bytes - first < each ? whole.bytes - first : each};
 }
 
-/* The scratch memory only grows: fresh pages would cost more than the reduction. */
-static bool reserve_scratch(tally_pg *g, size_t bytes)
+static tally_pg_scratch *scratch_of(const tally_pg_work *w)
 {
-    if (g->scratch && bytes <= g->scratch_bytes) return true;
-    free(g->scratch);
-    g->scratch = aligned_alloc(ALIGNMENT, bytes + ALIGNMENT);
-    g->scratch_bytes = bytes;
-    if (!g->scratch)
+    return &w->group
+                ->scratch[w->transfers.signature.key % tally_pg_concurrent(w->group)];
+}
+
+/* The scratch memory only grows: fresh pages would cost more than the reduction. */
+static bool reserve_scratch(const tally_pg_work *w, size_t bytes)
+{
+    const tally_pg *g = w->group;
+    tally_pg_scratch *scratch = scratch_of(w);
+
+    if (scratch->at && bytes <= scratch->bytes) return true;
+    free(scratch->at);
+    *scratch = (tally_pg_scratch){
+        aligned_alloc(ALIGNMENT, tally_round_up(bytes + 1, ALIGNMENT)), bytes};
+    if (!scratch->at)
         tally_messenger_fail(&g->world->messenger, TALLY_MEMORY,
                              "rank %d has no memory to reduce %zu bytes",
                              g->ranks[g->rank], bytes);
-    return g->scratch != NULL;
+    return scratch->at != NULL;
+}
+
+/* Where the part of the rank k places after this one is received. */
+static char *part_at(const tally_pg_work *w, int k, size_t bytes)
+{
+    return scratch_of(w)->at + (size_t)(k - 1) * tally_round_up(bytes, ALIGNMENT);
 }
 
 static void scatter_shards(tally_pg_work *w)
@@ -128,14 +200,11 @@ static void scatter_shards(tally_pg_work *w)
     const tally_pg_buffer mine = shard_of(w, g->rank);
     const size_t stride = tally_round_up(mine.bytes, ALIGNMENT);
 
-    if (!reserve_scratch(g, stride * (size_t)(g->size - 1))) return;
-    g->parts[g->rank] = mine.data;
+    if (!reserve_scratch(w, stride * (size_t)(g->size - 1))) return;
     for (int k = 1; k < g->size; k++) {
         int q = (g->rank + k) % g->size;
-        char *part = g->scratch + (size_t)(k - 1) * stride;
 
-        g->parts[q] = part;
-        receive_from(w, q, (tally_pg_buffer){part, mine.bytes});
+        receive_from(w, q, (tally_pg_buffer){part_at(w, k, mine.bytes), mine.bytes});
         send_to(w, q, shard_of(w, q));
     }
 }
@@ -147,10 +216,13 @@ static void reduce_and_gather(tally_pg_work *w)
     const bool keeps = to_all || g->rank == w->call.peer;
     tally_pg_buffer result = shard_of(w, g->rank);
 
+    g->parts[g->rank] = result.data;
+    for (int k = 1; k < g->size; k++)
+        g->parts[(g->rank + k) % g->size] = part_at(w, k, result.bytes);
     if (w->call.kind == TALLY_PG_REDUCE_SCATTER)
         result = w->outputs[0];
     else if (!keeps)
-        result.data = g->scratch;
+        result.data = scratch_of(w)->at;
     tally_pg_reduce(&w->call, g->parts, g->size, result.bytes, result.data);
     if (w->call.kind == TALLY_PG_REDUCE_SCATTER || is_short(w)) return;
     for (int k = 1; k < g->size; k++) {
@@ -161,12 +233,71 @@ static void reduce_and_gather(tally_pg_work *w)
     }
 }
 
+/* ---- the butterfly ---- */
+
+/* This decides the order of the sum, and so must not depend on the links. */
+static bool is_butterfly(const tally_pg_work *w)
+{
+    const tally_pg *g = w->group;
+    const tally_comm *c = g->world->comm;
+    const tally_pg_dtype real =
+        sizeof(tally_real) == sizeof(float) ? TALLY_PG_FLOAT32 : TALLY_PG_FLOAT64;
+
+    if (c->nodes == 1 || g->size != c->size || w->call.kind != TALLY_PG_ALL_REDUCE ||
+        w->call.reduction != TALLY_PG_SUM || w->call.dtype != real ||
+        w->outputs[0].bytes == 0)
+        return false;
+    for (int r = 0; r < g->size; r++)
+        if (g->ranks[r] != r) return false;
+    return true;
+}
+
+static tally_status post_message(void *work, const butterfly_message *m)
+{
+    transfer(work, m->is_send, m->rank,
+             (tally_pg_buffer){m->data, m->span.count * sizeof *m->data});
+    return TALLY_OK;
+}
+
+static bool plan_butterfly(tally_pg_work *w, size_t count)
+{
+    tally_pg_world *world = w->group->world;
+    const tally_network net = network_of(w->group);
+    const butterfly_shape shape =
+        butterfly_choose(&net, BUTTERFLY_ANY, w->outputs[0].bytes, 1);
+
+    if (butterfly_plan_open(&w->plan, world->comm, world->comm->rank, &shape) ==
+        TALLY_OK)
+        return reserve_scratch(w, butterfly_workspace_values(&w->plan, count) *
+                                      sizeof(tally_real));
+    tally_messenger_fail(&world->messenger, TALLY_MEMORY, "%s", tally_error_sentence());
+    return false;
+}
+
+/* A round is a stage, of the whole buffer as one segment. */
+static bool next_stage(tally_pg_work *w, int stage)
+{
+    const size_t count = w->outputs[0].bytes / sizeof(tally_real);
+
+    if (stage == 0 && !plan_butterfly(w, count)) return true; /* the world has failed */
+    const butterfly_segment segment = {w->outputs[0].data, count,
+                                       (void *)scratch_of(w)->at};
+
+    if (stage > 0) butterfly_stage_finish(&w->plan, stage - 1, segment);
+    if (stage < w->plan.stages)
+        return butterfly_stage_start(&w->plan, stage, segment, post_message, w) ==
+               TALLY_OK;
+    butterfly_plan_close(&w->plan);
+    return false;
+}
+
 bool tally_pg_next_round(tally_pg_work *w)
 {
     const tally_pg_kind kind = w->call.kind;
     const bool reduces = kind >= TALLY_PG_ALL_REDUCE && kind <= TALLY_PG_REDUCE_SCATTER;
     const int round = w->round++;
 
+    if (is_butterfly(w)) return next_stage(w, round);
     if (round == (reduces || kind == TALLY_PG_BROADCAST ? 2 : 1)) return false;
     if (reduces && round == 0)
         scatter_shards(w);

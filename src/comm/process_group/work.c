@@ -56,9 +56,29 @@ static bool is_collective(const tally_pg_work *w)
     return w->transfers.signature.is_collective;
 }
 
+/* On a link with latency, the buckets of a gradient should not wait for each other. */
+static bool may_overlap(const tally_pg_work *earlier, const tally_pg_work *w)
+{
+    if (earlier->call.kind != TALLY_PG_ALL_REDUCE ||
+        w->call.kind != TALLY_PG_ALL_REDUCE ||
+        w->transfers.signature.key - earlier->transfers.signature.key >=
+            tally_pg_concurrent(w->group))
+        return false;
+    const uintptr_t a = (uintptr_t)earlier->outputs[0].data,
+                    b = (uintptr_t)w->outputs[0].data;
+
+    return a + earlier->outputs[0].bytes <= b || b + w->outputs[0].bytes <= a;
+}
+
 static bool may_run(const tally_pg_work *w)
 {
-    return !is_collective(w) || w->transfers.signature.key == w->group->finished + 1;
+    const tally_pg_work *earlier = w->group->world->unfinished;
+
+    for (; is_collective(w) && earlier != w; earlier = earlier->next)
+        if (earlier->group == w->group && is_collective(earlier) &&
+            !may_overlap(earlier, w))
+            return false;
+    return true;
 }
 
 tally_status tally_pg_failure(tally_pg_world *world)
@@ -76,7 +96,6 @@ static void finish(tally_pg_world *world, tally_pg_work **at)
 
     *at = w->next;
     if (!w->next) world->unfinished_end = at;
-    if (is_collective(w)) w->group->finished++;
     if (world->comm->watch) tally_hooks_of(world->comm)->done(world->comm, &w->record);
     if (w->released) {
         free(w);

@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "comm/comm.h"
+#include "comm/measurement.h"
 #include "comm/monitor/watch.h"
 #include "comm/progress.h"
 #include "comm/progress_on_demand.h"
@@ -36,6 +37,7 @@ static tally_status open_comm(tally_pg_world *world, tally_comm *c,
                                      .observer = world->context};
 
     world->parent = c;
+    TALLY_TRY(tally_network_measure(c));
     TALLY_TRY(tally_comm_split(c, 0, c->rank, &world->comm));
     world->comm->watch = NULL;
     world->comm->trace = NULL;
@@ -54,6 +56,7 @@ static void free_works(tally_pg_work *w)
 {
     for (tally_pg_work *next; w; w = next) {
         next = w->next;
+        butterfly_plan_close(&w->plan);
         free(w);
     }
 }
@@ -68,7 +71,8 @@ static void free_world(tally_pg_world *world)
     free_works(world->finished);
     for (tally_pg *g = world->groups, *next; g; g = next) {
         next = g->next;
-        free(g->scratch);
+        for (int i = 0; i < TALLY_PG_CONCURRENT; i++)
+            free(g->scratch[i].at);
         free(g->parts);
         free(g);
     }

@@ -3,9 +3,17 @@
 #ifndef TALLY_COMM_PROCESS_GROUP_WORLD_H
 #define TALLY_COMM_PROCESS_GROUP_WORLD_H
 
+#include "comm/collective/butterfly/plan.h"
 #include "comm/process_group/messenger.h"
 
 #include <pthread.h>
+
+enum { TALLY_PG_CONCURRENT = 4 }; /* all-reduces of a group that may run at once */
+
+typedef struct tally_pg_scratch {
+    char *at; /* owned */
+    size_t bytes;
+} tally_pg_scratch;
 
 struct tally_pg_work {
     tally_transfers transfers;
@@ -14,6 +22,7 @@ struct tally_pg_work {
     tally_pg_work *next;
     int round; /* the next one to start */
     bool done, released;
+    butterfly_plan plan;            /* of an all-reduce between hosts, while it runs */
     tally_task record;              /* its entry in the comm's flight recorder */
     double waited, report_after;    /* seconds in tally_pg_wait; of the next report */
     const tally_pg_buffer *outputs; /* follow the inputs */
@@ -25,12 +34,10 @@ struct tally_pg {
     tally_pg *next;
     uint64_t context; /* the same on all members, and different for each group */
     int64_t started;  /* collectives */
-    int64_t finished; /* likewise: number finished + 1 is the one that runs */
     bool
         is_recorded; /* the first group of all ranks: the watchdog compares its calls */
-    char *scratch;   /* owned: for the running collective */
-    size_t scratch_bytes;
-    const void **parts; /* owned: one per rank */
+    tally_pg_scratch scratch[TALLY_PG_CONCURRENT]; /* of the running collectives */
+    const void **parts;                            /* owned: one per rank */
     int rank, size;
     int ranks[]; /* of the members in the comm */
 };
@@ -60,6 +67,9 @@ tally_status tally_pg_failure(tally_pg_world *world);
 /* Starts the next round of messages of an operation, once the last round has finished.
  * Returns false when the operation is complete. */
 bool tally_pg_next_round(tally_pg_work *work);
+
+/* How many all-reduces of the group run at once, if their buffers are apart. */
+int tally_pg_concurrent(const tally_pg *group);
 
 /* Advances all operations as far as they go.  The caller holds the lock. */
 void tally_pg_advance(tally_pg_world *world);

@@ -141,40 +141,73 @@ static void deliver(tally_letter *send, tally_letter *receive)
         memcpy(receive->room, send->data, send->bytes);
 }
 
-static void append(tally_letter **list, tally_letter *letter)
+static int list_of(int peer)
+{
+    return peer == TALLY_ANY ? TALLY_MAILBOX_LISTS : peer % TALLY_MAILBOX_LISTS;
+}
+
+static void append(tally_mailbox *m, tally_letter **list, tally_letter *letter)
 {
     while (*list)
         list = &(*list)->next;
     letter->next = NULL;
+    letter->serial = m->serial++;
     *list = letter;
+}
+
+/* The link to the first letter of a list that fits, or `best` if that is older or none does. */
+static tally_letter **find(tally_letter **at, const tally_letter *other, bool is_send,
+                           tally_letter **best)
+{
+    while (*at && !(is_send ? fits(other, *at) : fits(*at, other)))
+        at = &(*at)->next;
+    return *at && (!best || (*at)->serial < (*best)->serial) ? at : best;
 }
 
 tally_letter *tally_mailbox_send(tally_mailbox *m, tally_letter *send)
 {
-    for (tally_letter **at = &m->receives; *at; at = &(*at)->next) {
-        tally_letter *receive = *at;
+    tally_letter **at = find(&m->receives[list_of(send->peer)], send, true,
+                             find(&m->receives[list_of(TALLY_ANY)], send, true, NULL));
 
-        if (!fits(send, receive)) continue;
-        *at = receive->next;
-        deliver(send, receive);
-        return receive;
+    if (!at) {
+        append(m, &m->sends[list_of(send->peer)], send);
+        return NULL;
     }
-    append(&m->sends, send);
-    return NULL;
+    tally_letter *receive = *at;
+
+    *at = receive->next;
+    deliver(send, receive);
+    return receive;
 }
 
 tally_letter *tally_mailbox_receive(tally_mailbox *m, tally_letter *receive)
 {
-    for (tally_letter **at = &m->sends; *at; at = &(*at)->next) {
-        tally_letter *send = *at;
+    const int list = list_of(receive->peer);
+    const bool any = receive->peer == TALLY_ANY;
+    tally_letter **at = NULL;
 
-        if (!fits(send, receive)) continue;
-        *at = send->next;
-        deliver(send, receive);
-        return send;
+    for (int k = any ? 0 : list; k < (any ? list : list + 1); k++)
+        at = find(&m->sends[k], receive, false, at);
+    if (!at) {
+        append(m, &m->receives[list], receive);
+        return NULL;
     }
-    append(&m->receives, receive);
-    return NULL;
+    tally_letter *send = *at;
+
+    *at = send->next;
+    deliver(send, receive);
+    return send;
+}
+
+const tally_letter *tally_mailbox_posted(const tally_mailbox *m, int context, int peer,
+                                         int tag)
+{
+    const tally_letter *receive = m->receives[list_of(peer)];
+
+    while (receive && (receive->context != context || receive->peer != peer ||
+                       receive->tag != tag))
+        receive = receive->next;
+    return receive;
 }
 
 static void take_out(tally_letter **list, const tally_letter *letter)
@@ -188,8 +221,8 @@ static void take_out(tally_letter **list, const tally_letter *letter)
 
 void tally_mailbox_remove(tally_mailbox *m, const tally_letter *letter)
 {
-    take_out(&m->sends, letter);
-    take_out(&m->receives, letter);
+    if (letter->peer != TALLY_ANY) take_out(&m->sends[list_of(letter->peer)], letter);
+    take_out(&m->receives[list_of(letter->peer)], letter);
 }
 
 tally_status tally_mailbox_buffer(tally_mailbox *m, tally_desk *desk,

@@ -28,7 +28,9 @@ struct tally_letter {
     double time;                /* sim: when it is done; INFINITY until that is known */
     double left;                /* sim: when a send's last byte leaves */
     int process, ticket;        /* hosted: where a send's data lie, when data is NULL */
-    bool awaited;               /* sim: its owner is blocked on it */
+    uint64_t serial;            /* in its mailbox: lower ones are older */
+    uint64_t wait;              /* sim: the last wait of its owner that listed it */
+    int index;                  /* sim: its place in that list */
     unsigned asked;             /* sim: tests that found it not done */
 };
 
@@ -53,9 +55,13 @@ void tally_desk_close(tally_desk *desk);
 tally_letter *tally_letter_of(const tally_request *r);
 void tally_letter_let_go(tally_request *r); /* r holds none any more */
 
-/* Sends and receives of one rank that nobody has matched yet, oldest first. */
+enum { TALLY_MAILBOX_LISTS = 64 };
+
+/* Sends and receives of one rank that nobody has matched yet, oldest first, in lists by
+ * their sender.  The last list of receives has those from any rank. */
 typedef struct tally_mailbox {
-    tally_letter *sends, *receives;
+    tally_letter *sends[TALLY_MAILBOX_LISTS], *receives[TALLY_MAILBOX_LISTS + 1];
+    uint64_t serial;
 } tally_mailbox;
 
 /* Matches a send with the oldest receive that fits, copies the data over, if they are
@@ -64,6 +70,10 @@ tally_letter *tally_mailbox_send(tally_mailbox *m, tally_letter *send);
 
 /* The other way round: the oldest send that fits, or NULL and the receive is kept. */
 tally_letter *tally_mailbox_receive(tally_mailbox *m, tally_letter *receive);
+
+/* The oldest unmatched receive from that rank, or NULL. */
+const tally_letter *tally_mailbox_posted(const tally_mailbox *m, int context, int peer,
+                                         int tag);
 
 /* Takes an unmatched letter out again. */
 void tally_mailbox_remove(tally_mailbox *m, const tally_letter *letter);

@@ -12,9 +12,10 @@ typedef enum bench_link_class {
     BENCH_LINKS
 } bench_link_class;
 
-/* Seconds that a message takes besides its bytes, and seconds that a byte takes. */
+/* Seconds that a message takes besides its bytes, seconds that a byte takes, and seconds
+ * for which it occupies a link besides its bytes. */
 typedef struct bench_line {
-    double alpha, beta;
+    double alpha, beta, gap;
 } bench_line;
 
 /* A class of links.  Spreads are over the pairs measured and the rounds of each. */

@@ -25,9 +25,11 @@ static const cli_column of_target[] = {
     {"target_most_s",  "max",      9,  3},
     {"target_steps",   "steps",    7,  0},
     {"target_bytes",   "sent",     11, 0},
-    {"accuracy",       "accuracy", 8,  4},
     {NULL,             NULL,       0,  0},
 };
+
+static const cli_column of_accuracy = {"accuracy", "accuracy", 8, 4};
+static const cli_column of_loss = {"loss", "loss", 8, 4};
 
 static const cli_column of_step[] = {
     {"step_ms",       "step ms", 9, 3},
@@ -143,7 +145,8 @@ static bool is_before(bench_ranking *r, int k, int other)
     double mine = median_arrival(r, k), theirs = median_arrival(r, other);
 
     if (isfinite(mine) || isfinite(theirs)) return mine < theirs;
-    return median_best(r, k) > median_best(r, other);
+    return r->by_loss ? median_best(r, k) < median_best(r, other)
+                      : median_best(r, k) > median_best(r, other);
 }
 
 static void sort(bench_ranking *r, int order[BENCH_STRATEGIES_MOST])
@@ -184,6 +187,7 @@ static void open_table(bench_ranking *r, cli_style style)
 
     r->columns[0] = of_strategy;
     if (r->target) add_columns(r, of_target, &count);
+    if (r->target) r->columns[count++] = r->by_loss ? of_loss : of_accuracy;
     if (people && !r->target) add_columns(r, of_speed, &count);
     if (!people) add_columns(r, of_step, &count);
     if (!people || !r->target) add_columns(r, of_parts, &count);

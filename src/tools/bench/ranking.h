@@ -15,6 +15,7 @@ typedef struct bench_ranking {
     const char (*names)[BENCH_ENTRY_MOST];    /* of them; borrowed */
     uint64_t rounds;                          /* at least 1 */
     bool target;                              /* they are ranked by their arrival */
+    bool by_loss;                             /* at a loss, not an accuracy */
     tally_arena memory;                       /* owns the next two */
     bench_account *of[BENCH_STRATEGIES_MOST]; /* one a round */
     double *column;                           /* scratch, one a round */

@@ -2,6 +2,7 @@
  * the cells and the JSON that they print, and waiting without a core. */
 
 #include "comm/collective/blocking.h"
+#include "run/auto/options.h"
 #include "run/config/config.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/compare.h"
@@ -30,6 +31,7 @@ tally_status bench_run_options(bench_call *call, const char *entry, const char *
     tally_status status = resolve(&run, call, entry, steps);
 
     if (!status) *options = tally_config_json(run.options);
+    if (!status && *options) status = auto_leave_open(&run, *options);
     tally_config_close(&run);
     TALLY_TRY(status);
     if (!*options) return TALLY_FAIL(OPTION, "%s", tally_error_sentence());

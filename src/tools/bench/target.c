@@ -10,15 +10,18 @@ tally_split bench_target_rows(const tally_run *run)
 
 tally_status bench_target_check(const bench_target *t, const tally_run *run)
 {
-    if (!run->f->source || !run->f->classifies)
+    const bool by_loss = t->loss > 0;
+
+    if (!by_loss && (!run->f->source || !run->f->classifies))
         return TALLY_FAIL(
             OPTION, "target=%g is an accuracy, but %s is not a classification loss",
             t->accuracy, run->options->loss);
     if (!run->sampler.validate_count && !run->sampler.test_count)
         return TALLY_FAIL(
             OPTION,
-            "target=%g: %s has no test set; hold out a validation set with --validate N",
-            t->accuracy, run->options->data);
+            "target%s=%g: %s has no test set; hold out a validation set with --validate N",
+            by_loss ? "-loss" : "", by_loss ? t->loss : t->accuracy,
+            run->options->data);
     return TALLY_OK;
 }
 
@@ -38,11 +41,14 @@ tally_status bench_target_look(const bench_target *t, tally_run *run, double byt
 
     if (run->enough || !is_due(t, run)) return TALLY_OK;
     TALLY_TRY(tally_run_score(run, bench_target_rows(run), &score));
-    double accuracy = (double)score.correct / (double)score.count;
+    const bool by_loss = t->loss > 0;
+    const double value =
+        (by_loss ? score.loss_sum : (double)score.correct) / (double)score.count;
 
-    if (accuracy > a->best) a->best = accuracy;
-    if (accuracy < t->accuracy) return TALLY_OK;
+    if (!(a->best > 0) || (by_loss ? value < a->best : value > a->best))
+        a->best = value;
+    if (!(by_loss ? value <= t->loss : value >= t->accuracy)) return TALLY_OK;
     run->enough = true;
-    *a = (bench_arrival){accuracy, 1, seconds, (double)run->step, bytes};
+    *a = (bench_arrival){value, 1, seconds, (double)run->step, bytes};
     return TALLY_OK;
 }

@@ -7,17 +7,23 @@
 #include "tally/run.h"
 
 typedef struct bench_target {
-    double accuracy; /* 0..1 */
+    double accuracy; /* 0..1; 0: none */
+    double loss;     /* instead; 0: none */
     uint64_t every;  /* steps between looks; 0: a tenth of an epoch */
 } bench_target;
 
 /* Of one run, as one rank saw it.  All 0 at first, and on ranks without weights. */
 typedef struct bench_arrival {
-    double best;           /* accuracy at any look; at the arrival: that one */
+    double best;           /* accuracy or loss at any look; at the arrival: that one */
     double there;          /* 1: the target was reached; what follows is of then */
     double seconds, steps; /* of training: looking does not count */
     double bytes;          /* sent by this rank */
 } bench_arrival;
+
+static inline bool bench_target_is_set(const bench_target *t)
+{
+    return t->accuracy > 0 || t->loss > 0;
+}
 
 /* The rows that are looked at: those held out, or else the test's. */
 tally_split bench_target_rows(const tally_run *run);

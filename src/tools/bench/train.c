@@ -32,9 +32,9 @@
 enum { ROUNDS_MOST = 1000 };
 
 typedef struct job {
-    const char *compare, *round_words, *target_words, *every_words;
+    const char *compare, *round_words, *target_words, *loss_words, *every_words;
     uint64_t rounds;
-    bench_target target; /* accuracy 0: none */
+    bench_target target;
     int count;
     char names[BENCH_STRATEGIES_MOST][BENCH_ENTRY_MOST];
     json_t *options[BENCH_STRATEGIES_MOST]; /* resolved; owned */
@@ -52,7 +52,7 @@ typedef struct bench {
 
 static bool has_target(const bench *b)
 {
-    return b->job->target.accuracy > 0;
+    return bench_target_is_set(&b->job->target);
 }
 
 static void note_size(bench *b, const tally_run *run)
@@ -114,9 +114,10 @@ static void write_head(const bench *b)
     if (!has_target(b))
         puts("ranked by throughput; phases of a step in ms; --csv adds min and max");
     if (has_target(b))
-        printf("ranked by time to %s accuracy %g; sent: bytes per rank until then\n",
+        printf("ranked by time to %s %s %g; sent: bytes per rank until then\n",
                strcmp(b->rows, "test") == 0 ? "test" : "validation",
-               j->target.accuracy);
+               j->target.loss > 0 ? "loss" : "accuracy",
+               j->target.loss > 0 ? j->target.loss : j->target.accuracy);
     putchar('\n');
 }
 
@@ -130,13 +131,14 @@ static json_t *head_as_json(const bench *b)
     const job *j = b->job;
     tally_comm *c = b->comm;
 
-    return json_pack("{s:s s:i s:i s:s s:b s:o s:o s:I s:o s:o}", "bench", "train",
-                     "ranks", c->size, "nodes", c->nodes, "comm", c->ops->about.name,
-                     "simulated", (int)(c->ops->spend != NULL), "weights",
-                     size_or_null(b->weights), "batch", size_or_null(b->batch),
-                     "rounds", (json_int_t)j->rounds, "target",
-                     has_target(b) ? json_real(j->target.accuracy) : json_null(),
-                     "target_rows", has_target(b) ? json_string(b->rows) : json_null());
+    return json_pack(
+        "{s:s s:i s:i s:s s:b s:o s:o s:I s:o s:o s:o}", "bench", "train", "ranks",
+        c->size, "nodes", c->nodes, "comm", c->ops->about.name, "simulated",
+        (int)(c->ops->spend != NULL), "weights", size_or_null(b->weights), "batch",
+        size_or_null(b->batch), "rounds", (json_int_t)j->rounds, "target",
+        j->target_words ? json_real(j->target.accuracy) : json_null(), "target_loss",
+        j->loss_words ? json_real(j->target.loss) : json_null(), "target_rows",
+        has_target(b) ? json_string(b->rows) : json_null());
 }
 
 static tally_status report(bench *b)
@@ -169,7 +171,8 @@ static tally_status on_rank(tally_comm *c, const void *context)
         .ranking = {.count = j->count,
                     .names = j->names,
                     .rounds = j->rounds,
-                    .target = j->target.accuracy > 0}
+                    .target = bench_target_is_set(&j->target),
+                    .by_loss = j->target.loss > 0}
     };
     tally_status status = run(&b);
 
@@ -185,7 +188,13 @@ static tally_status read_target(job *j)
 
     TALLY_TRY(
         cli_sizes_count("look-every", j->every_words, 1, UINT64_MAX, &j->target.every));
-    if (!text && j->every_words)
+    if (text && j->loss_words)
+        return TALLY_FAIL(OPTION, "give either --target or --target-loss");
+    if (j->loss_words &&
+        !(tally_text_real(j->loss_words, &j->target.loss) && j->target.loss > 0))
+        return TALLY_FAIL(OPTION, "target-loss=%s is not a positive number",
+                          j->loss_words);
+    if (!text && !j->loss_words && j->every_words)
         return TALLY_FAIL(OPTION, "look-every=%s needs --target", j->every_words);
     if (!text) return TALLY_OK;
     if (!tally_text_real(text, &j->target.accuracy) ||
@@ -198,7 +207,8 @@ static tally_status read_target(job *j)
 /* With a target it is epochs that bound a run. */
 static tally_status read_strategies(job *j)
 {
-    const char *list = j->compare, *steps = j->target.accuracy > 0 ? NULL : "20";
+    const char *list = j->compare,
+               *steps = bench_target_is_set(&j->target) ? NULL : "20";
 
     do {
         if (j->count == BENCH_STRATEGIES_MOST)
@@ -229,7 +239,7 @@ static const bench_topic topic = {
         "and ranks them by throughput, with the time of each phase of a step and the bytes sent.\n"
         "With --target, each trains until it reaches that accuracy on the validation set\n"
         "(--validate N) or else the test set, for at most --epochs or --steps. They are then\n"
-        "ranked by training time, not counting evaluation.\n\n"
+        "ranked by training time, not counting evaluation. --target-loss does the same for a loss.\n\n"
         "Takes the options of tally train except --output, --trace and --strategy; --steps is 20\n"
         "unless a target is given. A strategy in --compare may have its own options:\n\n"
         "    allreduce,vote:lr=1e-3,optimizer.beta=0.95,allreduce:exchange=gather,compression=bf16\n",
@@ -250,12 +260,13 @@ tally_status bench_train(cli_failure *failure, int count, char *const *words)
         .call = {&topic, failure, count, words, "auto"}
     };
     const cli_flag flags[] = {
-        {"compare",    &j.compare,      NULL, "NAMES",
-         "strategies to compare (allreduce,vote,powersgd,async,pdadmm)"              },
-        {"rounds",     &j.round_words,  NULL, "N",     "runs of each strategy (5)"   },
-        {"target",     &j.target_words, NULL, "X",     "train to this accuracy, 0..1"},
-        {"look-every", &j.every_words,  NULL, "N",
-         "steps between evaluations (a tenth of an epoch)"                           },
+        {"compare",     &j.compare,      NULL, "NAMES",
+         "strategies to compare (allreduce,vote,powersgd,async,pdadmm)"               },
+        {"rounds",      &j.round_words,  NULL, "N",     "runs of each strategy (5)"   },
+        {"target",      &j.target_words, NULL, "X",     "train to this accuracy, 0..1"},
+        {"target-loss", &j.loss_words,   NULL, "X",     "train to this loss instead"  },
+        {"look-every",  &j.every_words,  NULL, "N",
+         "steps between evaluations (a tenth of an epoch)"                            },
         BENCH_LAST_FLAGS(j.call),
     };
     tally_status status = bench_launch(&j.call, flags, &j);

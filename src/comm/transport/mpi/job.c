@@ -12,6 +12,7 @@
 #include "comm/progress.h"
 #include "comm/transport/mpi/launcher.h"
 #include "comm/transport/mpi/mpi.h"
+#include "comm/transport/mpi/network.h"
 #include "comm/transport/mpi/settings.h"
 #include "comm/transport/mpi/slice.h"
 #include "comm/transport/mpi/smpi.h"
@@ -102,6 +103,7 @@ static tally_status initialise(double seconds, bool *owns_mpi, int *level)
                           "MPI was already finalized in this process and cannot be "
                           "initialized again");
     MPI_Initialized(&started);
+    TALLY_TRY(tally_network_configure(started));
     if (started) {
         code = MPI_Query_thread(level);
     } else {

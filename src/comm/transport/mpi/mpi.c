@@ -14,6 +14,7 @@
 
 #include "comm/transport/mpi/mpi.h"
 
+#include "comm/pieces.h"
 #include "comm/transport/mpi/smpi.h"
 
 #ifdef OPEN_MPI
@@ -70,8 +71,10 @@ static tally_status message_failed(int code, const char *verb, int peer, int tag
 
 /* ---- requests hold an MPI_Request ---- */
 
-_Static_assert(sizeof(MPI_Request) <= sizeof(((tally_request *)0)->room),
-               "a request holds an MPI_Request");
+/* Words of tally_request.room after it, for a message in pieces. */
+enum { BUFFER = 1, BYTES_DONE = 2 };
+
+_Static_assert(sizeof(MPI_Request) <= sizeof(uint64_t), "a word holds an MPI_Request");
 
 static MPI_Request get(const tally_request *r)
 {
@@ -145,36 +148,59 @@ static int describe_bytes(size_t n, int *count, MPI_Datatype *type)
     return code == MPI_SUCCESS ? MPI_Type_commit(type) : code;
 }
 
-static tally_status isend(tally_comm *c, int to, int tag, const void *p, size_t n,
-                          tally_request *r)
+/* Starts the message of r, or its next piece. */
+static tally_status post(tally_comm *c, tally_request *r)
 {
+    const size_t piece = (size_t)r->room[TALLY_REQUEST_PIECE],
+                 done = (size_t)r->room[BYTES_DONE];
+    const size_t bytes = piece && piece < r->bytes - done ? piece : r->bytes - done;
+    const int source = r->peer == TALLY_ANY ? MPI_ANY_SOURCE : r->peer;
     MPI_Request request = MPI_REQUEST_NULL;
     MPI_Datatype type;
-    int count, code = describe_bytes(n, &count, &type);
+    int count, code = describe_bytes(bytes, &count, &type);
+    char *p;
 
+    memcpy(&p, &r->room[BUFFER], sizeof p);
+    if (done) p += done;
     if (code == MPI_SUCCESS)
-        code = MPI_Isend(p, count, type, to, tag, comm_of(c), &request);
+        code = r->is_receive
+                   ? MPI_Irecv(p, count, type, source, r->tag, comm_of(c), &request)
+                   : MPI_Isend(p, count, type, r->peer, r->tag, comm_of(c), &request);
     if (type != MPI_BYTE)
         MPI_Type_free(&type); /* MPI keeps it until the message is done */
     put(r, request);
-    if (code != MPI_SUCCESS) return message_failed(code, "sending to", to, tag);
-    return TALLY_OK;
+    if (code == MPI_SUCCESS) return TALLY_OK;
+    r->active = false;
+    return message_failed(code, r->is_receive ? "receiving from" : "sending to",
+                          r->peer, r->tag);
+}
+
+/* r has the peer, the tag and the length. */
+static tally_status isend(tally_comm *c, int to, int tag, const void *p, size_t n,
+                          tally_request *r)
+{
+    (void)to, (void)tag, (void)n;
+    memcpy(&r->room[BUFFER], &p, sizeof p);
+    return post(c, r);
 }
 
 static tally_status irecv(tally_comm *c, int from, int tag, void *p, size_t most,
                           tally_request *r)
 {
-    MPI_Request request = MPI_REQUEST_NULL;
-    MPI_Datatype type;
-    int source = from == TALLY_ANY ? MPI_ANY_SOURCE : from;
-    int count, code = describe_bytes(most, &count, &type);
+    return isend(c, from, tag, p, most, r);
+}
 
-    if (code == MPI_SUCCESS)
-        code = MPI_Irecv(p, count, type, source, tag, comm_of(c), &request);
-    if (type != MPI_BYTE) MPI_Type_free(&type);
-    put(r, request);
-    if (code != MPI_SUCCESS) return message_failed(code, "receiving from", from, tag);
-    return TALLY_OK;
+/* Whether what has just completed was a full piece, which is then counted. */
+static bool has_next_piece(tally_request *r, int code, MPI_Status *status)
+{
+    const size_t piece = (size_t)r->room[TALLY_REQUEST_PIECE];
+    MPI_Count bytes = (MPI_Count)(r->bytes - r->room[BYTES_DONE]);
+
+    if (!piece || code != MPI_SUCCESS) return false;
+    if (r->is_receive) count_bytes(status, &bytes);
+    if ((size_t)bytes < piece) return false;
+    r->room[BYTES_DONE] += piece;
+    return true;
 }
 
 /* A test of r has said that it is done, with `code`. */
@@ -191,7 +217,8 @@ static tally_status finish(tally_request *r, MPI_Request left, int code,
     }
     if (!r->is_receive) return TALLY_OK;
     count_bytes(status, &bytes);
-    *note = (tally_note){status->MPI_SOURCE, status->MPI_TAG, (size_t)bytes};
+    *note = (tally_note){status->MPI_SOURCE, status->MPI_TAG,
+                         (size_t)r->room[BYTES_DONE] + (size_t)bytes};
     return TALLY_OK;
 }
 
@@ -208,6 +235,10 @@ static tally_status test(tally_comm *c, tally_request *r, bool *done, tally_note
         *done = false;
     }
     if (!*done) return TALLY_OK;
+    if (has_next_piece(r, code, &status)) {
+        *done = false;
+        return post(c, r);
+    }
     return finish(r, request, code, &status, note);
 }
 
@@ -226,12 +257,15 @@ static void rest(const tally_comm *c, unsigned rounds)
 /* Room to test n requests together: at once for all collectives that are open. */
 static tally_status reserve(const tally_comm *c, size_t n)
 {
+    enum { MIN_CAPACITY = 64 }; /* so that later steps seldom allocate */
+
     seat *s = c->inner;
     size_t room = n > c->waited_room ? n : c->waited_room;
 
     if (n > INT_MAX)
         return TALLY_FAIL(UNSUPPORTED, "cannot test %zu requests in one MPI call", n);
     if (n <= s->tested_capacity) return TALLY_OK;
+    if (room < MIN_CAPACITY) room = MIN_CAPACITY;
     MPI_Request *more = realloc(s->tested, room * sizeof *more);
     if (!more) return TALLY_FAIL(MEMORY, "no memory to test %zu messages", n);
     s->tested = more;
@@ -271,6 +305,11 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
 
         if (index != MPI_UNDEFINED && keep_pending(c, code, &tested[index])) {
             put(r[index], tested[index]);
+            continue;
+        }
+        if (index != MPI_UNDEFINED && has_next_piece(r[index], code, &status)) {
+            TALLY_TRY(post(c, r[index]));
+            tested[index] = get(r[index]);
             continue;
         }
         if (index != MPI_UNDEFINED)

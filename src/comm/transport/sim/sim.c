@@ -1,19 +1,12 @@
 /* sim.c — ranks as threads under a virtual clock, with links that messages occupy.
  *
- *     start        = max(now, out_free[from])
- *     out_free     = start + n beta
- *     arrival      = max(start + alpha, in_free[to]) + n beta
- *     in_free[to]  = arrival
- *
- * A message of n bytes holds its sender's outgoing link and its receiver's incoming
- * one, so many that go to one rank queue up there.  alpha and beta are those of the
- * node when both ends share one; a message to oneself is free.
+ * links.c says when a message arrives.
  *
  * Exactly one rank runs at a time, always the one with the lowest clock (baton.c), and
  * a rank lets the lower ones go first before each of its operations.  Operations thus
- * happen in the order of virtual time, arrivals at a rank too (in_free only grows), and
- * a receive from any source finds its sends in the order they arrive: every run is the
- * same.  When no rank can go on each returns TALLY_DEADLOCK with who waits for whom.
+ * happen in the order of virtual time, and a receive from any source finds its sends in
+ * the order in which they were made: every run is the same.
+ * When no rank can go on each returns TALLY_DEADLOCK with who waits for whom.
  *
  * Sends are buffered: they are done at once.  With rendezvous=true a send is done only
  * when a receive has met it and its last byte has left; that transfer starts at the
@@ -23,11 +16,14 @@
 
 #include "comm/transport/sim/sim.h"
 
+#include "base/allocation.h"
 #include "base/text.h"
+#include "comm/nodes.h"
 #include "comm/transport/local.h"
 #include "comm/transport/mailbox.h"
 #include "comm/transport/mpi/launcher.h"
 #include "comm/transport/sim/baton.h"
+#include "comm/transport/sim/links.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -36,17 +32,20 @@
 typedef tally_local_comm seat;
 
 typedef struct citizen { /* what a rank has besides its clock */
-    double in_free, out_free;
     tally_mailbox mailbox;
     const seat *waiting; /* while blocked: on what; for the report of a deadlock */
     tally_request *const *waits;
     size_t wait_count;
+    uint64_t wait; /* counts its waits */
+    int first;     /* the request of the last one that is done first */
+    double first_time;
     int max_context;
 } citizen;
 
 typedef struct world {
     const sim *options;
     tally_baton baton;
+    sim_links links;
     citizen *citizens;
     tally_desk desk;
     tally_rank_failure failure; /* of the bodies */
@@ -69,10 +68,22 @@ static const tally_option options_table[] = {
                  "latency between nodes, in seconds per message"),
     TALLY_OPTION(REAL, sim, beta, "8e-9", "[0, inf)",
                  "inverse bandwidth between nodes, in seconds per byte"),
+    TALLY_OPTION(
+        REAL, sim, gap, "2e-6", "[0, inf)",
+        "seconds that each message occupies a link between nodes; at most alpha"),
     TALLY_OPTION(REAL, sim, alpha_node, "0.5e-6", "[0, inf)",
                  "latency within a node, in seconds per message"),
     TALLY_OPTION(REAL, sim, beta_node, "1e-10", "[0, inf)",
                  "inverse bandwidth within a node, in seconds per byte"),
+    TALLY_OPTION(
+        REAL, sim, gap_node, "0.1e-6", "[0, inf)",
+        "seconds that each message occupies a link within a node; at most alpha_node"),
+    TALLY_OPTION(COUNT, sim, site, "0", "[0, 4096]",
+                 "nodes per site; 0: all at one site"),
+    TALLY_OPTION(REAL, sim, alpha_site, "20e-3", "[0, inf)",
+                 "latency between sites, in seconds"),
+    TALLY_OPTION(REAL, sim, beta_site, "8e-8", "[0, inf)",
+                 "seconds per byte on the link that the nodes of a site share"),
     TALLY_OPTION(FLAG, sim, rendezvous, "false", NULL,
                  "a send completes only when a receive matches it"),
     TALLY_END,
@@ -81,12 +92,6 @@ static const tally_option options_table[] = {
 static world *world_of(const seat *s)
 {
     return s->transport;
-}
-
-/* The node where a rank of the world lives. */
-static int node_of(const world *w, int rank)
-{
-    return w->options->node ? rank / (int)w->options->node : 0;
 }
 
 static double clock_of(const seat *s)
@@ -108,24 +113,31 @@ static tally_status enter(const seat *s)
  */
 static void transfer(world *w, tally_letter *send, int to, double now)
 {
-    const sim *o = w->options;
-    citizen *source = &w->citizens[send->owner], *target = &w->citizens[to];
-    bool near = node_of(w, send->owner) == node_of(w, to);
-    double alpha = near ? o->alpha_node : o->alpha;
-    double length = (double)send->bytes * (near ? o->beta_node : o->beta);
+    const sim_transfer t = sim_links_send(&w->links, send->owner, to, send->bytes, now);
 
-    send->left = send->time = now;
-    if (send->owner == to) return;
-    double start = fmax(now, source->out_free);
-    send->left = source->out_free = start + length;
-    send->time = target->in_free = fmax(start + alpha, target->in_free) + length;
+    send->left = t.left;
+    send->time = t.arrival;
+}
+
+/* Of requests that are done at the same time, the first in the list counts. */
+static void consider(citizen *me, int index, double time)
+{
+    if (me->first >= 0 &&
+        (time > me->first_time || (time >= me->first_time && index > me->first)))
+        return;
+    me->first = index;
+    me->first_time = time;
 }
 
 /* A letter's fate is known: its owner, when blocked on it, can go on then. */
 static void settle(world *w, tally_letter *letter, double time)
 {
+    citizen *owner = &w->citizens[letter->owner];
+
     letter->time = time;
-    if (letter->awaited) tally_baton_hasten(&w->baton, letter->owner, time);
+    if (!owner->waiting || letter->wait != owner->wait) return;
+    consider(owner, letter->index, time);
+    tally_baton_hasten(&w->baton, letter->owner, time);
 }
 
 /* A send and a receive have met. */
@@ -201,24 +213,20 @@ static tally_status test(tally_comm *c, tally_request *r, bool *done, tally_note
     return TALLY_OK;
 }
 
-/* The first of the active requests to be done, and when; marks those that are not as
- * awaited or not. */
-static int earliest(tally_request *const *r, size_t n, bool awaited, double *time)
+/* Finds the active request that is done first, and marks the others for settle. */
+static void begin_wait(citizen *me, tally_request *const *r, size_t n)
 {
-    int best = -1;
-
-    *time = (double)INFINITY;
+    me->wait++;
+    me->first = -1;
     for (size_t i = 0; i < n; i++) {
         if (!r[i]->active) continue;
         tally_letter *letter = tally_letter_of(r[i]);
-        double at = letter ? letter->time : 0;
 
-        if (letter) letter->awaited = awaited;
-        if (best >= 0 && at >= *time) continue;
-        best = (int)i;
-        *time = at;
+        consider(me, (int)i, letter ? letter->time : 0);
+        if (!letter) break; /* a buffered send: nothing is done before it */
+        letter->wait = me->wait;
+        letter->index = (int)i;
     }
-    return best;
 }
 
 static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
@@ -227,20 +235,20 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
     const seat *s = c->inner;
     world *w = world_of(s);
     citizen *me = &w->citizens[s->me];
-    double time;
 
     *which = -1;
     TALLY_TRY(enter(s));
-    if (earliest(r, n, true, &time) < 0) return TALLY_OK;
+    begin_wait(me, r, n);
+    if (me->first < 0) return TALLY_OK;
     me->waiting = s;
     me->waits = r;
     me->wait_count = n;
-    bool stuck = !tally_baton_block(&w->baton, s->me, fmin(time, deadline));
+    bool stuck = !tally_baton_block(&w->baton, s->me, fmin(me->first_time, deadline));
     me->waiting = NULL;
-    int first = earliest(r, n, false, &time);
+    const int first = me->first;
     if (stuck) return TALLY_FAIL(DEADLOCK, "%s", w->deadlock);
     if (w->failed) return TALLY_FAIL(ABORTED, "%s", w->reason);
-    if (time > clock_of(s)) {
+    if (me->first_time > clock_of(s)) {
         ask_in_vain(s, tally_letter_of(r[first]));
         return TALLY_OK;
     }
@@ -319,7 +327,7 @@ static int host_of(const tally_comm *c, int rank)
 {
     const seat *s = c->inner;
 
-    return node_of(world_of(s), s->members[rank]);
+    return sim_node_of(world_of(s)->options, s->members[rank]);
 }
 
 static tally_status split(tally_comm *c, int color, int key, tally_comm **sub)
@@ -352,6 +360,32 @@ static void abort_all(tally_comm *c, int code)
     end_all(world_of(s), s->me, "aborted", why);
 }
 
+/* The ranks know the links without a measurement. */
+static tally_status describe_network(const world *w, tally_comm *c)
+{
+    tally_network net = w->links.network;
+    bool given;
+
+    TALLY_TRY(tally_network_override(&net, &given));
+    if (given || net.sites == 1) return tally_network_set(c, &net, NULL);
+    TALLY_SCOPED int *site = tally_allocate((size_t)c->size, sizeof *site);
+    if (!site)
+        return TALLY_FAIL(MEMORY, "no memory for the sites of %d ranks", c->size);
+    for (int r = 0; r < c->size; r++)
+        site[r] = sim_site_of(w->options, r);
+    return tally_network_set(c, &net, site);
+}
+
+static tally_status run_rank(tally_comm *c, void *context)
+{
+    const world *w = context;
+    tally_status status = describe_network(w, c);
+
+    if (!status) status = w->body(c, w->context);
+    tally_nodes_close(c->topology);
+    return status;
+}
+
 static void live(void *context, int me)
 {
     world *w = context;
@@ -359,11 +393,22 @@ static void live(void *context, int me)
                             .options = w->options,
                             .rank = me,
                             .size = w->baton.count};
-    tally_status status = tally_local_run(&job, w, w->body, w->context);
+    tally_status status = tally_local_run(&job, w, run_rank, w);
 
     tally_rank_failure_add(&w->failure, me, status);
     if (status && !tally_error_agreed())
         end_all(w, me, "failed first", tally_error_sentence());
+}
+
+/* The defaults give way to a smaller latency, so that alpha=0 makes messages free. */
+static tally_status check_gap(const char *suffix, double gap, double initial,
+                              double alpha)
+{
+    if (gap <= fmax(alpha, initial)) return TALLY_OK;
+    return TALLY_FAIL(OPTION,
+                      "comm sim: gap%s=%g is part of a message's latency, and exceeds "
+                      "alpha%s=%g; raise alpha%s",
+                      suffix, gap, suffix, alpha, suffix);
 }
 
 static tally_status launch(const void *options, tally_body body, void *context)
@@ -372,17 +417,22 @@ static tally_status launch(const void *options, tally_body body, void *context)
     world w = {.options = o, .body = body, .context = context};
 
     TALLY_TRY(tally_launcher_check(getenv, "sim", 1));
+    TALLY_TRY(check_gap("", o->gap, 2e-6, o->alpha));
+    TALLY_TRY(check_gap("_node", o->gap_node, 0.1e-6, o->alpha_node));
+    TALLY_TRY(tally_network_override(&w.links.network, &(bool){false}));
     w.citizens = calloc(o->ranks, sizeof *w.citizens);
     if (!w.citizens) return TALLY_FAIL(MEMORY, "no memory for %d ranks", (int)o->ranks);
     tally_status status = tally_baton_open(&w.baton, (int)o->ranks);
     w.baton.work = live;
     w.baton.stuck = report_deadlock;
     w.baton.context = &w;
+    if (!status) status = sim_links_open(&w.links, o);
     if (!status) status = tally_baton_run(&w.baton);
     if (!status) status = tally_rank_failure_raise(&w.failure);
     if (!status && w.failed) status = TALLY_FAIL(ABORTED, "%s", w.reason);
     tally_desk_close(&w.desk);
     tally_baton_close(&w.baton);
+    sim_links_close(&w.links);
     free(w.citizens);
     return status;
 }

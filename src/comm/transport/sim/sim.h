@@ -6,8 +6,8 @@
 #include "comm/comm.h"
 
 typedef struct sim {
-    uint64_t ranks, node;
-    double alpha, beta, alpha_node, beta_node;
+    uint64_t ranks, node, site;
+    double alpha, beta, gap, alpha_node, beta_node, gap_node, alpha_site, beta_site;
     bool rendezvous;
 } sim;
 

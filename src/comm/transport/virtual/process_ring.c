@@ -10,16 +10,13 @@
  * The order of each sum and the bytes between processes are those of ring.c.  But each
  * vector is read once and written once, and its rank is woken once, not 2 (N - 1)
  * times.
- *
- * A follower exposes its vector by posting a receive into it, which the leader
- * completes with an empty message.  The leader accesses the vector only under the
- * process lock and while that receive is posted, so a failing rank can cancel it like
- * any other receive. */
+ * followers.h says how the leader reaches the vectors of the other ranks. */
 
 #include "comm/transport/virtual/process_ring.h"
 
 #include "comm/collective/in_order.h"
 #include "comm/collective/move.h"
+#include "comm/transport/virtual/followers.h"
 #include "comm/transport/virtual/hosted.h"
 
 #include <stdlib.h>
@@ -45,14 +42,6 @@ typedef struct tally_house_ring {
     progress at;
     tally_real *vectors[]; /* one per local rank; valid under the lock */
 } ring;
-
-/* An empty message within a process completes when it is sent. */
-static tally_status notify(tally_sum *s, int to)
-{
-    tally_request r;
-
-    return tally_raw_isend(s->task.comm, to, s->tag + 1, NULL, 0, &r);
-}
 
 static void count_sent(void *sum, int to, tally_span about, uint64_t bytes)
 {
@@ -123,42 +112,16 @@ static void reduce_chunk(const tally_sum *s, int stage, size_t first, size_t n)
     }
 }
 
-/* Finds the followers' vectors through their posted receives.  The lock is held. */
-static tally_status find_vectors(tally_sum *s)
-{
-    ring *r = s->house_ring;
-    const tally_host_process *proc = r->process;
-
-    r->vectors[0] = s->v;
-    for (int i = 1; i < proc->rank_count; i++) {
-        const tally_letter *receive = proc->ranks[i].mailbox.receives;
-
-        while (receive && (receive->context != 0 || receive->tag != s->tag + 1))
-            receive = receive->next;
-        if (!receive)
-            return TALLY_FAIL(ABORTED, "rank %d has abandoned an all-reduce",
-                              proc->first_rank + i);
-        if (receive->bytes != s->n * sizeof *s->v)
-            return TALLY_FAIL(MISMATCH, "rank %d sums %zu values, rank %d sums %zu",
-                              proc->first_rank, s->n, proc->first_rank + i,
-                              receive->bytes / sizeof *s->v);
-        r->vectors[i] = receive->room;
-    }
-    return TALLY_OK;
-}
-
 static tally_status reduce_stage(tally_sum *s, int stage)
 {
-    tally_host_process *proc = s->house_ring->process;
     tally_span block = block_of(s, stage);
 
-    pthread_mutex_lock(&proc->lock);
-    tally_status status = find_vectors(s);
-    for (size_t i = 0; !status && i < block.count; i += CHUNK)
+    TALLY_TRY(tally_followers_lock(s, s->house_ring->vectors));
+    for (size_t i = 0; i < block.count; i += CHUNK)
         reduce_chunk(s, stage, block.first + i,
                      block.count - i < CHUNK ? block.count - i : CHUNK);
-    pthread_mutex_unlock(&proc->lock);
-    return status;
+    tally_followers_unlock(s);
+    return TALLY_OK;
 }
 
 /* ---- the leader ---- */
@@ -235,23 +198,6 @@ static tally_status advance_ring(tally_sum *s)
     return TALLY_OK;
 }
 
-/* Waits for the followers in order; s->requests[0] is for follower `joined`. */
-static tally_status await_followers(tally_sum *s)
-{
-    ring *r = s->house_ring;
-    tally_comm *c = s->task.comm;
-
-    while (r->at.joined < r->process->rank_count) {
-        bool done;
-
-        TALLY_TRY(tally_test(c, s->requests, &done, NULL));
-        if (!done || ++r->at.joined == r->process->rank_count) break;
-        TALLY_TRY(
-            tally_irecv(c, c->rank + r->at.joined, s->tag + 1, NULL, 0, s->requests));
-    }
-    return TALLY_OK;
-}
-
 static tally_status advance_leader(tally_task *t)
 {
     tally_sum *s = (tally_sum *)t;
@@ -263,12 +209,10 @@ static tally_status advance_leader(tally_task *t)
         r->at = (progress){0};
         count_traffic(s, r->messages > 0);
     }
-    TALLY_TRY(await_followers(s));
+    TALLY_TRY(tally_followers_await(s, &r->at.joined, s->requests));
     if (r->at.joined == count) TALLY_TRY(advance_ring(s));
     t->done = r->at.sent == count + r->messages;
-    for (int i = 1; t->done && i < count; i++)
-        TALLY_TRY(notify(s, t->comm->rank + i));
-    return TALLY_OK;
+    return t->done ? tally_followers_release(s) : TALLY_OK;
 }
 
 /* ---- followers ---- */
@@ -276,19 +220,9 @@ static tally_status advance_leader(tally_task *t)
 static tally_status advance_follower(tally_task *t)
 {
     tally_sum *s = (tally_sum *)t;
-    int first = s->house_ring->process->first_rank;
-    bool done;
 
-    if (s->phase < 0) {
-        s->phase = 0;
-        count_traffic(s, false);
-        TALLY_TRY(tally_irecv(t->comm, first, s->tag + 1, s->v, s->n * sizeof *s->v,
-                              s->requests));
-        TALLY_TRY(notify(s, first));
-    }
-    TALLY_TRY(tally_test(t->comm, s->requests, &done, NULL));
-    t->done = done;
-    return TALLY_OK;
+    if (s->phase < 0) count_traffic(s, false);
+    return tally_follower_advance(s);
 }
 
 /* ---- open and close ---- */

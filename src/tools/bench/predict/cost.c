@@ -1,10 +1,12 @@
 /* cost.c — the time of each exchange as a formula of alpha and beta.
  *
- *     a message of B bytes takes a + B b and holds both ends' links for B b
+ *     a message of B bytes takes a + B b and holds both ends' links for B b + g; below,
+ *     g is added for each message but the last of those that follow each other on a link
  *     n ranks, m on a node, k = n / m nodes; a', b' inside a node, a, b between nodes
  *     N: bytes of the vector.  Where all ranks of a node send out of it at once and
  *     share its link, b counts m times
  *
+ *     auto      comm/collective/butterfly/shape.c
  *     ring      P = 2 (n-1) s moves of T = N/n/s b, D = min(s, 8) of them under way:
  *               max(P T + a, h (a + T) + (P-1 mod D) T),  h = floor((P-1) / D) + 1
  *               a long block goes in s segments; of the h hops on the way around the
@@ -25,22 +27,19 @@
  * Hockney's model of a message; the sums as Thakur, Rabenseifner and Gropp,
  * Optimization of Collective Communication Operations in MPICH, 2005, count them.
  *
- * The tests hold each against the clock of sim: ring, hier and server are equal to it
+ * The tests hold each against the clock of sim: ring, hier, sharded, all and server are equal to it
  * when all divides evenly, halving and tree for 2^k ranks.  Otherwise they are
  * estimates:
  *   - halving and tree beyond 2^k ranks: rounds of ranks without a partner go earlier,
  *     and messages then meet on a link: up to a third off;
- *   - sharded and all: every rank sends to every other; sim serves a link in the order
- *     of the sends and lets it lie idle in between, so that the part of the bytes takes
- *     (2 n - 3) / (n - 1) times as long at most;
  *   - server with m > 1: who of the others comes last is not followed;
  *   - async: the mean of a round in the long run, not of one, all workers at one pace;
  *     with m > 1 those beside the server run ahead, and rounds are far shorter. */
 
 #include "tools/bench/predict/cost.h"
 
+#include "comm/collective/cost.h"
 #include "comm/collective/move.h"
-#include "comm/comm.h"
 #include "kernels/bits/bits.h"
 
 #include <math.h>
@@ -75,10 +74,10 @@ static double time_of(bench_line l, double bytes)
 static double chain(bench_line near, bench_line far, int stride, long moves, int depth,
                     double bytes)
 {
-    double each = bytes * far.beta;
+    double each = bytes * far.beta + far.gap;
     long hops = (moves - 1) / depth + 1, out = (hops + stride - 1) / stride;
     long between = (out - 1) * (stride - 1), after = hops - out - between;
-    double saturated = (double)moves * each + far.alpha;
+    double saturated = (double)moves * each + far.alpha - far.gap;
     double around = (double)out * time_of(far, bytes) +
                     (double)between * time_of(near, bytes) +
                     (double)after * fmax(time_of(near, bytes), depth * each) +
@@ -159,6 +158,7 @@ static double tree(const bench_cluster *c, double bytes)
 
 double bench_cost_sum(const bench_cluster *c, tally_sum_algorithm how, size_t values)
 {
+    const tally_network net = bench_network(c);
     double bytes = (double)values * sizeof(tally_real);
 
     if (c->ranks == 1 || values == 0) return 0;
@@ -170,6 +170,7 @@ double bench_cost_sum(const bench_cluster *c, tally_sum_algorithm how, size_t va
     case TALLY_SUM_HIER:
         return hier(c, values);
     case TALLY_SUM_AUTO:
+        return tally_cost_all_reduce(&net, values * sizeof(tally_real), 1);
     case TALLY_SUM_NATIVE:
     case TALLY_SUM_RING:
     case TALLY_SUM_SHM:
@@ -182,15 +183,24 @@ double bench_cost_sum(const bench_cluster *c, tally_sum_algorithm how, size_t va
  */
 static double one_after_the_other(const bench_cluster *c, bench_line far, double bytes)
 {
-    return (c->ranks - c->node) * bytes * far.beta +
-           (c->node - 1) * bytes * line_of(c, false).beta;
+    const bench_line near = line_of(c, false);
+
+    return (c->ranks - c->node) * (bytes * far.beta + far.gap) +
+           (c->node - 1) * (bytes * near.beta + near.gap);
+}
+
+/* What the last of them adds to that. */
+static double last_latency(const bench_cluster *c)
+{
+    const bench_line l = line_of(c, nodes_of(c) > 1);
+
+    return l.alpha - l.gap;
 }
 
 double bench_cost_all(const bench_cluster *c, double bytes)
 {
     if (c->ranks == 1) return 0;
-    return line_of(c, nodes_of(c) > 1).alpha +
-           one_after_the_other(c, crowded(c, true), bytes);
+    return last_latency(c) + one_after_the_other(c, crowded(c, true), bytes);
 }
 
 double bench_cost_sharded(const bench_cluster *c, double up, double down)
@@ -201,8 +211,8 @@ double bench_cost_sharded(const bench_cluster *c, double up, double down)
 double bench_cost_server(const bench_cluster *c, double up, double down)
 {
     if (c->ranks == 1) return 0;
-    return 2 * line_of(c, nodes_of(c) > 1).alpha +
-           one_after_the_other(c, line_of(c, true), up + down);
+    return 2 * (last_latency(c) +
+                one_after_the_other(c, line_of(c, true), (up + down) / 2));
 }
 
 double bench_cost_vote_hier(const bench_cluster *c, size_t words)
@@ -225,14 +235,17 @@ double bench_cost_async(const bench_cluster *c, double compute, double bytes)
     return fmax(compute + 2 * there, one_after_the_other(c, line_of(c, true), bytes));
 }
 
-/* A comm of that many ranks, as far as the table of choice.c asks. */
-tally_sum_algorithm bench_cost_auto(const bench_cluster *c, size_t values)
+tally_network bench_network(const bench_cluster *c)
 {
-    static const tally_comm_ops real = {.spend = NULL};
-    const tally_comm there = {.ops = c->own_links ? &tally_comm_sim : &real,
-                              .size = c->ranks,
-                              .nodes = nodes_of(c),
-                              .node_size = c->node};
+    const bench_line near = line_of(c, false), far = line_of(c, true);
+    const tally_link_cost between = {far.alpha, far.beta, far.gap};
 
-    return tally_sum_resolve(&there, TALLY_SUM_AUTO, values);
+    return (tally_network){
+        .ranks = c->ranks,
+        .nodes = nodes_of(c),
+        .sites = 1,
+        .link = {{near.alpha, near.beta, near.gap}, between, between},
+        .own_links = c->own_links,
+        .known = true
+    };
 }

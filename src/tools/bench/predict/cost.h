@@ -5,12 +5,13 @@
 
 #include "tally/collective.h"
 
+#include "comm/network.h"
 #include "tools/bench/links.h"
 
 /* Ranks, so many on each node, and what a message costs between them. */
 typedef struct bench_cluster {
     int ranks, node;              /* ranks: a multiple of node */
-    bench_line line[BENCH_LINKS]; /* alpha, beta: inside a node, between nodes */
+    bench_line line[BENCH_LINKS]; /* inside a node, between nodes */
     bool own_links; /* each rank has a link to other nodes of its own, as on sim; else
                        the ranks of a node share one */
 } bench_cluster;
@@ -39,7 +40,7 @@ double bench_cost_all(const bench_cluster *c, double bytes);
  * many seconds, pushes so many bytes and is replied to by as many. */
 double bench_cost_async(const bench_cluster *c, double compute, double bytes);
 
-/* What `auto` takes to sum so many values. */
-tally_sum_algorithm bench_cost_auto(const bench_cluster *c, size_t values);
+/* The cluster as the collectives see it (comm/collective/cost.h). */
+tally_network bench_network(const bench_cluster *c);
 
 #endif

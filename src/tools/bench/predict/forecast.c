@@ -57,7 +57,7 @@ static void note_speedup(bench_predictor *b, int ranks, const bench_step *rows,
     char slower[384] = "";
     size_t used = 0;
 
-    if (!(rows[0].samples > 0)) {
+    if (!(rows[0].samples > 0 && rows[1].samples > 0)) {
         note(b,
              "warning: %d ranks give no speedup: the predicted step time is infinite",
              ranks);

@@ -12,6 +12,7 @@
 
 #include "base/digits.h"
 #include "base/text.h"
+#include "comm/measurement.h"
 #include "comm/nodes.h"
 #include "comm/transport/sim/sim.h"
 #include "run/config/config.h"
@@ -34,9 +35,17 @@ static tally_status measure_net(bench_predictor *b)
 
     c->own_links = j->own_links;
     if (j->net_words) {
+        if (j->net.site)
+            return TALLY_FAIL(
+                OPTION,
+                "--net %s: the prediction has no sites; simulate them with "
+                "tally bench train --comm %s",
+                j->net_words, j->net_words);
         c->node = (int)j->net.node;
-        c->line[BENCH_NETWORK] = (bench_line){j->net.alpha, j->net.beta};
-        c->line[BENCH_NODE] = (bench_line){j->net.alpha_node, j->net.beta_node};
+        c->line[BENCH_NETWORK] =
+            (bench_line){j->net.alpha, j->net.beta, fmin(j->net.gap, j->net.alpha)};
+        c->line[BENCH_NODE] = (bench_line){j->net.alpha_node, j->net.beta_node,
+                                           fmin(j->net.gap_node, j->net.alpha_node)};
         return TALLY_OK;
     }
     if (b->comm->size == 1)
@@ -45,8 +54,12 @@ static tally_status measure_net(bench_predictor *b)
                           "sim:alpha=50e-6,beta=8e-9, or start more ranks");
     TALLY_TRY(cli_sizes_read("8,64KiB,256KiB,768KiB", &sizes));
     TALLY_TRY(bench_links_measure(b->comm, &sizes, ROUNDS, links));
+    TALLY_TRY(tally_network_measure(b->comm));
+    const tally_network net = tally_network_of(b->comm);
+
     for (int k = 0; k < BENCH_LINKS; k++)
-        c->line[k] = (bench_line){links[k].alpha.median, links[k].beta.median};
+        c->line[k] = (bench_line){links[k].alpha.median, links[k].beta.median,
+                                  fmin(net.link[k].gap, links[k].alpha.median)};
     c->node = b->comm->topology->most;
     if (links[BENCH_NETWORK].measured) return TALLY_OK;
     return TALLY_FAIL(

@@ -18,6 +18,7 @@
 #include "tools/bench/predict/step.h"
 
 #include "kernels/bits/bits.h"
+#include "parallel/exchange/vote_route.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -29,10 +30,9 @@ static bool is_hierarchy(const bench_cluster *c)
 
 static double by_vote(const bench_plan *p, const bench_cluster *c)
 {
-    size_t words = tally_bits_words(p->values);
-    double shard = 8 * (double)tally_sharded_shard(0, c->ranks, words).count;
+    const tally_network net = bench_network(c);
 
-    return bench_cost_sharded(c, shard, shard);
+    return tally_cost_vote(&net, p->values, 1);
 }
 
 static double by_vote_server(const bench_plan *p, const bench_cluster *c)
@@ -55,7 +55,7 @@ static double by_gather(const bench_plan *p, const bench_cluster *c)
     if (p->codec.ops->summable) {
         size_t kept = tally_codec_bound(&p->codec, p->values) / sizeof(tally_real);
 
-        return bench_cost_sum(c, bench_cost_auto(c, kept), kept);
+        return bench_cost_sum(c, TALLY_SUM_AUTO, kept);
     }
     size_t shard = tally_sharded_shard(0, c->ranks, p->values).count;
     double up = (double)tally_codec_bound(&p->codec, shard);
@@ -67,8 +67,8 @@ static double by_gather(const bench_plan *p, const bench_cluster *c)
 
 static double by_powersgd(const bench_plan *p, const bench_cluster *c)
 {
-    return bench_cost_sum(c, bench_cost_auto(c, p->p), p->p) +
-           bench_cost_sum(c, bench_cost_auto(c, p->q), p->q);
+    return bench_cost_sum(c, TALLY_SUM_AUTO, p->p) +
+           bench_cost_sum(c, TALLY_SUM_AUTO, p->q);
 }
 
 typedef struct contender {
@@ -81,6 +81,7 @@ typedef struct contender {
 } contender;
 
 static const contender contenders[] = {
+    {"allreduce",                   NULL,           BENCH_NONE,     false, TALLY_SUM_AUTO   },
     {"allreduce:algorithm=ring",    NULL,           BENCH_NONE,     false, TALLY_SUM_RING   },
     {"allreduce:algorithm=halving", NULL,           BENCH_NONE,     false, TALLY_SUM_HALVING},
     {"allreduce:algorithm=tree",    NULL,           BENCH_NONE,     false, TALLY_SUM_TREE   },

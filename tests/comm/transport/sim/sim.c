@@ -56,10 +56,42 @@ Test(sim, a_message_occupies_both_links)
 {
     double times[3];
 
-    expect_ok(tally_launch("sim:ranks=2,alpha=1,beta=0.5", one_after_the_other, times));
+    expect_ok(
+        tally_launch("sim:ranks=2,alpha=1,beta=0.5,gap=0", one_after_the_other, times));
     cr_assert(eq(dbl, times[0], 0.0));
     cr_assert(eq(dbl, times[1], 3.0));
     cr_assert(eq(dbl, times[2], 4.0));
+}
+
+/* The first arrives as before, and the second 1/4 later. */
+Test(sim, each_message_occupies_the_links_for_the_gap)
+{
+    double times[3];
+
+    expect_ok(tally_launch("sim:ranks=2,alpha=1,beta=0.5,gap=0.25", one_after_the_other,
+                           times));
+    cr_assert(eq(dbl, times[1], 3.0));
+    cr_assert(eq(dbl, times[2], 4.25));
+    expect_fail(tally_launch("sim:alpha=1,gap=2", one_after_the_other, times), OPTION,
+                "exceeds alpha=1");
+}
+
+static tally_status to_the_other_site(tally_comm *c, void *context)
+{
+    TALLY_TRY(c->rank < 2 ? send(c, c->rank + 2, 4) : receive(c, c->rank - 2, NULL));
+    ((double *)context)[c->rank] = tally_now(c);
+    return TALLY_OK;
+}
+
+Test(sim, the_nodes_of_a_site_share_its_link)
+{
+    double times[4];
+
+    expect_ok(
+        tally_launch("sim:ranks=4,site=2,beta=0.5,gap=0,alpha_site=10,beta_site=2",
+                     to_the_other_site, times));
+    cr_assert(eq(dbl, times[2], 18.0));
+    cr_assert(eq(dbl, times[3], 26.0));
 }
 
 typedef struct hearing {
@@ -89,7 +121,7 @@ Test(sim, any_source_hears_in_order_of_arrival_and_hot_spots_queue)
 {
     hearing h;
 
-    expect_ok(tally_launch("sim:ranks=4,alpha=1,beta=0.5", hear_all, &h));
+    expect_ok(tally_launch("sim:ranks=4,alpha=1,beta=0.5,gap=0", hear_all, &h));
     for (int k = 0; k < 3; k++) {
         cr_assert(eq(int, h.peer[k], 3 - k));
         cr_assert(eq(dbl, h.time[k], 3.5 + 2 * k));
@@ -128,7 +160,7 @@ Test(sim, links_inside_and_between_nodes_differ)
     double times[4];
 
     expect_ok(tally_launch("sim:ranks=4,node=2,alpha=1,beta=0.5,alpha_node=0.25,"
-                           "beta_node=0.125",
+                           "beta_node=0.125,gap=0,gap_node=0",
                            near_then_far, times));
     cr_assert(eq(dbl, times[0], 0.0));
     cr_assert(eq(dbl, times[1], 0.75));
@@ -157,7 +189,7 @@ Test(sim, rendezvous_starts_when_both_are_there)
 {
     double times[2];
 
-    expect_ok(tally_launch("sim:ranks=2,alpha=1,beta=0.5,rendezvous=true",
+    expect_ok(tally_launch("sim:ranks=2,alpha=1,beta=0.5,gap=0,rendezvous=true",
                            receiver_is_late, times));
     cr_assert(eq(dbl, times[0], 7.0));
     cr_assert(eq(dbl, times[1], 8.0));
@@ -225,7 +257,7 @@ static tally_status deadline_first(tally_comm *c, void *context)
 
 Test(sim, a_wait_ends_exactly_at_its_deadline)
 {
-    expect_ok(tally_launch("sim:ranks=2,alpha=1,beta=0.5", deadline_first, NULL));
+    expect_ok(tally_launch("sim:ranks=2,alpha=1,beta=0.5,gap=0", deadline_first, NULL));
 }
 
 static tally_status earliest_of_two(tally_comm *c, void *context)
@@ -252,7 +284,7 @@ static tally_status earliest_of_two(tally_comm *c, void *context)
 
 Test(sim, a_wait_for_several_ends_with_the_earliest)
 {
-    expect_ok(tally_launch("sim:ranks=3,alpha=1,beta=0", earliest_of_two, NULL));
+    expect_ok(tally_launch("sim:ranks=3,alpha=1,beta=0,gap=0", earliest_of_two, NULL));
 }
 
 static tally_status loop_of_tests(tally_comm *c, void *context)
@@ -445,12 +477,12 @@ static tally_status many(tally_comm *c, void *context)
     return TALLY_OK;
 }
 
-/* Dissemination: log2 256 = 8 rounds of one alpha each, for everybody. */
-Test(sim, a_barrier_of_256_takes_8_rounds)
+/* Dissemination: log16 256 = 2 rounds of one alpha each, for everybody. */
+Test(sim, a_barrier_of_256_takes_2_rounds)
 {
     double times[256];
 
-    expect_ok(tally_launch("sim:ranks=256,alpha=1,beta=0", many, times));
+    expect_ok(tally_launch("sim:ranks=256,alpha=1,beta=0,gap=0", many, times));
     for (int r = 0; r < 256; r++)
-        cr_assert(eq(dbl, times[r], 8.0));
+        cr_assert(eq(dbl, times[r], 2.0));
 }

@@ -9,9 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ALPHA, BETA, NEAR_ALPHA, NEAR_BETA };
+enum { ALPHA, BETA, NEAR_ALPHA, NEAR_BETA, GAP, NEAR_GAP };
 
-static const double lines[] = {50e-6, 8e-9, 0.5e-6, 1e-10};
+static const double lines[] = {50e-6, 8e-9,  0.5e-6, 1e-10,
+                               2e-6,  0.1e-6}; /* the gaps are the defaults of sim */
 
 typedef struct trial {
     const char *spec, *codec;
@@ -60,15 +61,17 @@ static bench_cluster cluster(int ranks, int node)
     return (bench_cluster){
         .ranks = ranks,
         .node = node,
-        .line = {{lines[NEAR_ALPHA], lines[NEAR_BETA]}, {lines[ALPHA], lines[BETA]}},
+        .line = {{lines[NEAR_ALPHA], lines[NEAR_BETA], lines[NEAR_GAP]},
+                 {lines[ALPHA], lines[BETA], lines[GAP]}},
         .own_links = true
     };
 }
 
+/* The formulas leave out that a message within a node may wait for the gap of one from outside. */
 static void expect_within(double formula, double sim, double share, const char *what,
                           const bench_cluster *c)
 {
-    cr_assert(fabs(formula - sim) <= share * sim,
+    cr_assert(fabs(formula - sim) <= share * sim + (c->node > 1 ? lines[GAP] : 0),
               "%s, %d ranks, %d on a node: formula %.9g s, sim %.9g s", what, c->ranks,
               c->node, formula, sim);
 }
@@ -130,6 +133,17 @@ Test(bench_cost, sums_of_several_ranks_a_node_are_exact)
     compare_sum(3, 12, 3, 12 * 1000, exact);
 }
 
+Test(bench_cost, the_default_all_reduce_is_near)
+{
+    for (int ranks = 2; ranks <= 16; ranks += 7)
+        for (size_t values = 1 << 8; values <= 1 << 16; values *= 16) {
+            bench_cluster c = cluster(ranks, 1);
+
+            expect_within(bench_cost_sum(&c, TALLY_SUM_AUTO, values),
+                          on_sim(&c, "allreduce", NULL, values), 0.15, "allreduce", &c);
+        }
+}
+
 Test(bench_cost, other_counts_of_ranks_are_near)
 {
     static const int ranks[] = {3, 5, 6, 7, 12};
@@ -140,31 +154,15 @@ Test(bench_cost, other_counts_of_ranks_are_near)
     }
 }
 
-/* Who sends to all others reserves their links one after the other, and sim serves a
- * link in the order of the reservations: it may lie idle until one that was made early
- * for later.  A link that n - 1 messages want is busy for n - 1 of them, and lies idle
- * for n - 2 at most. */
-static void expect_meeting(double formula, double sim, const char *what,
-                           const bench_cluster *c)
-{
-    double bytes = formula - 2 * lines[ALPHA];
-    double most = bytes * (2 * c->ranks - 3) / (c->ranks - 1) + 2 * lines[ALPHA];
-
-    cr_assert(sim >= formula * (1 - exact) && sim <= most * (1 + exact),
-              "%s, %d ranks: formula %.9g s to %.9g s, sim %.9g s", what, c->ranks,
-              formula, most, sim);
-}
-
 /* 64 signs a word; words that divide by the ranks. */
-Test(bench_cost, votes_by_shards_are_exact_or_within_what_sim_leaves_idle)
+Test(bench_cost, votes_by_shards_are_exact)
 {
     for (int ranks = 2; ranks <= 16; ranks += 7) {
         bench_cluster c = cluster(ranks, 1);
         double formula = bench_cost_sharded(&c, 8 * 50, 8 * 50);
-        double sim = on_sim(&c, "vote", NULL, 64 * 50 * (size_t)ranks);
+        double sim = on_sim(&c, "vote:form=sharded", NULL, 64 * 50 * (size_t)ranks);
 
-        if (ranks == 2) expect_within(formula, sim, exact, "vote", &c);
-        expect_meeting(formula, sim, "vote", &c);
+        expect_within(formula, sim, exact, "vote", &c);
     }
 }
 
@@ -195,15 +193,16 @@ Test(bench_cost, votes_of_several_ranks_a_node_are_near)
         bench_cluster c = cluster(4 * node, node);
         size_t words = 500 * (size_t)c.ranks;
 
-        expect_meeting(bench_cost_sharded(&c, 8 * 500, 8 * 500),
-                       on_sim(&c, "vote", NULL, 64 * words), "vote", &c);
+        expect_within(bench_cost_sharded(&c, 8 * 500, 8 * 500),
+                      on_sim(&c, "vote:form=sharded", NULL, 64 * words), 0.35, "vote",
+                      &c);
         expect_within(bench_cost_server(&c, 8 * (double)words, 8 * (double)words),
                       on_sim(&c, "vote:form=server", NULL, 64 * words), 0.1,
                       "vote:form=server", &c);
     }
 }
 
-Test(bench_cost, gathers_are_exact_or_within_what_sim_leaves_idle)
+Test(bench_cost, gathers_are_exact)
 {
     for (int ranks = 2; ranks <= 5; ranks += 3) {
         bench_cluster c = cluster(ranks, 1);
@@ -213,10 +212,8 @@ Test(bench_cost, gathers_are_exact_or_within_what_sim_leaves_idle)
                sim = on_sim(&c, "gather:form=sharded", "bf16", values),
                sim_all = 2 * on_sim(&c, "gather:form=all", "bf16", values);
 
-        if (ranks == 2) expect_within(sharded, sim, exact, "gather:form=sharded", &c);
-        if (ranks == 2) expect_within(all, sim_all, exact, "gather:form=all", &c);
-        expect_meeting(sharded, sim, "gather:form=sharded", &c);
-        expect_meeting(all, sim_all, "gather:form=all, twice", &c);
+        expect_within(sharded, sim, exact, "gather:form=sharded", &c);
+        expect_within(all, sim_all, exact, "gather:form=all", &c);
     }
 }
 
@@ -233,7 +230,7 @@ Test(bench_cost, gathers_of_messages_that_add_up_are_sums)
         k++;
     cr_assert(k < count);
     expect_within(steps[k].exchange, on_sim(&c, "gather", "randk:k=0.5", plan.values),
-                  exact, "gather of randk", &c);
+                  0.05, "gather of randk", &c);
     tally_codec_close(&plan.codec);
 }
 

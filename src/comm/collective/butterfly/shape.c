@@ -1,0 +1,283 @@
+/* shape.c — the shape of a butterfly all-reduce, chosen by its predicted time.
+ *
+ *     a level joins k groups of s ranks; N: bytes of a segment
+ *     sharding       k - 1 messages of N / (k s) from each rank, and as many at the end
+ *     replicating    k - 1 messages of N / S, where S ranks share the vector
+ *
+ * Unless the ranks divide evenly, the last group of a level is smaller, and each of its ranks
+ * sends more.  The model follows two ranks, the first and the last.  Segments overlap
+ * the latency of one level with the bytes of another. */
+
+#include "comm/collective/butterfly/shape.h"
+
+#include "base/scalar.h"
+#include "comm/collective/cost.h"
+
+#include <math.h>
+
+enum { MAX_WINDOW = 32, MAX_MESSAGE_BYTES = 1 << 20, MIN_BUDGET = 16 << 20 };
+
+typedef struct search {
+    const tally_network *net;
+    size_t values, buckets;
+    butterfly_shape shape;
+    int size[BUTTERFLY_MAX_LEVELS +
+             1]; /* ranks of a group before each level, and at the end */
+    butterfly_shape_visitor *visit;
+    void *context;
+} search;
+
+size_t butterfly_workspace_budget(const tally_network *net)
+{
+    const tally_link_cost link = tally_network_slowest(net);
+    const double in_flight = link.beta > 0 ? link.alpha / link.beta : 0;
+
+    return (size_t)fmin(fmax(MIN_BUDGET, 6 * in_flight), 16 * MIN_BUDGET);
+}
+
+/* ---- the time of a shape ---- */
+
+/* Ranks of the last group. */
+static int last_group(const search *s, int size)
+{
+    const int rest = (s->net->ranks - 1) % size + 1;
+
+    return butterfly_is_remainder(&s->shape, rest, size) ? size + rest : rest;
+}
+
+/* What a rank of a group of `own` sends when groups of `inner` join to one of `outer`.
+ * sharers: ranks that divide the vector in a replicating level; 0 in a sharding one. */
+static tally_hop hop_of(const tally_network *net, int inner, int outer, int own,
+                        int sharers, double bytes)
+{
+    const bool even = outer % inner == 0;
+    double messages, total;
+
+    if (sharers) {
+        messages = ceil((double)(outer - own) / own);
+        total = messages * bytes / sharers;
+    } else {
+        messages = even ? (double)outer / inner - 1
+                        : fmin(ceil((double)outer / own), outer - 1);
+        total =
+            bytes / own * (even ? 1 - (double)inner / outer : 1 - 0.5 * own / outer);
+    }
+    return tally_hop_of(net, inner, outer, messages, total / messages);
+}
+
+/* The way of a rank through the levels. */
+typedef struct path {
+    double seconds;
+    double busy; /* of its link */
+} path;
+
+static path extend(path p, tally_hop hop)
+{
+    return (path){p.seconds + hop.latency + hop.busy, p.busy + hop.busy};
+}
+
+static path later(path a, path b)
+{
+    return (path){fmax(a.seconds, b.seconds), fmax(a.busy, b.busy)};
+}
+
+/* A site that is no subtree of the order of the sum sends several partial sums. */
+static double terms_of(const search *s, int level)
+{
+    const int nodes = (s->net->nodes + s->net->sites - 1) / s->net->sites;
+    const bool above_sites =
+        level > 0 &&
+        s->shape.height[level - 1] >= TALLY_BETWEEN_SITES * BUTTERFLY_TIER_HEIGHT;
+
+    return above_sites && (nodes & (nodes - 1)) ? 1.5 : 1;
+}
+
+/* What the last rank sends and receives in a level that joins its group with others. */
+static tally_hop last_hop(const search *s, int level, int sharers, double bytes)
+{
+    const int inner = s->size[level], own = last_group(s, inner),
+              outer = last_group(s, s->size[level + 1]);
+    tally_hop hop = hop_of(s->net, inner, outer, own, sharers, bytes);
+
+    if (sharers) { /* fewer ranks may share its copy of the vector */
+        const int own_sharers = last_group(s, sharers);
+        const double groups = ceil((double)(outer - own) / inner),
+                     pieces = ceil((double)sharers / own_sharers);
+
+        hop.busy = fmax(hop.busy, tally_hop_of(s->net, inner, outer, groups * pieces,
+                                               bytes / own_sharers / pieces)
+                                      .busy);
+    }
+    if (own > inner) hop.busy *= 2; /* two partial sums */
+    return hop;
+}
+
+static double predict(const search *s, double bytes, size_t segments)
+{
+    const tally_network *net = s->net;
+    const int n = net->ranks, window = s->shape.window;
+    path first = {0}, last = {0}, scattered = {0};
+    double latency = 0, longest = 0;
+    double round =
+        0; /* all segments of a window pass a stage before any begins the next */
+
+    for (int l = 0; l < s->shape.levels; l++) {
+        const int inner = s->size[l], outer = s->size[l + 1];
+        const int last_outer = last_group(s, outer);
+        const int sharers = l < s->shape.sharding ? 0 : s->size[s->shape.sharding];
+        const double sent = bytes * terms_of(s, l);
+        const tally_hop hop = hop_of(net, inner, outer, inner, sharers, sent);
+
+        if (last_outer > last_group(s, inner))
+            last = later(
+                extend(first, hop_of(net, inner, last_outer, inner, sharers, sent)),
+                extend(last, last_hop(s, l, sharers, sent)));
+        first = outer < n ? extend(first, hop) : last;
+        if (!sharers) scattered = later(first, last);
+        latency = fmax(latency, hop.latency);
+        longest = fmax(longest, hop.busy);
+        round += fmax(window * hop.busy, hop.latency + hop.busy) * (sharers ? 1 : 2);
+    }
+    const double one = first.seconds + scattered.seconds,
+                 busy = first.busy + scattered.busy;
+    const size_t rounds = tally_divide_up(segments, (size_t)window);
+    const double chain = (double)rounds * one +
+                         (double)((segments - 1) % (size_t)window) * longest +
+                         (double)(s->buckets - 1) * (double)segments * busy / 2;
+    const double total = (double)(segments * s->buckets) * busy;
+    const double seconds =
+        fmax(fmax(chain, total + latency), round * (double)segments / window);
+    /* Groups of unequal size delay each other in ways that the model leaves out. */
+    const bool is_uneven =
+        s->shape.sharding > 0 && n % s->size[s->shape.levels - 1] != 0;
+
+    /* Of shapes that are about equal, these margins prefer fewer bytes, fewer segments and
+     * one level: TCP fills a link better with many connections than with a few. */
+    return seconds * (1 + 0.01 * log2((double)segments) + (is_uneven ? 0.15 : 0)) +
+           (s->shape.levels > 1 ? 0.06 : 0.02) * total;
+}
+
+/* ---- the candidates ---- */
+
+/* The workspace of a segment, in segments. */
+static double workspace_factor(const search *s)
+{
+    double factor = 1;
+
+    for (int l = s->shape.sharding; l < s->shape.levels; l++)
+        factor = fmax(factor, (ceil((double)s->size[l + 1] / s->size[l]) - 1) /
+                                  s->size[s->shape.sharding]);
+    return factor;
+}
+
+/* A message stays below the eager limit, and the segments under way within the budget. */
+static void visit_segments(search *s)
+{
+    const size_t eager = s->net->eager_bytes
+                             ? tally_min(s->net->eager_bytes, MAX_MESSAGE_BYTES)
+                             : MAX_MESSAGE_BYTES;
+    const double budget =
+        (double)butterfly_workspace_budget(s->net) / workspace_factor(s);
+    const double longest =
+        fmin((double)eager * (s->shape.sharding ? s->size[1] : 1), budget / 4);
+    const size_t fewest =
+        tally_divide_up(s->values, (size_t)fmax(longest / sizeof(tally_real), 1));
+
+    for (size_t count = fewest;
+         count == fewest || count <= tally_min(MAX_WINDOW, s->values / 256);
+         count *= 2) {
+        s->shape.segment = tally_divide_up(s->values, count);
+        const double bytes = (double)(s->shape.segment * sizeof(tally_real));
+
+        s->shape.window =
+            (int)fmax(fmin(fmin(MAX_WINDOW, (double)count), budget / bytes), 1);
+        s->shape.seconds = predict(s, bytes, count);
+        s->visit(s->context, &s->shape);
+    }
+}
+
+/* Ends a level at boundaries of this height, if that leaves groups of a new size. */
+static void add_level(search *s, int height, int64_t size)
+{
+    const int l = s->shape.levels;
+    const int64_t rest = s->net->ranks - size;
+    const bool is_whole = rest <= 0 || butterfly_is_remainder(&s->shape, rest, size);
+
+    if (size <= s->size[l] || (is_whole && height != BUTTERFLY_TOP)) return;
+    s->shape.height[l] = (unsigned char)height;
+    s->size[++s->shape.levels] = (int)size;
+}
+
+/* Levels of radix 2^bits in each tier.  Bit t of `tiers`: a level ends where tier t begins. */
+static void make_levels(search *s, int bits, unsigned tiers)
+{
+    const int unit[] = {1, tally_ranks_per_node(s->net), tally_ranks_per_site(s->net),
+                        s->net->ranks};
+
+    s->shape.levels = 0;
+    for (int t = 0; t < TALLY_TIERS; t++) {
+        if (tiers >> t & 1) add_level(s, t * BUTTERFLY_TIER_HEIGHT, unit[t]);
+        for (int b = bits; b < 31 && (int64_t)unit[t] << b < unit[t + 1]; b += bits)
+            add_level(s, t * BUTTERFLY_TIER_HEIGHT + b, (int64_t)unit[t] << b);
+    }
+    add_level(s, BUTTERFLY_TOP, s->net->ranks);
+}
+
+static void visit_levels(search *s, int bits, unsigned tiers)
+{
+    make_levels(s, bits, tiers);
+    for (s->shape.sharding = s->shape.levels; s->shape.sharding >= 0;
+         s->shape.sharding--)
+        visit_segments(s);
+}
+
+void butterfly_shapes(const tally_network *net, butterfly_family family, size_t bytes,
+                      size_t buckets, butterfly_shape_visitor *visit, void *context)
+{
+    search s = {.net = net,
+                .values = tally_max(tally_divide_up(bytes, sizeof(tally_real)), 1),
+                .buckets = tally_max(buckets, 1),
+                .size = {1},
+                .visit = visit,
+                .context = context};
+    const unsigned present =
+        (net->nodes > 1 && net->nodes < net->ranks ? 1u << TALLY_BETWEEN_NODES : 0) |
+        (net->sites > 1 && net->sites < net->nodes ? 1u << TALLY_BETWEEN_SITES : 0);
+    int bits = 1;
+
+    while ((int64_t)1 << bits < net->ranks)
+        bits++;
+    if (family != BUTTERFLY_ANY) {
+        make_levels(&s, bits, 0);
+        s.shape.sharding = family == BUTTERFLY_DIRECT ? s.shape.levels : 0;
+        visit_segments(&s);
+        return;
+    }
+    for (int b = bits; b > 0; b--)
+        for (unsigned tiers = 0; tiers <= present; tiers++)
+            if (!(tiers & ~present)) visit_levels(&s, b, tiers);
+    s.shape.merges_remainder = !present && (net->ranks & (net->ranks - 1));
+    for (int b = bits - 1; b > 0 && s.shape.merges_remainder; b--)
+        visit_levels(&s, b, 0);
+}
+
+static void keep_fastest(void *context, const butterfly_shape *shape)
+{
+    butterfly_shape *best = context;
+
+    if (!best->segment || shape->seconds < best->seconds) *best = *shape;
+}
+
+butterfly_shape butterfly_choose(const tally_network *net, butterfly_family family,
+                                 size_t bytes, size_t buckets)
+{
+    butterfly_shape best = {0};
+
+    butterfly_shapes(net, family, bytes, buckets, keep_fastest, &best);
+    return best;
+}
+
+double tally_cost_all_reduce(const tally_network *net, size_t bytes, size_t buckets)
+{
+    return bytes ? butterfly_choose(net, BUTTERFLY_ANY, bytes, buckets).seconds : 0;
+}

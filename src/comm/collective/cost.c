@@ -1,0 +1,147 @@
+/* cost.c — predicted times of collectives, and the choices that follow from them.
+ *
+ *     k messages of B bytes from each rank      alpha + k B beta + (k - 1) gap
+ *
+ * Ranks that share a link multiply its beta and gap.  Messages to other sites also occupy
+ * the link of their site, and the slower of the two links counts. */
+
+#include "comm/collective/cost.h"
+
+#include <math.h>
+
+static int divide_up(int a, int b)
+{
+    return b > 1 ? (a + b - 1) / b : a;
+}
+
+int tally_ranks_per_node(const tally_network *net)
+{
+    return divide_up(net->ranks, net->nodes);
+}
+
+int tally_ranks_per_site(const tally_network *net)
+{
+    return divide_up(net->ranks, net->sites);
+}
+
+/* The share of a rank's peers that lie outside its block of `unit` ranks. */
+static double share_beyond(int inner, int outer, int unit)
+{
+    return fmax(outer - fmax(inner, unit), 0) / (outer - inner);
+}
+
+tally_hop tally_hop_of(const tally_network *net, int inner, int outer, double messages,
+                       double bytes)
+{
+    if (outer <= inner) return (tally_hop){0};
+    const int node = tally_ranks_per_node(net), site = tally_ranks_per_site(net);
+    const tally_link_cost near = net->link[TALLY_WITHIN_NODE],
+                          far = net->link[TALLY_BETWEEN_NODES],
+                          wide = net->link[TALLY_BETWEEN_SITES];
+    const double leave_node = messages * share_beyond(inner, outer, node),
+                 leave_site = messages * share_beyond(inner, outer, site);
+    const tally_link_cost last = leave_site > 0 ? wide : leave_node > 0 ? far : near;
+    const double busy =
+        (messages - leave_node) * (bytes * near.beta + near.gap) +
+        leave_node * (net->own_links ? 1 : node) * (bytes * far.beta + far.gap);
+
+    return (tally_hop){last.alpha - last.gap,
+                       fmax(busy, leave_site * site * bytes * wide.beta)};
+}
+
+bool tally_cost_saves(double seconds, double usual)
+{
+    return seconds < usual - fmax(0.1 * usual, 200e-6);
+}
+
+/* ---- from each rank to each ---- */
+
+double tally_cost_all_to_all(const tally_network *net, double bytes, size_t buckets)
+{
+    return tally_hop_seconds(tally_hop_of(net, 1, net->ranks, net->ranks - 1, bytes),
+                             buckets);
+}
+
+static double relayed_seconds(const tally_network *net, double bytes, size_t buckets)
+{
+    const int groups = net->sites > 1 ? net->sites : net->nodes;
+    const int width = divide_up(net->ranks, groups);
+
+    return tally_hop_seconds(tally_hop_of(net, width, net->ranks, groups - 1, bytes),
+                             buckets) +
+           tally_hop_seconds(tally_hop_of(net, 1, width, (width - 1.0) * groups, bytes),
+                             buckets);
+}
+
+bool tally_cost_prefers_relays(const tally_network *net, double bytes, size_t buckets)
+{
+    return net->known && net->nodes > 1 &&
+           tally_cost_saves(relayed_seconds(net, bytes, buckets),
+                            tally_cost_all_to_all(net, bytes, buckets));
+}
+
+double tally_cost_all_gather(const tally_network *net, double bytes, size_t buckets)
+{
+    return tally_cost_prefers_relays(net, bytes, buckets)
+               ? relayed_seconds(net, bytes, buckets)
+               : tally_cost_all_to_all(net, bytes, buckets);
+}
+
+double tally_cost_sharded(const tally_network *net, double up, double down,
+                          size_t buckets)
+{
+    return tally_cost_all_to_all(net, up, buckets) +
+           tally_cost_all_gather(net, down, buckets);
+}
+
+bool tally_cost_prefers_one_hop(const tally_network *net, double bytes, size_t buckets)
+{
+    return net->known && tally_cost_saves(tally_cost_all_to_all(net, bytes, buckets),
+                                          2 * tally_cost_all_to_all(
+                                                  net, bytes / net->ranks, buckets));
+}
+
+tally_group tally_group_for(const tally_comm *c, size_t bytes, size_t buckets)
+{
+    const tally_network net = tally_network_of(c);
+    const bool one_hop = tally_cost_prefers_one_hop(&net, (double)bytes, buckets);
+
+    return (tally_group){
+        .size = c->size, .me = c->rank, .owners = one_hop ? 0 : c->size};
+}
+
+/* ---- small records ---- */
+
+static double gather_seconds(const tally_network *net, size_t record, int radix)
+{
+    double seconds = 0;
+
+    for (int64_t reach = 1; reach < net->ranks; reach *= radix) {
+        const double records =
+            fmin((double)(reach * radix), net->ranks) - (double)reach;
+        const double messages = ceil(records / (double)reach);
+
+        seconds += tally_hop_seconds(tally_hop_of(net, 1, net->ranks, messages,
+                                                  records / messages * (double)record),
+                                     1);
+    }
+    return seconds;
+}
+
+/* A larger radix sends more messages, which the bytes of a step have to wait behind. */
+int tally_gather_radix(const tally_network *net, size_t record, int max_radix)
+{
+    int best = 2;
+
+    for (int radix = 4; net->known && radix < 2 * net->ranks && radix <= max_radix;
+         radix *= 2)
+        if (gather_seconds(net, record, radix) <
+            0.9 * gather_seconds(net, record, best))
+            best = radix < net->ranks ? radix : net->ranks;
+    return best;
+}
+
+double tally_cost_gather(const tally_network *net, size_t record)
+{
+    return gather_seconds(net, record, tally_gather_radix(net, record, 2 * net->ranks));
+}

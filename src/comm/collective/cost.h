@@ -1,0 +1,62 @@
+/* cost.h — predicted times of collectives, and the choices that follow from them.
+ *
+ * A time runs from the moment when all ranks start until the last has the result.
+ * `buckets` such collectives run at once, and share the links; sizes are those of one.
+ * All is local, and gives the same result on every rank. */
+
+#ifndef TALLY_COMM_COLLECTIVE_COST_H
+#define TALLY_COMM_COLLECTIVE_COST_H
+
+#include "tally/collective.h"
+
+#include "comm/network.h"
+
+/* One step of a collective: its messages occupy a link for `busy` seconds, and the last
+ * one arrives `latency` later. */
+typedef struct tally_hop {
+    double latency, busy;
+} tally_hop;
+
+/* Each rank sends so many messages of so many bytes, spread evenly over the ranks in its
+ * block of `outer` neighbors that are not in its block of `inner`. */
+tally_hop tally_hop_of(const tally_network *net, int inner, int outer, double messages,
+                       double bytes);
+
+static inline double tally_hop_seconds(tally_hop hop, size_t buckets)
+{
+    return hop.latency + (double)buckets * hop.busy;
+}
+
+/* Ranks of a node and of a site, rounded up. */
+int tally_ranks_per_node(const tally_network *net);
+int tally_ranks_per_site(const tally_network *net);
+
+/* Whether an algorithm saves enough time to replace the one that sends the fewest bytes. */
+bool tally_cost_saves(double seconds, double usual);
+
+/* The default all-reduce by messages (butterfly/shape.c). */
+double tally_cost_all_reduce(const tally_network *net, size_t bytes, size_t buckets);
+
+/* Each rank sends its own message of so many bytes to each other. */
+double tally_cost_all_to_all(const tally_network *net, double bytes, size_t buckets);
+
+/* Each rank's message reaches all others, through relays (relay.h) if that is faster. */
+double tally_cost_all_gather(const tally_network *net, double bytes, size_t buckets);
+bool tally_cost_prefers_relays(const tally_network *net, double bytes, size_t buckets);
+
+/* up, down: bytes of a rank's message to the owner of a shard, and of the answer. */
+double tally_cost_sharded(const tally_network *net, double up, double down,
+                          size_t buckets);
+
+/* Whether each rank should send all its bytes to all and combine them itself, instead of
+ * a reduce-scatter and an all-gather. */
+bool tally_cost_prefers_one_hop(const tally_network *net, double bytes, size_t buckets);
+
+/* All ranks of c for tally_sharded_open_among, with no owners if one hop is faster. */
+tally_group tally_group_for(const tally_comm *c, size_t bytes, size_t buckets);
+
+/* tally_gather, and its radix: a power of two up to max_radix, or the number of ranks. */
+double tally_cost_gather(const tally_network *net, size_t record);
+int tally_gather_radix(const tally_network *net, size_t record, int max_radix);
+
+#endif

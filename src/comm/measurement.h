@@ -1,0 +1,17 @@
+/* measurement.h — measures the links between the hosts of a communicator. */
+
+#ifndef TALLY_COMM_MEASUREMENT_H
+#define TALLY_COMM_MEASUREMENT_H
+
+#include "comm/network.h"
+
+/* Makes the links of c known, unless they are or it has one node: from rank 0's
+ * TALLY_LINK, or by a measurement of some tens of round trips.  Its messages do not count
+ * as traffic.  Collective. */
+tally_status tally_network_measure(tally_comm *c);
+
+/* The same in a few round trips, for the links whose latency is within a quarter of the
+ * expected one: those are taken to have its other costs too.  expected may be NULL. */
+tally_status tally_network_confirm(tally_comm *c, const tally_link_cost *expected);
+
+#endif

@@ -1,0 +1,147 @@
+/* network.c — the links between the ranks of a communicator, and what a message costs. */
+
+#include "comm/network.h"
+
+#include "base/status.h"
+#include "comm/nodes.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+enum { HEADER_BYTES = 90 }; /* of Ethernet, IP, TCP and MPI */
+
+static const double tcp_gap = 10e-6;
+
+/* Until the links are known: shared memory, and gigabit Ethernet. */
+static const tally_network assumed = {
+    .link = {{5e-6, 3e-10, 1e-6}, {50e-6, 8e-9, 10e-6}, {50e-6, 8e-9, 10e-6}}
+};
+
+tally_network tally_network_of(const tally_comm *c)
+{
+    const tally_nodes *t = c->topology;
+    tally_network net = t && t->network.ranks ? t->network : assumed;
+
+    net.ranks = c->size;
+    net.nodes = c->nodes > 1 ? c->nodes : 1;
+    net.sites = t && t->sites ? t->sites->count : 1;
+    return net;
+}
+
+tally_link_cost tally_network_slowest(const tally_network *net)
+{
+    return net->link[net->sites > 1   ? TALLY_BETWEEN_SITES
+                     : net->nodes > 1 ? TALLY_BETWEEN_NODES
+                                      : TALLY_WITHIN_NODE];
+}
+
+tally_status tally_network_set(tally_comm *c, const tally_network *net, const int *site)
+{
+    TALLY_TRY(tally_comm_explore(c));
+    tally_nodes *t = c->topology;
+
+    t->network = *net;
+    t->network.ranks = c->size;
+    tally_nodes_close(t->sites);
+    t->sites = NULL;
+    return site ? tally_nodes_open(&t->sites, site, c->size) : TALLY_OK;
+}
+
+tally_status tally_network_add_by_table(tally_comm *c, bool by_table)
+{
+    tally_network net = tally_network_of(c);
+
+    if (net.adds_by_table == by_table) return TALLY_OK;
+    net.adds_by_table = by_table;
+    TALLY_TRY(tally_comm_explore(c));
+    c->topology->network = net;
+    return TALLY_OK;
+}
+
+static bool has_sites(const tally_comm *c)
+{
+    return c->topology->sites && c->topology->sites->count > 1;
+}
+
+bool tally_network_has_latency(const tally_comm *c)
+{
+    return c->nodes > 1 && c->topology &&
+           c->topology->network.link[TALLY_BETWEEN_NODES + has_sites(c)].alpha >=
+               0.5e-3;
+}
+
+size_t tally_network_piece(const tally_comm *c)
+{
+    return tally_network_has_latency(c) ? c->topology->network.eager_bytes : 0;
+}
+
+tally_link_cost tally_link_cost_of(double alpha, double beta, double gap)
+{
+    gap = fmax(gap, HEADER_BYTES * beta);
+    return (tally_link_cost){fmax(alpha, gap), beta, gap};
+}
+
+/* ---- a link as text ---- */
+
+typedef struct unit {
+    const char *name;
+    double factor;
+} unit;
+
+/* Reads a number with one of the units, up to a comma or the end; NAN if it is none. */
+static double read_quantity(const char *text, const unit *units)
+{
+    char *end;
+    const double number = strtod(text, &end);
+    const size_t length = strcspn(end, ",");
+
+    for (const unit *u = units; end > text && u->name; u++)
+        if (strlen(u->name) == length && strncasecmp(end, u->name, length) == 0)
+            return number * u->factor;
+    return (double)NAN;
+}
+
+tally_status tally_link_cost_parse(const char *name, const char *text,
+                                   tally_link_cost *link)
+{
+    static const unit rates[] = {
+        {"bit",  1  },
+        {"kbit", 1e3},
+        {"mbit", 1e6},
+        {"gbit", 1e9},
+        {NULL,   0  }
+    };
+    static const unit times[] = {
+        {"s",  1   },
+        {"ms", 1e-3},
+        {"us", 1e-6},
+        {NULL, 0   }
+    };
+    const char *comma = strchr(text, ',');
+    const double rate = read_quantity(text, rates);
+    const double latency = comma && !strchr(comma + 1, ',')
+                               ? read_quantity(comma + 1, times)
+                               : (double)NAN;
+
+    if (!(rate >= 1e3 && rate <= 1e13 && latency >= 0 && latency <= 60))
+        return TALLY_FAIL(OPTION,
+                          "%s %.80s: expected a bandwidth of 1kbit to 10000gbit and a "
+                          "one-way latency of at most 60s, such as 100mbit,20ms",
+                          name, text);
+    *link = tally_link_cost_of(latency, 8 / rate, fmin(tcp_gap, latency));
+    return TALLY_OK;
+}
+
+tally_status tally_network_override(tally_network *net, bool *given)
+{
+    const char *text = getenv("TALLY_LINK");
+
+    *given = text && *text;
+    if (!*given) return TALLY_OK;
+    TALLY_TRY(
+        tally_link_cost_parse("TALLY_LINK", text, &net->link[TALLY_BETWEEN_NODES]));
+    net->link[TALLY_BETWEEN_SITES] = net->link[TALLY_BETWEEN_NODES];
+    return TALLY_OK;
+}

@@ -1,0 +1,69 @@
+/* network.h — the links between the ranks of a communicator, and what a message costs.
+ *
+ * Ranks are on nodes, and nodes are at sites.  A message of n bytes arrives after
+ * alpha + n beta, and occupies the links at both ends for gap + n beta: the LogGP model of
+ * Alexandrov, Ionescu, Schauser and Scheiman, 1995. */
+
+#ifndef TALLY_COMM_NETWORK_H
+#define TALLY_COMM_NETWORK_H
+
+#include "tally/comm.h"
+
+typedef struct tally_link_cost {
+    double alpha; /* one-way latency, in seconds */
+    double beta;  /* seconds per byte */
+    double gap;   /* seconds per message; at most alpha */
+} tally_link_cost;
+
+typedef enum tally_tier {
+    TALLY_WITHIN_NODE,
+    TALLY_BETWEEN_NODES,
+    TALLY_BETWEEN_SITES, /* all nodes of a site share this link */
+    TALLY_TIERS
+} tally_tier;
+
+/* The same on all ranks.  It may also describe a cluster that does not exist. */
+typedef struct tally_network {
+    int ranks, nodes, sites;
+    tally_link_cost link[TALLY_TIERS];
+    bool
+        own_links; /* each rank has a link of its own; else those of a node share one */
+    bool known;    /* measured, given or simulated; else the links are a guess */
+    /* The longest message that needs no handshake with its receiver; 0: any. */
+    size_t eager_bytes;
+    /* The default all-reduce adds as in release 0.5, for a run that was started so. */
+    bool adds_by_table;
+} tally_network;
+
+/* Local, as is all below. */
+tally_network tally_network_of(const tally_comm *c);
+
+/* The link of the outermost tier that the ranks span. */
+tally_link_cost tally_network_slowest(const tally_network *net);
+
+/* Sets the links of c; its numbers of ranks, nodes and sites are not taken from net.
+ * site[r]: any number that the ranks of a site have in common; NULL: one site. */
+tally_status tally_network_set(tally_comm *c, const tally_network *net,
+                               const int *site);
+
+/* Sets adds_by_table, for the sums that are opened afterwards. */
+tally_status tally_network_add_by_table(tally_comm *c, bool by_table);
+
+/* Whether a round trip between hosts costs more than the code that avoids it. */
+bool tally_network_has_latency(const tally_comm *c);
+
+/* The size of the pieces in which a long message avoids a handshake (pieces.h); 0: it
+ * goes whole. */
+size_t tally_network_piece(const tally_comm *c);
+
+/* A link with the cost per message of TCP. */
+tally_link_cost tally_link_cost_of(double alpha, double beta, double gap);
+
+/* Parses "100mbit,20ms".  `name` begins the message of TALLY_OPTION. */
+tally_status tally_link_cost_parse(const char *name, const char *text,
+                                   tally_link_cost *link);
+
+/* If TALLY_LINK is set, it becomes the link between all nodes of net; *given says so. */
+tally_status tally_network_override(tally_network *net, bool *given);
+
+#endif

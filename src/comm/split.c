@@ -1,0 +1,47 @@
+/* split.c — a communicator of some ranks of another, which inherits what that one knows. */
+
+#include "base/allocation.h"
+#include "comm/comm.h"
+#include "comm/nodes.h"
+#include "comm/progress.h"
+
+#include <assert.h>
+
+static tally_status inherit_network(const tally_comm *c, tally_comm *sub)
+{
+    const tally_network net = tally_network_of(c);
+
+    if (!net.known && !net.adds_by_table) return TALLY_OK;
+    if (net.sites == 1) return tally_network_set(sub, &net, NULL);
+    TALLY_SCOPED int *site = tally_allocate((size_t)sub->size, sizeof *site);
+    if (!site)
+        return TALLY_FAIL(MEMORY, "no memory for the sites of %d ranks", sub->size);
+    TALLY_TRY(
+        tally_gather_all(sub, &c->topology->sites->node[c->rank], sizeof *site, site));
+    sub->traffic[TALLY_CONTROL] = (tally_traffic){0};
+    return tally_network_set(sub, &net, site);
+}
+
+tally_status tally_comm_split(tally_comm *c, int color, int key, tally_comm **sub)
+{
+    assert(color >= 0);
+    tally_progress_enter(c);
+    tally_tell_wait(c, TALLY_ANY, TALLY_TAG(TALLY_CONTROL, TALLY_OWN_SHARE));
+    tally_status status = c->ops->split(c, color, key, sub);
+    tally_tell_go_on(c);
+    tally_progress_leave(c);
+    TALLY_TRY(status);
+    tally_progress_join(c, *sub);
+    status = inherit_network(c, *sub);
+    if (status) {
+        tally_comm_close(*sub);
+        *sub = NULL;
+        return status;
+    }
+    (*sub)->watch = c->watch;
+    (*sub)->trace = c->trace;
+    (*sub)->stalled = c->stalled;
+    (*sub)->stalled_context = c->stalled_context;
+    (*sub)->patience = c->patience;
+    return TALLY_OK;
+}

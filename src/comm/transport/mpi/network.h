@@ -1,0 +1,15 @@
+/* network.h — tells MPI which network to use, and how. */
+
+#ifndef TALLY_COMM_TRANSPORT_MPI_NETWORK_H
+#define TALLY_COMM_TRANSPORT_MPI_NETWORK_H
+
+#include "tally/status.h"
+
+#include <stdbool.h>
+
+/* Sets the environment variables that MPI_Init reads.  If the program has `started` MPI
+ * itself, checks that they were set.  Returns TALLY_OPTION if this host lacks the
+ * interface in TALLY_INTERFACE, or MPI would use another. */
+tally_status tally_network_configure(bool started);
+
+#endif

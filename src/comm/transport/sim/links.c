@@ -1,0 +1,148 @@
+/* links.c — the links of the simulated network, and when they are busy.
+ *
+ *     start        = max(now, out_free[from])
+ *     out_free     = start + n beta + gap
+ *     arrival      = start + alpha + n beta, or later if the receiver's link is busy
+ *
+ * A message of n bytes occupies its sender's outgoing link and its receiver's incoming one
+ * for n beta + gap, so many that go to one rank queue up there.  An incoming link gives a
+ * message whatever time is free from its first byte on, also before messages that were sent
+ * earlier and arrive later.  Between sites a message also occupies the links of both sites.
+ * A message to oneself is free. */
+
+#include "comm/transport/sim/links.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { MAX_INTERVALS = 32 };
+
+/* When a link is busy: disjoint intervals in ascending order. */
+typedef struct timeline {
+    int count;
+
+    struct interval {
+        double begin, end;
+    } at[MAX_INTERVALS + 1];
+} timeline;
+
+typedef struct sim_port {
+    double out_free; /* of a rank */
+    timeline out;    /* of a site */
+    timeline in;
+} sim_port;
+
+/* Replaces the intervals [first, end) by one. */
+static void replace(timeline *t, int first, int end, struct interval by)
+{
+    memmove(t->at + first + 1, t->at + end, (size_t)(t->count - end) * sizeof *t->at);
+    t->count += first + 1 - end;
+    t->at[first] = by;
+}
+
+/* Gives up the shortest free time, to bound the memory. */
+static void join_closest(timeline *t)
+{
+    int best = 0;
+
+    for (int i = 1; i + 1 < t->count; i++)
+        if (t->at[i + 1].begin - t->at[i].end < t->at[best + 1].begin - t->at[best].end)
+            best = i;
+    replace(t, best, best + 2,
+            (struct interval){t->at[best].begin, t->at[best + 1].end});
+}
+
+/* Takes so many seconds of free time from `begin` on, and returns when they end. */
+static double occupy(timeline *t, double now, double begin, double seconds)
+{
+    int first = 0;
+
+    while (first < t->count && t->at[first].end < now)
+        first++;
+    t->count -= first;
+    memmove(t->at, t->at + first, (size_t)t->count * sizeof *t->at);
+    for (first = 0; first < t->count && t->at[first].end < begin;)
+        first++;
+    struct interval taken = {begin, begin};
+    int end = first;
+
+    for (; end < t->count &&
+           (t->at[end].begin < taken.end + seconds || t->at[end].begin <= taken.end);
+         end++) {
+        seconds -= fmax(t->at[end].begin - taken.end, 0);
+        taken = (struct interval){fmin(taken.begin, t->at[end].begin), t->at[end].end};
+    }
+    taken.end += seconds;
+    replace(t, first, end, taken);
+    if (t->count > MAX_INTERVALS) join_closest(t);
+    return taken.end;
+}
+
+int sim_node_of(const sim *options, int rank)
+{
+    return options->node ? rank / (int)options->node : 0;
+}
+
+int sim_site_of(const sim *options, int rank)
+{
+    return options->site ? sim_node_of(options, rank) / (int)options->site : 0;
+}
+
+tally_network sim_network_of(const sim *o)
+{
+    const int last = (int)o->ranks - 1;
+
+    return (tally_network){
+        .ranks = (int)o->ranks,
+        .nodes = sim_node_of(o, last) + 1,
+        .sites = sim_site_of(o, last) + 1,
+        .link = {{o->alpha_node, o->beta_node, fmin(o->gap_node, o->alpha_node)},
+                 {o->alpha, o->beta, fmin(o->gap, o->alpha)},
+                 {o->alpha_site, o->beta_site, fmin(o->gap, o->alpha_site)}},
+        .own_links = true,
+        .known = true
+    };
+}
+
+sim_transfer sim_links_send(sim_links *l, int from, int to, size_t bytes, double now)
+{
+    if (from == to) return (sim_transfer){now, now};
+    const sim *o = l->options;
+    const bool near = sim_node_of(o, from) == sim_node_of(o, to);
+    const tally_link_cost link =
+        l->network.link[near ? TALLY_WITHIN_NODE : TALLY_BETWEEN_NODES];
+    const double length = (double)bytes * link.beta,
+                 start = fmax(now, l->ranks[from].out_free);
+    double first_byte = start + link.alpha;
+
+    l->ranks[from].out_free = start + length + link.gap;
+    if (sim_site_of(o, from) != sim_site_of(o, to)) {
+        const double wide = (double)bytes * o->beta_site;
+        const double sent =
+            occupy(&l->sites[sim_site_of(o, from)].out, now, start, wide);
+        const double received = occupy(&l->sites[sim_site_of(o, to)].in, now,
+                                       sent - wide + o->alpha_site, wide);
+
+        first_byte = fmax(start + o->alpha_site, received - length);
+    }
+    return (sim_transfer){start + length,
+                          occupy(&l->ranks[to].in, now, first_byte, length + link.gap) -
+                              link.gap};
+}
+
+tally_status sim_links_open(sim_links *l, const sim *options)
+{
+    *l = (sim_links){.options = options, .network = sim_network_of(options)};
+    l->ranks = calloc(options->ranks, sizeof *l->ranks);
+    l->sites = calloc((size_t)l->network.sites, sizeof *l->sites);
+    if (l->ranks && l->sites) return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory for the links of %d ranks", l->network.ranks);
+}
+
+void sim_links_close(sim_links *l)
+{
+    free(l->ranks);
+    free(l->sites);
+    *l = (sim_links){0};
+}
