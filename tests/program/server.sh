@@ -5,50 +5,56 @@
 
 hash() { field final_weights_xxh3; }
 
-lockstep=$("$TALLY" train $small --exchange ordered --comm sim:ranks=3 | hash)
-for roles in 1:4 2:5 all:3; do
+small="$small --epochs 1"
+lockstep=$("$TALLY" train $small --exchange ordered --comm sim:ranks=2 | hash)
+
+# Shared memory inside a node changes how values travel: not which, nor how many bytes are counted.
+for roles in 1:3 2:4 all:2; do
     servers=${roles%:*} n=${roles#*:}
-    got=$(ranks "$n" train $small --trainer "server:servers=$servers" --consistency bsp | hash)
-    [ -n "$got" ] && [ "$got" = "$lockstep" ] || fail "bsp with servers=$servers: $got, lockstep $lockstep"
-    for consistency in async ssp:bound=1 backup; do
-        ranks "$n" train $small --trainer "server:servers=$servers" --consistency "$consistency" >"$work/out" ||
-            fail "$consistency with servers=$servers"
-        [ "$(field lost_workers <"$work/out")" = 0 ] || fail "$consistency: $(cat "$work/out")"
+    for near in shared messages; do
+        ranks "$n" train $small --trainer "server:servers=$servers,near=$near" --consistency bsp >"$work/$near"
+        got=$(hash <"$work/$near")
+        [ -n "$got" ] && [ "$got" = "$lockstep" ] || fail "bsp with servers=$servers, $near: $got, lockstep $lockstep"
     done
+    shared=$(field bytes_sent_per_rank_per_step <"$work/shared")
+    messages=$(field bytes_sent_per_rank_per_step <"$work/messages")
+    awk -v a="$shared" -v b="$messages" 'BEGIN { exit !(a > 3000 && (a / b - 1) ^ 2 < 1e-18) }' ||
+        fail "bytes with servers=$servers: $shared and $messages"
+done
+
+# The other consistency models on several servers; on one they are replayed below.
+for how in "4 2,in_flight=2 ssp --comm mpi:progress=thread" "4 2 backup" "2 all async"; do
+    read -r n servers consistency more <<<"$how"
+    [ -n "$MPIEXEC" ] || more=
+    ranks "$n" train $small --trainer "server:servers=$servers" --consistency "$consistency" $more >"$work/out" || fail "$how"
+    [ "$(field lost_workers <"$work/out")" = 0 ] || fail "$how: $(cat "$work/out")"
 done
 
 # Simulated ranks share no memory.
 if [ -n "$MPIEXEC" ]; then
-    ranks 3 train $small --trainer server --consistency hogwild >"$work/out" || fail "hogwild"
-    [ "$(field samples <"$work/out")" = "$("$TALLY" train $small --comm sim:ranks=3 | field samples)" ] ||
-        fail "hogwild: $(cat "$work/out")"
+    ranks 2 train $small --trainer server --consistency hogwild >"$work/out" || fail "hogwild"
+    [ "$(field samples <"$work/out")" = 1437 ] || fail "hogwild: $(cat "$work/out")"
 fi
 
-# Shared memory inside a node changes how values travel, not which.
-got=$(ranks 4 train $small --trainer server:near=messages --consistency bsp | hash)
-[ "$got" = "$lockstep" ] || fail "bsp by messages: $got, lockstep $lockstep"
-for servers in 1 2 all; do # nor how many bytes are counted
-    ranks 4 train $small --trainer server:servers=$servers,near=shared --consistency bsp >"$work/shared" || fail "near=shared"
-    ranks 4 train $small --trainer server:servers=$servers,near=messages --consistency bsp >"$work/messages" || fail "near=messages"
-    python3 - "$work/shared" "$work/messages" <<'PYTHON' || fail "bytes with servers=$servers"
-import json, sys
-shared, messages = (json.load(open(path))["bytes_sent_per_rank_per_step"] for path in sys.argv[1:])
-assert shared > 4000 and abs(shared / messages - 1) < 1e-9, (shared, messages)
-PYTHON
-done
-
 # Half of it, then the rest, ends with the weights of the whole.
-rm -rf "$work/run"
-ranks 4 train $small --trainer server --consistency bsp --steps 17 --out "$work/run" >/dev/null || fail "first half"
-got=$(ranks 4 train --resume "$work/run" --steps 0 --quiet --json | hash)
+"$TALLY" train $small --trainer server --consistency bsp --steps 11 --out "$work/run" --comm sim:ranks=3 >/dev/null ||
+    fail "first half"
+got=$(ranks 3 train --resume "$work/run" --steps 0 ${MPIEXEC:+--comm mpi} --quiet --json | hash)
 [ "$got" = "$lockstep" ] || fail "resumed with bsp: $got, whole $lockstep"
 
+# A run of a release without in_flight continues with one batch for each worker.
+cp -r "$golden/../compat/1/runs/async" "$work/stored"
+"$TALLY" train --resume "$work/stored" --steps 70 --comm sim:ranks=3,alpha=0.02 --quiet --json >"$work/out"
+[ "$(field staleness_max <"$work/out")" = 1 ] || fail "a stored run: $(cat "$work/out")"
+
 # What arrived under mpirun in some order is gone through again on simulated ranks.
-for how in "async --codec fp32" "async --codec sign" "easgd:every=3" "downpour:push=2,pull=4" "ssp:bound=1 --codec qsgd" "backup --codec fp32"; do
-    real=$(ranks 4 train $small --strategy async --consistency $how --trainer.record "$work/order" | hash)
-    simulated=$("$TALLY" train $small --strategy async --consistency $how --comm sim:ranks=4 \
+for how in async "async --codec sign --trainer.in_flight 3" "easgd:every=3" "downpour:push=2,pull=4" "ssp:bound=1 --codec qsgd" backup; do
+    ranks 3 train $small --strategy async --consistency $how --trainer.record "$work/order" >"$work/out"
+    real=$(hash <"$work/out")
+    simulated=$("$TALLY" train $small --strategy async --consistency $how --comm sim:ranks=3 \
         --trainer.replay "$work/order" | hash)
     [ -n "$real" ] && [ "$real" = "$simulated" ] || fail "$how: $real, replayed $simulated"
+    [ "$(field lost_workers <"$work/out")" = 0 ] || fail "$how: $(cat "$work/out")"
 done
 
 expect 2 "leaves no workers" "$TALLY" train $small --comm self --strategy async
@@ -59,12 +65,12 @@ if [[ -z $MPIEXEC ]] || ! ${MPIEXEC%% *} --version 2>&1 | grep -qE "Open MPI|Ope
     exit 0
 fi
 
-# start ARGUMENTS...: a run on 4 ranks that goes on without some; returns once it trains.
+# start ARGUMENTS...: a run on 3 ranks that goes on without some; returns once it trains.
 start() {
     rm -rf "$work/run"
     mark
-    timeout -k 5 200 $MPIEXEC --enable-recovery -n 4 "$TALLY" train --strategy async --data digits --rate 0.02 \
-        --batch 16 --threads 1 --patience 1 --checkpoint-every 20 --json --out "$work/run" "$@" \
+    timeout -k 5 200 $MPIEXEC --enable-recovery -n 3 "$TALLY" train --strategy async --data digits --model mlp:hidden=24 \
+        --rate 0.02 --batch 32 --trainer.nap 0.02 --threads 1 --patience 1 --checkpoint-every 10 --json --out "$work/run" "$@" \
         >"$work/out" 2>"$work/err" &
     job=$!
     await compgen -G "$work/run/checkpoints/step-????????????" >/dev/null
@@ -77,20 +83,26 @@ said() { await grep -q "$1" "$work/err"; }
 goes_on() {
     local newest
     newest=$(ls -d "$work"/run/checkpoints/step-???????????? | tail -n 1 | sed 's/.*step-0*//')
-    ranks 4 train --resume "$work/run" --steps $((newest + 20)) --quiet --json >"$work/out" || fail "resume from $newest"
+    "$TALLY" train --resume "$work/run" --comm sim:ranks=3 --steps $((newest + 20)) --quiet --json >"$work/out" ||
+        fail "resume from $newest"
     [ "$(field steps <"$work/out")" = $((newest + 20)) ] || fail "resumed from $newest: $(cat "$work/out")"
 }
 
 # mpirun --enable-recovery returns 0 whatever happens, so codes say nothing from here on.
-start --epochs 40
+start --epochs 10 --trainer.in_flight 2
 kill -9 "$(rank_process 2)"
 wait $job
 [ "$(field lost_workers <"$work/out")" = 1 ] || fail "not one worker lost: $(cat "$work/out" "$work/err")"
-[ "$(field samples <"$work/out")" = $((40 * 1437)) ] || fail "not every row 40 times: $(cat "$work/out")"
+[ "$(field samples <"$work/out")" = $((10 * 1437)) ] || fail "not every row 10 times: $(cat "$work/out")"
 said "worker rank 2 has been silent"
 
-# With a codec, stopped by a signal: no worker has forgotten what its pushes left out.
+# A worker is stopped and woken.  Then a signal ends the run, and no worker has forgotten what its pushes left out.
 start --epochs 100000 --codec sign
+victim=$(rank_process 2)
+kill -STOP "$victim"
+said "worker rank 2 has been silent"
+kill -CONT "$victim"
+said "rank 2 has responded again"
 kill -USR1 "$(rank_process 0)"
 wait $job
 said "stopped by a signal"
@@ -101,23 +113,12 @@ with open(sys.argv[1], "rb") as f:
     head = json.loads(f.read(struct.unpack("<Q", f.read(8))[0]))
     start = f.tell()
     first, end = head["trainer.memory"]["data_offsets"]
-    each = (end - first) // 3
-    for m in range(3):
+    each = (end - first) // 2
+    for m in range(2):
         f.seek(start + first + m * each)
         if not any(f.read(each)):
             sys.exit(1)
 END
-goes_on
-
-start --epochs 100000
-victim=$(rank_process 3)
-kill -STOP "$victim"
-said "worker rank 3 has been silent"
-kill -CONT "$victim"
-said "rank 3 has responded again"
-kill -USR1 "$(rank_process 0)"
-wait $job
-said "stopped by a signal"
 goes_on
 
 # Rank 2 dies while it reads its data: the others end, too.  It has a long file of its own, or it would
@@ -126,7 +127,7 @@ rm -rf "$work/run" "$work/err"
 printf 'a,b,y\n1,2,0\n2,1,1\n3,2,0\n4,4,1\n' >"$work/0.csv"
 { echo a,b,y && yes 1,2,0 | head -n 10000000; } >"$work/1.csv"
 mark
-timeout -k 5 200 $MPIEXEC --enable-recovery -n 4 \
+timeout -k 5 200 $MPIEXEC --enable-recovery -n 3 \
     bash -c 'exec "$@" --data "csv:train=$0/$((OMPI_COMM_WORLD_RANK == 2)).csv,label=y"' "$work" \
     "$TALLY" train --strategy async --model mlp:hidden=4 --threads 1 --patience 0.2 --out "$work/run" \
     >"$work/out" 2>"$work/err" &

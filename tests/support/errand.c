@@ -4,18 +4,44 @@
 
 #include "kernels/random/random.h"
 
+#include <assert.h>
 #include <math.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 /* ---- the problem ---- */
 
-double errand_x(uint64_t row, size_t i)
+static double draw_x(uint64_t row, size_t i)
 {
     double u = tally_random_uniform(21, TALLY_FOR_TESTS, row, i);
 
     return (double)(tally_real)((2 * u - 1) / 16);
+}
+
+static double table[ERRAND_ROWS][ERRAND_LENGTH];
+
+static void fill_table(void)
+{
+    for (size_t row = 0; row < ERRAND_ROWS; row++)
+        for (size_t i = 0; i < ERRAND_LENGTH; i++)
+            table[row][i] = draw_x(row, i);
+}
+
+/* Drawing a row costs many times as much as its gradient. */
+static const double *row_of(uint64_t row)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    assert(row < ERRAND_ROWS);
+    pthread_once(&once, fill_table);
+    return table[row];
+}
+
+double errand_x(uint64_t row, size_t i)
+{
+    return row < ERRAND_ROWS && i < ERRAND_LENGTH ? row_of(row)[i] : draw_x(row, i);
 }
 
 int32_t errand_y(uint64_t row)
@@ -25,10 +51,11 @@ int32_t errand_y(uint64_t row)
 
 static double residual(const tally_real *w, uint64_t row)
 {
+    const double *x = row_of(row);
     double sum = -errand_y(row);
 
     for (size_t i = 0; i < ERRAND_LENGTH; i++)
-        sum += errand_x(row, i) * (double)w[i];
+        sum += x[i] * (double)w[i];
     return sum;
 }
 
@@ -37,10 +64,11 @@ void errand_gradient(const tally_real *w, const uint64_t *rows, size_t count,
 {
     memset(g, 0, ERRAND_LENGTH * sizeof *g);
     for (size_t r = 0; r < count; r++) {
+        const double *x = row_of(rows[r]);
         double away = residual(w, rows[r]);
 
         for (size_t i = 0; i < ERRAND_LENGTH; i++)
-            g[i] += weight * away * errand_x(rows[r], i);
+            g[i] += weight * away * x[i];
     }
 }
 

@@ -4,7 +4,8 @@
  *     for each stage (2 layers, 5 layers, ... all)
  *         begin      new layers are the identity, the last one starts anew
  *         iterate    admm/pdadmm.c, admm/dladmm.c, admm/mdlam.c or admm/altmin.c
- *         report     Lagrangian, objective, primal residual: the same on every rank
+ *         report     Lagrangian, objective, primal residual: the same on every rank;
+ *                    one iteration late, except where the run looks at the weights
  *
  * One step of the run is one iteration over all training rows; an epoch, after which
  * the run evaluates and saves, is `every` of them.  The ranks form a pipeline of
@@ -18,6 +19,7 @@
 
 #include "base/status.h"
 #include "base/stop.h"
+#include "comm/collective/blocking.h"
 #include "comm/monitor/trace.h"
 #include "train/observer.h"
 #include "train/pace.h"
@@ -91,6 +93,9 @@ typedef struct loop {
     size_t stage; /* of the plan */
     admm_reports reports;
     trainer_pace pace;
+    /* The run's own, before a program may have replaced it. */
+    tally_status (*after_step)(tally_run *, const tally_score *, double, bool);
+    bool may_lag; /* an iteration may be reported after the next */
 } loop;
 
 static const admm_method *const methods[] = {&admm_pdadmm, &admm_dladmm, &admm_mdlam,
@@ -153,17 +158,7 @@ static tally_status snapshot(tally_run *run)
 {
     const loop *l = run->held;
 
-    if (l->a.groups == 1) return TALLY_OK;
-    for (size_t i = 0; i < l->a.count; i++) {
-        const admm_layer *layer = &l->a.layers[i];
-        int root = layer->owner * l->a.team_size;
-
-        TALLY_TRY(tally_broadcast(run->comm, root, layer->w,
-                                  layer->in * layer->out * sizeof *layer->w));
-        TALLY_TRY(
-            tally_broadcast(run->comm, root, layer->b, layer->out * sizeof *layer->b));
-    }
-    return TALLY_OK;
+    return admm_share_weights(&l->a);
 }
 
 /* ---- open and close ---- */
@@ -180,6 +175,7 @@ static tally_status open_solver(loop *l, tally_run *run)
     a->w = run->w;
     a->sampler = &run->sampler;
     a->comm = run->comm;
+    a->between_hosts = run->comm->nodes > 1;
     a->state = &run->trainer_state;
     a->total = (size_t)run->sampler.train_count;
     TALLY_TRY(admm_read_net(a, shapes, &count));
@@ -226,6 +222,7 @@ static tally_status open(tally_run *run)
     TALLY_TRY(open_solver(l, run));
     TALLY_TRY(check_start(l, run));
     TALLY_TRY(trainer_pace_open(&l->pace));
+    l->after_step = run->after_step;
     run->snapshot = snapshot;
     run->score = score;
     run->steps_per_epoch = l->options.every;
@@ -321,33 +318,59 @@ static void count_bytes(const admm *a, tally_run *run)
     ours->bytes_sent = ours->sent_away = 0;
 }
 
-static tally_status take_step(loop *l, tally_run *run)
+/* The run takes its next step. */
+static tally_status report(loop *l, tally_run *run, const admm_verdict *v, bool stop)
+{
+    admm *a = &l->a;
+
+    run->step++;
+    TALLY_TRY(tell(run, a, v));
+    if (a->o->variant == ADMM_RELEASED && a->method == &admm_pdadmm)
+        TALLY_TRY(raise_weights(a, run, run->step - l->plan.begins[l->stage]));
+    tally_score sum = {.loss_sum = v->risk, .count = a->total};
+
+    return run->after_step(run, &sum, (double)NAN, stop);
+}
+
+/* Whether the variables may move on before `step`, from 1, is reported. */
+static bool lags(const loop *l, const tally_run *run, uint64_t step)
+{
+    const uint64_t snapshot_every = run->options->guard;
+
+    return l->may_lag && !tally_trainer_shows(run, step) &&
+           step != l->plan.begins[l->stage + 1] &&
+           !(snapshot_every && step % snapshot_every == 0);
+}
+
+/* A request to stop that comes with a late verdict holds for the present iteration. */
+static tally_status take_step(loop *l, tally_run *run, uint64_t iteration)
 {
     admm *a = &l->a;
     double begin = tally_now(run->comm);
-    admm_verdict v = {0};
+    admm_verdict late = {0}, v = {0};
 
     tally_trace_turn(run->comm->trace, "start", begin);
-    tally_trace_step(run->comm->trace, run->step + 1);
-    l->stage = admm_stage_at(&l->plan, run->step);
-    if (run->step == l->plan.begins[l->stage]) TALLY_TRY(begin_stage(l, run));
-    a->iteration = run->step;
-    TALLY_TRY(a->method->iterate(a, run->step));
+    tally_trace_step(run->comm->trace, iteration + 1);
+    l->stage = admm_stage_at(&l->plan, iteration);
+    if (iteration == l->plan.begins[l->stage]) TALLY_TRY(begin_stage(l, run));
+    a->iteration = iteration;
+    TALLY_TRY(a->method->iterate(a, iteration));
     admm_solve_for(a, "judge", NULL);
-    TALLY_TRY(admm_judge(&l->reports, a, tally_stop_requested() || run->enough, &v));
+    if (run->step < iteration) {
+        TALLY_TRY(admm_judge(&l->reports, a, &late));
+        TALLY_TRY(report(l, run, &late, false));
+    }
+    const bool waits = late.stop || !lags(l, run, iteration + 1);
+
+    TALLY_TRY(admm_send_report(&l->reports, a, tally_stop_requested() || run->enough));
+    if (waits) TALLY_TRY(admm_judge(&l->reports, a, &v));
     count_bytes(a, run);
     double end = tally_now(run->comm);
     tally_trace_turn(run->comm->trace, NULL, end);
     tally_trace_add(run->comm->trace, "step", begin, end);
     trainer_pace_add(&l->pace, end - begin);
     account(l, run);
-    run->step++;
-    TALLY_TRY(tell(run, a, &v));
-    if (a->o->variant == ADMM_RELEASED && a->method == &admm_pdadmm)
-        TALLY_TRY(raise_weights(a, run, run->step - l->plan.begins[l->stage]));
-    tally_score sum = {.loss_sum = v.risk, .count = a->total};
-
-    return run->after_step(run, &sum, (double)NAN, v.stop);
+    return waits ? report(l, run, &v, v.stop || late.stop) : TALLY_OK;
 }
 
 /* ---- the loop ---- */
@@ -370,6 +393,22 @@ static tally_status connect(loop *l, tally_run *run)
     return TALLY_OK;
 }
 
+/* Checks, the released schedule and a program's own after_step read the variables of each
+ * iteration. */
+static tally_status choose_lag(loop *l, const tally_run *run)
+{
+    const int is_replaced = run->after_step != l->after_step;
+    TALLY_SCOPED int *all = NULL;
+
+    l->may_lag =
+        l->a.between_hosts && !l->options.check && l->options.variant == ADMM_SPEC;
+    if (!l->may_lag) return TALLY_OK;
+    TALLY_TRY(tally_gather_new(run->comm, &is_replaced, sizeof is_replaced, &all));
+    for (int r = 0; r < run->comm->size; r++)
+        if (all[r]) l->may_lag = false;
+    return TALLY_OK;
+}
+
 static tally_status train(tally_run *run)
 {
     loop *l = run->held;
@@ -377,10 +416,11 @@ static tally_status train(tally_run *run)
     tally_status status = tally_agree(run->comm, connect(l, run));
     bool resumed = run->step != l->plan.begins[l->stage];
 
+    if (!status) status = choose_lag(l, run);
     if (!status && resumed && run->step < run->steps && !a->method->sequential)
         status = admm_meet(a);
-    while (status == TALLY_OK && run->step < run->steps)
-        status = take_step(l, run);
+    for (uint64_t k = run->step; status == TALLY_OK && k < run->steps; k++)
+        status = take_step(l, run, k);
     if (status != TALLY_OK && status != TALLY_STOPPED) return status;
     tally_trace_do(run->comm, "finish");
     trainer_pace_tell(&l->pace, &run->result);

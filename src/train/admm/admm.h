@@ -15,6 +15,7 @@
 
 #include "base/allocation.h"
 #include "train/admm/loops.h"
+#include "train/pipeline/message.h"
 
 enum { ADMM_LAYERS_MOST = 1024 };
 
@@ -52,6 +53,9 @@ typedef struct admm_terms {
                           that |a - f(z)| is */
 } admm_terms;
 
+/* What a step of p measures next. */
+typedef enum admm_phase { ADMM_CURVATURE, ADMM_TRIAL, ADMM_MOVED } admm_phase;
+
 typedef struct admm_layer {
     size_t index; /* the paper's l, from 1 */
     size_t in, out;
@@ -67,6 +71,10 @@ typedef struct admm_layer {
     /* mDLAM: W and p one iteration ago; room to come back to; the box of p. */
     tally_real *old_w, *old_p, *last_w, *last_y, *last_p, *low, *high;
 
+    /* Workspace of its steps: those of the admm, unless layers step together. */
+    tally_real *g, *gw, *gradient, *trial;
+    admm_phase phase;
+
     /* The neighbours' side of its two cuts: theirs, or the copies of remote ones. */
     tally_real *q_below, *u_below, *p_above;
     tally_real *q_copy, *u_copy, *p_copy;
@@ -75,6 +83,13 @@ typedef struct admm_layer {
     admm_terms terms;  /* pdADMM: of a hidden layer, but the ridge; once measured */
     bool measured;
 } admm_layer;
+
+/* Layers that take the same step together, so that their sums over a team travel at once.
+ * More than one only if a->together. */
+typedef struct admm_layers {
+    admm_layer *const *at;
+    size_t count;
+} admm_layers;
 
 typedef struct admm admm;
 
@@ -104,7 +119,7 @@ extern const admm_method admm_pdadmm, admm_dladmm, admm_mdlam, admm_altmin;
 
 /* One direction of one cut: values, or the codes of values on the grid. */
 typedef struct admm_wire {
-    tally_request request;
+    pipeline_message message;
     void *codes; /* NULL: the values themselves travel */
 } admm_wire;
 
@@ -134,9 +149,12 @@ struct admm {
     int group, groups, team_size;
     tally_comm *team; /* the ranks that share a block, each with rows of its own; NULL:
                          none */
-    tally_sum sum;    /* of the team */
-    tally_gather scalar_sums;
-    double *team_sums;    /* owned: what goes into them, as long as the widest layer */
+    bool between_hosts;
+    bool together;   /* the team's layers take each step together */
+    tally_sum *sums; /* owned: of the team, one for each layer that steps at a time */
+    size_t sum_count;
+    tally_gather scalar_sums, column_sums;
+    double *team_sums;    /* owned: what goes into those two */
     size_t n;             /* rows here */
     size_t total;         /* rows of the whole team */
     const int32_t *label; /* n */
@@ -153,10 +171,11 @@ struct admm {
     tally_codec grid;                     /* open when something is quantised */
     void *codes;                          /* room for rounding */
     admm_wire p_down, p_up, q_up, q_down; /* p to the rank below, from above; q ... */
+    tally_request *weight_requests;       /* owned: two for each rank, of weights.c */
     tally_real *r, *g, *gw; /* room: n × out, n × in, n × out of the widest */
     tally_real *gradient;   /* room: the longest W */
     tally_real *trial;      /* room: n × the widest */
-    double *column;         /* room of the last z */
+    double *column;         /* room of the last z, and of sums over the team */
     uint64_t iteration;
     /* check: the layer before its step, and how large the terms of the sum were. */
     double before, size;
@@ -266,11 +285,11 @@ tally_status admm_meet(admm *a);
 /* a->team is set; the last close it.  Collective over the team. */
 tally_status admm_open_team(admm *a);
 void admm_close_team(admm *a);
-/* sums[0..count) <- their sums over the team, in rank order; count: at most the widest
- * layer, or 4. */
+/* sums[0..count) <- their sums over the team, in rank order; count: at most the outputs of
+ * the layers that step together, or 2 for each of them, or 4. */
 tally_status admm_sum_team(admm *a, double *sums, size_t count);
-/* a->gradient[0..length) <- its sum over the team. */
-tally_status admm_sum_gradient(admm *a, size_t length);
+/* The gradient of each layer's W <- its sum over the team. */
+tally_status admm_sum_gradients(admm *a, admm_layers layers);
 
 /* ---- blocks.c: updates along one block; double sums, the same bits everywhere ---- */
 
@@ -285,14 +304,14 @@ void admm_residual(admm *a, const admm_layer *l, double scale, const tally_real 
 /* y <- W p. */
 void admm_product(const admm *a, const admm_layer *l);
 
-/* a->g <- r W, or (add) a->g + r W. */
+/* l->g <- r W, or (add) l->g + r W. */
 void admm_pull_back(admm *a, const admm_layer *l, bool add);
 
 /* tau for a curvature of `ratio` along the gradient; INFINITY: do not move. */
 double admm_step(const admm *a, double ratio);
 
-/* x moves against g = a->g + r W, where a->r holds scale (W x + b - z), the objective's
- * curvature is scale |W d|^2 + pull |d|^2, and a->g the gradient of the rest.  Then
+/* x moves against g = l->g + r W, where a->r holds scale (W x + b - z), the objective's
+ * curvature is scale |W d|^2 + pull |d|^2, and l->g the gradient of the rest.  Then
  * y = W x again.  bound: where x must stay, or NULL. */
 typedef struct admm_bound {
     bool grid;                    /* the levels of a->grid; else the box */
@@ -302,9 +321,9 @@ typedef struct admm_bound {
 tally_status admm_move_input(admm *a, admm_layer *l, double scale, double pull,
                              const admm_bound *bound);
 
-/* The same, once a->g is the whole of g. */
-tally_status admm_descend_input(admm *a, admm_layer *l, double scale, double pull,
-                                const admm_bound *bound);
+/* The same, once each l->g is the whole of g. */
+tally_status admm_descend_inputs(admm *a, admm_layers layers, double scale, double pull,
+                                 const admm_bound *bound);
 
 /* a of layer l moves by admm_move_input, with r = scale (W a + b - z) - minus of the layer
  * above and the penalty nu/2 |a - f(z)|^2.  For methods without a cut. */
@@ -319,6 +338,10 @@ tally_status admm_move_weights(admm *a, admm_layer *l, double scale,
 /* b <- b - mean over rows of that r / scale: the exact minimiser. */
 tally_status admm_move_bias(admm *a, admm_layer *l, double scale,
                             const tally_real *minus);
+
+/* Those two steps of several layers, with minus = NULL. */
+tally_status admm_move_all_weights(admm *a, admm_layers layers, double scale);
+tally_status admm_move_all_biases(admm *a, admm_layers layers);
 
 /* What holds z where it was: weights of (z - z before)^2 in the minimisers, and in the
  * choice between them. */
@@ -380,17 +403,27 @@ typedef struct admm_record admm_record;
 
 typedef struct admm_reports {
     tally_gather all;
-    admm_record *mine; /* owned */
+    admm_record *mine;  /* owned */
+    uint64_t iteration; /* of the reports that were sent last */
 } admm_reports;
 
 /* Collective; after a failure it must still be closed. */
 tally_status admm_open_reports(admm_reports *r, const admm *a);
 void admm_close_reports(admm_reports *r);
 
-/* The same on every rank; TALLY_DIVERGED, with iteration and layer, if a sum is not
- * finite, and with check=true if the Lagrangian rose.  stop: this rank asks to stop.
- * Collective. */
-tally_status admm_judge(admm_reports *r, admm *a, bool stop, admm_verdict *v);
+/* Measures the iteration that has just ended, and starts to gather that.  stop: this rank
+ * asks to stop.  Collective. */
+tally_status admm_send_report(admm_reports *r, admm *a, bool stop);
+
+/* Waits for those reports, at the latest before the next are sent or a stage begins.  The
+ * same on every rank; TALLY_DIVERGED, with iteration and layer, if a sum is not finite,
+ * and with check=true if the Lagrangian rose. */
+tally_status admm_judge(admm_reports *r, admm *a, admm_verdict *v);
+
+/* ---- weights.c ---- */
+
+/* Each layer's W and b on all ranks <- those of its owner.  Collective. */
+tally_status admm_share_weights(const admm *a);
 
 /* ---- evaluate.c ---- */
 

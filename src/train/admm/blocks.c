@@ -53,7 +53,7 @@ void admm_product(const admm *a, const admm_layer *l)
 
 void admm_pull_back(admm *a, const admm_layer *l, bool add)
 {
-    tally_gemm_nn((tally_product){a->n, l->in, l->out}, a->r, l->w, add, a->g);
+    tally_gemm_nn((tally_product){a->n, l->in, l->out}, a->r, l->w, add, l->g);
 }
 
 tally_status admm_round(admm *a, tally_real *v, size_t count)
@@ -85,15 +85,15 @@ static void add(size_t n, double factor, const tally_real *d, tally_real *x)
 
 /* ---- p of pdADMM, a of dlADMM and mDLAM ---- */
 
-/* a->trial <- bound(x - g / tau) - x */
+/* l->trial <- bound(x - g / tau) - x */
 static tally_status try_bound(admm *a, const admm_layer *l, const admm_bound *bound,
                               double tau)
 {
     size_t n = a->n * l->in;
-    tally_real f = (tally_real)(1 / tau), *d = a->trial;
+    tally_real f = (tally_real)(1 / tau), *d = l->trial;
 
     for (size_t i = 0; i < n; i++)
-        d[i] = l->p[i] - f * a->g[i];
+        d[i] = l->p[i] - f * l->g[i];
     if (bound->grid) TALLY_TRY(admm_round(a, d, n));
     for (size_t i = 0; !bound->grid && i < n; i++)
         d[i] = d[i] < bound->low[i]    ? bound->low[i]
@@ -104,57 +104,91 @@ static tally_status try_bound(admm *a, const admm_layer *l, const admm_bound *bo
     return TALLY_OK;
 }
 
-/* sums: |d|^2 and |W d|^2 of the team, and a->gw <- W d. */
-static tally_status measure_move(admm *a, const admm_layer *l, const tally_real *d,
+/* sums: |d|^2 and |W d|^2 of this rank's rows, and l->gw <- W d; d is g or a trial. */
+static tally_status measure_move(admm *a, const admm_layer *l, const admm_bound *bound,
                                  double sums[2])
 {
-    tally_gemm_nt((tally_product){a->n, l->out, l->in}, d, l->w, false, a->gw);
+    const tally_real *d = l->phase == ADMM_TRIAL ? l->trial : l->g;
+
+    if (l->phase == ADMM_TRIAL) TALLY_TRY(try_bound(a, l, bound, l->tau));
+    tally_gemm_nt((tally_product){a->n, l->out, l->in}, d, l->w, false, l->gw);
     sums[0] = admm_dot(d, d, a->n * l->in);
-    sums[1] = admm_dot(a->gw, a->gw, a->n * l->out);
-    return admm_sum_team(a, sums, 2);
+    sums[1] = admm_dot(l->gw, l->gw, a->n * l->out);
+    return TALLY_OK;
+}
+
+/* square: |g|^2; curvature: Q(g).  With a bound, that step is the first trial. */
+static void take_gradient_step(admm *a, admm_layer *l, bool bounded, double square,
+                               double curvature)
+{
+    l->tau = admm_step(a, square > 0 ? curvature / square : 0);
+    l->phase = bounded && !isinf(l->tau) ? ADMM_TRIAL : ADMM_MOVED;
+    if (bounded || isinf(l->tau)) return;
+    l->moved = square / (l->tau * l->tau);
+    add(a->n * l->in, -1 / l->tau, l->g, l->p);
+    add(a->n * l->out, -1 / l->tau, l->gw, l->y);
 }
 
 /* The step depends on d, and d on the step: each trial is measured.  A move of nothing
- * meets the test, so the loop ends.  An exact step meets it with equality, which
+ * meets the test, so the trials end.  An exact step meets it with equality, which
  * rounding must not turn into half a step. */
-static tally_status move_within(admm *a, admm_layer *l, double scale, double pull,
-                                const admm_bound *bound)
+static tally_status judge_trial(admm *a, admm_layer *l, const admm_bound *bound,
+                                double square, double curvature)
 {
-    double sums[2],
-        limit = a->o->variant == ADMM_RELEASED ? ldexp(20, 11) : (double)INFINITY;
+    double limit = a->o->variant == ADMM_RELEASED ? ldexp(20, 11) : (double)INFINITY;
 
-    for (;; l->tau *= 2) {
-        TALLY_TRY(try_bound(a, l, bound, l->tau));
-        TALLY_TRY(measure_move(a, l, a->trial, sums));
-        if (scale * sums[1] + pull * sums[0] <= l->tau * sums[0] * (1 + 1e-6)) break;
-        if (l->tau >= limit) return TALLY_OK;
+    if (!(curvature <= l->tau * square * (1 + 1e-6))) {
+        if (l->tau < limit)
+            l->tau *= 2;
+        else
+            l->phase = ADMM_MOVED;
+        return TALLY_OK;
     }
-    l->moved = sums[0];
-    add(a->n * l->in, 1, a->trial, l->p);
-    add(a->n * l->out, 1, a->gw, l->y);
+    l->phase = ADMM_MOVED;
+    l->moved = square;
+    add(a->n * l->in, 1, l->trial, l->p);
+    add(a->n * l->out, 1, l->gw, l->y);
     /* x + (level - x) may be off by a rounding; what travels is the level. */
     return bound->grid ? admm_round(a, l->p, a->n * l->in) : TALLY_OK;
 }
 
-tally_status admm_descend_input(admm *a, admm_layer *l, double scale, double pull,
-                                const admm_bound *bound)
+/* One sum over the team for all layers that have not moved; *count: how many they were. */
+static tally_status descend_once(admm *a, admm_layers layers, double scale, double pull,
+                                 const admm_bound *bound, size_t *count)
 {
-    double sums[2];
+    double *sums = a->column;
+
+    *count = 0;
+    for (size_t i = 0; i < layers.count; i++)
+        if (layers.at[i]->phase != ADMM_MOVED)
+            TALLY_TRY(measure_move(a, layers.at[i], bound, sums + 2 * (*count)++));
+    if (*count) TALLY_TRY(admm_sum_team(a, sums, 2 * *count));
+    for (size_t i = 0; i < layers.count; i++) {
+        admm_layer *l = layers.at[i];
+
+        if (l->phase == ADMM_MOVED) continue;
+        double curvature = scale * sums[1] + pull * sums[0];
+
+        if (l->phase == ADMM_CURVATURE)
+            take_gradient_step(a, l, bound != NULL, sums[0], curvature);
+        else
+            TALLY_TRY(judge_trial(a, l, bound, sums[0], curvature));
+        sums += 2;
+    }
+    return TALLY_OK;
+}
+
+tally_status admm_descend_inputs(admm *a, admm_layers layers, double scale, double pull,
+                                 const admm_bound *bound)
+{
     bool exact = a->o->step == ADMM_EXACT && a->o->variant == ADMM_SPEC;
 
-    if (bound && !exact) {
-        l->tau = a->o->variant == ADMM_RELEASED ? 20 : 0x1p-10;
-        return move_within(a, l, scale, pull, bound);
+    for (size_t i = 0; i < layers.count; i++) {
+        layers.at[i]->phase = bound && !exact ? ADMM_TRIAL : ADMM_CURVATURE;
+        layers.at[i]->tau = a->o->variant == ADMM_RELEASED ? 20 : 0x1p-10;
     }
-    TALLY_TRY(measure_move(a, l, a->g, sums));
-    double ratio = sums[0] > 0 ? (scale * sums[1] + pull * sums[0]) / sums[0] : 0;
-
-    l->tau = admm_step(a, ratio);
-    if (bound) return isinf(l->tau) ? TALLY_OK : move_within(a, l, scale, pull, bound);
-    if (isinf(l->tau)) return TALLY_OK;
-    l->moved = sums[0] / (l->tau * l->tau);
-    add(a->n * l->in, -1 / l->tau, a->g, l->p);
-    add(a->n * l->out, -1 / l->tau, a->gw, l->y);
+    for (size_t count = layers.count; count > 0;)
+        TALLY_TRY(descend_once(a, layers, scale, pull, bound, &count));
     return TALLY_OK;
 }
 
@@ -162,7 +196,7 @@ tally_status admm_move_input(admm *a, admm_layer *l, double scale, double pull,
                              const admm_bound *bound)
 {
     admm_pull_back(a, l, true);
-    return admm_descend_input(a, l, scale, pull, bound);
+    return admm_descend_inputs(a, (admm_layers){&l, 1}, scale, pull, bound);
 }
 
 tally_status admm_move_activation(admm *a, admm_layer *l, double scale,
@@ -173,64 +207,109 @@ tally_status admm_move_activation(admm *a, admm_layer *l, double scale,
 
     admm_residual(a, above, scale, minus);
     for (size_t i = 0; i < a->n * l->out; i++)
-        a->g[i] = nu * (above->p[i] - admm_apply(l, l->z[i]));
+        above->g[i] = nu * (above->p[i] - admm_apply(l, l->z[i]));
     return admm_move_input(a, above, scale, a->scalars->nu, NULL);
 }
 
 /* ---- W and b ---- */
 
-/* a->gw <- G p.  Of layer 1 with few rows G p = r^T (X X^T) + mu W X, which reads no
- * vector of the samples' width. */
+/* l->gw <- G p.  Of layer 1 with few rows G p = r^T (X X^T) + mu W X, which reads no
+ * vector of the samples' width.  There is no team then, so a->r is still this layer's. */
 static void weights_product(admm *a, const admm_layer *l, double mu)
 {
     if (!(l->index == 1 && a->gram)) {
-        tally_gemm_nt((tally_product){a->n, l->out, l->in}, l->p, a->gradient, false,
-                      a->gw);
+        tally_gemm_nt((tally_product){a->n, l->out, l->in}, l->p, l->gradient, false,
+                      l->gw);
         return;
     }
-    tally_gemm_nn((tally_product){a->n, l->out, a->n}, a->gram, a->r, false, a->gw);
-    if (mu > 0) add(a->n * l->out, mu, l->y, a->gw);
+    tally_gemm_nn((tally_product){a->n, l->out, a->n}, a->gram, a->r, false, l->gw);
+    if (mu > 0) add(a->n * l->out, mu, l->y, l->gw);
+}
+
+/* fit: |G p|^2 of the team. */
+static void take_weights_step(admm *a, admm_layer *l, double scale, double fit,
+                              bool proximal)
+{
+    size_t length = l->out * l->in;
+    double mu = a->o->mu, norm = admm_dot(l->gradient, l->gradient, length);
+    double ratio = norm > 0 ? scale * fit / norm : 0, more = norm > 0 ? mu : 0;
+
+    l->theta = admm_step(a, proximal ? ratio : ratio + more);
+    if (isinf(l->theta)) return;
+    double move = -1 / (l->theta + (proximal ? mu : 0));
+
+    l->moved = norm * move * move;
+    add(length, move, l->gradient, l->w);
+    add(a->n * l->out, move, l->gw, l->y);
+}
+
+static tally_status move_weights(admm *a, admm_layers layers, double scale,
+                                 const tally_real *minus, bool proximal)
+{
+    double *fits = a->column, mu = a->o->mu;
+
+    for (size_t i = 0; i < layers.count; i++) {
+        const admm_layer *l = layers.at[i];
+
+        admm_residual(a, l, scale, minus);
+        tally_gemm_tn((tally_product){l->out, l->in, a->n}, a->r, l->p, false,
+                      l->gradient);
+    }
+    TALLY_TRY(admm_sum_gradients(a, layers));
+    for (size_t i = 0; i < layers.count; i++) {
+        const admm_layer *l = layers.at[i];
+
+        if (mu > 0) add(l->out * l->in, mu, l->w, l->gradient);
+        weights_product(a, l, mu);
+        fits[i] = admm_dot(l->gw, l->gw, a->n * l->out);
+    }
+    TALLY_TRY(admm_sum_team(a, fits, layers.count));
+    for (size_t i = 0; i < layers.count; i++)
+        take_weights_step(a, layers.at[i], scale, fits[i], proximal);
+    return TALLY_OK;
+}
+
+static tally_status move_biases(admm *a, admm_layers layers, double scale,
+                                const tally_real *minus)
+{
+    double *sums = a->column;
+
+    for (size_t i = 0; i < layers.count; i++) {
+        const admm_layer *l = layers.at[i];
+
+        admm_residual(a, l, scale, minus);
+        memset(sums, 0, l->out * sizeof *sums);
+        admm_loops_used()->add_columns((admm_size){a->n, l->out}, a->r, sums);
+        sums += l->out;
+    }
+    TALLY_TRY(admm_sum_team(a, a->column, (size_t)(sums - a->column)));
+    sums = a->column;
+    for (size_t i = 0; i < layers.count; i++)
+        for (size_t j = 0; j < layers.at[i]->out; j++)
+            layers.at[i]->b[j] -= (tally_real)(*sums++ / scale / (double)a->total);
+    return TALLY_OK;
 }
 
 tally_status admm_move_weights(admm *a, admm_layer *l, double scale,
                                const tally_real *minus, bool proximal)
 {
-    size_t length = l->out * l->in;
-    double fit, mu = a->o->mu;
-
-    admm_residual(a, l, scale, minus);
-    tally_gemm_tn((tally_product){l->out, l->in, a->n}, a->r, l->p, false, a->gradient);
-    TALLY_TRY(admm_sum_gradient(a, length));
-    if (mu > 0) add(length, mu, l->w, a->gradient);
-    weights_product(a, l, mu);
-    fit = admm_dot(a->gw, a->gw, a->n * l->out);
-    TALLY_TRY(admm_sum_team(a, &fit, 1));
-    double norm = admm_dot(a->gradient, a->gradient, length);
-
-    double ratio = norm > 0 ? scale * fit / norm : 0, more = norm > 0 ? mu : 0;
-
-    l->theta = admm_step(a, proximal ? ratio : ratio + more);
-    if (isinf(l->theta)) return TALLY_OK;
-    double move = -1 / (l->theta + (proximal ? mu : 0));
-
-    l->moved = norm * move * move;
-    add(length, move, a->gradient, l->w);
-    add(a->n * l->out, move, a->gw, l->y);
-    return TALLY_OK;
+    return move_weights(a, (admm_layers){&l, 1}, scale, minus, proximal);
 }
 
 tally_status admm_move_bias(admm *a, admm_layer *l, double scale,
                             const tally_real *minus)
 {
-    double *sums = a->column;
+    return move_biases(a, (admm_layers){&l, 1}, scale, minus);
+}
 
-    admm_residual(a, l, scale, minus);
-    memset(sums, 0, l->out * sizeof *sums);
-    admm_loops_used()->add_columns((admm_size){a->n, l->out}, a->r, sums);
-    TALLY_TRY(admm_sum_team(a, sums, l->out));
-    for (size_t j = 0; j < l->out; j++)
-        l->b[j] -= (tally_real)(sums[j] / scale / (double)a->total);
-    return TALLY_OK;
+tally_status admm_move_all_weights(admm *a, admm_layers layers, double scale)
+{
+    return move_weights(a, layers, scale, NULL, false);
+}
+
+tally_status admm_move_all_biases(admm *a, admm_layers layers)
+{
+    return move_biases(a, layers, 1, NULL);
 }
 
 /* ---- z of a hidden layer ---- */

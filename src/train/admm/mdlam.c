@@ -147,7 +147,7 @@ static tally_status move_a(admm *a, admm_layer *above)
     const admm_bound box = {.low = above->low, .high = above->high};
 
     admm_residual(a, above, a->scalars->rho, NULL);
-    memset(a->g, 0, a->n * above->in * sizeof *a->g);
+    memset(above->g, 0, a->n * above->in * sizeof *above->g);
     return admm_move_input(a, above, a->scalars->rho, 0, &box);
 }
 

@@ -23,7 +23,8 @@
  * A rank has a block of layers, and goes through it from the last to the first, since
  * q and u of a layer wait for p of the layer above.  Half way it updates p of its first
  * layer, so that q of the block below was under way for half an iteration, and p is for
- * the other half; its last layer waits with z, q and u for p from above.  Four products
+ * the other half; its last layer waits with z, q and u for p from above.  So an iteration
+ * takes two hops, p down and q up, for any number of ranks.  Four products
  * of 2 n n_l n_{l-1} a layer, two in layer 1; 5 matrices of n n_l values, of which an
  * iteration reads or writes 35 beside the products. */
 
@@ -81,35 +82,46 @@ static tally_status take_q(admm *a)
 }
 
 /* q from below is needed after the first of two products. */
-static tally_status update_p(admm *a, admm_layer *l)
+static tally_status find_p_gradient(admm *a, admm_layer *l)
 {
-    static const admm_bound grid = {.grid = true};
-    bool quantised = a->o->quantize == ADMM_P || a->o->quantize == ADMM_PQ;
-    double nu = a->scalars->nu, rho = a->scalars->rho;
-
     admm_solve_for(a, "p", l);
-    admm_residual(a, l, nu, NULL);
+    admm_residual(a, l, a->scalars->nu, NULL);
     admm_pull_back(a, l, false);
     spend(a, l, 0.25);
     if (is_first(a, l)) TALLY_TRY(take_q(a));
     admm_check_begin(a, l);
-    admm_loops_used()->pull(a->n * l->in, (tally_real)rho,
-                            (admm_cut){l->p, l->q_below, l->u_below}, a->g);
-    if (is_first(a, l)) TALLY_TRY(admm_sent(a, &a->p_down));
-    TALLY_TRY(admm_descend_input(a, l, nu, rho, quantised ? &grid : NULL));
-    spend(a, l, 0.25);
-    return admm_check_step(a, l, 'p');
+    admm_loops_used()->pull(a->n * l->in, (tally_real)a->scalars->rho,
+                            (admm_cut){l->p, l->q_below, l->u_below}, l->g);
+    return is_first(a, l) ? admm_sent(a, &a->p_down) : TALLY_OK;
 }
 
-static tally_status update_w_b(admm *a, admm_layer *l)
+/* Steps are checked only where layers take them one by one. */
+static tally_status update_p(admm *a, admm_layers layers)
 {
+    static const admm_bound grid = {.grid = true};
+    bool quantised = a->o->quantize == ADMM_P || a->o->quantize == ADMM_PQ;
+
+    for (size_t i = layers.count; i-- > 0;)
+        TALLY_TRY(find_p_gradient(a, layers.at[i]));
+    TALLY_TRY(admm_descend_inputs(a, layers, a->scalars->nu, a->scalars->rho,
+                                  quantised ? &grid : NULL));
+    for (size_t i = 0; i < layers.count; i++)
+        spend(a, layers.at[i], 0.25);
+    return admm_check_step(a, layers.at[0], 'p');
+}
+
+static tally_status update_w_b(admm *a, admm_layers layers)
+{
+    const admm_layer *l = layers.at[0];
+
     admm_solve_for(a, "W, b", l);
     admm_check_begin(a, l);
-    TALLY_TRY(admm_move_weights(a, l, a->scalars->nu, NULL, false));
+    TALLY_TRY(admm_move_all_weights(a, layers, a->scalars->nu));
     TALLY_TRY(admm_check_step(a, l, 'W'));
     TALLY_TRY(admm_poll(a));
-    TALLY_TRY(admm_move_bias(a, l, 1, NULL));
-    spend(a, l, l->index > 1 ? 0.5 : 1);
+    TALLY_TRY(admm_move_all_biases(a, layers));
+    for (size_t i = 0; i < layers.count; i++)
+        spend(a, layers.at[i], layers.at[i]->index > 1 ? 0.5 : 1);
     return admm_check_step(a, l, 'b');
 }
 
@@ -178,27 +190,59 @@ static tally_status update_z_q_u(admm *a, admm_layer *l)
 /* ---- one iteration of this rank's layers ---- */
 
 /* p of the first layer leaves at once, and q from below is awaited for next time. */
-static tally_status update_first_p(admm *a)
+static tally_status send_first_p(admm *a)
 {
     admm_layer *l = a->chain[a->first];
     int below = a->chain[a->first - 1]->owner;
 
-    TALLY_TRY(update_p(a, l));
     TALLY_TRY(admm_send(a, &a->p_down, below, P_TAG, l->p, a->n * l->in));
     TALLY_TRY(admm_await(a, &a->q_down, below, Q_TAG, l->q_copy, a->n * l->in));
     a->arriving = true;
     return TALLY_OK;
 }
 
-/* Layer 1 has no p. */
-static tally_status update_layer(admm *a, admm_layer *l)
+/* The layers [first, end) of the chain. */
+static admm_layers layers_of(const admm *a, size_t first, size_t end)
 {
-    if (l->index > 1 && !is_first(a, l)) TALLY_TRY(update_p(a, l));
+    return (admm_layers){a->chain + first, end - first};
+}
+
+/* What follows p. */
+static tally_status update_rest(admm *a, admm_layers layers)
+{
     TALLY_TRY(admm_poll(a));
-    TALLY_TRY(update_w_b(a, l));
-    if (!l->q) TALLY_TRY(update_last_z(a, l));
-    if (l->q && !is_cut(a, l)) TALLY_TRY(update_z_q_u(a, l));
+    TALLY_TRY(update_w_b(a, layers));
+    for (size_t i = layers.count; i-- > 0;) {
+        admm_layer *l = layers.at[i];
+
+        if (!l->q) TALLY_TRY(update_last_z(a, l));
+        if (l->q && !is_cut(a, l)) TALLY_TRY(update_z_q_u(a, l));
+    }
     return admm_poll(a);
+}
+
+static tally_status update_one_by_one(admm *a)
+{
+    size_t half = a->first + (a->end - a->first - 1) / 2;
+
+    for (size_t i = a->end; i-- > a->first;) {
+        if (i == half && a->first > 0) {
+            TALLY_TRY(update_p(a, layers_of(a, a->first, a->first + 1)));
+            TALLY_TRY(send_first_p(a));
+        }
+        if (i > a->first) TALLY_TRY(update_p(a, layers_of(a, i, i + 1)));
+        TALLY_TRY(update_rest(a, layers_of(a, i, i + 1)));
+    }
+    return TALLY_OK;
+}
+
+/* The same bits, in the order that takes the fewest sums over a team.  Layer 1 has no p. */
+static tally_status update_together(admm *a)
+{
+    if (a->end > 1)
+        TALLY_TRY(update_p(a, layers_of(a, a->first ? a->first : 1, a->end)));
+    if (a->first > 0) TALLY_TRY(send_first_p(a));
+    return update_rest(a, layers_of(a, a->first, a->end));
 }
 
 /* Once p of the layer above is there; q leaves at once. */
@@ -215,7 +259,6 @@ static tally_status finish_cut(admm *a)
 
 static tally_status iterate(admm *a, uint64_t iteration)
 {
-    size_t half = a->first + (a->end - a->first - 1) / 2;
     bool top = a->end == a->depth;
 
     if (a->first == a->end) return TALLY_OK;
@@ -226,10 +269,7 @@ static tally_status iterate(admm *a, uint64_t iteration)
         TALLY_TRY(admm_await(a, &a->p_up, a->chain[a->end]->owner, P_TAG,
                              a->chain[a->end - 1]->p_copy,
                              a->n * a->chain[a->end - 1]->out));
-    for (size_t i = a->end; i-- > a->first;) {
-        if (i == half && a->first > 0) TALLY_TRY(update_first_p(a));
-        TALLY_TRY(update_layer(a, a->chain[i]));
-    }
+    TALLY_TRY(a->together ? update_together(a) : update_one_by_one(a));
     if (!top) TALLY_TRY(finish_cut(a));
     TALLY_TRY(admm_poll(a));
     for (size_t i = a->first; a->o->check && i < a->end; i++)

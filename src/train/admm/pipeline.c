@@ -22,7 +22,8 @@ int admm_peer(const admm *a, int group)
 static void look(admm *a, bool waited)
 {
     double now = tally_now(a->comm);
-    bool sending = a->p_down.request.active || a->q_up.request.active;
+    bool sending = pipeline_message_is_under_way(&a->p_down.message) ||
+                   pipeline_message_is_under_way(&a->q_up.message);
 
     if (waited)
         a->exposed += now - a->seen;
@@ -31,11 +32,11 @@ static void look(admm *a, bool waited)
     a->seen = now;
 }
 
-static tally_status wait_for(admm *a, admm_wire *wire, tally_note *note)
+static tally_status wait_for(admm *a, admm_wire *wire)
 {
     look(a, false);
     double begin = a->seen;
-    TALLY_TRY(tally_wait(a->comm, &wire->request, note));
+    TALLY_TRY(pipeline_message_wait(&wire->message));
     look(a, true);
     tally_trace_interrupt(a->comm->trace, "wait", begin, a->seen);
     a->spent.wait += a->seen - begin;
@@ -56,15 +57,14 @@ void admm_solve_for(const admm *a, const char *unknowns, const admm_layer *l)
 
 tally_status admm_poll(admm *a)
 {
-    bool done;
-
     look(a, false);
-    TALLY_TRY(tally_poll(a->comm));
-    if (a->p_down.request.active)
-        TALLY_TRY(tally_test(a->comm, &a->p_down.request, &done, NULL));
-    if (a->q_up.request.active)
-        TALLY_TRY(tally_test(a->comm, &a->q_up.request, &done, NULL));
-    return TALLY_OK;
+    return tally_poll(a->comm);
+}
+
+static size_t max_bytes(const admm *a, const admm_wire *wire, size_t count)
+{
+    return wire->codes ? tally_codec_bound(&a->grid, count)
+                       : count * sizeof(tally_real);
 }
 
 tally_status admm_send(admm *a, admm_wire *wire, int to, int tag, const tally_real *v,
@@ -81,7 +81,8 @@ tally_status admm_send(admm *a, admm_wire *wire, int to, int tag, const tally_re
         TALLY_TRY(tally_codec_encode(&a->grid, piece, v, wire->codes, &bytes));
         p = wire->codes;
     }
-    TALLY_TRY(tally_isend(a->comm, admm_peer(a, to), tag, p, bytes, &wire->request));
+    TALLY_TRY(pipeline_message_send(&wire->message, a->comm, admm_peer(a, to), tag, p,
+                                    bytes, max_bytes(a, wire, count)));
     double end = tally_now(a->comm);
     tally_trace_interrupt(a->comm->trace, "encode", begin, end);
     a->spent.encode += end - begin;
@@ -91,27 +92,24 @@ tally_status admm_send(admm *a, admm_wire *wire, int to, int tag, const tally_re
 tally_status admm_await(admm *a, admm_wire *wire, int from, int tag, tally_real *v,
                         size_t count)
 {
-    size_t bytes = wire->codes ? tally_codec_bound(&a->grid, count) : count * sizeof *v;
+    size_t bytes = max_bytes(a, wire, count);
 
-    return tally_irecv(a->comm, admm_peer(a, from), tag,
-                       wire->codes ? (void *)wire->codes : v, bytes, &wire->request);
+    return pipeline_message_receive(&wire->message, a->comm, admm_peer(a, from), tag,
+                                    wire->codes ? (void *)wire->codes : v, bytes);
 }
 
 tally_status admm_sent(admm *a, admm_wire *wire)
 {
-    if (!wire->request.active) return TALLY_OK;
-    return wait_for(a, wire, NULL);
+    return pipeline_message_is_under_way(&wire->message) ? wait_for(a, wire) : TALLY_OK;
 }
 
 tally_status admm_arrive(admm *a, admm_wire *wire, tally_real *v, size_t count)
 {
-    tally_note note;
-
-    TALLY_TRY(wait_for(a, wire, &note));
+    TALLY_TRY(wait_for(a, wire));
     if (!wire->codes) return TALLY_OK;
     double begin = a->seen;
     TALLY_TRY(tally_codec_decode(&a->grid, (tally_piece){.count = count}, wire->codes,
-                                 note.bytes, v));
+                                 pipeline_message_bytes(&wire->message), v));
     double end = tally_now(a->comm);
     tally_trace_interrupt(a->comm->trace, "decode", begin, end);
     a->spent.decode += end - begin;

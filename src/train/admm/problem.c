@@ -76,14 +76,33 @@ static void open_layer(admm *a, admm_layer *l)
     if (l->index < a->count) l->p_copy = admm_room(a, out);
 }
 
+/* Layers that step together need a workspace each; one of them takes the common one. */
+static void open_layer_workspaces(admm *a)
+{
+    bool is_taken = false;
+
+    for (admm_layer *l = a->layers; l < a->layers + a->count; l++) {
+        if (l->owner != a->group) continue;
+        const size_t in = l->index > 1 ? a->n * l->in : 0;
+
+        l->g = is_taken ? admm_room(a, in) : a->g;
+        l->gw = is_taken ? admm_room(a, a->n * l->out) : a->gw;
+        l->gradient = is_taken ? admm_room(a, l->in * l->out) : a->gradient;
+        l->trial =
+            is_taken && a->o->quantize != ADMM_NONE ? admm_room(a, in) : a->trial;
+        is_taken = a->together;
+    }
+}
+
 static void open_room(admm *a)
 {
-    size_t in = 1, out = 1, length = 1;
+    size_t in = 1, out = 1, length = 1, outputs = 0;
 
     for (const admm_layer *l = a->layers; l < a->layers + a->count; l++) {
         if (l->owner != a->group) continue;
         if (l->index > 1) in = tally_max(in, l->in);
         out = tally_max(out, l->out);
+        outputs += l->out;
         length = tally_max(length, l->in * l->out);
     }
     a->r = admm_room(a, a->n * out);
@@ -91,7 +110,9 @@ static void open_room(admm *a)
     a->gw = admm_room(a, a->n * out);
     a->gradient = admm_room(a, length);
     a->trial = admm_room(a, a->n * tally_max(in, out));
-    a->column = tally_arena_allocate(&a->arena, 8 * a->widest, sizeof *a->column);
+    a->column = tally_arena_allocate(&a->arena, tally_max(8 * a->widest, 2 * outputs),
+                                     sizeof *a->column);
+    open_layer_workspaces(a);
     if (!a->o->check) return;
     a->before_z = admm_room(a, a->n * out);
     a->before_b = admm_room(a, out);
@@ -124,12 +145,25 @@ static tally_status open_grid(admm *a)
     return TALLY_OK;
 }
 
+static tally_status open_wires(admm *a)
+{
+    if (a->groups == 1 || a->counted) return TALLY_OK;
+    a->weight_requests = tally_arena_allocate(&a->arena, 2 * (size_t)a->comm->size,
+                                              sizeof(tally_request));
+    TALLY_TRY(pipeline_message_open(&a->p_down.message, a->comm));
+    TALLY_TRY(pipeline_message_open(&a->p_up.message, a->comm));
+    TALLY_TRY(pipeline_message_open(&a->q_up.message, a->comm));
+    return pipeline_message_open(&a->q_down.message, a->comm);
+}
+
 tally_status admm_open(admm *a, const admm_shape *shapes, size_t count, size_t n,
                        const int32_t *label)
 {
     a->count = count;
     a->n = n;
     a->label = label;
+    a->together =
+        a->between_hosts && a->team_size > 1 && !a->method->sequential && !a->o->check;
     if (!a->total) a->total = n;
     a->layers = tally_arena_allocate(&a->arena, count, sizeof *a->layers);
     a->chain = tally_arena_allocate(&a->arena, count, sizeof *a->chain);
@@ -147,6 +181,7 @@ tally_status admm_open(admm *a, const admm_shape *shapes, size_t count, size_t n
     }
     open_room(a);
     TALLY_TRY(open_grid(a));
+    TALLY_TRY(open_wires(a));
     if (a->method->open) a->method->open(a);
     if (a->arena.failed) return no_memory(a);
     a->scalars->nu = a->o->nu;
@@ -169,6 +204,10 @@ tally_status admm_take_samples(admm *a)
 /* The state's arrays are freed by whoever lent it. */
 void admm_close(admm *a)
 {
+    pipeline_message_close(&a->p_down.message);
+    pipeline_message_close(&a->p_up.message);
+    pipeline_message_close(&a->q_up.message);
+    pipeline_message_close(&a->q_down.message);
     tally_codec_close(&a->grid);
     tally_arena_free(&a->arena);
     *a = (admm){0};

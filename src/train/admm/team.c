@@ -2,7 +2,11 @@
  *
  * What an update sums over samples is summed over the team as well: the gradient of W
  * and a few scalars.  Everything else belongs to one sample.  Each rank of a team ends
- * with the same bits of W and b. */
+ * with the same bits of W and b.
+ *
+ * The four sums of a layer's iteration depend on each other, but in pdADMM not on those of
+ * other layers.  Between hosts the layers therefore step together, and an iteration takes
+ * four sums however many there are. */
 
 #include "base/scalar.h"
 #include "comm/collective/in_order.h"
@@ -10,38 +14,59 @@
 
 #include <string.h>
 
-enum { GRADIENT_NUMBER = 10, SCALARS_NUMBER = 11 }; /* of the exchange channel */
+/* Of the exchange channel; each further gradient takes the next. */
+enum { SCALARS_NUMBER = 8, COLUMNS_NUMBER = 9, GRADIENT_NUMBER = 10 };
 
+/* All sums are opened for the longest W, so that a layer's bits do not depend on which of
+ * them it uses. */
 tally_status admm_open_team(admm *a)
 {
-    size_t longest = 1, widest = tally_max(a->widest, 4);
+    size_t longest = 1, own = 0, outputs = 0;
 
     if (!a->team) return TALLY_OK;
-    for (size_t i = 0; i < a->count; i++)
-        longest = tally_max(longest, a->layers[i].in * a->layers[i].out);
-    a->team_sums = tally_arena_allocate(&a->arena, widest, sizeof *a->team_sums);
-    if (!a->team_sums) return TALLY_FAIL(MEMORY, "no memory for the sums of a layer");
-    TALLY_TRY(tally_sum_open(&a->sum, a->team, TALLY_EXCHANGE, GRADIENT_NUMBER,
-                             TALLY_SUM_AUTO, longest));
-    return tally_gather_open(&a->scalar_sums, a->team, TALLY_EXCHANGE, SCALARS_NUMBER,
-                             widest * sizeof(double));
+    for (const admm_layer *l = a->layers; l < a->layers + a->count; l++) {
+        longest = tally_max(longest, l->in * l->out);
+        own += l->owner == a->group;
+        outputs += l->owner == a->group ? l->out : 0;
+    }
+    const size_t count = a->together ? own : 1, scalars = tally_max(2 * count, 4);
+    const size_t columns = tally_max(a->together ? outputs : a->widest, scalars);
+
+    a->team_sums = tally_arena_allocate(&a->arena, columns, sizeof *a->team_sums);
+    a->sums = tally_arena_allocate(&a->arena, count, sizeof *a->sums);
+    TALLY_TRY(tally_arena_check(&a->arena, "the sums of %zu layers", count));
+    a->sum_count = count;
+    for (size_t i = 0; i < count; i++)
+        TALLY_TRY(tally_sum_open(&a->sums[i], a->team, TALLY_EXCHANGE,
+                                 GRADIENT_NUMBER + (int)i, TALLY_SUM_AUTO, longest));
+    TALLY_TRY(tally_gather_open(&a->scalar_sums, a->team, TALLY_EXCHANGE,
+                                SCALARS_NUMBER, scalars * sizeof(double)));
+    return tally_gather_open(&a->column_sums, a->team, TALLY_EXCHANGE, COLUMNS_NUMBER,
+                             columns * sizeof(double));
 }
 
 void admm_close_team(admm *a)
 {
     if (!a->team) return;
-    tally_sum_close(&a->sum);
+    for (size_t i = 0; i < a->sum_count; i++)
+        tally_sum_close(&a->sums[i]);
     tally_gather_close(&a->scalar_sums);
+    tally_gather_close(&a->column_sums);
     tally_comm_close(a->team);
     a->team = NULL;
 }
 
-tally_status admm_sum_gradient(admm *a, size_t length)
+tally_status admm_sum_gradients(admm *a, admm_layers layers)
 {
     if (!a->team) return TALLY_OK;
     double begin = tally_now(a->comm);
-    TALLY_TRY(tally_sum_start(&a->sum, a->gradient, length));
-    TALLY_TRY(tally_sum_wait(&a->sum));
+    for (size_t i = 0; i < layers.count; i++) {
+        const admm_layer *l = layers.at[i];
+
+        TALLY_TRY(tally_sum_start(&a->sums[i], l->gradient, l->in * l->out));
+    }
+    for (size_t i = 0; i < layers.count; i++)
+        TALLY_TRY(tally_sum_wait(&a->sums[i]));
     a->spent.wait += tally_now(a->comm) - begin;
     return TALLY_OK;
 }
@@ -50,9 +75,13 @@ tally_status admm_sum_gradient(admm *a, size_t length)
 tally_status admm_sum_team(admm *a, double *sums, size_t count)
 {
     if (!a->team) return TALLY_OK;
-    memcpy(a->team_sums, sums, count * sizeof *sums);
+    const size_t bytes = count * sizeof *sums;
+    tally_gather *g =
+        bytes <= a->scalar_sums.record ? &a->scalar_sums : &a->column_sums;
+
+    memcpy(a->team_sums, sums, bytes);
     double begin = tally_now(a->comm);
-    TALLY_TRY(tally_gather_sums(&a->scalar_sums, a->team_sums, count, sums));
+    TALLY_TRY(tally_gather_sums(g, a->team_sums, count, sums));
     a->spent.wait += tally_now(a->comm) - begin;
     return TALLY_OK;
 }

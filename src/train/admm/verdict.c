@@ -4,7 +4,8 @@
  *     gather      all ranks: the sums of all layers
  *     verdict     added in the order of layers: the same bits for any pipeline
  *
- * 8 + 48 bytes a layer and rank, on the control channel. */
+ * 8 + 48 bytes a layer and rank, on the control channel.  No iteration needs the verdict
+ * of the one before, so the gather may travel while the next is computed. */
 
 #include "base/status.h"
 #include "train/admm/admm.h"
@@ -39,7 +40,7 @@ void admm_close_reports(admm_reports *r)
     *r = (admm_reports){0};
 }
 
-static tally_status not_finite(const admm *a, size_t layer)
+static tally_status not_finite(uint64_t iteration, size_t layer)
 {
     char sentence[256];
 
@@ -47,7 +48,7 @@ static tally_status not_finite(const admm *a, size_t layer)
         sentence, sizeof sentence,
         "iteration %llu: the variables of layer %zu are not finite; try another nu "
         "or rho, or --trainer.variant spec",
-        (unsigned long long)a->iteration + 1, layer);
+        (unsigned long long)iteration + 1, layer);
     return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", sentence), sentence);
 }
 
@@ -94,7 +95,7 @@ static tally_status read_reports(const admm_reports *r, const admm *a, admm_verd
         admm_terms t = terms_of(r, a, a->chain[i]);
         double share = a->method->lagrangian(a, &t);
 
-        if (!isfinite(share)) return not_finite(a, a->chain[i]->index);
+        if (!isfinite(share)) return not_finite(r->iteration, a->chain[i]->index);
         v->lagrangian += share;
         v->size += fabs(share) + 2 * fabs(t.dual);
         v->objective += a->method->objective(a, &t);
@@ -120,14 +121,19 @@ static tally_status check_descent(admm *a, const admm_verdict *v)
     return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", sentence), sentence);
 }
 
-tally_status admm_judge(admm_reports *r, admm *a, bool stop, admm_verdict *v)
+tally_status admm_send_report(admm_reports *r, admm *a, bool stop)
 {
     memset(r->mine, 0, r->all.record);
     r->mine->stop = stop;
     for (size_t i = a->first; i < a->end; i++)
         a->method->measure(a, a->chain[i], &r->mine->terms[a->chain[i]->index - 1]);
+    r->iteration = a->iteration;
+    return tally_gather_start(&r->all, r->mine);
+}
+
+tally_status admm_judge(admm_reports *r, admm *a, admm_verdict *v)
+{
     double begin = tally_now(a->comm);
-    TALLY_TRY(tally_gather_start(&r->all, r->mine));
     TALLY_TRY(tally_gather_wait(&r->all));
     a->spent.wait += tally_now(a->comm) - begin;
     TALLY_TRY(read_reports(r, a, v));

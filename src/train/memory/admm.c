@@ -39,7 +39,8 @@ static tally_status plan(const trainer_memory_job *job, const admm_options *o,
 {
     admm_shape shapes[ADMM_LAYERS_MOST];
     const size_t count = read_shapes(job->net, shapes);
-    admm a = {.o = o, .method = admm_method_of(o)};
+    admm a = {
+        .o = o, .method = admm_method_of(o), .between_hosts = !job->shares_memory};
     double all = 0;
 
     if (count == 0) return TALLY_OK;

@@ -19,6 +19,7 @@ typedef struct roles {
     const tally_server *options;
     const tally_consistency_ops *consistency;
     double servers, workers;
+    double ahead;     /* batches in flight of each worker, beyond the first */
     double buffers;   /* of a buffered consistency model, with their aggregate */
     bool overlap;     /* every rank serves and works */
     bool near, saves; /* ranks use a window; the run writes checkpoints */
@@ -70,6 +71,7 @@ static double server_vectors(const roles *r)
     double per_worker = r->push + r->reply + r->residual;
 
     if (!r->near) per_worker += 2; /* its gradient, and the weights that it knows */
+    per_worker += r->ahead * (1 + r->reply);
     if (r->consistency->need) per_worker += 1;
     if (is_coded && r->saves) per_worker += 2;
     return 2 + tally_compensate_adapts(r->options) +
@@ -80,8 +82,13 @@ static double worker_vectors(const roles *r)
 {
     const double own = r->near ? 0 : 1 + r->overlap;
 
-    return own + (r->consistency->local ? 3 : 0) + r->push + r->reply + r->residual +
-           r->workspace / r->servers;
+    const double local = r->consistency->local ? 3 : 0;
+    const double per_batch = r->reply > 0 ? r->push + r->reply : 2;
+    /* Local steps do not receive in place while they overlap. */
+    const double staging = local > 0 && r->ahead > 0 && !(r->reply > 0);
+
+    return own + local + r->push + r->reply + r->residual + r->ahead * per_batch +
+           staging + r->workspace / r->servers;
 }
 
 static void add_up(const trainer_memory_job *job, const roles *r, trainer_memory *m)
@@ -114,8 +121,12 @@ static tally_status plan(const trainer_memory_job *job, const tally_server *o,
     assert(r.consistency);
     TALLY_TRY(measure_coding(config->codec, &r));
     tally_options_get(&tally_trainer_server.about, o, "near", near);
-    r.near = job->shares_memory && job->ranks > 1 && strcmp(near, "shared") == 0 &&
-             !r.consistency->local && !tally_coding_wanted(config->codec);
+    r.ahead = o->in_flight ? (double)o->in_flight - 1
+                           : r.consistency->overlaps_by_default &&
+                                 !job->shares_memory && job->ranks > 1;
+    r.near = job->shares_memory && !(r.ahead > 0) && job->ranks > 1 &&
+             strcmp(near, "shared") == 0 && !r.consistency->local &&
+             !tally_coding_wanted(config->codec);
     add_up(job, &r, m);
     return TALLY_OK;
 }

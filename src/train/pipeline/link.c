@@ -44,6 +44,12 @@ static bool compresses(const pipeline_link *l)
     return l->training && l->codec.ops;
 }
 
+static size_t max_bytes(const pipeline_link *l)
+{
+    return compresses(l) ? tally_codec_bound(&l->codec, l->most)
+                         : l->most * sizeof(tally_real);
+}
+
 static int tag_of(const pipeline_link *l)
 {
     return TALLY_TAG(l->training ? TALLY_EXCHANGE : TALLY_STATE, LINK_NUMBER);
@@ -60,20 +66,17 @@ tally_status pipeline_link_expect(pipeline_link *l, size_t i)
     if (!l->depth) return TALLY_OK;
     link_buffer *b = &l->in[i % l->depth];
 
-    if (compresses(l))
-        return pipeline_message_receive(&b->message, l->comm, l->peer, tag_of(l),
-                                        b->encoded,
-                                        tally_codec_bound(&l->codec, l->most));
-    return pipeline_message_receive(&b->message, l->comm, l->peer, tag_of(l), b->values,
-                                    l->most * sizeof *b->values);
+    return pipeline_message_receive(&b->message, l->comm, l->peer, tag_of(l),
+                                    compresses(l) ? b->encoded : b->values,
+                                    max_bytes(l));
 }
 
 /* Values that were not finite cannot be decoded.  They become NaN again, so that the run
  * ends as any other that diverges. */
 static tally_status decode(pipeline_link *l, link_buffer *b, tally_piece piece)
 {
-    tally_status status = tally_codec_decode(&l->codec, piece, b->encoded,
-                                             b->message.request.bytes, b->values);
+    tally_status status = tally_codec_decode(
+        &l->codec, piece, b->encoded, pipeline_message_bytes(&b->message), b->values);
 
     if (status != TALLY_FORMAT) return status;
     tally_error_clear();
@@ -90,10 +93,10 @@ tally_status pipeline_link_receive(pipeline_link *l, size_t i, size_t rows)
 
     TALLY_TRY(pipeline_message_wait(&b->message));
     if (compresses(l)) return rows ? decode(l, b, piece_of(l, i, rows)) : TALLY_OK;
-    if (b->message.request.bytes == expected) return TALLY_OK;
+    if (pipeline_message_bytes(&b->message) == expected) return TALLY_OK;
     return TALLY_FAIL(MISMATCH,
                       "stage %d sent %zu bytes for micro-batch %zu, expected %zu",
-                      l->peer, b->message.request.bytes, i, expected);
+                      l->peer, pipeline_message_bytes(&b->message), i, expected);
 }
 
 tally_status pipeline_link_reserve(pipeline_link *l, size_t i, tally_real **values)
@@ -122,7 +125,7 @@ tally_status pipeline_link_send(pipeline_link *l, size_t i, size_t rows)
         l->sent.counted += bytes;
     }
     return pipeline_message_send(&b->message, l->comm, l->peer, tag_of(l),
-                                 encodes ? b->encoded : b->values, bytes);
+                                 encodes ? b->encoded : b->values, bytes, max_bytes(l));
 }
 
 tally_status pipeline_link_flush(pipeline_link *l)

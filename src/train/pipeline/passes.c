@@ -79,7 +79,7 @@ static tally_status run(request *r, const tally_batch *batch, net_boundary *b,
 static tally_real *saved_samples(const pipeline *p, size_t i)
 {
     return p->saved_samples +
-           i % p->next.depth * p->loader->capacity * p->net->source->features;
+           i % p->next.depth * p->loader->capacity * tally_loader_width(p->loader);
 }
 
 static tally_real *saved_buffers(const pipeline *p, size_t i)
@@ -94,7 +94,8 @@ static void save_inputs(pipeline *p, const tally_batch *batch)
            p->net->kept.length * sizeof(tally_real));
     if (p->stage == 0)
         memcpy(saved_samples(p, batch->index), batch->x,
-               batch->samples.count * p->net->source->features * sizeof(tally_real));
+               batch->samples.count * tally_loader_width(p->loader) *
+                   sizeof(tally_real));
 }
 
 /* The input of micro-batch i is no longer needed. */

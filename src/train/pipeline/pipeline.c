@@ -64,7 +64,7 @@ static tally_status allocate_saved(pipeline *p)
 {
     const size_t in_flight = p->next.depth;
     const size_t samples =
-        p->stage ? 0 : p->loader->capacity * p->net->source->features;
+        p->stage ? 0 : p->loader->capacity * tally_loader_width(p->loader);
 
     p->saved_samples =
         tally_arena_allocate(&p->arena, in_flight * samples, sizeof(tally_real));

@@ -10,7 +10,9 @@
  * Using Megatron-LM, 2021, arXiv:2104.04473.
  *
  * That order leaves no time for messages.  Between hosts each stage therefore runs one more
- * micro-batch ahead of the next (an eager schedule).  The result is the same. */
+ * micro-batch ahead of the next (an eager schedule).  Micro-batches that are short beside
+ * the latency need more: a stage with k in flight waits for m / k round trips in a step.  So
+ * it runs as far ahead as a small budget of memory allows.  The result is the same. */
 
 #ifndef TALLY_TRAIN_PIPELINE_SCHEDULE_H
 #define TALLY_TRAIN_PIPELINE_SCHEDULE_H
@@ -23,13 +25,15 @@ typedef struct pipeline_schedule {
     size_t micro_batches; /* in a step */
     bool may_have_more;   /* as with packed examples, whose lengths vary */
     bool eager;
+    size_t ahead; /* micro-batches that every stage but the last may have in flight */
 } pipeline_schedule;
 
 /* The most micro-batches that are between their forward and backward pass in a stage. */
 static inline size_t pipeline_in_flight(const pipeline_schedule *s, size_t stage)
 {
-    const size_t count = 1 + (s->stages - 1 - stage) * (s->eager ? 2 : 1);
+    size_t count = 1 + (s->stages - 1 - stage) * (s->eager ? 2 : 1);
 
+    if (stage + 1 < s->stages && count < s->ahead) count = s->ahead;
     return s->may_have_more || count < s->micro_batches ? count : s->micro_batches;
 }
 

@@ -64,7 +64,8 @@ static tally_status send(pipeline_tied *t, tied_tensor *x, const tally_real *v,
 
     if (training) t->sent[tally_comm_link(t->comm, x->peer)] += bytes;
     return pipeline_message_send(x->is_own ? &x->weights : &x->gradient, t->comm,
-                                 x->peer, tag_of(training), v + x->span.first, bytes);
+                                 x->peer, tag_of(training), v + x->span.first, bytes,
+                                 bytes);
 }
 
 static tally_status expect(pipeline_tied *t, tied_tensor *x, bool training)

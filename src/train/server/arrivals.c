@@ -2,6 +2,7 @@
  *
  *     tally arrivals 1, 4 workers
  *     push 2                          worker 2's gradient was taken in
+ *     overlap 2 3                     the same, and it holds 3 batches from here on
  *     lost 1                          worker 1 was given up
  *     back 1                          and spoke again
  *
@@ -27,6 +28,7 @@ static tally_status add(tally_arrivals *a, tally_arrival event)
 {
     TALLY_TRY(tally_array_reserve(&a->events, &a->room, a->count + 1, sizeof event));
     a->events[a->count++] = event;
+    if (event.in_flight > a->in_flight) a->in_flight = event.in_flight;
     return TALLY_OK;
 }
 
@@ -36,6 +38,9 @@ static tally_status read_line(tally_arrivals *a, const char *path, const char *l
     char word[8];
     tally_arrival event = {.worker = -1};
 
+    if (sscanf(line, "overlap %d %d", &event.worker, &event.in_flight) == 2 &&
+        event.worker >= 0 && event.worker < workers && event.in_flight > 1)
+        return add(a, event);
     if (sscanf(line, "%7s %d", word, &event.worker) == 2)
         for (int k = 0; k < WORDS; k++) {
             if (strcmp(word, words[k]) != 0) continue;
@@ -43,7 +48,8 @@ static tally_status read_line(tally_arrivals *a, const char *path, const char *l
             if (event.worker >= 0 && event.worker < workers) return add(a, event);
         }
     return TALLY_FAIL(
-        FORMAT, "%s: line %zu: expected push, lost or back, and a worker below %d",
+        FORMAT,
+        "%s: line %zu: expected push, overlap, lost or back, and a worker below %d",
         path, a->count + 2, workers);
 }
 
@@ -68,7 +74,7 @@ static tally_status read_all(tally_arrivals *a, const char *path, FILE *file,
 tally_status tally_arrivals_open(tally_arrivals *a, const char *record,
                                  const char *replay, int workers)
 {
-    *a = (tally_arrivals){.path = record, .replays = replay != NULL};
+    *a = (tally_arrivals){.path = record, .replays = replay != NULL, .in_flight = 1};
     if (replay) {
         FILE *file = fopen(replay, "r");
 
@@ -85,11 +91,16 @@ tally_status tally_arrivals_open(tally_arrivals *a, const char *record,
     return TALLY_OK;
 }
 
-tally_status tally_arrivals_note(tally_arrivals *a, tally_arrival_kind kind, int worker)
+tally_status tally_arrivals_note(tally_arrivals *a, tally_arrival event)
 {
-    if (a->file && fprintf(a->file, "%s %d\n", words[kind], worker) < 0)
-        return TALLY_FAIL(FILE, "cannot write %s: %s", a->path, strerror(errno));
-    return TALLY_OK;
+    if (!a->file) return TALLY_OK;
+    const int written =
+        event.in_flight
+            ? fprintf(a->file, "overlap %d %d\n", event.worker, event.in_flight)
+            : fprintf(a->file, "%s %d\n", words[event.kind], event.worker);
+
+    if (written >= 0) return TALLY_OK;
+    return TALLY_FAIL(FILE, "cannot write %s: %s", a->path, strerror(errno));
 }
 
 const tally_arrival *tally_arrivals_next(const tally_arrivals *a)

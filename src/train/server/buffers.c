@@ -35,33 +35,40 @@ tally_status tally_store_open_buffers(tally_store *s)
     size_t length = length_of(s), workers = (size_t)s->count;
 
     if (length == 0 || s->index > 0) return TALLY_OK;
-    s->buffers = tally_arena_allocate(&s->arena, 1 + 3 * workers, bytes_of(s));
+    s->buffers = tally_arena_allocate(&s->arena, 1 + 2 * workers, bytes_of(s));
     s->part_has_buffers = tally_arena_allocate(&s->arena, workers, sizeof(bool));
+    for (tally_client *p = s->clients; p < s->clients + workers; p++)
+        for (int k = 0; k < p->capacity; k++)
+            p->assignments[k].buffers_sent =
+                tally_arena_allocate(&s->arena, 1, bytes_of(s));
     TALLY_TRY(tally_arena_check(&s->arena, "the buffers of %d workers", s->count));
     tally_buffers_save(s->job->f, s->buffers);
     s->part_buffers = s->buffers + length;
-    for (size_t m = 0; m < workers; m++) {
-        s->clients[m].buffers_pushed = s->part_buffers + (workers + 2 * m) * length;
-        s->clients[m].buffers_sent = s->clients[m].buffers_pushed + length;
-    }
+    for (size_t m = 0; m < workers; m++)
+        s->clients[m].buffers_pushed = s->part_buffers + (workers + m) * length;
     return TALLY_OK;
 }
 
 /* ---- messages ---- */
 
+tally_status tally_store_expect_buffers(tally_store *s, tally_client *p)
+{
+    if (!s->buffers) return TALLY_OK;
+    p->buffers_due = true;
+    return tally_server_receive(s->job, p->rank, TAG_BUFFERS_PUSHED, p->buffers_pushed,
+                                bytes_of(s), &p->buffers_in);
+}
+
 /* A message without bytes tells the worker to keep its own. */
-tally_status tally_store_exchange_buffers(tally_store *s, tally_client *p)
+tally_status tally_store_send_buffers(tally_store *s, const tally_client *p,
+                                      tally_assignment *a)
 {
     if (!s->buffers) return TALLY_OK;
     size_t bytes = p->keeps_buffers ? 0 : bytes_of(s);
 
-    p->keeps_buffers = false;
-    p->buffers_due = true;
-    TALLY_TRY(tally_server_receive(s->job, p->rank, TAG_BUFFERS_PUSHED,
-                                   p->buffers_pushed, bytes_of(s), &p->buffers_in));
-    memcpy(p->buffers_sent, s->buffers, bytes);
-    return tally_server_send(s->job, p->rank, TAG_BUFFERS_REPLIED, p->buffers_sent,
-                             bytes, &p->sends[SEND_BUFFERS]);
+    memcpy(a->buffers_sent, s->buffers, bytes);
+    return tally_server_send(s->job, p->rank, TAG_BUFFERS_REPLIED, a->buffers_sent,
+                             bytes, &a->sends[SEND_BUFFERS]);
 }
 
 void tally_store_take_buffers(tally_store *s, tally_client *p, size_t bytes)

@@ -8,7 +8,7 @@
  * Wang, Chen, Yu, Ma, Liu, Asynchronous Stochastic Gradient Descent with Delay
  * Compensation, 2017, arXiv:1609.08326, algorithm 2 and equation 10; there lambda is
  * 0.04 when constant and 2 when adaptive.
- * w_m is kept anyway, as what m's last reply holds: M slices of memory on each server.
+ * w_m is kept anyway, as what the reply to m holds: a slice for each batch in flight.
  * State: MS, when adaptive, one vector. */
 
 #include "train/server/server.h"
@@ -49,11 +49,12 @@ void tally_compensate(tally_store *s, tally_client *p)
     const tally_server *o = s->job->options;
     size_t n = s->slice.count;
     const tally_real *w = s->live + s->slice.first;
+    const tally_real *sent = tally_client_assignment(p, 0)->sent;
     const tally_state *state = s->state;
 
     if (o->compensate == CONSTANT)
-        bring_forward((tally_real)o->lambda, n, w, p->sent, p->inbox);
+        bring_forward((tally_real)o->lambda, n, w, sent, p->inbox);
     if (o->compensate == ADAPTIVE)
-        adapt(o, n, w, p->sent,
-              (tally_real *)state->at[state->count - 1] + s->slice.first, p->inbox);
+        adapt(o, n, w, sent, (tally_real *)state->at[state->count - 1] + s->slice.first,
+              p->inbox);
 }

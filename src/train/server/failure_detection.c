@@ -4,7 +4,7 @@
  *     sends again                   it rejoins with the state that it has
  *
  * With several servers, server 0 decides and the others follow: a lost worker's pushes
- * count as far as server 0 received them.  Its last gradient may have updated only some
+ * count as far as server 0 received them.  Its last gradients may have updated only some
  * slices.  With several servers a loss ends the run if they aggregate gradients, since
  * they would have to reassign its work identically, or if workers are also servers. */
 
@@ -12,6 +12,7 @@
 #include "train/server/serve.h"
 
 #include <stdio.h>
+#include <string.h>
 
 tally_status tally_store_beat(tally_store *s)
 {
@@ -34,18 +35,19 @@ tally_status tally_store_beat(tally_store *s)
 static tally_status record_event(tally_store *s, tally_arrival_kind kind,
                                  const tally_client *p)
 {
-    return tally_arrivals_note(&s->arrivals, kind, (int)(p - s->clients));
+    return tally_arrivals_note(&s->arrivals,
+                               (tally_arrival){kind, (int)(p - s->clients)});
 }
 
 /* Server 0 informs the other servers. */
 static tally_status announce_loss(tally_store *s, const tally_client *p, bool back)
 {
-    const loss_note note = {.taken = p->taken,
-                            .ticket = p->last,
-                            .clock = p->clock,
-                            .worker = (int32_t)(p - s->clients),
-                            .back = back};
+    loss_note note = {.taken = p->taken,
+                      .clock = p->clock,
+                      .worker = (int32_t)(p - s->clients),
+                      .back = back};
 
+    memcpy(note.last, p->last, sizeof note.last);
     return tally_store_tell_servers(s, &s->wire->losses, &note);
 }
 
@@ -62,20 +64,16 @@ tally_status tally_store_follow_loss(tally_store *s)
 {
     loss_note note = s->wire->loss;
     tally_client *p = &s->clients[note.worker];
-    tally_presence before = p->presence;
 
     s->changed = true;
     TALLY_TRY(tally_store_expect_loss(s));
     if (note.back) {
         tally_store_welcome(s, p);
-        if (before != LOST) p->presence = before;
         if (p->clock < note.clock) p->clock = note.clock;
         return TALLY_OK;
     }
-    if (p->taken < note.taken) {
-        tally_tickets_settle(&s->tickets, note.ticket);
-        p->taken = note.taken;
-    }
+    for (; p->taken < note.taken; p->taken++)
+        tally_tickets_settle(&s->tickets, note.last[p->taken % IN_FLIGHT_MAX]);
     tally_store_lose(s, p);
     return TALLY_OK;
 }
@@ -125,7 +123,7 @@ tally_status tally_store_look_for_silence(tally_store *s)
         tally_client *p = &s->clients[m];
 
         if (p->presence == WORKING && time - p->heard >= s->job->patience)
-            TALLY_TRY(tally_store_give_up(s, p));
+            return tally_store_give_up(s, p);
     }
     return TALLY_OK;
 }
@@ -135,6 +133,7 @@ tally_status tally_store_take_back(tally_store *s, tally_client *p)
     char message[160];
 
     tally_store_welcome(s, p);
+    s->changed = true;
     TALLY_TRY(announce_loss(s, p, true));
     snprintf(message, sizeof message, "rank %d has responded again and rejoins the run",
              p->rank);

@@ -24,6 +24,11 @@ static bool is_time(double seconds)
     return isfinite(seconds) && seconds >= 0;
 }
 
+static uint64_t assigned_ticket(const tally_client *p)
+{
+    return tally_client_assignment(p, 0)->reply.ticket;
+}
+
 const char *tally_store_find_fault(const tally_store *s, const tally_client *p)
 {
     const tally_push *push = &p->push;
@@ -32,11 +37,13 @@ const char *tally_store_find_fault(const tally_store *s, const tally_client *p)
     if (p->garbled) return "cannot be decoded by the compressor";
     if (push->layout != tally_layout_hash(&s->job->f->layout))
         return "is for a different model";
-    if (tally_store_coordinates(s) && push->ticket != p->ticket)
+    if (tally_store_coordinates(s) && push->ticket != assigned_ticket(p))
         return "is for samples that were not assigned to it";
     if (!tally_tickets_has(&s->tickets, push->ticket))
         return "is for samples that do not exist";
     if (push->version > s->version) return "is for a future version of the weights";
+    if (push->in_flight > (uint32_t)p->capacity)
+        return "asks for more batches than a worker may hold";
     if (!p->finite) return "has values that are not finite";
     if (!tally_store_buffers_are_finite(s, p)) return "has buffers that are not finite";
     if (!isfinite(push->score.loss_sum)) return "has a loss that is not finite";
@@ -63,7 +70,7 @@ tally_status tally_store_refuse(tally_store *s, tally_client *p, const char *fau
             "%llu pushes in a row were rejected; the last, push %llu of rank %d, %s; "
             "try a lower --lr, --warmup or --clip norm:max=1",
             (unsigned long long)most, (unsigned long long)p->clock, p->rank, fault);
-    if (tally_store_coordinates(s)) p->push.ticket = p->ticket;
+    if (tally_store_coordinates(s)) p->push.ticket = assigned_ticket(p);
     if (!tally_tickets_has(&s->tickets, p->push.ticket))
         return TALLY_FAIL(NETWORK, "%s; only server 0 can recover from that", sentence);
     if (s->consistency->need) return tally_store_gather_nothing(s, p);

@@ -25,6 +25,11 @@ typedef struct server_job {
     uint64_t seed, steps;
     uint64_t checkpoint_every; /* steps; 0: the run is not saved */
     double patience;           /* --stall-timeout */
+    int in_flight;             /* the most batches that a worker may hold at once */
+    bool overlaps_on_demand;   /* only those that wait for other hosts take several */
+    /* Optional, for a rank that only works: called after each push. */
+    tally_status (*after_push)(void *context);
+    void *context;
 } server_job;
 
 #endif

@@ -81,7 +81,7 @@ void tally_recall_keep(tally_store *s)
         tally_client *p = &s->clients[m];
         bool remembers = p->left && p->left_good;
 
-        memcpy(part_of(s, KNOWN, p), p->sent, bytes);
+        memcpy(part_of(s, KNOWN, p), p->newest->sent, bytes);
         memset(part_of(s, MEMORY, p), 0, bytes);
         if (remembers) memcpy(part_of(s, MEMORY, p), p->left, bytes);
         *part_of(s, ANSWERED, p) = !p->knows                ? NOTHING
@@ -95,7 +95,7 @@ bool tally_recall_load(tally_store *s, tally_client *p, bool *answered)
     size_t bytes = s->slice.count * sizeof(tally_real);
 
     if (!is_wanted(s->job) || *part_of(s, ANSWERED, p) <= NOTHING) return false;
-    memcpy(p->sent, part_of(s, KNOWN, p), bytes);
+    memcpy(p->newest->sent, part_of(s, KNOWN, p), bytes);
     if (p->left) memcpy(p->left, part_of(s, MEMORY, p), bytes);
     *answered = *part_of(s, ANSWERED, p) <= ANSWERED_IT;
     return true;

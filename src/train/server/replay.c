@@ -2,12 +2,14 @@
 
 #include "train/server/serve.h"
 
-static tally_status apply_event(tally_store *s, tally_arrival_kind kind,
+static tally_status apply_event(tally_store *s, const tally_arrival *event,
                                 tally_client *p)
 {
     s->arrivals.next++;
-    if (kind == TALLY_PUSHED) return tally_store_take_push(s, p);
-    return kind == TALLY_BACK ? tally_store_take_back(s, p) : tally_store_give_up(s, p);
+    if (event->kind == TALLY_PUSHED)
+        return tally_store_take_push(s, p, (uint32_t)event->in_flight);
+    return event->kind == TALLY_BACK ? tally_store_take_back(s, p)
+                                     : tally_store_give_up(s, p);
 }
 
 tally_status tally_store_replay(tally_store *s)
@@ -25,7 +27,7 @@ tally_status tally_store_replay(tally_store *s)
                 "the recording does not match this run: its event %zu is for worker "
                 "%d, which has nothing to push at that point",
                 s->arrivals.next + 1, next->worker);
-        TALLY_TRY(apply_event(s, next->kind, p));
+        TALLY_TRY(apply_event(s, next, p));
         TALLY_TRY(tally_store_answer(s));
     }
     if (tally_store_anyone_works(s))

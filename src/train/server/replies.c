@@ -12,30 +12,7 @@
 
 #include <string.h>
 
-static tally_status expect_piece(tally_store *s, tally_client *p, size_t k)
-{
-    tally_span piece = s->pieces[k];
-    void *to = p->inbox + (piece.first - s->slice.first);
-
-    if (s->coding.coded) to = p->coded + s->piece_at[k];
-    return tally_server_receive(s->job, p->rank, TAG_PIECE, to,
-                                tally_coding_push_most(&s->coding, piece.count),
-                                &p->pieces[k]);
-}
-
-static tally_status expect_push(tally_store *s, tally_client *p)
-{
-    p->arrived = 0;
-    p->finite = p->complete = true;
-    p->garbled = false;
-    for (size_t k = 0; k < p->piece_count; k++)
-        TALLY_TRY(expect_piece(s, p, k));
-    TALLY_TRY(tally_server_receive(s->job, p->rank, TAG_PUSH, &p->push, sizeof p->push,
-                                   &p->note));
-    return p->reply.remember ? tally_recall_expect(s, p) : TALLY_OK;
-}
-
-/* Workers go on from weights of their own, which are in p->sent already. */
+/* Workers go on from weights of their own, which are in `sent` already. */
 static bool is_own(const tally_store *s)
 {
     return s->consistency->local && s->consistency->local->own;
@@ -46,20 +23,21 @@ static bool is_own(const tally_store *s)
 static tally_status fill_first(tally_store *s, tally_client *p, const tally_real *at,
                                const void **message, size_t *bytes)
 {
+    const tally_assignment *a = p->newest;
     tally_piece slice = {s->version, s->slice.first, s->slice.count};
     size_t whole = *bytes;
     bool answered;
 
     if (!tally_recall_load(s, p, &answered)) {
-        memcpy(p->sent, at, whole);
+        memcpy(a->sent, at, whole);
         return TALLY_OK;
     }
     if (!answered)
         TALLY_TRY(
-            tally_coding_reply(&s->coding, slice, at, p->sent, p->message, bytes));
-    memcpy(p->message, p->sent, whole);
-    if (p->left) memcpy(p->message + whole, p->left, whole);
-    *message = p->message;
+            tally_coding_reply(&s->coding, slice, at, a->sent, a->message, bytes));
+    memcpy(a->message, a->sent, whole);
+    if (p->left) memcpy(a->message + whole, p->left, whole);
+    *message = a->message;
     *bytes = p->left ? 2 * whole : whole;
     return TALLY_OK;
 }
@@ -69,32 +47,34 @@ static tally_status fill_first(tally_store *s, tally_client *p, const tally_real
 static tally_status fill_reply(tally_store *s, tally_client *p, const void **message,
                                size_t *bytes)
 {
+    const tally_assignment *a = p->newest;
     tally_step t = {.number = s->version + 1};
     tally_piece slice = {s->version, s->slice.first, s->slice.count};
     const tally_real *at;
 
-    *message = p->sent;
-    *bytes = s->slice.count * sizeof *p->sent;
+    *message = a->sent;
+    *bytes = s->slice.count * sizeof *a->sent;
     if (is_own(s) && p->knows) return TALLY_OK;
-    if (p->holds == s->version && !s->coding.coded) return TALLY_OK;
+    if (a->holds == s->version && !s->coding.coded) return TALLY_OK;
     TALLY_TRY(tally_rule_place(s->job->learner->rule, &t, s->live, s->room, &at));
     at += s->slice.first;
     if (s->coding.coded && p->knows) {
-        *message = p->message;
-        return tally_coding_reply(&s->coding, slice, at, p->sent, p->message, bytes);
+        *message = a->message;
+        return tally_coding_reply(&s->coding, slice, at, a->sent, a->message, bytes);
     }
     if (s->coding.coded) return fill_first(s, p, at, message, bytes);
-    memcpy(p->sent, at, *bytes);
+    memcpy(a->sent, at, *bytes);
     return TALLY_OK;
 }
 
 static tally_status send_weights(tally_store *s, tally_client *p)
 {
+    tally_assignment *a = p->newest;
     const void *message;
     size_t bytes;
 
-    p->version = p->reply.version = s->version;
-    p->reply.whole = !s->coding.coded || !p->knows;
+    p->version = a->reply.version = s->version;
+    a->reply.whole = !s->coding.coded || !p->knows;
     TALLY_TRY(fill_reply(s, p, &message, &bytes));
     if (p->near) {
         tally_near_tell();
@@ -102,29 +82,41 @@ static tally_status send_weights(tally_store *s, tally_client *p)
                             tally_server_tag(s->job, p->rank, TAG_WEIGHTS), bytes);
     } else {
         TALLY_TRY(tally_server_send(s->job, p->rank, TAG_WEIGHTS, message, bytes,
-                                    &p->sends[SEND_WEIGHTS]));
+                                    &a->sends[SEND_WEIGHTS]));
     }
     p->knows = true;
     s->tale->bytes_replied += bytes;
     return TALLY_OK;
 }
 
+/* All of a reply but its note.  One without whole weights builds on the reply before. */
+static tally_status assign(tally_store *s, tally_client *p, tally_assignment *a)
+{
+    const bool pulls = tally_reply_pulls(s->job, p->replies++);
+
+    if (a != p->newest && (s->coding.coded || !pulls))
+        memcpy(a->sent, p->newest->sent, s->slice.count * sizeof *a->sent);
+    p->newest = a;
+    if (p->pending++ == 0) TALLY_TRY(tally_store_expect_push(s, p));
+    TALLY_TRY(tally_store_send_buffers(s, p, a));
+    return pulls ? send_weights(s, p) : TALLY_OK;
+}
+
 static tally_status send_reply(tally_store *s, tally_client *p, bool end)
 {
-    p->reply = (tally_reply){.version = p->version,
+    tally_assignment *a = tally_client_assignment(p, p->pending);
+
+    a->reply = (tally_reply){.version = p->version,
                              .ticket = p->ticket,
                              .end = end,
                              .remember = end ? tally_recall_asks_at_the_end(s)
                                              : tally_recall_is_due(s, p->ticket),
                              .lost = (uint32_t)s->tale->lost};
-    bool pulls = p->push.pulls || !p->knows;
-    if (!end) TALLY_TRY(expect_push(s, p));
-    if (!end) TALLY_TRY(tally_store_exchange_buffers(s, p));
-    if (!end && pulls) TALLY_TRY(send_weights(s, p));
-    TALLY_TRY(tally_server_send(s->job, p->rank, TAG_REPLY, &p->reply, sizeof p->reply,
-                                &p->sends[SEND_NOTE]));
+    if (!end) TALLY_TRY(assign(s, p, a));
+    TALLY_TRY(tally_server_send(s->job, p->rank, TAG_REPLY, &a->reply, sizeof a->reply,
+                                &a->sends[SEND_NOTE]));
+    if (p->presence == PARKED) p->heard = tally_store_now(s);
     p->presence = end ? GONE : WORKING;
-    p->heard = tally_store_now(s);
     return TALLY_OK;
 }
 
@@ -154,19 +146,23 @@ static tally_status reply(tally_store *s, tally_client *p)
 {
     bool over = tally_store_all_settled(s) || s->stopping;
     bool end = over && tally_store_coordinates(s);
-    uint64_t slowest = tally_store_slowest(s);
+    uint64_t slowest = tally_store_slowest(s), clock = tally_client_next_clock(p);
 
     if (end ? tally_store_anyone_works(s) : !may_start(s, p)) return TALLY_OK;
-    if (!end && p->clock > slowest && p->clock - slowest > s->tale->lead_most)
-        s->tale->lead_most = p->clock - slowest;
+    if (!end && clock > slowest && clock - slowest > s->tale->lead_most)
+        s->tale->lead_most = clock - slowest;
     return send_reply(s, p, end);
 }
 
+/* Workers that have nothing to do come first, then those with one batch, and so on. */
 tally_status tally_store_answer(tally_store *s)
 {
     if (!s->changed) return TALLY_OK;
     s->changed = false;
-    for (int m = 0; m < s->count; m++)
-        if (s->clients[m].presence == PARKED) TALLY_TRY(reply(s, &s->clients[m]));
+    for (int held = 0; held < s->job->in_flight; held++)
+        for (tally_client *p = s->clients; p < s->clients + s->count; p++)
+            if (p->presence == (held ? WORKING : PARKED) && p->pending == held &&
+                held < p->in_flight)
+                TALLY_TRY(reply(s, p));
     return TALLY_OK;
 }

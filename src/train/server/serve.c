@@ -6,9 +6,9 @@
  *     to each worker     a note, and the slice as it is now
  *
  * With a worker of the same node the notes alone are messages (near.c).  A worker has
- * at most one push under way, which bounds memory and queues.  What it is sent is a
+ * at most in_flight pushes under way, which bounds memory and queues.  What it is sent is a
  * copy, so the weights go on changing while it travels.  Nothing blocks on one worker:
- * a dead rank costs its last gradient (failure_detection.c). */
+ * a dead rank costs the batches that it holds (failure_detection.c). */
 
 #include "train/server/serve.h"
 
@@ -21,8 +21,10 @@ static const size_t STEP = SIZE_MAX, LOSS = SIZE_MAX - 1;
 tally_status tally_store_tick(tally_store *s, bool steps)
 {
     TALLY_TRY(tally_store_beat(s));
-    TALLY_TRY(tally_store_look_for_silence(s));
-    TALLY_TRY(tally_store_answer(s));
+    do { /* an answer after each loss, as in a replay */
+        TALLY_TRY(tally_store_answer(s));
+        TALLY_TRY(tally_store_look_for_silence(s));
+    } while (s->changed);
     if (!steps || s->reporting) return TALLY_OK;
     tally_store_heed_stop(s);
     TALLY_TRY(tally_store_answer(s));
@@ -88,6 +90,7 @@ static tally_status handle(tally_store *s, size_t which, const tally_note *what)
     if (whose == LOSS) return tally_store_follow_loss(s);
     tally_client *p = &s->clients[whose / 2];
     TALLY_TRY(tally_store_heard(s, p));
+    TALLY_TRY(tally_store_answer(s)); /* if it is back */
     if (whose % 2 == 1) return expect_beat(s, p);
     if (p->arrived < p->piece_count) return tally_store_take_piece(s, p, what->bytes);
     if (p->left_due) {
@@ -98,14 +101,15 @@ static tally_status handle(tally_store *s, size_t which, const tally_note *what)
         tally_store_take_buffers(s, p, what->bytes);
         return TALLY_OK;
     }
-    if (!p->reply.remember) p->left_good = false;
+    if (!tally_client_assignment(p, 0)->reply.remember) p->left_good = false;
     if (what->bytes != sizeof p->push) {
         p->complete = false;
-        p->push = (tally_push){.pulls = 1}; /* nothing that it says is to be trusted */
+        p->push = (tally_push){0}; /* nothing that it says is to be trusted */
     }
     if (p->near) tally_store_look_at_all(s, p);
     p->ready = true;
-    return s->arrivals.replays ? tally_store_replay(s) : tally_store_take_push(s, p);
+    if (s->arrivals.replays) return tally_store_replay(s);
+    return tally_store_take_push(s, p, p->push.in_flight);
 }
 
 tally_status tally_store_take(tally_store *s, size_t which, const tally_note *what)
@@ -189,15 +193,17 @@ static tally_status say_the_end(tally_store *s)
 {
     for (int m = 0; m < s->count; m++) {
         tally_client *p = &s->clients[m];
+        tally_assignment *a = p->newest;
         bool done;
 
-        for (int k = 0; k < SENDS && p->presence != LOST; k++)
-            TALLY_TRY(tally_wait(s->job->comm, &p->sends[k], NULL));
-        TALLY_TRY(tally_test(s->job->comm, &p->sends[SEND_NOTE], &done, NULL));
+        for (int k = 0; k < SENDS * p->capacity && p->presence != LOST; k++)
+            TALLY_TRY(tally_wait(s->job->comm,
+                                 &p->assignments[k / SENDS].sends[k % SENDS], NULL));
+        TALLY_TRY(tally_test(s->job->comm, &a->sends[SEND_NOTE], &done, NULL));
         if (p->presence != LOST || !done) continue;
-        p->reply = (tally_reply){.end = 1, .lost = (uint32_t)s->tale->lost};
-        TALLY_TRY(tally_server_send(s->job, p->rank, TAG_REPLY, &p->reply,
-                                    sizeof p->reply, &p->sends[SEND_NOTE]));
+        a->reply = (tally_reply){.end = 1, .lost = (uint32_t)s->tale->lost};
+        TALLY_TRY(tally_server_send(s->job, p->rank, TAG_REPLY, &a->reply,
+                                    sizeof a->reply, &a->sends[SEND_NOTE]));
     }
     for (int r = 1; r < s->servers; r++)
         TALLY_TRY(tally_wait(s->job->comm, &s->wire->steps.out[r], NULL));

@@ -26,9 +26,9 @@ typedef struct step_note {
 
 /* Server 0's word that a worker is lost, or back. */
 typedef struct loss_note {
-    uint64_t taken,
-        ticket;     /* pushes of it that server 0 had, and the last one's rows */
-    uint64_t clock; /* of it, at server 0 */
+    uint64_t taken;               /* pushes of it that server 0 had */
+    uint64_t last[IN_FLIGHT_MAX]; /* as in tally_client */
+    uint64_t clock;               /* of it, at server 0 */
     int32_t worker;
     uint32_t back;
 } loss_note;
@@ -44,6 +44,7 @@ typedef struct server_notes {
 struct tally_wire {
     tally_request **watched; /* owned: room for tally_store_watch_most */
     size_t *whose;           /* owned: beside it; 2 m + (0 push, 1 beat), STEP, LOSS */
+    tally_request *slices;   /* owned: two for each server, of snapshot.c */
     server_notes steps, losses;
     step_note step; /* as received */
     loss_note loss;
@@ -61,14 +62,18 @@ tally_status tally_store_answer(tally_store *s);
 
 /* ---- pushes.c ---- */
 
+/* Posts the receives for the push that answers p's oldest assignment. */
+tally_status tally_store_expect_push(tally_store *s, tally_client *p);
+
 /* The next piece of p is there, `bytes` of it. */
 tally_status tally_store_take_piece(tally_store *s, tally_client *p, size_t bytes);
 
 /* The note of a near worker comes once all of its gradient is there. */
 void tally_store_look_at_all(tally_store *s, tally_client *p);
 
-/* p's whole push is there: takes it in or refuses it. */
-tally_status tally_store_take_push(tally_store *s, tally_client *p);
+/* p's whole push is there: takes it in or refuses it.  in_flight: if above 1, p may hold so
+ * many batches from here on. */
+tally_status tally_store_take_push(tally_store *s, tally_client *p, uint32_t in_flight);
 
 /* ---- wire.c ---- */
 
@@ -97,7 +102,7 @@ tally_status tally_store_tell_the_end(tally_store *s);
 /* Tells the workers, when it is time, that this server is there. */
 tally_status tally_store_beat(tally_store *s);
 
-/* Takes whoever was silent for longer than --patience for lost. */
+/* Takes the first that was silent for longer than --patience for lost. */
 tally_status tally_store_look_for_silence(tally_store *s);
 
 /* p has spoken: it is there, perhaps again. */
@@ -135,8 +140,8 @@ tally_status tally_store_replay(tally_store *s);
 /* Writes them to the trainer's state. */
 void tally_recall_keep(tally_store *s);
 
-/* Whether the checkpoint that this run goes on from knows p: then p->sent and p->left
- * are as they were.  *answered: p->sent is newer than p's last push. */
+/* Whether the checkpoint that this run goes on from knows p: then `sent` and p->left
+ * are as they were.  *answered: `sent` is newer than p's last push. */
 bool tally_recall_load(tally_store *s, tally_client *p, bool *answered);
 
 /* Whether p is to say with the push of this ticket what its pushes left out; posts the
@@ -152,9 +157,11 @@ tally_status tally_recall_collect(tally_store *s);
 
 /* ---- buffers.c ---- */
 
-/* With a reply: sends p the buffers, and posts the receive for those of its next push;
- * has `bytes` of them. */
-tally_status tally_store_exchange_buffers(tally_store *s, tally_client *p);
+/* Sends p the buffers with a reply; posts the receive for those of its next push; has
+ * `bytes` of them. */
+tally_status tally_store_send_buffers(tally_store *s, const tally_client *p,
+                                      tally_assignment *a);
+tally_status tally_store_expect_buffers(tally_store *s, tally_client *p);
 void tally_store_take_buffers(tally_store *s, tally_client *p, size_t bytes);
 bool tally_store_buffers_are_finite(const tally_store *s, const tally_client *p);
 

@@ -13,6 +13,7 @@
  * mpi the order in which gradients arrive decides, except with bsp, whose weights are
  * those of lockstep with exchange ordered. */
 
+#include "base/declaration.h"
 #include "train/observer.h"
 #include "train/server/worker/local.h"
 
@@ -31,6 +32,9 @@ static const tally_option options[] = {
                  "speed of a rank in FLOP/s; used only with simulated ranks"),
     TALLY_OPTION(REAL, tally_server, nap, "0", "[0, 3600]",
                  "seconds to sleep before each gradient, to emulate computation"),
+    TALLY_OPTION(
+        COUNT, tally_server, in_flight, "0", "[0, 8]",
+        "batches that a worker holds; above 1 it computes while its pushes and pulls travel; 0: with async and ssp, 2 if it waits for other hosts"),
     TALLY_OPTION(CHOICE, tally_server, near, "shared", "shared|messages",
                  "transport for gradients and weights within a node"),
     TALLY_OPTION(CHOICE, tally_server, damp, "none", "none|inverse|polynomial|hinge",
@@ -115,14 +119,29 @@ static tally_status roles(tally_run *run)
                     : TALLY_OK;
 }
 
+static tally_status call_breathe(void *context)
+{
+    tally_run *run = context;
+
+    return run->breathe(run);
+}
+
 static server_job job_of(tally_run *run)
 {
     const tally_config *o = run->options;
     const uint64_t every =
         o->checkpoint_every ? o->checkpoint_every : run->steps_per_epoch;
+    const tally_server *own = run->trainer_options;
+    const tally_consistency_ops *consistency = tally_consistency_of(run);
+    const bool on_demand = own->in_flight == 0 && !own->replay &&
+                           consistency->overlaps_by_default && run->comm->nodes > 1;
 
-    return (server_job){.options = run->trainer_options,
-                        .consistency = tally_consistency_of(run),
+    return (server_job){.options = own,
+                        .consistency = consistency,
+                        .in_flight = own->in_flight ? (int)own->in_flight
+                                     : on_demand    ? 2
+                                                    : 1,
+                        .overlaps_on_demand = on_demand,
                         .consistency_options = run->consistency_options,
                         .comm = run->comm,
                         .servers = run->holders,
@@ -138,6 +157,8 @@ static server_job job_of(tally_run *run)
                         .aggregate = o->aggregate,
                         .seed = o->seed,
                         .steps = run->steps,
+                        .after_push = run->breathe && !run->crew ? call_breathe : NULL,
+                        .context = run,
                         .checkpoint_every = o->out || run->resume ? every : 0,
                         .patience = o->patience};
 }
@@ -154,19 +175,39 @@ static void suggest_more_servers(const tally_run *run)
         run->workers);
 }
 
-static tally_status check_replay(const server_job *job)
+/* job->in_flight <- that of the recording, if there is one. */
+static tally_status check_replay(server_job *job)
 {
+    const tally_server *o = job->options;
     tally_arrivals arrivals;
-    tally_status status =
-        tally_arrivals_open(&arrivals, NULL, job->options->replay, job->workers);
 
+    if (!o->replay) return TALLY_OK;
+    tally_status status = tally_arrivals_open(&arrivals, NULL, o->replay, job->workers);
+    int allowed =
+        arrivals.in_flight < IN_FLIGHT_MAX ? arrivals.in_flight : IN_FLIGHT_MAX;
+
+    if (o->in_flight) allowed = (int)o->in_flight;
+    if (!tally_provides(&job->consistency->about, NULL, "overlapped_pushes"))
+        allowed = 1;
+    job->in_flight = arrivals.in_flight;
     tally_arrivals_close(&arrivals);
-    return status;
+    if (status || job->in_flight == allowed) return status;
+    return TALLY_FAIL(MISMATCH, "%s was recorded with in_flight=%d, this run has %d",
+                      o->replay, job->in_flight, allowed);
+}
+
+/* Only rank 0 needs to have the file. */
+static tally_status follow_recording(server_job *job)
+{
+    if (!job->options->replay) return TALLY_OK;
+    TALLY_TRY(
+        tally_agree(job->comm, job->comm->rank == 0 ? check_replay(job) : TALLY_OK));
+    return tally_broadcast(job->comm, 0, &job->in_flight, sizeof job->in_flight);
 }
 
 static tally_status open(tally_run *run)
 {
-    const server_job job = job_of(run);
+    server_job job = job_of(run);
 
     if (run->attack.lies && !run->attack.ops->delay &&
         run->comm->rank < run->comm->size - run->workers)
@@ -199,10 +240,14 @@ static tally_status take_part(tally_store *s, bool serves, bool works)
 }
 
 /* What goes through a codec has to be sent, and local steps move the weights that the
- * server goes by. */
+ * server goes by.  A window holds one batch of each worker; beside a single server, none
+ * takes more on demand. */
 static bool may_share(const server_job *job)
 {
-    return job->options->near == NEAR_SHARED && !job->consistency->local &&
+    const bool holds_one =
+        job->in_flight == 1 || (job->overlaps_on_demand && job->servers == 1);
+
+    return job->options->near == NEAR_SHARED && holds_one && !job->consistency->local &&
            !tally_coding_wanted(job->codec);
 }
 
@@ -211,7 +256,9 @@ static tally_status train(tally_run *run)
     int rank = run->comm->rank;
     bool serves = rank < run->holders, works = rank >= run->comm->size - run->workers;
     tally_near near;
-    const server_job job = job_of(run);
+    server_job job = job_of(run);
+
+    TALLY_TRY(follow_recording(&job));
     tally_store s = {.job = &job,
                      .near = &near,
                      .group = run->crew,
@@ -240,6 +287,7 @@ static tally_status train(tally_run *run)
 static const char declaration[] =
     "reads prox\n"
     "provides byzantine_workers\n"
+    "if !in_flight=0|1 needs overlapped_pushes: its workers need the reply to a push before their next gradient; use --trainer.in_flight 1\n"
     "if aggregate implies consistency=buffered\n"
     "if damp=polynomial|hinge uses power\n"
     "if damp=hinge uses after\n"

@@ -8,7 +8,10 @@
  *
  * A ticket names a batch of rows: (step, part).  Server 0 deals the tickets, so rows
  * are not bound to workers: who is fast takes more, and what a lost worker held is
- * dealt again. */
+ * dealt again.
+ *
+ * A worker may hold several tickets, so that it computes while its pushes and their
+ * replies travel: worker/overlap.c. */
 
 #ifndef TALLY_TRAINER_SERVER_SERVER_H
 #define TALLY_TRAINER_SERVER_SERVER_H
@@ -26,8 +29,9 @@
 typedef struct tally_server { /* options of the trainer */
     char *servers;            /* a number of ranks that only serve, or "all" */
     double flops, nap;
-    int near; /* near.c */
-    int damp; /* staleness.c */
+    uint64_t in_flight; /* worker/overlap.c */
+    int near;           /* near.c */
+    int damp;           /* staleness.c */
     double power;
     uint64_t after;
     int compensate; /* compensate.c */
@@ -73,6 +77,18 @@ static inline tally_status tally_server_receive(const server_job *job, int from,
                        r);
 }
 
+enum { IN_FLIGHT_MAX = 8 };
+
+/* The most batches that a worker may hold.  peer: for a server the worker's rank, and for
+ * the worker 0. */
+static inline int tally_server_capacity(const server_job *job, int peer)
+{
+    const bool is_local =
+        job->servers == 1 && tally_comm_link(job->comm, peer) == TALLY_NEAR;
+
+    return job->overlaps_on_demand && is_local ? 1 : job->in_flight;
+}
+
 /* Signs of life while others may wait for some. */
 enum { BEATS_PER_PATIENCE = 4 };
 
@@ -81,11 +97,11 @@ enum { REFUSALS_MOST = 8 };
 
 /* Follows the pieces of a push. */
 typedef struct tally_push {
-    uint64_t layout;  /* its hash: both sides speak of the same slice */
-    uint64_t clock;   /* pushes of this worker before */
-    uint64_t ticket;  /* the rows */
-    uint64_t version; /* of the weights that the gradient was taken at */
-    uint32_t pulls;   /* weights are to come with the reply */
+    uint64_t layout;    /* its hash: both sides speak of the same slice */
+    uint64_t clock;     /* pushes of this worker before */
+    uint64_t ticket;    /* the rows */
+    uint64_t version;   /* of the weights that the gradient was taken at */
+    uint32_t in_flight; /* batches that the worker wants to hold from here on */
     tally_score score;
     double computing, starved, waiting; /* seconds so far */
 } tally_push;
@@ -128,6 +144,7 @@ typedef struct tally_consistency_ops {
                                          this table is not read */
     const tally_local_ops *local;     /* workers take several gradients a push: local.h;
                                      NULL: one */
+    bool overlaps_by_default;         /* between hosts: worker/overlap.c */
     /* How many gradients of a step become one update; NULL: each is one of its own. */
     int (*need)(const tally_store *s);
     tally_status (*arrive)(tally_store *s, tally_client *p);
@@ -145,7 +162,7 @@ typedef struct tally_consistency_ops {
 const tally_consistency_ops *tally_consistency_of(const tally_run *run);
 
 typedef enum tally_presence {
-    WORKING, /* it has weights and a ticket */
+    WORKING, /* it has weights and at least one ticket */
     PARKED,  /* it waits for a reply */
     LOST,    /* it was silent for too long */
     GONE     /* it was told that all is done */
@@ -154,26 +171,40 @@ typedef enum tally_presence {
 /* The messages of a reply. */
 enum { SEND_WEIGHTS, SEND_NOTE, SEND_BUFFERS, SENDS };
 
+/* A reply, from when it is sent until the push that answers it is taken in. */
+typedef struct tally_assignment {
+    tally_reply reply;
+    /* The weights as the worker knows them, of the slice: owned unless it is near, in
+     * memory that it shares with us then. */
+    tally_real *sent;
+    uint64_t holds;           /* version of the weights in `sent` */
+    unsigned char *message;   /* owned: the reply through the codec; NULL: not coded */
+    tally_real *buffers_sent; /* owned */
+    tally_request sends[SENDS];
+} tally_assignment;
+
 /* A worker as a server sees it. */
 struct tally_client {
     int rank; /* of the comm */
     tally_presence presence;
-    uint64_t clock;   /* pushes of it that were taken in; more once it came back */
-    uint64_t taken;   /* pushes of it that were taken in */
-    uint64_t last;    /* the ticket of the last of those */
-    uint64_t ticket;  /* what it works on, or did last */
+    uint64_t clock;    /* pushes of it that were taken in; more once it came back */
+    uint64_t received; /* pushes of it that were taken in */
+    uint64_t taken;    /* the same, or what server 0 had when it was lost */
+    uint64_t last[IN_FLIGHT_MAX]; /* tickets of the last pushes, by their number */
+    uint64_t ticket;  /* what it was dealt last; on other servers than 0, pushed last */
     uint64_t dealt;   /* steps of which it was dealt its own part; gathering alone */
     uint64_t version; /* of the weights it was sent last */
-    uint64_t holds;   /* version of the weights in `sent` */
-    /* Its gradient, and the weights as it knows them, of the slice: owned unless near,
-     * in memory that it shares with us then. */
-    tally_real *inbox, *sent;
+    uint64_t replies; /* that it was sent in this session */
+    /* Owned: `capacity` of them.  The first `in_flight` are a ring, of which `pending`
+     * from `oldest` on wait for their pushes. */
+    tally_assignment *assignments;
+    tally_assignment *newest;
+    int capacity, in_flight, oldest, pending;
+    tally_real *inbox; /* its gradient, of the slice: owned or shared, as `sent` is */
     bool near;
-    bool knows;                     /* it was sent weights in this session */
-    unsigned char *coded, *message; /* owned: its push and its reply through the codec;
-                                       NULL: not coded */
+    bool knows;           /* it was sent weights in this session */
+    unsigned char *coded; /* owned: its push through the codec; NULL: not coded */
     tally_push push;
-    tally_reply reply;
     tally_request *pieces; /* owned: one per piece */
     size_t piece_count;    /* that its push has: none when near */
     size_t arrived;        /* of those so far */
@@ -182,16 +213,29 @@ struct tally_client {
     tally_real *left;      /* owned: what its pushes left out, of the slice; NULL: not
                               asked for */
     tally_request left_in;
-    bool left_due, left_good; /* it is on its way; it is that after its last push */
-    bool ready;               /* a whole push waits for its turn in a replay */
-    tally_real *buffers_pushed, *buffers_sent; /* in the store's `buffers` */
+    bool left_due, left_good;   /* it is on its way; it is that after its last push */
+    bool ready;                 /* a whole push waits for its turn in a replay */
+    tally_real *buffers_pushed; /* in the store's `buffers` */
     tally_request buffers_in;
     bool buffers_due;   /* those of its push are on their way */
-    bool keeps_buffers; /* the next reply leaves it its own */
-    tally_request note, sends[SENDS], beat_in, beat_out;
+    bool keeps_buffers; /* replies leave it its own */
+    tally_request note, beat_in, beat_out;
     double heard; /* when it spoke last */
     tally_worker_tale *tale;
 };
+
+/* The k-th of those that wait for their pushes: 0 is what the next push answers, and
+ * p->pending what the next reply takes. */
+static inline tally_assignment *tally_client_assignment(const tally_client *p, int k)
+{
+    return &p->assignments[(p->oldest + k) % p->in_flight];
+}
+
+/* The clock of the gradient that the next reply is for. */
+static inline uint64_t tally_client_next_clock(const tally_client *p)
+{
+    return p->clock + (uint64_t)p->pending;
+}
 
 enum { SCORES_KEPT = 256 };
 

@@ -8,7 +8,7 @@
  *
  * A push moves its slice as a whole or not at all.  Memory besides the weights and the
  * rule's state: two vectors of the slice per worker, what it pushes and what it was
- * sent; a third when gradients are gathered.  Work per push: that of the rule, one
+ * sent; one more for each further batch in flight, or when gradients are gathered.  Work per push: that of the rule, one
  * look for values that are not finite, one copy of the slice. */
 
 #include "base/scalar.h"
@@ -157,7 +157,8 @@ static bool copies(const tally_store *s, const tally_client *p)
 {
     const tally_learner *l = s->job->learner;
 
-    return p->push.pulls && !l->rule->ops->place && !l->prox->ops && !s->coding.coded;
+    return tally_reply_pulls(s->job, p->replies) && !l->rule->ops->place &&
+           !l->prox->ops && !s->coding.coded;
 }
 
 tally_status tally_store_apply(tally_store *s, tally_client *p)
@@ -166,12 +167,13 @@ tally_status tally_store_apply(tally_store *s, tally_client *p)
     const tally_server *o = s->job->options;
     tally_step t = {.rate = rate_now(s) * tally_staleness_factor(o, tau),
                     .staleness = tau};
+    tally_assignment *next = tally_client_assignment(p, p->pending);
 
     tally_compensate(s, p);
-    TALLY_TRY(move(s, t, p->inbox, copies(s, p) ? p->sent : NULL));
+    TALLY_TRY(move(s, t, p->inbox, copies(s, p) ? next->sent : NULL));
     tally_store_count(s, p);
     s->version++;
-    if (copies(s, p)) p->holds = s->version;
+    if (copies(s, p)) next->holds = s->version;
     return TALLY_OK;
 }
 
@@ -325,16 +327,18 @@ void tally_store_lose(tally_store *s, tally_client *p)
     p->presence = LOST;
     p->tale->lost = true;
     s->tale->lost++;
-    tally_tickets_give_back(&s->tickets, p->ticket);
+    for (int k = 0; k < p->pending && tally_store_coordinates(s); k++)
+        tally_tickets_give_back(&s->tickets,
+                                tally_client_assignment(p, k)->reply.ticket);
     if (s->consistency->need) cover_for_lost(s);
 }
 
-/* It goes on with the ticket that it holds; its clock must not hold the others up. */
+/* It goes on with the tickets that it holds; its clock must not hold the others up. */
 void tally_store_welcome(tally_store *s, tally_client *p)
 {
     uint64_t slowest = tally_store_slowest(s);
 
-    p->presence = WORKING;
+    p->presence = p->pending ? WORKING : PARKED;
     p->tale->lost = false;
     s->tale->lost--;
     s->tale->returned++;
@@ -351,13 +355,15 @@ static void open_vectors(tally_store *s, tally_client *p)
 
     p->near = gradient != NULL;
     p->piece_count = p->near ? 0 : s->piece_count;
-    if (p->near) {
-        p->inbox = gradient + s->slice.first;
-        p->sent = tally_near_weights(s->near, p->rank) + s->slice.first;
-    } else {
-        p->inbox = tally_arena_allocate(&s->arena, s->slice.count, sizeof *p->inbox);
-        p->sent = tally_arena_allocate(&s->arena, s->slice.count, sizeof *p->sent);
-    }
+    p->inbox = p->near
+                   ? gradient + s->slice.first
+                   : tally_arena_allocate(&s->arena, s->slice.count, sizeof *p->inbox);
+    for (int k = 0; p->assignments && k < p->capacity; k++)
+        p->assignments[k] = (tally_assignment){
+            .holds = UINT64_MAX,
+            .sent = p->near ? tally_near_weights(s->near, p->rank) + s->slice.first
+                            : tally_arena_allocate(&s->arena, s->slice.count,
+                                                   sizeof(tally_real))};
 }
 
 static void open_client(tally_store *s, int m)
@@ -366,7 +372,10 @@ static void open_client(tally_store *s, int m)
 
     p->rank = s->job->comm->size - s->count + m;
     p->presence = PARKED;
-    p->holds = UINT64_MAX;
+    p->capacity = tally_server_capacity(s->job, p->rank);
+    p->in_flight = 1;
+    p->assignments = p->newest =
+        tally_arena_allocate(&s->arena, (size_t)p->capacity, sizeof *p->assignments);
     p->dealt = step_reporter_done(&s->reporter);
     p->ticket = s->tickets.first + (uint64_t)m;
     p->tale = &s->tale->worker[m];
@@ -417,7 +426,7 @@ tally_status tally_store_open(tally_store *s)
     uint64_t turn = local ? local->turn(job->consistency_options) : 1;
     TALLY_TRY(tally_tickets_open(&s->tickets, step_reporter_done(&s->reporter) * parts,
                                  step_reporter_total(&s->reporter) * parts, turn,
-                                 2 * (size_t)parts));
+                                 (size_t)(job->in_flight + 1) * (size_t)parts));
     const tally_server *o = job->options;
     TALLY_TRY(tally_arrivals_open(&s->arrivals, o->record, o->replay, s->count));
     for (int m = 0; m < s->count; m++)

@@ -175,6 +175,18 @@ tally_status tally_server_stats_report(const tally_tale *t, const char *codec,
     return tell_of_straggler(o, t);
 }
 
+static void tell_of_overlap(const tally_store *s)
+{
+    int count = 0;
+
+    for (int m = 0; m < s->count; m++)
+        count += s->clients[m].in_flight > 1;
+    if (count == 0 || !s->job->observer->said) return;
+    say(s->job->observer,
+        "%d of %d worker%s overlapped computation and communication, with %d batches in flight",
+        count, s->count, tally_text_plural((uint64_t)s->count), s->job->in_flight);
+}
+
 tally_status tally_store_sum_up(tally_store *s, double seconds)
 {
     const server_job *job = s->job;
@@ -200,5 +212,6 @@ tally_status tally_store_sum_up(tally_store *s, double seconds)
     tally_server_stats_set_updates(s->tale, tally_store_updates(s));
     if (s->index > 0) return TALLY_OK;
     warn_of_few_updates(s, (uint64_t)steps);
+    tell_of_overlap(s);
     return tally_server_stats_report(s->tale, job->codec, job->observer);
 }

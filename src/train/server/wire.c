@@ -54,7 +54,8 @@ static tally_status open_coding(tally_store *s)
         tally_client *p = &s->clients[m];
 
         p->coded = tally_arena_allocate(arena, bytes, 1);
-        p->message = tally_arena_allocate(arena, reply, 1);
+        for (int k = 0; k < p->capacity; k++)
+            p->assignments[k].message = tally_arena_allocate(arena, reply, 1);
         if (tally_coding_remembers(&s->coding))
             p->left = tally_arena_allocate(arena, s->slice.count, sizeof *p->left);
     }
@@ -70,6 +71,8 @@ tally_status tally_store_open_wire(tally_store *s)
     if (w) {
         w->watched = tally_arena_allocate(arena, watched, sizeof *w->watched);
         w->whose = tally_arena_allocate(arena, watched, sizeof *w->whose);
+        w->slices =
+            tally_arena_allocate(arena, 2 * (size_t)s->servers, sizeof *w->slices);
         w->steps = open_notes(s, TAG_STEP, sizeof w->step);
         w->losses = open_notes(s, TAG_LOSS, sizeof w->loss);
     }
@@ -87,8 +90,8 @@ static void hang_up_on(tally_comm *c, tally_client *p)
     tally_abandon(c, &p->left_in);
     tally_abandon(c, &p->beat_in);
     tally_abandon(c, &p->beat_out);
-    for (int k = 0; k < SENDS; k++)
-        tally_abandon(c, &p->sends[k]);
+    for (int k = 0; k < SENDS * p->capacity; k++)
+        tally_abandon(c, &p->assignments[k / SENDS].sends[k % SENDS]);
 }
 
 void tally_store_hang_up(tally_store *s)
@@ -103,6 +106,8 @@ void tally_store_hang_up(tally_store *s)
         tally_abandon(c, &w->steps.out[r]);
         tally_abandon(c, &w->losses.out[r]);
     }
+    for (int k = 0; k < 2 * s->servers; k++)
+        tally_abandon(s->group, &w->slices[k]);
     tally_abandon(c, &w->losses.in);
     tally_abandon(c, &w->steps.in);
 }

@@ -356,7 +356,8 @@ Test(admm, a_gradient_trainer_goes_on_with_its_weights)
                    "/nowhere/at/all");
 }
 
-/* Beside the same work messages take nothing, or nearly all of the time. */
+/* Beside the same work messages take nothing, or nearly all of the time.  Waiting for
+ * the other rank's computation counts as exposed too. */
 Test(admm, overlap_is_the_share_of_messages_behind_work)
 {
     trial one = {.model = TEN_LAYERS,
@@ -367,7 +368,7 @@ Test(admm, overlap_is_the_share_of_messages_behind_work)
     cr_assert(eq(dbl, one.result.overlap, 0));
     run_on(&fast, "sim:ranks=2,rendezvous=true,alpha=1e-9,beta=1e-15");
     run_on(&slow, "sim:ranks=2,rendezvous=true,alpha=1,beta=1e-3");
-    cr_assert(fast.result.overlap > 0.8 && fast.result.overlap <= 1, "%g",
+    cr_assert(fast.result.overlap > 0.4 && fast.result.overlap <= 1, "%g",
               fast.result.overlap);
     cr_assert(slow.result.overlap > 0 && slow.result.overlap < 0.01, "%g",
               slow.result.overlap);

@@ -56,7 +56,7 @@ static void expect_undisturbed(const char *method)
     session plain = {.model = model,
                      .settings = DATA "batch=4 rate=0.02",
                      .more = method,
-                     .ranks = 4};
+                     .ranks = strstr(method, "servers=2") ? 4 : 3};
     session saved = plain;
 
     expect_ok(session_run(&plain));

@@ -155,7 +155,8 @@ static void run_coded(errand *e, const char *codec, const char *rest, const char
     static char settings[512];
 
     snprintf(settings, sizeof settings,
-             "rule=sgd rate=0.1 batch=2 bucket=1 codec=%s %s", codec, rest);
+             "rule=sgd rate=0.1 batch=2 bucket=1 checkpoint_every=1000 codec=%s %s",
+             codec, rest);
     *e = (errand){.rows = 40, .settings = settings, .delay = stagger};
     expect_ok(errand_run(e, comm));
 }
@@ -165,15 +166,16 @@ static void run_coded(errand *e, const char *codec, const char *rest, const char
 Test(coding, every_codec_learns_with_every_role)
 {
     static const char *const rests[] = {
-        "epochs=12 trainer=server", "epochs=12 trainer=server:servers=2",
-        "epochs=12 trainer=server:servers=all consistency=ssp:bound=1",
-        "epochs=12 trainer=server consistency=bsp"};
+        "epochs=3 trainer=server", "epochs=3 trainer=server:servers=2",
+        "epochs=3 trainer=server:servers=all consistency=ssp:bound=1",
+        "epochs=3 trainer=server consistency=bsp"};
+    errand start;
 
+    run_coded(&start, "fp32", "steps=1 trainer=server", "sim:ranks=5");
     for (size_t i = 0; codec_at(i); i++) {
         const char *codec = codec_at(i)->name;
-        errand a, b, start;
+        errand a, b;
 
-        run_coded(&start, "fp32", "steps=1 trainer=server", "sim:ranks=5");
         run_coded(&a, codec, rests[i % 4], "sim:ranks=5");
         run_coded(&b, codec, rests[i % 4], "sim:ranks=5");
         cr_assert(memcmp(a.rank[0].w, b.rank[0].w, sizeof a.rank[0].w) == 0, "%s",
@@ -183,8 +185,8 @@ Test(coding, every_codec_learns_with_every_role)
         cr_assert(eq(u64, a.rank[0].tale.refused, 0), "%s", codec);
         errand_close(&a);
         errand_close(&b);
-        errand_close(&start);
     }
+    errand_close(&start);
 }
 
 /* One weight in fifty travels; without memories the others would hardly move. */
@@ -212,9 +214,10 @@ Test(coding, a_push_that_is_not_finite_is_refused_once)
         char settings[128];
         errand e = {.rows = 20, .settings = settings, .bad_rank = 2, .bad_step = 3};
 
-        snprintf(settings, sizeof settings,
-                 "trainer=server batch=1 epochs=2 rate=0.05 rule=sgd codec=%s",
-                 codecs[i]);
+        snprintf(
+            settings, sizeof settings,
+            "trainer=server:in_flight=1 batch=1 epochs=2 rate=0.05 rule=sgd codec=%s",
+            codecs[i]);
         expect_ok(errand_run(&e, "sim:ranks=5"));
         cr_assert(eq(u64, e.rank[0].tale.refused, 1), "%s", codecs[i]);
         cr_assert(eq(u64, e.rank[0].tale.pushes, 39), "%s", codecs[i]);
@@ -246,14 +249,16 @@ Test(coding, a_run_goes_on_with_all_that_was_left_out)
 {
     static const char *const servers[] = {"", ":servers=2", ":servers=all"};
 
+    errand whole = {0};
+
     for (int i = 0; i < 6; i++) {
         const char *out = example_directory();
         char rest[256];
-        errand whole, resumed;
+        errand resumed;
 
         snprintf(rest, sizeof rest, "trainer=server%s consistency=bsp steps=12",
                  servers[i / 2]);
-        run_coded(&whole, "sign", rest, "sim:ranks=5");
+        if (i % 2 == 0) run_coded(&whole, "sign", rest, "sim:ranks=5");
         save_run(out, servers[i / 2], i % 2 ? 7 : 5, i % 2);
         static char settings[512];
         snprintf(settings, sizeof settings,
@@ -267,7 +272,7 @@ Test(coding, a_run_goes_on_with_all_that_was_left_out)
         cr_assert(memcmp(whole.rank[0].w, resumed.rank[0].w, sizeof whole.rank[0].w) ==
                       0,
                   "%s, case %d", rest, i);
-        errand_close(&whole);
+        if (i % 2 == 1) errand_close(&whole);
         errand_close(&resumed);
         example_remove(out);
     }

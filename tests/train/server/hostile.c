@@ -81,6 +81,12 @@ static void timeless(tally_push *note, tally_real *g)
     note->computing = (double)NAN;
 }
 
+static void greedy(tally_push *note, tally_real *g)
+{
+    (void)g;
+    note->in_flight = IN_FLIGHT_MAX;
+}
+
 static const spoiling spoilings[] = {
     {"fp32", -4, 0,  nothing,         "has a part or a header of the wrong length" },
     {"fp32", 0,  -8, nothing,         "has a part or a header of the wrong length" },
@@ -91,6 +97,7 @@ static const spoiling spoilings[] = {
     {"fp32", 0,  0,  lossy,           "has a loss that is not finite"              },
     {"fp32", 0,  0,  boastful,        "reports more samples"                       },
     {"fp32", 0,  0,  timeless,        "reports invalid times"                      },
+    {"fp32", 0,  0,  greedy,          "asks for more batches"                      },
     {"sign", 0,  0,  noise,           "cannot be decoded by the compressor"        },
     {"sign", -8, 0,  nothing,         "cannot be decoded by the compressor"        },
     {"qsgd", 0,  0,  noise,           "cannot be decoded by the compressor"        },
@@ -120,7 +127,6 @@ static tally_status push(tally_run *run, const tally_reply *reply, size_t bytes)
         .note = {.layout = tally_layout_hash(&run->f->layout),
                  .ticket = reply->ticket,
                  .version = reply->version,
-                 .pulls = 1,
                  .score = {.loss_sum = 1, .count = 1}}
     };
 
@@ -195,15 +201,15 @@ static void expect_refused(const spoiling *spoiled, const char *consistency)
     pushed = 0;
     snprintf(
         settings, sizeof settings,
-        "trainer=server consistency=%s rule=sgd rate=0.05 batch=1 epochs=2 codec=%s",
+        "trainer=server consistency=%s rule=sgd rate=0.05 batch=1 steps=8 codec=%s",
         consistency, spoiled->codec);
-    expect_ok(errand_run(&e, "sim:ranks=5"));
+    expect_ok(errand_run(&e, "sim:ranks=4"));
     const errand_rank *r = &e.rank[0];
     cr_assert(le(u64, 5, pushed), "%s: %s", consistency, spoiled->words);
     cr_assert(eq(u64, r->tale.refused, pushed), "%s: %s", consistency, spoiled->words);
     cr_assert(eq(u64, r->worker[HOSTILE - 1].refused, pushed));
     cr_assert(eq(uint, named, 3), "%s: %s", consistency, spoiled->words);
-    cr_assert(eq(u64, r->tale.pushes + r->tale.refused, 80));
+    cr_assert(eq(u64, r->tale.pushes + r->tale.refused, 3 * 8));
     for (size_t i = 0; i < ERRAND_LENGTH; i++)
         cr_assert(isfinite((double)r->w[i]));
     errand_close(&e);

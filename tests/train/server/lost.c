@@ -111,28 +111,27 @@ static double one_of_four_dozes(int rank, uint64_t call)
     return rank == 4 && call == 1 ? 8 : 0.5 + 0.01 * rank;
 }
 
+static double first_loss;
+
 static void expect_others_go_on(const char *consistency, const char *more,
                                 const char *comm, bool returns)
 {
     char settings[256];
-    errand start = {.rows = 40, .settings = "rule=sgd batch=2 steps=1 rate=0.05"};
     errand e = {.rows = 40,
                 .settings = settings,
                 .delay = returns ? one_of_four_dozes : one_of_four_is_gone};
 
     snprintf(settings, sizeof settings,
              "trainer=server:servers=3 consistency=%s rule=sgd rate=0.05 batch=1 "
-             "epochs=4 patience=2 bucket=1 %s",
+             "epochs=3 patience=2 bucket=1 checkpoint_every=20 %s",
              consistency, more);
-    expect_ok(errand_run(&start, "self"));
     expect_ok(errand_run(&e, comm));
     const errand_rank *r = &e.rank[0];
     cr_assert(eq(u64, r->tale.lost, returns ? 0 : 1), "%s", settings);
     cr_assert(eq(u64, r->tale.returned, returns ? 1 : 0), "%s", settings);
-    cr_assert(eq(u64, r->result.samples, 4 * 40), "%s", settings);
-    cr_assert(lt(dbl, r->result.test_loss, start.rank[0].result.test_loss));
+    cr_assert(eq(u64, r->result.samples, 3 * 40), "%s", settings);
+    cr_assert(lt(dbl, r->result.test_loss, first_loss));
     cr_assert(le(dbl, r->result.seconds, 100));
-    errand_close(&start);
     errand_close(&e);
 }
 
@@ -141,7 +140,11 @@ Test(lost, several_servers_agree_on_who_is_lost)
     static const char *const consistencies[] = {"async", "ssp:bound=2", "easgd:every=2",
                                                 "downpour:push=2,pull=4"};
     static const char *const comms[] = {"sim:ranks=7", "sim:ranks=7,alpha=0.03"};
+    errand start = {.rows = 40, .settings = "rule=sgd batch=2 steps=1 rate=0.05"};
 
+    expect_ok(errand_run(&start, "self"));
+    first_loss = start.rank[0].result.test_loss;
+    errand_close(&start);
     for (size_t i = 0; i < 4; i++)
         for (size_t k = 0; k < 2; k++)
             for (int returns = 0; returns < 2; returns++)

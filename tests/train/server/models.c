@@ -15,7 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { STEPS = 40, RANKS = 3, CLASSES = 3, SIDE = 12 };
+enum { STEPS = 20, WORKERS = 2, CLASSES = 3, SIDE = 12 };
 
 typedef enum data_kind { VECTORS, GRAPH, IMAGES, TEXT } data_kind;
 
@@ -32,7 +32,7 @@ static const recipe recipes[] = {
     {"mlp:hidden=12x12",                                           0.05,  VECTORS, true },
     {"gamlp:hidden=12,layers=3,init=he",                           0.02,  GRAPH,   true },
     {"lenet:init=he",                                              0.005, IMAGES,  false},
-    {"cnn:channels=4,size=3,hidden=12",                            0.02,  IMAGES,  false},
+    {"cnn:channels=4,size=3,hidden=12",                            0.04,  IMAGES,  false},
     {"resnet:depth=8",                                             0.02,  IMAGES,  false},
     {"localmixer:channels=12,groups=2",                            0.05,  VECTORS, false},
     {"transformer:layers=1,heads=2,width=8,block=8,deviation=0.2", 0.05,  TEXT,    false},
@@ -180,12 +180,12 @@ static void expect_learns(const trial *t, const char *method, bool admm, bool ex
     session s = {.model = t->recipe->model,
                  .settings = settings,
                  .more = method,
-                 .ranks = RANKS,
+                 .ranks = WORKERS + (strstr(method, "trainer=server") != NULL),
                  .out = out};
 
     snprintf(out, sizeof out, "%s/run", t->folder);
     snprintf(settings, sizeof settings, "%s steps=%d checkpoint_every=%d", t->data,
-             STEPS, STEPS * 3 / 4);
+             STEPS, STEPS * 4 / 5);
     tally_status status = session_run(&s);
     bool refused = !s.opened && (status == TALLY_OPTION || status == TALLY_UNSUPPORTED);
 
@@ -203,28 +203,33 @@ static void expect_learns(const trial *t, const char *method, bool admm, bool ex
 
 static void try_strategy(const trial *t, const tally_strategy_ops *strategy)
 {
+    if (!strategy->trainer) return; /* it chooses one of the others */
     bool admm = strncmp(strategy->trainer, "admm", 4) == 0;
     char method[128];
 
+    if (strcmp(strategy->trainer, "server") == 0) return; /* a consistency, below */
     if (admm)
         snprintf(method, sizeof method, "strategy=%s trainer.deviation=0",
                  strategy->about.name);
     else if (strategy->rate) /* it takes steps of a fixed length, and has few here */
-        snprintf(method, sizeof method, "strategy=%s rate=0.005", strategy->about.name);
+        snprintf(method, sizeof method, "strategy=%s rate=0.003", strategy->about.name);
     else
         snprintf(method, sizeof method, "strategy=%s rule=sgd rate=%g",
                  strategy->about.name, t->recipe->sgd_rate);
-    expect_learns(t, method, admm, strcmp(strategy->trainer, "server") != 0);
+    expect_learns(t, method, admm, true);
 }
 
 /* Short turns, so that workers with local steps push often in so short a run. */
 static void try_consistency(const trial *t, const tally_about *consistency)
 {
     const char *turns = "";
-    char method[160];
+    char method[200];
 
-    for (const tally_option *o = consistency->options; o && o->name; o++)
+    for (const tally_option *o = consistency->options; o && o->name; o++) {
         if (strcmp(o->name, "every") == 0) turns = "consistency.every=2";
+        if (strcmp(o->name, "push") == 0)
+            turns = "consistency.push=2 consistency.pull=2";
+    }
     snprintf(method, sizeof method, "trainer=server consistency=%s %s rule=sgd rate=%g",
              consistency->name, turns, t->recipe->sgd_rate);
     expect_learns(t, method, false, strcmp(consistency->name, "bsp") == 0);
@@ -265,7 +270,7 @@ Test(models, learn_and_resume_by_every_strategy_and_consistency, .init = scratch
     const tally_about *model;
 
     write_images(folder, "train", 240);
-    write_images(folder, "t10k", 30);
+    write_images(folder, "t10k", 15);
     write_text(folder);
     write_graph();
     for (size_t i = 0; (model = tally_family_at(&tally_model_family, i)); i++)

@@ -13,6 +13,8 @@
 const tally_consistency_ops tally_consistency_async = {
     .about = {.name = "async",
               .brief = "asynchronous SGD: each gradient is applied when it arrives",
-              .paper = "Dean et al. 2012, Large Scale Distributed Deep Networks"},
+              .paper = "Dean et al. 2012, Large Scale Distributed Deep Networks",
+              .brings = "provides overlapped_pushes"},
+    .overlaps_by_default = true,
     .arrive = tally_store_apply,
 };

@@ -8,7 +8,7 @@
  * Dean, Corrado, Monga, et al., Large Scale Distributed Deep Networks, NIPS 2012,
  * Algorithm 7.1 (n_push, n_fetch); its servers have --rule adagrad.  Between two pulls
  * a worker moves its copy by plain steps of the same rate, as there.  Here a pull is
- * waited for, and `pull` is a multiple of `push`, so that it comes with a push.
+ * waited for unless in_flight > 1, and `pull` is a multiple of `push`, so that it comes with a push.
  *
  * A push counts as old as the weights of the last pull.  Sent: d values up for `push`
  * gradients, and down for `pull`.  With push=1,pull=1 it is async. */
@@ -81,7 +81,8 @@ const tally_consistency_ops tally_consistency_downpour = {
               .brief =
                   "Downpour SGD: several gradients per push, several pushes per pull", .paper = "Dean et al. 2012, Large Scale Distributed Deep Networks",
               .options = options,
-              .options_size = sizeof(downpour)},
+              .options_size = sizeof(downpour),
+              .brings = "provides overlapped_pushes"},
     .check = check,
     .local = &local,
     .arrive = tally_store_apply,

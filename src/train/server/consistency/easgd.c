@@ -41,11 +41,12 @@ tally_status tally_elastic_arrive(tally_store *s, tally_client *p, double moving
 {
     const tally_real alpha = (tally_real)(moving / s->count);
     tally_real *center = s->live + s->slice.first;
+    tally_real *sent = tally_client_assignment(p, 0)->sent;
 
     for (size_t i = 0; i < s->slice.count; i++) {
-        tally_real x = p->sent[i] + p->inbox[i], d = alpha * (x - center[i]);
+        tally_real x = sent[i] + p->inbox[i], d = alpha * (x - center[i]);
 
-        p->sent[i] = x - d;
+        sent[i] = x - d;
         center[i] += d;
     }
     tally_store_count(s, p);

@@ -46,10 +46,10 @@ static tally_status beat(worker *w)
 static tally_status code_piece(worker *w, size_t k, size_t *bytes)
 {
     tally_span s = w->pieces[k];
-    tally_piece piece = {w->server[w->to[k]].reply.version, s.first, s.count};
+    tally_piece piece = {w->slot->with[w->to[k]].reply.version, s.first, s.count};
 
-    return tally_coding_push(&w->coding, piece, w->t.rate, w->g + s.first,
-                             w->memory ? w->memory + s.first : NULL, w->coded[k],
+    return tally_coding_push(&w->coding, piece, w->t.rate, w->slot->g + s.first,
+                             w->memory ? w->memory + s.first : NULL, w->slot->coded[k],
                              bytes);
 }
 
@@ -57,8 +57,8 @@ static tally_status send_piece(worker *w, size_t k)
 {
     tally_span piece = w->pieces[k];
     tally_view v = {0};
-    const void *message = w->g + piece.first;
-    size_t bytes = piece.count * sizeof *w->g;
+    const void *message = w->slot->g + piece.first;
+    size_t bytes = piece.count * sizeof(tally_real);
 
     if (!w->steps || !w->steps->own)
         TALLY_TRY(tally_learner_propose(&w->learner, &w->t, piece, &v));
@@ -68,10 +68,11 @@ static tally_status send_piece(worker *w, size_t k)
         return TALLY_OK;
     }
     if (w->coding.coded) {
-        message = w->coded[k];
+        message = w->slot->coded[k];
         TALLY_TRY(code_piece(w, k, &bytes));
     }
-    return tally_server_send(w->job, w->to[k], TAG_PIECE, message, bytes, &w->sends[k]);
+    return tally_server_send(w->job, w->to[k], TAG_PIECE, message, bytes,
+                             &w->slot->sends[k]);
 }
 
 /* Sends what is complete from coordinate `first` on. */
@@ -132,6 +133,7 @@ static tally_status take_gradient(worker *w, uint64_t ticket, const tally_real *
 {
     const server_job *job = w->job;
     const tally_server *o = job->options;
+    tally_real *g = w->slot->g;
     uint64_t parts = (uint64_t)job->workers;
     bool gathers = job->consistency->need != NULL;
     bool late = !announce || tally_learner_waits(&w->learner);
@@ -147,10 +149,10 @@ static tally_status take_gradient(worker *w, uint64_t ticket, const tally_real *
     TALLY_TRY(nap(w, o->nap));
     tally_spend(job->comm, late ? w->work : w->work / 3);
     w->taken++;
-    TALLY_TRY(tally_learner_gradient(&w->learner, &w->t, at, s, w->g,
+    TALLY_TRY(tally_learner_gradient(&w->learner, &w->t, at, s, g,
                                      (tally_listener){late ? NULL : ready, w}, score));
-    if (w->learner.g != w->g) /* an attack has replaced it */
-        memcpy(w->g, w->learner.g, job->f->layout.length * sizeof *w->g);
+    if (w->learner.g != g) /* an attack has replaced it */
+        memcpy(g, w->learner.g, job->f->layout.length * sizeof *g);
     return w->straggles ? straggle(w) : TALLY_OK;
 }
 
@@ -178,13 +180,13 @@ static tally_status take_turn(worker *w, tally_score *sum)
         begin_gradient(w, w->ticket + k);
         if (w->steps->place) TALLY_TRY(w->steps->place(l, &w->t, &at));
         TALLY_TRY(take_gradient(w, w->ticket + k, at, false, &score));
-        TALLY_TRY(w->steps->step(l, &w->t, w->g));
+        TALLY_TRY(w->steps->step(l, &w->t, w->slot->g));
         if (w->steps->own) tally_learner_prox(&w->learner, &w->t, l->w, l->place);
         TALLY_TRY(w->own ? tally_store_poll(w->own) : tally_poll(job->comm));
         TALLY_TRY(beat(w));
         tally_score_add(sum, &score);
     }
-    w->steps->say(l, w->g);
+    w->steps->say(l, w->slot->g);
     return TALLY_OK;
 }
 
@@ -197,11 +199,12 @@ tally_status tally_worker_compute(worker *w, tally_score *score)
 
     tally_trace_turn(c->trace, "gradient", begin);
     w->next = 0;
+    w->learner.w = w->slot->w;
     begin_gradient(w, w->ticket);
     if (w->steps)
         TALLY_TRY(take_turn(w, score));
     else
-        TALLY_TRY(take_gradient(w, w->ticket, w->w, true, score));
+        TALLY_TRY(take_gradient(w, w->ticket, w->slot->w, true, score));
     TALLY_TRY(send_from(w, 0));
     w->computing += tally_now(c) - begin;
     asleep += tally_learner_delayed(&w->learner) + o->nap * (double)w->taken;

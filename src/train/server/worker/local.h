@@ -26,10 +26,19 @@ struct tally_local_ops {
     tally_status (*step)(tally_local *l, const tally_step *t, tally_real *g);
     /* g <- what the turn comes to: what is pushed. */
     void (*say)(const tally_local *l, tally_real *g);
-    /* Workers go on from weights of their own: `arrive` leaves them in p->sent.  Then
+    /* Workers go on from weights of their own: `arrive` leaves them in `sent`.  Then
      * --rule moves those, not the server's. */
     bool own;
 };
+
+/* Whether reply `number` of a session, from 0, carries weights. */
+static inline bool tally_reply_pulls(const server_job *job, uint64_t number)
+{
+    const tally_local_ops *local = job->consistency->local;
+
+    return number == 0 || !local || !local->pulls ||
+           local->pulls(job->consistency_options, number);
+}
 
 /* ---- elastic averaging: easgd.c ---- */
 

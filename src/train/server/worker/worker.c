@@ -8,7 +8,8 @@
  *                    the codec (coding.c), then a note: the rows, the weights'
  *                    version, the loss
  *
- * The middle two: gradient.c.  While it computes it says now and then that it is there,
+ * The middle two: gradient.c.  With several batches in flight (overlap.c), the reply that
+ * it waits for is that to an earlier push.  While it computes it says now and then that it is there,
  * between layers; a layer that takes longer than --patience makes it look lost, until
  * it speaks again.  A rank that is a server too serves while it computes and waits. */
 
@@ -34,6 +35,11 @@ static size_t buffer_bytes(const worker *w, int s)
     return s == 0 ? w->job->f->kept.length * sizeof *w->buffers : 0;
 }
 
+static worker_slot *slot_after(const worker *w, const worker_slot *slot)
+{
+    return &w->slots[(slot - w->slots + 1) % w->in_flight];
+}
+
 /* ---- waiting for replies ---- */
 
 static tally_status expect_beat(worker *w, int s)
@@ -42,89 +48,111 @@ static tally_status expect_beat(worker *w, int s)
                                 &w->server[s].beat_in);
 }
 
-static tally_status expect_reply(worker *w, int s, bool pulls)
+/* number: of the reply, from 0. */
+static tally_status expect_reply(worker *w, worker_slot *slot, int s, uint64_t number)
 {
-    server *c = &w->server[s];
-    void *to = c->message ? (void *)c->message : w->w + c->slice.first;
+    const server *c = &w->server[s];
+    round_trip *r = &slot->with[s];
+    void *to = r->message ? (void *)r->message : slot->w + c->slice.first;
 
-    c->pulled = pulls;
+    r->pulled = tally_reply_pulls(w->job, number);
     if (buffer_bytes(w, s))
         TALLY_TRY(tally_server_receive(w->job, s, TAG_BUFFERS_REPLIED,
-                                       w->buffers_replied, buffer_bytes(w, s),
-                                       &c->buffers_in));
-    if (pulls && !c->near)
+                                       slot->buffers_replied, buffer_bytes(w, s),
+                                       &r->buffers_in));
+    if (r->pulled && !c->near)
         TALLY_TRY(tally_server_receive(
             w->job, s, TAG_WEIGHTS, to,
-            tally_coding_reply_most(&w->coding, c->slice.count), &c->weights));
-    return tally_server_receive(w->job, s, TAG_REPLY, &c->reply, sizeof c->reply,
-                                &c->note);
+            tally_coding_reply_most(&w->coding, c->slice.count), &r->weights));
+    return tally_server_receive(w->job, s, TAG_REPLY, &r->reply, sizeof r->reply,
+                                &r->note);
 }
 
-/* w <- w as the reply says. */
-static tally_status read_weights(worker *w, const server *c)
+/* w <- w as the reply of server s says. */
+static tally_status read_weights(worker *w, int s)
 {
-    tally_real *to = w->w + c->slice.first;
-    size_t whole = c->slice.count * sizeof *to;
+    const tally_span slice = w->server[s].slice;
+    const round_trip *r = &w->slot->with[s];
+    tally_real *to = w->slot->w + slice.first;
+    size_t whole = slice.count * sizeof *to;
 
-    if (!c->message || !c->pulled) return TALLY_OK;
-    if (!c->reply.whole)
+    if (!r->message || !r->pulled) return TALLY_OK;
+    if (!r->reply.whole)
         return tally_coding_follow(
-            &w->coding, (tally_piece){c->reply.version, c->slice.first, c->slice.count},
-            c->message, c->weights.bytes, to);
-    memcpy(to, c->message, whole);
-    if (w->memory && c->weights.bytes == 2 * whole)
-        memcpy(w->memory + c->slice.first, c->message + whole, whole);
+            &w->coding, (tally_piece){r->reply.version, slice.first, slice.count},
+            r->message, r->weights.bytes, to);
+    memcpy(to, r->message, whole);
+    if (w->memory && r->weights.bytes == 2 * whole)
+        memcpy(w->memory + slice.first, r->message + whole, whole);
     return TALLY_OK;
 }
 
+static bool is_under_way(const round_trip *r)
+{
+    return r->note.active || r->weights.active || r->buffers_in.active;
+}
+
+/* The next gradient needs its reply, and changes the residual.  At the end the other
+ * servers have filled every slot, and wait until that has arrived. */
+static bool is_awaited(const worker *w, int s)
+{
+    if (!w->end)
+        return is_under_way(&w->slot->with[s]) ||
+               (w->capacity > 1 && w->server[s].told.active);
+    for (int k = 0; k < w->in_flight; k++)
+        if (is_under_way(&w->slots[k].with[s])) return true;
+    return false;
+}
+
 /* Server 0 tells the end even to who was taken for lost; the others may be gone by
- * then.
- */
-static bool is_told_the_end(const worker *w)
-{
-    return !w->server[0].note.active && w->server[0].reply.end;
-}
-
-static bool is_awaited(const server *c)
-{
-    return c->note.active || c->weights.active || c->buffers_in.active;
-}
-
+ * then. */
 static bool has_all(const worker *w)
 {
     for (int s = 0; s < w->servers; s++) {
-        const server *c = &w->server[s];
-        bool gone = is_told_the_end(w) && now(w) - c->heard > w->job->patience;
+        bool gone = w->end && now(w) - w->server[s].heard > w->job->patience;
 
-        if (!gone && is_awaited(c)) return false;
+        if (!gone && is_awaited(w, s)) return false;
     }
     return true;
+}
+
+/* No weights come with the end, and no reply after it. */
+static void take_end(worker *w, worker_slot *slot)
+{
+    w->end = &slot->with[0].reply;
+    do {
+        tally_abandon(w->job->comm, &slot->with[0].note);
+        tally_abandon(w->job->comm, &slot->with[0].weights);
+        tally_abandon(w->job->comm, &slot->with[0].buffers_in);
+        slot = slot_after(w, slot);
+    } while (slot != w->slot);
 }
 
 /* Entry `which` is done: news of a server. */
 static tally_status take(worker *w, int which)
 {
-    int s = which / KINDS;
-    server *c = &w->server[s];
+    const int s = which / tally_worker_watched_per_server(w);
+    const int entry = which % tally_worker_watched_per_server(w);
+    const int other = entry - KINDS * w->capacity;
 
-    c->heard = now(w);
-    if (which % KINDS == BEAT) return expect_beat(w, s);
-    if (which % KINDS != NOTE || !c->reply.end) return TALLY_OK;
-    tally_abandon(w->job->comm, &c->weights);
-    tally_abandon(w->job->comm, &c->buffers_in);
+    w->server[s].heard = now(w);
+    if (other >= 0) return other == BEAT ? expect_beat(w, s) : TALLY_OK;
+    worker_slot *slot = &w->slots[entry / KINDS];
+
+    if (s == 0 && entry % KINDS == NOTE && slot->with[0].reply.end) take_end(w, slot);
     return TALLY_OK;
 }
 
 /* A server that saves or evaluates is silent for a while, so it gets more time. */
 static tally_status look_for_silence(const worker *w)
 {
-    if (is_told_the_end(w)) return TALLY_OK;
+    if (w->end) return TALLY_OK;
     for (int s = 0; s < w->servers; s++) {
         const server *c = &w->server[s];
         double silent = now(w) - c->heard,
                most = PATIENCE_WITH_SERVERS * w->job->patience;
 
-        if (silent < most || !is_awaited(c)) continue;
+        if (silent < most || !is_awaited(w, s)) continue;
         return TALLY_FAIL(NETWORK,
                           "server rank %d has been silent for %s s: it counts as "
                           "lost, and the run ends; continue from the last checkpoint "
@@ -138,7 +166,8 @@ static tally_status wait_once(worker *w)
 {
     tally_comm *comm = w->job->comm;
     double deadline = now(w) + w->job->patience / BEATS_PER_PATIENCE;
-    size_t mine = KINDS * (size_t)w->servers, n = mine;
+    size_t mine = (size_t)tally_worker_watched_per_server(w) * (size_t)w->servers,
+           n = mine;
     tally_note note;
     int which;
 
@@ -152,6 +181,28 @@ static tally_status wait_once(worker *w)
     if (w->own) TALLY_TRY(tally_store_tick(w->own, true));
     if (which >= (int)mine) tally_trace_do(comm, "wait");
     return look_for_silence(w);
+}
+
+static tally_status read_replies(worker *w)
+{
+    tally_comm *comm = w->job->comm;
+    worker_slot *slot = w->slot;
+
+    tally_near_hear();
+    for (size_t k = 0; k < w->piece_count; k++) /* long done: it was answered */
+        TALLY_TRY(tally_wait(comm, &slot->sends[k], NULL));
+    for (int s = 0; s < w->servers; s++) {
+        TALLY_TRY(tally_wait(comm, &slot->with[s].pushed, NULL));
+        TALLY_TRY(tally_wait(comm, &slot->with[s].buffers_out, NULL));
+        TALLY_TRY(tally_wait(comm, &w->server[s].told, NULL));
+        if (w->server[s].near && slot->with[s].pulled)
+            tally_count_read(comm, s, tally_server_tag(w->job, s, TAG_WEIGHTS),
+                             w->server[s].slice.count * sizeof *slot->w);
+        TALLY_TRY(read_weights(w, s));
+    }
+    if (slot->with[0].buffers_in.bytes) w->buffers = slot->buffers_replied;
+    w->ticket = slot->with[0].reply.ticket;
+    return TALLY_OK;
 }
 
 static tally_status wait_for_replies(worker *w)
@@ -168,23 +219,9 @@ static tally_status wait_for_replies(worker *w)
     double end = now(w);
     tally_trace_turn(trace, "pull", end);
     w->waiting += end - begin;
+    w->last_waits[w->clock % 2] = end - begin;
     /* Whoever was taken for lost hears of the end without an answer to its push. */
-    if (w->server[0].reply.end) return TALLY_OK;
-    tally_near_hear();
-    for (size_t k = 0; k < w->piece_count; k++) /* long done: it was answered */
-        TALLY_TRY(tally_wait(w->job->comm, &w->sends[k], NULL));
-    for (int s = 0; s < w->servers; s++) {
-        TALLY_TRY(tally_wait(w->job->comm, &w->server[s].pushed, NULL));
-        TALLY_TRY(tally_wait(w->job->comm, &w->server[s].buffers_out, NULL));
-        TALLY_TRY(tally_wait(w->job->comm, &w->server[s].told, NULL));
-        if (w->server[s].near && w->server[s].pulled)
-            tally_count_read(w->job->comm, s, tally_server_tag(w->job, s, TAG_WEIGHTS),
-                             w->server[s].slice.count * sizeof *w->w);
-        TALLY_TRY(read_weights(w, &w->server[s]));
-    }
-    memcpy(w->buffers, w->buffers_replied, w->server[0].buffers_in.bytes);
-    w->ticket = w->server[0].reply.ticket;
-    return TALLY_OK;
+    return w->end ? TALLY_OK : read_replies(w);
 }
 
 /* ---- pushes ---- */
@@ -194,66 +231,89 @@ static tally_status tell_memory(worker *w, int s)
 {
     server *c = &w->server[s];
 
-    if (!c->reply.remember || !w->memory) return TALLY_OK;
     return tally_server_send(w->job, s, TAG_MEMORY, w->memory + c->slice.first,
                              c->slice.count * sizeof *w->memory, &c->told);
 }
 
-/* The last words: a server that does not listen any more is not waited for. */
-static tally_status tell_last_memories(worker *w)
+/* A server that does not listen any more is not waited for. */
+static tally_status finish_telling(worker *w)
 {
     double deadline = now(w) + w->job->patience;
 
-    for (int s = 0; s < w->servers; s++) {
-        w->server[s].reply.remember = w->server[0].reply.remember;
-        TALLY_TRY(tell_memory(w, s));
-    }
     for (int s = 0; s < w->servers; s++) {
         tally_request *told = &w->server[s].told;
         int which;
 
         TALLY_TRY(tally_wait_some(w->job->comm, &told, 1, deadline, &which, NULL));
+        tally_abandon(w->job->comm, told);
     }
     return TALLY_OK;
 }
 
-static bool pulls_next(const worker *w)
+/* The last words, after those that went with the last push. */
+static tally_status tell_last_memories(worker *w)
 {
-    return !w->steps || !w->steps->pulls ||
-           w->steps->pulls(w->job->consistency_options, w->clock + 1);
+    TALLY_TRY(finish_telling(w));
+    if (!w->end->remember || !w->memory) return TALLY_OK;
+    for (int s = 0; s < w->servers; s++)
+        TALLY_TRY(tell_memory(w, s));
+    return finish_telling(w);
+}
+
+static tally_status compute(worker *w, tally_score *score)
+{
+    tally_buffers_restore(w->job->f, w->buffers);
+    tally_status status = tally_worker_begin_progress(w);
+
+    if (!status) status = tally_worker_compute(w, score);
+    tally_worker_end_progress(w);
+    tally_buffers_save(w->job->f, w->slot->buffers_pushed);
+    w->buffers = w->slot->buffers_pushed;
+    return status;
+}
+
+/* Slots that join the ring get their replies before the one at hand. */
+static tally_status grow_ring(worker *w, int in_flight)
+{
+    for (; w->in_flight < in_flight; w->in_flight++, w->expected++)
+        for (int s = 0; s < w->servers; s++)
+            TALLY_TRY(expect_reply(w, &w->slots[w->in_flight], s, w->expected));
+    return TALLY_OK;
 }
 
 static tally_status push(worker *w)
 {
+    worker_slot *slot = w->slot;
     tally_score score = {0};
-    bool pulls = pulls_next(w);
 
-    tally_buffers_restore(w->job->f, w->buffers);
-    TALLY_TRY(tally_worker_compute(w, &score));
-    tally_buffers_save(w->job->f, w->buffers);
+    TALLY_TRY(compute(w, &score));
     tally_trace_do(w->job->comm, "push");
     tally_near_tell();
+    TALLY_TRY(grow_ring(w, tally_worker_choose_in_flight(w)));
     for (int s = 0; s < w->servers; s++) {
-        server *c = &w->server[s];
+        round_trip *r = &slot->with[s];
 
-        c->push = (tally_push){.layout = tally_layout_hash(&w->job->f->layout),
+        r->push = (tally_push){.layout = tally_layout_hash(&w->job->f->layout),
                                .clock = w->clock,
                                .ticket = w->ticket,
-                               .version = c->reply.version,
-                               .pulls = pulls,
+                               .version = r->reply.version,
+                               .in_flight = (uint32_t)w->in_flight,
                                .score = score,
                                .computing = w->computing,
                                .starved = w->starved,
                                .waiting = w->waiting};
-        TALLY_TRY(tell_memory(w, s));
-        TALLY_TRY(expect_reply(w, s, pulls));
+        if (r->reply.remember && w->memory) TALLY_TRY(tell_memory(w, s));
+        TALLY_TRY(expect_reply(w, slot, s, w->expected));
         if (buffer_bytes(w, s))
-            TALLY_TRY(tally_server_send(w->job, s, TAG_BUFFERS_PUSHED, w->buffers,
-                                        buffer_bytes(w, s), &c->buffers_out));
-        TALLY_TRY(tally_server_send(w->job, s, TAG_PUSH, &c->push, sizeof c->push,
-                                    &c->pushed));
+            TALLY_TRY(tally_server_send(w->job, s, TAG_BUFFERS_PUSHED,
+                                        slot->buffers_pushed, buffer_bytes(w, s),
+                                        &r->buffers_out));
+        TALLY_TRY(tally_server_send(w->job, s, TAG_PUSH, &r->push, sizeof r->push,
+                                    &r->pushed));
     }
     w->clock++;
+    w->expected++;
+    w->slot = slot_after(w, slot);
     return TALLY_OK;
 }
 
@@ -262,14 +322,16 @@ static tally_status work(worker *w)
     w->beaten = now(w);
     for (int s = 0; s < w->servers; s++) {
         TALLY_TRY(expect_beat(w, s));
-        TALLY_TRY(expect_reply(w, s, true));
+        TALLY_TRY(expect_reply(w, w->slot, s, 0));
     }
+    w->expected = 1;
     TALLY_TRY(wait_for_replies(w));
-    while (!w->server[0].reply.end) {
+    while (!w->end) {
         TALLY_TRY(push(w));
+        if (w->job->after_push) TALLY_TRY(w->job->after_push(w->job->context));
         TALLY_TRY(wait_for_replies(w));
     }
-    if (w->server[0].reply.lost) w->job->comm->ragged = true;
+    if (w->end->lost) w->job->comm->ragged = true;
     return tell_last_memories(w);
 }
 

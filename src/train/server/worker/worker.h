@@ -2,6 +2,7 @@
  *
  *     worker.c     waits for replies, pushes, until the end
  *     gradient.c   the gradients between a reply and a push
+ *     overlap.c    when it takes several batches, and how their messages advance
  *     workroom.c   room for all that */
 
 #ifndef TALLY_TRAINER_SERVER_WORKER_H
@@ -14,15 +15,29 @@
 /* A server as a worker sees it. */
 typedef struct server {
     tally_span slice;
-    bool near;              /* it sees our weights and our gradient */
-    unsigned char *message; /* owned: weights through the codec; NULL: not coded */
+    bool near; /* it sees our weights and our gradient */
+    tally_request told, beat_in, beat_out;
+    double heard;
+} server;
+
+/* A reply of one server, and the push that answers it. */
+typedef struct round_trip {
+    unsigned char *message; /* owned: the weights; NULL: they arrive in place */
     bool pulled;            /* weights come with the reply */
     tally_reply reply;
     tally_push push;
-    tally_request weights, note, pushed, told, beat_in, beat_out;
+    tally_request weights, note, pushed;
     tally_request buffers_in, buffers_out; /* with server 0 alone */
-    double heard;
-} server;
+} round_trip;
+
+/* The memory of one batch in flight.  What is not a message is the same in all slots. */
+typedef struct worker_slot {
+    round_trip *with;      /* owned: one per server */
+    tally_real *w, *g;     /* the weights, and the gradient there */
+    unsigned char **coded; /* owned, and what it points at: the pieces' messages */
+    tally_request *sends;  /* owned: one per piece */
+    tally_real *buffers_replied, *buffers_pushed; /* owned */
+} worker_slot;
 
 typedef struct worker {
     const server_job *job;
@@ -31,20 +46,26 @@ typedef struct worker {
     tally_store *own;  /* borrowed, as is near: the server on this rank, or NULL */
     tally_arena arena; /* holds all that is owned here */
     int servers;
-    server *server;       /* owned: one per server */
-    tally_span *pieces;   /* owned: of all slices, in the order they leave */
-    int *to;              /* owned: beside it, which server */
-    tally_request *sends; /* owned: beside it */
+    server *server;     /* owned: one per server */
+    tally_span *pieces; /* owned: of all slices, in the order they leave */
+    int *to;            /* owned: beside it, which server */
     size_t piece_count, next;
     tally_coding coding;
-    unsigned char **coded; /* owned, and what it points at: the pieces' messages */
-    tally_real *memory;    /* owned: what pushes left out; NULL: not kept */
-    tally_request **list;  /* owned: what it waits for, its own server's last */
-    tally_real *w, *g;     /* the weights it works at, and the gradient there */
-    /* Owned: its buffers between gradients, when a server on this rank may use those of
-     * the objective; and room for those of a reply. */
-    tally_real *buffers, *buffers_replied;
-    uint64_t *rows; /* owned */
+    tally_real *memory;   /* owned: what pushes left out; NULL: not kept */
+    tally_request **list; /* owned: what it waits for, its own server's last */
+    worker_slot
+        *slots; /* owned: `capacity`, of which the first `in_flight` are a ring */
+    worker_slot *slot; /* of the batch at hand */
+    int capacity, in_flight;
+    uint64_t expected;      /* replies whose receives were posted */
+    const tally_reply *end; /* server 0's last, once it is there */
+    /* Its buffers between gradients, when a server on this rank may use those of the
+     * objective: in a slot. */
+    const tally_real *buffers;
+    double last_waits[2]; /* seconds, for replies */
+    tally_task progress;  /* overlap.c */
+    tally_request none;   /* never active */
+    uint64_t *rows;       /* owned */
     tally_step t;
     const tally_local_ops *steps; /* NULL: a push is one gradient */
     tally_local local;
@@ -55,8 +76,16 @@ typedef struct worker {
     char nothing;
 } worker;
 
-/* What a worker waits for of each server, in its list. */
-enum { NOTE, WEIGHTS, BUFFERS, BEAT, KINDS };
+/* What a worker waits for of each server, in its list: KINDS for each slot, and then
+ * OTHERS. */
+enum { NOTE, WEIGHTS, BUFFERS, KINDS };
+
+enum { BEAT, TOLD, OTHERS };
+
+static inline int tally_worker_watched_per_server(const worker *w)
+{
+    return KINDS * w->capacity + OTHERS;
+}
 
 tally_status tally_worker_open(worker *w);
 
@@ -66,5 +95,12 @@ void tally_worker_close(worker *w);
 /* Computes the gradients of the ticket at hand, and sends each piece as soon as it is
  * known. */
 tally_status tally_worker_compute(worker *w, tally_score *score);
+
+/* How many batches it is to hold after the gradient that it has just computed. */
+int tally_worker_choose_in_flight(const worker *w);
+
+/* Between these two, its messages advance while it computes. */
+tally_status tally_worker_begin_progress(worker *w);
+void tally_worker_end_progress(worker *w);
 
 #endif

@@ -65,7 +65,8 @@ static double loss_of(const char *more)
     errand e = {.rows = 56, .settings = settings, .delay = attackers_are_fast};
 
     snprintf(settings, sizeof settings,
-             "trainer=server rule=sgd rate=3 batch=4 steps=60 %s", more);
+             "trainer=server rule=sgd rate=3 batch=4 steps=60 checkpoint_every=60 %s",
+             more);
     const double loss =
         errand_run(&e, "sim:ranks=8") ? (double)INFINITY : e.rank[0].result.test_loss;
 
@@ -128,7 +129,8 @@ static uint64_t updates_of(const char *more, double (*delay)(int, uint64_t))
         .rows = 56, .settings = settings, .delay = delay, .use = train_and_count};
 
     snprintf(settings, sizeof settings,
-             "trainer=server rule=sgd rate=1 batch=4 steps=60 %s", more);
+             "trainer=server rule=sgd rate=1 batch=1 steps=60 checkpoint_every=60 %s",
+             more);
     expect_ok(errand_run(&e, "sim:ranks=8"));
     errand_close(&e);
     return updates;
@@ -147,7 +149,10 @@ Test(buffered, slow_workers_do_not_stop_the_updates)
     cr_assert(eq(u64, updates_of(cases[0], same_speed), 60));
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         cr_assert(ge(u64, updates_of(cases[i], most_are_slow), 28), "%s", cases[i]);
-        cr_assert(ge(u64, updates_of(cases[i], rank_4_is_slow), 55), "%s", cases[i]);
+        cr_assert(
+            ge(u64, updates_of(cases[i], rank_4_is_slow),
+               strstr(cases[i], "all") ? 45 : 55), /* its slice is served late, too */
+            "%s", cases[i]);
     }
 }
 

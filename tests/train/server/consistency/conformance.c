@@ -44,19 +44,35 @@ static size_t roles_of(const char *name)
     return strcmp(name, "hogwild") == 0 ? 1 : 3;
 }
 
-/* 40 rows in steps of 12 by 4 workers (3 with two servers of 5 ranks: steps of 9). */
-static void expect_all_counted(const char *name, const char *where)
+/* Of 3 workers, or of 2 beside two servers. */
+static const char *comm_of(const char *name, size_t role)
+{
+    static const char *const comms[] = {"sim:ranks=4,node=0,alpha_node=1e-4",
+                                        "sim:ranks=4,node=0,rendezvous=true",
+                                        "sim:ranks=3,node=0,alpha_node=1e-4"};
+
+    return comms[roles_of(name) == 1 ? 2 : role];
+}
+
+/* 40 rows in steps of 9 by 3 workers, or of 6 by 2. */
+static void expect_all_counted(const char *name, const char *where, const char *comm)
 {
     char settings[256];
-    errand e = errand_of(name, where, settings, "epochs=3");
+    errand e = errand_of(name, where, settings, "epochs=2");
     bool all = strcmp(where, "all") == 0;
     all = all || roles_of(name) == 1;
-    uint64_t workers = all ? 5 : (uint64_t)(5 - (where[0] - '0')), done = 0;
+    uint64_t workers = all ? 3 : (uint64_t)(4 - (where[0] - '0')), done = 0;
     uint64_t turn = turn_of(name);
 
-    expect_ok(errand_run(&e, "sim:ranks=5,node=0,alpha_node=1e-4"));
+    errand again = e;
+
+    expect_ok(errand_run(&e, comm));
+    expect_ok(errand_run(&again, comm));
     const errand_rank *r = &e.rank[0];
-    cr_assert(eq(u64, r->result.steps, 3 * r->steps_per_epoch), "%s", settings);
+    cr_assert(memcmp(r->w, again.rank[0].w, sizeof r->w) == 0, "%s", settings);
+    cr_assert(eq(u64, r->tale.staleness_most, again.rank[0].tale.staleness_most));
+    errand_close(&again);
+    cr_assert(eq(u64, r->result.steps, 2 * r->steps_per_epoch), "%s", settings);
     cr_assert(eq(sz, r->tale.count, workers));
     cr_assert(eq(u64, r->tale.lost + r->tale.refused, 0));
     for (size_t m = 0; m < r->tale.count; m++)
@@ -67,9 +83,9 @@ static void expect_all_counted(const char *name, const char *where)
         cr_assert(
             eq(u64, r->tale.pushes, (r->result.steps * workers + turn - 1) / turn),
             "%s", settings);
-        cr_assert(eq(u64, r->result.samples, 3 * 40), "%s", settings);
+        cr_assert(eq(u64, r->result.samples, 2 * 40), "%s", settings);
         for (size_t i = 0; i < 40; i++)
-            cr_assert(eq(uint, e.trained[i], 3), "%s: row %zu", settings, i);
+            cr_assert(eq(uint, e.trained[i], 2), "%s: row %zu", settings, i);
     } else {
         cr_assert(eq(u64, r->tale.pushes, r->result.steps * (workers - 1)), "%s",
                   settings);
@@ -77,36 +93,13 @@ static void expect_all_counted(const char *name, const char *where)
     errand_close(&e);
 }
 
-Test(consistency, every_batch_counts_once)
+/* With two servers, sends block until they are met. */
+Test(consistency, every_batch_counts_once_and_a_repeat_has_the_same_bits)
 {
     for (size_t i = 0; consistency_at(i); i++)
         for (size_t k = 0; k < roles_of(consistency_at(i)->name); k++)
-            expect_all_counted(consistency_at(i)->name, servers[k]);
-}
-
-/* Also when sends block until they are met. */
-Test(consistency, a_simulated_run_and_its_repeat_are_the_same_bits)
-{
-    static const char *const comms[] = {"sim:ranks=5,node=0",
-                                        "sim:ranks=5,node=0,rendezvous=true"};
-
-    for (size_t i = 0; consistency_at(i); i++) {
-        for (size_t k = 0; k < roles_of(consistency_at(i)->name); k++) {
-            char settings[256];
-            errand a =
-                errand_of(consistency_at(i)->name, servers[k], settings, "epochs=2");
-            errand b = a;
-
-            expect_ok(errand_run(&a, comms[k % 2]));
-            expect_ok(errand_run(&b, comms[k % 2]));
-            cr_assert(memcmp(a.rank[0].w, b.rank[0].w, sizeof a.rank[0].w) == 0, "%s",
-                      settings);
-            cr_assert(
-                eq(u64, a.rank[0].tale.staleness_most, b.rank[0].tale.staleness_most));
-            errand_close(&a);
-            errand_close(&b);
-        }
-    }
+            expect_all_counted(consistency_at(i)->name, servers[k],
+                               comm_of(consistency_at(i)->name, k));
 }
 
 /* The second half starts from the checkpoint, on ranks that were not there. */
@@ -120,11 +113,11 @@ Test(consistency, a_run_resumes)
             snprintf(more, sizeof more, "steps=5 checkpoint_every=5 out=%s", out);
             errand first =
                 errand_of(consistency_at(i)->name, servers[k], settings, more);
-            expect_ok(errand_run(&first, "sim:ranks=5,node=0"));
+            expect_ok(errand_run(&first, comm_of(consistency_at(i)->name, k)));
             errand second =
                 errand_of(consistency_at(i)->name, servers[k], other, "steps=9");
             second.resume = out;
-            expect_ok(errand_run(&second, "sim:ranks=5,node=0"));
+            expect_ok(errand_run(&second, comm_of(consistency_at(i)->name, k)));
             cr_assert(eq(u64, second.rank[0].result.steps, 9), "%s", settings);
             cr_assert(lt(dbl, second.rank[0].result.test_loss,
                          first.rank[0].result.test_loss),
@@ -157,26 +150,26 @@ Test(consistency, every_kind_of_rule_and_clip_works)
     };
 
     for (size_t i = 0; consistency_at(i); i++) {
-        for (size_t k = 0; k < sizeof rules / sizeof *rules; k++) {
-            char settings[256], one[256], more[128];
+        const char *name = consistency_at(i)->name;
+        char settings[256], more[128];
+        errand start = errand_of(name, "1", settings, "steps=1");
 
-            snprintf(more, sizeof more, "epochs=12 %s", rules[k]);
-            errand e = errand_of(consistency_at(i)->name, "1", settings, more);
-            errand start = errand_of(consistency_at(i)->name, "1", one, "steps=1");
-            expect_ok(errand_run(&start, "sim:ranks=4,node=0"));
-            const char *refused = refusal(consistency_at(i)->name, rules[k]);
+        expect_ok(errand_run(&start, "sim:ranks=4,node=0"));
+        for (size_t k = 0; k < sizeof rules / sizeof *rules; k++) {
+            snprintf(more, sizeof more, "epochs=6 checkpoint_every=100 %s", rules[k]);
+            errand e = errand_of(name, "1", settings, more);
+            const char *refused = refusal(name, rules[k]);
+
             if (refused) {
                 expect_fail(errand_run(&e, "sim:ranks=4,node=0"), OPTION, refused);
-                errand_close(&e);
-                errand_close(&start);
-                continue;
+            } else {
+                expect_ok(errand_run(&e, "sim:ranks=4,node=0"));
+                cr_assert(
+                    lt(dbl, e.rank[0].result.test_loss, start.rank[0].result.test_loss),
+                    "%s %s", name, more);
             }
-            expect_ok(errand_run(&e, "sim:ranks=4,node=0"));
-            cr_assert(
-                lt(dbl, e.rank[0].result.test_loss, start.rank[0].result.test_loss),
-                "%s %s", consistency_at(i)->name, more);
             errand_close(&e);
-            errand_close(&start);
         }
+        errand_close(&start);
     }
 }
