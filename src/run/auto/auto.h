@@ -1,0 +1,17 @@
+/* auto.h — --strategy auto: chooses how the ranks of a run communicate. */
+
+#ifndef TALLY_RUN_AUTO_AUTO_H
+#define TALLY_RUN_AUTO_AUTO_H
+
+#include "run/auto/choice.h"
+#include "run/auto/trial.h"
+
+/* Call it when the data is open and the model is not; `earlier` is how that has ended.  With
+ * the strategy it sets the run's options, and is collective.  A run that is resumed or rolled
+ * back keeps its choice. */
+tally_status auto_choose(tally_run *run, tally_status earlier, const trial_ops *ops);
+
+/* Of a run that was opened. */
+const auto_choice *auto_choice_of(const tally_run *run);
+
+#endif

@@ -1,0 +1,24 @@
+/* choice.h — what --strategy auto has chosen, as a run keeps it. */
+
+#ifndef TALLY_RUN_AUTO_CHOICE_H
+#define TALLY_RUN_AUTO_CHOICE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+enum { AUTO_FLAGS_MAX = 256, AUTO_REASON_MAX = 512 };
+
+/* Zeroed in a run without that strategy. */
+typedef struct auto_choice {
+    char flags[AUTO_FLAGS_MAX]; /* that give the same run in place of --strategy auto */
+    char reason[AUTO_REASON_MAX];
+    double seconds; /* that measuring took; 0: nothing was measured */
+} auto_choice;
+
+/* {"flags", "reason", "seconds"}, or null if nothing was chosen; owned by the caller. */
+json_t *auto_choice_json(const auto_choice *choice);
+
+/* Reads that object; anything else zeroes the choice. */
+void auto_choice_read(auto_choice *choice, const json_t *json);
+
+#endif
