@@ -8,7 +8,7 @@
 #ifndef TALLY_CLI_DOCTOR_H
 #define TALLY_CLI_DOCTOR_H
 
-#include "comm/monitor/udp.h"
+#include "comm/monitor/datagram.h"
 #include "comm/nodes.h"
 #include "run/health/binding.h"
 #include "tools/console/places.h"
@@ -52,6 +52,8 @@ struct doctor {
         char failure[512]; /* "": datagrams pass */
     } udp;
 
+    int probed_mtu; /* packets of this size pass between the hosts; 0: not known */
+
     cli_table findings; /* rank 0's */
     const doctor_check *check;
     int count[DOCTOR_LEVELS]; /* of findings; rank 0's */
@@ -59,6 +61,10 @@ struct doctor {
 
 /* Fills in d->udp.  Call it before the watchdog is opened.  Collective. */
 tally_status doctor_probe_udp(doctor *d);
+
+/* Fills in d->probed_mtu.  Returns TALLY_MISMATCH if only smaller packets pass, since
+ * no other check could finish then.  Collective. */
+tally_status doctor_probe_mtu(doctor *d, const tally_datagrams *channel);
 
 /* What people see a check called. */
 const char *doctor_label(const doctor_check *check);

@@ -18,7 +18,8 @@
 enum { PAIRS_MOST = 28, SIZES = 2 };
 
 static const size_t sizes[SIZES] = {8, 256 << 10};
-static const double slow = 10; /* times the fastest pair */
+static const double slow = 10;      /* times the fastest pair */
+static const double distant = 5e-3; /* seconds one way: another site, not a fault */
 
 typedef struct record {
     double seconds[PAIRS_MOST][SIZES]; /* 0: another rank has it */
@@ -130,7 +131,14 @@ static void judge(doctor *d, const void *all)
         }
     }
     /* Long messages tell more: a short one may just have met a busy processor. */
-    if (most[1] >= slow * least[1])
+    if (most[0] >= distant && most[0] >= slow * least[0])
+        doctor_say(
+            d, DOCTOR_WARNING,
+            "if the hosts are at one site, check their links with tally bench net",
+            "8 bytes take %s between some hosts and %s between others, as "
+            "between sites",
+            cli_words_seconds(most[0], time[0]), cli_words_seconds(least[0], time[1]));
+    else if (most[1] >= slow * least[1])
         tell(d, pairs, seconds[1], count, sizes[1]);
     else if (most[0] >= slow * least[0])
         tell(d, pairs, seconds[0], count, sizes[0]);

@@ -4,89 +4,18 @@
  * (docker0 has the same address on each host) makes connections hang; two networks of
  * different speed make messages as slow as the slower. */
 
-#include "comm/transport/mpi/library.h"
 #include "tools/doctor/doctor.h"
+#include "tools/doctor/interfaces.h"
 
-#include <arpa/inet.h>
-#include <ifaddrs.h>
-#include <net/if.h>
 #include <stdio.h>
-#include <string.h>
+#include <stdlib.h>
 
-enum { MOST = 8 };
-
-static const char include[] = "btl_tcp_if_include", exclude[] = "btl_tcp_if_exclude";
-
-typedef struct interface {
-    char name[16];
-    uint32_t address, mask; /* IPv4, in the host's order; 0: it has IPv6 alone */
-    bool is_virtual;        /* by its name: of containers and virtual machines */
-} interface;
-
-typedef struct record {
-    interface at[MOST];
-    int count;
-    char include[128], exclude[128];
-} record;
-
-static bool is_virtual(const char *name)
-{
-    static const char *const kinds[] = {"docker", "virbr", "br-",      "veth",
-                                        "lxc",    "cni",   "flannel",  "cali",
-                                        "podman", "vmnet", "tailscale"};
-
-    for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++)
-        if (strncmp(name, kinds[k], strlen(kinds[k])) == 0) return true;
-    return false;
-}
-
-static uint32_t number_of(const struct sockaddr *s)
-{
-    struct sockaddr_in in;
-
-    if (!s || s->sa_family != AF_INET) return 0;
-    memcpy(&in, s, sizeof in);
-    return ntohl(in.sin_addr.s_addr);
-}
-
-static bool is_global(const struct sockaddr *s)
-{
-    struct sockaddr_in6 in;
-
-    if (!s || s->sa_family != AF_INET6) return false;
-    memcpy(&in, s, sizeof in);
-    return !IN6_IS_ADDR_LINKLOCAL(&in.sin6_addr);
-}
-
-static bool has(const record *r, const char *name)
-{
-    for (int i = 0; i < r->count; i++)
-        if (strcmp(r->at[i].name, name) == 0) return true;
-    return false;
-}
+typedef doctor_interface interface;
+typedef doctor_interfaces record;
 
 static tally_status look(const doctor *d, void *mine)
 {
-    record *r = mine;
-    struct ifaddrs *all = NULL;
-
-    (void)d;
-    tally_library_setting(include, r->include, sizeof r->include);
-    tally_library_setting(exclude, r->exclude, sizeof r->exclude);
-    if (getifaddrs(&all) != 0) return TALLY_OK;
-    for (const struct ifaddrs *a = all; a && r->count < MOST; a = a->ifa_next) {
-        uint32_t address = number_of(a->ifa_addr);
-        bool up = a->ifa_flags & IFF_UP && !(a->ifa_flags & IFF_LOOPBACK);
-
-        if (!up || (!address && (!is_global(a->ifa_addr) || has(r, a->ifa_name))))
-            continue;
-        interface *i = &r->at[r->count++];
-        snprintf(i->name, sizeof i->name, "%s", a->ifa_name);
-        i->address = address;
-        i->mask = number_of(a->ifa_netmask);
-        i->is_virtual = is_virtual(a->ifa_name);
-    }
-    freeifaddrs(all);
+    if (d->comm->nodes > 1) doctor_list_interfaces(mine);
     return TALLY_OK;
 }
 
@@ -138,10 +67,16 @@ static const interface *find_dead_end(const doctor *d, const record *all, int *r
             const interface *i = &all[r].at[k];
 
             *rank = r;
-            if (i->is_virtual && i->address && !strstr(all[r].exclude, i->name))
-                return i;
+            if (i->is_virtual && i->address && i->is_used) return i;
         }
     return NULL;
+}
+
+/* Only Open MPI 4 shows its launcher's settings to the ranks. */
+static bool launcher_has_interface(const doctor *d)
+{
+    return d->launcher != TALLY_OPEN_MPI || !getenv("OMPI_MCA_orte_hnp_uri") ||
+           getenv("OMPI_MCA_oob_tcp_if_include");
 }
 
 static void judge_hosts(doctor *d, const record *all)
@@ -151,14 +86,16 @@ static void judge_hosts(doctor *d, const record *all)
     char network[24] = "NETWORK", fix[192], who[96];
 
     if (first) name_network(first, network);
-    if (d->launcher == TALLY_HYDRA)
-        snprintf(fix, sizeof fix, "mpiexec -iface %s", first ? first->name : "NAME");
-    else
-        doctor_fix_setting(d, include, network, fix);
+    snprintf(fix, sizeof fix, "tally launch --interface %s", network);
     dead = find_dead_end(d, all, &rank);
-    if (all->include[0])
-        doctor_say(d, DOCTOR_OK, NULL, "MPI uses %s between hosts (%s)", all->include,
-                   include);
+    if (all->for_all_traffic && !launcher_has_interface(d)) {
+        doctor_fix_setting(d, "oob_tcp_if_include", all->include, fix);
+        doctor_say(d, DOCTOR_WARNING, fix,
+                   "the ranks use %s, but mpirun's own connections use any interface",
+                   all->include);
+    } else if (all->include[0])
+        doctor_say(d, DOCTOR_OK, NULL, "MPI uses %s between hosts%s", all->include,
+                   all->for_all_traffic ? ", and so do the heartbeats" : "");
     else if (dead)
         doctor_say(d, DOCTOR_WARNING, fix,
                    "MPI would also use %s (%s) of %s, which reaches no other host",

@@ -18,6 +18,7 @@ tally_status doctor_probe_udp(doctor *d)
         d->udp.range = channel->range;
         status = tally_reachability_check(channel, d->comm);
     }
+    if (!status && d->comm->nodes > 1) status = doctor_probe_mtu(d, channel);
     tally_datagrams_close(channel);
     if (status != TALLY_NETWORK || !tally_error_agreed()) return status;
     snprintf(d->udp.failure, sizeof d->udp.failure, "%s", tally_error_sentence());

@@ -1,0 +1,185 @@
+/* tcp.c — the settings of TCP and of MPI that cost time on links with latency.
+ *
+ * bench/results/tcp.md measures each.  They matter little within a data center, so the
+ * check first measures the round trip between the first host and some others. */
+
+#include "tally/collective.h"
+
+#include "comm/transport/mpi/library.h"
+#include "comm/transport/mpi/settings.h"
+#include "tools/bench/links.h"
+#include "tools/console/words.h"
+#include "tools/doctor/doctor.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { MAX_PEERS = 8, EAGER_LIMIT = 1 << 20 };
+
+static const double long_round_trip = 5e-3, fast_link = 1e9 / 8;
+
+typedef struct record {
+    double round_trip;   /* the longest; rank 0's */
+    char congestion[16]; /* "": /proc does not say */
+    bool restarts_after_idle;
+    double send_buffer, receive_buffer; /* their maximum, in bytes */
+    double eager_limit;                 /* 0: unknown */
+} record;
+
+/* The last word of net.ipv4.NAME; "" if there is none. */
+static const char *read_sysctl(const char *name, char word[16])
+{
+    char path[96];
+
+    word[0] = '\0';
+    snprintf(path, sizeof path, "/proc/sys/net/ipv4/%s", name);
+    FILE *file = fopen(path, "re");
+    if (!file) return word;
+    while (fscanf(file, "%15s", word) == 1)
+        continue;
+    fclose(file);
+    return word;
+}
+
+/* "65536", "256k" or "1M"; "inf" is infinite, and "auto" 0. */
+static double parse_bytes(const char *text)
+{
+    char *unit;
+    double bytes = strtod(text, &unit);
+    const char *units = "kKmMgG", *at = *unit ? strchr(units, *unit) : NULL;
+
+    return at ? ldexp(bytes, 10 * (1 + (int)(at - units) / 2)) : bytes;
+}
+
+static double read_eager_limit(void)
+{
+    const char *threshold = getenv("UCX_RNDV_THRESH");
+    char value[32];
+
+    if (tally_library_kind() == TALLY_HYDRA)
+        return threshold ? parse_bytes(threshold) : 0;
+    tally_setting_read("btl_tcp_eager_limit", value, sizeof value);
+    return parse_bytes(value);
+}
+
+static tally_status look(const doctor *d, void *mine)
+{
+    record *r = mine;
+    char word[16], ball[8] = "";
+
+    if (d->comm->nodes == 1) return TALLY_OK;
+    read_sysctl("tcp_congestion_control", r->congestion);
+    r->restarts_after_idle = read_sysctl("tcp_slow_start_after_idle", word)[0] == '1';
+    r->send_buffer = parse_bytes(read_sysctl("tcp_wmem", word));
+    r->receive_buffer = parse_bytes(read_sysctl("tcp_rmem", word));
+    r->eager_limit = read_eager_limit();
+
+    int others = d->comm->topology->count - 1;
+    int peers = others < MAX_PEERS ? others : MAX_PEERS;
+    for (int k = 1; k <= peers; k++) {
+        bench_times times = {0};
+
+        TALLY_TRY(bench_links_ping(d->comm, 0, doctor_leader(d, k * others / peers),
+                                   ball, sizeof ball, &times));
+        r->round_trip = fmax(r->round_trip, 2 * times.least);
+        TALLY_TRY(tally_barrier(d->comm));
+    }
+    return TALLY_OK;
+}
+
+/* Each of these reports one host's finding, and returns whether there is one. */
+typedef bool (*finding)(doctor *d, const record *r, const char *host,
+                        double round_trip);
+
+static bool uses_bbr(const record *r)
+{
+    return strncmp(r->congestion, "bbr", 3) == 0;
+}
+
+static bool tell_congestion(doctor *d, const record *r, const char *host,
+                            double round_trip)
+{
+    (void)round_trip;
+    if (!r->congestion[0] || uses_bbr(r)) return false;
+    doctor_say(
+        d, DOCTOR_WARNING,
+        "on every host: sudo sysctl -w net.ipv4.tcp_congestion_control=bbr",
+        "%s uses the congestion control %s, which slows down at each lost packet", host,
+        r->congestion);
+    return true;
+}
+
+/* BBR keeps its rate whatever this setting says. */
+static bool tell_idle(doctor *d, const record *r, const char *host, double round_trip)
+{
+    (void)round_trip;
+    if (!r->restarts_after_idle || uses_bbr(r)) return false;
+    doctor_say(d, DOCTOR_WARNING,
+               "on every host: sudo sysctl -w net.ipv4.tcp_slow_start_after_idle=0",
+               "%s repeats TCP's slow start after a step that computes for over 0.2 s",
+               host);
+    return true;
+}
+
+/* About half of a socket buffer holds data in flight. */
+static bool tell_buffers(doctor *d, const record *r, const char *host,
+                         double round_trip)
+{
+    double buffer = fmin(r->send_buffer, r->receive_buffer);
+    double needed = exp2(ceil(log2(2 * fast_link * round_trip)));
+    char fix[192], size[16];
+
+    if (buffer == 0 || buffer / 2 / round_trip >= fast_link) return false;
+    snprintf(fix, sizeof fix,
+             "if the link is faster, on every host: sudo sysctl -w "
+             "net.ipv4.tcp_wmem='4096 16384 %.0f' net.ipv4.tcp_rmem='4096 131072 %.0f'",
+             fmax(needed, r->send_buffer), fmax(needed, r->receive_buffer));
+    doctor_say(d, DOCTOR_WARNING, fix,
+               "socket buffers of %s on %s limit a connection to about %.0f Mbit/s",
+               doctor_bytes(buffer, size), host, 8e-6 * buffer / 2 / round_trip);
+    return true;
+}
+
+static bool tell_eager_limit(doctor *d, const record *r, const char *host,
+                             double round_trip)
+{
+    char fix[192], size[16];
+
+    (void)round_trip;
+    if (r->eager_limit == 0 || r->eager_limit >= EAGER_LIMIT) return false;
+    if (tally_library_kind() == TALLY_HYDRA)
+        doctor_fix_variable(d, "UCX_RNDV_THRESH", "1m", fix);
+    else
+        doctor_fix_setting(d, "btl_tcp_eager_limit", "1048576", fix);
+    doctor_say(d, DOCTOR_WARNING, fix,
+               "a message of over %s from %s waits for MPI's rendezvous, at least one "
+               "round trip",
+               doctor_bytes(r->eager_limit, size), host);
+    return true;
+}
+
+static void judge(doctor *d, const void *records)
+{
+    static const finding findings[] = {tell_congestion, tell_idle, tell_buffers,
+                                       tell_eager_limit};
+    const record *all = records;
+    char time[CLI_QUANTITY_MOST];
+    bool is_long = all->round_trip >= long_round_trip, found = false;
+
+    if (d->comm->nodes == 1) return;
+    for (size_t k = 0; is_long && k < sizeof findings / sizeof *findings; k++)
+        for (int r = 0; r < d->comm->size; r++)
+            if (findings[k](d, &all[r], d->places[r].host, all->round_trip)) {
+                found = true;
+                break;
+            }
+    if (!found)
+        doctor_say(d, DOCTOR_OK, NULL, "the settings suit a round trip of %s",
+                   cli_words_seconds(all->round_trip, time));
+}
+
+const doctor_check tally_check_tcp = {
+    "tcp", "congestion control, slow start, buffers and eager limit under latency",
+    sizeof(record), look, judge};
