@@ -78,10 +78,11 @@ SendEnv $environment
 END
 }
 
-# It listens on every address of its host, such as that of a tunnel made later.
+# It listens on every address of its host, such as that of a tunnel made later.  With SHLVL set, bash does not read
+# ~/.bashrc: all hosts share that home, and a login that is killed with its host could leave a lock there.
 start_sshd() {
     (enter "$1" /usr/sbin/sshd -4 -f "$state/ssh/sshd" -h "$state/ssh/host" -E "$state/ssh/log.$1" \
-        -o "PidFile=$state/ssh/pid.$1" -o "SetEnv=TMPDIR=$state/tmp.$1")
+        -o "PidFile=$state/ssh/pid.$1" -o "SetEnv=TMPDIR=$state/tmp.$1 SHLVL=1")
 }
 
 # ---- creation and destruction ----

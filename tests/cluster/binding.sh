@@ -67,7 +67,22 @@ if [ -n "$launcher" ] && [ "$usable" = "$cores" ]; then # no hyperthreads and no
     launched "$cores" -- -n 1 -host localhost
     launched $((cores / 2)) -- -n 2 -host localhost:2
     launched 3 OMP_NUM_THREADS=3 -- -n 1
+    read -r _ threads _ < <("$TALLY" launch --place)
+    launched "$threads" -- -n auto
+    launched "$threads" -- -n auto -host "localhost:$cores"
 fi
+
+# -n auto on two NUMA nodes of one core each: the ranks get a CPU each.
+if [ -n "$launcher" ] && [ "$usable" = "$cores" ] && taskset -c 0,1 true 2>/dev/null; then
+    printf '#!/bin/sh\nexec env HWLOC_THISSYSTEM=1 HWLOC_SYNTHETIC="package:2 [numa] core:1 pu:1" "%s" "$@"\n' "$TALLY" \
+        >"$work/tally"
+    chmod +x "$work/tally"
+    got=$(TALLY_PROGRAM=$work/tally MPIEXEC=$launcher "$(dirname "$0")/../../launch/run" -n auto \
+        grep Cpus_allowed_list /proc/self/status 2>"$work/err" | cut -f 2 | sort | xargs)
+    [ "$got" = "0 1" ] || fail "-n auto has bound its ranks to $got: $(<"$work/err")"
+    grep -q "2 ranks of 1 thread on a host, one rank per NUMA node" "$work/err" || fail "-n auto: $(<"$work/err")"
+fi
+expect 2 "places and binds the ranks itself" "$TALLY" launch -n auto --bind-to core true
 
 # --threads is what a run says it has; what is found without it suits the binding.
 "$TALLY" train --data digits --steps 1 --threads 2 --quiet --json >"$work/out"

@@ -5,6 +5,7 @@
 . "$(dirname "$0")/guard-lib.sh"
 
 cluster=$(dirname "$0")/../../launch/cluster
+export TALLY_LINK=1gbit,50us # a measurement of the links would add to their counters
 export CLUSTER=${CLUSTER:-t$$} CLUSTER_OWNER=$$
 
 [[ $MPIEXEC == *mpirun* || $MPIEXEC == *mpiexec* ]] || skip "there is no mpirun"

@@ -5,6 +5,7 @@
 . "$(dirname "$0")/../program/lib.sh"
 
 cluster=$(dirname "$0")/../../launch/cluster
+export TALLY_LINK=1gbit,50us # a measurement of the links would add to their counters
 export CLUSTER=l$$ CLUSTER_OWNER=$$ CLUSTER_SLOTS=2
 
 [[ $MPIEXEC == *mpirun* || $MPIEXEC == *mpiexec* ]] || skip "there is no mpirun"

@@ -5,6 +5,7 @@
 
 cluster=$(dirname "$0")/../../launch/cluster
 cases=$(dirname "$TALLY")/tests/mpi_cases
+export TALLY_LINK=1gbit,50us # a measurement of the links would add to their counters
 export CLUSTER=n$$ CLUSTER_OWNER=$$ CLUSTER_SLOTS=3
 
 [[ $MPIEXEC == *mpirun* || $MPIEXEC == *mpiexec* ]] || skip "there is no mpirun"

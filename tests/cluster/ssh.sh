@@ -34,6 +34,9 @@ on_two="timeout 100 $cluster mpirun -n 2 $TALLY"
 half=$($on_two train $(options "$work/own") --epochs 2 --out "$work/own/run" 2>"$work/err" | field hosts)
 [ "$half" = 2 ] || fail "on two hosts: $(cat "$work/err")"
 grep -q "Accepted publickey for root from 10.77.0.1 " "/tmp/cluster-$CLUSTER/ssh/log.2" || fail "not by ssh"
+# A login reads no ~/.bashrc, which bash skips from the second shell level on.
+level=$("$cluster" exec 1 $("$cluster" ssh) 10.77.0.2 'echo $SHLVL')
+[ "$level" = 2 ] || fail "the shell level of a login is $level"
 on_hosts test -d "$work/own/run/checkpoints"
 [ -z "$(ls "$work/own")" ] || fail "the folder is not private: $(ls "$work/own")"
 apart=$($on_two train --resume "$work/own/run" --epochs 4 --quiet --json 2>"$work/err" | field final_weights_xxh3)

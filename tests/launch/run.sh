@@ -42,6 +42,18 @@ makes open "ConnectTimeout=20" "" -n 2 --host a,b true
 makes open "--host a,b" "ConnectTimeout" -n 2 --host a,b --mca plm_rsh_agent rsh true
 makes open "true" "ConnectTimeout" -n 1 true
 makes open "true a --bind-to b" "" -n 1 -- true a --bind-to b
+fake five "mpirun (Open MPI) 5.0.7"
+makes open "btl_tcp_if_include lo --mca oob_tcp_if_include lo *-x TALLY_INTERFACE=lo" "--interface" -n 1 --interface lo true
+makes five "--prtemca prte_if_include 127.0.0.0/8" "oob_tcp" -n 1 --interface=127.0.0.0/8 true
+TALLY_INTERFACE=lo makes hydra "-localhost 127.0.0.1 *-genv TALLY_INTERFACE lo" "" -n 1 true
+makes open "-x TALLY_LINK=1gbit,5ms true" "--link" -n 1 --link 1gbit,5ms true
+makes open "" true -n 1 --link fast true
+makes five "--output :raw" "" -n 1 true
+makes five "--output tag" ":raw" -n 1 --output tag true
+makes open "true" ":raw" -n 1 true
+for refused in "absent0" "10.0.0.0/99" "lo --mca btl_tcp_if_exclude eth0"; do
+    makes open "" true -n 1 --interface $refused true
+done
 makes hydra "-bind-to none" "--oversubscribe" -n "$more" true
 makes hydra "-bind-to rr" "none" -n "$more" -bind-to rr true
 makes hydra "-genv OMP_NUM_THREADS 1 " "-x" -n "$more" true

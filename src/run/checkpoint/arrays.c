@@ -246,13 +246,24 @@ tally_status tally_arrays_match(const tally_arrays *a, const char *path,
     return TALLY_OK;
 }
 
+/* Where votes are counted changes no state, and its default differs between releases. */
+static bool is_same_setting(const char *saved, const char *now)
+{
+    static const char form[] = "vote:form=";
+
+    if (strncmp(saved, form, strlen(form)) != 0 ||
+        strncmp(now, form, strlen(form)) != 0)
+        return strcmp(saved, now) == 0;
+    return strcmp(saved + strcspn(saved, ","), now + strcspn(now, ",")) == 0;
+}
+
 tally_status tally_metadata_match(const char *const *metadata, const char *path,
                                   const tally_safetensors *file, uint64_t *step)
 {
     for (const char *const *pair = metadata; strcmp(pair[0], "step") != 0; pair += 2) {
         const char *saved = tally_safetensors_metadata(file, pair[0]);
 
-        if (!saved || strcmp(saved, pair[1]) != 0)
+        if (!saved || !is_same_setting(saved, pair[1]))
             return TALLY_FAIL(MISMATCH,
                               "%s was saved with %s %.200s, but now it is %.200s", path,
                               pair[0], saved ? saved : "unknown", pair[1]);

@@ -17,6 +17,7 @@ struct tally_folder {
     tally_lock lock;     /* a keeper's */
     bool read_only;      /* opened by tally_folder_inspect */
     uint64_t saved;      /* the step that was saved last; 0: none yet */
+    double save_seconds; /* that it took */
     uint64_t run;        /* which run it holds, the same on all ranks; 0: not known */
     json_t *description; /* what checkpoints say of it; owned; NULL: nothing */
 };
@@ -76,6 +77,10 @@ tally_status tally_checkpoint_list(const char *out, uint64_t **steps, size_t *co
 /* Gives the folder of a checkpoint that nobody could read another name, below which no
  * run looks for one and none removes it: step-000000001234.unread. */
 void tally_checkpoint_set_aside(const char *out, uint64_t step, const char *folder);
+
+/* Removes all but the newest `keep` checkpoints up to step `newest`, and sets later ones
+ * aside.  What cannot be removed stays. */
+void tally_checkpoint_prune(const char *out, uint64_t newest, uint64_t keep);
 
 /* The text of a manifest; its last line is a checksum of all bytes before it. */
 tally_status tally_manifest_print(const tally_manifest *m, char **text);

@@ -5,6 +5,7 @@
 #include "base/allocation.h"
 #include "base/text.h"
 #include "comm/transport/mpi/launcher.h"
+#include "model/pretrained/classifier/classifier.h"
 #include "model/pretrained/pretrained.h"
 #include "model/weights/safetensors.h"
 #include "model/weights/weight_files.h"
@@ -169,6 +170,19 @@ tally_status tally_description_find(json_t **description, const char *path)
     return TALLY_OK;
 }
 
+static tally_status describe_classifier(json_t **description, const char *dir,
+                                        const char *spec)
+{
+    json_t *schema;
+
+    TALLY_TRY(tally_classifier_schema(&schema, dir));
+    *description = json_pack("{s:s, s:{s:s+, s:s}, s:o}", "format", "tally run 2",
+                             "options", "model", spec, ",head=keep,backbone=frozen",
+                             "validate", "0", "schema", schema);
+    return *description ? TALLY_OK
+                        : TALLY_FAIL(FORMAT, "the path %s is not UTF-8", dir);
+}
+
 tally_status tally_description_of_published(json_t **description, const char *dir,
                                             bool has_adapter)
 {
@@ -178,6 +192,8 @@ tally_status tally_description_of_published(json_t **description, const char *di
     *description = NULL;
     TALLY_TRY(tally_pretrained_read_config(&c, dir));
     TALLY_TRY(tally_pretrained_spec(dir, spec, sizeof spec));
+    if (c.architecture->task != TALLY_PREDICTS_TOKENS)
+        return describe_classifier(description, dir, spec);
     snprintf(freeze, sizeof freeze, "embedding*+attention*%s%s",
              c.decoder.swiglu ? "+swiglu*" : "",
              c.decoder.swiglu && c.decoder.tied ? "" : "+linear*");
@@ -208,14 +224,10 @@ tally_status tally_description_read(json_t **description, const char *path)
                           "made by tally train --output; if it is on the local disk of "
                           "another host, copy it to this one",
                           path);
-    return TALLY_FAIL(
-        FILE,
-        "%s holds no run: there is no manifest.json; give a folder "
-        "made by tally train --output%s",
-        path,
-        tally_file_exists(path)
-            ? ""
-            : "; a model on the Hugging Face Hub must be downloaded first");
+    return TALLY_FAIL(FILE,
+                      "%s holds no run: there is no manifest.json; give a folder "
+                      "made by tally train --output",
+                      path);
 }
 
 uint64_t tally_description_count(const json_t *description, const char *option)

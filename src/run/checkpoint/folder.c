@@ -169,10 +169,12 @@ static void remove_seen(const tally_folder *f)
     if (directory) closedir(directory);
 }
 
-static tally_status take(tally_folder *f, bool resume)
+typedef enum expected_content { NO_RUN, A_RUN, ANYTHING } expected_content;
+
+static tally_status take(tally_folder *f, expected_content content)
 {
     TALLY_TRY(tally_lock_take(&f->lock, f->path));
-    TALLY_TRY(check_content(f, resume));
+    if (content != ANYTHING) TALLY_TRY(check_content(f, content == A_RUN));
     TALLY_TRY(tally_lock_claim(&f->lock, f->path, f->run));
     TALLY_TRY(remove_partial(f));
     remove_seen(f);
@@ -196,12 +198,14 @@ static tally_status recall_run(tally_folder *f)
     return TALLY_OK;
 }
 
-static tally_status set_up(tally_folder *f, bool resume)
+static tally_status set_up(tally_folder *f, expected_content content)
 {
+    const bool resume = content == A_RUN;
+
     TALLY_TRY(tally_agree(f->comm, prepare(f->path, resume, tally_directory_make)));
     TALLY_TRY(elect(f));
     TALLY_TRY(
-        tally_agree(f->comm, tally_folder_is_keeper(f) ? take(f, resume) : TALLY_OK));
+        tally_agree(f->comm, tally_folder_is_keeper(f) ? take(f, content) : TALLY_OK));
     return resume ? recall_run(f) : TALLY_OK;
 }
 
@@ -215,17 +219,28 @@ static tally_status allocate(tally_folder **folder, tally_comm *c, const char *p
     return TALLY_OK;
 }
 
-tally_status tally_folder_open(tally_folder **folder, tally_comm *c, const char *path,
-                               bool resume)
+static tally_status open_folder(tally_folder **folder, tally_comm *c, const char *path,
+                                expected_content content)
 {
     tally_status status = tally_agree(c, allocate(folder, c, path));
 
-    if (!status) status = set_up(*folder, resume);
+    if (!status) status = set_up(*folder, content);
     if (status) {
         tally_folder_close(*folder);
         *folder = NULL;
     }
     return status;
+}
+
+tally_status tally_folder_open(tally_folder **folder, tally_comm *c, const char *path,
+                               bool resume)
+{
+    return open_folder(folder, c, path, resume ? A_RUN : NO_RUN);
+}
+
+tally_status tally_folder_take(tally_folder **folder, tally_comm *c, const char *path)
+{
+    return open_folder(folder, c, path, ANYTHING);
 }
 
 tally_status tally_folder_inspect(tally_folder **folder, tally_comm *c,

@@ -86,7 +86,10 @@ typedef struct tally_folder tally_folder;
 tally_status tally_folder_open(tally_folder **folder, tally_comm *c, const char *path,
                                bool resume);
 
-/* The same checks, without a lock or a write; the folder can only be loaded from.  The
+/* The same for a folder that may hold a run on some disks and none on others. */
+tally_status tally_folder_take(tally_folder **folder, tally_comm *c, const char *path);
+
+/* The checks of open, without a lock or a write; the folder can only be loaded from.  The
  * caller closes it after a failure too.  Collective. */
 tally_status tally_folder_inspect(tally_folder **folder, tally_comm *c,
                                   const char *path, bool resume);

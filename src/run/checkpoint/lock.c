@@ -8,11 +8,15 @@
  *     a socket    where flock fails: abstract, named after the folder's device and inode;
  *                 it excludes other runs on this machine and is released in the same way
  *     a token     always: each run writes its own into FOLDER/lock; a run on another
- *                 machine notices that before its next checkpoint, and ends */
+ *                 machine notices that before its next checkpoint, and ends
+ *
+ * Under `tally launch --elastic` the number of the launch follows the token.  A later launch
+ * replaces a lock file that a lost host still holds, and an earlier one may not write. */
 
 #include "run/checkpoint/lock.h"
 
 #include "base/file.h"
+#include "run/elastic/supervision.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -55,11 +59,31 @@ static tally_status bind_socket(tally_lock *l, const char *folder)
     return errno == EADDRINUSE ? fail_busy(folder) : TALLY_OK;
 }
 
-tally_status tally_lock_take(tally_lock *l, const char *folder)
+/* 0 if the owner has no supervisor, or there is no owner. */
+static uint64_t read_launch(const char *path)
 {
+    uint64_t content[2] = {0};
+    int file = open(path, O_RDONLY | O_CLOEXEC);
+
+    if (file < 0) return 0;
+    bool complete = pread(file, content, sizeof content, 0) == sizeof content;
+
+    close(file);
+    return complete ? content[1] : 0;
+}
+
+tally_status tally_lock_check_launch(const char *folder)
+{
+    const uint64_t launch = supervision_find().launch;
     char path[TALLY_PATH_MOST];
 
     TALLY_TRY(tally_path(path, "%s/lock", folder));
+    if (!launch || read_launch(path) <= launch) return TALLY_OK;
+    return TALLY_FAIL(BUSY, "a later launch has taken over %s", folder);
+}
+
+static tally_status lock_file(tally_lock *l, const char *folder, const char *path)
+{
     l->file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0666);
     if (l->file < 0)
         return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
@@ -67,6 +91,23 @@ tally_status tally_lock_take(tally_lock *l, const char *folder)
     if (errno == EWOULDBLOCK) return fail_busy(folder);
     l->fallback = true;
     return bind_socket(l, folder);
+}
+
+tally_status tally_lock_take(tally_lock *l, const char *folder)
+{
+    char path[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_path(path, "%s/lock", folder));
+    TALLY_TRY(tally_lock_check_launch(folder));
+    tally_status status = lock_file(l, folder, path);
+
+    if (status != TALLY_BUSY || !supervision_find().launch || !read_launch(path))
+        return status;
+    tally_error_clear();
+    tally_lock_release(l);
+    unlink(path);
+    l->replaced = true;
+    return lock_file(l, folder, path);
 }
 
 /* 0 if the file has none. */
@@ -102,15 +143,18 @@ static tally_status detach_metrics(const char *folder)
 tally_status tally_lock_claim(tally_lock *l, const char *folder, uint64_t run)
 {
     char path[TALLY_PATH_MOST];
-    uint64_t token = new_token(run);
+    const uint64_t token = new_token(run),
+                   content[] = {token, supervision_find().launch};
+    const size_t bytes = content[1] ? sizeof content : sizeof token;
     struct stat s = {0};
 
     TALLY_TRY(tally_path(path, "%s/lock", folder));
     int file = open(path, O_RDWR | O_CLOEXEC);
     if (file < 0) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
     bool was_owned = read_token(file) != 0;
-    bool written =
-        fstat(file, &s) == 0 && pwrite(file, &token, sizeof token, 0) == sizeof token;
+    bool written = fstat(file, &s) == 0 &&
+                   pwrite(file, content, bytes, 0) == (ssize_t)bytes &&
+                   (s.st_size <= (off_t)bytes || ftruncate(file, (off_t)bytes) == 0);
     written &= close(file) == 0;
     /* On a full disk the run can still be loaded; the empty file then serves as token 0. */
     if (!written &&
@@ -119,7 +163,7 @@ tally_status tally_lock_claim(tally_lock *l, const char *folder, uint64_t run)
     l->token = written ? token : 0;
     l->device = s.st_dev;
     l->inode = s.st_ino;
-    return was_owned ? detach_metrics(folder) : TALLY_OK;
+    return was_owned || l->replaced ? detach_metrics(folder) : TALLY_OK;
 }
 
 tally_status tally_lock_check(const tally_lock *l, const char *folder)
@@ -128,6 +172,7 @@ tally_status tally_lock_check(const tally_lock *l, const char *folder)
     struct stat s;
 
     TALLY_TRY(tally_path(path, "%s/lock", folder));
+    TALLY_TRY(tally_lock_check_launch(folder));
     if (stat(path, &s) != 0 || s.st_dev != l->device || s.st_ino != l->inode)
         return TALLY_FAIL(
             FILE,

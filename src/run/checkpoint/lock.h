@@ -13,6 +13,7 @@ typedef struct tally_lock {
     int file;   /* descriptor of FOLDER/lock; -1: not held */
     int socket; /* fallback: an abstract socket named after the folder, or -1 */
     bool fallback;
+    bool replaced;  /* the file of an older launch, which still held it */
     uint64_t token; /* in FOLDER/lock while this run owns the folder */
     dev_t device;   /* of that file */
     ino_t inode;
@@ -32,6 +33,10 @@ tally_status tally_lock_claim(tally_lock *l, const char *folder, uint64_t run);
  * folder was moved, deleted or replaced, and TALLY_BUSY if another run has taken it
  * over. */
 tally_status tally_lock_check(const tally_lock *l, const char *folder);
+
+/* Returns TALLY_BUSY if this rank belongs to a launch of `tally launch --elastic`, and a
+ * later one has claimed the folder.  For any rank. */
+tally_status tally_lock_check_launch(const char *folder);
 
 void tally_lock_release(tally_lock *l);
 

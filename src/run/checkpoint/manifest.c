@@ -6,10 +6,12 @@
 
 #include "base/allocation.h"
 #include "kernels/machine/topology.h"
+#include "run/auto/choice.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/saved_schema.h"
 #include "run/config/config.h"
+#include "run/setup/sum_order.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -25,11 +27,16 @@ tally_status tally_manifest_write(const job_outline *job, tally_comm *writers,
     snprintf(hash, sizeof hash, "%016" PRIx64, tally_layout_hash(job->model));
     tally_topology_describe(machine, sizeof machine);
     json_auto_t *manifest = json_pack(
-        "{s:s, s:s, s:s, s:i, s:i, s:s, s:s, s:I, s:o}", "format", format, "version",
-        TALLY_VERSION, "precision", TALLY_REAL_DTYPE, "ranks", job->comm->size,
-        "ranks_on_node_0", job->comm->node_size, "machine", machine, "layout", hash,
-        "weights", (json_int_t)job->model->length, "options", options);
+        "{s:s, s:s, s:s, s:i, s:i, s:s, s:s, s:I, s:s, s:o}", "format", format,
+        "version", TALLY_VERSION, "precision", TALLY_REAL_DTYPE, "ranks",
+        job->comm->size, "ranks_on_node_0", job->comm->node_size, "machine", machine,
+        "layout", hash, "weights", (json_int_t)job->model->length, "sum_order",
+        run_sum_order(job->comm), "options", options);
     bool whole = manifest && tally_saved_schema_write(job, manifest) == TALLY_OK;
+
+    if (whole && job->choice && job->choice->flags[0])
+        whole =
+            json_object_set_new(manifest, "auto", auto_choice_json(job->choice)) == 0;
     TALLY_SCOPED char *text = whole ? json_dumps(manifest, JSON_INDENT(2)) : NULL;
 
     TALLY_TRY(tally_agree(

@@ -6,6 +6,7 @@
 #include "run/checkpoint/model_copy.h"
 
 #include "base/declaration.h"
+#include "data/text/tokenizer/files.h"
 #include "model/model.h"
 #include "model/net.h"
 #include "model/pretrained/pretrained.h"
@@ -27,23 +28,16 @@ static tally_status copy(const char *from, const char *to, const char *name)
 /* config.json comes last, so a copy that has it is complete. */
 tally_status tally_model_copy_write(const tally_objective *f, const char *out)
 {
-    static const char *const names[] = {"tokenizer.json",
-                                        "tokenizer_config.json",
-                                        "special_tokens_map.json",
-                                        "vocab.json",
-                                        "merges.txt",
-                                        "chat_template.jinja",
-                                        "generation_config.json",
-                                        "config.json"};
     const tally_net *net = tally_net_of(f);
     char to[TALLY_PATH_MOST];
 
     if (!net || !net->pretrained || net->tuning) return TALLY_OK;
     TALLY_TRY(tally_path(to, "%s/model", out));
     TALLY_TRY(tally_directory_make(to));
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        TALLY_TRY(copy(net->pretrained->dir, to, names[i]));
-    return TALLY_OK;
+    TALLY_TRY(tally_tokenizer_files_copy(net->pretrained->dir, to));
+    TALLY_TRY(copy(net->pretrained->dir, to, "generation_config.json"));
+    TALLY_TRY(copy(net->pretrained->dir, to, "preprocessor_config.json"));
+    return copy(net->pretrained->dir, to, "config.json");
 }
 
 static bool is_off(const json_t *options, const char *name)

@@ -195,8 +195,9 @@ tally_status tally_policy_save(tally_run *run)
 
     tally_trace_leave(run->comm, what, begin);
     if (status || !run->folder) return status;
+    run->folder->save_seconds = tally_now(run->comm) - start;
     /* Written last, so that the record proves that the checkpoint existed. */
-    TALLY_TRY(run->metric(run, "checkpoint/seconds", tally_now(run->comm) - start));
+    TALLY_TRY(run->metric(run, "checkpoint/seconds", run->folder->save_seconds));
     return tally_metrics_flush(run->metrics);
 }
 

@@ -18,6 +18,7 @@
 #include "run/checkpoint/arrays.h"
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/policy.h"
+#include "run/internals.h"
 #include "run/metrics/metrics.h"
 #include "train/local/mix.h"
 #include "train/observer.h"
@@ -34,6 +35,7 @@ enum { OF_PROCESS = TALLY_ARRAYS_WEIGHTS | TALLY_ARRAYS_SHARED };
 typedef struct header { /* the fields of a run that no state array holds */
     uint64_t step, steps, best_step;
     double best_loss;
+    auto_choice choice;
 } header;
 
 void tally_rollback_prepare(tally_run *run)
@@ -108,7 +110,8 @@ static tally_status open_shared(tally_arrays *a, const tally_run *run,
 
 static tally_status save(const tally_run *run, const tally_checkpoint *checkpoint)
 {
-    const header h = {run->step, run->steps, run->best_step, run->best_loss};
+    const header h = {run->step, run->steps, run->best_step, run->best_loss,
+                      run_internals_of(run)->choice};
     TALLY_SCOPED_ARRAYS shared = {0};
     TALLY_SCOPED_ARRAYS own = {0};
 
@@ -181,6 +184,18 @@ static tally_status restore(tally_run *run, const tally_snapshot *common,
     run->best_step = h->best_step;
     run->best_loss = h->best_loss;
     return TALLY_OK;
+}
+
+bool tally_rollback_recall_choice(const tally_run *run, auto_choice *choice)
+{
+    const tally_snapshot *common =
+        tally_snapshots_restarted(run->comm) ? tally_snapshots_shared(run->comm) : NULL;
+    header h;
+
+    if (!common) return false;
+    memcpy(&h, common->bytes, sizeof h);
+    *choice = h.choice;
+    return true;
 }
 
 tally_status tally_rollback_restore(tally_run *run)

@@ -6,6 +6,8 @@
 
 #include "tally/run.h"
 
+#include "run/auto/choice.h"
+
 /* After a loss, makes a run that has a folder resume in it.  Call it before opening. */
 void tally_rollback_prepare(tally_run *run);
 
@@ -20,5 +22,9 @@ tally_status tally_rollback_save(tally_run *run, bool first);
 /* After a loss, restores the snapshot unless the checkpoint that was loaded is newer.
  * Collective. */
 tally_status tally_rollback_restore(tally_run *run);
+
+/* After a loss: *choice <- that of --strategy auto in the snapshot; false if there is no snapshot.
+ * Local. */
+bool tally_rollback_recall_choice(const tally_run *run, auto_choice *choice);
 
 #endif

@@ -154,6 +154,7 @@ static tally_status write_files(saving *s)
     const int rank = s->folder->comm->rank, stage = s->what->stage;
     const bool split = tally_checkpoint_is_split(s->what);
 
+    TALLY_TRY(tally_lock_check_launch(s->folder->path));
     TALLY_TRY(write_own(s, TALLY_ARRAYS_OF_RANK, "rank", &s->mine.own));
     TALLY_TRY(write_own(s, TALLY_ARRAYS_OPTIONAL, "buffers", &s->mine.buffers));
     if (split)
@@ -330,18 +331,17 @@ static void remove_if_readable(const char *path)
     if (rename(path, partial) == 0) tally_directory_remove(partial);
 }
 
-/* The checkpoint is saved whatever happens here: what cannot be removed stays. */
-static void prune(const tally_folder *f, uint64_t newest, uint64_t keep)
+void tally_checkpoint_prune(const char *out, uint64_t newest, uint64_t keep)
 {
     char path[TALLY_PATH_MOST];
     TALLY_SCOPED uint64_t *steps = NULL;
     size_t count, kept = 0;
 
-    if (tally_checkpoint_list(f->path, &steps, &count)) return;
+    if (tally_checkpoint_list(out, &steps, &count)) return;
     for (size_t i = 0; i < count; i++) {
-        if (tally_checkpoint_path(path, f->path, steps[i], "")) continue;
+        if (tally_checkpoint_path(path, out, steps[i], "")) continue;
         if (steps[i] > newest)
-            tally_checkpoint_set_aside(f->path, steps[i], path);
+            tally_checkpoint_set_aside(out, steps[i], path);
         else if (kept++ >= (keep ? keep : 1))
             remove_if_readable(path);
     }
@@ -362,7 +362,7 @@ static void tidy(const saving *s, uint64_t keep)
 {
     if (tally_folder_check_lock(s->folder)) return;
     clear_partial(s);
-    prune(s->folder, s->what->step, keep);
+    tally_checkpoint_prune(s->folder->path, s->what->step, keep);
 }
 
 static tally_status prepare(saving *s)

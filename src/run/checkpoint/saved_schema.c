@@ -8,6 +8,8 @@
 
 #include "run/checkpoint/saved_schema.h"
 
+#include "base/declaration.h"
+#include "model/pretrained/pretrained.h"
 #include "run/checkpoint/description.h"
 
 #include <inttypes.h>
@@ -18,7 +20,7 @@
 static tally_status extract(tally_saved_schema *m, const tally_run *run,
                             const json_t *description)
 {
-    const json_t *schema = json_object_get(description, "schema");
+    json_t *schema = json_object_get(description, "schema");
     const json_t *split_seed = json_object_get(description, "held_out");
     const json_t *options = json_object_get(description, "options");
 
@@ -30,6 +32,10 @@ static tally_status extract(tally_saved_schema *m, const tally_run *run,
         m->apart = strtoull(json_string_value(split_seed), NULL, 10);
     /* An older run that only supplies initial weights does not constrain the data. */
     if (!schema && !run->resume && !run->like) return TALLY_OK;
+    /* A new run renders chat templates exactly, whatever the older one took them for. */
+    if (!run->resume && !run->like && json_object_get(schema, "chat") &&
+        !json_object_get(schema, "chat_settings"))
+        json_object_set_new(schema, "chat_settings", json_object());
     m->schema = schema ? json_dumps(schema, JSON_COMPACT) : strdup("");
     return m->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a schema");
 }
@@ -42,7 +48,12 @@ tally_status tally_saved_schema_find(tally_saved_schema *m, const tally_run *run
     *m = (tally_saved_schema){0};
     if (run->like) path = run->like;
     if (!path) return TALLY_OK;
-    TALLY_TRY(tally_description_find(&description, path));
+    if (run->like && tally_pretrained_is_folder(path) &&
+        tally_spec_provides(&tally_model_family, run->options->model,
+                            "pretrained_classifier"))
+        TALLY_TRY(tally_description_of_published(&description, path, false));
+    else
+        TALLY_TRY(tally_description_find(&description, path));
     return description ? extract(m, run, description) : TALLY_OK;
 }
 

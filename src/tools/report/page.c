@@ -203,6 +203,7 @@ static const struct {
     {"quantization", "Quantization",             has_quantization,   report_write_quantization},
     {"time",         "Time breakdown",           NULL,               report_write_time        },
     {"bytes",        "Bytes by tensor and link", NULL,               report_write_tensors     },
+    {"hosts",        "Changes of hosts",         report_has_hosts,   report_write_hosts       },
     {"others",       "Other metrics",            has_others,         write_others             },
     {"runs",         "Runs",                     NULL,               report_write_runs        },
 };

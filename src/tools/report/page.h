@@ -69,6 +69,9 @@ bool report_has_classes(const report_page *p);
 /* samples.c: whether a player of some run makes any. */
 bool report_has_samples(const report_page *p);
 
+/* hosts.c: whether some run is one of `tally launch --elastic`. */
+bool report_has_hosts(const report_page *p);
+
 /* scaling.c: whether some runs differ in their ranks alone. */
 bool report_has_scaling(const report_page *p);
 
@@ -86,6 +89,7 @@ tally_status report_write_probes(report_page *p);
 tally_status report_write_quantization(report_page *p);
 tally_status report_write_staleness(report_page *p);
 tally_status report_write_tensors(report_page *p);
+tally_status report_write_hosts(report_page *p);
 tally_status report_write_runs(report_page *p);
 
 /* landscape.c: the newest curves or surfaces that a probe has saved, of all runs side by

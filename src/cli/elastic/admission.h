@@ -1,0 +1,24 @@
+/* admission.h — which run the hosts' folders hold, and which hosts take part in a launch. */
+
+#ifndef TALLY_CLI_ELASTIC_ADMISSION_H
+#define TALLY_CLI_ELASTIC_ADMISSION_H
+
+#include "cli/elastic/hosts.h"
+
+/* Before the first launch: continues the newest run that the ready hosts hold, or begins one,
+ * and fixes the number of ranks.  *manifest <- that of a run with --resume, owned by the
+ * caller.  TALLY_BUSY if the folder holds the run of another command. */
+tally_status admission_find_run(host_table *t, elastic_job *job, json_t **manifest);
+
+/* Whether the folder of a ready host is empty or holds this run. */
+bool admission_accepts(const host_table *t, const host *h, const json_t *manifest);
+
+/* Ready hosts of the latest list. */
+uint64_t admission_available(const host_table *t);
+
+/* Sets `planned` of each host, and returns whether that differs from `processes`.  A member
+ * that is not listed any more is kept, unless `redundant`: each part of the checkpoint is on
+ * two members. */
+bool admission_plan(host_table *t, bool redundant);
+
+#endif

@@ -1,0 +1,340 @@
+/* agent.c — `tally launch --agent`: the supervisor's representative on a host.
+ *
+ *     hello      take the job's socket, which excludes other agents; describe the run folder
+ *     prepare    kill all ranks, wait until they are gone, store the history; then admit the
+ *                ranks of this launch
+ *     kill       kill all ranks, and admit none
+ *     history    store it
+ *     exit       as after the loss of the supervisor: kill all ranks and exit
+ *
+ * Other messages are passed on, in both directions.  The socket is a Unix socket, and takes
+ * only processes of the same user that know the job's token. */
+
+#include "tally/layout.h"
+
+#include "base/allocation.h"
+#include "base/file.h"
+#include "base/system/clock.h"
+#include "cli/elastic/channel.h"
+#include "cli/elastic/history.h"
+#include "cli/elastic/roles.h"
+#include "kernels/machine/topology.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { HELLO_SECONDS = 60, MAX_FILE_BYTES = 64 << 20, TICK_MS = 100 };
+
+typedef struct wrapper {
+    channel link;
+    pid_t pid;      /* and the id of its process group */
+    int64_t launch; /* 0 until it is admitted */
+    bool exited;    /* it has said so */
+} wrapper;
+
+typedef struct agent {
+    channel supervisor;
+    json_t *hello;
+    json_t *pending; /* a prepare that waits for ranks to end */
+    double timeout;
+    int listener;
+    int64_t launch; /* whose ranks are admitted; 0: none */
+    wrapper *wrappers;
+    size_t count, capacity;
+    bool exits;
+} agent;
+
+socklen_t agent_address(const char *key, struct sockaddr_un *address)
+{
+    char name[65] = "";
+
+    *address = (struct sockaddr_un){.sun_family = AF_UNIX};
+    gethostname(name, sizeof name - 1);
+    int length = snprintf(address->sun_path + 1, sizeof address->sun_path - 1,
+                          "tally-%u-%.16s-%s", (unsigned)geteuid(), key, name);
+
+    return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1) + (socklen_t)length;
+}
+
+pid_t agent_peer(int socket)
+{
+    struct ucred peer;
+    socklen_t length = sizeof peer;
+
+    if (getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &length) != 0) return 0;
+    return peer.uid == geteuid() ? peer.pid : 0;
+}
+
+/* ---- the run folder ---- */
+
+/* NULL if there is no such file. */
+static json_t *read_text(const char *folder, const char *name)
+{
+    char path[TALLY_PATH_MOST];
+    TALLY_SCOPED char *text = NULL;
+    size_t n;
+
+    if (!*folder || tally_path(path, "%s/%s", folder, name) ||
+        tally_file_read(path, MAX_FILE_BYTES, &text, &n))
+        return NULL;
+    return json_stringn(text, n);
+}
+
+static json_t *read_history(const char *folder)
+{
+    json_auto_t *text = read_text(folder, "elastic.json");
+
+    return text ? json_loads(json_string_value(text), 0, NULL) : NULL;
+}
+
+/* Without fsync, which may take longer than the timeout beside a large checkpoint.  The agents
+ * of hosts that share the folder write at the same time. */
+static tally_status write_text(const char *folder, const char *name, const char *text)
+{
+    char path[TALLY_PATH_MOST], fresh[TALLY_PATH_MOST], unique[17];
+
+    random_name(unique);
+    TALLY_TRY(tally_directory_make(folder));
+    TALLY_TRY(tally_path(path, "%s/%s", folder, name));
+    TALLY_TRY(tally_path(fresh, "%s.%s", path, unique));
+    FILE *file = fopen(fresh, "we");
+    bool written = file && fputs(text, file) >= 0;
+
+    if (file) written &= fclose(file) == 0;
+    if (written && rename(fresh, path) == 0) return TALLY_OK;
+    const int error = errno;
+
+    unlink(fresh);
+    return TALLY_FAIL(FILE, "cannot write %s: %s", path, strerror(error));
+}
+
+static tally_status store(const agent *a, const json_t *message)
+{
+    const char *folder = message_text(a->hello, "folder");
+    const json_t *given = json_object_get(message, "history"),
+                 *manifest = json_object_get(message, "manifest");
+
+    if (!*folder) return TALLY_OK;
+    json_auto_t *stored = read_history(folder);
+    json_auto_t *present = manifest ? read_text(folder, "manifest.json") : NULL;
+    TALLY_SCOPED char *text =
+        json_dumps(given, JSON_INDENT(1) | JSON_REAL_PRECISION(14));
+
+    if (message_number(stored, "term") > message_number(given, "term"))
+        return TALLY_FAIL(BUSY, "a later tally launch --elastic has taken over %s",
+                          folder);
+    if (!text) return TALLY_FAIL(MEMORY, "no memory for the history of %s", folder);
+    TALLY_TRY(write_text(folder, "elastic.json", text));
+    if (!manifest || json_equal(manifest, present)) return TALLY_OK;
+    return write_text(folder, "manifest.json", json_string_value(manifest));
+}
+
+static void describe_host(agent *a)
+{
+    const char *folder = message_text(a->hello, "folder");
+    const bool resumes = json_is_true(json_object_get(a->hello, "resumes"));
+    json_auto_t *manifest = read_text(folder, "manifest.json");
+    char checkpoints[TALLY_PATH_MOST];
+
+    /* Removing the folder of checkpoints succeeds only if it is empty. */
+    const bool has_checkpoints = *folder && !manifest &&
+                                 !tally_path(checkpoints, "%s/checkpoints", folder) &&
+                                 rmdir(checkpoints) != 0 && errno == ENOTEMPTY;
+
+    channel_send(&a->supervisor, "{s:s, s:I, s:b, s:o*, s:O*}", "type", "hello",
+                 "cores", (json_int_t)tally_topology_cpus(1), "holds",
+                 manifest || has_checkpoints, "history", read_history(folder),
+                 "manifest", resumes ? manifest : NULL);
+}
+
+/* ---- the ranks ---- */
+
+static void kill_ranks(agent *a)
+{
+    a->launch = 0;
+    for (size_t i = 0; i < a->count; i++)
+        if (a->wrappers[i].launch)
+            kill(-a->wrappers[i].pid, SIGKILL);
+        else
+            a->wrappers[i].link.ended = true;
+}
+
+static tally_status accept_wrappers(agent *a)
+{
+    for (int socket; (socket = accept4(a->listener, NULL, NULL, SOCK_CLOEXEC)) >= 0;) {
+        const pid_t pid = agent_peer(socket);
+
+        if (pid <= 1) {
+            close(socket);
+            continue;
+        }
+        TALLY_TRY(tally_array_reserve(&a->wrappers, &a->capacity, a->count + 1,
+                                      sizeof *a->wrappers));
+        a->wrappers[a->count] = (wrapper){.pid = pid};
+        channel_open(&a->wrappers[a->count++].link, socket, socket);
+    }
+    return TALLY_OK;
+}
+
+static void take_from_wrapper(agent *a, wrapper *w, json_t *message)
+{
+    if (!w->launch && a->launch && message_number(message, "launch") == a->launch &&
+        strcmp(message_text(message, "token"), message_text(a->hello, "token")) == 0)
+        w->launch = a->launch;
+    if (!w->launch) {
+        w->link.ended = true;
+        return;
+    }
+    w->exited |= message_is(message, "exited");
+    json_object_set_new(message, "launch", json_integer(w->launch));
+    channel_send(&a->supervisor, "O", message);
+}
+
+/* A wrapper that is silent is stopped; its rank is left to --timeout. */
+static void serve_wrappers(agent *a)
+{
+    for (size_t i = a->count; i-- > 0;) {
+        wrapper *w = &a->wrappers[i];
+
+        for (json_t *message; (message = channel_receive(&w->link));
+             json_decref(message))
+            take_from_wrapper(a, w, message);
+        if (channel_tend(&w->link, a->timeout) || (w->launch && !w->link.ended))
+            continue;
+        if (w->launch && !w->exited) {
+            kill(-w->pid, SIGKILL);
+            channel_send(&a->supervisor, "{s:s, s:I, s:i}", "type", "exited", "launch",
+                         (json_int_t)w->launch, "signal", SIGKILL);
+        }
+        channel_close(&w->link);
+        *w = a->wrappers[--a->count];
+    }
+}
+
+/* ---- the supervisor ---- */
+
+static tally_status take_from_supervisor(agent *a, json_t *message)
+{
+    if (message_is(message, "history")) return store(a, message);
+    a->exits |= message_is(message, "exit");
+    if (message_is(message, "prepare") || message_is(message, "kill")) {
+        kill_ranks(a);
+        json_decref(a->pending);
+        a->pending = message_is(message, "prepare") ? json_incref(message) : NULL;
+        return a->pending ? store(a, message) : TALLY_OK;
+    }
+    for (size_t i = 0; i < a->count; i++)
+        if (a->launch && a->wrappers[i].launch == a->launch)
+            channel_send(&a->wrappers[i].link, "O", message);
+    return TALLY_OK;
+}
+
+static void finish_preparing(agent *a)
+{
+    if (!a->pending || a->count > 0) return;
+    a->launch = message_number(a->pending, "launch");
+    channel_send(&a->supervisor, "{s:s, s:I}", "type", "prepared", "launch",
+                 (json_int_t)a->launch);
+    json_decref(a->pending);
+    a->pending = NULL;
+}
+
+static void await_input(const agent *a)
+{
+    TALLY_SCOPED struct pollfd *all = tally_allocate(a->count + 2, sizeof *all);
+
+    for (size_t i = 0; all && i < a->count + 2; i++)
+        all[i] = (struct pollfd){i < a->count    ? a->wrappers[i].link.in
+                                 : i == a->count ? a->supervisor.in
+                                                 : a->listener,
+                                 POLLIN};
+    poll(all, all ? a->count + 2 : 0, a->timeout < 1 ? TICK_MS / 10 : TICK_MS);
+}
+
+static tally_status serve(agent *a)
+{
+    while (!a->exits && channel_tend(&a->supervisor, a->timeout)) {
+        await_input(a);
+        for (json_t *next; (next = channel_receive(&a->supervisor));) {
+            json_auto_t *message = next;
+
+            TALLY_TRY(take_from_supervisor(a, message));
+        }
+        TALLY_TRY(accept_wrappers(a));
+        serve_wrappers(a);
+        finish_preparing(a);
+    }
+    return TALLY_OK;
+}
+
+/* The agent of a supervisor that has gone gives the socket up within the timeout. */
+static tally_status take_socket(agent *a)
+{
+    const double deadline = tally_monotonic_seconds() + 1.5 * a->timeout;
+    struct sockaddr_un address;
+    const socklen_t length = agent_address(message_text(a->hello, "key"), &address);
+
+    a->listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    while (bind(a->listener, (const struct sockaddr *)&address, length) != 0) {
+        if (errno != EADDRINUSE)
+            return TALLY_FAIL(NETWORK, "cannot open a Unix socket: %s",
+                              strerror(errno));
+        if (tally_monotonic_seconds() > deadline)
+            return TALLY_FAIL(BUSY,
+                              "another tally launch --elastic is running this job "
+                              "there, or the host is listed under two names");
+        channel_tend(&a->supervisor, a->timeout);
+        poll(NULL, 0, TICK_MS);
+    }
+    if (listen(a->listener, SOMAXCONN) == 0) return TALLY_OK;
+    return TALLY_FAIL(NETWORK, "cannot open a Unix socket: %s", strerror(errno));
+}
+
+/* The directory is made for mpirun too: a new host may be empty. */
+static tally_status greet(agent *a)
+{
+    while (!(a->hello = channel_receive(&a->supervisor))) {
+        if (!channel_tend(&a->supervisor, HELLO_SECONDS))
+            return TALLY_FAIL(OPTION,
+                              "--agent is internal; use tally launch --elastic");
+        poll(&(struct pollfd){a->supervisor.in, POLLIN}, 1, TICK_MS);
+    }
+    const char *directory = message_text(a->hello, "directory");
+
+    a->timeout = json_number_value(json_object_get(a->hello, "timeout"));
+    TALLY_TRY(tally_directory_make(directory));
+    if (chdir(directory) != 0)
+        return TALLY_FAIL(FILE, "cannot enter %s: %s", directory, strerror(errno));
+    TALLY_TRY(take_socket(a));
+    describe_host(a);
+    return TALLY_OK;
+}
+
+tally_status elastic_agent(void)
+{
+    agent a = {.listener = -1};
+
+    signal(SIGPIPE, SIG_IGN);
+    signal(SIGUSR1, SIG_IGN); /* Slurm's warning goes to all steps */
+    channel_open(&a.supervisor, dup(STDIN_FILENO), dup(STDOUT_FILENO));
+    tally_status status = greet(&a);
+
+    if (!status) status = serve(&a);
+    if (status)
+        channel_send(&a.supervisor, "{s:s, s:i, s:s}", "type", "refused", "value",
+                     (int)status, "text", tally_error_sentence());
+    for (kill_ranks(&a); a.count > 0; poll(NULL, 0, 1))
+        serve_wrappers(&a);
+    if (a.listener >= 0) close(a.listener);
+    channel_close(&a.supervisor);
+    json_decref(a.hello);
+    json_decref(a.pending);
+    free(a.wrappers);
+    return status;
+}

@@ -1,0 +1,160 @@
+/* child.c — the processes that the supervisor starts. */
+
+#include "cli/elastic/child.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+/* ---- commands ---- */
+
+void command_add(command_line *c, const char *format, ...)
+{
+    va_list arguments;
+    char *word;
+
+    va_start(arguments, format);
+    if (vasprintf(&word, format, arguments) < 0) word = NULL;
+    va_end(arguments);
+    if (!tally_arena_adopt(&c->memory, word)) return;
+    if (tally_array_reserve(&c->words, &c->capacity, c->count + 2, sizeof *c->words))
+        c->memory.failed = true;
+    else
+        c->words[c->count++] = word;
+}
+
+void command_add_all(command_line *c, char *const *words, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        command_add(c, "%s", words[i]);
+}
+
+void command_add_split(command_line *c, const char *text)
+{
+    while (*(text += strspn(text, " \t"))) {
+        const size_t length = strcspn(text, " \t");
+
+        command_add(c, "%.*s", (int)length, text);
+        text += length;
+    }
+}
+
+void command_close(command_line *c)
+{
+    free(c->words);
+    tally_arena_free(&c->memory);
+    *c = (command_line){0};
+}
+
+/* ---- processes ---- */
+
+void child_reset_signals(void)
+{
+    static const int changed[] = {SIGPIPE, SIGTERM, SIGINT, SIGHUP,
+                                  SIGUSR1, SIGUSR2, SIGXFSZ};
+
+    for (size_t i = 0; i < sizeof changed / sizeof *changed; i++)
+        signal(changed[i], SIG_DFL);
+}
+
+/* The read and write ends of the pipes for standard input, output and error. */
+typedef struct pipes {
+    int in[2], out[2], error[2];
+} pipes;
+
+static void close_if_open(int descriptor)
+{
+    if (descriptor >= 0) close(descriptor);
+}
+
+static _Noreturn void become(char *const *words, const pipes *p, child_streams streams,
+                             int death_signal, pid_t parent)
+{
+    setsid();
+    child_reset_signals();
+    prctl(PR_SET_PDEATHSIG, death_signal);
+    if (getppid() != parent) _exit(1);
+    dup2(streams == CHILD_DIALOG ? p->in[0] : open("/dev/null", O_RDONLY | O_CLOEXEC),
+         STDIN_FILENO);
+    dup2(p->out[1], STDOUT_FILENO);
+    if (streams != CHILD_OUTPUT)
+        dup2(streams == CHILD_DIALOG ? p->out[1] : p->error[1], STDERR_FILENO);
+    execvp(words[0], words);
+    dprintf(STDERR_FILENO, "cannot run %s: %s\n", words[0], strerror(errno));
+    _exit(127);
+}
+
+tally_status child_start(child *c, const command_line *command, child_streams streams,
+                         int death_signal)
+{
+    pipes p = {
+        {-1, -1},
+        {-1, -1},
+        {-1, -1}
+    };
+    const pid_t parent = getpid();
+    pid_t pid = -1;
+
+    TALLY_TRY(tally_arena_check(&command->memory, "a command"));
+    if (pipe2(p.out, O_CLOEXEC) == 0 &&
+        (streams != CHILD_DIALOG || pipe2(p.in, O_CLOEXEC) == 0) &&
+        (streams != CHILD_BOTH_OUTPUTS || pipe2(p.error, O_CLOEXEC) == 0))
+        pid = fork();
+    if (pid == 0) become(command->words, &p, streams, death_signal, parent);
+    const int error = errno;
+
+    close_if_open(p.in[0]);
+    close_if_open(p.out[1]);
+    close_if_open(p.error[1]);
+    if (pid > 0) {
+        *c = (child){pid, p.in[1], p.out[0], p.error[0]};
+        return TALLY_OK;
+    }
+    close_if_open(p.in[1]);
+    close_if_open(p.out[0]);
+    close_if_open(p.error[0]);
+    return TALLY_FAIL(MEMORY, "cannot start %s: %s", command->words[0],
+                      strerror(error));
+}
+
+/* It stays a zombie until child_kill, so that no other session gets its id. */
+bool child_has_ended(child *c)
+{
+    siginfo_t info = {0};
+
+    if (c->ended || !c->pid) return true;
+    if (waitid(P_PID, (id_t)c->pid, &info, WEXITED | WNOHANG | WNOWAIT) != 0 ||
+        !info.si_pid)
+        return false;
+    c->ended = true;
+    c->code = info.si_code == CLD_EXITED ? info.si_status : 128 + info.si_status;
+    return true;
+}
+
+/* mpirun gives each of its children a process group. */
+void child_kill(child *c)
+{
+    const struct dirent *entry;
+
+    if (!c->pid) return;
+    kill(c->pid, SIGKILL);
+    DIR *processes = opendir("/proc");
+
+    while (processes && (entry = readdir(processes))) {
+        const pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+
+        if (pid > 0 && getsid(pid) == c->pid) kill(pid, SIGKILL);
+    }
+    if (processes) closedir(processes);
+    while (waitpid(c->pid, NULL, 0) < 0 && errno == EINTR) {
+    }
+    c->pid = 0;
+}

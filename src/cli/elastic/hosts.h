@@ -1,0 +1,70 @@
+/* hosts.h — the supervisor's connections to the agents on its hosts. */
+
+#ifndef TALLY_CLI_ELASTIC_HOSTS_H
+#define TALLY_CLI_ELASTIC_HOSTS_H
+
+#include "cli/elastic/channel.h"
+#include "cli/elastic/discovery.h"
+#include "cli/elastic/history.h"
+
+typedef enum host_state { HOST_ABSENT, HOST_CONNECTING, HOST_READY } host_state;
+
+typedef struct host {
+    listed_host entry;
+    bool listed; /* by the latest list */
+    host_state state;
+    child shell;
+    channel agent;
+    json_t *hello; /* the agent's first message; NULL unless it is ready */
+    double since;  /* it has been in this state */
+    double retry;  /* when an absent host is tried again */
+    int attempts;  /* that have failed in a row */
+    int losses;    /* in a row, each soon after it had returned */
+
+    uint64_t processes; /* in the current or last launch; 0: it is no member */
+    uint64_t planned;   /* for the next one */
+    int64_t some_rank;  /* of the current launch that runs there */
+    bool prepared;      /* for the current launch */
+    bool proven;        /* it has trained since it connected */
+} host;
+
+typedef struct host_table {
+    const elastic_job *job;
+    history *history;
+    char key[17];     /* names the job's socket on each host */
+    char token[17];   /* which that socket asks for */
+    char sockets[48]; /* a private folder for ssh's control sockets; "" without ssh */
+    host *at;
+    size_t count, capacity;
+} host_table;
+
+#define EACH_HOST(h, table)                                                            \
+    for (host * (h) = (table)->at; (size_t)((h) - (table)->at) < (table)->count; (h)++)
+
+void hosts_open(host_table *t, const elastic_job *job, history *h);
+
+/* Waits a moment for the agents to end their ranks and exit. */
+void hosts_close(host_table *t);
+
+/* Hosts may move in memory. */
+tally_status hosts_take_list(host_table *t, const host_list *list);
+
+/* Starts the agent of an absent host. */
+tally_status host_connect(host_table *t, host *h);
+
+void host_disconnect(host *h);
+
+/* Disconnects a host, reports why, and sets the pause before it is tried again. */
+void host_fail(host_table *t, host *h, const char *reason);
+
+/* Sends heartbeats.  Returns why the host has failed, or NULL. */
+const char *host_tend(const host_table *t, host *h);
+
+/* What mpirun runs to reach a host, with its options. */
+void hosts_remote_shell(const host_table *t, command_line *c);
+
+uint64_t host_slots(const host *h);
+const char *host_address(const host *h); /* its name without a user */
+bool host_is_local(const host *h);
+
+#endif

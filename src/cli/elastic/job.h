@@ -1,0 +1,46 @@
+/* job.h — what `tally launch --elastic` was asked to do. */
+
+#ifndef TALLY_CLI_ELASTIC_JOB_H
+#define TALLY_CLI_ELASTIC_JOB_H
+
+#include "tally/run.h"
+
+#include "cli/elastic/child.h"
+
+typedef struct elastic_job {
+    const char *tally, *script; /* the paths of this program and of launch/run */
+
+    const char *host_file, *discovery_script, *host_names; /* at most one */
+    const char *remote_shell; /* NULL: ssh, or Slurm's srun */
+    uint64_t max_processes;   /* -n; 0: no limit */
+    uint64_t min_hosts, max_restarts;
+    double timeout, wait;
+    command_line mpirun; /* the options that are passed on */
+    command_line program;
+
+    /* Of `tally train`: */
+    bool trains, quiet, resumes;
+    const char *folder; /* NULL in a dry run */
+    char command_hash[17];
+    uint64_t ranks;      /* 0: not chosen yet */
+    uint64_t rank_unit;  /* of which that must be a multiple */
+    bool adds_ranks;     /* the command does not give them */
+    bool survives;       /* --snapshot-every */
+    bool needs_one_host; /* its ranks share memory */
+    tally_run settings;
+    char *out;
+} elastic_job;
+
+/* words: the number of options before the program, these, and the program with its
+ * arguments.  Close the job after a failure too. */
+tally_status job_open(elastic_job *job, int count, char *const *words);
+void job_close(elastic_job *job);
+
+/* Takes the options of a resumed run from the text of its manifest. */
+tally_status job_take_manifest(elastic_job *job, const char *manifest);
+
+/* Fixes the number of virtual ranks, unless the command or the manifest has: that of the run's
+ * earlier launches (0: none), else -n, else one for each of the hosts' slots. */
+void job_choose_ranks(elastic_job *job, uint64_t earlier, uint64_t slots);
+
+#endif

@@ -1,0 +1,161 @@
+/* mpirun.c — the mpirun of one launch, and its output.
+ *
+ * launch/run adds the options that it always adds, puts `tally launch --rank` before the
+ * program, and replaces itself with mpirun. */
+
+#include "cli/elastic/mpirun.h"
+
+#include "base/system/clock.h"
+#include "cli/elastic/roles.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static const double cleanup_seconds = 3;
+
+static void add_hosts(command_line *c, const host_table *t)
+{
+    TALLY_SCOPED_STRBUF list = {0};
+    char entry[HOST_NAME_BYTES + 24];
+    uint64_t total = 0;
+
+    /* Open MPI starts with its own host, wherever that is listed. */
+    for (int local = 1; local >= 0; local--)
+        EACH_HOST(h, t)
+        {
+            if (!h->processes || host_is_local(h) != local) continue;
+            snprintf(entry, sizeof entry, "%s%s:%" PRIu64, total ? "," : "",
+                     h->entry.name, h->processes);
+            tally_strbuf_add_text(&list, entry);
+            total += h->processes;
+        }
+    command_add(c, "-n");
+    command_add(c, "%" PRIu64, total);
+    command_add(c, "--host");
+    command_add(c, "%s", list.n ? (const char *)list.at : "");
+}
+
+/* Each MPI ignores the variables of the others.  The control sockets of ssh exist on this host
+ * alone, so no other host starts daemons. */
+static void set_remote_shell(const host_table *t)
+{
+    SCOPED_COMMAND c = {0};
+    TALLY_SCOPED_STRBUF shell = {0};
+
+    hosts_remote_shell(t, &c);
+    for (size_t i = 0; i < c.count; i++) {
+        tally_strbuf_add_text(&shell, i ? " " : "");
+        tally_strbuf_add_text(&shell, c.words[i]);
+    }
+    if (!shell.n) return;
+    const char *all = (const char *)shell.at;
+
+    setenv("OMPI_MCA_plm_rsh_agent", all, 1);
+    setenv("PRTE_MCA_plm_ssh_agent", all, 1);
+    setenv("HYDRA_LAUNCHER", "ssh", 1);
+    setenv("HYDRA_LAUNCHER_EXEC", c.words[0], 1);
+    if (c.count > 1) setenv("HYDRA_LAUNCHER_EXTRA_ARGS", strchr(all, ' ') + 1, 1);
+    if (!t->sockets[0]) return;
+    setenv("OMPI_MCA_plm_rsh_no_tree_spawn", "1", 1);
+    setenv("PRTE_MCA_plm_ssh_no_tree_spawn", "1", 1);
+}
+
+static void set_variables(const host_table *t)
+{
+    char text[128];
+    bool remote = false;
+
+    snprintf(text, sizeof text, "%s %s %" PRId64 " %.0f", t->key, t->token,
+             history_launch_id(t->history), 1000 * t->job->timeout);
+    setenv(ELASTIC_LAUNCH, text, 1);
+    setenv("TALLY_PROGRAM", t->job->tally, 1);
+    if (t->job->survives) setenv("TALLY_ELASTIC_SURVIVES", "1", 1);
+    EACH_HOST(h, t) remote |= h->processes && !host_is_local(h);
+    if (t->job->remote_shell || (remote && t->sockets[0])) set_remote_shell(t);
+    /* The agents are steps of the same allocation. */
+    if (discovery_in_slurm()) setenv("SLURM_OVERLAP", "1", 1);
+}
+
+tally_status mpirun_start(mpirun *m, const host_table *t)
+{
+    const elastic_job *job = t->job;
+    SCOPED_COMMAND c = {0};
+
+    command_add(&c, "%s", job->script);
+    add_hosts(&c, t);
+    command_add_all(&c, job->mpirun.words, job->mpirun.count);
+    command_add(&c, "--");
+    command_add_all(&c, job->program.words, job->program.count);
+    if (job->adds_ranks) command_add(&c, "--ranks=%" PRIu64, job->ranks);
+    set_variables(t);
+    return child_start(&m->current, &c, CHILD_BOTH_OUTPUTS, SIGKILL);
+}
+
+static bool is_ready(int descriptor, short events)
+{
+    return poll(&(struct pollfd){descriptor, events}, 1, 0) == 1;
+}
+
+static void close_stream(int *descriptor)
+{
+    if (*descriptor >= 0) close(*descriptor);
+    *descriptor = -1;
+}
+
+/* A reader of our output that does not read must not hold up the heartbeats. */
+static void copy_stream(int *from, int to)
+{
+    enum { MAX_PIECES = 64 };
+
+    char bytes[PIPE_BUF];
+
+    for (int i = 0; i < MAX_PIECES && is_ready(*from, POLLIN) && is_ready(to, POLLOUT);
+         i++) {
+        const ssize_t n = read(*from, bytes, sizeof bytes);
+
+        if (n == 0) close_stream(from);
+        if (n > 0) (void)!write(to, bytes, (size_t)n);
+    }
+}
+
+void mpirun_tend(mpirun *m)
+{
+    if (m->current.pid) {
+        copy_stream(&m->current.out, STDOUT_FILENO);
+        copy_stream(&m->current.error, STDERR_FILENO);
+    }
+    if (child_has_ended(&m->abandoned) || tally_monotonic_seconds() > m->deadline)
+        child_kill(&m->abandoned);
+}
+
+/* Its ssh to a lost host may keep the pipes open. */
+bool mpirun_has_ended(mpirun *m)
+{
+    return child_has_ended(&m->current) && !is_ready(m->current.out, POLLIN) &&
+           !is_ready(m->current.error, POLLIN);
+}
+
+void mpirun_abandon(mpirun *m)
+{
+    if (!m->current.pid) return;
+    close_stream(&m->current.out);
+    close_stream(&m->current.error);
+    kill(m->current.pid, SIGTERM);
+    child_kill(&m->abandoned);
+    m->abandoned = m->current;
+    m->deadline = tally_monotonic_seconds() + cleanup_seconds;
+    m->current = (child){0};
+}
+
+void mpirun_close(mpirun *m)
+{
+    mpirun_abandon(m);
+    for (mpirun_tend(m); m->abandoned.pid; mpirun_tend(m))
+        poll(NULL, 0, 10);
+}

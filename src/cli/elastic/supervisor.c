@@ -1,0 +1,338 @@
+/* supervisor.c — `tally launch --elastic`: starts a launch for each set of hosts.
+ *
+ *     a host is lost, a process fails    kill the launch; the next one resumes
+ *     a host arrives or is unlisted      ask for a checkpoint first, so that no step is lost
+ *     a failure that would repeat        exit with its code
+ *     too few hosts                      wait for more
+ *
+ * One thread polls all connections and never blocks on one. */
+
+#include "cli/elastic/supervisor.h"
+
+#include "tally/layout.h"
+
+#include "base/system/clock.h"
+#include "base/text.h"
+#include "cli/elastic/admission.h"
+#include "cli/elastic/roles.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { MAX_REPEATS = 5, TICK_MS = 50 };
+
+/* A program without checkpoints of Tally's has made progress if it has run so long. */
+static const double progress_seconds = 60;
+
+static volatile sig_atomic_t stop_signals, status_signal;
+
+static void count_signal(int number)
+{
+    if (number == SIGUSR2)
+        status_signal = 1;
+    else
+        stop_signals++;
+}
+
+static void catch_signals(void)
+{
+    static const int caught[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2};
+    struct sigaction action = {.sa_handler = count_signal, .sa_flags = SA_RESTART},
+                     before;
+
+    signal(SIGPIPE, SIG_IGN);
+    for (size_t i = 0; i < sizeof caught / sizeof *caught; i++)
+        if (caught[i] != SIGHUP ||
+            (sigaction(SIGHUP, NULL, &before) == 0 && before.sa_handler != SIG_IGN))
+            sigaction(caught[i], &action, NULL);
+}
+
+static void finish(supervisor *s, int code)
+{
+    s->done = true;
+    s->code = code;
+}
+
+/* ---- hosts ---- */
+
+static void lose_host(supervisor *s, host *h, const char *reason)
+{
+    if (h->processes) s->redundant = false;
+    if (h->processes && s->launch.phase != LAUNCH_NONE) s->launch.lost_host = true;
+    host_fail(&s->hosts, h, reason);
+}
+
+static const char another_run[] = "its run folder holds another run; remove that";
+
+static void take_hello(supervisor *s, host *h, json_t *message)
+{
+    h->hello = json_incref(message);
+    if (s->knows_run && !admission_accepts(&s->hosts, h, s->manifest)) {
+        lose_host(s, h, another_run);
+        return;
+    }
+    if (s->knows_run || s->announced)
+        history_add(&s->history, true, "host %s has arrived", h->entry.name);
+    h->state = HOST_READY;
+    h->since = tally_monotonic_seconds();
+    h->attempts = 0;
+}
+
+/* What a host refuses would repeat, unless the job has done without that host so far. */
+static tally_status take_refusal(supervisor *s, host *h, const json_t *message)
+{
+    const tally_status status = (tally_status)message_number(message, "value");
+    bool trained = false;
+
+    EACH_HOST(other, &s->hosts) trained |= other->proven;
+    if (h->state == HOST_READY ? status == TALLY_BUSY || h->proven || !trained
+                               : !s->knows_run)
+        return tally_fail(status, __FILE__, __LINE__, __func__, "host %s: %s",
+                          h->entry.name, message_text(message, "text"));
+    lose_host(s, h, message_text(message, "text"));
+    return TALLY_OK;
+}
+
+static tally_status serve_host(supervisor *s, host *h)
+{
+    if (!h->listed && !h->processes && h->state != HOST_ABSENT) {
+        if (h->state == HOST_READY)
+            history_add(&s->history, true, "host %s has left", h->entry.name);
+        host_disconnect(h);
+    }
+    if (h->listed && h->state == HOST_ABSENT && tally_monotonic_seconds() >= h->retry)
+        TALLY_TRY(host_connect(&s->hosts, h));
+    for (json_t *next; (next = channel_receive(&h->agent));) {
+        json_auto_t *message = next;
+
+        if (message_is(message, "hello"))
+            take_hello(s, h, message);
+        else if (message_is(message, "refused"))
+            TALLY_TRY(take_refusal(s, h, message));
+        else
+            TALLY_TRY(launch_take(s, h, message));
+    }
+    const char *failure = host_tend(&s->hosts, h);
+
+    if (failure) lose_host(s, h, failure);
+    return TALLY_OK;
+}
+
+/* A host that is about to answer for the first time is worth a short wait. */
+static bool expects_host(const supervisor *s)
+{
+    const double patience = s->knows_run ? s->job.timeout : (double)INFINITY;
+
+    EACH_HOST(h, &s->hosts)
+    {
+        if (h->state == HOST_CONNECTING && h->attempts == 0 &&
+            tally_monotonic_seconds() - h->since < patience)
+            return true;
+    }
+    return false;
+}
+
+/* ---- without a launch ---- */
+
+static tally_status wait_for_hosts(supervisor *s)
+{
+    const uint64_t available = admission_available(&s->hosts);
+    char lack[128] = "the hosts that hold parts of the checkpoint are missing";
+
+    if (available < s->job.min_hosts)
+        snprintf(lack, sizeof lack,
+                 "%" PRIu64 " host%s available, and --min-hosts is %" PRIu64, available,
+                 available == 1 ? " is" : "s are", s->job.min_hosts);
+    if (!s->announced)
+        history_add(&s->history, true, "%s: waiting up to %g s", lack, s->job.wait);
+    s->announced = true;
+    if (tally_monotonic_seconds() - s->launch.since < s->job.wait) return TALLY_OK;
+    return TALLY_FAIL(NETWORK, "%s after %g s (--host-wait)%s", lack, s->job.wait,
+                      s->history.saved ? "; the same command resumes the run" : "");
+}
+
+static tally_status find_run(supervisor *s)
+{
+    TALLY_TRY(admission_find_run(&s->hosts, &s->job, &s->manifest));
+    s->knows_run = true;
+    s->max_saved = s->history.saved;
+    EACH_HOST(h, &s->hosts)
+    {
+        if (h->state == HOST_READY && !admission_accepts(&s->hosts, h, s->manifest))
+            lose_host(s, h, another_run);
+    }
+    return TALLY_OK;
+}
+
+static tally_status try_to_launch(supervisor *s)
+{
+    if (stop_signals) finish(s, TALLY_STOPPED);
+    if (stop_signals || expects_host(s)) return TALLY_OK;
+    if (admission_available(&s->hosts) < s->job.min_hosts) return wait_for_hosts(s);
+    if (!s->knows_run) return find_run(s);
+    if (!admission_plan(&s->hosts, s->redundant) && s->incomplete)
+        return wait_for_hosts(s);
+    s->incomplete = s->announced = false;
+    launch_prepare(s);
+    return TALLY_OK;
+}
+
+/* ---- with a launch ---- */
+
+/* If a launch fails at its start, hosts that are new in it may lack the data or the program. */
+static bool blame_new_hosts(supervisor *s)
+{
+    bool any_proven = false, any_new = false;
+
+    EACH_HOST(h, &s->hosts) any_proven |= h->proven;
+    EACH_HOST(h, &s->hosts)
+    {
+        if (!any_proven || !h->processes || h->proven) continue;
+        h->since = tally_monotonic_seconds();
+        host_fail(&s->hosts, h, "the first launch with it has failed");
+        any_new = true;
+    }
+    return any_new;
+}
+
+static void count_restart(supervisor *s, int code)
+{
+    if (s->restarts++ < s->job.max_restarts) return;
+    history_add(&s->history, true,
+                "the job ends after %" PRIu64 " restart%s (--max-restarts)",
+                s->job.max_restarts, tally_text_plural(s->job.max_restarts));
+    finish(s, code);
+}
+
+/* A lock that an older launch has only just taken does not stay. */
+static void take_failure(supervisor *s, const launch *l)
+{
+    const outcome *o = &l->outcome;
+    const bool permanent =
+        o->kind == OUTCOME_PERMANENT && (o->code != TALLY_BUSY || s->restarts == 0);
+
+    if (l->phase != LAUNCH_TRAINING && !o->killed && blame_new_hosts(s)) return;
+    if (!permanent && ++s->repeats < MAX_REPEATS) {
+        history_add(&s->history, true, "%s", o->reason);
+        count_restart(s, o->code);
+        return;
+    }
+    history_add(&s->history, true, "%s; %s", o->reason,
+                permanent ? "that would repeat, so the job ends"
+                          : "the job ends after five failures without progress");
+    finish(s, o->code);
+}
+
+static void conclude(supervisor *s)
+{
+    const launch l = s->launch;
+    const outcome_kind kind = l.outcome.kind;
+
+    if (l.progressed || (!s->job.trains && l.phase == LAUNCH_TRAINING &&
+                         tally_monotonic_seconds() - l.since > progress_seconds))
+        s->repeats = 0;
+    launch_end(s);
+    if (kind == OUTCOME_FINISHED && s->job.folder)
+        history_add(&s->history, !s->job.quiet,
+                    "the run has finished; host %s has all of %s",
+                    s->hosts.at[l.first_host].entry.name, s->job.folder);
+    if (kind == OUTCOME_FINISHED)
+        finish(s, 0);
+    else if (l.lost_host && l.phase != LAUNCH_PREPARING)
+        count_restart(s, TALLY_NETWORK);
+    else if (kind == OUTCOME_INCOMPLETE)
+        s->incomplete = true;
+    else if (!l.lost_host && (kind != OUTCOME_STOPPED || !l.request))
+        take_failure(s, &l);
+}
+
+static supervision_request wanted_change(supervisor *s)
+{
+    if (stop_signals) return SUPERVISION_STOP;
+    if (admission_available(&s->hosts) < s->job.min_hosts) return SUPERVISION_SHRINK;
+    if (!admission_plan(&s->hosts, s->redundant) || expects_host(s))
+        return SUPERVISION_NOTHING;
+    EACH_HOST(h, &s->hosts)
+    {
+        if (h->processes && !h->planned) return SUPERVISION_SHRINK;
+    }
+    return SUPERVISION_RESTART;
+}
+
+/* A launch that has not begun to train has nothing to save. */
+static void follow_launch(supervisor *s)
+{
+    if (status_signal) launch_tell(s, "status", 0);
+    status_signal = 0;
+    if (launch_is_over(s)) {
+        conclude(s);
+        return;
+    }
+    const supervision_request request =
+        s->launch.outcome.kind == OUTCOME_OPEN ? wanted_change(s) : SUPERVISION_NOTHING;
+
+    if (stop_signals > 1 || (request && s->launch.phase != LAUNCH_TRAINING))
+        launch_end(s);
+    else if (request)
+        launch_request(s, request);
+}
+
+/* ---- the loop ---- */
+
+static void await_input(const supervisor *s)
+{
+    TALLY_SCOPED struct pollfd *all = tally_allocate(s->hosts.count + 1, sizeof *all);
+    size_t n = 0;
+
+    EACH_HOST(h, &s->hosts)
+    {
+        if (all && h->agent.open) all[n++] = (struct pollfd){h->agent.in, POLLIN};
+    }
+    poll(all, n, s->job.timeout < 1 ? TICK_MS / 5 : TICK_MS);
+}
+
+static tally_status supervise(supervisor *s)
+{
+    TALLY_TRY(discovery_open(&s->discovery));
+    TALLY_TRY(hosts_take_list(&s->hosts, &s->discovery.list));
+    catch_signals();
+    s->begun = s->interrupted = s->launch.since = tally_monotonic_seconds();
+    while (!s->done) {
+        await_input(s);
+        mpirun_tend(&s->mpirun);
+        if (discovery_update(&s->discovery))
+            TALLY_TRY(hosts_take_list(&s->hosts, &s->discovery.list));
+        EACH_HOST(h, &s->hosts) TALLY_TRY(serve_host(s, h));
+        if (s->launch.phase != LAUNCH_NONE) follow_launch(s);
+        if (s->launch.phase == LAUNCH_NONE && !s->done) TALLY_TRY(try_to_launch(s));
+        launch_share_history(s);
+    }
+    return TALLY_OK;
+}
+
+tally_status elastic_supervise(const char *tally, const char *script, int count,
+                               char *const *words, int *code)
+{
+    supervisor s = {
+        .job = {.tally = tally, .script = script}
+    };
+    tally_status status = job_open(&s.job, count, words);
+
+    s.discovery.job = &s.job;
+    history_open(&s.history, s.job.command_hash);
+    hosts_open(&s.hosts, &s.job, &s.history);
+    if (!status) status = supervise(&s);
+    mpirun_abandon(&s.mpirun);
+    hosts_close(&s.hosts);
+    mpirun_close(&s.mpirun);
+    discovery_close(&s.discovery);
+    history_close(&s.history);
+    json_decref(s.manifest);
+    job_close(&s.job);
+    *code = s.code;
+    return status;
+}

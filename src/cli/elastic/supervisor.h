@@ -1,0 +1,71 @@
+/* supervisor.h — the state of the supervisor, for supervisor.c and launch.c. */
+
+#ifndef TALLY_CLI_ELASTIC_SUPERVISOR_H
+#define TALLY_CLI_ELASTIC_SUPERVISOR_H
+
+#include "cli/elastic/mpirun.h"
+#include "cli/elastic/outcome.h"
+#include "run/elastic/supervision.h"
+
+typedef enum launch_phase {
+    LAUNCH_NONE,      /* waiting for hosts */
+    LAUNCH_PREPARING, /* the agents end the ranks of earlier launches */
+    LAUNCH_JOINING,   /* mpirun starts the wrappers */
+    LAUNCH_OPENING,   /* tally train fetches the checkpoint and reads its data */
+    LAUNCH_TRAINING
+} launch_phase;
+
+typedef struct launch {
+    launch_phase phase;
+    double since; /* it has been in this phase */
+    uint64_t joined;
+    size_t first_host; /* the index of the host of rank 0 */
+    int64_t port;      /* that is free there */
+    supervision_request request;
+    double request_time;
+    double mpirun_end; /* 0 while it runs */
+    bool lost_host, progressed;
+    outcome outcome;
+} launch;
+
+typedef struct supervisor {
+    elastic_job job;
+    discovery discovery;
+    history history;
+    host_table hosts;
+    mpirun mpirun;
+    launch launch;
+    json_t *manifest; /* of a run with --resume */
+    bool knows_run;   /* the first hosts have been asked what they hold */
+    bool redundant;   /* the members have trained together since the last loss */
+    bool incomplete;  /* they lack parts of the checkpoint */
+    bool announced;   /* that the job waits */
+    uint64_t restarts;
+    int repeats;        /* failures in a row without progress or a lost host */
+    int64_t max_saved;  /* the highest step of any checkpoint */
+    double begun;       /* when the supervisor started */
+    double interrupted; /* when training last stopped */
+    char estimates[MAX_ESTIMATES_BYTES]; /* of the last launch that has trained */
+    bool done;
+    int code;
+} supervisor;
+
+/* Begins a launch on the planned hosts. */
+void launch_prepare(supervisor *s);
+
+/* Takes a message of an agent about the current launch. */
+tally_status launch_take(supervisor *s, host *h, const json_t *message);
+
+/* Sends a message to the agents of the members. */
+void launch_tell(supervisor *s, const char *type, int value);
+void launch_share_history(supervisor *s);
+
+void launch_request(supervisor *s, supervision_request request);
+
+/* Whether its outcome is known, and mpirun has had time to pass on the last output. */
+bool launch_is_over(supervisor *s);
+
+/* Kills whatever is left of it. */
+void launch_end(supervisor *s);
+
+#endif

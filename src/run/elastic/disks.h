@@ -1,0 +1,35 @@
+/* disks.h — the disks of a job, and which of them keep a file of a checkpoint.
+ *
+ * Ranks that see the same run folder share a disk.  Disks are numbered in the order of
+ * their lowest ranks, their keepers.  A file is kept on the disks of the ranks that load
+ * it, and if that is a single disk, also on the next one. */
+
+#ifndef TALLY_RUN_ELASTIC_DISKS_H
+#define TALLY_RUN_ELASTIC_DISKS_H
+
+#include "run/checkpoint/checkpoint.h"
+
+typedef struct disks {
+    char path[TALLY_PATH_MOST]; /* of the run folder */
+    tally_comm *comm;           /* borrowed: all ranks */
+    tally_comm *keepers;        /* owned: one rank per disk; NULL on the other ranks */
+    int *of_rank;               /* owned */
+    int count;
+} disks;
+
+/* Close it after a failure too.  Collective over the ranks of the folder. */
+tally_status disks_open(disks *d, const tally_folder *folder);
+void disks_close(disks *d);
+
+/* How many disks the ranks below `ranks` have. */
+int disks_of_first(const disks *d, int ranks);
+
+/* The disk of all ranks that load this file, or -1 if they have several. */
+int disks_only_home(const disks *d, const tally_manifest *m, const char *name);
+
+bool disks_keeps(const disks *d, int disk, const tally_manifest *m, const char *name);
+
+/* folder <- the path of a checkpoint below the run folder. */
+void disks_checkpoint_folder(char folder[64], uint64_t step);
+
+#endif

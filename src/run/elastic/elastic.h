@@ -1,0 +1,43 @@
+/* elastic.h — a rank's part in a run under `tally launch --elastic`.
+ *
+ *     elastic_restore    tally_run_open    elastic_begin    tally_run_train    elastic_end
+ *
+ * Without a supervisor, they do nothing.  All are collective but the last two. */
+
+#ifndef TALLY_RUN_ELASTIC_ELASTIC_H
+#define TALLY_RUN_ELASTIC_ELASTIC_H
+
+#include "run/elastic/copies.h"
+#include "run/elastic/supervision.h"
+#include "run/training/hooks.h"
+
+/* Starts as {0}. */
+typedef struct elastic_run {
+    supervision supervisor;
+    disks disks;
+    copies copies;
+    step_hook hook;
+    bool adapts;                     /* the checkpoint interval follows from its cost */
+    uint64_t keep, checkpoint_every; /* as the user gave them */
+    uint64_t last_step; /* of the last checkpoint, or the first of this launch */
+    double last_time, first_time;
+    bool restarts; /* the run has stopped because its hosts change */
+} elastic_run;
+
+/* Fetches what this host lacks of the run folder, and sets run->resume if there is a
+ * checkpoint.  o: the options that the run will have. */
+tally_status elastic_restore(elastic_run *e, tally_run *run, const tally_config *o,
+                             tally_comm *c);
+
+tally_status elastic_begin(elastic_run *e, tally_run *run);
+
+/* trained: the result of tally_run_train.  Returns it, or TALLY_STOPPED on all ranks if the
+ * run has stopped. */
+tally_status elastic_end(elastic_run *e, tally_run *run, tally_status trained);
+
+/* Tells the supervisor of a failure, which MPI_Abort might hide from it. */
+void elastic_report(tally_status status);
+
+void elastic_close(elastic_run *e);
+
+#endif

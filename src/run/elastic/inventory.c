@@ -1,0 +1,121 @@
+/* inventory.c — what each disk holds of a run. */
+
+#include "run/elastic/inventory.h"
+
+#include "base/allocation.h"
+#include "run/checkpoint/split/files.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Checksums are compared in OUT/best and so many checkpoints, and in older ones lengths. */
+enum { VERIFIED_CHECKPOINTS = 2 };
+
+/* What is damaged or unreadable counts as missing: another disk may have it. */
+static void list_folder(held_folder *to, const char *path, bool verifies)
+{
+    TALLY_SCOPED_MANIFEST m = {0};
+    const split_folder folder = {path, &m};
+    char file[TALLY_PATH_MOST];
+
+    if (tally_manifest_read(&m, path) || m.count > INVENTORY_MAX_FILES) return;
+    to->id = m.xxh3;
+    to->step = m.step;
+    to->files = m.count;
+    for (size_t i = 0; i < m.count; i++) {
+        bool exists = false;
+
+        if (split_file_look(folder, &m.files[i], file, &exists) || !exists) continue;
+        if (verifies && split_file_verify(folder, i)) continue;
+        to->intact[i / 8] |= (uint8_t)(1 << i % 8);
+    }
+}
+
+static uint64_t last_metrics_step(const char *path)
+{
+    static const char key[] = "{\"step\":";
+    char tail[1024] = "";
+    FILE *file = fopen(path, "re");
+    uint64_t last = 0;
+
+    if (!file) return 0;
+    if (fseek(file, 1 - (long)sizeof tail, SEEK_END) != 0) fseek(file, 0, SEEK_SET);
+    tail[fread(tail, 1, sizeof tail - 1, file)] = '\0';
+    fclose(file);
+    for (const char *at = tail; (at = strstr(at, key)); at++) {
+        const uint64_t step = strtoull(at + sizeof key - 1, NULL, 10);
+
+        if (step > last) last = step;
+    }
+    return last;
+}
+
+tally_status inventory_take(inventory *v, const char *out)
+{
+    char path[TALLY_PATH_MOST];
+    TALLY_SCOPED uint64_t *steps = NULL;
+    size_t count;
+
+    memset(v, 0, sizeof *v);
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", out));
+    v->metrics_step = last_metrics_step(path);
+    TALLY_TRY(tally_path(path, "%s/best", out));
+    list_folder(&v->folders[INVENTORY_BEST], path, true);
+    TALLY_TRY(tally_checkpoint_list(out, &steps, &count));
+    for (size_t i = 0; i < count && i + 1 < INVENTORY_FOLDERS; i++) {
+        TALLY_TRY(tally_checkpoint_path(path, out, steps[i], ""));
+        list_folder(&v->folders[i + 1], path, i < VERIFIED_CHECKPOINTS);
+    }
+    tally_error_clear();
+    return TALLY_OK;
+}
+
+const held_folder *inventory_find(const inventory *v, uint64_t id, bool best)
+{
+    for (int k = 0; k < INVENTORY_FOLDERS; k++)
+        if ((k == INVENTORY_BEST) == best && v->folders[k].id == id)
+            return &v->folders[k];
+    return NULL;
+}
+
+bool inventory_has(const held_folder *folder, uint64_t i)
+{
+    return folder && (folder->intact[i / 8] >> i % 8 & 1);
+}
+
+int inventory_holder(const inventory *all, int disks, uint64_t id, bool best,
+                     uint64_t i)
+{
+    for (int k = 0; k < disks; k++) {
+        const int disk = (int)((i + (uint64_t)k) % (uint64_t)disks);
+
+        if (inventory_has(inventory_find(&all[disk], id, best), i)) return disk;
+    }
+    return -1;
+}
+
+static bool is_complete(const inventory *all, int disks, const held_folder *folder,
+                        bool best)
+{
+    for (uint64_t i = 0; i < folder->files; i++)
+        if (inventory_holder(all, disks, folder->id, best, i) < 0) return false;
+    return true;
+}
+
+const held_folder *inventory_choose(const inventory *all, int disks, bool best,
+                                    uint64_t max_step)
+{
+    const held_folder *chosen = NULL;
+
+    for (int disk = 0; disk < disks; disk++)
+        for (int k = 0; k < INVENTORY_FOLDERS; k++) {
+            const held_folder *folder = &all[disk].folders[k];
+
+            if ((k == INVENTORY_BEST) == best && folder->id &&
+                folder->step <= max_step && (!chosen || folder->step > chosen->step) &&
+                is_complete(all, disks, folder, best))
+                chosen = folder;
+        }
+    return chosen;
+}

@@ -1,0 +1,43 @@
+/* inventory.h — what each disk holds of a run, and the newest checkpoint that they hold
+ * completely between them.  Everything here is local. */
+
+#ifndef TALLY_RUN_ELASTIC_INVENTORY_H
+#define TALLY_RUN_ELASTIC_INVENTORY_H
+
+#include "tally/status.h"
+
+#include <stdint.h>
+
+/* folders[INVENTORY_BEST] is OUT/best; the others are the newest checkpoints. */
+enum { INVENTORY_BEST, INVENTORY_FOLDERS = 5, INVENTORY_MAX_FILES = 5 * 4096 };
+
+typedef struct held_folder {
+    uint64_t id; /* the checksum of its manifest; 0: there is no such folder */
+    uint64_t step, files;
+    uint8_t intact[INVENTORY_MAX_FILES / 8]; /* a bit for each file of the manifest */
+} held_folder;
+
+typedef struct inventory {
+    uint64_t metrics_step; /* of the last line of the metrics */
+    held_folder folders[INVENTORY_FOLDERS];
+} inventory;
+
+tally_status inventory_take(inventory *v, const char *out);
+
+/* The disk's copy of this checkpoint, or of this OUT/best; NULL if it has none. */
+const held_folder *inventory_find(const inventory *v, uint64_t id, bool best);
+
+/* Whether the folder, which may be NULL, has file i. */
+bool inventory_has(const held_folder *folder, uint64_t i);
+
+/* A disk that has file i of this checkpoint or OUT/best; -1 if none has.  The search begins at
+ * disk i, so that several disks send at once. */
+int inventory_holder(const inventory *all, int disks, uint64_t id, bool best,
+                     uint64_t i);
+
+/* The newest checkpoint or OUT/best up to max_step of which each file is on some disk;
+ * NULL if there is none. */
+const held_folder *inventory_choose(const inventory *all, int disks, bool best,
+                                    uint64_t max_step);
+
+#endif

@@ -1,0 +1,61 @@
+/* supervision.c — what a rank knows of the supervisor of `tally launch --elastic`.
+ *
+ * The other end of the socket is cli/elastic/rank.c. */
+
+#include "run/elastic/supervision.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+
+static const double femtoseconds = 1e15; /* in a second */
+
+supervision supervision_find(void)
+{
+    char *text = getenv(TALLY_SUPERVISION);
+    supervision s = {.socket = -1};
+
+    if (!text) return s;
+    s.socket = (int)strtol(text, &text, 10);
+    s.launch = strtoull(text, &text, 10);
+    s.saved = strtoull(text, &text, 10);
+    s.seconds = strtoull(text, &text, 10);
+    s.failures = strtoull(text, &text, 10);
+    s.previous.interval = strtoull(text, &text, 10);
+    s.previous.link.alpha = (double)strtoull(text, &text, 10) / femtoseconds;
+    s.previous.link.beta = (double)strtoull(text, &text, 10) / femtoseconds;
+    s.previous.link.gap = (double)strtoull(text, &text, 10) / femtoseconds;
+    return s;
+}
+
+/* The byte stays in the socket, for a run that --snapshot-every opens again. */
+supervision_request supervision_poll(const supervision *s)
+{
+    unsigned char request = SUPERVISION_NOTHING;
+
+    if (recv(s->socket, &request, 1, MSG_PEEK | MSG_DONTWAIT) != 1)
+        return SUPERVISION_NOTHING;
+    return (supervision_request)request;
+}
+
+void supervision_report(const supervision *s, const char *type, uint64_t value)
+{
+    char line[128];
+    int n = snprintf(line, sizeof line, "{\"type\":\"%s\",\"value\":%" PRIu64 "}\n",
+                     type, value);
+
+    if (s->launch) send(s->socket, line, (size_t)n, MSG_NOSIGNAL);
+}
+
+void supervision_report_estimates(const supervision *s, launch_estimates e)
+{
+    char line[MAX_ESTIMATES_BYTES + 64];
+    int n =
+        snprintf(line, sizeof line,
+                 "{\"type\":\"estimates\",\"text\":\"%" PRIu64 " %.0f %.0f %.0f\"}\n",
+                 e.interval, e.link.alpha * femtoseconds, e.link.beta * femtoseconds,
+                 e.link.gap * femtoseconds);
+
+    if (s->launch) send(s->socket, line, (size_t)n, MSG_NOSIGNAL);
+}

@@ -1,0 +1,74 @@
+#!/usr/bin/env bash
+# tally launch --elastic on one host: what is restarted and what is not, its bounds, and the variables of torchrun.
+. "$(dirname "$0")/lib.sh"
+
+[ -n "$MPIEXEC" ] || skip "there is no mpirun"
+unset MPIEXEC
+cd "$work" || exit 1
+elastic=(timeout -k 5 200 "$TALLY" launch --elastic --host-timeout 20)
+tiny=(--data digits --model mlp:hidden=8 --batch-size 8 --schedule constant --quiet --json)
+
+# ---- what is refused ----
+
+expect 2 "needs --output" "${elastic[@]}" train "${tiny[@]}"
+expect 2 "did you mean --epochs" "${elastic[@]}" train --epochz 3 --output a
+expect 2 "remove --comm" "${elastic[@]}" train --comm mpi --output a
+expect 2 "min-hosts 0: expected" "${elastic[@]}" --min-hosts 0 true
+expect 2 "min-hosts needs --elastic" "$TALLY" launch --min-hosts 2 true
+expect 2 "fewer than --min-hosts 2" "${elastic[@]}" --min-hosts 2 true
+expect 3 "missing" "${elastic[@]}" --hostfile missing true
+printf 'localhost\n-oProxyCommand=x\n' >bad
+expect 4 "bad:2: expected NAME" "${elastic[@]}" --hostfile bad true
+expect 3 "none of the hosts has its manifest" "${elastic[@]}" train --resume nowhere
+
+# ---- a failure that would repeat ----
+
+expect 7 "code 7; that would repeat" "${elastic[@]}" -n 2 train "${tiny[@]}" --lr 1e30 --output diverged
+expect 9 "already holds the run of another command" "${elastic[@]}" -n 2 train "${tiny[@]}" --output diverged
+
+# ---- a killed process; the discovery script lists the host only later ----
+
+printf '#!/bin/sh\ncat listed\n' >discover
+chmod +x discover
+: >listed
+training=(train "${tiny[@]}" --strategy vote --steps 60)
+hash=$("$TALLY" "${training[@]}" --ranks 2 | field final_weights_xxh3)
+mark
+timeout -k 5 200 "$TALLY" launch --elastic --host-timeout 4 --host-discovery-script discover "${training[@]}" \
+    --trainer.nap 0.05 --output run >out 2>err &
+job=$!
+await grep -q "0 hosts are available, and --min-hosts is 1: waiting" err
+echo localhost:2 >listed
+await grep -qs '"saved": [1-9]' run/elastic.json
+kill -KILL "$(rank_process 1)"
+wait $job || fail "after a killed process: $(cat err)"
+[ "$(field final_weights_xxh3 <out)" = "$hash" ] || fail "other weights after a killed process"
+grep -q "launch 2 runs on 1 host with 2 ranks from step [1-9]" run/elastic.json || fail "no resume: $(cat err)"
+grep -q "was killed by signal 9" err || fail "--quiet hides the change: $(cat err)"
+
+# ---- a rank of an older launch cannot write ----
+
+before=$(cat run/metrics.jsonl)
+printf '\1\0\0\0\0\0\0\0\7\0\0\0\0\0\0\0' >run/lock
+expect 9 "a later launch has taken over" env TALLY_SUPERVISION="-1 6 0 0 0" "$TALLY" train --resume run --steps 70
+[ "$(cat run/metrics.jsonl)" = "$before" ] || fail "an older launch has written"
+# A later one does not wait for the lock of a lost host.
+flock run/lock env TALLY_SUPERVISION="-1 8 0 0 0" "$TALLY" train --resume run --steps 70 --quiet ||
+    fail "a later launch has not taken the lock over"
+
+# ---- other programs ----
+
+cat >program <<'END'
+#!/bin/sh
+echo "$TORCHELASTIC_RESTART_COUNT/$TORCHELASTIC_MAX_RESTARTS $RANK/$WORLD_SIZE $LOCAL_RANK/$LOCAL_WORLD_SIZE" \
+    "$GROUP_RANK $MASTER_ADDR:${MASTER_PORT:+port}" >>"seen.$RANK"
+[ "$TORCHELASTIC_RESTART_COUNT$RANK" != 01 ]
+END
+chmod +x program
+expect 0 "has failed with code 1$" "${elastic[@]}" -n 2 --max-restarts 3 ./program
+[ "$(cat seen.1)" = "0/3 1/2 1/2 0 127.0.0.1:port
+1/3 1/2 1/2 0 127.0.0.1:port" ] || fail "torchrun's variables: $(cat seen.1)"
+expect 1 "ends after 0 restarts" "${elastic[@]}" -n 2 --max-restarts 0 ./program
+: >empty
+expect 6 "after 0.1 s (--host-wait)" "${elastic[@]}" --hostfile empty --host-wait 0.1 true
+finish
