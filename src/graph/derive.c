@@ -137,6 +137,17 @@ static tally_node *add_term(tally_graph *g, tally_node *sum, tally_node *term)
         return tally_apply(g, term->op, &o, 3,
                            (tally_node *[]){term->x[0], term->x[1], sum});
     }
+    if (term->op == &tally_op_lora && term->result == 0 && term->operands == 3) {
+        tally_lora_options o = *(const tally_lora_options *)term->options;
+
+        o.adds = 1;
+        tally_node *y =
+            tally_apply(g, term->op, &o, 4,
+                        (tally_node *[]){term->x[0], term->x[1], term->x[2], sum});
+
+        if (!g->status && !term[1].instead) term[1].instead = y + 1;
+        return y;
+    }
     if (tally_node_is(term, &tally_op_scatter) && term->operands == 2)
         return tally_apply(g, term->op,
                            &(tally_scatter_options){term->shape.size[0], 1}, 3,

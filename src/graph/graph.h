@@ -21,6 +21,8 @@ struct tally_graph {
      * place of kernels that would be expanded anyway. */
     bool higher_order;
     bool widens_frozen; /* frozen and adapted matrices are computed like other values */
+    /* pass->rows goes on with the indices of the samples of set 2. */
+    bool numbers_second_set;
     tally_status status;      /* the first error */
     const char *error_prefix; /* the prefix of errors; borrowed; may be NULL */
     tally_node **nodes; /* all results by number; a first result owns the allocation */

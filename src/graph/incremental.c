@@ -16,6 +16,7 @@
 #include "base/allocation.h"
 #include "graph/op/attend.h"
 #include "graph/op/op.h"
+#include "graph/op/rope.h"
 
 #include <stdlib.h>
 
@@ -182,13 +183,19 @@ static bool is_sequence(const tally_incremental *d, const tally_node *y)
 
 static tally_node *rotate(tally_incremental *d, const tally_node *y, tally_node **x)
 {
-    tally_node *at = positions(d);
+    tally_node *at[] = {positions(d),
+                        tally_input(d->g, d->length_slot, 0, (tally_shape){0})};
 
     if (!is_sequence(d, y) || !tally_node_is(x[1], &tally_op_angles)) return NULL;
     tally_angles_options o = *(const tally_angles_options *)x[1]->options;
 
     o.length = 0;
-    x[1] = tally_apply(d->g, &tally_op_angles, &o, 1, &at);
+    o.has_sequence_length = 1;
+    if (o.rope.scaling == TALLY_ROPE_LONGROPE) {
+        if (d->stable_length && d->stable_length != (size_t)o.rope.context) return NULL;
+        d->stable_length = (size_t)o.rope.context;
+    }
+    x[1] = tally_apply(d->g, &tally_op_angles, &o, 2, at);
     return repeat(d, y, x);
 }
 
@@ -227,7 +234,7 @@ static const struct {
     {&tally_op_rotate, rotate},          {&tally_op_attend, attend},
     {&tally_op_rms_norm, last_axis},     {&tally_op_swiglu, elementwise},
     {&tally_op_frozen_gather, gather},   {&tally_op_frozen_matmul, each_position},
-    {&tally_op_low_rank, each_position}, {&tally_op_concatenate, each_position},
+    {&tally_op_low_rank, each_position}, {&tally_op_lora, each_position}, {&tally_op_concatenate, each_position},
 };
 
 /* clang-format on */

@@ -12,10 +12,13 @@ typedef struct tally_incremental {
     size_t context;           /* positions that the KV cache is to hold */
     size_t position_slot;     /* input slot: the position of each token, consecutive */
     size_t cache_slot;        /* input slot: the KV cache, which the plan writes */
+    size_t length_slot;       /* input slot: the length of the sequence, one value */
 
     size_t cache_values; /* the size of the KV cache so far */
-    tally_node **known;  /* owned; by node number: its incremental form, or NULL */
-    size_t capacity;     /* of `known` */
+    /* The keys of a sequence change when it gets longer than this; 0: never. */
+    size_t stable_length;
+    tally_node **known; /* owned; by node number: its incremental form, or NULL */
+    size_t capacity;    /* of `known` */
 } tally_incremental;
 
 /* Returns the part of y at the positions of a pass.  The rows of that pass are consecutive

@@ -183,12 +183,18 @@ static tally_node *multiply_adapted(tally_graph *g, tally_matmul_form form,
     const tally_adapted_options *o = w->options;
     const bool nt = form == TALLY_MATMUL_NT;
     tally_node *base = multiply(g, form, x, w->x[W]);
-    tally_node *u = two(g, &tally_op_low_rank, &(tally_low_rank_options){form},
-                        tally_mask(g, x, o->keep, 1), w->x[nt ? A : B]);
+    tally_node *operands[] = {tally_mask(g, x, o->keep, 1), w->x[nt ? A : B],
+                              w->x[nt ? B : A], base};
+
+    if (w->x[A]->shape.size[0] <= TALLY_MAX_THIN_RANK)
+        return tally_apply(g, &tally_op_lora, &(tally_lora_options){form, 1, o->scale},
+                           4, operands);
+    tally_node *u = tally_apply(g, &tally_op_low_rank, &(tally_low_rank_options){form},
+                                2, operands);
 
     return tally_apply(
         g, &tally_op_low_rank, &(tally_low_rank_options){form, .adds = 1}, 3,
-        (tally_node *[]){tally_times(g, u, o->scale), w->x[nt ? B : A], base});
+        (tally_node *[]){tally_times(g, u, o->scale), operands[2], base});
 }
 
 static tally_node *multiply_frozen(tally_graph *g, tally_matmul_form form,
@@ -340,6 +346,7 @@ tally_node *tally_mask(tally_graph *g, tally_node *x, double keep, size_t alike)
     size_t each = tally_shape_values(&x->shape);
     tally_mask_options o = {keep, each, alike ? alike : each, g->masks++, alike == 0};
 
+    o.is_second = g->numbers_second_set && x->shape.set == 2;
     assert(keep > 0 && each % o.alike == 0);
     return one(g, &tally_op_mask, &o, x);
 }

@@ -359,7 +359,7 @@ static const tally_values **add_step(const planner *d, tally_graph_plan *plan,
     plan_step *step = &plan->steps[plan->step_count++];
 
     *step = (plan_step){
-        .run = op->run,
+        .op = op->run ? op : NULL,
         .call = {.options = first->options, .x = list, .compute = d->g->compute}
     };
     for (size_t i = 0; i < first->operands; i++)

@@ -38,7 +38,7 @@ typedef struct plan_target {
 } plan_target;
 
 typedef struct plan_step {
-    tally_status (*run)(const tally_call *c); /* NULL: a view or a leaf */
+    const tally_operation *op; /* NULL: a view or a leaf */
     tally_call call;
     plan_target *targets;
     size_t target_count;

@@ -1,7 +1,7 @@
 /* run.c — runs a plan step by step, and writes each output as soon as it is ready. */
 
 #include "graph/plan.h"
-#include "kernels/vector/ranges.h"
+#include "kernels/vector/arrays.h"
 
 #include <assert.h>
 #include <string.h>
@@ -99,36 +99,22 @@ static void bind(plan_array *a, const tally_graph_plan *plan,
                           : offset_in(pass->output[a->slot], a->offset);
 }
 
-typedef struct addition {
-    const tally_real *v;
-    tally_real *sum;
-} addition;
-
-static void add(const void *context, size_t first, size_t end)
-{
-    const tally_real *restrict v = ((const addition *)context)->v;
-    tally_real *restrict sum = ((const addition *)context)->sum;
-
-    for (size_t i = first; i < end; i++)
-        sum[i] += v[i];
-}
-
 static void deliver(const plan_target *t, const tally_graph_pass *pass, bool adds)
 {
     const tally_values *from = &t->from->array;
     tally_real *to = pass->output[t->slot] + t->offset;
 
     if (adds)
-        tally_share_range(from->count, 1, add, &(addition){from->at, to});
+        tally_vector_add(1, from->at, from->count, to);
     else if (from->at != to)
-        memcpy(to, from->at, from->count * sizeof *to);
+        tally_vector_copy(from->at, from->count, to);
 }
 
 static tally_status run_step(const tally_graph_plan *plan, plan_step *step,
                              const tally_graph_pass *pass)
 {
     step->call.pass = pass;
-    if (step->run) TALLY_TRY(step->run(&step->call));
+    if (step->op) TALLY_TRY(step->op->run(&step->call));
     for (size_t i = 0; i < step->target_count; i++)
         deliver(&step->targets[i], pass, adds_to(plan, pass, step->targets[i].slot));
     if (pass->listener.ready && step->ready.count > 0)

@@ -38,9 +38,13 @@ static inline size_t tally_affine_rows(size_t in, size_t out)
     return rows < 256 ? 256 : rows < most ? rows : most;
 }
 
+/* The gradient of the bias is summed in groups of rows, which threads can share. */
+enum { TALLY_AFFINE_GROUP = 16 };
+
 /* The workspace of a call; each array starts on a cache line. */
 typedef struct tally_affine_workspace {
     tally_real *w, *x, *dz, *factor; /* factor: dz in the input precision */
+    tally_real *sums;                /* of the groups */
     size_t values;
 } tally_affine_workspace;
 
@@ -58,12 +62,12 @@ static inline tally_affine_workspace tally_affine_workspace_of(const tally_call 
         rows = (c->x[0]->count / in + line - 1) / line * line;
     size_t x = tally_factor_weights_bytes(c, 1, turn) / sizeof(tally_real);
     size_t dz = x + rounds * rows * in;
-    size_t factor = dz + o->has_gelu * rows * out,
-           values = factor + rounds * rows * out;
+    size_t factor = dz + o->has_gelu * rows * out, sums = factor + rounds * rows * out;
+    size_t values = sums + rows / TALLY_AFFINE_GROUP * out;
     tally_real *w = c->room;
 
     if (!w) return (tally_affine_workspace){.values = values};
-    return (tally_affine_workspace){w, w + x, w + dz, w + factor, values};
+    return (tally_affine_workspace){w, w + x, w + dz, w + factor, w + sums, values};
 }
 
 #endif

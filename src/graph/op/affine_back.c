@@ -8,6 +8,7 @@
 
 #include "graph/op/affine.h"
 #include "kernels/gemm/gemm.h"
+#include "kernels/vector/arrays.h"
 #include "kernels/vector/ranges.h"
 
 #include <string.h>
@@ -36,22 +37,24 @@ static void add_row(const tally_real *restrict row, size_t n, tally_real *restri
 /* A block of rows.  Each pointer but dy may be NULL. */
 typedef struct block {
     const tally_real *dy, *derivative;
-    tally_real *dz, *db;
+    tally_real *dz, *sums; /* sums: a row for each group */
     size_t rows, out;
 } block;
 
-/* Threads take strips of columns, so that each sum of db keeps its order. */
-enum { STRIP = 64 };
-
-static void prepare_strips(const void *context, size_t first, size_t end)
+static void prepare_groups(const void *context, size_t first, size_t end)
 {
-    const block *k = context;
-    const size_t n = (end * STRIP < k->out ? end * STRIP : k->out) - first * STRIP;
+    const block k = *(const block *)context;
 
-    for (size_t at = first * STRIP; at < k->rows * k->out; at += k->out) {
-        if (k->derivative) multiply(k->dy + at, k->derivative + at, n, k->dz + at);
-        if (k->db)
-            add_row((k->derivative ? k->dz : k->dy) + at, n, k->db + first * STRIP);
+    if (k.sums)
+        memset(k.sums + first * k.out, 0, (end - first) * k.out * sizeof *k.sums);
+    for (size_t i = first * TALLY_AFFINE_GROUP;
+         i < end * TALLY_AFFINE_GROUP && i < k.rows; i++) {
+        const size_t at = i * k.out;
+
+        if (k.derivative) multiply(k.dy + at, k.derivative + at, k.out, k.dz + at);
+        if (k.sums)
+            add_row((k.derivative ? k.dz : k.dy) + at, k.out,
+                    k.sums + i / TALLY_AFFINE_GROUP * k.out);
     }
 }
 
@@ -65,10 +68,12 @@ static void backward_block(const tally_call *c, const tally_affine_workspace *r,
     const tally_real *dz = o->has_gelu ? r->dz : dy;
     tally_real *dx = c->y[0]->at, *dw = c->y[1]->at;
     const block k = {dy,    o->has_gelu ? c->x[4]->at + first * out : NULL,
-                     r->dz, c->y[2]->at,
+                     r->dz, c->y[2]->at ? r->sums : NULL,
                      count, out};
+    const size_t groups = (count + TALLY_AFFINE_GROUP - 1) / TALLY_AFFINE_GROUP;
 
-    tally_share_range((out + STRIP - 1) / STRIP, count * STRIP, prepare_strips, &k);
+    tally_share_range(groups, TALLY_AFFINE_GROUP * out, prepare_groups, &k);
+    if (k.sums) tally_vector_add_each(k.sums, groups, out, out, c->y[2]->at);
     const void *factor = tally_factor(c, dz, count * out, r->factor);
 
     if (dw)

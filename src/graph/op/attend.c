@@ -1,6 +1,6 @@
-/* attend.c — causal self-attention with grouped queries and a sliding window.
+/* attend.c — self-attention with grouped queries and a sliding window.
  *
- *     in each head:  s[i][j] = scale <q[i], k[j]>  for i - window < j <= i
+ *     in each head:  s[i][j] = scale <q[i], k[j]>  for i - window < j <= i; if bidirectional, all j
  *     l[i] = ln sum over j of exp s[i][j]
  *     y[i] = sum over j of exp(s[i][j] - l[i]) v[j]
  *
@@ -8,7 +8,7 @@
  * as in section 3.2.3.  Consecutive query heads share a key and value head: Ainslie et al.,
  * GQA, 2023, arXiv:2305.13245.  As in Dao et al., FlashAttention, 2022, arXiv:2205.14135,
  * only l is saved and the backward pass recomputes s, so memory is linear in the sequence
- * length.
+ * length.  With a cap, s is cap tanh(s / cap): Gemma 2, 2024, arXiv:2408.00118, section 2.
  *
  * Operand: batch × positions × (q, k, v of all heads).  Results: y, and l for each
  * sample, position and head.
@@ -67,11 +67,15 @@ typedef struct workspace {
     tally_prefetcher next;
 } workspace;
 
+/* Of one key head, outside a KV cache. */
+static size_t key_values(const tally_heads *h)
+{
+    return h->o->capacity ? 0 : (h->width + h->padded) * h->keys;
+}
+
 static size_t values_per_thread(const tally_heads *h)
 {
-    const size_t keys = h->o->capacity ? 0 : (h->width + h->padded) * h->keys;
-
-    return TALLY_QUERIES * (2 * h->padded + h->stride) + keys;
+    return TALLY_QUERIES * (2 * h->padded + h->stride) + key_values(h);
 }
 
 static size_t workspace_bytes(const tally_call *c)
@@ -79,7 +83,20 @@ static size_t workspace_bytes(const tally_call *c)
     tally_heads h;
 
     tally_heads_open(&h, c, POSITIONS);
-    return h.threads * values_per_thread(&h) * sizeof(tally_real);
+    const size_t shared = tally_heads_may_split(&h) ? h.kv_heads * key_values(&h) : 0;
+
+    return (h.threads * values_per_thread(&h) + shared) * sizeof(tally_real);
+}
+
+/* Returns where the thread's own keys go. */
+static tally_real *place_blocks(const tally_heads *h, size_t thread, workspace *r)
+{
+    tally_real *at = (tally_real *)h->call->room + thread * values_per_thread(h);
+
+    r->q = tally_take_block(&at, h->padded);
+    r->y = tally_take_block(&at, h->padded);
+    r->s = tally_take_block(&at, h->stride);
+    return at;
 }
 
 static void place_keys(const tally_heads *h, tally_real *at, workspace *r)
@@ -88,9 +105,14 @@ static void place_keys(const tally_heads *h, tally_real *at, workspace *r)
     r->v = tally_take_keys(h, &at);
 }
 
-static tally_real *cache_of(const tally_heads *h, size_t kv_head)
+/* The keys that all threads read: in the KV cache, or behind the threads' workspaces. */
+static tally_real *shared_keys(const tally_heads *h, size_t kv_head)
 {
-    return h->call->x[CACHE]->at + kv_head * tally_attend_head_cache(h->o, h->width);
+    if (h->o->capacity)
+        return h->call->x[CACHE]->at +
+               kv_head * tally_attend_head_cache(h->o, h->width);
+    return (tally_real *)h->call->room + h->threads * values_per_thread(h) +
+           kv_head * key_values(h);
 }
 
 /* The position of the first token of a sequence. */
@@ -99,14 +121,16 @@ static size_t start_of(const tally_heads *h)
     return h->o->capacity ? (size_t)h->call->x[POSITIONS]->at[0] : 0;
 }
 
-static void load_keys(const tally_heads *h, const tally_head_task *t,
+static void load_keys(const tally_heads *h, const tally_head_task *t, tally_span tokens,
                       const workspace *r)
 {
-    const tally_real *k = h->call->x[QKV]->at + tally_keys_at(h, t);
+    const tally_real *k =
+        h->call->x[QKV]->at + tally_keys_at(h, t) + tokens.first * h->step;
+    const size_t position = start_of(h) + tokens.first;
 
-    tally_panels_transpose(r->kt, start_of(h), k, h->step, t->length, h->width);
-    tally_panels_copy(tally_panels_from(r->v, start_of(h), 0),
-                      k + h->kv_heads * h->width, h->step, t->length, h->width, 1);
+    tally_panels_transpose(r->kt, position, k, h->step, tokens.count, h->width);
+    tally_panels_copy(tally_panels_from(r->v, position, 0), k + h->kv_heads * h->width,
+                      h->step, tokens.count, h->width, 1);
 }
 
 /* The block of queries from token `first` of the sequence on. */
@@ -117,7 +141,7 @@ static void attend(const tally_heads *h, const tally_head_task *t, workspace *r,
     const size_t heads = h->o->heads, count = least(t->length - first, h->queries);
     const size_t position = start_of(h) + first,
                  at = (t->first + first) * heads + t->head;
-    const tally_key_range keys = tally_keys_of(h, position, count);
+    const tally_key_range keys = tally_keys_of(h, t, position, count);
     const tally_panel_product scores = {
         {count, keys.padded, h->width},
         tally_as_factor(r->q),
@@ -131,11 +155,13 @@ static void attend(const tally_heads *h, const tally_head_task *t, workspace *r,
         r->y
     };
     const tally_real *q = c->x[QKV]->at + tally_queries_at(h, t) + first * h->step;
-    tally_real *y = c->y[0]->at + at * h->width, most[TALLY_QUERIES];
+    tally_real *y = c->y[0]->at + at * h->width, most[TALLY_QUERIES] = {0};
 
     tally_panels_copy(r->q, q, h->step, count, h->width, h->scale);
     tally_panels_multiply(&scores, h->o->uses_fma, &r->next);
     for (size_t i = 0; i < count; i++) {
+        if (h->o->cap > 0)
+            tally_cap_scores(h, keys.padded, r->s.at + i * h->stride, NULL, 0);
         tally_mask_scores(h, keys, position + i, r->s.at + i * h->stride);
         most[i] = maximum(r->s.at + i * h->stride, keys.padded);
     }
@@ -174,18 +200,53 @@ static void prefetch_after(const tally_heads *h, tally_head_task t, tally_prefet
 static void work(void *heads, size_t thread)
 {
     tally_heads *h = heads;
-    tally_real *at = (tally_real *)h->call->room + thread * values_per_thread(h);
     workspace r = {0};
+    tally_real *at = place_blocks(h, thread, &r);
 
-    r.q = tally_take_block(&at, h->padded);
-    r.y = tally_take_block(&at, h->padded);
-    r.s = tally_take_block(&at, h->stride);
     for (tally_head_task t = {0}; tally_heads_next(h, &t);) {
-        place_keys(h, h->o->capacity ? cache_of(h, t.kv_head) : at, &r);
-        if (t.has_new_keys && !h->o->capacity) load_keys(h, &t, &r);
+        place_keys(h, h->o->capacity ? shared_keys(h, t.kv_head) : at, &r);
+        if (t.has_new_keys && !h->o->capacity)
+            load_keys(h, &t, (tally_span){0, t.length}, &r);
         prefetch_after(h, t, &r.next);
         for (size_t i = 0; i < t.length; i += h->queries)
             attend(h, &t, &r, i);
+    }
+}
+
+static void load_shared_keys(const void *split, size_t first, size_t end)
+{
+    const tally_heads *h = ((const tally_split_heads *)split)->h;
+    tally_head_task t;
+    workspace r;
+
+    for (size_t i = first; i < end; i++) {
+        const tally_span tokens = tally_split_keys(split, i, &t);
+
+        place_keys(h, shared_keys(h, t.kv_head), &r);
+        load_keys(h, &t, tokens, &r);
+    }
+}
+
+static void attend_blocks(void *split, size_t thread)
+{
+    const tally_heads *h = ((const tally_split_heads *)split)->h;
+    workspace r = {0};
+    tally_head_task t;
+
+    place_blocks(h, thread, &r);
+    for (size_t first; tally_split_next_queries(split, &t, &first);) {
+        place_keys(h, shared_keys(h, t.kv_head), &r);
+        attend(h, &t, &r, first);
+    }
+}
+
+static void run_split(const tally_heads *h)
+{
+    tally_split_heads s = {h, .heads = h->o->heads};
+
+    while (tally_heads_next_sequence(h, &s.sequence)) {
+        if (!h->o->capacity) tally_split_share_keys(&s, load_shared_keys);
+        tally_split_share(&s, attend_blocks);
     }
 }
 
@@ -197,10 +258,14 @@ static tally_status run(const tally_call *c)
     tally_heads_open(&h, c, POSITIONS);
     if (h.tokens == 0) return TALLY_OK;
     for (size_t i = 0; h.o->capacity && i < h.kv_heads; i++) {
-        place_keys(&h, cache_of(&h, i), &cached);
-        load_keys(&h, &(tally_head_task){.length = h.length, .kv_head = i}, &cached);
+        place_keys(&h, shared_keys(&h, i), &cached);
+        load_keys(&h, &(tally_head_task){.kv_head = i}, (tally_span){0, h.length},
+                  &cached);
     }
-    tally_heads_share(&h, start_of(&h) + h.length, work);
+    if (tally_heads_should_split(&h))
+        run_split(&h);
+    else
+        tally_heads_share(&h, start_of(&h) + h.length, work);
     return TALLY_OK;
 }
 
@@ -235,7 +300,7 @@ static void define(tally_graph *g, const tally_node *y, tally_node **to)
 
 const tally_operation tally_op_attend = {
     .about = {.name = "attend",
-              .brief = "causal multi-head self-attention, with an optional KV cache",
+              .brief = "multi-head self-attention, with an optional KV cache",
               .options_size = sizeof(tally_attend_options)},
     .results = 2,
     .shape = shape,

@@ -1,4 +1,4 @@
-/* attend.h — the options of causal self-attention, and the size of its KV cache. */
+/* attend.h — the options of self-attention, and the size of its KV cache. */
 
 #ifndef TALLY_GRAPH_OP_ATTEND_H
 #define TALLY_GRAPH_OP_ATTEND_H
@@ -16,6 +16,8 @@ typedef struct tally_attend_options {
     size_t threads;  /* that the workspace is planned for; 0 is 1 */
     size_t uses_fma; /* 1: faster, but the bits depend on the CPU */
     double scale;    /* of the scores; 0: 1 / sqrt(the width of a head) */
+    double cap;      /* scores become cap tanh(s / cap); 0: they do not */
+    size_t bidirectional; /* 1: a query sees its whole sequence; no window or cache */
 } tally_attend_options;
 
 /* Matrices are stored in panels of this many columns, and padded to whole panels. */

@@ -59,8 +59,10 @@ static void define_whole(tally_graph *g, const tally_node *y, double scale,
     tally_node *v = swap_heads(g, part_of(g, y, VALUES));
     tally_node *s = tally_times(g, tally_matmul_nt(g, q, k), scale), *l;
 
-    s = tally_apply(g, &tally_op_lower, &(tally_lower_options){masked, o->window}, 1,
-                    &s);
+    s = tally_soft_cap(g, s, o->cap);
+    if (!o->bidirectional)
+        s = tally_apply(g, &tally_op_lower, &(tally_lower_options){masked, o->window},
+                        1, &s);
     if (g->status) return;
     to[0] = swap_heads(g, tally_matmul(g, softmax(g, s, &l), v));
     to[1] = swap_heads(g, l);
@@ -71,7 +73,8 @@ static void define_packed(tally_graph *g, const tally_node *y, double scale,
 {
     const tally_attend_options *o = y->options;
     const size_t width = o->window && o->window < o->longest ? o->window : o->longest;
-    const tally_band_options scores = {TALLY_BAND_SCORES, width};
+    const size_t ahead = o->bidirectional ? width - 1 : 0;
+    const tally_band_options scores = {TALLY_BAND_SCORES, width + ahead, ahead};
     tally_node *q = part_of(g, y, QUERIES), *k = part_of(g, y, KEYS),
                *positions = y->x[1];
     tally_node *one = tally_spread(g, tally_constant(g, 1),
@@ -79,11 +82,12 @@ static void define_packed(tally_graph *g, const tally_node *y, double scale,
     tally_node *seen = tally_positive(g, tally_band(g, scores, one, one, positions));
     tally_node *s = tally_times(g, tally_band(g, scores, q, k, positions), scale);
 
+    s = tally_soft_cap(g, s, o->cap);
     s = tally_add(g, s, tally_times(g, tally_plus(g, seen, -1), -masked));
     if (g->status) return;
     tally_node *p = softmax(g, s, &to[1]);
 
-    to[0] = tally_band(g, (tally_band_options){TALLY_BAND_MIX, width}, p,
+    to[0] = tally_band(g, (tally_band_options){TALLY_BAND_MIX, scores.width, ahead}, p,
                        part_of(g, y, VALUES), positions);
 }
 

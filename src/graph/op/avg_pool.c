@@ -10,8 +10,6 @@
 #include "graph/op/op.h"
 #include "graph/op/pool.h"
 
-#include <string.h>
-
 static void shape(tally_graph *g, tally_node *y)
 {
     const tally_avg_pool_options *o = y->options;
@@ -74,18 +72,21 @@ TALLY_INLINE void hand_back(const tally_call *c, tally_pool_window p)
                    p.channels - i, c->y[0]->at + p.x + i);
 }
 
-static tally_status run(const tally_call *c)
+static void pool_images(const tally_call *c, size_t first, size_t end)
 {
     const tally_avg_pool_options *o = c->options;
-    size_t rows = c->x[0]->shape.size[0];
 
     if (!o->transposed) {
-        tally_each_window(&o->sliding, rows, c, average);
-        return TALLY_OK;
+        tally_each_window(&o->sliding, first, end, c, average);
+        return;
     }
-    memset(c->y[0]->at, 0, c->y[0]->count * sizeof *c->y[0]->at);
-    tally_each_window(&o->sliding, rows, c, hand_back);
-    return TALLY_OK;
+    tally_clear_images(c, first, end);
+    tally_each_window(&o->sliding, first, end, c, hand_back);
+}
+
+static tally_status run(const tally_call *c)
+{
+    return tally_share_items(c, c->x[0]->shape.size[0], pool_images);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,

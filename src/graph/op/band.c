@@ -1,16 +1,17 @@
 /* band.c — multiplication by a band matrix over packed tokens, in each head.
  *
- * Token i is paired with token i - d, for d < width and d <= position[i]:
+ * Token i is paired with the tokens j = i + ahead - d of its sequence, for d < width:
  *
- *     scores      y[i][d] = <a[i], b[i - d]>, or 0 without such a pair
- *     mix         y[i] = sum over d of a[i][d] b[i - d]
- *     mix back    y[i - d] = sum over i of a[i][d] b[i]
+ *     scores      y[i][d] = <a[i], b[j]>, or 0 without such a pair
+ *     mix         y[i] = sum over d of a[i][d] b[j]
+ *     mix back    y[j] = sum over i of a[i][d] b[i]
  *
  * The three forms are closed under differentiation; they define packed attention.
  * Operands: a and b, tokens × 1 × heads × values, and the positions. */
 
 #include "graph/graph.h"
 #include "graph/op/across.h"
+#include "graph/op/rows.h"
 
 static void shape(tally_graph *g, tally_node *y)
 {
@@ -32,20 +33,28 @@ static void add_scaled(tally_real factor, const tally_real *restrict x, size_t n
         y[k] += factor * x[k];
 }
 
-static tally_status run(const tally_call *c)
+static bool is_in_sequence(const tally_values *positions, size_t token, size_t other)
+{
+    return other < positions->count &&
+           (size_t)positions->at[other] + token == (size_t)positions->at[token] + other;
+}
+
+static void multiply_heads(const tally_call *c, size_t first, size_t end)
 {
     const tally_band_options *o = c->options;
     const size_t heads = c->x[1]->shape.size[2], n = c->x[1]->shape.size[3];
-    const tally_real *a = c->x[0]->at, *b = c->x[1]->at, *position = c->x[2]->at;
+    const tally_real *a = c->x[0]->at, *b = c->x[1]->at;
     tally_real *y = c->y[0]->at;
 
-    memset(y, 0, c->y[0]->count * sizeof *y);
-    for (size_t i = 0; i < c->x[2]->count * heads; i++) {
-        const size_t token = i / heads, last = (size_t)position[token];
+    for (size_t k = 0; k < c->x[2]->count * (end - first); k++) {
+        const size_t token = k / (end - first), head = first + k % (end - first);
+        const size_t i = token * heads + head;
 
-        for (size_t d = 0; d < o->width && d <= last && d <= token; d++) {
-            const size_t j = i - d * heads, pair = i * o->width + d;
+        for (size_t d = 0; d < o->width; d++) {
+            const size_t other = token + o->ahead - d; /* may wrap */
+            const size_t j = other * heads + head, pair = i * o->width + d;
 
+            if (!is_in_sequence(c->x[2], token, other)) continue;
             if (o->form == TALLY_BAND_SCORES)
                 y[pair] = tally_sum_across(a + i * n, b + j * n, n);
             else if (o->form == TALLY_BAND_MIX)
@@ -54,16 +63,21 @@ static tally_status run(const tally_call *c)
                 add_scaled(a[pair], b + i * n, n, y + j * n);
         }
     }
-    return TALLY_OK;
+}
+
+static tally_status run(const tally_call *c)
+{
+    tally_vector_zero(c->y[0]->count, c->y[0]->at);
+    return tally_share_items(c, c->x[1]->shape.size[2], multiply_heads);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
                      tally_node **dx)
 {
     const tally_band_options *o = y->options;
-    const tally_band_options scores = {TALLY_BAND_SCORES, o->width};
-    const tally_band_options mix = {TALLY_BAND_MIX, o->width};
-    const tally_band_options back = {TALLY_BAND_MIX_BACK, o->width};
+    const tally_band_options scores = {TALLY_BAND_SCORES, o->width, o->ahead};
+    const tally_band_options mix = {TALLY_BAND_MIX, o->width, o->ahead};
+    const tally_band_options back = {TALLY_BAND_MIX_BACK, o->width, o->ahead};
     tally_node *a = y->x[0], *b = y->x[1], *positions = y->x[2];
 
     if (o->form == TALLY_BAND_SCORES) {

@@ -36,10 +36,10 @@ static tally_status find_moments(const tally_call *c, const tally_channels *r)
 {
     const tally_batch_norm_options *o = c->options;
     const tally_real *x = c->x[0]->at;
-    size_t n = c->x[0]->count, each = n / r->count;
+    size_t each = c->x[0]->count / r->count;
     double *count = &r->sum[2 * r->count];
 
-    tally_channels_sum(r, (tally_terms){x, x, NULL, NULL}, n);
+    tally_channels_sum_batch(c, r, (tally_terms){x, x});
     *count = (double)each;
     TALLY_TRY(tally_channels_allreduce(c, r));
     double all = *count > 0 ? *count : 1;
@@ -58,13 +58,17 @@ static tally_status find_moments(const tally_call *c, const tally_channels *r)
     return TALLY_OK;
 }
 
+static void normalize(const tally_call *c, const tally_channels *r, size_t at, size_t n)
+{
+    tally_channels_normalise(r, c->x[0]->at + at, n, c->y[0]->at + at);
+}
+
 static tally_status run(const tally_call *c)
 {
-    tally_channels r = tally_channels_workspace(c);
+    tally_channels r = tally_channels_workspace(c, 0);
 
     TALLY_TRY(find_moments(c, &r));
-    if (c->y[0]->at)
-        tally_channels_normalise(&r, c->x[0]->at, c->x[0]->count, c->y[0]->at);
+    if (c->y[0]->at) tally_share_strips(c, &r, normalize);
     return TALLY_OK;
 }
 
@@ -122,5 +126,5 @@ const tally_operation tally_op_batch_norm = {
     .run = run,
     .gradient = gradient,
     .define = define,
-    .room = tally_channels_bytes,
+    .room = tally_batch_sums_bytes,
 };

@@ -31,15 +31,11 @@ static void sum_up(const tally_call *c, const tally_channels *r)
 {
     const tally_batch_norm_options *o = c->options;
     const tally_real *x = c->x[0]->at, *dy = c->x[5]->at;
-    tally_real *kept = c->y[3]->at;
-    size_t n = c->x[0]->count;
 
-    if (o->ending == TALLY_ENDS_ALONE)
-        tally_channels_sum(r, (tally_terms){dy, x, NULL, NULL}, n);
-    else if (!kept)
-        tally_channels_sum(r, (tally_terms){dy, x, c->x[6]->at, NULL}, n);
-    else
-        tally_channels_sum(r, (tally_terms){dy, x, c->x[6]->at, kept}, n);
+    tally_channels_sum_batch(c, r,
+                             o->ending == TALLY_ENDS_ALONE
+                                 ? (tally_terms){dy, x}
+                                 : (tally_terms){dy, x, c->x[6]->at, c->y[3]->at});
 }
 
 /* by: as tally_channels_backward expects. */
@@ -71,17 +67,22 @@ static tally_status find_factors(const tally_call *c, const tally_channels *r)
     return TALLY_OK;
 }
 
-static tally_status run(const tally_call *c)
+static void backward(const tally_call *c, const tally_channels *r, size_t at, size_t n)
 {
     const tally_batch_norm_options *o = c->options;
-    tally_channels r = tally_channels_workspace(c);
     const tally_real *kept = c->y[3]->at;
     bool all = o->ending == TALLY_ENDS_ALONE || kept;
 
+    tally_channels_backward(r, c->x[0]->at + at, (kept ? kept : c->x[5]->at) + at,
+                            all ? NULL : c->x[6]->at + at, n, c->y[0]->at + at);
+}
+
+static tally_status run(const tally_call *c)
+{
+    tally_channels r = tally_channels_workspace(c, 0);
+
     TALLY_TRY(find_factors(c, &r));
-    if (c->y[0]->at)
-        tally_channels_backward(&r, c->x[0]->at, kept ? kept : c->x[5]->at,
-                                all ? NULL : c->x[6]->at, c->x[0]->count, c->y[0]->at);
+    if (c->y[0]->at) tally_share_strips(c, &r, backward);
     return TALLY_OK;
 }
 
@@ -109,6 +110,6 @@ const tally_operation tally_op_batch_norm_back = {
     .shape = shape,
     .run = run,
     .define = define,
-    .room = tally_channels_bytes,
+    .room = tally_batch_sums_bytes,
     .over = { TALLY_SIZE(0),                        0,      0, TALLY_SIZE(5)},
 };

@@ -5,13 +5,15 @@
  * registers; a block is summed in tally_real, and the blocks in double.  Scaling works
  * on strips of whole rows of at least STRIP values, for which the coefficients of a
  * short row are repeated.  The order of operations is the same on every instruction
- * set. */
+ * set and for any number of threads. */
 
 #ifndef TALLY_GRAPH_OP_CHANNELS_H
 #define TALLY_GRAPH_OP_CHANNELS_H
 
+#include "base/scalar.h"
 #include "graph/op/each.h"
 #include "graph/op/op.h"
+#include "kernels/vector/ranges.h"
 
 #include <string.h>
 
@@ -38,15 +40,19 @@ static inline size_t tally_strip_of(const tally_call *c)
 
 static inline size_t tally_channels_bytes(const tally_call *c)
 {
-    return tally_strip_of(c) * (2 * sizeof(double) + 4 * sizeof(tally_real)) +
-           sizeof(double);
+    return tally_round_up(tally_strip_of(c) *
+                                  (2 * sizeof(double) + 4 * sizeof(tally_real)) +
+                              sizeof(double),
+                          64);
 }
 
-static inline tally_channels tally_channels_workspace(const tally_call *c)
+/* Each part that works on samples of its own has a workspace of tally_channels_bytes. */
+static inline tally_channels tally_channels_workspace(const tally_call *c, size_t part)
 {
     tally_channels r = {.count = tally_channels_of(&c->x[0]->shape),
                         .strip = tally_strip_of(c),
-                        .sum = c->room};
+                        .sum =
+                            (void *)((char *)c->room + part * tally_channels_bytes(c))};
     void *rest = r.sum + 2 * r.strip + 1;
 
     for (size_t k = 0; k < 4; k++)
@@ -110,6 +116,75 @@ TALLY_INLINE void tally_channels_sum(const tally_channels *r, tally_terms t, siz
     }
 }
 
+/* ---- sums over a batch: threads sum segments, which are then added in order ---- */
+
+enum { MAX_SEGMENTS = 256 };
+
+typedef struct tally_segments {
+    tally_channels r; /* its sums are those of the first segment */
+    tally_terms terms;
+    size_t values, blocks, count;
+} tally_segments;
+
+static inline tally_segments tally_segments_of(const tally_call *c)
+{
+    const size_t values = c->x[0]->count;
+    const size_t blocks =
+        tally_divide_up(values, BLOCK * tally_channels_of(&c->x[0]->shape));
+
+    return (tally_segments){
+        .values = values, .blocks = blocks, .count = tally_min(blocks, MAX_SEGMENTS)};
+}
+
+/* The workspace of tally_channels_sum_batch. */
+static inline size_t tally_batch_sums_bytes(const tally_call *c)
+{
+    return tally_channels_bytes(c) + tally_segments_of(c).count * 2 *
+                                         tally_channels_of(&c->x[0]->shape) *
+                                         sizeof(double);
+}
+
+/* The three calls have constant NULLs, so each compiles to a loop of its own. */
+static inline void tally_sum_segments(const void *segments, size_t first, size_t end)
+{
+    const tally_segments *s = segments;
+    const size_t block = BLOCK * s->r.count;
+    const tally_terms t = s->terms;
+    tally_channels r = s->r;
+
+    for (size_t i = first; i < end; i++) {
+        const size_t at = s->blocks * i / s->count * block;
+        const size_t n =
+            tally_min(s->blocks * (i + 1) / s->count * block, s->values) - at;
+
+        r.sum = s->r.sum + i * 2 * r.count;
+        if (!t.passed)
+            tally_channels_sum(&r, (tally_terms){t.u + at, t.v + at}, n);
+        else if (!t.kept)
+            tally_channels_sum(&r, (tally_terms){t.u + at, t.v + at, t.passed + at}, n);
+        else
+            tally_channels_sum(
+                &r, (tally_terms){t.u + at, t.v + at, t.passed + at, t.kept + at}, n);
+    }
+}
+
+/* r->sum <- the sums of u and u v over all values of the first operand. */
+static inline void tally_channels_sum_batch(const tally_call *c,
+                                            const tally_channels *r, tally_terms t)
+{
+    tally_segments s = tally_segments_of(c);
+
+    s.terms = t;
+    s.r = *r;
+    s.r.sum = (void *)((char *)c->room + tally_channels_bytes(c));
+    tally_share_range(s.count, s.count ? s.values / s.count : 0, tally_sum_segments,
+                      &s);
+    memset(r->sum, 0, 2 * r->count * sizeof *r->sum);
+    for (size_t i = 0; i < s.count; i++)
+        for (size_t k = 0; k < 2 * r->count; k++)
+            r->sum[k] += s.r.sum[i * 2 * r->count + k];
+}
+
 /* Allreduces r->sum and the number after it, if the options ask for that. */
 static inline tally_status tally_channels_allreduce(const tally_call *c,
                                                     const tally_channels *r)
@@ -120,6 +195,8 @@ static inline tally_status tally_channels_allreduce(const tally_call *c,
         TALLY_TRY(c->pass->sum(c->pass->context, r->sum, 2 * r->count + 1));
     return TALLY_OK;
 }
+
+/* ---- scaling ---- */
 
 /* Repeats the first row of each strip of coefficients over the whole strip. */
 static inline void tally_channels_repeat(const tally_channels *r)
@@ -139,12 +216,11 @@ static inline void tally_normalise_strip(const tally_real *restrict x, size_t n,
         y[i] = (x[i] - mean[i]) * scale[i] + bias[i];
 }
 
-/* y <- (x - by[0]) by[1] + by[2], n values. */
+/* y <- (x - by[0]) by[1] + by[2], n values, after tally_channels_repeat. */
 static inline void tally_channels_normalise(const tally_channels *r,
                                             const tally_real *x, size_t n,
                                             tally_real *y)
 {
-    tally_channels_repeat(r);
     for (size_t i = 0; i < n; i += r->strip)
         tally_normalise_strip(x + i, n - i < r->strip ? n - i : r->strip, r->by, y + i);
 }
@@ -168,13 +244,12 @@ TALLY_INLINE void tally_backward_strip(const tally_real *x, const tally_real *dy
     }
 }
 
-/* dx <- by[0] dy + by[1] (x - by[3]) + by[2], n values; dx may be x. */
+/* dx <- by[0] dy + by[1] (x - by[3]) + by[2], n values, likewise; dx may be x. */
 static inline void tally_channels_backward(const tally_channels *r, const tally_real *x,
                                            const tally_real *dy,
                                            const tally_real *passed, size_t n,
                                            tally_real *dx)
 {
-    tally_channels_repeat(r);
     for (size_t i = 0; i < n; i += r->strip) {
         size_t strip = n - i < r->strip ? n - i : r->strip;
 
@@ -183,6 +258,42 @@ static inline void tally_channels_backward(const tally_channels *r, const tally_
         else
             tally_backward_strip(x + i, dy + i, NULL, strip, r->by, dx + i);
     }
+}
+
+/* Computes the n values of a batch from index `at` on, which starts a strip. */
+typedef void tally_strips_kernel(const tally_call *c, const tally_channels *r,
+                                 size_t at, size_t n);
+
+typedef struct tally_strips_job {
+    const tally_call *call;
+    const tally_channels *r;
+    tally_strips_kernel *kernel;
+} tally_strips_job;
+
+static inline void tally_strips_range(const void *job, size_t first, size_t end)
+{
+    const tally_strips_job *j = job;
+    const size_t at = first * j->r->strip;
+
+    j->kernel(j->call, j->r, at,
+              tally_min(end * j->r->strip, j->call->x[0]->count) - at);
+}
+
+/* Repeats the coefficients, and shares the strips of the batch among the threads. */
+static inline void tally_share_strips(const tally_call *c, const tally_channels *r,
+                                      tally_strips_kernel *kernel)
+{
+    tally_channels_repeat(r);
+    tally_share_range(tally_divide_up(c->x[0]->count, r->strip), r->strip,
+                      tally_strips_range, &(tally_strips_job){c, r, kernel});
+}
+
+/* The parts among which the samples of a group normalization are shared. */
+static inline size_t tally_sample_parts(const tally_call *c)
+{
+    const size_t rows = c->x[0]->shape.size[0];
+
+    return tally_range_parts(rows, rows ? c->x[0]->count / rows : 0);
 }
 
 #endif

@@ -46,7 +46,8 @@ static tally_status run(const tally_call *c)
     const tally_real *bias = o->has_bias ? c->x[2]->at : NULL;
     tally_conv_batch rows = {c->x[o->part == X]->shape.size[0], c->room,
                              c->compute == TALLY_COMPUTE_BF16 ? tally_conv_bf16_mode()
-                                                              : TALLY_CONV_PLAIN};
+                             : c->compute == TALLY_COMPUTE_INT16 ? TALLY_CONV_INT16
+                                                                 : TALLY_CONV_PLAIN};
 
     switch ((tally_conv_part)o->part) {
     case TALLY_CONV_DATA:

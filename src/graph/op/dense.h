@@ -7,29 +7,41 @@
 
 #include "kernels/gemm/gemm.h"
 #include "kernels/vector/activation.h"
+#include "kernels/vector/arrays.h"
+#include "kernels/vector/ranges.h"
 
 #include <string.h>
 
-static inline void tally_dense_add_row(const tally_real *restrict row, size_t n,
-                                       tally_real *restrict sum)
+typedef struct tally_dense_output {
+    const tally_real *b;
+    const tally_activation *f;
+    tally_real *y;
+    size_t width;
+} tally_dense_output;
+
+/* Each row is still in the L1 cache when f is applied to it. */
+static inline void tally_dense_finish_rows(const void *output, size_t first, size_t end)
 {
-    for (size_t i = 0; i < n; i++)
-        sum[i] += row[i];
+    const tally_dense_output o = *(const tally_dense_output *)output;
+
+    for (size_t i = first; i < end; i++) {
+        tally_real *restrict row = o.y + i * o.width;
+
+        for (size_t j = 0; j < o.width; j++)
+            row[j] += o.b[j];
+        if (o.f->kind != TALLY_ACTIVATION_IDENTITY)
+            tally_activation_forward(o.f, row, o.width, row);
+    }
 }
 
-/* y <- f(x w^T + b).  Each row is still in the L1 cache when f is applied to it. */
+/* y <- f(x w^T + b). */
 static inline void tally_dense_forward(bool int16, tally_product p, const tally_real *x,
                                        const tally_real *w, const tally_real *b,
                                        const tally_activation *f, tally_real *y)
 {
     tally_gemm_in(int16, TALLY_NT, p, x, w, false, y);
-    for (size_t i = 0; i < p.rows; i++) {
-        tally_real *row = y + i * p.columns;
-
-        tally_dense_add_row(b, p.columns, row);
-        if (f->kind != TALLY_ACTIVATION_IDENTITY)
-            tally_activation_forward(f, row, p.columns, row);
-    }
+    tally_share_range(p.rows, p.columns, tally_dense_finish_rows,
+                      &(tally_dense_output){b, f, y, p.columns});
 }
 
 /* dw <- dz^T x,  db <- the column sums of dz.  Either may be NULL. */
@@ -43,8 +55,7 @@ static inline void tally_dense_weight_gradient(bool int16, tally_product p,
                       x, false, dw);
     if (!db) return;
     memset(db, 0, p.columns * sizeof *db);
-    for (size_t i = 0; i < p.rows; i++)
-        tally_dense_add_row(dz + i * p.columns, p.columns, db);
+    tally_vector_add_each(dz, p.rows, p.columns, p.columns, db);
 }
 
 #endif

@@ -11,17 +11,16 @@
 
 #define TALLY_INLINE static inline __attribute__((always_inline))
 
-/* y <- f(x) for each value. */
-TALLY_INLINE tally_status tally_each(const tally_call *c, double option,
-                                     tally_lanes (*f)(tally_lanes x, double option))
+/* y <- f(x) for the values [first, end). */
+TALLY_INLINE void tally_each(const tally_call *c, size_t first, size_t end,
+                             double option,
+                             tally_lanes (*f)(tally_lanes x, double option))
 {
     const tally_real *x = c->x[0]->at;
     tally_real *y = c->y[0]->at;
-    size_t n = c->y[0]->count;
 
-    for (size_t i = 0; i < n; i += TALLY_LANES)
-        tally_lanes_store(f(tally_lanes_load(x + i, n - i), option), y + i, n - i);
-    return TALLY_OK;
+    for (size_t i = first; i < end; i += TALLY_LANES)
+        tally_lanes_store(f(tally_lanes_load(x + i, end - i), option), y + i, end - i);
 }
 
 /* How two operands are broadcast to a result.  A run is the longest contiguous range of

@@ -2,6 +2,7 @@
 
 #include "graph/op/each.h"
 #include "graph/op/op.h"
+#include "graph/op/rows.h"
 
 static tally_lanes erf_of(tally_lanes x, double none)
 {
@@ -9,9 +10,14 @@ static tally_lanes erf_of(tally_lanes x, double none)
     return TALLY_SLEEF(erf, u10, x);
 }
 
+static void compute_values(const tally_call *c, size_t first, size_t end)
+{
+    tally_each(c, first, end, 0, erf_of);
+}
+
 static tally_status run(const tally_call *c)
 {
-    return tally_each(c, 0, erf_of);
+    return tally_share_values(c, compute_values);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,

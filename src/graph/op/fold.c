@@ -4,6 +4,7 @@
  * width × channels. */
 
 #include "graph/op/op.h"
+#include "graph/op/rows.h"
 
 #include <string.h>
 
@@ -16,15 +17,21 @@ static void shape(tally_graph *g, tally_node *y)
                                (size_t[]){s->in[0], s->in[1], s->channels});
 }
 
-static tally_status run(const tally_call *c)
+static void fold_images(const tally_call *c, size_t first, size_t end)
 {
     const tally_sliding *s = c->options;
-    const tally_shape *x = &c->x[0]->shape;
+    const size_t *x = c->x[0]->shape.size, pixels = s->in[0] * s->in[1] * s->channels;
 
-    memset(c->y[0]->at, 0, c->y[0]->count * sizeof *c->y[0]->at);
-    tally_col2im(s, (tally_span){0, x->size[0] * x->size[1]},
-                 (tally_span){0, s->channels}, c->x[0]->at, c->y[0]->at);
-    return TALLY_OK;
+    memset(c->y[0]->at + first * pixels, 0,
+           (end - first) * pixels * sizeof *c->y[0]->at);
+    tally_col2im(s, (tally_span){first * x[1], (end - first) * x[1]},
+                 (tally_span){0, s->channels},
+                 c->x[0]->at + first * x[1] * x[2] * x[3] * x[4], c->y[0]->at);
+}
+
+static tally_status run(const tally_call *c)
+{
+    return tally_share_items(c, c->x[0]->shape.size[0], fold_images);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,

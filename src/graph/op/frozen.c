@@ -6,16 +6,22 @@
 
 #include "graph/op/frozen.h"
 
+#include "graph/op/rows.h"
+
 static void shape(tally_graph *g, tally_node *y)
 {
     (void)g;
     y->shape = ((const tally_frozen *)y->options)->shape;
 }
 
+static void read_values(const tally_call *c, size_t first, size_t end)
+{
+    tally_frozen_read(c->options, first, end - first, c->y[0]->at + first);
+}
+
 static tally_status run(const tally_call *c)
 {
-    tally_frozen_read(c->options, 0, c->y[0]->count, c->y[0]->at);
-    return TALLY_OK;
+    return tally_share_values(c, read_values);
 }
 
 const tally_operation tally_op_frozen = {

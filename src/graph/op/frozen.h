@@ -11,7 +11,7 @@
 /* It has no padding, because nodes compare their options byte by byte. */
 typedef struct tally_frozen {
     const void *at;    /* borrowed */
-    size_t type;       /* a tally_stored_type */
+    size_t type;       /* a tally_stored_type; only a matrix is quantized */
     size_t transposed; /* 1: a matrix whose columns are stored as rows */
     tally_shape shape;
 } tally_frozen;
@@ -26,6 +26,15 @@ typedef struct tally_low_rank_options {
     size_t form; /* a tally_matmul_form */
     size_t adds; /* 1: the last operand is added to the result */
 } tally_low_rank_options;
+
+/* Up to this rank an adapter is one operation, lora.c. */
+enum { TALLY_MAX_THIN_RANK = 16 };
+
+typedef struct tally_lora_options {
+    size_t form; /* TALLY_MATMUL_NT or TALLY_MATMUL_NN */
+    size_t adds; /* 1: the last operand is added to the result */
+    double scale;
+} tally_lora_options;
 
 typedef struct tally_adapted_options {
     double scale; /* of B A */
@@ -43,6 +52,16 @@ static inline void tally_frozen_read(const tally_frozen *f, size_t first, size_t
 {
     const size_t rows = f->shape.size[0], columns = f->shape.size[1];
 
+    if (f->type >= TALLY_STORED_QUANTIZED) {
+        const size_t stride = tally_stored_stride((tally_stored_type)f->type, columns);
+
+        for (size_t count; n > 0; first += count, n -= count, to += count) {
+            count = n < columns - first % columns ? n : columns - first % columns;
+            tally_stored_read(tally_frozen_values(f),
+                              first / columns * stride + first % columns, count, to);
+        }
+        return;
+    }
     if (!f->transposed) tally_stored_read(tally_frozen_values(f), first, n, to);
     for (size_t i = first; f->transposed && i < first + n; i++)
         tally_stored_read(tally_frozen_values(f), i % columns * rows + i / columns, 1,
@@ -71,6 +90,7 @@ static inline void tally_frozen_multiply(const tally_frozen_matmul_options *o,
     tally_gemm g = tally_gemm_of(turn, p, a, NULL, y);
 
     g.stored_b = tally_frozen_values(&o->w);
+    g.row_b = tally_stored_stride(g.stored_b.type, g.row_b);
     g.add = o->adds;
     g.int16 = compute == TALLY_COMPUTE_INT16;
     tally_gemm_share(&g);

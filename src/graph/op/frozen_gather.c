@@ -4,6 +4,7 @@
 
 #include "graph/op/frozen.h"
 #include "graph/op/numbered.h"
+#include "graph/op/rows.h"
 
 static void shape(tally_graph *g, tally_node *y)
 {
@@ -14,16 +15,22 @@ static void shape(tally_graph *g, tally_node *y)
     y->shape.size[y->shape.count++] = table->shape.size[1];
 }
 
-static tally_status run(const tally_call *c)
+static tally_status gather_rows(const void *call, size_t first, size_t end)
 {
+    const tally_call *c = call;
     const tally_frozen *table = c->options;
     size_t width = table->shape.size[1], row;
 
-    for (size_t i = 0; i < c->x[0]->count; i++) {
+    for (size_t i = first; i < end; i++) {
         TALLY_TRY(tally_row_index(c->x[0]->at[i], table->shape.size[0], &row));
         tally_frozen_read(table, row * width, width, c->y[0]->at + i * width);
     }
     return TALLY_OK;
+}
+
+static tally_status run(const tally_call *c)
+{
+    return tally_try_range(c->x[0]->count, tally_row_width(c->y[0]), gather_rows, c);
 }
 
 static void define(tally_graph *g, const tally_node *y, tally_node **to)

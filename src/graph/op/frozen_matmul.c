@@ -7,8 +7,7 @@
  * as it is multiplied.  It has no gradient, so the backward pass does not need x. */
 
 #include "graph/op/frozen.h"
-
-#include <string.h>
+#include "kernels/vector/arrays.h"
 
 static void shape(tally_graph *g, tally_node *y)
 {
@@ -30,7 +29,7 @@ static tally_status run(const tally_call *c)
     const tally_frozen_matmul_options *o = c->options;
 
     if (o->adds && c->x[1]->at != y->at)
-        memcpy(y->at, c->x[1]->at, y->count * sizeof *y->at);
+        tally_vector_copy(c->x[1]->at, y->count, y->at);
     tally_frozen_multiply(o, c->compute, x->count / x->shape.size[x->shape.count - 1],
                           x->at, c->room, y->at);
     return TALLY_OK;

@@ -4,6 +4,7 @@
  * scatter.c, whose gradient is this operation. */
 
 #include "graph/op/numbered.h"
+#include "graph/op/rows.h"
 
 #include <string.h>
 
@@ -19,17 +20,23 @@ static void shape(tally_graph *g, tally_node *y)
     y->shape.size[y->shape.count++] = table->size[1];
 }
 
-static tally_status run(const tally_call *c)
+static tally_status gather_rows(const void *call, size_t first, size_t end)
 {
+    const tally_call *c = call;
     const tally_values *x = c->x[0], *table = c->x[1];
     size_t rows = table->shape.size[0], width = table->shape.size[1], row;
 
-    for (size_t i = 0; i < x->count; i++) {
+    for (size_t i = first; i < end; i++) {
         TALLY_TRY(tally_row_index(x->at[i], rows, &row));
         memcpy(c->y[0]->at + i * width, table->at + row * width,
                width * sizeof *table->at);
     }
     return TALLY_OK;
+}
+
+static tally_status run(const tally_call *c)
+{
+    return tally_try_range(c->x[0]->count, tally_row_width(c->y[0]), gather_rows, c);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,

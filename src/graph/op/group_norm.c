@@ -65,23 +65,36 @@ static void find_moments(const tally_call *c, const tally_channels *r, size_t po
     }
 }
 
-static tally_status run(const tally_call *c)
+static void normalize_samples(const void *call, size_t part, size_t first, size_t end)
 {
+    const tally_call *c = call;
     const tally_group_norm_options *o = c->options;
     const size_t rows = c->x[0]->shape.size[0], n = rows ? c->x[0]->count / rows : 0;
-    const tally_channels r = tally_channels_workspace(c);
+    const tally_channels r = tally_channels_workspace(c, part);
     tally_real *y = c->y[0]->at, *mean = c->y[1]->at, *v = c->y[2]->at;
 
     assert(r.count > 0);
-    for (size_t i = 0; i < rows; i++) {
+    for (size_t i = first; i < end; i++) {
         const tally_real *x = c->x[0]->at + i * n;
 
         tally_channels_sum(&r, (tally_terms){x, x, NULL, NULL}, n);
         find_moments(c, &r, n / r.count, mean ? mean + i * o->groups : NULL,
                      v ? v + i * o->groups : NULL);
+        tally_channels_repeat(&r);
         if (y) tally_channels_normalise(&r, x, n, y + i * n);
     }
+}
+
+static tally_status run(const tally_call *c)
+{
+    tally_share_parts(c->x[0]->shape.size[0], tally_sample_parts(c), normalize_samples,
+                      c);
     return TALLY_OK;
+}
+
+static size_t workspace_bytes(const tally_call *c)
+{
+    return tally_sample_parts(c) * tally_channels_bytes(c);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
@@ -131,5 +144,5 @@ const tally_operation tally_op_group_norm = {
     .run = run,
     .gradient = gradient,
     .define = define,
-    .room = tally_channels_bytes,
+    .room = workspace_bytes,
 };

@@ -24,7 +24,8 @@ static void shape(tally_graph *g, tally_node *dx)
 /* The workspace of channels.h, followed by dgain and dbias in double. */
 static size_t room(const tally_call *c)
 {
-    return tally_channels_bytes(c) + 2 * c->x[1]->count * sizeof(double);
+    return tally_sample_parts(c) * tally_channels_bytes(c) +
+           c->x[0]->shape.size[0] * 2 * c->x[1]->count * sizeof(double);
 }
 
 /* For the sample whose sums of dy and dy x are in r.  by: as tally_channels_backward
@@ -44,8 +45,8 @@ static void find_factors(const tally_call *c, const tally_channels *r, size_t po
         for (size_t i = k * each; i < (k + 1) * each; i++) {
             double away = r->sum[r->count + i] - m * r->sum[i]; /* of dy (x - m) */
 
-            slope[i] += scale * away;
-            slope[r->count + i] += r->sum[i];
+            slope[i] = scale * away;
+            slope[r->count + i] = r->sum[i];
             sum += (double)gain[i] * r->sum[i];
             product += (double)gain[i] * away;
         }
@@ -58,26 +59,42 @@ static void find_factors(const tally_call *c, const tally_channels *r, size_t po
     }
 }
 
-static tally_status run(const tally_call *c)
+/* For each sample, its terms of dgain and then of dbias. */
+static double *slopes_of(const tally_call *c)
 {
+    return (void *)((char *)c->room + tally_sample_parts(c) * tally_channels_bytes(c));
+}
+
+static void backward_samples(const void *call, size_t part, size_t first, size_t end)
+{
+    const tally_call *c = call;
     const size_t rows = c->x[0]->shape.size[0], n = rows ? c->x[0]->count / rows : 0;
-    const tally_channels r = tally_channels_workspace(c);
-    void *behind = (char *)c->room + tally_channels_bytes(c);
-    double *slope = behind;
+    const tally_channels r = tally_channels_workspace(c, part);
 
     assert(r.count > 0);
-    memset(slope, 0, 2 * r.count * sizeof *slope);
-    for (size_t i = 0; i < rows; i++) {
+    for (size_t i = first; i < end; i++) {
         const tally_real *x = c->x[0]->at + i * n, *dy = c->x[4]->at + i * n;
 
         tally_channels_sum(&r, (tally_terms){dy, x, NULL, NULL}, n);
-        find_factors(c, &r, n / r.count, i, slope);
+        find_factors(c, &r, n / r.count, i, slopes_of(c) + i * 2 * r.count);
+        tally_channels_repeat(&r);
         if (c->y[0]->at)
             tally_channels_backward(&r, x, dy, NULL, n, c->y[0]->at + i * n);
     }
+}
+
+static tally_status run(const tally_call *c)
+{
+    const size_t rows = c->x[0]->shape.size[0], channels = c->x[1]->count;
+    double *slope = slopes_of(c);
+
+    tally_share_parts(rows, tally_sample_parts(c), backward_samples, c);
+    for (size_t row = 1; row < rows; row++)
+        for (size_t i = 0; i < 2 * channels; i++)
+            slope[i] += slope[row * 2 * channels + i];
     for (size_t k = 0; k < 2; k++)
-        for (size_t i = 0; i < r.count && c->y[1 + k]->at; i++)
-            c->y[1 + k]->at[i] = (tally_real)slope[k * r.count + i];
+        for (size_t i = 0; i < channels && c->y[1 + k]->at; i++)
+            c->y[1 + k]->at[i] = rows ? (tally_real)slope[k * channels + i] : 0;
     return TALLY_OK;
 }
 

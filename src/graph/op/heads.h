@@ -3,18 +3,27 @@
  * Each token of the operand holds the queries of all heads, then the keys, then the values.
  * A task is one query head of one sequence.  Threads take tasks in turn, and no result
  * depends on which thread takes which.  A task multiplies one block of queries at a time
- * with only the keys that they can see, so masked scores are hardly computed. */
+ * with only the keys that they can see, so masked scores are hardly computed.
+ *
+ * If such tasks would leave many threads idle, the sequences are taken one after the other, and
+ * a task is one block of one head.  The keys are then packed once for all threads.  The bits are
+ * the same either way. */
 
 #ifndef TALLY_GRAPH_OP_HEADS_H
 #define TALLY_GRAPH_OP_HEADS_H
 
+#include "base/scalar.h"
 #include "graph/op/panels.h"
 #include "kernels/machine/team.h"
 #include "kernels/vector/exp_negative.h"
+#include "kernels/vector/ranges.h"
 
+#include <assert.h>
 #include <stdatomic.h>
 
 enum { TALLY_QUERIES = 24 }; /* in a block, at most */
+
+enum { TALLY_MIN_SPLIT_LENGTH = 64, TALLY_MIN_SPLIT_THREADS = 3 };
 
 typedef struct tally_heads {
     const tally_call *call;
@@ -49,12 +58,13 @@ static inline void tally_heads_open(tally_heads *h, const tally_call *c,
                        .step = s->size[2],
                        .threads = o->threads ? o->threads : 1};
     if (o->longest && !o->capacity) h->positions = c->x[positions]->at;
+    if (o->bidirectional && o->longest) h->length = tally_min(h->length, o->longest);
     h->group = o->heads / h->kv_heads;
     h->padded = tally_attend_padded(h->width);
     h->keys = tally_attend_padded(o->capacity ? o->capacity : h->length);
     h->stride = h->keys | TALLY_PANEL; /* an odd number of cache lines */
     /* In short sequences smaller blocks save more masked scores than they cost. */
-    h->queries = h->length <= 256 ? TALLY_PANEL : TALLY_QUERIES;
+    h->queries = h->length <= 256 && !o->bidirectional ? TALLY_PANEL : TALLY_QUERIES;
     h->scale = (tally_real)tally_attend_scale(o, h->width);
 }
 
@@ -82,6 +92,7 @@ static inline bool tally_heads_seek(const tally_heads *h, tally_head_task *t,
 {
     const size_t previous = t->kv_head;
 
+    assert(h->o->heads > 0);
     t->number = number;
     t->head = number % h->o->heads;
     t->kv_head = t->head / h->group;
@@ -101,9 +112,99 @@ static inline bool tally_heads_seek(const tally_heads *h, tally_head_task *t,
 /* Takes the next task; false when there is none. */
 static inline bool tally_heads_next(tally_heads *h, tally_head_task *t)
 {
-    return tally_heads_seek(
-        h, t, atomic_fetch_add_explicit(&h->next, 1, memory_order_relaxed));
+    return tally_heads_seek(h, t, tally_team_take(&h->next));
 }
+
+/* ---- a sequence at a time, split into blocks ---- */
+
+static inline bool tally_heads_may_split(const tally_heads *h)
+{
+    return h->threads >= TALLY_MIN_SPLIT_THREADS && h->length >= TALLY_MIN_SPLIT_LENGTH;
+}
+
+/* Advances t to head 0 of the next sequence; false when there is none. */
+static inline bool tally_heads_next_sequence(const tally_heads *h, tally_head_task *t)
+{
+    return tally_heads_seek(h, t, t->sequences * h->o->heads);
+}
+
+/* Whether whole heads would keep the threads busy for less than 80 % of the time. */
+static inline bool tally_heads_should_split(const tally_heads *h)
+{
+    const double threads = (double)h->threads;
+    double all = 0, longest = 0;
+
+    if (!tally_heads_may_split(h)) return false;
+    for (tally_head_task t = {0}; tally_heads_next_sequence(h, &t);) {
+        all += (double)(h->o->heads * t.length * t.length);
+        longest = fmax(longest, (double)(t.length * t.length));
+    }
+    return longest >= TALLY_MIN_SPLIT_LENGTH * TALLY_MIN_SPLIT_LENGTH &&
+           all < 0.8 * threads * longest * ceil(all / threads / longest);
+}
+
+/* The heads [first_head, first_head + heads) of a sequence. */
+typedef struct tally_split_heads {
+    const tally_heads *h;
+    tally_head_task sequence;
+    size_t first_head, heads;
+    atomic_size_t next;
+} tally_split_heads;
+
+static inline void tally_split_share(tally_split_heads *s,
+                                     void (*work)(void *split, size_t thread))
+{
+    atomic_store(&s->next, 0);
+    tally_team_share(s->h->threads, work, s);
+}
+
+/* Takes one of `blocks` blocks of a head, lowest first; false when there is none left. */
+static inline bool tally_split_next(tally_split_heads *s, size_t blocks,
+                                    tally_head_task *t, size_t *block)
+{
+    const size_t task = tally_team_take(&s->next);
+
+    *t = s->sequence;
+    t->head = s->first_head + task % s->heads;
+    t->kv_head = t->head / s->h->group;
+    *block = task / s->heads;
+    return *block < blocks;
+}
+
+/* Likewise a block of queries, last first: those see the most keys. */
+static inline bool tally_split_next_queries(tally_split_heads *s, tally_head_task *t,
+                                            size_t *first)
+{
+    const size_t blocks = tally_divide_up(s->sequence.length, s->h->queries);
+    size_t block;
+
+    if (!tally_split_next(s, blocks, t, &block)) return false;
+    *first = (blocks - 1 - block) * s->h->queries;
+    return true;
+}
+
+/* Calls `work` for ranges of the items of tally_split_keys. */
+static inline void tally_split_share_keys(const tally_split_heads *s,
+                                          tally_range_work *work)
+{
+    const size_t panels = tally_divide_up(s->sequence.length, TALLY_PANEL);
+
+    tally_share_range(s->h->kv_heads * panels, 4 * s->h->width * TALLY_PANEL, work, s);
+}
+
+/* Item i is a panel of the keys of t->kv_head; returns its tokens. */
+static inline tally_span tally_split_keys(const tally_split_heads *s, size_t i,
+                                          tally_head_task *t)
+{
+    const size_t panels = tally_divide_up(s->sequence.length, TALLY_PANEL);
+    const size_t first = i % panels * TALLY_PANEL;
+
+    *t = s->sequence;
+    t->kv_head = i / panels;
+    return (tally_span){first, tally_min(t->length - first, TALLY_PANEL)};
+}
+
+/* ---- the operands of a task ---- */
 
 /* Offsets in the operand, at the first token of a task; its values follow its keys by
  * kv_heads × width. */
@@ -147,13 +248,29 @@ typedef struct tally_key_range {
     size_t count, padded;
 } tally_key_range;
 
-static inline tally_key_range tally_keys_of(const tally_heads *h, size_t position,
+static inline tally_key_range tally_keys_of(const tally_heads *h,
+                                            const tally_head_task *t, size_t position,
                                             size_t queries)
 {
     const size_t begin = tally_first_key(h, position) / TALLY_PANEL * TALLY_PANEL;
-    const size_t count = position + queries - begin;
+    const size_t count = (h->o->bidirectional ? t->length : position + queries) - begin;
 
     return (tally_key_range){begin, count, tally_attend_padded(count)};
+}
+
+/* s <- cap tanh(s / cap) for whole panels of scores.  Unless e is NULL, it becomes e - shift
+ * times the derivative. */
+static inline void tally_cap_scores(const tally_heads *h, size_t n, tally_real *s,
+                                    tally_real *e, tally_real shift)
+{
+    const tally_real cap = (tally_real)h->o->cap, inverse = (tally_real)(1 / h->o->cap);
+
+    for (size_t j = 0; j < n; j += TALLY_LANES) {
+        const tally_lanes t = tally_lanes_tanh(load(s + j) * inverse);
+
+        store(t * cap, s + j);
+        if (e) store((load(e + j) - shift) * (1 - t * t), e + j);
+    }
 }
 
 /* s: the scores of the query at a position.  Those that it does not see <- -infinity. */
@@ -162,7 +279,7 @@ static inline void tally_mask_scores(const tally_heads *h, tally_key_range keys,
 {
     for (size_t j = 0; j < tally_first_key(h, position) - keys.begin; j++)
         s[j] = -(tally_real)INFINITY;
-    const size_t seen = position + 1 - keys.begin;
+    const size_t seen = h->o->bidirectional ? keys.count : position + 1 - keys.begin;
     tally_lanes_mask kept = tally_lanes_where(((uint64_t)1 << seen % TALLY_LANES) - 1);
 
     for (size_t j = seen - seen % TALLY_LANES; j < keys.padded; j += TALLY_LANES) {

@@ -3,20 +3,21 @@
  *     y[i][j] = x[i][j] where i - window < j <= i, else a fill value */
 
 #include "graph/op/op.h"
+#include "graph/op/rows.h"
 
 #include <string.h>
 
-static tally_status run(const tally_call *c)
+static void mask_rows(const tally_call *c, size_t first, size_t end)
 {
     const tally_lower_options *o = c->options;
     const tally_real fill = (tally_real)o->fill;
     const tally_shape *s = &c->x[0]->shape;
     size_t rows = s->size[s->count - 2], columns = s->size[s->count - 1];
-    const tally_real *x = c->x[0]->at;
-    tally_real *y = c->y[0]->at, *end = y + c->y[0]->count;
+    const tally_real *x = c->x[0]->at + first * columns;
+    tally_real *y = c->y[0]->at + first * columns;
 
-    for (size_t i = 0; y < end; i = (i + 1) % rows, x += columns, y += columns) {
-        size_t kept = i < columns ? i + 1 : columns;
+    for (size_t row = first; row < end; row++, x += columns, y += columns) {
+        const size_t i = row % rows, kept = i < columns ? i + 1 : columns;
 
         memmove(y, x, kept * sizeof *y);
         for (size_t j = kept; j < columns; j++)
@@ -24,7 +25,11 @@ static tally_status run(const tally_call *c)
         for (size_t j = 0; o->window && j < kept && j + o->window <= i; j++)
             y[j] = fill;
     }
-    return TALLY_OK;
+}
+
+static tally_status run(const tally_call *c)
+{
+    return tally_share_rows(c, mask_rows);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,

@@ -7,6 +7,7 @@
  * saved: the gradient is this operation again.  Each 64-bit draw decides two values. */
 
 #include "graph/op/op.h"
+#include "graph/op/rows.h"
 #include "kernels/random/random.h"
 #include "kernels/vector/lanes.h"
 
@@ -66,18 +67,25 @@ static void mask_row(const tally_mask_options *o, uint64_t key, uint64_t row,
     }
 }
 
-static tally_status run(const tally_call *c)
+static void mask_rows(const tally_call *c, size_t first, size_t end)
 {
     const tally_mask_options *o = c->options;
     const tally_graph_pass *p = c->pass;
     const uint64_t key = tally_random(p->seed, TALLY_FOR_MASKS, p->step, o->number);
+    const size_t skip = o->is_second ? p->count[0] : 0;
 
-    for (size_t i = 0; i < c->x[0]->count / o->each; i++) {
-        uint64_t row = o->per_batch ? 0 : p->rows ? p->rows[i] : i;
+    for (size_t i = first; i < end; i++) {
+        uint64_t row = o->per_batch ? 0 : p->rows ? p->rows[skip + i] : i;
 
         mask_row(o, key, row, c->x[0]->at + i * o->each, c->y[0]->at + i * o->each);
     }
-    return TALLY_OK;
+}
+
+static tally_status run(const tally_call *c)
+{
+    const tally_mask_options *o = c->options;
+
+    return tally_share_items(c, c->x[0]->count / o->each, mask_rows);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,

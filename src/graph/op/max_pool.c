@@ -50,12 +50,16 @@ TALLY_INLINE void pool(const tally_call *c, tally_pool_window p)
     }
 }
 
-static tally_status run(const tally_call *c)
+static void pool_images(const tally_call *c, size_t first, size_t end)
 {
     const tally_max_pool_options *o = c->options;
 
-    tally_each_window(&o->sliding, c->x[0]->shape.size[0], c, pool);
-    return TALLY_OK;
+    tally_each_window(&o->sliding, first, end, c, pool);
+}
+
+static tally_status run(const tally_call *c)
+{
+    return tally_share_items(c, c->x[0]->shape.size[0], pool_images);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,

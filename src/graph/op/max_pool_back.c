@@ -9,8 +9,6 @@
 #include "graph/op/op.h"
 #include "graph/op/pool.h"
 
-#include <string.h>
-
 /* One block of channels, from x on.  dx is written if windows do not overlap, and
  * accumulated otherwise. */
 TALLY_INLINE void scatter_gradient(const tally_real *x, const tally_pool_window *p,
@@ -57,18 +55,21 @@ TALLY_INLINE void add_back(const tally_call *c, tally_pool_window p)
     hand_back(c, &p, false);
 }
 
-static tally_status run(const tally_call *c)
+static void pool_images(const tally_call *c, size_t first, size_t end)
 {
     const tally_sliding *s = &((const tally_max_pool_options *)c->options)->sliding;
-    size_t rows = c->x[0]->shape.size[0];
 
     if (tally_sliding_tiles(s)) {
-        tally_each_window(s, rows, c, write_back);
+        tally_each_window(s, first, end, c, write_back);
     } else {
-        memset(c->y[0]->at, 0, c->y[0]->count * sizeof *c->y[0]->at);
-        tally_each_window(s, rows, c, add_back);
+        tally_clear_images(c, first, end);
+        tally_each_window(s, first, end, c, add_back);
     }
-    return TALLY_OK;
+}
+
+static tally_status run(const tally_call *c)
+{
+    return tally_share_items(c, c->x[0]->shape.size[0], pool_images);
 }
 
 /* The derivative of the definition of y. */

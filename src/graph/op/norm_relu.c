@@ -28,7 +28,6 @@ static void find_factors(const tally_call *c, const tally_channels *r)
         r->by[2][i] = c->x[BIAS]->at[i];
         r->by[3][i] = 0;
     }
-    tally_channels_repeat(r);
 }
 
 TALLY_INLINE void rectify(const tally_real *x, const tally_real *z, size_t n,
@@ -45,23 +44,29 @@ TALLY_INLINE void rectify(const tally_real *x, const tally_real *z, size_t n,
     }
 }
 
-static tally_status run(const tally_call *c)
+static void rectify_strips(const tally_call *c, const tally_channels *r, size_t at,
+                           size_t count)
 {
     const tally_batch_norm_options *o = c->options;
-    tally_channels r = tally_channels_workspace(c);
     const tally_real *x = c->x[X]->at;
     tally_real *y = c->y[0]->at;
-    size_t all = c->y[0]->count;
 
-    find_factors(c, &r);
-    for (size_t i = 0; i < all; i += r.strip) {
-        size_t n = all - i < r.strip ? all - i : r.strip;
+    for (size_t i = at; i < at + count; i += r->strip) {
+        const size_t n = tally_min(at + count - i, r->strip);
 
         if (o->ending == TALLY_ENDS_IN_SUM)
-            rectify(x + i, c->x[OTHER]->at + i, n, r.by, y + i);
+            rectify(x + i, c->x[OTHER]->at + i, n, r->by, y + i);
         else
-            rectify(x + i, NULL, n, r.by, y + i);
+            rectify(x + i, NULL, n, r->by, y + i);
     }
+}
+
+static tally_status run(const tally_call *c)
+{
+    const tally_channels r = tally_channels_workspace(c, 0);
+
+    find_factors(c, &r);
+    tally_share_strips(c, &r, rectify_strips);
     return TALLY_OK;
 }
 

@@ -5,7 +5,6 @@
 
 #include "tally/graph.h"
 
-#include "graph/op/rope.h"
 #include "kernels/conv/conv.h"
 #include "kernels/machine/isa.h"
 
@@ -46,6 +45,7 @@ typedef struct tally_mask_options {
     size_t alike;     /* consecutive values that share one decision */
     size_t number;    /* of the mask, unique in its graph */
     size_t per_batch; /* 1: all samples share the mask */
+    size_t is_second; /* 1: the indices of its samples follow those of set 1 */
 } tally_mask_options;
 
 typedef struct tally_rounded_options {
@@ -102,17 +102,6 @@ typedef struct tally_lower_options {
     size_t window; /* diagonals that are kept; 0: all */
 } tally_lower_options;
 
-typedef struct tally_angles_options {
-    tally_rope rope;
-    size_t head;   /* the width of a head */
-    size_t length; /* positions in the table; 0: an operand has that of each row */
-} tally_angles_options;
-
-typedef struct tally_rotate_options {
-    size_t count; /* the values to rotate, in whole heads */
-    size_t back;  /* 1: the inverse rotation */
-} tally_rotate_options;
-
 typedef enum tally_band_form {
     TALLY_BAND_SCORES,
     TALLY_BAND_MIX,
@@ -122,6 +111,7 @@ typedef enum tally_band_form {
 typedef struct tally_band_options {
     size_t form;  /* a tally_band_form */
     size_t width; /* diagonals in the band */
+    size_t ahead; /* of them, those that pair a token with a later one */
 } tally_band_options;
 
 static inline tally_node *tally_band(tally_graph *g, tally_band_options o,
@@ -137,6 +127,12 @@ static inline tally_node *tally_rms_norm(tally_graph *g, tally_node *x,
                                          tally_node *gain, double epsilon)
 {
     return tally_apply(g, &tally_op_rms_norm, &epsilon, 2, (tally_node *[]){x, gain});
+}
+
+/* cap tanh(x / cap); x itself if the cap is 0. */
+static inline tally_node *tally_soft_cap(tally_graph *g, tally_node *x, double cap)
+{
+    return cap > 0 ? tally_times(g, tally_tanh(g, tally_times(g, x, 1 / cap)), cap) : x;
 }
 
 /* Images to batch × windows down × windows across × taps × channels, and back. */

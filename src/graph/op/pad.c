@@ -2,6 +2,7 @@
 
 #include "graph/op/axis.h"
 #include "graph/op/op.h"
+#include "graph/op/rows.h"
 
 #include <string.h>
 
@@ -21,18 +22,25 @@ static void shape(tally_graph *g, tally_node *y)
         y->shape.size[part->axis] = part->count;
 }
 
-static tally_status run(const tally_call *c)
+static void pad_rows(const tally_call *c, size_t first, size_t end)
 {
     const tally_axis_range *part = c->options;
     tally_axis a = tally_around(&c->x[0]->shape, part->axis);
     size_t values = a.length * a.inner, whole = part->count * a.inner;
     tally_real *y = c->y[0]->at;
 
-    memset(y, 0, c->y[0]->count * sizeof *y);
-    for (size_t o = 0; o < a.outer; o++)
+    memset(y + first * whole, 0, (end - first) * whole * sizeof *y);
+    for (size_t o = first; o < end; o++)
         memcpy(y + o * whole + part->first * a.inner, c->x[0]->at + o * values,
                values * sizeof *y);
-    return TALLY_OK;
+}
+
+static tally_status run(const tally_call *c)
+{
+    const tally_axis_range *part = c->options;
+
+    return tally_share_items(c, tally_around(&c->x[0]->shape, part->axis).outer,
+                             pad_rows);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,

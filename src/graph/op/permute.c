@@ -1,6 +1,7 @@
 /* permute.c — permutes axes: axis i of y is axis order[i] of x. */
 
 #include "graph/op/op.h"
+#include "graph/op/rows.h"
 
 static void shape(tally_graph *g, tally_node *y)
 {
@@ -20,7 +21,7 @@ static void shape(tally_graph *g, tally_node *y)
                            x->count);
 }
 
-static tally_status run(const tally_call *c)
+static void copy_values(const tally_call *c, size_t first, size_t end)
 {
     const tally_order *order = c->options;
     const tally_shape *s = &c->y[0]->shape;
@@ -32,7 +33,11 @@ static tally_status run(const tally_call *c)
         for (size_t k = order->at[i] + 1; k < s->count; k++)
             step[i] *= c->x[0]->shape.size[k];
     }
-    for (size_t n = 0; n < c->y[0]->count; n++) {
+    for (size_t i = s->count, rest = first; i-- > 0; rest /= s->size[i]) {
+        at[i] = rest % s->size[i];
+        x += at[i] * step[i];
+    }
+    for (size_t n = first; n < end; n++) {
         c->y[0]->at[n] = *x;
         for (size_t i = s->count; i-- > 0;) {
             x += step[i];
@@ -41,7 +46,11 @@ static tally_status run(const tally_call *c)
             at[i] = 0;
         }
     }
-    return TALLY_OK;
+}
+
+static tally_status run(const tally_call *c)
+{
+    return tally_share_values(c, copy_values);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,

@@ -4,6 +4,7 @@
 #define TALLY_GRAPH_OP_POOL_H
 
 #include "graph/op/each.h"
+#include "graph/op/rows.h"
 #include "kernels/conv/im2col.h"
 
 /* One window: count[0] × count[1] taps that start at offset x of the input, with
@@ -33,7 +34,7 @@ static inline bool tally_sliding_tiles(const tally_sliding *s)
 }
 
 /* The fast path for windows that neither overlap nor reach the padding. */
-TALLY_INLINE void tally_each_tile(const tally_sliding *s, size_t rows,
+TALLY_INLINE void tally_each_tile(const tally_sliding *s, size_t first, size_t end,
                                   const size_t count[2], const tally_call *context,
                                   void (*f)(const tally_call *context,
                                             tally_pool_window p))
@@ -46,7 +47,8 @@ TALLY_INLINE void tally_each_tile(const tally_sliding *s, size_t rows,
         .step = {line,     s->channels}
     };
 
-    for (size_t i = 0; i < rows * down; i++)
+    p.y = first * down * across * s->channels;
+    for (size_t i = first * down; i < end * down; i++)
         for (size_t j = 0; j < across; j++, p.y += s->channels) {
             p.x = i * count[0] * line + j * count[1] * s->channels;
             p.loose = s->channels < TALLY_LANES &&
@@ -56,16 +58,16 @@ TALLY_INLINE void tally_each_tile(const tally_sliding *s, size_t rows,
 }
 
 /* Calls f for each window in `rows` channels-last images. */
-TALLY_INLINE void tally_each_window(const tally_sliding *s, size_t rows,
+TALLY_INLINE void tally_each_window(const tally_sliding *s, size_t first, size_t end,
                                     const tally_call *context,
                                     void (*f)(const tally_call *context,
                                               tally_pool_window p))
 {
     if (tally_sliding_tiles(s)) {
         if (s->size[0] == 2 && s->size[1] == 2) /* constants unroll the loops */
-            tally_each_tile(s, rows, (const size_t[]){2, 2}, context, f);
+            tally_each_tile(s, first, end, (const size_t[]){2, 2}, context, f);
         else
-            tally_each_tile(s, rows, s->size, context, f);
+            tally_each_tile(s, first, end, s->size, context, f);
         return;
     }
     size_t down = tally_sliding_out(s, 0), across = tally_sliding_out(s, 1);
@@ -75,19 +77,28 @@ TALLY_INLINE void tally_each_window(const tally_sliding *s, size_t rows,
         .step = {s->dilation[0] * line, s->dilation[1] * s->channels}
     };
 
-    for (size_t i = 0; i < rows * down; i++) {
+    p.y = first * down * across * s->channels;
+    for (size_t i = first * down; i < end * down; i++) {
         tally_span rows_seen = tally_sliding_taps(s, 0, i % down, &top);
-        size_t first = (i / down * s->in[0] + top) * line + rows_seen.first * p.step[0];
+        size_t at = (i / down * s->in[0] + top) * line + rows_seen.first * p.step[0];
 
         p.count[0] = rows_seen.count;
         for (size_t j = 0; j < across; j++, p.y += s->channels) {
             tally_span seen = tally_sliding_taps(s, 1, j, &left);
 
             p.count[1] = seen.count;
-            p.x = first + left * s->channels + seen.first * p.step[1];
+            p.x = at + left * s->channels + seen.first * p.step[1];
             f(context, p);
         }
     }
+}
+
+/* Sets the images [first, end) of result 0 to zero. */
+static inline void tally_clear_images(const tally_call *c, size_t first, size_t end)
+{
+    const size_t each = c->y[0]->count / c->y[0]->shape.size[0];
+
+    memset(c->y[0]->at + first * each, 0, (end - first) * each * sizeof *c->y[0]->at);
 }
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "graph/op/each.h"
 #include "graph/op/op.h"
+#include "graph/op/rows.h"
 
 static tally_lanes positive_of(tally_lanes x, double none)
 {
@@ -11,9 +12,14 @@ static tally_lanes positive_of(tally_lanes x, double none)
     return tally_lanes_choose(x > 0, one, (tally_lanes){0});
 }
 
+static void compute_values(const tally_call *c, size_t first, size_t end)
+{
+    tally_each(c, first, end, 0, positive_of);
+}
+
 static tally_status run(const tally_call *c)
 {
-    return tally_each(c, 0, positive_of);
+    return tally_share_values(c, compute_values);
 }
 
 const tally_operation tally_op_positive = {

@@ -1,6 +1,7 @@
 /* power.c — y = x^p for a fixed p; the exponents that norms use avoid pow. */
 
 #include "graph/op/op.h"
+#include "graph/op/rows.h"
 
 #include <math.h>
 
@@ -13,15 +14,19 @@ static double power_of(double x, double p)
     return pow(x, p);
 }
 
-static tally_status run(const tally_call *c)
+static void compute_values(const tally_call *c, size_t first, size_t end)
 {
     const tally_real *x = c->x[0]->at;
     const double p = *(const double *)c->options;
     tally_real *y = c->y[0]->at;
 
-    for (size_t i = 0; i < c->y[0]->count; i++)
+    for (size_t i = first; i < end; i++)
         y[i] = (tally_real)power_of((double)x[i], p);
-    return TALLY_OK;
+}
+
+static tally_status run(const tally_call *c)
+{
+    return tally_share_values(c, compute_values);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,

@@ -1,16 +1,18 @@
 /* rotate.c — rotary position embedding (RoPE).
  *
- *     head of width D:  (a, b) = (x[i], x[i + D/2])
+ *     the first D values of a head:  (a, b) = (x[i], x[i + D/2])
  *     y = (a cos u - b sin u, a sin u + b cos u),  u = position f[i]
  *
  * Su et al., RoFormer: Enhanced Transformer with Rotary Position Embedding, 2021,
  * arXiv:2104.09864, equation 34, with pairs taken from the two halves of a head.  The
  * dot product of two rotated heads depends on their positions only through their
- * distance.  `back` selects the inverse rotation, which is the transpose.  Only the
- * first `count` values of a position (queries and keys) are rotated; the rest are
- * copied.  Operands: x, and the table of angles.c, which repeats for each sequence. */
+ * distance.  `back` selects the transpose.  Only the heads in the first `count` values of a
+ * position (queries and keys) are rotated; the rest are copied.
+ *
+ * Operands: x, and the table of angles.c, which repeats for each sequence. */
 
 #include "graph/op/op.h"
+#include "graph/op/rope.h"
 #include "graph/op/rows.h"
 #include "kernels/vector/lanes.h"
 
@@ -31,16 +33,17 @@ static void rotate_head(const tally_real *x, size_t half, const tally_real *angl
 static void rotate_rows(const tally_call *c, size_t first, size_t end)
 {
     const tally_rotate_options *o = c->options;
-    const size_t width = tally_row_width(c->x[0]), head = tally_row_width(c->x[1]);
+    const size_t width = tally_row_width(c->x[0]), rotated = tally_row_width(c->x[1]);
+    const size_t copied = rotated < o->head ? 0 : o->count;
 
     for (size_t t = first; t < end; t++) {
         const tally_real *x = c->x[0]->at + t * width;
-        const tally_real *angles = c->x[1]->at + t * head % c->x[1]->count;
+        const tally_real *angles = c->x[1]->at + t * rotated % c->x[1]->count;
         tally_real *y = c->y[0]->at + t * width;
 
-        for (size_t k = 0; k < o->count; k += head)
-            rotate_head(x + k, head / 2, angles, o->back ? -1 : 1, y + k);
-        if (y != x) memcpy(y + o->count, x + o->count, (width - o->count) * sizeof *y);
+        if (y != x) memcpy(y + copied, x + copied, (width - copied) * sizeof *y);
+        for (size_t k = 0; k < o->count; k += o->head)
+            rotate_head(x + k, rotated / 2, angles, o->back ? -1 : 1, y + k);
     }
 }
 

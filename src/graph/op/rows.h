@@ -5,6 +5,8 @@
 
 #include "tally/graph.h"
 
+#include "base/scalar.h"
+#include "kernels/vector/arrays.h"
 #include "kernels/vector/ranges.h"
 
 #include <string.h>
@@ -42,6 +44,18 @@ static inline tally_status tally_share_rows(const tally_call *c,
 
     tally_share_range(c->y[0]->count / width, width, tally_rows_range,
                       &(tally_rows_job){c, kernel});
+    return TALLY_OK;
+}
+
+/* Computes `count` items, such as images, of which the kernel knows what they are. */
+static inline tally_status tally_share_items(const tally_call *c, size_t count,
+                                             tally_rows_kernel *kernel)
+{
+    const size_t values = tally_max(c->y[0]->count, c->x[0]->count);
+
+    if (count)
+        tally_share_range(count, values / count, tally_rows_range,
+                          &(tally_rows_job){c, kernel});
     return TALLY_OK;
 }
 
@@ -93,9 +107,7 @@ static inline const tally_real *tally_sum_rows(const tally_call *c,
     tally_real *total = c->room;
 
     tally_share_range(blocks, values / blocks, tally_blocks_range, &job);
-    for (size_t i = 1; i < blocks; i++)
-        for (size_t k = 0; k < sums; k++)
-            total[k] += total[i * sums + k];
+    tally_vector_add_each(total + sums, blocks - 1, sums, sums, total);
     return total;
 }
 

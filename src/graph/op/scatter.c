@@ -34,17 +34,29 @@ static void initialize(const tally_call *c, size_t first, size_t end)
         memcpy(y + first, c->x[2]->at + first, (end - first) * sizeof *y);
 }
 
-static tally_status run(const tally_call *c)
-{
-    const tally_values *x = c->x[0], *y = c->y[0];
-    size_t width = y->shape.size[1], row;
+/* Threads take strips of columns, so that each sum keeps its order. */
+enum { STRIP = 16 };
 
-    TALLY_TRY(tally_share_values(c, initialize));
+static tally_status add_strips(const void *call, size_t first, size_t end)
+{
+    const tally_call *c = call;
+    const tally_values *x = c->x[0], *y = c->y[0];
+    const size_t width = y->shape.size[1], column = first * STRIP;
+    size_t row;
+
     for (size_t i = 0; i < x->count; i++) {
         TALLY_TRY(tally_row_index(x->at[i], y->shape.size[0], &row));
-        add(c->x[1]->at + i * width, width, y->at + row * width);
+        add(c->x[1]->at + i * width + column, tally_min(end * STRIP, width) - column,
+            y->at + row * width + column);
     }
     return TALLY_OK;
+}
+
+static tally_status run(const tally_call *c)
+{
+    TALLY_TRY(tally_share_values(c, initialize));
+    return tally_try_range(tally_divide_up(c->y[0]->shape.size[1], STRIP),
+                           STRIP * c->x[0]->count, add_strips, c);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,

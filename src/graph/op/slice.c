@@ -2,6 +2,7 @@
 
 #include "graph/op/axis.h"
 #include "graph/op/op.h"
+#include "graph/op/rows.h"
 
 #include <string.h>
 
@@ -20,16 +21,23 @@ static void shape(tally_graph *g, tally_node *y)
         y->shape.size[part->axis] = part->count;
 }
 
-static tally_status run(const tally_call *c)
+static void slice_rows(const tally_call *c, size_t first, size_t end)
 {
     const tally_axis_range *part = c->options;
     tally_axis a = tally_around(&c->x[0]->shape, part->axis);
     const tally_real *x = c->x[0]->at + part->first * a.inner;
     size_t kept = part->count * a.inner;
 
-    for (size_t o = 0; o < a.outer; o++)
+    for (size_t o = first; o < end; o++)
         memcpy(c->y[0]->at + o * kept, x + o * a.length * a.inner, kept * sizeof *x);
-    return TALLY_OK;
+}
+
+static tally_status run(const tally_call *c)
+{
+    const tally_axis_range *part = c->options;
+
+    return tally_share_items(c, tally_around(&c->x[0]->shape, part->axis).outer,
+                             slice_rows);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,

@@ -3,6 +3,7 @@
 #include "graph/graph.h"
 #include "graph/op/each.h"
 #include "graph/op/op.h"
+#include "graph/op/rows.h"
 
 static void shape(tally_graph *g, tally_node *y)
 {
@@ -15,19 +16,25 @@ static void shape(tally_graph *g, tally_node *y)
         tally_graph_refuse_pair(g, "cannot be broadcast to", &y->x[0]->shape, to);
 }
 
+static tally_lanes first_of(tally_lanes a, tally_lanes b)
+{
+    (void)b;
+    return a;
+}
+
+static void spread_values(const tally_call *c, size_t first, size_t end)
+{
+    tally_each_pair(
+        &(tally_call){
+            .x = (const tally_values *[]){c->x[0], c->x[0]},
+                .y = c->y
+    },
+        first, end, first_of);
+}
+
 static tally_status run(const tally_call *c)
 {
-    const tally_values *x = c->x[0];
-    tally_broadcast l = tally_broadcast_of(&c->y[0]->shape, &x->shape, &x->shape);
-    tally_real *y = c->y[0]->at;
-
-    for (size_t r = 0; r < l.runs && c->y[0]->count > 0; r++, y += l.run) {
-        const tally_real *v = x->at + tally_broadcast_offset(&l, 0, r);
-
-        for (size_t i = 0; i < l.run; i++)
-            y[i] = l.advances[0] ? v[i] : *v;
-    }
-    return TALLY_OK;
+    return tally_share_values(c, spread_values);
 }
 
 const tally_operation tally_op_spread = {

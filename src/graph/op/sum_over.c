@@ -4,6 +4,7 @@
 
 #include "graph/op/each.h"
 #include "graph/op/op.h"
+#include "graph/op/rows.h"
 
 #include <string.h>
 
@@ -41,24 +42,41 @@ static void add_values(const tally_real *restrict x, size_t n, double *restrict 
         sums[i] += (double)x[i];
 }
 
-static tally_status run(const tally_call *c)
+static tally_broadcast runs_of(const tally_call *c)
 {
-    const tally_values *whole = c->x[0], *y = c->y[0];
-    tally_broadcast l = tally_broadcast_of(&whole->shape, &y->shape, &y->shape);
-    const tally_real *x = whole->at;
+    return tally_broadcast_of(&c->x[0]->shape, &c->y[0]->shape, &c->y[0]->shape);
+}
+
+/* Threads take ranges of the sums, so that each keeps its order. */
+static void sum_values(const tally_call *c, size_t first, size_t end)
+{
+    const tally_broadcast l = runs_of(c);
+    const tally_real *x = c->x[0]->at;
     double *sums = c->room;
 
-    memset(sums, 0, y->count * sizeof *sums);
-    for (size_t r = 0; r < l.runs && whole->count > 0; r++, x += l.run) {
-        double *to = sums + tally_broadcast_offset(&l, 0, r);
+    memset(sums + first, 0, (end - first) * sizeof *sums);
+    for (size_t r = 0; r < l.runs && c->x[0]->count > 0; r++, x += l.run) {
+        const size_t at = tally_broadcast_offset(&l, 0, r), from = tally_max(at, first);
+        const size_t to = tally_min(at + (l.advances[0] ? l.run : 1), end);
 
+        if (from >= to) continue;
         if (l.advances[0])
-            add_values(x, l.run, to);
+            add_values(x + (from - at), to - from, sums + from);
         else
-            *to += sum_of(x, l.run);
+            sums[at] += sum_of(x, l.run);
     }
-    for (size_t i = 0; i < y->count; i++)
-        y->at[i] = (tally_real)sums[i];
+    for (size_t i = first; i < end; i++)
+        c->y[0]->at[i] = (tally_real)sums[i];
+}
+
+/* Each thread passes over all runs, which pays only if they are long. */
+static tally_status run(const tally_call *c)
+{
+    enum { MIN_RUN = 128 };
+
+    if (runs_of(c).run >= MIN_RUN)
+        return tally_share_items(c, c->y[0]->count, sum_values);
+    sum_values(c, 0, c->y[0]->count);
     return TALLY_OK;
 }
 

@@ -8,8 +8,8 @@
 #define TALLY_GRAPH_OP_THIN_H
 
 #include "kernels/gemm/gemm.h"
-#include "kernels/machine/team.h"
 #include "kernels/vector/fma.h"
+#include "kernels/vector/ranges.h"
 
 /* c <- a b (+ c when add).  b and c are row-major; the strides of a may transpose it. */
 typedef struct tally_thin {
@@ -18,7 +18,6 @@ typedef struct tally_thin {
     tally_real *c;
     size_t row_a, column_a, row_b, row_c;
     bool add;
-    size_t parts; /* threads; set by tally_thin_multiply */
 } tally_thin;
 
 /* The `columns` values of c from (i, j) on in each of `rows` rows, summed in registers. */
@@ -72,42 +71,60 @@ static inline void tally_thin_block(const tally_thin *p)
         tally_thin_rows(p, i, 1, 4);
 }
 
-/* A stripe of rows of c; or, if b is the large matrix, of columns.  b is then read a few rows
- * at a time, which the hardware can prefetch. */
-static inline void tally_thin_part(void *whole, size_t part)
+/* Threads share stripes of the rows or the columns of c. */
+enum { TALLY_THIN_STRIPE = 16 };
+
+static inline size_t tally_thin_stripes(size_t count)
 {
-    enum { STRIPE = 16, DEPTH = 8 };
+    return (count + TALLY_THIN_STRIPE - 1) / TALLY_THIN_STRIPE;
+}
 
-    tally_thin p = *(const tally_thin *)whole;
-    const bool by_columns = p.size.rows < p.size.inner && p.size.rows < p.size.columns;
-    size_t *count = by_columns ? &p.size.columns : &p.size.rows;
-    const size_t stripes = (*count + STRIPE - 1) / STRIPE, inner = p.size.inner;
-    const size_t first = least(*count, stripes * part / p.parts * STRIPE);
+/* For a large b.  A wide part of it is read a few rows at a time, which the hardware can
+ * prefetch. */
+static inline void tally_thin_columns(tally_thin p, size_t first, size_t end)
+{
+    const size_t inner = p.size.inner, column = first * TALLY_THIN_STRIPE;
+    const size_t depth = end - first > 8 ? 8 : 64;
 
-    *count = least(*count, stripes * (part + 1) / p.parts * STRIPE) - first;
-    if (!by_columns) {
-        p.a += first * p.row_a;
-        p.c += first * p.row_c;
-        tally_thin_block(&p);
-        return;
-    }
-    p.c += first;
-    for (size_t k = 0; k < inner; k += DEPTH, p.add = true) {
+    p.size.columns = least(p.size.columns, end * TALLY_THIN_STRIPE) - column;
+    p.c += column;
+    for (size_t k = 0; k < inner; k += depth, p.add = true) {
         tally_thin block = p;
 
-        block.size.inner = least(DEPTH, inner - k);
+        block.size.inner = least(depth, inner - k);
         block.a += k * p.column_a;
-        block.b += k * p.row_b + first;
+        block.b += k * p.row_b + column;
         tally_thin_block(&block);
     }
 }
 
+static inline void tally_thin_column_range(const void *whole, size_t first, size_t end)
+{
+    tally_thin_columns(*(const tally_thin *)whole, first, end);
+}
+
+static inline void tally_thin_row_range(const void *whole, size_t first, size_t end)
+{
+    tally_thin p = *(const tally_thin *)whole;
+    const size_t row = first * TALLY_THIN_STRIPE;
+
+    p.size.rows = least(p.size.rows, end * TALLY_THIN_STRIPE) - row;
+    p.a += row * p.row_a;
+    p.c += row * p.row_c;
+    tally_thin_block(&p);
+}
+
 static inline void tally_thin_multiply(tally_thin p)
 {
-    const size_t worth = p.size.rows * p.size.columns * p.size.inner / (1 << 19) + 1;
+    const tally_product n = p.size;
 
-    p.parts = least(worth, tally_gemm_thread_count());
-    tally_team_share(p.parts, tally_thin_part, &p);
+    if (n.rows < n.inner && n.rows < n.columns)
+        tally_share_range(tally_thin_stripes(n.columns), TALLY_THIN_STRIPE * n.inner,
+                          tally_thin_column_range, &p);
+    else
+        tally_share_range(tally_thin_stripes(n.rows),
+                          TALLY_THIN_STRIPE * (n.inner + n.columns),
+                          tally_thin_row_range, &p);
 }
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "graph/op/axis.h"
 #include "graph/op/op.h"
+#include "graph/op/rows.h"
 
 static void shape(tally_graph *g, tally_node *y)
 {
@@ -18,17 +19,23 @@ static void shape(tally_graph *g, tally_node *y)
     y->shape.size[*axis] = 1;
 }
 
-static tally_status run(const tally_call *c)
+static void find_tops(const tally_call *c, size_t first, size_t end)
 {
     const size_t *axis = c->options;
     tally_axis a = tally_around(&c->x[0]->shape, *axis);
-    const tally_real *x = c->x[0]->at;
-    tally_real *y = c->y[0]->at;
+    const tally_real *x = c->x[0]->at + first * a.length * a.inner;
+    tally_real *y = c->y[0]->at + first * a.inner;
 
-    for (size_t o = 0; o < a.outer; o++, x += a.length * a.inner)
+    for (size_t o = first; o < end; o++, x += a.length * a.inner)
         for (size_t i = 0; i < a.inner; i++)
             *y++ = x[tally_find_top(x + i, a) * a.inner + i];
-    return TALLY_OK;
+}
+
+static tally_status run(const tally_call *c)
+{
+    const size_t *axis = c->options;
+
+    return tally_share_items(c, tally_around(&c->x[0]->shape, *axis).outer, find_tops);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,

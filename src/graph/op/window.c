@@ -6,6 +6,7 @@
  * taps × channels. */
 
 #include "graph/op/op.h"
+#include "graph/op/rows.h"
 
 static void shape(tally_graph *g, tally_node *y)
 {
@@ -19,15 +20,20 @@ static void shape(tally_graph *g, tally_node *y)
                                    s->size[0] * s->size[1], s->channels});
 }
 
-static tally_status run(const tally_call *c)
+static void copy_lines(const tally_call *c, size_t first, size_t end)
 {
     const tally_window_options *o = c->options;
-    const tally_shape *y = &c->y[0]->shape;
+    const size_t *y = c->y[0]->shape.size;
 
-    tally_im2col(&o->sliding, (tally_span){0, y->size[0] * y->size[1]},
+    tally_im2col(&o->sliding, (tally_span){first, end - first},
                  (tally_span){0, o->sliding.channels}, (tally_real)o->fill, c->x[0]->at,
-                 c->y[0]->at);
-    return TALLY_OK;
+                 c->y[0]->at + first * y[2] * y[3] * y[4]);
+}
+
+static tally_status run(const tally_call *c)
+{
+    return tally_share_items(c, c->y[0]->shape.size[0] * c->y[0]->shape.size[1],
+                             copy_lines);
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,

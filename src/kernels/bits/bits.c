@@ -2,8 +2,10 @@
 
 #include "kernels/bits/bits.h"
 
+#include "base/scalar.h"
 #include "kernels/bits/bits_kernels.h"
 #include "kernels/machine/isa.h"
+#include "kernels/vector/ranges.h"
 
 #include <assert.h>
 
@@ -19,36 +21,89 @@ void tally_bits_trim(uint64_t *bits, size_t length)
     if (length % 64) bits[length / 64] &= (UINT64_C(1) << length % 64) - 1;
 }
 
+/* ---- between values and bits: threads take whole words ---- */
+
+typedef struct conversion {
+    tally_span s;
+    const tally_real *from;
+    uint64_t *to_bits, *to_mask;
+    const uint64_t *bits, *mask;
+    tally_real scale, *to;
+} conversion;
+
+static void convert_words(const void *context, size_t first, size_t end)
+{
+    const conversion *c = context;
+    const tally_span s = {c->s.first + 64 * first,
+                          tally_min(64 * end, c->s.count) - 64 * first};
+    const tally_bits_table *table = tables[tally_isa_used()];
+
+    if (c->to)
+        table->expand(c->bits, c->mask, s, c->scale, c->to);
+    else if (c->to_mask)
+        table->pack_masked(c->from, s, c->to_bits, c->to_mask);
+    else
+        table->pack(c->from, s, c->to_bits);
+}
+
+static void convert(const conversion *c)
+{
+    assert(c->s.first % 64 == 0);
+    tally_share_range(tally_bits_words(c->s.count), 64, convert_words, c);
+}
+
 void tally_bits_pack(const tally_real *v, tally_span s, uint64_t *bits)
 {
-    assert(s.first % 64 == 0);
-    tables[tally_isa_used()]->pack(v, s, bits);
+    convert(&(conversion){s, v, bits});
 }
 
 void tally_bits_pack_masked(const tally_real *v, tally_span s, uint64_t *bits,
                             uint64_t *mask)
 {
-    assert(s.first % 64 == 0);
-    tables[tally_isa_used()]->pack_masked(v, s, bits, mask);
+    convert(&(conversion){s, v, bits, mask});
 }
 
 void tally_bits_expand(const uint64_t *bits, const uint64_t *mask, tally_span s,
                        tally_real scale, tally_real *v)
 {
-    assert(s.first % 64 == 0);
-    tables[tally_isa_used()]->expand(bits, mask, s, scale, v);
+    convert(&(conversion){s, .bits = bits, .mask = mask, .scale = scale, .to = v});
 }
+
+/* ---- counting ---- */
 
 uint64_t tally_bits_count(const uint64_t *bits, size_t words)
 {
     return tables[tally_isa_used()]->count(bits, words);
 }
 
+enum { MAX_SHARED_BALLOTS = 1024 };
+
+typedef struct election {
+    const uint64_t *const *ballots;
+    size_t n;
+    uint64_t *minus, *tie;
+} election;
+
+static void count_words(const void *context, size_t first, size_t end)
+{
+    const election *e = context;
+    const uint64_t *ballots[MAX_SHARED_BALLOTS];
+
+    for (size_t i = 0; i < e->n; i++)
+        ballots[i] = e->ballots[i] + first;
+    tables[tally_isa_used()]->majority(ballots, e->n, end - first, e->minus + first,
+                                       e->tie + first);
+}
+
 void tally_bits_majority(const uint64_t *const *ballots, size_t n, size_t words,
                          uint64_t *minus, uint64_t *tie)
 {
     assert(n >= 1 && n <= (size_t)1 << 31);
-    tables[tally_isa_used()]->majority(ballots, n, words, minus, tie);
+    if (n <= MAX_SHARED_BALLOTS)
+        tally_share_range(words, 16 + 4 * n, count_words,
+                          &(election){ballots, n, minus, tie});
+    else
+        tables[tally_isa_used()]->majority(ballots, n, words, minus, tie);
 }
 
 void tally_bits_sum(const tally_bits_term *terms, size_t n, size_t words, size_t planes,

@@ -12,6 +12,11 @@ bool tally_onednn_pays(void)
     return false;
 }
 
+bool tally_onednn_has_amx(void)
+{
+    return false;
+}
+
 bool tally_onednn_halves(void)
 {
     return false;

@@ -45,8 +45,9 @@ typedef struct entry {
 
 static _Atomic(entry *) list;
 static atomic_size_t misses;
-static atomic_size_t most_busy; /* entries at the same time */
-static dnnl_engine_t engine;    /* NULL: oneDNN has none here */
+static atomic_size_t entries;
+static atomic_size_t callers, max_callers; /* that multiply at the same time */
+static dnnl_engine_t engine;               /* NULL: oneDNN has none here */
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 
 /* Threads of TBB or SYCL could not be limited.  The build refuses such a library, but the
@@ -91,6 +92,11 @@ bool tally_onednn_pays(void)
 bool tally_onednn_halves(void)
 {
     return has_x86_isa(dnnl_cpu_isa_avx512_core_bf16);
+}
+
+bool tally_onednn_has_amx(void)
+{
+    return has_x86_isa(dnnl_cpu_isa_avx512_core_amx);
 }
 
 void tally_onednn_version(char *text, size_t most)
@@ -285,21 +291,44 @@ static bool acquire(entry *e)
     return atomic_compare_exchange_strong(&e->busy, &idle, true);
 }
 
+static void count_caller(void)
+{
+    const size_t now = atomic_fetch_add(&callers, 1) + 1;
+    size_t max = atomic_load(&max_callers);
+
+    while (now > max && !atomic_compare_exchange_weak(&max_callers, &max, now))
+        continue;
+}
+
+/* Counts one more entry, unless the cache is full. */
+static bool reserve_entry(void)
+{
+    size_t count = atomic_load(&entries);
+
+    while (count < TALLY_ONEDNN_CACHED * atomic_load(&max_callers))
+        if (atomic_compare_exchange_weak(&entries, &count, count + 1)) return true;
+    return false;
+}
+
+static entry *least_recently_used(void)
+{
+    entry *oldest = NULL;
+
+    for (entry *e = atomic_load(&list); e; e = e->next)
+        if (!atomic_load(&e->busy) &&
+            (!oldest || atomic_load(&e->used) <= atomic_load(&oldest->used)))
+            oldest = e;
+    return oldest;
+}
+
 /* An acquired entry for a new primitive; NULL when memory runs out. */
 static entry *acquire_spare(void)
 {
-    size_t count = 0, busy = 1;
-    entry *oldest = NULL;
+    while (!reserve_entry()) {
+        entry *oldest = least_recently_used();
 
-    for (entry *e = atomic_load(&list); e; e = e->next, count++)
-        if (atomic_load(&e->busy))
-            busy++;
-        else if (!oldest || atomic_load(&e->used) <= atomic_load(&oldest->used))
-            oldest = e;
-    if (busy > atomic_load(&most_busy)) atomic_store(&most_busy, busy);
-    if (count >= TALLY_ONEDNN_CACHED * atomic_load(&most_busy) && oldest &&
-        acquire(oldest))
-        return oldest;
+        if (!oldest || acquire(oldest)) return oldest;
+    }
     entry *e = calloc(1, sizeof *e);
 
     if (!e) return NULL;
@@ -336,11 +365,7 @@ static entry *take(const tally_gemm *g)
 
 size_t tally_onednn_cached(void)
 {
-    size_t count = 0;
-
-    for (const entry *e = atomic_load(&list); e; e = e->next)
-        count++;
-    return count;
+    return atomic_load(&entries);
 }
 
 /* ---- running a primitive ---- */
@@ -377,6 +402,8 @@ bool tally_onednn_matmul(const tally_gemm *g)
 {
     if (!has_engine() || is_empty(g)) return false;
     int before = tally_openmp_threads(1);
+
+    count_caller();
     entry *e = take(g);
     bool done = e && !e->compiled->refuses && execute(e->compiled, g);
 
@@ -384,6 +411,7 @@ bool tally_onednn_matmul(const tally_gemm *g)
         atomic_store(&e->used, atomic_load(&misses));
         atomic_store(&e->busy, false);
     }
+    atomic_fetch_sub(&callers, 1);
     tally_openmp_threads(before);
     return done;
 }

@@ -16,6 +16,9 @@ bool tally_onednn_pays(void);
 /* Whether it has fast products of bf16 numbers (kernels/gemm/bf16.h) here. */
 bool tally_onednn_halves(void);
 
+/* Whether it does so with the tiles of AMX. */
+bool tally_onednn_has_amx(void);
+
 /* Whether it has them for a b in panels too. */
 bool tally_onednn_reads_panels(void);
 

@@ -1,15 +1,22 @@
-/* threads.c — shares a matrix multiplication among the threads of a rank. */
+/* threads.c — shares a matrix multiplication among the threads of a rank.
+ *
+ * Few threads each take a block of the result and pack its operands themselves.  With many, the
+ * blocks are small and that packing would be repeated too often, so they cooperate. */
 
 #include "kernels/gemm/bf16.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/gemm/packed/packed.h"
+#include "kernels/machine/isa.h"
 #include "kernels/machine/team.h"
 
 #include <stdatomic.h>
 
 /* A library gets a multiple of STRIPE rows and columns.  Multiplications of fewer terms
  * than WORTH_SHARING (10 us) are left whole: a thread takes a few microseconds to wake. */
-enum { STRIPE = 64, WORTH_SHARING = 1 << 20 };
+enum { STRIPE = 64, WORTH_SHARING = 1 << 20, MANY_THREADS = 4 };
+
+/* Costs count multiply-adds.  Packing a value takes as long as PACKING of them. */
+enum { PACKING = 24, BARRIER = 1 << 17 };
 
 static atomic_size_t wanted = 1; /* threads */
 
@@ -31,25 +38,29 @@ static size_t divide_up(size_t a, size_t b)
     return (a + b - 1) / b;
 }
 
-/* The grid whose blocks take the least time.  Each thread packs its own rows and
- * columns, so none waits for another; packing one costs about as much as PACKING values
- * of c. */
+/* Per term of the sums. */
+static size_t block_cost(size_t rows, size_t columns)
+{
+    return rows * columns + PACKING * (rows + columns);
+}
+
+/* The grid whose blocks take the least time. */
 static grid grid_of(tally_way way, const tally_gemm *g, size_t threads)
 {
-    enum { PACKING = 16 };
-
     size_t row_unit = way >= TALLY_PACKED ? TALLY_PACKED_ROWS : STRIPE;
     size_t column_unit = way >= TALLY_PACKED ? TALLY_PACKED_COLUMNS : STRIPE;
     size_t least_cost = SIZE_MAX;
     grid best = {way, g, g->p.rows, g->p.columns};
 
+    /* Of the grids with as many blocks across, that with the most down is the best. */
     for (size_t down = 1; down <= threads; down++) {
+        down = threads / (threads / down);
         size_t rows =
             least(g->p.rows, divide_up(g->p.rows, down * row_unit) * row_unit);
         size_t columns =
             least(g->p.columns,
                   divide_up(g->p.columns, threads / down * column_unit) * column_unit);
-        size_t cost = rows * columns + PACKING * (rows + columns);
+        size_t cost = block_cost(rows, columns);
 
         if (cost >= least_cost) continue;
         least_cost = cost;
@@ -120,6 +131,29 @@ static size_t count_blocks(const tally_gemm *g, tally_way way, size_t threads)
     return work < 8 ? 2 : work < 32 ? 4 : 8;
 }
 
+/* Of one of the threads, per term.  The shared operands come from a slower cache. */
+static double cooperative_cost(tally_product p, size_t threads)
+{
+    const size_t tiles = divide_up(p.rows, TALLY_PACKED_ROWS) *
+                         divide_up(p.columns, TALLY_PACKED_COLUMNS);
+    const size_t values =
+        divide_up(tiles, threads) * TALLY_PACKED_ROWS * TALLY_PACKED_COLUMNS;
+
+    return 1.1 * ((double)values +
+                  (double)(PACKING * (p.rows + p.columns)) / (double)threads) +
+           BARRIER / (double)p.inner;
+}
+
+/* The kernel with which threads can cooperate in place of this way; NULL: none. */
+static const tally_packed_kernel *cooperative_kernel(tally_way way, const tally_gemm *g)
+{
+    if (way == TALLY_INT16) return tally_packed_int16(0);
+    if (sizeof(tally_real) != sizeof(float) || way == TALLY_DOTS || g->half_a)
+        return NULL;
+    if (way == TALLY_PACKED) return tally_packed_float();
+    return !g->int16 && tally_isa_best() >= TALLY_AVX2 ? tally_packed_float() : NULL;
+}
+
 void tally_gemm_share(const tally_gemm *g)
 {
     tally_way way = tally_gemm_way_of(g);
@@ -129,8 +163,18 @@ void tally_gemm_share(const tally_gemm *g)
         multiply(way, g);
         return;
     }
+    const tally_packed_kernel *kernel = cooperative_kernel(way, g);
+
+    /* Libraries do not overlap packing with arithmetic, which small blocks need. */
+    if (kernel && way < TALLY_PACKED && threads >= MANY_THREADS &&
+        g->p.rows >= TALLY_PACKED_ROWS)
+        way = TALLY_PACKED;
     grid k = grid_of(way, g, blocks);
 
+    if (kernel &&
+        cooperative_cost(g->p, threads) < (double)block_cost(k.rows, k.columns) &&
+        tally_packed_cooperate(kernel, g, threads))
+        return;
     k.blocks = divide_up(g->p.rows, k.rows) * divide_up(g->p.columns, k.columns);
     k.threads = least(threads, k.blocks);
     tally_team_share(k.threads, multiply_blocks, &k);

@@ -16,14 +16,25 @@ typedef struct workspace {
 
 static _Atomic(workspace *) workspaces;
 
+/* A thread first tries the buffer that it had last, which is still in its caches. */
+static _Thread_local workspace *previous;
+
+static bool take(workspace *w, size_t bytes)
+{
+    bool idle = false;
+
+    if (w->bytes < bytes || atomic_load_explicit(&w->busy, memory_order_relaxed) ||
+        !atomic_compare_exchange_strong(&w->busy, &idle, true))
+        return false;
+    previous = w;
+    return true;
+}
+
 void *tally_gemm_workspace_acquire(size_t bytes)
 {
-    for (workspace *w = atomic_load(&workspaces); w; w = w->next) {
-        bool idle = false;
-
-        if (w->bytes >= bytes && atomic_compare_exchange_strong(&w->busy, &idle, true))
-            return w->buffer;
-    }
+    if (previous && take(previous, bytes)) return previous->buffer;
+    for (workspace *w = atomic_load(&workspaces); w; w = w->next)
+        if (take(w, bytes)) return w->buffer;
     workspace *w = tally_allocate(sizeof *w + bytes, 1);
 
     if (!w) return NULL;

@@ -7,9 +7,9 @@
  * (OpenMP's helpers spin for milliseconds: with two of its threads on a busy machine a
  * step took 1.5, 5 and 13 times as long in three runs.)
  *
- * Helpers are started when they are first needed and live as long as the process. Every
- * helper takes part in every round, if only to say that it has nothing to do: what a
- * round is about then changes only while all of them wait. */
+ * Helpers are started when they are first needed and live as long as the process.  One word
+ * announces a round and its number of parts, so a helper without a part reads nothing else
+ * and nobody waits for it.  The others report on cache lines of their own. */
 
 #include "kernels/machine/team.h"
 
@@ -19,29 +19,40 @@
 #include <assert.h>
 #include <pthread.h>
 #include <sched.h>
+#include <stdalign.h>
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 enum { SPINS = 1000 };
 
 static const double yield_seconds = 1e-3;
 
+/* A round is announced as its number times ROUND, plus its parts. */
+enum { ROUND = 2 * TALLY_TEAM_MOST, LINE = 64 };
+
+typedef struct helper {
+    alignas(
+        LINE) _Atomic(uint64_t) finished; /* the last round in which it had a part */
+} helper;
+
 typedef struct team {
-    pthread_mutex_t used;  /* by the caller whose round it is */
-    pthread_mutex_t mutex; /* guards `round` for those who sleep */
-    pthread_cond_t begun;
-    size_t helpers;                 /* started so far */
-    unsigned seen[TALLY_TEAM_MOST]; /* the round before a helper's first */
-    size_t parts;
+    alignas(LINE) _Atomic(uint64_t) round;
     void (*work)(void *context, size_t part);
     void *context;
-    atomic_uint round;
-    atomic_size_t busy; /* helpers that have not finished this round */
+    alignas(LINE) pthread_mutex_t used; /* by the caller whose round it is */
+    size_t helpers;                     /* started so far */
+    atomic_size_t sleepers;
+    pthread_mutex_t mutex; /* guards `round` for those who sleep */
+    pthread_cond_t begun;
+    helper helper[TALLY_TEAM_MOST];
 } team;
 
 static team us = {.used = PTHREAD_MUTEX_INITIALIZER,
                   .mutex = PTHREAD_MUTEX_INITIALIZER,
                   .begun = PTHREAD_COND_INITIALIZER};
+
+static _Thread_local bool is_in_part;
 
 /* Tells the core that this is a spin, so that it saves power and its sibling runs. */
 static void pause_briefly(void)
@@ -53,37 +64,42 @@ static void pause_briefly(void)
 #endif
 }
 
-/* Returns the number of the next round. */
-static unsigned await_round(unsigned last)
+/* Returns a later round. */
+static uint64_t await_round(uint64_t last)
 {
-    for (int i = 0; i < SPINS; i++) {
-        unsigned round = atomic_load_explicit(&us.round, memory_order_acquire);
+    uint64_t round;
 
+    for (int i = 0; i < SPINS; i++) {
+        round = atomic_load_explicit(&us.round, memory_order_acquire);
         if (round != last) return round;
         pause_briefly();
     }
     const double end = tally_monotonic_seconds() + yield_seconds;
 
-    while (atomic_load(&us.round) == last && tally_monotonic_seconds() < end)
+    while ((round = atomic_load(&us.round)) == last && tally_monotonic_seconds() < end)
         sched_yield();
-    if (atomic_load(&us.round) != last) return last + 1;
+    if (round != last) return round;
     pthread_mutex_lock(&us.mutex);
-    while (atomic_load(&us.round) == last)
+    atomic_fetch_add(&us.sleepers, 1);
+    while ((round = atomic_load(&us.round)) == last)
         pthread_cond_wait(&us.begun, &us.mutex);
+    atomic_fetch_sub(&us.sleepers, 1);
     pthread_mutex_unlock(&us.mutex);
-    return last + 1;
+    return round;
 }
 
-/* Helper number `part`, from 1. */
-static void *help(void *number)
+/* Its part is its index in us.helper, from 1. */
+static void *help(void *self)
 {
-    size_t part = (size_t)(uintptr_t)number;
-    unsigned round = us.seen[part];
+    helper *h = self;
+    const size_t part = (size_t)(h - us.helper);
 
-    while (1) {
+    is_in_part = true;
+    for (uint64_t round = atomic_load(&h->finished);;) {
         round = await_round(round);
-        if (part < us.parts) us.work(us.context, part);
-        atomic_fetch_sub_explicit(&us.busy, 1, memory_order_release);
+        if (part >= round % ROUND) continue;
+        us.work(us.context, part);
+        atomic_store_explicit(&h->finished, round, memory_order_release);
     }
     return NULL;
 }
@@ -93,35 +109,43 @@ static void start_helpers(size_t wanted)
     pthread_t thread;
 
     while (us.helpers < wanted) {
-        size_t part = us.helpers + 1;
+        helper *h = &us.helper[us.helpers + 1];
 
-        us.seen[part] = atomic_load(&us.round);
-        if (tally_thread_start(&thread, NULL, help, (void *)(uintptr_t)part)) break;
+        atomic_store(&h->finished, atomic_load(&us.round));
+        if (tally_thread_start(&thread, NULL, help, h)) break;
         pthread_detach(thread);
         us.helpers++;
     }
 }
 
-static void begin(size_t parts, void (*work)(void *context, size_t part), void *context)
+static uint64_t begin(size_t parts, void (*work)(void *context, size_t part),
+                      void *context)
 {
-    us.parts = parts;
+    const uint64_t round = (atomic_load(&us.round) / ROUND + 1) * ROUND + parts;
+
     us.work = work;
     us.context = context;
-    atomic_store(&us.busy, us.helpers);
+    atomic_store(&us.round, round);
+    if (atomic_load(&us.sleepers) == 0) return round;
     pthread_mutex_lock(&us.mutex);
-    atomic_fetch_add(&us.round, 1);
     pthread_cond_broadcast(&us.begun);
     pthread_mutex_unlock(&us.mutex);
+    return round;
 }
 
-static void await_helpers(void)
+static void await_helpers(uint64_t round)
 {
-    for (int i = 0; atomic_load_explicit(&us.busy, memory_order_acquire) > 0; i++) {
-        if (i < SPINS)
-            pause_briefly();
-        else
-            sched_yield();
-    }
+    int spins = 0;
+
+    for (const helper *h = us.helper + 1; h < us.helper + round % ROUND; h++)
+        while (atomic_load_explicit(&h->finished, memory_order_acquire) != round) {
+            if (spins < SPINS) {
+                spins++;
+                pause_briefly();
+            } else {
+                sched_yield();
+            }
+        }
 }
 
 void tally_team_share(size_t parts, void (*work)(void *context, size_t part),
@@ -130,14 +154,23 @@ void tally_team_share(size_t parts, void (*work)(void *context, size_t part),
     size_t alone = 0; /* the first part that nobody else does */
 
     assert(parts <= TALLY_TEAM_MOST);
-    if (parts > 1 && pthread_mutex_trylock(&us.used) == 0) {
+    if (parts > 1 && !is_in_part) {
+        pthread_mutex_lock(&us.used);
         start_helpers(parts - 1);
-        begin(parts, work, context);
+        alone = parts <= us.helpers ? parts : us.helpers + 1;
+        const uint64_t round = begin(alone, work, context);
+
+        is_in_part = true;
         work(context, 0);
-        await_helpers();
-        alone = us.helpers + 1;
+        is_in_part = false;
+        await_helpers(round);
         pthread_mutex_unlock(&us.used);
     }
     for (size_t part = alone; part < parts; part++)
         work(context, part);
+}
+
+size_t tally_team_take(atomic_size_t *queue)
+{
+    return atomic_fetch_add_explicit(queue, 1, memory_order_relaxed);
 }

@@ -2,15 +2,27 @@
 
 #include "kernels/vector/ranges.h"
 
+#include "base/scalar.h"
+#include "base/status.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/team.h"
 
-enum {
-    VALUES_PER_THREAD = 1 << 15
-}; /* at least: about the time that one takes to wake */
+#include <pthread.h>
+
+/* A loop of fewer values takes about as long as a sleeping thread needs to wake, and a part
+ * of fewer as long as a barrier. */
+enum { MIN_LOOP_VALUES = 1 << 15, MIN_PART_VALUES = 1 << 12 };
+
+size_t tally_range_parts(size_t count, size_t values)
+{
+    if (count * values < MIN_LOOP_VALUES) return 1;
+    const size_t worth = tally_min(count * values / MIN_PART_VALUES, count);
+
+    return tally_min(worth, tally_gemm_thread_count());
+}
 
 typedef struct job {
-    tally_range_work *work;
+    tally_part_work *work;
     const void *context;
     size_t count, parts;
 } job;
@@ -19,19 +31,82 @@ static void run_part(void *context, size_t part)
 {
     const job *j = context;
 
-    j->work(j->context, j->count * part / j->parts, j->count * (part + 1) / j->parts);
+    j->work(j->context, part, j->count * part / j->parts,
+            j->count * (part + 1) / j->parts);
+}
+
+void tally_share_parts(size_t count, size_t parts, tally_part_work *work,
+                       const void *context)
+{
+    if (parts > 1)
+        tally_team_share(parts, run_part, &(job){work, context, count, parts});
+    else
+        work(context, 0, 0, count);
+}
+
+typedef struct loop {
+    tally_range_work *work;
+    const void *context;
+} loop;
+
+static void run_range(const void *context, size_t part, size_t first, size_t end)
+{
+    const loop *l = context;
+
+    (void)part;
+    l->work(l->context, first, end);
 }
 
 void tally_share_range(size_t count, size_t values, tally_range_work *work,
                        const void *context)
 {
-    const size_t worth = count * values / VALUES_PER_THREAD;
-    job j = {work, context, count, tally_gemm_thread_count()};
+    const size_t parts = tally_range_parts(count, values);
 
-    if (j.parts > worth) j.parts = worth;
-    if (j.parts > count) j.parts = count;
-    if (j.parts > 1)
-        tally_team_share(j.parts, run_part, &j);
+    if (parts > 1)
+        tally_share_parts(count, parts, run_range, &(loop){work, context});
     else if (count > 0)
         work(context, 0, count);
+}
+
+/* ---- work that can fail ---- */
+
+typedef struct first_failure {
+    pthread_mutex_t mutex;
+    size_t part;
+    tally_status status;
+    tally_error error;
+} first_failure;
+
+typedef struct attempt {
+    tally_range_attempt *work;
+    const void *context;
+    first_failure *failure;
+} attempt;
+
+static void try_range(const void *context, size_t part, size_t first, size_t end)
+{
+    const attempt *a = context;
+    const tally_status status = a->work(a->context, first, end);
+
+    if (!status) return;
+    pthread_mutex_lock(&a->failure->mutex);
+    if (part < a->failure->part) {
+        a->failure->part = part;
+        a->failure->status = status;
+        tally_error_save(&a->failure->error);
+    }
+    pthread_mutex_unlock(&a->failure->mutex);
+}
+
+tally_status tally_try_range(size_t count, size_t values, tally_range_attempt *work,
+                             const void *context)
+{
+    const size_t parts = tally_range_parts(count, values);
+
+    if (parts == 1) return count > 0 ? work(context, 0, count) : TALLY_OK;
+    first_failure failure = {PTHREAD_MUTEX_INITIALIZER, parts};
+
+    tally_share_parts(count, parts, try_range, &(attempt){work, context, &failure});
+    if (failure.status) tally_error_restore(&failure.error);
+    return failure.status;
 }

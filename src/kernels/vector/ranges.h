@@ -3,6 +3,8 @@
 #ifndef TALLY_KERNELS_VECTOR_RANGES_H
 #define TALLY_KERNELS_VECTOR_RANGES_H
 
+#include "tally/status.h"
+
 #include <stddef.h>
 
 /* Processes the items [first, end). */
@@ -13,13 +15,27 @@ typedef void tally_range_work(const void *context, size_t first, size_t end);
 void tally_share_range(size_t count, size_t values, tally_range_work *work,
                        const void *context);
 
+/* The same for work that can fail.  Returns the failure of the lowest range, with its message. */
+typedef tally_status tally_range_attempt(const void *context, size_t first, size_t end);
+tally_status tally_try_range(size_t count, size_t values, tally_range_attempt *work,
+                             const void *context);
+
+/* The number of ranges that these two would make; at least 1. */
+size_t tally_range_parts(size_t count, size_t values);
+
+/* For work that has a workspace for each range: calls it for each part < parts. */
+typedef void tally_part_work(const void *context, size_t part, size_t first,
+                             size_t end);
+void tally_share_parts(size_t count, size_t parts, tally_part_work *work,
+                       const void *context);
+
 /* A sum over items is taken in blocks, which are then added in order.  Their number depends
  * only on the size, so the bits do not depend on the number of threads. */
 enum { TALLY_SUM_BLOCKS_MOST = 64 };
 
 static inline size_t tally_sum_blocks(size_t count, size_t values)
 {
-    size_t blocks = count * values >> 16;
+    size_t blocks = count * values < 1 << 17 ? 1 : count * values >> 13;
 
     if (blocks > count) blocks = count;
     if (blocks > TALLY_SUM_BLOCKS_MOST) blocks = TALLY_SUM_BLOCKS_MOST;

@@ -6,7 +6,7 @@
 
 const tally_precision_ops tally_precision_auto = {
     .about = {.name = "auto",
-              .brief = "the fastest of bf16, int16 and float on the CPUs of the run",
+              .brief = "bf16 if all CPUs have AMX, else int16 with AVX2, else float",
               .paper = "",
               .brings = "provides automatic_precision"},
 };

@@ -2,7 +2,7 @@
 
 #include "model/precision/precision.h"
 
-#include "kernels/gemm/bf16.h"
+#include "kernels/gemm/onednn.h"
 #include "kernels/gemm/packed/packed.h"
 
 static const tally_about *const *const compiled[] =
@@ -24,12 +24,12 @@ tally_status tally_register_precision(const tally_precision_ops *ops)
 
 unsigned tally_precision_faster(void)
 {
-    return (unsigned)tally_bf16_is_native() << TALLY_COMPUTE_BF16 |
-           (unsigned)tally_packed_int16_is_faster() << TALLY_COMPUTE_INT16;
+    return (unsigned)tally_onednn_has_amx() << TALLY_COMPUTE_BF16 |
+           (unsigned)tally_packed_int16_is_fast() << TALLY_COMPUTE_INT16;
 }
 
-/* bf16 instructions do at least as much as VNNI's, need no scales, and also serve
- * convolutions. */
+/* Without AMX, int16 is as fast as bf16 on wide models, with a tenth of the error and the same
+ * bits on every CPU. */
 const tally_precision_ops *tally_precision_fastest(unsigned faster)
 {
     if (faster >> TALLY_COMPUTE_BF16 & 1) return &tally_precision_bf16;

@@ -14,7 +14,7 @@
 extern tally_members tally_precision_members, tally_precision_members_avx2,
     tally_precision_members_avx512;
 
-/* A bit, 1 << compute, for each tally_compute that this CPU multiplies faster than
+/* A bit, 1 << compute, for each tally_compute that this CPU multiplies at least as fast as
  * tally_real. */
 unsigned tally_precision_faster(void);
 

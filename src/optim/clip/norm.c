@@ -7,8 +7,8 @@
  * double in eight fixed lanes: the same bits on every rank, instruction set and number of
  * threads.  A norm that is not finite bounds nothing: v stays, and the caller sees the norm. */
 
+#include "kernels/vector/arrays.h"
 #include "kernels/vector/dot.h"
-#include "kernels/vector/ranges.h"
 #include "optim/clip/clip.h"
 
 #include <math.h>
@@ -31,53 +31,12 @@ static const tally_option options[] = {
                  "norm type: Euclidean, or the largest absolute value"),
     TALLY_END};
 
-typedef struct squares {
-    const tally_real *v;
-    size_t length, blocks;
-    double *of_block;
-} squares;
-
-static void square_blocks(const void *context, size_t first, size_t end)
-{
-    const squares *s = context;
-
-    for (size_t i = first; i < end; i++) {
-        const size_t at = s->length * i / s->blocks;
-
-        s->of_block[i] =
-            tally_dot(s->v + at, s->v + at, s->length * (i + 1) / s->blocks - at);
-    }
-}
-
-static double sum_squares(const tally_real *v, size_t length)
-{
-    const size_t blocks = tally_sum_blocks(length, 1);
-    double of_block[TALLY_SUM_BLOCKS_MOST], sum = 0;
-
-    tally_share_range(blocks, length / blocks, square_blocks,
-                      &(squares){v, length, blocks, of_block});
-    for (size_t i = 0; i < blocks; i++)
-        sum += of_block[i];
-    return sum;
-}
-
-typedef struct scaling {
-    tally_real *v, factor;
-} scaling;
-
-static void scale(const void *context, size_t first, size_t end)
-{
-    const scaling s = *(const scaling *)context;
-
-    for (size_t i = first; i < end; i++)
-        s.v[i] *= s.factor;
-}
-
 static tally_clip_size measure(const tally_clip *c, const tally_real *v, size_t length)
 {
     const clip_norm *o = c->options;
 
-    if (o->order == TWO) return (tally_clip_size){.squares = sum_squares(v, length)};
+    if (o->order == TWO)
+        return (tally_clip_size){.squares = tally_long_dot(v, v, length)};
     return (tally_clip_size){.greatest = tally_clip_greatest(v, length)};
 }
 
@@ -89,7 +48,7 @@ static double limit(const tally_clip *c, tally_clip_size whole, tally_real *v,
     double factor = o->max / (norm + 1e-6);
 
     if (!isfinite(norm) || factor >= 1) return norm;
-    tally_share_range(length, 1, scale, &(scaling){v, (tally_real)factor});
+    tally_vector_scale((tally_real)factor, v, length, v);
     return norm;
 }
 

@@ -71,28 +71,70 @@ static part part_of(const tally_rule *r, const tally_tensor *x, size_t n,
                   .decay = x->decays ? (tally_real)o->decay : 0};
 }
 
-static void move(const tally_rule *r, const tally_two_moments_weights *a,
-                 const tally_tensor *x, double rate, tally_real *w)
+/* One tensor; its blocks are shared in groups, whose sums are added in order. */
+typedef struct tensor_job {
+    const tally_rule *r;
+    const tally_two_moments_weights *a;
+    const tally_tensor *x;
+    const tally_real *g;
+    tally_real *w, rate;
+    size_t blocks, groups;
+    double (*squares)[2]; /* of w and of the direction */
+} tensor_job;
+
+static void update_groups(const void *context, size_t first, size_t end)
 {
-    size_t blocks = (x->span.count + BLOCK - 1) / BLOCK;
-    double w_squares = 0, u_squares = 0;
+    const tensor_job *j = context;
+    tally_real *m = j->r->state.at[0], *v = j->r->state.at[1], u[BLOCK];
+
+    for (size_t k = first; k < end; k++) {
+        double w_squares = 0, u_squares = 0;
+
+        for (size_t n = j->blocks * k / j->groups; n < j->blocks * (k + 1) / j->groups;
+             n++) {
+            const part p = part_of(j->r, j->x, n, j->w);
+            const size_t at = j->x->span.first + n * BLOCK;
+
+            update_moments(p.n, j->a, j->g + at, m + at, v + at);
+            if (!j->x->decays) continue;
+            direction(&p, j->a, u);
+            w_squares += tally_dot(p.w, p.w, p.n);
+            u_squares += tally_dot(u, u, p.n);
+        }
+        j->squares[k][0] = w_squares;
+        j->squares[k][1] = u_squares;
+    }
+}
+
+static void move_blocks(const void *context, size_t first, size_t end)
+{
+    const tensor_job j = *(const tensor_job *)context;
     tally_real u[BLOCK];
 
-    for (size_t n = 0; n < blocks && x->decays; n++) {
-        part p = part_of(r, x, n, w);
+    for (size_t n = first; n < end; n++) {
+        const part p = part_of(j.r, j.x, n, j.w);
 
-        direction(&p, a, u);
-        w_squares += tally_dot(p.w, p.w, p.n);
-        u_squares += tally_dot(u, u, p.n);
+        direction(&p, j.a, u);
+        for (size_t i = 0; i < p.n; i++)
+            j.w[j.x->span.first + n * BLOCK + i] -= j.rate * u[i];
+    }
+}
+
+static void move(tensor_job j, double rate)
+{
+    double squares[TALLY_SUM_BLOCKS_MOST][2], w_squares = 0, u_squares = 0;
+
+    j.blocks = (j.x->span.count + BLOCK - 1) / BLOCK;
+    j.groups = tally_sum_blocks(j.blocks, BLOCK);
+    j.squares = squares;
+    tally_share_range(j.groups, j.x->span.count / j.groups, update_groups, &j);
+    for (size_t k = 0; k < j.groups; k++) {
+        w_squares += squares[k][0];
+        u_squares += squares[k][1];
     }
     if (w_squares > 0 && u_squares > 0) rate *= sqrt(w_squares / u_squares);
-    for (size_t n = 0; n < blocks; n++) {
-        part p = part_of(r, x, n, w);
-
-        direction(&p, a, u);
-        for (size_t i = 0; i < p.n; i++)
-            w[x->span.first + n * BLOCK + i] -= (tally_real)rate * u[i];
-    }
+    j.rate = (tally_real)rate;
+    tally_share_range(j.blocks, BLOCK, move_blocks, &j);
 }
 
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
@@ -101,9 +143,9 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
     const tally_step unit = {.number = t->number, .rate = 1};
     tally_two_moments_weights a = tally_two_moments_weights_of(r->options, &unit);
 
-    update_moments(s.count, &a, agreed.values, r->state.at[0], r->state.at[1]);
+    (void)s;
     for (size_t k = 0; k < r->layout->count; k++)
-        move(r, &a, &r->layout->tensors[k], t->rate, w);
+        move((tensor_job){r, &a, &r->layout->tensors[k], agreed.values, w}, t->rate);
     return TALLY_OK;
 }
 

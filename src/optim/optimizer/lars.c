@@ -33,31 +33,42 @@ static const tally_option options[] = {
 static double local_rate(const lars *o, const tally_tensor *x, const tally_real *g,
                          const tally_real *w)
 {
-    double w_norm = sqrt(tally_dot(w, w, x->span.count));
-    double g_norm = sqrt(tally_dot(g, g, x->span.count)) + o->decay * w_norm;
+    double w_norm = sqrt(tally_long_dot(w, w, x->span.count));
+    double g_norm = sqrt(tally_long_dot(g, g, x->span.count)) + o->decay * w_norm;
 
     return x->decays && w_norm > 0 && g_norm > 0 ? o->trust * w_norm / g_norm : o->free;
+}
+
+/* Within one tensor, whose local learning rate t has. */
+static tally_status move(tally_rule *r, const tally_step *t, tally_span s,
+                         tally_real *w, tally_view agreed)
+{
+    const lars *o = r->options;
+    const tally_real beta = (tally_real)o->beta, rate = (tally_real)t->rate;
+    const tally_real decay =
+        tally_layout_tensor(r->layout, s.first)->decays ? (tally_real)o->decay : 0;
+    const tally_real *restrict g = agreed.values;
+    tally_real *restrict m = r->state.at[0], *restrict to = w;
+
+    for (size_t i = s.first; i < s.first + s.count; i++) {
+        m[i] = beta * m[i] + rate * (g[i] + decay * to[i]);
+        to[i] -= m[i];
+    }
+    return TALLY_OK;
 }
 
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
                           tally_real *w, tally_view agreed)
 {
-    const lars *o = r->options;
-    const tally_real beta = (tally_real)o->beta;
-
     (void)s;
     for (size_t k = 0; k < r->layout->count; k++) {
         const tally_tensor *x = &r->layout->tensors[k];
-        const tally_real *restrict g = agreed.values + x->span.first;
-        tally_real *restrict m = (tally_real *)r->state.at[0] + x->span.first;
-        tally_real *restrict to = w + x->span.first;
-        tally_real rate = (tally_real)(t->rate * local_rate(o, x, g, to));
-        tally_real decay = x->decays ? (tally_real)o->decay : 0;
+        const size_t first = x->span.first;
+        const tally_step local = {
+            .rate =
+                t->rate * local_rate(r->options, x, agreed.values + first, w + first)};
 
-        for (size_t i = 0; i < x->span.count; i++) {
-            m[i] = beta * m[i] + rate * (g[i] + decay * to[i]);
-            to[i] -= m[i];
-        }
+        TALLY_TRY(tally_rule_share(move, r, &local, x->span, w, agreed));
     }
     return TALLY_OK;
 }

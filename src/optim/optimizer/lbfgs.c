@@ -10,13 +10,12 @@
  * --accumulate 0.
  * State: 2 `history` vectors.  Not elementwise. */
 
-#include "kernels/linalg/solver.h"
+#include "kernels/vector/arrays.h"
 #include "kernels/vector/dot.h"
 #include "optim/optimizer/quasi_newton.h"
 #include "optim/optimizer/rule.h"
 
 #include <stddef.h>
-#include <string.h>
 
 enum { PAIRS, S, Y, SY, HISTORY_MOST = 100 };
 
@@ -64,26 +63,24 @@ static void direction(tally_rule *r, const tally_real *g, tally_real *d)
     size_t n = r->layout->length;
     double alpha[HISTORY_MOST];
 
-    for (size_t i = 0; i < n; i++)
-        d[i] = -g[i];
+    tally_vector_scale(-1, g, n, d);
     if (end == 0) return;
     for (uint64_t k = end; k-- > first;) {
         pair p = pair_at(r, k);
 
-        alpha[k - first] = tally_dot(p.s, d, n) / (double)*p.sy;
-        tally_linear_add(n, -alpha[k - first], p.y, d);
+        alpha[k - first] = tally_long_dot(p.s, d, n) / (double)*p.sy;
+        tally_vector_add((tally_real)-alpha[k - first], p.y, n, d);
     }
     pair newest = pair_at(r, end - 1);
     const tally_real scale =
-        (tally_real)((double)*newest.sy / tally_dot(newest.y, newest.y, n));
+        (tally_real)((double)*newest.sy / tally_long_dot(newest.y, newest.y, n));
 
-    for (size_t i = 0; i < n; i++)
-        d[i] *= scale;
+    tally_vector_scale(scale, d, n, d);
     for (uint64_t k = first; k < end; k++) {
         pair p = pair_at(r, k);
+        const double beta = tally_long_dot(p.y, d, n) / (double)*p.sy;
 
-        tally_linear_add(n, alpha[k - first] - tally_dot(p.y, d, n) / (double)*p.sy,
-                         p.s, d);
+        tally_vector_add((tally_real)(alpha[k - first] - beta), p.s, n, d);
     }
 }
 
@@ -91,13 +88,13 @@ static void update(tally_rule *r, const tally_real *s, const tally_real *y,
                    tally_real *workspace)
 {
     size_t n = r->layout->length;
-    double *pairs = r->state.at[PAIRS], sy = tally_dot(s, y, n);
+    double *pairs = r->state.at[PAIRS], sy = tally_long_dot(s, y, n);
     pair next = pair_at(r, (uint64_t)*pairs);
 
     (void)workspace;
     if (!(sy > 1e-10)) return;
-    memcpy(next.s, s, n * sizeof *s);
-    memcpy(next.y, y, n * sizeof *y);
+    tally_vector_copy(s, n, next.s);
+    tally_vector_copy(y, n, next.y);
     *next.sy = (tally_real)sy;
     *pairs += 1;
 }

@@ -17,6 +17,7 @@
 #include "base/allocation.h"
 #include "base/scalar.h"
 #include "kernels/gemm/gemm.h"
+#include "kernels/vector/arrays.h"
 #include "kernels/vector/dot.h"
 #include "optim/optimizer/rule.h"
 #include "optim/optimizer/two_moments.h"
@@ -173,10 +174,9 @@ static void iterate(const tally_tensor *t, const workspace *r, const tally_real 
     else
         tally_gemm_tn((tally_product){side, side, rows}, x, x, false, r->gram);
     tally_gemm_nn(square, r->gram, r->gram, false, r->cubed);
-    for (size_t i = 0; i < side * side; i++)
-        r->gram[i] = b * r->gram[i] + c * r->cubed[i];
-    for (size_t i = 0; i < t->span.count; i++)
-        r->next[i] = a * x[i];
+    tally_vector_scale(b, r->gram, side * side, r->gram);
+    tally_vector_add(c, r->cubed, side * side, r->gram);
+    tally_vector_scale(a, x, t->span.count, r->next);
     if (rows <= columns)
         tally_gemm_nn((tally_product){rows, columns, side}, r->gram, x, true, r->next);
     else
@@ -191,30 +191,46 @@ static tally_status orthogonalize(void *of, size_t k)
     const workspace *inner = r->inner;
     const tally_tensor *t = &r->layout->tensors[inner->tensor[k]];
     tally_real *x = inner->x + t->span.first;
-    double norm = sqrt(tally_dot(x, x, t->span.count));
+    double norm = sqrt(tally_long_dot(x, x, t->span.count));
     const tally_real scale = (tally_real)(norm > 0 ? 1 / norm : 0);
 
-    for (size_t i = 0; i < t->span.count; i++)
-        x[i] *= scale;
+    tally_vector_scale(scale, x, t->span.count, x);
     for (uint64_t n = 0; n < o->rounds; n++) {
         iterate(t, inner, x);
-        for (size_t i = 0; i < t->span.count; i++)
-            x[i] = inner->next[i];
+        tally_vector_copy(inner->next, t->span.count, x);
     }
     return TALLY_OK;
 }
 
-static void update_momentum(const tally_rule *r, tally_span s,
-                            const tally_real *restrict g)
+static tally_status update_momentum(tally_rule *r, const tally_step *t, tally_span s,
+                                    tally_real *w, tally_view agreed)
 {
+    const tally_real *restrict g = agreed.values;
     const muon *o = r->options;
     const tally_real beta = (tally_real)o->beta;
     tally_real *restrict m = r->state.at[0], *restrict u = ((workspace *)r->inner)->x;
 
+    (void)t, (void)w;
     for (size_t i = s.first; i < s.first + s.count; i++) {
         m[i] = beta * m[i] + g[i];
         u[i] = o->nesterov ? g[i] + beta * m[i] : m[i];
     }
+    return TALLY_OK;
+}
+
+/* Within one tensor; agreed is its orthogonalized update. */
+static tally_status move(tally_rule *r, const tally_step *t, tally_span s,
+                         tally_real *w, tally_view agreed)
+{
+    const muon *o = r->options;
+    const tally_tensor *x = tally_layout_tensor(r->layout, s.first);
+    const double aspect = (double)rows_of(x) / (double)columns_of(x);
+    const tally_real step = (tally_real)(t->rate * sqrt(aspect > 1 ? aspect : 1));
+    const tally_real shrink = x->decays ? (tally_real)(t->rate * o->decay) : 0;
+
+    for (size_t i = s.first; i < s.first + s.count; i++)
+        w[i] -= shrink * w[i] + step * agreed.values[i];
+    return TALLY_OK;
 }
 
 /* Updates every tensor that is not orthogonalized. */
@@ -232,8 +248,8 @@ static tally_status apply_adamw(const tally_rule *r, const tally_step *t, tally_
         const size_t end = k < inner->count ? inner->spans[k].first : r->layout->length;
 
         if (end > first)
-            TALLY_TRY(tally_two_moments_apply(
-                &adamw, &step, (tally_span){first, end - first}, w, agreed));
+            TALLY_TRY(tally_rule_share(tally_two_moments_apply, &adamw, &step,
+                                       (tally_span){first, end - first}, w, agreed));
         if (k < inner->count) first = end + inner->spans[k].count;
     }
     return TALLY_OK;
@@ -242,26 +258,19 @@ static tally_status apply_adamw(const tally_rule *r, const tally_step *t, tally_
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
                           tally_real *w, tally_view agreed)
 {
-    const muon *o = r->options;
-    const tally_layout *layout = r->layout;
     const workspace *inner = r->inner;
     const tally_oracle *all = t->oracle;
 
     (void)s;
     for (size_t k = 0; k < inner->count; k++)
-        update_momentum(r, inner->spans[k], agreed.values);
+        TALLY_TRY(tally_rule_share(update_momentum, r, t, inner->spans[k], w, agreed));
     if (all && inner->count)
         TALLY_TRY(all->deal(all->context, orthogonalize, r, inner->count, inner->spans,
                             inner->x));
     for (size_t k = 0; k < inner->count; k++) {
-        const tally_tensor *x = &layout->tensors[inner->tensor[k]];
-        double aspect = (double)rows_of(x) / (double)columns_of(x);
-        const tally_real step = (tally_real)(t->rate * sqrt(aspect > 1 ? aspect : 1));
-        const tally_real shrink = x->decays ? (tally_real)(t->rate * o->decay) : 0;
-
         if (!all) TALLY_TRY(orthogonalize(r, k));
-        for (size_t i = x->span.first; i < x->span.first + x->span.count; i++)
-            w[i] -= shrink * w[i] + step * inner->x[i];
+        TALLY_TRY(tally_rule_share(move, r, t, inner->spans[k], w,
+                                   (tally_view){.values = inner->x}));
     }
     return apply_adamw(r, t, w, agreed);
 }

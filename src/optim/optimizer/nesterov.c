@@ -15,6 +15,7 @@
  * lookahead looks at.
  * State: 1 vector; t_k is a function of the step's number.  Elementwise. */
 
+#include "kernels/vector/arrays.h"
 #include "optim/optimizer/decay.h"
 #include "optim/optimizer/rule.h"
 
@@ -84,14 +85,11 @@ static weights weights_of(const tally_rule *r, const tally_step *t)
     return (weights){beta, beta, -rate, -1, 0};
 }
 
-static tally_status place(tally_rule *r, const tally_step *t,
-                          const tally_real *restrict w, tally_real *restrict at)
+static tally_status place(tally_rule *r, const tally_step *t, const tally_real *w,
+                          tally_real *at)
 {
-    const tally_real *restrict m = r->state.at[0];
-    tally_real ahead = weights_of(r, t).ahead;
-
-    for (size_t i = 0; i < r->layout->length; i++)
-        at[i] = w[i] + ahead * m[i];
+    tally_vector_copy(w, r->layout->length, at);
+    tally_vector_add(weights_of(r, t).ahead, r->state.at[0], r->layout->length, at);
     return TALLY_OK;
 }
 
@@ -106,8 +104,8 @@ static void move(const tally_stretch *p, weights a, const tally_real *restrict g
     }
 }
 
-static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
-                          tally_real *w, tally_view agreed)
+static tally_status apply_part(tally_rule *r, const tally_step *t, tally_span s,
+                               tally_real *w, tally_view agreed)
 {
     const nesterov *o = r->options;
     tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
@@ -117,6 +115,14 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
     while (tally_stretches_next(&all, &p))
         move(&p, a, agreed.values, r->state.at[0], w);
     return TALLY_OK;
+}
+
+/* The sequence is advanced first, so that the threads only read it. */
+static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
+                          tally_real *w, tally_view agreed)
+{
+    weights_of(r, t);
+    return tally_rule_share(apply_part, r, t, s, w, agreed);
 }
 
 /* Where m is x_k - x_{k-1}. */

@@ -18,6 +18,7 @@
  * State: m and v, the same on every rank, and the mean root.  Whole: the mean needs all
  * of v. */
 
+#include "kernels/vector/arrays.h"
 #include "optim/optimizer/decay.h"
 #include "optim/optimizer/rule.h"
 
@@ -63,12 +64,12 @@ static tally_status propose(tally_rule *r, const tally_step *t, tally_span s,
 
     (void)view;
     if (t->number <= o->warmup) return TALLY_OK;
-    for (size_t i = s.first; i < s.first + s.count; i++)
-        g[i] = keep * m[i] + gain * g[i];
+    tally_vector_scale(gain, g + s.first, s.count, g + s.first);
+    tally_vector_add(keep, m + s.first, s.count, g + s.first);
     return TALLY_OK;
 }
 
-static void learn(tally_rule *r, const tally_step *t, tally_span s, const tally_real *g)
+static void learn(tally_rule *r, tally_span s, const tally_real *g)
 {
     const onebit_adam *o = r->options;
     const tally_real beta1 = (tally_real)o->beta1, rest1 = (tally_real)(1 - o->beta1);
@@ -79,7 +80,11 @@ static void learn(tally_rule *r, const tally_step *t, tally_span s, const tally_
         m[i] = beta1 * m[i] + rest1 * g[i];
         v[i] = beta2 * v[i] + rest2 * g[i] * g[i];
     }
-    if (t->number < o->warmup) return;
+}
+
+static void freeze(tally_rule *r, tally_span s)
+{
+    const tally_real *v = r->state.at[SQUARE];
     double sum = 0, count = 0;
 
     for (size_t i = s.first; i < s.first + s.count; i++) {
@@ -115,18 +120,26 @@ static void move(const tally_rule *r, const tally_step *t, tally_span s, tally_r
         }
 }
 
-static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
-                          tally_real *w, tally_view agreed)
+static tally_status apply_part(tally_rule *r, const tally_step *t, tally_span s,
+                               tally_real *w, tally_view agreed)
 {
     const onebit_adam *o = r->options;
     tally_real *m = r->state.at[MEAN];
 
     if (t->number <= o->warmup)
-        learn(r, t, s, agreed.values);
+        learn(r, s, agreed.values);
     else
         for (size_t i = s.first; i < s.first + s.count; i++)
             m[i] = agreed.values[i];
     move(r, t, s, w);
+    return TALLY_OK;
+}
+
+static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
+                          tally_real *w, tally_view agreed)
+{
+    TALLY_TRY(tally_rule_share(apply_part, r, t, s, w, agreed));
+    if (t->number == ((const onebit_adam *)r->options)->warmup) freeze(r, s);
     return TALLY_OK;
 }
 

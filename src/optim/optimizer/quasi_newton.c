@@ -15,6 +15,7 @@
 
 #include "optim/optimizer/quasi_newton.h"
 
+#include "kernels/vector/arrays.h"
 #include "kernels/vector/dot.h"
 #include "optim/optimizer/wolfe.h"
 
@@ -48,11 +49,11 @@ static tally_status evaluate(void *context, double t, double *f, double *slope)
 {
     line_state *x = context;
 
-    for (size_t i = 0; i < x->length; i++)
-        x->to[i] = x->from[i] + (tally_real)t * x->d[i];
+    tally_vector_copy(x->from, x->length, x->to);
+    tally_vector_add((tally_real)t, x->d, x->length, x->to);
     TALLY_TRY(x->oracle->slope(x->oracle->context, x->to, x->g, f));
     x->t = t;
-    *slope = tally_dot(x->g, x->d, x->length);
+    *slope = tally_long_dot(x->g, x->d, x->length);
     return TALLY_OK;
 }
 
@@ -73,9 +74,9 @@ static void norms(const tally_real *v, size_t n, double *sum, double *most)
 static double ensure_descent(line_state *x, const tally_real *g, double *pairs)
 {
     size_t n = x->length;
-    double slope = tally_dot(g, x->d, n), square = tally_dot(g, g, n);
+    double slope = tally_long_dot(g, x->d, n), square = tally_long_dot(g, g, n);
 
-    if (slope < -1e-4 * sqrt(square * tally_dot(x->d, x->d, n))) return slope;
+    if (slope < -1e-4 * sqrt(square * tally_long_dot(x->d, x->d, n))) return slope;
     *pairs = 0;
     for (size_t i = 0; i < n; i++)
         x->d[i] = -g[i];

@@ -2,6 +2,7 @@
 
 #include "optim/optimizer/rule.h"
 
+#include "base/scalar.h"
 #include "kernels/bits/bits.h"
 #include "kernels/vector/ranges.h"
 
@@ -60,21 +61,10 @@ tally_status tally_rule_place(tally_rule *r, const tally_step *t, const tally_re
     return r->ops->place(r, t, w, room);
 }
 
-/* A rule that wrote bits took the values away; else the bits were not wanted. */
-tally_status tally_rule_propose(tally_rule *r, const tally_step *t, tally_span s,
-                                tally_real *g, tally_view *v)
-{
-    assert(!r->ops->whole || (s.first == 0 && s.count == r->layout->length));
-    v->values = g;
-    if (r->ops->propose) TALLY_TRY(r->ops->propose(r, t, s, g, v));
-    if (v->values) v->bits = v->mask = NULL;
-    return TALLY_OK;
-}
-
-/* ---- applying, on several threads where that is safe ---- */
+/* ---- proposing and applying, on several threads where that is safe ---- */
 
 /* Whether disjoint spans can be updated at the same time.  That holds for a built-in rule
- * that accepts spans and has no state but values per weight; its update cannot fail.
+ * that accepts spans and has no state but values per weight, and constants per tensor; its update cannot fail.
  * Nothing is known of a rule that a program has registered. */
 static bool is_elementwise(const tally_rule *r)
 {
@@ -84,26 +74,80 @@ static bool is_elementwise(const tally_rule *r)
         member++;
     if (!*member || r->ops->whole || r->ops->asks || r->inner) return false;
     for (size_t i = 0; i < r->state.count; i++)
-        if (r->state.slots[i].extent != TALLY_EACH_WEIGHT) return false;
+        if (r->state.slots[i].extent != TALLY_EACH_WEIGHT &&
+            r->state.slots[i].extent != TALLY_EACH_TENSOR)
+            return false;
     return true;
 }
 
-typedef struct update {
+/* Threads take whole words of 64 coordinates, so that no two write the same word of bits. */
+static tally_span span_of_words(tally_span s, size_t first, size_t end)
+{
+    return (tally_span){s.first + 64 * first,
+                        tally_min(64 * end, s.count) - 64 * first};
+}
+
+typedef struct proposal {
     tally_rule *r;
     const tally_step *t;
-    size_t first;
+    tally_span s;
+    tally_real *g;
+    tally_view offered, *result;
+} proposal;
+
+static void propose_words(const void *context, size_t first, size_t end)
+{
+    const proposal *p = context;
+    tally_view v = p->offered;
+    const tally_status status =
+        p->r->ops->propose(p->r, p->t, span_of_words(p->s, first, end), p->g, &v);
+
+    assert(status == TALLY_OK);
+    (void)status;
+    if (first == 0) *p->result = v;
+}
+
+/* A rule that wrote bits took the values away; else the bits were not wanted. */
+tally_status tally_rule_propose(tally_rule *r, const tally_step *t, tally_span s,
+                                tally_real *g, tally_view *v)
+{
+    assert(!r->ops->whole || (s.first == 0 && s.count == r->layout->length));
+    v->values = g;
+    if (r->ops->propose && s.count > 0 && is_elementwise(r))
+        tally_share_range(tally_bits_words(s.count), 64, propose_words,
+                          &(proposal){r, t, s, g, *v, v});
+    else if (r->ops->propose)
+        TALLY_TRY(r->ops->propose(r, t, s, g, v));
+    if (v->values) v->bits = v->mask = NULL;
+    return TALLY_OK;
+}
+
+typedef struct update {
+    tally_rule_update *apply;
+    tally_rule *r;
+    const tally_step *t;
+    tally_span s;
     tally_real *w;
     tally_view agreed;
 } update;
 
-static void apply_range(const void *context, size_t first, size_t end)
+static void apply_words(const void *context, size_t first, size_t end)
 {
     const update *u = context;
-    const tally_span s = {u->first + first, end - first};
-    const tally_status status = u->r->ops->apply(u->r, u->t, s, u->w, u->agreed);
+    const tally_status status =
+        u->apply(u->r, u->t, span_of_words(u->s, first, end), u->w, u->agreed);
 
     assert(status == TALLY_OK);
     (void)status;
+}
+
+tally_status tally_rule_share(tally_rule_update *apply, tally_rule *r,
+                              const tally_step *t, tally_span s, tally_real *w,
+                              tally_view agreed)
+{
+    tally_share_range(tally_bits_words(s.count), 64, apply_words,
+                      &(update){apply, r, t, s, w, agreed});
+    return TALLY_OK;
 }
 
 tally_status tally_rule_apply(tally_rule *r, const tally_step *t, tally_span s,
@@ -114,7 +158,6 @@ tally_status tally_rule_apply(tally_rule *r, const tally_step *t, tally_span s,
         tally_bits_expand(agreed.bits, agreed.mask, s, agreed.scale, room);
         agreed = (tally_view){.values = room};
     }
-    if (agreed.bits || !is_elementwise(r)) return r->ops->apply(r, t, s, w, agreed);
-    tally_share_range(s.count, 1, apply_range, &(update){r, t, s.first, w, agreed});
-    return TALLY_OK;
+    if (!is_elementwise(r)) return r->ops->apply(r, t, s, w, agreed);
+    return tally_rule_share(r->ops->apply, r, t, s, w, agreed);
 }

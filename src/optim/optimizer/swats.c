@@ -61,12 +61,48 @@ static void step_of(size_t n, tally_two_moments_weights a, const tally_real *res
     }
 }
 
+/* Blocks are shared in groups, whose sums are added in order. */
+typedef struct adam_job {
+    const tally_rule *r;
+    tally_two_moments_weights a;
+    const tally_real *g;
+    tally_real *w;
+    size_t blocks, groups;
+    double *size, *slope; /* of each group: <p, p> and <p, g> */
+} adam_job;
+
+static void move_groups(const void *context, size_t first, size_t end)
+{
+    const adam_job j = *(const adam_job *)context;
+    tally_real *m = j.r->state.at[MEAN], *v = j.r->state.at[SQUARE], p[BLOCK];
+
+    for (size_t k = first; k < end; k++) {
+        double size = 0, slope = 0;
+
+        for (size_t b = j.blocks * k / j.groups; b < j.blocks * (k + 1) / j.groups;
+             b++) {
+            const size_t at = b * BLOCK, left = j.r->layout->length - at,
+                         n = left < BLOCK ? left : BLOCK;
+
+            step_of(n, j.a, j.g + at, m + at, v + at, p);
+            size += tally_dot(p, p, n);
+            slope += tally_dot(p, j.g + at, n);
+            for (size_t i = 0; i < n; i++)
+                j.w[at + i] += p[i];
+        }
+        j.size[k] = size;
+        j.slope[k] = slope;
+    }
+}
+
 /* Takes Adam's step and returns the SGD learning rate c; 0 if it is undefined. */
 static double move_as_adam(tally_rule *r, const tally_step *t, const tally_real *g,
                            tally_real *w)
 {
     const swats *o = r->options;
-    tally_real *m = r->state.at[MEAN], *v = r->state.at[SQUARE], p[BLOCK];
+    const size_t blocks = (r->layout->length + BLOCK - 1) / BLOCK,
+                 groups = tally_sum_blocks(blocks, BLOCK);
+    double sizes[TALLY_SUM_BLOCKS_MOST], slopes[TALLY_SUM_BLOCKS_MOST];
     double number = (double)t->number, size = 0, slope = 0;
     double root = sqrt(1 - pow(o->beta2, number));
     /* The bias correction of v is part of the learning rate. */
@@ -75,14 +111,11 @@ static double move_as_adam(tally_rule *r, const tally_step *t, const tally_real 
             .beta1 = o->beta1, .beta2 = o->beta2, .epsilon = o->epsilon},
         &(tally_step){.number = t->number, .rate = t->rate * root});
 
-    for (size_t first = 0; first < r->layout->length; first += BLOCK) {
-        size_t left = r->layout->length - first, n = left < BLOCK ? left : BLOCK;
-
-        step_of(n, a, g + first, m + first, v + first, p);
-        size += tally_dot(p, p, n);
-        slope += tally_dot(p, g + first, n);
-        for (size_t i = 0; i < n; i++)
-            w[first + i] += p[i];
+    tally_share_range(groups, r->layout->length / groups, move_groups,
+                      &(adam_job){r, a, g, w, blocks, groups, sizes, slopes});
+    for (size_t k = 0; k < groups; k++) {
+        size += sizes[k];
+        slope += slopes[k];
     }
     return slope < 0 || slope > 0 ? -size / slope : 0;
 }
@@ -104,29 +137,28 @@ static void consider_switch(tally_rule *r, const tally_step *t, double rate)
     memset(r->state.at[MEAN], 0, r->state.bytes[MEAN]);
 }
 
-static void move_as_sgd(tally_rule *r, const tally_step *t,
-                        const tally_real *restrict g, tally_real *restrict w)
+static tally_status move_as_sgd(tally_rule *r, const tally_step *t, tally_span s,
+                                tally_real *w, tally_view agreed)
 {
+    const tally_real *restrict g = agreed.values;
     const swats *o = r->options;
     const double times = *(const double *)r->state.at[SGD];
     const tally_real beta = (tally_real)o->beta1;
     const tally_real step = (tally_real)((1 - o->beta1) * times * t->rate);
     tally_real *restrict m = r->state.at[MEAN];
 
-    for (size_t i = 0; i < r->layout->length; i++) {
+    for (size_t i = s.first; i < s.first + s.count; i++) {
         m[i] = beta * m[i] + g[i];
         w[i] -= step * m[i];
     }
+    return TALLY_OK;
 }
 
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
                           tally_real *w, tally_view agreed)
 {
-    (void)s;
-    if (*(const double *)r->state.at[SGD] > 0) {
-        move_as_sgd(r, t, agreed.values, w);
-        return TALLY_OK;
-    }
+    if (*(const double *)r->state.at[SGD] > 0)
+        return tally_rule_share(move_as_sgd, r, t, s, w, agreed);
     double rate = move_as_adam(r, t, agreed.values, w);
     if (t->rate > 0 && (rate < 0 || rate > 0)) consider_switch(r, t, rate);
     return TALLY_OK;

@@ -3,6 +3,7 @@
 #include "parallel/aggregate/aggregate.h"
 
 #include "kernels/random/random.h"
+#include "kernels/vector/ranges.h"
 
 #include <assert.h>
 #include <math.h>
@@ -87,10 +88,12 @@ static void fill_buckets(tally_aggregate *a, tally_rows *rows)
     rows->n = a->n;
 }
 
-static void make_nan_infinite(const tally_rows *rows)
+static void make_nan_infinite(const void *context, size_t first, size_t end)
 {
+    const tally_rows *rows = context;
+
     for (size_t r = 0; r < rows->n; r++)
-        for (size_t i = 0; i < rows->count; i++)
+        for (size_t i = first; i < end; i++)
             if (isnan(rows->at[r][i])) rows->at[r][i] = (tally_real)INFINITY;
 }
 
@@ -99,7 +102,7 @@ tally_status tally_aggregate_combine(tally_aggregate *a, tally_rows rows,
 {
     if (a->bucket > 1) fill_buckets(a, &rows);
     assert(rows.n == a->n);
-    if (a->ops->robust) make_nan_infinite(&rows);
+    if (a->ops->robust) tally_share_range(rows.count, rows.n, make_nan_infinite, &rows);
     TALLY_TRY(a->ops->combine(a, &rows, result));
     return TALLY_OK;
 }

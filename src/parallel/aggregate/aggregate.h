@@ -18,11 +18,16 @@ tally_status tally_rows_unsharded(void *context, double *v, size_t m);
 /* tally_aggregate_ops.sums for those that call tally_rows_distances once. */
 tally_sums tally_rows_pairs(const tally_aggregate *a);
 
-/* a->block[r * TALLY_BLOCK + i] <- the r-th least of the rows' values at + i, for i in
- * [0, n); n <= TALLY_BLOCK. */
-void tally_rows_sort(tally_aggregate *a, const tally_rows *rows, size_t at, size_t n);
+/* A statistic of n ascending values, which lie TALLY_BLOCK apart. */
+typedef tally_real tally_column_statistic(const void *options, const tally_real *column,
+                                          size_t n);
 
-/* The rows of a sorted column of a->block, with n values, that are finite. */
+/* result[i] <- the statistic of the rows' values at i. */
+void tally_rows_reduce_sorted(tally_aggregate *a, const tally_rows *rows,
+                              tally_column_statistic *statistic, const void *options,
+                              tally_real *result);
+
+/* The rows of a sorted column, with n values, that are finite. */
 static inline tally_span tally_rows_finite(const tally_real *column, size_t n)
 {
     tally_span finite = {0, n};

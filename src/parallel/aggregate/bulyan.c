@@ -80,8 +80,10 @@ static tally_status choose(tally_aggregate *a, const tally_rows *rows, size_t th
 
 /* column: theta sorted values, TALLY_BLOCK apart.  The nearest to the median lie side
  * by side: the farther end is dropped until they are left. */
-static tally_real mean_near_median(const tally_real *column, size_t theta, size_t beta)
+static tally_real mean_near_median(const void *chosen, const tally_real *column,
+                                   size_t theta)
 {
+    const size_t beta = theta - 2 * ((const bulyan *)chosen)->f;
     size_t low = 0, high = theta - 1;
     double left = (double)column[(theta - 1) / 2 * TALLY_BLOCK];
     double right = (double)column[theta / 2 * TALLY_BLOCK];
@@ -106,19 +108,13 @@ static tally_status combine(tally_aggregate *a, const tally_rows *rows,
 {
     const bulyan *o = a->options;
     const choice *c = a->inner;
-    size_t theta = rows->n - 2 * o->f, beta = theta - 2 * o->f;
+    size_t theta = rows->n - 2 * o->f;
     tally_rows chosen = *rows;
 
     TALLY_TRY(choose(a, rows, theta));
     chosen.n = theta;
     chosen.at = c->chosen;
-    for (size_t at = 0; at < rows->count; at += TALLY_BLOCK) {
-        size_t left = rows->count - at, n = left < TALLY_BLOCK ? left : TALLY_BLOCK;
-
-        tally_rows_sort(a, &chosen, at, n);
-        for (size_t i = 0; i < n; i++)
-            result[at + i] = mean_near_median(a->block + i, theta, beta);
-    }
+    tally_rows_reduce_sorted(a, &chosen, mean_near_median, o, result);
     return TALLY_OK;
 }
 

@@ -5,21 +5,34 @@
  * One liar moves it anywhere: breakdown 0.  A value that is not finite passes through,
  * so that the run sees it and stops. */
 
+#include "kernels/vector/ranges.h"
 #include "parallel/aggregate/aggregate.h"
+
+typedef struct averaging {
+    const tally_rows *rows;
+    tally_real *result;
+} averaging;
+
+static void average(const void *context, size_t first, size_t end)
+{
+    const tally_rows *rows = ((const averaging *)context)->rows;
+    tally_real *result = ((const averaging *)context)->result;
+    const tally_real n = (tally_real)rows->n;
+
+    for (size_t i = first; i < end; i++)
+        result[i] = rows->at[0][i];
+    for (size_t r = 1; r < rows->n; r++)
+        for (size_t i = first; i < end; i++)
+            result[i] += rows->at[r][i];
+    for (size_t i = first; rows->n > 1 && i < end; i++)
+        result[i] /= n;
+}
 
 static tally_status combine(tally_aggregate *a, const tally_rows *rows,
                             tally_real *result)
 {
-    const tally_real n = (tally_real)rows->n;
-
     (void)a;
-    for (size_t i = 0; i < rows->count; i++)
-        result[i] = rows->at[0][i];
-    for (size_t r = 1; r < rows->n; r++)
-        for (size_t i = 0; i < rows->count; i++)
-            result[i] += rows->at[r][i];
-    for (size_t i = 0; i < rows->count; i++)
-        result[i] /= n;
+    tally_share_range(rows->count, rows->n, average, &(averaging){rows, result});
     return TALLY_OK;
 }
 

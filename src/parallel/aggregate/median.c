@@ -9,10 +9,11 @@
 
 #include "parallel/aggregate/aggregate.h"
 
-static tally_real median_of(const tally_real *column, size_t n)
+static tally_real median_of(const void *options, const tally_real *column, size_t n)
 {
     tally_span used = tally_rows_finite(column, n);
 
+    (void)options;
     if (2 * used.count <= n) used = (tally_span){0, n};
     const tally_real low = column[(used.first + (used.count - 1) / 2) * TALLY_BLOCK];
     const tally_real high = column[(used.first + used.count / 2) * TALLY_BLOCK];
@@ -23,13 +24,7 @@ static tally_real median_of(const tally_real *column, size_t n)
 static tally_status combine(tally_aggregate *a, const tally_rows *rows,
                             tally_real *result)
 {
-    for (size_t at = 0; at < rows->count; at += TALLY_BLOCK) {
-        size_t left = rows->count - at, n = left < TALLY_BLOCK ? left : TALLY_BLOCK;
-
-        tally_rows_sort(a, rows, at, n);
-        for (size_t i = 0; i < n; i++)
-            result[at + i] = median_of(a->block + i, rows->n);
-    }
+    tally_rows_reduce_sorted(a, rows, median_of, NULL, result);
     return TALLY_OK;
 }
 

@@ -1,5 +1,8 @@
 /* rows.c — what several aggregates do with rows: sort columns, measure distances. */
 
+#include "base/scalar.h"
+#include "kernels/vector/arrays.h"
+#include "kernels/vector/ranges.h"
 #include "parallel/aggregate/aggregate.h"
 
 #include <math.h>
@@ -20,17 +23,55 @@ static void order(tally_real *restrict low, tally_real *restrict high)
 
 /* Insertion by exchanges: n (n - 1) / 2 of them, which suits the tens of rows there
  * are. */
-void tally_rows_sort(tally_aggregate *a, const tally_rows *rows, size_t at, size_t n)
+static void sort_columns(const tally_rows *rows, size_t at, size_t n, tally_real *block)
 {
     for (size_t r = 0; r < rows->n; r++) {
-        tally_real *row = a->block + r * TALLY_BLOCK;
+        tally_real *row = block + r * TALLY_BLOCK;
 
         memcpy(row, rows->at[r] + at, n * sizeof *row);
         for (size_t i = n; i < TALLY_BLOCK; i++)
             row[i] = 0;
         for (size_t k = r; k > 0; k--)
-            order(a->block + (k - 1) * TALLY_BLOCK, a->block + k * TALLY_BLOCK);
+            order(block + (k - 1) * TALLY_BLOCK, block + k * TALLY_BLOCK);
     }
+}
+
+enum { MAX_STACK_ROWS = 128 };
+
+typedef struct reduction {
+    const tally_rows *rows;
+    tally_column_statistic *statistic;
+    const void *options;
+    tally_real *result;
+    tally_real *block; /* NULL: each thread has one on its stack */
+} reduction;
+
+static void reduce_blocks(const void *context, size_t first, size_t end)
+{
+    const reduction *r = context;
+    tally_real own[MAX_STACK_ROWS * TALLY_BLOCK], *block = r->block ? r->block : own;
+
+    for (size_t at = first * TALLY_BLOCK; at < end * TALLY_BLOCK; at += TALLY_BLOCK) {
+        const size_t n = tally_min(r->rows->count - at, TALLY_BLOCK);
+
+        sort_columns(r->rows, at, n, block);
+        for (size_t i = 0; i < n; i++)
+            r->result[at + i] = r->statistic(r->options, block + i, r->rows->n);
+    }
+}
+
+void tally_rows_reduce_sorted(tally_aggregate *a, const tally_rows *rows,
+                              tally_column_statistic *statistic, const void *options,
+                              tally_real *result)
+{
+    const reduction r = {rows, statistic, options, result,
+                         rows->n > MAX_STACK_ROWS ? a->block : NULL};
+    const size_t blocks = tally_divide_up(rows->count, TALLY_BLOCK);
+
+    if (r.block)
+        reduce_blocks(&r, 0, blocks);
+    else
+        tally_share_range(blocks, TALLY_BLOCK * rows->n * rows->n, reduce_blocks, &r);
 }
 
 /* Four sums at a time: double, so that near rows of great length keep their distance.
@@ -62,13 +103,37 @@ tally_sums tally_rows_pairs(const tally_aggregate *a)
     return (tally_sums){.length = a->n * (a->n - 1) / 2, .rounds = 1};
 }
 
+typedef struct distances {
+    const tally_rows *rows;
+    const tally_real *centre;
+    double *square;
+} distances;
+
+static void measure_pairs(const void *context, size_t first, size_t end)
+{
+    const distances *d = context;
+    const tally_rows *rows = d->rows;
+
+    for (size_t i = 0, pair = 0; i < rows->n; i++)
+        for (size_t j = i + 1; j < rows->n; j++, pair++)
+            if (pair >= first && pair < end)
+                d->square[pair] =
+                    square_distance(rows->at[i], rows->at[j], rows->count);
+}
+
+static void measure_from_centre(const void *context, size_t first, size_t end)
+{
+    const distances *d = context;
+
+    for (size_t i = first; i < end; i++)
+        d->square[i] = square_distance(d->rows->at[i], d->centre, d->rows->count);
+}
+
 tally_status tally_rows_distances(const tally_rows *rows, double *d)
 {
-    size_t n = rows->n, pairs = 0;
+    size_t n = rows->n, pairs = n * (n - 1) / 2;
 
-    for (size_t i = 0; i < n; i++)
-        for (size_t j = i + 1; j < n; j++)
-            d[pairs++] = square_distance(rows->at[i], rows->at[j], rows->count);
+    tally_share_range(pairs, rows->count, measure_pairs, &(distances){rows, NULL, d});
     TALLY_TRY(rows->sum(rows->context, d, pairs));
     /* From the last pair backwards: no entry lands on a pair that is still to move. */
     for (size_t i = n; i-- > 0;) {
@@ -89,8 +154,8 @@ tally_status tally_rows_distances(const tally_rows *rows, double *d)
 tally_status tally_rows_norms(const tally_rows *rows, const tally_real *centre,
                               double *norm)
 {
-    for (size_t i = 0; i < rows->n; i++)
-        norm[i] = square_distance(rows->at[i], centre, rows->count);
+    tally_share_range(rows->n, rows->count, measure_from_centre,
+                      &(distances){rows, centre, norm});
     TALLY_TRY(rows->sum(rows->context, norm, rows->n));
     for (size_t i = 0; i < rows->n; i++)
         norm[i] = isfinite(norm[i]) ? sqrt(norm[i]) : (double)INFINITY;
@@ -99,17 +164,10 @@ tally_status tally_rows_norms(const tally_rows *rows, const tally_real *centre,
 
 void tally_rows_mix(const tally_rows *rows, const double *weight, tally_real *result)
 {
-    for (size_t i = 0; i < rows->count; i++)
-        result[i] = 0;
-    for (size_t r = 0; r < rows->n; r++) {
-        const tally_real *restrict row = rows->at[r];
-        tally_real *restrict to = result;
-        const tally_real w = (tally_real)weight[r];
-
-        if (weight[r] <= 0) continue;
-        for (size_t i = 0; i < rows->count; i++)
-            to[i] += w * row[i];
-    }
+    tally_vector_zero(rows->count, result);
+    for (size_t r = 0; r < rows->n; r++)
+        if (!(weight[r] <= 0))
+            tally_vector_add((tally_real)weight[r], rows->at[r], rows->count, result);
 }
 
 /* ---- Krum's score ---- */

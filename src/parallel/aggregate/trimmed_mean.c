@@ -33,8 +33,10 @@ static tally_status check(const tally_aggregate *a)
                       (unsigned long long)o->b, a->n, tally_text_plural(a->n));
 }
 
-static tally_real trimmed_mean_of(const tally_real *column, size_t n, size_t b)
+static tally_real trimmed_mean_of(const void *chosen, const tally_real *column,
+                                  size_t n)
 {
+    const size_t b = (size_t)((const trimmed_mean *)chosen)->b;
     tally_span used = tally_rows_finite(column, n);
     tally_real sum = 0;
 
@@ -49,15 +51,7 @@ static tally_real trimmed_mean_of(const tally_real *column, size_t n, size_t b)
 static tally_status combine(tally_aggregate *a, const tally_rows *rows,
                             tally_real *result)
 {
-    const trimmed_mean *o = a->options;
-
-    for (size_t at = 0; at < rows->count; at += TALLY_BLOCK) {
-        size_t left = rows->count - at, n = left < TALLY_BLOCK ? left : TALLY_BLOCK;
-
-        tally_rows_sort(a, rows, at, n);
-        for (size_t i = 0; i < n; i++)
-            result[at + i] = trimmed_mean_of(a->block + i, rows->n, (size_t)o->b);
-    }
+    tally_rows_reduce_sorted(a, rows, trimmed_mean_of, a->options, result);
     return TALLY_OK;
 }
 

@@ -2,6 +2,7 @@
 
 #include "parallel/attack/attack.h"
 
+#include "comm/collective/sum.h"
 #include "kernels/random/random.h"
 
 #include <math.h>
@@ -99,8 +100,8 @@ tally_status tally_attack_prepare(tally_attack *a, const tally_layout *layout,
     if (!a->said || (looks && (!a->mean || !a->deviation)))
         return TALLY_FAIL(MEMORY, "no memory for an attack on %zu values", a->length);
     if (!looks) return TALLY_OK;
-    return tally_sum_open(&a->sum, a->comm, TALLY_CONTROL, SUM_NUMBER, TALLY_SUM_RING,
-                          a->length);
+    return tally_sum_open_portable(&a->sum, a->comm, TALLY_CONTROL, SUM_NUMBER,
+                                   a->length);
 }
 
 void tally_attack_close(tally_attack *a)

@@ -63,8 +63,8 @@ static tally_status open(tally_exchange *x)
             &t->bucket[k].scatter, x->comm, tag, x->plan[k].count,
             t->inboxes + k % inboxes * each,
             k + inboxes < count ? &t->bucket[k + inboxes].scatter : NULL));
-        TALLY_TRY(
-            all_gather_open(&t->bucket[k].gather, x->comm, tag + 1, x->plan[k].count));
+        TALLY_TRY(all_gather_open(&t->bucket[k].gather, x->comm, tag + 1,
+                                  x->plan[k].count, count));
     }
     return TALLY_OK;
 }
@@ -84,6 +84,18 @@ static tally_status finish(tally_exchange *x, size_t k, tally_view *sum)
     TALLY_TRY(tally_task_wait(&t->bucket[k].scatter.task));
     *sum = (tally_view){.values = t->bucket[k].scatter.v - x->plan[k].first};
     return TALLY_OK;
+}
+
+/* With answers of no bytes, a sharded reduction is a reduce-scatter. */
+static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill)
+{
+    const transfers *t = x->inner;
+    tally_billed of = {bill, x->plan[k], NULL};
+
+    (void)step;
+    tally_sharded_tell(tally_group_all(x->comm), of.span.count, sizeof(tally_real), 0,
+                       tally_bill_values, &of);
+    all_gather_tell(&t->bucket[k].gather, tally_bill_values, &of);
 }
 
 static void close(tally_exchange *x)
@@ -124,6 +136,6 @@ const tally_exchange_ops tally_sharded_exchange = {
     .open = open,
     .start = start,
     .finish = finish,
-    .wire = tally_exchange_wire_sharded,
+    .wire = wire,
     .close = close,
 };

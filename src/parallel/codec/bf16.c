@@ -28,24 +28,31 @@ static double distortion(const tally_codec *k, size_t count)
     return sizeof(tally_real) == sizeof(float) ? 0x1p-18 : 0x1.00001p-18;
 }
 
-static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
-                           void *bytes, size_t *size)
+static tally_status encode_run(const tally_coding *c, size_t at, size_t n)
 {
-    uint16_t *to = bytes;
+    const tally_real *v = c->from;
+    uint16_t *to = c->to;
 
-    for (size_t i = 0; i < piece.count; i++)
+    for (size_t i = at; i < at + n; i++)
         to[i] = tally_bf16_from_float((float)v[i]);
-    *size = bound(k, piece.count);
     return TALLY_OK;
 }
 
-static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
-                           size_t size, tally_real *v)
+static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
+                           void *bytes, size_t *size)
 {
-    const uint16_t *from = bytes;
+    const tally_coding c = {k, piece, v, bytes};
 
-    (void)k, (void)size;
-    for (size_t i = 0; i < piece.count; i++) {
+    *size = bound(k, piece.count);
+    return tally_codec_each(&c, TALLY_LONG_RUN, encode_run);
+}
+
+static tally_status decode_run(const tally_coding *c, size_t at, size_t n)
+{
+    const uint16_t *from = c->from;
+    tally_real *v = c->to;
+
+    for (size_t i = at; i < at + n; i++) {
         uint32_t u = (uint32_t)from[i] << 16;
         float x;
 
@@ -53,6 +60,15 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
         v[i] = (tally_real)x;
     }
     return TALLY_OK;
+}
+
+static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
+                           size_t size, tally_real *v)
+{
+    const tally_coding c = {k, piece, bytes, v};
+
+    (void)size;
+    return tally_codec_each(&c, TALLY_LONG_RUN, decode_run);
 }
 
 const tally_codec_ops tally_codec_bf16 = {

@@ -12,6 +12,8 @@
  * and a value.  NaN is larger than all values, and its message is refused. */
 
 #include "base/scalar.h"
+#include "kernels/vector/arrays.h"
+#include "kernels/vector/ranges.h"
 #include "parallel/codec/codec.h"
 #include "parallel/codec/levels.h"
 
@@ -44,10 +46,12 @@ static const tally_option options[] = {
 
 /* For one chunk; the arrays follow it in k->inner. */
 typedef struct workspace {
-    int32_t *magnitude; /* the bits of |v| as a float, which are ordered like |v| */
-    uint32_t *index;    /* of the kept values, as are the next two */
+    size_t threads;
+    int32_t
+        *magnitude; /* a chunk for each: the bits of |v| as a float, ordered like |v| */
+    uint32_t *index; /* of the kept values of all chunks, as is the next */
     float *value;
-    unsigned char *code;
+    unsigned char *code; /* of one chunk */
 } workspace;
 
 static tally_status open(tally_codec *k)
@@ -55,15 +59,19 @@ static tally_status open(tally_codec *k)
     const chunk_topk *o = k->options;
     const size_t n = tally_min((size_t)o->chunk, k->most);
     const size_t c = tally_codec_share(o->k, n);
+    const size_t chunks = tally_divide_up(k->most, (size_t)o->chunk);
+    const size_t threads = tally_range_parts(chunks, n);
 
-    TALLY_TRY(tally_codec_allocate(k, sizeof(workspace) + n * sizeof(int32_t) +
-                                          c * (sizeof(uint32_t) + sizeof(float) + 1)));
+    TALLY_TRY(tally_codec_allocate(
+        k, sizeof(workspace) + threads * n * sizeof(int32_t) +
+               chunks * c * (sizeof(uint32_t) + sizeof(float)) + c));
     workspace *w = k->inner;
 
+    w->threads = threads;
     w->magnitude = (void *)(w + 1);
-    w->index = (void *)(w->magnitude + n);
-    w->value = (void *)(w->index + c);
-    w->code = (void *)(w->value + c);
+    w->index = (void *)(w->magnitude + threads * n);
+    w->value = (void *)(w->index + chunks * c);
+    w->code = (void *)(w->value + chunks * c);
     return TALLY_OK;
 }
 
@@ -152,16 +160,43 @@ static void select_largest(const workspace *w, const tally_real *v, size_t n, si
 
 /* ---- messages ---- */
 
-static void write_chunk(const tally_codec *k, const tally_real *v, size_t n,
+/* The workspace of one chunk on one thread. */
+static workspace workspace_of(const tally_codec *k, size_t thread, size_t chunk)
+{
+    const chunk_topk *o = k->options;
+    const size_t n = tally_min((size_t)o->chunk, k->most),
+                 c = tally_codec_share(o->k, n);
+    workspace w = *(const workspace *)k->inner;
+
+    w.magnitude += thread * n;
+    w.index += chunk * c;
+    w.value += chunk * c;
+    return w;
+}
+
+static void select_chunks(const void *coding, size_t thread, size_t first, size_t end)
+{
+    const tally_coding *c = coding;
+    const chunk_topk *o = c->k->options;
+
+    for (size_t i = first; i < end; i++) {
+        const size_t at = i * (size_t)o->chunk,
+                     n = tally_min((size_t)o->chunk, c->piece.count - at);
+        const workspace w = workspace_of(c->k, thread, i);
+
+        select_largest(&w, (const tally_real *)c->from + at, n,
+                       tally_codec_share(o->k, n));
+    }
+}
+
+static void write_chunk(const tally_codec *k, const workspace *w, size_t n,
                         tally_packer *to)
 {
     const chunk_topk *o = k->options;
-    const workspace *w = k->inner;
     const size_t c = tally_codec_share(o->k, n);
     const unsigned r = tally_rice_parameter(c, n), index_bits = tally_packed_bits(n),
                    bits = value_bits(o);
 
-    select_largest(w, v, n, c);
     if (o->values != FLOATS)
         tally_levels_write((tally_quantizer)o->values, w->value, c, w->code, to);
     for (size_t j = 0, next = 0; j < c; next = (size_t)w->index[j++] + 1) {
@@ -180,10 +215,17 @@ static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *
                            void *bytes, size_t *size)
 {
     const size_t chunk = (size_t)((const chunk_topk *)k->options)->chunk;
+    const size_t chunks = tally_divide_up(piece.count, chunk);
+    const size_t threads = ((const workspace *)k->inner)->threads;
     tally_packer to = {.to = bytes};
 
-    for (size_t i = 0; i < piece.count; i += chunk)
-        write_chunk(k, v + i, tally_min(chunk, piece.count - i), &to);
+    tally_share_parts(chunks, tally_min(tally_range_parts(chunks, chunk), threads),
+                      select_chunks, &(tally_coding){k, piece, v});
+    for (size_t i = 0; i < chunks; i++) {
+        const workspace w = workspace_of(k, 0, i);
+
+        write_chunk(k, &w, tally_min(chunk, piece.count - i * chunk), &to);
+    }
     tally_pack_end(&to);
     *size = (size_t)(to.to - (unsigned char *)bytes);
     return TALLY_OK;
@@ -198,7 +240,6 @@ static tally_status read_chunk(const chunk_topk *o, tally_bit_reader *from, size
     float level[TALLY_MAX_LEVELS] = {0};
 
     if (o->values != FLOATS) tally_levels_read((tally_quantizer)o->values, from, level);
-    memset(v, 0, n * sizeof *v);
     for (uint64_t j = 0, next = 0; j < c; j++) {
         const uint64_t i = o->indices == RICE ? next + tally_rice_read(from, r)
                                               : tally_read_bits(from, index_bits);
@@ -230,6 +271,7 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
     tally_bit_reader from = {.bits = {.from = bytes},
                              .end = (const unsigned char *)bytes + size};
 
+    tally_vector_zero(piece.count, v);
     for (size_t i = 0; i < piece.count; i += chunk)
         TALLY_TRY(read_chunk(o, &from, tally_min(chunk, piece.count - i), v + i));
     if (from.bits.from == from.end && tally_unpack_ended(&from.bits)) return TALLY_OK;

@@ -2,7 +2,9 @@
 
 #include "parallel/codec/codec.h"
 
+#include "base/scalar.h"
 #include "kernels/random/random.h"
+#include "kernels/vector/ranges.h"
 #include "parallel/codec/pack.h"
 
 #include <assert.h>
@@ -105,6 +107,30 @@ tally_status tally_codec_round(tally_codec *k, tally_piece piece, tally_real *v,
     TALLY_TRY(tally_codec_encode(k, piece, v, room, &size));
     TALLY_TRY(tally_codec_decode(k, piece, room, size, v));
     return TALLY_OK;
+}
+
+typedef struct runs {
+    const tally_coding *coding;
+    size_t unit;
+    tally_coding_work *work;
+} runs;
+
+static tally_status code_runs(const void *context, size_t first, size_t end)
+{
+    const runs *r = context;
+
+    for (size_t at = first * r->unit; first < end; first++, at += r->unit)
+        TALLY_TRY(
+            r->work(r->coding, at, tally_min(r->coding->piece.count - at, r->unit)));
+    return TALLY_OK;
+}
+
+tally_status tally_codec_each(const tally_coding *c, size_t unit,
+                              tally_coding_work *work)
+{
+    return tally_try_range(tally_divide_up(c->piece.count, unit),
+                           tally_min(unit, c->piece.count), code_runs,
+                           &(runs){c, unit, work});
 }
 
 size_t tally_codec_share(double share, size_t count)

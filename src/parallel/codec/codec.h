@@ -38,6 +38,25 @@ static inline size_t tally_codec_run(size_t i, size_t most, size_t block)
     return left < most ? left : most;
 }
 
+/* An encoding, from values to a message, or a decoding. */
+typedef struct tally_coding {
+    const tally_codec *k;
+    tally_piece piece;
+    const void *from;
+    void *to;
+} tally_coding;
+
+/* Handles the values [at, at + n) of the piece. */
+typedef tally_status tally_coding_work(const tally_coding *c, size_t at, size_t n);
+
+/* Calls `work` for each run of `unit` values, on all threads that they are worth.  Returns
+ * the first failure. */
+tally_status tally_codec_each(const tally_coding *c, size_t unit,
+                              tally_coding_work *work);
+
+/* A unit for work that needs no array on the stack. */
+enum { TALLY_LONG_RUN = 4096 };
+
 /* How many of `count` values a share of them is: rounded up, at least one. */
 size_t tally_codec_share(double share, size_t count);
 

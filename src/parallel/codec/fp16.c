@@ -51,28 +51,44 @@ static double distortion(const tally_codec *k, size_t count)
     return (double)INFINITY;
 }
 
+static tally_status encode_run(const tally_coding *c, size_t at, size_t n)
+{
+    const float scale = (float)((const codec_fp16 *)c->k->options)->scale;
+    const tally_real *v = c->from;
+    uint16_t *to = c->to;
+
+    for (size_t i = at; i < at + n; i++)
+        to[i] = tally_fp16_from_float((float)v[i] * scale);
+    return TALLY_OK;
+}
+
 static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
                            void *bytes, size_t *size)
 {
-    const float scale = (float)((const codec_fp16 *)k->options)->scale;
-    uint16_t *to = bytes;
+    const tally_coding c = {k, piece, v, bytes};
 
-    for (size_t i = 0; i < piece.count; i++)
-        to[i] = tally_fp16_from_float((float)v[i] * scale);
     *size = bound(k, piece.count);
+    return tally_codec_each(&c, TALLY_LONG_RUN, encode_run);
+}
+
+static tally_status decode_run(const tally_coding *c, size_t at, size_t n)
+{
+    const float back = (float)(1 / ((const codec_fp16 *)c->k->options)->scale);
+    const uint16_t *from = c->from;
+    tally_real *v = c->to;
+
+    for (size_t i = at; i < at + n; i++)
+        v[i] = (tally_real)(tally_fp16_to_float(from[i]) * back);
     return TALLY_OK;
 }
 
 static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
                            size_t size, tally_real *v)
 {
-    const float back = (float)(1 / ((const codec_fp16 *)k->options)->scale);
-    const uint16_t *from = bytes;
+    const tally_coding c = {k, piece, bytes, v};
 
     (void)size;
-    for (size_t i = 0; i < piece.count; i++)
-        v[i] = (tally_real)(tally_fp16_to_float(from[i]) * back);
-    return TALLY_OK;
+    return tally_codec_each(&c, TALLY_LONG_RUN, decode_run);
 }
 
 const tally_codec_ops tally_codec_fp16 = {

@@ -22,26 +22,42 @@ static double distortion(const tally_codec *k, size_t count)
     return sizeof(tally_real) == sizeof(float) ? 0 : 0x1p-48;
 }
 
+static tally_status encode_run(const tally_coding *c, size_t at, size_t n)
+{
+    const tally_real *v = c->from;
+    float *to = c->to;
+
+    for (size_t i = at; i < at + n; i++)
+        to[i] = (float)v[i];
+    return TALLY_OK;
+}
+
 static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
                            void *bytes, size_t *size)
 {
-    float *to = bytes;
+    const tally_coding c = {k, piece, v, bytes};
 
-    for (size_t i = 0; i < piece.count; i++)
-        to[i] = (float)v[i];
     *size = bound(k, piece.count);
+    return tally_codec_each(&c, TALLY_LONG_RUN, encode_run);
+}
+
+static tally_status decode_run(const tally_coding *c, size_t at, size_t n)
+{
+    const float *from = c->from;
+    tally_real *v = c->to;
+
+    for (size_t i = at; i < at + n; i++)
+        v[i] = (tally_real)from[i];
     return TALLY_OK;
 }
 
 static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
                            size_t size, tally_real *v)
 {
-    const float *from = bytes;
+    const tally_coding c = {k, piece, bytes, v};
 
-    (void)k, (void)size;
-    for (size_t i = 0; i < piece.count; i++)
-        v[i] = (tally_real)from[i];
-    return TALLY_OK;
+    (void)size;
+    return tally_codec_each(&c, TALLY_LONG_RUN, decode_run);
 }
 
 const tally_codec_ops tally_codec_fp32 = {

@@ -196,45 +196,54 @@ static void values_of(const levels *l, const uint16_t *code, size_t n, tally_rea
             v[i] = (tally_real)(low + (double)code[i] * step);
 }
 
+static tally_status encode_chunk(const tally_coding *c, size_t at, size_t n)
+{
+    const levels *l = c->k->inner;
+    const tally_real *v = c->from;
+    unsigned char *to = c->to;
+    uint16_t code[TALLY_CHUNK];
+
+    codes_of(l, v + at, n, code);
+    tally_pack_codes(code, n, l->bits, to + tally_packed_bytes(at, l->bits));
+    return TALLY_OK;
+}
+
 static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
                            void *bytes, size_t *size)
 {
-    const levels *l = k->inner;
-    unsigned char *to = bytes;
+    const tally_coding c = {k, piece, v, bytes};
+
+    *size = bound(k, piece.count);
+    return tally_codec_each(&c, TALLY_CHUNK, encode_chunk);
+}
+
+static tally_status decode_chunk(const tally_coding *c, size_t at, size_t n)
+{
+    const levels *l = c->k->inner;
+    const unsigned char *from = c->from;
+    tally_real *v = c->to;
     uint16_t code[TALLY_CHUNK];
 
-    for (size_t at = 0; at < piece.count; at += TALLY_CHUNK) {
-        size_t n = tally_codec_run(at, piece.count - at, TALLY_CHUNK);
-
-        codes_of(l, v + at, n, code);
-        tally_pack_codes(code, n, l->bits, to + tally_packed_bytes(at, l->bits));
-    }
-    *size = bound(k, piece.count);
+    tally_unpack_codes(from + tally_packed_bytes(at, l->bits), n, l->bits, code);
+    size_t bad = tally_code_beyond(code, n, (unsigned)l->count - 1);
+    if (bad < n)
+        return TALLY_FAIL(FORMAT,
+                          "compressor grid: value %zu has code %u, but there are %zu "
+                          "levels",
+                          at + bad, code[bad], l->count);
+    values_of(l, code, n, v + at);
     return TALLY_OK;
 }
 
 static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
                            size_t size, tally_real *v)
 {
-    const levels *l = k->inner;
-    const unsigned char *from = bytes;
-    uint16_t code[TALLY_CHUNK];
+    const tally_coding c = {k, piece, bytes, v};
 
     (void)size;
-    for (size_t at = 0; at < piece.count; at += TALLY_CHUNK) {
-        size_t n = tally_codec_run(at, piece.count - at, TALLY_CHUNK);
-
-        tally_unpack_codes(from + tally_packed_bytes(at, l->bits), n, l->bits, code);
-        size_t bad = tally_code_beyond(code, n, (unsigned)l->count - 1);
-        if (bad < n)
-            return TALLY_FAIL(
-                FORMAT,
-                "compressor grid: value %zu has code %u, but there are %zu "
-                "levels",
-                at + bad, code[bad], l->count);
-        values_of(l, code, n, v + at);
-    }
-    return tally_codec_check_padding(k, from, piece.count, l->bits);
+    TALLY_TRY(tally_codec_each(&c, TALLY_CHUNK, decode_chunk));
+    return tally_codec_check_padding(k, bytes, piece.count,
+                                     ((const levels *)k->inner)->bits);
 }
 
 const tally_codec_ops tally_codec_grid = {

@@ -45,22 +45,26 @@ static void codes_of(const tally_real *v, const uint32_t *coin, size_t n,
     }
 }
 
-static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
-                           void *bytes, size_t *size)
+static tally_status encode_chunk(const tally_coding *c, size_t at, size_t n)
 {
-    unsigned char *to = bytes;
+    const tally_real *v = c->from;
+    unsigned char *to = c->to;
     uint32_t coin[TALLY_CHUNK];
     uint16_t code[TALLY_CHUNK];
 
-    for (size_t at = 0; at < piece.count; at += TALLY_CHUNK) {
-        size_t n = tally_codec_run(at, piece.count - at, TALLY_CHUNK);
-
-        tally_codec_coins(k, piece, at, n, coin);
-        codes_of(v + at, coin, n, code);
-        tally_pack_codes(code, n, BITS, to + tally_packed_bytes(at, BITS));
-    }
-    *size = bound(k, piece.count);
+    tally_codec_coins(c->k, c->piece, at, n, coin);
+    codes_of(v + at, coin, n, code);
+    tally_pack_codes(code, n, BITS, to + tally_packed_bytes(at, BITS));
     return TALLY_OK;
+}
+
+static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
+                           void *bytes, size_t *size)
+{
+    const tally_coding c = {k, piece, v, bytes};
+
+    *size = bound(k, piece.count);
+    return tally_codec_each(&c, TALLY_CHUNK, encode_chunk);
 }
 
 static void values_of(const uint16_t *code, size_t n, tally_real *v)
@@ -87,24 +91,29 @@ static size_t find_endless(const uint16_t *code, size_t n)
     return some ? i : n;
 }
 
+static tally_status decode_chunk(const tally_coding *c, size_t at, size_t n)
+{
+    const unsigned char *from = c->from;
+    tally_real *v = c->to;
+    uint16_t code[TALLY_CHUNK];
+
+    tally_unpack_codes(from + tally_packed_bytes(at, BITS), n, BITS, code);
+    size_t bad = find_endless(code, n);
+    if (bad < n)
+        return TALLY_FAIL(FORMAT, "compressor natural: value %zu is not finite",
+                          at + bad);
+    values_of(code, n, v + at);
+    return TALLY_OK;
+}
+
 static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
                            size_t size, tally_real *v)
 {
-    const unsigned char *from = bytes;
-    uint16_t code[TALLY_CHUNK];
+    const tally_coding c = {k, piece, bytes, v};
 
     (void)size;
-    for (size_t at = 0; at < piece.count; at += TALLY_CHUNK) {
-        size_t n = tally_codec_run(at, piece.count - at, TALLY_CHUNK);
-
-        tally_unpack_codes(from + tally_packed_bytes(at, BITS), n, BITS, code);
-        size_t bad = find_endless(code, n);
-        if (bad < n)
-            return TALLY_FAIL(FORMAT, "compressor natural: value %zu is not finite",
-                              at + bad);
-        values_of(code, n, v + at);
-    }
-    return tally_codec_check_padding(k, from, piece.count, BITS);
+    TALLY_TRY(tally_codec_each(&c, TALLY_CHUNK, decode_chunk));
+    return tally_codec_check_padding(k, bytes, piece.count, BITS);
 }
 
 const tally_codec_ops tally_codec_natural = {

@@ -99,34 +99,44 @@ static void codes_of(const tally_real *v, const uint32_t *coin, size_t n, double
     }
 }
 
-static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
-                           void *bytes, size_t *size)
+static tally_status write_norm(const tally_coding *c, size_t at, size_t n)
 {
-    const codec_qsgd *o = k->options;
-    const unsigned bits = bits_of(k);
-    const size_t bucket = bucket_of(k), buckets = buckets_of(k, piece.count);
-    float *norm = bytes;
-    unsigned char *to = (unsigned char *)(norm + buckets);
+    float *norm = c->to;
+
+    norm[at / bucket_of(c->k)] =
+        (float)norm_of(c->k->options, (const tally_real *)c->from + at, n);
+    return TALLY_OK;
+}
+
+static tally_status encode_chunk(const tally_coding *c, size_t at, size_t n)
+{
+    const codec_qsgd *o = c->k->options;
+    const unsigned bits = bits_of(c->k);
+    const size_t bucket = bucket_of(c->k);
+    const tally_real *v = c->from;
+    float *norm = c->to;
+    unsigned char *to = (unsigned char *)(norm + buckets_of(c->k, c->piece.count));
     uint32_t coin[TALLY_CHUNK];
     uint16_t code[TALLY_CHUNK];
 
-    for (size_t b = 0; b < buckets; b++)
-        norm[b] = (float)norm_of(
-            o, v + b * bucket,
-            tally_codec_run(b * bucket, piece.count - b * bucket, bucket));
-    for (size_t at = 0; at < piece.count; at += TALLY_CHUNK) {
-        size_t n = tally_codec_run(at, piece.count - at, TALLY_CHUNK);
-
-        tally_codec_coins(k, piece, at, n, coin);
-        for (size_t i = 0, run; i < n; i += run) {
-            run = tally_codec_run(at + i, n - i, bucket);
-            codes_of(v + at + i, coin + i, run, (double)norm[(at + i) / bucket],
-                     (double)o->levels, code + i);
-        }
-        tally_pack_codes(code, n, bits, to + tally_packed_bytes(at, bits));
+    tally_codec_coins(c->k, c->piece, at, n, coin);
+    for (size_t i = 0, run; i < n; i += run) {
+        run = tally_codec_run(at + i, n - i, bucket);
+        codes_of(v + at + i, coin + i, run, (double)norm[(at + i) / bucket],
+                 (double)o->levels, code + i);
     }
-    *size = bound(k, piece.count);
+    tally_pack_codes(code, n, bits, to + tally_packed_bytes(at, bits));
     return TALLY_OK;
+}
+
+static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
+                           void *bytes, size_t *size)
+{
+    const tally_coding c = {k, piece, v, bytes};
+
+    *size = bound(k, piece.count);
+    TALLY_TRY(tally_codec_each(&c, bucket_of(k), write_norm));
+    return tally_codec_each(&c, TALLY_CHUNK, encode_chunk);
 }
 
 static void values_of(const uint16_t *code, size_t n, double norm, double s,
@@ -136,35 +146,45 @@ static void values_of(const uint16_t *code, size_t n, double norm, double s,
         v[i] = (tally_real)(norm * ((double)code[i] - s) / s);
 }
 
+static const unsigned char *codes_in(const tally_coding *c)
+{
+    return (const unsigned char *)c->from +
+           buckets_of(c->k, c->piece.count) * sizeof(float);
+}
+
+static tally_status decode_chunk(const tally_coding *c, size_t at, size_t n)
+{
+    const codec_qsgd *o = c->k->options;
+    const unsigned bits = bits_of(c->k), most = 2 * (unsigned)o->levels;
+    const size_t bucket = bucket_of(c->k);
+    const float *norm = c->from;
+    tally_real *v = c->to;
+    uint16_t code[TALLY_CHUNK];
+
+    tally_unpack_codes(codes_in(c) + tally_packed_bytes(at, bits), n, bits, code);
+    size_t bad = tally_code_beyond(code, n, most);
+    if (bad < n)
+        return TALLY_FAIL(FORMAT,
+                          "compressor qsgd: value %zu has code %u, expected 0 to %u",
+                          at + bad, code[bad], most);
+    for (size_t i = 0, run; i < n; i += run) {
+        run = tally_codec_run(at + i, n - i, bucket);
+        values_of(code + i, run, (double)norm[(at + i) / bucket], (double)o->levels,
+                  v + at + i);
+    }
+    return TALLY_OK;
+}
+
 static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
                            size_t size, tally_real *v)
 {
-    const codec_qsgd *o = k->options;
-    const unsigned bits = bits_of(k), most = 2 * (unsigned)o->levels;
-    const size_t bucket = bucket_of(k), buckets = buckets_of(k, piece.count);
-    const float *norm = bytes;
-    const unsigned char *from = (const unsigned char *)(norm + buckets);
-    uint16_t code[TALLY_CHUNK];
+    const tally_coding c = {k, piece, bytes, v};
 
     (void)size;
-    for (size_t b = 0; b < buckets; b++)
-        TALLY_TRY(tally_codec_check_scale(k, b, (double)norm[b]));
-    for (size_t at = 0; at < piece.count; at += TALLY_CHUNK) {
-        size_t n = tally_codec_run(at, piece.count - at, TALLY_CHUNK);
-
-        tally_unpack_codes(from + tally_packed_bytes(at, bits), n, bits, code);
-        size_t bad = tally_code_beyond(code, n, most);
-        if (bad < n)
-            return TALLY_FAIL(
-                FORMAT, "compressor qsgd: value %zu has code %u, expected 0 to %u",
-                at + bad, code[bad], most);
-        for (size_t i = 0, run; i < n; i += run) {
-            run = tally_codec_run(at + i, n - i, bucket);
-            values_of(code + i, run, (double)norm[(at + i) / bucket], (double)o->levels,
-                      v + at + i);
-        }
-    }
-    return tally_codec_check_padding(k, from, piece.count, bits);
+    for (size_t b = 0; b < buckets_of(k, piece.count); b++)
+        TALLY_TRY(tally_codec_check_scale(k, b, (double)((const float *)bytes)[b]));
+    TALLY_TRY(tally_codec_each(&c, TALLY_CHUNK, decode_chunk));
+    return tally_codec_check_padding(k, codes_in(&c), piece.count, bits_of(k));
 }
 
 const tally_codec_ops tally_codec_qsgd = {

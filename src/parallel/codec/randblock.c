@@ -11,9 +11,8 @@
  * Message: c numbers (tally_real, so that a sum can add them). */
 
 #include "kernels/random/random.h"
+#include "kernels/vector/arrays.h"
 #include "parallel/codec/chosen.h"
-
-#include <string.h>
 
 static size_t start_of(const tally_codec *k, tally_piece piece)
 {
@@ -31,8 +30,8 @@ static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *
     size_t before_end = piece.count - start < c ? piece.count - start : c;
     tally_real *to = bytes;
 
-    memcpy(to, v + start, before_end * sizeof *v);
-    memcpy(to + before_end, v, (c - before_end) * sizeof *v);
+    tally_vector_copy(v + start, before_end, to);
+    tally_vector_copy(v, c - before_end, to + before_end);
     *size = tally_chosen_bound(k, piece.count);
     return TALLY_OK;
 }
@@ -41,13 +40,14 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
                            size_t size, tally_real *v)
 {
     size_t c = tally_chosen_count(k, piece.count), start = start_of(k, piece);
+    size_t before_end = piece.count - start < c ? piece.count - start : c;
     const tally_real *from = bytes;
     const tally_real factor = tally_chosen_factor(k, piece.count);
 
     (void)size;
-    memset(v, 0, piece.count * sizeof *v);
-    for (size_t j = 0, i = start; j < c; j++, i = i + 1 == piece.count ? 0 : i + 1)
-        v[i] = factor * from[j];
+    tally_vector_zero(piece.count, v);
+    tally_vector_scale(factor, from, before_end, v + start);
+    tally_vector_scale(factor, from + before_end, c - before_end, v);
     return TALLY_OK;
 }
 

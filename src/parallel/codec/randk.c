@@ -12,15 +12,27 @@
  * Message: c numbers (tally_real, so that a sum can add them). */
 
 #include "kernels/random/random.h"
+#include "kernels/vector/arrays.h"
+#include "kernels/vector/ranges.h"
 #include "parallel/codec/chosen.h"
-
-#include <string.h>
 
 /* The places of one piece, drawn once for all that is done with it. */
 typedef struct draw {
     tally_piece of;
     size_t place[];
 } draw;
+
+static void draw_places(const void *coding, size_t first, size_t end)
+{
+    const tally_coding *c = coding;
+    const uint64_t seed =
+        tally_random(c->k->common, TALLY_FOR_CHOICE, 0, c->piece.first);
+    size_t *place = c->to;
+
+    for (size_t j = first; j < end; j++)
+        place[j] = tally_random_permute(seed, TALLY_FOR_CHOICE, c->piece.step,
+                                        c->piece.count, j);
+}
 
 static tally_status open(tally_codec *k)
 {
@@ -32,15 +44,14 @@ static tally_status open(tally_codec *k)
 /* The first c of the step's permutation of the piece. */
 static const size_t *places(const tally_codec *k, tally_piece piece, size_t c)
 {
-    uint64_t seed = tally_random(k->common, TALLY_FOR_CHOICE, 0, piece.first);
+    enum { COST = 64 }; /* of a place, in values of an elementwise loop */
+
     draw *d = k->inner;
 
     if (d->of.step == piece.step && d->of.first == piece.first &&
         d->of.count == piece.count)
         return d->place;
-    for (size_t j = 0; j < c; j++)
-        d->place[j] =
-            tally_random_permute(seed, TALLY_FOR_CHOICE, piece.step, piece.count, j);
+    tally_share_range(c, COST, draw_places, &(tally_coding){k, piece, .to = d->place});
     d->of = piece;
     return d->place;
 }
@@ -67,7 +78,7 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
     const tally_real factor = tally_chosen_factor(k, piece.count);
 
     (void)size;
-    memset(v, 0, piece.count * sizeof *v);
+    tally_vector_zero(piece.count, v);
     for (size_t j = 0; j < c; j++)
         v[place[j]] = factor * from[j];
     return TALLY_OK;

@@ -70,43 +70,51 @@ static double scale_of(const codec_sign *o, const tally_real *v, size_t n)
     return sqrt(sum / (double)n);
 }
 
+static tally_status write_scale(const tally_coding *c, size_t at, size_t n)
+{
+    float *scale = (void *)((uint64_t *)c->to + tally_bits_words(c->piece.count));
+
+    scale[at / block_of(c->k)] =
+        (float)scale_of(c->k->options, (const tally_real *)c->from + at, n);
+    return TALLY_OK;
+}
+
 static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
                            void *bytes, size_t *size)
 {
-    uint64_t *bits = bytes;
-    size_t words = tally_bits_words(piece.count), block = block_of(k);
-    float *scale = (float *)(bits + words);
+    const tally_coding c = {k, piece, v, bytes};
 
-    tally_bits_pack(v, (tally_span){0, piece.count}, bits);
-    tally_bits_trim(bits, piece.count);
-    for (size_t at = 0; at < piece.count; at += block) {
-        size_t n = piece.count - at < block ? piece.count - at : block;
-
-        *scale++ = (float)scale_of(k->options, v + at, n);
-    }
     *size = bound(k, piece.count);
+    tally_bits_pack(v, (tally_span){0, piece.count}, bytes);
+    tally_bits_trim(bytes, piece.count);
+    return tally_codec_each(&c, block_of(k), write_scale);
+}
+
+static tally_status decode_block(const tally_coding *c, size_t at, size_t n)
+{
+    const uint64_t *bits = c->from;
+    const size_t block = at / block_of(c->k);
+    const float scale =
+        ((const float *)(bits + tally_bits_words(c->piece.count)))[block];
+    tally_real *v = c->to;
+
+    TALLY_TRY(tally_codec_check_scale(c->k, block, (double)scale));
+    for (size_t i = at; i < at + n; i++)
+        v[i] = (tally_real)(bits[i / 64] >> i % 64 & 1 ? -scale : scale);
     return TALLY_OK;
 }
 
 static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
                            size_t size, tally_real *v)
 {
-    const uint64_t *bits = bytes;
-    size_t words = tally_bits_words(piece.count), block = block_of(k);
-    const float *scale = (const float *)(bits + words);
+    const tally_coding c = {k, piece, bytes, v};
 
     (void)size;
-    if (piece.count % 64 && bits[words - 1] >> piece.count % 64)
+    if (piece.count % 64 &&
+        ((const uint64_t *)bytes)[piece.count / 64] >> piece.count % 64)
         return TALLY_FAIL(FORMAT, "compressor sign: bits are set beyond the %zu values",
                           piece.count);
-    for (size_t at = 0, b = 0; at < piece.count; at += block, b++) {
-        size_t end = piece.count - at < block ? piece.count : at + block;
-
-        TALLY_TRY(tally_codec_check_scale(k, b, (double)scale[b]));
-        for (size_t i = at; i < end; i++)
-            v[i] = (tally_real)(bits[i / 64] >> i % 64 & 1 ? -scale[b] : scale[b]);
-    }
-    return TALLY_OK;
+    return tally_codec_each(&c, block_of(k), decode_block);
 }
 
 const tally_codec_ops tally_codec_sign = {

@@ -104,31 +104,42 @@ static void pack(const unsigned char *trit, size_t n, unsigned char *to)
     }
 }
 
+static tally_status write_scale(const tally_coding *c, size_t at, size_t n)
+{
+    float *scale = c->to;
+
+    scale[at / block_of(c->k)] =
+        (float)scale_of(c->k->options, (const tally_real *)c->from + at, n);
+    return TALLY_OK;
+}
+
+static tally_status encode_chunk(const tally_coding *c, size_t at, size_t n)
+{
+    const size_t block = block_of(c->k);
+    const tally_real *v = c->from;
+    float *scale = c->to;
+    unsigned char *to = (unsigned char *)(scale + blocks_of(c->k, c->piece.count));
+    unsigned char trit[TALLY_CHUNK];
+    uint32_t coin[TALLY_CHUNK];
+
+    tally_codec_coins(c->k, c->piece, at, n, coin);
+    for (size_t i = 0, run; i < n; i += run) {
+        run = tally_codec_run(at + i, n - i, block);
+        toss(v + at + i, coin + i, run, (double)scale[(at + i) / block], trit + i);
+    }
+    memset(trit + n, 0, TALLY_CHUNK - n);
+    pack(trit, n, to + at / TRITS);
+    return TALLY_OK;
+}
+
 static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
                            void *bytes, size_t *size)
 {
-    const size_t block = block_of(k), blocks = blocks_of(k, piece.count);
-    float *scale = bytes;
-    unsigned char *to = (unsigned char *)(scale + blocks), trit[TALLY_CHUNK];
-    uint32_t coin[TALLY_CHUNK];
+    const tally_coding c = {k, piece, v, bytes};
 
-    for (size_t b = 0; b < blocks; b++)
-        scale[b] =
-            (float)scale_of(k->options, v + b * block,
-                            tally_codec_run(b * block, piece.count - b * block, block));
-    for (size_t at = 0; at < piece.count; at += TALLY_CHUNK) {
-        size_t n = tally_codec_run(at, piece.count - at, TALLY_CHUNK);
-
-        tally_codec_coins(k, piece, at, n, coin);
-        for (size_t i = 0, run; i < n; i += run) {
-            run = tally_codec_run(at + i, n - i, block);
-            toss(v + at + i, coin + i, run, (double)scale[(at + i) / block], trit + i);
-        }
-        memset(trit + n, 0, TALLY_CHUNK - n);
-        pack(trit, n, to + at / TRITS);
-    }
     *size = bound(k, piece.count);
-    return TALLY_OK;
+    TALLY_TRY(tally_codec_each(&c, block_of(k), write_scale));
+    return tally_codec_each(&c, TALLY_CHUNK, encode_chunk);
 }
 
 static void unpack(const unsigned char *from, size_t n, unsigned char *trit)
@@ -168,28 +179,37 @@ static tally_status check_trits(const unsigned char *from, size_t count)
     return TALLY_OK;
 }
 
+static const unsigned char *trits_in(const tally_coding *c)
+{
+    return (const unsigned char *)c->from +
+           blocks_of(c->k, c->piece.count) * sizeof(float);
+}
+
+static tally_status decode_chunk(const tally_coding *c, size_t at, size_t n)
+{
+    const size_t block = block_of(c->k);
+    const float *scale = c->from;
+    tally_real *v = c->to;
+    unsigned char trit[TALLY_CHUNK];
+
+    unpack(trits_in(c) + at / TRITS, n, trit);
+    for (size_t i = 0, run; i < n; i += run) {
+        run = tally_codec_run(at + i, n - i, block);
+        values_of(trit + i, run, scale[(at + i) / block], v + at + i);
+    }
+    return TALLY_OK;
+}
+
 static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
                            size_t size, tally_real *v)
 {
-    const size_t block = block_of(k), blocks = blocks_of(k, piece.count);
-    const float *scale = bytes;
-    const unsigned char *from = (const unsigned char *)(scale + blocks);
-    unsigned char trit[TALLY_CHUNK];
+    const tally_coding c = {k, piece, bytes, v};
 
     (void)size;
-    for (size_t b = 0; b < blocks; b++)
-        TALLY_TRY(tally_codec_check_scale(k, b, (double)scale[b]));
-    TALLY_TRY(check_trits(from, piece.count));
-    for (size_t at = 0; at < piece.count; at += TALLY_CHUNK) {
-        size_t n = tally_codec_run(at, piece.count - at, TALLY_CHUNK);
-
-        unpack(from + at / TRITS, n, trit);
-        for (size_t i = 0, run; i < n; i += run) {
-            run = tally_codec_run(at + i, n - i, block);
-            values_of(trit + i, run, scale[(at + i) / block], v + at + i);
-        }
-    }
-    return TALLY_OK;
+    for (size_t b = 0; b < blocks_of(k, piece.count); b++)
+        TALLY_TRY(tally_codec_check_scale(k, b, (double)((const float *)bytes)[b]));
+    TALLY_TRY(check_trits(trits_in(&c), piece.count));
+    return tally_codec_each(&c, TALLY_CHUNK, decode_chunk);
 }
 
 const tally_codec_ops tally_codec_ternary = {

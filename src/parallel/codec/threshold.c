@@ -15,11 +15,13 @@
  * Message: the number of entries (8 bytes), the values as floats, the indices of
  * ceil(log2 n) bits each, ascending.  What is dropped is at most all of v. */
 
+#include "kernels/vector/ranges.h"
 #include "parallel/codec/codec.h"
 #include "parallel/codec/sparse.h"
 
 #include <float.h>
 #include <math.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -99,18 +101,33 @@ static inline bool passes(tally_real v, tally_real t)
 }
 
 /* In runs, for a counter as narrow as the values. */
-static size_t count_above(const tally_real *v, size_t n, tally_real t)
+typedef struct counting {
+    const tally_real *v;
+    tally_real threshold;
+    atomic_size_t *above;
+} counting;
+
+static void count_range(const void *context, size_t first, size_t end)
 {
+    const counting o = *(const counting *)context;
     size_t above = 0;
 
-    for (size_t at = 0; at < n; at += TALLY_CHUNK) {
-        size_t end = n - at < TALLY_CHUNK ? n : at + TALLY_CHUNK;
+    for (size_t at = first; at < end; at += TALLY_CHUNK) {
+        size_t last = end - at < TALLY_CHUNK ? end : at + TALLY_CHUNK;
         uint32_t c = 0;
 
-        for (size_t i = at; i < end; i++)
-            c += passes(v[i], t);
+        for (size_t i = at; i < last; i++)
+            c += passes(o.v[i], o.threshold);
         above += c;
     }
+    *o.above += above;
+}
+
+static size_t count_above(const tally_real *v, size_t n, tally_real t)
+{
+    atomic_size_t above = 0;
+
+    tally_share_range(n, 1, count_range, &(counting){v, t, &above});
     return above;
 }
 

@@ -7,13 +7,15 @@
  * arXiv:1809.07599.  Biased: without error feedback most values would never be heard.
  * Of equals the first are taken.  NaN is greater than all.
  *
- * The cut is found by counting: a histogram of the upper half of the float's bits,
- * whose order is that of absolute values, then one of the lower half within the bin of
- * the cut; three passes over v, no sort.
+ * The cut is found by radix selection on the bits of |v| as a float, whose order is that of the
+ * values.  Threads count their parts of v until few candidates remain, usually after one pass,
+ * and list them.  The selection then continues among the candidates.
  *
  * Message: c floats, then c indices of ceil(log2 n) bits, ascending.  What is dropped
  * is at most 1 - c / n of the square. */
 
+#include "base/scalar.h"
+#include "kernels/vector/ranges.h"
 #include "parallel/codec/codec.h"
 #include "parallel/codec/sparse.h"
 
@@ -30,21 +32,66 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-enum { LOWER = 15, BINS = 1 << 16 }; /* of the 31 bits of an absolute value */
+enum { DIGIT = 11, BINS = 1 << DIGIT, MAGNITUDE_BITS = 31, MAX_PARTS = 64 };
 
-typedef struct room {
-    size_t bin[BINS];
-    size_t index[]; /* of what is sent */
-} room;
+typedef struct part {
+    uint32_t bin[BINS];
+    size_t above,
+        equal;    /* its values beyond the prefix, and those to list that have it */
+    size_t first; /* of its entries in the list */
+} part;
+
+typedef struct workspace {
+    size_t parts;
+    part *part;
+    size_t *candidate, *chosen; /* indices: of v, and of the candidates */
+    tally_real *value;          /* of the candidates */
+} workspace;
+
+/* The cut lies among the values whose magnitude >> shift is `prefix`. */
+typedef struct selection {
+    const tally_real *v;
+    size_t n, parts;
+    part *part;
+    uint32_t prefix;
+    unsigned shift;
+    size_t wanted; /* entries that must have the prefix */
+    size_t *index;
+    tally_real *value; /* of the listed entries; may be NULL */
+} selection;
 
 static size_t kept_of(const tally_codec *k, size_t count)
 {
     return tally_codec_share(((const codec_topk *)k->options)->k, count);
 }
 
+static size_t max_candidates(size_t c, size_t n)
+{
+    return tally_min(2 * c + BINS, n);
+}
+
+/* No bin can overflow. */
+static size_t count_parts(size_t n)
+{
+    return tally_min(tally_max(tally_range_parts(n, 1), (n >> 31) + 1), MAX_PARTS);
+}
+
 static tally_status open(tally_codec *k)
 {
-    return tally_codec_allocate(k, sizeof(room) + kept_of(k, k->most) * sizeof(size_t));
+    const size_t c = kept_of(k, k->most), m = max_candidates(c, k->most),
+                 parts = count_parts(k->most);
+
+    TALLY_TRY(tally_codec_allocate(k, sizeof(workspace) + parts * sizeof(part) +
+                                          (m + c) * sizeof(size_t) +
+                                          m * sizeof(tally_real)));
+    workspace *w = k->inner;
+
+    w->parts = parts;
+    w->part = (void *)(w + 1);
+    w->candidate = (void *)(w->part + parts);
+    w->chosen = w->candidate + m;
+    w->value = (void *)(w->chosen + c);
+    return TALLY_OK;
 }
 
 static size_t bound(const tally_codec *k, size_t count)
@@ -66,53 +113,144 @@ static uint32_t magnitude(tally_real v)
     return u & 0x7fffffff;
 }
 
-/* The bin that holds the entry number *want from the top; *want becomes its number
- * within that bin. */
-static uint32_t descend(const size_t *bin, size_t *want)
+static unsigned next_digit(const selection *s)
 {
-    uint32_t b = BINS - 1;
-
-    for (; bin[b] < *want; b--)
-        *want -= bin[b];
-    return b;
+    return s->shift < DIGIT ? s->shift : DIGIT;
 }
 
-/* The magnitude of the c-th greatest; *equals: how many of that magnitude belong to the
- * c. */
-static uint32_t find_cut(room *r, const tally_real *v, size_t n, size_t c,
-                         size_t *equals)
+static void count_digits(const void *context, size_t p, size_t first, size_t end)
 {
-    *equals = c;
-    memset(r->bin, 0, BINS * sizeof *r->bin);
-    for (size_t i = 0; i < n; i++)
-        r->bin[magnitude(v[i]) >> LOWER]++;
-    uint32_t upper = descend(r->bin, equals);
+    const selection s = *(const selection *)context;
+    const unsigned bits = next_digit(&s);
+    uint32_t *bin = s.part[p].bin;
 
-    memset(r->bin, 0, BINS * sizeof *r->bin);
-    for (size_t i = 0; i < n; i++) {
-        uint32_t m = magnitude(v[i]);
+    memset(bin, 0, BINS * sizeof *bin);
+    for (size_t i = first; i < end; i++) {
+        const uint32_t digit =
+            (magnitude(s.v[i]) >> (s.shift - bits)) - (s.prefix << bits);
 
-        if (m >> LOWER == upper) r->bin[m & ((1 << LOWER) - 1)]++;
+        if (digit >> bits == 0) bin[digit]++;
     }
-    return upper << LOWER | descend(r->bin, equals);
+}
+
+/* Extends the prefix by a digit, and returns how many values have it. */
+static size_t refine(selection *s)
+{
+    enum { GROUP = 64 }; /* bins that are passed over at a time */
+
+    const unsigned bits = next_digit(s);
+    size_t count, digit = (size_t)1 << bits;
+
+    tally_share_parts(s->n, s->parts, count_digits, s);
+    for (size_t width = GROUP; width > 0;) {
+        uint32_t of_part[MAX_PARTS];
+
+        count = 0;
+        for (size_t p = 0; p < s->parts; p++) {
+            uint32_t sum = 0;
+
+            for (size_t b = digit - width; b < digit; b++)
+                sum += s->part[p].bin[b];
+            count += of_part[p] = sum;
+        }
+        if (count >= s->wanted) {
+            width /= GROUP;
+            continue;
+        }
+        for (size_t p = 0; p < s->parts; p++)
+            s->part[p].above += of_part[p];
+        s->wanted -= count;
+        digit -= width;
+    }
+    for (size_t p = 0; p < s->parts; p++)
+        s->part[p].equal = s->part[p].bin[digit - 1];
+    s->prefix = s->prefix << bits | (uint32_t)(digit - 1);
+    s->shift -= bits;
+    return count;
+}
+
+/* Most runs of values have no entry, which vector code can tell. */
+static void list_entries(const void *context, size_t p, size_t first, size_t end)
+{
+    enum { RUN = 16 };
+
+    const selection s = *(const selection *)context;
+    const uint32_t least = s.prefix << s.shift;
+    size_t at = s.part[p].first, equal = s.part[p].equal;
+
+    for (; first < end; first += RUN) {
+        const size_t n = tally_min(end - first, RUN);
+        uint32_t passing = 0;
+
+        for (uint32_t i = 0; i < n; i++)
+            passing |= (uint32_t)(magnitude(s.v[first + i]) >= least) << i;
+        for (; passing; passing &= passing - 1) {
+            const size_t i = first + (size_t)__builtin_ctz(passing);
+            const bool has_prefix = magnitude(s.v[i]) >> s.shift == s.prefix;
+
+            if (has_prefix && equal == 0) continue;
+            equal -= has_prefix;
+            if (s.value) s.value[at] = s.v[i];
+            s.index[at++] = i;
+        }
+    }
+}
+
+/* s->index <- at most `limit` ascending indices, among which are those of the c greatest.
+ * Returns their number. */
+static size_t select_at_most(selection *s, size_t c, size_t limit)
+{
+    size_t equal, listed = 0;
+
+    do
+        equal = refine(s);
+    while (c - s->wanted + equal > limit && s->shift > 0);
+    if (s->shift == 0) equal = s->wanted;
+    for (part *p = s->part; p < s->part + s->parts; p++) {
+        p->first = listed;
+        p->equal = tally_min(p->equal, equal);
+        equal -= p->equal;
+        listed += p->above + p->equal;
+    }
+    tally_share_parts(s->n, s->parts, list_entries, s);
+    return listed;
+}
+
+/* Returns the ascending indices of the c greatest. */
+static const size_t *select_greatest(const workspace *w, const tally_real *v, size_t n,
+                                     size_t c)
+{
+    selection s = {v,
+                   n,
+                   tally_min(count_parts(n), w->parts),
+                   w->part,
+                   0,
+                   MAGNITUDE_BITS,
+                   c,
+                   w->candidate,
+                   w->value};
+
+    for (size_t p = 0; p < s.parts; p++)
+        s.part[p].above = 0;
+    const size_t candidates = select_at_most(&s, c, max_candidates(c, n));
+
+    if (candidates == c) return w->candidate;
+    s = (selection){w->value, candidates, 1,        w->part,
+                    s.prefix, s.shift,    s.wanted, w->chosen};
+    s.part->above = c - s.wanted;
+    select_at_most(&s, c, c);
+    for (size_t j = 0; j < c; j++)
+        w->chosen[j] = w->candidate[w->chosen[j]];
+    return w->chosen;
 }
 
 static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
                            void *bytes, size_t *size)
 {
-    room *r = k->inner;
-    size_t c = kept_of(k, piece.count), taken = 0, equals;
-    uint32_t cut = find_cut(r, v, piece.count, c, &equals);
+    const size_t n = piece.count, c = kept_of(k, n);
 
-    for (size_t i = 0; i < piece.count; i++) {
-        uint32_t m = magnitude(v[i]);
-
-        if (m < cut || (m == cut && equals == 0)) continue;
-        if (m == cut) equals--;
-        r->index[taken++] = i;
-    }
-    tally_sparse_write(v, r->index, c, piece.count, bytes);
-    *size = bound(k, piece.count);
+    tally_sparse_write(v, select_greatest(k->inner, v, n, c), c, n, bytes);
+    *size = bound(k, n);
     return TALLY_OK;
 }
 

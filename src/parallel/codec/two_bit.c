@@ -37,45 +37,54 @@ static double distortion(const tally_codec *k, size_t count)
     return 1;
 }
 
+static tally_status encode_chunk(const tally_coding *c, size_t at, size_t n)
+{
+    const tally_real t = (tally_real)((const codec_two_bit *)c->k->options)->threshold;
+    const tally_real *v = c->from;
+    unsigned char *to = c->to;
+    uint16_t code[TALLY_CHUNK];
+
+    for (size_t i = 0; i < n; i++)
+        code[i] = (uint16_t)(UP * (v[at + i] >= t) + DOWN * (v[at + i] <= -t));
+    tally_pack_codes(code, n, BITS, to + tally_packed_bytes(at, BITS));
+    return TALLY_OK;
+}
+
 static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
                            void *bytes, size_t *size)
 {
-    const tally_real t = (tally_real)((const codec_two_bit *)k->options)->threshold;
-    unsigned char *to = bytes;
+    const tally_coding c = {k, piece, v, bytes};
+
+    *size = bound(k, piece.count);
+    return tally_codec_each(&c, TALLY_CHUNK, encode_chunk);
+}
+
+static tally_status decode_chunk(const tally_coding *c, size_t at, size_t n)
+{
+    const tally_real t = (tally_real)((const codec_two_bit *)c->k->options)->threshold;
+    const unsigned char *from = c->from;
+    tally_real *v = c->to;
     uint16_t code[TALLY_CHUNK];
 
-    for (size_t at = 0; at < piece.count; at += TALLY_CHUNK) {
-        size_t n = tally_codec_run(at, piece.count - at, TALLY_CHUNK);
-
-        for (size_t i = 0; i < n; i++)
-            code[i] = (uint16_t)(UP * (v[at + i] >= t) + DOWN * (v[at + i] <= -t));
-        tally_pack_codes(code, n, BITS, to + tally_packed_bytes(at, BITS));
-    }
-    *size = bound(k, piece.count);
+    tally_unpack_codes(from + tally_packed_bytes(at, BITS), n, BITS, code);
+    size_t bad = tally_code_beyond(code, n, DOWN);
+    if (bad < n)
+        return TALLY_FAIL(FORMAT,
+                          "compressor two_bit: value %zu has code 3, expected 0 to 2",
+                          at + bad);
+    for (size_t i = 0; i < n; i++)
+        v[at + i] = code[i] == UP ? t : code[i] == DOWN ? -t : 0;
     return TALLY_OK;
 }
 
 static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
                            size_t size, tally_real *v)
 {
-    const tally_real t = (tally_real)((const codec_two_bit *)k->options)->threshold;
-    const unsigned char *from = bytes;
-    uint16_t code[TALLY_CHUNK];
+    const tally_coding c = {k, piece, bytes, v};
 
     (void)size;
-    for (size_t at = 0; at < piece.count; at += TALLY_CHUNK) {
-        size_t n = tally_codec_run(at, piece.count - at, TALLY_CHUNK);
-
-        tally_unpack_codes(from + tally_packed_bytes(at, BITS), n, BITS, code);
-        size_t bad = tally_code_beyond(code, n, DOWN);
-        if (bad < n)
-            return TALLY_FAIL(
-                FORMAT, "compressor two_bit: value %zu has code 3, expected 0 to 2",
-                at + bad);
-        for (size_t i = 0; i < n; i++)
-            v[at + i] = code[i] == UP ? t : code[i] == DOWN ? -t : 0;
-    }
-    return tally_codec_check_padding(k, from, piece.count, BITS);
+    TALLY_TRY(tally_codec_each(&c, TALLY_CHUNK, decode_chunk));
+    return tally_codec_check_padding(k, bytes, piece.count, BITS);
 }
 
 const tally_codec_ops tally_codec_two_bit = {

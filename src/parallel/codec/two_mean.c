@@ -66,42 +66,52 @@ static void means(const tally_real *v, size_t n, float mean[2])
     mean[1] = negative < n ? (float)(above / (double)(n - negative)) : 0;
 }
 
+static tally_status write_means(const tally_coding *c, size_t at, size_t n)
+{
+    float *mean = (void *)((uint64_t *)c->to + tally_bits_words(c->piece.count));
+
+    means((const tally_real *)c->from + at, n, mean + 2 * (at / block_of(c->k)));
+    return TALLY_OK;
+}
+
 static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
                            void *bytes, size_t *size)
 {
-    uint64_t *bits = bytes;
-    size_t block = block_of(k);
-    float *mean = (float *)(bits + tally_bits_words(piece.count));
+    const tally_coding c = {k, piece, v, bytes};
 
-    tally_bits_pack(v, (tally_span){0, piece.count}, bits);
-    tally_bits_trim(bits, piece.count);
-    for (size_t at = 0; at < piece.count; at += block, mean += 2)
-        means(v + at, piece.count - at < block ? piece.count - at : block, mean);
     *size = bound(k, piece.count);
+    tally_bits_pack(v, (tally_span){0, piece.count}, bytes);
+    tally_bits_trim(bytes, piece.count);
+    return tally_codec_each(&c, block_of(k), write_means);
+}
+
+static tally_status decode_block(const tally_coding *c, size_t at, size_t n)
+{
+    const uint64_t *bits = c->from;
+    const size_t block = at / block_of(c->k);
+    const float *mean =
+        (const float *)(bits + tally_bits_words(c->piece.count)) + 2 * block;
+    tally_real *v = c->to;
+
+    TALLY_TRY(tally_codec_check_scale(c->k, block, -(double)mean[0]));
+    TALLY_TRY(tally_codec_check_scale(c->k, block, (double)mean[1]));
+    for (size_t i = at; i < at + n; i++)
+        v[i] = (tally_real)(bits[i / 64] >> i % 64 & 1 ? mean[0] : mean[1]);
     return TALLY_OK;
 }
 
 static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
                            size_t size, tally_real *v)
 {
-    const uint64_t *bits = bytes;
-    size_t words = tally_bits_words(piece.count), block = block_of(k);
-    const float *mean = (const float *)(bits + words);
+    const tally_coding c = {k, piece, bytes, v};
 
     (void)size;
-    if (piece.count % 64 && bits[words - 1] >> piece.count % 64)
+    if (piece.count % 64 &&
+        ((const uint64_t *)bytes)[piece.count / 64] >> piece.count % 64)
         return TALLY_FAIL(FORMAT,
                           "compressor two_mean: bits are set beyond the %zu values",
                           piece.count);
-    for (size_t at = 0, b = 0; at < piece.count; at += block, b++, mean += 2) {
-        size_t end = piece.count - at < block ? piece.count : at + block;
-
-        TALLY_TRY(tally_codec_check_scale(k, b, -(double)mean[0]));
-        TALLY_TRY(tally_codec_check_scale(k, b, (double)mean[1]));
-        for (size_t i = at; i < end; i++)
-            v[i] = (tally_real)(bits[i / 64] >> i % 64 & 1 ? mean[0] : mean[1]);
-    }
-    return TALLY_OK;
+    return tally_codec_each(&c, block_of(k), decode_block);
 }
 
 const tally_codec_ops tally_codec_two_mean = {

@@ -10,14 +10,18 @@
  *     shm         none, on one node; ring elsewhere, and on simulated nodes.  Short
  *                 vectors that lie in shared memory are summed there: in_place.c
  *     hier        2 (k-1)/k of g a node     2 (k-1)       k nodes; inside a node, more
- *     auto        by a table of place, ranks and bytes: src/comm/collective/choice.c
+ *     one_hop     all of g, n-1 times        n-1, at once
+ *     direct      2 (n-1)/n of g             2 (n-1), in two hops
+ *     butterfly   these two, or a few levels, by the links: comm/collective/butterfly
+ *     auto        shm on one node, else butterfly
  *
- * Every rank gets the same bits.  The order of the sum depends on the algorithm, the
- * number of ranks and the plan, that of `hier` on who shares a node; `shm` adds in rank
- * order, and `ordered` is the exchange that does so everywhere. */
+ * Every rank gets the same bits.  one_hop, direct and butterfly add in one order, whatever
+ * the links and the plan.  The order of ring and halving depends on the plan, that of `hier`
+ * on who shares a node; `shm` adds in rank order, and `ordered` is the exchange that does
+ * so everywhere. */
 
 #include "comm/collective/in_place.h"
-#include "comm/transport/virtual/process_ring.h"
+#include "comm/collective/sum.h"
 #include "parallel/exchange/exchange.h"
 
 #include <stdlib.h>
@@ -28,21 +32,24 @@ typedef struct allreduce {
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, allreduce, algorithm, "auto",
-                 "auto|native|ring|halving|tree|shm|hier",
-                 "all-reduce algorithm; native: that of MPI; auto: chosen by size "
-                 "and topology"),
+                 "auto|native|ring|halving|tree|shm|hier|one_hop|direct|butterfly",
+                 "all-reduce algorithm; native: that of MPI; auto: shm on one node, "
+                 "else butterfly, which adapts to latency, bandwidth and size"),
     TALLY_END,
 };
 
-/* What sums spans of `count` values. */
-static tally_sum_algorithm algorithm_of(const tally_exchange *x, size_t count)
+static tally_sum_choice choice_of(const tally_exchange *x)
 {
-    const allreduce *o = x->options;
     static const tally_sum_algorithm algorithms[] = {
         TALLY_SUM_AUTO, TALLY_SUM_NATIVE, TALLY_SUM_RING, TALLY_SUM_HALVING,
         TALLY_SUM_TREE, TALLY_SUM_SHM,    TALLY_SUM_HIER};
+    static const butterfly_family families[] = {BUTTERFLY_ONE_HOP, BUTTERFLY_DIRECT,
+                                                BUTTERFLY_ANY};
+    const int word = ((const allreduce *)x->options)->algorithm;
+    const int first_family = sizeof algorithms / sizeof *algorithms;
 
-    return tally_sum_resolve(x->comm, algorithms[o->algorithm], count);
+    if (word < first_family) return (tally_sum_choice){algorithms[word]};
+    return (tally_sum_choice){TALLY_SUM_AUTO, true, families[word - first_family]};
 }
 
 /* What is summed where it lies, or span by span. */
@@ -54,19 +61,29 @@ typedef struct sums {
 static bool sums_in_place(const tally_exchange *x)
 {
     size_t length = x->layout->length;
+    const tally_sum_choice choice = choice_of(x);
 
-    return x->in_place && algorithm_of(x, length) == TALLY_SUM_SHM &&
+    return x->in_place && !choice.is_butterfly &&
+           tally_sum_resolve(x->comm, choice.algorithm, length) == TALLY_SUM_SHM &&
            tally_in_place_works(x->comm, length);
 }
 
+/* The first buckets that fill the budget have workspaces, which the others share in turn. */
 static tally_status open_spans(tally_exchange *x, sums *s)
 {
-    for (size_t k = 0; k < x->plan_count; k++) {
-        size_t count = x->plan[k].count;
+    const tally_network net = tally_network_of(x->comm);
+    const size_t budget = butterfly_workspace_budget(&net) / sizeof(tally_real);
+    tally_sum_choice choice = choice_of(x);
+    size_t workspaces = 0;
 
+    for (size_t k = 0; k < x->plan_count; k++) {
+        if (k < 2 || x->plan[k].first < budget)
+            workspaces++;
+        else
+            choice.earlier = &s->spans[k - workspaces];
         TALLY_TRY(
-            tally_exchange_open_sum(x, &s->spans[k], k, algorithm_of(x, count), count));
-        if (x->for_first) tally_process_ring_leader_only(&s->spans[k]);
+            tally_exchange_open_sum(x, &s->spans[k], k, choice, x->plan[k].count));
+        if (x->for_first) tally_sum_leader_only(&s->spans[k]);
     }
     return TALLY_OK;
 }
@@ -127,11 +144,15 @@ static tally_span part(const tally_exchange *x, size_t k, tally_span left,
 
 static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill)
 {
+    const sums *s = x->inner;
     size_t count = x->plan[k].count;
     tally_billed of = {bill, x->plan[k], NULL};
 
     (void)step;
-    tally_sum_tell(x->comm, algorithm_of(x, count), count, tally_bill_values, &of);
+    if (s->in_place)
+        tally_sum_tell(x->comm, TALLY_SUM_SHM, count, tally_bill_values, &of);
+    else
+        tally_sum_tell_open(&s->spans[k], count, tally_bill_values, &of);
 }
 
 static void close(tally_exchange *x)
@@ -155,6 +176,9 @@ const tally_exchange_ops tally_exchange_allreduce = {
     .bytes =
         "ring, halving   2 (n - 1) / n 4 d, in whole values; halving: n = 2^k\n"
         "tree            4 d to each child, and once to the parent\n"
+        "direct          2 (n - 1) / n 4 d\n"
+        "one_hop         (n - 1) 4 d\n"
+        "butterfly       between those two, as the links suggest\n"
         "native, shm     modelled as ring\n"
         "hier            a ring within each of k nodes of m ranks, then a ring between\n"
         "                nodes on 1 / m of the values",

@@ -5,7 +5,9 @@
 #include "base/declaration.h"
 #include "base/option.h"
 #include "base/text.h"
+#include "comm/measurement.h"
 #include "kernels/bits/bits.h"
+#include "kernels/vector/arrays.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -46,6 +48,7 @@ static void check_plan(const tally_exchange *x)
 tally_status tally_exchange_open_with(tally_exchange *x, const tally_exchange_ops *ops)
 {
     check_plan(x);
+    TALLY_TRY(tally_network_measure(x->comm));
     x->ops = ops;
     x->channel = TALLY_EXCHANGE;
     /* One with optional state opens the slots that its options use. */
@@ -81,9 +84,10 @@ tally_status tally_exchange_open(tally_exchange *x, const char *spec, tally_comm
 }
 
 tally_status tally_exchange_open_sum(tally_exchange *x, tally_sum *sum, size_t number,
-                                     tally_sum_algorithm algorithm, size_t count)
+                                     tally_sum_choice choice, size_t count)
 {
-    TALLY_TRY(tally_sum_open(sum, x->comm, x->channel, (int)number, algorithm, count));
+    choice.buckets = x->plan_count;
+    TALLY_TRY(tally_sum_open_as(sum, x->comm, x->channel, (int)number, &choice, count));
     if (sum->algorithm == TALLY_SUM_NATIVE || sum->algorithm == TALLY_SUM_SHM)
         x->certainty = TALLY_MODELLED;
     return TALLY_OK;
@@ -167,7 +171,7 @@ void tally_view_numbers(tally_view view, tally_span s, tally_real *v)
     if (view.bits)
         tally_bits_expand(view.bits, view.mask, s, view.scale, v);
     else if (view.values != v)
-        memcpy(v + s.first, view.values + s.first, s.count * sizeof *v);
+        tally_vector_copy(view.values + s.first, s.count, v + s.first);
 }
 
 tally_status tally_exchange_room(tally_exchange *x, tally_real **v)
@@ -188,7 +192,7 @@ tally_status tally_exchange_all(tally_exchange *x, uint64_t step, tally_real *v)
 
     TALLY_TRY(tally_exchange_room(x, &at));
     if (at)
-        memcpy(at, v, x->layout->length * sizeof *v);
+        tally_vector_copy(v, x->layout->length, at);
     else
         at = v;
     for (size_t k = 0; k < x->plan_count; k++)

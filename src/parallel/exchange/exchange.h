@@ -5,6 +5,8 @@
 
 #include "tally/exchange.h"
 
+#include "comm/collective/sum.h"
+
 #define EXCHANGE(name) extern const tally_exchange_ops tally_exchange_##name;
 #include "parallel/exchange/list.def"
 #undef EXCHANGE
@@ -16,11 +18,7 @@ tally_status tally_exchange_open_with(tally_exchange *x, const tally_exchange_op
 /* Opens an all-reduce of `count` values on the exchange's channel, and notes in
  * x->certainty if its bytes can only be modelled.  Collective. */
 tally_status tally_exchange_open_sum(tally_exchange *x, tally_sum *sum, size_t number,
-                                     tally_sum_algorithm algorithm, size_t count);
-
-/* tally_exchange_ops.wire of a reduce-scatter and an all-gather of numbers. */
-void tally_exchange_wire_sharded(const tally_exchange *x, size_t k, uint64_t step,
-                                 tally_bill *bill);
+                                     tally_sum_choice choice, size_t count);
 
 void tally_entry_add(tally_entry *e, const tally_entry *more);
 

@@ -47,6 +47,7 @@
 
 #include "base/scalar.h"
 #include "comm/collective/in_order.h"
+#include "kernels/vector/arrays.h"
 #include "parallel/aggregate/aggregate.h"
 #include "parallel/codec/memory.h"
 
@@ -106,8 +107,13 @@ static void add_memory(const tally_exchange *x, const gather_bucket *p)
     const double decay = ((const gather *)x->options)->decay;
 
     if (!o->error || p->up_codec == &o->plain) return;
-    for (size_t i = 0, c = p->s.first; o->velocity && i < p->s.count; i++, c++)
-        p->v[i] = o->velocity[c] = beta * o->velocity[c] + p->v[i];
+    if (o->velocity) {
+        tally_real *u = o->velocity + p->s.first;
+
+        tally_vector_scale(beta, u, p->s.count, u);
+        tally_vector_add(1, p->v, p->s.count, u);
+        tally_vector_copy(u, p->s.count, p->v);
+    }
     tally_memory_add(o->error + p->s.first, isnan(decay) ? p->rate : p->rate / decay,
                      p->s.count, p->v);
 }
@@ -210,8 +216,8 @@ static tally_status read_row(gather_bucket *p, tally_span part, int r)
     if (status)
         return tally_fail(status, __FILE__, __LINE__, __func__,
                           "message from rank %d: %s", r, tally_error_sentence());
-    for (size_t i = 0; i < part.count; i++)
-        row[i] *= (tally_real)x->comm->size;
+    if (x->comm->size > 1)
+        tally_vector_scale((tally_real)x->comm->size, row, part.count, row);
     return TALLY_OK;
 }
 

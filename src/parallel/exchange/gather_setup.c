@@ -3,6 +3,7 @@
 
 #include "base/declaration.h"
 #include "base/scalar.h"
+#include "comm/collective/relay.h"
 #include "parallel/exchange/gather.h"
 
 #include <stdlib.h>
@@ -49,8 +50,23 @@ static void bill_message(const tally_billed *of, const tally_codec *k, int q,
                    (tally_bytes){part.count * sizeof(tally_real), bytes, bytes});
 }
 
+/* The messages that are the same for all receivers: a rank's own, and those that it relays. */
+static void bill_shared(const tally_billed *of, const tally_codec *k, int form,
+                        int rank, const tally_nodes *relays)
+{
+    const tally_exchange *x = of->owner;
+    const size_t count = of->span.count;
+
+    for (int origin = 0; origin < x->comm->size; origin++)
+        for (int q = 0; (relays || origin == rank) && q < x->comm->size; q++)
+            if (tally_relay_sends(relays, origin, rank, q))
+                bill_message(of, k, q,
+                             form == ALL ? (tally_span){0, count}
+                                         : shard(x, origin, count));
+}
+
 static void bill_messages(const tally_exchange *x, int form, int rank, bool warm,
-                          tally_billed *of)
+                          const tally_nodes *relays, tally_billed *of)
 {
     const gather_state *o = x->inner;
     const tally_aggregate *a = &x->aggregator;
@@ -58,15 +74,9 @@ static void bill_messages(const tally_exchange *x, int form, int rank, bool warm
     const tally_codec *back = warm ? &o->plain : &o->back;
     size_t count = of->span.count;
 
-    for (int q = 0; q < x->comm->size; q++) {
-        if (q == rank) continue;
-        if (form == ALL) {
-            bill_message(of, up, q, (tally_span){0, count});
-        } else {
-            bill_message(of, up, q, shard(x, q, count));
-            bill_message(of, back, q, shard(x, rank, count));
-        }
-    }
+    for (int q = 0; form == SHARDED && q < x->comm->size; q++)
+        if (q != rank) bill_message(of, up, q, shard(x, q, count));
+    bill_shared(of, form == ALL ? up : back, form, rank, relays);
     if (form != SHARDED || !a->ops->sums) return;
     tally_sums sums = a->ops->sums(a);
 
@@ -77,13 +87,15 @@ static void bill_messages(const tally_exchange *x, int form, int rank, bool warm
 void gather_wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill)
 {
     const gather_state *o = x->inner;
+    const gather_bucket *p = &o->buckets[k];
     tally_billed of = {bill, x->plan[k], x};
     size_t values = summed_values(x, of.span.count);
 
     if (o->form != SUM)
-        bill_messages(x, o->form, x->comm->rank, step < x->settled, &of);
+        bill_messages(x, o->form, x->comm->rank, step < x->settled,
+                      tally_alltoall_relays(o->form == ALL ? &p->up : &p->back), &of);
     else
-        tally_sum_tell(x->comm, o->buckets[k].sum.algorithm, values, bill_sum, &of);
+        tally_sum_tell_open(&p->sum, values, bill_sum, &of);
 }
 
 /* What rank 0 sends in a form, after the warm-up. */
@@ -92,7 +104,7 @@ static uint64_t bytes_in(const tally_exchange *x, int form)
     tally_bill bill = {.comm = x->comm, .layout = x->layout, .times = 1};
 
     for (size_t k = 0; k < x->plan_count; k++)
-        bill_messages(x, form, 0, false, &(tally_billed){&bill, x->plan[k], x});
+        bill_messages(x, form, 0, false, NULL, &(tally_billed){&bill, x->plan[k], x});
     return bill.sum[TALLY_NEAR].sent + bill.sum[TALLY_AWAY].sent;
 }
 
@@ -101,7 +113,8 @@ static bool takes_mean(const tally_exchange *x)
     return tally_provides(&x->aggregator.ops->about, NULL, "plain_mean");
 }
 
-/* The same choice on every rank: what rank 0 would send decides. */
+/* The same choice on every rank: what rank 0 would send decides.  The forms compress
+ * different pieces, and so give different results: the links must not decide. */
 static int choose_form(const tally_exchange *x)
 {
     const gather *g = x->options;
@@ -196,14 +209,20 @@ static tally_status open_transport(tally_exchange *x, size_t k)
     int number = (int)k, back = (int)(x->plan_count + k);
 
     if (o->form == SUM)
-        return tally_exchange_open_sum(x, &p->sum, k, TALLY_SUM_AUTO,
-                                       summed_values(x, count));
-    TALLY_TRY(tally_alltoall_open(&p->up, x->comm, x->channel, number,
-                                  most_bytes(x, &o->codec, mine(x, count).count)));
+        return tally_exchange_open_sum(
+            x, &p->sum, k, (tally_sum_choice){TALLY_SUM_AUTO}, summed_values(x, count));
+    const size_t shared = o->form == ALL ? tally_codec_bound(&o->codec, count)
+                                         : tally_codec_bound(&o->back, longest);
+    const tally_nodes *relays = tally_relay_groups(x->comm, shared, x->plan_count);
+
+    TALLY_TRY(
+        tally_alltoall_open_relayed(&p->up, x->comm, x->channel, number,
+                                    most_bytes(x, &o->codec, mine(x, count).count),
+                                    o->form == ALL ? relays : NULL));
     p->up.context = p;
     if (o->form == ALL) return TALLY_OK;
-    return tally_alltoall_open(&p->back, x->comm, x->channel, back,
-                               most_bytes(x, &o->back, longest));
+    return tally_alltoall_open_relayed(&p->back, x->comm, x->channel, back,
+                                       most_bytes(x, &o->back, longest), relays);
 }
 
 static tally_status open_bucket(tally_exchange *x, size_t k)

@@ -86,16 +86,6 @@ void tally_bill_values(void *context, int to, tally_span about, uint64_t bytes)
     tally_bill_add(of->bill, to, about, (tally_bytes){bytes, bytes, bytes});
 }
 
-void tally_exchange_wire_sharded(const tally_exchange *x, size_t k, uint64_t step,
-                                 tally_bill *bill)
-{
-    tally_billed of = {bill, x->plan[k], NULL};
-
-    (void)step;
-    tally_sharded_tell(tally_group_all(x->comm), of.span.count, sizeof(tally_real),
-                       sizeof(tally_real), tally_bill_values, &of);
-}
-
 /* ---- ledgers ---- */
 
 /* What span k sends in steps [from, to). */

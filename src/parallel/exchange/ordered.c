@@ -7,8 +7,10 @@
  * alone: the same bits on self, sim and mpi, whatever the plan.
  *
  * Sent: 2(n-1)/n of the vector, as a ring; n-1 messages each way at once, so it suits
- * few ranks or checks, not a thousand. */
+ * few ranks or checks, not a thousand.  If one hop is faster, each rank gets all vectors
+ * and adds them itself. */
 
+#include "comm/collective/cost.h"
 #include "comm/collective/in_order.h"
 #include "parallel/exchange/exchange.h"
 
@@ -20,10 +22,13 @@ static tally_status open(tally_exchange *x)
 
     if (!sums) return TALLY_FAIL(MEMORY, "no memory for %zu sums", x->plan_count);
     x->inner = sums;
-    for (size_t k = 0; k < x->plan_count; k++)
-        TALLY_TRY(tally_sharded_open(&sums[k], x->comm, x->channel, (int)k,
-                                     sizeof(tally_real), sizeof(tally_real),
-                                     x->plan[k].count, tally_add_in_order, x->comm));
+    for (size_t k = 0; k < x->plan_count; k++) {
+        const size_t count = x->plan[k].count, unit = sizeof(tally_real);
+
+        TALLY_TRY(tally_sharded_open_among(
+            &sums[k], x->comm, tally_group_for(x->comm, count * unit, x->plan_count),
+            x->channel, (int)k, unit, unit, count, tally_add_in_order, x->comm));
+    }
     return TALLY_OK;
 }
 
@@ -46,6 +51,16 @@ static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
     return TALLY_OK;
 }
 
+static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill)
+{
+    const tally_sharded *sums = x->inner;
+    tally_billed of = {bill, x->plan[k], NULL};
+
+    (void)step;
+    tally_sharded_tell(sums[k].group, of.span.count, sizeof(tally_real),
+                       sizeof(tally_real), tally_bill_values, &of);
+}
+
 static void close(tally_exchange *x)
 {
     tally_sharded *sums = x->inner;
@@ -60,11 +75,12 @@ const tally_exchange_ops tally_exchange_ordered = {
               .brief =
                   "full-precision sum in rank order: the same bits on any transport", .paper = ""},
     .bytes =
-        "4 (d - s) + 4 (n - 1) s, s = values of the rank's shard, ceil(d / n) at most",
+        "4 (d - s) + 4 (n - 1) s, s = values of the rank's shard, ceil(d / n) at most;\n"
+        "4 (n - 1) d where one hop is faster",
     .form = TALLY_NUMBERS,
     .open = open,
     .start = start,
     .finish = finish,
-    .wire = tally_exchange_wire_sharded,
+    .wire = wire,
     .close = close,
 };

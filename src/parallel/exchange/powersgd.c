@@ -26,6 +26,7 @@
 
 #include "kernels/gemm/gemm.h"
 #include "kernels/random/random.h"
+#include "kernels/vector/ranges.h"
 #include "parallel/codec/memory.h"
 #include "parallel/exchange/exchange.h"
 
@@ -155,6 +156,7 @@ static void revive(const tally_exchange *x, uint64_t step, const part *m)
 
 static tally_status open(tally_exchange *x)
 {
+    const tally_sum_choice choice = {TALLY_SUM_AUTO};
     factors *f = calloc(1, sizeof *f + x->layout->count * sizeof *f->parts);
 
     x->inner = f;
@@ -165,8 +167,8 @@ static tally_status open(tally_exchange *x)
         return TALLY_FAIL(MEMORY, "no memory for factors of %zu values", f->p_length);
     TALLY_TRY(tally_state_resize(&x->state, FACTORS, f->q_length));
     draw(x, 0, x->state.at[FACTORS], f->q_length);
-    TALLY_TRY(tally_exchange_open_sum(x, &f->p_sum, 0, TALLY_SUM_AUTO, f->p_length));
-    return tally_exchange_open_sum(x, &f->q_sum, 1, TALLY_SUM_AUTO, f->q_length);
+    TALLY_TRY(tally_exchange_open_sum(x, &f->p_sum, 0, choice, f->p_length));
+    return tally_exchange_open_sum(x, &f->q_sum, 1, choice, f->q_length);
 }
 
 /* ---- one step ---- */
@@ -241,6 +243,23 @@ static tally_status sum_second_factors(tally_exchange *x)
     return tally_sum_wait(&f->q_sum);
 }
 
+typedef struct residual {
+    tally_real *e, *v; /* e holds the approximation */
+    tally_real rate, share;
+} residual;
+
+static void keep_residual(const void *context, size_t first, size_t end)
+{
+    const residual r = *(const residual *)context;
+
+    for (size_t i = first; i < end; i++) {
+        tally_real a = r.e[i];
+
+        r.e[i] = r.rate * (r.v[i] - r.share * a);
+        r.v[i] = a;
+    }
+}
+
 /* e first holds a, then what a left out. */
 static void take_apart(tally_exchange *x, const part *m)
 {
@@ -252,12 +271,8 @@ static void take_apart(tally_exchange *x, const part *m)
 
     tally_gemm_nt((tally_product){m->rows, m->columns, m->rank}, f->p + m->p, q + m->q,
                   false, e);
-    for (size_t i = 0; i < m->rows * m->columns; i++) {
-        tally_real a = e[i];
-
-        e[i] = rate * (v[i] - share * a);
-        v[i] = a;
-    }
+    tally_share_range(m->rows * m->columns, 1, keep_residual,
+                      &(residual){e, v, rate, share});
 }
 
 static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
@@ -338,8 +353,8 @@ static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *b
     tally_billed of = {bill, x->plan[k], x};
 
     (void)step;
-    tally_sum_tell(x->comm, f->p_sum.algorithm, f->p_length, bill_first, &of);
-    tally_sum_tell(x->comm, f->q_sum.algorithm, f->q_length, bill_second, &of);
+    tally_sum_tell_open(&f->p_sum, f->p_length, bill_first, &of);
+    tally_sum_tell_open(&f->q_sum, f->q_length, bill_second, &of);
 }
 
 static void close(tally_exchange *x)

@@ -18,6 +18,8 @@
  *               (k-1)/k bytes for k nodes, where sharded has 16 w m (k-1)/k with m
  *               ranks in a node.  Counts are whole numbers: the verdict is the same as
  *               that of the other forms, bit for bit
+ *     all       every rank counts all, in one hop: 8 w (n-1) bytes
+ *     auto      sharded, all, or hier over sites, nodes or blocks of ranks: vote_route.c
  *
  * Bernstein, Zhao, Azizzadenesheli, Anandkumar, signSGD with Majority Vote is
  * Communication Efficient and Fault Tolerant, 2018, arXiv:1810.05291.  Departures:
@@ -39,10 +41,11 @@
 
 #include "base/allocation.h"
 #include "base/scalar.h"
-#include "comm/nodes.h"
 #include "kernels/bits/bits.h"
 #include "kernels/random/random.h"
+#include "kernels/vector/ranges.h"
 #include "parallel/exchange/exchange.h"
+#include "parallel/exchange/vote_route.h"
 #include "parallel/exchange/vote_terms.h"
 
 #include <stdlib.h>
@@ -53,9 +56,11 @@ typedef struct vote {
     tally_sizes weights;
 } vote;
 
-enum { SHARDED, SERVER, HIER };
+enum { SHARDED, SERVER, HIER, ALL, AUTO_FORM };
 
 static const uint64_t WEIGHT_MOST = UINT64_C(1) << 31; /* two of it fit a count */
+
+enum { COIN_COST = 32 }; /* of a word of coins, in values of an elementwise loop */
 
 enum { ZERO_COIN, ZERO_PLUS, ZERO_MINUS, ZERO_SKIP };
 
@@ -63,8 +68,8 @@ enum { TIE_COIN, TIE_PLUS, TIE_PREVIOUS, TIE_ZERO };
 
 static const tally_option options[] = {
     TALLY_OPTION(
-        CHOICE, vote, form, "sharded", "sharded|server|hier",
-        "where votes are counted: one shard per rank, on rank 0, or per node first"),
+        CHOICE, vote, form, "auto", "sharded|server|hier|all|auto",
+        "where votes are counted: one shard per rank, on rank 0, per node first, or on every rank; auto: by the links"),
     TALLY_OPTION(CHOICE, vote, zero, "coin", "coin|plus|minus|skip",
                  "how a value of exactly zero votes; coin: a random sign"),
     TALLY_OPTION(CHOICE, vote, tie, "coin", "coin|plus|previous|zero",
@@ -98,13 +103,14 @@ typedef struct polls {
     tally_arena arena; /* holds all that is owned here and by the boxes */
     uint64_t *bits;    /* owned: this rank's ballot on every coordinate */
     uint64_t *mask; /* owned: which of them have a sign; NULL: zero is +1, bits clear */
-    uint64_t *verdict; /* the state's */
-    uint64_t *live;    /* owned: set = the verdict has a sign; NULL: all have */
-    uint64_t coins;    /* the seed of this rank's coins for zeros */
-    tally_group here;  /* who sends ballots to whom */
-    tally_group there; /* hier: who sends counts to whom; size 0: not this rank */
-    uint64_t all;      /* what a vote comes to at most: all weights, twice with masks */
-    size_t planes;     /* hier: bits of the count of a node */
+    uint64_t *verdict;   /* the state's */
+    uint64_t *live;      /* owned: set = the verdict has a sign; NULL: all have */
+    uint64_t coins;      /* the seed of this rank's coins for zeros */
+    tally_nodes *groups; /* owned: hier, the ranks that count together first */
+    tally_group here;    /* who sends ballots to whom */
+    tally_group there;   /* hier: who sends counts to whom; size 0: not this rank */
+    uint64_t all;  /* what a vote comes to at most: all weights, twice with masks */
+    size_t planes; /* hier: bits of the count of a node */
     size_t up_unit, down_unit; /* bytes that a word takes on its way */
     ballot_box boxes[];
 } polls;
@@ -120,20 +126,21 @@ static void offer(tally_exchange *x, size_t k, tally_view *v)
     v->mask = p->mask;
 }
 
-/* Gives the zeros of words [first, first + n) the sign that the policy says. */
-static void settle_zeros(const tally_exchange *x, uint64_t step, size_t first, size_t n)
+/* Gives the zeros of these words of a box the sign that the policy says. */
+static void settle_zeros(const void *context, size_t first, size_t end)
 {
-    const vote *o = x->options;
-    const polls *p = x->inner;
+    const ballot_box *box = context;
+    const vote *o = box->x->options;
+    const polls *p = box->x->inner;
 
-    if (o->zero == ZERO_SKIP) return;
-    for (size_t i = first; i < first + n; i++) {
+    for (size_t i = box->span.first + first; i < box->span.first + end; i++) {
         uint64_t zeros = ~p->mask[i];
 
         if (!zeros) continue;
-        p->bits[i] |= zeros & (o->zero == ZERO_MINUS
-                                   ? UINT64_MAX
-                                   : tally_random(p->coins, TALLY_FOR_ZERO, step, i));
+        p->bits[i] |=
+            zeros & (o->zero == ZERO_MINUS
+                         ? UINT64_MAX
+                         : tally_random(p->coins, TALLY_FOR_ZERO, box->step, i));
     }
 }
 
@@ -145,7 +152,7 @@ static void interleave(const tally_exchange *x, const ballot_box *box, size_t fi
     const polls *p = x->inner;
     uint64_t *to = box->up;
 
-    for (int q = 0; q < p->here.owners; q++) {
+    for (int q = 0; q == 0 || q < p->here.owners; q++) {
         tally_span s = tally_sharded_shard(q, p->here.owners, words);
 
         memcpy(to, p->bits + first + s.first, s.count * sizeof *to);
@@ -164,8 +171,9 @@ static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view
         tally_bits_pack_masked(v.values, x->plan[k], p->bits, p->mask);
     else if (v.values)
         tally_bits_pack(v.values, x->plan[k], p->bits);
-    if (p->mask) settle_zeros(x, step, first, words);
     box->step = step;
+    if (p->mask && ((const vote *)x->options)->zero != ZERO_SKIP)
+        tally_share_range(words, COIN_COST, settle_zeros, box);
     if (box->up) interleave(x, box, first, words);
     return tally_sharded_start(&box->sharded, box->up ? box->up : p->bits + first,
                                box->down ? box->down : p->verdict + first, words);
@@ -173,20 +181,26 @@ static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view
 
 /* ---- the count, at the owner ---- */
 
+typedef struct counted {
+    const ballot_box *box;
+    size_t first; /* the word of the vector at which box->minus and box->tie begin */
+} counted;
+
 /* minus: set where the ballots say so; tie: set where they balance. */
-static void settle_ties(const ballot_box *box, size_t first, size_t words,
-                        uint64_t *minus, const uint64_t *tie)
+static void settle_ties(const void *context, size_t first, size_t end)
 {
+    const counted *c = context;
+    const ballot_box *box = c->box;
     const vote *o = box->x->options;
     const polls *p = box->x->inner;
 
     if (o->tie == TIE_PLUS || o->tie == TIE_ZERO) return; /* their bits are clear */
-    for (size_t i = 0; i < words; i++) {
-        if (!tie[i]) continue;
-        minus[i] |=
-            tie[i] & (o->tie == TIE_PREVIOUS ? p->verdict[first + i]
-                                             : tally_random(box->x->seed, TALLY_FOR_TIE,
-                                                            box->step, first + i));
+    for (size_t i = first; i < end; i++) {
+        if (!box->tie[i]) continue;
+        box->minus[i] |= box->tie[i] & (o->tie == TIE_PREVIOUS
+                                            ? p->verdict[c->first + i]
+                                            : tally_random(box->x->seed, TALLY_FOR_TIE,
+                                                           box->step, c->first + i));
     }
 }
 
@@ -196,7 +210,7 @@ static void declare(const ballot_box *box, size_t first, size_t words, uint64_t 
 {
     uint64_t *minus = box->minus, *tie = box->tie;
 
-    settle_ties(box, first, words, minus, tie);
+    tally_share_range(words, COIN_COST, settle_ties, &(counted){box, first});
     if (!box->down) memcpy(result, minus, words * sizeof *minus);
     for (size_t i = 0; box->down && i < words; i++) {
         result[2 * i] = minus[i];
@@ -341,7 +355,7 @@ static tally_status add_weights(const tally_exchange *x, uint64_t *total,
                                 uint64_t *node)
 {
     const tally_sizes *weights = &((const vote *)x->options)->weights;
-    const tally_nodes *t = x->comm->topology;
+    const tally_nodes *t = ((const polls *)x->inner)->groups;
     size_t n = (size_t)x->comm->size;
 
     *total = *node = 0;
@@ -369,7 +383,7 @@ static tally_status add_weights(const tally_exchange *x, uint64_t *total,
 static tally_status seat_nodes(tally_exchange *x)
 {
     polls *p = x->inner;
-    const tally_nodes *t = x->comm->topology;
+    const tally_nodes *t = p->groups;
     int node = t->node[x->comm->rank], place = t->place[x->comm->rank];
 
     p->here = (tally_group){.ranks = t->ranks + t->first[node],
@@ -386,16 +400,33 @@ static tally_status seat_nodes(tally_exchange *x)
     return TALLY_OK;
 }
 
+static vote_route choose_route(const tally_exchange *x)
+{
+    const int form = ((const vote *)x->options)->form;
+    const polls *p = x->inner;
+    const tally_network net = tally_network_of(x->comm);
+    const size_t buckets = tally_max(x->plan_count, 1);
+
+    if (form != AUTO_FORM)
+        return (vote_route){form == ALL, form == HIER ? net.nodes : 0};
+    return vote_route_choose(
+        &net, (double)tally_bits_words(x->layout->length) / (double)buckets, p->up_unit,
+        p->down_unit, buckets);
+}
+
 static tally_status seat(tally_exchange *x)
 {
+    const vote_route route = choose_route(x);
     const vote *o = x->options;
     polls *p = x->inner;
     uint64_t node;
 
     p->here = tally_group_all(x->comm);
     if (o->form == SERVER) p->here.owners = 1;
-    if (o->form == HIER) {
+    if (route.one_hop) p->here.owners = 0;
+    if (route.groups) {
         TALLY_TRY(tally_comm_explore(x->comm));
+        TALLY_TRY(vote_route_groups(x->comm, route.groups, &p->groups));
         TALLY_TRY(seat_nodes(x));
     }
     TALLY_TRY(add_weights(x, &p->all, &node));
@@ -403,7 +434,7 @@ static tally_status seat(tally_exchange *x)
         p->all *= 2;
         node *= 2;
     }
-    p->planes = o->form == HIER ? tally_bits_planes(node) : 0;
+    p->planes = p->groups ? tally_bits_planes(node) : 0;
     return TALLY_OK;
 }
 
@@ -415,9 +446,9 @@ static tally_status open(tally_exchange *x)
 
     x->inner = p;
     if (!p) return TALLY_FAIL(MEMORY, "no memory for the vote");
-    TALLY_TRY(seat(x));
     p->up_unit = o->zero == ZERO_SKIP ? 16 : 8;
     p->down_unit = o->tie == TIE_ZERO ? 16 : 8;
+    TALLY_TRY(seat(x));
     p->bits = tally_arena_allocate(&p->arena, words, 8);
     if (o->zero != ZERO_PLUS) p->mask = tally_arena_allocate(&p->arena, words, 8);
     if (o->tie == TIE_ZERO) p->live = tally_arena_allocate(&p->arena, words, 8);
@@ -469,6 +500,7 @@ static void close(tally_exchange *x)
         tally_sharded_close(&p->boxes[k].across);
         tally_sharded_close(&p->boxes[k].sharded);
     }
+    tally_nodes_close(p->groups);
     tally_arena_free(&p->arena);
     free(p);
 }
@@ -486,6 +518,7 @@ const tally_exchange_ops tally_exchange_vote = {
         "16 with tie=zero; s = words of the rank's own shard, ceil(w / owners) at most\n"
         "form=sharded  (w - s) u + (n - 1) s v, n owners: 1/32 of an fp32 ring\n"
         "form=server   w u from each worker; (n - 1) w v from rank 0, the only owner\n"
+        "form=all      (n - 1) w u\n"
         "form=hier     (w - s) u + (m - 1) s v inside a node of m ranks, m owners;\n"
         "              8 p (s - t) + (k - 1) t v to the other k - 1 nodes, t = s / k,\n"
         "              p = bits of a node's greatest count",

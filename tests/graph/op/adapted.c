@@ -101,7 +101,7 @@ Test(adapted, matrices_have_the_gradients_of_their_definition)
     };
 
     for (size_t i = 0; i < 2 * sizeof all / sizeof *all; i++) {
-        tally_gemm_threads(i % 2 ? 3 : 1);
+        tally_gemm_threads(i % 2 ? 32 : 1);
         compare(all[i / 2], i % 2);
     }
 }

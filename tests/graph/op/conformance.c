@@ -6,6 +6,7 @@
 #include "graph/op/attend.h"
 #include "graph/op/frozen.h"
 #include "graph/op/op.h"
+#include "graph/op/rope.h"
 #include "graph/trial.h"
 #include "kernels/machine/isa.h"
 #include "kernels/vector/activation.h"
@@ -174,8 +175,12 @@ static tally_node *positions(tally_graph *g, tally_node *x)
     return tally_positive(g, x);
 }
 
-TRIAL(rotate, tally_apply(g, &tally_op_rotate, &(tally_rotate_options){8}, 2,
+TRIAL(rotate, tally_apply(g, &tally_op_rotate, &(tally_rotate_options){8, 4}, 2,
                           (tally_node *[]){x[0], angles(g)}))
+TRIAL(rotate_part, tally_apply(g, &tally_op_rotate, &(tally_rotate_options){10, 5}, 2,
+                               (tally_node *[]){x[0], angles(g)}))
+TRIAL(attend_capped,
+      tally_apply(g, &tally_op_attend, &(tally_attend_options){2, .cap = 0.4}, 1, x))
 TRIAL(band, tally_band(g, (tally_band_options){TALLY_BAND_SCORES, 2}, x[0], x[1],
                        positions(g, x[2])))
 TRIAL(band_mix, tally_band(g, (tally_band_options){TALLY_BAND_MIX, 2}, x[0], x[1],
@@ -213,7 +218,12 @@ TRIAL(frozen_gather,
       tally_mul(g, x[0],
                 tally_apply(g, &tally_op_frozen_gather, stored(g, 0)->options, 1,
                             (tally_node *[]){tally_positive(g, x[1])})))
-TRIAL(low_rank, tally_matmul_nt(g, x[2], adapt(g, x)))
+TRIAL(low_rank,
+      tally_apply(g, &tally_op_low_rank, &(tally_low_rank_options){TALLY_MATMUL_NT}, 2,
+                  (tally_node *[]){x[1], x[0]}))
+TRIAL(lora, tally_matmul_nt(g, x[2], adapt(g, x)))
+TRIAL(lora_back, tally_apply(g, &tally_op_lora_back, NULL, 4,
+                             (tally_node *[]){x[0], x[1], x[1], x[0]}))
 TRIAL(adapted, adapt(g, x))
 
 /* What rounds nothing, so that differences are right. */
@@ -313,13 +323,17 @@ static const trial trials[] = {
     {"band", band_mix, {ROWS(1, 1, 2, 2), ROWS(1, 1, 2, 3), ROWS(1, 1)}},
     {"angles", rotate, {ROWS(1, 3, 8)}},
     {"rotate", rotate, {ROWS(1, 3, 10)}},
+    {"rotate", rotate_part, {ROWS(1, 3, 11)}},
+    {"attend", attend_capped, {ROWS(1, 5, 12)}},
     {"concatenate", concatenate, {ROWS(1, 2, 3), ROWS(1, 2, 1), ROWS(1, 2, 2)}},
     {"rms_norm", rms_norm, {ROWS(1, 2, 5), FIXED(5)}},
     {"rms_norm_back", rms_norm, {ROWS(1, 19), FIXED(19)}},
     {"frozen", frozen, {ROWS(1, 2, 3)}},
     {"frozen_matmul", frozen_matmul, {ROWS(1, 4, 3)}},
     {"frozen_gather", frozen_gather, {ROWS(1, 4, 3), ROWS(1, 4)}},
-    {"low_rank", low_rank, {FIXED(2, 3), FIXED(2, 2), ROWS(1, 9, 3)}},
+    {"low_rank", low_rank, {FIXED(2, 3), ROWS(1, 9, 3)}},
+    {"lora", lora, {FIXED(2, 3), FIXED(2, 2), ROWS(1, 9, 3)}},
+    {"lora_back", lora_back, {ROWS(1, 9, 3), ROWS(1, 9, 2)}},
     {"adapted", adapted, {FIXED(1, 3), FIXED(2, 1)}},
     {"swiglu", swiglu, {ROWS(1, 2, 3), ROWS(1, 2, 3)}},
     {"swiglu_back", swiglu, {ROWS(1, 19), ROWS(1, 19)}},

@@ -3,6 +3,7 @@
 
 #include "graph/graph.h"
 #include "graph/op/affine.h"
+#include "graph/op/attend.h"
 #include "graph/op/op.h"
 #include "kernels/gemm/gemm.h"
 #include "support/arrays.h"
@@ -104,4 +105,63 @@ Test(rows, large_operations_agree_with_their_definitions_on_any_threads)
     }
     free(alone);
     free(other);
+}
+
+/* to <- y and the gradient of <y, dy>, for packed sequences of 150, 3 and 97 tokens. */
+enum {
+    TOKENS = 250,
+    HEADS = 4,
+    KV_HEADS = 2,
+    HEAD = 24,
+    QKV = (HEADS + 2 * KV_HEADS) * HEAD
+};
+
+static void attend(tally_attend_options o, size_t threads, tally_real *to)
+{
+    tally_real *in = random_reals(1, TOKENS * QKV), *dy = random_reals(2, TOKENS * QKV);
+    tally_real position[TOKENS];
+    tally_graph *g = tally_graph_open(TALLY_TRAINS);
+    tally_node *dx, *x[] = {tally_input(g, 0, 0, tally_rows_of(2, (size_t[]){1, QKV})),
+                            tally_input(g, 1, 0, tally_rows_of(1, (size_t[]){1}))};
+    tally_graph_plan *plan;
+
+    for (size_t i = 0; i < TOKENS; i++)
+        position[i] = (tally_real)(i < 150 ? i : i < 153 ? i - 150 : i - 153);
+    tally_gemm_threads(o.threads = threads);
+    tally_node *y = tally_apply(g, &tally_op_attend, &o, 2, x);
+
+    tally_gradient(g, y, tally_input(g, 2, 0, y->shape), 1, x, &dx);
+    tally_output(g, y, 0, 0);
+    tally_output(g, dx, 0, TOKENS * HEADS * HEAD);
+    expect_ok(tally_graph_plan_open(&plan, g, TOKENS));
+    expect_ok(tally_graph_plan_run(plan, &(tally_graph_pass){
+                                             {TOKENS},
+                                             {in,     position, dy},
+                                             {to   }
+    }));
+    tally_graph_plan_close(plan);
+    tally_graph_close(g);
+    free(in);
+    free(dy);
+}
+
+Test(rows, attention_has_the_same_bits_when_its_heads_are_split)
+{
+    const tally_attend_options cases[] = {
+        {HEADS,         .kv_heads = KV_HEADS, .longest = 150},
+        { HEADS, .kv_heads = KV_HEADS, .longest = 300,                                       .window = 37, .cap = 2,
+         .uses_fma = 1}
+    };
+    const size_t n = TOKENS * (HEADS * HEAD + QKV), threads[] = {3, 7, 32};
+    tally_real *alone = random_reals(3, n);
+
+    for (size_t i = 0; i < 6; i++) {
+        tally_real *shared = random_reals(4, n);
+
+        attend(cases[i / 3], 1, alone);
+        attend(cases[i / 3], threads[i % 3], shared);
+        expect_same_bits("attention", shared, alone, n);
+        free(shared);
+    }
+    free(alone);
 }

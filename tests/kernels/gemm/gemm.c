@@ -287,7 +287,7 @@ Test(gemm, changing_row_counts_leave_the_primitive_cache_bounded,
     cr_assert(eq(int, pthread_create(&other, NULL, multiply_any_rows, &wrong[1]), 0));
     multiply_any_rows(&wrong[0]);
     cr_assert(eq(int, pthread_join(other, NULL), 0));
-    cr_expect(lt(sz, tally_onednn_cached(), ROW_COUNTS));
+    cr_expect(le(sz, tally_onednn_cached(), 2 * TALLY_ONEDNN_CACHED));
     cr_expect(eq(sz, wrong[0] + wrong[1], 0));
 }
 

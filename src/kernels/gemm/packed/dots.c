@@ -1,10 +1,11 @@
 /* dots.c — a b^T and a b for few rows of a, reading b in place.
  *
  * Decoding reads every weight once per token, so it is bound by memory bandwidth and
- * packing would only add to it. */
+ * packing would only add to it.  A quantized b is converted in tiles that fit the L1 cache. */
 
 #include "kernels/gemm/packed/octet.h"
 #include "kernels/gemm/packed/panels.h"
+#include "kernels/quantized/quantized.h"
 
 enum { ROWS = 3, COLUMNS = 4 }; /* of a b^T at a time */
 
@@ -123,9 +124,45 @@ INLINE void multiply_all(tally_stored_type type, const tally_gemm *g, const char
     }
 }
 
+static void multiply_floats(const tally_gemm *g, const void *b)
+{
+    multiply_all(TALLY_STORED_F32, g, b);
+}
+
+static void multiply_quantized(const tally_gemm *g, tally_stored b)
+{
+    enum { TILE = 512, BLOCK = TALLY_QUANTIZED_BLOCK };
+
+    const tally_quantized_ops *type = tally_stored_quantized(b.type);
+    const bool nt = g->turn == TALLY_NT;
+    const size_t rows = nt ? g->p.columns : g->p.inner,
+                 width = nt ? g->p.inner : g->p.columns;
+    const size_t stride = tally_stored_bytes(b.type, g->row_b);
+    float tile[DEPTH][TILE];
+    tally_gemm part = *g;
+
+    part.row_b = TILE;
+    for (size_t i = 0; i < rows; i += DEPTH)
+        for (size_t j = 0; j < width; j += TILE) {
+            const size_t count = least(DEPTH, rows - i), n = least(TILE, width - j);
+            const char *x =
+                (const char *)b.at + i * stride + j / BLOCK * type->block_bytes;
+
+            for (size_t r = 0; r < count; r++)
+                type->dequantize(x + r * stride, (n + BLOCK - 1) / BLOCK, tile[r]);
+            part.p.columns = nt ? count : n;
+            part.p.inner = nt ? n : count;
+            part.a = g->a + (nt ? j : i);
+            part.c = g->c + (nt ? i : j);
+            part.add = g->add || (nt ? j : i) > 0;
+            multiply_floats(&part, tile);
+        }
+}
+
 void tally_dots(const tally_gemm *g, tally_stored b)
 {
-    if (b.type == TALLY_STORED_F32) multiply_all(TALLY_STORED_F32, g, b.at);
+    if (b.type >= TALLY_STORED_QUANTIZED) multiply_quantized(g, b);
+    if (b.type == TALLY_STORED_F32) multiply_floats(g, b.at);
     if (b.type == TALLY_STORED_F16) multiply_all(TALLY_STORED_F16, g, b.at);
     if (b.type == TALLY_STORED_BF16) multiply_all(TALLY_STORED_BF16, g, b.at);
     if (b.type == TALLY_STORED_F64) multiply_all(TALLY_STORED_F64, g, b.at);

@@ -15,6 +15,7 @@
 
 #include "kernels/gemm/packed/octet.h"
 #include "kernels/gemm/packed/panels.h"
+#include "kernels/quantized/quantized.h"
 #include "kernels/vector/transpose.h"
 
 enum { DEEPEST = 2 * TALLY_WORDS, PREFETCH_ROWS = 12 };
@@ -144,8 +145,25 @@ INLINE void convert_from(tally_stored_type type, const char *from, conversion c,
     }
 }
 
+static void dequantize(tally_stored from, conversion c, float *to)
+{
+    const tally_quantized_ops *type = tally_stored_quantized(from.type);
+    const size_t runs = c.runs, stride = tally_stored_bytes(from.type, c.stride);
+    const size_t blocks = (c.n + TALLY_QUANTIZED_BLOCK - 1) / TALLY_QUANTIZED_BLOCK;
+    const char *x = from.at;
+    float run[DEEPEST];
+
+    c.runs = 1;
+    for (size_t i = 0; i < runs; i++, x += stride, to += c.run) {
+        if (i + PREFETCH_ROWS < runs) __builtin_prefetch(x + PREFETCH_ROWS * stride);
+        type->dequantize(x, blocks, run);
+        convert_from(TALLY_STORED_F32, (const char *)run, c, to);
+    }
+}
+
 static void convert(tally_stored from, conversion c, float *to)
 {
+    if (from.type >= TALLY_STORED_QUANTIZED) dequantize(from, c, to);
     if (from.type == TALLY_STORED_F32) convert_from(TALLY_STORED_F32, from.at, c, to);
     if (from.type == TALLY_STORED_F16) convert_from(TALLY_STORED_F16, from.at, c, to);
     if (from.type == TALLY_STORED_BF16) convert_from(TALLY_STORED_BF16, from.at, c, to);

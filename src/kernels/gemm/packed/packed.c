@@ -12,29 +12,29 @@
 
 #include "kernels/gemm/packed/packed.h"
 
-#include "base/scalar.h"
-#include "kernels/gemm/packed/panels.h"
+#include "kernels/gemm/packed/blocks.h"
 #include "kernels/gemm/workspace.h"
-#include "kernels/machine/isa.h"
+#include "kernels/quantized/quantized.h"
 #include "kernels/vector/prefetcher.h"
 
 #include <string.h>
 
 enum {
-    ROWS_AT_ONCE = 48, /* packed together; a multiple of 8 and of a tile */
-    BLOCK_ROWS = 22 * ROWS_AT_ONCE,
     BLOCK_WORDS = 128 * TALLY_WORDS, /* of b */
     BLOCK_COLUMNS =
         16 * TALLY_PACKED_COLUMNS /* at most, if the inner dimension is short */
 };
 
 typedef struct buffers {
-    float a[BLOCK_ROWS * TALLY_ROW];
+    float a[TALLY_BLOCK_ROWS * TALLY_ROW];
     float b[BLOCK_WORDS + BLOCK_COLUMNS]; /* with the scales */
     float scratch[TALLY_PACK_SCRATCH];
 } buffers;
 
 _Static_assert(sizeof(buffers) <= 2 << 20, "one huge page");
+_Static_assert(TALLY_PACKED_COLUMNS % TALLY_QUANTIZED_BLOCK == 0 &&
+                   TALLY_WORDS % TALLY_QUANTIZED_BLOCK == 0,
+               "a block of b starts at a quantized block");
 
 typedef struct job {
     const tally_gemm *g;
@@ -46,23 +46,11 @@ typedef struct job {
     tally_prefetcher next_a, next_b;
 } job;
 
-static const tally_pack_loops *const packs[] = TALLY_EACH_ISA(&tally_pack_table);
-
-/* The size of the fewest equal blocks of at most `most`, as a multiple of `unit`. */
-static size_t block_size(size_t n, size_t most, size_t unit)
-{
-    return tally_round_up(tally_divide_up(n, tally_divide_up(n, most)), unit);
-}
-
 /* `count` lines from `first` on, in the block that begins at k. */
 static tally_lines block_of(const job *j, tally_lines all, size_t first, size_t count,
                             size_t k)
 {
-    all.first = tally_stored_from(all.first, all.transposed ? k * all.stride + first
-                                                            : first * all.stride + k);
-    all.count = tally_min(count, all.count - first);
-    all.depth = tally_min(j->depth, all.depth - k);
-    return all;
+    return tally_lines_block(all, first, count, k, j->depth);
 }
 
 /* What is packed after the lines [first, first + count) at k: the following lines, or the
@@ -75,13 +63,11 @@ static tally_runs next_block(const job *j, const tally_lines *all, size_t first,
     if (wraps && k + j->depth >= all->depth) return (tally_runs){0};
     const tally_lines l = wraps ? block_of(j, *all, 0, count, k + j->depth)
                                 : block_of(j, *all, first + count, count, k);
-    const size_t size = tally_stored_size(l.first.type);
 
-    if (l.transposed)
-        return (tally_runs){(uintptr_t)l.first.at, l.depth, l.count * size,
-                            l.stride * size};
-    return (tally_runs){(uintptr_t)l.first.at, l.count, l.depth * size,
-                        l.stride * size};
+    return (tally_runs){
+        (uintptr_t)l.first.at, l.transposed ? l.depth : l.count,
+        tally_stored_bytes(l.first.type, l.transposed ? l.count : l.depth),
+        tally_stored_bytes(l.first.type, l.stride)};
 }
 
 static size_t count_tiles(const job *j, size_t rows, size_t columns)
@@ -129,11 +115,12 @@ static void multiply_block(job *j, const tally_lines *a, size_t k, bool packs_a,
     tally_real *c = t.c;
 
     for (size_t i = 0; i < a->count; i += j->kernel->rows) {
-        float *packed = j->buffers->a + (keeps_a ? i : i % ROWS_AT_ONCE) * TALLY_ROW;
+        float *packed =
+            j->buffers->a + (keeps_a ? i : i % TALLY_ROWS_AT_ONCE) * TALLY_ROW;
 
-        if (packs_a && i % ROWS_AT_ONCE == 0) {
-            const tally_lines rows = block_of(j, *a, i, ROWS_AT_ONCE, k);
-            const tally_runs next = next_block(j, a, i, ROWS_AT_ONCE, k);
+        if (packs_a && i % TALLY_ROWS_AT_ONCE == 0) {
+            const tally_lines rows = block_of(j, *a, i, TALLY_ROWS_AT_ONCE, k);
+            const tally_runs next = next_block(j, a, i, TALLY_ROWS_AT_ONCE, k);
 
             j->pack->rows(&rows, j->buffers->scratch, packed);
             tally_prefetcher_start(&j->next_a, &next, 1,
@@ -174,24 +161,20 @@ bool tally_packed_multiply(const tally_packed_kernel *kernel, const tally_gemm *
     const size_t values = kernel->int16 ? 2 : 1; /* per word */
 
     if (p.rows == 0 || p.columns == 0 || p.inner == 0) return false;
-    job j = {
-        g,
-        kernel,
-        packs[tally_isa_used()],
-        tally_gemm_workspace_acquire(sizeof(buffers)),
-        {tally_gemm_a(g), p.rows,    p.inner, g->row_a, g->turn == TALLY_TN,
-                           kernel->int16},
-        {tally_gemm_b(g), p.columns, p.inner, g->row_b, g->turn != TALLY_NT,
-                           kernel->int16},
-        .height = block_size(p.rows, BLOCK_ROWS, ROWS_AT_ONCE),
-        .depth = block_size(p.inner, values * TALLY_WORDS, TALLY_GROUP)
-    };
+    job j = {g,
+             kernel,
+             tally_packer_in_use(),
+             tally_gemm_workspace_acquire(sizeof(buffers)),
+             tally_lines_of_a(kernel, g),
+             tally_lines_of_b(kernel, g),
+             .height = tally_block_size(p.rows, TALLY_BLOCK_ROWS, TALLY_ROWS_AT_ONCE),
+             .depth = tally_block_depth(kernel, g)};
     const size_t fitting = BLOCK_WORDS * values / j.depth / TALLY_PACKED_COLUMNS;
 
     if (!j.buffers) return false;
-    j.width =
-        block_size(p.columns, tally_min(fitting * TALLY_PACKED_COLUMNS, BLOCK_COLUMNS),
-                   TALLY_PACKED_COLUMNS);
+    j.width = tally_block_size(p.columns,
+                               tally_min(fitting * TALLY_PACKED_COLUMNS, BLOCK_COLUMNS),
+                               TALLY_PACKED_COLUMNS);
     for (size_t i = 0; i < p.rows; i += j.height) {
         tally_lines a = block_of(&j, j.a, i, j.height, 0);
 
@@ -244,12 +227,8 @@ const char *tally_packed_name(const tally_packed_kernel *kernel)
     return kernel->name;
 }
 
-/* Without VNNI a multiplication and an addition do the work of two FMAs.  That gains
- * only where additions have execution ports of their own, which with AVX-512 they have
- * not. */
-bool tally_packed_int16_is_faster(void)
+/* With AVX-512 but without VNNI they are only as fast as floats. */
+bool tally_packed_int16_is_fast(void)
 {
-    tally_isa isa = tally_isa_used();
-
-    return isa == TALLY_AVX2 || tally_isa_has_vnni(isa);
+    return tally_isa_used() >= TALLY_AVX2;
 }

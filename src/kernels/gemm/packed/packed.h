@@ -23,12 +23,16 @@ const tally_packed_kernel *tally_packed_int16(size_t i);
 /* "AVX2", for example. */
 const char *tally_packed_name(const tally_packed_kernel *kernel);
 
-/* Whether this CPU multiplies 16-bit integers faster than floats. */
-bool tally_packed_int16_is_faster(void);
+/* Whether this CPU multiplies 16-bit integers at least as fast as floats. */
+bool tally_packed_int16_is_fast(void);
 
 /* Computes g in the calling thread, or returns false with c unchanged: out of memory,
  * or an empty sum. */
 bool tally_packed_multiply(const tally_packed_kernel *kernel, const tally_gemm *g);
+
+/* The same on so many threads, with the same bits. */
+bool tally_packed_cooperate(const tally_packed_kernel *kernel, const tally_gemm *g,
+                            size_t threads);
 
 /* Computes a b^T or a b in float without packing, which suits few rows. */
 void tally_packed_dots(const tally_gemm *g);
