@@ -1,6 +1,6 @@
 /* pretrained.c — a published language model, from its Hugging Face folder.
  *
- * config.json gives the layers (decoder.c), and the safetensors files their initial weights
+ * config.json selects the architecture, and the safetensors files give its initial weights
  * (model/pretrained).  The config's dropout rates are not applied, so that the loss in
  * training is that of transformers in evaluation mode; the option `dropout` adds some. */
 
@@ -9,17 +9,19 @@
 #include "model/model.h"
 #include "model/net.h"
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
 typedef struct pretrained {
     char *dir;
-    int init;
+    int init, quantize;
     double dropout;
 } pretrained;
 
 enum { FROM_WEIGHTS, FROM_RANDOM };
+
+static const char quantized_types[] = "none"
+#define QUANTIZED(name) "|" #name
+#include "kernels/quantized/list.def"
+#undef QUANTIZED
+    ;
 
 static const tally_option options[] = {
     TALLY_OPTION(
@@ -31,22 +33,21 @@ static const tally_option options[] = {
     TALLY_OPTION(REAL, pretrained, dropout, "0", "[0, 1)",
                  "dropout probability after the embedding and on each residual branch; "
                  "the rates in config.json are not used"),
+    TALLY_OPTION(
+        CHOICE, pretrained, quantize, "none", quantized_types,
+        "keep the frozen matrices in 8 or 4 bits; the embedding and the output "
+        "layer get 8"),
     TALLY_END,
 };
-
-static tally_status check_dir(const pretrained *o)
-{
-    if (o->dir) return TALLY_OK;
-    return TALLY_FAIL(OPTION, "model pretrained needs dir=DIR, a Hugging Face folder");
-}
 
 static tally_status build(const void *chosen, tally_net *net, size_t features,
                           size_t classes)
 {
     const pretrained *o = chosen;
 
-    TALLY_TRY(check_dir(o));
     TALLY_TRY(tally_pretrained_open(&net->pretrained, o->dir, o->init == FROM_WEIGHTS));
+    if (tally_pretrained_classifies(net->pretrained))
+        return tally_pretrained_refuse_task(net->pretrained);
     TALLY_TRY(tally_decoder_check_data("pretrained", net, features));
     tally_decoder d = net->pretrained->config.decoder;
 
@@ -56,51 +57,39 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
             "%s has a vocabulary of %zu tokens, but the data has %zu; the "
             "data must use the model's tokenizer",
             o->dir, d.vocabulary, classes);
+    if (o->quantize)
+        net->pretrained->quantized =
+            (tally_stored_type)(TALLY_STORED_QUANTIZED + o->quantize - 1);
     d.dropout = o->dropout;
-    if (d.dropout > 0) net->pretrained->config.has_dropout = false;
-    return tally_decoder_build(&d, net);
+    if (d.dropout > 0) d.omits_dropout = false;
+    return tally_decoder_build(&d, &net->pretrained->config.architecture->parts, net,
+                               (tally_part_listener){0});
 }
 
-/* Checks the folder, and makes its path absolute.  The run can then be used from any working directory. */
 static tally_status hold(void *chosen)
 {
     pretrained *o = chosen;
-    tally_pretrained *folder;
 
-    TALLY_TRY(check_dir(o));
-    TALLY_TRY(tally_pretrained_open(&folder, o->dir, o->init == FROM_WEIGHTS));
-    tally_pretrained_close(folder);
-    char *absolute = realpath(o->dir, NULL);
-
-    if (!absolute)
-        return TALLY_FAIL(FILE, "cannot open %s: %s", o->dir, strerror(errno));
-    free(o->dir);
-    o->dir = absolute;
-    return TALLY_OK;
+    return tally_pretrained_hold(&o->dir, o->init == FROM_WEIGHTS);
 }
 
-/* A folder that cannot be read is reported by `build`. */
 static size_t length(const void *chosen)
 {
-    const pretrained *o = chosen;
-    tally_pretrained_config c;
-
-    if (o->dir && tally_pretrained_read_config(&c, o->dir) == TALLY_OK)
-        return c.decoder.context;
-    tally_error_clear();
-    return 0;
+    return tally_pretrained_context(((const pretrained *)chosen)->dir);
 }
 
 static const char declaration[] =
     "provides tokenizer pretrained\n"
     "if init=weights provides pretrained_weights\n"
+    "if !quantize=none !adapter needs freeze: only frozen weights are quantized; add --adapter lora\n"
+    "if init=random rejects .quantize: only the weights of a folder are quantized\n"
     "rule=adamw schedule=cosine warmup=100 clip=norm:max=1 batch=8 epochs=3\n"
     "if init=weights implies rate=2e-5 sgd.rate=0.01 momentum.rate=0.001 nesterov.rate=0.001";
 
 const tally_model_ops tally_model_pretrained = {
     .about = {.name = "pretrained",
-              .brief = "published language model from a Hugging Face folder: Llama, "
-                       "Mistral, Qwen or GPT-2", .paper = "arXiv:2302.13971",
+              .brief = "published language model from a Hugging Face folder, such as "
+                       "Llama, Qwen, Gemma or Phi", .paper = "arXiv:2302.13971",
               .options = options,
               .options_size = sizeof(pretrained),
               .brings = declaration},

@@ -64,9 +64,19 @@ static const tally_option options[] = {
                  "RMSNorm on each head of queries and keys"),
     TALLY_OPTION(COUNT, transformer, window, "0", "[0, 2147483647]",
                  "sliding window: tokens that a token sees, itself included; 0: all"),
-    TALLY_ROPE_OPTIONS(transformer),
+    TALLY_ROPE_OPTIONS(transformer, TALLY_ROPE_BASIC_SCALINGS),
     TALLY_END,
 };
+
+/* clang-format off */
+static const tally_decoder_part input[] = {{tally_add_embedding}, {NULL}};
+static const tally_decoder_part block[] = {
+    {tally_add_norm}, {tally_add_attention}, {tally_add_residual},
+    {tally_add_norm}, {tally_add_feed_forward}, {tally_add_residual},
+    {NULL}};
+static const tally_decoder_part output[] = {{tally_add_norm}, {tally_add_head}, {NULL}};
+
+/* clang-format on */
 
 static tally_status build(const void *chosen, tally_net *net, size_t features,
                           size_t classes)
@@ -98,7 +108,8 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
     for (size_t i = 0; i < d.layers; i++)
         d.windowed[i] = d.window > 0;
     TALLY_TRY(tally_decoder_check_data("transformer", net, features));
-    return tally_decoder_build(&d, net);
+    return tally_decoder_build(&d, &(tally_decoder_parts){input, block, output}, net,
+                               (tally_part_listener){0});
 }
 
 static size_t length(const void *chosen)

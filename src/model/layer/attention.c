@@ -1,33 +1,42 @@
-/* attention.c — causal multi-head self-attention.
+/* attention.c — multi-head self-attention, causal or bidirectional.
  *
  *     (q, k, v) = W x + b,  split into `heads`, `kv_heads` and `kv_heads` heads
  *     y = U attend(q, k, v) + c
  *
  * Vaswani et al., Attention Is All You Need, 2017, arXiv:1706.03762, section 3.2.  W is one
- * matrix, as in GPT-2, or three, as in Llama.  Before they attend, the heads of queries and
- * keys may be normalized, as in Qwen3, and rotated: Su et al., 2021, arXiv:2104.09864.  The
- * operations are graph/op/attend.c and rotate.c. */
+ * matrix, as in GPT-2, or three, as in Llama; GPT-NeoX's has the query, key and value of each
+ * head together.  Before they attend, queries and keys may be normalized, as in Qwen3, and
+ * rotated: Su et al., 2021, arXiv:2104.09864.  The operations are graph/op/attend.c and
+ * rotate.c. */
 
 #include "graph/graph.h"
 #include "graph/op/attend.h"
+#include "graph/op/rope.h"
 #include "model/layer/projection.h"
 #include "model/net.h"
 
+#include <stdlib.h>
+
 typedef struct attention {
-    uint64_t heads, kv_heads, head_width, window, rope_context;
-    int projections, bias, rope_scaling;
-    bool rotary, qk_norm;
-    double rope_theta, rope_factor, rope_low, rope_high;
-    double scale, epsilon, deviation, out_deviation;
+    uint64_t heads, kv_heads, head_width, window, rope_context, rope_width;
+    int projections, bias, rope_scaling, norm_over;
+    bool rotary, qk_norm, unit_offset, rope_truncate, bidirectional;
+    double rope_theta, rope_factor, rope_low, rope_high, rope_magnitude;
+    char *rope_short, *rope_long;
+    double scale, cap, epsilon, deviation, out_deviation;
 } attention;
 
-enum { FUSED, SEPARATE };
+enum { FUSED, SEPARATE, INTERLEAVED };
+
+enum { EACH_HEAD, ALL_HEADS };
 
 enum { BIAS_ALL, BIAS_QKV, BIAS_NONE };
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, attention, heads, "4", "[1, 65536]",
                  "number of attention heads; must divide the width"),
+    TALLY_OPTION(FLAG, attention, bidirectional, "false", NULL,
+                 "a token also sees later tokens, as in BERT"),
     TALLY_OPTION(FLAG, attention, rotary, "false", NULL,
                  "apply rotary position embeddings (RoPE) to queries and keys"),
     TALLY_OPTION(REAL, attention, deviation, "0.02", "(0, inf)",
@@ -40,8 +49,10 @@ static const tally_option options[] = {
                  "dimension of a head; 0: the width divided by heads"),
     TALLY_OPTION(COUNT, attention, window, "0", "[0, 2147483647]",
                  "sliding window: tokens that a token sees, itself included; 0: all"),
-    TALLY_OPTION(CHOICE, attention, projections, "fused", "fused|separate",
-                 "one matrix for queries, keys and values, or one each"),
+    TALLY_OPTION(
+        CHOICE, attention, projections, "fused", "fused|separate|interleaved",
+        "one matrix for queries, keys and values, one each, or one whose rows are "
+        "ordered by head"),
     TALLY_OPTION(CHOICE, attention, bias, "all", "all|qkv|none",
                  "the projections that have a bias; qkv: all but the output"),
     TALLY_OPTION(
@@ -50,7 +61,23 @@ static const tally_option options[] = {
     TALLY_OPTION(REAL, attention, epsilon, "1e-5", "(0, inf)", "epsilon of qk_norm"),
     TALLY_OPTION(REAL, attention, scale, "0", "[0, inf)",
                  "factor of the scores; 0: 1 / sqrt(head_width)"),
-    TALLY_ROPE_OPTIONS(attention),
+    TALLY_OPTION(REAL, attention, cap, "0", "[0, inf)",
+                 "soft-capping: a score s becomes cap tanh(s / cap); 0: none"),
+    TALLY_OPTION(CHOICE, attention, norm_over, "head", "head|all",
+                 "qk_norm normalizes each head, or all heads together"),
+    TALLY_OPTION(FLAG, attention, unit_offset, "false", NULL,
+                 "qk_norm scales by 1 + gain"),
+    TALLY_ROPE_OPTIONS(attention, TALLY_ROPE_SCALINGS),
+    TALLY_OPTION(COUNT, attention, rope_width, "0", "[0, 16777216]",
+                 "rotate only the first so many values of a head; 0: all"),
+    TALLY_OPTION(REAL, attention, rope_magnitude, "1", "(0, inf)",
+                 "factor of the rotated values"),
+    TALLY_OPTION(FLAG, attention, rope_truncate, "true", NULL,
+                 "yarn: round the ends of its ramp to whole frequencies"),
+    TALLY_OPTION(TEXT, attention, rope_short, NULL, NULL,
+                 "longrope: the divisor of each frequency, joined by +"),
+    TALLY_OPTION(TEXT, attention, rope_long, NULL, NULL,
+                 "longrope: the same for sequences longer than rope_context"),
     TALLY_END,
 };
 
@@ -66,6 +93,73 @@ static size_t head_width_of(const tally_layer *l)
     return (size_t)(o->head_width ? o->head_width : l->from.size[2] / o->heads);
 }
 
+static size_t rope_width_of(const tally_layer *l)
+{
+    const attention *o = l->options;
+
+    return o->rope_width ? (size_t)o->rope_width : head_width_of(l);
+}
+
+/* Returns how many positive numbers the text has, or SIZE_MAX if it is no such list. */
+static size_t read_divisors(const char *text, float *to)
+{
+    size_t count = 0;
+
+    for (char *end; text && *text; text = end + (*end == '+')) {
+        if (count == TALLY_ROPE_MAX_DIVISORS) return SIZE_MAX;
+        to[count] = strtof(text, &end);
+        if (!(to[count++] > 0)) return SIZE_MAX;
+    }
+    return count;
+}
+
+/* Returns whether there are as many divisors as the scaling needs. */
+static bool read_rope(const tally_layer *l, tally_rope *r)
+{
+    const attention *o = l->options;
+    const size_t pairs =
+        o->rope_scaling == TALLY_ROPE_LONGROPE ? rope_width_of(l) / 2 : 0;
+
+    *r = (tally_rope)TALLY_ROPE_OF(o);
+    r->unrounded = !o->rope_truncate;
+    r->magnitude = o->rope_magnitude;
+    return read_divisors(o->rope_short, r->divisors[0]) == pairs &&
+           read_divisors(o->rope_long, r->divisors[1]) == pairs;
+}
+
+static tally_status check_rope(const tally_layer *l)
+{
+    const attention *o = l->options;
+    tally_rope rope;
+
+    if (!o->rotary && (o->rope_scaling || o->rope_theta != 10000 || o->rope_width ||
+                       o->rope_magnitude != 1))
+        return TALLY_FAIL(OPTION,
+                          "layer %s: rope_theta and rope_scaling need rotary "
+                          "position embeddings, as do the other rope options",
+                          l->name);
+    if (!o->rope_scaling && o->rope_factor != 1)
+        return TALLY_FAIL(OPTION, "layer %s: rope_factor needs rope_scaling", l->name);
+    if (o->rope_high <= o->rope_low)
+        return TALLY_FAIL(OPTION, "layer %s: rope_high=%g must exceed rope_low=%g",
+                          l->name, o->rope_high, o->rope_low);
+    if (o->rope_width % 2 != 0 || o->rope_width > head_width_of(l))
+        return TALLY_FAIL(OPTION,
+                          "layer %s: rope_width=%zu must be even and at most the %zu "
+                          "values of a head",
+                          l->name, rope_width_of(l), head_width_of(l));
+    if (!o->rope_truncate && o->rope_scaling != TALLY_ROPE_YARN)
+        return TALLY_FAIL(OPTION, "layer %s: rope_truncate needs rope_scaling=yarn",
+                          l->name);
+    if (read_rope(l, &rope)) return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION,
+        "layer %s: rope_short and rope_long go with rope_scaling=longrope, "
+        "and have a positive number for each of the %zu frequencies, of "
+        "which there may be %d",
+        l->name, rope_width_of(l) / 2, TALLY_ROPE_MAX_DIVISORS);
+}
+
 static tally_status check(const tally_layer *l)
 {
     const attention *o = l->options;
@@ -78,7 +172,7 @@ static tally_status check(const tally_layer *l)
     const size_t heads = (size_t)o->heads;
     const size_t width = o->head_width ? heads * head_width_of(l) : l->from.size[2];
 
-    if (width % heads != 0 || (o->rotary && width / heads % 2 != 0))
+    if (width % heads != 0 || (o->rotary && !o->rope_width && width / heads % 2 != 0))
         return TALLY_FAIL(
             OPTION, "layer %s: %zu heads do not divide a width of %zu%s", l->name,
             heads, width,
@@ -90,20 +184,25 @@ static tally_status check(const tally_layer *l)
     if (heads % kv_heads_of(o) != 0)
         return TALLY_FAIL(OPTION, "layer %s: kv_heads=%zu does not divide heads=%zu",
                           l->name, kv_heads_of(o), heads);
-    if (o->qk_norm && o->projections == FUSED)
+    if (o->bidirectional && o->window)
+        return TALLY_FAIL(OPTION, "layer %s: a window needs causal attention", l->name);
+    if (o->bidirectional && l->net &&
+        (l->net->labels > 1 || (l->net->packed_length && !l->net->has_example_labels)))
+        return TALLY_FAIL(
+            MISMATCH,
+            "layer %s: with bidirectional=true a language model would see the tokens that it is to predict",
+            l->name);
+    if (o->qk_norm && o->projections != SEPARATE)
         return TALLY_FAIL(OPTION, "layer %s: qk_norm needs projections=separate",
                           l->name);
-    if (!o->rotary && (o->rope_scaling || o->rope_theta != 10000))
-        return TALLY_FAIL(OPTION,
-                          "layer %s: rope_theta and rope_scaling need rotary "
-                          "position embeddings",
+    if (!o->qk_norm && (o->norm_over != EACH_HEAD || o->unit_offset))
+        return TALLY_FAIL(OPTION, "layer %s: norm_over and unit_offset need qk_norm",
                           l->name);
-    if (!o->rope_scaling && o->rope_factor != 1)
-        return TALLY_FAIL(OPTION, "layer %s: rope_factor needs rope_scaling", l->name);
-    if (o->rope_high <= o->rope_low)
-        return TALLY_FAIL(OPTION, "layer %s: rope_high=%g must exceed rope_low=%g",
-                          l->name, o->rope_high, o->rope_low);
-    return TALLY_OK;
+    if (o->projections == INTERLEAVED && kv_heads_of(o) != heads)
+        return TALLY_FAIL(
+            OPTION, "layer %s: projections=interleaved needs as many kv_heads as heads",
+            l->name);
+    return check_rope(l);
 }
 
 static tally_status shape(tally_layer *l, tally_layout *layout)
@@ -117,7 +216,7 @@ static tally_status shape(tally_layer *l, tally_layout *layout)
     const bool bias = o->bias != BIAS_NONE;
 
     l->to = l->from;
-    if (o->projections == FUSED) {
+    if (o->projections != SEPARATE) {
         TALLY_TRY(tally_projection_add(l, layout, "", all, bias));
         return tally_projection_add(l, layout, "out_", out, o->bias == BIAS_ALL);
     }
@@ -125,8 +224,12 @@ static tally_status shape(tally_layer *l, tally_layout *layout)
     TALLY_TRY(tally_projection_add(l, layout, "k_proj.", kv, bias));
     TALLY_TRY(tally_projection_add(l, layout, "v_proj.", kv, bias));
     if (o->qk_norm) {
-        TALLY_TRY(tally_layer_tensor(l, layout, "q_norm.gain", TALLY_GAIN, 1, &head));
-        TALLY_TRY(tally_layer_tensor(l, layout, "k_norm.gain", TALLY_GAIN, 1, &head));
+        const bool each = o->norm_over == EACH_HEAD;
+
+        TALLY_TRY(tally_layer_tensor(l, layout, "q_norm.gain", TALLY_GAIN, 1,
+                                     each ? &head : q));
+        TALLY_TRY(tally_layer_tensor(l, layout, "k_norm.gain", TALLY_GAIN, 1,
+                                     each ? &head : kv));
     }
     return tally_projection_add(l, layout, "o_proj.", out, o->bias == BIAS_ALL);
 }
@@ -136,6 +239,12 @@ static tally_status init(const tally_layer *l, uint64_t seed, tally_real *w)
     const attention *o = l->options;
 
     tally_layer_init_by_kind(l, seed, o->deviation, o->out_deviation, w);
+    for (size_t i = 0; o->unit_offset && i < l->tensors; i++) {
+        const tally_tensor *t = &l->layout->tensors[l->first_tensor + i];
+
+        for (size_t k = 0; t->kind == TALLY_GAIN && k < t->span.count; k++)
+            w[t->span.first + k] = 0;
+    }
     return TALLY_OK;
 }
 
@@ -153,6 +262,7 @@ static double flops(const tally_layer *l, size_t batch)
     const double q = (double)o->heads * head, kv = (double)kv_heads_of(o) * head;
     double length = (double)(longest_of(l) ? longest_of(l) : l->from.size[1]);
 
+    if (o->bidirectional) length *= 2;
     if (o->window) length = fmin(length, 2 * (double)o->window);
     return 6 * (double)batch * (double)l->from.size[1] *
            (2 * (q + kv) * width + q * length);
@@ -162,11 +272,24 @@ static tally_node *normalize_heads(const tally_layer *l, tally_graph *g, tally_n
                                    tally_node *gain)
 {
     const attention *o = l->options;
-    const size_t head = head_width_of(l);
+    const size_t head = o->norm_over == EACH_HEAD ? head_width_of(l) : x->shape.size[2];
     const size_t sizes[] = {x->shape.size[1], x->shape.size[2] / head, head};
     tally_node *heads = tally_reshape(g, x, tally_rows_like(&x->shape, 3, sizes));
 
+    if (o->unit_offset) gain = tally_plus(g, gain, 1);
     return tally_reshape(g, tally_rms_norm(g, heads, gain, o->epsilon), x->shape);
+}
+
+/* The queries (part 0), keys or values of an interleaved projection. */
+static tally_node *deinterleave(const tally_layer *l, tally_graph *g, tally_node *x,
+                                size_t part)
+{
+    const size_t heads = (size_t)((const attention *)l->options)->heads;
+    const size_t head = head_width_of(l), length = l->from.size[1];
+
+    x = tally_reshape(g, x, tally_rows_of(3, (size_t[]){length, heads, 3 * head}));
+    return tally_reshape(g, tally_slice(g, x, 3, part * head, head),
+                         tally_rows_of(2, (size_t[]){length, heads * head}));
 }
 
 /* Queries, keys and values side by side.  Moves *w past their tensors. */
@@ -177,9 +300,12 @@ static tally_node *project(const tally_layer *l, tally_graph *g, tally_node *x,
     const size_t count = 3;
     tally_node *qkv[3];
 
-    if (o->projections == FUSED) return tally_project(g, x, w, o->bias != BIAS_NONE);
+    if (o->projections != SEPARATE) x = tally_project(g, x, w, o->bias != BIAS_NONE);
+    if (o->projections == FUSED) return x;
     for (size_t i = 0; i < count; i++)
-        qkv[i] = tally_project(g, x, w, o->bias != BIAS_NONE);
+        qkv[i] = o->projections == SEPARATE
+                     ? tally_project(g, x, w, o->bias != BIAS_NONE)
+                     : deinterleave(l, g, x, i);
     for (size_t i = 0; o->qk_norm && i < 2; i++)
         qkv[i] = normalize_heads(l, g, qkv[i], *(*w)++);
     return tally_apply(g, &tally_op_concatenate, &count, count, qkv);
@@ -189,10 +315,13 @@ static tally_node *rotate(const tally_layer *l, tally_graph *g, tally_node *qkv,
                           tally_node *positions)
 {
     const attention *o = l->options;
-    const tally_angles_options table = {TALLY_ROPE_OF(o), head_width_of(l),
-                                        positions ? 0 : l->from.size[1]};
-    const tally_rotate_options heads = {((size_t)o->heads + kv_heads_of(o)) *
-                                        table.head};
+    const size_t head = head_width_of(l);
+    const tally_rotate_options heads = {((size_t)o->heads + kv_heads_of(o)) * head,
+                                        head};
+    tally_angles_options table = {.width = rope_width_of(l),
+                                  .length = positions ? 0 : l->from.size[1]};
+
+    read_rope(l, &table.rope);
     tally_node *angles =
         tally_apply(g, &tally_op_angles, &table, positions ? 1 : 0, &positions);
 
@@ -205,8 +334,7 @@ static bool uses_fma(const tally_layer *l, const tally_graph *g, bool is_packed)
 {
     const attention *o = l->options;
 
-    if (is_packed || o->projections == SEPARATE || kv_heads_of(o) < o->heads)
-        return true;
+    if (is_packed || o->projections != FUSED || kv_heads_of(o) < o->heads) return true;
     return l->from.size[1] >= 128 && g->compute != TALLY_COMPUTE_INT16;
 }
 
@@ -221,7 +349,9 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
                                       .longest = longest_of(l),
                                       .threads = tally_gemm_thread_count(),
                                       .uses_fma = uses_fma(l, g, positions != NULL),
-                                      .scale = o->scale};
+                                      .scale = o->scale,
+                                      .cap = o->cap,
+                                      .bidirectional = o->bidirectional};
 
     if (o->rotary) qkv = rotate(l, g, qkv, positions);
     tally_node *y = tally_multiplying(g, &tally_op_attend, &how, positions ? 2 : 1,
@@ -232,7 +362,7 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 
 const tally_layer_ops tally_layer_attention = {
     .about = {.name = "attention",
-              .brief = "causal multi-head self-attention",
+              .brief = "multi-head self-attention, causal or bidirectional",
               .paper = "arXiv:1706.03762",
               .options = options,
               .options_size = sizeof(attention)},

@@ -5,31 +5,64 @@
 
 #include "model/layer/init.h"
 
+#include "base/scalar.h"
 #include "kernels/random/random.h"
+#include "kernels/vector/ranges.h"
 
 #include <math.h>
 #include <string.h>
 
+typedef struct drawing {
+    uint64_t seed;
+    size_t tensor, n;
+    double scale;
+    tally_real *w;
+} drawing;
+
+static void draw_normal_pairs(const void *context, size_t first, size_t end)
+{
+    const drawing *d = context;
+
+    for (size_t k = first; k < end; k++) {
+        double pair[2];
+
+        tally_random_normal(d->seed, TALLY_FOR_WEIGHTS, d->tensor, k, pair);
+        d->w[2 * k] = (tally_real)(d->scale * pair[0]);
+        if (2 * k + 1 < d->n) d->w[2 * k + 1] = (tally_real)(d->scale * pair[1]);
+    }
+}
+
 void tally_init_normal(uint64_t seed, size_t tensor, double deviation, size_t n,
                        tally_real *w)
 {
-    for (size_t i = 0; i < n; i += 2) {
-        double pair[2];
+    tally_share_range((n + 1) / 2, 2, draw_normal_pairs,
+                      &(drawing){seed, tensor, n, deviation, w});
+}
 
-        tally_random_normal(seed, TALLY_FOR_WEIGHTS, tensor, i / 2, pair);
-        w[i] = (tally_real)(deviation * pair[0]);
-        if (i + 1 < n) w[i + 1] = (tally_real)(deviation * pair[1]);
+/* The values of tally_random_uniform, many at a time. */
+static void draw_uniform(const void *context, size_t first, size_t end)
+{
+    enum { BLOCK = 512 };
+
+    const drawing *d = context;
+    uint64_t random[BLOCK];
+
+    for (; first < end; first += BLOCK) {
+        const size_t count = tally_min(end - first, BLOCK);
+
+        tally_random_run(d->seed, TALLY_FOR_WEIGHTS, d->tensor, first, count, random);
+        for (size_t i = 0; i < count; i++) {
+            const double u = (double)(int64_t)(random[i] >> 11) * 0x1p-53;
+
+            d->w[first + i] = (tally_real)(d->scale * (2 * u - 1));
+        }
     }
 }
 
 void tally_init_uniform(uint64_t seed, size_t tensor, double bound, size_t n,
                         tally_real *w)
 {
-    for (size_t i = 0; i < n; i++) {
-        double u = tally_random_uniform(seed, TALLY_FOR_WEIGHTS, tensor, i);
-
-        w[i] = (tally_real)(bound * (2 * u - 1));
-    }
+    tally_share_range(n, 1, draw_uniform, &(drawing){seed, tensor, n, bound, w});
 }
 
 void tally_init_layer(const tally_layer *l, tally_init how, uint64_t seed,

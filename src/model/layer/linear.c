@@ -2,6 +2,7 @@
  *
  *     y[t] = W x[t] + b        W: out × width of x,  shared by all positions t
  *     y[t] = gelu(W x[t] + b)  with `gelu`: fused, which is faster
+ *     y[t] = cap tanh(W (scale x[t]) / cap)   the logits of some language models
  *
  * With `tied`, W is the table of an earlier embedding and there is no b: Press and
  * Wolf, Using the Output Embedding to Improve Language Models, 2017,
@@ -12,7 +13,7 @@
 typedef struct linear {
     uint64_t out;
     bool bias, gelu;
-    double deviation;
+    double deviation, scale, cap;
     char *tied;
 } linear;
 
@@ -26,6 +27,9 @@ static const tally_option options[] = {
     TALLY_OPTION(TEXT, linear, tied, NULL, NULL,
                  "tie the weights to an earlier embedding, such as "
                  "embedding1, which then sets `out`"),
+    TALLY_OPTION(REAL, linear, scale, "1", "(0, inf)", "factor of the input"),
+    TALLY_OPTION(REAL, linear, cap, "0", "[0, inf)",
+                 "soft-capping: an output y becomes cap tanh(y / cap); 0: none"),
     TALLY_END,
 };
 
@@ -78,9 +82,10 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 {
     const linear *o = l->options;
     bool plain = o->tied || !o->bias;
+    tally_node *y = o->scale != 1 ? tally_times(g, x[0], o->scale) : x[0];
 
-    return plain ? tally_matmul_nt(g, x[0], w[0])
-                 : tally_affine(g, x[0], w[0], w[1], o->gelu);
+    y = plain ? tally_matmul_nt(g, y, w[0]) : tally_affine(g, y, w[0], w[1], o->gelu);
+    return tally_soft_cap(g, y, o->cap);
 }
 
 const tally_layer_ops tally_layer_linear = {

@@ -1,6 +1,6 @@
 /* residual.c — a residual connection: adds the output of an earlier layer.
  *
- *     y = x + x'                                        x': the output of layer `from`
+ *     y = scale x + x'                                  x': the output of layer `from`
  *
  * He et al., Deep Residual Learning for Image Recognition, 2015, arXiv:1512.03385.
  * No weights.  Model files write it as a block: src/model/arch/file.c. */
@@ -10,11 +10,14 @@
 
 typedef struct residual {
     char *from;
+    double scale;
 } residual;
 
 static const tally_option options[] = {
     TALLY_OPTION(TEXT, residual, from, NULL, NULL,
                  "the earlier layer whose output is added, such as relu1"),
+    TALLY_OPTION(REAL, residual, scale, "1", "(0, inf)",
+                 "factor of the layer's own input, the residual branch"),
     TALLY_END,
 };
 
@@ -40,8 +43,10 @@ static tally_status shape(tally_layer *l, tally_layout *layout)
 static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *const *x,
                           tally_node *const *w)
 {
-    (void)l, (void)w;
-    return tally_add(g, x[0], x[1]);
+    const residual *o = l->options;
+
+    (void)w;
+    return tally_add(g, o->scale != 1 ? tally_times(g, x[0], o->scale) : x[0], x[1]);
 }
 
 const tally_layer_ops tally_layer_residual = {

@@ -3,15 +3,19 @@
  *     y = down(silu(gate x) up x)                   gate, up: hidden × width
  *
  * Shazeer, GLU Variants Improve Transformer, 2020, arXiv:2002.05202, equation 6.  The gate
- * is graph/op/swiglu.c. */
+ * is graph/op/swiglu.c.  With GELU in the place of SiLU it is that paper's GEGLU. */
 
+#include "kernels/vector/activation.h"
 #include "model/layer/projection.h"
 
 typedef struct swiglu {
     uint64_t hidden;
-    bool bias;
+    bool bias, fused;
+    int activation;
     double deviation, out_deviation;
 } swiglu;
+
+enum { SILU, GELU_TANH };
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, swiglu, hidden, "0", "[0, 2147483647]",
@@ -22,6 +26,10 @@ static const tally_option options[] = {
                  "standard deviation of the initial gate and up weights"),
     TALLY_OPTION(REAL, swiglu, out_deviation, "0.02", "(0, inf)",
                  "standard deviation of the initial down weights"),
+    TALLY_OPTION(CHOICE, swiglu, activation, "silu", "silu|gelu_tanh",
+                 "of the gate: SiLU, or the tanh approximation of GELU as in Gemma"),
+    TALLY_OPTION(FLAG, swiglu, fused, "false", NULL,
+                 "one matrix for the gate and the up projection, as in Phi-3"),
     TALLY_END,
 };
 
@@ -43,8 +51,13 @@ static tally_status shape(tally_layer *l, tally_layout *layout)
     const size_t up[] = {hidden_of(l), width_of(l)}, down[] = {up[1], up[0]};
 
     l->to = l->from;
-    TALLY_TRY(tally_projection_add(l, layout, "gate_proj.", up, o->bias));
-    TALLY_TRY(tally_projection_add(l, layout, "up_proj.", up, o->bias));
+    if (o->fused) {
+        TALLY_TRY(tally_projection_add(l, layout, "gate_up_proj.",
+                                       (size_t[]){2 * up[0], up[1]}, o->bias));
+    } else {
+        TALLY_TRY(tally_projection_add(l, layout, "gate_proj.", up, o->bias));
+        TALLY_TRY(tally_projection_add(l, layout, "up_proj.", up, o->bias));
+    }
     return tally_projection_add(l, layout, "down_proj.", down, o->bias);
 }
 
@@ -61,16 +74,27 @@ static double flops(const tally_layer *l, size_t batch)
     return 18 * (double)batch * (double)l->in * (double)hidden_of(l);
 }
 
+static tally_node *apply_gate(const swiglu *o, tally_graph *g, tally_node *gate,
+                              tally_node *up)
+{
+    const tally_activation gelu = {TALLY_ACTIVATION_GELU_TANH};
+
+    if (o->activation == SILU)
+        return tally_apply(g, &tally_op_swiglu, NULL, 2, (tally_node *[]){gate, up});
+    return tally_mul(g, tally_apply(g, &tally_op_activation, &gelu, 1, &gate), up);
+}
+
 static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *const *x,
                           tally_node *const *w)
 {
     const swiglu *o = l->options;
+    const size_t last = l->from.count - 1, hidden = hidden_of(l);
     tally_node *gate = tally_project(g, x[0], &w, o->bias);
-    tally_node *up = tally_project(g, x[0], &w, o->bias);
-    tally_node *h =
-        tally_apply(g, &tally_op_swiglu, NULL, 2, (tally_node *[]){gate, up});
+    tally_node *up = o->fused ? tally_slice(g, gate, last, hidden, hidden)
+                              : tally_project(g, x[0], &w, o->bias);
 
-    return tally_project(g, h, &w, o->bias);
+    if (o->fused) gate = tally_slice(g, gate, last, 0, hidden);
+    return tally_project(g, apply_gate(o, g, gate, up), &w, o->bias);
 }
 
 const tally_layer_ops tally_layer_swiglu = {

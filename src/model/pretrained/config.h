@@ -3,7 +3,7 @@
 #ifndef TALLY_MODEL_PRETRAINED_CONFIG_H
 #define TALLY_MODEL_PRETRAINED_CONFIG_H
 
-#include "model/arch/decoder.h"
+#include "model/pretrained/architecture.h"
 
 enum {
     TALLY_CONFIG_BYTES_MOST = 1 << 20,
@@ -11,11 +11,10 @@ enum {
 };
 
 typedef struct tally_pretrained_config {
-    const char *model_type; /* "llama", "mistral", "qwen2", "qwen3" or "gpt2" */
-    bool is_llama_family;   /* all but gpt2 */
-    tally_decoder decoder;
-    bool has_dropout; /* the config asks for dropout, and the network has none */
-    int64_t bos;      /* -1: none */
+    const tally_architecture *architecture;
+    tally_decoder decoder;   /* of a language model */
+    tally_backbone backbone; /* of a classifier */
+    int64_t bos;             /* -1: none */
     uint32_t eos[TALLY_STOP_TOKENS_MOST];
     size_t eos_count;
 } tally_pretrained_config;
@@ -25,6 +24,11 @@ typedef struct tally_pretrained_config {
  * is not implemented. */
 tally_status tally_pretrained_config_parse(tally_pretrained_config *c, const char *path,
                                            const char *text, size_t n);
+
+/* Takes the preprocessing of images from a preprocessor_config.json; fails likewise. */
+tally_status tally_pretrained_config_add_processor(tally_pretrained_config *c,
+                                                   const char *path, const char *text,
+                                                   size_t n);
 
 /* Adds the end-of-sequence tokens of a generation_config.json.  Returns TALLY_FORMAT. */
 tally_status tally_pretrained_config_add_generation(tally_pretrained_config *c,

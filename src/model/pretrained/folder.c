@@ -2,6 +2,7 @@
  *
  *     config.json                     the architecture
  *     generation_config.json          optional: more end-of-sequence tokens
+ *     preprocessor_config.json        optional: how images are resized and normalized
  *     model.safetensors               the weights, or
  *     model.safetensors.index.json    the index of their shards */
 
@@ -76,6 +77,9 @@ static tally_status check_folder(const char *dir)
 {
     struct stat info;
 
+    if (!dir)
+        return TALLY_FAIL(OPTION,
+                          "a pretrained model needs dir=DIR, a Hugging Face folder");
     if (stat(dir, &info) != 0) {
         if (errno != ENOENT || !looks_like_hub_id(dir))
             return TALLY_FAIL(FILE, "cannot open the model folder %s: %s", dir,
@@ -116,7 +120,7 @@ static tally_status refuse_weights(const char *dir)
             UNSUPPORTED,
             "%s has its weights in pytorch_model.bin, a Python pickle; "
             "download model.safetensors, or convert them with "
-            "AutoModelForCausalLM.from_pretrained(DIR).save_pretrained(DIR)",
+            "AutoModelForCausalLM.from_pretrained(DIR).save_pretrained(DIR), or the model's own class",
             dir);
     if (has_file_ending(dir, ".gguf")) return refuse_gguf(dir);
     return TALLY_FAIL(FILE,
@@ -145,12 +149,38 @@ static tally_status read_json(tally_pretrained_config *c, const char *dir,
 
 tally_status tally_pretrained_read_config(tally_pretrained_config *c, const char *dir)
 {
-    static const char generation[] = "generation_config.json";
+    static const char generation[] = "generation_config.json",
+                      processor[] = "preprocessor_config.json";
 
     TALLY_TRY(check_folder(dir));
     TALLY_TRY(read_json(c, dir, "config.json", tally_pretrained_config_parse));
+    if (c->backbone.preprocessing.is_assumed && has_file(dir, processor))
+        return read_json(c, dir, processor, tally_pretrained_config_add_processor);
     if (!has_file(dir, generation)) return TALLY_OK;
     return read_json(c, dir, generation, tally_pretrained_config_add_generation);
+}
+
+size_t tally_pretrained_context(const char *dir)
+{
+    tally_pretrained_config c;
+
+    if (tally_pretrained_read_config(&c, dir) == TALLY_OK)
+        return c.architecture->task == TALLY_PREDICTS_TOKENS ? c.decoder.context
+                                                             : c.backbone.context;
+    tally_error_clear();
+    return 0;
+}
+
+static const char *const models[] = {[TALLY_PREDICTS_TOKENS] = "pretrained",
+                                     [TALLY_CLASSIFIES_TEXTS] = "text_classifier",
+                                     [TALLY_CLASSIFIES_IMAGES] = "image_classifier"};
+
+tally_status tally_pretrained_refuse_task(const tally_pretrained *p)
+{
+    return TALLY_FAIL(MISMATCH,
+                      "%s has a %s model; use --model %s:dir=DIR, or the folder alone",
+                      p->dir, p->config.architecture->model_type,
+                      models[p->config.architecture->task]);
 }
 
 tally_status tally_pretrained_spec(const char *dir, char *spec, size_t most)
@@ -160,8 +190,9 @@ tally_status tally_pretrained_spec(const char *dir, char *spec, size_t most)
     size_t used = 0;
 
     TALLY_TRY(tally_pretrained_read_config(&config, dir));
-    if (tally_text_append(spec, most, &used, "pretrained:dir=%s%s%s", quoted ? "(" : "",
-                          dir, quoted ? ")" : ""))
+    if (tally_text_append(spec, most, &used, "%s:dir=%s%s%s",
+                          models[config.architecture->task], quoted ? "(" : "", dir,
+                          quoted ? ")" : ""))
         return TALLY_OK;
     return TALLY_FAIL(OPTION, "the path %.64s... is too long", dir);
 }
@@ -182,9 +213,10 @@ static tally_status map_weights(tally_pretrained *p)
 tally_status tally_pretrained_open(tally_pretrained **opened, const char *dir,
                                    bool with_weights)
 {
+    *opened = NULL;
+    TALLY_TRY(check_folder(dir));
     tally_pretrained *p = calloc(1, sizeof *p);
 
-    *opened = NULL;
     if (p) p->dir = strdup(dir);
     if (!p || !p->dir) {
         free(p);
@@ -199,11 +231,16 @@ tally_status tally_pretrained_open(tally_pretrained **opened, const char *dir,
     return status;
 }
 
-void tally_pretrained_close(tally_pretrained *p)
+tally_status tally_pretrained_hold(char **dir, bool with_weights)
 {
-    if (!p) return;
-    tally_weight_files_close(&p->files);
-    free(p->tensors);
-    free(p->dir);
-    free(p);
+    tally_pretrained *folder;
+
+    TALLY_TRY(tally_pretrained_open(&folder, *dir, with_weights));
+    tally_pretrained_close(folder);
+    char *absolute = realpath(*dir, NULL);
+
+    if (!absolute) return TALLY_FAIL(FILE, "cannot open %s: %s", *dir, strerror(errno));
+    free(*dir);
+    *dir = absolute;
+    return TALLY_OK;
 }

@@ -4,11 +4,18 @@
 
 #include <math.h>
 #include <stdio.h>
+#include <string.h>
+
+void tally_key_accept(const tally_keys *r, const char *key)
+{
+    if (r->read) json_object_set_new(r->read, key, json_true());
+}
 
 const json_t *tally_key_value(const tally_keys *r, const char *key)
 {
     const json_t *value = json_object_get(r->object, key);
 
+    tally_key_accept(r, key);
     return json_is_null(value) ? NULL : value;
 }
 
@@ -30,6 +37,13 @@ void tally_key_refuse(tally_keys *r, tally_status status, const char *key,
                  tally_key_value(r, key) ? "set" : "missing");
     r->status = tally_fail(status, __FILE__, __LINE__, __func__, "%s: %.64s%s; %s",
                            r->path, key, text, why);
+}
+
+bool tally_word_is_among(const char *word, const char *const *words)
+{
+    while (word && *words && strcmp(word, *words) != 0)
+        words++;
+    return word && *words;
 }
 
 bool tally_json_is_integer_in(const json_t *value, double least, double most)
@@ -66,6 +80,12 @@ double tally_key_positive(tally_keys *r, const char *key, double absent)
     if (x > 0) return x;
     tally_key_refuse(r, TALLY_FORMAT, key, "expected a positive number");
     return 1;
+}
+
+double tally_key_optional(tally_keys *r, const char *key, double absent)
+{
+    if (tally_key_value(r, key)) return tally_key_positive(r, key, 0);
+    return json_object_get(r->object, key) ? 0 : absent;
 }
 
 bool tally_key_flag(tally_keys *r, const char *key, bool absent)

@@ -3,9 +3,10 @@
 #ifndef TALLY_MODEL_PRETRAINED_KEYS_H
 #define TALLY_MODEL_PRETRAINED_KEYS_H
 
-#include "model/pretrained/config.h"
+#include "tally/status.h"
 
 #include <jansson.h>
+#include <stdbool.h>
 
 enum { TALLY_KEY_SIZE_MOST = 1 << 24 };
 
@@ -14,10 +15,14 @@ typedef struct tally_keys {
     const char *path;
     const json_t *object;
     tally_status status;
+    json_t *read; /* an object that gets each key that is asked for; may be NULL */
 } tally_keys;
 
 /* NULL when the key is absent or null. */
 const json_t *tally_key_value(const tally_keys *r, const char *key);
+
+/* Counts a key as read. */
+void tally_key_accept(const tally_keys *r, const char *key);
 
 /* Whether a key has a value other than false, 0, [] or {}. */
 bool tally_key_is_set(const tally_keys *r, const char *key);
@@ -32,9 +37,13 @@ size_t tally_key_integer(tally_keys *r, const char *key, size_t absent, size_t l
                          size_t most);
 size_t tally_key_size(tally_keys *r, const char *key, size_t absent);
 double tally_key_positive(tally_keys *r, const char *key, double absent);
+/* The same, but 0 for a key that is null, and for an absent one with absent = 0. */
+double tally_key_optional(tally_keys *r, const char *key, double absent);
 bool tally_key_flag(tally_keys *r, const char *key, bool absent);
 const char *tally_key_word(tally_keys *r, const char *key, const char *absent);
 
+/* words: NULL ends them. */
+bool tally_word_is_among(const char *word, const char *const *words);
 bool tally_json_is_integer_in(const json_t *value, double least, double most);
 
 #endif

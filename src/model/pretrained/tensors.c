@@ -1,137 +1,18 @@
-/* tensors.c — the tensors that a config describes, by their names in the network and in the
- * folder.
- *
- *     attention1.q_proj.weight    model.layers.0.self_attn.q_proj.weight       Llama family
- *     attention1.weight           transformer.h.0.attn.c_attn.weight           GPT-2, transposed
+/* tensors.c — finds the tensors of a model in its files, and reads them.
  *
  * The files must hold exactly these tensors, apart from constants that old releases of
- * transformers saved. */
+ * transformers saved.  Those of a classifier may lack its head, and have other heads. */
 
 #include "base/allocation.h"
 #include "base/text.h"
+#include "model/layer/init.h"
 #include "model/pretrained/pretrained.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { TENSORS_PER_BLOCK_MOST = 18, TENSORS_OUTSIDE_MOST = 5, NAMED_MOST = 3 };
-
-static const char head_name[] = "lm_head.weight";
-
-/* ---- the list ---- */
-
-/* The position in the list: prefixes of both names. */
-typedef struct lister {
-    tally_pretrained *p;
-    char layer[32], module[64];
-} lister;
-
-/* columns 0: a vector. */
-static tally_pretrained_tensor *add(lister *l, const char *ours, const char *theirs,
-                                    size_t rows, size_t columns)
-{
-    tally_pretrained_tensor *t = &l->p->tensors[l->p->count++];
-
-    *t = (tally_pretrained_tensor){
-        .dimensions = columns ? 2 : 1, .shape = {rows, columns}
-    };
-    snprintf(t->name, sizeof t->name, "%s.%.30s", l->layer, ours);
-    snprintf(t->published, sizeof t->published, "%s%.60s", l->module, theirs);
-    return t;
-}
-
-static void enter(lister *l, const char *kind, size_t number)
-{
-    snprintf(l->layer, sizeof l->layer, "%s%zu", kind, number);
-}
-
-/* Adds the tensors `ours`weight and `ours`bias of the module `theirs`. */
-static void add_linear(lister *l, const char *ours, const char *theirs, size_t out,
-                       size_t in, bool bias)
-{
-    char name[2][32];
-
-    snprintf(name[0], sizeof name[0], "%sweight", ours);
-    snprintf(name[1], sizeof name[1], "%s.weight", theirs);
-    add(l, name[0], name[1], out, in)->transposed = !l->p->config.is_llama_family;
-    snprintf(name[0], sizeof name[0], "%sbias", ours);
-    snprintf(name[1], sizeof name[1], "%s.bias", theirs);
-    if (bias) add(l, name[0], name[1], out, 0);
-}
-
-static void add_norm(lister *l, size_t number, const char *theirs)
-{
-    const tally_decoder *d = &l->p->config.decoder;
-    char name[48];
-
-    enter(l, d->rms_norm ? "rms_norm" : "layer_norm", number);
-    snprintf(name, sizeof name, "%s.weight", theirs);
-    add(l, "gain", name, d->width, 0);
-    snprintf(name, sizeof name, "%s.bias", theirs);
-    if (!d->rms_norm) add(l, "bias", name, d->width, 0);
-}
-
-static void add_llama_block(lister *l, const tally_decoder *d, size_t i)
-{
-    const size_t q = d->heads * d->head_width, kv = d->kv_heads * d->head_width;
-
-    snprintf(l->module, sizeof l->module, "model.layers.%zu.", i);
-    add_norm(l, 2 * i + 1, "input_layernorm");
-    enter(l, "attention", i + 1);
-    add_linear(l, "q_proj.", "self_attn.q_proj", q, d->width, d->qkv_bias);
-    add_linear(l, "k_proj.", "self_attn.k_proj", kv, d->width, d->qkv_bias);
-    add_linear(l, "v_proj.", "self_attn.v_proj", kv, d->width, d->qkv_bias);
-    if (d->qk_norm) {
-        add(l, "q_norm.gain", "self_attn.q_norm.weight", d->head_width, 0);
-        add(l, "k_norm.gain", "self_attn.k_norm.weight", d->head_width, 0);
-    }
-    add_linear(l, "o_proj.", "self_attn.o_proj", d->width, q, d->out_bias);
-    add_norm(l, 2 * i + 2, "post_attention_layernorm");
-    enter(l, "swiglu", i + 1);
-    add_linear(l, "gate_proj.", "mlp.gate_proj", d->hidden, d->width, d->ffn_bias);
-    add_linear(l, "up_proj.", "mlp.up_proj", d->hidden, d->width, d->ffn_bias);
-    add_linear(l, "down_proj.", "mlp.down_proj", d->width, d->hidden, d->ffn_bias);
-}
-
-static void add_gpt2_block(lister *l, const tally_decoder *d, size_t i)
-{
-    snprintf(l->module, sizeof l->module, "transformer.h.%zu.", i);
-    add_norm(l, 2 * i + 1, "ln_1");
-    enter(l, "attention", i + 1);
-    add_linear(l, "", "attn.c_attn", 3 * d->width, d->width, true);
-    add_linear(l, "out_", "attn.c_proj", d->width, d->width, true);
-    add_norm(l, 2 * i + 2, "ln_2");
-    enter(l, "linear", 2 * i + 1);
-    add_linear(l, "", "mlp.c_fc", d->hidden, d->width, true);
-    enter(l, "linear", 2 * i + 2);
-    add_linear(l, "", "mlp.c_proj", d->width, d->hidden, true);
-}
-
-static const char *prefix_of(const tally_pretrained *p)
-{
-    return p->config.is_llama_family ? "model." : "transformer.";
-}
-
-static void add_all(tally_pretrained *p)
-{
-    const tally_decoder *d = &p->config.decoder;
-    const bool llama = p->config.is_llama_family;
-    lister l = {p, "embedding1"};
-
-    snprintf(l.module, sizeof l.module, "%s", prefix_of(p));
-    add(&l, "weight", llama ? "embed_tokens.weight" : "wte.weight", d->vocabulary,
-        d->width);
-    if (!llama) add(&l, "places", "wpe.weight", d->context, d->width);
-    for (size_t i = 0; i < d->layers; i++)
-        (llama ? add_llama_block : add_gpt2_block)(&l, d, i);
-    snprintf(l.module, sizeof l.module, "%s", prefix_of(p));
-    add_norm(&l, 2 * d->layers + 1, llama ? "norm" : "ln_f");
-    if (d->tied) return;
-    l.module[0] = '\0';
-    enter(&l, "linear", llama ? 1 : 2 * d->layers + 1);
-    add(&l, "weight", head_name, d->vocabulary, d->width);
-}
+enum { NAMED_MOST = 3 };
 
 /* ---- finding them in the files ---- */
 
@@ -153,25 +34,63 @@ static void add_name(names *n, const char *name)
 /* A model that was saved without its output layer has no prefix. */
 static const char *without_prefix(const tally_pretrained *p, const char *name)
 {
-    const size_t n = strlen(prefix_of(p));
+    const char *blocks = p->config.architecture->blocks;
+    const size_t n = strcspn(blocks, ".") + 1;
 
-    return strncmp(name, prefix_of(p), n) == 0 ? name + n : name;
+    return strncmp(name, blocks, n) == 0 ? name + n : name;
 }
 
-static const tally_array *find_array(const tally_pretrained *p, const char *name)
+/* The first BERT models have the names of TensorFlow in their layer normalizations. */
+static bool has_old_name(const char *name, const char *published)
 {
-    name = without_prefix(p, name);
+    const char *suffix = strstr(published, "LayerNorm.");
+
+    if (!suffix) return false;
+    const size_t n = (size_t)(suffix - published) + strlen("LayerNorm.");
+
+    return strncmp(name, published, n) == 0 &&
+           strcmp(name + n, published[n] == 'w' ? "gamma" : "beta") == 0;
+}
+
+/* In memory, transformers calls the output layer of every architecture lm_head. */
+bool tally_pretrained_is_named(const tally_pretrained *p,
+                               const tally_pretrained_tensor *t, const char *name)
+{
+    const char *own = without_prefix(p, t->published), *other = without_prefix(p, name);
+
+    if (tally_pretrained_classifies(p))
+        return strcmp(other, own) == 0 || has_old_name(other, own);
+    return strcmp(other, own) == 0 ||
+           (t->place == TALLY_IN_HEAD && t->kind == TALLY_WEIGHT &&
+            strcmp(name, "lm_head.weight") == 0);
+}
+
+static const tally_array *find_array(const tally_pretrained *p,
+                                     const tally_pretrained_tensor *t)
+{
     for (size_t i = 0; i < p->files.count; i++)
-        if (strcmp(without_prefix(p, p->files.arrays[i].name), name) == 0)
+        if (tally_pretrained_is_named(p, t, p->files.arrays[i].name))
             return &p->files.arrays[i];
     return NULL;
 }
 
-/* RoPE frequencies and causal masks. */
+tally_pretrained_tensor tally_pretrained_tied_head(const tally_pretrained *p)
+{
+    const tally_module *m = tally_architecture_head(p->config.architecture)->modules;
+    tally_pretrained_tensor head = p->tensors[0];
+
+    head.place = TALLY_IN_HEAD;
+    snprintf(head.published, sizeof head.published, "%s.weight", m->published);
+    snprintf(head.gguf, sizeof head.gguf, "%s.weight", m->gguf ? m->gguf : "");
+    return head;
+}
+
+/* RoPE frequencies, causal masks, indices and counters. */
 static bool is_constant(const char *name)
 {
-    static const char *const endings[] = {"rotary_emb.inv_freq", ".attn.bias",
-                                          ".attn.masked_bias"};
+    static const char *const endings[] = {
+        "rotary_emb.inv_freq", ".attn.bias",      ".attention.bias",     ".masked_bias",
+        ".position_ids",       ".token_type_ids", ".num_batches_tracked"};
     const size_t n = strlen(name);
 
     for (size_t i = 0; i < sizeof endings / sizeof *endings; i++)
@@ -179,6 +98,28 @@ static bool is_constant(const char *name)
             strcmp(name + n - strlen(endings[i]), endings[i]) == 0)
             return true;
     return false;
+}
+
+/* Whether a tensor of a classifier's files is outside the modules of its backbone, as the head for
+ * masked language modeling is. */
+static bool is_of_other_head(const tally_pretrained *p, const char *name)
+{
+    name = without_prefix(p, name);
+    for (const tally_pretrained_tensor *t = p->tensors; t < p->tensors + p->count; t++)
+        if (t->place != TALLY_IN_HEAD &&
+            strncmp(without_prefix(p, t->published), name, strcspn(name, ".") + 1) == 0)
+            return false;
+    return tally_pretrained_classifies(p);
+}
+
+size_t tally_pretrained_file_shape(const tally_pretrained_tensor *t,
+                                   size_t shape[TALLY_DIMENSIONS_MOST])
+{
+    for (size_t i = 0; i < t->leading_axes; i++)
+        shape[i] = 1;
+    for (size_t i = 0; i < t->dimensions; i++)
+        shape[t->leading_axes + i] = t->shape[t->transposed ? 1 - i : i];
+    return t->leading_axes + t->dimensions;
 }
 
 static const char *print_shape(size_t dimensions, const size_t *shape, char text[96])
@@ -194,8 +135,8 @@ static const char *print_shape(size_t dimensions, const size_t *shape, char text
 static tally_status bind(const tally_pretrained *p, tally_pretrained_tensor *t,
                          const tally_array *a)
 {
-    const size_t shape[] = {t->shape[t->transposed], t->shape[!t->transposed]};
-    const size_t dimensions = t->dimensions == 2 ? 2 : 1;
+    size_t shape[TALLY_DIMENSIONS_MOST];
+    const size_t dimensions = tally_pretrained_file_shape(t, shape);
     char has[96], wanted[96];
 
     if (a->dimensions != dimensions ||
@@ -226,18 +167,32 @@ static tally_status check_tied(const tally_pretrained *p, const tally_array *tab
                       p->dir, head->name, table->name);
 }
 
+/* Whether the files need not have tensor i, or have another head under its name. */
+static bool starts_new(const tally_pretrained *p, size_t i, const tally_array *a)
+{
+    if (!tally_pretrained_classifies(p) || p->tensors[i].place != TALLY_IN_HEAD ||
+        p->config.backbone.classes)
+        return false;
+    return !a || i + TALLY_OUTPUT_TENSORS >= p->count;
+}
+
 /* used[i]: array i of the files has been accounted for. */
 static tally_status bind_all(tally_pretrained *p, bool *used)
 {
-    const tally_array *head = p->config.decoder.tied ? find_array(p, head_name) : NULL;
+    const bool is_tied = p->config.decoder.tied;
+    const tally_pretrained_tensor tied =
+        is_tied ? tally_pretrained_tied_head(p) : p->tensors[0];
+    const tally_array *head = is_tied ? find_array(p, &tied) : NULL;
     names missing = {0}, surplus = {0};
 
     if (head) used[head - p->files.arrays] = true;
     for (size_t i = 0; i < p->count; i++) {
-        const tally_array *a = find_array(p, p->tensors[i].published);
+        const tally_array *a = find_array(p, &p->tensors[i]);
 
         if (i == 0 && head && a) TALLY_TRY(check_tied(p, a, head));
         if (i == 0 && !a) a = head;
+        p->tensors[i].is_new = starts_new(p, i, a);
+        if (p->tensors[i].is_new) continue;
         if (!a) {
             add_name(&missing, p->tensors[i].published);
             continue;
@@ -246,7 +201,8 @@ static tally_status bind_all(tally_pretrained *p, bool *used)
         TALLY_TRY(bind(p, &p->tensors[i], a));
     }
     for (size_t i = 0; i < p->files.count; i++)
-        if (!used[i] && !is_constant(p->files.arrays[i].name))
+        if (!used[i] && !is_constant(p->files.arrays[i].name) &&
+            !is_of_other_head(p, p->files.arrays[i].name))
             add_name(&surplus, p->files.arrays[i].name);
     if (missing.count)
         return TALLY_FAIL(MISMATCH,
@@ -260,23 +216,25 @@ static tally_status bind_all(tally_pretrained *p, bool *used)
                           "%s: the weights have %zu tensor%s that a %s model with this "
                           "config.json does not use: %s",
                           p->dir, surplus.count, tally_text_plural(surplus.count),
-                          p->config.model_type, surplus.text);
+                          p->config.architecture->model_type, surplus.text);
     return TALLY_OK;
 }
 
-tally_status tally_pretrained_list(tally_pretrained *p)
+tally_status tally_pretrained_bind(tally_pretrained *p)
 {
-    p->tensors =
-        calloc(TENSORS_PER_BLOCK_MOST * p->config.decoder.layers + TENSORS_OUTSIDE_MOST,
-               sizeof *p->tensors);
-    if (!p->tensors)
-        return TALLY_FAIL(MEMORY, "no memory for the tensors of %s", p->dir);
-    add_all(p);
-    if (p->files.file_count == 0) return TALLY_OK;
     TALLY_SCOPED bool *used = tally_allocate(p->files.count + 1, sizeof *used);
 
     if (!used) return TALLY_FAIL(MEMORY, "no memory for the tensors of %s", p->dir);
     return bind_all(p, used);
+}
+
+void tally_pretrained_close(tally_pretrained *p)
+{
+    if (!p) return;
+    tally_weight_files_close(&p->files);
+    free(p->tensors);
+    free(p->dir);
+    free(p);
 }
 
 /* ---- their values ---- */
@@ -293,7 +251,7 @@ void tally_pretrained_read(const tally_pretrained_tensor *t, tally_real *to)
 {
     enum { BLOCK = 64 };
 
-    const size_t out = t->shape[0], in = t->dimensions == 2 ? t->shape[1] : 1;
+    const size_t out = t->shape[0], in = tally_pretrained_values(t) / out;
     tally_real block[BLOCK];
 
     if (!t->transposed) {
@@ -311,13 +269,16 @@ void tally_pretrained_read(const tally_pretrained_tensor *t, tally_real *to)
 }
 
 void tally_pretrained_load(const tally_pretrained *p, const tally_layout *layout,
-                           tally_real *w)
+                           uint64_t seed, tally_real *w)
 {
     for (size_t i = 0; i < layout->count; i++) {
         const tally_tensor *own = &layout->tensors[i];
         const tally_pretrained_tensor *t = tally_pretrained_find(p, own->name);
 
-        if (!t || !t->values.at || own->span.count == 0) continue;
+        if (!t || own->span.count == 0) continue;
+        if (t->is_new && own->kind == TALLY_WEIGHT)
+            tally_init_normal(seed, i, 0.02, own->span.count, w + own->span.first);
+        if (t->is_new || !t->values.at) continue;
         tally_pretrained_read(t, w + own->span.first);
         tally_weight_files_release(&p->files);
     }

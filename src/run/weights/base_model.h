@@ -1,4 +1,4 @@
-/* base_model.h — checks that a run is given the pretrained model that it was trained with. */
+/* base_model.h — finds the pretrained model of a run, and checks it. */
 
 #ifndef TALLY_RUN_WEIGHTS_BASE_MODEL_H
 #define TALLY_RUN_WEIGHTS_BASE_MODEL_H
@@ -7,8 +7,10 @@
 
 enum { TALLY_BASE_HASH_MOST = 17 };
 
-/* Returns TALLY_FILE if the options are those of a run whose base model is gone. */
-tally_status tally_base_model_find(const tally_config *o);
+/* Makes the model's folder that of this host if it is on the Hub (hub.h), and gives the data the
+ * chat templates of the adapter that the run starts from.  Returns TALLY_FILE if the base model
+ * is gone.  Local. */
+tally_status tally_base_model_find(tally_run *run);
 
 /* hash <- that of the pretrained model of f; "" if it has none.  Returns TALLY_MISMATCH if
  * `recorded` is another hash; it may be NULL. */

@@ -1,115 +1,95 @@
-/* gpt2_weights.c — the tensors of GPT-2, as nanoGPT and Hugging Face save them.
+/* gpt2_weights.c — reads a file with GPT-2's tensors into the model `transformer`.
  *
- *     wte, wpe, h.N.{ln_1, attn.c_attn, attn.c_proj, ln_2, mlp.c_fc, mlp.c_proj}, ln_f, lm_head
- *
- * Both use these names.  nanoGPT has nn.Linear, [out, in], and the exact GELU; Hugging Face has
- * Conv1D, [in, out], and by default the tanh approximation.  The shape of c_attn tells which
- * it is, also for the square attn.c_proj. */
+ * nanoGPT and Hugging Face both use the names of model/pretrained/gpt2.c.  nanoGPT has
+ * nn.Linear, [out, in], and the exact GELU; Hugging Face has Conv1D, [in, out], and by default
+ * the tanh approximation.  The shape of the first matrix of a block tells which it is. */
 
 #include "run/weights/gpt2_weights.h"
 
 #include "model/layer/option.h"
-#include "model/weights/weight_files.h"
+#include "model/pretrained/pretrained.h"
+#include "model/pretrained/settings.h"
 
-#include <jansson.h>
-#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-
-enum { BLOCKS_MOST = 100000, CONFIG_BYTES_MOST = 1 << 20 };
 
 /* ---- names ---- */
 
-/* Module `theirs` of block N is layer number each N + first of its kind. */
-static const struct {
-    const char *theirs, *layer;
-    size_t each, first;
-    const char *tensor;
-} block[] = {
-    {"ln_1.",        "layer_norm", 2, 1, "."         },
-    {"attn.c_attn.", "attention",  1, 1, ".in_proj_" },
-    {"attn.c_proj.", "attention",  1, 1, ".out_proj."},
-    {"ln_2.",        "layer_norm", 2, 2, "."         },
-    {"mlp.c_fc.",    "linear",     2, 1, "."         },
-    {"mlp.c_proj.",  "linear",     2, 2, "."         },
-};
-
-/* What follows prefix in name; NULL when name does not start with it. */
-static const char *after(const char *name, const char *prefix)
+/* The first number in the name of a block's tensor is that of the block. */
+static size_t count_blocks(const tally_state_dict *d)
 {
-    size_t n = strlen(prefix);
+    size_t blocks = 1;
 
-    return strncmp(name, prefix, n) == 0 ? name + n : NULL;
+    for (size_t i = 0; i < d->count; i++) {
+        const char *name = d->tensors[i].name;
+        const size_t before = strcspn(name, "0123456789");
+        const size_t n = strtoul(name + before, NULL, 10);
+
+        if (before > 0 && name[before - 1] == '.' && n >= blocks &&
+            n < TALLY_DECODER_LAYERS_MOST)
+            blocks = n + 1;
+    }
+    return blocks;
 }
 
-static const char *name_of(const tally_state_tensor *t)
-{
-    const char *inner = after(t->name, "transformer.");
-
-    return inner ? inner : t->name;
-}
-
-static const tally_state_tensor *find(const tally_state_dict *d, const char *name)
+static tally_state_tensor *find(const tally_state_dict *d, const tally_pretrained *gpt2,
+                                const tally_pretrained_tensor *t)
 {
     for (size_t i = 0; i < d->count; i++)
-        if (strcmp(name_of(&d->tensors[i]), name) == 0) return &d->tensors[i];
+        if (tally_pretrained_is_named(gpt2, t, d->tensors[i].name))
+            return &d->tensors[i];
     return NULL;
 }
 
-/* Returns N + 1 for a tensor of block N, else 0. */
-static size_t rename_in_block(tally_state_tensor *t, bool transposed)
+/* Returns whether the matrices are transposed. */
+static bool set_aliases(tally_state_dict *d, const tally_pretrained *gpt2, bool is_tied)
 {
-    const char *number = after(name_of(t), "h.");
-    char *end;
+    const tally_pretrained_tensor *t = gpt2->tensors;
 
-    if (!number) return 0;
-    size_t n = strtoul(number, &end, 10);
-    if (end == number || *end != '.' || n >= BLOCKS_MOST) return 0;
-    for (size_t i = 0; i < sizeof block / sizeof *block; i++) {
-        const char *rest = after(end + 1, block[i].theirs);
-
-        if (!rest) continue;
-        snprintf(t->alias, sizeof t->alias, "%s%zu%s%.40s", block[i].layer,
-                 block[i].each * n + block[i].first, block[i].tensor, rest);
-        t->transposed = transposed && t->array->dimensions == 2;
-    }
-    return n + 1;
-}
-
-/* head_is_table: the file has tied weights under the name of the head only. */
-static void rename_outside(tally_state_tensor *t, size_t blocks, bool head_is_table)
-{
-    const char *name = name_of(t), *rest;
-
-    if (strcmp(name, head_is_table ? "lm_head.weight" : "wte.weight") == 0)
-        snprintf(t->alias, sizeof t->alias, "embedding1.weight");
-    else if (strcmp(name, "wpe.weight") == 0)
-        snprintf(t->alias, sizeof t->alias, "embedding1.places.weight");
-    else if ((rest = after(name, "ln_f.")) != NULL)
-        snprintf(t->alias, sizeof t->alias, "layer_norm%zu.%.40s", 2 * blocks + 1,
-                 rest);
-    else if ((rest = after(name, "lm_head.")) != NULL)
-        snprintf(t->alias, sizeof t->alias, "linear%zu.%.40s", 2 * blocks + 1, rest);
-}
-
-bool tally_gpt2_rename(tally_state_dict *d, const tally_torch_model *m)
-{
-    const tally_state_tensor *qkv = find(d, "h.0.attn.c_attn.weight");
-    size_t blocks = 0;
+    while (!t->transposed)
+        t++;
+    const tally_state_tensor *qkv = find(d, gpt2, t);
 
     if (!qkv || qkv->array->dimensions != 2) return false;
-    bool transposed = qkv->array->shape[1] > qkv->array->shape[0];
-    bool head_is_table = m->count > 0 && m->tensors[0].tied && !find(d, "wte.weight");
+    const bool transposed = qkv->array->shape[1] > qkv->array->shape[0];
+    /* A file may have tied weights under the name of the head only. */
+    const bool head_is_table = is_tied && !find(d, gpt2, gpt2->tensors);
+    tally_pretrained_tensor bias = gpt2->tensors[gpt2->count - 1]; /* of another head */
 
-    for (size_t i = 0; i < d->count; i++) {
-        size_t n = rename_in_block(&d->tensors[i], transposed);
+    memcpy(strrchr(bias.name, '.'), ".bias", sizeof ".bias");
+    memcpy(strrchr(bias.published, '.'), ".bias", sizeof ".bias");
+    bias.kind = TALLY_BIAS;
+    for (size_t i = 0; i <= gpt2->count; i++) {
+        t = i < gpt2->count ? &gpt2->tensors[i] : &bias;
+        tally_state_tensor *found = find(d, gpt2, t);
+        const bool is_table = head_is_table && i + 1 == gpt2->count;
 
-        if (n > blocks) blocks = n;
+        if (!found) continue;
+        snprintf(found->alias, sizeof found->alias, "%s",
+                 (is_table ? gpt2->tensors : t)->name);
+        found->transposed =
+            transposed && t->transposed && found->array->dimensions == 2;
     }
-    for (size_t i = 0; i < d->count; i++)
-        rename_outside(&d->tensors[i], blocks, head_is_table);
     return transposed;
+}
+
+tally_status tally_gpt2_rename(tally_state_dict *d, const tally_torch_model *m,
+                               bool *transposed)
+{
+    tally_pretrained gpt2 = {0};
+    char config[96];
+
+    snprintf(
+        config, sizeof config,
+        "{\"model_type\": \"gpt2\", \"n_layer\": %zu, \"tie_word_embeddings\": false}",
+        count_blocks(d));
+    TALLY_TRY(
+        tally_pretrained_config_parse(&gpt2.config, "GPT-2", config, strlen(config)));
+    tally_status status = tally_pretrained_list(&gpt2);
+
+    *transposed = !status && set_aliases(d, &gpt2, m->count > 0 && m->tensors[0].tied);
+    free(gpt2.tensors);
+    return status;
 }
 
 /* ---- config.json ---- */
@@ -126,38 +106,18 @@ static const char *activation_of(const tally_layer *l)
     return none ? NULL : l->ops->about.name;
 }
 
-static const char *configured_activation(const json_t *config)
+static tally_status check_number(const char *path, const char *key, double wanted,
+                                 const tally_layer *l, double has)
 {
-    static const char *const synonyms[][2] = {
-        {"gelu_pytorch_tanh", "gelu_new"},
-        {"gelu_fast",         "gelu_new"},
-        {"gelu_python",       "gelu"    },
-        {"swish",             "silu"    },
-    };
-    const char *name =
-        json_string_value(json_object_get(config, "activation_function"));
-
-    if (!name) return "gelu_new";
-    for (size_t i = 0; i < sizeof synonyms / sizeof *synonyms; i++)
-        if (strcmp(name, synonyms[i][0]) == 0) return synonyms[i][1];
-    return name;
+    if (fabs(wanted - has) <= 1e-6 * has) return TALLY_OK;
+    return TALLY_FAIL(MISMATCH, "%s has %s %g, and layer %s has %g", path, key, wanted,
+                      l->name, has);
 }
 
-static tally_status check_number(const char *path, const json_t *config,
-                                 const char *key, const tally_layer *l, double has)
-{
-    const json_t *value = json_object_get(config, key);
-
-    if (!json_is_number(value) || fabs(json_number_value(value) - has) <= 1e-6 * has)
-        return TALLY_OK;
-    return TALLY_FAIL(MISMATCH, "%s has %s %g, and layer %s has %g", path, key,
-                      json_number_value(value), l->name, has);
-}
-
-static tally_status check_layer(const char *path, const json_t *config,
+static tally_status check_layer(const char *path, const tally_decoder *d,
                                 const tally_layer *l)
 {
-    const char *has = activation_of(l), *wanted = configured_activation(config);
+    const char *has = activation_of(l), *wanted = tally_activation_name(d->activation);
 
     if (has && strcmp(has, wanted) != 0)
         return TALLY_FAIL(
@@ -167,19 +127,21 @@ static tally_status check_layer(const char *path, const json_t *config,
             "transformer:form=tanh and gelu is form=erf",
             path, wanted, l->name, has);
     if (tally_layer_is(l, "attention"))
-        return check_number(path, config, "n_head", l,
+        return check_number(path, "n_head", (double)d->heads, l,
                             (double)*(const uint64_t *)tally_layer_option(l, "heads"));
     if (tally_layer_is(l, "layer_norm"))
-        return check_number(path, config, "layer_norm_epsilon", l,
+        return check_number(path, "layer_norm_epsilon", d->epsilon, l,
                             *(const double *)tally_layer_option(l, "epsilon"));
     return TALLY_OK;
 }
 
-static tally_status check_config(const char *path, const json_t *config,
+static tally_status check_config(const char *path, const char *text, size_t n,
                                  const tally_torch_model *m)
 {
-    if (json_is_false(json_object_get(config, "scale_attn_weights")) ||
-        json_is_true(json_object_get(config, "scale_attn_by_inverse_layer_idx")))
+    tally_pretrained_config c;
+
+    TALLY_TRY(tally_pretrained_config_parse(&c, path, text, n));
+    if (c.decoder.unscaled || c.decoder.scaled_by_layer)
         return TALLY_FAIL(
             MISMATCH,
             "%s changes scale_attn_weights or "
@@ -187,7 +149,7 @@ static tally_status check_config(const char *path, const json_t *config,
             "scores by the square root of the head size",
             path);
     for (size_t i = 0; i < m->layer_count; i++)
-        TALLY_TRY(check_layer(path, config, &m->layers[i]));
+        TALLY_TRY(check_layer(path, &c.decoder, &m->layers[i]));
     return TALLY_OK;
 }
 
@@ -201,11 +163,11 @@ tally_status tally_gpt2_check(const char *path, const tally_torch_model *m,
 
     TALLY_TRY(tally_path_beside(beside, path, "config.json"));
     TALLY_TRY(tally_file_look(beside, &there, NULL));
-    if (there) TALLY_TRY(tally_file_read(beside, CONFIG_BYTES_MOST, &text, &n));
+    if (there) TALLY_TRY(tally_file_read(beside, TALLY_CONFIG_BYTES_MOST, &text, &n));
     json_auto_t *config = there ? json_loadb(text, n, 0, NULL) : NULL;
     const char *type = json_string_value(json_object_get(config, "model_type"));
 
-    if (type && strcmp(type, "gpt2") == 0) return check_config(beside, config, m);
+    if (type && strcmp(type, "gpt2") == 0) return check_config(beside, text, n, m);
     /* There is no such file, or it describes something else. */
     for (size_t i = 0; i < m->layer_count; i++) {
         const char *has = activation_of(&m->layers[i]);

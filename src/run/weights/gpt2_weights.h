@@ -7,8 +7,9 @@
 #include "run/weights/torch.h"
 
 /* If d has GPT-2's names, gives each tensor the alias that it has in the model `transformer`.
- * Returns whether the matrices are Hugging Face's, and marks them as transposed. */
-bool tally_gpt2_rename(tally_state_dict *d, const tally_torch_model *m);
+ * *transposed <- whether the matrices are Hugging Face's, which are marked as such. */
+tally_status tally_gpt2_rename(tally_state_dict *d, const tally_torch_model *m,
+                               bool *transposed);
 
 /* Compares what the shapes of Hugging Face's tensors do not tell, such as the activation
  * function, with the config.json beside path: TALLY_MISMATCH names what differs.  Without

@@ -145,8 +145,9 @@ static tally_status match(importer *in, const tally_objective *net,
         tally_torch_open(&in->model, what, tally_tuned_net(net) ? &no_layers : net));
     TALLY_TRY(
         tally_state_dict_open(&in->file, &in->arena, in->path, in->arrays, in->count));
-    bool hugging_face = tally_gpt2_rename(&in->file, &in->model);
+    bool hugging_face = false;
 
+    TALLY_TRY(tally_gpt2_rename(&in->file, &in->model, &hugging_face));
     TALLY_TRY(tally_matching_find(&in->matching, &in->arena, in->path, &in->file,
                                   &in->model));
     if (hugging_face) TALLY_TRY(tally_gpt2_check(in->path, &in->model, &in->warning));

@@ -7,13 +7,15 @@
 
 #include "base/allocation.h"
 #include "graph/op/attend.h"
+#include "graph/op/rope.h"
 #include "tools/export/translate.h"
 
 #include <math.h>
 
-/* A constant with the value f(row, column, columns) at each position; rows 0: a vector. */
+/* A constant with the value f(row, column, parameter) at each position; rows 0: a vector. */
 static onnx_value tabulate(onnx_graph *g, size_t rows, size_t columns,
-                           float (*f)(size_t row, size_t column, size_t columns))
+                           float (*f)(size_t row, size_t column, size_t parameter),
+                           size_t parameter)
 {
     const size_t shape[] = {rows, columns}, count = (rows ? rows : 1) * columns;
     TALLY_SCOPED float *v = tally_allocate(count + 1, sizeof *v);
@@ -21,19 +23,19 @@ static onnx_value tabulate(onnx_graph *g, size_t rows, size_t columns,
     g->constants.failed |= !v;
     if (!v) return (onnx_value){""};
     for (size_t i = 0; i < count; i++)
-        v[i] = f(i / columns, i % columns, columns);
+        v[i] = f(i / columns, i % columns, parameter);
     return onnx_constant(g, NULL, rows ? 2 : 1, rows ? shape : &columns, v);
 }
 
-static float one(size_t row, size_t column, size_t columns)
+static float one(size_t row, size_t column, size_t unused)
 {
-    (void)row, (void)column, (void)columns;
+    (void)row, (void)column, (void)unused;
     return 1;
 }
 
-static float minus_index(size_t row, size_t column, size_t columns)
+static float minus_index(size_t row, size_t column, size_t unused)
 {
-    (void)row, (void)columns;
+    (void)row, (void)unused;
     return -(float)column;
 }
 
@@ -43,9 +45,10 @@ bool onnx_write_gather(onnx_translator *t, tally_node *n)
     onnx_graph *g = t->out;
 
     if (!n->shape.set) return false;
+    if (t->texts) return onnx_write_token_lookup(t, n);
     onnx_value x = onnx_get_reshaped(t, n->x[0], 2, (int64_t[]){-1, 1});
-    const onnx_value indices = tabulate(g, 0, tokens, minus_index);
-    x = onnx_affine(g, x, tabulate(g, tokens, 1, one), indices);
+    const onnx_value indices = tabulate(g, 0, tokens, minus_index, 0);
+    x = onnx_affine(g, x, tabulate(g, tokens, 1, one, 0), indices);
     x = onnx_binary(g, "MatMul", onnx_is_zero(g, x), onnx_get(t, n->x[1], ONNX_PLAIN));
     return onnx_set(t, n, x, ONNX_MATRIX);
 }
@@ -60,20 +63,27 @@ typedef struct heads {
 } heads;
 
 /* The cosines (half 0) or sines (half 1) of the rotary angles, for both halves of a head at
- * each position. */
+ * each position.  Values that are not rotated have the angle 0. */
 static onnx_value rotary_table(onnx_translator *t, const heads *h, size_t half)
 {
-    const size_t pairs = h->width / 2, all = h->positions * h->width, twice = 2;
+    const size_t pairs = h->rotary->x[1]->shape.size[1] / 2;
+    const size_t all = h->positions * h->width, twice = 2;
     tally_graph *g = t->g;
     tally_node *x = tally_slice(g, h->rotary->x[1], 1, half * pairs, pairs);
 
     x = tally_apply(g, &tally_op_concatenate, &twice, twice, (tally_node *[]){x, x});
+    if (2 * pairs < h->width) {
+        const double rest = half ? 0 : 1;
+
+        x = tally_plus(g, tally_pad(g, tally_plus(g, x, -rest), 1, 0, h->width), rest);
+    }
     return onnx_get(t, tally_reshape(g, x, tally_shape_of(1, &all)), ONNX_PLAIN);
 }
 
-/* (a, b) -> (-b, a) for the two halves of a head, as a matrix on the right. */
+/* (a, b) -> (-b, a) for the two halves of the first `width` values, as a matrix on the right. */
 static float quarter_turn(size_t row, size_t column, size_t width)
 {
+    if (row >= width || column >= width) return 0;
     if (row == column + width / 2) return -1;
     return column == row + width / 2 ? 1 : 0;
 }
@@ -85,8 +95,9 @@ static onnx_value rotate(onnx_translator *t, const heads *h, onnx_value x)
     const int64_t positions = (int64_t)h->positions, width = (int64_t)h->width;
     const int64_t row[] = {-1, positions * width};
     onnx_graph *g = t->out;
-    onnx_value turned =
-        onnx_binary(g, "MatMul", x, tabulate(g, h->width, h->width, quarter_turn));
+    onnx_value turned = onnx_binary(
+        g, "MatMul", x,
+        tabulate(g, h->width, h->width, quarter_turn, h->rotary->x[1]->shape.size[1]));
 
     x = onnx_reshape(g, x, 2, row);
     x = onnx_binary(g, "Mul", x, rotary_table(t, h, 0));
@@ -139,7 +150,7 @@ static bool is_rotary(const tally_node *n, const heads *h)
 {
     const tally_rotate_options *o = n->options;
 
-    return tally_node_is(n, &tally_op_rotate) && n->x[1]->shape.size[1] == h->width &&
+    return tally_node_is(n, &tally_op_rotate) && o->head == h->width &&
            o->count == (h->o->heads + h->kv_heads) * h->width;
 }
 
@@ -153,7 +164,7 @@ bool onnx_write_attend(onnx_translator *t, tally_node *n)
                                (int64_t)h.width};
     onnx_graph *g = t->out;
 
-    if (n->operands != 1) return false;
+    if (n->operands != 1) return t->texts && onnx_write_text_attention(t, n);
     if (is_rotary(n->x[0], &h)) h.rotary = n->x[0];
     const onnx_value qkv =
         onnx_get(t, h.rotary ? h.rotary->x[0] : n->x[0], ONNX_MATRIX);
@@ -162,7 +173,12 @@ bool onnx_write_attend(onnx_translator *t, tally_node *n)
     onnx_value y =
         onnx_binary(g, "MatMul", q, onnx_permute(g, k, 4, (int64_t[]){0, 1, 3, 2}));
 
-    y = onnx_binary(g, "Add", y, causal_mask(t, &h));
+    if (o->cap > 0) {
+        y = onnx_binary(g, "Mul", y, onnx_scalar(g, 1 / o->cap));
+        y = onnx_binary(g, "Mul", onnx_apply(g, "Tanh", 1, &y, NULL),
+                        onnx_scalar(g, o->cap));
+    }
+    if (!o->bidirectional) y = onnx_binary(g, "Add", y, causal_mask(t, &h));
     y = onnx_binary(g, "MatMul", onnx_apply(g, "Softmax", 1, &y, last_axis), v);
     if (h.kv_heads < o->heads) y = onnx_reshape(g, y, 4, by_head);
     y = onnx_permute(g, y, 4, (int64_t[]){0, 2, 1, 3});

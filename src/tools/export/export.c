@@ -10,6 +10,8 @@
 
 #include "base/allocation.h"
 #include "base/declaration.h"
+#include "model/precision/precision.h"
+#include "model/pretrained/pretrained.h"
 #include "model/tuning/tuning.h"
 #include "run/checkpoint/checked_json.h"
 #include "run/weights/torch.h"
@@ -117,6 +119,12 @@ static tally_status describe(const tally_inference *m, char **text)
 
 static tally_status export_file(tally_inference *model, const export_request *r)
 {
+    if (tally_pretrained_classifies(tally_net_of(&model->logits.net)->pretrained) &&
+        r->format != EXPORT_ONNX)
+        return TALLY_FAIL(
+            UNSUPPORTED,
+            "%s is a published classifier; --format hf writes its weights as safetensors, with their names",
+            model->path);
     if (tally_tuned_net(&model->logits.net) && r->format != EXPORT_ONNX)
         return TALLY_FAIL(
             UNSUPPORTED,
@@ -144,14 +152,16 @@ tally_status export_model(tally_inference *model, const export_request *r)
     model->warning[0] = '\0';
     tally_status status = r->format >= EXPORT_GGUF ? export_language_model(model, r)
                                                    : export_file(model, r);
+    const char *precision = model->run.options->compute;
 
+    /* int16 is closer to float than the bf16 in which other programs run such models. */
     if (!status && !model->warning[0] &&
-        !tally_spec_provides(&tally_precision_family, model->run.options->compute,
-                             "full_precision"))
+        !tally_spec_provides(&tally_precision_family, precision, "full_precision") &&
+        strcmp(precision, tally_precision_int16.about.name) != 0)
         snprintf(
             model->warning, sizeof model->warning,
-            "this run rounds its matrix multiplications (--compute); other programs "
-            "compute with the exported weights in 32 bits, as --compute float does");
+            "this run rounds its matrix multiplications (--precision); other programs "
+            "compute with the exported weights in 32 bits, as --precision float does");
     return status;
 }
 

@@ -8,6 +8,7 @@
 #include "base/allocation.h"
 #include "base/declaration.h"
 #include "model/net.h"
+#include "model/pretrained/pretrained.h"
 #include "run/checkpoint/description.h"
 #include "tools/export/export.h"
 #include "tools/export/translate.h"
@@ -111,7 +112,6 @@ static tally_status write_input(const tally_inference *m, onnx_graph *g, onnx_va
 {
     const tally_inference_array *in = &m->info.input;
 
-    g->scope = "input";
     *x = onnx_input(g, in->name, in->dimensions, in->shape);
     if (in->dimensions > 1)
         *x = onnx_reshape(g, *x, 2, (int64_t[]){-1, (int64_t)in->size});
@@ -154,18 +154,20 @@ static tally_status translate_layers(const tally_inference *m, onnx_translator *
     tally_net_weights_close(&nodes);
     tally_shape rows = tally_rows_of(1, &m->heads.classes);
     rows.size[0] = layers[count - 1].out / m->heads.classes;
+    rows.set = layers[count - 1].to.set;
     t->out->scope = "output";
     *x = onnx_get(t, tally_reshape(t->g, z, rows), ONNX_PLAIN);
     return t->g->status;
 }
 
 static tally_status write_network(const tally_inference *m, onnx_graph *g,
-                                  onnx_value *x)
+                                  const onnx_texts *texts, onnx_value *x)
 {
     tally_torch_model tensors;
     onnx_translator t = onnx_translator_of(tally_graph_open(TALLY_EVALUATES), &tensors,
-                                           g, *x, m->source.features);
+                                           g, *x, texts ? 1 : m->source.features);
 
+    t.texts = texts;
     if (!t.g) return TALLY_FAIL(MEMORY, "no memory for a graph");
     t.g->widens_frozen = true; /* so an adapter is merged into its matrix */
     tally_status status = tally_torch_open(&tensors, &m->weights, &m->logits.net);
@@ -194,7 +196,7 @@ static onnx_value prediction(const tally_inference *m, onnx_graph *g, onnx_value
 {
     const tally_column *target = &m->table.target;
 
-    if (m->kind != TALLY_INPUT_TABLE) return x;
+    if (target->kind != TALLY_NUMBER) return x;
     x = onnx_binary(g, "Mul", x, onnx_scalar(g, target->by));
     return onnx_binary(g, "Add", x, onnx_scalar(g, target->from));
 }
@@ -225,7 +227,7 @@ tally_status export_onnx(const tally_inference *m, const export_metadata *metada
                                  TALLY_DESCRIPTION_KEY,
                                  metadata->description,
                                  NULL};
-    onnx_graph g = {0};
+    onnx_graph g = {.scope = "input"};
     onnx_value x;
 
     TALLY_TRY(tally_inference_check_encoding(m));
@@ -234,8 +236,14 @@ tally_status export_onnx(const tally_inference *m, const export_metadata *metada
             UNSUPPORTED,
             "column %s is beyond the range of the 32-bit floats in an ONNX file",
             target->name);
-    tally_status status = write_input(m, &g, &x);
-    if (!status) status = write_network(m, &g, &x);
+    const tally_pretrained *p = tally_net_of(&m->logits.net)->pretrained;
+    const bool reads_texts = m->kind == TALLY_INPUT_LABELED_TEXT;
+    tally_status status = reads_texts ? TALLY_OK : write_input(m, &g, &x);
+    onnx_texts texts;
+
+    if (reads_texts)
+        x = onnx_text_inputs(&g, p && p->config.backbone.segments > 1, &texts);
+    if (!status) status = write_network(m, &g, reads_texts ? &texts : NULL, &x);
     if (!status) write_output(m, &g, x);
     if (!status) status = onnx_write(&g, path, pairs);
     onnx_close(&g);

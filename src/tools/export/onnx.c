@@ -197,6 +197,11 @@ onnx_value onnx_integers(onnx_graph *g, size_t count, const int64_t *values)
     return add_constant(g, NULL, ONNX_INT64, 1, &count, values);
 }
 
+onnx_value onnx_index(onnx_graph *g, int64_t value)
+{
+    return add_constant(g, NULL, ONNX_INT64, 0, NULL, &value);
+}
+
 /* ---- shapes ---- */
 
 onnx_value onnx_reshape(onnx_graph *g, onnx_value x, size_t count, const int64_t *shape)
@@ -224,6 +229,7 @@ onnx_value onnx_slice(onnx_graph *g, onnx_value x, size_t axis, size_t first,
 
 /* ---- inputs and outputs ---- */
 
+/* A size of 0 is a number of tokens, which are integers. */
 static onnx_value add_value_info(onnx_graph *g, unsigned field, const char *name,
                                  size_t dimensions, const size_t *shape)
 {
@@ -233,10 +239,14 @@ static onnx_value add_value_info(onnx_graph *g, unsigned field, const char *name
     protobuf_string(&size, SIZE_NAME, "rows");
     protobuf_nest(&sizes, SHAPE_SIZE, &size);
     for (size_t i = 0; i < dimensions; i++) {
-        protobuf_varint(&size, SIZE_VALUE, (int64_t)shape[i]);
+        if (shape[i])
+            protobuf_varint(&size, SIZE_VALUE, (int64_t)shape[i]);
+        else
+            protobuf_string(&size, SIZE_NAME, "tokens");
         protobuf_nest(&sizes, SHAPE_SIZE, &size);
     }
-    protobuf_varint(&tensor, TENSOR_ELEMENT, ONNX_FLOAT);
+    protobuf_varint(&tensor, TENSOR_ELEMENT,
+                    dimensions && !shape[0] ? ONNX_INT64 : ONNX_FLOAT);
     protobuf_nest(&tensor, TENSOR_SHAPE, &sizes);
     protobuf_nest(&type, TYPE_TENSOR, &tensor);
     protobuf_string(&info, INFO_NAME, name);
@@ -250,6 +260,11 @@ onnx_value onnx_input(onnx_graph *g, const char *name, size_t dimensions,
                       const size_t *shape)
 {
     return add_value_info(g, GRAPH_INPUT, name, dimensions, shape);
+}
+
+onnx_value onnx_token_input(onnx_graph *g, const char *name)
+{
+    return onnx_input(g, name, 1, &(size_t){0});
 }
 
 void onnx_output(onnx_graph *g, onnx_value x, const char *name, size_t dimensions,

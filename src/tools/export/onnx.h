@@ -59,6 +59,8 @@ onnx_value onnx_filled(onnx_graph *g, size_t count, double value); /* a vector *
 onnx_value onnx_scalar(onnx_graph *g, double value);               /* of length 1 */
 onnx_value onnx_integers(onnx_graph *g, size_t count, const int64_t *values);
 
+onnx_value onnx_index(onnx_graph *g, int64_t value); /* without axes */
+
 /* In a shape, -1 is the size that remains: the batch axis. */
 onnx_value onnx_reshape(onnx_graph *g, onnx_value x, size_t count,
                         const int64_t *shape);
@@ -72,6 +74,9 @@ onnx_value onnx_input(onnx_graph *g, const char *name, size_t dimensions,
                       const size_t *shape);
 void onnx_output(onnx_graph *g, onnx_value x, const char *name, size_t dimensions,
                  const size_t *shape);
+
+/* An input of 64-bit integers, batch × tokens. */
+onnx_value onnx_token_input(onnx_graph *g, const char *name);
 
 /* Writes the graph as a model, with metadata: key, text, key, text, ..., NULL. */
 tally_status onnx_write(onnx_graph *g, const char *path, const char *const *metadata);

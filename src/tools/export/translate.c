@@ -162,10 +162,11 @@ bool onnx_elementwise(onnx_translator *t, tally_node *n, const char *type, size_
 
 static bool write_samples(onnx_translator *t, tally_node *n)
 {
-    if (n->op != &tally_leaf_input ||
-        ((const tally_leaf *)n->options)->slot != NET_SAMPLES)
-        return false;
-    onnx_set(t, n, t->samples, ONNX_PLAIN);
+    const size_t slot =
+        n->op == &tally_leaf_input ? ((const tally_leaf *)n->options)->slot : NET_SLOTS;
+
+    if (slot != NET_SAMPLES && !(slot == NET_POSITIONS && t->texts)) return false;
+    onnx_set(t, n, slot == NET_SAMPLES ? t->samples : t->texts->positions, ONNX_PLAIN);
     onnx_entry_of(t, n)->first_shape = tally_rows_of(1, &t->features);
     return true;
 }

@@ -39,6 +39,13 @@ typedef struct onnx_entry {
     onnx_value as[ONNX_LAYOUTS]; /* name "": no reader has asked for that layout */
 } onnx_entry;
 
+/* Of the inputs of a text classifier. */
+typedef struct onnx_texts {
+    onnx_value shape;     /* batch, tokens */
+    onnx_value mask;      /* batch × 1 × 1 × tokens, to add to attention scores */
+    onnx_value positions; /* a row for each token */
+} onnx_texts;
+
 typedef struct onnx_translator onnx_translator;
 
 /* Writes the first result of n with onnx_set.  False: it cannot write this variant. */
@@ -52,7 +59,8 @@ struct onnx_translator {
     const tally_torch_model *tensors; /* the weights and buffers, with their names */
     onnx_value samples;               /* batch × features */
     size_t features;
-    onnx_entry **entries; /* owned; by node number; NULL: not visited */
+    const onnx_texts *texts; /* NULL unless the samples are packed tokens */
+    onnx_entry **entries;    /* owned; by node number; NULL: not visited */
     size_t capacity;
     onnx_entry failed; /* stands in for all entries after an error */
 };
@@ -105,5 +113,9 @@ onnx_writer onnx_write_convolve, onnx_write_max_pool,
     onnx_write_avg_pool;                                  /* images.c */
 onnx_writer onnx_write_layer_norm, onnx_write_group_norm; /* norms.c */
 onnx_writer onnx_write_gather, onnx_write_attend;         /* attention.c */
+
+/* texts.c.  The first adds the inputs, and returns the samples. */
+onnx_value onnx_text_inputs(onnx_graph *g, bool has_segments, onnx_texts *texts);
+onnx_writer onnx_write_token_lookup, onnx_write_first_rows, onnx_write_text_attention;
 
 #endif

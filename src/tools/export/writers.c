@@ -24,6 +24,7 @@ static const struct {
     {&tally_op_layer_norm, onnx_write_layer_norm},
     {&tally_op_group_norm, onnx_write_group_norm},
     {&tally_op_gather,     onnx_write_gather    },
+    {&tally_op_first_rows, onnx_write_first_rows},
     {&tally_op_attend,     onnx_write_attend    },
 };
 

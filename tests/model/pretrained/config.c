@@ -63,8 +63,8 @@ Test(pretrained_config, both_versions_of_the_rotary_keys_agree)
     for (size_t i = 0; i < 2; i++) {
         const double wanted = (i ? 1 / sqrt(500) : 1) / 2;
 
-        cr_assert(fabs(tally_rope_frequency(&four.rope, i, 4) - wanted) < 1e-15);
-        cr_assert(fabs(tally_rope_frequency(&five.rope, i, 4) - wanted) < 1e-15);
+        cr_assert(fabs(tally_rope_frequency(&four.rope, i, 4, 1) - wanted) < 1e-15);
+        cr_assert(fabs(tally_rope_frequency(&five.rope, i, 4, 1) - wanted) < 1e-15);
     }
 }
 
@@ -76,9 +76,14 @@ Test(pretrained_config, what_is_not_implemented_or_not_valid_is_named)
         const char *message;
     } cases[] = {
   /* clang-format off */
-        {"gemma3_text", "", TALLY_UNSUPPORTED, "model_type is \"gemma3_text\""},
+        {"mamba", "", TALLY_UNSUPPORTED, "model_type is \"mamba\"; Tally supports llama, "},
+        {"gemma3", "'text_config': {'a': 1}", TALLY_UNSUPPORTED, "save the language model alone"},
+        {"llama", "'final_logit_softcapping': 30", TALLY_UNSUPPORTED, "final_logit_softcapping is 30"},
+        {"llama", "'auto_map': {'AutoModelForCausalLM': 'a.B'}", TALLY_UNSUPPORTED, "auto_map"},
+        {"llama", "'rope_scaling': {'type': 'longrope', 'short_factor': [1]}", TALLY_FORMAT, "each of the 64 frequencies"},
+        {"qwen2", "'rope_scaling': {'type': 'yarn', 'beta_fast': 0.5}", TALLY_FORMAT, "more than beta_slow"},
         {"llama", "'hidden_act': 'gelu'", TALLY_UNSUPPORTED, "hidden_act is \"gelu\""},
-        {"llama", "'rope_scaling': {'type': 'yarn'}", TALLY_UNSUPPORTED, "rope_scaling: type is \"yarn\""},
+        {"llama", "'rope_scaling': {'type': 'dynamic'}", TALLY_UNSUPPORTED, "rope_scaling: type is \"dynamic\""},
         {"qwen2", "'rope_parameters': {'mrope_section': [1]}", TALLY_UNSUPPORTED, "mrope_section"},
         {"llama", "'partial_rotary_factor': 0.5", TALLY_UNSUPPORTED, "partial_rotary_factor is 0.5"},
         {"qwen3", "'rope_parameters': {'partial_rotary_factor': 0.5}", TALLY_UNSUPPORTED, "partial_rotary"},

@@ -1,14 +1,13 @@
-/* gguf.c — a model of the Llama family as a GGUF file for llama.cpp; an adapter is merged.
+/* gguf.c — a language model as a GGUF file for llama.cpp; an adapter is merged.
  *
  *     "GGUF", version 3, the numbers of tensors and of keys
  *     keys       name, type, value
  *     tensors    name, sizes from the innermost, type, offset
  *     data       each tensor at a multiple of 32 bytes
  *
- * llama.cpp rotates neighboring values in its architecture "llama", where transformers
- * rotates value i with value i + half, so the rows of queries and keys are interleaved. */
+ * The architecture gives the names, and says how llama.cpp's version of it differs from that
+ * of transformers.  The tensors are changed to make up for that: see form_of. */
 
-#include "base/text.h"
 #include "data/text/tokenizer/vocabulary.h"
 #include "tools/export/language/language_model.h"
 
@@ -23,7 +22,8 @@ enum { U32 = 4, I32, F32, BOOL, STRING, ARRAY }; /* the types of values */
 typedef struct gguf {
     const language_model *lm;
     const tally_decoder *d;
-    const char *architecture;
+    tally_gguf_model model;
+    bool has_rope_factors;  /* a tensor that divides the frequencies */
     tally_stored_type type; /* of matrices */
     FILE *header;           /* in memory */
     uint64_t keys, tensors, offset;
@@ -52,7 +52,8 @@ static void put_key(gguf *g, const char *name, uint32_t type)
 {
     char whole[NAME_MOST];
 
-    snprintf(whole, sizeof whole, "%s%s", name[0] == '.' ? g->architecture : "", name);
+    snprintf(whole, sizeof whole, "%s%s", name[0] == '.' ? g->model.architecture : "",
+             name);
     put_string(g, whole);
     put32(g, type);
     g->keys++;
@@ -98,10 +99,9 @@ static void add_strings(gguf *g, const char *name, char *const *values, size_t c
 
 /* ---- keys ---- */
 
-/* llama.cpp has no sliding window in these architectures. */
 static size_t find_context(const gguf *g)
 {
-    for (size_t i = 0; i < g->d->layers; i++) {
+    for (size_t i = 0; i < g->d->layers && !g->model.applies_window; i++) {
         if (!g->d->windowed[i] || g->d->window >= g->d->context) continue;
         snprintf(
             g->lm->m->warning, sizeof g->lm->m->warning,
@@ -113,13 +113,51 @@ static size_t find_context(const gguf *g)
     return g->d->context;
 }
 
+static size_t rotated_of(const tally_decoder *d)
+{
+    return d->rotated ? d->rotated : d->head_width;
+}
+
+/* With the type yarn, llama.cpp applies that method's default magnitude by itself. */
+static void add_rope(gguf *g)
+{
+    const tally_rope *r = &g->d->rope;
+    const bool is_yarn = r->scaling == TALLY_ROPE_YARN && !g->has_rope_factors;
+    const bool is_long = r->scaling == TALLY_ROPE_LONGROPE;
+
+    add_count(g, ".rope.dimension_count", rotated_of(g->d));
+    add_real(g, ".rope.freq_base", r->theta);
+    if (r->magnitude > 0)
+        add_real(g, ".rope.scaling.attn_factor",
+                 r->magnitude / (is_yarn ? tally_yarn_magnitude(r->factor, 1) : 1));
+    if (r->scaling == TALLY_ROPE_UNSCALED || g->has_rope_factors) return;
+    add_string(g, ".rope.scaling.type",
+               is_yarn   ? "yarn"
+               : is_long ? "longrope"
+                         : "linear");
+    if (!is_long) add_real(g, ".rope.scaling.factor", r->factor);
+    if (is_yarn || is_long)
+        add_count(g, ".rope.scaling.original_context_length", (size_t)r->context);
+}
+
+static void add_own_keys(gguf *g)
+{
+    for (size_t i = 0; i < TALLY_GGUF_MAX_KEYS && g->model.keys[i].name; i++) {
+        const tally_gguf_key *k = &g->model.keys[i];
+
+        if (k->type == TALLY_GGUF_COUNT) add_count(g, k->name, (size_t)k->value);
+        if (k->type == TALLY_GGUF_REAL) add_real(g, k->name, k->value);
+        if (k->type == TALLY_GGUF_FLAG) add_flag(g, k->name, k->value > 0);
+    }
+}
+
 static void add_model(gguf *g)
 {
     static const size_t file_types[] = {
         [TALLY_STORED_F32] = 0, [TALLY_STORED_F16] = 1, [TALLY_STORED_BF16] = 32};
     const tally_decoder *d = g->d;
 
-    add_string(g, "general.architecture", g->architecture);
+    add_string(g, "general.architecture", g->model.architecture);
     add_string(g, "general.type", "model");
     add_count(g, "general.file_type", file_types[g->type]);
     add_count(g, ".vocab_size", d->vocabulary);
@@ -131,12 +169,12 @@ static void add_model(gguf *g)
     add_count(g, ".attention.head_count_kv", d->kv_heads);
     add_count(g, ".attention.key_length", d->head_width);
     add_count(g, ".attention.value_length", d->head_width);
-    add_real(g, ".attention.layer_norm_rms_epsilon", d->epsilon);
-    add_count(g, ".rope.dimension_count", d->head_width);
-    add_real(g, ".rope.freq_base", d->rope.theta);
-    if (d->rope.scaling != TALLY_ROPE_LINEAR) return;
-    add_string(g, ".rope.scaling.type", "linear");
-    add_real(g, ".rope.scaling.factor", d->rope.factor);
+    add_real(g,
+             d->rms_norm ? ".attention.layer_norm_rms_epsilon"
+                         : ".attention.layer_norm_epsilon",
+             d->epsilon);
+    if (d->rotary) add_rope(g);
+    add_own_keys(g);
 }
 
 static void add_token(gguf *g, const char *name, uint32_t token)
@@ -144,9 +182,33 @@ static void add_token(gguf *g, const char *name, uint32_t token)
     if (token != TALLY_NO_TOKEN) add_count(g, name, token);
 }
 
+static void add_templates(gguf *g, json_t *templates)
+{
+    const size_t named =
+        json_object_size(templates) - !!json_object_get(templates, "default");
+    char key[NAME_MOST];
+    const char *name;
+    json_t *text;
+
+    json_object_foreach(templates, name, text)
+    {
+        const bool is_default = strcmp(name, "default") == 0;
+
+        snprintf(key, sizeof key, "tokenizer.chat_template%s%.60s",
+                 is_default ? "" : ".", is_default ? "" : name);
+        add_string(g, key, json_string_value(text));
+    }
+    if (named) begin_array(g, "tokenizer.chat_templates", STRING, named);
+    json_object_foreach(templates, name, text)
+    {
+        if (strcmp(name, "default") != 0) put_string(g, name);
+    }
+}
+
 static void add_tokenizer(gguf *g, const tally_vocabulary *v)
 {
     const tally_tokens *t = &g->lm->m->tokens;
+    const llama_cpp_additions adds = export_chat_for_llama_cpp(&g->lm->chat, g->lm->m);
 
     add_string(g, "tokenizer.ggml.model", v->model);
     add_string(g, "tokenizer.ggml.pre", v->pre);
@@ -162,58 +224,52 @@ static void add_tokenizer(gguf *g, const tally_vocabulary *v)
     }
     add_token(g, "tokenizer.ggml.bos_token_id", t->bos);
     add_token(g, "tokenizer.ggml.eos_token_id", t->eos);
-    add_token(g, "tokenizer.ggml.eot_token_id", g->lm->end_of_turn);
+    add_token(g, "tokenizer.ggml.eot_token_id", g->lm->chat.ends.end_of_turn);
     add_token(g, "tokenizer.ggml.unknown_token_id", t->unknown);
-    add_flag(g, "tokenizer.ggml.add_bos_token", t->adds_bos);
-    add_flag(g, "tokenizer.ggml.add_eos_token", t->adds_eos);
-    add_flag(g, "tokenizer.ggml.add_space_prefix", t->adds_space);
-    if (g->lm->chat_template)
-        add_string(g, "tokenizer.chat_template", g->lm->chat_template);
+    add_flag(g, "tokenizer.ggml.add_bos_token", adds.bos);
+    add_flag(g, "tokenizer.ggml.add_eos_token", adds.eos);
+    add_flag(g, "tokenizer.ggml.add_space_prefix", adds.space);
+    add_templates(g, g->lm->chat.templates);
 }
 
 /* ---- tensors ---- */
 
-/* "model.layers.3.self_attn.q_proj.weight" -> "blk.3.attn_q.weight" */
-static void rename_tensor(const char *published, char name[NAME_MOST])
-{
-    static const char *const modules[][2] = {
-        {".embed_tokens.",             "token_embd" },
-        {"model.norm.",                "output_norm"},
-        {"lm_head.",                   "output"     },
-        {".input_layernorm.",          "attn_norm"  },
-        {".q_proj.",                   "attn_q"     },
-        {".k_proj.",                   "attn_k"     },
-        {".v_proj.",                   "attn_v"     },
-        {".o_proj.",                   "attn_output"},
-        {".q_norm.",                   "attn_q_norm"},
-        {".k_norm.",                   "attn_k_norm"},
-        {".gate_proj.",                "ffn_gate"   },
-        {".post_attention_layernorm.", "ffn_norm"   },
-        {".up_proj.",                  "ffn_up"     },
-        {".down_proj.",                "ffn_down"   }
-    };
-    const char *block = strpbrk(published, "0123456789");
-    size_t used = 0;
-
-    name[0] = '\0';
-    if (block)
-        tally_text_append(name, NAME_MOST, &used, "blk.%.*s.", (int)strcspn(block, "."),
-                          block);
-    for (size_t i = 0; i < sizeof modules / sizeof *modules; i++)
-        if (strstr(published, modules[i][0]))
-            tally_text_append(name, NAME_MOST, &used, "%s%s", modules[i][1],
-                              strrchr(published, '.'));
-}
-
+/* Rows are reordered where llama.cpp rotates neighbors, and where queries, keys and values
+ * are interleaved.  Gains lose their offset, and queries get the scale that it lacks. */
 static tensor_form form_of(const gguf *g, const tally_pretrained_tensor *t)
 {
-    const bool rotates =
-        strstr(t->published, ".q_proj.") || strstr(t->published, ".k_proj.");
+    const tally_decoder *d = g->d;
+    const bool rotates = strstr(t->gguf, ".attn_q.") || strstr(t->gguf, ".attn_k.");
+    tensor_form form = {.type = t->dimensions == 2 ? g->type : TALLY_STORED_F32};
 
-    return (tensor_form){.type = t->dimensions == 2 ? g->type : TALLY_STORED_F32,
-                         .interleaved = rotates && strcmp(g->architecture, "llama") == 0
-                                            ? g->d->head_width
-                                            : 0};
+    if (rotates && g->model.rotates_neighbors)
+        form = (tensor_form){form.type, .outer = 2, d->head_width / 2, 1};
+    if (d->interleaved && strstr(t->gguf, ".attn_qkv."))
+        form = (tensor_form){form.type, .outer = d->heads, 3, d->head_width};
+    if (d->unit_offset && t->kind == TALLY_GAIN) form.shift = 1;
+    if (g->model.attention_scale > 0 &&
+        strstr(t->gguf, d->qk_norm ? ".attn_q_norm." : ".attn_q."))
+        form.factor = d->attention_scale / g->model.attention_scale;
+    return form;
+}
+
+/* The model's, and a copy of the embedding where llama.cpp cannot tie it. */
+static size_t count_tensors(const gguf *g)
+{
+    return g->lm->hf->count + (g->d->tied && g->model.needs_head);
+}
+
+static tally_pretrained_tensor tensor_at(const gguf *g, size_t i)
+{
+    const tally_pretrained *p = g->lm->hf;
+
+    return i < p->count ? p->tensors[i] : tally_pretrained_tied_head(p);
+}
+
+/* Tensors that divide the frequencies; the second is for long sequences. */
+static size_t count_rope_tensors(const gguf *g)
+{
+    return g->d->rope.scaling == TALLY_ROPE_LONGROPE ? 2 : g->has_rope_factors;
 }
 
 static size_t padding(uint64_t bytes)
@@ -233,23 +289,26 @@ static void describe_tensor(gguf *g, const char *name, const tally_pretrained_te
         put64(g, t->shape[i]);
     put32(g, types[type]);
     put64(g, g->offset);
-    g->offset += tensor_values(t) * tally_stored_size(type);
+    g->offset += tally_pretrained_values(t) * tally_stored_size(type);
     g->offset += padding(g->offset);
     g->tensors++;
 }
 
 static void describe_tensors(gguf *g)
 {
+    static const char *const longrope[] = {"rope_factors_short.weight",
+                                           "rope_factors_long.weight"};
     const tally_pretrained_tensor factors = {.dimensions = 1,
-                                             .shape = {g->d->head_width / 2}};
-    char name[NAME_MOST];
+                                             .shape = {rotated_of(g->d) / 2}};
 
-    for (size_t i = 0; i < g->lm->hf->count; i++) {
-        rename_tensor(g->lm->hf->tensors[i].published, name);
-        describe_tensor(g, name, &g->lm->hf->tensors[i]);
+    for (size_t i = 0; i < count_tensors(g); i++) {
+        const tally_pretrained_tensor t = tensor_at(g, i);
+
+        describe_tensor(g, t.gguf, &t);
     }
-    if (g->d->rope.scaling == TALLY_ROPE_LLAMA3)
-        describe_tensor(g, "rope_freqs.weight", &factors);
+    for (size_t i = 0; i < count_rope_tensors(g); i++)
+        describe_tensor(g, g->has_rope_factors ? "rope_freqs.weight" : longrope[i > 0],
+                        &factors);
 }
 
 /* ---- the file ---- */
@@ -285,14 +344,16 @@ static tally_status write_header(gguf *g, const tally_vocabulary *v, tally_file 
     return status;
 }
 
-/* What llama.cpp divides each frequency by. */
-static tally_status write_rope_factors(const tally_decoder *d, tally_file *f)
+/* What llama.cpp divides each frequency by, in sequences of that length. */
+static tally_status write_rope_factors(const tally_decoder *d, double length,
+                                       tally_file *f)
 {
     const tally_rope plain = {.theta = d->rope.theta};
+    const size_t width = rotated_of(d);
 
-    for (size_t i = 0; i < d->head_width / 2; i++) {
-        const float factor = (float)(tally_rope_frequency(&plain, i, d->head_width) /
-                                     tally_rope_frequency(&d->rope, i, d->head_width));
+    for (size_t i = 0; i < width / 2; i++) {
+        const float factor = (float)(tally_rope_frequency(&plain, i, width, length) /
+                                     tally_rope_frequency(&d->rope, i, width, length));
 
         TALLY_TRY(tally_file_write(f, &factor, sizeof factor));
     }
@@ -303,37 +364,38 @@ static tally_status write_file(gguf *g, const tally_vocabulary *v, tally_file *f
 {
     TALLY_TRY(write_header(g, v, f));
     TALLY_TRY(align(f));
-    for (size_t i = 0; i < g->lm->hf->count; i++) {
-        const tally_pretrained_tensor *t = &g->lm->hf->tensors[i];
+    for (size_t i = 0; i < count_tensors(g); i++) {
+        const tally_pretrained_tensor t = tensor_at(g, i);
 
-        TALLY_TRY(language_model_write(g->lm, t, form_of(g, t), f));
+        TALLY_TRY(language_model_write(g->lm, &t, form_of(g, &t), f));
         TALLY_TRY(align(f));
     }
-    if (g->d->rope.scaling == TALLY_ROPE_LLAMA3) TALLY_TRY(write_rope_factors(g->d, f));
+    for (size_t i = 0; i < count_rope_tensors(g); i++)
+        TALLY_TRY(write_rope_factors(g->d, i ? HUGE_VAL : 0, f));
     return tally_file_finish(f);
 }
 
+/* llama.cpp's YaRN has no keys but its factor, its context and its magnitude. */
 static tally_status choose_architecture(gguf *g)
 {
-    const tally_pretrained_config *c = &g->lm->hf->config;
-    const bool is_qwen = strncmp(c->model_type, "qwen", 4) == 0;
-    const char *missing = NULL;
+    const tally_architecture *a = g->lm->hf->config.architecture;
+    const tally_rope *r = &g->d->rope;
+    const bool has_own_ramp =
+        r->scaling == TALLY_ROPE_YARN && (r->low != 1 || r->high != 32 || r->unrounded);
 
-    g->architecture = is_qwen ? c->model_type : "llama";
-    if (!c->is_llama_family)
-        return TALLY_FAIL(
-            UNSUPPORTED,
-            "GGUF is written for the Llama family, and the model of %s is "
-            "GPT-2; use --format hf",
-            g->lm->m->path);
-    if (is_qwen && g->d->rope.scaling == TALLY_ROPE_LLAMA3)
-        missing = "llama3 rope scaling";
-    if (g->d->qk_norm && g->d->qkv_bias) missing = "attention biases";
-    if (is_qwen && !g->d->qk_norm && g->d->heads * g->d->head_width != g->d->width)
-        missing = "a head_dim of its own";
-    if (!missing) return TALLY_OK;
+    if (!a->gguf)
+        return TALLY_FAIL(UNSUPPORTED, "GGUF is not written for %s; use --format hf",
+                          a->model_type);
+    g->model = a->gguf(g->d);
+    g->has_rope_factors = r->scaling == TALLY_ROPE_LLAMA3 || has_own_ramp;
+    if (g->has_rope_factors && !g->model.reads_rope_factors)
+        g->model.missing = has_own_ramp ? "YaRN's beta_fast, beta_slow or truncate"
+                                        : "llama3 rope scaling";
+    if (r->scaling == TALLY_ROPE_LONGROPE && !g->model.reads_longrope)
+        g->model.missing = "longrope";
+    if (!g->model.missing) return TALLY_OK;
     return TALLY_FAIL(UNSUPPORTED, "llama.cpp has no %s with %s; use --format hf",
-                      g->architecture, missing);
+                      g->model.architecture, g->model.missing);
 }
 
 tally_status export_gguf(const language_model *lm, tally_stored_type type,

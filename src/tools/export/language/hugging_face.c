@@ -1,4 +1,4 @@
-/* hugging_face.c — a language model as a folder that transformers loads; an adapter is merged.
+/* hugging_face.c — a model as a folder that transformers or timm loads; an adapter is merged.
  *
  *     config.json  generation_config.json  model.safetensors  and the tokenizer's files */
 
@@ -17,49 +17,6 @@ static const struct {
 
 /* ---- the config of a model that was trained from scratch ---- */
 
-static json_t *gpt2_config(const tally_decoder *d)
-{
-    return json_pack("{s:[s], s:I, s:I, s:I, s:I, s:I, s:f, s:s, s:f, s:f, s:f}",
-                     "architectures", "GPT2LMHeadModel", "n_embd", (json_int_t)d->width,
-                     "n_layer", (json_int_t)d->layers, "n_head", (json_int_t)d->heads,
-                     "n_inner", (json_int_t)d->hidden, "n_positions",
-                     (json_int_t)d->context, "layer_norm_epsilon", d->epsilon,
-                     "activation_function", d->activation ? "gelu_new" : "gelu",
-                     "attn_pdrop", 0.0, "embd_pdrop", d->dropout, "resid_pdrop",
-                     d->dropout);
-}
-
-static json_t *rope_scaling(const tally_rope *r)
-{
-    if (r->scaling == TALLY_ROPE_UNSCALED) return json_null();
-    if (r->scaling == TALLY_ROPE_LINEAR)
-        return json_pack("{s:s, s:f}", "rope_type", "linear", "factor", r->factor);
-    return json_pack("{s:s, s:f, s:f, s:f, s:I}", "rope_type", "llama3", "factor",
-                     r->factor, "low_freq_factor", r->low, "high_freq_factor", r->high,
-                     "original_max_position_embeddings", (json_int_t)r->context);
-}
-
-/* The keys are those of transformers 4, which version 5 reads too. */
-static json_t *llama_config(const tally_pretrained_config *c)
-{
-    const tally_decoder *d = &c->decoder;
-    json_t *class = json_sprintf("%c%sForCausalLM", c->model_type[0] - 'a' + 'A',
-                                 c->model_type + 1);
-
-    return json_pack(
-        "{s:[o], s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:f, s:s, s:b, s:b, s:f, s:o, s:o, s:b, s:i}",
-        "architectures", class, "hidden_size", (json_int_t)d->width,
-        "intermediate_size", (json_int_t)d->hidden, "num_hidden_layers",
-        (json_int_t)d->layers, "num_attention_heads", (json_int_t)d->heads,
-        "num_key_value_heads", (json_int_t)d->kv_heads, "head_dim",
-        (json_int_t)d->head_width, "max_position_embeddings", (json_int_t)d->context,
-        "rms_norm_eps", d->epsilon, "hidden_act", "silu", "attention_bias", d->qkv_bias,
-        "mlp_bias", d->ffn_bias, "rope_theta", d->rope.theta, "rope_scaling",
-        rope_scaling(&d->rope), "sliding_window",
-        d->windowed[0] ? json_integer((json_int_t)d->window) : json_null(),
-        "use_sliding_window", d->windowed[0], "max_window_layers", 0);
-}
-
 static json_t *token_id(uint32_t token)
 {
     return token == TALLY_NO_TOKEN ? json_null() : json_integer(token);
@@ -68,14 +25,15 @@ static json_t *token_id(uint32_t token)
 static json_t *describe(const language_model *lm)
 {
     const tally_pretrained_config *c = &lm->hf->config;
-    json_t *json = c->is_llama_family ? llama_config(c) : gpt2_config(&c->decoder);
+    json_t *json = c->architecture->write_config(&c->decoder);
 
-    json_object_update_new(
-        json, json_pack("{s:s, s:I, s:b, s:o, s:o}", "model_type", c->model_type,
-                        "vocab_size", (json_int_t)c->decoder.vocabulary,
-                        "tie_word_embeddings", c->decoder.tied, "bos_token_id",
-                        token_id(lm->m->tokens.bos), "eos_token_id",
-                        token_id(lm->m->tokens.eos)));
+    json_object_update_new(json,
+                           json_pack("{s:[s], s:s, s:I, s:o, s:o}", "architectures",
+                                     c->architecture->class_name, "model_type",
+                                     c->architecture->model_type, "vocab_size",
+                                     (json_int_t)c->decoder.vocabulary, "bos_token_id",
+                                     token_id(lm->m->tokens.bos), "eos_token_id",
+                                     token_id(lm->m->tokens.eos)));
     return json;
 }
 
@@ -87,6 +45,18 @@ static tally_status write_config(const language_model *lm, tally_stored_type typ
     json_t *json = lm->hf->dir ? NULL : describe(lm);
 
     if (lm->hf->dir) TALLY_TRY(export_read_json(lm->hf->dir, "config.json", &json));
+    json_object_del(json, "auto_map"); /* the code that it names is not copied */
+    tally_status status = TALLY_OK;
+
+    if (tally_pretrained_classifies(lm->hf))
+        status = export_classifier_files(lm, json, folder);
+    else
+        json_object_set_new(json, "tie_word_embeddings",
+                            json_boolean(lm->hf->config.decoder.tied));
+    if (status) {
+        json_decref(json);
+        return status;
+    }
     json_object_set_new(json, "dtype", json_string(dtypes[type].torch));
     json_object_set_new(json, "torch_dtype", json_string(dtypes[type].torch));
     return export_json(folder, "config.json", json);
@@ -105,8 +75,9 @@ static tally_status write_generation_config(const language_model *lm,
 
     for (size_t i = 0; i < t->stops; i++)
         json_array_append_new(stops, token_id(t->stop[i]));
-    if (lm->end_of_turn != TALLY_NO_TOKEN && !tally_token_stops(t, lm->end_of_turn))
-        json_array_append_new(stops, token_id(lm->end_of_turn));
+    if (lm->chat.ends.end_of_turn != TALLY_NO_TOKEN &&
+        !tally_token_stops(t, lm->chat.ends.end_of_turn))
+        json_array_append_new(stops, token_id(lm->chat.ends.end_of_turn));
     if (json_array_size(stops) > 0) json_object_set(json, "eos_token_id", stops);
     if (t->bos != TALLY_NO_TOKEN)
         json_object_set_new(json, "bos_token_id", token_id(t->bos));
@@ -114,26 +85,72 @@ static tally_status write_generation_config(const language_model *lm,
     return export_json(folder, name, json);
 }
 
+static bool is_output(const language_model *lm, size_t i)
+{
+    return tally_pretrained_classifies(lm->hf) &&
+           i + TALLY_OUTPUT_TENSORS >= lm->hf->count;
+}
+
+static tally_pretrained_tensor tensor_at(const language_model *lm, size_t i)
+{
+    tally_pretrained_tensor t = lm->hf->tensors[i];
+
+    if (is_output(lm, i)) t.shape[0] = lm->m->source.classes;
+    return t;
+}
+
+/* The output layer of a regression gives the target in its own unit. */
+static tensor_form form_at(const language_model *lm, size_t i, tally_stored_type type)
+{
+    const tally_column *target = &lm->m->table.target;
+    tensor_form form = {type, lm->hf->tensors[i].transposed};
+
+    if (!is_output(lm, i) || target->kind != TALLY_NUMBER) return form;
+    form.factor = target->by;
+    if (lm->hf->tensors[i].kind == TALLY_BIAS) form.shift = target->from / target->by;
+    return form;
+}
+
+typedef struct entry {
+    size_t shape[TALLY_DIMENSIONS_MOST];
+    char counter[3 * TALLY_NAME_MOST];
+} entry;
+
+/* PyTorch's batch normalization also saves a count of batches, which comes first in the file. */
 static tally_status write_tensors(const language_model *lm, tally_stored_type type,
                                   tally_file *f)
 {
-    const tally_pretrained_tensor *t = lm->hf->tensors;
-    TALLY_SCOPED tally_array *arrays = tally_allocate(lm->hf->count, sizeof *arrays);
-    TALLY_SCOPED size_t(*shapes)[2] = tally_allocate(lm->hf->count, sizeof *shapes);
+    const size_t count = lm->hf->count;
+    TALLY_SCOPED tally_array *arrays = tally_allocate(2 * count, sizeof *arrays);
+    TALLY_SCOPED entry *entries = tally_allocate(count, sizeof *entries);
+    size_t counters = 0;
 
-    if (!arrays || !shapes) return TALLY_FAIL(MEMORY, "no memory to write %s", f->path);
-    for (size_t i = 0; i < lm->hf->count; i++) {
-        shapes[i][0] = t[i].shape[t[i].transposed];
-        shapes[i][1] = t[i].shape[!t[i].transposed];
+    if (!arrays || !entries)
+        return TALLY_FAIL(MEMORY, "no memory to write %s", f->path);
+    for (size_t i = 0; i < count; i++) {
+        const tally_pretrained_tensor t = tensor_at(lm, i);
+        const char *mean = strstr(t.published, ".running_mean");
+        entry *e = &entries[i];
+
         arrays[i] = (tally_array){
-            t[i].published, dtypes[type].safetensors, t[i].dimensions, shapes[i],
-            .bytes = tensor_values(&t[i]) * tally_stored_size(type)};
+            lm->hf->tensors[i].published, dtypes[type].safetensors,
+            tally_pretrained_file_shape(&t, e->shape), e->shape,
+            .bytes = tally_pretrained_values(&t) * tally_stored_size(type)};
+        if (!mean) continue;
+        snprintf(e->counter, sizeof e->counter, "%.*s.num_batches_tracked",
+                 (int)(mean - t.published), t.published);
+        arrays[count + counters++] =
+            (tally_array){e->counter, "I64", .bytes = sizeof(int64_t)};
     }
-    TALLY_TRY(tally_safetensors_write(f, arrays, lm->hf->count,
+    TALLY_TRY(tally_safetensors_write(f, arrays, count + counters,
                                       (const char *[]){"format", "pt", NULL}));
-    for (size_t i = 0; i < lm->hf->count; i++)
-        TALLY_TRY(
-            language_model_write(lm, &t[i], (tensor_form){type, t[i].transposed}, f));
+    for (size_t i = 0; i < counters; i++)
+        TALLY_TRY(tally_file_write(f, &(int64_t){0}, sizeof(int64_t)));
+    for (size_t i = 0; i < count; i++) {
+        const tally_pretrained_tensor t = tensor_at(lm, i);
+
+        TALLY_TRY(language_model_write(lm, &t, form_at(lm, i, type), f));
+    }
     return tally_file_finish(f);
 }
 
@@ -155,7 +172,9 @@ tally_status export_hugging_face(const language_model *lm, tally_stored_type typ
                                  const char *folder)
 {
     TALLY_TRY(write_config(lm, type, folder));
-    TALLY_TRY(write_generation_config(lm, folder));
-    TALLY_TRY(export_tokenizer(lm, folder));
+    if (!tally_pretrained_classifies(lm->hf)) {
+        TALLY_TRY(write_generation_config(lm, folder));
+        TALLY_TRY(export_tokenizer(lm, folder));
+    }
     return write_weights(lm, type, folder);
 }

@@ -19,27 +19,14 @@ enum { BLOCK_VALUES = 1 << 20 };
 
 /* ---- models that were trained from scratch ---- */
 
-static bool has_windows(const tally_decoder *d)
+static const tally_architecture *find_architecture(const tally_decoder *d)
 {
-    for (size_t i = 0; i < d->layers; i++)
-        if (d->windowed[i] && d->window < d->context) return true;
-    return false;
-}
+    for (const tally_architecture *const *a = tally_architectures; *a; a++) {
+        json_auto_t *config = (*a)->write_config ? (*a)->write_config(d) : NULL;
 
-/* The model_type of transformers that has this architecture, or NULL. */
-static const char *find_model_type(const tally_decoder *d)
-{
-    const bool biases = d->qkv_bias || d->out_bias || d->ffn_bias;
-
-    if (!d->separate && !d->rms_norm && !d->rotary && !d->swiglu && !d->qk_norm &&
-        d->qkv_bias && d->out_bias && d->ffn_bias && !has_windows(d) &&
-        d->kv_heads == d->heads && d->heads * d->head_width == d->width)
-        return "gpt2";
-    if (!d->separate || !d->rms_norm || !d->rotary || !d->swiglu) return NULL;
-    if (d->qk_norm) return d->ffn_bias || d->qkv_bias != d->out_bias ? NULL : "qwen3";
-    if (d->qkv_bias && !d->out_bias && !d->ffn_bias) return "qwen2";
-    if (has_windows(d)) return biases ? NULL : "mistral";
-    return d->qkv_bias == d->out_bias ? "llama" : NULL;
+        if (config) return *a;
+    }
+    return NULL;
 }
 
 /* The sizes that the options left to the layers and the data. */
@@ -72,37 +59,30 @@ static tally_status describe(language_model *lm)
                           lm->m->path);
     c->decoder = *lm->net->decoder;
     fill_sizes(lm, &c->decoder);
-    c->model_type = find_model_type(&c->decoder);
-    if (!c->model_type)
+    c->architecture = find_architecture(&c->decoder);
+    if (!c->architecture)
         return TALLY_FAIL(
             UNSUPPORTED,
             "the model of %s is neither GPT-2 nor of the Llama family "
             "(RMSNorm, SwiGLU and rotary positions), so transformers has no "
             "class for it; export it as .safetensors or .onnx",
             lm->m->path);
-    c->is_llama_family = c->decoder.separate;
     lm->hf = &lm->described;
     return tally_pretrained_list(&lm->described);
 }
 
 tally_status language_model_open(language_model *lm, tally_inference *m)
 {
-    *lm = (language_model){.m = m,
-                           .net = tally_net_of(&m->logits.net),
-                           .chat_template = m->tokens.chat_template,
-                           .end_of_turn = TALLY_NO_TOKEN};
+    *lm = (language_model){.m = m, .net = tally_net_of(&m->logits.net)};
     lm->hf = lm->net->pretrained;
     if (!lm->hf) TALLY_TRY(describe(lm));
-    if (!m->tokens.chat_format[0]) return TALLY_OK;
-    TALLY_TRY(tally_chat_open(&lm->chat, &m->tokens, NULL));
-    if (lm->chat.jinja) lm->chat_template = lm->chat.jinja;
-    lm->end_of_turn = lm->chat.end_of_turn;
-    return TALLY_OK;
+    return tally_pretrained_classifies(lm->hf) ? TALLY_OK
+                                               : export_chat_open(&lm->chat, m);
 }
 
 void language_model_close(language_model *lm)
 {
-    tally_chat_close(&lm->chat);
+    export_chat_close(&lm->chat);
     free(lm->described.tensors);
 }
 
@@ -110,7 +90,8 @@ void language_model_close(language_model *lm)
 
 /* Rows [first, first + rows) of a tensor. */
 typedef struct block {
-    size_t tensor; /* of the layout */
+    size_t tensor; /* of the layout, or of that of the buffers */
+    bool is_buffer;
     size_t first, rows, columns;
     tally_real *values, *update;
     unsigned char *bytes;
@@ -131,6 +112,13 @@ static void read_block(const language_model *lm, const block *b)
 {
     const size_t first = b->first * b->columns, count = b->rows * b->columns;
 
+    if (b->is_buffer) {
+        memcpy(b->values,
+               lm->m->weights.buffers + lm->net->kept->tensors[b->tensor].span.first +
+                   first,
+               count * sizeof *b->values);
+        return;
+    }
     if (!net_is_frozen(lm->net, b->tensor)) {
         memcpy(b->values,
                lm->m->weights.w + lm->net->layout->tensors[b->tensor].span.first +
@@ -159,14 +147,34 @@ static bool store(float x, tally_stored_type type, size_t i, unsigned char *to)
     return isfinite(is_bf16 ? tally_bf16_to_float(half) : tally_fp16_to_float(half));
 }
 
+static size_t group_of(tensor_form form)
+{
+    return form.run ? form.outer * form.inner * form.run : 1;
+}
+
+static size_t written_row(tensor_form form, size_t row)
+{
+    if (!form.run) return row;
+    const size_t i = row % group_of(form) / form.run;
+
+    return row - i * form.run +
+           (i % form.inner * form.outer + i / form.inner) * form.run;
+}
+
+static void adjust_block(const block *b, tensor_form form)
+{
+    for (size_t i = 0; fabs(form.shift) > 0 && i < b->rows * b->columns; i++)
+        b->values[i] += (tally_real)form.shift;
+    for (size_t i = 0; form.factor > 0 && i < b->rows * b->columns; i++)
+        b->values[i] *= (tally_real)form.factor;
+}
+
 static bool store_block(const block *b, tensor_form form)
 {
-    const size_t group = form.interleaved ? form.interleaved : 1;
     bool finite = true;
 
     for (size_t row = 0; row < b->rows; row++) {
-        const size_t i = row % group;
-        const size_t to = row - i + (2 * i < group ? 2 * i : 2 * i - group + 1);
+        const size_t to = written_row(form, row);
 
         for (size_t k = 0; k < b->columns; k++)
             finite &= store((float)b->values[row * b->columns + k], form.type,
@@ -183,6 +191,7 @@ static tally_status write_blocks(const language_model *lm,
     for (; b.first < t->shape[0]; b.first += b.rows) {
         if (b.rows > t->shape[0] - b.first) b.rows = t->shape[0] - b.first;
         read_block(lm, &b);
+        adjust_block(&b, form);
         if (!store_block(&b, form))
             return TALLY_FAIL(UNSUPPORTED, "tensor %s has a value that is %s",
                               t->published,
@@ -199,9 +208,10 @@ tally_status language_model_write(const language_model *lm,
                                   const tally_pretrained_tensor *t, tensor_form form,
                                   tally_file *f)
 {
-    const tally_layout *layout = lm->net->layout;
-    const size_t group = form.interleaved ? form.interleaved : 1;
-    block b = {.columns = tensor_values(t) / t->shape[0]};
+    const tally_layout *layout = t->is_buffer ? lm->net->kept : lm->net->layout;
+    const size_t group = group_of(form);
+    block b = {.is_buffer = t->is_buffer,
+               .columns = tally_pretrained_values(t) / t->shape[0]};
 
     while (b.tensor < layout->count &&
            strcmp(layout->tensors[b.tensor].name, t->name) != 0)

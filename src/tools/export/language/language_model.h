@@ -1,11 +1,10 @@
-/* language_model.h — a trained language model in the terms of Hugging Face, and its exports. */
+/* language_model.h — a trained language model or classifier in the terms of Hugging Face, and its exports. */
 
 #ifndef TALLY_TOOLS_EXPORT_LANGUAGE_LANGUAGE_MODEL_H
 #define TALLY_TOOLS_EXPORT_LANGUAGE_LANGUAGE_MODEL_H
 
-#include "data/text/chat.h"
 #include "model/pretrained/pretrained.h"
-#include "tools/inference/inference.h"
+#include "tools/export/language/chat.h"
 
 typedef struct language_model {
     tally_inference *m; /* borrowed; gets the warnings */
@@ -13,17 +12,16 @@ typedef struct language_model {
     /* Its config and the names of its tensors: net->pretrained, or `described`. */
     const tally_pretrained *hf;
     tally_pretrained described; /* of a model that was trained from scratch */
-    const char *chat_template;  /* NULL: none */
-    uint32_t end_of_turn;       /* TALLY_NO_TOKEN: it was not trained on chats */
-    tally_chat chat;
+    export_chat chat;
 } language_model;
 
 /* How a tensor is written. */
 typedef struct tensor_form {
     tally_stored_type type;
     bool transposed;
-    /* In each group of this many rows, row i goes to 2i and row i + half to 2i + 1; 0: no. */
-    size_t interleaved;
+    /* Groups of outer × inner × run rows are written as inner × outer × run; 0: as they are. */
+    size_t outer, inner, run;
+    double shift, factor; /* of the values, in this order; a factor of 0 is 1 */
 } tensor_form;
 
 /* ---- language_model.c ---- */
@@ -37,11 +35,6 @@ tally_status language_model_write(const language_model *lm,
                                   const tally_pretrained_tensor *t, tensor_form form,
                                   tally_file *f);
 
-static inline size_t tensor_values(const tally_pretrained_tensor *t)
-{
-    return t->shape[0] * (t->dimensions == 2 ? t->shape[1] : 1);
-}
-
 /* ---- the formats: each writes a path that does not exist yet, or an empty folder ---- */
 
 tally_status export_gguf(const language_model *lm, tally_stored_type type,
@@ -50,9 +43,13 @@ tally_status export_hugging_face(const language_model *lm, tally_stored_type typ
                                  const char *folder);
 tally_status export_peft(const language_model *lm, const char *folder);
 
+/* classifier.c: changes the model's config, and writes the files of its preprocessing. */
+tally_status export_classifier_files(const language_model *lm, json_t *config,
+                                     const char *folder);
+
 /* ---- tokenizer_files.c ---- */
 
-/* The tokenizer and the chat template. */
+/* The tokenizer and the chat templates. */
 tally_status export_tokenizer(const language_model *lm, const char *folder);
 
 /* Writes folder/name, and takes the reference to json, which may be NULL. */

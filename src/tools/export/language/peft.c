@@ -7,19 +7,56 @@
 #include "base/allocation.h"
 #include "model/tuning/patterns.h"
 #include "model/tuning/tuning.h"
+#include "run/weights/hub.h"
 #include "tools/export/language/language_model.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
-/* For each tensor of the base model. */
 typedef struct adapter_tensors {
-    bool *adapted;
-    tally_array *arrays; /* A and B of the adapted ones */
+    bool *adapted, *saved; /* for each tensor of the base model */
+    tally_array *arrays;   /* A and B of the adapted ones, then the saved ones */
     char (*names)[TALLY_PEFT_NAME_MOST];
     size_t count;
+    tally_pretrained_tensor *whole; /* the saved ones; their arrays have no data */
+    size_t (*shapes)[2];
+    size_t whole_count;
 } adapter_tensors;
 
-static void list_tensors(const language_model *lm, adapter_tensors *a)
+/* Whether the embedding is trained, and is also the output layer. */
+static bool saves_tied(const language_model *lm, const adapter_tensors *a)
+{
+    return a->saved[0] && lm->hf->config.decoder.tied;
+}
+
+static void list_whole(adapter_tensors *a, tally_pretrained_tensor t)
+{
+    size_t *shape = a->shapes[a->whole_count];
+
+    a->whole[a->whole_count++] = t;
+    shape[0] = t.shape[t.transposed];
+    shape[1] = t.shape[!t.transposed];
+    tally_peft_saved_name(&t, a->names[a->count]);
+    a->arrays[a->count] =
+        (tally_array){a->names[a->count], "F32", t.dimensions, shape,
+                      .bytes = tally_pretrained_values(&t) * sizeof(float)};
+    a->count++;
+}
+
+static void list_saved(const language_model *lm, adapter_tensors *a)
+{
+    for (size_t i = 0; i < lm->net->layout->count; i++) {
+        if (net_is_frozen(lm->net, i)) continue;
+        const tally_pretrained_tensor *t =
+            tally_pretrained_find(lm->hf, lm->net->layout->tensors[i].name);
+
+        a->saved[t - lm->hf->tensors] = true;
+        list_whole(a, *t);
+    }
+    if (saves_tied(lm, a)) list_whole(a, tally_pretrained_tied_head(lm->hf));
+}
+
+static void list_factors(const language_model *lm, adapter_tensors *a)
 {
     const tally_layout *trained = &lm->m->logits.net.layout;
 
@@ -45,7 +82,8 @@ static void list_tensors(const language_model *lm, adapter_tensors *a)
     }
 }
 
-static tally_status write_weights(const adapter_tensors *a, const char *folder)
+static tally_status write_weights(const language_model *lm, const adapter_tensors *a,
+                                  const char *folder)
 {
     char path[TALLY_PATH_MOST];
     tally_file file = {0};
@@ -56,9 +94,25 @@ static tally_status write_weights(const adapter_tensors *a, const char *folder)
     if (!status)
         status = tally_safetensors_write(&file, a->arrays, a->count,
                                          (const char *[]){"format", "pt", NULL});
+    for (const tally_pretrained_tensor *t = a->whole;
+         !status && t < a->whole + a->whole_count; t++)
+        status = language_model_write(
+            lm, t, (tensor_form){TALLY_STORED_F32, t->transposed}, &file);
     if (!status) status = tally_file_finish(&file);
     tally_file_close(&file);
     return status;
+}
+
+static tally_status append_modules(const language_model *lm, const bool *selected,
+                                   json_t *list)
+{
+    TALLY_SCOPED char *modules = NULL;
+    tally_substring name;
+
+    TALLY_TRY(tally_peft_name_modules(lm->hf, selected, &modules));
+    for (const char *rest = modules; tally_pattern_next(&rest, &name);)
+        json_array_append_new(list, json_stringn(name.at, name.length));
+    return TALLY_OK;
 }
 
 static tally_status write_config(const language_model *lm, const adapter_tensors *a,
@@ -66,25 +120,30 @@ static tally_status write_config(const language_model *lm, const adapter_tensors
 {
     const tally_low_rank *o = &lm->net->tuning->low_rank;
     const json_int_t alpha = o->alpha < 1e9 ? (json_int_t)o->alpha : 0;
-    tally_substring name;
-    char *targets;
+    json_auto_t *targets = json_array();
+    json_auto_t *saved = json_array();
 
-    TALLY_TRY(tally_peft_name_targets(lm->hf, a->adapted, &targets));
-    json_t *modules = json_array();
+    TALLY_TRY(append_modules(lm, a->adapted, targets));
+    TALLY_TRY(append_modules(lm, a->saved, saved));
+    tally_hub_model hub;
+    const bool is_on_hub = tally_hub_model_of(lm->hf->dir, &hub);
+    json_t *json = json_pack(
+        "{s:s, s:s, s:o?, s:I, s:o, s:f, s:b, s:O, s:b, s:s, s:b}", "peft_type", "LORA",
+        "task_type", "CAUSAL_LM", "base_model_name_or_path",
+        json_string(is_on_hub ? hub.name : lm->hf->dir), "r", (json_int_t)o->rank,
+        "lora_alpha",
+        (double)alpha < o->alpha ? json_real(o->alpha) : json_integer(alpha),
+        "lora_dropout", o->dropout, "use_rslora", o->stabilized, "target_modules",
+        targets, "fan_in_fan_out", lm->hf->config.architecture->transposed, "bias",
+        "none", "inference_mode", 1);
 
-    for (const char *rest = targets; tally_pattern_next(&rest, &name);)
-        json_array_append_new(modules, json_stringn(name.at, name.length));
-    free(targets);
-    return export_json(
-        folder, "adapter_config.json",
-        json_pack(
-            "{s:s, s:s, s:o?, s:I, s:o, s:f, s:b, s:o, s:b, s:s, s:b}", "peft_type",
-            "LORA", "task_type", "CAUSAL_LM", "base_model_name_or_path",
-            json_string(lm->hf->dir), "r", (json_int_t)o->rank, "lora_alpha",
-            (double)alpha < o->alpha ? json_real(o->alpha) : json_integer(alpha),
-            "lora_dropout", o->dropout, "use_rslora", o->stabilized, "target_modules",
-            modules, "fan_in_fan_out", !lm->hf->config.is_llama_family, "bias", "none",
-            "inference_mode", 1));
+    if (is_on_hub) json_object_set_new(json, "revision", json_string(hub.revision));
+    if (a->whole_count) json_object_set(json, "modules_to_save", saved);
+    if (saves_tied(lm, a)) {
+        json_array_append_new(saved, json_string("lm_head"));
+        json_object_set_new(json, "ensure_weight_tying", json_true());
+    }
+    return export_json(folder, "adapter_config.json", json);
 }
 
 tally_status export_peft(const language_model *lm, const char *folder)
@@ -97,13 +156,22 @@ tally_status export_peft(const language_model *lm, const char *folder)
                           "%s was trained without --adapter, so it has no adapter to "
                           "export; use --format hf",
                           lm->m->path);
-    adapter_tensors a = {tally_arena_allocate(&arena, count, sizeof *a.adapted),
-                         tally_arena_allocate(&arena, 2 * count, sizeof *a.arrays),
-                         tally_arena_allocate(&arena, 2 * count, sizeof *a.names)};
+    adapter_tensors a = {
+        .adapted = tally_arena_allocate(&arena, count, sizeof *a.adapted),
+        .saved = tally_arena_allocate(&arena, count, sizeof *a.saved),
+        .arrays = tally_arena_allocate(&arena, 2 * count, sizeof *a.arrays),
+        .names = tally_arena_allocate(&arena, 2 * count, sizeof *a.names),
+        .whole = tally_arena_allocate(&arena, count + 1, sizeof *a.whole),
+        .shapes = tally_arena_allocate(&arena, count + 1, sizeof *a.shapes)};
 
     TALLY_TRY(tally_arena_check(&arena, "%zu tensors", count));
-    list_tensors(lm, &a);
+    if (tally_pretrained_is_quantized(lm->hf))
+        snprintf(lm->m->warning, sizeof lm->m->warning,
+                 "the adapter was trained on a quantized base, and computes slightly "
+                 "different values on the original; --format hf keeps the function");
+    list_factors(lm, &a);
+    list_saved(lm, &a);
     TALLY_TRY(write_config(lm, &a, folder));
-    TALLY_TRY(write_weights(&a, folder));
+    TALLY_TRY(write_weights(lm, &a, folder));
     return export_tokenizer(lm, folder);
 }

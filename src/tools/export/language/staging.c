@@ -3,6 +3,7 @@
  * The destination is therefore complete or unchanged.  A file is replaced; a folder that
  * has files is not, because it may be a model that Tally did not write. */
 
+#include "data/text/tokenizer/files.h"
 #include "tools/export/export.h"
 #include "tools/export/language/language_model.h"
 
@@ -68,7 +69,10 @@ static tally_status write_and_rename(const language_model *lm, const export_requ
     if (!status && rename(staged, path) != 0)
         status = TALLY_FAIL(FILE, "cannot write %s: %s", path, strerror(errno));
     if (!status) return tally_directory_sync(above);
-    if (unlink(staged) != 0) tally_directory_remove(staged);
+    if (unlink(staged) == 0) return status;
+    if (tally_path(above, "%s/" TALLY_TEMPLATE_FOLDER, staged) == TALLY_OK)
+        tally_directory_remove(above);
+    tally_directory_remove(staged);
     return status;
 }
 
@@ -77,6 +81,12 @@ tally_status export_language_model(tally_inference *m, const export_request *r)
     language_model lm;
     tally_status status = language_model_open(&lm, m);
 
+    if (!status && tally_pretrained_classifies(lm.hf) &&
+        r->format != EXPORT_HUGGING_FACE)
+        status = TALLY_FAIL(
+            UNSUPPORTED,
+            "%s is a classifier; export it with --format hf or as .onnx, which merge an adapter",
+            m->path);
     if (!status) status = write_and_rename(&lm, r);
     language_model_close(&lm);
     return status;

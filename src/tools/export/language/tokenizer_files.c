@@ -1,13 +1,16 @@
-/* tokenizer_files.c — the tokenizer and the chat template in an exported folder.
+/* tokenizer_files.c — the tokenizer and the chat templates in an exported folder.
  *
  * A tokenizer that came from a Hugging Face folder is copied.  Tally's own are written as a
  * tokenizer.json: bytes and BPE as GPT-2's byte-level BPE, characters as BPE without merges. */
 
 #include "base/allocation.h"
+#include "data/json.h"
+#include "data/text/tokenizer/files.h"
 #include "data/text/tokenizer/tokenizer.h"
 #include "data/text/tokenizer/vocabulary.h"
 #include "tools/export/language/language_model.h"
 
+#include <stdio.h>
 #include <string.h>
 
 enum { FILE_BYTES_MOST = 256 << 20 };
@@ -57,25 +60,9 @@ tally_status export_read_json(const char *folder, const char *name, json_t **jso
     TALLY_TRY(read_file(folder, name, &text, &n));
     const size_t mark = text && strncmp(text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
 
-    *json = text ? json_loadb(text + mark, n - mark, 0, &error) : json_object();
+    *json = text ? tally_json_parse(text + mark, n - mark, &error) : json_object();
     if (*json) return TALLY_OK;
     return TALLY_FAIL(FORMAT, "%s/%s:%d: %s", folder, name, error.line, error.text);
-}
-
-static tally_status copy_files(const char *from, const char *to)
-{
-    static const char *const names[] = {
-        "tokenizer.json", config_name,  "special_tokens_map.json", "added_tokens.json",
-        "vocab.json",     "merges.txt", "tokenizer.model"};
-
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        TALLY_SCOPED char *text = NULL;
-        size_t n;
-
-        TALLY_TRY(read_file(from, names[i], &text, &n));
-        if (text) TALLY_TRY(write_file(to, names[i], text, n));
-    }
-    return TALLY_OK;
 }
 
 /* ---- Tally's own tokenizers ---- */
@@ -172,12 +159,56 @@ static tally_status write_stored(const tally_tokens *t, const char *folder)
                                  text_of(t, t->bos), "eos_token", text_of(t, t->eos)));
 }
 
+/* ---- chat templates ---- */
+
+static tally_status write_template(const char *folder, const char *name,
+                                   const json_t *text)
+{
+    char below[TALLY_PATH_MOST], file[TALLY_PATH_MOST];
+
+    if (strcmp(name, "default") == 0)
+        return write_file(folder, template_name, json_string_value(text),
+                          json_string_length(text));
+    if (!*name || strchr(name, '/'))
+        return TALLY_FAIL(
+            FORMAT, "a chat template has the name \"%.60s\", which no file can have",
+            name);
+    TALLY_TRY(tally_path(below, "%s/" TALLY_TEMPLATE_FOLDER, folder));
+    TALLY_TRY(tally_path(file, "%s.jinja", name));
+    TALLY_TRY(tally_directory_make(below));
+    return write_file(below, file, json_string_value(text), json_string_length(text));
+}
+
+/* llama.cpp's converter would prefer a template in these files to the run's.  An adapter's
+ * templates come with its special tokens. */
+static tally_status remove_old_templates(const tally_tokens *t, const char *folder)
+{
+    char path[TALLY_PATH_MOST];
+    json_auto_t *config = NULL;
+
+    TALLY_TRY(tally_path(path, "%s/chat_template.json", folder));
+    remove(path);
+    TALLY_TRY(export_read_json(folder, config_name, &config));
+    json_t *adopted = json_object_get(t->chat_settings, "adopted");
+
+    if (!adopted && !json_object_get(config, "chat_template")) return TALLY_OK;
+    json_object_update(config, adopted);
+    json_object_del(config, "chat_template");
+    return export_json(folder, config_name, json_incref(config));
+}
+
 tally_status export_tokenizer(const language_model *lm, const char *folder)
 {
     const tally_tokens *t = &lm->m->tokens;
+    const char *name;
+    json_t *text;
 
-    TALLY_TRY(t->folder ? copy_files(t->folder, folder) : write_stored(t, folder));
-    if (!lm->chat_template) return TALLY_OK;
-    return write_file(folder, template_name, lm->chat_template,
-                      strlen(lm->chat_template));
+    TALLY_TRY(t->folder ? tally_tokenizer_files_copy(t->folder, folder)
+                        : write_stored(t, folder));
+    if (lm->chat.is_changed) TALLY_TRY(remove_old_templates(t, folder));
+    json_object_foreach(lm->chat.templates, name, text)
+    {
+        TALLY_TRY(write_template(folder, name, text));
+    }
+    return TALLY_OK;
 }
