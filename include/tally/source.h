@@ -45,7 +45,9 @@ struct tally_source {
     const tally_source_ops *ops;
     void *options; /* owned */
     size_t features, classes;
-    size_t shape[3]; /* channels, height, width; 0 when it is no picture */
+    /* Channels, height and width of an image; otherwise 0.  {0, 0, features}: a sample is a text
+     * for a classifier, as token ids that are padded with -1. */
+    size_t shape[3];
     size_t train_count, test_count; /* rows on disk */
     size_t validate_count; /* rows of its own; 0: validation is taken from train */
     uint64_t hash;         /* of the data: two ranks with other data differ */

@@ -1,13 +1,17 @@
 /* detect.c — the data source that reads a file or folder.
  *
  *     folder with MNIST's file names        idx
+ *     folder of shards, without images      jsonl
  *     other folder                          pictures
  *     .npz with an adjacency matrix         graph
  *     .csv, .tsv, other NumPy files         csv
  *     lines such as "1 3:0.5 7:1"           libsvm
  *     .jsonl, .ndjson, .json, other JSON    jsonl
+ *     Parquet, Arrow                        jsonl
  *     .txt, .text, .md                      text
  *
+ * For a language model, folders and CSV files are jsonl too.  For a text classifier all is
+ * labeled_text.
  * Anything else is an error rather than a guess.  A last extension such as .gz does not
  * count, and in an archive the name of its file does. */
 
@@ -17,6 +21,7 @@
 #include "data/io/file_name.h"
 #include "data/io/npz.h"
 #include "data/io/stream.h"
+#include "data/jsonl/files.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -24,14 +29,17 @@
 
 static const char tables[] = ".csv .tsv .npy";
 
-static tally_status detect_folder(const char *path, const char **source)
+static tally_status detect_folder(const char *path, tally_data_hint hint,
+                                  const char **source)
 {
     char plain[TALLY_PATH_MOST], packed[TALLY_PATH_MOST];
 
     TALLY_TRY(tally_path(plain, "%s/train-images-idx3-ubyte", path));
     TALLY_TRY(tally_path(packed, "%s.gz", plain));
     *source = tally_file_exists(plain) || tally_file_exists(packed) ? "idx:dir"
-                                                                    : "pictures:dir";
+              : hint == TALLY_HINT_EXAMPLES || tally_folder_has_examples(path)
+                  ? "jsonl:train"
+                  : "pictures:dir";
     return TALLY_OK;
 }
 
@@ -100,9 +108,14 @@ static tally_status detect_file(const char *path, tally_data_hint hint,
                                 const char **source)
 {
     TALLY_SCOPED_STREAM stream = {0};
+    const bool is_told = hint == TALLY_HINT_TABLE || hint == TALLY_HINT_BYTES;
 
+    *source = "jsonl:train";
+    if (hint == TALLY_HINT_EXAMPLES && tally_name_is_of(path, ".csv .tsv"))
+        return TALLY_OK;
+    if (!is_told && tally_file_is_arrow(path)) return TALLY_OK;
     *source = hint == TALLY_HINT_BYTES ? "text:file" : "csv:train";
-    if (hint != TALLY_HINT_NONE || tally_name_is_of(path, tables)) return TALLY_OK;
+    if (is_told || tally_name_is_of(path, tables)) return TALLY_OK;
     if (tally_name_is_of(path, ".npz")) return detect_archive(path, source);
     TALLY_TRY(tally_stream_open(&stream, path, NULL));
     return detect_contents(&stream, source);
@@ -115,8 +128,10 @@ tally_status tally_source_detect(const char *path, tally_data_hint hint, char *s
     struct stat facts;
     bool quoted = strchr(path, ',') != NULL;
 
-    if (stat(path, &facts) == 0 && S_ISDIR(facts.st_mode))
-        TALLY_TRY(detect_folder(path, &source));
+    if (hint == TALLY_HINT_LABELED_TEXTS)
+        source = "labeled_text:train";
+    else if (stat(path, &facts) == 0 && S_ISDIR(facts.st_mode))
+        TALLY_TRY(detect_folder(path, hint, &source));
     else
         TALLY_TRY(detect_file(path, hint, &source));
     int length = snprintf(spec, most, "%s=%s%s%s", source, quoted ? "(" : "", path,

@@ -10,8 +10,10 @@
 /* What other options say about a file. */
 typedef enum tally_data_hint {
     TALLY_HINT_NONE,
-    TALLY_HINT_TABLE, /* a column to predict is named */
-    TALLY_HINT_BYTES  /* its tokens are bytes */
+    TALLY_HINT_TABLE,         /* a column to predict is named */
+    TALLY_HINT_BYTES,         /* its tokens are bytes */
+    TALLY_HINT_LABELED_TEXTS, /* it is for a text classifier */
+    TALLY_HINT_EXAMPLES       /* it is for a language model */
 } tally_data_hint;
 
 /* spec <- the source for `path`, such as "csv:train=PATH" or "pictures:dir=PATH".

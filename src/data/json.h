@@ -1,4 +1,4 @@
-/* json.h — optional strings of a JSON object. */
+/* json.h — parses JSON as Python writes it, and reads optional strings of an object. */
 
 #ifndef TALLY_DATA_JSON_H
 #define TALLY_DATA_JSON_H
@@ -6,6 +6,10 @@
 #include <jansson.h>
 #include <stdbool.h>
 #include <string.h>
+
+/* json_loadb for a text that may have NUL in its strings, and integers beyond 64 bits, which
+ * become reals. */
+json_t *tally_json_parse(const char *text, size_t n, json_error_t *error);
 
 /* "" if the key is absent or is no string. */
 static inline const char *tally_json_text_at(const json_t *json, const char *key)

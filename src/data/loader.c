@@ -2,6 +2,9 @@
 
 #include "data/loader.h"
 
+#include "data/pairs.h"
+#include "data/source.h"
+
 #include <assert.h>
 #include <string.h>
 
@@ -15,6 +18,7 @@ size_t tally_loader_capacity(const tally_source *s, size_t batch)
 {
     const tally_sequences *q = tally_sequences_of(s);
 
+    if (tally_source_is_padded(s)) return tally_padded_capacity(s->features, batch);
     return q ? tally_packing_capacity(q, batch) : batch;
 }
 
@@ -24,20 +28,23 @@ tally_status tally_loader_open(tally_loader *l, const tally_source *s, size_t ba
 
     *l = (tally_loader){
         .source = s, .capacity = capacity, .sequences = tally_sequences_of(s)};
-    if (l->sequences) {
+    const bool is_packed = l->sequences || tally_source_is_padded(s);
+
+    if (is_packed) {
         l->position = allocate(l, 1, sizeof *l->position);
-        l->token_number = allocate(l, 1, sizeof *l->token_number);
+        l->token_number = allocate(l, 2, sizeof *l->token_number);
     }
-    l->x = allocate(l, s->features, sizeof *l->x);
+    l->x = allocate(l, is_packed ? 1 : s->features, sizeof *l->x);
     l->label = allocate(l, s->labels ? s->labels : 1, sizeof *l->label);
     l->prefetched.rows = allocate(l, 1, sizeof *l->prefetched.rows);
     return tally_arena_check(&l->memory, "%zu %s", capacity,
-                             l->sequences ? "tokens" : "samples");
+                             is_packed ? "tokens" : "samples");
 }
 
 void tally_loader_close(tally_loader *l)
 {
     tally_arena_free(&l->memory);
+    tally_unpadded_close(&l->texts);
     tally_augment_close(&l->augment);
     *l = (tally_loader){0};
 }
@@ -70,17 +77,21 @@ static tally_status augment(tally_loader *l, tally_samples s)
     return TALLY_OK;
 }
 
+/* Without a validation set of its own, a source holds out training samples. */
+static tally_split stored_split(const tally_source *source, tally_split split)
+{
+    return split == TALLY_VALIDATE && source->validate_count == 0 ? TALLY_TRAIN : split;
+}
+
 static tally_status fetch(tally_loader *l, tally_samples s, bool training)
 {
     const tally_source *source = l->source;
-    /* Without a validation set of its own, a source holds out training samples. */
-    bool held_out = s.split == TALLY_VALIDATE && source->validate_count == 0;
     bool prefetched = is_prefetched(l, s, training);
 
     l->prefetched.count = 0;
     if (prefetched) return TALLY_OK;
-    TALLY_TRY(source->ops->fetch(source, held_out ? TALLY_TRAIN : s.split, s.rows,
-                                 s.count, l->x, l->label));
+    TALLY_TRY(tally_source_fetch(source, stored_split(source, s.split), s.rows, s.count,
+                                 l->x, l->label));
     return training ? augment(l, s) : TALLY_OK;
 }
 
@@ -88,25 +99,53 @@ static tally_status fetch(tally_loader *l, tally_samples s, bool training)
 
 tally_status tally_loader_begin(tally_loader *l, tally_samples s, size_t parts)
 {
-    if (!l->sequences) return TALLY_OK;
-    return tally_packing_plan(&l->packing, l->source, s, l->capacity, parts);
+    if (l->sequences)
+        return tally_packing_plan(&l->packing, l->source, s, l->capacity, parts);
+    if (!l->position) return TALLY_OK;
+    TALLY_TRY(tally_unpadded_fetch(&l->texts, l->source,
+                                   stored_split(l->source, s.split), s.rows, s.count));
+    tally_packing_plan_texts(&l->packing, l->texts.starts.at, s.count, l->capacity,
+                             parts);
+    return TALLY_OK;
 }
 
 static void append_example(tally_loader *l, tally_span example, tally_batch *batch)
 {
     const uint32_t *token = l->sequences->token + example.first;
 
-    for (size_t k = 0; k + 1 < example.count; k++) {
+    for (size_t k = 0, start = 0; k + 1 < example.count; k++) {
         const size_t row = batch->samples.count++;
         const bool counted = token[k + 1] & TALLY_COUNTED;
 
-        l->x[row] = (tally_real)(token[k] & ~TALLY_COUNTED);
+        if (token[k] & TALLY_RESTARTS) start = k;
+        l->x[row] = (tally_real)tally_token_id(token[k]);
         l->label[row] =
             counted ? (int32_t)(token[k + 1] & ~TALLY_COUNTED) : TALLY_NOT_COUNTED;
-        l->position[row] = (tally_real)k;
+        l->position[row] = (tally_real)(k - start);
         l->token_number[row] = example.first + k;
         batch->counted += counted;
     }
+}
+
+static void load_texts(tally_loader *l, tally_samples s, tally_span part,
+                       tally_batch *batch)
+{
+    const size_t *start = l->packing.start + part.first;
+    const size_t count = start[part.count] - start[0];
+
+    for (size_t i = 0, row = 0; i < part.count; i++) {
+        const uint64_t example = s.rows[part.first + i];
+
+        l->token_number[count + i] = example;
+        for (size_t k = 0; k < start[i + 1] - start[i]; k++, row++) {
+            l->x[row] = ((const tally_real *)l->texts.tokens.at)[start[i] + k];
+            l->position[row] = (tally_real)k;
+            l->token_number[row] = example * l->source->features + k;
+        }
+    }
+    batch->label = (const int32_t *)l->texts.labels.at + part.first;
+    batch->samples.count = count;
+    batch->counted = batch->examples = part.count;
 }
 
 static void load_packed(tally_loader *l, tally_samples s, size_t index,
@@ -122,6 +161,10 @@ static void load_packed(tally_loader *l, tally_samples s, size_t index,
                            .is_last = index + 1 == l->packing.parts,
                            .position = l->position};
     batch->samples.rows = l->token_number;
+    if (!l->sequences) {
+        load_texts(l, s, part, batch);
+        return;
+    }
     batch->samples.count = 0;
     batch->samples.weight = l->packing.weight;
     for (size_t i = part.first; i < part.first + part.count; i++)
@@ -134,14 +177,14 @@ size_t tally_loader_parts(const tally_loader *l, tally_samples s)
 {
     const size_t longest = s.peers && s.most > s.count ? s.most : s.count;
 
-    if (l->sequences) return l->packing.parts;
+    if (l->position) return l->packing.parts;
     return longest ? 1 + (longest - 1) / l->capacity : 1;
 }
 
 void tally_loader_describe(tally_loader *l, tally_samples s, size_t index,
                            tally_batch *batch)
 {
-    if (l->sequences) {
+    if (l->position) {
         load_packed(l, s, index, batch);
         return;
     }
@@ -162,7 +205,7 @@ tally_status tally_loader_load(tally_loader *l, tally_samples s, size_t index,
                                bool training, tally_batch *batch)
 {
     tally_loader_describe(l, s, index, batch);
-    if (l->sequences || batch->samples.count == 0) return TALLY_OK;
+    if (l->position || batch->samples.count == 0) return TALLY_OK;
     return fetch(l, batch->samples, training);
 }
 
@@ -170,7 +213,7 @@ tally_status tally_loader_prefetch(tally_loader *l, tally_samples s)
 {
     tally_batch batch;
 
-    if (s.count == 0 || l->sequences) return TALLY_OK; /* packing is only a copy */
+    if (s.count == 0 || l->position) return TALLY_OK; /* packing is only a copy */
     TALLY_TRY(tally_loader_load(l, s, 0, true, &batch));
     memcpy(l->prefetched.rows, s.rows, batch.samples.count * sizeof *s.rows);
     l->prefetched.count = batch.samples.count;

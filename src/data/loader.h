@@ -6,12 +6,16 @@
  * Examples of any length (data/sequences.h) are packed without padding.  A row of such a
  * batch is one token: x is the token, and label its successor, or TALLY_NOT_COUNTED.
  * `samples` then describes tokens too: their count, a number for each that depends on
- * neither ranks nor micro-batches, and the weight of a counted token in the loss. */
+ * neither ranks nor micro-batches, and the weight of a counted token in the loss.
+ *
+ * Texts with one label each (data/labeled/padded.h) are packed too, but `label` and the weight
+ * are those of examples, whose numbers follow those of the tokens. */
 
 #ifndef TALLY_DATA_LOADER_H
 #define TALLY_DATA_LOADER_H
 
 #include "data/augment/augment.h"
+#include "data/labeled/padded.h"
 #include "data/packing.h"
 
 enum { TALLY_NOT_COUNTED = -1 }; /* the label of a row that adds nothing to the loss */
@@ -28,6 +32,7 @@ typedef struct tally_batch {
     /* Of packed examples; otherwise NULL and 0. */
     const tally_real *position; /* of each row in its example; 0 starts an example */
     size_t counted;             /* rows with a label */
+    size_t examples;            /* with one label each */
 } tally_batch;
 
 typedef struct tally_loader {
@@ -43,6 +48,7 @@ typedef struct tally_loader {
     tally_packing packing;            /* of the current request */
     tally_real *position;
     uint64_t *token_number;
+    tally_unpadded texts; /* of the current request */
 
     /* What the arrays hold after a prefetch. */
     struct {
@@ -57,6 +63,12 @@ typedef struct tally_loader {
 
 /* Rows in a micro-batch of a loader for `batch` samples: batch, or a number of tokens. */
 size_t tally_loader_capacity(const tally_source *s, size_t batch);
+
+/* Values of x in a row of a micro-batch. */
+static inline size_t tally_loader_width(const tally_loader *l)
+{
+    return l->position ? 1 : l->source->features;
+}
 
 /* The loader must be closed after a failure, too. */
 tally_status tally_loader_open(tally_loader *l, const tally_source *s, size_t batch);

@@ -10,6 +10,8 @@
 
 #include "data/packing.h"
 
+#include "base/scalar.h"
+
 enum {
     /* Enough rows to amortize a pass over the weights in each matrix multiplication;
      * more would only take more memory for activations. */
@@ -26,47 +28,55 @@ size_t tally_packing_capacity(const tally_sequences *q, size_t batch)
     return batch <= wanted / longest ? batch * longest : wanted;
 }
 
-static size_t rows_of(const tally_source *source, tally_samples s, size_t i)
+static size_t rows_of(const tally_packing *p, const tally_source *source,
+                      tally_samples s, size_t i)
 {
+    if (p->start) return p->start[i + 1] - p->start[i];
     return tally_sequence_at(source, s.split, s.rows[i]).count - 1;
 }
 
 /* The end of the micro-batch that starts at example `first`. */
-static size_t part_end(const tally_source *source, tally_samples s, size_t first,
-                       size_t limit)
+static size_t part_end(const tally_packing *p, const tally_source *source,
+                       tally_samples s, size_t first, size_t limit)
 {
     size_t end = first;
 
     for (size_t used = 0; end < s.count; end++) {
-        used += rows_of(source, s, end);
+        used += rows_of(p, source, s, end);
         if (used > limit) break;
     }
     return end;
 }
 
-static size_t count_parts(const tally_source *source, tally_samples s, size_t limit)
+static size_t count_parts(const tally_packing *p, const tally_source *source,
+                          tally_samples s, size_t limit)
 {
     size_t parts = 0;
 
-    for (size_t i = 0; i < s.count; i = part_end(source, s, i, limit))
+    for (size_t i = 0; i < s.count; i = part_end(p, source, s, i, limit))
         parts++;
     return parts;
 }
 
-/* Fills rows and counted, and returns the rows of the longest example. */
-static size_t count_tokens(tally_packing *p, const tally_source *source,
-                           tally_samples s)
+/* Fills rows and parts, and lowers the limit as far as those parts allow. */
+static void divide(tally_packing *p, const tally_source *source, tally_samples s,
+                   size_t parts)
 {
-    size_t longest = 0;
+    size_t low = 0;
 
-    p->counted = tally_sequences_counted(source, s.split, s.rows, s.count);
+    p->parts = tally_max(count_parts(p, source, s, p->limit), parts);
     for (size_t i = 0; i < s.count; i++) {
-        const tally_span e = tally_sequence_at(source, s.split, s.rows[i]);
-
-        p->rows += e.count - 1;
-        if (e.count - 1 > longest) longest = e.count - 1;
+        p->rows += rows_of(p, source, s, i);
+        low = tally_max(low, rows_of(p, source, s, i));
     }
-    return longest;
+    while (low < p->limit) {
+        const size_t middle = low + (p->limit - low) / 2;
+
+        if (count_parts(p, source, s, middle) <= p->parts)
+            p->limit = middle;
+        else
+            low = middle + 1;
+    }
 }
 
 /* total <- its sum over the peers; *parts <- its maximum.  Peers only sum, so each rank
@@ -94,21 +104,22 @@ static tally_status agree(const tally_peers *peers, double total[2], size_t *par
 tally_status tally_packing_plan(tally_packing *p, const tally_source *source,
                                 tally_samples s, size_t capacity, size_t parts)
 {
-    *p = (tally_packing){.parts = count_parts(source, s, capacity), .limit = capacity};
-    if (p->parts < parts) p->parts = parts;
-    for (size_t low = count_tokens(p, source, s); low < p->limit;) {
-        const size_t middle = low + (p->limit - low) / 2;
-
-        if (count_parts(source, s, middle) <= p->parts)
-            p->limit = middle;
-        else
-            low = middle + 1;
-    }
+    *p = (tally_packing){.limit = capacity,
+                         .counted =
+                             tally_sequences_counted(source, s.split, s.rows, s.count)};
+    divide(p, source, s, parts);
     double total[2] = {(double)s.count, (double)p->counted};
 
     if (s.peers) TALLY_TRY(agree(s.peers, total, &p->parts));
     p->weight = total[1] > 0 ? s.weight * total[0] / total[1] : 0;
     return TALLY_OK;
+}
+
+void tally_packing_plan_texts(tally_packing *p, const size_t *start, size_t count,
+                              size_t capacity, size_t parts)
+{
+    *p = (tally_packing){.limit = capacity, .counted = count, .start = start};
+    divide(p, NULL, (tally_samples){.count = count}, parts);
 }
 
 tally_span tally_packing_part(tally_packing *p, const tally_source *source,
@@ -119,7 +130,7 @@ tally_span tally_packing_part(tally_packing *p, const tally_source *source,
     if (index < p->next_part) p->next_part = p->next_example = 0;
     for (; p->next_part <= index; p->next_part++) {
         first = p->next_example;
-        p->next_example = part_end(source, s, first, p->limit);
+        p->next_example = part_end(p, source, s, first, p->limit);
     }
     return (tally_span){first, p->next_example - first};
 }

@@ -12,6 +12,8 @@ typedef struct tally_packing {
     size_t rows;    /* input tokens of this rank */
     size_t counted; /* counted tokens of this rank */
     double weight;  /* of a counted token in the loss */
+    const size_t
+        *start; /* borrowed: the first row of each example; NULL: ask the source */
     size_t next_part,
         next_example; /* where the last call of tally_packing_part ended */
 } tally_packing;
@@ -23,6 +25,10 @@ size_t tally_packing_capacity(const tally_sequences *q, size_t batch);
  * if s has peers. */
 tally_status tally_packing_plan(tally_packing *p, const tally_source *source,
                                 tally_samples s, size_t capacity, size_t parts);
+
+/* The same for `count` examples with one label each, which begin at the rows `start`.  Local. */
+void tally_packing_plan_texts(tally_packing *p, const size_t *start, size_t count,
+                              size_t capacity, size_t parts);
 
 /* The examples of a micro-batch, as a range of s.rows. */
 tally_span tally_packing_part(tally_packing *p, const tally_source *source,

@@ -12,8 +12,11 @@
 
 #include "data/schema.h"
 
+#include "tally/source.h"
+
 #include "data/json.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,6 +39,25 @@ size_t tally_schema_classes(const tally_schema *schema)
     return schema->target.kind == TALLY_CATEGORY ? schema->target.words.count : 1;
 }
 
+void tally_target_measure(tally_column *c, const double *values, size_t n)
+{
+    double sum = 0, squares = 0;
+
+    for (size_t i = 0; i < n; i++)
+        sum += values[i];
+    c->from = c->empty = sum / (double)n;
+    for (size_t i = 0; i < n; i++)
+        squares += (values[i] - c->from) * (values[i] - c->from);
+    c->by = squares > 0 ? sqrt(squares / (double)n) : 1;
+}
+
+int32_t tally_target_label(const tally_column *c, double value)
+{
+    const double units = (value - c->from) / c->by / TALLY_TARGET_UNIT;
+
+    return (int32_t)lrint(fmax(fmin(units, INT32_MAX), INT32_MIN));
+}
+
 /* ---- to JSON ---- */
 
 /* NULL if a category is not UTF-8, which an exact schema allows. */
@@ -55,7 +77,7 @@ static json_t *character_to_json(char c)
     return c ? json_stringn(&c, 1) : NULL;
 }
 
-static json_t *column_to_json(const tally_column *c)
+json_t *tally_column_to_json(const tally_column *c)
 {
     if (c->kind == TALLY_IGNORED)
         return json_pack("{s:s, s:s}", "name", c->name, "ignored", c->why);
@@ -73,11 +95,11 @@ char *tally_schema_print(const tally_schema *schema)
     json_auto_t *columns = json_array();
 
     for (size_t i = 0; i < schema->count; i++)
-        json_array_append_new(columns, column_to_json(&schema->column[i]));
+        json_array_append_new(columns, tally_column_to_json(&schema->column[i]));
     if (json_array_size(columns) != schema->count) return NULL;
     json_auto_t *json = json_pack(
         "{s:o, s:O, s:I, s:b, s:b, s:b, s:o*}", "label",
-        column_to_json(&schema->target), "columns", columns, "at",
+        tally_column_to_json(&schema->target), "columns", columns, "at",
         (json_int_t)schema->label, "named", schema->named, "exact", schema->exact,
         "fills", schema->fills, "separator", character_to_json(schema->separator));
     return json_dumps(json, JSON_COMPACT);
@@ -110,7 +132,7 @@ static tally_status read_categories(tally_labels *l, const json_t *words)
     return TALLY_OK;
 }
 
-static tally_status read_column(tally_column *c, const json_t *json)
+tally_status tally_column_parse(tally_column *c, const json_t *json)
 {
     const char *name = json_string_value(json_object_get(json, "name"));
     const char *why = json_string_value(json_object_get(json, "ignored"));
@@ -149,11 +171,11 @@ static tally_status read_schema(tally_schema *schema, const json_t *json)
     schema->column = calloc(n + 1, sizeof *schema->column);
     if (!schema->column) return TALLY_FAIL(MEMORY, "no memory for %zu columns", n);
     for (; schema->count < n; schema->count++)
-        TALLY_TRY(read_column(&schema->column[schema->count],
-                              json_array_get(columns, schema->count)));
+        TALLY_TRY(tally_column_parse(&schema->column[schema->count],
+                                     json_array_get(columns, schema->count)));
     if (schema->label >= n)
         return TALLY_FAIL(FORMAT, "schema: the label is not a column");
-    return read_column(&schema->target, json_object_get(json, "label"));
+    return tally_column_parse(&schema->target, json_object_get(json, "label"));
 }
 
 tally_status tally_schema_parse(tally_schema *schema, const char *text)
@@ -169,7 +191,7 @@ tally_status tally_schema_parse(tally_schema *schema, const char *text)
     return TALLY_OK;
 }
 
-static void close_column(tally_column *c)
+void tally_column_close(tally_column *c)
 {
     free(c->name);
     tally_labels_close(&c->words);
@@ -178,8 +200,8 @@ static void close_column(tally_column *c)
 void tally_schema_close(tally_schema *schema)
 {
     for (size_t i = 0; schema->column && i <= schema->count; i++)
-        close_column(&schema->column[i]);
+        tally_column_close(&schema->column[i]);
     free(schema->column);
-    close_column(&schema->target);
+    tally_column_close(&schema->target);
     *schema = (tally_schema){0};
 }

@@ -7,6 +7,8 @@
 #include "data/tabular/csv/cells.h"
 #include "data/tabular/labels.h"
 
+#include <jansson.h>
+
 typedef enum tally_column_kind {
     TALLY_IGNORED,
     TALLY_NUMBER,  /* one feature */
@@ -40,6 +42,17 @@ typedef struct tally_schema {
     tally_column
         target; /* the label; if TALLY_CATEGORY, its categories are the classes */
 } tally_schema;
+
+/* One column as JSON; NULL if a category is not UTF-8.  c is closed also after a failure. */
+json_t *tally_column_to_json(const tally_column *c);
+tally_status tally_column_parse(tally_column *c, const json_t *json);
+void tally_column_close(tally_column *c);
+
+/* Standardizes a regression target by its n > 0 training values. */
+void tally_target_measure(tally_column *c, const double *values, size_t n);
+
+/* The label of one of its values: see TALLY_TARGET_UNIT. */
+int32_t tally_target_label(const tally_column *c, double value);
 
 /* Features of a sample. */
 size_t tally_schema_features(const tally_schema *schema);

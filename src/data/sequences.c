@@ -3,6 +3,7 @@
 #include "data/sequences.h"
 
 #include "base/declaration.h"
+#include "data/pairs.h"
 
 #include <assert.h>
 
@@ -29,9 +30,23 @@ size_t tally_sequences_counted(const tally_source *s, tally_split split,
 
     for (size_t i = 0; i < n; i++) {
         const tally_span example = tally_sequence_at(s, split, rows[i]);
+        size_t own = 0;
+        uint32_t flags = 0;
 
-        for (size_t k = 1; k < example.count; k++)
-            counted += (token[example.first + k] & TALLY_COUNTED) != 0;
+        for (size_t k = 1; k < example.count; k++) {
+            own += (token[example.first + k] & TALLY_COUNTED) != 0;
+            flags |= token[example.first + k];
+        }
+        counted += flags & TALLY_RESTARTS ? 1 : own;
     }
     return counted;
+}
+
+bool tally_source_has_pairs(const tally_source *s)
+{
+    const tally_sequences *q = tally_sequences_of(s);
+
+    for (uint64_t k = 0; q && s->train_count && k < q->start[1]; k++)
+        if (q->token[k] & TALLY_RESTARTS) return true;
+    return false;
 }

@@ -3,7 +3,9 @@
 #include "data/source.h"
 
 #include "base/allocation.h"
+#include "base/declaration.h"
 #include "data/json.h"
+#include "kernels/vector/ranges.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -38,6 +40,34 @@ tally_status tally_source_check_rows(const tally_source *s, const uint64_t *rows
                               " is out of range, expected less than %zu",
                               s->ops->about.name, rows[i], count);
     return TALLY_OK;
+}
+
+typedef struct request {
+    const tally_source *source;
+    tally_split split;
+    const uint64_t *rows;
+    tally_real *x;
+    int32_t *label;
+} request;
+
+static tally_status fetch_range(const void *context, size_t first, size_t end)
+{
+    const request *r = context;
+    const tally_source *s = r->source;
+
+    return s->ops->fetch(s, r->split, r->rows + first, end - first,
+                         r->x + first * s->features,
+                         r->label + first * (s->labels ? s->labels : 1));
+}
+
+tally_status tally_source_fetch(const tally_source *s, tally_split split,
+                                const uint64_t *rows, size_t n, tally_real *x,
+                                int32_t *label)
+{
+    if (!tally_family_has_built_in(&tally_source_family, s->ops->about.name))
+        return s->ops->fetch(s, split, rows, n, x, label);
+    return tally_try_range(n, s->features, fetch_range,
+                           &(request){s, split, rows, x, label});
 }
 
 /* Options become the source's, also after a failure. */

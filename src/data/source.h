@@ -9,6 +9,11 @@
 #include "data/list.def"
 #undef SOURCE
 
+/* The source's fetch; a built-in one runs on all threads that it is worth. */
+tally_status tally_source_fetch(const tally_source *s, tally_split split,
+                                const uint64_t *rows, size_t n, tally_real *x,
+                                int32_t *label);
+
 /* For a member's fetch: returns TALLY_OPTION unless rows[0..n) are all below count. */
 tally_status tally_source_check_rows(const tally_source *s, const uint64_t *rows,
                                      size_t n, size_t count);

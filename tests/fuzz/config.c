@@ -1,5 +1,5 @@
 /* config.c — whatever the bytes of a config.json, it is refused or describes a decoder whose
- * tensors can be listed. */
+ * tensors are listed or refused. */
 
 #include "fuzz.h"
 #include "model/pretrained/pretrained.h"
@@ -16,10 +16,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
     if (d->layers < 1 || d->layers > TALLY_DECODER_LAYERS_MOST || d->head_width == 0 ||
         d->heads % d->kv_heads != 0 || p.config.eos_count > TALLY_STOP_TOKENS_MOST)
         abort();
-    if (d->rotary && (d->head_width % 2 != 0 || !(d->rope.theta > 0))) abort();
+    if (d->rotary &&
+        ((d->rotated ? d->rotated : d->head_width) % 2 != 0 || !(d->rope.theta > 0)))
+        abort();
     for (size_t i = 0; i < d->layers; i++)
         if (d->windowed[i] && d->window == 0) abort();
-    if (tally_pretrained_list(&p) != TALLY_OK || p.count < 2 * d->layers) abort();
+    if (tally_pretrained_list(&p) == TALLY_OK && p.count < 2 * d->layers) abort();
     free(p.tensors);
     return 0;
 }

@@ -16,20 +16,21 @@ static void check(const tally_tokenizing *z, const tally_example_counts *counts)
 
     assert(z->start->pending.n == counts->examples * sizeof *end);
     for (uint64_t i = 0, first = 0; i < counts->examples; first = end[i++]) {
-        assert(end[i] - first >= 2 && end[i] - first <= z->length);
+        assert(end[i] - first >= 2 && end[i] - first <= z->length * (1 + z->are_pairs));
         assert(!(token[first] & TALLY_COUNTED) && token[end[i] - 1] & TALLY_COUNTED);
     }
 }
 
-static tally_status read(tally_tokenizing *z, tally_tokens *t, tally_stream files[2],
-                         const uint8_t *bytes, size_t count)
+static tally_status read(tally_tokenizing *z, tally_tokens *t,
+                         tally_record_reader files[2], const uint8_t *bytes,
+                         size_t count)
 {
     tally_example_counts counts = {0};
 
     for (size_t i = 0; i < 2; i++)
-        TALLY_TRY(tally_stream_over(&files[i], "input", bytes, count, NULL));
-    TALLY_TRY(tally_tokenizer_learn_from(t, &files[0], 270));
-    TALLY_TRY(tally_tokenize_file(z, &files[1], &counts));
+        TALLY_TRY(tally_stream_over(&files[i].stream, "input", bytes, count, NULL));
+    TALLY_TRY(tally_tokenizer_learn_from(t, &files[0], &z->columns, 270));
+    TALLY_TRY(tally_tokenize_records(z, &files[1], &counts));
     if (!z->token->on_disk) check(z, &counts);
     return TALLY_OK;
 }
@@ -38,7 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
 {
     static const char *const formats[] = {NULL, "qwen3", "alpaca", "roles"};
     tally_spool token = {0}, start = {0};
-    tally_stream files[2] = {0};
+    tally_record_reader files[2] = {0};
     tally_tokens t = {0};
 
     if (count == 0) return 0;
@@ -49,8 +50,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
     assert(status == TALLY_OK || *tally_error_sentence());
     tally_tokenizing_close(&z);
     tally_tokens_close(&t);
-    tally_stream_close(&files[0]);
-    tally_stream_close(&files[1]);
+    tally_record_reader_close(&files[0]);
+    tally_record_reader_close(&files[1]);
     tally_spool_close(&token);
     tally_spool_close(&start);
     return 0;

@@ -2,7 +2,7 @@
  *
  * Bytes 00 separate the four. */
 
-#include "data/text/chat.h"
+#include "data/text/chat/format.h"
 #include "data/text/tokenizer/definition.h"
 #include "data/text/tokenizer/vocabulary.h"
 #include "fuzz.h"
@@ -32,8 +32,9 @@ static void use(tally_tokens *t, tally_passage text)
     tally_chat c;
 
     assert(status == TALLY_OK || status == TALLY_FORMAT);
-    if (tally_chat_open(&c, t, NULL) == TALLY_OK)
-        tally_chat_prompt(&c, messages, 3, sink);
+    t->chat_is_guessed = true; /* Jinja2 is not fuzzed here */
+    if (tally_chat_open(&c, t, NULL) == TALLY_OK && (c.is_guessed || !c.is_template))
+        tally_chat_prompt(&c, (tally_conversation){messages, 3}, sink);
     tally_chat_close(&c);
     t->model_vocabulary %= 4096; /* millions of unused IDs only take time */
     tally_vocabulary_open(&v, t);

@@ -11,8 +11,11 @@
 
 #include "data/augment/augment.h"
 
+#include "base/scalar.h"
 #include "data/shards.h"
+#include "data/source.h"
 #include "kernels/random/random.h"
+#include "kernels/vector/ranges.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -92,7 +95,9 @@ static tally_status open_all(tally_augment *a, const char *spec)
         TALLY_TRY(add(a, spec, length));
         if (!next) break;
     }
-    a->scratch = tally_arena_allocate(&a->memory, features, sizeof *a->scratch);
+    a->threads = tally_range_parts(a->most, features);
+    a->scratch =
+        tally_arena_allocate(&a->memory, a->threads, features * sizeof *a->scratch);
     if (a->mixes) {
         a->partner = tally_arena_allocate(&a->memory, a->most, sizeof *a->partner);
         a->label = tally_arena_allocate(&a->memory, a->most, sizeof *a->label);
@@ -131,21 +136,39 @@ static uint64_t rng_key(const tally_augment *a, uint64_t step, size_t k)
     return tally_random(a->partners.sampler->seed, TALLY_FOR_SAMPLES, step, k);
 }
 
-static void transform(const tally_augment *a, uint64_t step, const uint64_t *rows,
-                      size_t n, tally_real *x)
+typedef struct samples {
+    const tally_augment *a;
+    uint64_t step;
+    const uint64_t *rows;
+    tally_real *x;
+    size_t mixer; /* the member that mixes them, and their targets */
+    tally_real *target;
+} samples;
+
+static void transform_range(const void *context, size_t part, size_t first, size_t end)
 {
+    const samples *s = context;
+    const tally_augment *a = s->a;
     const size_t features = a->source->features;
 
     for (size_t k = 0; k < a->count; k++) {
         const tally_augment_ops *ops = a->at[k].ops;
-        tally_augment_rng rng = {.key = rng_key(a, step, k)};
+        tally_augment_rng rng = {.key = rng_key(a, s->step, k)};
 
-        for (size_t i = 0; ops->transform && i < n; i++) {
-            rng.row = rows[i];
-            ops->transform(a->at[k].options, &rng, a->shape, x + i * features,
-                           a->scratch);
+        for (size_t i = first; ops->transform && i < end; i++) {
+            rng.row = s->rows[i];
+            ops->transform(a->at[k].options, &rng, a->shape, s->x + i * features,
+                           a->scratch + part * features);
         }
     }
+}
+
+static void transform(const tally_augment *a, uint64_t step, const uint64_t *rows,
+                      size_t n, tally_real *x)
+{
+    tally_share_parts(n,
+                      tally_min(tally_range_parts(n, a->source->features), a->threads),
+                      transform_range, &(samples){a, step, rows, x});
 }
 
 /* Fetches a partner for each sample, chosen by the last number of its random stream. */
@@ -166,8 +189,8 @@ static tally_status fetch_partners(tally_augment *a, uint64_t step,
         if (own) other = own->mine[other];
         tally_sampler_rows(&all, TALLY_TRAIN, 0, other, 1, &a->partner[i]);
     }
-    TALLY_TRY(a->source->ops->fetch(a->source, TALLY_TRAIN, a->partner, n, a->other,
-                                    a->label));
+    TALLY_TRY(
+        tally_source_fetch(a->source, TALLY_TRAIN, a->partner, n, a->other, a->label));
     transform(a, step, a->partner, n, a->other);
     return TALLY_OK;
 }
@@ -182,22 +205,34 @@ static void add_label(const tally_augment *a, double lambda, int32_t label,
         target[label] += (tally_real)lambda;
 }
 
-static tally_status mix(tally_augment *a, size_t k, uint64_t step, const uint64_t *rows,
-                        size_t n, tally_real *x, tally_real *target)
+static void mix_range(const void *context, size_t first, size_t end)
 {
-    const size_t features = a->source->features, classes = a->source->classes;
-    tally_augment_rng rng = {.key = rng_key(a, step, k)};
+    const samples *s = context;
+    const tally_augment *a = s->a;
+    const size_t features = a->source->features, classes = a->source->classes,
+                 k = s->mixer;
+    tally_augment_rng rng = {.key = rng_key(a, s->step, k)};
 
-    TALLY_TRY(fetch_partners(a, step, rng, rows, n));
-    for (size_t i = 0; i < n; i++, target += classes) {
-        rng.row = rows[i];
+    for (size_t i = first; i < end; i++) {
+        tally_real *target = s->target + i * classes;
+
+        rng.row = s->rows[i];
         double lambda = a->at[k].ops->mix(a->at[k].options, &rng, a->shape,
-                                          a->other + i * features, x + i * features);
+                                          a->other + i * features, s->x + i * features);
 
         for (size_t j = 0; j < classes; j++)
             target[j] *= (tally_real)lambda;
         add_label(a, 1 - lambda, a->label[i], target);
     }
+}
+
+static tally_status mix(tally_augment *a, size_t k, uint64_t step, const uint64_t *rows,
+                        size_t n, tally_real *x, tally_real *target)
+{
+    TALLY_TRY(fetch_partners(a, step, (tally_augment_rng){.key = rng_key(a, step, k)},
+                             rows, n));
+    tally_share_range(n, a->source->features, mix_range,
+                      &(samples){a, step, rows, x, k, target});
     return TALLY_OK;
 }
 

@@ -72,6 +72,7 @@ typedef struct tally_augment {
     size_t shape[3]; /* images keep theirs; other samples are 1 × 1 × features */
     tally_partners partners;
     size_t most;       /* maximum batch size */
+    size_t threads;    /* each has `features` values of scratch */
     uint64_t *partner; /* in `memory`, as are the next three */
     tally_real *other, *scratch;
     int32_t *label;

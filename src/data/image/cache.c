@@ -83,7 +83,12 @@ static uint64_t hash_format(const tally_image_format *format)
                                format->shape[0], format->shape[1], format->shape[2],
                                format->stretch};
 
-    return XXH3_64bits(fields, sizeof fields);
+    const tally_resizing *r = &format->resizing;
+    const double resizing[] = {r->interpolation, r->crop, r->crop_offset};
+    const uint64_t hash = XXH3_64bits(fields, sizeof fields);
+
+    return r->interpolation ? XXH3_64bits_withSeed(resizing, sizeof resizing, hash)
+                            : hash;
 }
 
 /* Splits the list into blocks; every process gets the same result. */

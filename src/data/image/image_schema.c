@@ -2,19 +2,26 @@
  *
  *     {"picture": [1, 28, 28], "classes": [0, 1, ...], "from": 33.3, "by": 78.6,
  *      "white": 255, "mean": [0, 0.01, ...]}
- *     {"picture": [3, 32, 32], "classes": ["cat", "dog"], "fit": "crop", "bits": 8, ...} */
+ *     {"picture": [3, 32, 32], "classes": ["cat", "dog"], "fit": "crop", "bits": 8, ...}
+ *
+ * "interpolation", "crop" and "crop_offset" are the options of those names, and "label" is a
+ * regression target as in data/schema.c. */
 
 #include "data/image/image_schema.h"
 
 #include "base/text.h"
+#include "data/json.h"
 
 #include <jansson.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 static const char *const fits[] = {
     [TALLY_FIT_CROP] = "crop", [TALLY_FIT_STRETCH] = "stretch"};
+
+static const char *const interpolations[] = {"triangle", "bilinear", "bicubic"};
 
 static size_t pixels_of(const tally_image_schema *schema)
 {
@@ -47,6 +54,14 @@ char *tally_image_schema_print(const tally_image_schema *schema)
         json_object_set_new(json, "bits", json_integer(schema->bits));
     if (json && schema->label_files)
         json_object_set_new(json, "label_files", json_true());
+    if (json && schema->resizing.interpolation)
+        json_object_update_new(
+            json, json_pack("{s:s, s:f, s:s}", "interpolation",
+                            interpolations[schema->resizing.interpolation], "crop",
+                            schema->resizing.crop, "crop_offset",
+                            schema->resizing.crop_offset ? "even" : "down"));
+    if (json && schema->target.kind == TALLY_NUMBER)
+        json_object_set_new(json, "label", tally_column_to_json(&schema->target));
     return json_dumps(json, JSON_COMPACT);
 }
 
@@ -80,6 +95,17 @@ static tally_status read_classes(tally_image_schema *schema, const json_t *class
     return schema->name ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for classes");
 }
 
+static tally_status read_resizing(tally_resizing *r, const json_t *json)
+{
+    for (int i = TALLY_BILINEAR; i <= TALLY_BICUBIC; i++)
+        if (strcmp(tally_json_text_at(json, "interpolation"), interpolations[i]) == 0)
+            r->interpolation = i;
+    r->crop = json_number_value(json_object_get(json, "crop"));
+    r->crop_offset = strcmp(tally_json_text_at(json, "crop_offset"), "even") == 0;
+    if (!r->interpolation || (r->crop >= 0.1 && r->crop <= 1)) return TALLY_OK;
+    return TALLY_FAIL(FORMAT, "schema: crop is %g, expected 0.1 to 1", r->crop);
+}
+
 static tally_status read(tally_image_schema *schema, const json_t *json)
 {
     const json_t *shape = json_object_get(json, "picture");
@@ -106,6 +132,10 @@ static tally_status read(tally_image_schema *schema, const json_t *json)
         if (strcmp(fit, fits[i]) == 0) schema->fit = i;
     schema->bits = (int)json_integer_value(json_object_get(json, "bits"));
     schema->label_files = json_is_true(json_object_get(json, "label_files"));
+    schema->has_aliases = json_is_true(json_object_get(json, "aliases"));
+    TALLY_TRY(read_resizing(&schema->resizing, json));
+    if (json_object_get(json, "label"))
+        TALLY_TRY(tally_column_parse(&schema->target, json_object_get(json, "label")));
     return read_classes(schema, json_object_get(json, "classes"));
 }
 
@@ -126,13 +156,47 @@ tally_layout_version tally_image_schema_layout(const tally_image_schema *schema)
     return schema->bits ? TALLY_LAYOUT_SPELLINGS : TALLY_LAYOUT_EXACT;
 }
 
+/* Whether a name is among "tench, Tinca tinca", in any case and with _ for a blank. */
+static bool is_alias(const char *name, const char *aliases)
+{
+    for (const char *p = aliases; *p; p += strspn(p, ", ")) {
+        const size_t n = strcspn(p, ",");
+        size_t i = 0;
+
+        while (i < n && (name[i] == '_' ? p[i] == ' ' || p[i] == '_'
+                                        : strncasecmp(name + i, p + i, 1) == 0))
+            i++;
+        if (i == n && !name[n]) return true;
+        p += n;
+    }
+    return false;
+}
+
+/* -1 if no class has that alias, or several do. */
+static int32_t find_alias(const tally_image_schema *schema, const char *name)
+{
+    int32_t found = -1;
+
+    for (size_t k = 0; schema->name && k < schema->classes; k++) {
+        if (!is_alias(name, schema->name[k])) continue;
+        if (found >= 0) return -1;
+        found = (int32_t)k;
+    }
+    return found;
+}
+
 int32_t tally_image_schema_class(const tally_image_schema *schema, const char *name)
 {
     uint64_t number;
 
     for (size_t k = 0; k < schema->classes && schema->name; k++)
         if (strcmp(schema->name[k], name) == 0) return (int32_t)k;
-    const bool counts = !schema->name && tally_text_count(name, &number);
+    if (schema->target.kind == TALLY_NUMBER)
+        return strcmp(name, TALLY_TARGET_CLASS) == 0 ? 0 : -1;
+    if (schema->has_aliases && find_alias(schema, name) >= 0)
+        return find_alias(schema, name);
+    const bool counts =
+        (!schema->name || schema->has_aliases) && tally_text_count(name, &number);
     return counts && number < schema->classes ? (int32_t)number : -1;
 }
 
@@ -177,5 +241,6 @@ void tally_image_schema_close(tally_image_schema *schema)
         free(schema->name[i]);
     free(schema->name);
     free(schema->mean);
+    tally_column_close(&schema->target);
     *schema = (tally_image_schema){0};
 }

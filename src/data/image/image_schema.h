@@ -5,6 +5,9 @@
 
 #include "tally/layout.h"
 
+#include "data/image/decode/resample.h"
+#include "data/schema.h"
+
 #include <stdint.h>
 
 /* n S2 <= 255^2 n^2 overflows 64 bits from n = 2^24 pixels on. */
@@ -22,7 +25,14 @@ typedef struct tally_image_schema {
      * older runs, which read only PNG and JPEG, in folders with exact names. */
     int bits;
     bool label_files; /* of image files: TALLY_LAYOUT_LABEL_FILES applies */
+    tally_resizing resizing;
+    bool has_aliases; /* of a published model: model/pretrained/classifier/schema.c */
+    tally_column
+        target; /* owned; of a regression, which has one class; else TALLY_IGNORED */
 } tally_image_schema;
+
+/* The one class of the images that have a regression target. */
+#define TALLY_TARGET_CLASS "target"
 
 /* In the order of the option's choices. */
 #define TALLY_IMAGE_FITS "crop|stretch"

@@ -20,11 +20,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <xxhash.h>
 
 typedef struct image_options {
-    char *dir, *cache, *test, *labels, *label;
+    char *dir, *cache, *test, *labels, *label, *target;
     tally_sizes size;
-    int fit, colour, scale;
+    int fit, colour, scale, interpolation, crop_offset;
+    double crop;
     bool coarse, nested;
 } image_options;
 
@@ -35,6 +37,14 @@ static const tally_option options[] = {
                  "size to which images are resized: one side, or height x width"),
     TALLY_OPTION(CHOICE, image_options, fit, "crop", TALLY_IMAGE_FITS,
                  "if the aspect ratio differs: center crop, or stretch"),
+    TALLY_OPTION(CHOICE, image_options, interpolation, "triangle", TALLY_INTERPOLATIONS,
+                 "the resizing filter; bilinear and bicubic give the pixels of Pillow"),
+    TALLY_OPTION(
+        REAL, image_options, crop, "1", "[0.1, 1]",
+        "with those two: images are resized to size / crop, and then cropped to size"),
+    TALLY_OPTION(
+        CHOICE, image_options, crop_offset, "down", TALLY_CROP_OFFSETS,
+        "how that crop rounds half a pixel: as transformers or as torchvision"),
     TALLY_OPTION(CHOICE, image_options, colour, "rgb", "grey|rgb",
                  "one channel or three"),
     TALLY_OPTION(TEXT, image_options, test, "0.1", NULL,
@@ -45,6 +55,8 @@ static const tally_option options[] = {
                  "file names and labels, or auto"),
     TALLY_OPTION(TEXT, image_options, label, NULL, NULL,
                  "that table's column with the labels: its name, or its number from 1"),
+    TALLY_OPTION(TEXT, image_options, target, NULL, NULL,
+                 "instead of label: that table's column with a regression target"),
     TALLY_OPTION(FLAG, image_options, nested, "false", NULL,
                  "the subfolders are classes, although they look like splits"),
     TALLY_OPTION(FLAG, image_options, coarse, "false", NULL,
@@ -100,6 +112,14 @@ static tally_status check_options(const image_options *o, image_source *p)
         return TALLY_FAIL(OPTION, "data images: test=%s is not in [0, 1)", o->test);
     }
     TALLY_TRY(check_folder("dir", o->dir));
+    if (o->label && o->target)
+        return TALLY_FAIL(
+            OPTION,
+            "data images: label is for classification and target for regression: give only one");
+    if (o->interpolation == TALLY_TRIANGLE && (o->crop < 1 || o->crop_offset))
+        return TALLY_FAIL(
+            OPTION,
+            "data images: crop and crop_offset need interpolation=bilinear or bicubic");
     if (o->size.count != 1 && o->size.count != 2)
         return TALLY_FAIL(
             OPTION,
@@ -116,7 +136,10 @@ static tally_image_format choose_format(const image_options *o,
     tally_image_format format = {
         .shape = {o->colour ? 3 : 1, o->size.at[0], o->size.at[o->size.count - 1]},
         .stretch = o->fit == TALLY_FIT_STRETCH,
-        .deep = schema->bits == 16
+        .deep = schema->bits == 16,
+        .resizing = schema->classes
+                        ? schema->resizing
+                        : (tally_resizing){o->interpolation,  o->crop,       o->crop_offset               }
     };
 
     if (schema->classes) memcpy(format.shape, schema->shape, sizeof format.shape);
@@ -145,7 +168,8 @@ static tally_folder_rules choose_rules(const tally_source *s,
         .is_test = is_test,
         .unlabelled = s->unlabelled,
         .labels = f == p->folder || is_rule ? o->labels : "auto",
-        .column = o->label};
+        .column = o->target ? o->target : o->label,
+        .has_targets = p->schema.target.kind == TALLY_NUMBER};
 }
 
 /* Only decoding shows how many bits the files have. */
@@ -201,7 +225,7 @@ static tally_status open_folder(tally_source *s, tally_image_folder *f,
     TALLY_TRY(decode(p, o->cache, f, format));
     TALLY_TRY(
         tally_image_splits_fill(&p->splits, f, p->fraction, &p->schema, s->unlabelled));
-    if (is_new && !s->unlabelled && p->schema.classes < 2)
+    if (is_new && !s->unlabelled && p->schema.classes < (rules.has_targets ? 1 : 2))
         return refuse_folder(f, p->schema.classes);
     return of[TALLY_TEST].count || (!rules.is_test && of[TALLY_TRAIN].count)
                ? TALLY_OK
@@ -247,6 +271,8 @@ static tally_status open_cifar(tally_source *s, const tally_image_format *format
         return TALLY_FAIL(OPTION, "%s has CIFAR's own test set; remove --test-data",
                           o->dir);
     p->only_tests = false;
+    if (o->target)
+        return TALLY_FAIL(OPTION, "%s has CIFAR's classes; remove --target", o->dir);
     if (memcmp(format->shape, shape, sizeof shape) != 0)
         return TALLY_FAIL(OPTION,
                           "%s has CIFAR images, which are 3x32x32, not %zux%zux%zu",
@@ -276,6 +302,30 @@ static tally_status fit_scale(image_source *p, const image_options *o, size_t fe
                       o->dir);
 }
 
+static tally_status begin_target(tally_column *target, const image_options *o,
+                                 bool known)
+{
+    if (!o->target || target->kind == TALLY_NUMBER) return TALLY_OK;
+    if (known) return TALLY_FAIL(FORMAT, "the model predicts classes; remove --target");
+    *target = (tally_column){.name = strdup(o->target), .kind = TALLY_NUMBER};
+    return target->name ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a name");
+}
+
+static void standardize_targets(image_source *p, bool known)
+{
+    tally_image_splits *s = &p->splits;
+
+    if (!known)
+        tally_target_measure(&p->schema.target, s->targets[TALLY_TRAIN].at,
+                             s->of[TALLY_TRAIN].count);
+    for (size_t k = 0; k < 3; k++) {
+        for (size_t i = 0; i < s->targets[k].n / sizeof(double); i++)
+            s->of[k].label[i] = tally_target_label(
+                &p->schema.target, ((const double *)s->targets[k].at)[i]);
+        s->hash = XXH3_64bits_withSeed(s->targets[k].at, s->targets[k].n, s->hash);
+    }
+}
+
 static tally_status open(tally_source *s)
 {
     const image_options *o = s->options;
@@ -288,6 +338,7 @@ static tally_status open(tally_source *s)
     TALLY_TRY(tally_image_schema_parse(&p->schema, s->schema));
     const bool known = p->schema.classes > 0;
     tally_image_format format = choose_format(o, &p->schema);
+    TALLY_TRY(begin_target(&p->schema.target, o, known));
     TALLY_TRY(tally_cifar_is_in(o->dir) ? open_cifar(s, &format)
                                         : open_folders(s, &format));
     s->features = tally_image_values(&format);
@@ -296,6 +347,8 @@ static tally_status open(tally_source *s)
     memcpy(s->shape, format.shape, sizeof s->shape);
     memcpy(p->schema.shape, format.shape, sizeof format.shape);
     if (!known) p->schema.fit = o->fit;
+    p->schema.resizing = format.resizing;
+    if (p->schema.target.kind == TALLY_NUMBER) standardize_targets(p, known);
     p->schema.white = 255;
     s->classes = p->schema.classes;
     s->train_count = p->splits.of[p->only_tests ? TALLY_TEST : TALLY_TRAIN].count;

@@ -53,6 +53,7 @@ void tally_image_splits_close(tally_image_splits *s)
     for (int i = 0; i < 3; i++) {
         free(s->of[i].pixels);
         free(s->of[i].label);
+        tally_strbuf_close(&s->targets[i]);
     }
     *s = (tally_image_splits){0};
 }
@@ -217,6 +218,8 @@ static tally_status add_all(tally_image_splits *s, const splitter *d, bool unlab
             if (is && b->stats[k].hash < is->bound) set = TALLY_TEST;
             TALLY_TRY(tally_image_splits_add(s, (tally_split)set, b->at + k * n,
                                              unlabelled ? 0 : is->label, &b->stats[k]));
+            tally_strbuf_add(&s->targets[set], &f->target, sizeof f->target);
+            TALLY_TRY(tally_strbuf_status(&s->targets[set]));
         }
     }
     return TALLY_OK;

@@ -16,7 +16,8 @@ typedef struct tally_image_splits {
     tally_image_samples of[3];
     uint64_t sum; /* of the training pixels, as is squares */
     tally_wide_sum squares;
-    uint64_t hash; /* of all samples */
+    uint64_t hash;           /* of all samples */
+    tally_strbuf targets[3]; /* double: of each sample of a regression */
 } tally_image_splits;
 
 tally_status tally_image_splits_add(tally_image_splits *s, tally_split set,

@@ -95,6 +95,7 @@ void tally_image_omissions(const tally_image_folder *folder, char *to, size_t si
 
 static void add_classes(text *t, const tally_image_schema *schema)
 {
+    if (schema->target.kind == TALLY_NUMBER) return;
     ADD(t, " of %zu classes", schema->classes);
     for (size_t i = 0; schema->name && i < schema->classes && i <= t->shown; i++)
         ADD(t, "%s %.40s", i ? "" : ",", i < t->shown ? schema->name[i] : "...");
@@ -167,7 +168,7 @@ static void add_splits(text *t, const tally_image_summary *s)
 static void add_all(text *t, const tally_image_summary *s)
 {
     add_splits(t, s);
-    if (!s->unlabelled) {
+    if (!s->unlabelled && !s->schema->has_aliases) {
         add_absent(t, s, TALLY_TRAIN, "training");
         add_absent(t, s, TALLY_VALIDATE, "validation");
         add_absent(t, s, TALLY_TEST, "test");

@@ -1,9 +1,9 @@
-/* example.h — a JSON object as a text or a conversation. */
+/* example.h — a JSON object as a text, a conversation or a preference pair. */
 
 #ifndef TALLY_DATA_JSONL_EXAMPLE_H
 #define TALLY_DATA_JSONL_EXAMPLE_H
 
-#include "data/text/chat.h"
+#include "data/jsonl/messages.h"
 
 typedef enum tally_example_kind {
     TALLY_EXAMPLE_MESSAGES,
@@ -14,15 +14,16 @@ typedef enum tally_example_kind {
 
 /* Zero-initialize it and reuse it.  Its texts are borrowed from the record. */
 typedef struct tally_example {
+    bool alpaca_prompt; /* set by the caller: instructions get Alpaca's prompt */
     tally_example_kind kind;
-    const tally_message *message;
-    size_t count;
-    tally_strbuf messages, instruction;
+    tally_conversation talk;
+    tally_messages messages; /* the caller sets is_lenient, which also skips keys.h */
 } tally_example;
 
-/* alpaca_prompt: Alpaca examples will be rendered with Alpaca's prompt.  Returns
- * TALLY_FORMAT, TALLY_UNSUPPORTED or TALLY_MEMORY. */
-tally_status tally_example_read(tally_example *x, json_t *record, bool alpaca_prompt);
-void tally_example_close(tally_example *x);
+bool tally_example_is_pair(const tally_example *x, const json_t *record);
+
+/* answer: "chosen" or "rejected", of a pair; otherwise NULL.  Returns TALLY_FORMAT,
+ * TALLY_UNSUPPORTED or TALLY_MEMORY. */
+tally_status tally_example_read(tally_example *x, json_t *record, const char *answer);
 
 #endif

@@ -1,12 +1,13 @@
-/* jsonl.c — examples for a language model in JSON Lines: texts, prompts with their
- * completions, or conversations.
+/* jsonl.c — examples for a language model: texts, prompts with their completions,
+ * conversations or preference pairs, in any format that reader.c reads.
  *
  * The files are tokenized once, when the source opens, and the ranks of a machine map the
  * same tokens.  A token takes 4 bytes and an example 8, on disk if they are many. */
 
 #include "base/text.h"
 #include "data/holdout.h"
-#include "data/jsonl/tokenize.h"
+#include "data/jsonl/chat_schema.h"
+#include "data/jsonl/summary.h"
 #include "data/sequences.h"
 #include "data/source.h"
 #include "data/text/text.h"
@@ -21,14 +22,21 @@ enum { VOCABULARY = 1024, VOCABULARY_LEAST = 259 };
 
 typedef struct jsonl {
     char *train, *test, *tokenizer, *template, *encoding;
+    char *columns, *ignore, *template_arguments, *templates, *mask;
     uint64_t vocabulary, length, micro_batch;
 } jsonl;
 
 static const tally_option options[] = {
     TALLY_OPTION(
         TEXT, jsonl, train, NULL, NULL,
-        "the training file: text, prompt and completion, messages, or Alpaca; required"),
-    TALLY_OPTION(TEXT, jsonl, test, NULL, NULL, "the test file"),
+        "the training examples: a JSON Lines, Parquet, Arrow or CSV file, a pattern with *, or "
+        "a folder of those or of text files; required"),
+    TALLY_OPTION(TEXT, jsonl, test, NULL, NULL,
+                 "the test examples; default: those of a folder"),
+    TALLY_OPTION(
+        TEXT, jsonl, columns, NULL, NULL,
+        "the column to read each key from, as in prompt=question+completion=answer"),
+    TALLY_OPTION(TEXT, jsonl, ignore, NULL, NULL, "columns to leave out, joined by +"),
     TALLY_OPTION(
         TEXT, jsonl, tokenizer, NULL, NULL,
         "tokenizer.json or its folder; default: that of a pretrained model, or else a BPE "
@@ -38,9 +46,21 @@ static const tally_option options[] = {
         "vocabulary size of the learned BPE, including 256 bytes and 3 special tokens; 0: 1024"),
     TALLY_OPTION(
         TEXT, jsonl, template, NULL, NULL,
-        "chat format of all examples with a prompt: model, chatml, qwen3, llama2, llama3, "
-        "llama3.1, mistral, mistral-nemo, zephyr, alpaca, roles or plain; default: the "
+        "chat format of all examples with a prompt: model, a Jinja file, chatml, qwen3, llama2, "
+        "llama3, llama3.1, mistral, mistral-nemo, zephyr, alpaca, roles or plain; default: the "
         "model's for messages, plain for prompts, alpaca for instructions"),
+    TALLY_OPTION(
+        TEXT, jsonl, template_arguments, NULL, NULL,
+        "variables of the chat template, as in enable_thinking=false, joined by +, "
+        "or a JSON object"),
+    TALLY_OPTION(
+        TEXT, jsonl, templates, NULL, NULL,
+        "a folder whose chat templates replace the tokenizer's; default: that of "
+        "the adapter's initial weights"),
+    TALLY_OPTION(
+        TEXT, jsonl, mask, NULL, NULL,
+        "what the loss counts of a chat: answer, with its end-of-turn token; turn, "
+        "also the separator after that; or all; default: answer"),
     TALLY_OPTION(
         COUNT, jsonl, length, "0", "[0, 1000000]",
         "tokens after which an example is truncated; 0: the model's context length, at "
@@ -81,10 +101,17 @@ static tally_status check_options(const jsonl *o)
     return TALLY_OK;
 }
 
-static tally_status open_tokenizer(const tally_source *s, tally_tokens *t)
+#define SCOPED_READER                                                                  \
+    __attribute__((cleanup(tally_record_reader_close))) tally_record_reader
+#define SCOPED_FILES                                                                   \
+    __attribute__((cleanup(tally_example_files_close))) tally_example_files
+
+static tally_status open_tokenizer(const tally_source *s, tally_tokens *t,
+                                   const tally_example_files *files,
+                                   tally_columns *columns)
 {
     const jsonl *o = s->options;
-    TALLY_SCOPED_STREAM file = {0};
+    SCOPED_READER r = {files->train, files->are_documents, o->encoding};
 
     if (s->schema && *s->schema)
         return tally_tokens_parse_at(t, s->schema, o->tokenizer);
@@ -94,18 +121,20 @@ static tally_status open_tokenizer(const tally_source *s, tally_tokens *t)
             OPTION,
             "data jsonl: standard input cannot be read twice to learn a "
             "tokenizer; name one with --data.tokenizer PATH, or save the examples in a file");
-    TALLY_TRY(tally_stream_open(&file, o->train, o->encoding));
     return tally_tokenizer_learn_from(
-        t, &file, o->vocabulary ? (size_t)o->vocabulary : VOCABULARY);
+        t, &r, columns, o->vocabulary ? (size_t)o->vocabulary : VOCABULARY);
 }
 
-static tally_status read_file(tally_tokenizing *z, const char *path,
-                              const char *encoding, tally_example_counts *counts)
+/* is_test: the files for testing are read, if there are any. */
+static tally_status read_split(tally_tokenizing *z, const jsonl *o,
+                               const tally_example_files *files, bool is_test,
+                               tally_example_counts *counts)
 {
-    TALLY_SCOPED_STREAM file = {0};
+    const char *path = is_test && o->test ? o->test : o->train;
+    SCOPED_READER r = {is_test && files->test.count ? files->test : files->train,
+                       files->are_documents, o->encoding};
 
-    TALLY_TRY(tally_stream_open(&file, path, encoding));
-    TALLY_TRY(tally_tokenize_file(z, &file, counts));
+    TALLY_TRY(tally_tokenize_records(z, &r, counts));
     if (counts->examples) return TALLY_OK;
     if (counts->too_long)
         return TALLY_FAIL(
@@ -118,70 +147,32 @@ static tally_status read_file(tally_tokenizing *z, const char *path,
                       counts->empty ? " with a text or an answer" : "");
 }
 
-/* ---- the summary ---- */
-
-static void report_losses(tally_source *s, size_t *used, const tally_example_counts *c,
-                          const char *set)
-{
-    const size_t read = c->examples + c->too_long + c->empty, most = sizeof s->note;
-
-    if (c->truncated || c->too_long)
-        tally_text_append(
-            s->note, most, used,
-            "; %zu of %zu %s example%s %s truncated at length=%zu (the longest has %zu tokens)",
-            c->truncated + c->too_long, read, set, tally_text_plural(read),
-            c->truncated + c->too_long == 1 ? "is" : "are", length_of(s->options),
-            c->longest_read);
-    if (c->too_long)
-        tally_text_append(s->note, most, used,
-                          ", and %zu of those dropped, with no answer left",
-                          c->too_long);
-    if (c->empty)
-        tally_text_append(s->note, most, used, "; %zu of %zu %s examples %s dropped",
-                          c->empty, read, set,
-                          c->empty == 1 ? "has no text or answer and is"
-                                        : "have no text or answer and are");
-    if (c->without_system)
-        tally_text_append(
-            s->note, most, used,
-            "; the model's template omits the system message of %zu %s example%s, and "
-            "--data.template mistral keeps it",
-            c->without_system, set, tally_text_plural(c->without_system));
-}
-
-static void summarize(tally_source *s, const tally_tokenizing *z,
-                      const tally_example_counts counts[2])
+static tally_status read_splits(tally_source *s, tally_tokens *t, tally_tokenizing *z,
+                                tally_example_counts counts[2])
 {
     const jsonl *o = s->options;
-    const size_t most = sizeof s->note;
-    size_t used = 0;
+    const tally_chat_options chat = {o->template, o->templates, o->template_arguments,
+                                     o->mask};
+    SCOPED_FILES files = {0};
+    SCOPED_FILES test = {0};
 
-    tally_text_append(
-        s->note, most, &used,
-        "%zu example%s, %zu tokens, %zu counted in the loss, vocabulary size %zu",
-        counts->examples, tally_text_plural(counts->examples), counts->tokens,
-        counts->counted, s->classes);
-    for (size_t i = 0; i < TALLY_EXAMPLE_TEXT; i++) {
-        const tally_chat *c = &z->chat[i];
-        const bool guessed =
-            z->format ? strcmp(z->format, "model") == 0 : i == TALLY_EXAMPLE_MESSAGES;
+    TALLY_TRY(tally_columns_open(&z->columns, o->columns, o->ignore));
+    TALLY_TRY(tally_example_files_find(&files, o->train));
+    TALLY_TRY(open_tokenizer(s, t, &files, &z->columns));
+    TALLY_TRY(tally_chat_schema_begin(t, z, &chat));
+    TALLY_TRY(read_split(z, o, &files, false, &counts[0]));
+    if (o->test) TALLY_TRY(tally_example_files_find(&test, o->test));
+    if (o->test || files.test.count)
+        TALLY_TRY(read_split(z, o, o->test ? &test : &files, true, &counts[1]));
+    TALLY_TRY(tally_columns_check(&z->columns, o->train));
+    tally_example_files shown = files;
 
-        if (!c->format || (z->format && c != z->first_chat)) continue;
-        tally_text_append(
-            s->note, most, &used, "; chat format %s%s", c->name,
-            c->is_models ? " from the model's template"
-            : guessed
-                ? ", since the model has no chat template (--data.template NAME chooses another)"
-            : !z->format && z->tokens->chat_template
-                ? " (--data.template model uses the model's chat template)"
-                : "");
-    }
-    if (z->tokens->eos == TALLY_NO_TOKEN)
-        tally_text_append(s->note, most, &used,
-                          "; the tokenizer has no EOS to end a text with");
-    if (!o->test || strcmp(o->train, o->test) != 0)
-        report_losses(s, &used, &counts[0], "training");
-    report_losses(s, &used, &counts[1], "test");
+    if (o->test) shown.test.count = 0;
+    s->classes = tally_tokens_classes(t);
+    tally_examples_summarize(s, z, &shown, counts,
+                             o->test && strcmp(o->train, o->test) == 0 &&
+                                 !files.test.count);
+    return tally_chat_schema_finish(t, z, &chat);
 }
 
 /* ---- opening ---- */
@@ -201,54 +192,29 @@ static void publish(tally_source *s, size_t longest)
                                      .preview = x->preview.at};
 }
 
-/* The schema tells `generate` and later runs how the examples were rendered. */
-static tally_status write_schema(tally_source *s, tally_tokens *t,
-                                 const tally_tokenizing *z)
-{
-    const tally_chat *c = z->first_chat;
-    char format[sizeof t->chat_format];
-
-    snprintf(format, sizeof format, "%s",
-             z->format      ? z->format
-             : !c           ? t->chat_format
-             : c->is_models ? "model"
-                            : c->name);
-    t->chat_was_named = z->format != NULL;
-    memcpy(t->chat_format, format, sizeof format);
-    free(s->schema);
-    s->schema = tally_tokens_print(t);
-    return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the vocabulary");
-}
-
 static tally_status read(tally_source *s, tally_tokens *t, tally_tokenizing *z)
 {
-    const jsonl *o = s->options;
     examples *x = s->inner;
     tally_example_counts c[2] = {0};
 
-    TALLY_TRY(open_tokenizer(s, t));
-    z->format = o->template ? o->template : t->chat_was_named ? t->chat_format : NULL;
-    if (z->format)
-        TALLY_TRY(tally_chat_open(&z->chat[TALLY_EXAMPLE_MESSAGES], t, z->format));
     TALLY_TRY(tally_spool_add(&x->start, &z->used, sizeof z->used));
-    TALLY_TRY(read_file(z, o->train, o->encoding, &c[0]));
-    if (o->test) TALLY_TRY(read_file(z, o->test, o->encoding, &c[1]));
+    TALLY_TRY(read_splits(s, t, z, c));
     TALLY_TRY(tally_spool_finish(&x->token));
     TALLY_TRY(tally_spool_finish(&x->start));
     x->preview = z->preview;
     z->preview = (tally_strbuf){0};
-    s->classes = tally_tokens_classes(t);
     s->train_count = c[0].examples;
     s->test_count = c[1].examples;
     s->label_bytes[TALLY_TRAIN] = (double)c[0].counted_bytes / (double)c[0].counted;
     s->label_bytes[TALLY_TEST] =
-        o->test ? (double)c[1].counted_bytes / (double)c[1].counted : 0;
+        c[1].counted ? (double)c[1].counted_bytes / (double)c[1].counted : 0;
     s->hash =
         XXH3_64bits_withSeed(x->start.pages.at, x->start.pages.bytes, s->train_count);
     s->hash = XXH3_64bits_withSeed(x->token.pages.at, x->token.pages.bytes, s->hash);
     publish(s, c[0].longest > c[1].longest ? c[0].longest : c[1].longest);
-    summarize(s, z, c);
-    return write_schema(s, t, z);
+    free(s->schema);
+    s->schema = tally_tokens_print(t);
+    return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the vocabulary");
 }
 
 static tally_status open(tally_source *s)
@@ -332,7 +298,7 @@ const tally_source_ops tally_source_jsonl = {
     .about =
         {.name = "jsonl",
                 .brief =
-             "texts, prompts with completions, or chats for a language model, in JSON Lines",
+             "texts, chats or preference pairs for a language model, in JSON Lines, Parquet, Arrow or CSV",
                 .paper = "",
                 .options = options,
                 .options_size = sizeof(jsonl),

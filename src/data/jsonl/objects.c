@@ -5,6 +5,8 @@
 
 #include "data/jsonl/objects.h"
 
+#include "data/json.h"
+
 #include <string.h>
 
 /* *c <- byte r->at + offset of the file, or -1 at its end. */
@@ -101,7 +103,7 @@ tally_status tally_objects_next(tally_objects *r, json_t **record)
     TALLY_TRY(measure(r, &n));
     const char *text = s->at + r->at;
 
-    *record = json_loadb(text, n, JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, &error);
+    *record = tally_json_parse(text, n, &error);
     if (!*record)
         return TALLY_FAIL(
             FORMAT, "%s:%zu: invalid JSON: %s%s", s->name,

@@ -1,16 +1,17 @@
-/* tokenize.c — turns the examples of a file into token sequences.
+/* tokenize.c — turns records into token sequences.
  *
  *     text            [BOS] text EOS          all tokens but the first are counted
  *     conversation    in its chat format      the tokens of answers are counted
+ *     pair            two conversations       data/pairs.h
  *
- * A sequence is cut to the length, and then after its last counted token. */
+ * A sequence is cut to the length, and then after its last counted token.  A document is
+ * divided into as many examples as it takes. */
 
 #include "data/jsonl/tokenize.h"
 
 #include "base/printable.h"
-#include "data/jsonl/objects.h"
-#include "data/progress.h"
-#include "data/sequences.h"
+#include "base/scalar.h"
+#include "data/pairs.h"
 #include "data/text/tokenizer/settings.h"
 
 #include <stdio.h>
@@ -18,13 +19,7 @@
 
 enum { LEARNED_BYTES_MOST = 16 << 20, SPECIAL_TOKENS = 3 };
 
-/* Puts the file and the line before the message of a failure. */
-static tally_status at_line(tally_status status, const tally_objects *r)
-{
-    if (status != TALLY_FORMAT && status != TALLY_UNSUPPORTED) return status;
-    return tally_fail(status, __FILE__, __LINE__, __func__, "%s:%zu: %s",
-                      r->stream->name, r->line, tally_error_sentence());
-}
+static const char *const answers[] = {"chosen", "rejected"};
 
 /* ---- one example ---- */
 
@@ -35,10 +30,10 @@ static bool has_affix(tally_passage text, tally_passage affix, bool at_end)
 }
 
 /* A text that spells out BOS or EOS gets no second one. */
-static tally_status encode_text(tally_tokenizing *z, tally_passage text)
+static tally_status encode_text(tally_tokenizing *z, tally_passage text,
+                                tally_strbuf *to)
 {
     const tally_tokens *t = z->tokens;
-    tally_strbuf *to = &z->sequence;
 
     if (text.n == 0) return TALLY_OK;
     if (t->adds_bos && !has_affix(text, tally_token_text(t, t->bos), false))
@@ -52,23 +47,72 @@ static tally_status encode_text(tally_tokenizing *z, tally_passage text)
     return tally_strbuf_status(to);
 }
 
-static tally_status encode(tally_tokenizing *z, tally_example_counts *counts)
+/* Adds to the bits of *remarks. */
+static tally_status encode(tally_tokenizing *z, tally_strbuf *to, unsigned *remarks)
 {
     static const char *const formats[] = {[TALLY_EXAMPLE_MESSAGES] = "model",
                                           [TALLY_EXAMPLE_COMPLETION] = "plain",
                                           [TALLY_EXAMPLE_ALPACA] = "alpaca"};
     const tally_example *x = &z->example;
 
-    z->sequence.n = 0;
-    if (x->kind == TALLY_EXAMPLE_TEXT) return encode_text(z, x->message->content);
-    tally_chat *chat = &z->chat[x->kind];
+    to->n = 0;
+    if (x->kind == TALLY_EXAMPLE_TEXT)
+        return encode_text(z, x->talk.message->content, to);
+    tally_chat *chat = &z->chat[z->format ? 0 : x->kind];
 
-    if (!chat->format)
+    if (!chat->tokens)
         TALLY_TRY(
             tally_chat_open(chat, z->tokens, z->format ? z->format : formats[x->kind]));
     if (!z->first_chat) z->first_chat = chat;
-    counts->without_system += tally_chat_drops_system(chat, x->message, x->count);
-    return tally_chat_encode(chat, &z->encoder, x->message, x->count, &z->sequence);
+    chat->mask = z->mask;
+    TALLY_TRY(tally_chat_encode(chat, &z->encoder, x->talk, to));
+    *remarks |= chat->remarks;
+    return TALLY_OK;
+}
+
+/* Both answers count from the same token on, also if only one merges with the prompt's last. */
+static void align_answers(tally_strbuf sequence[2])
+{
+    uint32_t *a = sequence[0].at, *b = sequence[1].at;
+    const size_t n = tally_min(sequence[0].n, sequence[1].n) / sizeof *a;
+    size_t i = 0;
+
+    while (i < n && a[i] == b[i] && !(a[i] & TALLY_COUNTED))
+        i++;
+    if (i == n || !((a[i] | b[i]) & TALLY_COUNTED)) return;
+    for (size_t side = 0; side < 2; side++) {
+        uint32_t *token = sequence[side].at;
+
+        for (size_t k = i;
+             k < sequence[side].n / sizeof *a && !(token[k] & TALLY_COUNTED); k++)
+            token[k] |= TALLY_COUNTED;
+    }
+}
+
+static tally_status encode_record(tally_tokenizing *z, json_t *record,
+                                  tally_example_counts *counts)
+{
+    unsigned remarks = 0;
+
+    TALLY_TRY(tally_columns_apply(&z->columns, record));
+    const bool is_pair = tally_example_is_pair(&z->example, record);
+
+    if (z->records++ == 0) z->are_pairs = is_pair;
+    if (is_pair != z->are_pairs)
+        return TALLY_FAIL(
+            FORMAT,
+            "this example %s \"chosen\" and \"rejected\", unlike the first; "
+            "preference pairs cannot be mixed with other examples",
+            is_pair ? "has" : "lacks");
+    for (size_t side = 0; side <= is_pair; side++) {
+        TALLY_TRY(
+            tally_example_read(&z->example, record, is_pair ? answers[side] : NULL));
+        TALLY_TRY(encode(z, &z->sequence[side], &remarks));
+    }
+    if (is_pair) align_answers(z->sequence);
+    for (size_t i = 0; i < TALLY_CHAT_REMARKS; i++)
+        counts->remarks[i] += remarks >> i & 1;
+    return TALLY_OK;
 }
 
 /* The length of token[0..n) up to its last counted token, which is never the first. */
@@ -80,19 +124,19 @@ static size_t useful(const uint32_t *token, size_t n)
 }
 
 static void write_preview(tally_tokenizing *z, const uint32_t *token, size_t n,
-                          const tally_objects *r)
+                          const char *what, size_t line)
 {
     TALLY_SCOPED_STRBUF raw = {0};
     char head[256];
     bool marked = false, shown;
 
     snprintf(head, sizeof head,
-             "the example of line %zu has %zu tokens; the loss counts those in «»:\n",
-             r->line, n);
+             "the %s of line %zu has %zu tokens; the loss counts those in «»:\n", what,
+             line, n);
     tally_strbuf_add_text(&raw, head);
     for (size_t i = 0; i < n; i++) {
         const tally_passage text =
-            tally_token_text(z->tokens, token[i] & ~TALLY_COUNTED);
+            tally_token_text(z->tokens, tally_token_id(token[i]));
         const bool counted = token[i] & TALLY_COUNTED;
 
         if (counted != marked) tally_strbuf_add_text(&raw, counted ? "«" : "»");
@@ -111,57 +155,96 @@ static void write_preview(tally_tokenizing *z, const uint32_t *token, size_t n,
     }
 }
 
-static tally_status keep(tally_tokenizing *z, const tally_objects *r,
-                         tally_example_counts *counts)
+/* side: 1 for the rejected sequence of a pair. */
+static tally_status add_sequence(tally_tokenizing *z, uint32_t *token, size_t n,
+                                 size_t side, const tally_record_reader *r,
+                                 tally_example_counts *counts)
 {
-    uint32_t *token = z->sequence.at;
-    const size_t all = useful(token, z->sequence.n / sizeof *token);
-    const size_t n = all > z->length ? useful(token, z->length) : all;
-
-    if (all > counts->longest_read) counts->longest_read = all;
-    counts->empty += all == 0;
-    counts->too_long += all > 0 && n == 0;
-    if (n == 0) return TALLY_OK;
     token[0] &= ~TALLY_COUNTED;
     for (size_t i = 0; i < n; i++) {
         const uint32_t id = token[i] & ~TALLY_COUNTED;
 
-        TALLY_TRY(tally_tokens_check(z->tokens, id, r->stream->name));
+        TALLY_TRY(tally_tokens_check(z->tokens, id, r->name));
         if (id == token[i]) continue;
         counts->counted++;
         counts->counted_bytes += tally_token_text(z->tokens, id).n;
     }
-    if (z->used == 0) write_preview(z, token, n, r);
+    if (z->used == 0)
+        write_preview(z, token, n,
+                      side           ? "rejected example"
+                      : z->are_pairs ? "chosen example"
+                                     : "example",
+                      r->line);
+    if (side) token[0] |= TALLY_RESTARTS;
+    return tally_spool_add(z->token, token, n * sizeof *token);
+}
+
+static tally_status end_example(tally_tokenizing *z, size_t n,
+                                tally_example_counts *counts)
+{
     counts->examples++;
-    counts->truncated += n < all;
     counts->tokens += n;
-    if (n > counts->longest) counts->longest = n;
+    counts->longest = tally_max(counts->longest, n);
     z->used += n;
-    TALLY_TRY(tally_spool_add(z->token, token, n * sizeof *token));
     return tally_spool_add(z->start, &z->used, sizeof z->used);
 }
 
-/* ---- a file ---- */
-
-tally_status tally_tokenize_file(tally_tokenizing *z, tally_stream *file,
-                                 tally_example_counts *counts)
+static tally_status keep(tally_tokenizing *z, const tally_record_reader *r,
+                         tally_example_counts *counts)
 {
-    const bool alpaca_prompt = !z->format || strcmp(z->format, "alpaca") == 0;
-    tally_objects r = {.stream = file};
+    size_t n[2] = {0};
+    bool is_empty = false, is_truncated = false, has_answers = true;
 
+    for (size_t side = 0; side <= z->are_pairs; side++) {
+        const uint32_t *token = z->sequence[side].at;
+        const size_t all = useful(token, z->sequence[side].n / sizeof *token);
+
+        n[side] = all > z->length ? useful(token, z->length) : all;
+        counts->longest_read = tally_max(counts->longest_read, all);
+        is_empty |= all == 0;
+        is_truncated |= n[side] < all;
+        has_answers &= n[side] > 0;
+    }
+    counts->empty += is_empty;
+    counts->too_long += !is_empty && !has_answers;
+    if (!has_answers) return TALLY_OK;
+    counts->truncated += is_truncated;
+    for (size_t side = 0; side <= z->are_pairs; side++)
+        TALLY_TRY(add_sequence(z, z->sequence[side].at, n[side], side, r, counts));
+    return end_example(z, n[0] + n[1], counts);
+}
+
+/* An example starts with the last token of the one before, so each token is predicted once. */
+static tally_status keep_document(tally_tokenizing *z, const tally_record_reader *r,
+                                  tally_example_counts *counts)
+{
+    uint32_t *token = z->sequence->at;
+    const size_t all = z->sequence->n / sizeof *token;
+
+    if (all < 2 || z->length < 2) return keep(z, r, counts);
+    for (size_t first = 0; first + 1 < all; first += z->length - 1) {
+        const size_t n = tally_min(all - first, z->length);
+
+        TALLY_TRY(add_sequence(z, token + first, n, 0, r, counts));
+        TALLY_TRY(end_example(z, n, counts));
+    }
+    return TALLY_OK;
+}
+
+/* ---- all records ---- */
+
+tally_status tally_tokenize_records(tally_tokenizing *z, tally_record_reader *r,
+                                    tally_example_counts *counts)
+{
     z->encoder.tokens = z->tokens;
     for (json_t *record;;) {
-        TALLY_TRY(tally_objects_next(&r, &record));
+        TALLY_TRY(tally_record_next(r, &record));
         if (!record) return tally_strbuf_status(&z->preview);
-        tally_status status = tally_example_read(&z->example, record, alpaca_prompt);
+        const tally_status status = encode_record(z, record, counts);
 
-        if (!status) status = encode(z, counts);
         json_decref(record);
-        TALLY_TRY(at_line(status, &r));
-        TALLY_TRY(keep(z, &r, counts));
-        if (file->size)
-            tally_progress_report((size_t)(r.bytes >> 20), (size_t)(file->size >> 20),
-                                  "MiB are tokenized");
+        TALLY_TRY(tally_record_fail(r, status));
+        TALLY_TRY((r->are_documents ? keep_document : keep)(z, r, counts));
     }
 }
 
@@ -170,47 +253,61 @@ void tally_tokenizing_close(tally_tokenizing *z)
     for (size_t i = 0; i < TALLY_EXAMPLE_TEXT; i++)
         tally_chat_close(&z->chat[i]);
     tally_strbuf_close(&z->preview);
-    tally_strbuf_close(&z->sequence);
+    tally_strbuf_close(&z->sequence[0]);
+    tally_strbuf_close(&z->sequence[1]);
+    tally_columns_close(&z->columns);
     tally_encoder_close(&z->encoder);
-    tally_example_close(&z->example);
+    tally_messages_close(&z->example.messages);
 }
 
 /* ---- a tokenizer for a new model ---- */
 
-static tally_status collect_text(tally_stream *file, tally_example *x,
-                                 tally_strbuf *text)
+static tally_status collect_record(tally_example *x, json_t *record,
+                                   tally_columns *columns, tally_strbuf *text)
 {
-    tally_objects r = {.stream = file};
+    TALLY_TRY(tally_columns_apply(columns, record));
+    const bool is_pair = tally_example_is_pair(x, record);
 
-    for (json_t *record; text->n < LEARNED_BYTES_MOST && !text->failed;) {
-        TALLY_TRY(tally_objects_next(&r, &record));
-        if (!record) break;
-        tally_status status = tally_example_read(x, record, true);
+    for (size_t side = 0; side <= is_pair; side++) {
+        TALLY_TRY(tally_example_read(x, record, is_pair ? answers[side] : NULL));
+        for (size_t i = 0; i < x->talk.count; i++) {
+            const tally_message *m = &x->talk.message[i];
 
-        for (size_t i = 0; !status && i < x->count; i++) {
-            tally_strbuf_add(text, x->message[i].content.at, x->message[i].content.n);
+            tally_strbuf_add(text, m->content.at, m->content.n);
             tally_strbuf_add_text(text, "\n");
         }
+    }
+    return TALLY_OK;
+}
+
+static tally_status collect_text(tally_record_reader *r, tally_example *x,
+                                 tally_columns *columns, tally_strbuf *text)
+{
+    for (json_t *record; text->n < LEARNED_BYTES_MOST && !text->failed;) {
+        TALLY_TRY(tally_record_next(r, &record));
+        if (!record) break;
+        const tally_status status = collect_record(x, record, columns, text);
+
         json_decref(record);
-        TALLY_TRY(at_line(status, &r));
+        TALLY_TRY(tally_record_fail(r, status));
     }
     return tally_strbuf_status(text);
 }
 
-tally_status tally_tokenizer_learn_from(tally_tokens *t, tally_stream *file,
-                                        size_t size)
+tally_status tally_tokenizer_learn_from(tally_tokens *t, tally_record_reader *r,
+                                        tally_columns *columns, size_t size)
 {
     json_auto_t *settings =
         json_pack("{s:s, s:[s, s]}", "eos_token", "<|endoftext|>",
                   "additional_special_tokens", "<|im_start|>", "<|im_end|>");
     TALLY_SCOPED_STRBUF text = {0};
-    tally_example x = {0};
+    tally_example x = {.alpaca_prompt = true};
 
     if (!settings) return TALLY_FAIL(MEMORY, "no memory for a tokenizer");
-    const tally_status status = collect_text(file, &x, &text);
+    const tally_status status = collect_text(r, &x, columns, &text);
     const tally_passage all = tally_strbuf_text(&text);
 
-    tally_example_close(&x);
+    tally_messages_close(&x.messages);
     TALLY_TRY(status);
     TALLY_TRY(tally_tokens_learn(t, TALLY_BY_BPE, size - SPECIAL_TOKENS, &all, 1));
     return tally_tokenizer_settings_apply(t, settings);

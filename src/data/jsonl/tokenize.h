@@ -1,22 +1,23 @@
-/* tokenize.h — turns the examples of a file into token sequences. */
+/* tokenize.h — turns records into token sequences. */
 
 #ifndef TALLY_DATA_JSONL_TOKENIZE_H
 #define TALLY_DATA_JSONL_TOKENIZE_H
 
-#include "data/io/stream.h"
+#include "data/jsonl/columns.h"
 #include "data/jsonl/example.h"
+#include "data/jsonl/reader.h"
 #include "data/jsonl/spool.h"
 
-/* Counts of one file. */
+/* Counts of one split. */
 typedef struct tally_example_counts {
-    size_t examples;       /* that are kept */
-    size_t truncated;      /* of those */
-    size_t too_long;       /* dropped: no counted token within the length */
-    size_t empty;          /* dropped: no counted token at all */
-    size_t without_system; /* the format left out their system message */
+    size_t examples;  /* that are kept */
+    size_t truncated; /* of those */
+    size_t too_long;  /* dropped: no counted token within the length */
+    size_t empty;     /* dropped: no counted token at all */
+    size_t remarks[TALLY_CHAT_REMARKS];
     size_t tokens, counted, counted_bytes;
     size_t longest;      /* in tokens, as kept */
-    size_t longest_read; /* before truncation */
+    size_t longest_read; /* of a sequence, before truncation */
 } tally_example_counts;
 
 /* Set the first group in a zeroed struct. */
@@ -25,26 +26,31 @@ typedef struct tally_tokenizing {
     const char *format; /* of all examples with a prompt; NULL: each kind has its own */
     size_t length;
     tally_spool *token, *start; /* as in tally_sequences; the caller adds start[0] */
+    tally_chat_mask mask;
+    tally_columns columns; /* owned */
 
-    uint64_t used;                       /* tokens in the spool */
-    tally_chat chat[TALLY_EXAMPLE_TEXT]; /* by kind; opened by its first example */
+    uint64_t used; /* tokens in the spool */
+    size_t records;
+    bool are_pairs;
+    /* By kind, opened by its first example.  With `format` the first serves all kinds. */
+    tally_chat chat[TALLY_EXAMPLE_TEXT];
     const tally_chat *first_chat; /* of the first example with a prompt, or NULL */
     tally_strbuf preview;         /* the first example, for people */
     tally_encoder encoder;
     tally_example example;
-    tally_strbuf sequence;
+    tally_strbuf sequence[2]; /* the second is that of a rejected answer */
 } tally_tokenizing;
 
-/* Appends all examples of a file.  An error names the line.  Returns TALLY_FORMAT,
+/* Appends all examples of a reader.  An error names the line.  Returns TALLY_FORMAT,
  * TALLY_UNSUPPORTED, TALLY_OPTION, TALLY_MISMATCH, TALLY_FILE or TALLY_MEMORY. */
-tally_status tally_tokenize_file(tally_tokenizing *z, tally_stream *file,
-                                 tally_example_counts *counts);
+tally_status tally_tokenize_records(tally_tokenizing *z, tally_record_reader *r,
+                                    tally_example_counts *counts);
 
 void tally_tokenizing_close(tally_tokenizing *z);
 
-/* t <- a byte-level BPE of up to `size` tokens, learned from the first examples of a file,
+/* t <- a byte-level BPE of up to `size` tokens, learned from the first examples of a reader,
  * with EOS and ChatML's tokens.  Close t also after a failure. */
-tally_status tally_tokenizer_learn_from(tally_tokens *t, tally_stream *file,
-                                        size_t size);
+tally_status tally_tokenizer_learn_from(tally_tokens *t, tally_record_reader *r,
+                                        tally_columns *columns, size_t size);
 
 #endif

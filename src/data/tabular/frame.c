@@ -245,8 +245,7 @@ static int32_t label_of(const tally_frame *f, const tally_column *c, tally_real 
 
     if (isnan(stored)) return 0;
     if (c->kind == TALLY_CATEGORY) return (int32_t)stored;
-    double units = ((double)stored + f->base[i] - c->from) / c->by / TALLY_TARGET_UNIT;
-    return (int32_t)lrint(fmax(fmin(units, INT32_MAX), INT32_MIN));
+    return tally_target_label(c, (double)stored + f->base[i]);
 }
 
 void tally_frame_sample(const tally_frame *f, const tally_schema *schema, size_t i,

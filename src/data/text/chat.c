@@ -1,18 +1,24 @@
-/* chat.c — renders a conversation in a chat format, and tokenizes it.
+/* chat.c — chooses the chat format or template, and who renders a conversation.
  *
- * The text is tokenized from one end-of-turn token to the next, which gives the same
- * tokens as the whole text, since a tokenizer splits at added tokens first.  An answer
- * starts at the first token that the text before it does not have on its own. */
+ *     a format by name                            chat/render.c
+ *     a template that is known exactly            the same for plain chats, without Python
+ *     any other template, tools and arguments     Jinja2: chat/jinja.c */
 
 #include "data/text/chat.h"
 
+#include "base/allocation.h"
+#include "base/file.h"
+#include "data/json.h"
+#include "data/python/python.h"
 #include "data/sequences.h"
 #include "data/text/characters.h"
 #include "data/text/chat/format.h"
-#include "data/text/tokenizer/tokenizer.h"
+#include "data/text/chat/jinja.h"
+#include "data/text/chat/templates.h"
 
 #include <stdlib.h>
-#include <string.h>
+
+static const size_t file_bytes_max = (size_t)16 << 20;
 
 /* ---- opening ---- */
 
@@ -22,27 +28,15 @@ static const char *format_for_tokens(const tally_tokens *t)
     return tally_tokens_find(t, "<|eot_id|>") != TALLY_NO_TOKEN ? "llama3" : "roles";
 }
 
-/* Other models' templates write BOS themselves, or do without it. */
-static bool has_bos(const tally_chat *c)
-{
-    const tally_chat_format *f = c->format;
-
-    return f->writes_bos || (c->tokens->adds_bos && !f->end_of_turn);
-}
-
 static tally_status find_tokens(tally_chat *c)
 {
     const tally_tokens *t = c->tokens;
     const char *end = c->format->end_of_turn;
 
+    c->name = c->format->name;
     c->end_of_turn = end ? tally_tokens_find(t, end) : t->eos;
-    if (c->is_models && c->format->stands_for_eos && c->end_of_turn != t->eos)
-        return TALLY_FAIL(
-            UNSUPPORTED,
-            "the model's chat template is %s with another EOS than %s; "
-            "name a format, as in --data.template roles (tally generate: --template roles)",
-            c->name, end);
-    if (c->end_of_turn != TALLY_NO_TOKEN && (t->bos != TALLY_NO_TOKEN || !has_bos(c)))
+    if (c->end_of_turn != TALLY_NO_TOKEN &&
+        (t->bos != TALLY_NO_TOKEN || !tally_chat_format_has_bos(c->format, t)))
         return TALLY_OK;
     return TALLY_FAIL(
         OPTION, "the chat format %s needs the token %s, which the tokenizer lacks%s",
@@ -55,277 +49,270 @@ static tally_status find_tokens(tally_chat *c)
             : "; --data.template roles (tally generate: --template roles) needs only EOS");
 }
 
+static void close_format(tally_chat *c)
+{
+    if (c->format) tally_chat_format_close(c->format);
+    free(c->format);
+    c->format = NULL;
+    c->name = NULL;
+    c->end_of_turn = TALLY_NO_TOKEN;
+}
+
+static tally_status use_format(tally_chat *c, const char *name)
+{
+    TALLY_TRY(tally_chat_format_find(c->format, name));
+    TALLY_TRY(find_tokens(c));
+    TALLY_TRY(tally_chat_format_write_jinja(c->format, c->tokens));
+    c->jinja = c->format->own_jinja.at;
+    return TALLY_OK;
+}
+
+/* Takes the reference to the templates. */
+static tally_status use_templates(tally_chat *c, json_t *templates, const char *name)
+{
+    c->templates = templates;
+    c->jinja = json_string_value(json_object_get(templates, "default"));
+    c->is_template = true;
+    if (!c->jinja) return TALLY_FAIL(FORMAT, "the chat template %s is not UTF-8", name);
+    c->is_guessed = c->is_models && c->tokens->chat_is_guessed &&
+                    tally_chat_format_guess(c->format, c->jinja);
+    if (c->is_guessed && c->format->stands_for_eos)
+        c->is_guessed = tally_tokens_find(c->tokens, "</s>") == c->tokens->eos;
+    if (!c->is_guessed) tally_chat_format_close(c->format);
+    if (!(c->is_guessed ||
+          tally_chat_format_of_known(c->format, c->jinja, c->tokens)) ||
+        find_tokens(c) != TALLY_OK) {
+        c->is_guessed = false;
+        tally_error_clear();
+        close_format(c);
+    }
+    return TALLY_OK;
+}
+
+static tally_status use_text(tally_chat *c, const char *text, const char *name)
+{
+    return use_templates(c, json_pack("{s:s}", "default", text), name);
+}
+
+static tally_status use_file(tally_chat *c, const char *path)
+{
+    TALLY_SCOPED char *text = NULL;
+    size_t n;
+
+    TALLY_TRY(tally_file_read(path, file_bytes_max, &text, &n));
+    if (n == 0 || strlen(text) < n)
+        return TALLY_FAIL(FORMAT, "the chat template %s is empty, or is no text", path);
+    return use_text(c, text, path);
+}
+
+static tally_status use_models(tally_chat *c, json_t *templates)
+{
+    if (json_object_size(templates) == 0)
+        return use_format(c, format_for_tokens(c->tokens));
+    if (!json_object_get(templates, "default"))
+        return TALLY_FAIL(
+            OPTION,
+            "the model has chat templates but no default one; name one, as "
+            "in --data.template %.60s (tally generate: --template)",
+            json_object_iter_key(json_object_iter(templates)));
+    c->is_models = true;
+    return use_templates(c, json_incref(templates), "of the model");
+}
+
+static tally_status choose(tally_chat *c, const char *name)
+{
+    const json_t *recorded = c->tokens->chat_settings;
+    const char *stored = json_string_value(json_object_get(recorded, "template"));
+    json_auto_t *templates = tally_chat_templates_of(c->tokens);
+    const char *named = json_string_value(json_object_get(templates, name));
+
+    if (!templates) return TALLY_FAIL(MEMORY, "no memory for chat templates");
+    if (strcmp(name, "model") == 0) return use_models(c, templates);
+    if (tally_chat_format_exists(name)) return use_format(c, name);
+    if (named) return use_text(c, named, name);
+    if (stored && (strcmp(name, TALLY_STORED_TEMPLATE) == 0 ||
+                   (strcmp(name, tally_json_text_at(recorded, "source")) == 0 &&
+                    !tally_file_exists(name))))
+        return use_text(c, stored, name);
+    return tally_file_exists(name) || strpbrk(name, "./") ? use_file(c, name)
+                                                          : use_format(c, name);
+}
+
+static bool mentions(const tally_chat *c, const char *word)
+{
+    const char *name;
+    json_t *text;
+
+    json_object_foreach(c->templates, name, text)
+    {
+        if (strstr(json_string_value(text), word)) return true;
+    }
+    return false;
+}
+
 tally_status tally_chat_open(tally_chat *c, const tally_tokens *t, const char *name)
 {
-    *c = (tally_chat){.tokens = t, .format = calloc(1, sizeof *c->format)};
-    if (!c->format) return TALLY_FAIL(MEMORY, "no memory for a chat format");
-    if (!name) name = *t->chat_format ? t->chat_format : "model";
-    const bool of_model = strcmp(name, "model") == 0;
+    const char *key;
+    json_t *value;
 
-    c->is_models = of_model && t->chat_template;
-    if (c->is_models)
-        TALLY_TRY(tally_chat_format_recognize(c->format, t->chat_template));
-    else
-        TALLY_TRY(
-            tally_chat_format_find(c->format, of_model ? format_for_tokens(t) : name));
-    c->name = c->format->name;
-    TALLY_TRY(find_tokens(c));
-    if (!c->is_models) TALLY_TRY(tally_chat_format_write_jinja(c->format, has_bos(c)));
-    c->jinja = c->is_models ? t->chat_template : c->format->own_jinja.at;
+    *c = (tally_chat){.tokens = t,
+                      .format = calloc(1, sizeof *c->format),
+                      .arguments = json_object()};
+    if (!c->format || !c->arguments)
+        return TALLY_FAIL(MEMORY, "no memory for a chat format");
+    TALLY_TRY(choose(c, name ? name : *t->chat_format ? t->chat_format : "model"));
+    json_object_foreach(json_object_get(t->chat_settings, "arguments"), key, value)
+    {
+        if (mentions(c, key) && json_object_set(c->arguments, key, value) != 0)
+            return TALLY_FAIL(MEMORY, "no memory for template arguments");
+    }
+    return TALLY_OK;
+}
+
+tally_status tally_chat_check_arguments(const tally_chat *c, json_t *arguments)
+{
+    const char *key;
+    json_t *value;
+
+    json_object_foreach(arguments, key, value)
+    {
+        if (!mentions(c, key))
+            return TALLY_FAIL(OPTION, "the chat %s%s has no variable %.60s",
+                              c->is_template ? "template" : "format ",
+                              c->is_template ? "" : c->name, key);
+    }
     return TALLY_OK;
 }
 
 void tally_chat_close(tally_chat *c)
 {
-    if (c->format) {
-        tally_strbuf_close(&c->format->own_system);
-        tally_strbuf_close(&c->format->own_jinja);
-    }
-    free(c->format);
+    if (c->python) tally_python_close(c->python);
+    free(c->python);
+    close_format(c);
+    json_decref(c->templates);
+    json_decref(c->arguments);
     *c = (tally_chat){0};
 }
 
-/* ---- tokenizing ---- */
+/* ---- rendering ---- */
 
-typedef struct renderer {
-    const tally_chat *c;
-    const tally_chat_format *f;
-    tally_encoder *e;
-    const tally_message *m;
-    size_t count;
-    size_t last_user;     /* its index; count: none */
-    tally_strbuf text;    /* since the last token that was appended by its ID */
-    uint32_t follows;     /* that token; TALLY_NO_TOKEN: the text starts the example */
-    tally_strbuf prompt;  /* tokens of the text before an answer */
-    tally_strbuf *tokens; /* the result */
-} renderer;
-
-static void add(renderer *r, const char *text)
+/* What no format writes; NULL if the conversation has nothing such. */
+static const char *find_tool_use(tally_conversation talk)
 {
-    tally_strbuf_add_text(&r->text, text);
-}
+    if (json_object_size(talk.variables))
+        return json_object_iter_key(json_object_iter(talk.variables));
+    for (size_t i = 0; i < talk.count; i++) {
+        const json_t *json = talk.message[i].json;
 
-static void add_passage(renderer *r, tally_passage text)
-{
-    tally_strbuf_add(&r->text, text.at, text.n);
-}
-
-/* Tokenizes the first n bytes of the text, which `next` will follow. */
-static tally_status encode(renderer *r, size_t n, uint32_t next, tally_strbuf *to)
-{
-    const tally_tokenizer *k = r->c->tokens->tokenizer;
-    tally_passage text = {tally_strbuf_text(&r->text).at, n};
-
-    TALLY_TRY(tally_strbuf_status(&r->text));
-    if (tally_tokenizer_flags(k, r->follows) & TALLY_STRIPS_RIGHT)
-        text = tally_trim_start(text);
-    if (tally_tokenizer_flags(k, next) & TALLY_STRIPS_LEFT) text = tally_trim_end(text);
-    TALLY_TRY(tally_encoder_run(r->e, "the chat", text, r->follows == TALLY_NO_TOKEN,
-                                tally_sink_into(to)));
-    return tally_strbuf_status(to);
-}
-
-/* Appends the tokens of the text, whose answer starts at byte `answer`. */
-static tally_status end_answer(renderer *r, size_t answer, bool counts)
-{
-    const uint32_t end = r->c->end_of_turn;
-    const size_t first = r->tokens->n / sizeof end;
-
-    r->prompt.n = 0;
-    TALLY_TRY(encode(r, answer, TALLY_NO_TOKEN, &r->prompt));
-    TALLY_TRY(encode(r, r->text.n, end, r->tokens));
-    tally_strbuf_add(r->tokens, &end, sizeof end);
-    TALLY_TRY(tally_strbuf_status(r->tokens));
-    uint32_t *token = (uint32_t *)r->tokens->at + first;
-    const uint32_t *prompt = r->prompt.at;
-    const size_t count = r->tokens->n / sizeof end - first;
-    size_t i = 0;
-
-    while (i + 1 < count && i < r->prompt.n / sizeof end && token[i] == prompt[i])
-        i++;
-    for (; counts && i < count; i++)
-        token[i] |= TALLY_COUNTED;
-    r->text.n = 0;
-    r->follows = end;
-    return TALLY_OK;
-}
-
-/* ---- Qwen3's reasoning ---- */
-
-static tally_passage strip_newlines(tally_passage text, bool also_at_end)
-{
-    for (; text.n && *text.at == '\n'; text.n--)
-        text.at++;
-    while (also_at_end && text.n && text.at[text.n - 1] == '\n')
-        text.n--;
-    return text;
-}
-
-/* What follows the last `word` of a text, or all of it. */
-static tally_passage after_last(tally_passage text, const char *word)
-{
-    for (const char *p; (p = memmem(text.at, text.n, word, strlen(word)));) {
-        p += strlen(word);
-        text = (tally_passage){p, text.n - (size_t)(p - text.at)};
+        if (json_object_get(json, "tool_calls")) return "tool_calls";
+        if (talk.message[i].role == TALLY_ROLE_OTHER)
+            return tally_json_text_at(json, "role");
     }
-    return text;
+    return NULL;
 }
 
-/* Only answers to the last question keep their reasoning; the last one always has the
- * block.  Returns the rest of the answer. */
-static tally_passage add_reasoning(renderer *r, size_t i, tally_passage content)
+static tally_status choose_renderer(tally_chat *c, tally_conversation talk,
+                                    bool *by_jinja)
 {
-    static const char end[] = "</think>";
-    tally_passage reasoning = r->m[i].reasoning;
-    const char *stop =
-        reasoning.at ? NULL : memmem(content.at, content.n, end, strlen(end));
+    const char *use = find_tool_use(talk);
 
-    if (stop) {
-        reasoning = (tally_passage){content.at, (size_t)(stop - content.at)};
-        reasoning = strip_newlines(after_last(reasoning, "<think>"), true);
-        content = strip_newlines(after_last(content, end), false);
-    }
-    if (i < r->last_user || (i + 1 < r->count && reasoning.n == 0)) return content;
-    add(r, "<think>\n");
-    add_passage(r, strip_newlines(reasoning, true));
-    add(r, "\n</think>\n\n");
-    return strip_newlines(content, false);
+    c->remarks = 0;
+    *by_jinja =
+        c->is_template &&
+        (use || !c->format || json_object_size(c->arguments) ||
+         !(c->is_guessed || tally_chat_format_agrees(c->format, c->jinja, talk)));
+    if (!use || c->is_template) return TALLY_OK;
+    return TALLY_FAIL(
+        UNSUPPORTED,
+        "\"%.40s\" needs a chat template, and %s is a fixed format; give one "
+        "with --data.template FILE",
+        use, c->name);
 }
 
-/* ---- turns ---- */
-
-static tally_passage content_of(const renderer *r, const tally_message *m)
-{
-    const tally_passage text = m->content.at ? m->content : tally_passage_of(NULL);
-
-    return r->f->trims[m->role] ? tally_trim_end(tally_trim_start(text)) : text;
-}
-
-static void add_system(renderer *r, tally_passage content)
-{
-    add(r, r->f->begin[TALLY_ROLE_SYSTEM]);
-    add_passage(r, content);
-    add(r, r->f->end[TALLY_ROLE_SYSTEM]);
-}
-
-static tally_status add_answer(renderer *r, size_t i)
-{
-    const tally_passage end = tally_token_text(r->c->tokens, r->c->end_of_turn);
-    tally_passage content = content_of(r, &r->m[i]);
-
-    add(r, r->f->begin[TALLY_ROLE_ASSISTANT]);
-    const size_t answer = r->text.n;
-
-    add(r, r->f->lead);
-    if (r->f->thinks) content = add_reasoning(r, i, content);
-    /* Data that was prepared for other trainers may end its completions with EOS. */
-    if (!r->c->is_models && content.n >= end.n &&
-        memcmp(content.at + content.n - end.n, end.at, end.n) == 0)
-        content.n -= end.n;
-    add_passage(r, content);
-    add(r, r->f->tail);
-    TALLY_TRY(end_answer(r, answer, !r->m[i].is_context));
-    add(r, r->f->end[TALLY_ROLE_ASSISTANT]);
-    return TALLY_OK;
-}
-
-/* A question that holds the system message is trimmed together with it. */
-static void add_system_and_question(renderer *r, const tally_message *question)
-{
-    add_system(r, content_of(r, r->m));
-    add_passage(r, question->content);
-    if (r->f->trims[TALLY_ROLE_USER])
-        r->text.n = tally_trim_end(tally_strbuf_text(&r->text)).n;
-}
-
-static tally_status add_turn(renderer *r, size_t i)
-{
-    const tally_system_place place = r->f->system_place;
-    const size_t first = r->m[0].role == TALLY_ROLE_SYSTEM;
-    const tally_role role = r->m[i].role;
-
-    if (place != TALLY_OWN_TURN && i < first) return TALLY_OK;
-    if (place != TALLY_OWN_TURN &&
-        role != ((i - first) % 2 ? TALLY_ROLE_ASSISTANT : TALLY_ROLE_USER))
-        return TALLY_FAIL(FORMAT,
-                          "message %zu is out of turn: in the chat format %s, user and "
-                          "assistant alternate after an optional system message",
-                          i + 1, r->f->name);
-    if (role == TALLY_ROLE_ASSISTANT) return add_answer(r, i);
-    if (r->f->repeats_bos && i > first)
-        add_passage(r, tally_token_text(r->c->tokens, r->c->tokens->bos));
-    add(r, r->f->begin[role]);
-    if (first && ((place == TALLY_IN_FIRST_TURN && i == first) ||
-                  (place == TALLY_IN_LAST_TURN && i + 1 == r->count)))
-        add_system_and_question(r, &r->m[i]);
-    else
-        add_passage(r, content_of(r, &r->m[i]));
-    add(r, r->f->end[role]);
-    return TALLY_OK;
-}
-
-/* Whether the text starts with BOS already, as a prompt that a template rendered does. */
-static bool spells_bos(const renderer *r)
-{
-    const tally_passage bos = tally_token_text(r->c->tokens, r->c->tokens->bos);
-
-    return r->count > 0 && !r->f->begin[TALLY_ROLE_USER] && r->m->content.n >= bos.n &&
-           memcmp(r->m->content.at, bos.at, bos.n) == 0;
-}
-
-/* Leaves in r->text what follows the last answer. */
-static tally_status render(renderer *r)
-{
-    const uint32_t bos = r->c->tokens->bos;
-
-    r->last_user = r->count;
-    for (size_t i = 0; i < r->count; i++)
-        if (r->m[i].role == TALLY_ROLE_USER) r->last_user = i;
-    r->follows = r->f->writes_bos ? bos : TALLY_NO_TOKEN;
-    if (has_bos(r->c) && !spells_bos(r)) tally_strbuf_add(r->tokens, &bos, sizeof bos);
-    if (r->f->system && (r->count == 0 || r->m[0].role != TALLY_ROLE_SYSTEM))
-        add_system(r, tally_passage_of(r->f->system));
-    for (size_t i = 0; i < r->count; i++)
-        TALLY_TRY(add_turn(r, i));
-    return tally_strbuf_status(r->tokens);
-}
-
-tally_status tally_chat_encode(const tally_chat *c, tally_encoder *e,
-                               const tally_message *messages, size_t count,
+tally_status tally_chat_encode(tally_chat *c, tally_encoder *e, tally_conversation talk,
                                tally_strbuf *tokens)
 {
-    renderer r = {c, c->format, e, messages, count, .tokens = tokens};
-    tally_status status = render(&r);
+    bool by_jinja;
 
-    tally_strbuf_close(&r.text);
-    tally_strbuf_close(&r.prompt);
-    return status;
+    TALLY_TRY(choose_renderer(c, talk, &by_jinja));
+    return (by_jinja ? tally_jinja_encode : tally_chat_format_encode)(c, e, talk, false,
+                                                                      tokens);
 }
 
-tally_status tally_chat_prompt(const tally_chat *c, const tally_message *messages,
-                               size_t count, tally_token_sink to)
+tally_status tally_chat_prompt(tally_chat *c, tally_conversation talk,
+                               tally_token_sink to)
 {
     tally_encoder e = {.tokens = c->tokens};
-    tally_strbuf tokens = {0};
-    renderer r = {c, c->format, &e, messages, count, .tokens = &tokens};
-    tally_status status = render(&r);
+    TALLY_SCOPED_STRBUF tokens = {0};
+    bool by_jinja;
 
-    add(&r, c->format->begin[TALLY_ROLE_ASSISTANT]);
-    if (!status) status = encode(&r, r.text.n, TALLY_NO_TOKEN, &tokens);
+    TALLY_TRY(choose_renderer(c, talk, &by_jinja));
+    const tally_status status =
+        (by_jinja ? tally_jinja_encode : tally_chat_format_encode)(c, &e, talk, true,
+                                                                   &tokens);
+
     for (size_t i = 0; !status && i < tokens.n / sizeof(uint32_t); i++)
         to.take(to.context, &(uint32_t){((uint32_t *)tokens.at)[i] & ~TALLY_COUNTED},
                 1);
-    tally_strbuf_close(&r.text);
-    tally_strbuf_close(&r.prompt);
-    tally_strbuf_close(&tokens);
     tally_encoder_close(&e);
     return status;
 }
 
-bool tally_chat_drops_system(const tally_chat *c, const tally_message *messages,
-                             size_t count)
+/* ---- the ends of a chat ---- */
+
+/* The first counted token that stops generation, or else the last one that is an added token. */
+static uint32_t find_end_of_turn(const tally_tokens *t, const uint32_t *token, size_t n)
 {
-    return c->format->system_place == TALLY_IN_LAST_TURN && count > 0 &&
-           messages[0].role == TALLY_ROLE_SYSTEM &&
-           messages[count - 1].role != TALLY_ROLE_USER;
+    uint32_t end = TALLY_NO_TOKEN;
+
+    for (size_t i = 0; i < n; i++) {
+        const uint32_t id = token[i] & ~TALLY_COUNTED;
+        const tally_token_type type = tally_token_type_of(t, id);
+
+        if (id == token[i]) continue;
+        if (tally_token_stops(t, id)) return id;
+        if (type == TALLY_TOKEN_CONTROL || type == TALLY_TOKEN_USER)
+            end = id;
+        else if (tally_trim_end(tally_token_text(t, id)).n)
+            end = TALLY_NO_TOKEN;
+    }
+    return end;
+}
+
+/* Renders a question and its answer.  Some templates need reasoning, or lists of parts. */
+tally_status tally_chat_find_ends(tally_chat *c, tally_chat_ends *ends)
+{
+    json_auto_t *question = json_pack("{s:s, s:[{s:s, s:s}]}", "role", "user",
+                                      "content", "type", "text", "text", "Q");
+    json_auto_t *answer =
+        json_pack("{s:s, s:[{s:s, s:s}], s:s}", "role", "assistant", "content", "type",
+                  "text", "text", "A", "reasoning_content", "R");
+    tally_message m[] = {
+        {TALLY_ROLE_USER,      .content = tally_passage_of("Q")},
+        {TALLY_ROLE_ASSISTANT, .content = tally_passage_of("A")}
+    };
+    const tally_chat_mask mask = c->mask;
+    tally_encoder e = {.tokens = c->tokens};
+    TALLY_SCOPED_STRBUF tokens = {0};
+
+    c->mask = TALLY_MASK_ANSWER;
+    tally_status status = tally_chat_encode(c, &e, (tally_conversation){m, 2}, &tokens);
+
+    if (status == TALLY_FORMAT) {
+        m[0].json = question;
+        m[1].json = answer;
+        tokens.n = 0;
+        status = tally_chat_encode(c, &e, (tally_conversation){m, 2}, &tokens);
+    }
+    c->mask = mask;
+    tally_encoder_close(&e);
+    *ends = (tally_chat_ends){TALLY_NO_TOKEN, c->end_of_turn};
+    if (status && status != TALLY_FORMAT) return status;
+    tally_error_clear();
+    if (status || tokens.n == 0) return TALLY_OK;
+    ends->first = *(const uint32_t *)tokens.at & ~TALLY_COUNTED;
+    if (!c->format)
+        ends->end_of_turn =
+            find_end_of_turn(c->tokens, tokens.at, tokens.n / sizeof(uint32_t));
+    return TALLY_OK;
 }

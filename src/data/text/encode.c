@@ -1,6 +1,6 @@
 /* encode.c — tokenizes a passage of text.
  *
- *     added tokens -> normalizers -> added tokens -> pre-tokenizers -> BPE of each piece
+ *     added tokens -> normalizers -> added tokens -> pre-tokenizers -> BPE or WordPiece
  *
  * Each distinct piece is merged only once: its tokens are cached, and the cache is
  * cleared when it is full. */
@@ -132,6 +132,19 @@ static uint32_t find_whole(tally_encoder *e, tally_passage piece)
     return tally_lexicon_find(&k->spellings, piece);
 }
 
+static tally_status split_word(tally_encoder *e, tally_passage word)
+{
+    const tally_tokenizer *k = tokenizer_of(e);
+
+    TALLY_TRY(tally_bpe_begin(&e->bpe, word.n));
+    if (!tally_word_piece_split(&k->word_piece, &k->spellings, word, &e->spelling,
+                                &e->bpe)) {
+        e->bpe.token[0] = e->tokens->unknown;
+        e->bpe.count = 1;
+    }
+    return tally_strbuf_status(&e->spelling);
+}
+
 /* e->bpe <- the tokens of a piece. */
 static tally_status merge(tally_encoder *e, tally_passage piece)
 {
@@ -178,7 +191,8 @@ static tally_status encode_piece(void *context, tally_passage piece, bool is_fir
         e->to.take(e->to.context, cached + 1, *cached);
         return TALLY_OK;
     }
-    TALLY_TRY(merge(e, piece));
+    TALLY_TRY(tokenizer_of(e)->word_piece.max_characters ? split_word(e, piece)
+                                                         : merge(e, piece));
     e->to.take(e->to.context, e->bpe.token, e->bpe.count);
     return piece.n <= CACHED_BYTES_MOST ? remember(e, piece) : TALLY_OK;
 }

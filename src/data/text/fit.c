@@ -57,7 +57,8 @@ static const char *text_of(const tally_about *about, const void *options,
 static tally_status fill_in(const tally_about *about, void *options, size_t length,
                             const char *tokenizer)
 {
-    const bool examples = tally_provides(about, NULL, "sequences");
+    const bool examples = tally_provides(about, NULL, "sequences") ||
+                          tally_provides(about, NULL, "labeled_texts");
     const size_t most = examples ? PRETRAINED_EXAMPLE_MOST : PRETRAINED_TEXT_MOST;
     const char *key = examples ? "tokenizer" : "pretrained";
     const char *given = text_of(about, options, key);
@@ -100,6 +101,21 @@ tally_status tally_text_fit(const char *data, const tally_family *models,
     tally_status status = fit_to(
         data, length, provides ? text_of(about, options, "dir") : NULL, fit, most);
 
+    tally_options_close(about, options);
+    return status;
+}
+
+tally_status tally_text_fit_adapter(const char *data, const char *folder, char *fit,
+                                    size_t most)
+{
+    const tally_about *about;
+    void *options;
+    tally_status status = TALLY_OK;
+
+    TALLY_TRY(tally_family_open(&tally_source_family, data, &about, &options));
+    if (tally_options_find(about, "templates") && !text_of(about, options, "templates"))
+        status = tally_options_set(about->name, about, options, "templates", folder);
+    if (!status) status = tally_spec_print(about, options, fit, most);
     tally_options_close(about, options);
     return status;
 }

@@ -6,13 +6,16 @@
  *     of a model        {"tokens": "published", "folder": "/models/m", "xxh3": "9f..."}
  *
  * A run needs the folder of its pretrained model anyway, so it does not copy that
- * tokenizer.  "chat" is the chat format that the run was trained with. */
+ * tokenizer.  "chat" is the chat format that the run was trained with, and "chat_settings"
+ * what chat/templates.h lists. */
 
+#include "base/allocation.h"
 #include "base/file.h"
 #include "data/text/gpt2.h"
 #include "data/text/tokenizer/definition.h"
 #include "data/text/tokenizer/settings.h"
 #include "data/text/tokenizer/tokenizer.h"
+#include "data/text/tokenizer/word_list.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -55,6 +58,7 @@ static tally_status read_definition(tally_tokens *t, const char *path, json_t *s
             "%s:%d: invalid JSON: %s; expected a tokenizer.json, or a folder "
             "with one or with vocab.json and merges.txt",
             path, error.line, error.text);
+    tally_word_list_configure(file, settings);
     tally_status status = tally_definition_read(t, file, settings, path);
 
     if (!status) t->tokenizer->hash = hash;
@@ -64,6 +68,24 @@ static tally_status read_definition(tally_tokens *t, const char *path, json_t *s
     malloc_trim(0); /* the parsed file took ten times its size, in small blocks */
 #endif
     return status;
+}
+
+static tally_status read_word_list(tally_tokens *t, const char *folder,
+                                   json_t *settings, bool keeps)
+{
+    char path[TALLY_PATH_MOST];
+    TALLY_SCOPED char *text = NULL;
+    json_auto_t *file = NULL;
+    size_t n;
+
+    TALLY_TRY(tally_path(path, "%s/vocab.txt", folder));
+    TALLY_TRY(tally_file_read(path, file_most, &text, &n));
+    TALLY_TRY(tally_word_list_read(&file, (tally_passage){text, n}, settings, path));
+    tally_word_list_configure(file, settings);
+    TALLY_TRY(tally_definition_read(t, file, settings, path));
+    t->tokenizer->hash = XXH3_64bits(text, n);
+    if (keeps) t->tokenizer->definition = json_incref(file);
+    return TALLY_OK;
 }
 
 static tally_status read_gpt2(tally_tokens *t, const char *folder, json_t *settings)
@@ -86,6 +108,8 @@ static tally_status read_folder(tally_tokens *t, const char *folder, json_t *set
         TALLY_TRY(read_definition(t, path, settings, !of_model));
     else if (holds(folder, "vocab.json") || holds(folder, "merges.txt"))
         TALLY_TRY(read_gpt2(t, folder, settings));
+    else if (holds(folder, "vocab.txt"))
+        TALLY_TRY(read_word_list(t, folder, settings, !of_model));
     else
         return TALLY_FAIL(
             FILE, "%s has neither tokenizer.json nor vocab.json and merges.txt%s",
@@ -150,6 +174,10 @@ char *tally_tokens_print(const tally_tokens *t)
         bad |= json_object_set_new(json, "chat", json_string(t->chat_format));
     if (t->chat_was_named)
         bad |= json_object_set_new(json, "chat_was_named", json_true());
+    if (!t->chat_is_guessed && (*t->chat_format || json_object_size(t->chat_settings)))
+        bad |= json_object_set_new(json, "chat_settings",
+                                   t->chat_settings ? json_incref(t->chat_settings)
+                                                    : json_object());
     return bad ? NULL : json_dumps(json, JSON_COMPACT);
 }
 
@@ -191,6 +219,8 @@ tally_status tally_tokens_parse_at(tally_tokens *t, const char *text,
     if (chat && strlen(chat) < sizeof t->chat_format)
         snprintf(t->chat_format, sizeof t->chat_format, "%s", chat);
     t->chat_was_named = json_is_true(json_object_get(schema, "chat_was_named"));
+    t->chat_settings = json_incref(json_object_get(schema, "chat_settings"));
+    t->chat_is_guessed = chat && !t->chat_settings;
     return TALLY_OK;
 }
 

@@ -29,4 +29,9 @@ tally_status tally_text_length(const char *data, size_t *length);
 tally_status tally_text_fit(const char *data, const tally_family *models,
                             const char *model, size_t length, char *fit, size_t most);
 
+/* fit <- the data spec, whose examples get the chat templates of an adapter's folder unless it
+ * names another. */
+tally_status tally_text_fit_adapter(const char *data, const char *folder, char *fit,
+                                    size_t most);
+
 #endif

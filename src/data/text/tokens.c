@@ -347,7 +347,7 @@ void tally_tokens_close(tally_tokens *t)
     free(t->end);
     free(t->number);
     free(t->folder);
-    free(t->chat_template);
+    json_decref(t->chat_settings);
     tally_tokenizer_free(t->tokenizer);
     tally_bpe_close(&t->bpe);
     *t = (tally_tokens){0};

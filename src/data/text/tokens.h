@@ -49,10 +49,11 @@ typedef struct tally_tokens {
         adds_space; /* before a text: drop one leading space when decoding a whole text */
     uint32_t stop[TALLY_STOPS_MOST]; /* tokens that end generation, including eos */
     size_t stops;
-    char *folder;         /* owned; the folder of tokenizer.json, or NULL */
-    char *chat_template;  /* owned; the model's Jinja template, or NULL */
-    char chat_format[16]; /* the format that a run was trained with; "": the model's */
-    bool chat_was_named;  /* by an option, so it applies to examples of every kind */
+    char *folder;          /* owned; the folder of tokenizer.json, or NULL */
+    char chat_format[16];  /* the format that a run was trained with; "": the model's */
+    bool chat_was_named;   /* by an option, so it applies to examples of every kind */
+    json_t *chat_settings; /* owned, or NULL; see chat/templates.h */
+    bool chat_is_guessed;  /* the run has a chat format and no settings: chat/guess.c */
     struct tally_tokenizer
         *tokenizer; /* owned; NULL: no added tokens, GPT-2's pieces */
 } tally_tokens;

@@ -104,6 +104,141 @@ Test(jsonl, reads_files_as_people_save_them)
     tally_source_close(&s);
 }
 
+#define ASK       "{\"role\": \"user\", \"content\": \"q\"}"
+#define SAY(text) "{\"role\": \"assistant\", \"content\": \"" text "\"}"
+#define CHAT(text)                                                                     \
+    "<|im_start|>user\nq<|im_end|>\n<|im_start|>assistant\n«" text "<|im_end|>"
+
+Test(jsonl, honors_the_keys_that_it_can)
+{
+    expect_marked(
+        "{\"messages\": [" ASK ", {\"role\": \"assistant\", \"content\": [{\"type\": "
+        "\"text\", \"text\": \"a\"}, {\"type\": \"text\", \"text\": \"b\"}]}], "
+        "\"tools\": \"[]\", \"label\": true, \"id\": 123456789012345678901234567890}",
+        "", CHAT("ab") "»\n");
+    expect_marked("{\"prompt\": [" ASK "], \"completion\": \"a\"}", "",
+                  CHAT("a") "»\n");
+    expect_marked("{\"system\": \"s\", \"prompt\": \"q\", \"completion\": \"a\"}", "",
+                  "s\n\nq«a<|endoftext|>»\n");
+    expect_marked("{\"text\": \"abc\", \"label\": 0}", "", "a«bc<|endoftext|>»\n");
+    expect_marked("{\"messages\": [" ASK ", " SAY("a") "]}", ",mask=turn",
+                  CHAT("a") "\n»\n");
+    expect_marked("{\"prompt\": \"qr\", \"completion\": \"a\"}", ",mask=all",
+                  "q«ra<|endoftext|>»\n");
+}
+
+Test(jsonl, refuses_the_keys_that_it_cannot_honor)
+{
+    static const char *const keys[][2] = {
+        {"label",             "false"           },
+        {"label",             "0"               },
+        {"kto_tag",           "\"False\""       },
+        {"images",            "[\"a.png\"]"     },
+        {"weight",            "0.5"             },
+        {"history",           "[[\"a\", \"b\"]]"},
+        {"context",           "\"c\""           },
+        {"labels",            "[true]"          },
+        {"rejected_response", "\"r\""           }
+    };
+    char line[256], option[64];
+    tally_source s;
+
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        snprintf(line, sizeof line,
+                 "{\"prompt\": \"q\", \"completion\": \"a\", \"%s\": %s}", keys[i][0],
+                 keys[i][1]);
+        snprintf(option, sizeof option, "--data.ignore %s", keys[i][0]);
+        expect_fail(open_text(&s, line, ""), UNSUPPORTED, option);
+        snprintf(option, sizeof option, ",ignore=%s", keys[i][0]);
+        expect_marked(line, option, "q«a<|endoftext|>»\n");
+    }
+}
+
+Test(jsonl, maps_columns)
+{
+    static const char line[] =
+        "{\"question\": \"q\", \"answer\": \"a\", \"messages\": []}";
+    tally_source s;
+
+    expect_marked(line, ",columns=prompt=question+completion=answer",
+                  "q«a<|endoftext|>»\n");
+    expect_marked("{\"chosen\": [" ASK ", " SAY("a") "], \"rejected\": [" ASK
+                                                     ", " SAY("b") "]}",
+                  ",columns=messages=chosen", CHAT("a") "»\n");
+    expect_marked("{\"turns\": [{\"who\": \"user\", \"says\": \"q\"}, " SAY("a") "]}",
+                  ",columns=messages=turns+role=who+content=says", CHAT("a") "»\n");
+    expect_fail(open_text(&s, line, ",columns=question=prompt"), OPTION,
+                "prompt=question");
+    expect_fail(open_text(&s, line, ",columns=text=body"), FORMAT,
+                "no column \"body\"");
+    expect_fail(open_text(&s, line, ",columns=text=answer+system=rules"), OPTION,
+                "no column \"rules\"");
+}
+
+Test(jsonl, reads_preference_pairs_in_every_layout)
+{
+    static const char *const layouts[] = {
+        "{\"prompt\": [" ASK
+        "], \"chosen\": [" SAY("a") "], \"rejected\": [" SAY("b") "]}",
+        "{\"prompt\": \"q\", \"chosen\": [" ASK ", " SAY("a") "], \"rejected\": [" ASK
+                                                              ", " SAY("b") "]}",
+        "{\"messages\": [" ASK "], \"chosen\": " SAY("a") ", \"rejected\": \"b\"}"};
+    uint64_t hash = 0;
+    tally_source s;
+
+    for (size_t i = 0; i < sizeof layouts / sizeof *layouts; i++) {
+        expect_ok(open_text(&s, layouts[i], ""));
+        cr_assert(strstr(tally_sequences_of(&s)->preview, CHAT("b")) != NULL);
+        cr_assert(s.train_count == 1 && (i == 0 || s.hash == hash));
+        cr_assert(tally_sequences_counted(&s, TALLY_TRAIN, &(uint64_t){0}, 1) == 1);
+        hash = s.hash;
+        tally_source_close(&s);
+    }
+    expect_ok(
+        open_text(&s, "{\"chosen\": \"It is é\", \"rejected\": \"It is è\"}", ""));
+    cr_assert(strstr(tally_sequences_of(&s)->preview, "It is« è<|endoftext|>»") !=
+              NULL);
+    tally_source_close(&s);
+    expect_fail(
+        open_text(&s, "{\"question\": \"q\", \"chosen\": \"a\", \"rejected\": \"b\"}",
+                  ""),
+        FORMAT, "prompt=question");
+    expect_fail(
+        open_text(&s, "{\"chosen\": \"qa\", \"rejected\": \"qb\"}\n{\"text\": \"ab\"}",
+                  ""),
+        FORMAT, "rows:2: this example lacks");
+}
+
+/* The template writes no tags around a question, but has only the literals of ChatML. */
+Test(jsonl, renders_the_chats_of_a_run_without_chat_settings_as_it_did)
+{
+    static const char line[] =
+        "{\"messages\": [" ASK ", " SAY("a") "], \"label\": false}";
+    char spec[4400];
+    tally_source s;
+
+    expect_ok(open_text(&s, line, ",ignore=label"));
+    json_auto_t *schema = json_loads(s.schema, 0, NULL);
+
+    tally_source_close(&s);
+    json_object_del(schema, "chat_settings");
+    json_object_set_new(schema, "chat", json_string("model"));
+    json_object_set_new(
+        json_object_get(schema, "settings"), "chat_template",
+        json_string("{% for m in messages %}{% if m.role == 'user' %}{{ m.content }}"
+                    "{% else %}<|im_start|>{{ m.content }}<|im_end|>{% endif %}"
+                    "{% endfor %}"));
+    char *text = json_dumps(schema, JSON_COMPACT);
+
+    snprintf(spec, sizeof spec, "jsonl:train=%s", scratch_path("rows"));
+    expect_ok(tally_source_open_as(&s, spec, text));
+    cr_assert_str_eq(strchr(tally_sequences_of(&s)->preview, '\n') + 1,
+                     CHAT("a") "»\n");
+    cr_assert_str_eq(s.schema, text);
+    tally_source_close(&s);
+    free(text);
+}
+
 #define GOOD "{\"text\": \"abc\"}\n\n"
 
 Test(jsonl, names_a_bad_line)
@@ -122,8 +257,8 @@ Test(jsonl, names_a_bad_line)
                 "rows:3: \"text\" is not a string");
     expect_fail(open_text(&s, GOOD "{\"question\": \"q\"}", ""), FORMAT,
                 "found \"question\"");
-    expect_fail(open_text(&s, GOOD "{\"messages\": [{\"role\": \"tool\"}]}", ""),
-                FORMAT, "rows:3: unknown role \"tool\"");
+    expect_fail(open_text(&s, GOOD "{\"messages\": [{\"role\": \"bot\"}]}", ""), FORMAT,
+                "rows:3: unknown role \"bot\"");
     expect_fail(open_text(&s, GOOD "{\"messages\": [], \"tools\": [1]}", ""),
                 UNSUPPORTED, "rows:3: \"tools\"");
     expect_fail(open_text(&s, "[" GOOD, ""), FORMAT, "ends inside its array");

@@ -2,10 +2,12 @@
  *
  *     print_tokens examples SPEC         the training examples; counted IDs are -1 - ID
  *     print_tokens texts TOKENIZER FILE  each string of a JSON array
- *     print_tokens prompt FOLDER FORMAT  the template to export, and a prompt */
+ *     print_tokens prompt FOLDER FORMAT  the template to export, and a prompt
+ *     print_tokens chats FOLDER FILE     a line for each of the file's "templates": for each of
+ *                                        its "examples" the IDs and the prompt, or an error */
 
-#include "data/sequences.h"
-#include "data/text/chat.h"
+#include "data/jsonl/example.h"
+#include "data/pairs.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -13,7 +15,7 @@
 static void append(void *list, const uint32_t *token, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
-        const json_int_t id = token[i] & ~TALLY_COUNTED;
+        const json_int_t id = tally_token_id(token[i]);
 
         json_array_append_new(list,
                               json_integer(token[i] & TALLY_COUNTED ? -1 - id : id));
@@ -77,10 +79,65 @@ static tally_status list_prompt(const tally_tokens *t, const char *format, json_
 
     if (!status) json_array_append_new(all, json_string(c.jinja));
     for (size_t first = 0; !status && first < 2; first++)
-        status = tally_chat_prompt(&c, messages + first, 4 - first,
-                                   (tally_token_sink){append, add_list(all)});
+        status =
+            tally_chat_prompt(&c, (tally_conversation){messages + first, 4 - first},
+                              (tally_token_sink){append, add_list(all)});
     tally_chat_close(&c);
     return status;
+}
+
+static tally_status add_chat(tally_chat *c, tally_conversation talk, json_t *to)
+{
+    tally_encoder e = {.tokens = c->tokens};
+    TALLY_SCOPED_STRBUF ids = {0};
+    json_auto_t *list = json_array();
+    json_auto_t *prompt = json_array();
+    const tally_status status = tally_chat_encode(c, &e, talk, &ids);
+
+    tally_encoder_close(&e);
+    TALLY_TRY(status);
+    append(list, ids.at, ids.n / sizeof(uint32_t));
+    json_object_update_new(to, json_pack("{s:O, s:b, s:b}", "ids", list, "joined",
+                                         c->remarks >> TALLY_JOINS_PARTS & 1, "jinja",
+                                         c->python != NULL));
+    talk.count--;
+    TALLY_TRY(tally_chat_prompt(c, talk, (tally_token_sink){append, prompt}));
+    json_object_set(to, "prompt", prompt);
+    return TALLY_OK;
+}
+
+static tally_status print_chats(const tally_tokens *t, const char *template,
+                                json_t *examples)
+{
+    json_auto_t *all = json_array();
+    tally_example x = {0};
+    tally_chat c;
+    const tally_status status = tally_chat_open(&c, t, template);
+
+    for (size_t i = 0; !status && i < json_array_size(examples); i++) {
+        json_t *result = json_object();
+
+        if (tally_example_read(&x, json_array_get(examples, i), NULL) ||
+            add_chat(&c, x.talk, result))
+            json_object_set_new(result, "error", json_string(tally_error_sentence()));
+        json_array_append_new(all, result);
+    }
+    json_dumpf(all, stdout, JSON_COMPACT);
+    putchar('\n');
+    tally_messages_close(&x.messages);
+    tally_chat_close(&c);
+    return status;
+}
+
+static tally_status list_chats(const tally_tokens *t, const char *path)
+{
+    json_auto_t *file = json_load_file(path, 0, NULL);
+    const json_t *templates = json_object_get(file, "templates");
+
+    for (size_t i = 0; i < json_array_size(templates); i++)
+        TALLY_TRY(print_chats(t, json_string_value(json_array_get(templates, i)),
+                              json_object_get(file, "examples")));
+    return TALLY_OK;
 }
 
 int main(int count, char **words)
@@ -92,8 +149,9 @@ int main(int count, char **words)
         count == 3 ? list_examples(words[2], all) : tally_tokens_read(&t, words[2]);
 
     if (!status && count > 3)
-        status = strcmp(words[1], "texts") == 0 ? list_texts(&t, words[3], all)
-                                                : list_prompt(&t, words[3], all);
+        status = strcmp(words[1], "texts") == 0   ? list_texts(&t, words[3], all)
+                 : strcmp(words[1], "chats") == 0 ? list_chats(&t, words[3])
+                                                  : list_prompt(&t, words[3], all);
     if (status)
         fprintf(stderr, "%s\n", tally_error_sentence());
     else

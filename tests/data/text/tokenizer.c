@@ -183,7 +183,7 @@ Test(tokenizer, refuses_by_name_what_it_cannot_do)
         FORMAT, "invalid pattern");
 }
 
-Test(tokenizer, refuses_a_chat_template_with_text_that_no_format_writes)
+Test(tokenizer, guesses_no_format_for_a_chat_template_with_other_text)
 {
     static const char *const templates[] = {
         "{{ '<start_of_turn>' + role }}",
@@ -197,7 +197,7 @@ Test(tokenizer, refuses_a_chat_template_with_text_that_no_format_writes)
     for (size_t i = 0; i < sizeof templates / sizeof *templates; i++) {
         tally_chat_format f = {0};
 
-        expect_fail(tally_chat_format_recognize(&f, templates[i]), UNSUPPORTED,
-                    "--data.template NAME");
+        cr_assert(not(tally_chat_format_guess(&f, templates[i])), "%s", templates[i]);
+        tally_chat_format_close(&f);
     }
 }

@@ -69,6 +69,7 @@ static void choose_output(struct jpeg_decompress_struct *jpeg,
     const size_t least = tally_min(jpeg->image_height, jpeg->image_width);
 
     jpeg->out_color_space = jpeg->num_components == 4 ? JCS_CMYK : JCS_RGB;
+    if (format->resizing.interpolation != TALLY_TRIANGLE) return; /* as Pillow */
     while (jpeg->scale_denom < 8 && least / (2 * jpeg->scale_denom) >= 2 * most)
         jpeg->scale_denom *= 2;
 }

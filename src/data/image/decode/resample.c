@@ -5,7 +5,8 @@
  *
  * A triangle filter as wide as an output pixel: linear interpolation when enlarging, an
  * average when shrinking, and the identity at equal size (Wolberg, Digital Image
- * Warping, 1990, chapter 5).  It is separable: first horizontal, then vertical.
+ * Warping, 1990, chapter 5).  It is separable: first horizontal, then vertical.  Published models
+ * expect Pillow's pixels: that filter or Keys's cubic one, rounded after each pass.
  *
  * Memory: the output image and one row, whatever the input size. */
 
@@ -55,20 +56,34 @@ void tally_blend_on_white(uint8_t *row, size_t width)
     }
 }
 
-/* Sets the taps of output i: a triangle of radius r around c, clipped to [0, size). */
-static void set_taps(tally_taps *t, size_t i, size_t size, double c, double r)
+/* Keys, Cubic Convolution Interpolation for Digital Image Processing, 1981, with a = -1/2. */
+static double cubic(double x)
 {
+    return x < 1 ? (1.5 * x - 2.5) * x * x + 1 : -0.5 * (((x - 5) * x + 8) * x - 4);
+}
+
+/* Output i lies at from + (i + 1/2) step of an axis of `size` pixels. */
+typedef struct axis {
+    size_t size, outputs;
+    double from, step;
+} axis;
+
+/* Sets the taps of output i: a filter of scale r around c, clipped to [0, size). */
+static void set_taps(tally_taps *t, size_t i, size_t size, double c, double r,
+                     bool is_cubic)
+{
+    const double reach = is_cubic ? 2 : 1;
     float *weight = t->weight + i * t->most;
-    size_t end = (size_t)fmin(ceil(c + r), (double)size);
+    size_t end = (size_t)fmin(ceil(c + reach * r), (double)size);
     double sum = 0;
 
-    t->first[i] = (size_t)fmax(floor(c - r), 0);
+    t->first[i] = (size_t)fmax(floor(c - reach * r), 0);
     t->count[i] = 0;
     for (size_t k = t->first[i]; k < end; k++) {
-        double w = 1 - fabs((double)k + 0.5 - c) / r;
+        const double x = fabs((double)k + 0.5 - c) / r, w = is_cubic ? cubic(x) : 1 - x;
 
-        if (w <= 0 && t->count[i] == 0) t->first[i]++;
-        if (w <= 0) continue;
+        if (x >= reach && t->count[i] == 0) t->first[i]++;
+        if (x >= reach) continue;
         weight[t->count[i]++] = (float)w;
         sum += w;
     }
@@ -76,24 +91,58 @@ static void set_taps(tally_taps *t, size_t i, size_t size, double c, double r)
         weight[k] = (float)((double)weight[k] / sum);
 }
 
-/* Maps the central `fraction` of an axis to `outputs` pixels. */
-static tally_status set_all_taps(tally_taps *t, size_t size, size_t outputs,
-                                 double fraction)
+static tally_status set_all_taps(tally_taps *t, axis a, bool is_cubic)
 {
-    double s = fraction * (double)size / (double)outputs, r = fmax(1, s),
-           from = (1 - fraction) / 2 * (double)size;
+    const double r = fmax(1, a.step);
 
-    t->outputs = outputs;
-    t->most = (size_t)ceil(2 * r) + 2;
-    TALLY_TRY(
-        tally_array_reserve(&t->first, &t->first_capacity, outputs, sizeof *t->first));
-    TALLY_TRY(
-        tally_array_reserve(&t->count, &t->count_capacity, outputs, sizeof *t->count));
-    TALLY_TRY(tally_array_reserve(&t->weight, &t->weight_capacity, outputs * t->most,
+    t->outputs = a.outputs;
+    t->most = (size_t)ceil((is_cubic ? 4 : 2) * r) + 2;
+    TALLY_TRY(tally_array_reserve(&t->first, &t->first_capacity, a.outputs,
+                                  sizeof *t->first));
+    TALLY_TRY(tally_array_reserve(&t->count, &t->count_capacity, a.outputs,
+                                  sizeof *t->count));
+    TALLY_TRY(tally_array_reserve(&t->weight, &t->weight_capacity, a.outputs * t->most,
                                   sizeof *t->weight));
-    for (size_t i = 0; i < outputs; i++)
-        set_taps(t, i, size, from + ((double)i + 0.5) * s, r);
+    for (size_t i = 0; i < a.outputs; i++)
+        set_taps(t, i, a.size, a.from + ((double)i + 0.5) * a.step, r, is_cubic);
     return TALLY_OK;
+}
+
+/* Maps the largest central part that has the shape of the result. */
+static void map_center(const tally_image_format *format, axis a[2])
+{
+    const double ratio[] = {(double)a[0].size / (double)a[0].outputs,
+                            (double)a[1].size / (double)a[1].outputs};
+
+    for (size_t i = 0; i < 2; i++) {
+        const double fraction =
+            format->stretch ? 1 : fmin(ratio[0], ratio[1]) / ratio[i];
+
+        a[i].step = fraction * (double)a[i].size / (double)a[i].outputs;
+        a[i].from = (1 - fraction) / 2 * (double)a[i].size;
+    }
+}
+
+/* As torchvision's Resize and CenterCrop.  is_flipped: the upright image runs against that axis. */
+static void map_pixels(const tally_image_format *format, const bool is_flipped[2],
+                       axis a[2])
+{
+    size_t resized[2];
+
+    for (size_t i = 0; i < 2; i++)
+        resized[i] = (size_t)((double)a[i].outputs / format->resizing.crop + 1e-9);
+    const size_t longer = a[0].size * resized[1] <= a[1].size * resized[0];
+
+    if (!format->stretch)
+        resized[longer] = resized[!longer] * a[longer].size / a[!longer].size;
+    for (size_t i = 0; i < 2; i++) {
+        const size_t spare = resized[i] - a[i].outputs;
+        const size_t offset =
+            spare / 2 + (format->resizing.crop_offset && spare % 4 == 3);
+
+        a[i].step = (double)a[i].size / (double)resized[i];
+        a[i].from = (double)(is_flipped[i] ? spare - offset : offset) * a[i].step;
+    }
 }
 
 /* Orientations 5 to 8 swap rows and columns. */
@@ -111,11 +160,21 @@ tally_status tally_resample_begin(tally_resample *r, size_t height, size_t width
     r->has_16_bits = false;
     size_t down = r->format.shape[is_transposed(r) ? 2 : 1],
            across = r->format.shape[is_transposed(r) ? 1 : 2];
-    double tall = (double)height / (double)down, wide = (double)width / (double)across,
-           less = r->format.stretch ? 0 : fmin(tall, wide);
+    const int o = r->orientation;
+    const bool is_flipped[] = {o == 3 || o == 4 || o == 6 || o == 7,
+                               o == 2 || o == 3 || o == 7 || o == 8};
+    const int filter = r->format.resizing.interpolation;
+    axis axes[] = {
+        {height, down  },
+        {width,  across}
+    };
 
-    TALLY_TRY(set_all_taps(&r->down, height, down, less > 0 ? less / tall : 1));
-    TALLY_TRY(set_all_taps(&r->across, width, across, less > 0 ? less / wide : 1));
+    if (filter == TALLY_TRIANGLE)
+        map_center(&r->format, axes);
+    else
+        map_pixels(&r->format, is_flipped, axes);
+    TALLY_TRY(set_all_taps(&r->down, axes[0], filter == TALLY_BICUBIC));
+    TALLY_TRY(set_all_taps(&r->across, axes[1], filter == TALLY_BICUBIC));
     const size_t line = 3 * across, sum = line * down;
     TALLY_TRY(tally_array_reserve(&r->line, &r->line_capacity, line, sizeof *r->line));
     TALLY_TRY(tally_array_reserve(&r->sum, &r->sum_capacity, sum, sizeof *r->sum));
@@ -184,6 +243,11 @@ void tally_resample_row(tally_resample *r, const uint8_t *rgb)
 {
     if (!next_row(r)) return;
     shrink_row(&r->across, rgb, r->line);
+    for (size_t k = 0; r->format.resizing.interpolation && k < 3 * r->across.outputs;
+         k++)
+        r->line[k] = r->line[k] < 0     ? 0
+                     : r->line[k] < 255 ? (float)(int)(r->line[k] + 0.5F)
+                                        : 255;
     add_line(r);
 }
 
@@ -212,6 +276,7 @@ static const float *find(const tally_resample *r, size_t y, size_t x)
 
 static void store(const tally_image_format *format, uint8_t *pixels, size_t i, float x)
 {
+    if (x < 0) x = 0; /* the cubic filter overshoots */
     if (format->deep) {
         uint16_t value = (uint16_t)(x < 255 ? 257 * x + 0.5F : UINT16_MAX);
 

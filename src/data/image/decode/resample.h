@@ -9,11 +9,26 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* In the order of the option's choices.  The first maps a central part of any size to the result.
+ * The others are Pillow's filters: the image is resized to whole pixels, and then cropped. */
+#define TALLY_INTERPOLATIONS "triangle|bilinear|bicubic"
+
+enum { TALLY_TRIANGLE, TALLY_BILINEAR, TALLY_BICUBIC };
+
+#define TALLY_CROP_OFFSETS "down|even"
+
+typedef struct tally_resizing {
+    int interpolation;
+    double crop;     /* with Pillow's filters: the part of each side that is kept */
+    int crop_offset; /* 1: half a pixel is rounded to even, not down */
+} tally_resizing;
+
 /* The format to which every image is converted. */
 typedef struct tally_image_format {
     size_t shape[3]; /* channels (3: RGB, 1: gray), height, width */
     bool stretch;    /* ignore the aspect ratio; otherwise crop the center */
     bool deep;       /* a value is a uint16_t, 257 times the byte; otherwise a byte */
+    tally_resizing resizing;
 } tally_image_format;
 
 size_t tally_image_values(const tally_image_format *format);

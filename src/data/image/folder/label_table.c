@@ -18,6 +18,7 @@
 #include "data/tabular/csv/preview.h"
 
 #include <ctype.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -253,6 +254,12 @@ static tally_status apply_record(table *t)
         return TALLY_OK;
     tally_image_file *f = image->file;
 
+    if (t->rules->has_targets) {
+        if (tally_decimal(text, &f->target) || fabs(f->target) > 1e100)
+            return TALLY_FAIL(FORMAT, "%s: line %zu: target %s is not a number",
+                              t->stream.name, t->record.line, text);
+        snprintf(text, sizeof text, TALLY_TARGET_CLASS);
+    }
     TALLY_TRY(tally_image_list_class(t->l, text, &class));
     if (f->class >= 0 && f->class != class)
         return TALLY_FAIL(

@@ -183,7 +183,7 @@ static tally_status check_training_labels(const labeler *d, const char *doubt)
         classes += d->known[i];
     for (const tally_image_file *f = l->file; f < l->file + l->count; f++)
         images += f->set == TALLY_TRAIN && f->class >= 0;
-    if (classes < 2) return refuse_flat(d, doubt);
+    if (classes < (d->rules->has_targets ? 1 : 2)) return refuse_flat(d, doubt);
     if (d->is_forced || classes <= FEW_CLASSES || 2 * classes <= images)
         return TALLY_OK;
     return TALLY_FAIL(
@@ -230,6 +230,11 @@ static tally_status assign(labeler *d)
     if (rules->version < TALLY_LAYOUT_LABEL_FILES && !is_flat) return TALLY_OK;
     if (!wants(d, "names") && !wants(d, "folders"))
         TALLY_TRY(tally_label_tables_read(d->l, d->layout, rules, doubt));
+    if (rules->has_targets && !rules->unlabelled && !d->l->label_sources.count)
+        return TALLY_FAIL(
+            FORMAT,
+            "a regression target needs a table of the images in %s; name it with --data.labels FILE%s%s",
+            d->l->root, *doubt ? "; " : "", doubt);
     if (wants(d, "names") || (wants(d, "auto") && !d->l->label_sources.count))
         TALLY_TRY(read_names(d));
     TALLY_TRY(find_known(d));
@@ -251,7 +256,7 @@ tally_status tally_image_labels_assign(tally_image_list *l,
 {
     labeler d = {.l = l, .layout = layout, .rules = rules};
 
-    d.is_forced = !wants(&d, "auto") && !wants(&d, "folders");
+    d.is_forced = rules->has_targets || (!wants(&d, "auto") && !wants(&d, "folders"));
     const tally_status status = assign(&d);
 
     tally_free_at(&d.known);

@@ -15,6 +15,7 @@ typedef struct tally_folder_rules {
     bool unlabelled;    /* labels are not needed */
     const char *labels; /* auto, names, folders, or the path of a table */
     const char *column; /* of that table; NULL: it is detected */
+    bool has_targets;   /* the labels in that table are numbers to predict */
 } tally_folder_rules;
 
 /* Paths are relative to the root. */

@@ -19,6 +19,7 @@ typedef struct tally_image_file {
     uint32_t kilobytes; /* file size */
     uint64_t stamp;     /* changes when the file is rewritten */
     int32_t class;      /* or one of the values above */
+    double target;      /* of a regression */
     tally_split set;
     int16_t part;          /* the split whose folder holds it, or TALLY_NO_SPLIT */
     bool looks_like_image; /* before it is decoded */

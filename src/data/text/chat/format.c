@@ -1,11 +1,9 @@
-/* format.c — the fixed chat formats.
- *
- * Llama 3.2's template writes the current date.  Here it is the one that Llama 3.1's
- * writes, so that a run does not depend on the day. */
+/* format.c — the built-in chat formats, and templates that write them. */
 
 #include "data/text/chat/format.h"
 
 #include "base/text.h"
+#include "data/text/tokenizer/tokenizer.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -75,6 +73,13 @@ static const tally_chat_format formats[] = {
     {.name = "plain",                              .end = {"\n\n"}                                     },
 };
 
+bool tally_chat_format_exists(const char *name)
+{
+    for (size_t i = 0; i < sizeof formats / sizeof *formats; i++)
+        if (strcmp(name, formats[i].name) == 0) return true;
+    return false;
+}
+
 tally_status tally_chat_format_find(tally_chat_format *f, const char *name)
 {
     char names[256] = "";
@@ -87,9 +92,45 @@ tally_status tally_chat_format_find(tally_chat_format *f, const char *name)
         }
         tally_text_append(names, sizeof names, &used, ", %s", formats[i].name);
     }
-    return TALLY_FAIL(OPTION, "unknown chat format \"%.40s\"; expected model%s", name,
-                      names);
+    return TALLY_FAIL(
+        OPTION, "unknown chat format \"%.40s\"; expected model%s, or a template file",
+        name, names);
 }
+
+void tally_chat_format_close(tally_chat_format *f)
+{
+    tally_strbuf_close(&f->own_system);
+    tally_strbuf_close(&f->own_jinja);
+    *f = (tally_chat_format){0};
+}
+
+/* Other models' templates write BOS themselves, or do without it. */
+bool tally_chat_format_has_bos(const tally_chat_format *f, const tally_tokens *t)
+{
+    return f->writes_bos || (t->adds_bos && !f->end_of_turn);
+}
+
+/* ---- templates ---- */
+
+/* The text of a format that does not write BOS is tokenized as the start of a text.  If only that
+ * gets a space, a template must write the space itself. */
+static const char *write_start(const tally_chat_format *f, const tally_tokens *t)
+{
+    if (!tally_chat_format_has_bos(f, t)) return "";
+    return !f->writes_bos &&
+                   tally_tokenizer_has_step(t->tokenizer, TALLY_STEP_PREFIX_FIRST)
+               ? "{{ bos_token + ' ' }}"
+               : "{{ bos_token }}";
+}
+
+/* As add_reasoning in render.c. */
+static const char reasoning[] =
+    "{% if m['role'] == 'assistant' %}{% set thought = m['reasoning_content'] %}"
+    "{% if thought is not string and '</think>' in text %}"
+    "{% set thought = text.split('</think>')[0].split('<think>')[-1] %}"
+    "{% set text = text.split('</think>')[-1].lstrip('\\n') %}{% endif %}"
+    "{% if loop.last %}{% set text = '<think>\\n' + (thought or '').strip('\\n') + "
+    "'\\n</think>\\n\\n' + text.lstrip('\\n') %}{% endif %}{% endif %}";
 
 /* Appends code, with the literals for its one or two $.  A JSON string is a Jinja one. */
 static void write_code(tally_strbuf *to, const char *code, const char *first,
@@ -109,7 +150,7 @@ static void write_code(tally_strbuf *to, const char *code, const char *first,
     tally_strbuf_add_text(to, code);
 }
 
-tally_status tally_chat_format_write_jinja(tally_chat_format *f, bool bos)
+tally_status tally_chat_format_write_jinja(tally_chat_format *f, const tally_tokens *t)
 {
     static const char *const systems[] = {
         NULL, "{% if loop.first and system is not none %}",
@@ -126,7 +167,7 @@ tally_status tally_chat_format_write_jinja(tally_chat_format *f, bool bos)
     write_code(to,
                f->system ? " if has_system else $ %}" : " if has_system else none %}",
                f->system, NULL);
-    tally_strbuf_add_text(to, bos ? "{{ bos_token }}" : "");
+    tally_strbuf_add_text(to, write_start(f, t));
     if (f->system_place == TALLY_OWN_TURN)
         write_code(to, "{% if system is not none %}{{ $ + system + $ }}{% endif %}",
                    begin, end);
@@ -137,6 +178,7 @@ tally_status tally_chat_format_write_jinja(tally_chat_format *f, bool bos)
         tally_strbuf_add_text(to, systems[f->system_place]);
         write_code(to, "{% set text = $ + system + $ + text %}{% endif %}", begin, end);
     }
+    if (f->thinks) tally_strbuf_add_text(to, reasoning);
     if (f->trims[TALLY_ROLE_USER])
         tally_strbuf_add_text(to, "{% set text = text | trim %}");
     write_code(to, "{% if m['role'] == 'assistant' %}{{ $ + $ + text + ",

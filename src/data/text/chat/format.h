@@ -1,4 +1,4 @@
-/* format.h — the fixed chat formats, and which of them a Jinja template writes. */
+/* format.h — the built-in chat formats, and the templates that they stand for. */
 
 #ifndef TALLY_DATA_TEXT_CHAT_FORMAT_H
 #define TALLY_DATA_TEXT_CHAT_FORMAT_H
@@ -29,14 +29,41 @@ typedef struct tally_chat_format {
         own_jinja; /* owned; what `system` and the chat's jinja use */
 } tally_chat_format;
 
+/* ---- format.c ---- */
+
+bool tally_chat_format_exists(const char *name);
+
 /* Returns TALLY_OPTION, with the names of all formats, if there is no such one. */
 tally_status tally_chat_format_find(tally_chat_format *f, const char *name);
+void tally_chat_format_close(tally_chat_format *f);
 
-/* f->own_jinja <- a template that writes the format.  bos: it starts with BOS. */
-tally_status tally_chat_format_write_jinja(tally_chat_format *f, bool bos);
+/* Whether a chat starts with BOS. */
+bool tally_chat_format_has_bos(const tally_chat_format *f, const tally_tokens *t);
 
-/* template.c.  Returns TALLY_UNSUPPORTED or TALLY_MEMORY. */
-tally_status tally_chat_format_recognize(tally_chat_format *f, const char *jinja);
+/* f->own_jinja <- a template that writes the format for that tokenizer. */
+tally_status tally_chat_format_write_jinja(tally_chat_format *f, const tally_tokens *t);
+
+/* ---- render.c ---- */
+
+/* As tally_jinja_encode, in c->format. */
+tally_status tally_chat_format_encode(tally_chat *c, tally_encoder *e,
+                                      tally_conversation talk, bool is_prompt,
+                                      tally_strbuf *tokens);
+
+/* ---- known.c ---- */
+
+/* Whether the template is known exactly; f is then its format.  Close f in either case. */
+bool tally_chat_format_of_known(tally_chat_format *f, const char *jinja,
+                                const tally_tokens *t);
+
+/* Whether the format of a known template writes the same text for this conversation. */
+bool tally_chat_format_agrees(const tally_chat_format *f, const char *jinja,
+                              tally_conversation talk);
+
+/* ---- guess.c ---- */
+
+/* Whether a run without chat settings took the template for a format; f is then that one. */
+bool tally_chat_format_guess(tally_chat_format *f, const char *jinja);
 
 /* The first comment of a template that tally_chat_format_write_jinja wrote. */
 #define TALLY_JINJA_MARK "{# Tally chat format: "

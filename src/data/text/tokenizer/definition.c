@@ -2,8 +2,8 @@
  *
  *     text -> added tokens -> normalizer -> pre_tokenizer -> model -> post_processor
  *
- * The model must be BPE, over bytes or over characters with byte fallback.  The decoder
- * is not read: a token's text follows from how the tokenizer encodes. */
+ * The model must be BPE, over bytes or over characters with byte fallback, or WordPiece.  The
+ * decoder is not read: a token's text follows from how the tokenizer encodes. */
 
 #include "data/text/tokenizer/definition.h"
 
@@ -35,16 +35,50 @@ static tally_passage passage_of(const json_t *json)
                : tally_passage_of(NULL);
 }
 
+/* The first files of BERT do not name their model. */
+static bool is_word_piece(const json_t *model)
+{
+    return tally_json_has_type(model, "WordPiece") ||
+           (!json_object_get(model, "type") &&
+            json_object_get(model, "max_input_chars_per_word"));
+}
+
+static tally_status read_word_piece(const reader *r, const json_t *model)
+{
+    enum { MAX_CHARACTERS = 1000 }; /* splitting takes quadratic time */
+
+    const json_t *prefix = json_object_get(model, "continuing_subword_prefix");
+    const json_t *limit = json_object_get(model, "max_input_chars_per_word");
+    tally_word_piece *w = &r->k->word_piece;
+
+    if (!json_object_get(json_object_get(model, "vocab"),
+                         tally_json_text_at(model, "unk_token")))
+        return TALLY_FAIL(FORMAT,
+                          "%s: model.vocab lacks the unk_token that WordPiece needs",
+                          r->name);
+    w->max_characters = limit ? (size_t)json_integer_value(limit) : 100;
+    if (passage_of(prefix).n >= sizeof w->prefix || w->max_characters < 1 ||
+        w->max_characters > MAX_CHARACTERS)
+        return TALLY_FAIL(
+            UNSUPPORTED,
+            "%s: WordPiece may have a prefix of 15 bytes, and words of 1 to %d characters",
+            r->name, MAX_CHARACTERS);
+    snprintf(w->prefix, sizeof w->prefix, "%s", prefix ? passage_of(prefix).at : "##");
+    return TALLY_OK;
+}
+
 static tally_status check_model(const reader *r, const json_t *model)
 {
     static const char *const affixes[] = {"continuing_subword_prefix",
                                           "end_of_word_suffix"};
     const json_t *type = json_object_get(model, "type");
 
+    if (is_word_piece(model)) return read_word_piece(r, model);
     if (type && !tally_json_has_type(model, "BPE"))
-        return TALLY_FAIL(UNSUPPORTED,
-                          "%s: the model \"%.40s\" is not supported; expected BPE",
-                          r->name, passage_of(type).at);
+        return TALLY_FAIL(
+            UNSUPPORTED,
+            "%s: the model \"%.40s\" is not supported; expected BPE or WordPiece",
+            r->name, passage_of(type).at);
     if (json_object_size(json_object_get(model, "vocab")) == 0 ||
         !json_is_array(json_object_get(model, "merges")))
         return TALLY_FAIL(
@@ -205,6 +239,7 @@ static bool keeps_words_apart(const reader *r)
     const size_t width = sizeof TALLY_METASPACE - 1;
 
     if (r->k->steps.byte_level || r->k->ignore_merges ||
+        r->k->word_piece.max_characters ||
         tally_lexicon_find(&r->k->spellings, tally_passage_of(TALLY_METASPACE)) ==
             TALLY_ABSENT)
         return false;
@@ -233,6 +268,50 @@ static bool read_item(const reader *r, const json_t *processor, const json_t *it
     return json_array_size(ids) == 1 && id >= 0 && (size_t)id < r->count;
 }
 
+/* Recognizes: the first token, a text, end tokens, a text, and an end token. */
+static tally_pair_template read_pair(const reader *r, const json_t *processor)
+{
+    const json_t *items = json_object_get(processor, "pair");
+    const size_t count = json_array_size(items);
+    const json_t *second =
+        json_object_get(json_array_get(items, count - 2), "Sequence");
+    const json_int_t segment = json_integer_value(json_object_get(second, "type_id"));
+
+    if (count < 5 || count > 6 || !second || segment < 0 || segment > 1)
+        return (tally_pair_template){0};
+    for (size_t i = 0; i < count; i++) {
+        const json_t *item = json_array_get(items, i),
+                     *special = json_object_get(item, "SpecialToken");
+        uint32_t token;
+
+        if (i == 1 || i == count - 2) continue;
+        if (!read_item(r, processor, item, &token) ||
+            token != (i ? r->t->eos : r->t->bos) ||
+            json_integer_value(json_object_get(special, "type_id")) !=
+                (i + 1 == count ? segment : 0))
+            return (tally_pair_template){0};
+    }
+    return (tally_pair_template){count - 4, segment == 1};
+}
+
+static tally_status read_bert_processing(reader *r, const json_t *processor,
+                                         tally_pair_template pair)
+{
+    const json_int_t first =
+        json_integer_value(json_array_get(json_object_get(processor, "cls"), 1));
+    const json_int_t last =
+        json_integer_value(json_array_get(json_object_get(processor, "sep"), 1));
+
+    if (first < 0 || last < 0 || (size_t)first >= r->count || (size_t)last >= r->count)
+        return TALLY_FAIL(FORMAT, "%s: cls and sep of the post-processor are no tokens",
+                          r->name);
+    r->t->bos = (uint32_t)first;
+    r->t->eos = (uint32_t)last;
+    r->t->adds_bos = r->t->adds_eos = true;
+    r->k->pair = pair;
+    return TALLY_OK;
+}
+
 static tally_status read_template(reader *r, const json_t *processor)
 {
     const json_t *items = json_object_get(processor, "single");
@@ -255,6 +334,7 @@ static tally_status read_template(reader *r, const json_t *processor)
                 r->name);
         *adds = true;
     }
+    r->k->pair = read_pair(r, processor);
     return TALLY_OK;
 }
 
@@ -265,11 +345,16 @@ static tally_status read_post_processor(reader *r, const json_t *json)
     if (!json || json_is_null(json) || tally_json_has_type(json, "ByteLevel"))
         return TALLY_OK;
     if (tally_json_has_type(json, "TemplateProcessing")) return read_template(r, json);
+    if (tally_json_has_type(json, "BertProcessing"))
+        return read_bert_processing(r, json, (tally_pair_template){1, true});
+    if (tally_json_has_type(json, "RobertaProcessing"))
+        return read_bert_processing(r, json, (tally_pair_template){2, false});
     if (!tally_json_has_type(json, "Sequence"))
-        return TALLY_FAIL(UNSUPPORTED,
-                          "%s: the post-processor \"%.40s\" is not supported; expected "
-                          "ByteLevel or TemplateProcessing",
-                          r->name, tally_json_text_at(json, "type"));
+        return TALLY_FAIL(
+            UNSUPPORTED,
+            "%s: the post-processor \"%.40s\" is not supported; expected "
+            "ByteLevel, TemplateProcessing, BertProcessing or RobertaProcessing",
+            r->name, tally_json_text_at(json, "type"));
     for (size_t i = 0; i < json_array_size(list); i++)
         TALLY_TRY(read_post_processor(r, json_array_get(list, i)));
     return TALLY_OK;

@@ -1,7 +1,7 @@
 /* read_steps.c — reads the normalizers and pre-tokenizers of tokenizer.json.
  *
- *     normalizer       NFC, NFD, NFKC, NFKD, Prepend, Replace (of a string), Sequence
- *     pre_tokenizer    ByteLevel, Digits, Metaspace, Split, Sequence
+ *     normalizer       NFC, NFD, NFKC, NFKD, Prepend, Replace (of a string), BertNormalizer, Sequence
+ *     pre_tokenizer    ByteLevel, Digits, Metaspace, Split, BertPreTokenizer, Sequence
  *
  * Any other is refused by name. */
 
@@ -58,6 +58,26 @@ static tally_status add_form(tally_text_steps *s, const char *form)
                : TALLY_FAIL(UNSUPPORTED, "ICU has no %s: %s", form, u_errorName(error));
 }
 
+static tally_status read_bert_normalizer(tally_text_steps *s, const json_t *json)
+{
+    static const char *const keys[] = {[TALLY_BERT_CLEAN] = "clean_text",
+                                       [TALLY_BERT_IDEOGRAPHS] = "handle_chinese_chars",
+                                       [TALLY_BERT_STRIP_MARKS] = "strip_accents",
+                                       [TALLY_BERT_LOWERCASE] = "lowercase"};
+
+    for (tally_bert_rewrite i = TALLY_BERT_CLEAN; i <= TALLY_BERT_LOWERCASE; i++) {
+        const json_t *is_on = json_object_get(json, keys[i]);
+
+        if (i == TALLY_BERT_STRIP_MARKS && !json_is_boolean(is_on))
+            is_on = json_object_get(json, "lowercase");
+        if (json_is_false(is_on)) continue;
+        if (i == TALLY_BERT_STRIP_MARKS) TALLY_TRY(add_form(s, "NFD"));
+        TALLY_TRY(tally_steps_add(s, TALLY_STEP_BERT, "", ""));
+        s->at[s->count - 1].rewrite = i;
+    }
+    return TALLY_OK;
+}
+
 static tally_status read_normalizer(tally_text_steps *s, const json_t *json,
                                     const char *name)
 {
@@ -74,6 +94,7 @@ static tally_status read_normalizer(tally_text_steps *s, const json_t *json,
     if (strcmp(type, "NFC") == 0 || strcmp(type, "NFD") == 0 ||
         strcmp(type, "NFKC") == 0 || strcmp(type, "NFKD") == 0)
         return add_form(s, type);
+    if (strcmp(type, "BertNormalizer") == 0) return read_bert_normalizer(s, json);
     if (strcmp(type, "Prepend") == 0)
         return tally_steps_add(s, TALLY_STEP_PREPEND, "",
                                tally_json_text_at(json, "prepend"));
@@ -83,7 +104,7 @@ static tally_status read_normalizer(tally_text_steps *s, const json_t *json,
     return TALLY_FAIL(
         UNSUPPORTED,
         "%s: the normalizer \"%.40s\" is not supported; expected NFC, NFD, "
-        "NFKC, NFKD, Prepend, or Replace of a string",
+        "NFKC, NFKD, BertNormalizer, Prepend, or Replace of a string",
         name, type);
 }
 
@@ -166,11 +187,13 @@ static tally_status read_pre_tokenizer(tally_text_steps *s, const json_t *json,
     if (tally_json_has_type(json, "ByteLevel")) return read_byte_level(s, json);
     if (tally_json_has_type(json, "Split")) return read_split(s, json, name);
     if (tally_json_has_type(json, "Metaspace")) return read_metaspace(s, json, name);
+    if (tally_json_has_type(json, "BertPreTokenizer"))
+        return tally_steps_add(s, TALLY_STEP_BERT_WORDS, "", "");
     if (tally_json_has_type(json, "Digits"))
         return add_split(s, each ? "\\p{N}" : "\\p{N}+", false, TALLY_ISOLATED, name);
     return TALLY_FAIL(UNSUPPORTED,
                       "%s: the pre-tokenizer \"%.40s\" is not supported; expected "
-                      "ByteLevel, Digits, Metaspace or Split",
+                      "BertPreTokenizer, ByteLevel, Digits, Metaspace or Split",
                       name, tally_json_text_at(json, "type"));
 }
 

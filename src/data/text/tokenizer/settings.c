@@ -1,7 +1,7 @@
 /* settings.c — what the other files of a model's folder say about its tokenizer.
  *
  * The rules are those of transformers 5: tokenizer.json decides whether a text starts
- * with BOS, and chat_template.jinja takes precedence over tokenizer_config.json. */
+ * with BOS, and files of templates replace all those in tokenizer_config.json. */
 
 #include "data/text/tokenizer/settings.h"
 
@@ -9,6 +9,7 @@
 #include "base/file.h"
 #include "data/json.h"
 #include "data/text/alphabet.h"
+#include "data/text/tokenizer/files.h"
 #include "data/text/tokenizer/tokenizer.h"
 
 #include <stdlib.h>
@@ -30,7 +31,14 @@ static tally_status read_optional(const char *folder, const char *name, char **t
                                    : TALLY_OK;
 }
 
-/* Integers are read as reals, since model_max_length is often 1e30 written out. */
+bool tally_is_token_key(const char *key)
+{
+    const char *last = strrchr(key, '_');
+
+    return last && strcmp(last, "_token") == 0;
+}
+
+/* The last key "*_token" stands for all special tokens.  Integers are read as reals, since model_max_length is often 1e30 written out. */
 static tally_status take_keys(json_t *settings, const char *folder, const char *name,
                               const char *const *keys)
 {
@@ -48,13 +56,48 @@ static tally_status take_keys(json_t *settings, const char *folder, const char *
         return TALLY_FAIL(FORMAT, "%s/%s:%d: invalid JSON: %s", folder, name,
                           error.line, error.text);
     json_t *ids = json_object_get(file, "eos_token_id");
-    json_t *all = json_object_get(settings, "eos_token_id");
+    json_t *all = json_object_get(settings, "eos_token_id"), *value;
+    const char *key;
 
     if (json_is_number(ids)) json_array_append(all, ids);
     json_array_extend(all, ids);
-    for (; *keys; keys++)
+    for (; *keys && **keys != '*'; keys++)
         if (json_object_get(file, *keys))
             json_object_set(settings, *keys, json_object_get(file, *keys));
+    json_object_foreach(file, key, value)
+    {
+        if (*keys && tally_is_token_key(key)) json_object_set(settings, key, value);
+    }
+    return TALLY_OK;
+}
+
+static tally_status add_template(void *list, const char *name, const char *path)
+{
+    TALLY_SCOPED char *text = NULL;
+    size_t n;
+
+    TALLY_TRY(tally_file_read(path, file_most, &text, &n));
+    if (json_array_append_new(list,
+                              json_pack("{s:s, s:s}", "name", name, "template", text)))
+        return TALLY_FAIL(FORMAT, "%s is not UTF-8", path);
+    return TALLY_OK;
+}
+
+static tally_status take_template_files(json_t *settings, const char *folder)
+{
+    char path[TALLY_PATH_MOST];
+    json_auto_t *list = json_array();
+
+    TALLY_TRY(tally_path(path, "%s/chat_template.jinja", folder));
+    if (tally_file_exists(path)) TALLY_TRY(add_template(list, "default", path));
+    const size_t defaults = json_array_size(list);
+
+    TALLY_TRY(tally_template_files_visit(folder, add_template, list));
+    if (json_array_size(list) > defaults)
+        json_object_set(settings, "chat_template", list);
+    else if (defaults)
+        json_object_set(settings, "chat_template",
+                        json_object_get(json_array_get(list, 0), "template"));
     return TALLY_OK;
 }
 
@@ -63,19 +106,17 @@ tally_status tally_tokenizer_settings_read(json_t **settings, const char *folder
     static const char *const of_tokenizer[] = {"tokenizer_class",
                                                "legacy",
                                                "add_prefix_space",
-                                               "add_bos_token",
-                                               "bos_token",
-                                               "eos_token",
                                                "additional_special_tokens",
                                                "extra_special_tokens",
                                                "added_tokens_decoder",
                                                "chat_template",
-                                               NULL};
-    static const char *const of_map[] = {"bos_token", "eos_token", NULL};
+                                               "do_lower_case",
+                                               "strip_accents",
+                                               "tokenize_chinese_chars",
+                                               "*_token"};
+    static const char *const of_map[] = {"*_token"};
     static const char *const of_model[] = {"model_type", "vocab_size", "bos_token_id",
                                            NULL};
-    TALLY_SCOPED char *text = NULL;
-    size_t n;
 
     *settings = json_pack("{s:[]}", "eos_token_id");
     if (!*settings) return TALLY_FAIL(MEMORY, "no memory to read %s", folder);
@@ -84,10 +125,7 @@ tally_status tally_tokenizer_settings_read(json_t **settings, const char *folder
     TALLY_TRY(take_keys(*settings, folder, "config.json", of_model));
     TALLY_TRY(
         take_keys(*settings, folder, "generation_config.json", (const char *[]){NULL}));
-    TALLY_TRY(read_optional(folder, "chat_template.jinja", &text, &n));
-    if (text && json_object_set_new(*settings, "chat_template", json_string(text)))
-        return TALLY_FAIL(FORMAT, "%s/chat_template.jinja is not UTF-8", folder);
-    return TALLY_OK;
+    return take_template_files(*settings, folder);
 }
 
 const char *tally_tokenizer_settings_metaspace(const json_t *settings)
@@ -206,21 +244,9 @@ static tally_status find_ends(tally_tokens *t, const json_t *settings)
     return TALLY_OK;
 }
 
-/* A model has one template, or a list of named ones. */
-static const char *template_of(const json_t *settings)
-{
-    const json_t *list = json_object_get(settings, "chat_template");
-
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (strcmp(tally_json_text_at(json_array_get(list, i), "name"), "default") == 0)
-            return tally_json_text_at(json_array_get(list, i), "template");
-    return tally_json_text_at(settings, "chat_template");
-}
-
 tally_status tally_tokenizer_settings_apply(tally_tokens *t, json_t *settings)
 {
     const double size = json_number_value(json_object_get(settings, "vocab_size"));
-    const char *jinja = template_of(settings);
 
     if (!t->tokenizer) TALLY_TRY(add_tokenizer(t));
     if (size < 0 || size > TALLY_TOKENS_MOST)
@@ -228,9 +254,6 @@ tally_status tally_tokenizer_settings_apply(tally_tokens *t, json_t *settings)
                           size, TALLY_TOKENS_MOST);
     t->model_vocabulary = (size_t)size;
     t->tokenizer->settings = json_incref(settings);
-    t->chat_template = *jinja ? strdup(jinja) : NULL;
-    if (*jinja && !t->chat_template)
-        return TALLY_FAIL(MEMORY, "no memory for a chat template");
     TALLY_TRY(add_listed(t, settings));
     return find_ends(t, settings);
 }

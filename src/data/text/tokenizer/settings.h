@@ -13,11 +13,14 @@
  * them, also after a failure.  Returns TALLY_FILE, TALLY_FORMAT or TALLY_MEMORY. */
 tally_status tally_tokenizer_settings_read(json_t **settings, const char *folder);
 
+/* Whether a key may name a special token, as "pad_token" does. */
+bool tally_is_token_key(const char *key);
+
 /* The prepend_scheme of the Metaspace step that transformers uses in place of the steps
  * in the tokenizer.json of a LlamaTokenizer; otherwise NULL. */
 const char *tally_tokenizer_settings_metaspace(const json_t *settings);
 
-/* Adds the special tokens to a BPE tokenizer and fills in bos, eos, stop, the template
+/* Adds the special tokens to a BPE tokenizer and fills in bos, eos, stop
  * and the model's vocabulary size.  Keeps a reference to the settings, which may be NULL.
  * Returns TALLY_FORMAT, TALLY_UNSUPPORTED or TALLY_MEMORY. */
 tally_status tally_tokenizer_settings_apply(tally_tokens *t, json_t *settings);

@@ -198,6 +198,15 @@ static tally_status split_gpt2(const cursor *c)
     return TALLY_OK;
 }
 
+static tally_status split_bert(const cursor *c)
+{
+    tally_passage rest = c->piece;
+
+    for (tally_passage word; (word = tally_bert_next_word(&rest)).n > 0;)
+        TALLY_TRY(pass_on(c, word, c->is_first && word.at == c->piece.at));
+    return TALLY_OK;
+}
+
 static tally_status split_words(const cursor *c)
 {
     const size_t width = sizeof TALLY_METASPACE - 1;
@@ -230,6 +239,11 @@ static tally_status apply(const cursor *c)
         return pass_rewritten(c);
     case TALLY_STEP_SPLIT:
         return split(c);
+    case TALLY_STEP_BERT:
+        tally_bert_normalize(c->step->rewrite, c->piece, c->text);
+        return pass_rewritten(c);
+    case TALLY_STEP_BERT_WORDS:
+        return split_bert(c);
     case TALLY_STEP_GPT2:
         return split_gpt2(c);
     case TALLY_STEP_WORDS:

@@ -3,6 +3,7 @@
 #ifndef TALLY_DATA_TEXT_TOKENIZER_STEPS_H
 #define TALLY_DATA_TEXT_TOKENIZER_STEPS_H
 
+#include "data/text/tokenizer/bert.h"
 #include "data/text/tokenizer/pattern.h"
 
 #include <jansson.h>
@@ -18,6 +19,8 @@ typedef enum tally_step_kind {
     TALLY_STEP_PREFIX_FIRST, /* the same, only at the start of the text */
     TALLY_STEP_REPLACE,      /* `to` for each `from` */
     TALLY_STEP_SPLIT,        /* at the matches of the pattern `from` */
+    TALLY_STEP_BERT,         /* one of its rewrites */
+    TALLY_STEP_BERT_WORDS,   /* at white space and around punctuation */
     TALLY_STEP_GPT2,         /* as tally_piece_next */
     TALLY_STEP_WORDS         /* before each run of TALLY_METASPACE */
 } tally_step_kind;
@@ -38,6 +41,7 @@ typedef struct tally_text_step {
     tally_pattern *pattern; /* owned */
     tally_split_behavior behavior;
     bool invert;
+    tally_bert_rewrite rewrite;
 } tally_text_step;
 
 /* A zeroed struct leaves a text as one piece. */

@@ -24,6 +24,13 @@ typedef struct tally_added {
     bool starts[256], has_length[TALLY_ADDED_BYTES_MOST + 1];
 } tally_added;
 
+/* Of a pair of texts, between the tokens that surround one text. */
+typedef struct tally_pair_template {
+    size_t
+        separators; /* copies of the end token between them; 0: it has another form */
+    bool has_segments; /* the second text has the token type 1 */
+} tally_pair_template;
+
 /* All owned. */
 typedef struct tally_tokenizer {
     tally_text_steps steps;
@@ -31,6 +38,8 @@ typedef struct tally_tokenizer {
     tally_added added[2];    /* found before and after the normalizers */
     tally_strbuf flags;      /* a byte for each token */
     bool byte_fallback, fuse_unknown, ignore_merges;
+    tally_word_piece word_piece; /* in place of merges */
+    tally_pair_template pair;
     uint64_t hash;      /* of tokenizer.json */
     json_t *settings;   /* see settings.h; may be NULL */
     json_t *definition; /* tokenizer.json, if a run stores it and not its path */
@@ -40,6 +49,14 @@ typedef struct tally_tokenizer {
 static inline unsigned tally_tokenizer_flags(const tally_tokenizer *k, uint32_t token)
 {
     return k && token < k->flags.n ? ((const uint8_t *)k->flags.at)[token] : 0;
+}
+
+static inline bool tally_tokenizer_has_step(const tally_tokenizer *k,
+                                            tally_step_kind kind)
+{
+    for (size_t i = 0; k && i < k->steps.count; i++)
+        if (k->steps.at[i].kind == kind) return true;
+    return false;
 }
 
 /* Sets the flags of a token.  Returns TALLY_MEMORY. */

@@ -14,6 +14,14 @@
 #define WORDS "(?i:'s|'t|'re|'ve|'m|'ll|'d)|[^\\r\\n\\p{L}\\p{N}]?\\p{L}+|"
 #define MARKS "| ?[^\\s\\p{L}\\p{N}]+[\\r\\n]*|\\s*[\\r\\n]+|\\s+(?!\\S)|\\s+"
 
+/* Of words that are split where their case changes. */
+#define BEFORE "[^\\r\\n\\p{L}\\p{N}]?"
+#define UPPER  "[\\p{Lu}\\p{Lt}\\p{Lm}\\p{Lo}\\p{M}]"
+#define LOWER  "[\\p{Ll}\\p{Lm}\\p{Lo}\\p{M}]"
+#define CASED(after)                                                                   \
+    BEFORE UPPER "*" LOWER "+" after "|" BEFORE UPPER "+" LOWER "*" after "|"
+#define PATHS "| ?[^\\s\\p{L}\\p{N}]+[\\r\\n/]*|\\s*[\\r\\n]+|\\s+(?!\\S)|\\s+"
+
 /* A split by `pattern`, if there is one, and then GPT-2's. */
 static const struct {
     const char *name, *pattern;
@@ -23,10 +31,10 @@ static const struct {
     {"smollm",    "\\p{N}",                                                   true,  false},
     {"qwen2",     WORDS "\\p{N}" MARKS,                                       false, false},
     {"llama-bpe", WORDS "\\p{N}{1,3}" MARKS,                                  false, true },
-    {"tekken",
-     "[^\\r\\n\\p{L}\\p{N}]?[\\p{Lu}\\p{Lt}\\p{Lm}\\p{Lo}\\p{M}]*[\\p{Ll}\\p{Lm}\\p{Lo}\\p{M}]+|"
-     "[^\\r\\n\\p{L}\\p{N}]?[\\p{Lu}\\p{Lt}\\p{Lm}\\p{Lo}\\p{M}]+[\\p{Ll}\\p{Lm}\\p{Lo}\\p{M}]*|"
-     "\\p{N}| ?[^\\s\\p{L}\\p{N}]+[\\r\\n/]*|\\s*[\\r\\n]+|\\s+(?!\\S)|\\s+", false, true },
+    {"dbrx",      WORDS "\\p{N}{1,3}" MARKS,                                  false, false},
+    {"tekken",    CASED("") "\\p{N}" PATHS,                                   false, true },
+    {"gpt-4o",    CASED("(?i:'s|'t|'re|'ve|'m|'ll|'d)?") "\\p{N}{1,3}" PATHS, false,
+     false                                                                                },
 };
 
 static const char *name_byte_level(const tally_tokenizer *k)
@@ -43,8 +51,11 @@ static const char *name_byte_level(const tally_tokenizer *k)
             k->ignore_merges != known[i].ignore_merges)
             continue;
         if (known[i].gpt2 && step[count - 1].kind != TALLY_STEP_GPT2) continue;
-        if (!splits || (step->behavior == TALLY_ISOLATED &&
-                        strcmp(step->from, known[i].pattern) == 0))
+        /* These patterns match every character, so keeping only the matches isolates them. */
+        if (!splits ||
+            ((step->behavior == TALLY_ISOLATED ||
+              (step->behavior == TALLY_REMOVED && step->invert && !known[i].gpt2)) &&
+             strcmp(step->from, known[i].pattern) == 0))
             return known[i].name;
     }
     return NULL;
@@ -52,10 +63,19 @@ static const char *name_byte_level(const tally_tokenizer *k)
 
 static const char *name_sentencepiece(const tally_tokenizer *k)
 {
-    for (size_t i = 0; i < k->steps.count; i++)
-        if (k->steps.at[i].kind != TALLY_STEP_WORDS &&
-            strcmp(k->steps.at[i].to, TALLY_METASPACE) != 0)
+    bool has_spaces = true;
+
+    for (const tally_text_step *s = k->steps.at; s < k->steps.at + k->steps.count;
+         s++) {
+        const bool at_space = strcmp(s->from, " ") == 0;
+
+        /* Gemma's splits at spaces after it has replaced them all. */
+        if (s->kind == TALLY_STEP_SPLIT && at_space && !s->invert && !has_spaces)
+            continue;
+        if (s->kind != TALLY_STEP_WORDS && strcmp(s->to, TALLY_METASPACE) != 0)
             return NULL;
+        if (s->kind == TALLY_STEP_REPLACE && at_space) has_spaces = false;
+    }
     return k->byte_fallback && !k->ignore_merges ? "default" : NULL;
 }
 
@@ -138,7 +158,7 @@ tally_status tally_vocabulary_open(tally_vocabulary *v, const tally_tokens *t)
         return TALLY_FAIL(
             UNSUPPORTED,
             "GGUF cannot describe this tokenizer; expected bytes, bpe, or the kind "
-            "of GPT-2, SmolLM2, Qwen, Llama 2, Llama 3 or Mistral");
+            "of GPT-2, SmolLM2, Qwen, Llama, Mistral, Gemma, Phi or OLMo");
     v->model = byte_level ? "gpt2" : "llama";
     if (spell_tokens(v, t) &&
         (byte_level ? spell_merges(v, &t->bpe) : score_tokens(v, &t->bpe)))

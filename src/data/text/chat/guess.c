@@ -1,9 +1,11 @@
-/* template.c — recognizes which chat format a Jinja template writes.
+/* guess.c — the chat format that a run without chat settings took a template for.
  *
- * The template is not run.  It is reduced to an outline: its code without white space and
- * its string literals, less comments, error messages and the branches for tool calls.
- * Markers choose the format and its variant.  Then every literal must be one that this
- * format writes, so a template with further text is refused and not approximated. */
+ * Such a run was trained on the text of that format, and must get the same tokens when it is
+ * resumed or asked.  No other run uses this file.
+ *
+ * The template is reduced to an outline: its code without white space and its string literals,
+ * less comments, error messages and the branches for tool calls.  Markers choose the format and
+ * its variant.  Then every literal must be one that this format writes. */
 
 #include "data/text/chat/format.h"
 
@@ -246,13 +248,13 @@ static bool is_mistral(tally_chat_format *f, const char *code)
            has_only(code, pieces, NULL);
 }
 
-tally_status tally_chat_format_recognize(tally_chat_format *f, const char *jinja)
+bool tally_chat_format_guess(tally_chat_format *f, const char *jinja)
 {
     outline o = {0};
     char name[16];
 
     if (sscanf(jinja, TALLY_JINJA_MARK "%15s", name) == 1)
-        return tally_chat_format_find(f, name);
+        return tally_chat_format_find(f, name) == TALLY_OK;
     read_outline(&o, jinja);
     const char *code = tally_strbuf_text(&o.text).at;
     const bool known = strstr(code, "<|im_start|>")          ? is_chatml(f, code)
@@ -260,16 +262,8 @@ tally_status tally_chat_format_recognize(tally_chat_format *f, const char *jinja
                        : strstr(code, "<<SYS>>")             ? is_llama2(f, code)
                        : strstr(code, "<|user|>")            ? is_zephyr(f, code, jinja)
                                                              : is_mistral(f, code);
-    tally_status status = tally_strbuf_status(&o.text);
+    const bool failed = o.text.failed || f->own_system.failed;
 
     tally_strbuf_close(&o.text);
-    TALLY_TRY(status);
-    TALLY_TRY(tally_strbuf_status(&f->own_system));
-    if (known) return TALLY_OK;
-    return TALLY_FAIL(
-        UNSUPPORTED,
-        "the model's chat template is not one of ChatML, Llama, Mistral or Zephyr; name a "
-        "format with --data.template NAME, or generate --template NAME: chatml, "
-        "qwen3, llama2, llama3, llama3.1, mistral, mistral-nemo, zephyr, alpaca, roles or "
-        "plain");
+    return known && !failed;
 }

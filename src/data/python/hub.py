@@ -1,0 +1,37 @@
+"""hub.py — downloads files of a model into Hugging Face's cache, with the Hub's own client."""
+
+import contextlib
+import os
+import select
+import threading
+
+os.environ.setdefault("TQDM_POSITION", "-1")  # progress bars also under mpirun, where standard error is a pipe
+
+import huggingface_hub  # noqa: E402
+
+ADVICE = {
+    "GatedRepoError": "it is gated; accept its license on the Hub, and run hf auth login",
+    "RepositoryNotFoundError": "the Hub has no such model; if it is private, run hf auth login",
+    "RevisionNotFoundError": "the model has no such revision",
+}
+
+
+def exit_with_parent() -> None:
+    poll = select.poll()
+    poll.register(0, select.POLLRDHUP)
+    poll.poll()
+    os._exit(0)
+
+
+def handle(request: dict) -> dict:
+    try:
+        folder = huggingface_hub.snapshot_download(request["name"], revision=request["revision"],
+                                                   cache_dir=request["cache"], allow_patterns=request["files"])
+    except Exception as error:
+        with contextlib.suppress(KeyError):
+            return {"refused": ADVICE[type(error).__name__]}
+        raise RuntimeError(str(error.__cause__ or error).strip().split("\n")[0][:200]) from None
+    return {"commit": os.path.basename(folder)}
+
+
+threading.Thread(target=exit_with_parent, daemon=True).start()

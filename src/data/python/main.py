@@ -1,0 +1,34 @@
+"""main.py — the child process of python.c: loads one script, and answers requests with its function `handle`.
+
+Requests and replies are lines of JSON on the socket that is standard input.  The first request holds the script.
+"""
+
+import sys
+
+sys.path[:] = [folder for folder in sys.path if folder] + sys.argv[1:]  # a downloaded folder must not supply modules
+
+import json  # noqa: E402
+import signal  # noqa: E402
+
+
+def reply(message: object) -> None:
+    replies.write(json.dumps(message, ensure_ascii=False, allow_nan=False).encode() + b"\n")
+    replies.flush()
+
+
+signal.signal(signal.SIGINT, signal.SIG_DFL)
+signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+requests, replies = open(0, "rb", closefd=False), open(0, "wb", closefd=False)
+script: dict = {"__name__": "script"}
+try:
+    exec(json.loads(requests.readline())["script"], script)
+except ImportError as error:
+    reply({"error": str(error)})
+    sys.exit()
+reply({})
+for line in requests:
+    try:
+        reply(script["handle"](json.loads(line)))
+    except Exception as error:
+        text = " ".join(str(error).split()) or type(error).__name__
+        reply({"error": text.encode(errors="replace").decode()})
