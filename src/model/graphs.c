@@ -12,6 +12,7 @@
 
 #include "graph/plan.h"
 #include "kernels/gemm/bf16.h"
+#include "model/loss/pairs.h"
 #include "model/output_loss.h"
 #include "model/precision/quantization.h"
 #include "model/stage/cuts.h"
@@ -37,7 +38,13 @@ typedef struct builder {
 
 static tally_node *labels(const builder *b)
 {
-    return tally_classes_each(b->g, b->n->net.labels);
+    const tally_leaf of_examples = {
+        .shape = {1, {1}, 2}
+    };
+
+    if (!b->n->net.has_example_labels)
+        return tally_classes_each(b->g, b->n->net.labels);
+    return tally_apply(b->g, &tally_leaf_classes, &of_examples, 0, NULL);
 }
 
 /* The probability of each class, or the regression target. */
@@ -55,6 +62,9 @@ static tally_node *target(const builder *b)
 /* The loss by its definition, which has derivatives of any order. */
 static tally_node *defined_loss(const builder *b, bool scored)
 {
+    if (b->n->pairs)
+        return tally_graph_refuse(b->g, TALLY_UNSUPPORTED,
+                                  "the loss of preference pairs has only its gradient");
     tally_node *t = target(b), *each = tally_loss_rows(b->g, &b->n->loss, b->logits, t);
 
     if (scored)
@@ -72,7 +82,8 @@ static tally_node *loss(const builder *b, bool scored)
 
     if (b->soft_targets) return defined_loss(b, scored);
     if (n->is_packed || (n->net.labels > 1 && n->classes >= LARGE_VOCABULARY))
-        f = tally_output_loss(b->g, &n->loss, b->logits, labels(b));
+        f = tally_output_loss(b->g, &n->loss, n->pairs, b->logits, labels(b));
+    if (!f && n->pairs) f = net_pairs_apply(b->g, n->pairs, b->logits, labels(b));
     return f ? f : tally_loss_apply(b->g, &n->loss, b->logits, labels(b));
 }
 
@@ -152,6 +163,12 @@ static void add_input_gradient(const builder *b)
     tally_output(b->g, dx, RESULT, 0);
 }
 
+static void add_output(const builder *b)
+{
+    b->g->overwritten |= 1U << RESULT;
+    tally_output(b->g, b->w.y[b->n->output_end], RESULT, 0);
+}
+
 static void add_quantization(const builder *b)
 {
     tally_quantization_nodes(b->g, loss(b, false), b->n->net.layout, NET_WEIGHTS);
@@ -180,6 +197,7 @@ static const struct recipe {
     [NET_BATCH_LOSS] = {add_loss, TALLY_PROBES},
     [NET_UPDATING_LOSS] = {add_loss, TALLY_TRAINS},
     [NET_QUANTIZATION] = {add_quantization, TALLY_PROBES, .emulates = true},
+    [NET_OUTPUT] = {add_output, TALLY_EVALUATES},
   /* clang-format on */
 };
 
@@ -306,7 +324,12 @@ tally_status net_graphs_run(net_graphs *n, const net_call *call,
     tally_real unused = 0;
 
     TALLY_TRY(net_graphs_plan(n, call->quantity));
+    if (n->pairs && !n->net.after) TALLY_TRY(net_pairs_begin(n->pairs, batch));
     trim_idle_plan(n, call->quantity);
+    if (n->net.cached && n->net.has_example_labels) { /* the samples are examples */
+        pass.count[1] = pass.count[0];
+        pass.count[0] = 0;
+    }
     pass.input[NET_WEIGHTS] = call->w;
     pass.input[NET_DIRECTION] = call->direction;
     pass.input[NET_HEADS] = n->heads.at;
@@ -333,6 +356,7 @@ void net_graphs_close(net_graphs *n)
         net_graphs_release(n, i);
     tally_net_close(&n->net);
     net_partition_close(&n->partition);
+    net_pairs_close(n->pairs);
     tally_loss_close(&n->loss);
     tally_precision_close(&n->precision);
     free(n->heads.at);

@@ -22,6 +22,7 @@ typedef enum net_quantity {
     NET_BATCH_LOSS,    /* with batch statistics */
     NET_UPDATING_LOSS, /* the same, and updates the running statistics */
     NET_QUANTIZATION,  /* precision/quantization.h */
+    NET_OUTPUT,        /* of the layers before net_graphs.output_end */
     NET_QUANTITIES
 } net_quantity;
 
@@ -35,10 +36,13 @@ typedef struct net_graphs {
     bool is_packed;    /* a row is one token, and may have no label */
     bool soft_targets; /* training batches have class probabilities, as from mixup */
     bool recompute;    /* activation checkpointing, in first-order gradients */
+    struct net_pairs
+        *pairs; /* owned; NULL unless the loss is one of preference pairs */
     tally_blockwise blockwise;
     net_heads heads;
     net_partition partition; /* of a pipeline stage; otherwise it has no stages */
     size_t in_flight;
+    size_t output_end;
     tally_graph *graph[NET_QUANTITIES];     /* owned, as are the plans */
     tally_graph_plan *plan[NET_QUANTITIES]; /* NULL: not planned */
     bool evaluates;                         /* the last pass was one of NET_LOSS */

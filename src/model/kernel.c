@@ -6,7 +6,10 @@
  * They give a value and a first derivative; higher derivatives need `define`.  Layer
  * callbacks index the whole flat vectors of weights and gradients. */
 
+#include "base/declaration.h"
+#include "kernels/vector/ranges.h"
 #include "model/net.h"
+#include "model/score.h"
 
 #include <math.h>
 #include <string.h>
@@ -138,26 +141,61 @@ tally_node *tally_layer_apply(tally_graph *g, const tally_layer *l, tally_node *
 
 /* ---- losses ---- */
 
-/* Returns the loss that it added to the score.  A negative class is not counted. */
-static double score(const tally_call *c, tally_real *dz)
-{
-    const tally_loss *l = *(const tally_loss *const *)c->options;
-    const tally_values *z = c->x[0];
-    tally_score own = {0}, *total = c->pass->score ? c->pass->score : &own;
-    double before = total->loss_sum;
-    size_t rows = z->shape.size[0]; /* one for each label */
-    size_t classes = rows ? z->count / rows : 0;
-    const int32_t *label = c->x[1]->classes;
+/* Blocks of rows are scored apart, and their scores added in order. */
+typedef struct scoring {
+    const tally_call *call;
+    tally_real *dz;
+    size_t rows, classes, blocks;
+    tally_score *of_block;
+} scoring;
 
-    for (size_t first = 0, end; first < rows; first = end + 1) {
-        for (end = first; end < rows && (label[end] >= 0 || classes == 1);)
+/* A negative class is not counted. */
+static void score_block(const scoring *s, size_t block)
+{
+    const tally_call *c = s->call;
+    const tally_loss *l = *(const tally_loss *const *)c->options;
+    const size_t classes = s->classes, last = s->rows * (block + 1) / s->blocks;
+    const int32_t *label = c->x[1]->classes;
+    tally_score score = s->of_block[block];
+    tally_real *dz = s->dz;
+
+    for (size_t first = s->rows * block / s->blocks, end; first < last;
+         first = end + 1) {
+        for (end = first; end < last && (label[end] >= 0 || classes == 1);)
             end++;
         if (end > first)
-            l->ops->score(l, z->at + first * classes, label + first, end - first,
+            l->ops->score(l, c->x[0]->at + first * classes, label + first, end - first,
                           classes, c->pass->weight, dz ? dz + first * classes : NULL,
-                          total);
-        if (dz && end < rows) memset(dz + end * classes, 0, classes * sizeof *dz);
+                          &score);
+        if (dz && end < last) memset(dz + end * classes, 0, classes * sizeof *dz);
     }
+    s->of_block[block] = score;
+}
+
+static void score_blocks(const void *context, size_t first, size_t end)
+{
+    for (size_t block = first; block < end; block++)
+        score_block(context, block);
+}
+
+/* Returns the loss that it added to the score. */
+static double score(const tally_call *c, tally_real *dz)
+{
+    enum { COST = 8 }; /* of a logit, in values of an elementwise loop */
+
+    const tally_loss *l = *(const tally_loss *const *)c->options;
+    const size_t rows = c->x[0]->shape.size[0]; /* one for each label */
+    tally_score own = {0}, *total = c->pass->score ? c->pass->score : &own;
+    tally_score of_block[TALLY_SUM_BLOCKS_MOST] = {*total};
+    const double before = total->loss_sum;
+    scoring s = {c, dz, rows, rows ? c->x[0]->count / rows : 0, 1, of_block};
+
+    if (tally_family_has_built_in(&tally_loss_family, l->ops->about.name))
+        s.blocks = tally_sum_blocks(rows, COST * s.classes);
+    tally_share_range(s.blocks, COST * c->x[0]->count / s.blocks, score_blocks, &s);
+    *total = of_block[0];
+    for (size_t i = 1; i < s.blocks; i++)
+        tally_score_add(total, &of_block[i]);
     return total->loss_sum - before;
 }
 

@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { CACHE = NET_SLOTS }; /* an input slot */
+enum { CACHE = NET_SLOTS, LENGTH }; /* input slots */
 
 enum { PREFILL_MOST = 512 }; /* tokens in one pass; it bounds the activations */
 
@@ -26,6 +26,7 @@ struct tally_kv_cache {
     const tally_objective *f;
     size_t length;             /* positions that it can hold */
     size_t filled;             /* positions that it holds */
+    size_t stable_length;      /* see graph/incremental.h */
     tally_graph *graph[PLANS]; /* owned, as is all below */
     tally_graph_plan *plan[PLANS];
     tally_real *keys_and_values;
@@ -61,12 +62,14 @@ static tally_status plan(tally_kv_cache *c, const tally_net *net, size_t which,
     tally_incremental d = {.g = c->graph[which] = tally_graph_open(TALLY_EVALUATES),
                            .context = c->length,
                            .position_slot = NET_POSITIONS,
-                           .cache_slot = CACHE};
+                           .cache_slot = CACHE,
+                           .length_slot = LENGTH};
 
     if (!d.g) return TALLY_FAIL(MEMORY, "no memory for a graph");
     add_nodes(&d, net, which == DECODE);
     tally_incremental_close(&d);
     *cache_values = d.cache_values;
+    c->stable_length = d.stable_length;
     return tally_graph_plan_open(&c->plan[which], d.g, which == DECODE ? 1 : rows);
 }
 
@@ -103,9 +106,17 @@ tally_status tally_kv_cache_open(tally_kv_cache **cache, const tally_objective *
     return status;
 }
 
+size_t tally_kv_cache_valid(const tally_kv_cache *cache, size_t length)
+{
+    const size_t limit = cache->stable_length;
+
+    return limit && (length > limit) != (cache->filled > limit) ? 0 : cache->filled;
+}
+
 /* Appends at most PREFILL_MOST tokens to the cache; or one, if logits are wanted. */
 static tally_status append(tally_kv_cache *c, const tally_real *w,
-                           const uint32_t *tokens, size_t count, tally_real *logits)
+                           const uint32_t *tokens, size_t count, tally_real length,
+                           tally_real *logits)
 {
     tally_real x[PREFILL_MOST], positions[PREFILL_MOST], unused;
     tally_graph_pass pass = {.buffers = c->f->buffers, .weight = 1};
@@ -119,6 +130,7 @@ static tally_status append(tally_kv_cache *c, const tally_real *w,
     pass.input[NET_WEIGHTS] = w;
     pass.input[NET_POSITIONS] = positions;
     pass.input[CACHE] = c->keys_and_values;
+    pass.input[LENGTH] = &length;
     pass.output[0] = logits ? logits : &unused;
     TALLY_TRY(tally_graph_plan_run(c->plan[logits ? DECODE : PREFILL], &pass));
     c->filled += count;
@@ -129,18 +141,21 @@ tally_status tally_kv_cache_decode(tally_kv_cache *cache, const tally_real *w,
                                    size_t position, const uint32_t *tokens,
                                    size_t count, tally_real *logits)
 {
-    if (count == 0 || position > cache->filled || count > cache->length - position)
+    const size_t valid = tally_kv_cache_valid(cache, position + count);
+    const tally_real length = (tally_real)(position + count);
+
+    if (count == 0 || position > valid || count > cache->length - position)
         return TALLY_FAIL(
             MISMATCH,
             "cannot decode %zu tokens at position %zu: the KV cache holds "
             "%zu of at most %zu positions",
-            count, position, cache->filled, cache->length);
+            count, position, valid, cache->length);
     cache->filled = position;
     for (size_t i = 0, n; i + 1 < count; i += n) {
         n = count - 1 - i < PREFILL_MOST ? count - 1 - i : PREFILL_MOST;
-        TALLY_TRY(append(cache, w, tokens + i, n, NULL));
+        TALLY_TRY(append(cache, w, tokens + i, n, length, NULL));
     }
-    return append(cache, w, tokens + count - 1, 1, logits);
+    return append(cache, w, tokens + count - 1, 1, length, logits);
 }
 
 void tally_kv_cache_close(tally_kv_cache *cache)

@@ -130,6 +130,7 @@ static bool is_read_once(const tally_net *net, size_t i)
 /* A single-channel image is height × width × 1; other samples are vectors. */
 static tally_shape shape_of_samples(const tally_source *s)
 {
+    if (tally_source_is_padded(s)) return tally_rows_of(1, &(size_t){1});
     if (s->shape[0] == 1 && s->shape[1] * s->shape[2] == s->features)
         return tally_rows_of(3, (size_t[]){s->shape[1], s->shape[2], 1});
     return tally_rows_of(1, &s->features);
@@ -145,6 +146,8 @@ tally_status tally_net_build(tally_net *net, const char *model, const tally_sour
     net->labels = s->labels ? s->labels : 1;
     net->packed_length = packed ? packed->length : 0;
     net->longest = packed ? packed->longest : 0;
+    net->has_example_labels = tally_source_is_padded(s);
+    if (net->has_example_labels) net->packed_length = net->longest = s->features;
     if (s->shape[0] > 1 && s->shape[0] * s->shape[1] * s->shape[2] == s->features)
         net->channels_first = tally_rows_of(3, s->shape);
     TALLY_TRY(tally_family_open(&tally_model_family, model, &about, &options));
@@ -155,6 +158,11 @@ tally_status tally_net_build(tally_net *net, const char *model, const tally_sour
     size_t width = net->count ? net->layers[net->count - 1].out : s->features,
            wanted = s->classes * (s->labels ? s->labels : 1);
 
+    if (net->has_example_labels && shape_at(net, net->count)->set != 2)
+        return TALLY_FAIL(
+            MISMATCH,
+            "model %.300s does not classify texts; name a published one, such as --model distilbert/distilbert-base-uncased",
+            model);
     if (width != wanted)
         return TALLY_FAIL(MISMATCH, "model %.300s ends with %zu output%s, expected %zu",
                           model, width, tally_text_plural(width), wanted);
@@ -197,7 +205,10 @@ tally_status tally_net_init(const tally_net *net, uint64_t seed, tally_real *w,
             TALLY_TRY(layer->ops->init(layer, seed, w));
         tally_layer_fill_buffers(layer, buffers);
     }
-    if (loads) tally_pretrained_load(net->pretrained, net->layout, w);
+    if (loads) {
+        tally_pretrained_load(net->pretrained, net->layout, seed, w);
+        tally_pretrained_load(net->pretrained, net->kept, seed, buffers);
+    }
     return net->tuning ? tally_tuning_init(net, seed, w) : TALLY_OK;
 }
 
@@ -213,6 +224,7 @@ tally_graph_pass net_pass_of(const tally_batch *batch, tally_real *buffers,
                              .step = batch->samples.step};
 
     pass.count[0] = batch->samples.count;
+    pass.count[1] = batch->examples;
     pass.input[NET_SAMPLES] = batch->x;
     pass.input[NET_TARGETS] = batch->target;
     pass.input[NET_POSITIONS] = batch->position;
@@ -236,7 +248,7 @@ tally_cost tally_net_cost(const tally_net *net, size_t rows)
     for (size_t i = 0; i < net->count; i++) {
         const tally_layer *l = &net->layers[i];
 
-        if (!net_holds_layer(net, i)) continue;
+        if (!net_holds_layer(net, i) || i < net->cached) continue;
         /* Frozen weights have no gradient, which is one multiplication of three. */
         if (l->ops->flops)
             flops += l->ops->flops(l, rows) *
@@ -293,6 +305,12 @@ static tally_node *add_tensor(const tally_net *net, tally_graph *g, net_weights 
     tally_tuning_adapter_shapes(net, i, &a, &b);
     x[1] = add_weights(g, w, tuned->a, a);
     x[2] = add_weights(g, w, tuned->a + tally_shape_values(&a), b);
+    if (t->dimensions > 2) { /* a convolution has no kernel for the two factors */
+        tally_node *update =
+            tally_times(g, tally_matmul(g, x[2], x[1]), adapter->scale);
+
+        return tally_add(g, x[0], tally_reshape(g, update, shape_of(t)));
+    }
     return tally_apply(g, &tally_op_adapted,
                        &(tally_adapted_options){adapter->scale, 1 - adapter->dropout},
                        3, x);
@@ -324,7 +342,12 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
         w[l->tensors + l->buffers] = tally_input(
             g, t->span.count ? NET_WEIGHTS : NET_TIED, t->span.first, shape_of(t));
     }
+    const tally_mode mode = g->mode;
+
+    if (net_keeps_statistics(l)) g->mode = TALLY_EVALUATES;
     tally_node *y = l->ops->define(l, g, x, w);
+
+    g->mode = mode;
 
     if (!g->status && !tally_shape_equal(&y->shape, &l->to))
         tally_graph_refuse(g, TALLY_MISMATCH, "define returns shape %s, expected %s",
@@ -400,11 +423,12 @@ static bool precedes_batch_norm(const tally_net *net, size_t i)
            net->layers[i + 1].tensors > 0 && is_read_once(net, i);
 }
 
-/* A pipeline stage starts at an input.  The layers before it have been defined only so
+/* A pipeline stage, or a head on cached features, starts at an input.
+ * The layers before it have been defined only so
  * that its dropout masks have the numbers that they have in the whole network. */
-static void begin_stage(const tally_net *net, tally_graph *g, net_weights *w)
+static void begin_at(const tally_net *net, size_t layer, tally_graph *g, net_weights *w)
 {
-    w->y[net->before] = tally_input(g, NET_SAMPLES, 0, *shape_at(net, net->before));
+    w->y[layer] = tally_input(g, NET_SAMPLES, 0, *shape_at(net, layer));
     w->count = g->target_count = 0;
 }
 
@@ -432,7 +456,7 @@ tally_node *tally_net_nodes(const tally_net *net, tally_graph *g, bool exact,
             w->layer[k] = i;
         if (w->perturbs && known < w->count && !precedes_batch_norm(net, i))
             *y = perturb(net, g, i, *y, &w->perturbed[i]);
-        if (i + 1 == net->before) begin_stage(net, g, w);
+        if (i + 1 == net->before || i + 1 == net->cached) begin_at(net, i + 1, g, w);
     }
     tally_graph_name(g, NULL);
     tally_graph_fuse(g);

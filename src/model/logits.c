@@ -2,10 +2,13 @@
 
 #include "model/logits.h"
 
+#include "tally/layout.h"
+
+#include "base/allocation.h"
 #include "model/graphs.h"
 
 /* Large batches are split so that no activation has more values than this. */
-enum { ACTIVATION_MOST = 1 << 26 };
+enum { ACTIVATION_MOST = 1 << 24 };
 
 tally_status tally_logits_open(tally_logits *l, net_options o)
 {
@@ -54,6 +57,49 @@ static tally_status plan(tally_logits *l, const tally_net *net, size_t batch)
     return TALLY_OK;
 }
 
+/* Packs as many of the texts as fit; returns how many.  *used <- their tokens. */
+static size_t pack(const tally_logits *l, const tally_real *x, size_t count,
+                   tally_real *tokens, size_t *used)
+{
+    const size_t width = l->net.source->features;
+    size_t i = 0;
+
+    for (*used = 0; i < count; i++, x += width) {
+        const size_t length = tally_padded_length(x, width);
+
+        if (*used + length > l->capacity) break;
+        for (size_t k = 0; k < length; k++, ++*used) {
+            tokens[*used] = x[k];
+            tokens[l->capacity + *used] = (tally_real)k;
+        }
+    }
+    return i;
+}
+
+static tally_status compute_texts(tally_logits *l, const tally_net *net,
+                                  const tally_real *w, const tally_real *x,
+                                  size_t count, tally_real *z)
+{
+    const size_t width = l->net.source->features,
+                 capacity = tally_padded_capacity(width, count);
+
+    if (capacity > l->capacity) TALLY_TRY(plan(l, net, capacity));
+    TALLY_SCOPED tally_real *tokens = tally_allocate(2 * l->capacity, sizeof *tokens);
+    tally_graph_pass pass = {.buffers = l->net.buffers, .weight = 1};
+
+    if (!tokens) return TALLY_FAIL(MEMORY, "no memory for %zu tokens", l->capacity);
+    pass.input[NET_SAMPLES] = tokens;
+    pass.input[NET_POSITIONS] = tokens + l->capacity;
+    pass.input[NET_WEIGHTS] = w;
+    for (size_t first = 0; first < count; first += pass.count[1]) {
+        pass.count[1] =
+            pack(l, x + first * width, count - first, tokens, &pass.count[0]);
+        pass.output[0] = z + first * net->layers[net->count - 1].out;
+        TALLY_TRY(tally_graph_plan_run(l->plan, &pass));
+    }
+    return TALLY_OK;
+}
+
 tally_status tally_logits_compute(tally_logits *l, const tally_real *w,
                                   const tally_real *x, size_t count, tally_real *z)
 {
@@ -61,6 +107,8 @@ tally_status tally_logits_compute(tally_logits *l, const tally_real *w,
     const tally_layer *layers = tally_net_layers(&l->net, &layer_count);
 
     if (layer_count == 0) return TALLY_FAIL(UNSUPPORTED, "the model has no layers");
+    if (layers->net->has_example_labels)
+        return compute_texts(l, layers->net, w, x, count, z);
     const size_t most = largest_batch(layers->net), batch = count < most ? count : most;
 
     if (batch > l->capacity) TALLY_TRY(plan(l, layers->net, batch));

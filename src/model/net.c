@@ -11,6 +11,7 @@
 #include "base/system/memory.h"
 #include "model/graphs.h"
 #include "model/hessian.h"
+#include "model/loss/pairs.h"
 #include "model/loss_scaling.h"
 #include "model/tuning/tuning.h"
 
@@ -227,6 +228,39 @@ tally_status tally_net_batch_loss(tally_objective *f, const tally_real *w,
     return run(f, s, &(net_call){quantity, w, .result = &loss, .score = score});
 }
 
+tally_status tally_net_outputs(tally_objective *f, const tally_real *w, tally_samples s,
+                               size_t layers, tally_real *y)
+{
+    network *n = f->inner;
+    net_call call = {NET_OUTPUT, w, .result = y};
+    tally_batch batch = {.is_last = s.count == 0};
+
+    if (n->graphs.output_end != layers) net_graphs_release(&n->graphs, NET_OUTPUT);
+    n->graphs.output_end = layers;
+    s.peers = NULL;
+    TALLY_TRY(tally_loader_begin(&n->loader, s, 1));
+    for (size_t i = 0; !batch.is_last; i++) {
+        TALLY_TRY(tally_loader_load(&n->loader, s, i, false, &batch));
+        TALLY_TRY(net_graphs_run(&n->graphs, &call, &batch, f->buffers));
+        call.result += (batch.position ? batch.examples : batch.samples.count) *
+                       n->graphs.net.layers[layers - 1].out;
+    }
+    return TALLY_OK;
+}
+
+tally_status tally_net_use_features(tally_objective *f, size_t layers,
+                                    const tally_source *features, size_t batch)
+{
+    network *n = f->inner;
+
+    for (net_quantity i = 0; i < NET_QUANTITIES; i++)
+        net_graphs_release(&n->graphs, i);
+    n->graphs.net.cached = layers;
+    n->graphs.batch_size = batch;
+    tally_loader_close(&n->loader);
+    return tally_loader_open(&n->loader, features, batch);
+}
+
 bool tally_net_quantizes(const tally_objective *f)
 {
     const net_graphs *n = tally_is_net(f) ? tally_net_graphs(f) : NULL;
@@ -268,10 +302,10 @@ tally_status tally_net_plan_blockwise(tally_objective *f, const tally_blockwise 
 {
     net_graphs *graphs = &((network *)f->inner)->graphs;
 
-    if (graphs->is_packed || graphs->net.tuning)
+    if (graphs->net.packed_length || graphs->net.tuning)
         return TALLY_FAIL(UNSUPPORTED,
                           "gradients by blocks of layers do not work with frozen "
-                          "tensors or JSON Lines; use --estimator exact");
+                          "tensors, JSON Lines or labeled text; use --estimator exact");
     graphs->blockwise = *how;
     TALLY_TRY(net_graphs_plan(graphs, blockwise_quantity(graphs)));
     tally_net_release_gradient(f);
@@ -307,6 +341,8 @@ static tally_status open_network(tally_objective *f, const net_options *o)
     graphs->classes = f->source->classes;
     graphs->recompute = o->recompute;
     TALLY_TRY(tally_loss_open(&graphs->loss, o->loss));
+    TALLY_TRY(
+        net_pairs_open(&graphs->pairs, &graphs->loss, f->source, graphs->batch_size));
     TALLY_TRY(tally_precision_open(&graphs->precision, o->precision));
     TALLY_TRY(tally_net_build(&graphs->net, o->model, f->source));
     TALLY_TRY(tally_tuning_open(&graphs->net, o));

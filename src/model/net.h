@@ -36,6 +36,10 @@ struct tally_net {
      * is in the input NET_POSITIONS and less than this.  0: rows are whole samples. */
     size_t packed_length;
     size_t longest; /* tokens of the longest packed example */
+    /* A packed example has one label.  From the layer first_token on, rows are examples: set 2. */
+    bool has_example_labels;
+    /* The samples are the outputs of the layers before this one; 0: they are the data. */
+    size_t cached;
     /* Owned: the folder that has the initial weights; NULL: the model has none. */
     struct tally_pretrained *pretrained;
     struct tally_decoder *decoder; /* owned: of a transformer language model, or NULL */
@@ -164,6 +168,15 @@ tally_status tally_net_input_gradient(tally_objective *f, const tally_real *w,
  * updates: the running statistics move.  Collective if s has peers. */
 tally_status tally_net_batch_loss(tally_objective *f, const tally_real *w,
                                   tally_samples s, bool updates, tally_score *score);
+
+/* y <- the output of the first `layers` layers for each sample, in evaluation mode.  Local. */
+tally_status tally_net_outputs(tally_objective *f, const tally_real *w, tally_samples s,
+                               size_t layers, tally_real *y);
+
+/* From now on f reads those outputs from `features`, which is borrowed, and computes only the
+ * other layers, in micro-batches of `batch` samples. */
+tally_status tally_net_use_features(tally_objective *f, size_t layers,
+                                    const tally_source *features, size_t batch);
 
 /* Whether f is a whole network without frozen tensors, whose rounding can be measured. */
 bool tally_net_quantizes(const tally_objective *f);

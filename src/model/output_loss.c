@@ -5,7 +5,10 @@
  *
  * The gradient is computed while the chunk's logits exist, so no multiplication is repeated:
  * there are three for a trained W and two for a frozen one.  Tokens without a label cost
- * nothing.
+ * nothing.  Soft-capped logits are z = cap tanh(h W^T / cap).
+ *
+ * The gradient of a preference pair has a factor that is known only after all its tokens.  It
+ * scales dh afterwards.  dW needs it before, so several chunks then take a forward pass more.
  *
  * Workspace: the logits of one chunk. */
 
@@ -13,9 +16,13 @@
 
 #include "graph/factor.h"
 #include "graph/op/frozen.h"
+#include "kernels/vector/activation.h"
+#include "kernels/vector/arrays.h"
 #include "kernels/vector/ranges.h"
+#include "model/loss/pairs.h"
 #include "model/score.h"
 
+#include <math.h>
 #include <string.h>
 
 enum { H, LABELS, W }; /* operands; a frozen W is in the options instead */
@@ -25,7 +32,9 @@ enum { ROWS_LEAST = 256, ROWS_MOST = 1024, CHUNK_VALUES = 1 << 24 };
 
 typedef struct output_options {
     const tally_loss *loss;
-    tally_frozen w; /* a trained one has only its shape */
+    tally_frozen w;         /* a trained one has only its shape */
+    double cap;             /* of the logits; 0: none */
+    const net_pairs *pairs; /* NULL: the loss is the sum over the tokens */
 } output_options;
 
 typedef struct chunk {
@@ -38,6 +47,7 @@ typedef struct chunk {
     int32_t *label;
     tally_score *score;
     tally_real *h, *z; /* dh replaces h, and dz replaces z */
+    tally_real *tanh;  /* of soft-capped logits; otherwise NULL */
     /* In a bf16 graph: rounded copies, and space to pack a trained W for each turn. */
     void *half_h, *half_z, *packed[2];
     const void *w[2]; /* a trained W as the factor of TALLY_NT and of TALLY_NN */
@@ -77,6 +87,7 @@ static chunk chunk_of(const tally_call *c)
     k.score = take(&k, rows * sizeof *k.score);
     k.h = take(&k, rows * k.width * sizeof *k.h);
     k.z = take(&k, rows * k.classes * sizeof *k.z);
+    if (o->cap > 0) k.tanh = take(&k, rows * k.classes * sizeof *k.tanh);
     if (c->compute != TALLY_COMPUTE_BF16) return k;
     k.half_h = take(&k, rows * k.width * sizeof *k.h);
     k.half_z = take(&k, rows * k.classes * sizeof *k.z);
@@ -127,28 +138,51 @@ static void multiply_by_w(const chunk *k, tally_matmul_form form, const tally_re
     tally_factor_multiply(k->call, turn, p, half ? half : a, k->w[turn], false, y);
 }
 
+static const tally_activation tanh_function = {TALLY_ACTIVATION_TANH};
+
+/* t <- tanh(z / cap), and z <- cap t. */
+static void soft_cap(tally_real *z, size_t n, double cap, tally_real *t)
+{
+    for (size_t i = 0; i < n; i++)
+        t[i] = z[i] * (tally_real)(1 / cap);
+    tally_activation_forward(&tanh_function, t, n, t);
+    for (size_t i = 0; i < n; i++)
+        z[i] = t[i] * (tally_real)cap;
+}
+
 static void score_rows(const void *context, size_t first, size_t end)
 {
     const chunk *k = context;
-    const tally_loss *l = ((const output_options *)k->call->options)->loss;
+    const output_options *o = k->call->options;
+    const tally_loss *l = o->loss;
 
     for (size_t i = first; i < end; i++) {
         tally_real *z = k->z + i * k->classes;
+        tally_real *t = k->tanh ? k->tanh + i * k->classes : NULL;
 
+        if (t) soft_cap(z, k->classes, o->cap, t);
         k->score[i] = (tally_score){0};
         l->ops->score(l, z, &k->label[i], 1, k->classes, k->call->pass->weight,
                       k->differentiates ? z : NULL, &k->score[i]);
+        if (t && k->differentiates)
+            tally_activation_backward(&tanh_function, t, z, k->classes, z);
     }
 }
 
 /* Adds the scores in the order of the tokens, whatever the number of threads. */
 static void forward(chunk *k, tally_score *total)
 {
+    const net_pairs *pairs = ((const output_options *)k->call->options)->pairs;
+
     if (k->w[TALLY_NT]) tally_factor(k->call, k->h, k->count * k->width, k->half_h);
     multiply_by_w(k, TALLY_MATMUL_NT, k->h, k->half_h, k->z);
     tally_share_range(k->count, k->classes, score_rows, k);
-    for (size_t i = 0; i < k->count; i++)
-        tally_score_add(total, &k->score[i]);
+    for (size_t i = 0; i < k->count; i++) {
+        if (pairs)
+            pairs->token_loss[k->row[i]] = k->score[i].loss_sum;
+        else
+            tally_score_add(total, &k->score[i]);
+    }
 }
 
 static void backward(const chunk *k, bool add, tally_real *dh, tally_real *dw)
@@ -175,16 +209,23 @@ static size_t count_labeled(const tally_values *labels)
     return count;
 }
 
-/* Returns the sum of the losses.  dh and dw may be NULL.  Chunks are of equal size. */
+/* Chunks are of equal size. */
+static void gather_chunk(chunk *k, size_t i, size_t chunks, size_t labeled,
+                         size_t *next)
+{
+    gather(k, labeled * (i + 1) / chunks - labeled * i / chunks, next);
+}
+
+/* Returns the sum of the losses.  dh and dw may be NULL. */
 static double run_chunks(const tally_call *c, tally_real *dh, tally_real *dw)
 {
+    const net_pairs *pairs = ((const output_options *)c->options)->pairs;
     chunk k = chunk_of(c);
     const size_t labeled = count_labeled(c->x[LABELS]), most = rows_most(&k);
     const size_t chunks = (labeled + most - 1) / most;
     tally_score score = {0};
 
-    k.differentiates = dh || dw;
-    if (dh) memset(dh, 0, c->x[H]->count * sizeof *dh);
+    if (dh) tally_vector_zero(c->x[H]->count, dh);
     if (dw && chunks == 0) memset(dw, 0, k.classes * k.width * sizeof *dw);
     if (!((const output_options *)c->options)->w.at) {
         k.w[TALLY_NT] = tally_factor_weights(c, W, TALLY_NT, k.packed[TALLY_NT]);
@@ -192,11 +233,22 @@ static double run_chunks(const tally_call *c, tally_real *dh, tally_real *dw)
                             ? tally_factor_weights(c, W, TALLY_NN, k.packed[TALLY_NN])
                             : k.w[TALLY_NT];
     }
-    for (size_t i = 0, next = 0; i < chunks; i++) {
-        gather(&k, labeled * (i + 1) / chunks - labeled * i / chunks, &next);
+    for (size_t i = 0, next = 0; pairs && dw && chunks > 1 && i < chunks; i++) {
+        gather_chunk(&k, i, chunks, labeled, &next);
         forward(&k, &score);
+    }
+    k.differentiates = dh || dw;
+    for (size_t i = 0, next = 0; i < chunks; i++) {
+        gather_chunk(&k, i, chunks, labeled, &next);
+        forward(&k, &score);
+        if (pairs && dw && i == 0) net_pairs_score(pairs, &score);
+        for (size_t t = 0; pairs && dw && t < k.count; t++)
+            net_pairs_scale(pairs, k.row[t], k.z + t * k.classes, k.classes);
         if (k.differentiates) backward(&k, i > 0, dh, dw);
     }
+    if (pairs && !dw) net_pairs_score(pairs, &score);
+    for (size_t row = 0; pairs && !dw && dh && row < c->x[LABELS]->count; row++)
+        net_pairs_scale(pairs, row, dh + row * k.width, k.width);
     if (c->pass->score) tally_score_add(c->pass->score, &score);
     return score.loss_sum;
 }
@@ -258,14 +310,37 @@ static tally_node *unrounded(tally_node *x)
     return x->op == &tally_op_half ? x->x[0] : x;
 }
 
-tally_node *tally_output_loss(tally_graph *g, const tally_loss *l, tally_node *logits,
+static const tally_node *unreshaped(const tally_node *x)
+{
+    while (x->op == &tally_op_reshape)
+        x = x->x[0];
+    return x;
+}
+
+/* If *z is cap tanh(x / cap), returns the cap and sets *z to x; otherwise returns 0. */
+static double remove_cap(const tally_node **z)
+{
+    const tally_node *outer = *z;
+
+    if (outer->op != &tally_op_times || outer->x[0]->op != &tally_op_tanh) return 0;
+    const tally_node *inner = outer->x[0]->x[0];
+    const double cap = *(const double *)outer->options;
+
+    if (inner->op != &tally_op_times || !(cap > 0) ||
+        fabs(cap * *(const double *)inner->options - 1) > 1e-15)
+        return 0;
+    *z = unreshaped(inner->x[0]);
+    return cap;
+}
+
+tally_node *tally_output_loss(tally_graph *g, const tally_loss *l,
+                              const net_pairs *pairs, tally_node *logits,
                               tally_node *labels)
 {
-    const tally_node *z = logits;
-
     if (g->status || g->round) return NULL;
-    while (z->op == &tally_op_reshape)
-        z = z->x[0];
+    const tally_node *z = unreshaped(logits);
+    const double cap = remove_cap(&z);
+
     if (z->shape.size[z->shape.count - 1] !=
         logits->shape.size[logits->shape.count - 1])
         return NULL;
@@ -273,12 +348,13 @@ tally_node *tally_output_loss(tally_graph *g, const tally_loss *l, tally_node *l
         const tally_frozen_matmul_options *o = z->options;
 
         if (o->form != TALLY_MATMUL_NT || o->adds) return NULL;
-        return tally_apply(g, &output_loss, &(output_options){l, o->w}, 2,
+        return tally_apply(g, &output_loss, &(output_options){l, o->w, cap, pairs}, 2,
                            (tally_node *[]){z->x[0], labels});
     }
     if (z->op != &tally_op_matmul || z->x[1]->shape.count != 2 ||
         *(const tally_matmul_form *)z->options != TALLY_MATMUL_NT)
         return NULL;
-    return tally_apply(g, &output_loss, &(output_options){l, {.shape = z->x[1]->shape}},
-                       3, (tally_node *[]){unrounded(z->x[0]), labels, z->x[1]});
+    return tally_apply(g, &output_loss,
+                       &(output_options){l, {.shape = z->x[1]->shape}, cap, pairs}, 3,
+                       (tally_node *[]){unrounded(z->x[0]), labels, z->x[1]});
 }

@@ -53,8 +53,8 @@ static tally_score run(bool frozen)
     tally_loss loss;
 
     expect_ok(tally_loss_open(&loss, "cross_entropy"));
-    tally_node *f =
-        tally_output_loss(g, &loss, tally_matmul_nt(g, at[0], at[1]), tally_classes(g));
+    tally_node *f = tally_output_loss(g, &loss, NULL, tally_matmul_nt(g, at[0], at[1]),
+                                      tally_classes(g));
 
     cr_assert(f != NULL);
     tally_gradient(g, f, NULL, frozen ? 1 : 2, at, d);

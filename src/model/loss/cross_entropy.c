@@ -17,17 +17,13 @@
  * Penalizing Confident Output Distributions, 2017, arXiv:1701.06548, section 3.
  * Class weights (class_weights.c) multiply t, also only while training. */
 
+#include "model/loss/cross_entropy.h"
+
 #include "kernels/vector/exp_negative.h"
-#include "model/loss/class_weights.h"
 #include "model/loss/loss.h"
 
 #include <assert.h>
 #include <math.h>
-
-typedef struct cross_entropy {
-    const tally_class_weights *weights; /* first, for tally_loss_weigh; may be NULL */
-    double smoothing, confidence;
-} cross_entropy;
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, cross_entropy, smoothing, "0", "[0, 1)",

@@ -21,7 +21,7 @@ size_t tally_net_next_cut(const tally_net *net, size_t i)
 
     for (size_t k = cut; k < net->count; k++)
         if (earliest_input(&net->layers[k]) < cut) cut = k + 1;
-    return cut;
+    return cut < net->count && net->layers[cut].from.set > 1 ? net->count : cut;
 }
 
 bool tally_net_is_of_other_stage(const tally_net *net, const char *tensor)

@@ -6,7 +6,8 @@
 #include "model/net.h"
 
 /* The first layer after layer i whose input is the only activation that later layers
- * read, as between residual blocks; net->count if there is none.  The blocks of a network:
+ * read, as between residual blocks; net->count if there is none.  Packed tokens are not cut
+ * after they have become examples.  The blocks of a network:
  *
  *     for (size_t i = 0, end; i < net->count; i = end) end = tally_net_next_cut(net, i); */
 size_t tally_net_next_cut(const tally_net *net, size_t i);

@@ -5,8 +5,6 @@
 
 #include "model/pretrained/pretrained.h"
 
-#include <string.h>
-
 /* W becomes W + scale B A in each target.  The strings belong to the adapter's options. */
 typedef struct tally_low_rank {
     size_t rank; /* 0: no adapter */
@@ -14,13 +12,14 @@ typedef struct tally_low_rank {
     bool stabilized;     /* scale is alpha / sqrt(rank), not alpha / rank */
     const char *targets; /* patterns (patterns.h); "all": every matrix of the blocks */
     const char *init;    /* a PEFT folder with the initial A and B; NULL: none */
+    const char *saved;   /* patterns of modules that are trained in full; NULL: none */
+    bool unties;         /* a tied output layer becomes a copy of the embedding */
 } tally_low_rank;
 
-/* Whether a tensor can be a target: the matrix of a linear layer in a transformer block. */
+/* Whether a tensor can be a target: the weights of a linear layer or a convolution in a block. */
 static inline bool tally_can_adapt(const tally_pretrained_tensor *t)
 {
-    return t->dimensions == 2 &&
-           (strstr(t->published, ".layers.") || strstr(t->published, ".h."));
+    return t->dimensions >= 2 && t->place == TALLY_IN_BLOCK;
 }
 
 typedef struct tally_adapter_ops {

@@ -19,8 +19,8 @@
 typedef struct lora {
     uint64_t rank;
     double alpha, dropout;
-    bool rslora;
-    char *targets, *init;
+    bool rslora, untie;
+    char *targets, *init, *modules_to_save;
 } lora;
 
 enum { DEFAULT_RANK = 8 };
@@ -41,6 +41,13 @@ static const tally_option options[] = {
                  "scale by alpha / sqrt(rank), as rank-stabilized LoRA does"),
     TALLY_OPTION(TEXT, lora, init, NULL, NULL,
                  "a PEFT adapter folder with the initial weights"),
+    TALLY_OPTION(TEXT, lora, modules_to_save, NULL, NULL,
+                 "modules to train in full beside the adapter, such as "
+                 "embed_tokens+lm_head; default: those of init"),
+    TALLY_OPTION(
+        FLAG, lora, untie, "false", NULL,
+        "train a tied embedding and output layer as two matrices, as PEFT does "
+        "by default"),
     TALLY_END,
 };
 
@@ -50,6 +57,9 @@ static tally_status take_peft_options(lora *o, const tally_pretrained *base)
     tally_status status = tally_peft_open(&peft, o->init, base);
 
     if (!status && !o->targets) status = tally_peft_targets(&peft, &o->targets);
+    if (!status && !o->modules_to_save)
+        status = tally_peft_saved(&peft, &o->modules_to_save);
+    o->untie = o->untie || peft.unties;
     if (!o->rank) o->rank = peft.config.rank;
     if (isnan(o->alpha)) o->alpha = peft.config.alpha;
     o->rslora = o->rslora || peft.config.stabilized;
@@ -64,6 +74,10 @@ static tally_status configure(void *chosen, const tally_pretrained *base,
 
     if (o->init && (!o->rank || isnan(o->alpha) || !o->targets))
         TALLY_TRY(take_peft_options(o, base));
+    if (o->untie && !o->modules_to_save)
+        return TALLY_FAIL(
+            OPTION,
+            "adapter lora: untie needs modules_to_save, such as embed_tokens+lm_head");
     if (!o->rank) o->rank = DEFAULT_RANK;
     if (isnan(o->alpha)) o->alpha = 2 * (double)o->rank;
     if (!o->targets) o->targets = strdup("all");
@@ -76,7 +90,9 @@ static tally_status configure(void *chosen, const tally_pretrained *base,
                            .dropout = o->dropout,
                            .stabilized = o->rslora,
                            .targets = o->targets,
-                           .init = o->init};
+                           .init = o->init,
+                           .saved = o->modules_to_save,
+                           .unties = o->untie};
     return TALLY_OK;
 }
 

@@ -1,13 +1,17 @@
 /* selection.c — decides which tensors of a network are frozen, and which get an adapter.
  *
  *     --freeze alone    freezes the tensors that it names
- *     --adapter         freezes all, and adapts its targets except those that --freeze names */
+ *     --adapter         freezes all, and adapts its targets except those that --freeze names;
+ *                       its modules_to_save are trained instead, as is a classifier's head
+ *     backbone=frozen   freezes all but the head of a classifier */
 
 #include "base/allocation.h"
+#include "base/option.h"
 #include "base/text.h"
 #include "model/tuning/patterns.h"
 #include "model/tuning/tuning.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -59,7 +63,9 @@ static tally_status match(const tally_net *net, const char *patterns, bool is_ta
     while (patterns && tally_pattern_next(&patterns, &pattern)) {
         const bool all = is_target && (tally_substring_is(pattern, "all") ||
                                        tally_substring_is(pattern, "all-linear"));
-        bool found = false;
+        bool found = !is_target && tally_substring_is(pattern, TALLY_FROZEN_STATISTICS);
+
+        net->tuning->keeps_statistics |= found;
 
         for (size_t i = 0; i < net->layout->count; i++) {
             const tally_pretrained_tensor *t = published(net, i);
@@ -74,10 +80,54 @@ static tally_status match(const tally_net *net, const char *patterns, bool is_ta
     return TALLY_OK;
 }
 
+/* Modules are trained whole.  The usual names of the embedding and the output layer hold for
+ * every architecture, and each stands for both where they are tied. */
+static bool is_saved_by(tally_substring pattern, const tally_pretrained *p,
+                        const tally_pretrained_tensor *t)
+{
+    const bool is_embedding = t == p->tensors;
+    char module[sizeof t->published];
+
+    snprintf(module, sizeof module, "%.*s",
+             (int)(strrchr(t->published, '.') - t->published), t->published);
+    if (is_embedding && tally_pattern_matches(pattern, "embed_tokens")) return true;
+    if (t->place == TALLY_IN_HEAD || (is_embedding && p->config.decoder.tied))
+        if (tally_pattern_matches(pattern, "lm_head")) return true;
+    return tally_pattern_matches(pattern, module);
+}
+
+static tally_status match_saved(const tally_net *net, const char *patterns,
+                                const bool *frozen, bool *saved)
+{
+    tally_substring pattern;
+
+    while (patterns && tally_pattern_next(&patterns, &pattern)) {
+        bool found = false;
+
+        for (size_t i = 0; i < net->layout->count; i++) {
+            const tally_pretrained_tensor *t = published(net, i);
+
+            if (!t || !is_saved_by(pattern, net->pretrained, t)) continue;
+            if (frozen[i])
+                return TALLY_FAIL(OPTION, "both --freeze and modules_to_save name %s",
+                                  t->published);
+            found = saved[i] = true;
+        }
+        if (!found)
+            return TALLY_FAIL(
+                OPTION,
+                "modules_to_save: %.*s matches no module; the embedding is "
+                "embed_tokens, and the output layer lm_head",
+                (int)pattern.length, pattern.at);
+    }
+    return TALLY_OK;
+}
+
 /* ---- frozen tensors ---- */
 
-/* A tensor without a file has its values only after tally_tuning_allocate.  Until then its
- * address only tells it from the others. */
+/* A tensor that has no file or is quantized has its values only after tally_tuning_allocate.
+ * Until then its address only tells it from the others.  Errors in the embedding and the
+ * output layer cost the most, so they get the most precise type. */
 static void freeze(const tally_net *net, size_t i)
 {
     const tally_tensor *own = &net->layout->tensors[i];
@@ -88,6 +138,12 @@ static void freeze(const tally_net *net, size_t i)
     f->at = file ? file->values.at : (const void *)f;
     f->type = file ? file->values.type : TALLY_STORED_REAL;
     f->transposed = file && file->transposed;
+    if (!file || file->dimensions != 2 ||
+        !tally_pretrained_is_quantized(net->pretrained))
+        return;
+    f->type = file->place == TALLY_IN_BLOCK ? net->pretrained->quantized
+                                            : TALLY_STORED_QUANTIZED;
+    f->transposed = false;
 }
 
 /* Callbacks find their weights in the flat vector. */
@@ -102,21 +158,53 @@ static tally_status check_layers(const tally_net *net)
     return TALLY_OK;
 }
 
+/* Marks what a classifier freezes and trains whatever the patterns are. */
+static tally_status select_of_classifier(const tally_net *net, bool *frozen,
+                                         bool *saved)
+{
+    const tally_pretrained *p = net->pretrained;
+
+    net->tuning->keeps_statistics |= has_files(net);
+    for (size_t i = 0; i < net->layout->count; i++) {
+        const tally_pretrained_tensor *t = published(net, i);
+
+        if (frozen[i] && t->is_new && has_files(net))
+            return TALLY_FAIL(OPTION,
+                              "--freeze names %s, which is new and must be trained",
+                              t->published);
+        if (t->dimensions > 2 && net->tuning->low_rank.dropout > 0 &&
+            tally_can_adapt(t))
+            return TALLY_FAIL(
+                OPTION,
+                "the adapter of a convolution has no dropout; remove --adapter.dropout");
+        if (t->place == TALLY_IN_HEAD)
+            saved[i] = !frozen[i];
+        else
+            frozen[i] |= p->freezes_backbone;
+    }
+    return TALLY_OK;
+}
+
 static tally_status select_tensors(const tally_net *net, const char *patterns)
 {
     tally_tuning *t = net->tuning;
     size_t trained = 0, count = net->layout->count;
-    TALLY_SCOPED bool *named = tally_allocate(2 * count + 1, sizeof *named);
+    TALLY_SCOPED bool *named = tally_allocate(3 * count + 1, sizeof *named);
 
-    if (!named) return TALLY_FAIL(MEMORY, "no memory for %zu tensors", count);
-    bool *targets = named + count;
+    t->tensors = calloc(count + 1, sizeof *t->tensors);
+    if (!named || !t->tensors)
+        return TALLY_FAIL(MEMORY, "no memory for %zu tensors", count);
+    bool *targets = named + count, *saved = targets + count;
 
     TALLY_TRY(match(net, patterns, false, named));
     TALLY_TRY(match(net, t->low_rank.targets, true, targets));
+    TALLY_TRY(match_saved(net, t->low_rank.saved, named, saved));
+    if (tally_pretrained_classifies(net->pretrained))
+        TALLY_TRY(select_of_classifier(net, named, saved));
     t->in_memory = !has_files(net);
     for (size_t i = 0; i < net->layout->count; i++) {
-        t->tensors[i].is_adapted = targets[i] && !named[i];
-        if (t->adapter || named[i]) freeze(net, i);
+        t->tensors[i].is_adapted = targets[i] && !named[i] && !saved[i];
+        if ((t->adapter && !saved[i]) || named[i]) freeze(net, i);
         trained += t->tensors[i].is_adapted || !net_is_frozen(net, i);
     }
     if (trained > 0) return check_layers(net);
@@ -127,7 +215,7 @@ static tally_status select_tensors(const tally_net *net, const char *patterns)
 
 /* ---- opening ---- */
 
-static tally_status open_adapter(const tally_net *net, const char *spec)
+static tally_status open_adapter(tally_net *net, const char *spec)
 {
     tally_tuning *t = net->tuning;
     const tally_about *about;
@@ -140,24 +228,37 @@ static tally_status open_adapter(const tally_net *net, const char *spec)
             "adapter %s needs the weights of a Hugging Face model, such as "
             "--model DIR",
             about->name);
-    return t->adapter->configure(t->options, net->pretrained, &t->low_rank);
+    if (tally_pretrained_classifies(net->pretrained) &&
+        tally_options_find(about, "init") &&
+        *tally_options_get(about, t->options, "init",
+                           (char[TALLY_OPTION_TEXT_MOST]){0}))
+        return TALLY_FAIL(
+            UNSUPPORTED,
+            "only a language model reads a PEFT folder; merge it into the classifier with PEFT's merge_and_unload");
+    TALLY_TRY(t->adapter->configure(t->options, net->pretrained, &t->low_rank));
+    if (!t->low_rank.unties || !net->pretrained->config.decoder.tied) return TALLY_OK;
+    return tally_pretrained_untie(net->pretrained, net);
 }
 
 tally_status tally_tuning_open(tally_net *net, const net_options *o)
 {
     const bool adapts = o->adapter && strcmp(o->adapter, "none") != 0;
-    const size_t count = net->layout->count;
     const char *patterns =
         o->freeze && strcmp(o->freeze, "none") != 0 ? o->freeze : NULL;
 
     /* The checkpoints of a model that is not pretrained have all its tensors. */
-    if (o->is_inference && !has_files(net)) patterns = NULL;
-    if (!adapts && !patterns) return TALLY_OK;
-    tally_tuning *t = net->tuning = calloc(1, sizeof *t);
+    const bool freezes =
+        (patterns || (net->pretrained && net->pretrained->freezes_backbone)) &&
+        (!o->is_inference || has_files(net));
 
-    if (t) t->tensors = calloc(count + 1, sizeof *t->tensors);
-    if (!t || !t->tensors)
-        return TALLY_FAIL(MEMORY, "no memory for %zu tensors", count);
+    if (tally_pretrained_is_quantized(net->pretrained) &&
+        (!has_files(net) || (!adapts && !freezes)))
+        return TALLY_FAIL(
+            OPTION,
+            "only the frozen weights of a folder are quantized; add --adapter lora");
+    if (!adapts && !freezes) return TALLY_OK;
+    net->tuning = calloc(1, sizeof *net->tuning);
+    if (!net->tuning) return TALLY_FAIL(MEMORY, "no memory for frozen tensors");
     if (adapts) TALLY_TRY(open_adapter(net, o->adapter));
     return select_tensors(net, patterns);
 }

@@ -14,14 +14,22 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* The columns of a tensor as a matrix: a convolution has its kernels as rows. */
+static size_t fan_in(const tally_tensor *t)
+{
+    const tally_shape row = tally_shape_of(t->dimensions - 1, t->shape + 1);
+
+    return tally_shape_values(&row);
+}
+
 void tally_tuning_adapter_shapes(const tally_net *net, size_t tensor, tally_shape *a,
                                  tally_shape *b)
 {
-    const size_t *w = net->layout->tensors[tensor].shape;
+    const tally_tensor *w = &net->layout->tensors[tensor];
     const size_t rank = net->tuning->low_rank.rank;
 
-    *a = tally_shape_of(2, (size_t[]){rank, w[1]});
-    *b = tally_shape_of(2, (size_t[]){w[0], rank});
+    *a = tally_shape_of(2, (size_t[]){rank, fan_in(w)});
+    *b = tally_shape_of(2, (size_t[]){w->shape[0], rank});
 }
 
 /* ---- the layout ---- */
@@ -151,7 +159,8 @@ tally_status tally_tuning_allocate(const tally_net *net)
 {
     tally_tuning *t = net->tuning;
 
-    if (!t || !t->in_memory) return TALLY_OK;
+    if (!t) return TALLY_OK;
+    if (!t->in_memory) return tally_tuning_quantize(net);
     t->values = tally_allocate(t->whole.length, sizeof *t->values);
     if (!t->values)
         return TALLY_FAIL(MEMORY, "no memory for %zu weights", t->whole.length);
@@ -225,7 +234,7 @@ tally_status tally_tuning_init(const tally_net *net, uint64_t seed, tally_real *
         const tally_layer *l = &net->layers[i];
 
         for (size_t k = l->first_tensor; k < l->first_tensor + l->tensors; k++) {
-            const size_t in = net->layout->tensors[k].shape[1];
+            const size_t in = fan_in(&net->layout->tensors[k]);
 
             if (t->tensors[k].is_adapted)
                 tally_init_uniform(seed, k, 1 / sqrt((double)in), t->low_rank.rank * in,
@@ -242,6 +251,7 @@ void tally_tuning_close(tally_tuning *t)
     tally_layout_close(&t->whole);
     tally_layout_close(&t->frozen);
     free(t->values);
+    free(t->quantized);
     free(t->tensors);
     free(t);
 }

@@ -22,8 +22,11 @@ typedef struct tally_tuning {
     const tally_adapter_ops *adapter; /* NULL: none */
     void *options;
     tally_low_rank low_rank;
+    bool keeps_statistics; /* frozen batch normalization uses its stored ones */
 
-    /* Frozen tensors of a pretrained model stay in its files.  Those of any other model are
+    char *quantized; /* the blocks of the quantized matrices that this stage reads */
+
+    /* Other frozen tensors of a pretrained model stay in its files.  Those of any other model are
      * in memory, and in its checkpoints; otherwise these are empty. */
     bool in_memory;
     tally_layout
@@ -35,9 +38,17 @@ typedef struct tally_tuning {
 
 /* ---- selection.c ---- */
 
+/* Among the patterns of --freeze, it sets keeps_statistics, which a pretrained model always has. */
+#define TALLY_FROZEN_STATISTICS "running_statistics"
+
 /* Decides what is frozen and adapted in a network that has been built.  net->tuning stays
  * NULL if all tensors are trained.  Returns TALLY_OPTION, or fails as the adapter does. */
 tally_status tally_tuning_open(tally_net *net, const net_options *o);
+
+/* ---- quantize.c ---- */
+
+/* Fills the frozen matrices that have a quantized type.  Returns TALLY_MEMORY. */
+tally_status tally_tuning_quantize(const tally_net *net);
 
 /* ---- tuning.c ---- */
 
@@ -48,6 +59,24 @@ static inline bool net_is_frozen(const tally_net *net, size_t tensor)
     return net->tuning && net->tuning->tensors[tensor].frozen.at;
 }
 
+/* Whether a layer with running statistics computes as in evaluation, and never updates them. */
+static inline bool net_keeps_statistics(const tally_layer *l)
+{
+    if (!l->buffers || !l->net->tuning || !l->net->tuning->keeps_statistics)
+        return false;
+    for (size_t i = 0; i < l->tensors; i++)
+        if (!net_is_frozen(l->net, l->first_tensor + i)) return false;
+    return l->tensors > 0;
+}
+
+static inline size_t tally_frozen_bytes(const tally_frozen *f)
+{
+    const size_t rows = f->shape.size[0];
+
+    return rows * tally_stored_bytes((tally_stored_type)f->type,
+                                     tally_shape_values(&f->shape) / rows);
+}
+
 /* Adds a tensor with the name, kind, shape and weight decay of t. */
 tally_status tally_layout_add_like(tally_layout *to, const tally_tensor *t);
 
@@ -56,7 +85,7 @@ tally_status tally_layout_add_like(tally_layout *to, const tally_tensor *t);
 tally_status tally_tuning_place(tally_net *net, tally_layout *trained);
 
 /* Once the network has its final layers: lays out the values of a model that is not
- * pretrained, and then allocates them.  Both do nothing for any other. */
+ * pretrained, and then allocates them.  The second also quantizes a pretrained one. */
 tally_status tally_tuning_lay_out(const tally_net *net);
 tally_status tally_tuning_allocate(const tally_net *net);
 

@@ -42,8 +42,8 @@ Test(lora, peft_keys_that_change_the_function_are_refused_by_name)
     expect_fail(parse(&c, "\"use_dora\": true"), UNSUPPORTED, "use_dora");
     expect_fail(parse(&c, "\"rank_pattern\": {\"q_proj\": 2}"), UNSUPPORTED,
                 "rank_pattern");
-    expect_fail(parse(&c, "\"modules_to_save\": [\"lm_head\"]"), UNSUPPORTED,
-                "modules_to_save");
+    expect_fail(parse(&c, "\"trainable_token_indices\": [1]"), UNSUPPORTED,
+                "trainable_token_indices");
     expect_fail(parse(&c, "\"bias\": \"all\""), UNSUPPORTED, "bias");
     expect_fail(parse(&c, "\"init_lora_weights\": \"pissa\""), UNSUPPORTED, "pissa");
     expect_fail(parse(&c, "\"use_a_future_variant\": true"), UNSUPPORTED, "future");

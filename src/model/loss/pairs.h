@@ -1,0 +1,49 @@
+/* pairs.h — the loss of preference pairs (data/pairs.h), from the losses of their tokens. */
+
+#ifndef TALLY_MODEL_LOSS_PAIRS_H
+#define TALLY_MODEL_LOSS_PAIRS_H
+
+#include "tally/model.h"
+
+#include "data/loader.h"
+
+typedef struct net_pairs {
+    const tally_loss *loss; /* borrowed, as is the source */
+    const tally_source *source;
+    size_t count;           /* pairs: the training set, then the test set */
+    double (*reference)[2]; /* ln ref(chosen) and ln ref(rejected); NAN: unknown */
+    bool records;           /* a pass sets the reference of its pairs */
+
+    const tally_batch *batch; /* of the pass that runs */
+    double *token_loss;       /* of each row with a label; an operation fills it */
+    double *factor; /* of each row: the derivative of the loss by token_loss */
+    tally_arena memory;
+} net_pairs;
+
+/* *pairs <- NULL unless the loss provides pair_loss.  rows: of a micro-batch.  Close it also
+ * after a failure.  Returns TALLY_OPTION if the source has no pairs, or TALLY_MEMORY. */
+tally_status net_pairs_open(net_pairs **pairs, const tally_loss *l,
+                            const tally_source *s, size_t rows);
+void net_pairs_close(net_pairs *p); /* NULL is allowed */
+
+/* Before a pass.  Returns TALLY_UNSUPPORTED if a pair has no reference. */
+tally_status net_pairs_begin(net_pairs *p, const tally_batch *batch);
+
+/* Adds the pairs to *score, where one is correct if its margin is positive, and fills `factor`. */
+void net_pairs_score(const net_pairs *p, tally_score *score);
+
+/* Multiplies the gradient of a row's token loss by its factor. */
+static inline void net_pairs_scale(const net_pairs *p, size_t row, tally_real *d,
+                                   size_t n)
+{
+    const tally_real factor = (tally_real)p->factor[row];
+
+    for (size_t i = 0; i < n; i++)
+        d[i] *= factor;
+}
+
+/* As tally_loss_apply, for logits that are computed whole. */
+tally_node *net_pairs_apply(tally_graph *g, const net_pairs *p, tally_node *logits,
+                            tally_node *labels);
+
+#endif

@@ -1,0 +1,267 @@
+/* reference.c — the reference log-probabilities of a run on preference pairs.
+ *
+ * The reference model is the run's own at step 0, so no second model is held.  Its values are
+ * computed once, before training: the replicas take a batch each, and all ranks get the results.
+ * A resume or an evaluation reads them from the run folder, and computes only those of pairs
+ * that it does not find there. */
+
+#include "run/setup/reference.h"
+
+#include "base/scalar.h"
+#include "base/system/clock.h"
+#include "comm/collective/blocking.h"
+#include "comm/recovery/snapshots.h"
+#include "model/graphs.h"
+#include "model/pretrained/pretrained.h"
+#include "model/tuning/peft.h"
+#include "model/tuning/tuning.h"
+#include "run/checkpoint/description.h"
+#include "run/internals.h"
+#include "run/setup/reference_file.h"
+#include "run/weights/import.h"
+#include "train/learner/shared_weights.h"
+#include "train/observer.h"
+#include "train/pipeline/pipeline.h"
+
+#include <math.h>
+#include <string.h>
+#include <xxhash.h>
+
+enum { BLOCK_MAX = 64 }; /* pairs of one replica between two messages */
+
+static const double progress_seconds = 10;
+
+static net_pairs *pairs_of(const tally_run *run)
+{
+    return tally_is_net(&run->net) ? tally_net_graphs(&run->net)->pairs : NULL;
+}
+
+static size_t count_unknown(const net_pairs *p)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < p->count; i++)
+        count += isnan(p->reference[i][0]) != 0;
+    return count;
+}
+
+/* 0 for a pipeline, where no rank has all weights. */
+static uint64_t hash_weights(const tally_run *run)
+{
+    return run_pipeline_of(run)
+               ? 0
+               : XXH3_64bits(run->w, run->net.layout.length * sizeof *run->w);
+}
+
+/* ---- computing ---- */
+
+/* Unknown pairs of one split, by their index among all. */
+typedef struct block {
+    uint64_t count, index[BLOCK_MAX];
+    double reference[BLOCK_MAX][2];
+} block;
+
+static void take_block(const net_pairs *p, size_t size, size_t *next, block *b)
+{
+    for (b->count = 0; *next < p->count && b->count < size; ++*next) {
+        if (b->count && *next == p->source->train_count) return;
+        if (isnan(p->reference[*next][0])) b->index[b->count++] = *next;
+    }
+}
+
+static tally_status evaluate(tally_run *run, net_pairs *p, block *b)
+{
+    tally_objective *f = run_pipeline_of(run) ? &run_pipeline_of(run)->f : &run->net;
+    const size_t first =
+        b->index[0] < p->source->train_count ? 0 : p->source->train_count;
+    uint64_t rows[BLOCK_MAX];
+    tally_score score = {0};
+
+    for (size_t i = 0; i < b->count; i++)
+        rows[i] = b->index[i] - first;
+    p->records = true;
+    const tally_status status = f->ops->value(
+        f, run->w, (tally_samples){first ? TALLY_TEST : TALLY_TRAIN, rows, b->count, 1},
+        &score);
+
+    p->records = false;
+    for (size_t i = 0; i < b->count; i++)
+        memcpy(b->reference[i], p->reference[b->index[i]], sizeof *b->reference);
+    if (status || isfinite(score.loss_sum)) return status;
+    return TALLY_FAIL(DIVERGED,
+                      "the reference model's log-probabilities are not finite");
+}
+
+/* The last ranks hold the last stage of a pipeline, which has the results. */
+static tally_status compute_round(tally_run *run, net_pairs *p, size_t *next)
+{
+    const int replicas = run->comm->size / (int)run->options->pipeline;
+    TALLY_SCOPED block *all = NULL;
+    block own = {0}, other;
+
+    for (int r = 0; r < replicas; r++)
+        take_block(p, tally_min((size_t)run->options->batch, BLOCK_MAX), next,
+                   r == run->comm->rank % replicas ? &own : &other);
+    const tally_status status = evaluate(run, p, &own);
+
+    if (status)
+        return tally_agree(run->comm, status); /* as the others do in the gather */
+    TALLY_TRY(tally_gather_new(run->comm, &own, sizeof own, &all));
+    for (const block *b = all + run->comm->size - replicas; b < all + run->comm->size;
+         b++)
+        for (size_t i = 0; i < b->count; i++)
+            memcpy(p->reference[b->index[i]], b->reference[i], sizeof *b->reference);
+    return TALLY_OK;
+}
+
+static tally_status compute(tally_run *run, net_pairs *p)
+{
+    double told = tally_monotonic_seconds();
+
+    for (size_t next = 0; next < p->count;) {
+        TALLY_TRY(compute_round(run, p, &next));
+        if (tally_monotonic_seconds() < told + progress_seconds) continue;
+        told = tally_monotonic_seconds();
+        run_say(run, "%zu of %zu pairs have their reference log-probabilities", next,
+                p->count);
+    }
+    return TALLY_OK;
+}
+
+/* ---- a run that exists ---- */
+
+static const char *option_of(const json_t *description, const char *name)
+{
+    return json_string_value(
+        json_object_get(json_object_get(description, "options"), name));
+}
+
+static const char *peft_folder(const tally_run *run)
+{
+    const tally_net *net = tally_tuned_net(&run->net);
+
+    return net ? net->tuning->low_rank.init : NULL;
+}
+
+static tally_status fail_unknown(const char *path, const char *why)
+{
+    return TALLY_FAIL(
+        FILE,
+        "the reference of these pairs is not in the run %s, and cannot be "
+        "computed: %s",
+        path, why);
+}
+
+/* run->w <- the weights of step 0.  It has those of the model or the seed already. */
+static tally_status read_first_weights(tally_run *run, const char *path,
+                                       const json_t *description)
+{
+    const char *start = option_of(description, "start");
+    const tally_net *net = tally_net_of(&run->net);
+    tally_checkpoint what = {.layout = &run->net.layout,
+                             .w = run->w,
+                             .kept = &run->net.kept,
+                             .buffers = run->net.buffers};
+    char why[512];
+
+    if (!tally_description_run(description))
+        return fail_unknown(path, "it is no run folder");
+    if (!start && net->pretrained && net->pretrained->files.count == 0)
+        return fail_unknown(path, "its base model is gone");
+    if (start && (run_pipeline_of(run) || (net->tuning && net->tuning->values)))
+        return fail_unknown(
+            path, "it started from other weights, in stages or partly frozen");
+    if (shared_weights_is_reader(run->learner)) return TALLY_OK;
+    if (start) return tally_weights_read(start, &run->net, &what, why, sizeof why);
+    return peft_folder(run) ? tally_peft_load(net, peft_folder(run), run->w) : TALLY_OK;
+}
+
+static tally_status read_stored(tally_run *run, net_pairs *p, const char *path,
+                                json_t **description, tally_reference_origin *origin)
+{
+    tally_comm *c = run->comm;
+    tally_status status = tally_description_find(description, path);
+
+    origin->run = tally_description_run(*description);
+    if (!status && c->rank == 0) status = tally_reference_read(p, path, origin);
+    TALLY_TRY(tally_agree(c, status));
+    TALLY_TRY(tally_broadcast(c, 0, origin, sizeof *origin));
+    return tally_broadcast(c, 0, p->reference, p->count * sizeof *p->reference);
+}
+
+/* *weights <- their hash, if any value had to be computed. */
+static tally_status restore(tally_run *run, net_pairs *p, const char *path,
+                            uint64_t *weights, bool *computes)
+{
+    json_auto_t *description = NULL;
+    tally_reference_origin origin = {0};
+
+    TALLY_TRY(read_stored(run, p, path, &description, &origin));
+    *computes = count_unknown(p) > 0;
+    if (!*computes) return TALLY_OK;
+    TALLY_TRY(tally_agree(run->comm, read_first_weights(run, path, description)));
+    const bool is_imported = option_of(description, "start") || peft_folder(run);
+
+    *weights = hash_weights(run);
+    TALLY_TRY(tally_agree(
+        run->comm,
+        is_imported && origin.weights && *weights && origin.weights != *weights
+            ? fail_unknown(path, "the weights that it started from have changed")
+            : TALLY_OK));
+    if (is_imported && !(origin.weights && *weights))
+        run_warn(
+            run,
+            "the reference is computed from the weights that the run started from, "
+            "which cannot be checked for changes");
+    return compute(run, p);
+}
+
+/* The reference of a published model's adapter is the model without it. */
+static tally_status compute_for_published(tally_run *run, net_pairs *p)
+{
+    const tally_net *net = tally_net_of(&run->net);
+
+    TALLY_TRY(tally_agree(run->comm,
+                          run->net.ops->init(&run->net, run->options->seed, run->w)));
+    TALLY_TRY(compute(run, p));
+    return tally_agree(run->comm, peft_folder(run)
+                                      ? tally_peft_load(net, peft_folder(run), run->w)
+                                      : TALLY_OK);
+}
+
+/* ---- opening ---- */
+
+static tally_status store(const tally_run *run, const net_pairs *p, uint64_t weights)
+{
+    json_auto_t *description = NULL;
+
+    if (run->comm->rank != 0 || !run->folder) return TALLY_OK;
+    const char *out = tally_folder_path(run->folder);
+
+    TALLY_TRY(tally_description_read(&description, out));
+    return tally_reference_write(
+        p, out, (tally_reference_origin){tally_description_run(description), weights});
+}
+
+/* A new run takes its folder first, which may fail.  Any other gets later weights from there. */
+tally_status run_open_with_reference(tally_run *run,
+                                     tally_status (*open_records)(tally_run *))
+{
+    net_pairs *p = pairs_of(run);
+
+    if (!p) return open_records(run);
+    const char *earlier = run->like ? run->like : run->resume;
+    const bool is_new = !earlier && !tally_snapshots_restarted(run->comm);
+    uint64_t weights = hash_weights(run);
+    bool computes = true;
+
+    if (is_new) TALLY_TRY(open_records(run));
+    if (!earlier)
+        TALLY_TRY(compute(run, p));
+    else if (tally_pretrained_is_folder(earlier))
+        TALLY_TRY(compute_for_published(run, p));
+    else
+        TALLY_TRY(restore(run, p, earlier, &weights, &computes));
+    if (!is_new) TALLY_TRY(open_records(run));
+    return computes ? tally_agree(run->comm, store(run, p, weights)) : TALLY_OK;
+}
