@@ -30,6 +30,22 @@ runner 2 --codec topk:k=0.1 --resume "$work/begin" --output "$work/begin/" --che
     "$programs/gpu_program.py" resume "$work" || fail "resume: $(tail -n 30 "$work/out")"
 [[ -s $work/begin/resume-1/manifest.json ]] || fail "the resumed run has no manifest"
 
+# unedited RANKS "FLAGS" CASE...
+unedited() {
+    # shellcheck disable=SC2086 # the flags are words
+    (cd "$programs" && runner "$1" $2 unedited.py "${@:3}") || fail "${*:3}: $(tail -n 30 "$work/out")"
+}
+
+unedited 3 "" main_module gpu_tensor backend_name join monitored_barrier unreceived_message two_backends profiler
+says "pickled at exit: Settings"
+says "ranks 1, 2 have not reached"
+unedited 2 "--compression topk:k=0.1 --output $work/models" moving_average loss_scale dropped_models
+unedited 2 "--compression topk:k=0.1 --resume $work/models" moving_average
+unedited 2 "--output $work/recorded" no_sync float64 sparse own_hook
+says "HAVE NO EFFECT"
+says "is not recorded"
+[[ -s $work/recorded/model-2/manifest.json ]] || fail "a float64 model has no run folder"
+
 runner 2 --stall-timeout 0.2 "$programs/failures.py" late "$work/out"
 expect_failure 6
 says "rank 1 has not.*all_reduce of 40 bytes"

@@ -14,6 +14,8 @@ from __future__ import annotations
 import inspect
 import itertools
 import os
+import threading
+import weakref
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
 from typing import Any
@@ -21,13 +23,14 @@ from typing import Any
 import torch
 import torch.distributed as dist
 from torch import Tensor
+from torch.distributed.algorithms.join import Join
 from torch.distributed.distributed_c10d import _world
 from torch.distributed.rendezvous import _rendezvous_handlers
 
 from tally import _comm, _torchrun
 from tally._library import TallyError
-from tally.torch._pending import pending
-from tally.torch._work import Transfer, Work
+from tally.torch._pending import THREAD_NAME, pending
+from tally.torch._work import Transfer, Work, is_in_backward
 
 NAME = "tally"
 
@@ -40,6 +43,7 @@ _DTYPES = {getattr(torch, name): code for code, name in enumerate(
 _REDUCTIONS = {name: code for code, name in enumerate(
     ("SUM", "AVG", "PRODUCT", "MIN", "MAX", "BAND", "BOR", "BXOR"))}
 _ANY_RANK = -1
+_ARRIVAL_TAG = -2**31
 
 
 def _listed(tensors: Tensor | Sequence[Tensor]) -> list[Tensor]:
@@ -115,12 +119,34 @@ class ProcessGroup(dist.ProcessGroup):
         self._pending = pending()
         world = self._pending.world
         self._handle = world.everyone if is_default else world.open_group(ranks)
+        # A message that nobody has received must not reach the next default group.
+        self._transfers = world.open_group(ranks) if is_default else self._handle
+        self._background: int | None = None
+        self._ranks, self._creator = ranks, threading.get_ident()
         self._rank, self._size, self._name, self._description = rank, len(ranks), name, ""
         self.set_timeout(timeout)
 
+    def stand_in_for(self, backend: str) -> None:
+        """Makes ``get_backend`` return the name that the program has asked for.
+
+        With a backend for each device, programs let another thread communicate CPU tensors during
+        training, as ``async_save`` does.  Its collectives then have an order of their own.
+        """
+        _world.pg_map[self] = dist.Backend(backend), _world.pg_map[self][1]
+        if "," in backend:
+            self._background = self._pending.world.open_group(self._ranks)
+
+    def _channel(self, kind: type[Work]) -> int | None:
+        if kind is Transfer:
+            return self._transfers
+        if (self._background is None or threading.get_ident() == self._creator or is_in_backward()
+                or threading.current_thread().name == THREAD_NAME):
+            return self._handle
+        return self._background
+
     def _work(self, result: list[Tensor], kind: type[Work] = Work) -> Work:
         self._pending.has_communicated |= bool(result)
-        return kind(self._pending, self._handle, self._timeout, result)
+        return kind(self._pending, self._channel(kind), self._timeout, result)
 
     # ---- reductions ----
 
@@ -267,10 +293,23 @@ class ProcessGroup(dist.ProcessGroup):
     def barrier(self, opts: Any = None) -> Work:
         return self._work([]).start((_BARRIER, 0, 0, 0, 0), (), ())
 
-    def monitored_barrier(self, timeout: timedelta | None = None,
+    def monitored_barrier(self, timeout: timedelta | float | None = None,
                           wait_all_ranks: bool = False) -> None:
-        """A barrier whose error names a rank that has not arrived within ``timeout``."""
-        self.barrier().wait(timeout)
+        """A barrier whose error names a rank that has not arrived within ``timeout``.  With
+        ``wait_all_ranks``, the error on rank 0 names them all."""
+        arrivals = {}
+        if wait_all_ranks and self._rank == 0:
+            arrivals = {self._ranks[peer]: self.recv([torch.empty(1, device="cpu")], peer, _ARRIVAL_TAG)
+                        for peer in range(1, self._size)}
+        elif wait_all_ranks:
+            self.send([torch.zeros(1, device="cpu")], 0, _ARRIVAL_TAG)
+        try:
+            self.barrier().wait(timedelta(seconds=timeout) if isinstance(timeout, (int, float)) else timeout)
+        except TallyError as error:
+            late = [str(rank) for rank, work in arrivals.items() if not work.is_completed()]
+            if not late:
+                raise
+            raise TallyError(f"ranks {', '.join(late)} have not reached monitored_barrier", error.status) from error
 
     # ---- the names that recent releases of PyTorch call ----
 
@@ -342,7 +381,7 @@ def _create(options: Any, _: object) -> ProcessGroup:
     if not ranks:
         check_rank(options.group_rank, options.group_size)
         ranks = list(range(options.group_size))
-    elif dist.get_backend() != NAME and len(ranks) != dist.get_world_size():
+    elif not isinstance(dist.group.WORLD, ProcessGroup) and len(ranks) != dist.get_world_size():
         raise TallyError("a subgroup can use the tally backend only if the default group does")
     _groups.append(ProcessGroup(ranks, options.group_rank, options.group_id, options.timeout,
                                 is_default=not options.global_ranks_in_group))
@@ -381,5 +420,18 @@ def _rendezvous(url: str, **options: Any) -> Iterator[tuple[Any, int, int]]:
     return iter([(dist.HashStore(), _comm.default().rank, _comm.default().size)])
 
 
+# DDP's reducer asks this operation for its future later, without keeping its Python half alive.
+_join_works: weakref.WeakKeyDictionary[Any, Work] = weakref.WeakKeyDictionary()
+
+
+def _notify_join_context(joinable: Any) -> Any:
+    work = _original_notify(joinable)
+    if isinstance(work, Work):
+        _join_works[joinable] = work
+    return work
+
+
+_original_notify: Any = Join.notify_join_context
+setattr(Join, "notify_join_context", staticmethod(_notify_join_context))
 _env_rendezvous, _rendezvous_handlers["env"] = _rendezvous_handlers["env"], _rendezvous
 dist.Backend.register_backend(NAME, _create, extended_api=True, devices=["cpu", "cuda"])

@@ -2,14 +2,15 @@
 
 Many torchrun programs hard-code ``torch.cuda.set_device(local_rank)``, ``model.to(rank)`` and
 ``DDP(model, device_ids=[rank])``.  Each of these would raise here.  The first such request prints a
-warning and activates a mode in which every CUDA device means the CPU.  A program that never asks
-for a GPU does not enter the mode, and so does not pay for it.
+warning and activates a mode in which every CUDA device means the CPU.  Tensors are watched for such a
+request only until training begins, so a program that never asks for a GPU does not pay for it.
 """
 
 from __future__ import annotations
 
 import functools
 import sys
+import threading
 from collections.abc import Callable
 from typing import Any
 
@@ -19,6 +20,8 @@ from torch.nn.parallel import DistributedDataParallel
 from torch.overrides import TorchFunctionMode
 
 _warn: Callable[[str], None] | None = None  # set while the fallback is armed but not active
+_is_watching = False
+_thread = threading.local()  # PyTorch's modes belong to a thread
 
 
 def has_accelerator() -> bool:
@@ -46,14 +49,39 @@ def _on_cpu(args: tuple[Any, ...], kwargs: dict[str, Any], position: int) -> tup
 class _Mode(TorchFunctionMode):
     def __torch_function__(self, func: Any, types: Any, args: tuple[Any, ...] = (),
                            kwargs: dict[str, Any] | None = None) -> Any:
+        kwargs = dict(kwargs or {})
+        if _warn is not None and "-packages" in sys._getframe(1).f_code.co_filename:
+            return func(*args, **kwargs)  # a library may be testing for a GPU
         if func is torch.Tensor.cuda or func is torch.Tensor.pin_memory:
+            activate()
             return args[0]
         if func is torch.device and len(args) == 1 and type(args[0]) is int:
+            activate()
             return func("cpu")
-        kwargs = dict(kwargs or {})
         if kwargs.get("pin_memory"):
             kwargs["pin_memory"] = False
         return func(*_on_cpu(args, kwargs, 1 if func is torch.Tensor.to else len(args)), **kwargs)
+
+
+def _enter_mode() -> None:
+    if getattr(_thread, "mode", None) is None:
+        _thread.mode = _Mode().__enter__()  # type: ignore[no-untyped-call]
+
+
+def stop_watching() -> None:
+    """Leaves the mode unless the program has asked for a GPU."""
+    global _is_watching
+    if _warn is None or not _is_watching or getattr(_thread, "mode", None) is None:
+        return
+    if torch.overrides._get_current_function_mode() is _thread.mode:  # type: ignore[no-untyped-call]
+        _thread.mode.__exit__(None, None, None)
+        _thread.mode, _is_watching = None, False
+
+
+def _run_thread(original: Callable[..., None], thread: threading.Thread) -> None:
+    if _is_watching or _warn is None:
+        _enter_mode()
+    original(thread)
 
 
 def _ignore(*_: Any, **__: Any) -> None:
@@ -67,7 +95,7 @@ def activate() -> None:
         return
     warn, _warn = _warn, None
     warn("the program asks for a GPU, but this machine has none: it runs on the CPU")
-    _Mode().__enter__()  # type: ignore[no-untyped-call]
+    _enter_mode()
     torch.serialization.register_package(
         0, lambda _: None, lambda storage, location: storage if _is_gpu(location) else None)
     for name in ("synchronize", "reset_peak_memory_stats"):
@@ -120,6 +148,7 @@ def _keep_module(_: object, module: torch.nn.Module, device: object = None) -> t
 def _create_ddp(original: Callable[..., None], model: object, module: torch.nn.Module,
                 device_ids: object = None, output_device: object = None, *args: Any,
                 **kwargs: Any) -> None:
+    stop_watching()
     original(model, module, None, None, *args, **kwargs)
 
 
@@ -130,8 +159,10 @@ def _create_mesh(original: Callable[..., None], mesh: object, device_type: str, 
 
 def arm(warn: Callable[[str], None], local_size: int) -> None:
     """Intercepts the calls with which a program first asks for a GPU."""
-    global _warn
-    _warn = warn
+    global _warn, _is_watching
+    _warn, _is_watching = warn, True
+    _enter_mode()
+    _wrap(threading.Thread, "_bootstrap_inner", _run_thread)  # subclasses override run()
     torch.cuda.set_device = _ignore
     if hasattr(torch, "accelerator"):
         torch.accelerator.set_device_index = _ignore

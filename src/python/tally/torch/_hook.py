@@ -12,7 +12,7 @@ import torch.distributed as dist
 
 from tally._comm import Comm, default
 from tally._exchange import Exchange
-from tally.torch import _staging
+from tally.torch import _loss_scale, _staging
 from tally.torch._segment import Method, has_overflowed, real_shape
 
 
@@ -25,6 +25,7 @@ class Hook:
 
     With error feedback, nothing is sent before the last bucket.  If a gradient has overflowed on any
     rank, all gradients become NaN and the state is unchanged, so that ``GradScaler`` skips the step.
+    That state follows the scaler's loss scale.  Sparse gradients are averaged by the process group.
 
     Args:
         comm: The ranks, which must be those of DDP's process group.  Default: all.
@@ -49,6 +50,12 @@ class Hook:
         self._outgoing: tuple[torch.Tensor, ...] = ()
         self._magnitudes = torch.empty(0)
         self._shares_memory = False
+        self._bypassed: set[torch.Tensor] = set()
+        # Gradients are sent in the loss scale of the first exchange, which is that of the state.
+        self._state_scale: float | None = None
+        self._rescale = 1.0
+        if not self._method.exact:
+            _loss_scale.watch()
         self._next: Hook | None = None  # for another model that this hook is registered with
 
     @property
@@ -59,21 +66,36 @@ class Hook:
     def __call__(self, state, bucket):  # type: ignore[no-untyped-def]  # PyTorch reads these types
         """Returns a future of the bucket's combined gradients."""
         parameters = bucket.parameters()
-        if self._exchange is not None and parameters[0] not in self._index:
+        if self._exchange is not None and parameters[0] not in self._index and parameters[0] not in self._bypassed:
             return self._next_hook()(state, bucket)
         buffer, future = bucket.buffer(), torch.futures.Future()
-        _staging.check_dense(buffer, "a gradient")
+        streaming = None if self._method.needs_finite else self._exchange
         if bucket.index() == 0:
             self._buckets = []
-        self._buckets.append((buffer, parameters, future))
-        if self._exchange is not None and not self._method.needs_finite:
-            self._send(self._exchange, len(self._buckets) - 1)
-            if bucket.is_last():
-                self._receive(self._exchange)
-        elif bucket.is_last():
+        if (buffer.is_sparse or self._method.bypasses(buffer)) and self.comm.size == dist.get_world_size():
+            future.set_result(self._average_in_group(buffer, parameters))
+        else:
+            _staging.check_dense(buffer, "a gradient")
+            self._buckets.append((buffer, parameters, future))
+            if streaming is not None:
+                self._send(streaming, len(self._buckets) - 1)
+        if bucket.is_last():
             self._exchange = self._exchange or self._open()
-            self._reduce_at_once(self._exchange)
+            if not self._buckets:  # the run folder still counts the step
+                self._exchange.mean([np.zeros(self._exchange.length)])
+            elif streaming is None:
+                self._reduce_at_once(self._exchange)
+            else:
+                self._receive(streaming)
         return future
+
+    def _average_in_group(self, buffer: torch.Tensor, parameters: list[torch.Tensor]) -> torch.Tensor:
+        if not self._bypassed and not self._method.exact:
+            warnings.warn("sparse gradients bypass Tally's exchange: they are averaged without compression or "
+                          "robust aggregation", stacklevel=2)
+        self._bypassed.update(parameters)
+        dist.all_reduce(buffer.mul_(self.comm.share))
+        return buffer
 
     def _reduce_at_once(self, exchange: Exchange) -> None:
         if self._method.needs_finite and self._any_overflow():
@@ -104,7 +126,7 @@ class Hook:
     def _uses_backend(self) -> bool:
         """If so, a collective of the backend precedes each wait of the exchange.  Those waits
         neither notice a rank that has exited nor advance the backend's operations."""
-        return dist.get_backend() == "tally" and self.comm.size == dist.get_world_size()
+        return dist.distributed_c10d._get_default_group().name() == "tally" and self.comm.size == dist.get_world_size()
 
     def _open(self) -> Exchange:
         parameters = [p for _, in_bucket, _ in reversed(self._buckets) for p in in_bucket]
@@ -115,8 +137,9 @@ class Hook:
             local_size = torch.tensor(self.comm.local_size)
             dist.all_reduce(local_size, dist.ReduceOp.MAX)
             self._shares_memory = bool(local_size > 1)
-        exchange = Exchange({f"{i}.{self._names.get(parameter, 'parameter')}": real_shape(parameter)
-                             for i, parameter in enumerate(parameters)}, self.comm, **self.options)
+        shapes = {f"{i}.{self._names.get(parameter, 'parameter')}": real_shape(parameter)
+                  for i, parameter in enumerate(parameters)}
+        exchange = Exchange(shapes or {"none": (1,)}, self.comm, **self.options)
         exchange.is_checked_by_world = self._uses_backend() and self.comm is default()
         if self._saved is not None:
             exchange.restore(self._saved)
@@ -129,11 +152,15 @@ class Hook:
         if position == 0:
             if self._shares_memory:  # begin() may wait until the others have read the last result
                 dist.barrier()
+            if not self._method.exact:
+                scale = _loss_scale.current()
+                self._state_scale = self._state_scale or scale
+                self._rescale = self._state_scale / scale
             self._outgoing = torch.from_numpy(exchange.begin()).split(self._sizes)
         gradients = _staging.to_host(buffer).split([self._sizes[i] for i in indices])
         for i, gradient in zip(indices, gradients):
             outgoing = self._outgoing[i]
-            torch.mul(gradient.to(outgoing.dtype), self.comm.share, out=outgoing)
+            torch.mul(gradient.to(outgoing.dtype), self.comm.share * self._rescale, out=outgoing)
             if self.scale_signs:
                 self._magnitudes[i] = outgoing.abs().mean()
             exchange.ready(i)
@@ -142,6 +169,8 @@ class Hook:
         if self._uses_backend() or self.scale_signs:
             self._sum(self._magnitudes)
         scales = self._magnitudes.tolist() if self.scale_signs else [1.0] * len(self._sizes)
+        if self.scale_signs or not self._method.signs:
+            scales = [scale / self._rescale for scale in scales]
         results = torch.from_numpy(exchange.finish()).split(self._sizes)
         buckets, self._buckets = self._buckets, []
         for buffer, parameters, future in buckets:
@@ -151,12 +180,24 @@ class Hook:
                     torch.mul(results[i], scales[i], out=gradient)
             future.set_result(buffer)
 
+    def forget_parameters(self) -> None:
+        """Lets the parameters of a model that is no longer trained be freed."""
+        self._names, self._index, self._bypassed, self._buckets = {}, {}, set(), []
+
+    def close(self) -> None:
+        """Completes the run folder and frees the exchange, as the program's end does.  Collective."""
+        if self._exchange is not None:
+            self._exchange.close()
+        if self._next is not None:
+            self._next.close()
+        self._exchange, self._outgoing = None, ()
+
     # ---- checkpoints ----
 
     def state_dict(self) -> dict[str, Any]:
         """Returns the exchange's state on this rank.  Every rank saves its own."""
         state = self._exchange.state() if self._exchange else self._saved or b""
-        return {"rank": self.comm.rank, "world_size": self.comm.size,
+        return {"rank": self.comm.rank, "world_size": self.comm.size, "loss_scale": self._state_scale,
                 "state": torch.from_numpy(np.frombuffer(state, np.uint8).copy()),
                 "next": self._next.state_dict() if self._next else None}
 
@@ -164,6 +205,7 @@ class Hook:
         """Restores a result of :meth:`state_dict`.  Warns and ignores that of another rank."""
         state = state_dict["state"].cpu().numpy().tobytes()
         saved_on = state_dict["rank"], state_dict["world_size"]
+        self._state_scale = state_dict.get("loss_scale")
         if state and saved_on != (self.comm.rank, self.comm.size):
             warnings.warn(f"the hook's state was saved on rank {saved_on[0]} of {saved_on[1]}, so "
                           f"rank {self.comm.rank} of {self.comm.size} starts without it",

@@ -13,6 +13,8 @@ from tally._world import World
 if TYPE_CHECKING:
     from tally.torch._work import Work
 
+THREAD_NAME = "tally"
+
 
 class Pending:
     """What the process groups of the backend share in this process.
@@ -47,7 +49,7 @@ class Pending:
     def complete_futures(self, now: bool) -> None:
         """Makes sure that a thread completes the futures of operations that nobody waits for."""
         if self._thread is None:
-            self._thread = threading.Thread(target=self._complete, name="tally", daemon=True)
+            self._thread = threading.Thread(target=self._complete, name=THREAD_NAME, daemon=True)
             self._thread.start()
         if now:
             self._wake.set()

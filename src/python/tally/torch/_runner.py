@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import argparse
 import os
-import runpy
 import sys
 import traceback
 from typing import Any, NoReturn
@@ -23,6 +22,7 @@ from tally import _torchrun
 from tally._comm import Comm, use
 from tally._exchange import Exchange
 from tally._library import LIBRARY, TallyError
+from tally.torch import _program
 
 
 def _seconds(text: str) -> float:
@@ -100,8 +100,9 @@ def _set_environment(comm: Comm) -> None:
     if comm.size == 1:
         _torchrun.set_variables(comm)
     os.environ.update(ROLE_NAME="default", ROLE_RANK=str(comm.rank), ROLE_WORLD_SIZE=str(comm.size),
-                      TORCHELASTIC_RUN_ID="tally", TORCHELASTIC_RESTART_COUNT="0",
-                      TORCHELASTIC_MAX_RESTARTS="0", TORCH_DIST_INIT_BARRIER="0")
+                      TORCH_DIST_INIT_BARRIER="0")
+    for name, value in (("RUN_ID", "tally"), ("RESTART_COUNT", "0"), ("MAX_RESTARTS", "0")):
+        os.environ.setdefault(f"TORCHELASTIC_{name}", value)  # tally launch --elastic sets them
     if comm.local_size > 1 and "OMP_NUM_THREADS" not in os.environ:
         os.environ["OMP_NUM_THREADS"] = "1"
         torch.set_num_threads(1)
@@ -112,13 +113,8 @@ def _run_program(flags: argparse.Namespace) -> None:
     # argparse drops a "--" that belongs to the program.
     start = len(sys.argv) - len(flags.arguments)
     start -= sys.argv[start - 1] == "--"
-    sys.argv = [flags.program, *local_rank, *sys.argv[start:]]
     try:
-        if flags.module:
-            runpy.run_module(flags.program, run_name="__main__", alter_sys=True)
-        else:
-            sys.path[0] = os.path.dirname(os.path.realpath(flags.program))
-            runpy.run_path(flags.program, run_name="__main__")
+        _program.run(flags.program, [*local_rank, *sys.argv[start:]], flags.module)
     except SystemExit as request:
         if request.code not in (None, 0):
             raise

@@ -9,6 +9,7 @@ rank.  A background thread completes all other futures.
 
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import struct
 import threading
@@ -29,8 +30,21 @@ _SLICE_SECONDS = 0.2  # Python handles signals between two slices of a wait
 # after these delays; the second applies once callbacks, whose order matters, are attached.
 _TAKE_OVER_SECONDS, _TAKE_OVER_CALLBACKS_SECONDS = 0.1, 60.0
 _NETWORK = 6  # TALLY_NETWORK
+_KINDS = ("barrier", "broadcast", "all_reduce", "reduce", "reduce_scatter", "all_gather", "gather", "scatter",
+          "all_to_all", "send", "recv")  # tally_pg_kind
+_UNPROFILED = contextlib.nullcontext()
 
 _current_autograd_node = getattr(torch._C, "_current_autograd_node", lambda: None)
+
+
+def is_in_backward() -> bool:
+    """Returns whether this thread is running a backward pass."""
+    return _current_autograd_node() is not None
+
+
+def _profiled(name: str) -> Any:
+    """Returns a context that appears in ``torch.profiler``."""
+    return torch.profiler.record_function(f"tally:{name}") if torch.autograd._profiler_enabled() else _UNPROFILED
 
 
 class _Future(torch.futures.Future):  # type: ignore[type-arg]
@@ -130,8 +144,9 @@ class Work(dist.Work):
         """Starts an operation: ``call`` holds the first five fields of ``tally_pg_call``."""
         self._world.check_open()
         handle = ctypes.c_void_p()
-        LIBRARY.tally_pg_start(self._group, struct.pack("7i", *call, len(inputs), len(outputs)),
-                               _pack(inputs), _pack(outputs), ctypes.byref(handle))
+        with _profiled(_KINDS[call[0]]):
+            LIBRARY.tally_pg_start(self._group, struct.pack("7i", *call, len(inputs), len(outputs)),
+                                   _pack(inputs), _pack(outputs), ctypes.byref(handle))
         if self._handle is None:
             self._pending.track(self)
         else:  # collectives finish in order, so the last one stands for all
@@ -194,10 +209,11 @@ class Work(dist.Work):
         """Blocks until the call has finished.  If ``timeout`` passes first, this raises and the
         call continues; if the group's timeout passes, the job fails on all ranks."""
         left = timeout.total_seconds() if timeout and timeout > timedelta(0) else float("inf")
-        while not self.poll(min(left, _SLICE_SECONDS)):
-            left -= _SLICE_SECONDS
-            if left <= 0:
-                raise TallyError(f"wait() timed out: {self._describe()}", _NETWORK)
+        with _profiled("wait"):
+            while not self.poll(min(left, _SLICE_SECONDS)):
+                left -= _SLICE_SECONDS
+                if left <= 0:
+                    raise TallyError(f"wait() timed out: {self._describe()}", _NETWORK)
         if self._error is not None:
             raise self._error
         if self._is_collective:  # earlier collectives have finished too: copy their results back
@@ -213,7 +229,7 @@ class Work(dist.Work):
             if self._future is not None:
                 return self._future
             future = self._future = _Future(self)
-            finished, in_backward = self._finished, _current_autograd_node() is not None
+            finished, in_backward = self._finished, is_in_backward()
             if not finished:
                 self.due = time.monotonic() + _TAKE_OVER_SECONDS if in_backward else 0.0
         if finished:
