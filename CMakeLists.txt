@@ -127,6 +127,9 @@ set_target_properties(tally PROPERTIES VERSION ${PROJECT_VERSION}
 file(GLOB embedded CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/data/image/embedded/*.gz)
 set_source_files_properties(src/data/image/embedded.c PROPERTIES OBJECT_DEPENDS "${embedded}"
   COMPILE_DEFINITIONS TALLY_EMBEDDED="${CMAKE_CURRENT_SOURCE_DIR}/src/data/image/embedded")
+file(GLOB python_scripts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/data/python/*.py)
+set_source_files_properties(src/data/python/scripts.c PROPERTIES OBJECT_DEPENDS "${python_scripts}"
+  COMPILE_DEFINITIONS TALLY_PYTHON_SCRIPTS="${CMAKE_CURRENT_SOURCE_DIR}/src/data/python")
 
 if(NOT PROJECT_IS_TOP_LEVEL) # part of another project: the library alone
   return()

@@ -11,3 +11,25 @@ target_link_libraries(bench_diagnosis PRIVATE tally_static m)
 add_executable(bench_probes EXCLUDE_FROM_ALL probes.c)
 tally_warnings(bench_probes)
 target_link_libraries(bench_probes PRIVATE tally_static m)
+
+if(TARGET MPI::MPI_C)
+  add_executable(bench_tcp EXCLUDE_FROM_ALL tcp.c)
+  tally_warnings(bench_tcp)
+  target_link_libraries(bench_tcp PRIVATE MPI::MPI_C)
+
+  add_executable(bench_restart EXCLUDE_FROM_ALL restart.c)
+  tally_warnings(bench_restart)
+  target_link_libraries(bench_restart PRIVATE MPI::MPI_C m)
+endif()
+
+add_executable(bench_collectives EXCLUDE_FROM_ALL collectives.c)
+tally_warnings(bench_collectives)
+target_link_libraries(bench_collectives PRIVATE tally_static m)
+
+# `tally` with the functions that critical_path.c wraps.
+add_executable(bench_critical_path EXCLUDE_FROM_ALL critical_path.c ../src/cli/main.c)
+tally_warnings(bench_critical_path)
+target_link_libraries(bench_critical_path PRIVATE tally_cli_objects tally_static ${needs})
+file(STRINGS critical_path.c wrapped REGEX "^WRAPS")
+list(TRANSFORM wrapped REPLACE "^WRAPS\\(([a-z_]+)\\).*" "LINKER:--wrap=\\1")
+target_link_options(bench_critical_path PRIVATE ${wrapped})

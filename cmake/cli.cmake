@@ -22,7 +22,7 @@ set_source_files_properties(src/cli/info.c PROPERTIES
   COMPILE_DEFINITIONS "TALLY_BUILT_MPI=\"${built_mpi}\"")
 
 # `tally launch` and others are scripts: src/cli/script.c.
-set(installed_scripts launch/run launch/rank launch/cluster launch/get-data)
+set(installed_scripts launch/run launch/rank launch/network.sh launch/cluster launch/get-data)
 file(RELATIVE_PATH scripts ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_DATADIR}/tally)
 file(CREATE_LINK ${PROJECT_SOURCE_DIR}/launch ${PROJECT_BINARY_DIR}/launch SYMBOLIC)
 set(launcher "${TALLY_LAUNCHER}") # a toolchain file may name one that is not on PATH

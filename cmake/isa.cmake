@@ -9,6 +9,7 @@ set(packed_sources ${packed}/pack.c ${packed}/dots.c ${packed}/float_tile.c ${pa
 # Their functions of wide vectors are all inlined, so how those are passed does not matter.
 set_property(SOURCE ${packed_sources} PROPERTY COMPILE_OPTIONS -Wno-psabi)
 set(isa_sources ${packed_sources} src/kernels/conv/direct.c src/kernels/conv/direct_bf16.c src/kernels/conv/winograd.c
+  src/kernels/conv/winograd_wide.c
   src/kernels/bits/bits_kernels.c src/kernels/gemm/bf16_loops.c src/kernels/gemm/streaming.c src/kernels/vector/finite.c
   src/kernels/vector/activation.c src/kernels/linalg/orthogonalize.c
   src/optim/optimizer/two_moments.c src/optim/optimizer/bounds.c src/optim/optimizer/signs.c src/optim/optimizer/multiplicative.c
@@ -16,7 +17,7 @@ set(isa_sources ${packed_sources} src/kernels/conv/direct.c src/kernels/conv/dir
   src/kernels/random/random_run.c src/parallel/codec/coins.c src/parallel/codec/pack.c)
 set(isa_names tally_activation_forward tally_activation_backward
   tally_pack_table tally_dots tally_float_kernel tally_int16_kernel
-  tally_direct_loops tally_direct_bf16 tally_winograd_loops
+  tally_direct_loops tally_direct_bf16 tally_winograd_loops tally_winograd_wide
   tally_bits_kernels tally_bf16_table tally_stream_nt tally_finite_all tally_orthogonalize
   tally_two_moments_apply tally_two_moments_weights_of tally_two_moments_slots
   tally_bounds_apply tally_bounds_options tally_signs_apply
@@ -24,8 +25,8 @@ set(isa_names tally_activation_forward tally_activation_backward
   tally_dense_open tally_dense_scale tally_dense_times tally_dense_row tally_dense_direction
   tally_multiplicative_start tally_multiplicative_walk tally_multiplicative_scale admm_loops_table
   tally_random_run tally_codec_coins tally_pack_codes tally_unpack_codes tally_code_beyond)
-set(families op precision rule layer loss codec)
-set(folders graph/op model/precision optim/optimizer model/layer model/loss parallel/codec)
+set(families op precision rule layer loss codec quantized)
+set(folders graph/op model/precision optim/optimizer model/layer model/loss parallel/codec kernels/quantized)
 foreach(family folder IN ZIP_LISTS families folders)
   set(members)
   tally_family(members src/${folder})

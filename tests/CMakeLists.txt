@@ -19,12 +19,12 @@ target_link_libraries(test_hooks PRIVATE PkgConfig::CRITERION)
 
 # Reference loops that take minutes without optimization.
 set_property(SOURCE comm/cases.c parallel/exchange/cases.c kernels/gemm/gemm.c kernels/conv/conv.c kernels/conv/direct.c
-  support/arrays.c PROPERTY COMPILE_OPTIONS -O2 -ffp-contract=off -Wno-null-dereference)
+  support/arrays.c support/errand.c PROPERTY COMPILE_OPTIONS -O2 -ffp-contract=off -Wno-null-dereference)
 
 # ---- base and num ----
-tally_test(base base/aliases.c base/allocation.c base/printable.c base/system/memory.c base/status.c base/option.c base/text.c base/layout.c base/family.c)
+tally_test(base base/aliases.c base/allocation.c base/printable.c base/system/interface.c base/system/memory.c base/status.c base/option.c base/text.c base/layout.c base/family.c)
 tally_test(num kernels/machine/isa.c kernels/random/random.c kernels/bits/bits.c kernels/machine/team.c kernels/gemm/gemm.c kernels/gemm/bf16.c
-  kernels/gemm/packed/packed.c kernels/machine/topology.c kernels/machine/quota.c
+  kernels/gemm/packed/packed.c kernels/machine/placement.c kernels/machine/topology.c kernels/machine/quota.c
   kernels/conv/im2col.c kernels/conv/conv.c kernels/conv/direct.c kernels/vector/exp_negative.c kernels/linalg/symmetric.c kernels/linalg/solver.c IN double)
 
 # ---- data ----
@@ -52,7 +52,7 @@ tally_test(graph graph/numbers.c graph/derive.c graph/fuse.c graph/plan.c graph/
 # ---- model ----
 tally_test(model model/loss_scaling.c model/model.c model/objective.c model/net.c model/hessian.c model/arch/mlp.c model/arch/gamlp.c model/arch/conformance.c
   model/arch/layer_file.c model/arch/images.c model/arch/transformer.c model/kv_cache.c model/samples.c model/stage/partition.c
-  model/pretrained/config.c model/pretrained/golden.c
+  model/pretrained/config.c model/pretrained/golden.c model/pretrained/conformance.c
   model/layer/golden.c model/layer/conformance.c model/layer/layer.c model/layer/shares.c model/layer/lone.c model/layer/init.c
   model/layer/dense.c model/layer/relu.c model/layer/leaky_relu.c model/layer/tanh.c
   model/layer/sigmoid.c model/layer/gelu.c model/layer/silu.c model/layer/softplus.c
@@ -62,7 +62,7 @@ tally_test(model model/loss_scaling.c model/model.c model/objective.c model/net.
   model/loss/squared.c IN double)
 
 # ---- precision ----
-tally_test(tuning model/output_loss.c model/tuning/lora.c graph/op/adapted.c IN double)
+tally_test(tuning model/output_loss.c model/tuning/lora.c graph/op/adapted.c kernels/quantized/conformance.c IN double)
 tally_test(precision model/precision/conformance.c model/precision/numbers.c model/precision/lns.c model/precision/own.c
   model/precision/bf16.c model/precision/int16.c model/precision/quantization.c IN double)
 
@@ -100,7 +100,7 @@ endif()
 
 # ---- comm ----
 tally_test(comm comm/comm.c comm/transport/mpi/launcher.c comm/transport/mpi/settings.c comm/transport/self.c comm/transport/sim/sim.c comm/collective/sum.c comm/collective/reduce.c
-  comm/collective/choice.c comm/collective/sharded.c comm/collective/alltoall.c comm/task.c comm/nodes.c
+  comm/collective/butterfly.c comm/measurement.c comm/collective/choice.c comm/collective/sharded.c comm/collective/alltoall.c comm/task.c comm/nodes.c
   comm/transport/mpi/slice.c comm/recovery/snapshot_store.c comm/monitor/trail.c comm/monitor/trace.c comm/monitor/survey.c comm/monitor/datagram.c
   comm/recovery/failure_detector.c comm/recovery/membership.c IN double nompi)
 set_property(SOURCE comm/comm.c PROPERTY COMPILE_DEFINITIONS TEST_HAS_MPI=$<BOOL:${MPI_C_FOUND}>)
@@ -209,7 +209,7 @@ tally_test(policy train/task/rl/environment/conformance.c train/task/rl/policy.c
   train/task/rl/gaussian_process.c IN double)
 tally_test(server train/server/server.c train/nap.c train/server/consistency/conformance.c train/server/consistency/async.c
   train/server/consistency/ssp.c train/server/consistency/bsp.c train/server/consistency/backup.c
-  train/server/consistency/buffered.c train/server/prox.c
+  train/server/consistency/buffered.c train/server/prox.c train/server/overlap.c
   train/server/tickets.c train/server/slices.c train/server/arrivals.c train/server/lost.c
   train/server/coding.c train/server/consistency/easgd.c train/hogwild/hogwild.c train/server/hostile.c
   train/server/models.c train/server/buffers.c train/server/endings.c train/server/session.c data/io/archive.c data/scratch.c
@@ -217,6 +217,13 @@ tally_test(server train/server/server.c train/nap.c train/server/consistency/con
 target_link_libraries(test_server PRIVATE PkgConfig::TALLY_NEEDS)
 
 # Calls from objects of the program and libtally.a go to the functions that count them.
+add_executable(threads train/threads.c)
+tally_warnings(threads)
+target_link_libraries(threads PRIVATE tally_static)
+target_compile_definitions(threads PRIVATE SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+tally_check(threads COMMAND threads NEEDS threads IN tsan SECONDS 40 ENVIRONMENT ${unit_environment}
+  PROPERTIES TIMEOUT 1200)
+
 add_executable(allocations train/allocations.c)
 tally_warnings(allocations)
 target_link_libraries(allocations PRIVATE tally_static)
@@ -253,6 +260,9 @@ tally_allocations_test(pdadmm_sim sim:ranks=3 ${options} IN tsan)
 tally_mpi_test(allocations_pdadmm_mpi RANKS 3 COMMAND allocations mpi ${options})
 tally_allocations_test(dladmm_sim sim:ranks=3 1 ${layers} trainer=admm:method=dladmm IN tsan)
 tally_allocations_test(mdlam_sim sim:ranks=3 1 ${layers} trainer=admm:method=mdlam IN tsan)
+tally_allocations_test(pdadmm_teams sim:ranks=6 5 ${layers} trainer=admm:grow=none)
+tally_mpi_test(allocations_server RANKS 2 COMMAND allocations mpi:progress=thread
+  20 trainer=server:servers=all,in_flight=2 consistency=ssp IN tsan)
 
 # ---- tune ----
 tally_test(tune optim/search/range.c optim/search/conformance.c)
@@ -280,6 +290,8 @@ foreach(name aliases lost model-file metrics trace report graph players policy t
   tally_program_test(${name} IN sanitize)
 endforeach()
 tally_program_test(validation IN sanitize nompi)
+tally_program_test(chat SECONDS 15)
+tally_program_test(preferences SECONDS 15)
 tally_program_test(transformer)
 tally_program_test(pictures)
 tally_program_test(recompute IN sanitize)
@@ -289,7 +301,8 @@ tally_program_test(kept IN sanitize nompi)
 tally_program_test(outcome IN sanitize nompi)
 tally_program_test(hosted IN nompi SECONDS 30)
 tally_program_test(bad-input IN sanitize nompi SECONDS 60)
-tally_program_test(server IN sanitize nompi SECONDS 60)
+tally_program_test(hops)
+tally_program_test(server IN sanitize nompi SECONDS 30)
 tally_program_test(kill IN sanitize SECONDS 30)
 tally_program_test(readers IN sanitize)
 tally_program_test(options IN sanitize)
@@ -308,17 +321,24 @@ tally_program_test(precision SECONDS 10)
 tally_program_test(memory SECONDS 20)
 tally_program_test(binding IN mpich)
 tally_program_test(sites)
+tally_program_test(auto IN nompi)
 tally_program_test(doctor IN nompi)
 foreach(name bench report-page learns admm tune growth)
   tally_program_test(${name} SECONDS 50)
 endforeach()
-tally_program_test(links SECONDS 25)
 set_tests_properties(program_learns PROPERTIES TIMEOUT 1200 COST 300)
+tally_program_test(links SECONDS 25)
+tally_program_test(wireguard SECONDS 40)
 foreach(name hosts partition ledger nodes slurm ssh faults)
   tally_program_test(${name} SECONDS 40 NEEDS mpi_cases)
 endforeach()
 # Its jobs missed their time limit beside other tests.
 set_tests_properties(program_slurm PROPERTIES RUN_SERIAL ON)
+tally_program_test(elastic-launch IN mpich SECONDS 20)
+tally_program_test(elastic-slurm SECONDS 15)
+foreach(name elastic elastic-soak elastic-torch)
+  tally_program_test(${name} SECONDS 40)
+endforeach()
 if(TARGET test_pictures)
   tally_program_test(photos IN sanitize)
 endif()
@@ -332,6 +352,7 @@ tally_program_test(simgrid NEEDS ${simgrid} ENVIRONMENT TALLY_HAS_SIMGRID=$<TARG
 tally_program_test(moving FOLDER python IN sanitize SECONDS 50)
 tally_program_test(interchange FOLDER python SECONDS 50)
 tally_program_test(finetune FOLDER python SECONDS 30)
+tally_program_test(architectures FOLDER python SECONDS 50)
 tally_program_test(class-weights FOLDER python)
 tally_program_test(research FOLDER python)
 add_executable(print_tokens data/jsonl/print_tokens.c)
@@ -339,12 +360,18 @@ tally_test_options(print_tokens)
 target_link_libraries(print_tokens PRIVATE tally_static PkgConfig::TALLY_NEEDS)
 tally_program_test(tokenization FOLDER python NEEDS print_tokens SECONDS 30
   ENVIRONMENT PRINT_TOKENS=$<TARGET_FILE:print_tokens>)
+tally_program_test(templates FOLDER python NEEDS print_tokens SECONDS 60
+  ENVIRONMENT PRINT_TOKENS=$<TARGET_FILE:print_tokens>)
+tally_program_test(hub FOLDER python SECONDS 10)
 tally_program_test(published FOLDER python NEEDS print_tokens SECONDS 30
   ENVIRONMENT PRINT_TOKENS=$<TARGET_FILE:print_tokens>)
+tally_program_test(classifiers FOLDER python SECONDS 40)
+tally_program_test(published-classifiers FOLDER python SECONDS 40)
 tally_program_test(input-files FOLDER python IN sanitize)
 
 # ---- inference and export ----
 tally_program_test(pretrained IN sanitize SECONDS 10)
+tally_program_test(quantize IN sanitize SECONDS 10)
 tally_test(inference tools/inference/inference.c tools/inference/sampling.c IN double nompi)
 add_executable(custom_layers tools/export/custom_layers.c)
 tally_test_options(custom_layers)

@@ -136,6 +136,7 @@ bool tally_declaration_has(const char *text, tally_verb verb, tally_substring wo
 {
     tally_clause clause;
 
+    if (!text || !memmem(text, strlen(text), word.at, word.length)) return false;
     while (tally_clause_next(&text, verb, &clause))
         if (tally_clause_has(&clause, word) &&
             tally_clause_applies(&clause, about, options))
@@ -176,4 +177,11 @@ tally_substring tally_implied_default(const tally_about *about, const char *opti
          !value.at && tally_clause_next(&text, TALLY_IMPLIES, &clause);)
         if (!clause.conditions.length) value = tally_clause_value(&clause, option);
     return value;
+}
+
+bool tally_family_has_built_in(const tally_family *family, const char *name)
+{
+    for (const tally_about *const *member = family->members; *member; member++)
+        if (name && strcmp((*member)->name, name) == 0) return true;
+    return false;
 }

@@ -76,4 +76,7 @@ const tally_about *tally_spec_member(const tally_family *family, const char *spe
  * when there is none. */
 tally_substring tally_implied_default(const tally_about *about, const char *option);
 
+/* Whether a member of this name is built in.  Only those are known to be thread-safe. */
+bool tally_family_has_built_in(const tally_family *family, const char *name);
+
 #endif

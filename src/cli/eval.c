@@ -10,6 +10,7 @@
 #include "model/pretrained/pretrained.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
+#include "run/config/precedence.h"
 #include "tools/console/command.h"
 #include "tools/console/eval/evaluation.h"
 #include "tools/console/eval/test_data.h"
@@ -86,6 +87,13 @@ static tally_status fail_empty_split(const job *j)
                           : "choose another --split");
 }
 
+/* Other options of the model, such as its quantization, do not. */
+static bool names_model(const tally_run *run)
+{
+    return tally_config_says(run, "model.dir") ||
+           (run->config && tally_settings_winner(run->config, "model"));
+}
+
 static tally_status resolve(void *context, tally_run *run)
 {
     job *j = context;
@@ -99,7 +107,7 @@ static tally_status resolve(void *context, tally_run *run)
             OPTION, "tally eval needs a run folder or a Hugging Face model's folder "
                     "as its first argument, such as tally eval runs/a");
     j->is_published = tally_pretrained_is_meant(j->checkpoint);
-    if (j->is_published && (j->like || tally_config_says(run, "model")))
+    if (j->is_published && (j->like || names_model(run)))
         return TALLY_FAIL(OPTION, "%s is a model itself; remove --model and --like",
                           j->checkpoint);
     if (!j->like) j->like = j->checkpoint;

@@ -26,7 +26,7 @@ static const char usage[] =
     "tally export RUN --output DIR --format hf|peft\n\n"
     "RUN is a run folder of tally train --output, one checkpoint, or a .safetensors file.\n"
     "The extension selects the format: .safetensors has the weights, for PyTorch and Tally;\n"
-    ".onnx the whole model, from raw inputs to predictions; .gguf a model of the Llama family,\n"
+    ".onnx the whole model, from raw inputs to predictions; .gguf a language model,\n"
     "for llama.cpp. With .gguf and hf an adapter is merged into the weights.\n\n";
 
 /* ---- arguments ---- */
@@ -51,7 +51,7 @@ static tally_status parse_arguments(job *j, int count, char *const *arguments)
     const cli_flag flags[] = {
         {"out",    &j->arguments.path,   NULL,      "FILE",        "the output file or folder; also -o"     },
         {"format", &j->arguments.format, NULL,      "hf|peft",
-         "a new folder: a language model for transformers, or its adapter for PEFT"                         },
+         "a new folder: the model for transformers or timm, or an adapter for PEFT"                         },
         {"dtype",  &j->arguments.dtype,  NULL,      "TYPE",
          "of .gguf and hf: float32, float16 or bfloat16 (float32; float16 for .gguf of a 16-bit base model)"},
         {"model",  &j->model,            NULL,      "DIR",

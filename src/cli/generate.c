@@ -9,6 +9,8 @@
 #include "base/system/clock.h"
 #include "base/text.h"
 #include "data/text/characters.h"
+#include "data/text/chat.h"
+#include "data/text/chat/templates.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/topology.h"
 #include "tools/console/command.h"
@@ -23,7 +25,8 @@
 #include <unistd.h>
 
 typedef struct settings {
-    char *prompt, *chat, *system, *template, *adapter, *model;
+    char *prompt, *chat, *system, *template, *template_arguments, *tools, *adapter,
+        *model, *quantize;
     uint64_t tokens, top_k, seed, threads;
     double temperature, top_p;
     int kv_cache; /* a tally_kv_cache_use */
@@ -35,8 +38,14 @@ static const tally_option options[] = {
     TALLY_OPTION(TEXT, settings, chat, NULL, NULL,
                  "a user's message to answer, in the model's chat format"),
     TALLY_OPTION(TEXT, settings, system, NULL, NULL, "the system message of --chat"),
-    TALLY_OPTION(TEXT, settings, template, NULL, NULL,
-                 "chat format, such as chatml; not set: the run's or the model's"),
+    TALLY_OPTION(
+        TEXT, settings, template, NULL, NULL,
+        "chat format, such as chatml, or a Jinja file; not set: the run's or the model's"),
+    TALLY_OPTION(
+        TEXT, settings, template_arguments, NULL, NULL,
+        "variables of the chat template, as in enable_thinking=false, joined by +"),
+    TALLY_OPTION(TEXT, settings, tools, NULL, NULL,
+                 "a JSON file with a list of the tools that the model may call"),
     TALLY_OPTION(COUNT, settings, tokens, "500", "[1, inf)",
                  "maximum number of tokens to generate"),
     TALLY_OPTION(REAL, settings, temperature, "0.8", "[0, inf)",
@@ -51,6 +60,8 @@ static const tally_option options[] = {
                  "use the KV cache; auto: if the model supports it"),
     TALLY_OPTION(TEXT, settings, adapter, NULL, NULL,
                  "a PEFT folder with an adapter for a Hugging Face model"),
+    TALLY_OPTION(TEXT, settings, quantize, NULL, NULL,
+                 "quantize a Hugging Face model while loading: q8 or q4"),
     TALLY_OPTION(TEXT, settings, model, NULL, NULL,
                  "where the run's base model is now, if it was moved"),
     TALLY_OPTION(COUNT, settings, threads, "0", "[0, 256]",
@@ -118,6 +129,9 @@ static tally_status parse_arguments(job *j, int count, char *const *arguments)
                           command, command);
     if (!j->settings->chat && (j->settings->system || j->settings->template))
         return TALLY_FAIL(OPTION, "--system and --template need --chat MESSAGE");
+    if (!j->settings->chat && (j->settings->template_arguments || j->settings->tools))
+        return TALLY_FAIL(OPTION,
+                          "--template-arguments and --tools need --chat MESSAGE");
     return TALLY_OK;
 }
 
@@ -132,7 +146,8 @@ static void print_help(void)
         "%s RUN [--option value | --option=value] ...\n\n"
         "  RUN                         the run folder of a language model, one "
         "checkpoint, a\n"
-        "                              .safetensors file, or a Hugging Face model folder\n",
+        "                              .safetensors file, or a Hugging Face model: its\n"
+        "                              name, its folder, or the folder of an adapter\n",
         command);
     cli_help_options(stdout, options);
     cli_help_flags(stdout, flags);
@@ -233,6 +248,38 @@ static bool emit(void *context, const char *bytes, size_t n)
     return !o->status && !o->printer.closed;
 }
 
+static tally_status add_tools(json_t *arguments, const char *path)
+{
+    json_error_t error;
+    json_auto_t *tools = json_load_file(path, 0, &error);
+
+    if (!tools && json_error_code(&error) == json_error_cannot_open_file)
+        return TALLY_FAIL(FILE, "%s", error.text);
+    if (!tools)
+        return TALLY_FAIL(FORMAT, "%s:%d: invalid JSON: %s", path, error.line,
+                          error.text);
+    if (!json_is_array(tools))
+        return TALLY_FAIL(FORMAT, "%s is not a list of tools", path);
+    json_object_set(arguments, "tools", tools);
+    return TALLY_OK;
+}
+
+/* They replace those that the run was trained with. */
+static tally_status set_template_arguments(const settings *s, tally_tokens *t)
+{
+    json_auto_t *arguments = NULL;
+    tally_chat chat;
+
+    if (!s->template_arguments && !s->tools) return TALLY_OK;
+    TALLY_TRY(tally_chat_parse_arguments(&arguments, s->template_arguments));
+    if (s->tools) TALLY_TRY(add_tools(arguments, s->tools));
+    tally_status status = tally_chat_open(&chat, t, s->template);
+
+    if (!status) status = tally_chat_check_arguments(&chat, arguments);
+    tally_chat_close(&chat);
+    return status ? status : tally_chat_add_arguments(t, arguments);
+}
+
 static tally_status write_text(const job *j, tally_inference *model)
 {
     const settings *w = j->settings;
@@ -252,6 +299,7 @@ static tally_status write_text(const job *j, tally_inference *model)
     output o = {.printer = {.terminal = isatty(STDOUT_FILENO)}, .prompt = w->prompt};
     const double begin = tally_monotonic_seconds();
 
+    TALLY_TRY(set_template_arguments(w, &model->tokens));
     TALLY_TRY(tally_inference_complete(model, &completion, emit, &o));
     if (o.tokens == 0 && o.prompt)
         o.status = print_bytes(&o.printer, o.prompt, strlen(o.prompt));
@@ -276,7 +324,8 @@ static tally_status run_locally(const void *context)
 {
     const job *j = context;
     const tally_inference_origin origin = {j->run, .adapter = j->settings->adapter,
-                                           .base = j->settings->model};
+                                           .base = j->settings->model,
+                                           .quantize = j->settings->quantize};
     tally_inference *model;
 
     signal(SIGPIPE, SIG_IGN); /* a write to a closed pipe then fails with EPIPE */

@@ -17,6 +17,7 @@
 #include "kernels/machine/isa.h"
 #include "kernels/machine/topology.h"
 #include "model/precision/precision.h"
+#include "run/auto/options.h"
 #include "run/config/precedence.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
@@ -104,7 +105,7 @@ static void print_row(const tally_about *about)
 
     puts("\nSets");
     for (const char *const *option = tally_strategy_options; *option; option++) {
-        const char *value = tally_strategy_value(about, *option);
+        const char *value = auto_describe_value(about, *option);
 
         if (value) printf("  %-11s %s\n", tally_flag_label(*option, label), value);
     }

@@ -5,8 +5,10 @@
  * Memory does not depend on the size of the file.  Under a launcher only rank 0 works. */
 
 #include "base/allocation.h"
+#include "base/scalar.h"
 #include "base/text.h"
 #include "data/io/file_name.h"
+#include "model/model.h"
 #include "run/config/names.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
@@ -32,7 +34,8 @@ typedef struct job {
 static const char usage[] =
     "tally predict RUN [FILE ... | --data SPEC] [--output FILE] [--format csv|jsonl]\n"
     "              [--probabilities]\n\n"
-    "RUN is a run folder of tally train --output, one checkpoint, or a .safetensors file.\n"
+    "RUN is a run folder of tally train --output, one checkpoint, a .safetensors file,\n"
+    "or a Hugging Face classifier.\n"
     "FILE is data like that of training: a table with the same columns in any order, or LIBSVM\n"
     "samples (default: standard input); an IDX file; or any number of image files and folders.\n"
     "--data.KEY VALUE sets an option of its data source, such as --data.header false; see\n"
@@ -168,6 +171,9 @@ static tally_status open_input(const job *j, predictor *k)
     const json_t *schema = k->model->schema;
     TALLY_SCOPED char *text = schema ? json_dumps(schema, JSON_COMPACT) : NULL;
     if (schema && !text) return TALLY_FAIL(MEMORY, "no memory for a schema");
+    char folder[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_model_folder(k->model->run.options->model, folder));
     const predict_request request = {.files = j->files,
                                      .count = j->count,
                                      .data = j->data,
@@ -177,7 +183,8 @@ static tally_status open_input(const job *j, predictor *k)
                                      .run = j->run,
                                      .training_data = k->model->run.options->data,
                                      .schema = schema,
-                                     .schema_text = text};
+                                     .schema_text = text,
+                                     .model_folder = folder};
 
     return predict_input_open(&k->input, &request);
 }
@@ -189,7 +196,7 @@ static tally_status load_model(predictor *k)
     TALLY_TRY(tally_inference_load(k->model, s));
     TALLY_TRY(tally_inference_check_predicts(k->model));
     if (*k->model->warning) cli_say(stderr, "tally: warning: ", k->model->warning);
-    k->x = tally_allocate(PREDICT_BATCH * s->features, sizeof *k->x);
+    k->x = tally_allocate(tally_inference_batch(s) * s->features, sizeof *k->x);
     k->y = tally_allocate(PREDICT_BATCH * s->classes, sizeof *k->y);
     if (k->x && k->y) return TALLY_OK;
     return TALLY_FAIL(MEMORY, "no memory for %d samples", PREDICT_BATCH);
@@ -201,7 +208,8 @@ static tally_status read_batch(predictor *k, bool *found)
 {
     k->input.reader->begin_batch(&k->input);
     k->count = 0;
-    while (k->count < PREDICT_BATCH) {
+    while (k->count <
+           tally_min(tally_inference_batch(&k->input.source), PREDICT_BATCH)) {
         TALLY_TRY(k->input.reader->next(&k->input, found));
         if (!*found) return TALLY_OK;
         TALLY_TRY(predict_writer_keep(&k->writer, k->input.cells, &k->from[k->count]));

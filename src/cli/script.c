@@ -6,6 +6,8 @@
  * build folder. TALLY_PROGRAM gives them the path of the executable. */
 
 #include "base/file.h"
+#include "cli/elastic/roles.h"
+#include "cli/place.h"
 #include "tools/console/command.h"
 
 #include <errno.h>
@@ -53,11 +55,35 @@ static tally_status exec_script(const char *name, int count, char *const *words)
     return TALLY_FAIL(FILE, "cannot run %s: %s", script, strerror(errno));
 }
 
+/* launch/run hands a job with --elastic back to this program, which then also runs on each
+ * host and around each rank.  Their exit codes are not all values of tally_status. */
+static tally_status run_elastic(cli_failure *failure, int count, char *const *words)
+{
+    char program[TALLY_PATH_MOST], script[TALLY_PATH_MOST];
+    int code = 0;
+
+    if (strcmp(words[0], "--agent") == 0) return elastic_agent();
+    if (strcmp(words[0], "--rank") == 0) {
+        TALLY_TRY(elastic_rank(words + 1, &code));
+    } else {
+        TALLY_TRY(find_program(program));
+        TALLY_TRY(find_script(program, "run", script));
+        TALLY_TRY(elastic_supervise(program, script, count - 1, words + 1, &code));
+    }
+    failure->handled = true;
+    return (tally_status)code;
+}
+
 /* Defaults to the launcher of the MPI that Tally was built with, if that is known. */
 static tally_status run_launch(cli_failure *failure, int count, char *const *words)
 {
-    (void)failure;
     if (TALLY_LAUNCHER[0]) setenv("MPIEXEC", TALLY_LAUNCHER, 0);
+    if (count > 0 && strcmp(words[0], "--place") == 0)
+        return cli_place(count - 1, words + 1);
+    if ((count == 1 && strcmp(words[0], "--agent") == 0) ||
+        (count > 1 &&
+         (strcmp(words[0], "--rank") == 0 || strcmp(words[0], "--supervise") == 0)))
+        return run_elastic(failure, count, words);
     return exec_script("run", count, words);
 }
 

@@ -8,12 +8,16 @@
 
 #include "comm/transport/mpi/launcher.h"
 #include "data/io/file_name.h"
+#include "run/auto/options.h"
+#include "run/auto/suggestion.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/config/micro_batches.h"
 #include "run/config/table_defaults.h"
 #include "run/config/validation.h"
+#include "run/elastic/elastic.h"
 #include "run/footprint.h"
+#include "run/setup/default_precision.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/dry_run/dry_run.h"
@@ -121,7 +125,10 @@ static tally_status resolve(job *j, tally_run *run)
 {
     if (j->resume) TALLY_TRY(read_manifest(j, run));
     TALLY_TRY(tally_config_resolve(run));
-    if (!j->resume) return read_start(run);
+    if (!j->resume) {
+        TALLY_TRY(read_start(run));
+        return tally_precision_set_default(run);
+    }
     if (run->options->out && strcmp(run->options->out, j->resume) != 0)
         return TALLY_FAIL(OPTION, "a run resumes in its own folder %s; remove --output",
                           j->resume);
@@ -137,6 +144,7 @@ static tally_status report(const job *j, const tally_run *run, cli_facts *facts,
 
     TALLY_TRY(cli_facts_renew(run, facts));
     cli_progress_end(p, run, facts);
+    auto_suggest(run, j->given);
     if (!j->json || run->comm->rank != 0) return TALLY_OK;
     TALLY_TRY(cli_json_result(run, facts, &json));
     TALLY_TRY(cli_json_print(json));
@@ -171,7 +179,8 @@ static tally_status copy_options(job *j, int ranks)
     return copied ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the options");
 }
 
-static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progress *p)
+static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progress *p,
+                          elastic_run *elastic)
 {
     const cli_dry_job dry = dry_job_of(j);
     cli_facts facts;
@@ -184,13 +193,17 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
     tally_footprint_allow(run);
     tally_micro_batches_inherit(run, j->given);
     run->resume = j->resume;
+    TALLY_TRY(elastic_restore(elastic, run, j->given->options, c));
     run->observer = cli_progress_observer(p);
     TALLY_TRY(tally_run_open(run, c));
     TALLY_TRY(cli_facts_gather(run, &facts));
     cli_progress_begin(p, run, &facts);
     tally_stop_on_signals();
-    TALLY_TRY(tally_run_train(run));
-    cli_evaluation_save(run);
+    TALLY_TRY(elastic_begin(elastic, run));
+    const tally_status trained = tally_run_train(run);
+
+    if (!trained) cli_evaluation_save(run);
+    TALLY_TRY(elastic_end(elastic, run, trained));
     TALLY_TRY(report(j, run, &facts, p));
     return TALLY_OK;
 }
@@ -199,14 +212,20 @@ static tally_status on_rank(tally_comm *c, void *context)
 {
     job *shared = context, own = *shared, *j = &own;
     tally_run run = {0};
+    elastic_run elastic = {0};
     cli_progress progress = cli_progress_on(stderr);
 
     if (j->quiet) progress.to = NULL;
     if (!j->asked) j->asked = copy_options(j, c->size);
-    tally_status status = train(j, &run, c, &progress);
+    tally_status status = train(j, &run, c, &progress, &elastic);
 
     cli_progress_release(&progress);
-    status = cli_failure_on_rank(j->failure, c, status);
+    elastic_report(status);
+    if (status == TALLY_STOPPED && elastic.restarts)
+        j->failure->handled = true; /* the supervisor says what happens */
+    else
+        status = cli_failure_on_rank(j->failure, c, status);
+    elastic_close(&elastic);
     tally_run_close(&run);
     if (!shared->asked) json_decref(j->options);
     return status;
@@ -289,6 +308,7 @@ static tally_status start(job *j, const cli_grammar *grammar, int count,
         if (!j->options) j->asked = TALLY_FAIL(OPTION, "%s", tally_error_sentence());
     }
     if (!j->asked) j->asked = tally_table_defaults_leave_open(&run, j->options);
+    if (!j->asked) j->asked = auto_leave_open(&run, j->options);
     status = launch(j, run.options);
     json_decref(j->options);
     tally_config_close(&run);

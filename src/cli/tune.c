@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "run/config/config.h"
 #include "run/config/precedence.h"
+#include "run/setup/default_precision.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/help.h"
@@ -122,7 +123,8 @@ static tally_status read_plan(arguments *a)
         if (!plan->search) plan->search = "gaussian";
     }
     TALLY_TRY(check_search(plan->search));
-    return tally_config_resolve(&plan->asked);
+    TALLY_TRY(tally_config_resolve(&plan->asked));
+    return a->resume ? TALLY_OK : tally_precision_set_default(&plan->asked);
 }
 
 /* Rejects the options that make no sense for many short runs. */

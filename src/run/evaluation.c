@@ -12,9 +12,7 @@
 #include "comm/collective/blocking.h"
 #include "data/holdout.h"
 #include "model/forward_gradient.h"
-#include "model/logits.h"
 #include "model/net.h"
-#include "model/tuning/tuning.h"
 #include "run/internals.h"
 
 #include <math.h>
@@ -52,63 +50,32 @@ static void count_batch(counts *t, size_t classes, size_t n, const tally_real *z
     }
 }
 
-/* Larger than the batches of the run only where their activations stay small. */
-static size_t batch_size(const tally_run *run)
-{
-    enum { SMALL_LAYER_VALUES = 1 << 20 };
-
-    size_t count, widest = run->source.features;
-    const tally_layer *layers = tally_net_layers(&run->net, &count);
-
-    for (size_t i = 0; i < count; i++)
-        widest = tally_max(widest, layers[i].out);
-    return tally_min(
-        tally_max((size_t)run->options->batch, SMALL_LAYER_VALUES / widest), BATCH);
-}
-
 /* This rank's share of the split. */
-static tally_status count_share(counts *t, tally_run *run, tally_logits *model,
-                                tally_split split)
+static tally_status count(counts *t, tally_run *run, tally_split split)
 {
     const tally_source *s = &run->source;
     const bool held_out = split == TALLY_VALIDATE && s->validate_count == 0;
-    const tally_net *tuned = tally_tuned_net(&run->net);
-    const tally_real *w = tuned ? tally_tuning_whole(tuned, run->w) : run->w;
-    const size_t batch = batch_size(run);
     tally_sampler sampler = run->sampler;
     uint64_t rows[BATCH];
     int32_t label[BATCH];
-    TALLY_SCOPED tally_real *x = tally_allocate(BATCH * s->features, sizeof *x);
     TALLY_SCOPED tally_real *z = tally_allocate(BATCH * s->classes, sizeof *z);
 
-    if (!x || !z) return TALLY_FAIL(MEMORY, "no memory for %d samples", BATCH);
+    if (!z) return TALLY_FAIL(MEMORY, "no memory for %d samples", BATCH);
     sampler.size = run->crew->size;
     uint64_t share = tally_sampler_share(&sampler, split, run->crew->rank);
-    for (uint64_t first = 0; first < share; first += batch) {
-        size_t n = tally_min(share - first, batch);
+
+    for (uint64_t first = 0; first < share; first += BATCH) {
+        size_t n = tally_min(share - first, BATCH);
 
         tally_sampler_rows(&sampler, split, run->crew->rank, first, n, rows);
-        TALLY_TRY(s->ops->fetch(s, held_out ? TALLY_TRAIN : split, rows, n, x, label));
-        TALLY_TRY(tally_logits_compute(model, w, x, n, z));
+        TALLY_TRY(
+            tally_source_labels(s, held_out ? TALLY_TRAIN : split, rows, n, label));
+        TALLY_TRY(tally_net_outputs(&run->net, run->w,
+                                    (tally_samples){split, rows, n, 1},
+                                    tally_net_of(&run->net)->count, z));
         count_batch(t, s->classes, n, z, label);
     }
     return TALLY_OK;
-}
-
-static tally_status count(counts *t, tally_run *run, tally_split split)
-{
-    const tally_config *o = run->options;
-    const net_options options = {
-        .model = o->model, .precision = o->compute, .source = &run->source};
-    tally_logits model = {0};
-    tally_status status = tally_logits_open(&model, options);
-
-    if (!status && model.net.kept.length)
-        memcpy(model.net.buffers, run->net.buffers,
-               model.net.kept.length * sizeof(tally_real));
-    if (!status) status = count_share(t, run, &model, split);
-    tally_logits_close(&model);
-    return status;
 }
 
 static tally_status sum_over_ranks(counts *t, tally_comm *c)
@@ -176,7 +143,7 @@ tally_status tally_evaluation_open(tally_evaluation *v, tally_run *run,
     if (!tally_is_net(&run->net) || run->options->pipeline > 1)
         return TALLY_OK; /* no rank has a whole network */
     if (n == 0 || n > TALLY_CONFUSION_MOST || run->source.labels > 1 ||
-        run->source.label_bytes[TALLY_TRAIN] > 0)
+        run->source.label_bytes[TALLY_TRAIN] > 0 || run->net.source->classes != n)
         return TALLY_OK;
     TALLY_SCOPED double *sums = tally_allocate(SUMS + n * n, sizeof *sums);
     json_auto_t *schema =

@@ -9,6 +9,7 @@
 #include "tally/run.h"
 
 #include "model/loss/class_weights.h"
+#include "run/auto/choice.h"
 #include "run/health/outcome.h"
 #include "run/health/stall.h"
 #include "run/training/task.h"
@@ -17,13 +18,15 @@
 typedef struct run_internals {
     tally_learner learner; /* first: run->learner points here */
     run_task task;
-    struct pipeline *pipeline; /* owned; NULL: every rank has the whole model */
+    struct pipeline *pipeline;     /* owned; NULL: every rank has the whole model */
+    struct run_features *features; /* owned; NULL: none are cached */
     tally_class_weights class_weights;
     /* Of a regression with the squared loss: a unit of the labels in the target's unit
      * (else 0), and the variance of the labels of each split. */
     double target_unit, target_variance[3];
     stall_monitor stall;
     run_outcome outcome;
+    auto_choice choice;
     step_hook *hooks; /* the first of the list */
     step_hook observe;
     uint64_t nonzero_scalars; /* bit i: scalar slot i of the optimizer was last not 0 */

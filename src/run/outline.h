@@ -18,8 +18,9 @@ typedef struct job_outline {
     const tally_layout *model; /* all weights; `layout` may be one pipeline stage */
     const tally_span *buckets;
     size_t bucket_count;
-    const tally_source *source;   /* NULL: the job reads no data */
-    const tally_sampler *sampler; /* of the source */
+    const tally_source *source;       /* NULL: the job reads no data */
+    const tally_sampler *sampler;     /* of the source */
+    const struct auto_choice *choice; /* for the manifest; NULL: none */
 } job_outline;
 
 /* Of a run whose objective and buckets are open. */

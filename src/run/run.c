@@ -1,18 +1,21 @@
 /* run.c — opens and closes a run; the parts are in run/setup.
  *
  *     each rank alone    options, trainer, data, objective, optimization
+ *     (all together)     after the data: the choice of --strategy auto
  *     one agreement      any failure so far becomes that of all ranks
- *     all together       identity check, watchdog, communication, run folder */
+ *     all together       identity check, watchdog, links, communication, run folder */
 
 #include "tally/tally.h"
 
 #include "base/declaration.h"
 #include "base/system/memory.h"
 #include "comm/comm.h"
+#include "comm/measurement.h"
 #include "comm/monitor/watch.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/isa.h"
 #include "run/accounting.h"
+#include "run/auto/auto.h"
 #include "run/checkpoint/rollback.h"
 #include "run/config/config.h"
 #include "run/config/precision.h"
@@ -30,6 +33,8 @@
 #include "run/metrics/timeline.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/setup.h"
+#include "run/setup/sum_order.h"
+#include "run/setup/transfer.h"
 #include "run/training/observe.h"
 #include "run/weights/base_model.h"
 
@@ -56,18 +61,24 @@ static bool computes(const tally_run *run)
 
 /* ---- each rank alone ---- */
 
-static tally_status open_options(tally_run *run)
+static tally_status open_internals(tally_run *run)
 {
     run_internals *internals = calloc(1, sizeof *internals);
-    tally_comm *c = run->comm;
 
     if (!internals) return TALLY_FAIL(MEMORY, "no memory for a run");
     run->learner = &internals->learner;
     run->after_step = run_hooks_call;
     run->metric = run_log;
-    TALLY_TRY(tally_config_resolve(run));
+    return tally_config_resolve(run);
+}
+
+static tally_status open_options(tally_run *run)
+{
+    tally_comm *c = run->comm;
+
+    TALLY_TRY(open_internals(run));
     tally_rollback_prepare(run);
-    tally_stall_open(&internals->stall, c, &run->observer, &run->step,
+    tally_stall_open(&run_internals_of(run)->stall, c, &run->observer, &run->step,
                      run->options->patience);
     c->limit = c->watch ? 0 : run->options->timeout;
     if (computes(run)) tally_gemm_threads(tally_run_threads(run));
@@ -95,7 +106,8 @@ static tally_status open_roles(tally_run *run)
 static tally_status open_before_data(tally_run *run, tally_saved_schema *earlier)
 {
     TALLY_TRY(open_roles(run));
-    TALLY_TRY(tally_base_model_find(run->options));
+    TALLY_TRY(run_open_sum_order(run));
+    TALLY_TRY(tally_base_model_find(run));
     /* The data needs the folder of such a model, whose errors should come first. */
     if (tally_spec_provides(&tally_model_family, run->options->model, "tokenizer"))
         TALLY_TRY(tally_config_hold(run, &(bool){false}));
@@ -132,10 +144,33 @@ static tally_status open_data(tally_run *run, tally_saved_schema *earlier)
     return run_fit_batch_norm(run);
 }
 
+/* ---- the run whose steps --strategy auto times ---- */
+
+static tally_status open_trial(tally_run *trial, tally_comm *c,
+                               const tally_source *source)
+{
+    trial->comm = c;
+    trial->source = *source;
+    tally_status status = open_internals(trial);
+
+    if (!status) status = run_open_trainer(trial);
+    if (!status) status = open_after_data(trial, &(tally_saved_schema){0});
+    TALLY_TRY(tally_agree(c, status));
+    return run_open_communication(trial);
+}
+
+static void close_trial(tally_run *trial)
+{
+    trial->source = (tally_source){0};
+    tally_run_close(trial);
+}
+
+static const trial_ops trials = {open_trial, close_trial};
+
 static tally_status open_alone(tally_run *run)
 {
     tally_saved_schema earlier = {0};
-    tally_status status = open_data(run, &earlier);
+    tally_status status = auto_choose(run, open_data(run, &earlier), &trials);
 
     if (!status) status = open_after_data(run, &earlier);
     free(earlier.schema);
@@ -178,6 +213,7 @@ static tally_status open_together(tally_run *run, tally_status alone)
 {
     TALLY_TRY(tally_agree(run->comm, alone));
     TALLY_TRY(open_monitors(run));
+    TALLY_TRY(tally_network_measure(run->comm));
     TALLY_TRY(run_open_communication(run));
     tally_unused_warn(run);
     tally_warn_small_shared_memory(run);
@@ -188,7 +224,8 @@ tally_status tally_run_open(tally_run *run, tally_comm *comm)
 {
     run->comm = comm;
     TALLY_TRY(open_together(run, open_alone(run)));
-    return run_open_records(run);
+    TALLY_TRY(run_open_records(run));
+    return run_cache_features(run);
 }
 
 /* ---- a dry run: the same steps, with a pause after the data ---- */
@@ -213,7 +250,8 @@ tally_status tally_dry_run_open_data(tally_run *run, tally_comm *comm)
 tally_status tally_dry_run_open_rest(tally_run *run)
 {
     tally_saved_schema earlier = {0};
-    tally_status status = tally_saved_schema_find(&earlier, run);
+    tally_status status =
+        auto_choose(run, tally_saved_schema_find(&earlier, run), &trials);
 
     if (!status) status = open_after_data(run, &earlier);
     free(earlier.schema);
@@ -228,6 +266,7 @@ void tally_run_close(tally_run *run)
     run_close_trainer(run);
     tally_probes_close(run);
     close_monitors(run);
+    run_close_sum_order(run);
     run_close_optimization(run);
     run_close_objective(run);
     free(run_internals_of(run));

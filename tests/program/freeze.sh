@@ -55,7 +55,7 @@ expect 2 "Hugging Face" train --adapter lora
 cp -r "$golden/lm/qwen2" "$work/model"
 rows=$golden/lm/rows.jsonl
 lora=(--model "$work/model" --adapter "lora:rank=2,dropout=0.1" --data "jsonl:train=$rows,test=$rows" --validate 0
-    --schedule constant --warmup 0 --batch-size 3)
+    --precision float --schedule constant --warmup 0 --batch-size 3)
 
 loss=$(train "${lora[@]}" --steps 4 --output "$work/a" | field test_loss)
 grep -qa 'q_proj.weight' "$(weights "$work/a" 4)" && fail "a checkpoint has frozen tensors"

@@ -26,8 +26,11 @@ done
 "$TALLY" train --model base --adapter lora "${rows[@]}" --strategy vote --dry-run 2>/dev/null | grep -qx 'rate = 0.0004' ||
     fail "a vote on an adapter lacks the adapter's learning rate"
 
+# ---- a new run takes the fast precision ----
+expect 0 "precision auto: " "$TALLY" train --model base "${rows[@]}" --steps 1
+
 # ---- a resumed run has the same bits, also when the base folder is gone ----
-train=(train --model base "${rows[@]}" --batch-size 3 --schedule constant --warmup 2 --quiet --json)
+train=(train --model base "${rows[@]}" --precision float --batch-size 3 --schedule constant --warmup 2 --quiet --json)
 whole=$("$TALLY" "${train[@]}" --steps 6 | field test_loss)
 "$TALLY" "${train[@]}" --steps 3 --output run >/dev/null || fail "training"
 text=$("$TALLY" generate run --tokens 9 --quiet)
@@ -65,7 +68,7 @@ refused() {
     "$TALLY" train --model "${1:-bad}" "${rows[@]}" --steps 1 >out 2>err && fail "accepted: $words"
     grep -qF -- "$words" err || fail "no \"$words\" in: $(cat err)"
 }
-copy qwen2 bad 's/"qwen2"/"phi3"/' && refused 'model_type is "phi3"'
+copy qwen2 bad 's/"qwen2"/"mamba"/' && refused 'model_type is "mamba"'
 copy qwen2 bad 's/"qwen2"/"llama"/' && refused "9 tensors that a llama model with this config.json does not use: model.layers.0"
 copy qwen2 bad 's/"tie_word_embeddings": true/"tie_word_embeddings": false/' && refused "lack 1 tensor that config.json implies: lm_head.weight"
 copy llama3-rope bad 's/"tie_word_embeddings": false/"tie_word_embeddings": true/' && refused "lm_head.weight differs"
@@ -75,7 +78,7 @@ copy gpt2 bad && truncate -s 9999 bad/model.safetensors && refused "do not lie i
 printf 'version https://git-lfs.github.com/spec/v1\nsize 1\n' >bad/model.safetensors && refused "git lfs pull"
 mv bad/model.safetensors bad/pytorch_model.bin && refused "save_pretrained"
 touch model.gguf && refused "does not read it" model.gguf
-refused "hf download Qwen/Qwen3-0.6B" Qwen/Qwen3-0.6B
+HF_HUB_OFFLINE=1 HF_HUB_CACHE=$work/hub refused "hf download Qwen/Qwen3-0.6B" Qwen/Qwen3-0.6B
 refused "it is a run folder" run
 "$TALLY" train --model pretrained:dir=bad,init=random "${rows[@]}" --steps 1 --quiet >/dev/null || fail "init=random"
 finish

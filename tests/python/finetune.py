@@ -96,7 +96,7 @@ def check_gguf(name, folder, context=32):
           math.exp(mean_loss(load(folder), chunks, context // 2 + 1)), 1e-3)
 
 
-def check_lora(name, base, ranks=1, **config):
+def check_lora(name, base, ranks=1, context=32, **config):
     """From the same random adapter, three steps of SGD end where PEFT's do, and so do the exports."""
     torch.manual_seed(1)
     model = peft.get_peft_model(load(base), peft.LoraConfig(task_type="CAUSAL_LM", r=4, lora_alpha=6, **config)).eval()
@@ -115,8 +115,7 @@ def check_lora(name, base, ranks=1, **config):
         adapter, merged = export(name, "-peft", "--format", "peft"), export(name, "-hf", "--format", "hf")
         close(f"{name}: the exported adapter", mean_loss(peft.PeftModel.from_pretrained(load(base), adapter), rows), loss)
         close(f"{name}: the merged model", mean_loss(load(merged), examples(merged)), loss)
-        if not name.startswith("gpt2"):
-            check_gguf(name, merged, 8 if "window" in name else 32)
+        check_gguf(name, merged, context)
 
 
 @torch.no_grad()
@@ -138,14 +137,18 @@ def check_text(tokens):
     close(f"{tokens}: the exported model", mean_loss(load(folder), [ids[i:i + 17] for i in range(0, len(ids) - 16, 16)]), loss)
 
 
-def main():
+def write_story():
     with open(ROWS, encoding="utf-8") as lines, open(STORY, "w", encoding="utf-8") as file:
         file.write(" ".join(json.loads(line)["text"] for line in lines) + " Zoë paid 20 €.")
+
+
+def main():
+    write_story()
     check_lora("llama", f"{GOLDEN}/llama-config4", ranks=3, target_modules="all-linear")
     check_lora("llama3-rope", f"{GOLDEN}/llama3-rope", use_rslora=True)
     check_lora("qwen2", f"{GOLDEN}/qwen2", target_modules=["k_proj", "down_proj"], layers_to_transform=[1])
     check_lora("qwen3", f"{GOLDEN}/qwen3-sharded", target_modules="all-linear")
-    check_lora("mistral-window", f"{GOLDEN}/mistral-window", target_modules="all-linear")
+    check_lora("mistral-window", f"{GOLDEN}/mistral-window", context=8, target_modules="all-linear")
     check_lora("gpt2", f"{GOLDEN}/gpt2", target_modules=["c_attn", "mlp.c_proj"], fan_in_fan_out=True)
     check_whole("frozen", f"{GOLDEN}/llama-config4", "--freeze", "embed_tokens+layers.0")
     check_whole("scratch", f"{LLAMA},kv_heads=2,tied=false,rope_scaling=linear,rope_factor=2", "--data.vocabulary", "300")
@@ -155,4 +158,5 @@ def main():
 
 
 transformers.logging.disable_progress_bar()
-main()
+if __name__ == "__main__":
+    main()

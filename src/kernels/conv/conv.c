@@ -7,18 +7,21 @@
  * cache.  If the convolution pads, the image is first copied into a zero-padded frame.
  * Weights are packed into the panels of direct.h once per call.
  *
- * 3 x 3 kernels over many channels use kernels/conv/winograd.c.
+ * 3 x 3 kernels over many channels use kernels/conv/winograd.c, and other large ones lowered.c.
  *
- * Threads split the images, and their dw are added in a fixed order. */
+ * Threads split the images, or bands of their rows if there are too few.  Their dw are added in a fixed order. */
 
 #include "kernels/conv/conv.h"
 
+#include "base/scalar.h"
 #include "kernels/conv/conv_view.h"
+#include "kernels/conv/lowered.h"
 #include "kernels/conv/winograd.h"
 #include "kernels/gemm/bf16.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/isa.h"
 #include "kernels/machine/team.h"
+#include "kernels/vector/arrays.h"
 
 #include <string.h>
 
@@ -31,12 +34,22 @@ enum {
 static const tally_direct_table *const tables[] = TALLY_EACH_ISA(&tally_direct_loops);
 static const tally_direct_table *const bf16_tables[] =
     TALLY_EACH_ISA(&tally_direct_bf16);
-static const tally_winograd_table *const winograds[] =
+static const tally_conv_method *const winograds[] =
     TALLY_EACH_ISA(&tally_winograd_loops);
 
-static const tally_winograd_table *winograd(void)
+static const tally_conv_method *const wide_winograds[] =
+    TALLY_EACH_ISA(&tally_winograd_wide);
+
+/* The first that suits the shape; NULL: direct convolution. */
+static const tally_conv_method *method_of(const tally_conv *c)
 {
-    return winograds[tally_isa_best()];
+    const tally_conv_method *const methods[] = {winograds[tally_isa_best()],
+                                                wide_winograds[tally_isa_best()],
+                                                &tally_conv_lowered};
+
+    for (size_t i = 0; i < sizeof methods / sizeof(tally_conv_method *); i++)
+        if (methods[i]->workspace(c) > 0) return methods[i];
+    return NULL;
 }
 
 /* Values per input image. */
@@ -62,7 +75,15 @@ static size_t count_weights(const tally_conv *c)
 typedef struct scratch {
     tally_real *image, *words, *panels, *bias, *gradients, *dy;
     tally_conv_mode form;
+    size_t band, bands; /* the thread's share of the rows of each image */
 } scratch;
+
+static tally_span band_of(const scratch *s, size_t rows)
+{
+    const size_t first = rows * s->band / s->bands;
+
+    return (tally_span){first, rows * (s->band + 1) / s->bands - first};
+}
 
 static size_t most(size_t a, size_t b)
 {
@@ -89,7 +110,6 @@ static size_t lay_out_scratch(const tally_conv *c, tally_real *workspace, scratc
     /* Fused positions read up to one panel of extra columns. */
     if (outs <= TALLY_PANEL / 2 || channels <= TALLY_PANEL / 2)
         panels += c->x.size[0] * most(x.loops.x[1], c->out) * TALLY_PANEL * TALLY_PANEL;
-    panels = most(panels, winograd()->workspace(c));
     size_t bias = c->groups * round_up(outs, TALLY_PANEL);
     size_t gradients = round_up(count_weights(c) + c->out, LINE);
 
@@ -106,7 +126,10 @@ static size_t lay_out_scratch(const tally_conv *c, tally_real *workspace, scratc
 
 size_t tally_conv_workspace(const tally_conv *c)
 {
-    return tally_gemm_thread_count() * lay_out_scratch(c, NULL, NULL);
+    const tally_conv_method *m = method_of(c);
+
+    return most(tally_gemm_thread_count() * lay_out_scratch(c, NULL, NULL),
+                m ? m->workspace(c) : 0);
 }
 
 /* ---- one image at a time, on one thread ---- */
@@ -154,17 +177,18 @@ static tally_prefetch next_image(const tally_real *images, size_t n, size_t i,
 }
 
 /* One group of one image; skips the rows that are padding. */
-static void convolve_group(const tally_conv_view *v, tally_prefetch ahead[2],
-                           const tally_real *x, const tally_real *w,
-                           const tally_real *bias, tally_real *y)
+static void convolve_group(const tally_conv_view *v, tally_span rows,
+                           tally_prefetch ahead[2], const tally_real *x,
+                           const tally_real *w, const tally_real *bias, tally_real *y)
 {
+    const size_t end = rows.first + rows.count;
     tally_direct d = v->loops;
 
     d.ahead = ahead;
-    for (size_t i = 0; i < v->loops.positions[0]; i += d.positions[0]) {
+    for (size_t i = rows.first; i < end; i += d.positions[0]) {
         tally_span runs;
 
-        d.positions[0] = tally_conv_uniform_rows(v, i, &runs);
+        d.positions[0] = tally_min(tally_conv_uniform_rows(v, i, &runs), end - i);
         d.runs[0] = runs.count;
         loops_of(v->form)->convolve(&d, x + i * d.x[0] + runs.first * d.run[0],
                                     w + runs.first * d.runs[1] * d.length * TALLY_PANEL,
@@ -173,14 +197,15 @@ static void convolve_group(const tally_conv_view *v, tally_prefetch ahead[2],
 }
 
 /* One padded image x.  w and bias (NULL: none) are packed in panels. */
-static void convolve(const tally_conv *c, const tally_conv_view *v,
+static void convolve(const tally_conv *c, const tally_conv_view *v, const scratch *s,
                      tally_prefetch ahead[2], const tally_real *x, const tally_real *w,
                      const tally_real *bias, tally_real *y)
 {
     size_t outs = v->loops.outs, panels = tally_conv_panels(v, 1);
 
     for (size_t g = 0; g < c->groups; g++)
-        convolve_group(v, ahead, x + v->x + g * v->reads, w + g * panels,
+        convolve_group(v, band_of(s, v->loops.positions[0]), ahead,
+                       x + v->x + g * v->reads, w + g * panels,
                        bias ? bias + g * round_up(outs, TALLY_PANEL) : NULL,
                        y + v->y + g * outs);
 }
@@ -203,7 +228,7 @@ static void compute_y(const tally_conv *c, size_t count, const scratch *s,
         tally_prefetch ahead[] = {next_image(x, in, i, count),
                                   next_image(y, out, i, count)};
 
-        convolve(c, &v, ahead, tally_conv_pad(&v, x + i * in, s->image), s->panels,
+        convolve(c, &v, s, ahead, tally_conv_pad(&v, x + i * in, s->image), s->panels,
                  bias ? s->bias : NULL, y + i * out);
     }
 }
@@ -244,21 +269,25 @@ static void compute_dx(const tally_conv *c, size_t count, const scratch *s,
                                       next_image(dx, in, i, count)};
 
             for (size_t k = 0; k < n; k++)
-                convolve(c, &v[k], ahead, padded, panels[k], NULL, dx + i * in);
+                convolve(c, &v[k], s, ahead, padded, panels[k], NULL, dx + i * in);
         }
     }
 }
 
 /* Adds the weight gradient of one padded image x and its dy. */
 static void weight_gradient(const tally_conv *c, const tally_conv_view *v,
-                            tally_conv_mode form, const tally_real *x,
-                            const tally_real *dy, tally_real *dw)
+                            const scratch *s, tally_conv_mode form, const tally_real *x,
+                            const tally_real *dy)
 {
-    size_t panels = tally_conv_panels(v, 1);
+    const tally_span rows = band_of(s, v->loops.positions[0]);
+    const size_t panels = tally_conv_panels(v, 1);
+    tally_direct d = v->loops;
 
-    for (size_t g = 0; g < c->groups; g++)
-        loops_of(form)->weight_gradient(&v->loops, x + g * v->reads,
-                                        dy + g * v->loops.outs, dw + g * panels);
+    d.positions[0] = rows.count;
+    for (size_t g = 0; g < c->groups && rows.count; g++)
+        loops_of(form)->weight_gradient(&d, x + rows.first * d.x[0] + g * v->reads,
+                                        dy + rows.first * d.y[0] + g * d.outs,
+                                        s->panels + g * panels);
 }
 
 /* The same in bf16, two positions at a time: each value of x is paired with the one
@@ -278,7 +307,7 @@ static void weight_gradient_paired(const tally_conv *c, const tally_conv_view *v
     w.loops.positions[1] = (v->loops.positions[1] + 1) / 2;
     w.loops.x[1] *= 2;
     w.loops.y[0] = w.loops.positions[1] * c->out;
-    weight_gradient(c, &w, TALLY_CONV_PAIRED, s->words, s->dy, s->panels);
+    weight_gradient(c, &w, s, TALLY_CONV_PAIRED, s->words, s->dy);
 }
 
 static void compute_dw(const tally_conv *c, size_t count, const scratch *s,
@@ -304,7 +333,7 @@ static void compute_dw(const tally_conv *c, size_t count, const scratch *s,
         if (paired)
             weight_gradient_paired(c, &v, s, padded);
         else
-            weight_gradient(c, &v, v.form, padded, output_gradient, s->panels);
+            weight_gradient(c, &v, s, v.form, padded, output_gradient);
     }
     tally_conv_unpack(c, &v, s->panels, dw);
 }
@@ -328,7 +357,7 @@ typedef struct job {
     tally_conv_batch all;
     const tally_real *x, *w, *bias, *dy;
     tally_real *y, *dx, *dw, *dbias;
-    size_t parts;
+    size_t parts, bands; /* of each image */
 } job;
 
 static scratch scratch_of(const job *j, size_t p)
@@ -337,7 +366,9 @@ static scratch scratch_of(const job *j, size_t p)
     size_t each = lay_out_scratch(j->c, NULL, NULL);
 
     lay_out_scratch(j->c, j->all.workspace + p * each, &s);
-    s.form = j->all.form;
+    s.form = j->all.form == TALLY_CONV_INT16 ? TALLY_CONV_PLAIN : j->all.form;
+    s.band = p % j->bands;
+    s.bands = j->bands;
     return s;
 }
 
@@ -346,69 +377,77 @@ static void do_part(void *context, size_t p)
 {
     const job *j = context;
     const tally_conv *c = j->c;
-    size_t first = j->all.count * p / j->parts;
-    size_t count = j->all.count * (p + 1) / j->parts - first;
-    size_t in = first * count_in(c), out = first * count_out(c);
-    scratch s = scratch_of(j, p);
-    tally_real *dw = p > 0 ? s.gradients : j->dw;
+    const size_t share = p / j->bands, shares = j->parts / j->bands;
+    const size_t first = j->all.count * share / shares;
+    const size_t count = j->all.count * (share + 1) / shares - first;
+    const size_t in = first * count_in(c), out = first * count_out(c);
+    const scratch s = scratch_of(j, p);
 
-    if (s.form == TALLY_CONV_PLAIN && winograd()->workspace(c) > 0) {
-        tally_conv_batch b = {count, s.panels, s.form};
-
-        if (j->y) winograd()->forward(c, b, j->x + in, j->w, j->bias, j->y + out);
-        if (j->dx) winograd()->data(c, b, j->w, j->dy + out, j->dx + in);
-        if (j->dw) winograd()->weights(c, b, j->x + in, j->dy + out, dw);
-    } else {
-        if (j->y) compute_y(c, count, &s, j->x + in, j->w, j->bias, j->y + out);
-        if (j->dx) compute_dx(c, count, &s, j->w, j->dy + out, j->dx + in);
-        if (j->dw) compute_dw(c, count, &s, j->x + in, j->dy + out, dw);
-    }
+    if (j->y) compute_y(c, count, &s, j->x + in, j->w, j->bias, j->y + out);
+    if (j->dx) compute_dx(c, count, &s, j->w, j->dy + out, j->dx + in);
+    if (j->dw)
+        compute_dw(c, count, &s, j->x + in, j->dy + out, p > 0 ? s.gradients : j->dw);
     if (j->dbias)
-        compute_dbias(c, count, j->dy + out,
+        compute_dbias(c, s.band == 0 ? count : 0, j->dy + out,
                       p > 0 ? s.gradients + count_weights(c) : j->dbias);
 }
 
 static void run_parallel(job *j)
 {
-    double terms = (double)j->all.count * (double)count_out(j->c) *
-                   (double)tally_conv_fan_in(j->c);
+    const size_t count = j->all.count;
+    double terms =
+        (double)count * (double)count_out(j->c) * (double)tally_conv_fan_in(j->c);
     size_t threads = terms < PARALLEL_THRESHOLD ? 1 : tally_gemm_thread_count();
 
-    j->parts = threads < j->all.count ? threads : 1;
-    if (j->parts > 1)
-        tally_team_share(j->parts, do_part, j);
-    else
-        do_part(j, 0);
+    j->bands = count > 0 && count < threads ? threads / count : 1;
+    j->parts = count > 0 && count < threads ? count * j->bands : threads;
+    tally_team_share(j->parts, do_part, j);
+}
+
+/* Only the direct loops multiply in bf16. */
+static const tally_conv_method *method_in(const tally_conv *c, tally_conv_mode form)
+{
+    return form == TALLY_CONV_PLAIN || form == TALLY_CONV_INT16 ? method_of(c) : NULL;
 }
 
 void tally_conv_forward(const tally_conv *c, tally_conv_batch b, const tally_real *x,
                         const tally_real *w, const tally_real *bias, tally_real *y)
 {
-    run_parallel(&(job){.c = c, .all = b, .x = x, .w = w, .bias = bias, .y = y});
+    const tally_conv_method *m = method_in(c, b.form);
+
+    if (m)
+        m->forward(c, b, x, w, bias, y);
+    else
+        run_parallel(&(job){.c = c, .all = b, .x = x, .w = w, .bias = bias, .y = y});
 }
 
 void tally_conv_data(const tally_conv *c, tally_conv_batch b, const tally_real *w,
                      const tally_real *dy, tally_real *dx)
 {
-    run_parallel(&(job){.c = c, .all = b, .w = w, .dy = dy, .dx = dx});
-}
+    const tally_conv_method *m = method_in(c, b.form);
 
-static void add(const tally_real *restrict v, size_t n, tally_real *restrict sum)
-{
-    for (size_t i = 0; i < n; i++)
-        sum[i] += v[i];
+    if (m)
+        m->data(c, b, w, dy, dx);
+    else
+        run_parallel(&(job){.c = c, .all = b, .w = w, .dy = dy, .dx = dx});
 }
 
 void tally_conv_weights(const tally_conv *c, tally_conv_batch b, const tally_real *x,
                         const tally_real *dy, tally_real *dw, tally_real *dbias)
 {
     job j = {.c = c, .all = b, .x = x, .dy = dy, .dw = dw, .dbias = dbias};
+    const tally_conv_method *m = method_in(c, b.form);
 
-    run_parallel(&j);
-    for (size_t p = 1; p < j.parts; p++) {
-        scratch s = scratch_of(&j, p);
-
-        if (dw) add(s.gradients, count_weights(c), dw);
-        if (dbias) add(s.gradients + count_weights(c), c->out, dbias);
+    if (dw && m) {
+        m->weights(c, b, x, dy, dw);
+        j.dw = NULL;
     }
+    if (j.dw || dbias) run_parallel(&j);
+    if (j.parts < 2) return;
+    const tally_real *others = scratch_of(&j, 1).gradients;
+    const size_t each = lay_out_scratch(c, NULL, NULL), weights = count_weights(c);
+
+    if (j.dw) tally_vector_add_each(others, j.parts - 1, each, weights, dw);
+    if (dbias)
+        tally_vector_add_each(others + weights, j.parts - 1, each, c->out, dbias);
 }

@@ -7,7 +7,8 @@
  * The three functions are each other's derivatives, since the result is linear in x and
  * in w.
  *
- * The result for an image is bit-identical whatever else is in the batch.  It may
+ * The result for an image is bit-identical whatever else is in the batch, unless the
+ * convolution is a matrix multiplication (kernels/conv/lowered.c).  It may
  * depend on the CPU, because fused multiply-add is used where available.
  * Thread-safe. */
 
@@ -43,7 +44,8 @@ size_t tally_conv_workspace(const tally_conv *c);
 typedef enum tally_conv_mode {
     TALLY_CONV_PLAIN,
     TALLY_CONV_ROUNDED, /* rounded to bf16 (kernels/gemm/bf16.h) */
-    TALLY_CONV_PAIRED   /* two bf16 per word, where possible */
+    TALLY_CONV_PAIRED,  /* two bf16 per word, where possible */
+    TALLY_CONV_INT16    /* plain, but 16-bit integers in kernels/conv/lowered.c */
 } tally_conv_mode;
 
 /* The faster bf16 mode on this CPU. */
@@ -68,5 +70,17 @@ void tally_conv_data(const tally_conv *c, tally_conv_batch b, const tally_real *
  * NULL. */
 void tally_conv_weights(const tally_conv *c, tally_conv_batch b, const tally_real *x,
                         const tally_real *dy, tally_real *dw, tally_real *dbias);
+
+/* Those functions by another method than direct convolution. */
+typedef struct tally_conv_method {
+    /* Workspace in values, of all threads; 0 if direct convolution suits this shape better. */
+    size_t (*workspace)(const tally_conv *c);
+    void (*forward)(const tally_conv *c, tally_conv_batch b, const tally_real *x,
+                    const tally_real *w, const tally_real *bias, tally_real *y);
+    void (*data)(const tally_conv *c, tally_conv_batch b, const tally_real *w,
+                 const tally_real *dy, tally_real *dx);
+    void (*weights)(const tally_conv *c, tally_conv_batch b, const tally_real *x,
+                    const tally_real *dy, tally_real *dw);
+} tally_conv_method;
 
 #endif

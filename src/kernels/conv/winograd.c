@@ -12,101 +12,30 @@
  *     tiles      panels of channels × 36 × TILES × PANEL
  *     windows    36 × panels of outputs × channels × PANEL
  *
+ * Threads share U and split the tiles; their dw are added in a fixed order.
  * A non-finite value spreads to all outputs of its tile. */
 
 #include "kernels/conv/winograd.h"
 
-#include "kernels/conv/winograd_points.h"
+#include "kernels/conv/winograd_tiles.h"
+#include "kernels/gemm/gemm.h"
 #include "kernels/vector/prefetch.h"
+#include "kernels/vector/ranges.h"
 
 enum {
-    PANEL = 16,
     WIDE = PANEL / TALLY_LANES, /* registers per panel */
     WIDE_MOST = WIDE == 1 ? 2 : WIDE,
     ROWS = WIDE == 1 ? 12 : 12 / WIDE + (WIDE > 12),       /* tiles held in registers */
     GRADIENT_ROWS = WIDE == 1 ? 8 : 8 / WIDE + (WIDE > 8), /* channels, likewise */
     TILES = 24,
-    PLANES = POINTS * POINTS,
-    WINDOW = TAPS * TAPS,
     PLANE = (TILES + 1) * PANEL, /* padded by one to avoid cache-set conflicts */
     STACK = PLANES * PLANE,
-    WINDOWS_MOST = 128 * 128 /* beyond it, U is reread from memory too often */
 };
 
-static const square in_stack = {POINTS, (size_t)POINTS *PLANE, PLANE};
-
-static square packed(size_t side)
-{
-    return (square){side, side * TALLY_LANES, TALLY_LANES};
-}
-
-/* ---- images and their tiles ---- */
-
-/* A tile starts `pad` pixels before its output positions. */
-typedef struct images {
-    size_t size[2], channels, pad[2];
-} images;
-
-/* The tiling of inputs x and outputs y. */
-typedef struct tiling {
-    images x, y;
-    size_t count[2], all;
-} tiling;
-
-typedef struct origin { /* the first output position of a tile */
-    size_t image, line, column;
-} origin;
-
-/* back: the backward pass, from dy to dx. */
-static tiling tiling_of(const tally_conv *c, size_t count, bool back)
-{
-    images in = {
-        .size = {c->x.in[0], c->x.in[1]},
-          .channels = c->x.channels
-    };
-    images out = {
-        .size = {tally_sliding_out(&c->x, 0), tally_sliding_out(&c->x, 1)},
-        .channels = c->out
-    };
-    tiling t = {.x = back ? out : in, .y = back ? in : out, .all = count};
-
-    for (int i = 0; i < 2; i++) {
-        t.x.pad[i] = back ? TAPS - 1 - c->x.pad[i] : c->x.pad[i];
-        t.count[i] = (t.y.size[i] + OUTS - 1) / OUTS;
-        t.all *= t.count[i];
-    }
-    return t;
-}
-
-static origin origin_of(const tiling *t, size_t tile)
-{
-    size_t line = tile / t->count[1];
-
-    return (origin){line / t->count[0], line % t->count[0] * OUTS,
-                    tile % t->count[1] * OUTS};
-}
-
-static origin next_origin(const tiling *t, origin s)
-{
-    if (s.column + OUTS < t->y.size[1])
-        return (origin){s.image, s.line, s.column + OUTS};
-    if (s.line + OUTS < t->y.size[0]) return (origin){s.image, s.line + OUTS, 0};
-    return (origin){s.image + 1, 0, 0};
-}
-
-/* Whether pixel (i, j) of a tile is inside its image, and its offset; arithmetic
- * wraps. */
-INLINE bool is_inside(const images *p, origin s, size_t i, size_t j)
-{
-    return s.line + i - p->pad[0] < p->size[0] && s.column + j - p->pad[1] < p->size[1];
-}
-
-INLINE size_t pixel(const images *p, origin s, size_t i, size_t j)
-{
-    size_t line = s.image * p->size[0] + s.line + i - p->pad[0];
-
-    return (line * p->size[1] + s.column + j - p->pad[1]) * p->channels;
-}
+static const tile_layout in_stack = {
+    {POINTS, (size_t)POINTS *PLANE, PLANE},
+    STACK
+};
 
 /* Values up to the end of the last row that the first `tiles` tiles touch. */
 static size_t reach(const tiling *t, const images *p, size_t tiles)
@@ -127,24 +56,7 @@ static tally_prefetch upcoming(const tiling *t, const images *p, const tally_rea
 
 INLINE size_t in_tiles(size_t channel)
 {
-    return channel / PANEL * STACK + channel % PANEL;
-}
-
-/* tile <- M x M^T of `side` by `side` pixels, which are 0 outside the image. */
-INLINE void transform_tile(void (*by)(const tally_lanes *, tally_lanes *), size_t side,
-                           images p, origin s, const tally_real *x, tally_real *tile)
-{
-    for (size_t k = 0; k < p.channels; k += TALLY_LANES) {
-        _Alignas(64) tally_real patch[PLANES * TALLY_LANES];
-
-        UNROLLED
-        for (size_t i = 0; i < side; i++)
-            for (size_t j = 0; j < side; j++)
-                store(is_inside(&p, s, i, j) ? load(x + pixel(&p, s, i, j) + k)
-                                             : (tally_lanes){0},
-                      patch + (i * side + j) * TALLY_LANES);
-        on_both_sides(by, patch, packed(side), tile + in_tiles(k), in_stack);
-    }
+    return channel_at(in_stack, channel);
 }
 
 static void transform_x(const tiling *t, tally_span tiles, const tally_real *x,
@@ -153,7 +65,7 @@ static void transform_x(const tiling *t, tally_span tiles, const tally_real *x,
     origin s = origin_of(t, tiles.first);
 
     for (size_t i = 0; i < tiles.count; i++, s = next_origin(t, s))
-        transform_tile(by_bt, POINTS, t->x, s, x, v + i * PANEL);
+        transform_tile(by_bt, POINTS, t->x, s, x, in_stack, v + i * PANEL);
 }
 
 static void transform_dy(const tiling *t, tally_span tiles, const tally_real *dy,
@@ -162,24 +74,7 @@ static void transform_dy(const tiling *t, tally_span tiles, const tally_real *dy
     origin s = origin_of(t, tiles.first);
 
     for (size_t i = 0; i < tiles.count; i++, s = next_origin(t, s))
-        transform_tile(by_a, OUTS, t->y, s, dy, m + i * PANEL);
-}
-
-/* y <- A^T tile A + bias, for positions inside the image. */
-INLINE void output_tile(images p, origin s, const tally_real *tile,
-                        const tally_real *bias, tally_real *y)
-{
-    for (size_t k = 0; k < p.channels; k += TALLY_LANES) {
-        _Alignas(64) tally_real sum[OUTS * OUTS * TALLY_LANES];
-        tally_lanes b = bias ? load(bias + k) : (tally_lanes){0};
-
-        on_both_sides(by_at, tile + in_tiles(k), in_stack, sum, packed(OUTS));
-        UNROLLED
-        for (size_t i = 0; i < (size_t)OUTS * OUTS; i++)
-            if (is_inside(&p, s, i / OUTS, i % OUTS))
-                store(load(sum + i * TALLY_LANES) + b,
-                      y + pixel(&p, s, i / OUTS, i % OUTS) + k);
-    }
+        transform_tile(by_a, OUTS, t->y, s, dy, in_stack, m + i * PANEL);
 }
 
 /* ---- kernels ---- */
@@ -201,37 +96,32 @@ static size_t in_windows(const tiling *t, size_t out, size_t channel)
     return (out / PANEL * t->x.channels + channel) * PANEL + out % PANEL;
 }
 
-/* U <- G w G^T.  back: flipped, with input and output channels swapped. */
-static void transform_w(const tiling *t, const tally_real *w, bool back, tally_real *u)
+/* U <- G w G^T.  back: flipped, with input and output channels swapped.  An item is
+ * one channel of a register of outputs. */
+static void transform_w(const tiling *t, const tally_real *w, bool back,
+                        tally_span items, tally_real *u)
 {
     size_t by_out = back ? 1 : t->x.channels, by_channel = back ? t->y.channels : 1;
     tally_real taps[WINDOW * TALLY_LANES];
 
-    for (size_t o = 0; o < t->y.channels; o += TALLY_LANES)
-        for (size_t k = 0; k < t->x.channels; k++) {
-            for (size_t i = 0; i < WINDOW; i++)
-                for (size_t l = 0; l < TALLY_LANES; l++)
-                    taps[(back ? WINDOW - 1 - i : i) * TALLY_LANES + l] =
-                        w[((o + l) * by_out + k * by_channel) * WINDOW + i];
-            on_both_sides(by_g, taps, packed(TAPS), u + in_windows(t, o, k),
-                          in_planes(t));
-        }
+    for (size_t item = items.first; item < items.first + items.count; item++) {
+        const size_t o = item / t->x.channels * TALLY_LANES, k = item % t->x.channels;
+
+        for (size_t i = 0; i < WINDOW; i++)
+            for (size_t l = 0; l < TALLY_LANES; l++)
+                taps[(back ? WINDOW - 1 - i : i) * TALLY_LANES + l] =
+                    w[((o + l) * by_out + k * by_channel) * WINDOW + i];
+        on_both_sides(by_g, taps, packed(TAPS), u + in_windows(t, o, k), in_planes(t));
+    }
 }
 
-/* dw <- G^T dU G */
-static void output_dw(const tiling *t, const tally_real *du, tally_real *dw)
+/* taps <- G^T dU G, as WINDOW registers for each item of transform_w. */
+static void output_taps(const tiling *t, const tally_real *du, tally_real *taps)
 {
-    tally_real taps[WINDOW * TALLY_LANES];
-
     for (size_t o = 0; o < t->y.channels; o += TALLY_LANES)
-        for (size_t k = 0; k < t->x.channels; k++) {
+        for (size_t k = 0; k < t->x.channels; k++, taps += WINDOW * TALLY_LANES)
             on_both_sides(by_gt, du + in_windows(t, o, k), in_planes(t), taps,
                           packed(TAPS));
-            for (size_t i = 0; i < WINDOW; i++)
-                for (size_t l = 0; l < TALLY_LANES; l++)
-                    dw[((o + l) * t->x.channels + k) * WINDOW + i] =
-                        taps[i * TALLY_LANES + l];
-        }
 }
 
 /* ---- the matrix multiplication of one point ---- */
@@ -280,6 +170,7 @@ INLINE void keep_sums(block s, tally_lanes sum[][WIDE_MOST], bool add, tally_rea
 typedef struct stage {
     tiling t;
     size_t tiles;
+    bool adds; /* to dU, which has the sums of earlier tiles */
     tally_real *u, *v, *m;
     tally_prefetch ahead[2];
 } stage;
@@ -318,7 +209,7 @@ INLINE void weight_gradient(stage *g, size_t wide, const tally_real *v, tally_re
         tally_prefetch_next(g->ahead, TILES / 4);
         for (size_t i = 0; i < g->tiles; i++)
             add_outer(s, v + in_tiles(k) + i * PANEL, 1, dm + i * PANEL, STACK, sum);
-        keep_sums(s, sum, true, du + k * PANEL);
+        keep_sums(s, sum, g->adds, du + k * PANEL);
     }
 }
 
@@ -343,85 +234,152 @@ INLINE void each_point(stage *g, bool gradients)
 
 /* ---- all tiles ---- */
 
-static size_t workspace(const tally_conv *c)
+/* U or its gradient, V and M, and the taps of dw. */
+static size_t values_per_thread(const tiling *t)
 {
-    const tally_sliding *s = &c->x;
-
-    for (int i = 0; i < 2; i++)
-        if (s->size[i] != TAPS || s->stride[i] > 1 || s->dilation[i] > 1 ||
-            s->pad[i] >= TAPS)
-            return 0;
-    if (c->groups > 1 || s->channels % PANEL > 0 || c->out % PANEL > 0) return 0;
-    tiling t = tiling_of(c, 1, false);
-    bool sparse = 3 * t.y.size[0] * t.y.size[1] < 2 * t.all * OUTS * OUTS;
-
-    if (sparse || count_windows(&t) > WINDOWS_MOST) return 0;
-    return POINTS * in_planes(&t).down + in_tiles(s->channels + c->out);
+    return POINTS * in_planes(t).down + in_tiles(t->x.channels + t->y.channels) +
+           WINDOW * count_windows(t);
 }
 
-static stage stage_of(const tally_conv *c, tally_conv_batch b, bool back)
+static size_t workspace(const tally_conv *c)
 {
-    stage g = {.t = tiling_of(c, b.count, back), .u = b.workspace};
+    const tiling t = tiling_of(c, 1, false);
+
+    if (!suits_winograd(c) || count_windows(&t) > WINDOWS_MOST) return 0;
+    return tally_gemm_thread_count() * values_per_thread(&t);
+}
+
+/* Arrays that the computation does not use are NULL. */
+typedef struct job {
+    tiling t;
+    tally_real *workspace;
+    bool back;
+    const tally_real *x, *w, *bias, *dy;
+    tally_real *y, *dw;
+    size_t parts; /* that have summed tiles for dw */
+} job;
+
+static stage stage_of(const job *j, size_t part)
+{
+    stage g = {.t = j->t, .u = j->workspace + part * values_per_thread(&j->t)};
 
     g.v = g.u + POINTS * in_planes(&g.t).down;
     g.m = g.v + in_tiles(g.t.x.channels);
     return g;
 }
 
-static void convolve(stage *g, const tally_real *x, const tally_real *bias,
-                     tally_real *y)
+static size_t count_parts(const tiling *t)
 {
-    const tiling *t = &g->t;
+    return tally_range_parts(t->all, PLANES * (t->x.channels + t->y.channels));
+}
 
+static void transform_kernels(const void *context, size_t first, size_t end)
+{
+    const job *j = context;
+
+    transform_w(&j->t, j->w, j->back, (tally_span){first, end - first}, j->workspace);
+}
+
+static void convolve_tiles(const void *context, size_t part, size_t first, size_t end)
+{
+    const job *j = context;
+    const tiling *t = &j->t;
+    const size_t unused =
+        end - first < TILES ? (ROWS - (end - first) % ROWS) % ROWS : 0;
+    stage g = stage_of(j, part);
+
+    g.u = j->workspace;
     /* Rows beyond the last tile are multiplied too. */
-    if (t->all < TILES) memset(g->v, 0, in_tiles(t->x.channels) * sizeof *g->v);
-    for (size_t first = 0; first < t->all; first += TILES) {
+    for (size_t p = 0; unused > 0 && p < in_tiles(t->x.channels); p += PLANE)
+        memset(g.v + p + (end - first) * PANEL, 0, unused * PANEL * sizeof *g.v);
+    for (; first < end; first += TILES) {
         origin s = origin_of(t, first);
 
-        g->tiles = least(TILES, t->all - first);
-        g->ahead[0] = upcoming(t, &t->x, x, first + TILES);
-        g->ahead[1] = upcoming(t, &t->y, y, first);
-        transform_x(t, (tally_span){first, g->tiles}, x, g->v);
-        each_point(g, false);
-        for (size_t i = 0; i < g->tiles; i++, s = next_origin(t, s))
-            output_tile(t->y, s, g->m + i * PANEL, bias, y);
+        g.tiles = least(TILES, end - first);
+        g.ahead[0] = upcoming(t, &t->x, j->x, first + TILES);
+        g.ahead[1] = upcoming(t, &t->y, j->y, first);
+        transform_x(t, (tally_span){first, g.tiles}, j->x, g.v);
+        each_point(&g, false);
+        for (size_t i = 0; i < g.tiles; i++, s = next_origin(t, s))
+            output_tile(t->y, s, in_stack, g.m + i * PANEL, j->bias, j->y);
     }
+}
+
+static void convolve(const job *j)
+{
+    tally_share_range(count_windows(&j->t) / TALLY_LANES, PLANES * TALLY_LANES,
+                      transform_kernels, j);
+    tally_share_parts(j->t.all, count_parts(&j->t), convolve_tiles, j);
 }
 
 static void forward(const tally_conv *c, tally_conv_batch b, const tally_real *x,
                     const tally_real *w, const tally_real *bias, tally_real *y)
 {
-    stage g = stage_of(c, b, false);
-
-    transform_w(&g.t, w, false, g.u);
-    convolve(&g, x, bias, y);
+    convolve(&(job){tiling_of(c, b.count, false), b.workspace, .x = x, .w = w,
+                    .bias = bias, .y = y});
 }
 
 static void data(const tally_conv *c, tally_conv_batch b, const tally_real *w,
                  const tally_real *dy, tally_real *dx)
 {
-    stage g = stage_of(c, b, true);
+    convolve(&(job){tiling_of(c, b.count, true), b.workspace, .back = true, .x = dy,
+                    .w = w, .y = dx});
+}
 
-    transform_w(&g.t, w, true, g.u);
-    convolve(&g, dy, NULL, dx);
+static tally_real *own_taps(const job *j, size_t part)
+{
+    return stage_of(j, part).m + in_tiles(j->t.y.channels);
+}
+
+static void sum_tiles(const void *context, size_t part, size_t first, size_t end)
+{
+    const job *j = context;
+    const tiling *t = &j->t;
+    stage g = stage_of(j, part);
+
+    if (first == end) memset(g.u, 0, POINTS * in_planes(t).down * sizeof *g.u);
+    for (; first < end; first += TILES, g.adds = true) {
+        g.tiles = least(TILES, end - first);
+        g.ahead[0] = upcoming(t, &t->x, j->x, first + TILES);
+        g.ahead[1] = upcoming(t, &t->y, j->dy, first + TILES);
+        transform_x(t, (tally_span){first, g.tiles}, j->x, g.v);
+        transform_dy(t, (tally_span){first, g.tiles}, j->dy, g.m);
+        each_point(&g, true);
+    }
+    output_taps(t, g.u, own_taps(j, part));
+}
+
+static void add_taps(const void *context, size_t first, size_t end)
+{
+    const job *j = context;
+    const size_t channels = j->t.x.channels, each = values_per_thread(&j->t);
+
+    for (size_t item = first; item < end; item++) {
+        const tally_real *taps = own_taps(j, 0) + item * WINDOW * TALLY_LANES;
+        tally_real *dw =
+            j->dw +
+            (item / channels * TALLY_LANES * channels + item % channels) * WINDOW;
+
+        for (size_t i = 0; i < WINDOW; i++, taps += TALLY_LANES) {
+            tally_lanes sum = load(taps);
+
+            for (size_t part = 1; part < j->parts; part++)
+                sum += load(taps + part * each);
+            for (size_t l = 0; l < TALLY_LANES; l++)
+                dw[l * channels * WINDOW + i] = sum[l];
+        }
+    }
 }
 
 static void weights(const tally_conv *c, tally_conv_batch b, const tally_real *x,
                     const tally_real *dy, tally_real *dw)
 {
-    stage g = stage_of(c, b, false);
-    const tiling *t = &g.t;
+    job j = {tiling_of(c, b.count, false), b.workspace, .x = x, .dy = dy, .dw = dw};
 
-    memset(g.u, 0, POINTS * in_planes(t).down * sizeof *g.u);
-    for (size_t first = 0; first < t->all; first += TILES) {
-        g.tiles = least(TILES, t->all - first);
-        g.ahead[0] = upcoming(t, &t->x, x, first + TILES);
-        g.ahead[1] = upcoming(t, &t->y, dy, first + TILES);
-        transform_x(t, (tally_span){first, g.tiles}, x, g.v);
-        transform_dy(t, (tally_span){first, g.tiles}, dy, g.m);
-        each_point(&g, true);
-    }
-    output_dw(t, g.u, dw);
+    j.parts = count_parts(&j.t);
+    tally_share_parts(j.t.all, j.parts, sum_tiles, &j);
+    tally_share_range(count_windows(&j.t) / TALLY_LANES, WINDOW * TALLY_LANES * j.parts,
+                      add_taps, &j);
 }
 
-const tally_winograd_table tally_winograd_loops = {workspace, forward, data, weights};
+const tally_conv_method tally_winograd_loops = {workspace, forward, data, weights};

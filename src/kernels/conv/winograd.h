@@ -6,19 +6,10 @@
 
 #include "kernels/conv/conv.h"
 
-/* The functions of conv.h, single-threaded and in tally_real. */
-typedef struct tally_winograd_table {
-    /* Workspace in values; 0 if direct convolution suits this shape better. */
-    size_t (*workspace)(const tally_conv *c);
-    void (*forward)(const tally_conv *c, tally_conv_batch b, const tally_real *x,
-                    const tally_real *w, const tally_real *bias, tally_real *y);
-    void (*data)(const tally_conv *c, tally_conv_batch b, const tally_real *w,
-                 const tally_real *dy, tally_real *dx);
-    void (*weights)(const tally_conv *c, tally_conv_batch b, const tally_real *x,
-                    const tally_real *dy, tally_real *dw);
-} tally_winograd_table;
-
-extern const tally_winograd_table tally_winograd_loops, tally_winograd_loops_avx2,
+/* For up to 128 x 128 channels, and for more. */
+extern const tally_conv_method tally_winograd_loops, tally_winograd_loops_avx2,
     tally_winograd_loops_avx512;
+extern const tally_conv_method tally_winograd_wide, tally_winograd_wide_avx2,
+    tally_winograd_wide_avx512;
 
 #endif

@@ -15,6 +15,7 @@
 #include "data/holdout.h"
 #include "data/text/text.h"
 #include "model/model.h"
+#include "model/pretrained/classifier/classifier.h"
 #include "run/config/implied.h"
 #include "run/config/micro_batches.h"
 #include "run/config/names.h"
@@ -137,7 +138,11 @@ static const tally_about *implier_of(const settings *s, const tally_family *fami
                                                             : NULL;
 
     if (!option || !s->selection.count) return NULL;
-    return tally_selection_option(&s->selection, option)->member;
+    const tally_about *member = tally_selection_option(&s->selection, option)->member;
+    const setting *model = tally_settings_winner(s, "model"); /* it is resolved later */
+
+    if (member || family != &tally_exchange_family || !model) return member;
+    return tally_spec_member(&tally_model_family, model->value);
 }
 
 /* Opens a member with the defaults that another implies ("gamlp.init=uniform"), under the
@@ -308,6 +313,19 @@ static tally_status resolve_option(settings *s, const tally_dropped *dropped,
     return tally_selection_set(&s->selection, c, text, strcmp(text, initial) != 0);
 }
 
+/* Weights that batch normalization follows are large, and need larger steps. */
+static void scale_rate(const settings *s, tally_config *config)
+{
+    const tally_choice *model = tally_selection_option(&s->selection, "model");
+    tally_pretrained_config c;
+    tally_classifier o;
+
+    if (tally_selection_option(&s->selection, "rate")->implied_by == model &&
+        tally_classifier_of(config->model, &c, &o) && !o.backbone &&
+        c.architecture->rate_factor > 0)
+        config->rate *= c.architecture->rate_factor;
+}
+
 static tally_status resolve_options(settings *s, const tally_dropped *dropped,
                                     tally_config *config)
 {
@@ -339,6 +357,7 @@ static tally_status resolve(tally_run *run, const tally_dropped *dropped)
 
     if (!status) status = tally_options_open(who, &tally_config_about, NULL, &fresh);
     if (!status) status = resolve_options(&next, dropped, fresh);
+    if (!status) scale_rate(&next, fresh);
     if (!status) tally_micro_batches_resolve(&next, fresh);
     tally_selection_close(status ? &next.selection : &s->selection);
     tally_options_close(&tally_config_about, status ? fresh : s->resolved);

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "run/config/config.h"
 
+#include <stdio.h>
 #include <string.h>
 
 tally_status tally_config_print(const tally_config *c, char *text, size_t most)
@@ -76,17 +77,46 @@ tally_status tally_config_take(tally_run *run, const json_t *options,
             return TALLY_FAIL(FORMAT, "option %s is not a string", o->name);
         TALLY_TRY(tally_run_set(run, o->name, json_string_value(value)));
     }
-    return TALLY_OK;
+    /* Only one that chooses when the run opens is left: run/auto/options.h. */
+    const char *strategy = json_string_value(json_object_get(options, "strategy"));
+
+    if (!strategy || (wants && !wants("strategy"))) return TALLY_OK;
+    return tally_run_set(run, "strategy", strategy);
+}
+
+/* Keys that earlier releases did not store, with the value that they worked by. */
+static const struct added_key {
+    const char *option, *member, *key, *value;
+} added_keys[] = {
+    {"trainer", "server", "in_flight", "1"},
+};
+
+static tally_status take_added_key(tally_run *run, const json_t *options,
+                                   const struct added_key *added)
+{
+    const char *spec = json_string_value(json_object_get(options, added->option));
+    const size_t length = strlen(added->member);
+    char text[64];
+
+    if (!spec || strncmp(spec, added->member, length) != 0 || spec[length] != ':')
+        return TALLY_OK;
+    snprintf(text, sizeof text, "%s=", added->key);
+    if (strstr(spec, text)) return TALLY_OK;
+    snprintf(text, sizeof text, "%s.%s", added->option, added->key);
+    return tally_run_set(run, text, added->value);
 }
 
 tally_status tally_config_read(tally_run *run, const char *path,
                                const json_t *description,
                                bool (*wants)(const char *name))
 {
+    const json_t *options = json_object_get(description, "options");
     tally_status status = tally_config_from(run, TALLY_FROM_MANIFEST, NULL);
 
-    if (!status)
-        status = tally_config_take(run, json_object_get(description, "options"), wants);
+    if (!status) status = tally_config_take(run, options, wants);
+    for (size_t i = 0; i < sizeof added_keys / sizeof *added_keys && !status; i++)
+        if (!wants || wants(added_keys[i].option))
+            status = take_added_key(run, options, &added_keys[i]);
     if (!status) status = tally_config_from(run, TALLY_FROM_COMMAND, NULL);
     if (status == TALLY_OPTION) status = TALLY_FORMAT; /* nobody typed it */
     if (!status) return TALLY_OK;

@@ -106,11 +106,24 @@ static bool implies_last(const tally_selection *s, const tally_dropped *dropped,
     return c->is_fallback;
 }
 
+/* Most options occur in no declaration.  The outer optimizer may go by another name. */
+static bool may_be_implied(const tally_selection *s, const char *name)
+{
+    for (const tally_choice *c = s->at; c < s->at + s->count; c++)
+        if (c->declaration && *c->declaration && strstr(c->declaration, name))
+            return true;
+    return strcmp(name, "outer") == 0;
+}
+
 const char *tally_implied_value(const tally_selection *s, const tally_dropped *dropped,
                                 tally_choice *c, char buffer[TALLY_IMPLIED_MOST])
 {
+    c->implied_by = NULL;
+    if (!may_be_implied(s, c->option->name)) return c->option->initial;
     /* The result of an aggregate may have another scale than a gradient. */
     if (implies_for_optimizer(s, "aggregate", c, buffer)) return buffer;
+    /* A loss may need smaller steps than the model and its adapter usually take. */
+    if (implies_for_optimizer(s, "loss", c, buffer)) return buffer;
     /* An adapter knows its learning rate better than the model: "rate=0.0004 sgd.rate=0.1". */
     if (implies_for_optimizer(s, "adapter", c, buffer)) return buffer;
     c->implied_by = tally_selection_option(s, "adapter");

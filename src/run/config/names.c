@@ -2,13 +2,18 @@
 
 #include "run/config/names.h"
 
+#include "base/allocation.h"
 #include "base/declaration.h"
 #include "base/file.h"
+#include "base/option.h"
 #include "base/text.h"
 #include "data/detect.h"
+#include "model/pretrained/classifier/classifier.h"
 #include "model/pretrained/pretrained.h"
 #include "model/tuning/adapter.h"
 #include "run/config/players.h"
+#include "run/weights/adapter_folder.h"
+#include "run/weights/hub.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -47,6 +52,10 @@ const char *tally_config_canonical(char field[TALLY_LABEL_MOST], const char *val
     if (family == &tally_codec_family && !member &&
         tally_spec_member(&tally_exchange_family, value))
         snprintf(field, TALLY_LABEL_MOST, "exchange");
+    if (strcmp(field, "freeze") == 0 && strcmp(value, "backbone") == 0) {
+        snprintf(field, TALLY_LABEL_MOST, "model.backbone");
+        return "frozen";
+    }
     if (family == &tally_clip_family && tally_text_real(value, &norm)) {
         snprintf(buffer, TALLY_SPEC_MOST, "norm:max=%s", value);
         return norm < 0 || norm > 0 ? buffer : "none";
@@ -60,13 +69,15 @@ const char *tally_config_canonical(char field[TALLY_LABEL_MOST], const char *val
 tally_status tally_config_detect_model(const char **model, char spec[TALLY_SPEC_MOST])
 {
     const char *dir = *model;
+    char found[TALLY_PATH_MOST];
 
     if (tally_spec_member(&tally_model_family, dir)) return TALLY_OK;
     if (access(dir, F_OK) != 0 &&
         (!strpbrk(dir, "./") || strchr(dir, ':') || tally_players_model(dir) != dir))
         return TALLY_OK;
     *model = spec;
-    return tally_pretrained_spec(dir, spec, TALLY_SPEC_MOST);
+    TALLY_TRY(tally_hub_find(dir, found));
+    return tally_pretrained_spec(found, spec, TALLY_SPEC_MOST);
 }
 
 const char *tally_config_detect_adapter(const char *adapter, char spec[TALLY_SPEC_MOST])
@@ -87,19 +98,58 @@ bool tally_config_is_path(const char *data)
     return access(data, F_OK) == 0 || (strpbrk(data, "./") && !strchr(data, ':'));
 }
 
+/* Whether the model or an option of the data says so. */
+static bool wants_examples(const settings *s)
+{
+    static const char *const keys[] = {"data.columns", "data.template", "data.mask"};
+    const setting *model = tally_settings_winner(s, "model");
+    const tally_model_ops *ops =
+        model ? (const void *)tally_spec_member(&tally_model_family, model->value)
+              : NULL;
+
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+        if (tally_settings_winner(s, keys[i])) return true;
+    return ops && ops->length;
+}
+
 static tally_data_hint find_hint(const settings *s)
 {
-    const setting *tokens = tally_settings_winner(s, "data.tokens");
+    const setting *tokens = tally_settings_winner(s, "data.tokens"),
+                  *model = tally_settings_winner(s, "model");
 
+    if (model && tally_spec_provides(&tally_model_family, model->value, "text_encoder"))
+        return TALLY_HINT_LABELED_TEXTS;
     if (tally_settings_winner(s, "data.label") ||
         tally_settings_winner(s, "data.target"))
         return TALLY_HINT_TABLE;
     if (!tokens) tokens = tally_settings_winner(s, "data.tokenizer");
-    return tokens && strcmp(tokens->value, "bytes") == 0 ? TALLY_HINT_BYTES
-                                                         : TALLY_HINT_NONE;
+    if (tokens && strcmp(tokens->value, "bytes") == 0) return TALLY_HINT_BYTES;
+    return wants_examples(s) ? TALLY_HINT_EXAMPLES : TALLY_HINT_NONE;
 }
 
-tally_status tally_config_detect_data(settings *s)
+/* An adapter's folder names its base model, which serves if nothing else names one. */
+static tally_status detect_base_model(settings *s)
+{
+    const setting *adapter = tally_settings_winner(s, "adapter");
+    char folder[TALLY_PATH_MOST], base[TALLY_PATH_MOST], spec[2 * TALLY_PATH_MOST];
+
+    if (!adapter || tally_settings_given(s, "model") ||
+        tally_settings_given(s, "start"))
+        return TALLY_OK;
+    TALLY_TRY(tally_adapter_folder(adapter->value, folder));
+    if (!tally_is_adapter_folder(folder)) return TALLY_OK;
+    TALLY_TRY(tally_adapter_find_base(folder, base));
+    TALLY_TRY(tally_pretrained_spec(base, spec, sizeof spec));
+    const setting model = {adapter->origin, adapter->where, "model",
+                           tally_settings_keep(s, spec)};
+
+    TALLY_TRY(tally_arena_check(&s->texts, "option model"));
+    TALLY_TRY(tally_array_reserve(&s->at, &s->room, s->count + 1, sizeof model));
+    s->at[s->count++] = model;
+    return TALLY_OK;
+}
+
+static tally_status detect_source(settings *s)
 {
     const setting *data = tally_settings_winner(s, "data");
     char spec[2 * TALLY_PATH_MOST];
@@ -112,4 +162,51 @@ tally_status tally_config_detect_data(settings *s)
 
     if (copy) s->at[data - s->at].value = copy;
     return tally_arena_check(&s->texts, "option data");
+}
+
+static bool has_key(const char *spec, const char *pair)
+{
+    for (const char *p = strchr(spec, ':'); p; p = strchr(p + 1, ','))
+        if (strncmp(p + 1, pair, strcspn(pair, "=") + 1) == 0) return true;
+    return false;
+}
+
+/* What a published image model prescribes becomes the defaults of the data's options. */
+static tally_status add_preprocessing(settings *s)
+{
+    const setting *data = tally_settings_winner(s, "data"),
+                  *model = tally_settings_winner(s, "model");
+    const tally_about *source =
+        data ? tally_spec_member(&tally_source_family, data->value) : NULL;
+    char pairs[256], spec[TALLY_SPEC_MOST], key[TALLY_LABEL_MOST], *rest = pairs;
+    tally_pretrained_config c;
+    size_t used = 0, added = 0;
+
+    if (!source || !model ||
+        !tally_classifier_of(model->value, &c, &(tally_classifier){0}) ||
+        c.architecture->task != TALLY_CLASSIFIES_IMAGES)
+        return TALLY_OK;
+    tally_classifier_image_options(&c.backbone, pairs, sizeof pairs);
+    tally_text_append(spec, sizeof spec, &used, "%s", source->name);
+    for (const char *pair; (pair = strsep(&rest, ",")) != NULL;) {
+        snprintf(key, sizeof key, "%.*s", (int)strcspn(pair, "="), pair);
+        if (tally_options_find(source, key) && !has_key(data->value, pair))
+            tally_text_append(spec, sizeof spec, &used, "%c%s", added++ ? ',' : ':',
+                              pair);
+    }
+    const char *own = strchr(data->value, ':');
+
+    if (!added || (own && !tally_text_append(spec, sizeof spec, &used, ",%s", own + 1)))
+        return TALLY_OK;
+    const char *copy = tally_settings_keep(s, spec);
+
+    if (copy) s->at[data - s->at].value = copy;
+    return tally_arena_check(&s->texts, "option data");
+}
+
+tally_status tally_config_detect_data(settings *s)
+{
+    TALLY_TRY(detect_base_model(s));
+    TALLY_TRY(detect_source(s));
+    return add_preprocessing(s);
 }

@@ -8,6 +8,7 @@
 #include "base/declaration.h"
 #include "comm/collective/blocking.h"
 #include "model/precision/precision.h"
+#include "run/config/config.h"
 #include "train/observer.h"
 
 #include <stdio.h>

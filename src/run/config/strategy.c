@@ -11,6 +11,7 @@
  *     dladmm      admm        -            -            -
  *     mdlam       admm        -            -            -
  *     altmin      admm        -            -            -
+ *     auto        chosen when the run opens: run/auto
  *
  * Whatever the user sets by its own name (--rule lion) wins over the row; see config.h.
  * A strategy has no options of its own: those of its members do. */
@@ -18,6 +19,14 @@
 #include "run/config/precedence.h"
 
 #include <string.h>
+
+static const tally_strategy_ops automatic = {
+    .about = {.name = "auto",
+              .brief =
+                  "measures the links and a few steps, and chooses among all-reduce, "
+                  "compression and local steps", .paper = "",
+              .brings = "provides automatic_strategy"},
+};
 
 static const tally_strategy_ops allreduce = {
     .about = {.name = "allreduce",
@@ -110,17 +119,10 @@ static const tally_strategy_ops altmin = {
     .trainer = "admm:method=altmin",
 };
 
-static const tally_about *const members[] = {&allreduce.about,
-                                             &vote.about,
-                                             &powersgd.about,
-                                             &diloco.about,
-                                             &sparseloco.about,
-                                             &async.about,
-                                             &pdadmm.about,
-                                             &dladmm.about,
-                                             &mdlam.about,
-                                             &altmin.about,
-                                             NULL};
+static const tally_about *const members[] = {
+    &allreduce.about,  &vote.about,   &powersgd.about,  &diloco.about,
+    &sparseloco.about, &async.about,  &pdadmm.about,    &dladmm.about,
+    &mdlam.about,      &altmin.about, &automatic.about, NULL};
 
 const tally_family tally_strategy_family = {
     .name = "strategy",

@@ -11,7 +11,10 @@
  * measures the result.  A run stores these values like any other option.
  *
  * A small set of images gets epochs for 100 steps with the default model, because the running
- * statistics of batch normalization keep 0.9^steps of their initial values. */
+ * statistics of batch normalization keep 0.9^steps of their initial values.
+ *
+ * A published classifier gets a global batch of 32, and epochs for 200 steps, but 3 to 30.  Its
+ * head alone, on cached features, gets the batch size and the epochs of a table. */
 
 #include "run/config/table_defaults.h"
 
@@ -21,12 +24,13 @@
 
 #include <math.h>
 #include <stdio.h>
+#include <string.h>
 
 enum { LEAST_BATCH = 32, MOST_BATCH = 1024, LEAST_BATCH_PER_RANK = 8 };
 
 enum { EPOCH_STEPS = 1000, STEPS = 3000, LEAST_EPOCHS = 10, MOST_EPOCHS = 100 };
 
-enum { IMAGE_STEPS = 100 };
+enum { IMAGE_STEPS = 100, TUNING_STEPS = 150, MAX_TUNING_EPOCHS = 30 };
 
 static const double most_samples = 3e7;
 
@@ -39,6 +43,19 @@ static tally_status set_count(tally_run *run, const char *name, double value)
     return tally_config_record(run, name, text);
 }
 
+static tally_status set_batch(tally_run *run, double global)
+{
+    TALLY_TRY(set_count(run, "batch",
+                        fmax(ceil(global / run->workers), LEAST_BATCH_PER_RANK)));
+    if (!tally_config_says(run, "batch") && !tally_config_says(run, "accumulate")) {
+        tally_config *resolved = ((settings *)run->config)->resolved;
+
+        resolved->accumulate = 1;
+        tally_micro_batches_divide(resolved); /* again, for a pipeline */
+    }
+    return TALLY_OK;
+}
+
 static tally_status set_budget(tally_run *run, double rows)
 {
     const tally_config *o = run->options;
@@ -46,14 +63,7 @@ static tally_status set_budget(tally_run *run, double rows)
 
     while (batch < MOST_BATCH && rows > batch * EPOCH_STEPS)
         batch *= 2;
-    TALLY_TRY(set_count(run, "batch",
-                        fmax(ceil(batch / run->workers), LEAST_BATCH_PER_RANK)));
-    if (!tally_config_says(run, "batch") && !tally_config_says(run, "accumulate")) {
-        tally_config *resolved = ((settings *)run->config)->resolved;
-
-        resolved->accumulate = 1;
-        tally_micro_batches_divide(resolved); /* again, for a pipeline */
-    }
+    TALLY_TRY(set_batch(run, batch));
     batch = o->accumulate ? (double)(o->batch * o->accumulate) * run->workers : rows;
     const double epochs = fmin(fmax(STEPS * batch / rows, LEAST_EPOCHS), MOST_EPOCHS);
     return o->steps ? TALLY_OK
@@ -91,15 +101,36 @@ static bool has_image_defaults(const tally_selection *s)
            tally_selection_option(s, "model")->implied_by;
 }
 
-static tally_status set_image_epochs(tally_run *run, double rows)
+static tally_status set_epochs(tally_run *run, double rows, double steps, double max)
 {
     const tally_config *o = run->options;
     const double batch =
         o->accumulate ? (double)(o->batch * o->accumulate) * run->workers : rows;
 
     if (o->steps) return TALLY_OK;
-    return set_count(run, "epochs",
-                     fmax((double)o->epochs, ceil(IMAGE_STEPS / ceil(rows / batch))));
+    return set_count(
+        run, "epochs",
+        fmax((double)o->epochs, fmin(ceil(steps / ceil(rows / batch)), max)));
+}
+
+static const tally_choice *find_classifier(const tally_selection *s)
+{
+    const tally_choice *model = tally_selection_option(s, "model");
+
+    return model->member &&
+                   tally_provides(model->member, model->keys, "pretrained_classifier")
+               ? model
+               : NULL;
+}
+
+static tally_status set_classifier_budget(tally_run *run, const tally_choice *model,
+                                          double rows)
+{
+    if (tally_choice_key_changed(model, "backbone") &&
+        strcmp(run->options->augment, "none") == 0)
+        return set_budget(run, rows);
+    TALLY_TRY(set_batch(run, LEAST_BATCH));
+    return set_epochs(run, rows, TUNING_STEPS, MAX_TUNING_EPOCHS);
 }
 
 tally_status tally_table_defaults_apply(tally_run *run)
@@ -111,7 +142,8 @@ tally_status tally_table_defaults_apply(tally_run *run)
     char rate[32];
 
     if (run->source.train_count == 0) return TALLY_OK;
-    if (has_image_defaults(s)) return set_image_epochs(run, rows);
+    if (find_classifier(s)) return set_classifier_budget(run, find_classifier(s), rows);
+    if (has_image_defaults(s)) return set_epochs(run, rows, IMAGE_STEPS, IMAGE_STEPS);
     if (!optimizer->is_fallback) return TALLY_OK;
     TALLY_TRY(set_budget(run, rows));
     snprintf(rate, sizeof rate, "%.2g", run->options->rate * fmin(1, 10 / root_d));
@@ -140,10 +172,15 @@ tally_status tally_table_defaults_leave_open(const tally_run *run, json_t *optio
                                             NULL};
     const settings *s = run->config;
 
+    static const char *const of_classifiers[] = {"batch", "epochs", NULL};
+    const bool classifies = find_classifier(&s->selection) != NULL;
     const bool is_table = tally_selection_option(&s->selection, "rule")->is_fallback;
 
-    if (!is_table && !has_image_defaults(&s->selection)) return TALLY_OK;
-    for (const char *const *name = is_table ? of_tables : of_images; *name; name++) {
+    if (!is_table && !classifies && !has_image_defaults(&s->selection)) return TALLY_OK;
+    for (const char *const *name = classifies ? of_classifiers
+                                   : is_table ? of_tables
+                                              : of_images;
+         *name; name++) {
         if (tally_settings_winner(s, *name) || tally_settings_strategy(s, *name))
             continue;
         if (json_object_set_new(options, *name, json_null()) != 0 ||
@@ -151,7 +188,7 @@ tally_status tally_table_defaults_leave_open(const tally_run *run, json_t *optio
             return TALLY_FAIL(MEMORY, "no memory for option %s", *name);
     }
     /* A pipeline divides the batch once its size is known. */
-    if (is_table && !tally_settings_winner(s, "batch") &&
+    if ((is_table || classifies) && !tally_settings_winner(s, "batch") &&
         !tally_settings_winner(s, "accumulate"))
         json_object_del(options, "accumulate");
     return TALLY_OK;

@@ -16,6 +16,7 @@
 #include "base/system/build.h"
 #include "comm/collective/blocking.h"
 #include "run/config/config.h"
+#include "run/weights/hub.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -53,6 +54,7 @@ static tally_status describe(const job_outline *job, const tally_real *initial,
     }
     if (initial) mine->start = XXH3_64bits(initial, mine->weights * sizeof *initial);
     TALLY_TRY(tally_config_print(job->options, options, OPTIONS_MOST));
+    tally_hub_remove_cache_path(options);
     mine->options = XXH3_64bits(options, strlen(options));
     return TALLY_OK;
 }

@@ -13,7 +13,6 @@
 
 #include "base/allocation.h"
 #include "base/status.h"
-#include "comm/collective/blocking.h"
 #include "run/setup/stages.h"
 
 #include <stdio.h>
@@ -141,9 +140,12 @@ static tally_status settle(tally_run *run, const uint64_t *hash, bool repair)
 tally_status tally_replicas_check(tally_run *run, bool repair)
 {
     uint64_t mine = XXH3_64bits(run->w, run->f->layout.length * sizeof *run->w);
-    TALLY_SCOPED uint64_t *all = NULL;
+    const size_t size = (size_t)replicas_of(run)->size;
+    TALLY_SCOPED uint64_t *all = tally_allocate(size, sizeof *all);
 
-    TALLY_TRY(tally_gather_new(replicas_of(run), &mine, sizeof mine, &all));
+    /* An agreement on this would double the hops, in the middle of training. */
+    if (!all) return TALLY_FAIL(MEMORY, "no memory for the hashes of %zu ranks", size);
+    TALLY_TRY(tally_gather_all(replicas_of(run), &mine, sizeof mine, all));
     for (int r = 1; r < replicas_of(run)->size; r++)
         if (all[r] != all[0]) return settle(run, all, repair);
     return TALLY_OK;

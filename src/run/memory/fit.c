@@ -25,6 +25,22 @@ bool memory_plan_applies(const tally_config *o)
            tally_config_is_default("task", o->task);
 }
 
+static int count_ranks_here(const tally_comm *c, size_t first, size_t end)
+{
+    int here = 0;
+
+    for (size_t r = first; r < end; r++)
+        here += c->ops->spend || tally_comm_link(c, (int)r) == TALLY_NEAR;
+    return here;
+}
+
+/* Planning every stage on every rank would take quadratic time.  If the ranks of a host do
+ * not fit, one of them exceeds an equal share, and those within theirs may go on. */
+static bool plans_host(const tally_comm *c, double own, double machine)
+{
+    return c->rank == 0 || own * count_ranks_here(c, 0, (size_t)c->size) > machine;
+}
+
 /* *bytes <- the memory of all ranks on this host. */
 static tally_status plan_host(const memory_job *job, const tally_comm *c, size_t stage,
                               const rank_memory *own, double *bytes, int *ranks)
@@ -35,10 +51,8 @@ static tally_status plan_host(const memory_job *job, const tally_comm *c, size_t
     *bytes = 0;
     *ranks = 0;
     for (size_t s = 0; s < job->options.pipeline; s++) {
-        int here = 0;
+        const int here = count_ranks_here(c, s * each, (s + 1) * each);
 
-        for (size_t r = s * each; r < (s + 1) * each; r++)
-            here += c->ops->spend || tally_comm_link(c, (int)r) == TALLY_NEAR;
         if (!here) continue;
         if (s == stage)
             m = *own;
@@ -80,7 +94,8 @@ static tally_status check_stage(const memory_job *job, const tally_comm *c,
     TALLY_TRY(memory_plan_stage(job, stage, &m));
     double own = rank_memory_total(&m), host = own;
 
-    if (c) TALLY_TRY(plan_host(job, c, stage, &m, &host, &ranks));
+    if (c && plans_host(c, own, machine))
+        TALLY_TRY(plan_host(job, c, stage, &m, &host, &ranks));
     if (own > allowed)
         snprintf(limit, sizeof limit, ", but ulimit -%c allows this process %s GB",
                  flag, TALLY_DIGITS(1e-9 * allowed, 3));

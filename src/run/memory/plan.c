@@ -52,10 +52,7 @@ static double at_least_one(size_t count)
 static double frozen_tensor_bytes(const tally_net *net, size_t i)
 {
     if (!net_is_frozen(net, i)) return 0;
-    const tally_frozen *f = &net->tuning->tensors[i].frozen;
-
-    return (double)tally_shape_values(&f->shape) *
-           (double)tally_stored_size((tally_stored_type)f->type);
+    return (double)tally_frozen_bytes(&net->tuning->tensors[i].frozen);
 }
 
 static double frozen_bytes(const tally_net *net)
@@ -116,12 +113,12 @@ static bool keeps_packed_weights(const memory_job *job, const net_graphs *graphs
 {
     return graphs->precision.ops->compute == TALLY_COMPUTE_BF16 &&
            (job->options.accumulate != 1 || graphs->partition.count ||
-            graphs->is_packed);
+            graphs->net.packed_length);
 }
 
 static bool accumulates(const tally_config *o, const net_graphs *graphs)
 {
-    return o->accumulate != 1 || graphs->partition.count || graphs->is_packed ||
+    return o->accumulate != 1 || graphs->partition.count || graphs->net.packed_length ||
            !tally_config_is_default("estimator", o->estimator) ||
            !tally_config_is_default("batch_schedule", o->batch_schedule);
 }
@@ -136,7 +133,8 @@ static tally_status measure_graphs(const tally_config *o, tally_objective *f,
 
     TALLY_TRY(net_graphs_measure(graphs, NET_GRADIENT, &training));
     TALLY_TRY(net_graphs_measure(graphs, NET_LOSS, &evaluation));
-    if (!tally_config_is_default("adversary", o->adversary) && !graphs->is_packed)
+    if (!tally_config_is_default("adversary", o->adversary) &&
+        !graphs->net.packed_length)
         TALLY_TRY(net_graphs_measure(graphs, NET_INPUT_GRADIENT_TRAIN, &adversary));
     if (o->out && tally_net_quantizes(f))
         TALLY_TRY(net_graphs_measure_quantization(graphs, &quantization));
@@ -337,7 +335,9 @@ static tally_status measure(const memory_job *job, tally_objective *f,
                                                   : net_partition_limit(&graphs->net)};
     if (keeps_packed_weights(job, graphs)) m->weights += s.vector;
     if (graphs->partition.count) add_partition(&graphs->partition, stage, m);
-    if (graphs->net.pretrained) m->surplus += m->frozen; /* replicas map one file */
+    if (graphs->net.pretrained &&
+        !tally_pretrained_is_quantized(graphs->net.pretrained))
+        m->surplus += m->frozen; /* replicas map one file */
     TALLY_TRY(add_communication(&s, m));
     add_program(&s, m);
     return TALLY_OK;

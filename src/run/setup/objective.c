@@ -14,10 +14,12 @@
 #include "run/config/config.h"
 #include "run/evaluation.h"
 #include "run/footprint.h"
+#include "run/health/end_of_turn.h"
 #include "run/internals.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/setup.h"
 #include "run/setup/stages.h"
+#include "run/setup/transfer.h"
 #include "train/observer.h"
 #include "train/task/adversarial/adversarial_training.h"
 
@@ -40,10 +42,12 @@ static tally_status embed_model(tally_run *run)
 static tally_status open_net(tally_run *run)
 {
     if (run->trainer->objective) return run->trainer->objective(run);
+    TALLY_TRY(run_prepare_transfer(run));
     TALLY_TRY(run_check_batch_norm(run));
     TALLY_TRY(tally_footprint_check_plan(run));
     TALLY_TRY(run_task_open(&run_internals_of(run)->task, run));
     TALLY_TRY(run_record_base_model(run));
+    tally_warn_untrained_end_of_turn(run);
     return embed_model(run);
 }
 
@@ -196,6 +200,7 @@ void run_close_objective(tally_run *run)
     tally_objective_close(&run->estimated);
     tally_estimator_close(&run->estimator);
     tally_objective_close(&run->net);
+    run_close_features(run);
     if (run->learner) {
         run_task_close(&run_internals_of(run)->task);
         tally_class_weights_close(&run_internals_of(run)->class_weights);

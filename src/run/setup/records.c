@@ -7,7 +7,9 @@
 #include "run/checkpoint/policy.h"
 #include "run/checkpoint/rollback.h"
 #include "run/health/warnings.h"
+#include "run/internals.h"
 #include "run/metrics/metrics.h"
+#include "run/setup/reference.h"
 #include "run/setup/setup.h"
 
 #include <stdio.h>
@@ -22,7 +24,9 @@ static tally_status open_folder(tally_run *run, const char *path)
     tally_warn_no_file_locks(run, path);
     if (run->resume) TALLY_TRY(tally_policy_resume(run));
     TALLY_TRY(tally_rollback_restore(run));
-    const job_outline job = job_outline_of(run);
+    job_outline job = job_outline_of(run);
+
+    job.choice = &run_internals_of(run)->choice;
     if (!run->resume || run->step < run->steps)
         TALLY_TRY(tally_manifest_write(&job, run->crew, run->folder));
     tally_status status = TALLY_OK;
@@ -35,13 +39,18 @@ static tally_status open_folder(tally_run *run, const char *path)
     return tally_agree(run->crew, status);
 }
 
-tally_status run_open_records(tally_run *run)
+static tally_status open_records(tally_run *run)
 {
     const char *path = run->resume ? run->resume : run->options->out;
 
     if (!path) return tally_rollback_restore(run);
     if (run->crew == run->comm) return open_folder(run, path);
     return tally_agree(run->comm, run->crew ? open_folder(run, path) : TALLY_OK);
+}
+
+tally_status run_open_records(tally_run *run)
+{
+    return run_open_with_reference(run, open_records);
 }
 
 static tally_status inspect_folder(tally_run *run, const char *path)

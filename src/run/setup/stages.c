@@ -2,6 +2,8 @@
 
 #include "run/setup/stages.h"
 
+#include "base/scalar.h"
+#include "base/status.h"
 #include "comm/collective/blocking.h"
 #include "data/sequences.h"
 #include "run/internals.h"
@@ -11,14 +13,53 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+enum {
+    AHEAD_BYTES_MAX = 64 << 20, /* of a stage's activations */
+    AHEAD_MIN_IF_UNKNOWN = 16   /* micro-batches of a step, where their number varies */
+};
+
+/* The inputs of all layers for one row.  0 if the model cannot be built, which is reported
+ * when it is opened. */
+static size_t count_activations(const tally_config *o, const tally_source *source)
+{
+    tally_layout weights = {0}, buffers = {0};
+    tally_net net = {.layout = &weights, .kept = &buffers};
+    tally_error error;
+    size_t values = 0;
+
+    tally_error_save(&error);
+    if (tally_net_build(&net, o->model, source) == TALLY_OK)
+        for (size_t i = 0; i < net.count; i++)
+            values += net.layers[i].in;
+    tally_error_restore(&error);
+    tally_net_close(&net);
+    tally_layout_close(&weights);
+    tally_layout_close(&buffers);
+    return values;
+}
+
+/* A layer keeps about as much again as its input for the backward pass. */
+static size_t count_ahead(const tally_config *o, const tally_source *source)
+{
+    const size_t bytes = 2 * count_activations(o, source) * sizeof(tally_real) *
+                         tally_loader_capacity(source, (size_t)o->batch) /
+                         (size_t)o->pipeline;
+
+    if (bytes == 0) return 0;
+    return tally_min(AHEAD_BYTES_MAX / bytes,
+                     tally_max(2 * (size_t)o->accumulate, AHEAD_MIN_IF_UNKNOWN));
+}
+
 pipeline_schedule run_stage_schedule(const tally_config *o, const tally_source *source,
                                      int hosts)
 {
-    return (pipeline_schedule){.stages = (size_t)o->pipeline,
-                               .micro_batches = (size_t)o->accumulate,
-                               .may_have_more =
-                                   !o->accumulate || tally_sequences_of(source),
-                               .eager = hosts > 1};
+    return (pipeline_schedule){
+        .stages = (size_t)o->pipeline,
+        .micro_batches = (size_t)o->accumulate,
+        .may_have_more = !o->accumulate || tally_sequences_of(source) ||
+                         tally_source_is_padded(source),
+        .eager = hosts > 1,
+        .ahead = hosts > 1 && o->pipeline > 1 ? count_ahead(o, source) : 0};
 }
 
 net_split run_stage_split(const pipeline_schedule *schedule, size_t stage)

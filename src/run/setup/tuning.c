@@ -9,6 +9,7 @@
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/setup/setup.h"
+#include "run/setup/transfer.h"
 #include "run/training/task.h"
 #include "run/weights/base_model.h"
 #include "run/weights/import.h"
@@ -23,7 +24,7 @@ tally_status run_record_base_model(tally_run *run)
 
     TALLY_TRY(tally_base_model_check(&run->net, run->options->base_hash, hash));
     if (hash[0]) TALLY_TRY(tally_config_record(run, "base_hash", hash));
-    if (net && net->pretrained && net->pretrained->config.has_dropout && !run->like)
+    if (net && net->decoder && net->decoder->omits_dropout && !run->like)
         run_warn(run, "the dropout rates in config.json are not applied; to "
                       "train with dropout, add --model.dropout 0.1");
     if (!net || !net->tuning || !net->tuning->adapter) return TALLY_OK;
@@ -57,7 +58,10 @@ static tally_status read_weights(const tally_run *run, const tally_objective *f,
     tally_checkpoint what = {
         .layout = layout, .w = w, .kept = &run->f->kept, .buffers = run->f->buffers};
     char why[512];
+    bool is_read;
 
+    TALLY_TRY(run_transfer_weights(run, layout, w, &is_read));
+    if (is_read) return TALLY_OK;
     if (run->options->pipeline > 1 &&
         tally_description_is_embedded(run->options->start))
         TALLY_TRY(read_stage(run, &what, why, sizeof why));

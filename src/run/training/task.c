@@ -3,6 +3,7 @@
 #include "run/training/task.h"
 
 #include "base/declaration.h"
+#include "data/pairs.h"
 #include "run/config/config.h"
 #include "run/internals.h"
 #include "run/setup/stages.h"
@@ -48,6 +49,13 @@ static tally_status check_loss(const tally_config *o, const tally_source *source
 {
     const char *loss = loss_of(o, source);
 
+    if (tally_source_has_pairs(source) &&
+        !tally_spec_provides(&tally_loss_family, loss, "pair_loss"))
+        return TALLY_FAIL(
+            OPTION,
+            "the data has preference pairs, with \"chosen\" and \"rejected\"; add "
+            "--loss dpo, or learn only the chosen answers with --data.columns "
+            "completion=chosen, or messages=chosen if those are whole chats");
     if (source->classes != 1 ||
         !tally_spec_provides(&tally_loss_family, loss, "log_likelihood"))
         return TALLY_OK;

@@ -14,20 +14,21 @@
 static const struct {
     const char *title, *data, *model, *adapter;
 } rows[] = {
-    {"built-in",    "digits",           NULL,                 NULL  },
-    {"table",       "csv:train=FILE",   NULL,                 NULL  },
-    {"images",      "pictures:dir=DIR", NULL,                 NULL  },
-    {"text",        "text:train=FILE",  NULL,                 NULL  },
-    {"JSON Lines",  "jsonl:train=FILE", NULL,                 NULL  },
-    {"--model DIR", "jsonl:train=FILE", "pretrained:dir=DIR", NULL  },
-    {"  with LoRA", "jsonl:train=FILE", "pretrained:dir=DIR", "lora"},
+    {"built-in",    "digits",                  NULL,                      NULL  },
+    {"table",       "csv:train=FILE",          NULL,                      NULL  },
+    {"images",      "pictures:dir=DIR",        NULL,                      NULL  },
+    {"text",        "text:train=FILE",         NULL,                      NULL  },
+    {"JSON Lines",  "jsonl:train=FILE",        NULL,                      NULL  },
+    {"--model DIR", "jsonl:train=FILE",        "pretrained:dir=DIR",      NULL  },
+    {"  with LoRA", "jsonl:train=FILE",        "pretrained:dir=DIR",      "lora"},
+    {"classifier",  "labeled_text:train=FILE", "text_classifier:dir=DIR", NULL  },
 };
 
 static const struct {
     const char *option;
     int width;
 } columns[] = {
-    {"model",    12},
+    {"model",    15},
     {"rule",     10},
     {"rate",     7 },
     {"schedule", 9 },

@@ -5,6 +5,7 @@
 
 #include "tools/console/json.h"
 
+#include "run/auto/auto.h"
 #include "run/config/config.h"
 #include "run/evaluation.h"
 #include "run/setup/stages.h"
@@ -14,7 +15,9 @@
 #include <errno.h>
 #include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <xxhash.h>
 
 json_t *cli_json_number(double x)
@@ -239,6 +242,7 @@ tally_status cli_json_result(const tally_run *run, const cli_facts *facts,
         json_object_set_new(object, "ledger", ledger(run)) ||
         json_object_set_new(object, "stages", cli_stages_json(run)) ||
         put_tale(object, run->result.tale) || put_facts(object, run, facts) ||
+        json_object_set_new(object, "auto", auto_choice_json(auto_choice_of(run))) ||
         json_object_set_new(object, "options", tally_config_json(run->options))) {
         json_decref(object);
         return TALLY_FAIL(MEMORY, "no memory for the result as JSON");
@@ -247,11 +251,29 @@ tally_status cli_json_result(const tally_run *run, const cli_facts *facts,
     return TALLY_OK;
 }
 
+/* In one piece: Open MPI 5 may move the start of an incomplete line to standard error. */
+static bool write_line(char *text)
+{
+    size_t left = strlen(text) + 1;
+
+    text[left - 1] = '\n';
+    while (left > 0) {
+        const ssize_t n = write(fileno(stdout), text, left);
+
+        if (n < 0 && errno == EINTR) continue;
+        if (n < 0) return false;
+        text += n;
+        left -= (size_t)n;
+    }
+    return true;
+}
+
 tally_status cli_json_print(json_t *json)
 {
-    int failed = json_dumpf(json, stdout, JSON_COMPACT | JSON_ENSURE_ASCII) ||
-                 fputc('\n', stdout) == EOF || fflush(stdout) == EOF;
+    char *text = json_dumps(json, JSON_COMPACT | JSON_ENSURE_ASCII);
+    const bool failed = !text || fflush(stdout) == EOF || !write_line(text);
 
+    free(text);
     json_decref(json);
     if (failed)
         return TALLY_FAIL(FILE, "cannot write to standard output: %s", strerror(errno));

@@ -10,6 +10,7 @@
 #include "tally/run.h"
 
 #include "base/aliases.h"
+#include "run/auto/options.h"
 #include "run/config/precedence.h"
 #include "tools/console/words.h"
 
@@ -68,7 +69,7 @@ static void row(FILE *to, const tally_about *about)
 
     fputs("| option | value |\n|---|---|\n", to);
     for (const char *const *option = tally_strategy_options; *option; option++) {
-        const char *value = tally_strategy_value(about, *option);
+        const char *value = auto_describe_value(about, *option);
 
         if (value)
             fprintf(to, "| %s | `%s` |\n", tally_flag_label(*option, label), value);

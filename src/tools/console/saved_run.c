@@ -7,6 +7,8 @@
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/setup/setup.h"
+#include "run/weights/adapter_folder.h"
+#include "run/weights/hub.h"
 #include "run/weights/import.h"
 #include "tools/console/words.h"
 
@@ -141,8 +143,9 @@ tally_status cli_saved_load(tally_run *run, const char *path, uint64_t *step)
 typedef struct launch {
     const cli_saved_command *command;
     cli_failure *failure;
-    tally_run given;     /* resolved, not opened */
-    json_t *options;     /* its options; owned */
+    tally_run given;              /* resolved, not opened */
+    json_t *options;              /* its options; owned */
+    char folder[TALLY_PATH_MOST]; /* what the first argument stands for */
     tally_status parsed; /* of reading the arguments; agreed on once there are ranks */
 } launch;
 
@@ -165,8 +168,22 @@ static tally_status on_rank(tally_comm *c, void *context)
     return status;
 }
 
+/* A name on the Hub is its folder, and an adapter's folder its base model with that adapter. */
+static tally_status find_model(launch *l)
+{
+    const char *path = *l->command->path;
+
+    if (!path) return TALLY_OK;
+    *l->command->path = l->folder;
+    if (!tally_is_adapter_folder(path) || tally_config_says(&l->given, "adapter"))
+        return tally_hub_find(path, l->folder);
+    TALLY_TRY(tally_adapter_find_base(path, l->folder));
+    return tally_run_set(&l->given, "adapter", path);
+}
+
 static tally_status resolve(launch *l)
 {
+    TALLY_TRY(find_model(l));
     TALLY_TRY(l->command->resolve(l->command->job, &l->given));
     l->options = tally_config_json(l->given.options);
     return l->options ? TALLY_OK : TALLY_FAIL(OPTION, "%s", tally_error_sentence());

@@ -9,6 +9,7 @@
  * context for each token. */
 
 #include "base/allocation.h"
+#include "base/scalar.h"
 #include "model/kv_cache.h"
 #include "model/pretrained/pretrained.h"
 #include "tools/inference/inference.h"
@@ -66,7 +67,7 @@ static tally_status next_logits(generator *g, tally_real **z)
         return evaluate_context(g);
     }
     *z = g->logits;
-    const size_t first = g->cached;
+    const size_t first = tally_min(g->cached, tally_kv_cache_valid(g->cache, g->count));
     g->cached = g->count;
     return tally_kv_cache_decode(g->cache, g->model->weights.w, first,
                                  g->context + first, g->count - first, g->logits);
@@ -131,10 +132,25 @@ static tally_status open_cache(generator *g)
     return TALLY_OK;
 }
 
+/* Without a cache the context is padded to a whole row, whose length LongRoPE would see. */
+static tally_status check_padding(const generator *g)
+{
+    const tally_pretrained *p = pretrained_of(g);
+    const tally_rope *r = p ? &p->config.decoder.rope : NULL;
+
+    if (g->cache || !r || r->scaling != TALLY_ROPE_LONGROPE ||
+        (double)g->length <= r->context)
+        return TALLY_OK;
+    return TALLY_FAIL(
+        UNSUPPORTED,
+        "a model with longrope generates only with the KV cache; remove --kv-cache off");
+}
+
 static tally_status open_context(generator *g)
 {
     TALLY_TRY(tally_prompt_encode(&g->prompt, &g->model->tokens, g->options));
     TALLY_TRY(open_cache(g));
+    TALLY_TRY(check_padding(g));
     if (g->prompt.count > g->length && (pretrained_of(g) || g->options->message_count))
         return TALLY_FAIL(OPTION,
                           "the prompt has %zu tokens, but the context holds %zu",

@@ -8,13 +8,16 @@
 
 #include "base/allocation.h"
 #include "base/declaration.h"
+#include "data/text/chat/templates.h"
 #include "data/text/text.h"
 #include "model/model.h"
 #include "model/tuning/peft.h"
 #include "model/tuning/tuning.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
+#include "run/weights/adapter_folder.h"
 #include "run/weights/base_model.h"
+#include "run/weights/hub.h"
 #include "run/weights/import.h"
 
 #include <assert.h>
@@ -67,12 +70,16 @@ static tally_status read_text(tally_inference *m, const char *schema)
 
     TALLY_TRY(tally_model_folder(m->run.options->model, dir));
     TALLY_TRY(tally_tokens_parse_at(&m->tokens, schema, dir[0] ? dir : NULL));
+    /* A prompt has today's date, not that of training. */
+    json_object_del(json_object_get(m->tokens.chat_settings, "arguments"),
+                    "strftime_now");
     return describe_rows(m);
 }
 
 /* The options become those of a run on examples that the model's tokenizer reads. */
 static tally_status read_published(tally_inference *m)
 {
+    char adapter[TALLY_PATH_MOST];
     bool fits;
 
     TALLY_TRY(tally_run_set(&m->run, "data", "jsonl"));
@@ -80,6 +87,8 @@ static tally_status read_published(tally_inference *m)
     TALLY_TRY(tally_config_hold(&m->run, &fits));
     TALLY_TRY(tally_config_fit(&m->run));
     TALLY_TRY(tally_tokens_read(&m->tokens, m->path));
+    TALLY_TRY(tally_adapter_folder(m->run.options->adapter, adapter));
+    if (*adapter) TALLY_TRY(tally_chat_adopt(&m->tokens, adapter));
     TALLY_SCOPED char *schema = tally_tokens_print(&m->tokens);
 
     m->schema = schema ? json_loads(schema, 0, NULL) : NULL;
@@ -102,13 +111,29 @@ static void read_numbers(tally_inference *m)
     s->classes = json_array_size(m->classes);
 }
 
+static void read_labeled_texts(tally_inference *m)
+{
+    tally_source *s = &m->source;
+
+    m->kind = TALLY_INPUT_LABELED_TEXT;
+    s->features = s->shape[2] =
+        (size_t)json_integer_value(json_object_get(m->schema, "length"));
+    m->classes =
+        json_incref(json_object_get(json_object_get(m->schema, "label"), "words"));
+    s->classes = m->classes ? json_array_size(m->classes) : 1;
+}
+
 static tally_status read_schema(tally_inference *m)
 {
+    const json_t *label = json_object_get(m->schema, "label");
     const bool is_table = json_object_get(m->schema, "columns") != NULL;
 
     if (!is_table && !json_object_get(m->schema, "tokens")) {
-        read_numbers(m);
-        return TALLY_OK;
+        (json_object_get(m->schema, "texts") ? read_labeled_texts : read_numbers)(m);
+        if (!label || m->source.classes > 1) return TALLY_OK;
+        json_decref(m->classes);
+        m->classes = NULL;
+        return tally_column_parse(&m->table.target, label);
     }
     TALLY_SCOPED char *text = json_dumps(m->schema, JSON_COMPACT);
     if (!text) return TALLY_FAIL(MEMORY, "no memory for a schema");
@@ -150,8 +175,8 @@ static tally_status move_base_model(tally_inference *m, const char *dir)
         m->path);
 }
 
-tally_status tally_inference_describe(tally_inference **model,
-                                      const tally_inference_origin *origin)
+static tally_status describe(tally_inference **model,
+                             const tally_inference_origin *origin)
 {
     tally_inference *m = *model = calloc(1, sizeof *m);
 
@@ -159,16 +184,42 @@ tally_status tally_inference_describe(tally_inference **model,
     if (!m || !m->path) return TALLY_FAIL(MEMORY, "no memory for %s", origin->path);
     m->source.ops = &sizes_only;
     TALLY_TRY(read_options(m, origin));
-    if (origin->adapter && !m->is_published)
-        return TALLY_FAIL(
-            OPTION, "--adapter is for a Hugging Face folder, and %s is none", m->path);
+    if ((origin->adapter || origin->quantize) && !m->is_published)
+        return TALLY_FAIL(OPTION, "--%s is for a Hugging Face folder, and %s is none",
+                          origin->adapter ? "adapter" : "quantize", m->path);
+    if (origin->quantize)
+        TALLY_TRY(tally_run_set(&m->run, "model.quantize", origin->quantize));
     if (origin->adapter) TALLY_TRY(tally_run_set(&m->run, "adapter", origin->adapter));
     if (origin->base) TALLY_TRY(move_base_model(m, origin->base));
-    if (m->is_published) return read_published(m);
+    if (m->is_published && !m->schema) return read_published(m);
+    if (m->is_published)
+        TALLY_TRY(tally_run_set(&m->run, "data",
+                                json_object_get(m->schema, "texts") ? "labeled_text"
+                                                                    : "pictures"));
     TALLY_TRY(tally_config_resolve(&m->run));
-    TALLY_TRY(tally_base_model_find(m->run.options));
+    TALLY_TRY(tally_base_model_find(&m->run));
     TALLY_TRY(tally_output_heads_check(m->run.options->trainer));
     return m->schema ? read_schema(m) : TALLY_OK;
+}
+
+/* A name on the Hub is its folder, and an adapter's folder its base model with that adapter. */
+tally_status tally_inference_describe(tally_inference **model,
+                                      const tally_inference_origin *origin)
+{
+    tally_inference_origin o = *origin;
+    char folder[TALLY_PATH_MOST];
+
+    *model = NULL;
+    o.path = folder;
+    if (o.adapter || o.like || !tally_is_adapter_folder(origin->path)) {
+        TALLY_TRY(tally_hub_find(origin->path, folder));
+        return describe(model, &o);
+    }
+    TALLY_TRY(o.base ? tally_hub_find(o.base, folder)
+                     : tally_adapter_find_base(origin->path, folder));
+    o.adapter = origin->path;
+    o.base = NULL;
+    return describe(model, &o);
 }
 
 /* Those of a published model, and of a PEFT adapter if one is named. */

@@ -18,7 +18,8 @@ typedef enum tally_input_kind {
     TALLY_INPUT_FEATURES, /* LIBSVM, and any source without a schema */
     TALLY_INPUT_TABLE,
     TALLY_INPUT_IMAGE,
-    TALLY_INPUT_TEXT
+    TALLY_INPUT_TEXT,
+    TALLY_INPUT_LABELED_TEXT /* padded token ids */
 } tally_input_kind;
 
 /* How one input value becomes features: a number x becomes (x - from) / by, the index of a
@@ -39,7 +40,7 @@ struct tally_inference {
     json_t *schema;   /* NULL: the data has none */
     json_t *classes;  /* as in the schema; NULL: regression, text, or no schema */
     tally_input_kind kind;
-    tally_schema table;       /* of TALLY_INPUT_TABLE */
+    tally_schema table; /* of TALLY_INPUT_TABLE; otherwise only a regression's target */
     tally_tokens tokens;      /* of TALLY_INPUT_TEXT */
     tally_run run;            /* only its options */
     tally_source source;      /* only its sizes */
@@ -63,6 +64,7 @@ typedef struct tally_inference_origin {
     const char *model, *data; /* specs, for weights that nothing describes; or NULL */
     const char *adapter;      /* a spec, for a Hugging Face folder; or NULL */
     const char *base;         /* the new folder of a run's pretrained model; or NULL */
+    const char *quantize;     /* the stored type of a Hugging Face model; or NULL */
 } tally_inference_origin;
 
 /* tally_inference_open for any origin. */
@@ -85,6 +87,9 @@ tally_status tally_inference_fill_info(tally_inference *m);
 tally_status tally_inference_check_encoding(const tally_inference *m);
 
 /* ---- predict.c ---- */
+
+/* Samples to predict at a time, whose features then take little memory. */
+size_t tally_inference_batch(const tally_source *s);
 
 /* TALLY_OPTION when the outputs of the model are not predictions. */
 tally_status tally_inference_check_predicts(const tally_inference *m);

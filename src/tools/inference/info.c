@@ -89,7 +89,7 @@ static tally_inference_array describe_input(const tally_inference *m)
     const char *name = m->kind == TALLY_INPUT_IMAGE ? "pixels" : "features";
 
     if (m->kind == TALLY_INPUT_TABLE) return vector("columns", m->info.column_count);
-    if (m->kind == TALLY_INPUT_TEXT) return vector("tokens", s->features);
+    if (m->kind >= TALLY_INPUT_TEXT) return vector("tokens", s->features);
     if (s->shape[0] == 0) return vector(name, s->features);
     return (tally_inference_array){
         name, 3, {s->shape[0], s->shape[1], s->shape[2]},

@@ -13,7 +13,12 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { BATCH = 1024 }; /* samples that are encoded at a time */
+size_t tally_inference_batch(const tally_source *s)
+{
+    enum { MAX_SAMPLES = 1024, MAX_VALUES = 1 << 24 };
+
+    return tally_min(tally_max(MAX_VALUES / tally_max(s->features, 1), 1), MAX_SAMPLES);
+}
 
 /* ---- features to predictions ---- */
 
@@ -108,7 +113,7 @@ static tally_status encode(const tally_inference *m, size_t sample, const double
 tally_status tally_inference_predict(tally_inference *m, const double *x, size_t count,
                                      tally_real *y)
 {
-    const size_t batch = tally_min(count, BATCH);
+    const size_t batch = tally_min(count, tally_inference_batch(&m->source));
 
     TALLY_TRY(tally_inference_check_predicts(m));
     TALLY_TRY(tally_inference_check_encoding(m));
@@ -117,8 +122,8 @@ tally_status tally_inference_predict(tally_inference *m, const double *x, size_t
         tally_allocate(batch * m->source.features, sizeof *features);
 
     if (!features) return TALLY_FAIL(MEMORY, "no memory for %zu samples", batch);
-    for (size_t first = 0; first < count; first += BATCH) {
-        const size_t n = tally_min(count - first, BATCH);
+    for (size_t first = 0; first < count; first += batch) {
+        const size_t n = tally_min(count - first, batch);
 
         for (size_t i = 0; i < n; i++)
             TALLY_TRY(encode(m, first + i, x + (first + i) * m->info.input.size,

@@ -74,6 +74,7 @@ static tally_status encode_chat(tally_prompt *p, const tally_tokens *t,
     TALLY_SCOPED tally_message *messages =
         tally_allocate(o->message_count, sizeof *messages);
     tally_chat chat = {0};
+    tally_chat_ends ends = {TALLY_NO_TOKEN, TALLY_NO_TOKEN};
 
     if (!messages)
         return TALLY_FAIL(MEMORY, "no memory for %zu messages", o->message_count);
@@ -82,9 +83,14 @@ static tally_status encode_chat(tally_prompt *p, const tally_tokens *t,
     for (size_t i = 0; i < o->message_count && !status; i++)
         status = convert(&o->messages[i], i, &messages[i]);
     if (!status)
-        status = tally_chat_prompt(&chat, messages, o->message_count,
-                                   (tally_token_sink){append, p});
-    p->end_of_turn = chat.end_of_turn;
+        status =
+            tally_chat_prompt(&chat, (tally_conversation){messages, o->message_count},
+                              (tally_token_sink){append, p});
+    if (!status && chat.remarks >> TALLY_OMITS_SYSTEM & 1)
+        status =
+            TALLY_FAIL(OPTION, "the chat template does not write the system message");
+    if (!status) status = tally_chat_find_ends(&chat, &ends);
+    p->end_of_turn = ends.end_of_turn;
     p->starts_text = true;
     tally_chat_close(&chat);
     return status;

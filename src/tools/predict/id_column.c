@@ -22,8 +22,10 @@ static tally_status name_classes(predict_input *r, const json_t *schema,
     json_auto_t *words = json_incref(json_object_get(schema, "classes"));
 
     if (!words) words = class_indices(r->source.classes);
-    json_t *label =
-        json_pack("{s:s, s:i, s:i, s:i}", "name", "", "from", 0, "by", 1, "empty", 0);
+    json_t *target = json_object_get(schema, "label");
+    json_t *label = target ? json_incref(target)
+                           : json_pack("{s:s, s:i, s:i, s:i}", "name", "", "from", 0,
+                                       "by", 1, "empty", 0);
     if (r->source.classes > 1)
         json_object_set(label, "words", words); /* else regression */
     json_auto_t *json =

@@ -179,6 +179,7 @@ static tally_status open(predict_input *r, const predict_request *a)
     tally_image_format *form = &p->reader.to.format;
     memcpy(form->shape, p->schema.shape, sizeof form->shape);
     form->stretch = p->schema.fit == TALLY_FIT_STRETCH;
+    form->resizing = p->schema.resizing;
     form->deep = p->schema.bits == 16;
     r->source = (tally_source){.ops = &batch_source,
                                .features = tally_image_values(form),

@@ -2,6 +2,7 @@
  *
  *     a table         table.c: rows of a CSV file
  *     image files     images.c: files and folders of them
+ *     labeled texts   texts.c: rows of a table or of JSON Lines
  *     anything else   source.c: the samples of a data source */
 
 #include "tools/predict/input.h"
@@ -13,6 +14,7 @@
 static const predict_reader *choose_reader(const predict_request *a)
 {
     if (json_object_get(a->schema, "columns")) return &predict_table;
+    if (json_object_get(a->schema, "texts")) return &predict_texts;
     if (!json_object_get(a->schema, "picture") || !a->count) return &predict_source;
     return json_object_get(a->schema, "fit") || tally_image_is_file(a->files[0])
                ? &predict_images

@@ -30,12 +30,13 @@ typedef struct predict_request {
     const char *training_data; /* the data of that run, as --data has it */
     const json_t *schema;      /* of that data; NULL: the run has none */
     const char *schema_text;   /* the same as text */
+    const char *model_folder;  /* of a pretrained model, or "" */
 } predict_request;
 
 typedef struct predict_input predict_input;
 
-/* One for tables (table.c), one for image files (images.c), and one for any other
- * source (source.c). */
+/* One for tables (table.c), one for image files (images.c), one for texts (texts.c), and one
+ * for any other source (source.c). */
 typedef struct predict_reader {
     size_t size; /* of r->inner, which is zeroed */
     tally_status (*open)(predict_input *r, const predict_request *a);
@@ -44,7 +45,8 @@ typedef struct predict_reader {
     void (*close)(predict_input *r);                     /* also after a failed open */
 } predict_reader;
 
-extern const predict_reader predict_table, predict_source, predict_images;
+extern const predict_reader predict_table, predict_source, predict_images,
+    predict_texts;
 
 struct predict_input {
     tally_schema schema;       /* owned; its target has the classes */

@@ -9,6 +9,8 @@
 
 #include "train/learner/batch_statistics.h"
 
+#include "comm/collective/sum.h"
+
 #include <string.h>
 
 /* Of the control channel, after those in learner.c; oracle.c has those between. */
@@ -47,8 +49,8 @@ static tally_status sum(void *context, double *v, size_t n)
 tally_status learner_sum_once(tally_comm *c, int number, tally_real *v, size_t n)
 {
     tally_sum all = {0};
-    tally_status status = tally_agree(
-        c, tally_sum_open(&all, c, TALLY_CONTROL, number, TALLY_SUM_RING, n));
+    tally_status status =
+        tally_agree(c, tally_sum_open_portable(&all, c, TALLY_CONTROL, number, n));
 
     if (!status) status = tally_sum_start(&all, v, n);
     if (!status) status = tally_sum_wait(&all);

@@ -15,6 +15,7 @@
 #include "train/learner/oracle.h"
 
 #include "base/scalar.h"
+#include "comm/collective/cost.h"
 #include "comm/collective/in_order.h"
 #include "model/buffers.h"
 
@@ -55,9 +56,10 @@ static tally_status reserve(learner_oracle *o)
     o->buffers = tally_arena_allocate(&o->memory, kept, sizeof *o->buffers);
     TALLY_TRY(tally_arena_check(&o->memory, "a copy of %zu buffer values", kept));
     if (!o->comm) return TALLY_OK;
-    return tally_sharded_open(&o->sum, o->comm, TALLY_CONTROL, SUM_NUMBER,
-                              sizeof(tally_real), sizeof(tally_real), length,
-                              tally_add_in_order, o->comm);
+    return tally_sharded_open_among(
+        &o->sum, o->comm, tally_group_for(o->comm, length * sizeof(tally_real), 1),
+        TALLY_CONTROL, SUM_NUMBER, sizeof(tally_real), sizeof(tally_real), length,
+        tally_add_in_order, o->comm);
 }
 
 static tally_status add_up(learner_oracle *o, tally_real *v)

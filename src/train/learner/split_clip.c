@@ -28,10 +28,9 @@ void split_clip_close(split_clip *s)
     tally_gather_close(&s->of_stages);
 }
 
-static tally_status join(tally_gather *sizes, tally_clip_size *size)
+static tally_status add_sizes(tally_gather *sizes, tally_clip_size *size)
 {
     if (!sizes->task.comm) return TALLY_OK;
-    TALLY_TRY(tally_gather_start(sizes, size));
     TALLY_TRY(tally_gather_wait(sizes));
     const tally_clip_size *all = (const void *)sizes->all;
 
@@ -41,25 +40,47 @@ static tally_status join(tally_gather *sizes, tally_clip_size *size)
     return TALLY_OK;
 }
 
+static size_t count_parts(const split_clip *s)
+{
+    return s->shards ? s->shards->plan_count : 1;
+}
+
 static tally_span part(const split_clip *s, size_t k, size_t length)
 {
     return s->shards ? bucket_shard_slice(s->shards, k) : (tally_span){0, length};
 }
 
+/* *size <- that of this stage's gradient, which is then on its way to the others. */
+static tally_status measure(split_clip *s, const tally_real *g, size_t length,
+                            tally_clip_size *size)
+{
+    const tally_clip_steps *steps = tally_clip_steps_of(s->clip);
+
+    for (size_t k = 0; k < count_parts(s); k++) {
+        tally_span p = part(s, k, length);
+
+        tally_clip_size_add(size, steps->measure(s->clip, g + p.first, p.count));
+    }
+    if (s->shards) TALLY_TRY(tally_gather_start(&s->of_shards, size));
+    TALLY_TRY(add_sizes(&s->of_shards, size));
+    return s->of_stages.task.comm ? tally_gather_start(&s->of_stages, size) : TALLY_OK;
+}
+
+tally_status split_clip_begin(split_clip *s, const tally_real *g, size_t length)
+{
+    s->has_begun = true;
+    return measure(s, g, length, &(tally_clip_size){0});
+}
+
 tally_status split_clip_bound(split_clip *s, tally_real *g, size_t length)
 {
     const tally_clip_steps *steps = tally_clip_steps_of(s->clip);
-    const size_t parts = s->shards ? s->shards->plan_count : 1;
     tally_clip_size size = {0};
 
-    for (size_t k = 0; k < parts; k++) {
-        tally_span p = part(s, k, length);
-
-        tally_clip_size_add(&size, steps->measure(s->clip, g + p.first, p.count));
-    }
-    TALLY_TRY(join(&s->of_shards, &size));
-    TALLY_TRY(join(&s->of_stages, &size));
-    for (size_t k = 0; k < parts; k++) {
+    if (!s->has_begun) TALLY_TRY(measure(s, g, length, &size));
+    s->has_begun = false;
+    TALLY_TRY(add_sizes(&s->of_stages, &size));
+    for (size_t k = 0; k < count_parts(s); k++) {
         tally_span p = part(s, k, length);
 
         steps->limit(s->clip, size, g + p.first, p.count);

@@ -6,11 +6,12 @@
  *         w_r <- mix(w_0, w_1, ...)              in most steps, nothing
  *
  * Ranks communicate weights, not gradients, and the exchange belongs to the mix.  They
- * agree on their status only before they average, or where the run logs or saves; such an
+ * agree on their status only when they average, or where the run logs or saves; such an
  * agreement covers all steps since the last one. */
 
 #include "train/local/local.h"
 
+#include "comm/network.h"
 #include "train/local/mix.h"
 #include "train/observer.h"
 
@@ -77,6 +78,18 @@ static tally_status update(train_loop *l)
     return tally_learner_apply(learner, &l->t, all, v);
 }
 
+/* Where a hop takes time, the reports travel beside the mix's messages.  Elsewhere they go
+ * first, which names a divergence before a compressor fails on it. */
+static tally_status agree_and_mix(train_loop *l)
+{
+    const bool overlaps = tally_network_has_latency(l->comm);
+
+    TALLY_TRY(train_loop_send_report(l, l->learner->g));
+    if (overlaps) TALLY_TRY(train_loop_mix(l));
+    TALLY_TRY(train_loop_await_reports(l));
+    return overlaps ? TALLY_OK : train_loop_mix(l);
+}
+
 static tally_status step(train_loop *l)
 {
     const tally_mix_ops *ops = l->mix->ops;
@@ -94,8 +107,7 @@ static tally_status step(train_loop *l)
         TALLY_TRY(compute_gradient((local_loop *)l));
         TALLY_TRY(update(l));
     }
-    if (agrees) TALLY_TRY(train_loop_agree(l, l->learner->g));
-    TALLY_TRY(train_loop_mix(l));
+    TALLY_TRY(agrees ? agree_and_mix(l) : train_loop_mix(l));
     train_loop_end_step(l);
     return TALLY_OK;
 }

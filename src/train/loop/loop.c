@@ -129,7 +129,7 @@ static void end_diverged(train_loop *l)
     tally_error_restore(&error);
 }
 
-tally_status train_loop_agree(train_loop *l, const tally_real *g)
+tally_status train_loop_send_report(train_loop *l, const tally_real *g)
 {
     comm_timer *timer = &l->timing.comm;
 
@@ -138,7 +138,13 @@ tally_status train_loop_agree(train_loop *l, const tally_real *g)
                                    l->run->enough));
     comm_timer_leave(timer, NULL);
     l->score = (tally_score){0};
-    TALLY_TRY(prefetch(l));
+    return prefetch(l);
+}
+
+tally_status train_loop_await_reports(train_loop *l)
+{
+    comm_timer *timer = &l->timing.comm;
+
     step_timing_await_reports(&l->timing);
     TALLY_TRY(comm_timer_enter(timer, COMM_RECEIVE));
     tally_status status = step_agreement_wait(&l->agreement, &l->verdict);
@@ -146,6 +152,12 @@ tally_status train_loop_agree(train_loop *l, const tally_real *g)
     l->run->result.lost_values = l->agreement.census.count;
     if (status == TALLY_DIVERGED) end_diverged(l);
     return status;
+}
+
+tally_status train_loop_agree(train_loop *l, const tally_real *g)
+{
+    TALLY_TRY(train_loop_send_report(l, g));
+    return train_loop_await_reports(l);
 }
 
 tally_status train_loop_mix(train_loop *l)

@@ -92,6 +92,10 @@ tally_status train_loop_send_ready(void *loop, tally_span s);
  * batch.  Returns TALLY_DIVERGED or TALLY_MISMATCH on all ranks.  Collective. */
 tally_status train_loop_agree(train_loop *l, const tally_real *g);
 
+/* Its two halves, for a loop that has more to send before it waits. */
+tally_status train_loop_send_report(train_loop *l, const tally_real *g);
+tally_status train_loop_await_reports(train_loop *l);
+
 /* Model averaging after the current step.  Collective. */
 tally_status train_loop_mix(train_loop *l);
 

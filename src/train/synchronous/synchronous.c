@@ -60,14 +60,40 @@ static tally_status apply(void *loop, tally_span part, tally_view g)
     return tally_learner_apply(l->learner, &l->t, part, g);
 }
 
+static bool clips_over_stages(const train_loop *l)
+{
+    const tally_learner *learner = l->learner;
+
+    return learner->pipeline && learner->split_clip.clip &&
+           !tally_learner_waits(learner) && !shared_weights_is_reader(learner);
+}
+
+/* The first stage is the last to report.  If the others sent their norms only after that,
+ * it would wait for a round trip.  Values that are not finite may fail the exchange, and
+ * the reports name the cause. */
+static tally_status agree_and_send_norm(train_loop *l)
+{
+    tally_learner *learner = l->learner;
+
+    TALLY_TRY(train_loop_send_report(l, learner->g));
+    const tally_status received = gradient_sync_finish_into(&l->sync, learner->g);
+
+    TALLY_TRY(
+        split_clip_begin(&learner->split_clip, learner->g, learner->f->layout.length));
+    TALLY_TRY(train_loop_await_reports(l));
+    return received;
+}
+
 static tally_status step(train_loop *l)
 {
     train_loop_begin_step(l, true);
     TALLY_TRY(send_gradient(l));
-    TALLY_TRY(train_loop_agree(l, l->learner->g));
+    TALLY_TRY(clips_over_stages(l) ? agree_and_send_norm(l)
+                                   : train_loop_agree(l, l->learner->g));
     TALLY_TRY(gradient_sync_finish(&l->sync, apply, l));
-    /* A stage whose weights are all frozen has no bucket, but is asked for its norm. */
-    if (l->learner->pipeline && l->sync.exchange->plan_count == 0)
+    /* Such a stage has received its buckets already, and a frozen one has none. */
+    if (clips_over_stages(l) ||
+        (l->learner->pipeline && l->sync.exchange->plan_count == 0))
         TALLY_TRY(apply(l, (tally_span){0}, (tally_view){.values = l->learner->g}));
     TALLY_TRY(shared_weights_wait(l->learner));
     TALLY_TRY(train_loop_mix(l)); /* a program may register a mix without local steps */

@@ -1,5 +1,6 @@
 #include "kernels/conv/conv.h"
 
+#include "kernels/conv/lowered.h"
 #include "kernels/conv/winograd.h"
 #include "kernels/gemm/bf16.h"
 #include "kernels/gemm/gemm.h"
@@ -236,13 +237,14 @@ Test(conv, takes_any_shape)
 }
 
 /* Transforms magnify rounding some tens of times; it still grows with the root of the terms. */
-static void check_tiles(const tally_winograd_table *loops, const example *e)
+static void check_method(const tally_conv_method *loops, const example *e,
+                         tally_conv_mode form)
 {
     const tally_conv *c = &e->c;
-    tally_conv_batch b = {e->count, new_result(loops->workspace(c))};
+    tally_conv_batch b = {e->count, new_result(loops->workspace(c)), form};
     tally_real *y = new_result(e->out), *dx = new_result(e->in),
                *dw = new_result(e->weights);
-    const double unit = 100 * REAL_EPSILON;
+    const double unit = form == TALLY_CONV_INT16 ? 2e-3 : 100 * REAL_EPSILON;
 
     cr_assert(loops->workspace(c) > 0);
     loops->forward(c, b, e->x, e->w, e->bias, y);
@@ -260,7 +262,7 @@ static void check_tiles(const tally_winograd_table *loops, const example *e)
 
 Test(conv, winograd_is_the_same_on_every_instruction_set)
 {
-    static const tally_winograd_table *const tables[] =
+    static const tally_conv_method *const tables[] =
         TALLY_EACH_ISA(&tally_winograd_loops);
     const tally_conv shapes[] = {
         {{SQUARE(7), 32, SQUARE(3), SQUARE(1), SQUARE(1), SQUARE(1)}, 48, 1},
@@ -272,11 +274,49 @@ Test(conv, winograd_is_the_same_on_every_instruction_set)
         example e = open_example(shapes[i % 2], counts[i / 2]);
 
         for (int isa = 0; isa < TALLY_ISAS && isa <= (int)tally_isa_best(); isa++)
-            check_tiles(tables[isa], &e);
+            check_method(tables[isa], &e, TALLY_CONV_PLAIN);
         close_example(&e);
     }
     tally_gemm_threads(3);
     check(shapes[0], 7);
+}
+
+Test(conv, winograd_takes_many_channels)
+{
+    static const tally_conv_method *const tables[] =
+        TALLY_EACH_ISA(&tally_winograd_wide);
+    const tally_conv c = {
+        {{5, 7}, 144, SQUARE(3), SQUARE(1), SQUARE(1), SQUARE(1)},
+        128, 1
+    };
+
+    tally_gemm_threads(3);
+    for (size_t count = 0; count <= 3; count += 3) {
+        example e = open_example(c, count);
+
+        for (int isa = 0; isa < TALLY_ISAS && isa <= (int)tally_isa_best(); isa++)
+            check_method(tables[isa], &e, TALLY_CONV_PLAIN);
+        close_example(&e);
+    }
+}
+
+Test(conv, may_be_a_matrix_multiplication)
+{
+    const tally_conv shapes[] = {
+        {{{5, 6}, 130, SQUARE(1), SQUARE(1), SQUARE(0), SQUARE(1)},     129, 1},
+        {{SQUARE(7), 64, SQUARE(1), SQUARE(2), SQUARE(0), SQUARE(1)},   128, 1},
+        {{{7, 8}, 64, SQUARE(3), SQUARE(2), SQUARE(1), SQUARE(1)},      128, 1},
+        {{SQUARE(32), 3, SQUARE(16), SQUARE(16), SQUARE(0), SQUARE(1)}, 70,  1}
+    };
+
+    tally_gemm_threads(3);
+    for (size_t i = 0; i < 8; i++) {
+        example e = open_example(shapes[i % 4], i / 4 * 3);
+
+        check_method(&tally_conv_lowered, &e, TALLY_CONV_PLAIN);
+        check_method(&tally_conv_lowered, &e, TALLY_CONV_INT16);
+        close_example(&e);
+    }
 }
 
 Test(conv, takes_wide_images)

@@ -208,6 +208,8 @@ static tally_status misuse(tally_comm *c, void *context)
 
     (void)context;
     expect_fail(train(c, (options){"epochs", "3"}, 1, w), OPTION, "cannot set epochs");
+    expect_fail(train(c, (options){"strategy", "auto"}, 1, w), UNSUPPORTED,
+                "name a strategy");
     expect_fail(train(c, (options){"strategy", "pdadmm"}, 1, w), UNSUPPORTED,
                 "trainer admm");
     expect_fail(train(c, (options){"strategy", "async"}, 1, w), OPTION, "servers=all");

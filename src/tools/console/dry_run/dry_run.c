@@ -18,6 +18,8 @@
 #include "base/text.h"
 #include "base/writable.h"
 #include "data/io/private.h"
+#include "run/auto/auto.h"
+#include "run/auto/options.h"
 #include "run/config/config.h"
 #include "run/config/micro_batches.h"
 #include "run/config/precedence.h"
@@ -168,6 +170,25 @@ static tally_status update_micro_batches(json_t *options, const tally_config *o)
     return update_count(options, "accumulate", o->accumulate);
 }
 
+/* A run file keeps --strategy auto unless the links were measured: the job may be meant for other
+ * hosts. */
+static tally_status report_choice(const cli_dry_job *job, const tally_run *run)
+{
+    const auto_choice *choice = auto_choice_of(run);
+    char fixed[AUTO_FLAGS_MAX];
+
+    if (!auto_is_requested(run) || run->comm->rank != 0) return TALLY_OK;
+    if (!choice->flags[0] && !job->resume &&
+        auto_fixed_flags(job->given, fixed, sizeof fixed))
+        cli_say(stderr, "tally: warning: --strategy auto has nothing to choose with ",
+                fixed);
+    if (choice->flags[0] && !job->quiet) {
+        cli_say(stderr, "--strategy auto chose: ", choice->flags);
+        cli_say(stderr, "because ", choice->reason);
+    }
+    return choice->seconds > 0 ? auto_fill_in(run, job->options) : TALLY_OK;
+}
+
 static tally_status check(const cli_dry_job *job, tally_run *run, tally_comm *c)
 {
     bool builds = false;
@@ -190,7 +211,9 @@ static tally_status check(const cli_dry_job *job, tally_run *run, tally_comm *c)
     }
     TALLY_TRY(status);
     TALLY_TRY(tally_broadcast(c, 0, &builds, sizeof builds));
-    return builds ? tally_dry_run_open_rest(run) : TALLY_OK;
+    if (!builds) return TALLY_OK;
+    TALLY_TRY(tally_dry_run_open_rest(run));
+    return tally_agree(c, report_choice(job, run));
 }
 
 tally_status cli_dry_run(const cli_dry_job *job, tally_comm *c)

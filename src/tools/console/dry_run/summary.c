@@ -4,6 +4,7 @@
 
 #include "base/option.h"
 #include "base/text.h"
+#include "run/auto/options.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "tools/console/help.h"
@@ -91,13 +92,17 @@ void cli_summary_print(FILE *to, const tally_run *given, const json_t *options,
 {
     const tally_selection *s = &((const settings *)given->config)->selection;
     const tally_config *found = opened->options ? opened->options : given->options;
+    const tally_selection *chosen = opened->options && auto_is_requested(given)
+                                        ? &((const settings *)opened->config)->selection
+                                        : s;
     const char *const *names;
     char text[TALLY_SPEC_MOST];
 
     fputs("The run would use\n", to);
     for (size_t i = 0; cli_help_group(i, &names); i++)
         for (; *names; names++) {
-            const tally_choice *c = tally_selection_option(s, *names);
+            const tally_choice *c =
+                tally_selection_option(auto_sets(*names) ? chosen : s, *names);
             const char *value = json_string_value(json_object_get(options, *names));
 
             if (!is_shown(given, c) || (opened->sourceless && !c->changed)) continue;

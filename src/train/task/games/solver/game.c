@@ -15,6 +15,7 @@
 #include "train/task/games/solver/game.h"
 
 #include "base/text.h"
+#include "comm/collective/cost.h"
 #include "comm/collective/in_order.h"
 #include "train/observer.h"
 #include "train/trainer.h"
@@ -166,9 +167,11 @@ static tally_status open_loop(train_loop *loop)
     TALLY_TRY(tally_arena_check(&loop->memory, "%zu vectors of %zu weights", room + 2,
                                 length));
     if (!l->solver->is_whole) return TALLY_OK;
-    return tally_sharded_open(&l->sum, loop->comm, TALLY_MIX, SUM_NUMBER,
-                              sizeof(tally_real), sizeof(tally_real), length,
-                              tally_add_in_order, loop->comm);
+    return tally_sharded_open_among(
+        &l->sum, loop->comm,
+        tally_group_for(loop->comm, length * sizeof(tally_real), 1), TALLY_MIX,
+        SUM_NUMBER, sizeof(tally_real), sizeof(tally_real), length, tally_add_in_order,
+        loop->comm);
 }
 
 static void close_loop(train_loop *loop)
