@@ -2,8 +2,8 @@
 
     peft_steps.py MODEL DATA.jsonl --batch 8 --length 512 --threads 1 --batching packed
 
-The arithmetic is float32.  `padded` is a batch as Trainer makes it.  `packed` has micro-batches without padding, and
-computes logits only for the counted tokens.
+The arithmetic is float32, or with --bf16 autocast on bfloat16 weights.  `padded` is a batch as Trainer makes it.
+`packed` has micro-batches without padding, and computes logits only for the counted tokens.
 """
 import argparse
 import json
@@ -31,8 +31,8 @@ def read_examples(model: str, path: str, length: int) -> list[Example]:
     return [(tokens, prompt) for tokens, prompt in examples if prompt < len(tokens)]
 
 
-def add_lora(folder: str) -> torch.nn.Module:
-    base = transformers.AutoModelForCausalLM.from_pretrained(folder, dtype=torch.float32, use_cache=False)
+def add_lora(folder: str, dtype: torch.dtype) -> torch.nn.Module:
+    base = transformers.AutoModelForCausalLM.from_pretrained(folder, dtype=dtype, use_cache=False)
     return peft.get_peft_model(base, peft.LoraConfig(r=8, lora_alpha=16, target_modules="all-linear")).train()
 
 
@@ -60,7 +60,7 @@ def packed_backward(model: torch.nn.Module, batch: list[Example]) -> None:
             labels += tokens[prompt:]
         logits = model(input_ids=torch.tensor([ids]), position_ids=torch.tensor([positions]),
                        logits_to_keep=torch.tensor(kept) if len(kept) < len(ids) else 0).logits[0]
-        loss = torch.nn.functional.cross_entropy(logits, torch.tensor(labels), reduction="sum")
+        loss = torch.nn.functional.cross_entropy(logits.float(), torch.tensor(labels), reduction="sum")
         del logits
         (loss / counted).backward()
 
@@ -72,21 +72,27 @@ def main() -> None:
     for name in ("--batch", "--length", "--threads"):
         parser.add_argument(name, type=int, required=True)
     parser.add_argument("--batching", choices=("padded", "packed"), required=True)
+    parser.add_argument("--bf16", action="store_true")
+    parser.add_argument("--compile", action="store_true", help="each block, with torch.compile")
     a = parser.parse_args()
     torch.set_num_threads(a.threads)
     examples = read_examples(a.model, a.data, a.length + 1)
-    model = add_lora(a.model)
+    model = add_lora(a.model, torch.bfloat16 if a.bf16 else torch.float32)
+    for block in model.get_decoder().layers if a.compile else []:
+        block.compile()
     trained = [p for p in model.parameters() if p.requires_grad]
     optimizer = torch.optim.AdamW(trained, lr=1e-4, fused=True)
 
     def step(batch: list[Example]) -> float:
         begin = time.perf_counter()
         optimizer.zero_grad()
-        (packed_backward if a.batching == "packed" else padded_backward)(model, batch)
+        with torch.autocast("cpu", torch.bfloat16, enabled=a.bf16):
+            (packed_backward if a.batching == "packed" else padded_backward)(model, batch)
         optimizer.step()
         return time.perf_counter() - begin
 
-    step(examples[:1])  # the warm-up
+    for i in range(0, len(examples), a.batch) if a.compile else [0]:  # the warm-up compiles every shape
+        step(examples[i:i + (a.batch if a.compile else 1)])
     seconds = [step(examples[i:i + a.batch]) for i in range(0, len(examples), a.batch)]
     print(json.dumps({"seconds": sum(seconds), "tokens": sum(len(tokens) - 1 for tokens, _ in examples),
                       "peak_rss_mib": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024}))

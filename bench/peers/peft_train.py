@@ -47,11 +47,11 @@ def main() -> None:
     losses = []
     for seed in seeds:
         transformers.set_seed(int(seed))
-        model = peft_steps.add_lora(folder)
+        model = peft_steps.add_lora(folder, torch.float32)
         model.save_pretrained(f"{adapters}/{seed}")
         train(model, peft_steps.read_examples(folder, train_path, LENGTH), float(rate), int(epochs))
         losses.append(mean_loss(model, test))
-    print(json.dumps({"base": mean_loss(peft_steps.add_lora(folder), test), "losses": losses}))
+    print(json.dumps({"base": mean_loss(peft_steps.add_lora(folder, torch.float32), test), "losses": losses}))
 
 
 main()

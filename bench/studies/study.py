@@ -73,6 +73,10 @@ def python_of_tests():
     return output([os.path.join(TOP, "tests/python/environment"), "python"]).strip()
 
 
+def cpu_has_bf16():
+    return bool({"avx512_bf16", "amx_bf16", "bf16"} & set(pathlib.Path("/proc/cpuinfo").read_text().split()))
+
+
 def print_machine(tally):
     print(f"{datetime.date.today():%d %B %Y}, load {os.getloadavg()[0]:.1f}", output([tally, "info", "machine"]),
           sep="\n", flush=True)

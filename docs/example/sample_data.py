@@ -2,6 +2,7 @@
 
     python3 docs/example/sample_data.py table      fruit.csv, and new-fruit.csv without labels
     python3 docs/example/sample_data.py images     shapes/CLASS/N.png, 16 x 16 pixels
+    python3 docs/example/sample_data.py reviews    reviews.csv, and new-reviews.csv without labels
 """
 import random
 import struct
@@ -13,6 +14,9 @@ from pathlib import Path
 FRUIT = {"apple": (170, 7.5, ["red", "green"]), "lemon": (100, 8.5, ["yellow", "green"]),
          "pear": (180, 11.0, ["green", "yellow"])}
 SIDE = 16
+DISHES = ["soup", "bread", "coffee", "salad", "cake", "service"]
+OPINIONS = {"good": ["wonderful", "delicious", "excellent", "a delight", "worth the wait", "not bad at all"],
+            "bad": ["awful", "cold", "disappointing", "a disaster", "overpriced", "not good at all"]}
 
 
 def write_table(path: str, rows: int, labeled: bool) -> None:
@@ -21,6 +25,16 @@ def write_table(path: str, rows: int, labeled: bool) -> None:
         kind, (grams, length, colors) = random.choice(list(FRUIT.items()))
         line = f"{random.gauss(grams, 20):.0f},{random.gauss(length, 0.8):.1f},{random.choice(colors)}"
         lines.append(f"{line},{kind}" if labeled else line)
+    Path(path).write_text("\n".join(lines) + "\n", encoding="utf-8")
+
+
+def write_reviews(path: str, rows: int, labeled: bool) -> None:
+    lines = ["id,review" + (",sentiment" if labeled else "")]
+    for number in range(rows):
+        sentiment, opinions = random.choice(list(OPINIONS.items()))
+        opening = random.choice(["The", "I thought the", "Today the", "My friend said that the"])
+        line = f"{number},{opening} {random.choice(DISHES)} was {random.choice(opinions)}."
+        lines.append(f"{line},{sentiment}" if labeled else line)
     Path(path).write_text("\n".join(lines) + "\n", encoding="utf-8")
 
 
@@ -54,6 +68,9 @@ def main() -> None:
     if sys.argv[1:] == ["table"]:
         write_table("fruit.csv", 600, labeled=True)
         write_table("new-fruit.csv", 3, labeled=False)
+    elif sys.argv[1:] == ["reviews"]:
+        write_reviews("reviews.csv", 600, labeled=True)
+        write_reviews("new-reviews.csv", 3, labeled=False)
     elif sys.argv[1:] == ["images"]:
         for shape in "cross", "disk", "frame":
             folder = Path("shapes", shape)
@@ -61,7 +78,7 @@ def main() -> None:
             for number in range(150):
                 (folder / f"{number}.png").write_bytes(png(draw(shape)))
     else:
-        sys.exit("usage: sample_data.py table|images")
+        sys.exit("usage: sample_data.py table|images|reviews")
 
 
 main()
