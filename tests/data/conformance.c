@@ -72,6 +72,8 @@ static void for_each(void (*check)(const tally_source *s))
 
         if (tally_provides(about, NULL, "sequences"))
             continue; /* only a loader reads it */
+        if (strcmp(about->name, "labeled_text") == 0)
+            continue; /* needs a model's tokenizer: tests/python/classifiers.py */
         expect_ok(tally_source_open(&s, spec_of(about->name)));
         check(&s);
         tally_source_close(&s);

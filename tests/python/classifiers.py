@@ -105,6 +105,7 @@ def distance(a, b):
 def launch(ranks, *words):
     shutil.rmtree(words[words.index("--output") + 1], ignore_errors=True)
     environment = {**os.environ, "OMPI_MCA_rmaps_base_oversubscribe": "1"}
+    environment.pop("MPIEXEC", None)  # that of the tests has flags, and tally launch takes a program
     done = subprocess.run([TALLY, "launch", "-n", str(ranks), "train", *map(str, words)], capture_output=True, text=True,
                           env=environment, check=False)
     assert done.returncode == 0, (words, done.stderr)
@@ -219,7 +220,7 @@ def check_files():
     assert "columns title and body" in train("run", "bert", ("--data", "two.csv", "--label", "stars", "--data.text", "title+body"),
                                              "--steps", 1)
     expect_refusal(["predict", "run", write_table("new.csv", samples)], "no column title")
-    expect_refusal(["train", "--model", "vit", "--data", "iris"], "classifies images")
+    expect_refusal(["train", "--model", "vit", "--data", "synthetic"], "classifies images")
     expect_refusal(["train", "--model", "pretrained:dir=bert", "--data", "a.jsonl"], "text_classifier")
     expect_refusal(["export", "run", "-o", "model.gguf"], "is a classifier")
     assert run("generate", "run").returncode > 0

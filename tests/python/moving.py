@@ -353,6 +353,7 @@ def check_layers():
         check_onnx(f"runs/{name}", data)
     used = set(re.findall(r"^\s*(\w+)", "\n".join(NETS.values()), flags=re.M))
     missing = kinds_of_layers() - used - {"branch"}  # which shortcut makes
+    missing -= {"class_token", "first_token", "normalize"}  # classifiers.py exports those
     assert not missing, f"no net here has {missing}"
 
 

@@ -39,9 +39,6 @@ typedef enum tally_model_task {
     TALLY_CLASSIFIES_IMAGES
 } tally_model_task;
 
-/* That of a config.json of timm, which has none itself. */
-#define TALLY_TIMM_MODEL_TYPE "timm_wrapper"
-
 typedef struct tally_architecture {
     const char *model_type, *class_name;
     const char *blocks; /* the list of blocks; it starts with the base model's prefix */

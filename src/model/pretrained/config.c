@@ -118,8 +118,7 @@ static void read_model(tally_keys *r, tally_pretrained_config *c)
 {
     const tally_architecture *const *a = tally_architectures;
     const char *type = tally_key_word(
-        r, "model_type",
-        tally_key_is_set(r, "architecture") ? TALLY_TIMM_MODEL_TYPE : "");
+        r, "model_type", tally_key_is_set(r, "architecture") ? "timm_wrapper" : "");
     const json_t *bos = tally_key_value(r, "bos_token_id");
 
     while (*a && strcmp(type, (*a)->model_type) != 0)

@@ -186,7 +186,7 @@ tally_status tally_pretrained_refuse_task(const tally_pretrained *p)
 tally_status tally_pretrained_spec(const char *dir, char *spec, size_t most)
 {
     const bool quoted = strchr(dir, ',') != NULL;
-    tally_pretrained_config config;
+    tally_pretrained_config config = {0};
     size_t used = 0;
 
     TALLY_TRY(tally_pretrained_read_config(&config, dir));

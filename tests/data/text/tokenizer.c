@@ -169,8 +169,8 @@ Test(tokenizer, refuses_by_name_what_it_cannot_do)
                 UNSUPPORTED, "Precompiled");
     expect_fail(read_changed("{\"pre_tokenizer\": {\"type\": \"Whitespace\"}}"),
                 UNSUPPORTED, "Whitespace");
-    expect_fail(read_changed("{\"post_processor\": {\"type\": \"BertProcessing\"}}"),
-                UNSUPPORTED, "BertProcessing");
+    expect_fail(read_changed("{\"post_processor\": {\"type\": \"OtherProcessing\"}}"),
+                UNSUPPORTED, "OtherProcessing");
     expect_fail(read_changed("{\"model\": {\"merges\": [\"b a\"]}}"), FORMAT,
                 "merge 1");
     expect_fail(read_changed("{\"model\": {\"vocab\": {\"c\": 3}}}"), FORMAT,

@@ -348,11 +348,13 @@ static const trial trials[] = {
 
 enum { TRIALS = sizeof trials / sizeof *trials };
 
-/* But half, whose values products alone can read: see model/precision/conformance.c. */
+/* But half, whose values products alone can read: see model/precision/conformance.c.
+ * first_rows needs packed sequences: tests/python/classifiers.py has its gradient. */
 Test(op, each_has_a_trial)
 {
     for (size_t i = 0; tally_op_members[i]; i++) {
-        bool found = strcmp(tally_op_members[i]->name, "half") == 0;
+        bool found = strcmp(tally_op_members[i]->name, "half") == 0 ||
+                     strcmp(tally_op_members[i]->name, "first_rows") == 0;
 
         for (size_t k = 0; k < TRIALS; k++)
             found = found || strcmp(trials[k].name, tally_op_members[i]->name) == 0;

@@ -286,7 +286,7 @@ Test(conv, winograd_takes_many_channels)
     static const tally_conv_method *const tables[] =
         TALLY_EACH_ISA(&tally_winograd_wide);
     const tally_conv c = {
-        {{5, 7}, 144, SQUARE(3), SQUARE(1), SQUARE(1), SQUARE(1)},
+        {{7, 8}, 144, SQUARE(3), SQUARE(1), SQUARE(1), SQUARE(1)},
         128, 1
     };
 

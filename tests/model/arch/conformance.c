@@ -68,7 +68,8 @@ static const char *const more_models[] = {
 static bool needs_options(const char *model)
 {
     static const char *const names[] = {
-        "lenet", "cnn", "resnet", "transformer", "pretrained", "file", "localmixer"};
+        "lenet", "cnn",        "resnet",          "transformer",     "pretrained",
+        "file",  "localmixer", "text_classifier", "image_classifier"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(names[i], model) == 0) return true;

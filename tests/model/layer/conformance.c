@@ -11,11 +11,13 @@
 #include <stdlib.h>
 
 /* A window that fits into 2 × 3, the name of an earlier layer, heads that share 3 values;
- * and embedding reads tokens: golden.c has it. */
+ * and embedding reads tokens: golden.c has it.  tests/python/classifiers.py has the layers
+ * of published classifiers. */
 static bool needs_options(const char *layer)
 {
-    static const char *const names[] = {"conv", "branch", "residual", "attention",
-                                        "embedding"};
+    static const char *const names[] = {"conv",        "branch",    "residual",
+                                        "attention",   "embedding", "class_token",
+                                        "first_token", "normalize"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(names[i], layer) == 0) return true;

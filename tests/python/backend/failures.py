@@ -16,8 +16,8 @@ if CASE == "raises":  # without the runner
 dist.init_process_group("tally" if CASE == "raises" else "gloo")
 
 if dist.get_rank() == 1:
-    if CASE == "late":  # until the job's own output names it
-        while "rank 1 " not in pathlib.Path(sys.argv[2]).read_text(encoding="utf-8"):
+    if CASE == "late":  # until the job reports this stall; a busy machine has earlier ones
+        while "all_reduce of 40 bytes" not in pathlib.Path(sys.argv[2]).read_text(encoding="utf-8"):
             time.sleep(0.05)
         sys.exit(0)
     if CASE == "exits":

@@ -3,6 +3,7 @@
  * All three lists are those of the families: a new model fails here until it has a row in
  * `recipes`, and a new strategy or consistency is tested without a change. */
 
+#include "base/declaration.h"
 #include "data/io/archive.h"
 #include "data/scratch.h"
 #include "kernels/random/random.h"
@@ -274,7 +275,8 @@ Test(models, learn_and_resume_by_every_strategy_and_consistency, .init = scratch
     write_text(folder);
     write_graph();
     for (size_t i = 0; (model = tally_family_at(&tally_model_family, i)); i++)
-        if (strcmp(model->name, "pretrained") != 0) /* it needs a folder of weights */
+        if (!tally_provides(model, NULL,
+                            "pretrained")) /* it needs a folder of weights */
             try_model(model->name, folder);
     example_remove(folder);
 }

@@ -68,7 +68,7 @@ static void build_timm(tally_builder *k)
 }
 
 const tally_architecture tally_architecture_timm_wrapper = {
-    .model_type = TALLY_TIMM_MODEL_TYPE,
+    .model_type = "timm_wrapper",
     .blocks = "timm_model.layer",
     .task = TALLY_CLASSIFIES_IMAGES,
     .rate_factor = 20,
