@@ -94,6 +94,15 @@ static bool names_model(const tally_run *run)
            (run->config && tally_settings_winner(run->config, "model"));
 }
 
+/* Files of texts have no test split of their own. */
+static bool is_evaluated_whole(const tally_run *run)
+{
+    const char *data = run->options->data;
+
+    return tally_spec_provides(&tally_source_family, data, "sequences") ||
+           tally_spec_provides(&tally_source_family, data, "labeled_texts");
+}
+
 static tally_status resolve(void *context, tally_run *run)
 {
     job *j = context;
@@ -125,9 +134,7 @@ static tally_status resolve(void *context, tally_run *run)
         TALLY_TRY(tally_run_set(run, "validate", "0"));
     TALLY_TRY(tally_config_resolve(run));
     j->may_train =
-        !j->split_name && other_data &&
-        (j->is_published ||
-         tally_spec_provides(&tally_source_family, run->options->data, "sequences"));
+        !j->split_name && other_data && (j->is_published || is_evaluated_whole(run));
     if (j->may_train && !holds_out) {
         TALLY_TRY(tally_run_set(run, "validate", "0"));
         TALLY_TRY(tally_config_resolve(run));

@@ -212,6 +212,9 @@ def check_files():
         said = train("run", "bert", ("--data", name), "--steps", 1)
         assert phrase in said and "40 training rows" in said, said
         assert tally("predict", "run", name).stdout.count("\n") >= 40
+    whole, as_test = (json.loads(tally("eval", "run", option, "d.csv", "--json").stdout)
+                      for option in ("--data", "--test-data"))
+    assert whole["samples"] == 40 and whole["loss"] == as_test["loss"], (whole, as_test)
     Path("lines.txt").write_text("good, very good\nbad\n")
     assert tally("predict", "run", "lines.txt").stdout.count("\n") == 2
     Path("two.csv").write_text("title,body,stars\n" + "".join(f"{a},{a},{b}\n" for a, b in rows))
@@ -221,7 +224,7 @@ def check_files():
                                              "--steps", 1)
     expect_refusal(["predict", "run", write_table("new.csv", samples)], "no column title")
     expect_refusal(["train", "--model", "vit", "--data", "synthetic"], "classifies images")
-    expect_refusal(["train", "--model", "pretrained:dir=bert", "--data", "a.jsonl"], "text_classifier")
+    expect_refusal(["train", "--model", "pretrained:dir=bert", "--data", "text:file=b.tsv,length=8"], "text_classifier")
     expect_refusal(["export", "run", "-o", "model.gguf"], "is a classifier")
     assert run("generate", "run").returncode > 0
 
