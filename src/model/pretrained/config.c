@@ -117,6 +117,7 @@ static void read_stop_tokens(tally_keys *r, tally_pretrained_config *c)
 static void read_model(tally_keys *r, tally_pretrained_config *c)
 {
     const tally_architecture *const *a = tally_architectures;
+    /* timm's files name an architecture and no model type. */
     const char *type = tally_key_word(
         r, "model_type", tally_key_is_set(r, "architecture") ? "timm_wrapper" : "");
     const json_t *bos = tally_key_value(r, "bos_token_id");

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "model/pretrained/pretrained.h"
 
+#include <assert.h>
 #include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -190,6 +191,7 @@ tally_status tally_pretrained_spec(const char *dir, char *spec, size_t most)
     size_t used = 0;
 
     TALLY_TRY(tally_pretrained_read_config(&config, dir));
+    assert(config.architecture);
     if (tally_text_append(spec, most, &used, "%s:dir=%s%s%s",
                           models[config.architecture->task], quoted ? "(" : "", dir,
                           quoted ? ")" : ""))
