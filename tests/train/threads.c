@@ -22,8 +22,9 @@
 #endif
 
 /* One bucket, and a tensor of several blocks of sums. */
-#define MLP  MODEL "compute=int16 bucket=1000000 "
-#define TEXT "data=text:file=" SOURCE_DIR "/LICENSE,length=100,stride=1 batch=2 "
+#define MLP           MODEL "compute=int16 bucket=1000000 "
+#define DENSE_HESSIAN "data=digits model=mlp:hidden=6 compute=int16 steps=3 "
+#define TEXT          "data=text:file=" SOURCE_DIR "/LICENSE,length=100,stride=1 batch=2 "
 
 typedef struct result {
     const char *options;
@@ -153,6 +154,18 @@ static void compare_models(void)
     compare("self", "data=mnist1k model=lenet batch=40 rule=sgd rate=0.01", 1e-5, 3);
 }
 
+static void compare_precisions(void)
+{
+    static const char *const names[] = {"bf16", "fp16", "fp8", "int8", "lns"};
+    char options[256];
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        snprintf(options, sizeof options, MODEL "rule=sgd rate=0.01 compute=%s",
+                 names[i]);
+        compare("self", options, 1e-4, 1);
+    }
+}
+
 int main(void)
 {
     const tally_about *member;
@@ -166,6 +179,9 @@ int main(void)
             MLP "exchange=gather:memory=dgc,back=coded codec=topk:k=0.1 rule=sgd", 0,
             3);
     compare("self", MLP "rule=lbfgs", 0, 1);
+    compare("self", DENSE_HESSIAN "rule=bfgs", 0, 1);
+    compare("self", DENSE_HESSIAN "rule=sr1", 0, 1);
+    compare_precisions();
     for (size_t i = 0; (member = tally_family_at(&tally_rule_family, i)); i++)
         if (!((const tally_rule_ops *)(const void *)member)->asks)
             compare_member("self", "rule", member->name,

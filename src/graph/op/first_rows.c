@@ -4,6 +4,7 @@
  * of each token.  Options: 1 for the transpose, which gives the other tokens zeros. */
 
 #include "graph/op/op.h"
+#include "kernels/vector/arrays.h"
 
 #include <assert.h>
 #include <string.h>
@@ -23,13 +24,11 @@ static tally_status run(const tally_call *c)
     const size_t width = positions->count ? tokens->count / positions->count : 0;
     const size_t bytes = width * sizeof(tally_real);
 
+    if (transposed) tally_vector_zero(tokens->count, tokens->at);
     for (size_t i = 0, at = 0; i < positions->count; i++) {
         tally_real *token = tokens->at + i * width;
 
-        if (positions->at[i] > 0) {
-            if (transposed) memset(token, 0, bytes);
-            continue;
-        }
+        if (positions->at[i] > 0) continue;
         assert(at < firsts->count);
         memcpy(transposed ? token : firsts->at + at,
                transposed ? firsts->at + at : token, bytes);

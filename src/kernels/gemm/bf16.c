@@ -26,19 +26,36 @@ size_t tally_bf16_size(void)
     return tally_bf16_is_native() ? sizeof(uint16_t) : sizeof(tally_real);
 }
 
+typedef struct rounding {
+    const tally_real *x;
+    void *to;
+} rounding;
+
+static void round_to_bf16(const void *context, size_t first, size_t end)
+{
+    const rounding *r = context;
+
+    tables[tally_isa_used()]->to_bf16(r->x + first, end - first,
+                                      (uint16_t *)r->to + first);
+}
+
+static void round_to_real(const void *context, size_t first, size_t end)
+{
+    const rounding *r = context;
+
+    tables[tally_isa_used()]->round(r->x + first, end - first,
+                                    (tally_real *)r->to + first);
+}
+
 void tally_bf16_round(const tally_real *x, size_t n, void *to)
 {
-    const tally_bf16_loops *loops = tables[tally_isa_used()];
-
-    if (tally_bf16_is_native())
-        loops->to_bf16(x, n, to);
-    else
-        loops->round(x, n, to);
+    tally_share_range(n, 1, tally_bf16_is_native() ? round_to_bf16 : round_to_real,
+                      &(rounding){x, to});
 }
 
 const tally_real *tally_bf16_rounded(const tally_real *x, size_t n, tally_real *to)
 {
-    tables[tally_isa_used()]->round(x, n, to);
+    tally_share_range(n, 1, round_to_real, &(rounding){x, to});
     return to;
 }
 

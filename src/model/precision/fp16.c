@@ -23,19 +23,24 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static void round_each(const void *context, const tally_real *x, size_t n,
-                       tally_real *to)
+static void round_range(const void *context, size_t first, size_t end)
 {
+    const precision_rounding r = *(const precision_rounding *)context;
     const precision_format half = {10, -14, 65504};
     const tally_real most = (tally_real)half.most;
 
-    (void)context;
-    for (size_t i = 0; i < n; i++) {
-        tally_real size = precision_narrow((tally_real)fabs((double)x[i]), half);
+    for (size_t i = first; i < end; i++) {
+        tally_real size = precision_narrow((tally_real)fabs((double)r.x[i]), half);
 
         size = size <= most ? size : (tally_real)INFINITY;
-        to[i] = x[i] < 0 ? -size : size;
+        r.to[i] = r.x[i] < 0 ? -size : size;
     }
+}
+
+static void round_each(const void *context, const tally_real *x, size_t n,
+                       tally_real *to)
+{
+    tally_share_range(n, 1, round_range, &(precision_rounding){context, x, to});
 }
 
 static tally_loss_scale loss_scale(const void *context)

@@ -24,19 +24,26 @@ static const precision_format formats[] = {
     {2, -14, 57344}
 };
 
-static void round_each(const void *context, const tally_real *x, size_t n,
-                       tally_real *to)
+static void round_range(const void *context, size_t first, size_t end)
 {
-    const precision_format f = formats[((const fp8 *)context)->form];
+    const precision_rounding r = *(const precision_rounding *)context;
+    const precision_format f = formats[((const fp8 *)r.options)->form];
     int exponent;
 
-    frexp((double)precision_largest(x, n) / f.most, &exponent);
+    frexp((double)r.largest / f.most, &exponent);
     if (exponent < -100) exponent = -100; /* keeps s and 1 / s finite */
     const tally_real unit = (tally_real)ldexp(1, exponent);
     const tally_real back = (tally_real)ldexp(1, -exponent);
 
-    for (size_t i = 0; i < n; i++)
-        to[i] = precision_narrow(x[i] * back, f) * unit;
+    for (size_t i = first; i < end; i++)
+        r.to[i] = precision_narrow(r.x[i] * back, f) * unit;
+}
+
+static void round_each(const void *context, const tally_real *x, size_t n,
+                       tally_real *to)
+{
+    tally_share_range(n, 1, round_range,
+                      &(precision_rounding){context, x, to, precision_largest(x, n)});
 }
 
 const tally_precision_ops tally_precision_fp8 = {

@@ -9,15 +9,21 @@
 #include "model/precision/narrow.h"
 #include "model/precision/precision.h"
 
+static void round_range(const void *context, size_t first, size_t end)
+{
+    const precision_rounding r = *(const precision_rounding *)context;
+    const tally_real unit = r.largest / 127;
+    const tally_real back = (double)r.largest > 1e-30 ? 127 / r.largest : 0;
+
+    for (size_t i = first; i < end; i++)
+        r.to[i] = PRECISION_ROUND(r.x[i] * back) * unit;
+}
+
 static void round_each(const void *context, const tally_real *x, size_t n,
                        tally_real *to)
 {
-    const tally_real largest = precision_largest(x, n), unit = largest / 127;
-    const tally_real back = (double)largest > 1e-30 ? 127 / largest : 0;
-
-    (void)context;
-    for (size_t i = 0; i < n; i++)
-        to[i] = PRECISION_ROUND(x[i] * back) * unit;
+    tally_share_range(n, 1, round_range,
+                      &(precision_rounding){context, x, to, precision_largest(x, n)});
 }
 
 const tally_precision_ops tally_precision_int8 = {

@@ -21,23 +21,30 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static void round_each(const void *context, const tally_real *x, size_t n,
-                       tally_real *to)
+static void round_range(const void *context, size_t first, size_t end)
 {
-    const lns *o = context;
-    const tally_real scale = precision_largest(x, n), factor = (tally_real)o->factor;
+    const precision_rounding r = *(const precision_rounding *)context;
+    const lns *o = r.options;
+    const tally_real scale = r.largest, factor = (tally_real)o->factor;
     const tally_real last = (tally_real)((1 << (o->bits - 1)) - 1);
 
-    for (size_t i = 0; i < n; i += TALLY_LANES) {
-        tally_lanes v = tally_lanes_load(x + i, n - i), size = tally_lanes_abs(v);
+    for (size_t i = first; i < end; i += TALLY_LANES) {
+        tally_lanes v = tally_lanes_load(r.x + i, end - i), size = tally_lanes_abs(v);
         const tally_lanes none = {0};
         tally_lanes k = PRECISION_ROUND(TALLY_SLEEF(log2, u10, scale / size) * factor);
 
         k = tally_lanes_choose(k < last, k, last + none);
         size = TALLY_SLEEF(exp2, u10, k / -factor) * scale;
         size = tally_lanes_choose(v != 0, size, none);
-        tally_lanes_store(tally_lanes_choose(v < 0, -size, size), to + i, n - i);
+        tally_lanes_store(tally_lanes_choose(v < 0, -size, size), r.to + i, end - i);
     }
+}
+
+static void round_each(const void *context, const tally_real *x, size_t n,
+                       tally_real *to)
+{
+    tally_share_range(n, 1, round_range,
+                      &(precision_rounding){context, x, to, precision_largest(x, n)});
 }
 
 const tally_precision_ops tally_precision_lns = {

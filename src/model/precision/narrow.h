@@ -6,8 +6,10 @@
 #define TALLY_MODEL_PRECISION_NARROW_H
 
 #include "kernels/vector/lanes.h"
+#include "kernels/vector/ranges.h"
 
 #include <math.h>
+#include <stdatomic.h>
 
 #ifdef TALLY_DOUBLE
 enum { PRECISION_DIGITS = 52 };
@@ -26,18 +28,43 @@ enum { PRECISION_DIGITS = 23 };
 static const tally_lane_bits precision_size = /* all but the sign */
     (tally_lane_bits)(~(uint64_t)0 >> (65 - 8 * sizeof(tally_real)));
 
+/* The context of a format's tally_range_work. */
+typedef struct precision_rounding {
+    const void *options;
+    const tally_real *x;
+    tally_real *to;
+    tally_real largest; /* of |x|, if the format has a scale */
+} precision_rounding;
+
+typedef struct precision_search {
+    const tally_real *x;
+    _Atomic tally_lane_bits *max; /* ordered like the magnitudes */
+} precision_search;
+
+static inline void precision_search_range(const void *context, size_t first, size_t end)
+{
+    const precision_search s = *(const precision_search *)context;
+    tally_lane_bits u, max = 0, seen = 0;
+
+    for (size_t i = first; i < end; i++) {
+        memcpy(&u, s.x + i, sizeof u);
+        u &= precision_size;
+        max = u > max ? u : max;
+    }
+    while (seen < max && !atomic_compare_exchange_weak(s.max, &seen, max))
+        continue;
+}
+
 /* The largest |x|; NaN or infinite if any value is. */
 static inline tally_real precision_largest(const tally_real *x, size_t n)
 {
-    tally_lane_bits u, most = 0; /* ordered like the magnitudes */
+    _Atomic tally_lane_bits max = 0;
     tally_real largest;
 
-    for (size_t i = 0; i < n; i++) {
-        memcpy(&u, x + i, sizeof u);
-        u &= precision_size;
-        most = u > most ? u : most;
-    }
-    memcpy(&largest, &most, sizeof largest);
+    tally_share_range(n, 1, precision_search_range, &(precision_search){x, &max});
+    const tally_lane_bits bits = max;
+
+    memcpy(&largest, &bits, sizeof largest);
     return largest;
 }
 

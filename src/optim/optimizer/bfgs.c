@@ -9,12 +9,35 @@
  * State: H, the number of weights squared; for small models. */
 
 #include "kernels/vector/dot.h"
+#include "kernels/vector/ranges.h"
 #include "optim/optimizer/dense.h"
 #include "optim/optimizer/rule.h"
 
 #include <stddef.h>
 
 static const tally_option options[] = {TALLY_QUASI_NEWTON_OPTIONS, TALLY_END};
+
+/* H <- H + own s s' - cross (s (Hy)' + (Hy) s') */
+typedef struct rank_two {
+    const tally_rule *r;
+    const tally_real *s, *hy;
+    tally_real own, cross;
+} rank_two;
+
+static void update_rows(const void *context, size_t first, size_t end)
+{
+    const rank_two u = *(const rank_two *)context;
+    const size_t n = u.r->layout->length;
+
+    for (size_t i = first; i < end; i++) {
+        tally_real *restrict h = tally_dense_row(u.r, i);
+        const tally_real of_s = u.own * u.s[i] - u.cross * u.hy[i],
+                         of_hy = u.cross * u.s[i];
+
+        for (size_t j = 0; j < n; j++)
+            h[j] += of_s * u.s[j] - of_hy * u.hy[j];
+    }
+}
 
 static void update(tally_rule *r, const tally_real *restrict s,
                    const tally_real *restrict y, tally_real *restrict hy)
@@ -28,13 +51,7 @@ static void update(tally_rule *r, const tally_real *restrict s,
     const tally_real cross = (tally_real)(1 / sy);
     const tally_real own = (tally_real)((1 + tally_dot(y, hy, n) / sy) / sy);
 
-    for (size_t i = 0; i < n; i++) {
-        tally_real *restrict h = tally_dense_row(r, i);
-        const tally_real of_s = own * s[i] - cross * hy[i], of_hy = cross * s[i];
-
-        for (size_t j = 0; j < n; j++)
-            h[j] += of_s * s[j] - of_hy * hy[j];
-    }
+    tally_share_range(n, n, update_rows, &(rank_two){r, s, hy, own, cross});
     *pairs += 1;
 }
 

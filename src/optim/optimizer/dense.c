@@ -3,6 +3,7 @@
 #include "optim/optimizer/dense.h"
 
 #include "kernels/vector/dot.h"
+#include "kernels/vector/ranges.h"
 
 #include <string.h>
 
@@ -39,13 +40,28 @@ void tally_dense_scale(tally_rule *r, double factor)
         tally_dense_row(r, i)[i] = (tally_real)factor;
 }
 
+typedef struct product {
+    const tally_rule *r;
+    double sign;
+    const tally_real *v;
+    tally_real *to;
+} product;
+
+static void multiply_rows(const void *context, size_t first, size_t end)
+{
+    const product *p = context;
+    const size_t n = p->r->layout->length;
+
+    for (size_t i = first; i < end; i++)
+        p->to[i] = (tally_real)(p->sign * tally_dot(tally_dense_row(p->r, i), p->v, n));
+}
+
 void tally_dense_times(const tally_rule *r, double sign, const tally_real *v,
                        tally_real *to)
 {
     size_t n = r->layout->length;
 
-    for (size_t i = 0; i < n; i++)
-        to[i] = (tally_real)(sign * tally_dot(tally_dense_row(r, i), v, n));
+    tally_share_range(n, n, multiply_rows, &(product){r, sign, v, to});
 }
 
 void tally_dense_direction(tally_rule *r, const tally_real *g, tally_real *d)

@@ -12,6 +12,7 @@
  * State: H, the number of weights squared; for small models. */
 
 #include "kernels/vector/dot.h"
+#include "kernels/vector/ranges.h"
 #include "optim/optimizer/dense.h"
 #include "optim/optimizer/rule.h"
 
@@ -19,6 +20,27 @@
 #include <stddef.h>
 
 static const tally_option options[] = {TALLY_QUASI_NEWTON_OPTIONS, TALLY_END};
+
+/* H <- H + v v' / vy */
+typedef struct rank_one {
+    const tally_rule *r;
+    const tally_real *v;
+    double vy;
+} rank_one;
+
+static void update_rows(const void *context, size_t first, size_t end)
+{
+    const rank_one u = *(const rank_one *)context;
+    const size_t n = u.r->layout->length;
+
+    for (size_t i = first; i < end; i++) {
+        tally_real *restrict h = tally_dense_row(u.r, i);
+        const tally_real of_v = (tally_real)((double)u.v[i] / u.vy);
+
+        for (size_t j = 0; j < n; j++)
+            h[j] += of_v * u.v[j];
+    }
+}
 
 static void update(tally_rule *r, const tally_real *restrict s,
                    const tally_real *restrict y, tally_real *restrict v)
@@ -34,13 +56,7 @@ static void update(tally_rule *r, const tally_real *restrict s,
     double vy = tally_dot(v, y, n);
     *pairs += 1;
     if (!(fabs(vy) >= 1e-8 * sqrt(tally_dot(v, v, n) * yy))) return;
-    for (size_t i = 0; i < n; i++) {
-        tally_real *restrict h = tally_dense_row(r, i);
-        const tally_real of_v = (tally_real)((double)v[i] / vy);
-
-        for (size_t j = 0; j < n; j++)
-            h[j] += of_v * v[j];
-    }
+    tally_share_range(n, n, update_rows, &(rank_one){r, v, vy});
 }
 
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,

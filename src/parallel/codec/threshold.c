@@ -10,11 +10,13 @@
  * DGC's released code adapts its own (Lin et al. 2017, arXiv:1712.01887); when a raise
  * leaves none at all, the first `most` from before it go.  Biased: wants error
  * feedback. NaN passes.  The level is found by bisection: each try counts all values,
- * and one pass collects.
+ * and two passes collect.
  *
  * Message: the number of entries (8 bytes), the values as floats, the indices of
  * ceil(log2 n) bits each, ascending.  What is dropped is at most all of v. */
 
+#include "base/scalar.h"
+#include "kernels/machine/team.h"
 #include "kernels/vector/ranges.h"
 #include "parallel/codec/codec.h"
 #include "parallel/codec/sparse.h"
@@ -152,6 +154,27 @@ static tally_real greatest_of(const tally_real *v, size_t n)
     return most[0];
 }
 
+typedef struct searching {
+    const tally_real *v;
+    tally_real *greatest; /* of each part */
+} searching;
+
+static void search_part(const void *context, size_t part, size_t first, size_t end)
+{
+    const searching *s = context;
+
+    s->greatest[part] = greatest_of(s->v + first, end - first);
+}
+
+static tally_real find_greatest(const tally_real *v, size_t n)
+{
+    const size_t parts = tally_range_parts(n, 1);
+    tally_real greatest[TALLY_TEAM_MOST];
+
+    tally_share_parts(n, parts, search_part, &(searching){v, greatest});
+    return greatest_of(greatest, parts);
+}
+
 /* The first level that at most `most` values pass: no more pass a level than the one
  * before, and from the greatest on no number does.  When NaNs alone are too many, any
  * level that no number passes will do. */
@@ -160,7 +183,7 @@ static size_t find_level(const room *r, const tally_real *v, size_t n, size_t mo
     size_t low = 0, high = r->levels - 1; /* low: too many pass */
 
     if (count_above(v, n, number_below(r->level[0])) <= most) return 0;
-    const double greatest = (double)greatest_of(v, n);
+    const double greatest = (double)find_greatest(v, n);
     for (size_t j = 0; j < high; j++)
         if (r->level[j] >= greatest) high = j;
     while (high - low > 1) {
@@ -174,17 +197,46 @@ static size_t find_level(const room *r, const tally_real *v, size_t n, size_t mo
     return high;
 }
 
+typedef struct collecting {
+    const tally_real *v;
+    tally_real threshold;
+    size_t *index;
+    size_t *start; /* of each part's entries in index, and the end of the last */
+} collecting;
+
+static void count_part(const void *context, size_t part, size_t first, size_t end)
+{
+    const collecting *o = context;
+    atomic_size_t above = 0;
+
+    count_range(&(counting){o->v, o->threshold, &above}, first, end);
+    o->start[part + 1] = above;
+}
+
+static void collect_part(const void *context, size_t part, size_t first, size_t end)
+{
+    const collecting o = *(const collecting *)context;
+    const size_t stop = o.start[part + 1];
+
+    for (size_t i = first, c = o.start[part]; i < end && c < stop; i++) {
+        o.index[c] = i;
+        c += passes(o.v[i], o.threshold);
+    }
+}
+
 /* index <- where the first `most` of the values that pass stand; how many. */
 static size_t collect(const tally_real *v, size_t n, tally_real t, size_t *index,
                       size_t most)
 {
-    size_t c = 0;
+    const size_t parts = tally_range_parts(n, 1);
+    size_t start[TALLY_TEAM_MOST + 1] = {0};
+    const collecting o = {v, t, index, start};
 
-    for (size_t i = 0; i < n && c < most; i++) {
-        index[c] = i;
-        c += passes(v[i], t);
-    }
-    return c;
+    tally_share_parts(n, parts, count_part, &o);
+    for (size_t part = 0; part < parts; part++)
+        start[part + 1] = tally_min(start[part] + start[part + 1], most);
+    tally_share_parts(n, parts, collect_part, &o);
+    return start[parts];
 }
 
 /* Infinities and NaN pass any level: then the first `most` go. */
