@@ -28,7 +28,8 @@ const tally_model_ops tally_model_text_classifier = {
              "published BERT, MiniLM, DistilBERT or RoBERTa, with a head for the data", .paper = "arXiv:1810.04805",
                 .options = options,
                 .options_size = sizeof(tally_classifier),
-                .brings = TALLY_CLASSIFIER_DECLARATION "provides tokenizer text_encoder"},
+                .brings =
+             TALLY_CLASSIFIER_DECLARATION("2.5e-5") "provides tokenizer text_encoder"},
     .build = build,
     .hold = tally_classifier_hold,
     .length = length,
