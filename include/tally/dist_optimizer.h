@@ -43,6 +43,24 @@ TALLY_API tally_status tally_dist_optimizer_new(tally_dist_optimizer **o);
 TALLY_API tally_status tally_dist_optimizer_set(tally_dist_optimizer *o,
                                                 const char *name, const char *value);
 
+/* Before open, *value <- the value that an option has with all that were set, such as
+ * "streaming:every=5,..." for "mix".  It is valid until the next call.  Local. */
+TALLY_API tally_status tally_dist_optimizer_get(tally_dist_optimizer *o,
+                                                const char *name, const char **value);
+
+/* Before open, measures the links and finds what `tally train --strategy auto` would choose
+ * for the declared tensors.  Sets no option.
+ *
+ * step_seconds  the computation of one step, as the program has timed it
+ * steps         the expected length of the run
+ * *flags        options of `tally train`, such as "--strategy sparseloco --mix.every 8"
+ * *reason       one sentence for the user; o owns both
+ *
+ * Collective. */
+TALLY_API tally_status tally_dist_optimizer_recommend(
+    tally_dist_optimizer *o, tally_comm *comm, double step_seconds, uint64_t steps,
+    const char **flags, const char **reason);
+
 /* Before open, declares the next tensor.  The vectors of weights and of gradients hold the
  * tensors one after another, without gaps.  Local. */
 TALLY_API tally_status tally_dist_optimizer_add(tally_dist_optimizer *o,

@@ -2,14 +2,52 @@
 
 from __future__ import annotations
 
+import contextlib
 import ctypes
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 import numpy as np
 
 from tally import _comm
 from tally._exchange import option_text, take_bytes, tensor_arguments
 from tally._library import LIBRARY, TallyError
+
+
+def _declare(handle: ctypes.c_void_p, options: Mapping[str, object], shapes: Mapping[str, Sequence[int]]) -> None:
+    for name, value in options.items():
+        if value is not None:
+            LIBRARY.tally_dist_optimizer_set(handle, name.encode(), option_text(value))
+    for name, shape in shapes.items():
+        LIBRARY.tally_dist_optimizer_add(handle, *tensor_arguments(name, shape))
+
+
+@contextlib.contextmanager
+def _unopened(options: Mapping[str, object], shapes: Mapping[str, Sequence[int]]) -> Iterator[ctypes.c_void_p]:
+    handle = ctypes.c_void_p()
+    LIBRARY.tally_dist_optimizer_new(ctypes.byref(handle))
+    try:
+        _declare(handle, options, shapes)
+        yield handle
+    finally:
+        LIBRARY.tally_dist_optimizer_close(handle)
+
+
+def resolve(options: Mapping[str, object], name: str) -> str:
+    """Returns the value that the option ``name`` of ``tally train`` has with these options.  Local."""
+    value = ctypes.c_char_p()
+    with _unopened(options, {}) as handle:
+        LIBRARY.tally_dist_optimizer_get(handle, name.encode(), ctypes.byref(value))
+        return (value.value or b"").decode()
+
+
+def recommend(shapes: Mapping[str, Sequence[int]], comm: _comm.Comm, step_seconds: float,
+              steps: int) -> tuple[str, str]:
+    """Returns the flags that ``--strategy auto`` chooses, and its reason.  Collective."""
+    flags, reason = ctypes.c_char_p(), ctypes.c_char_p()
+    with _unopened({}, shapes) as handle:
+        LIBRARY.tally_dist_optimizer_recommend(handle, comm.handle, step_seconds, steps, ctypes.byref(flags),
+                                               ctypes.byref(reason))
+        return (flags.value or b"").decode(), (reason.value or b"").decode()
 
 
 class DistOptimizer:
@@ -31,11 +69,7 @@ class DistOptimizer:
         self.comm, self.weights, self._failed = comm, weights, False
         comm.exchanges.append(self)
         try:
-            for name, value in options.items():
-                if value is not None:
-                    LIBRARY.tally_dist_optimizer_set(handle, name.encode(), option_text(value))
-            for name, shape in shapes.items():
-                LIBRARY.tally_dist_optimizer_add(handle, *tensor_arguments(name, shape))
+            _declare(handle, options, shapes)
             LIBRARY.tally_dist_optimizer_watch(handle, _comm.stalled, None)
             LIBRARY.tally_dist_optimizer_open(handle, comm.handle, weights.ctypes.data)
         except TallyError:

@@ -34,6 +34,12 @@ typedef struct measurement {
     auto_terms terms[AUTO_METHODS];
 } measurement;
 
+/* Where the time of a step comes from: one of the two is NULL. */
+typedef struct step_source {
+    const trial_ops *ops;
+    const trial_result *of_program;
+} step_source;
+
 const auto_choice *auto_choice_of(const tally_run *run)
 {
     static const auto_choice none;
@@ -62,7 +68,8 @@ static bool fits_memory(const tally_run *run, const tally_config *chosen,
     tally_config options = *run->options;
     tally_run copy = *run;
 
-    if (ranks * weights * sizeof(tally_real) < small_vector_bytes) return true;
+    if (run->objective || ranks * weights * sizeof(tally_real) < small_vector_bytes)
+        return true;
     options.exchange = chosen->exchange;
     options.codec = chosen->codec;
     options.mix = chosen->mix;
@@ -102,11 +109,14 @@ static void assess(const tally_run *run, const auto_method *method, size_t weigh
     tally_error_clear();
 }
 
-static tally_status measure(const tally_run *run, const trial_ops *ops, measurement *m)
+static tally_status measure(const tally_run *run, step_source steps, measurement *m)
 {
     enum { GATHER_PASSES = 3 }; /* of an uncompressed gather on one rank */
 
-    TALLY_TRY(trial_take_steps(run, ops, &m->trial));
+    if (steps.of_program)
+        m->trial = *steps.of_program;
+    else
+        TALLY_TRY(trial_take_steps(run, steps.ops, &m->trial));
     if (!run->comm->ops->spend && !trial_time_exchange("gather", "fp32", &m->pass))
         m->pass *= (double)m->trial.weights / GATHER_PASSES;
     for (size_t k = AUTO_EXACT + 1; k < AUTO_METHODS; k++)
@@ -134,14 +144,14 @@ static void take_slowest(auto_conditions *c, const measurement *m)
 }
 
 /* The backward pass is two thirds of a gradient, and only that of the last micro-batch sends. */
-static tally_status gather_conditions(const tally_run *run, const trial_ops *ops,
+static tally_status gather_conditions(const tally_run *run, step_source steps,
                                       auto_conditions *c)
 {
     const tally_config *o = run->options;
     TALLY_SCOPED measurement *all = NULL;
     measurement mine = {0};
 
-    TALLY_TRY(measure(run, ops, &mine));
+    TALLY_TRY(measure(run, steps, &mine));
     TALLY_TRY(tally_gather_new(run->comm, &mine, sizeof mine, &all));
     for (size_t k = 0; k < AUTO_METHODS; k++)
         c->terms[k].usable = true;
@@ -172,8 +182,7 @@ static tally_status choose_exact(auto_choice *choice, const char *reason)
     return TALLY_OK;
 }
 
-static tally_status choose(const tally_run *run, const trial_ops *ops,
-                           auto_choice *choice)
+static tally_status choose(const tally_run *run, step_source steps, auto_choice *choice)
 {
     tally_comm *comm = run->comm;
     auto_conditions c = {0};
@@ -187,13 +196,26 @@ static tally_status choose(const tally_run *run, const trial_ops *ops,
                                     "crosses a network");
     const double begin = tally_now(comm);
 
-    TALLY_TRY(gather_conditions(run, ops, &c));
+    TALLY_TRY(gather_conditions(run, steps, &c));
     choice->seconds = tally_now(comm) - begin;
     if (c.weights == 0) return choose_exact(choice, "no trial step could be taken");
     const auto_plan plan = auto_best_plan(&c);
 
     auto_explain(&c, &plan, choice);
     return TALLY_OK;
+}
+
+tally_status auto_recommend(const tally_run *run, tally_comm *comm, double step_seconds,
+                            uint64_t steps, auto_choice *choice)
+{
+    trial_result trial = {.step_seconds = step_seconds, .steps = steps};
+    tally_run placed = *run;
+
+    placed.comm = comm;
+    placed.workers = comm->size;
+    trial_count_weights(&run->objective->layout, &trial);
+    *choice = (auto_choice){0};
+    return choose(&placed, (step_source){.of_program = &trial}, choice);
 }
 
 /* ---- the run ---- */
@@ -245,7 +267,7 @@ tally_status auto_choose(tally_run *run, tally_status earlier, const trial_ops *
     }
     if (tally_rollback_recall_choice(run, choice))
         return adopt_flags(run, choice->flags);
-    TALLY_TRY(choose(run, ops, choice));
+    TALLY_TRY(choose(run, (step_source){.ops = ops}, choice));
     run_say(run, "--strategy auto chose: %s", choice->flags);
     run_say(run, "because %s", choice->reason);
     return adopt_flags(run, choice->flags);

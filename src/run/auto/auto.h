@@ -11,6 +11,11 @@
  * back keeps its choice. */
 tally_status auto_choose(tally_run *run, tally_status earlier, const trial_ops *ops);
 
+/* The choice for a program that has timed its own steps.  `run` has its objective, and is resolved
+ * but not open.  Collective. */
+tally_status auto_recommend(const tally_run *run, tally_comm *comm, double step_seconds,
+                            uint64_t steps, auto_choice *choice);
+
 /* Of a run that was opened. */
 const auto_choice *auto_choice_of(const tally_run *run);
 

@@ -74,21 +74,27 @@ static tally_status after_step(tally_run *run, const tally_score *score, double 
     return t->taken < t->wanted ? TALLY_OK : TALLY_FAIL(STOPPED, "the trial has ended");
 }
 
+void trial_count_weights(const tally_layout *layout, trial_result *result)
+{
+    const char *rank =
+        tally_options_find(&tally_exchange_powersgd.about, "rank")->initial;
+
+    result->weights = layout->length;
+    tally_powersgd_lengths(layout, strtoul(rank, NULL, 10), &result->factors[0],
+                           &result->factors[1]);
+}
+
 static void describe(trial *t)
 {
     const tally_run *run = &t->run;
     const tally_config *o = run->options;
     const uint64_t replicas = (uint64_t)t->real->workers;
-    const char *rank =
-        tally_options_find(&tally_exchange_powersgd.about, "rank")->initial;
     trial_result *r = t->result;
 
     r->steps = o->steps || !o->accumulate
                    ? run->steps
                    : o->epochs * tally_divide_up(run->steps_per_epoch, replicas);
-    r->weights = run->f->layout.length;
-    tally_powersgd_lengths(&run->f->layout, strtoul(rank, NULL, 10), &r->factors[0],
-                           &r->factors[1]);
+    trial_count_weights(&run->f->layout, r);
     t->wanted = tally_min(tally_max(r->steps / 100, MIN_STEPS), MAX_STEPS);
 }
 

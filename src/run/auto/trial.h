@@ -23,6 +23,9 @@ typedef struct trial_result {
 tally_status trial_take_steps(const tally_run *run, const trial_ops *ops,
                               trial_result *result);
 
+/* Sets the weights and the factors of a result. */
+void trial_count_weights(const tally_layout *layout, trial_result *result);
+
 /* *seconds <- what that exchange computes for each weight, on one rank.  Local. */
 tally_status trial_time_exchange(const char *exchange, const char *codec,
                                  double *seconds);

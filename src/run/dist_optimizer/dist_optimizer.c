@@ -2,12 +2,16 @@
 
 #include "run/dist_optimizer/dist_optimizer.h"
 
+#include "base/allocation.h"
 #include "base/declaration.h"
+#include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
 #include "comm/progress_on_demand.h"
+#include "run/auto/auto.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
+#include "run/config/precedence.h"
 #include "run/internals.h"
 #include "train/trainer.h"
 
@@ -16,6 +20,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 /* Not the number of a barrier, which would take a finished rank for one that arrives. */
 enum { ARRIVALS_NUMBER = TALLY_OWN_GATHER - 2 };
@@ -81,6 +86,44 @@ tally_status tally_dist_optimizer_set(tally_dist_optimizer *o, const char *name,
     return tally_run_set(&o->run, name, value);
 }
 
+static tally_status resolve(tally_dist_optimizer *o)
+{
+    if (!o->has_optimizer) TALLY_TRY(tally_run_set(&o->run, "rule", "sgd"));
+    TALLY_TRY(tally_run_set(&o->run, "rate", "1"));
+    return tally_config_resolve(&o->run);
+}
+
+tally_status tally_dist_optimizer_get(tally_dist_optimizer *o, const char *name,
+                                      const char **value)
+{
+    char buffer[TALLY_LABEL_MOST];
+    const tally_option *option =
+        tally_settings_option(tally_config_field(name, buffer));
+
+    TALLY_TRY(check_not_open(o));
+    if (!option) return TALLY_FAIL(OPTION, "there is no option %s", name);
+    TALLY_TRY(resolve(o));
+    *value = o->value;
+    return tally_option_print(option, o->run.options, o->value, sizeof o->value);
+}
+
+tally_status tally_dist_optimizer_recommend(tally_dist_optimizer *o, tally_comm *comm,
+                                            double step_seconds, uint64_t steps,
+                                            const char **flags, const char **reason)
+{
+    TALLY_TRY(check_not_open(o));
+    TALLY_TRY(tally_agree(
+        comm,
+        step_seconds > 0 && isfinite(step_seconds) && steps > 0
+            ? resolve(o)
+            : TALLY_FAIL(
+                  OPTION,
+                  "the time of a step and the number of steps must be positive")));
+    *flags = o->recommendation.flags;
+    *reason = o->recommendation.reason;
+    return auto_recommend(&o->run, comm, step_seconds, steps, &o->recommendation);
+}
+
 tally_status tally_dist_optimizer_add(tally_dist_optimizer *o, const char *name,
                                       tally_tensor_kind kind, size_t dimensions,
                                       const size_t *shape)
@@ -107,9 +150,7 @@ static tally_status choose_driver(tally_dist_optimizer *o, const dist_driver **d
     if (o->objective.layout.length == 0)
         return TALLY_FAIL(OPTION,
                           "there is nothing to optimize: no tensor was declared");
-    if (!o->has_optimizer) TALLY_TRY(tally_run_set(run, "rule", "sgd"));
-    TALLY_TRY(tally_run_set(run, "rate", "1"));
-    TALLY_TRY(tally_config_resolve(run));
+    TALLY_TRY(resolve(o));
     const char *trainer = run->options->trainer;
     bool serves = tally_trainer_spec_has(trainer, TALLY_HAS_CONSISTENCY);
 
@@ -136,6 +177,19 @@ static tally_status check_same_tensors(tally_dist_optimizer *o)
                                                            "those of rank 0"));
 }
 
+/* On a slow link, comparing hashes first saves the time of sending a model that all ranks have. */
+static tally_status share_weights(const tally_dist_optimizer *o, tally_real *w)
+{
+    const uint64_t mine = XXH3_64bits(w, dist_vector_bytes(o));
+    TALLY_SCOPED uint64_t *all = NULL;
+
+    TALLY_TRY(tally_gather_new(o->comm, &mine, sizeof mine, &all));
+    for (int rank = 0; rank < o->comm->size; rank++)
+        if (all[rank] != mine)
+            return tally_broadcast(o->comm, 0, w, dist_vector_bytes(o));
+    return TALLY_OK;
+}
+
 tally_status tally_dist_optimizer_open(tally_dist_optimizer *o, tally_comm *comm,
                                        tally_real *w)
 {
@@ -146,7 +200,7 @@ tally_status tally_dist_optimizer_open(tally_dist_optimizer *o, tally_comm *comm
     o->initial = w;
     TALLY_TRY(tally_agree(comm, choose_driver(o, &driver)));
     TALLY_TRY(check_same_tensors(o));
-    TALLY_TRY(tally_broadcast(comm, 0, w, dist_vector_bytes(o)));
+    TALLY_TRY(share_weights(o, w));
     TALLY_TRY(tally_agree(comm, tally_gather_open(&o->arrivals, comm, TALLY_CONTROL,
                                                   ARRIVALS_NUMBER, sizeof(uint64_t))));
     o->arrivals.task.what = "farewell of";

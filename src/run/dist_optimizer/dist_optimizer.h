@@ -10,6 +10,8 @@
 #include "tally/dist_optimizer.h"
 #include "tally/run.h"
 
+#include "run/auto/choice.h"
+#include "run/config/config.h"
 #include "run/dist_optimizer/coroutine.h"
 
 /* What differs between the synchronous trainer and the parameter server. */
@@ -24,9 +26,11 @@ extern const dist_driver dist_synchronous, dist_asynchronous;
 
 struct tally_dist_optimizer {
     tally_run run;
-    tally_objective objective; /* its `inner` is this optimizer */
-    tally_objective_ops ops;   /* the driver sets the gradient */
-    bool has_optimizer;        /* the program has chosen one */
+    tally_objective objective;   /* its `inner` is this optimizer */
+    tally_objective_ops ops;     /* the driver sets the gradient */
+    bool has_optimizer;          /* the program has chosen one */
+    char value[TALLY_SPEC_MOST]; /* the result of get */
+    auto_choice recommendation;
 
     /* Set by open. */
     const dist_driver *driver; /* NULL: not open */
