@@ -303,8 +303,9 @@ class ProcessGroup(dist.ProcessGroup):
                         for peer in range(1, self._size)}
         elif wait_all_ranks:
             self.send([torch.zeros(1, device="cpu")], 0, _ARRIVAL_TAG)
+        limit = timedelta(seconds=timeout) if isinstance(timeout, (int, float)) else timeout
         try:
-            self.barrier().wait(timedelta(seconds=timeout) if isinstance(timeout, (int, float)) else timeout)
+            self.barrier().wait(None if limit is None else max(limit, timedelta.resolution))  # for wait, 0 is no limit
         except TallyError as error:
             late = [str(rank) for rank, work in arrivals.items() if not work.is_completed()]
             if not late:
