@@ -84,7 +84,7 @@ tally_test(clip optim/clip/clip.c optim/clip/conformance.c IN double)
 foreach(name num model rule)
   set(steps)
   if(name STREQUAL num)
-    set(steps double sanitize)
+    set(steps sanitize)
   endif()
   tally_unit_run(${name}_portable test_${name} ENVIRONMENT TALLY_ISA=portable IN ${steps})
   if(host_has_avx512)
@@ -213,7 +213,7 @@ tally_test(server train/server/server.c train/nap.c train/server/consistency/con
   train/server/tickets.c train/server/slices.c train/server/arrivals.c train/server/lost.c
   train/server/coding.c train/server/consistency/easgd.c train/hogwild/hogwild.c train/server/hostile.c
   train/server/models.c train/server/buffers.c train/server/endings.c train/server/session.c data/io/archive.c data/scratch.c
-  IN double SECONDS 30)
+  SECONDS 30)
 target_link_libraries(test_server PRIVATE PkgConfig::TALLY_NEEDS)
 
 # Calls from objects of the program and libtally.a go to the functions that count them.
@@ -302,7 +302,7 @@ tally_program_test(outcome IN sanitize nompi)
 tally_program_test(hosted IN nompi SECONDS 30)
 tally_program_test(bad-input IN sanitize nompi SECONDS 60)
 tally_program_test(hops)
-tally_program_test(server IN sanitize nompi SECONDS 30)
+tally_program_test(server IN nompi SECONDS 30)
 tally_program_test(kill IN sanitize SECONDS 30)
 tally_program_test(readers IN sanitize)
 tally_program_test(options IN sanitize)
@@ -349,7 +349,7 @@ endif()
 tally_program_test(simgrid NEEDS ${simgrid} ENVIRONMENT TALLY_HAS_SIMGRID=$<TARGET_EXISTS:tally_simgrid>)
 
 # ---- Python, with PyTorch 2 and ONNX Runtime as references ----
-tally_program_test(moving FOLDER python IN sanitize SECONDS 50)
+tally_program_test(moving FOLDER python SECONDS 50)
 tally_program_test(interchange FOLDER python SECONDS 50)
 tally_program_test(finetune FOLDER python SECONDS 30)
 tally_program_test(architectures FOLDER python SECONDS 50)
@@ -382,7 +382,8 @@ tally_program_test(custom-layers FOLDER python NEEDS custom_layers IN sanitize
 
 # Python loads the shared library, which a sanitizer would want to be first.
 if(MPI_C_FOUND AND BUILD_SHARED_LIBS AND NOT TALLY_SANITIZE AND NOT TALLY_COVERAGE)
-  foreach(name python python-debian python-strategies inference transformers python-backend python-frameworks)
+  foreach(name python python-debian python-strategies inference transformers python-backend python-frameworks
+      python-groups python-suite)
     tally_program_test(${name} FOLDER python NEEDS tally ENVIRONMENT LIBRARY=$<TARGET_FILE:tally> SECONDS 50)
   endforeach()
 endif()

@@ -7,38 +7,10 @@ import sys
 
 import torch
 from torch import nn
-from torch.utils._pytree import tree_map
 
 import tally.torch as tally
 from cases import ALL, MINE, RANK, SIZE, X, expect_close, net, run, sgd
-
-DEVICE = "standin:0"
-SET_UP = getattr(getattr(torch.utils, "backend_registration", None), "_setup_privateuseone_for_python_backend", None)
-if SET_UP:
-    SET_UP("standin")  # before the first backward pass, which looks for devices
-
-
-class Remote(torch.Tensor):
-    """Reports a device other than the CPU and has no address: its values are reached only by copies."""
-
-    __torch_function__ = torch._C._disabled_torch_function_impl
-
-    @staticmethod
-    def __new__(cls, values):
-        remote = torch.Tensor._make_wrapper_subclass(cls, values.shape, strides=values.stride(),
-                                                     dtype=values.dtype, device=DEVICE)
-        remote.held = values
-        return remote
-
-    @classmethod
-    def __torch_dispatch__(cls, function, _, arguments=(), options=None):
-        options = dict(options or {})
-        to_host = options.pop("device", None) == torch.device("cpu")
-        unwrapped = tree_map(lambda x: x.held if isinstance(x, Remote) else x, (arguments, options))
-        result = function(*unwrapped[0], **unwrapped[1])
-        if function._schema.is_mutable:
-            return arguments[0]
-        return result if to_host else tree_map(lambda x: Remote(x) if isinstance(x, torch.Tensor) else x, result)
+from standin import SET_UP, Remote
 
 
 def remote_net(seed):

@@ -50,7 +50,7 @@ def _free_port() -> int:
         return int(probe.getsockname()[1])
 
 
-def _interface_address() -> str | None:
+def interface_address() -> str | None:
     """Returns this host's address on TALLY_INTERFACE.  The library sets it after Python has copied the environment."""
     getenv = ctypes.CDLL(None).getenv
     getenv.restype = ctypes.c_char_p
@@ -68,7 +68,7 @@ def set_variables(comm: Comm) -> None:
     hosts[comm.rank] = int.from_bytes(hashlib.sha256(name.encode()).digest()[:7], "little")
     nodes = list(dict.fromkeys(comm.all_reduce(hosts).tolist()))
     address, port = comm.broadcast_object(
-        ((_interface_address() or name) if len(nodes) > 1 else "127.0.0.1", _free_port()) if comm.rank == 0 else None)
+        ((interface_address() or name) if len(nodes) > 1 else "127.0.0.1", _free_port()) if comm.rank == 0 else None)
     os.environ.update(RANK=str(comm.rank), WORLD_SIZE=str(comm.size),
                       LOCAL_RANK=str(comm.local_rank), LOCAL_WORLD_SIZE=str(comm.local_size),
                       GROUP_RANK=str(nodes.index(hosts[comm.rank])), GROUP_WORLD_SIZE=str(len(nodes)))

@@ -23,7 +23,7 @@ from torch.distributed.optim import ZeroRedundancyOptimizer
 from torch.nn.parallel import DistributedDataParallel
 from torch.utils.data import DataLoader, DistributedSampler, TensorDataset
 
-FOLDER, MODEL = sys.argv[1:]
+FOLDER, MODEL, *WITHOUT = sys.argv[1:]
 STEPS, BATCH, RATE = 10, 12, 0.1
 SIZE = int(os.environ["WORLD_SIZE"])
 torch.manual_seed(0)
@@ -172,7 +172,8 @@ def with_lightning() -> None:
 
 dist.init_process_group("gloo", init_method="env://")
 with_ddp()
-with_zero()
+if "zero" not in WITHOUT:
+    with_zero()
 with_fsdp()
 for program in (with_lightning, with_accelerate, with_trainer, with_trl):
     dist.destroy_process_group()  # each framework initializes the group itself

@@ -1,11 +1,12 @@
 """Runs a program that was written for torchrun, unedited, on the ranks of an MPI job.
 
     tally launch -n 4 python3 -m tally.torch train.py --epochs 3
-    tally launch -n 4 python3 -m tally.torch --exchange vote train.py
+    tally launch --hostfile hosts python3 -m tally.torch --strategy sparseloco train.py
 
-The runner sets torchrun's environment variables and replaces the backend that the program asks for
-with "tally".  With an exchange, compression, aggregate, output or trace flag, the gradients of every
-DistributedDataParallel model go through that exchange.
+The runner sets torchrun's environment variables.  With --strategy or a group flag, DDP and FSDP2 work
+inside each host on the backend that the program asks for, and Tally connects the hosts.  Otherwise the
+backend "tally" replaces it everywhere, and an exchange, compression, aggregate, output or trace flag
+applies to the gradients of every DistributedDataParallel model.
 """
 
 from __future__ import annotations
@@ -22,7 +23,9 @@ from tally import _torchrun
 from tally._comm import Comm, use
 from tally._exchange import Exchange
 from tally._library import LIBRARY, TallyError
-from tally.torch import _program
+from tally.torch import _program, _strategy
+
+_MIX_OPTIONS = ("mix.every", "mix.overlap", "mix.rate", "outer")
 
 
 def _seconds(text: str) -> float:
@@ -37,11 +40,33 @@ def _steps(text: str) -> int:
     return int(text)
 
 
+def _ranks(text: str) -> int:
+    if not text.isdecimal() or int(text) < 1:
+        raise argparse.ArgumentTypeError(f"expected a number of ranks, got {text}")
+    return int(text)
+
+
+def _named_group(text: str) -> tuple[str, list[str]]:
+    name, _, hosts = text.partition("=")
+    if not name or not hosts:
+        raise argparse.ArgumentTypeError(f"expected NAME=HOST,HOST,..., got {text}")
+    return name, hosts.split(",")
+
+
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python3 -m tally.torch", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter,
                                      allow_abbrev=False)
     add = parser.add_argument
+    add("--strategy", choices=_strategy.NAMES, help="what goes between the groups; see `tally info strategy`")
+    add("--mix.every", metavar="STEPS", help="local steps per round (diloco: 30, sparseloco: 5)")
+    add("--mix.overlap", metavar="STEPS", help="sparseloco: steps that are computed while a round is sent (2)")
+    add("--mix.rate", metavar="RATE", help="learning rate of the outer optimizer (diloco: 0.7, sparseloco: 1.5)")
+    add("--outer", metavar="OPTIMIZER", help="outer optimizer (diloco: nesterov, sparseloco: sgd)")
+    grouping = parser.add_mutually_exclusive_group().add_argument
+    grouping("--group-size", type=_ranks, metavar="RANKS", help="consecutive ranks that form a group (default: a host)")
+    grouping("--group", type=_named_group, action="append", metavar="NAME=HOSTS", help="hosts that form one group, "
+             "separated by commas; * and ? match; may be repeated")
     add("--exchange", help="how DDP's gradients are combined; see `tally info exchange`")
     add("--compression", "--codec", dest="codec", metavar="COMPRESSOR", help="gradient compressor; "
         "implies --exchange gather")
@@ -68,12 +93,38 @@ def _parser() -> argparse.ArgumentParser:
     return parser
 
 
+def _has_two_levels(flags: argparse.Namespace) -> bool:
+    return bool(flags.strategy or flags.group_size or flags.group)
+
+
+def _strategy_between_groups(flags: argparse.Namespace) -> _strategy.Strategy | None:
+    """Returns None for auto."""
+    for name, flag in (("out", "output"), ("resume", "resume"), ("trace", "trace"), ("log_every", "log-every"),
+                       ("checkpoint_every", "checkpoint-every"), ("trace_spans", "trace-spans")):
+        if getattr(flags, name):
+            raise TallyError(f"--{flag} is not available with --strategy or groups, whose state is in the "
+                             "state_dict() of the program's optimizer")
+    options = {name: getattr(flags, name) for name in (
+        "strategy", "exchange", "codec", "aggregate", "bucket", "seed", *_MIX_OPTIONS)}
+    if flags.strategy != "auto":
+        return _strategy.Strategy(options)
+    for name, value in options.items():
+        if name != "strategy" and value is not None:
+            raise TallyError(f"--strategy auto chooses the options itself; remove --{name.replace('codec', 'compression')}")
+    return None
+
+
+def _monitoring(flags: argparse.Namespace) -> dict[str, Any]:
+    return {"patience": flags.stall_timeout or None, "timeout": 1800 if flags.timeout is None else flags.timeout}
+
+
 def _exchange_options(flags: argparse.Namespace) -> dict[str, Any]:
     """Returns the options of the hook, or none if DDP can use the backend's all-reduce."""
     options = {name: getattr(flags, name) for name in (
         "exchange", "codec", "aggregate", "bucket", "seed", "out", "log_every", "trace",
         "trace_spans") if getattr(flags, name) is not None}
     for flag, value, needed, other in (("--checkpoint-every", flags.checkpoint_every, "--output", flags.out),
+                                       *((f"--{name}", getattr(flags, name), "--strategy", None) for name in _MIX_OPTIONS),
                                        ("--log-every", flags.log_every, "--output", flags.out),
                                        ("--trace-spans", flags.trace_spans, "--trace", flags.trace)):
         if value and not other:
@@ -91,8 +142,7 @@ def _exchange_options(flags: argparse.Namespace) -> dict[str, Any]:
     Exchange({"weight": (64, 64)}, **{key: value for key, value in options.items()
                                       if key not in ("out", "trace", "trace_spans")}).close()
     signs = name == "vote" or (flags.aggregate or "").partition(":")[0] == "majority"
-    return {**options, "scale_signs": signs, "patience": flags.stall_timeout or None,
-            "timeout": 1800 if flags.timeout is None else flags.timeout}
+    return {**options, "scale_signs": signs, **_monitoring(flags)}
 
 
 def _set_environment(comm: Comm) -> None:
@@ -148,7 +198,9 @@ def main() -> None:
         from tally.torch._takeover import Takeover  # needs PyTorch 2
 
         _set_environment(comm)
-        takeover = Takeover(flags, _exchange_options(flags))
+        takeover = Takeover(flags, {} if _has_two_levels(flags) else _exchange_options(flags))
+        if _has_two_levels(flags):
+            takeover.use_two_levels(_strategy_between_groups(flags), _monitoring(flags))
     except TallyError as error:
         if os.environ.get("RANK", "0") == "0" or not _torchrun.has_launcher():
             print(f"tally: {error}", file=sys.stderr, flush=True)

@@ -8,7 +8,7 @@ import inspect
 import os
 import sys
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import torch
 import torch.distributed as dist
@@ -19,7 +19,12 @@ from tally._comm import default
 from tally._library import TallyError
 from tally.torch import _backend, _cuda_fallback
 from tally.torch._models import Models
+from tally.torch._groups import Groups
 from tally.torch._pending import pending
+from tally.torch._strategy import Spec, Strategy
+
+if TYPE_CHECKING:
+    from tally.torch._two_levels import TwoLevels
 
 
 def _replace(name: str, adjust: Callable[[dict[str, Any]], None]) -> None:
@@ -55,7 +60,9 @@ class Takeover:
     def __init__(self, flags: argparse.Namespace, options: dict[str, Any]) -> None:
         self._comm, self._pending = default(), pending()
         self._pending.timeout = float("inf") if flags.timeout == 0 else flags.timeout
-        self._has_warned = False
+        self._flags, self._has_warned = flags, False
+        self._groups: Groups | None = None
+        self._two_levels: TwoLevels | None = None
         self._models = Models(flags, options, self._warn) if options else None
 
         _replace("init_process_group", self._adjust_init)
@@ -73,19 +80,35 @@ class Takeover:
         if self._comm.rank == 0:
             print(f"tally: WARNING: {message}", file=sys.stderr, flush=True)
 
+    def use_two_levels(self, strategy: Strategy | None, monitoring: dict[str, Any]) -> None:
+        """Leaves the program's backend inside each group, and connects the groups by a strategy; None is auto."""
+        from tally.torch._two_levels import TwoLevels  # imports FSDP, which takes seconds
+
+        named: dict[str, list[str]] = {}
+        for name, hosts in self._flags.group or ():
+            named.setdefault(name, []).extend(hosts)
+        self._groups = Groups(self._flags.group_size, named, self._warn)
+        if self._groups.count == 1:
+            self._warn("all ranks are in one group, so the strategy between groups has no effect; on a single host, "
+                       "form several with --group-size")
+        self._two_levels = TwoLevels(self._groups, strategy, monitoring, self._warn)
+
     # ---- process groups ----
 
     def _adjust_init(self, arguments: dict[str, Any]) -> None:
         _backend.check_rank(arguments.get("rank", -1), arguments.get("world_size", -1))
         if arguments.get("backend") == "nccl":
             _cuda_fallback.activate()
+        if self._groups is not None:
+            self._groups.begin_world()
         for name in ("init_method", "pg_options", "device_id"):
             arguments.pop(name, None)
         arguments.update(backend=_backend.NAME, store=arguments.get("store") or dist.HashStore(),
                          rank=self._comm.rank, world_size=self._comm.size)
 
-    @staticmethod
-    def _adjust_group(arguments: dict[str, Any]) -> None:
+    def _adjust_group(self, arguments: dict[str, Any]) -> None:
+        if self._groups is not None and self._groups.keep_backend(arguments):
+            return
         arguments["backend"] = dist.Backend(_backend.NAME)
         arguments.pop("device_id", None)
 
@@ -115,11 +138,14 @@ class Takeover:
         if self._has_warned or self._comm.exchanges and not has_ddp:  # it calls Tally itself
             return
         self._has_warned = True
-        if self._comm.size > 1 and not self._pending.has_communicated:
+        misuse = self._two_levels.find_misuse() if self._two_levels else None
+        if self._comm.size > 1 and not self._pending.has_communicated and (misuse or not self._two_levels):
             self._warn(f"the {self._comm.size} processes have exchanged no data, so EACH ONE "
                        "TRAINS ALONE.  The program must call init_process_group and use "
                        "DistributedDataParallel or FSDP; in Lightning, set strategy=\"ddp\" and "
                        f"devices={os.environ['LOCAL_WORLD_SIZE']}")
+        elif misuse:
+            self._warn(f"the strategy between groups HAS NO EFFECT: {misuse}")
         elif self._models is not None and not self._models.has_exchanged:
             self._warn("the exchange, compression, aggregate, output and trace flags HAVE NO "
                        "EFFECT: they apply to the gradient buckets of DistributedDataParallel, " +
@@ -128,12 +154,22 @@ class Takeover:
         else:
             self._has_warned = False
 
-    def _before_step(self, *_: Any) -> None:
+    def _check_compressor(self, optimizer: torch.optim.Optimizer) -> None:
+        """Error feedback sends a coordinate rarely and in bursts, which Adam's second moment then damps."""
+        codec = Spec(self._flags.codec or "")
+        has_rounds = self._two_levels is not None and self._two_levels.strategy.every
+        if (codec.name in ("topk", "chunk_topk") and float(codec.options.get("k", 0)) < 0.1 and not has_rounds
+                and "Adam" in type(optimizer).__name__):
+            self._warn(f"{type(optimizer).__name__} learns much more slowly from top-k gradients; --strategy sparseloco "
+                       "applies top-k to the optimizer's updates instead")
+
+    def _before_step(self, optimizer: torch.optim.Optimizer, *_: Any) -> None:
         """Checks early, so that a long job does not warn only when it is over."""
         self._steps += 1
         _cuda_fallback.stop_watching()
         if self._steps == 2:
             self._check_use()
+            self._check_compressor(optimizer)
 
     def finish(self) -> None:
         """Saves the hooks' state after the program has ended without an error."""

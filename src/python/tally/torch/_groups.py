@@ -1,0 +1,150 @@
+"""The two levels of a job: groups of ranks that keep the program's backend, and the links between groups.
+
+The ranks that have the same position in their groups are *peers*.  Tally connects only them.
+"""
+
+from __future__ import annotations
+
+import fnmatch
+import hashlib
+import os
+import socket
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+import numpy as np
+import torch
+import torch.distributed as dist
+
+from tally import _torchrun
+from tally._comm import Comm, default
+from tally._library import TallyError
+from tally.torch import _backend, _cuda_fallback, _staging
+from tally.torch._consensus import compare
+
+_BROADCAST_BYTES = 250 << 20  # of one message inside a group, as in DDP
+
+
+def _identity(text: str) -> int:
+    return int.from_bytes(hashlib.sha256(text.encode()).digest()[:7], "little")
+
+
+def _gather(comm: Comm, text: str) -> list[int]:
+    identities = np.zeros(comm.size, np.int64)
+    identities[comm.rank] = _identity(text)
+    return list(comm.all_reduce(identities).tolist())
+
+
+def _label(comm: Comm, size: int | None, named: Mapping[str, Sequence[str]]) -> str:
+    if size:
+        return f"ranks {comm.rank // size}"
+    host = socket.gethostname()
+    names = (name for name, patterns in named.items() if any(fnmatch.fnmatch(host, p) for p in patterns))
+    return next((f"group {name}" for name in names), f"host {host}")
+
+
+class Groups:
+    """The groups of all ranks: by default one for each host.  Creation is collective.
+
+    Args:
+        size: If given, a group is so many consecutive ranks.
+        named: For each name, patterns of the hosts that form one group.
+
+    Attributes:
+        members: The ranks of each group.
+        index: This rank's group.
+        position: This rank's place in it.
+        peer_comm: This rank and its peers.
+    """
+
+    def __init__(self, size: int | None, named: Mapping[str, Sequence[str]], warn: Callable[[str], None]) -> None:
+        comm = default()
+        labels, hosts = _gather(comm, _label(comm, size, named)), _gather(comm, socket.gethostname())
+        self.members = [[rank for rank, own in enumerate(labels) if own == label] for label in dict.fromkeys(labels)]
+        self.count, self.size = len(self.members), len(self.members[0])
+        for name in named:
+            if _identity(f"group {name}") not in labels:
+                warn(f"--group {name} has no effect: it matches no host of the job")
+        if any(len(ranks) != (size or self.size) for ranks in self.members):
+            raise TallyError("all groups need the same number of ranks, but they have "
+                             f"{', '.join(str(len(ranks)) for ranks in self.members)}; choose a --group-size "
+                             "that divides the ranks of every host")
+        self.index = next(i for i, ranks in enumerate(self.members) if comm.rank in ranks)
+        self.position = self.members[self.index].index(comm.rank)
+        self._store = self._connect(comm, len({hosts[rank] for rank in self.members[self.index]}) == 1)
+        self.peer_comm = comm.split(self.position)
+        self._generation = 0  # of the default process group
+        self._process_groups: tuple[Any, Any] | None = None
+
+    def _connect(self, comm: Comm, is_one_host: bool) -> Any:
+        """Returns the store in which the backend of this group finds its ranks."""
+        interface = "lo" if is_one_host else os.environ.get("TALLY_INTERFACE", "")
+        if interface in (name for _, name in socket.if_nameindex()):
+            for variable in "GLOO_SOCKET_IFNAME", "NCCL_SOCKET_IFNAME":
+                os.environ.setdefault(variable, interface)
+        inside = comm.split(self.index)
+        try:
+            if self.position > 0:
+                return dist.TCPStore(*inside.broadcast_object(None))
+            address = "127.0.0.1" if is_one_host else _torchrun.interface_address()
+            listener = socket.create_server((address or "", 0))
+            endpoint = address or socket.gethostname(), listener.getsockname()[1]
+            store = dist.TCPStore(*endpoint, is_master=True, wait_for_workers=False,
+                                  master_listen_fd=listener.detach())
+            inside.broadcast_object(endpoint)
+            return store
+        finally:
+            inside.close()
+
+    # ---- process groups ----
+
+    def begin_world(self) -> None:
+        """The program creates a default process group, which may not be its first."""
+        self._generation += 1
+        self._process_groups = None
+
+    def keep_backend(self, arguments: dict[str, Any]) -> bool:
+        """Gives a new process group the program's backend if its ranks are in one group, and returns whether they are."""
+        ranks = set(arguments["global_ranks_in_group"])
+        if not ranks or arguments["backend"] == _backend.NAME or not any(ranks <= set(g) for g in self.members):
+            return False
+        if not _cuda_fallback.has_accelerator():
+            arguments.update(backend=dist.Backend("gloo"), backend_options=None, device_id=None)
+        arguments["store"] = dist.PrefixStore(str(self._generation), self._store)
+        return True
+
+    def _open(self) -> tuple[Any, Any]:
+        if self._process_groups is None:
+            self._process_groups = (dist.new_subgroups_by_enumeration(self.members)[0],
+                                    dist.new_subgroups_by_enumeration([list(ranks) for ranks in zip(*self.members)],
+                                                                      backend=_backend.NAME)[0])
+        return self._process_groups
+
+    @property
+    def inside(self) -> Any:
+        """The process group of this group, with the program's backend.  The first use is collective."""
+        return self._open()[0]
+
+    @property
+    def peers(self) -> Any:
+        """The process group of this rank and its peers, with Tally's backend."""
+        return self._open()[1]
+
+    # ---- tensors ----
+
+    def share(self, tensors: Sequence[torch.Tensor], owners: Sequence[int | None]) -> None:
+        """Gives all ranks of this group the values that the owner of each tensor has.  A shard has no owner."""
+        for owner in sorted({owner for owner in owners if owner is not None}) if self.size > 1 else ():
+            dist._broadcast_coalesced(self.inside, [t for t, own in zip(tensors, owners) if own == owner],
+                                      _BROADCAST_BYTES, owner)
+
+    def copy_from_first_group(self, tensors: Sequence[torch.Tensor], owners: Sequence[int | None]) -> None:
+        """Gives all groups the values of the first.  If they have them already, only a hash is sent."""
+        mine = [t for t, owner in zip(tensors, owners) if owner in (None, self.position) and t.numel()]
+        digest = hashlib.blake2b()
+        for tensor in mine:
+            digest.update(_staging.to_host(tensor).reshape(-1).view(torch.uint8).numpy().data)
+        if not compare(self.peer_comm, "the creation of a model", digest.digest()).same:
+            for work in [self.peers.broadcast([tensor], 0) for tensor in mine]:
+                work.wait()
+        self.share(tensors, owners)

@@ -1,0 +1,75 @@
+"""What goes between groups: the runner's flags, resolved as ``tally train`` resolves them."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from tally._comm import Comm
+from tally._dist_optimizer import DistOptimizer, resolve
+from tally._library import REAL, TallyError
+
+NAMES = ("allreduce", "vote", "powersgd", "diloco", "sparseloco", "auto")
+
+
+class Spec(NamedTuple):
+    """A component with all its options, such as ``topk:k=0.01``."""
+
+    text: str
+
+    @property
+    def name(self) -> str:
+        return self.text.partition(":")[0]
+
+    @property
+    def options(self) -> dict[str, str]:
+        return dict(pair.split("=", 1) for pair in self.text.partition(":")[2].split(",") if "=" in pair)
+
+
+class Strategy:
+    """A preset and the options that change it.
+
+    Attributes:
+        options: As given, by their names in ``tally train``.
+        every: The steps of a round of local steps; 0 if gradients are exchanged in every step.
+        overlap: The steps that are computed while the update of a round is sent.
+    """
+
+    def __init__(self, options: Mapping[str, Any]) -> None:
+        self.options = {name: value for name, value in options.items() if value is not None}
+        if self.options.keys() & {"codec", "compression", "aggregate"} and self.options.get("strategy") in ("allreduce", "diloco"):
+            self.options.setdefault("exchange", "gather")
+        self.exchange, self.codec, self.aggregate, mix = (
+            Spec(resolve(self.options, name)) for name in ("exchange", "codec", "aggregate", "mix"))
+        self.every, self.overlap = (int(mix.options.get(name, 0)) for name in ("every", "overlap"))
+        if "mix.overlap" not in self.options:
+            self.overlap = min(self.overlap, self.every // 2)
+        if self.every and self.overlap >= self.every:
+            raise TallyError(f"--mix.overlap {self.overlap} must be less than --mix.every {self.every}")
+        if self.exchange.name == "none":
+            raise TallyError("with --exchange none every group would train alone")
+        self._has_overlap = "overlap" in mix.options
+
+    def check(self, comm: Comm) -> None:
+        """Raises for options that do not combine, before the program has loaded its data.  Collective."""
+        options = self.round_options() if self.every else self.options
+        DistOptimizer({"weight": (64, 64)}, np.zeros(64 * 64, REAL), comm, options).close()
+
+    @classmethod
+    def of_flags(cls, flags: str) -> Strategy:
+        """Reads flags of ``tally train``, each of which has a value."""
+        words = flags.split()
+        return cls({flag[2:]: value for flag, value in zip(words[::2], words[1::2])})
+
+    def has_plain_exchange(self, *ignored: str) -> bool:
+        """Returns whether the exchange has its default options, apart from these, and takes the mean."""
+        defaults = Spec(resolve({"exchange": self.exchange.name, "codec": self.codec.text}, "exchange")).options
+        return self.aggregate.name == "mean" and all(
+            name in ignored or defaults.get(name) == value for name, value in self.exchange.options.items())
+
+    def round_options(self) -> dict[str, Any]:
+        """Returns the options of a trainer that sees only the steps in which a round is sent or merged."""
+        return {**self.options, "mix.every": 2 if self.overlap else 1,
+                "mix.overlap": min(self.overlap, 1) if self._has_overlap else None}

@@ -1,0 +1,307 @@
+"""DDP and FSDP2 in two groups of two ranks, against the same methods written for one process.
+
+It runs under --strategy sparseloco --group-size 2.  A launch takes longer than all cases, so they switch the
+runner's strategy themselves.
+"""
+
+import copy
+import gc
+import io
+import math
+import sys
+
+import torch
+import torch.distributed as dist
+import torch.distributed.checkpoint as dcp
+from torch import nn
+from torch.distributed.checkpoint.state_dict import get_state_dict, set_state_dict
+from torch.distributed.device_mesh import init_device_mesh
+from torch.distributed.fsdp import fully_shard
+from torch.nn.parallel import DistributedDataParallel as DDP
+
+from tally import TallyError
+from tally.torch._strategy import Strategy
+from tally.torch._two_levels import TwoLevels
+
+dist.init_process_group("gloo")
+RANK, STEPS = dist.get_rank(), 12
+GROUP = RANK // 2
+RUNNER = next(o for o in gc.get_objects() if type(o) is TwoLevels)
+torch.manual_seed(0)
+X = torch.randn(200, 4, 6, 8)  # step, rank, sample
+Y = X[..., :3].argmax(-1)
+LOSSLESS = "--strategy sparseloco --compression chunk_topk:k=1,values=fp32"
+
+
+def use(flags):
+    RUNNER._use(Strategy.of_flags(flags))
+
+
+def mlp(seed=1):
+    torch.manual_seed(seed)
+    return nn.Sequential(nn.Linear(8, 15), nn.Tanh(), nn.Linear(15, 3))
+
+
+def ddp():
+    return DDP(mlp(1 + RANK), bucket_cap_mb=1e-4)
+
+
+def fsdp():
+    model, mesh = mlp(1 + GROUP), init_device_mesh("cpu", (4,))
+    for module in model[0], model[2], model:
+        fully_shard(module, mesh=mesh)
+    return model
+
+
+def loss_of(model, step, ranks):
+    return nn.functional.cross_entropy(model(X[step, ranks].flatten(0, -2)), Y[step, ranks].flatten())
+
+
+def adam(model):
+    return torch.optim.AdamW(model.parameters(), 0.02, eps=1e-4)
+
+
+def train(model, steps=range(STEPS), optimizer=None):
+    optimizer = optimizer or adam(model)
+    for step in steps:
+        optimizer.zero_grad()
+        loss_of(model, step, RANK).backward()
+        optimizer.step()
+    return weights(model)
+
+
+def weights(model):
+    return torch.cat([(p.full_tensor() if hasattr(p, "full_tensor") else p).detach().flatten() for p in model.parameters()])
+
+
+def expect(actual, expected, tolerance=2e-5):
+    torch.testing.assert_close(actual, expected, rtol=0, atol=tolerance)
+
+
+def of_all_ranks(values):
+    everyone = [torch.empty_like(values) for _ in range(4)]
+    dist.all_gather(everyone, values)
+    return torch.stack(everyone)
+
+
+def refuses(phrase, function):
+    try:
+        function()
+    except TallyError as error:
+        assert phrase in str(error), error
+    else:
+        raise AssertionError(f"no error with {phrase!r}")
+
+
+# ---- references ----
+
+def synchronous(combine):
+    """combine(i, gradients of the two groups) is the gradient of parameter i."""
+    model = mlp()
+    optimizer = adam(model)
+    for step in range(STEPS):
+        gradients = [torch.autograd.grad(loss_of(model, step, ranks), model.parameters()) for ranks in ([0, 1], [2, 3])]
+        for i, (parameter, *pair) in enumerate(zip(model.parameters(), *gradients)):
+            parameter.grad = combine(i, torch.stack(pair))
+        optimizer.step()
+    return weights(model)
+
+
+def top_k_with_feedback():
+    residuals = {}
+
+    def combine(i, pair):
+        values = pair.flatten(1) + residuals.get(i, 0)
+        chosen = values.abs().topk(math.ceil(values.shape[1] / 4)).indices
+        sent = torch.zeros_like(values).scatter(1, chosen, values.gather(1, chosen))
+        residuals[i] = values - sent
+        return sent.mean(0).view(pair.shape[1:])
+    return combine
+
+
+def local_steps(every, overlap, outer_optimizer, skipped=None):
+    models = [mlp(), mlp()]
+    optimizers, common = [adam(model) for model in models], weights(models[0])
+    outer, sent = outer_optimizer([common]), None
+    for step in range(STEPS):
+        for group, (model, optimizer) in enumerate(zip(models, optimizers)):
+            optimizer.zero_grad()
+            loss_of(model, step, [2 * group, 2 * group + 1]).backward()
+            if (step, group) != skipped:
+                optimizer.step()
+        if (step + 1) % every == 0:
+            sent = [weights(model) for model in models]
+        if sent and (step + 1) % every == overlap:
+            common.grad = common - (sent[0] + sent[1]) / 2
+            outer.step()
+            for model, own in zip(models, sent):
+                nn.utils.vector_to_parameters(common + weights(model) - own, model.parameters())
+    return weights(models[GROUP])
+
+
+def nesterov(parameters):
+    return torch.optim.SGD(parameters, 0.7, momentum=0.9, nesterov=True)
+
+
+# ---- cases ----
+
+def test_groups_keep_their_backend():
+    model = ddp()
+    train(model)
+    for group in model.process_group, next(fsdp().parameters()).device_mesh.get_group():
+        assert group.name() == "gloo" and dist.get_process_group_ranks(group) == [2 * GROUP, 2 * GROUP + 1]
+    assert dist.group.WORLD.name() == "tally" and dist.get_backend() == "gloo"
+    assert dist.new_subgroups_by_enumeration([[0, 1], [2, 3]])[0].name() == "gloo"
+    assert dist.new_subgroups_by_enumeration([[0, 2], [1, 3]])[0].name() == "tally"
+
+
+def test_exchanges_of_every_step():
+    mean = synchronous(lambda _, pair: pair.mean(0))
+    for flags in "--strategy allreduce", "--exchange ordered":
+        for create in ddp, fsdp:
+            use(flags)
+            expect(train(create()), mean)
+    for flags, combine in (("--compression bf16", lambda _, pair: pair.bfloat16().float().mean(0)),
+                           ("--compression topk:k=0.25", top_k_with_feedback()),
+                           ("--strategy vote", lambda _, pair: pair.sign().sum(0).sign() * pair.abs().mean())):
+        use(flags)
+        expect(train(ddp()), synchronous(combine), 2e-4)
+
+
+def test_every_method_learns():
+    for flags in ("--strategy vote", "--strategy powersgd", "--compression sign", "--exchange vote:tie=zero",
+                  "--strategy sparseloco --compression.k 0.1", "--strategy diloco --mix.every 5 --compression bf16"):
+        for create in ddp, fsdp:
+            use(flags)
+            model = create()
+            everyone = of_all_ranks(train(model, range(40)))
+            assert loss_of(model, slice(190, 200), 0) < 0.45, (flags, create)
+            assert torch.equal(everyone[0], everyone[1 if "sparseloco" in flags else 3]), (flags, create)
+
+
+def test_parameter_that_one_group_uses():
+    class Branches(nn.Module):
+        def __init__(self):
+            super().__init__()
+            self.model, self.extra, self.unused = mlp(), nn.Parameter(torch.zeros(3)), nn.Parameter(torch.ones(1))
+
+        def forward(self, x):
+            return self.model(x) + self.extra if GROUP else self.model(x)
+
+    use("--strategy allreduce")
+    model = DDP(Branches(), find_unused_parameters=True)
+    everyone = of_all_ranks(train(model))
+    assert torch.equal(everyone[0], everyone[3]) and model.module.extra.any() and model.module.unused == 1
+
+
+def test_local_steps():
+    for create in ddp, fsdp:
+        use("--strategy diloco --mix.every 5")
+        expect(train(create()), local_steps(5, 0, nesterov))
+        use(LOSSLESS)
+        expect(train(create()), local_steps(5, 2, lambda parameters: torch.optim.SGD(parameters, 1.5)))
+
+
+def train_scaled(overflow_at):
+    model, scaler = ddp(), torch.amp.GradScaler("cpu", growth_interval=3)
+    optimizer = adam(model)
+    for step in range(STEPS):
+        optimizer.zero_grad()
+        scaler.scale(loss_of(model, step, RANK) * (math.inf if (step, RANK) == overflow_at else 1)).backward()
+        scaler.step(optimizer)
+        scaler.update()
+    return weights(model)
+
+
+def test_loss_scaling():
+    use("--strategy diloco --mix.every 5")
+    expect(train_scaled((4, 3)), local_steps(5, 0, nesterov, skipped=(4, 1)))
+    use("--compression topk:k=0.25")
+    expect(train_scaled(None), synchronous(top_k_with_feedback()), 2e-4)
+    for flags in "--compression topk:k=0.25", "--compression sign", "--strategy vote", "--strategy powersgd":
+        use(flags)
+        everyone = of_all_ranks(train_scaled((4, 3)))
+        assert everyone.isfinite().all() and torch.equal(everyone[0], everyone[3]), flags
+
+
+def save(model, optimizer):
+    file = io.BytesIO()
+    torch.save((model.state_dict(), optimizer.state_dict()), file)
+    return file.getvalue()
+
+
+def resume(create, checkpoint, first):
+    model = create()
+    optimizer = adam(model)
+    for owner, state in zip((model, optimizer), torch.load(io.BytesIO(checkpoint), weights_only=create is ddp)):
+        owner.load_state_dict(state)
+    return train(model, range(first, 30), optimizer)
+
+
+def test_checkpoints_of_each_rank_resume_exactly():
+    for flags in "--strategy sparseloco --compression.k 0.1", "--strategy diloco --mix.every 5":
+        use(flags)
+        for first in 11, 13:  # with a message in flight, and without
+            model = ddp()
+            optimizer = adam(model)
+            train(model, range(first), optimizer)
+            checkpoint = save(model, optimizer)
+            expect(resume(ddp, checkpoint, first), train(model, range(first, 30), optimizer), 0)
+
+
+def test_checkpoint_of_rank_0():
+    use(LOSSLESS)
+    model = ddp()
+    optimizer = adam(model)
+    train(model, range(11), optimizer)
+    checkpoint = [save(model, optimizer) if RANK == 0 else None]
+    dist.broadcast_object_list(checkpoint)
+    at_checkpoint, resumed = weights(model), resume(ddp, checkpoint[0], 11)
+    continued = train(model, range(11, 30), optimizer)
+    assert (resumed - continued).norm() < 0.4 * (at_checkpoint - continued).norm()
+
+
+def test_distributed_checkpoint():
+    use("--strategy sparseloco --compression.k 0.1")
+    model = fsdp()
+    optimizer = adam(model)
+    first_group = of_all_ranks(train(model, range(14), optimizer))[0]
+    dcp.save(dict(zip("mo", get_state_dict(model, optimizer))), checkpoint_id=sys.argv[1])
+    model = fsdp()
+    optimizer = adam(model)
+    state = dict(zip("mo", get_state_dict(model, optimizer)))
+    dcp.load(state, checkpoint_id=sys.argv[1])
+    set_state_dict(model, optimizer, model_state_dict=state["m"], optim_state_dict=state["o"])
+    expect(weights(model), first_group, 0)
+    train(model, range(14, 40), optimizer)
+    assert loss_of(model, slice(190, 200), 0) < 0.45
+
+
+def test_unfrozen_parameters_join_the_rounds():
+    use("--strategy diloco --mix.every 4")
+    model = fsdp()
+    model[0].requires_grad_(False)
+    optimizer = adam(model)
+    train(model, range(6), optimizer)
+    model[0].requires_grad_(True)
+    everyone = of_all_ranks(train(model, range(6, 16), optimizer))
+    assert torch.equal(everyone[0], everyone[3])
+
+
+def test_copy_and_refusals():
+    use("--strategy vote")
+    model = ddp()
+    expect(weights(copy.deepcopy(model)), weights(model), 0)
+    refuses("hook of its own", lambda: model.register_comm_hook(None, print))
+    refuses("join()", model.join)
+    refuses("over 2 of 4 ranks", lambda: DDP(mlp(), process_group=dist.new_subgroups(2)[0]))
+    refuses("--exchange", lambda: use("--strategy vote --compression topk"))
+    refuses("less than --mix.every", lambda: use("--strategy sparseloco --mix.overlap 5"))
+
+
+for name, case in list(globals().items()):
+    if name.startswith("test_") and name in (sys.argv[2:] or [name]):
+        case()
+        if RANK == 0:
+            print(name, "passed", flush=True)
+dist.destroy_process_group()
