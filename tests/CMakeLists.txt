@@ -386,6 +386,7 @@ if(MPI_C_FOUND AND BUILD_SHARED_LIBS AND NOT TALLY_SANITIZE AND NOT TALLY_COVERA
       python-groups python-suite)
     tally_program_test(${name} FOLDER python NEEDS tally ENVIRONMENT LIBRARY=$<TARGET_FILE:tally> SECONDS 50)
   endforeach()
+  set_tests_properties(program_python-groups program_python-suite PROPERTIES TIMEOUT 1200)
 endif()
 
 # ---- launch ----

@@ -12,6 +12,8 @@
 
 #include "base/scalar.h"
 
+#include <assert.h>
+
 enum {
     /* Enough rows to amortize a pass over the weights in each matrix multiplication;
      * more would only take more memory for activations. */
@@ -32,6 +34,7 @@ static size_t rows_of(const tally_packing *p, const tally_source *source,
                       tally_samples s, size_t i)
 {
     if (p->start) return p->start[i + 1] - p->start[i];
+    assert(s.rows);
     return tally_sequence_at(source, s.split, s.rows[i]).count - 1;
 }
 

@@ -281,27 +281,36 @@ static void summarize(const reading *r)
     tally_printable_make(s->note);
 }
 
-static tally_status open(tally_source *s)
+static tally_status read_source(reading *r)
 {
-    __attribute__((cleanup(close_reading))) reading r = {s};
+    tally_source *s = r->source;
     texts *x = s->inner = calloc(1, sizeof *x);
 
     if (!x) return TALLY_FAIL(MEMORY, "no memory for texts");
-    TALLY_TRY(begin(&r));
-    TALLY_TRY(read_splits(&r));
-    const tally_column *target = &r.schema.target;
+    TALLY_TRY(begin(r));
+    TALLY_TRY(read_splits(r));
+    const tally_column *target = &r->schema.target;
 
-    for (size_t i = 0; target->kind == TALLY_NUMBER && i < r.rows; i++)
+    for (size_t i = 0; target->kind == TALLY_NUMBER && i < r->rows; i++)
         ((int32_t *)x->labels.at)[i] =
-            tally_target_label(target, ((const double *)r.targets.at)[i]);
-    s->features = s->shape[2] = r.schema.length;
+            tally_target_label(target, ((const double *)r->targets.at)[i]);
+    s->features = s->shape[2] = r->schema.length;
     s->classes = target->kind == TALLY_NUMBER ? 1 : target->words.count;
     s->hash = XXH3_64bits_withSeed(x->tokens.at, x->tokens.n, s->train_count);
     s->hash = XXH3_64bits_withSeed(x->labels.at, x->labels.n, s->hash);
-    summarize(&r);
+    summarize(r);
     free(s->schema);
-    s->schema = tally_text_schema_print(&r.schema);
+    s->schema = tally_text_schema_print(&r->schema);
     return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the classes");
+}
+
+static tally_status open(tally_source *s)
+{
+    reading r = {s};
+    const tally_status status = read_source(&r);
+
+    close_reading(&r);
+    return status;
 }
 
 static tally_status fetch(const tally_source *s, tally_split split,

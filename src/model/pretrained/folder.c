@@ -163,9 +163,9 @@ tally_status tally_pretrained_read_config(tally_pretrained_config *c, const char
 
 size_t tally_pretrained_context(const char *dir)
 {
-    tally_pretrained_config c;
+    tally_pretrained_config c = {0};
 
-    if (tally_pretrained_read_config(&c, dir) == TALLY_OK)
+    if (tally_pretrained_read_config(&c, dir) == TALLY_OK && c.architecture)
         return c.architecture->task == TALLY_PREDICTS_TOKENS ? c.decoder.context
                                                              : c.backbone.context;
     tally_error_clear();

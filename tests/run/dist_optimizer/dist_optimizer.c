@@ -199,6 +199,44 @@ Test(dist_optimizer, the_server_applies_every_update_once)
     expect_ok(tally_launch("self", push_uneven_counts, NULL));
 }
 
+/* ---- before open ---- */
+
+Test(dist_optimizer, gives_the_options_of_a_preset)
+{
+    tally_dist_optimizer *o;
+    const char *value;
+
+    expect_ok(tally_dist_optimizer_new(&o));
+    expect_ok(tally_dist_optimizer_set(o, "strategy", "diloco"));
+    expect_ok(tally_dist_optimizer_set(o, "mix.every", "7"));
+    expect_ok(tally_dist_optimizer_get(o, "mix", &value));
+    cr_assert(strstr(value, "outer:every=7,") && strstr(value, "rate=0.7"), "%s",
+              value);
+    expect_fail(tally_dist_optimizer_get(o, "colour", &value), OPTION, "no option");
+    tally_dist_optimizer_close(o);
+}
+
+static tally_status recommend(tally_comm *c, void *context)
+{
+    tally_dist_optimizer *o;
+    const char *flags, *reason;
+
+    (void)context;
+    expect_ok(tally_dist_optimizer_new(&o));
+    expect_ok(tally_dist_optimizer_add(o, "w", TALLY_WEIGHT, 1, &length));
+    expect_fail(tally_dist_optimizer_recommend(o, c, 0, 100, &flags, &reason), OPTION,
+                "must be positive");
+    expect_ok(tally_dist_optimizer_recommend(o, c, 1000, 100, &flags, &reason));
+    cr_assert(strcmp(flags, "--strategy allreduce") == 0 && *reason, "%s", flags);
+    tally_dist_optimizer_close(o);
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, recommends_all_reduce_for_slow_steps)
+{
+    expect_ok(tally_launch("sim:ranks=2", recommend, NULL));
+}
+
 /* ---- errors ---- */
 
 static tally_status misuse(tally_comm *c, void *context)

@@ -14,6 +14,7 @@
 
 #include "base/allocation.h"
 
+#include <assert.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -133,6 +134,7 @@ static void map_pixels(const tally_image_format *format, const bool is_flipped[2
         resized[i] = (size_t)((double)a[i].outputs / format->resizing.crop + 1e-9);
     const size_t longer = a[0].size * resized[1] <= a[1].size * resized[0];
 
+    assert(a[!longer].size > 0);
     if (!format->stretch)
         resized[longer] = resized[!longer] * a[longer].size / a[!longer].size;
     for (size_t i = 0; i < 2; i++) {
