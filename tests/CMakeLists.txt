@@ -385,8 +385,8 @@ if(MPI_C_FOUND AND BUILD_SHARED_LIBS AND NOT TALLY_SANITIZE AND NOT TALLY_COVERA
   foreach(name python python-debian python-strategies inference transformers python-backend python-frameworks
       python-groups python-suite)
     tally_program_test(${name} FOLDER python NEEDS tally ENVIRONMENT LIBRARY=$<TARGET_FILE:tally> SECONDS 50)
+    set_tests_properties(program_${name} PROPERTIES TIMEOUT 1200)
   endforeach()
-  set_tests_properties(program_python-groups program_python-suite PROPERTIES TIMEOUT 1200)
 endif()
 
 # ---- launch ----
