@@ -8,12 +8,13 @@ use_package
 suite=$root/tests/python/backend/suite.py
 
 runner 3 "$suite" "$work/all" || fail "$(tail -n 40 "$work/out")"
-(($(grep -c ' passed$' "$work/out") >= 80)) || fail "too few tests have run: $(grep -c ' passed$' "$work/out")"
+count=$(grep -c ' passed$' "$work/all/results")
+((count >= 80)) || fail "too few tests have run: $count"
 
 # A timeout fails the job afterwards, so the exit code says nothing.
-names=$(sed -n 's/^left out: //p' "$work/out")
+names=$(sed -n 's/^left out: //p' "$work/all/results")
 for name in $names; do
     runner 2 "$suite" "$work/$name" "$name"
-    grep -qE "^$name (passed|skipped)" "$work/out" || fail "$name: $(tail -n 20 "$work/out")"
+    grep -qE "^$name (passed|skipped)" "$work/$name/results" || fail "$name: $(tail -n 20 "$work/out")"
 done
 finish

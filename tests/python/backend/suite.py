@@ -1,6 +1,7 @@
 """suite.py FOLDER [TEST]: PyTorch's own distributed_test.py, from the installed package, on the tally backend.
 
 Without a name it runs every test that gloo runs without a GPU, except those that need a job of their own.
+The outcomes are in FOLDER/results.
 """
 
 import os
@@ -39,6 +40,12 @@ def ends_the_job(name):
     return "barrier_timeout" in name or "monitored_barrier" in name
 
 
+def record(*words):
+    """In a file, since the launcher mixes the output of all ranks, also within a line."""
+    with open(f"{FOLDER}/results", "a") as results:
+        print(*words, file=results)
+
+
 def run(name):
     case = Suite(name)
     case.rank, case.file_name = RANK, f"{FOLDER}/{name}"
@@ -55,7 +62,7 @@ def run(name):
         outcome = "skipped"
     case._barrier(wait_for=SIZE, timeout=120)
     if RANK == 0:
-        print(name, outcome, flush=True)
+        record(name, outcome)
     if dist.is_initialized():
         dist.destroy_process_group()
 
@@ -64,4 +71,4 @@ names = [name for name in unittest.defaultTestLoader.getTestCaseNames(Suite) if 
 for name in CHOSEN or [name for name in names if not ends_the_job(name)]:
     run(name)
 if RANK == 0 and not CHOSEN:
-    print("left out:", *filter(ends_the_job, names))
+    record("left out:", *filter(ends_the_job, names))
