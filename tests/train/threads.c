@@ -178,6 +178,10 @@ int main(void)
     compare("sim:ranks=2",
             MLP "exchange=gather:memory=dgc,back=coded codec=topk:k=0.1 rule=sgd", 0,
             3);
+    compare("sim:ranks=2", /* a message of three sections */
+            "data=digits model=mlp:hidden=8000 batch=2 compute=int16 bucket=4000000 "
+            "exchange=gather codec=chunk_topk",
+            0, 1);
     compare("self", MLP "rule=lbfgs", 0, 1);
     compare("self", DENSE_HESSIAN "rule=bfgs", 0, 1);
     compare("self", DENSE_HESSIAN "rule=sr1", 0, 1);

@@ -8,8 +8,10 @@
  * Pre-training with SparseLoCo, 2025, arXiv:2508.15706.  Every part of the model gets the same
  * density, whatever the scale of its values.  Biased: it needs error feedback.
  *
- * Message: one stream of bits.  Each chunk has its table of levels, then c pairs of an index
- * and a value.  NaN is larger than all values, and its message is refused. */
+ * Message: the size in bytes of every section but the last, then the sections, which threads
+ * code independently.  A section is a stream of bits for consecutive chunks: each has its table
+ * of levels, then c pairs of an index and a value.  NaN is larger than all values, and its
+ * message is refused. */
 
 #include "base/scalar.h"
 #include "kernels/vector/arrays.h"
@@ -31,6 +33,10 @@ enum { FLOATS = TALLY_DEVIATIONS + 1 }; /* the other `values` are quantizers */
 
 enum { RICE, PLAIN };
 
+enum { SECTION_VALUES = 1 << 18 }; /* rounded up to whole chunks */
+
+typedef uint64_t section_size;
+
 static const tally_option options[] = {
     TALLY_OPTION(REAL, chunk_topk, k, "0.03125", "(0, 1]",
                  "fraction of each chunk's values to send"),
@@ -49,9 +55,9 @@ typedef struct workspace {
     size_t threads;
     int32_t
         *magnitude; /* a chunk for each: the bits of |v| as a float, ordered like |v| */
-    uint32_t *index; /* of the kept values of all chunks, as is the next */
+    uint32_t *index; /* of the kept values of all chunks, as are the next two */
     float *value;
-    unsigned char *code; /* of one chunk */
+    unsigned char *code;
 } workspace;
 
 static tally_status open(tally_codec *k)
@@ -64,7 +70,7 @@ static tally_status open(tally_codec *k)
 
     TALLY_TRY(tally_codec_allocate(
         k, sizeof(workspace) + threads * n * sizeof(int32_t) +
-               chunks * c * (sizeof(uint32_t) + sizeof(float)) + c));
+               chunks * c * (sizeof(uint32_t) + sizeof(float) + 1)));
     workspace *w = k->inner;
 
     w->threads = threads;
@@ -92,14 +98,32 @@ static size_t max_bits(const chunk_topk *o, size_t n)
            (o->indices == RICE ? tally_rice_bound(c, n) : c * tally_packed_bits(n));
 }
 
-/* Does not fall as count grows, so a buffer for the longest piece holds any other. */
-static size_t bound(const tally_codec *k, size_t count)
+static size_t section_values(const chunk_topk *o)
 {
-    const chunk_topk *o = k->options;
+    return tally_divide_up(SECTION_VALUES, (size_t)o->chunk) * (size_t)o->chunk;
+}
+
+static size_t max_section_bytes(const chunk_topk *o, size_t count)
+{
     const size_t chunk = (size_t)o->chunk;
 
     return tally_divide_up(
         count / chunk * max_bits(o, chunk) + max_bits(o, count % chunk), 8);
+}
+
+static size_t header_bytes(const chunk_topk *o, size_t count)
+{
+    return count ? (count - 1) / section_values(o) * sizeof(section_size) : 0;
+}
+
+/* Does not fall as count grows, so a buffer for the longest piece holds any other. */
+static size_t bound(const tally_codec *k, size_t count)
+{
+    const chunk_topk *o = k->options;
+    const size_t n = section_values(o);
+
+    return header_bytes(o, count) + count / n * max_section_bytes(o, n) +
+           max_section_bytes(o, count % n);
 }
 
 static double distortion(const tally_codec *k, size_t count)
@@ -158,8 +182,6 @@ static void select_largest(const workspace *w, const tally_real *v, size_t n, si
     }
 }
 
-/* ---- messages ---- */
-
 /* The workspace of one chunk on one thread. */
 static workspace workspace_of(const tally_codec *k, size_t thread, size_t chunk)
 {
@@ -171,6 +193,7 @@ static workspace workspace_of(const tally_codec *k, size_t thread, size_t chunk)
     w.magnitude += thread * n;
     w.index += chunk * c;
     w.value += chunk * c;
+    w.code += chunk * c;
     return w;
 }
 
@@ -187,6 +210,31 @@ static void select_chunks(const void *coding, size_t thread, size_t first, size_
         select_largest(&w, (const tally_real *)c->from + at, n,
                        tally_codec_share(o->k, n));
     }
+}
+
+/* ---- messages ---- */
+
+typedef struct message {
+    const tally_codec *k;
+    size_t count, sections;
+    unsigned char *bytes;
+    size_t *last_size; /* of the last section */
+} message;
+
+typedef struct received {
+    const chunk_topk *options;
+    size_t count;
+    const unsigned char *bytes;
+    size_t size;
+    tally_real *v;
+} received;
+
+static size_t stated_size(const unsigned char *header, size_t section)
+{
+    section_size size;
+
+    memcpy(&size, header + section * sizeof size, sizeof size);
+    return (size_t)size;
 }
 
 static void write_chunk(const tally_codec *k, const workspace *w, size_t n,
@@ -211,24 +259,65 @@ static void write_chunk(const tally_codec *k, const workspace *w, size_t n,
     }
 }
 
+/* Where a section starts if those before it have their maximum size. */
+static unsigned char *spaced_start(const message *m, size_t section)
+{
+    const chunk_topk *o = m->k->options;
+
+    return m->bytes + header_bytes(o, m->count) +
+           section * max_section_bytes(o, section_values(o));
+}
+
+static void write_sections(const void *context, size_t first, size_t end)
+{
+    const message *m = context;
+    const chunk_topk *o = m->k->options;
+    const size_t chunk = (size_t)o->chunk, n = section_values(o);
+
+    for (size_t s = first; s < end; s++) {
+        tally_packer to = {.to = spaced_start(m, s)};
+
+        for (size_t at = s * n; at < tally_min((s + 1) * n, m->count); at += chunk) {
+            const workspace w = workspace_of(m->k, 0, at / chunk);
+
+            write_chunk(m->k, &w, tally_min(chunk, m->count - at), &to);
+        }
+        tally_pack_end(&to);
+        const section_size size = (section_size)(to.to - spaced_start(m, s));
+
+        if (s + 1 < m->sections)
+            memcpy(m->bytes + s * sizeof size, &size, sizeof size);
+        else
+            *m->last_size = (size_t)size;
+    }
+}
+
 static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
                            void *bytes, size_t *size)
 {
-    const size_t chunk = (size_t)((const chunk_topk *)k->options)->chunk;
-    const size_t chunks = tally_divide_up(piece.count, chunk);
+    const chunk_topk *o = k->options;
+    const size_t chunk = (size_t)o->chunk, chunks = tally_divide_up(piece.count, chunk);
     const size_t threads = ((const workspace *)k->inner)->threads;
-    tally_packer to = {.to = bytes};
+    size_t last_size = 0;
+    const message m = {k, piece.count, tally_divide_up(piece.count, section_values(o)),
+                       bytes, &last_size};
 
     tally_share_parts(chunks, tally_min(tally_range_parts(chunks, chunk), threads),
                       select_chunks, &(tally_coding){k, piece, v});
-    for (size_t i = 0; i < chunks; i++) {
-        const workspace w = workspace_of(k, 0, i);
+    tally_share_range(m.sections, section_values(o), write_sections, &m);
+    *size = header_bytes(o, piece.count);
+    for (size_t s = 0; s < m.sections; s++) {
+        const size_t n = s + 1 < m.sections ? stated_size(m.bytes, s) : last_size;
 
-        write_chunk(k, &w, tally_min(chunk, piece.count - i * chunk), &to);
+        memmove(m.bytes + *size, spaced_start(&m, s), n);
+        *size += n;
     }
-    tally_pack_end(&to);
-    *size = (size_t)(to.to - (unsigned char *)bytes);
     return TALLY_OK;
+}
+
+static tally_status fail_truncated(void)
+{
+    return TALLY_FAIL(FORMAT, "compressor chunk_topk: the message is truncated");
 }
 
 static tally_status read_chunk(const chunk_topk *o, tally_bit_reader *from, size_t n,
@@ -247,9 +336,7 @@ static tally_status read_chunk(const chunk_topk *o, tally_bit_reader *from, size
         float x = level[code % TALLY_MAX_LEVELS];
 
         if (o->values == FLOATS) memcpy(&x, &code, sizeof x);
-        if (from->overrun)
-            return TALLY_FAIL(FORMAT,
-                              "compressor chunk_topk: the message is truncated");
+        if (from->overrun) return fail_truncated();
         if (i < next || i >= n)
             return TALLY_FAIL(FORMAT,
                               "compressor chunk_topk: an entry has index %llu in its "
@@ -263,20 +350,49 @@ static tally_status read_chunk(const chunk_topk *o, tally_bit_reader *from, size
     return TALLY_OK;
 }
 
+static tally_status read_section(const chunk_topk *o, const unsigned char *bytes,
+                                 size_t size, size_t count, tally_real *v)
+{
+    const size_t chunk = (size_t)o->chunk;
+    tally_bit_reader from = {.bits = {.from = bytes}, .end = bytes + size};
+
+    for (size_t i = 0; i < count; i += chunk)
+        TALLY_TRY(read_chunk(o, &from, tally_min(chunk, count - i), v + i));
+    if (from.bits.from == from.end && tally_unpack_ended(&from.bits)) return TALLY_OK;
+    return TALLY_FAIL(
+        FORMAT, "compressor chunk_topk: the message continues after its last entry");
+}
+
+static tally_status read_sections(const void *context, size_t first, size_t end)
+{
+    const received *m = context;
+    const chunk_topk *o = m->options;
+    const size_t n = section_values(o);
+    size_t at = header_bytes(o, m->count);
+
+    for (size_t s = 0; s < end; s++) {
+        const bool is_last = (s + 1) * n >= m->count;
+        const size_t size = is_last ? m->size - at : stated_size(m->bytes, s);
+
+        if (size > m->size - at) return fail_truncated();
+        if (s >= first)
+            TALLY_TRY(read_section(o, m->bytes + at, size,
+                                   tally_min(n, m->count - s * n), m->v + s * n));
+        at += size;
+    }
+    return TALLY_OK;
+}
+
 static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
                            size_t size, tally_real *v)
 {
     const chunk_topk *o = k->options;
-    const size_t chunk = (size_t)o->chunk;
-    tally_bit_reader from = {.bits = {.from = bytes},
-                             .end = (const unsigned char *)bytes + size};
+    const size_t n = section_values(o);
 
+    if (size < header_bytes(o, piece.count)) return fail_truncated();
     tally_vector_zero(piece.count, v);
-    for (size_t i = 0; i < piece.count; i += chunk)
-        TALLY_TRY(read_chunk(o, &from, tally_min(chunk, piece.count - i), v + i));
-    if (from.bits.from == from.end && tally_unpack_ended(&from.bits)) return TALLY_OK;
-    return TALLY_FAIL(
-        FORMAT, "compressor chunk_topk: the message continues after its last entry");
+    return tally_try_range(tally_divide_up(piece.count, n), n, read_sections,
+                           &(received){o, piece.count, bytes, size, v});
 }
 
 const tally_codec_ops tally_codec_chunk_topk = {

@@ -104,3 +104,36 @@ Test(chunk_topk, refuses_damaged_messages)
                 "not finite");
     tally_codec_close(&k);
 }
+
+/* Three sections, the last one short.  A chunk's values do not depend on its section. */
+Test(chunk_topk, a_long_message_holds_the_values_of_its_chunks)
+{
+    enum { LONG = 130 * N + 77 };
+
+    static tally_real x[LONG], y[LONG];
+    static uint64_t bytes[LONG / 8];
+    const tally_piece all = {.count = LONG};
+    tally_codec k;
+    size_t size;
+
+    for (size_t i = 0; i < LONG; i++)
+        x[i] = (tally_real)sin((double)i * (double)(i % 97));
+    expect_ok(tally_codec_open(&k, "chunk_topk", LONG, 1, 0));
+    cr_assert(le(sz, tally_codec_bound(&k, LONG), sizeof bytes));
+    expect_ok(tally_codec_encode(&k, all, x, bytes, &size));
+    expect_ok(tally_codec_decode(&k, all, bytes, size, y));
+    for (size_t at = 0; at < LONG; at += N) {
+        const size_t n = LONG - at < N ? LONG - at : N;
+
+        pass("chunk_topk", 0, x + at, n, message, back);
+        cr_assert_arr_eq(back, y + at, n * sizeof *y, "chunk at %zu", at);
+    }
+
+    expect_fail(tally_codec_decode(&k, all, bytes, 15, y), FORMAT, "truncated");
+    expect_fail(tally_codec_decode(&k, all, bytes, size - 1, y), FORMAT, "truncated");
+    bytes[1]++;
+    expect_fail(tally_codec_decode(&k, all, bytes, size, y), FORMAT, "continues");
+    bytes[1] = UINT64_MAX;
+    expect_fail(tally_codec_decode(&k, all, bytes, size, y), FORMAT, "truncated");
+    tally_codec_close(&k);
+}
