@@ -383,7 +383,7 @@ tally_program_test(custom-layers FOLDER python NEEDS custom_layers IN sanitize
 # Python loads the shared library, which a sanitizer would want to be first.
 if(MPI_C_FOUND AND BUILD_SHARED_LIBS AND NOT TALLY_SANITIZE AND NOT TALLY_COVERAGE)
   foreach(name python python-debian python-strategies inference transformers python-backend python-frameworks
-      python-groups python-suite)
+      python-groups python-suite groups)
     tally_program_test(${name} FOLDER python NEEDS tally ENVIRONMENT LIBRARY=$<TARGET_FILE:tally> SECONDS 50)
     set_tests_properties(program_${name} PROPERTIES TIMEOUT 1200)
   endforeach()
