@@ -83,7 +83,9 @@ def distribute(model: GPT, rate: float, a: argparse.Namespace) -> tuple[Any, tor
     optimizer = torch.optim.AdamW(model.parameters(), rate, (0.9, 0.99), weight_decay=0.1, foreach=True)
     if a.method in ("fsdp", "torchft"):
         return model if a.method == "fsdp" else with_torchft(model, optimizer, a.every), optimizer, lambda: None
-    parallel = nn.parallel.DistributedDataParallel(model, gradient_as_bucket_view=True)
+    # With two buckets the PowerSGD hook deadlocks on gloo.  A stated size also applies to the first one.
+    parallel = nn.parallel.DistributedDataParallel(model, gradient_as_bucket_view=True,
+                                                   bucket_cap_mb=25 if a.method == "powersgd" else None)
     if a.method == "fp16":
         parallel.register_comm_hook(None, default_hooks.fp16_compress_hook)
     if a.method == "powersgd":
