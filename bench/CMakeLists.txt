@@ -27,8 +27,9 @@ tally_warnings(bench_collectives)
 target_link_libraries(bench_collectives PRIVATE tally_static m)
 
 # `tally` with the functions that these files wrap.
+add_executable(bench_critical_path EXCLUDE_FROM_ALL critical_path.c ../src/cli/main.c)
+add_executable(bench_paced_steps EXCLUDE_FROM_ALL paced_steps.c ../src/cli/main.c)
 foreach(name critical_path paced_steps)
-  add_executable(bench_${name} EXCLUDE_FROM_ALL ${name}.c ../src/cli/main.c)
   tally_warnings(bench_${name})
   target_link_libraries(bench_${name} PRIVATE tally_cli_objects tally_static ${needs})
   file(STRINGS ${name}.c wrapped REGEX "^WRAPS")
