@@ -31,6 +31,7 @@ def check(folder):
     errors["transformers"], errors["ONNX Runtime"] = export_errors("start", same)
     print(folder, f"gradients {ours:.1e} (PyTorch {theirs:.1e})", *(f"{k} {e:.1e}" for k, e in errors.items()), flush=True)
     # A ReLU whose input is within rounding of 0 switches, in either program, and changes every earlier gradient.
+    # Rounding only the pixels to float32 changes those of ResNet-50 by 6e-3, in PyTorch's float64.
     assert ours < (5e-2 if "resnet" in config.get("model_type", "resnet") else 1e-3) and max(errors.values()) < 1e-4
 
 
