@@ -157,7 +157,31 @@ static tally_status share_cpus(const mpi_state *s)
     return TALLY_OK;
 }
 
-/* Duplicates `from`, or MPI_COMM_WORLD.  That is the first call that has to reach every
+/* MPI opens a connection at its first message, so the handshakes of a collective's rounds
+ * would follow each other.  A small job opens all at once.  Only the lower rank of a pair
+ * sends, because two attempts to connect would collide. */
+static int preconnect(void)
+{
+    enum { MAX_RANKS = 16 };
+
+    MPI_Request requests[MAX_RANKS];
+    MPI_Status statuses[MAX_RANKS];
+    int rank = 0, size = 0, count = 0, code = MPI_Comm_rank(MPI_COMM_WORLD, &rank);
+
+    if (code == MPI_SUCCESS) code = MPI_Comm_size(MPI_COMM_WORLD, &size);
+    if (SIMULATED || size > MAX_RANKS) return code;
+    for (int peer = 0; code == MPI_SUCCESS && peer < size; peer++) {
+        if (peer == rank) continue;
+        code = peer > rank ? MPI_Isend(NULL, 0, MPI_BYTE, peer, 0, MPI_COMM_WORLD,
+                                       &requests[count])
+                           : MPI_Irecv(NULL, 0, MPI_BYTE, peer, 0, MPI_COMM_WORLD,
+                                       &requests[count]);
+        count++;
+    }
+    return code == MPI_SUCCESS ? MPI_Waitall(count, requests, statuses) : code;
+}
+
+/* Duplicates `from`, or MPI_COMM_WORLD.  That is the first step that has to reach every
  * rank: MPI_Init opens no connections.  There is no timeout if the host program
  * initialised MPI, since only it knows how late its ranks may be. */
 static tally_status connect_ranks(mpi_state *s, const void *from, bool owns_mpi)
@@ -169,7 +193,9 @@ static tally_status connect_ranks(mpi_state *s, const void *from, bool owns_mpi)
 
     if (from) memcpy(&parent, from, sizeof parent);
     set_alarm(&a, owns_mpi ? o->start : 0, "MPI_Comm_dup");
-    int code = MPI_Comm_dup(parent, &s->comm);
+    int code = owns_mpi ? preconnect() : MPI_SUCCESS;
+
+    if (code == MPI_SUCCESS) code = MPI_Comm_dup(parent, &s->comm);
     tally_status status = code == MPI_SUCCESS
                               ? mpi_state_open(s)
                               : mpi_failed(code, "duplicating a communicator");
