@@ -7,7 +7,7 @@
 /* A host is identified by the lowest rank on it. */
 static tally_status gather_hosts(tally_comm *c, mpi_state *s)
 {
-    int leads = c->node_rank == 0, code;
+    int code;
 
     s->hosts = calloc((size_t)c->size, sizeof *s->hosts);
     if (!s->hosts) return TALLY_FAIL(MEMORY, "no memory for %d hosts", c->size);
@@ -15,8 +15,9 @@ static tally_status gather_hosts(tally_comm *c, mpi_state *s)
     code = MPI_Bcast(&c->host, 1, MPI_INT, 0, s->node);
     if (code == MPI_SUCCESS)
         code = MPI_Allgather(&c->host, 1, MPI_INT, s->hosts, 1, MPI_INT, s->comm);
-    if (code == MPI_SUCCESS)
-        code = MPI_Allreduce(&leads, &c->nodes, 1, MPI_INT, MPI_SUM, s->comm);
+    c->nodes = 0;
+    for (int r = 0; r < c->size; r++)
+        c->nodes += s->hosts[r] == r;
     return code == MPI_SUCCESS ? TALLY_OK
                                : mpi_failed(code, "querying the hosts of the ranks");
 }
