@@ -25,11 +25,9 @@ model = torch.nn.Sequential(torch.nn.Linear(64, 3125), torch.nn.ReLU(), torch.nn
 optimizer = torch.optim.SGD(model.parameters(), lr=0.01, momentum=0.9)
 
 
-def take_step(parallel: Any, update: Any) -> None:
-    update.zero_grad()
+def compute_gradients(module: torch.nn.Module) -> None:
     time.sleep(nap)
-    torch.nn.functional.cross_entropy(parallel(torch.randn(4, 64)), torch.randint(10, (4,))).backward()
-    update.step()
+    torch.nn.functional.cross_entropy(module(torch.randn(4, 64)), torch.randint(10, (4,))).backward()
 
 
 def log(step: int) -> None:
@@ -63,7 +61,9 @@ def with_torchrun() -> None:
     step = restore(path)
     parallel = torch.nn.parallel.DistributedDataParallel(model, init_sync=step == 0)
     while True:
-        take_step(parallel, optimizer)
+        optimizer.zero_grad()
+        compute_gradients(parallel)
+        optimizer.step()
         step += 1
         log(step)
         if step % SAVE_EVERY == 0:
@@ -79,9 +79,17 @@ def with_torchft() -> None:
                               state_dict=get_state, min_replica_size=3, timeout=3 * TIMEOUT, rank=0, world_size=1,
                               store_addr=os.environ["MASTER_ADDR"], store_port=store.port,
                               replica_id=os.environ["MASTER_ADDR"])
-    parallel, update = torchft.DistributedDataParallel(manager, model), torchft.Optimizer(manager, optimizer)
+    update = torchft.Optimizer(manager, optimizer)
+    parameters = list(model.parameters())
     while True:
-        take_step(parallel, update)
+        update.zero_grad()
+        compute_gradients(model)
+        # The DistributedDataParallel of torchft 0.2.0 fails an assertion when its all-reduce times out.
+        gradients = [p.grad for p in parameters if p.grad is not None]
+        flat = torch.nn.utils.parameters_to_vector(gradients)
+        manager.allreduce(flat).wait()
+        torch.nn.utils.vector_to_parameters(flat, gradients)
+        update.step()
         log(manager.current_step())
 
 
