@@ -123,20 +123,21 @@ static tally_status measure_throughput(prober *p, double round_trip,
     return TALLY_OK;
 }
 
-static bool is_expected(const prober *p, double round_trip)
+static bool has_latency(const tally_link_cost *link, double round_trip)
 {
-    return p->expected &&
-           fabs(round_trip / 2 - p->expected->alpha) < p->expected->alpha / 4;
+    return fabs(round_trip / 2 - link->alpha) < link->alpha / 4;
 }
 
 static tally_status probe(prober *p, tally_link_cost *link)
 {
+    const tally_link_cost *expected = p->expected;
     double round_trip = (double)INFINITY;
 
-    if (p->expected) TALLY_TRY(time_train(p, 1, sizeof *p->message, &round_trip));
-    if (!is_expected(p, round_trip)) TALLY_TRY(time_empty(p, 1, 3, &round_trip));
-    if (is_expected(p, round_trip))
-        *link = *p->expected;
+    if (expected) TALLY_TRY(time_train(p, 1, sizeof *p->message, &round_trip));
+    if (!expected || !has_latency(expected, round_trip))
+        TALLY_TRY(time_empty(p, 1, 3, &round_trip));
+    if (expected && has_latency(expected, round_trip))
+        *link = *expected;
     else
         TALLY_TRY(measure_throughput(p, round_trip, link));
     p->message[0] = FINISHED;

@@ -178,6 +178,7 @@ static int preconnect(void)
                                        &requests[count]);
         count++;
     }
+    /* NOLINTNEXTLINE(clang-analyzer-optin.mpi.MPI-Checker): it ignores the count */
     return code == MPI_SUCCESS ? MPI_Waitall(count, requests, statuses) : code;
 }
 
