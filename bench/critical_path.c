@@ -168,7 +168,7 @@ static const tally_operation *timed_twin(const tally_operation *op)
 
 /* ---- the wrapped functions ---- */
 
-/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names */
+/* NOLINTBEGIN(*reserved-identifier): the linker's names */
 #define WRAPS(name) __typeof__(name) __wrap_##name, __real_##name
 
 WRAPS(tally_team_share);
@@ -288,4 +288,4 @@ tally_status __wrap_gradient_sync_finish(gradient_sync *s,
     return leave(outer, __real_gradient_sync_finish(s, consume, context));
 }
 
-/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+/* NOLINTEND(*reserved-identifier) */

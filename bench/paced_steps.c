@@ -35,7 +35,7 @@ static double time_multiplication(double seconds)
     return (tally_monotonic_seconds() - begin) / (double)count;
 }
 
-/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names */
+/* NOLINTBEGIN(*reserved-identifier): the linker's names */
 #define WRAPS(name) __typeof__(name) __wrap_##name, __real_##name
 
 WRAPS(train_loop_begin_step);
@@ -57,4 +57,4 @@ void __wrap_train_loop_end_step(train_loop *l)
     fflush(stdout);
 }
 
-/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+/* NOLINTEND(*reserved-identifier) */

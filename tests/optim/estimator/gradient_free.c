@@ -271,7 +271,7 @@ Test(gradient_free, the_mean_of_many_estimates_is_the_gradient)
 }
 
 /* AddressSanitizer replaces the allocator, and has this function. */
-/* NOLINTNEXTLINE(bugprone-reserved-identifier) */
+/* NOLINTNEXTLINE(*reserved-identifier) */
 size_t __sanitizer_get_current_allocated_bytes(void) __attribute__((weak));
 
 static size_t taken(void)
