@@ -283,7 +283,7 @@ tally_test(cli tools/console/arguments.c tools/console/help.c tools/console/json
   tools/doctor/conformance.c tools/report/metrics.c tools/report/options.c tools/report/sheet.c IN double)
 target_link_libraries(test_cli PRIVATE tally_cli_objects)
 tally_check(cli_program COMMAND ${tests_dir}/cli/program $<TARGET_FILE:tally_cli> NEEDS tally_cli
-  IN double sanitize nompi)
+  IN double sanitize nompi SECONDS 10)
 
 # ---- the whole program, as a user runs it ----
 foreach(name aliases lost model-file metrics trace report graph players policy tasks tables text jsonl)
@@ -314,7 +314,7 @@ endif()
 tally_program_test(combinations IN sanitize SECONDS 50 ENVIRONMENT COMBINATIONS=${combinations})
 tally_program_test(splits SECONDS 15)
 tally_program_test(advice SECONDS 20)
-tally_program_test(freeze IN sanitize double)
+tally_program_test(freeze IN sanitize double SECONDS 5)
 tally_program_test(resume IN nompi SECONDS 60)
 tally_program_test(same-bits IN mpich SECONDS 40)
 tally_program_test(precision SECONDS 10)
@@ -340,7 +340,7 @@ foreach(name elastic elastic-soak elastic-torch)
   tally_program_test(${name} SECONDS 40)
 endforeach()
 if(TARGET test_pictures)
-  tally_program_test(photos IN sanitize)
+  tally_program_test(photos IN sanitize SECONDS 15)
 endif()
 if(TARGET tally_simgrid)
   set(simgrid tally_simgrid)
@@ -367,7 +367,7 @@ tally_program_test(published FOLDER python NEEDS print_tokens SECONDS 30
   ENVIRONMENT PRINT_TOKENS=$<TARGET_FILE:print_tokens>)
 tally_program_test(classifiers FOLDER python SECONDS 40)
 tally_program_test(published-classifiers FOLDER python SECONDS 40)
-tally_program_test(input-files FOLDER python IN sanitize)
+tally_program_test(input-files FOLDER python IN sanitize SECONDS 15)
 
 # ---- inference and export ----
 tally_program_test(pretrained IN sanitize SECONDS 10)
@@ -415,7 +415,7 @@ if(NOT TALLY_SANITIZE AND NOT TALLY_COVERAGE)
   tally_check(docs_adding NEEDS tally_product SECONDS 30
     COMMAND ${tests_dir}/docs/adding ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR} ${CMAKE_C_COMPILER})
 endif()
-tally_check(docs_pages NEEDS tally_cli
+tally_check(docs_pages NEEDS tally_cli SECONDS 20
   COMMAND ${tests_dir}/docs/pages ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
 tally_check(docs_site SECONDS 10 COMMAND ${tests_dir}/docs/site ${PROJECT_SOURCE_DIR})
 tally_check(docs_papers NEEDS tally_cli SECONDS 10

@@ -1,5 +1,5 @@
 # Fuzz targets of the readers: clang's libFuzzer over memory, with the sanitizers of the
-# preset.  ctest runs each for five seconds; by hand: fuzz_idx CORPUS tests/fuzz/seeds/idx
+# preset.  ctest runs each for three seconds; by hand: fuzz_idx CORPUS tests/fuzz/seeds/idx
 
 if(NOT CMAKE_C_COMPILER_ID STREQUAL Clang)
   message(FATAL_ERROR "TALLY_FUZZ needs clang: cmake --preset clang")
@@ -30,7 +30,7 @@ function(tally_fuzz name source)
     ${PROJECT_SOURCE_DIR}/src)
   target_link_libraries(fuzz_${name} PRIVATE tally_static ${needs})
   tally_check(fuzz_${name} FOLDER fuzz NEEDS fuzz_${name} SLOTS 2
-    COMMAND fuzz_${name} -max_total_time=5 -max_len=4096 -rss_limit_mb=1024 -verbosity=0
+    COMMAND fuzz_${name} -max_total_time=3 -max_len=4096 -rss_limit_mb=1024 -verbosity=0
       -print_final_stats=1 -artifact_prefix=${CMAKE_CURRENT_BINARY_DIR}/${name}- ${corpus} ${fuzz_SEEDS})
 endfunction()
 

@@ -7,6 +7,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+/* Criterion starts a process for each test, in which its libgit2 would parse the system's root
+ * certificates.  That takes longer than most tests, and none opens a TLS connection. */
+__attribute__((visibility("default"))) int mbedtls_x509_crt_parse_file(void *chain,
+                                                                       const char *path)
+{
+    (void)chain;
+    (void)path;
+    return 0;
+}
+
 /* Tests that are disabled or filtered out have no message. */
 static size_t print_skips(const struct criterion_suite_stats *suite)
 {

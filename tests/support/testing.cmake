@@ -75,6 +75,13 @@ endfunction()
 
 # ---- programs of tests ----
 
+# Each program has the whole library in it, which lld links several times faster than GNU ld.
+include(CheckLinkerFlag)
+check_linker_flag(C -fuse-ld=lld TALLY_HAS_LLD)
+if(TALLY_HAS_LLD)
+  add_link_options(-fuse-ld=lld)
+endif()
+
 # Criterion's own macros convert and cast; all other warnings stay on.  What is measured is the
 # library, so tests are compiled without optimization, which is fastest.
 function(tally_test_options target)
@@ -87,8 +94,8 @@ function(tally_test_options target)
     $<$<C_COMPILER_ID:Clang>:-Wno-gnu-zero-variadic-macro-arguments>)
 endfunction()
 
-# What sanitizers need to know of Criterion, and of MPI.
-set(sanitizers TSAN_OPTIONS=ignore_noninstrumented_modules=1
+# What sanitizers need to know of Criterion, and of MPI.  The default quarantine costs 256 MB of page faults a process.
+set(sanitizers ASAN_OPTIONS=quarantine_size_mb=32 TSAN_OPTIONS=ignore_noninstrumented_modules=1
   LSAN_OPTIONS=print_suppressions=0:suppressions=${tests_dir}/support)
 set(unit_environment ${sanitizers}/lsan.supp)
 set(mpi_environment OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
@@ -118,6 +125,7 @@ function(tally_test name)
   add_executable(test_${name} ${arg_UNPARSED_ARGUMENTS} $<TARGET_OBJECTS:test_hooks>)
   tally_test_options(test_${name})
   target_link_libraries(test_${name} PRIVATE test_support)
+  target_link_options(test_${name} PRIVATE LINKER:--export-dynamic-symbol=mbedtls_x509_crt_parse_file) # hooks.c
   tally_unit_run(${name} test_${name} IN sanitize ${arg_IN} SECONDS ${arg_SECONDS})
 endfunction()
 
