@@ -4,6 +4,13 @@
 include(support/testing.cmake)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 
+# Each program has the whole library in it, which lld links several times faster than GNU ld.
+include(CheckLinkerFlag)
+check_linker_flag(C -fuse-ld=lld TALLY_HAS_LLD)
+if(TALLY_HAS_LLD)
+  add_link_options(-fuse-ld=lld)
+endif()
+
 add_library(test_support STATIC support/golden.c support/arrays.c
   support/memory_source.c support/network.c support/slope.c support/errand.c support/reference.c support/system.c
   run/example.c)

@@ -75,13 +75,6 @@ endfunction()
 
 # ---- programs of tests ----
 
-# Each program has the whole library in it, which lld links several times faster than GNU ld.
-include(CheckLinkerFlag)
-check_linker_flag(C -fuse-ld=lld TALLY_HAS_LLD)
-if(TALLY_HAS_LLD)
-  add_link_options(-fuse-ld=lld)
-endif()
-
 # Criterion's own macros convert and cast; all other warnings stay on.  What is measured is the
 # library, so tests are compiled without optimization, which is fastest.
 function(tally_test_options target)
