@@ -115,6 +115,7 @@ static void set_supervision(const rank *r, const json_t *start, int socket)
              message_number(start, "seconds"), message_number(start, "failures"),
              message_text(start, "estimates"));
     setenv(TALLY_SUPERVISION, text, 1);
+    setenv(TALLY_PRECONNECT, "1", 1);
     fcntl(socket, F_SETFD, 0);
 }
 

@@ -194,7 +194,7 @@ static tally_status connect_ranks(mpi_state *s, const void *from, bool owns_mpi)
 
     if (from) memcpy(&parent, from, sizeof parent);
     set_alarm(&a, owns_mpi ? o->start : 0, "MPI_Comm_dup");
-    int code = owns_mpi ? preconnect() : MPI_SUCCESS;
+    int code = owns_mpi && getenv(TALLY_PRECONNECT) ? preconnect() : MPI_SUCCESS;
 
     if (code == MPI_SUCCESS) code = MPI_Comm_dup(parent, &s->comm);
     tally_status status = code == MPI_SUCCESS

@@ -8,6 +8,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* Set by a launcher that knows that Tally initialises MPI on every rank, so that the ranks
+ * may use MPI_COMM_WORLD to open their connections. */
+#define TALLY_PRECONNECT "TALLY_PRECONNECT"
+
 /* getenv, or a test's own. */
 typedef char *(*tally_variables)(const char *name);
 
