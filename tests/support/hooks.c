@@ -1,5 +1,6 @@
 /* hooks.c — what Criterion does not report by itself: each skipped test with its reason, in
- * the form that launch/test counts, and a filter that matches no test. */
+ * the form that launch/test counts, and a filter that matches no test.  Also a faster start
+ * of its workers. */
 
 #include <criterion/criterion.h>
 #include <criterion/hooks.h>
