@@ -86,12 +86,7 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64|amd64)$" AND CMAKE_SIZEOF_VOID
     set_property(SOURCE src/kernels/conv/conv.c PROPERTY COMPILE_DEFINITIONS TALLY_BF16_LOOPS)
   endif()
 
-  # A sanitized build runs where it was made: kernels that this processor lacks need only compile.
   if(EXISTS /proc/cpuinfo)
     file(STRINGS /proc/cpuinfo host_has_avx512 REGEX avx512vl LIMIT_COUNT 1)
-  endif()
-  if(TALLY_SANITIZE AND NOT host_has_avx512)
-    set(unused_isa_targets ${isa_targets})
-    list(FILTER unused_isa_targets INCLUDE REGEX avx512)
   endif()
 endif()
