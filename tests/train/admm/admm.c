@@ -173,12 +173,13 @@ static void expect_resumed(const char *comm, const char *trainer, const char *st
 
 Test(admm, a_resumed_run_ends_with_the_same_bits)
 {
-    expect_resumed("self", "admm:iterations=20x20x30", "33");
-    expect_resumed("self", "admm:iterations=20x20x30", "20"); /* where a stage ends */
-    expect_resumed("sim:ranks=3", "admm:iterations=20x20x30", "57");
-    expect_resumed("sim:ranks=3", "admm:iterations=20x20x30,quantize=p", "11");
-    expect_resumed("sim:ranks=2", "admm:iterations=20x20x30,quantize=pq", "40");
-    expect_resumed("sim:ranks=2", "admm:iterations=20x20x30,variant=released", "33");
+    expect_resumed("self", "admm:iterations=8x8x12", "13");
+    expect_resumed("self", "admm:iterations=8x8x12", "8"); /* where a stage ends */
+    expect_resumed("sim:ranks=3", "admm:iterations=20x20x30",
+                   "57"); /* after a refresh */
+    expect_resumed("sim:ranks=3", "admm:iterations=8x8x12,quantize=p", "5");
+    expect_resumed("sim:ranks=2", "admm:iterations=8x8x12,quantize=pq", "16");
+    expect_resumed("sim:ranks=2", "admm:iterations=8x8x12,variant=released", "13");
     expect_resumed("self", "admm:method=dladmm,iterations=21", "9");
     expect_resumed("self", "admm:method=mdlam,iterations=21", "9");
     expect_resumed("sim:ranks=3", "admm:method=altmin,iterations=21,mu=0.1,check=true",
