@@ -56,6 +56,7 @@ tally_sources(sources base kernels graph data model optim comm parallel train ru
   tools/inference tools/export)
 list(REMOVE_ITEM sources ${unused_decoders})
 include(cmake/isa.cmake)
+include(cmake/intrinsics.cmake)
 
 set(mpi src/comm/transport/mpi)
 if(MPI_C_FOUND OR SKBUILD)
