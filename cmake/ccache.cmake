@@ -1,5 +1,5 @@
-# ccache.cmake — with TALLY_CCACHE, as in the presets, builds share the objects that are the same in
-# them: nompi and mpich compile only the files that depend on MPI.
+# ccache.cmake — with TALLY_CCACHE, builds share the objects that are the same in them: after the preset
+# release, nompi and mpich compile only the files that depend on MPI.  Presets that share none turn it off.
 
 option(TALLY_CCACHE "compile through ccache, where it is installed" OFF)
 if(NOT TALLY_CCACHE OR CMAKE_C_COMPILER_LAUNCHER)
