@@ -10,7 +10,8 @@ cp "$source"/tests/python/{environment,requirements.txt,llama-cpp.yml} "$work/te
 ln -s /bin/true "$work/launch/setup"
 cd "$work" || exit 1
 cat >CMakePresets.json <<'END'
-{"version": 6, "configurePresets": [{"name": "release", "generator": "Ninja", "binaryDir": "build/release"}]}
+{"version": 6, "configurePresets": [{"name": "release", "generator": "Ninja", "binaryDir": "build/release"},
+                                    {"name": "double", "generator": "Ninja", "binaryDir": "build/double"}]}
 END
 cat >CMakeLists.txt <<END
 cmake_minimum_required(VERSION 3.25)
@@ -26,7 +27,12 @@ tally_check(unbuilt FOLDER absent NEEDS broken COMMAND true)
 tally_check(parts FOLDER skips COMMAND printf "SKIPPED: one\nSKIPPED: two\n")
 tally_check(no_data FOLDER skips COMMAND sh -c "echo SKIPPED: needs TALLY_TEST_DATA && exit 77")
 tally_check(silent FOLDER skips COMMAND sh -c "exit 77")
+add_custom_target(slow COMMAND sh $work/slow-once)
+tally_check(later FOLDER later IN double NEEDS slow COMMAND true)
+tally_check(earlier FOLDER earlier COMMAND timeout 100 sh $work/await-build)
 END
+echo "test -s $work/pid || { echo \$\$ >$work/pid && exec sleep 1000; }" >slow-once
+echo "until test -s $work/pid; do sleep 0.1; done" >await-build
 unset CI TALLY_PYTHON TALLY_TEST_DATA
 export XDG_CACHE_HOME=$work/cache
 
@@ -51,6 +57,11 @@ TALLY_PYTHON=/bin/true prints 0 python "^1 passed, 0 failed, 0 skipped$"
 TALLY_PYTHON=$work/none prints 1 python "TALLY_PYTHON=.* is not an executable"
 prints 0 skips "parts: one$" "parts: two$" "no_data: needs" "silent: it gives no reason$" "^1 passed, 0 failed, 4 skipped$"
 CI=true prints 1 skips "^FAILED.* silent" "^1 passed, 1 failed, 3 skipped$"
+
+# The second step's build starts during the tests of the first, and is stopped when its own turn comes.
+prints 0 "earlier double" "^2 passed, 0 failed, 0 skipped$"
+! pgrep --pidfile pid --runstates S,R || fail "the background build is still running"
+
 prints 2 nonesuch "there is no step, folder or test nonesuch"
 prints 2 --quikc "is not an option"
 finish
