@@ -1,6 +1,7 @@
 # intrinsics.cmake — <immintrin.h> defines the functions of every x86 extension, which takes half a second in each file
 # of vector code.  A header that is included first defines the include guards of the extensions that Tally does not use.
-# The object code is the same.  Only for the compilers with which that was checked, since their headers differ.
+# Only for the compilers that CI builds with, since the headers of others differ.  If an intrinsic is reported as
+# undeclared, add the name of its header to one of the two patterns.
 
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64
     OR NOT "${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 14)\\.")
