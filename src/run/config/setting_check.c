@@ -123,10 +123,10 @@ bool tally_config_knows(const char *name, const char **nearest)
 
     tally_config_field(name, field);
     if (strchr(field, '.') || strcmp(field, "strategy") == 0) return true;
-    for (const tally_option *o = tally_config_about.options; o->name; o++) {
+    for (const tally_option *o = tally_config_about.options; o->name; o++)
         if (strcmp(o->name, field) == 0) return true;
+    for (const tally_option *o = tally_config_about.options; o->name; o++)
         tally_text_nearer(field, o->name, nearest);
-    }
     tally_text_nearer(field, "strategy", nearest);
     tally_alias_nearer(TALLY_ALIAS_FLAG, NULL, field, nearest);
     return false;
