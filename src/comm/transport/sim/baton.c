@@ -2,7 +2,7 @@
  *
  *     next = argmin over runners of (blocked ? key : clock, index)
  *
- * The baton passes under one mutex, with a condition variable for each runner, so all
+ * Each runner waits on its own semaphore, which the previous holder posts, so all
  * that runners do is ordered: what they share needs no other lock, and the order is the
  * same in every run.  The holder knows its rival (the next best), which only the holder
  * itself can change, so a yield that keeps the baton costs two comparisons. */
@@ -41,20 +41,14 @@ static int find_rival(const tally_baton *b, int me)
 
 static void wait_for_turn(tally_baton *b, int me)
 {
-    pthread_mutex_lock(&b->mutex);
-    while (b->running != me)
-        pthread_cond_wait(&b->runners[me].turn, &b->mutex);
-    pthread_mutex_unlock(&b->mutex);
+    while (sem_wait(&b->runners[me].turn) != 0)
+        continue; /* interrupted by a signal */
     b->rival = find_rival(b, me);
 }
 
-/* The signal comes after the unlock, so that who wakes up finds the mutex free. */
 static void hand_over(tally_baton *b, int next)
 {
-    pthread_mutex_lock(&b->mutex);
-    b->running = next;
-    pthread_mutex_unlock(&b->mutex);
-    pthread_cond_signal(&b->runners[next].turn);
+    sem_post(&b->runners[next].turn);
 }
 
 static void switch_to(tally_baton *b, int next, int me)
@@ -136,12 +130,11 @@ static void *run(void *argument)
 
 tally_status tally_baton_open(tally_baton *b, int count)
 {
-    *b = (tally_baton){.count = count, .running = -1, .rival = -1};
+    *b = (tally_baton){.count = count, .rival = -1};
     b->runners = calloc((size_t)count, sizeof *b->runners);
     if (!b->runners) return TALLY_FAIL(MEMORY, "no memory for %d ranks", count);
-    pthread_mutex_init(&b->mutex, NULL);
     for (int i = 0; i < count; i++) {
-        pthread_cond_init(&b->runners[i].turn, NULL);
+        sem_init(&b->runners[i].turn, 0, 0);
         b->runners[i].baton = b;
     }
     return TALLY_OK;
@@ -151,8 +144,7 @@ void tally_baton_close(tally_baton *b)
 {
     if (!b->runners) return;
     for (int i = 0; i < b->count; i++)
-        pthread_cond_destroy(&b->runners[i].turn);
-    pthread_mutex_destroy(&b->mutex);
+        sem_destroy(&b->runners[i].turn);
     free(b->runners);
     *b = (tally_baton){0};
 }

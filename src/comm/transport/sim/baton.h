@@ -7,6 +7,7 @@
 #include "tally/status.h"
 
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdbool.h>
 
 typedef struct tally_runner {
@@ -14,17 +15,15 @@ typedef struct tally_runner {
     double key;   /* while blocked: when it can go on; INFINITY: nobody knows */
     bool blocked, stuck, ended;
     pthread_t thread;
-    pthread_cond_t turn;
+    sem_t turn;
     struct tally_baton *baton;
 } tally_runner;
 
 typedef struct tally_baton {
     int count;
-    int running; /* who holds the baton; -1 before the start */
-    int rival;   /* who would run next; -1: nobody can */
+    int rival; /* who would run next; -1: nobody can */
     bool called_off;
     tally_runner *runners; /* owned */
-    pthread_mutex_t mutex;
     void (*work)(void *context, int me);
     /* Called when nobody can run, before all who are blocked wake up stuck. */
     void (*stuck)(void *context);
