@@ -290,7 +290,10 @@ static tally_status windows_are_shared(tally_comm *c, void *context)
 /* What rank r contributes at i: of either sign, and not a multiple of anything. */
 static tally_real share_of(int rank, size_t i)
 {
-    return (tally_real)sin(1.0 + 3.7 * (double)rank + 0.91 * (double)i);
+    uint64_t hash = (((uint64_t)rank << 32) + i + 1) * 0x9e3779b97f4a7c15u;
+
+    hash = (hash ^ hash >> 29) * 0xbf58476d1ce4e5b9u;
+    return (tally_real)((double)(int64_t)hash * 0x1p-63);
 }
 
 /* Summing n terms of size <= 1 in any order errs by at most (n-1) n/2 roundings of
