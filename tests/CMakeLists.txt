@@ -22,11 +22,16 @@ target_link_libraries(test_support PUBLIC tally_static PkgConfig::CRITERION
   PkgConfig::JANSSON m)
 add_library(test_hooks OBJECT support/hooks.c)
 tally_test_options(test_hooks)
-target_link_libraries(test_hooks PRIVATE PkgConfig::CRITERION)
+
+# Parsing these takes longer than compiling most tests.  Every Criterion program reuses the result.
+target_link_libraries(test_hooks PRIVATE test_support)
+target_precompile_headers(test_hooks PRIVATE <criterion/criterion.h> <criterion/new/assert.h> <math.h> <stdio.h>
+  <stdlib.h> <string.h>)
 
 # Reference loops that take minutes without optimization.
-set_property(SOURCE comm/cases.c parallel/exchange/cases.c kernels/gemm/gemm.c kernels/conv/conv.c kernels/conv/direct.c
-  support/arrays.c support/errand.c PROPERTY COMPILE_OPTIONS -O2 -ffp-contract=off -Wno-null-dereference)
+set_source_files_properties(comm/cases.c parallel/exchange/cases.c kernels/gemm/gemm.c kernels/conv/conv.c
+  kernels/conv/direct.c support/arrays.c support/errand.c
+  PROPERTIES COMPILE_OPTIONS "-O2;-ffp-contract=off;-Wno-null-dereference" SKIP_PRECOMPILE_HEADERS ON)
 
 # ---- base and num ----
 tally_test(base base/aliases.c base/allocation.c base/printable.c base/system/interface.c base/system/memory.c base/status.c base/option.c base/text.c base/layout.c base/family.c)

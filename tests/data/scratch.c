@@ -29,7 +29,7 @@ void scratch_open(void)
     const char *root = getenv("TMPDIR");
 
     snprintf(folder, sizeof folder, "%s/tally-data-XXXXXX", root ? root : "/tmp");
-    cr_assert(mkdtemp(folder), "cannot make a folder %s", folder);
+    cr_assert(mkdtemp(folder) != NULL, "cannot make a folder %s", folder);
 }
 
 void scratch_close(void)
@@ -55,7 +55,7 @@ void scratch_write(const char *name, const void *bytes, size_t count)
 {
     FILE *file = fopen(scratch_path(name), "wb");
 
-    cr_assert(file, "cannot write %s", name);
+    cr_assert(file != NULL, "cannot write %s", name);
     cr_assert(fwrite(bytes, 1, count, file) == count);
     cr_assert(fclose(file) == 0);
 }

@@ -118,6 +118,7 @@ function(tally_test name)
   add_executable(test_${name} ${arg_UNPARSED_ARGUMENTS} $<TARGET_OBJECTS:test_hooks>)
   tally_test_options(test_${name})
   target_link_libraries(test_${name} PRIVATE test_support)
+  target_precompile_headers(test_${name} REUSE_FROM test_hooks)
   target_link_options(test_${name} PRIVATE LINKER:--export-dynamic-symbol=mbedtls_x509_crt_parse_file) # hooks.c
   tally_unit_run(${name} test_${name} IN sanitize ${arg_IN} SECONDS ${arg_SECONDS})
 endfunction()

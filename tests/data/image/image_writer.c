@@ -60,7 +60,7 @@ static void write_jpeg(const char *path, const uint8_t *pixels, uint32_t width,
     struct jpeg_compress_struct jpeg;
     struct jpeg_error_mgr errors;
 
-    cr_assert(file);
+    cr_assert(file != NULL);
     jpeg.err = jpeg_std_error(&errors);
     jpeg_create_compress(&jpeg);
     jpeg_stdio_dest(&jpeg, file);

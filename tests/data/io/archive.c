@@ -67,7 +67,7 @@ static zip_t *open_zip(const char *name)
     int error;
     zip_t *zip = zip_open(scratch_path(name), ZIP_CREATE | ZIP_TRUNCATE, &error);
 
-    cr_assert(zip, "cannot make %s: libzip error %d", name, error);
+    cr_assert(zip != NULL, "cannot make %s: libzip error %d", name, error);
     return zip;
 }
 
