@@ -25,6 +25,7 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON) # tests/style/check-lint reads them
 
 include(GNUInstallDirs)
 include(cmake/ccache.cmake)
+include(cmake/quick_build.cmake)
 include(cmake/sources.cmake)
 include(cmake/warnings.cmake)
 
@@ -80,8 +81,14 @@ endif()
 
 # Compiled once.  The public library may be shared, and hides what has no TALLY_API; the
 # program and the tests link a static twin, in which they see the rest.
+set(portable_targets tally_objects)
+if(TALLY_QUICK_BUILD)
+  tally_split_unoptimized()
+  add_library(tally_unoptimized OBJECT ${unoptimized_sources})
+  list(APPEND portable_targets tally_unoptimized)
+endif()
 add_library(tally_objects OBJECT ${sources})
-set(object_targets tally_objects ${isa_targets})
+set(object_targets ${portable_targets} ${isa_targets})
 # What knows of MPI apart: the rest is the same with any MPI, and without.
 if(MPI_C_FOUND)
   add_library(tally_mpi OBJECT ${mpi_sources})
@@ -111,10 +118,12 @@ endforeach()
 foreach(target ${isa_targets}) # line numbers only: the portable copy has the types and variables
   target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-g1>)
 endforeach()
-include(cmake/quick_build.cmake)
+if(TALLY_QUICK_BUILD)
+  tally_quick_options(${object_targets})
+endif()
 target_include_directories(tally_static INTERFACE src)
 if(isa_targets)
-  target_compile_definitions(tally_objects PRIVATE TALLY_X86)
+  set_property(TARGET ${portable_targets} APPEND PROPERTY COMPILE_DEFINITIONS TALLY_X86)
 endif()
 if(MPI_C_FOUND)
   target_compile_definitions(tally_mpi PRIVATE TALLY_HAS_MPI)

@@ -87,6 +87,7 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64|amd64)$" AND CMAKE_SIZEOF_VOID
   endif()
 
   if(EXISTS /proc/cpuinfo)
+    file(STRINGS /proc/cpuinfo host_has_avx2 REGEX avx2 LIMIT_COUNT 1)
     file(STRINGS /proc/cpuinfo host_has_avx512 REGEX avx512vl LIMIT_COUNT 1)
   endif()
 endif()

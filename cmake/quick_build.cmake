@@ -1,20 +1,55 @@
-# quick_build.cmake — with TALLY_QUICK_BUILD, code in which tests spend little time is not optimized.  Under sanitizers
-# that halves its compile time.  Such a build is for tests, on the machine that made it.
+# quick_build.cmake — TALLY_QUICK_BUILD shortens a build that is for tests, on the machine that made it.  Code in which
+# tests spend little time is not optimized, which halves its compile time under sanitizers, and the headers of the C
+# library are precompiled.  Only the other builds can therefore find a missing #include.
 
-option(TALLY_QUICK_BUILD "leave the tools, and kernels of other processors, unoptimized" OFF)
-if(NOT TALLY_QUICK_BUILD)
-  return()
+option(TALLY_QUICK_BUILD "optimize only the code in which tests spend time, and precompile headers" OFF)
+if(TALLY_QUICK_BUILD AND TALLY_SANITIZE MATCHES address) # relocating the sanitizers' data slows each start
+  add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
 endif()
 
-tally_sources(unoptimized cli run tools)
-list(FILTER unoptimized EXCLUDE REGEX "^src/run/(config|checkpoint)/") # fuzzed
-set_property(SOURCE ${unoptimized} APPEND PROPERTY COMPILE_OPTIONS -O0)
+# Moves the files that need no optimization from `sources` to `unoptimized_sources`.
+function(tally_split_unoptimized)
+  tally_sources(files tools run comm/monitor comm/process_group comm/recovery data/augment data/image/decode
+    data/labeled model/arch model/pretrained model/stage model/tuning optim/estimator optim/prox optim/search
+    parallel/attack parallel/partition train/local train/pipeline train/probe train/server train/task)
+  list(FILTER files EXCLUDE REGEX "^src/run/(config|checkpoint)/") # fuzzed
+  if(host_has_avx2) # the portable copies then run only in the tests of the kernels and the compressors
+    list(APPEND files ${isa_sources})
+    list(FILTER files EXCLUDE REGEX "^src/(kernels|parallel/codec)/")
+  endif()
+  set(unoptimized_sources ${sources})
+  list(REMOVE_ITEM sources ${files})
+  list(REMOVE_ITEM unoptimized_sources ${sources})
+  return(PROPAGATE sources unoptimized_sources)
+endfunction()
 
-# Kernels that this processor cannot run need only compile.
-if(NOT host_has_avx512)
-  foreach(target ${isa_targets})
-    if(target MATCHES avx512)
+# tally_quick_options(TARGET...), after their other options.
+function(tally_quick_options)
+  foreach(target ${ARGN})
+    if(target MATCHES "^tally_(unoptimized|cli_objects)$")
+      target_compile_options(${target} PRIVATE -O0)
+    elseif(target MATCHES avx512 AND NOT host_has_avx512) # kernels that this processor cannot run need only compile
       target_compile_options(${target} PRIVATE -O0 -g0 -fno-sanitize=all)
     endif()
+    tally_precompile_libc(${target})
   endforeach()
-endif()
+endfunction()
+
+# A precompiled header has the predefined macros of its own instruction set, so a file with another one cannot use it.
+# GCC also refuses it after an -include.
+function(tally_precompile_libc target)
+  set(conflict "[:;]-m")
+  if(CMAKE_C_COMPILER_ID STREQUAL GNU)
+    string(APPEND conflict "|-include")
+  endif()
+  get_target_property(files ${target} SOURCES)
+  foreach(file ${files})
+    get_source_file_property(options ${file} COMPILE_OPTIONS)
+    if(";${options}" MATCHES "${conflict}")
+      set_property(SOURCE ${file} PROPERTY SKIP_PRECOMPILE_HEADERS ON)
+    endif()
+  endforeach()
+  if(NOT (CMAKE_C_COMPILER_ID STREQUAL GNU AND target IN_LIST isa_targets))
+    target_precompile_headers(${target} PRIVATE <math.h> <stdint.h> <stdio.h> <stdlib.h> <string.h>)
+  endif()
+endfunction()

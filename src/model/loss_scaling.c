@@ -17,7 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static tally_finite *const finite[] = TALLY_EACH_ISA(tally_finite_all);
+static tally_finite *const all_finite[] = TALLY_EACH_ISA(tally_finite_all);
 
 tally_status net_scaling_open(net_scaling *s, tally_loss_scale (*scale)(const void *),
                               const void *options, tally_layout *kept)
@@ -68,7 +68,7 @@ static tally_status unscale(const net_scaling *s, tally_objective *f,
     const size_t length = f->layout.length;
     tally_real *now = f->buffers + s->first;
     const tally_real back = 1 / now[SCALING_SCALE];
-    double overflows = !finite[tally_isa_used()](g, length);
+    double overflows = !all_finite[tally_isa_used()](g, length);
 
     if (peers) TALLY_TRY(peers->sum(peers->context, &overflows, 1));
     *again = overflows > 0;

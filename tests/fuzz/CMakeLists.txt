@@ -6,13 +6,14 @@ if(NOT CMAKE_C_COMPILER_ID STREQUAL Clang)
 endif()
 
 # The readers themselves must be instrumented, or the fuzzer is blind.  The rest is not: the same build
-# runs all tests under the sanitizers.
-set(readers ${sources})
+# runs all tests under the sanitizers.  The coverage is that of -fsanitize=fuzzer-no-link, a flag with
+# which Clang refuses the precompiled header.
+set(readers ${sources} ${unoptimized_sources})
 list(FILTER readers INCLUDE REGEX "^src/(base|parallel/codec|data|model|run)/")
 list(FILTER readers EXCLUDE REGEX "^src/model/(layer|loss|precision)/")
 list(TRANSFORM readers PREPEND ${PROJECT_SOURCE_DIR}/)
 set_property(SOURCE ${readers} TARGET_DIRECTORY tally_objects APPEND PROPERTY COMPILE_OPTIONS
-  -fsanitize=fuzzer-no-link)
+  -fsanitize-coverage=inline-8bit-counters,indirect-calls,trace-cmp,pc-table,stack-depth)
 
 # tally_fuzz(idx idx.c [SEEDS dir]): the program fuzz_idx, seeds from seeds/idx or dir.
 function(tally_fuzz name source)
