@@ -59,10 +59,10 @@ expect() {
 
 # await COMMAND...: waits until it succeeds, at most two minutes.
 await() {
-    local deadline=$((SECONDS + 120))
+    local deadline=$((SECONDS + 120)) polls=0
     until "$@"; do
         ((SECONDS < deadline)) || { fail "never happened: $*: $(tail -n 5 "$work"/err*)"; return 1; }
-        sleep 0.02
+        if ((++polls < 25)); then sleep 0.02; else sleep 0.1; fi
     done
 }
 
