@@ -40,6 +40,7 @@ END
 
 west=$(cluster exec 1 hostname),$(cluster exec 2 hostname) east=$(cluster exec 3 hostname),$(cluster exec 4 hostname)
 supervise 1 --min-hosts 4 --host-timeout 10 --interface eth0 -x PYTHONPATH -x TALLY_LIBRARY -x OMP_NUM_THREADS \
+    -x TALLY_TEST_QUICK_PYTHON \
     "$python" -m tally.torch --strategy sparseloco --group "west=$west" --group "east=$east" train.py
 await test -e saved.pt
 cluster destroy 4

@@ -27,4 +27,4 @@ tally_check(wheel_install COMMAND ${here}/check-wheel ${wheels} PROPERTIES FIXTU
 tally_check(wheel_debian COMMAND ${here}/check-wheel-root ${wheels} PROPERTIES FIXTURES_REQUIRED wheel)
 tally_check(wheel_from_source COMMAND ${here}/check-from-source PROPERTIES FIXTURES_REQUIRED wheel)
 set_tests_properties(wheel_build wheel_install wheel_debian wheel_from_source
-  PROPERTIES LABELS wheel TIMEOUT 2400 RUN_SERIAL ON)
+  PROPERTIES LABELS wheel TIMEOUT 2400 RUN_SERIAL ON ENVIRONMENT_MODIFICATION TALLY_TEST_QUICK_PYTHON=set:0)

@@ -16,7 +16,7 @@ expect_failure() {
     ! grep -q "passed the barrier" "$work/out" || fail "a rank passed the barrier"
 }
 
-program 3 backend/collectives || fail "collectives: $(tail -n 30 "$work/out")"
+with_full_exit program 3 backend/collectives || fail "collectives: $(tail -n 30 "$work/out")"
 
 PYTHONPATH=$PYTHONPATH:$programs runner 2 --exchange vote --output "$work/vote" --trace "$work/trace.json" \
     --local-rank -m gpu_program learn || fail "vote: $(tail -n 30 "$work/out")"
@@ -36,10 +36,11 @@ unedited() {
     (cd "$programs" && runner "$1" $2 unedited.py "${@:3}") || fail "${*:3}: $(tail -n 30 "$work/out")"
 }
 
-unedited 3 "" main_module gpu_tensor backend_name join monitored_barrier unreceived_message two_backends profiler
+with_full_exit unedited 3 "" main_module gpu_tensor backend_name join monitored_barrier unreceived_message \
+    two_backends profiler
 says "pickled at exit: Settings"
 says "ranks 1, 2 have not reached"
-unedited 2 "--compression topk:k=0.1 --output $work/models" moving_average loss_scale dropped_models
+with_full_exit unedited 2 "--compression topk:k=0.1 --output $work/models" moving_average loss_scale dropped_models
 unedited 2 "--compression topk:k=0.1 --resume $work/models" moving_average
 unedited 2 "--output $work/recorded" no_sync float64 sparse own_hook
 says "HAVE NO EFFECT"
@@ -58,7 +59,7 @@ says "timed out after 0.5 s: rank 0 is waiting for rank 1 in all_reduce"
 runner 2 "$programs/failures.py" exits
 expect_failure 3
 
-program 2 backend/failures raises
+with_full_exit program 2 backend/failures raises
 expect_failure 1
 says "the reason of rank 1"
 

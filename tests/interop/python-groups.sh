@@ -16,8 +16,9 @@ says "start a new round from its weights"
 ! grep "tally: WARNING" "$work/out" || fail "the runner warns"
 
 # With SGD, averaging the weights after every step is synchronous training.
-runner 2 --strategy diloco --mix.every 1 --mix.rate 1 --outer sgd --group-size 1 "$programs/frameworks.py" "$work" \
-    "$golden/lm/llama3-rope" zero && [[ $(grep -c ' passed$' "$work/out") == 8 ]] || fail "$(tail -n 40 "$work/out")"
+with_full_exit runner 2 --strategy diloco --mix.every 1 --mix.rate 1 --outer sgd --group-size 1 \
+    "$programs/frameworks.py" "$work" "$golden/lm/llama3-rope" zero &&
+    [[ $(grep -c ' passed$' "$work/out") == 8 ]] || fail "$(tail -n 40 "$work/out")"
 
 runner 2 --strategy vote --group 'site=no-such-*' "$programs/failures.py" alone || fail "alone: $(tail -n 20 "$work/out")"
 says "matches no host"

@@ -17,6 +17,9 @@ use_pytorch_2() {
 # use_package: `import tally` finds the package of the sources and the library of the build.
 use_package() { export TALLY_LIBRARY=$LIBRARY PYTHONPATH=$root/src/python; }
 
+# with_full_exit COMMAND...: Python finalizes all objects at exit, as a user's does; see tests/python/startup.py.
+with_full_exit() { TALLY_TEST_QUICK_PYTHON=0 "$@"; }
+
 # program RANKS NAME ARGUMENTS: tests/python/NAME.py under mpirun; its output is in $work/out.
 program() {
     local n=$1 name=$2

@@ -7,10 +7,10 @@ use_pytorch_2
 use_package
 
 for n in 1 3; do
-    program "$n" arrays || fail "arrays on $n ranks: $(tail -n 20 "$work/out")"
+    with_full_exit program "$n" arrays || fail "arrays on $n ranks: $(tail -n 20 "$work/out")"
     program "$n" models || fail "models on $n ranks: $(tail -n 20 "$work/out")"
 done
-program 3 wrappers || fail "wrappers: $(tail -n 20 "$work/out")"
+with_full_exit program 3 wrappers || fail "wrappers: $(tail -n 20 "$work/out")"
 program 2 cases_device && grep -q "staged passed" "$work/out" || fail "staging: $(tail -n 20 "$work/out")"
 
 # A program for DistributedDataParallel moves by two lines besides its heading, and learns as much.
@@ -28,7 +28,7 @@ cmp -s "$work/ddp" "$work/train" || fail "DDP and Tally differ: $(cat "$work/ddp
 
 # fails HOW CODE WORDS
 fails() {
-    program 2 fails "$1"
+    with_full_exit program 2 fails "$1"
     local got=$?
     [ "$got" -eq "$2" ] || fail "$1: exit $got, expected $2: $(tail -n 20 "$work/out")"
     grep -q "$3" "$work/out" || fail "$1: nothing says \"$3\": $(tail -n 20 "$work/out")"

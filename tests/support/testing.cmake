@@ -64,7 +64,7 @@ function(tally_check name)
 
   add_test(NAME ${name} COMMAND ${arg_COMMAND})
   set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 600 SKIP_RETURN_CODE 77
-    ENVIRONMENT "OPENBLAS_NUM_THREADS=1;${arg_ENVIRONMENT}" ${arg_PROPERTIES})
+    ENVIRONMENT "OPENBLAS_NUM_THREADS=1;TALLY_TEST_QUICK_PYTHON=1;${arg_ENVIRONMENT}" ${arg_PROPERTIES})
   if(arg_SLOTS)
     set_tests_properties(${name} PROPERTIES PROCESSORS ${arg_SLOTS})
   endif()
