@@ -22,9 +22,9 @@ target_link_libraries(test_support PUBLIC tally_static PkgConfig::CRITERION
   PkgConfig::JANSSON m)
 add_library(test_hooks OBJECT support/hooks.c)
 tally_test_options(test_hooks)
+target_link_libraries(test_hooks PRIVATE test_support) # for the flags of the programs that reuse its header
 
 # Parsing these takes longer than compiling most tests.  Every Criterion program reuses the result.
-target_link_libraries(test_hooks PRIVATE test_support)
 target_precompile_headers(test_hooks PRIVATE <criterion/criterion.h> <criterion/new/assert.h> <math.h> <stdio.h>
   <stdlib.h> <string.h>)
 
