@@ -1,5 +1,5 @@
 # One Criterion program per folder: tests/<folder>/*.c mirrors src/<folder>.  How a test is declared,
-# and what IN means: support/testing.cmake.
+# and what TIER, USES and IN mean: support/testing.cmake.
 
 include(support/testing.cmake)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
@@ -53,9 +53,9 @@ if(TALLY_png_FOUND AND TALLY_jpeg_FOUND)
   target_link_libraries(test_pictures PRIVATE PkgConfig::TALLY_NEEDS
     ${TALLY_png_LINK_LIBRARIES} ${TALLY_jpeg_LINK_LIBRARIES})
 endif()
-tally_check(data_sums FOLDER data COMMAND sha256sum --check --quiet --strict SHA256SUMS
+tally_check(data_sums TIER quick FOLDER data COMMAND sha256sum --check --quiet --strict SHA256SUMS
   PROPERTIES WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/src/data/image/embedded)
-tally_check(get_data COMMAND ${tests_dir}/data/get-data.sh ${PROJECT_SOURCE_DIR}/launch/get-data)
+tally_check(get_data TIER quick COMMAND ${tests_dir}/data/get-data.sh ${PROJECT_SOURCE_DIR}/launch/get-data)
 
 # ---- graph ----
 tally_test(graph graph/numbers.c graph/derive.c graph/fuse.c graph/plan.c graph/recompute.c graph/trial.c graph/golden.c graph/op/conformance.c
@@ -96,18 +96,21 @@ tally_test(clip optim/clip/clip.c optim/clip/conformance.c IN double)
 foreach(name num model rule)
   set(steps)
   if(name STREQUAL num)
-    set(steps sanitize)
+    set(steps sanitize:all)
   endif()
-  tally_unit_run(${name}_portable test_${name} ENVIRONMENT TALLY_ISA=portable IN ${steps})
+  tally_unit_run(${name}_portable test_${name} TIER quick ENVIRONMENT TALLY_ISA=portable IN ${steps})
   if(host_has_avx512)
-    tally_unit_run(${name}_avx2 test_${name} ENVIRONMENT TALLY_ISA=avx2 IN ${steps})
+    tally_unit_run(${name}_avx2 test_${name} TIER quick ENVIRONMENT TALLY_ISA=avx2 IN ${steps})
   endif()
 endforeach()
 
 # And with the OpenBLAS that takes its threads from OpenMP, where Debian has it installed.
 file(GLOB openblas_openmp /usr/lib/*/openblas-openmp)
 if(openblas_openmp)
-  tally_unit_run(num_openmp test_num FILTER "gemm/*" ENVIRONMENT LD_LIBRARY_PATH=${openblas_openmp})
+  tally_unit_run(num_openmp test_num FILTER "gemm/*" TIER ci USES openmp ENVIRONMENT LD_LIBRARY_PATH=${openblas_openmp})
+else()
+  tally_check(num_openmp FOLDER kernels TIER ci USES openmp
+    COMMAND sh -c "echo SKIPPED: needs libopenblas0-openmp && exit 77")
 endif()
 
 # ---- comm ----
@@ -123,8 +126,8 @@ tally_test_options(mpi_cases)
 target_link_libraries(mpi_cases PRIVATE test_support)
 
 # Criterion does not run under ThreadSanitizer; this does.
-tally_check(sim_threads COMMAND mpi_cases all sim:ranks=13 NEEDS mpi_cases IN tsan)
-tally_check(hosted_cases COMMAND mpi_cases all hosted:ranks=5 NEEDS mpi_cases IN double sanitize tsan nompi
+tally_check(sim_threads TIER quick COMMAND mpi_cases all sim:ranks=13 NEEDS mpi_cases IN tsan)
+tally_check(hosted_cases TIER quick COMMAND mpi_cases all hosted:ranks=5 NEEDS mpi_cases IN double sanitize tsan nompi
   ENVIRONMENT ${mpi_environment})
 
 if(MPI_C_FOUND)
@@ -169,14 +172,13 @@ if(MPI_C_FOUND)
     SAYS "rank 2 ends the run. the state of each rank.* 1 .*waiting .*barrier of 0 bytes")
 
   # Without mpirun, but with the signs of another MPI's: a singleton that must not train.
-  tally_check(mpi_singleton COMMAND mpi_cases all mpi NEEDS mpi_cases IN sanitize mpich
+  tally_check(mpi_singleton TIER quick COMMAND mpi_cases all mpi NEEDS mpi_cases IN sanitize mpich
     ENVIRONMENT ${mpi_environment} PMI_SIZE=4
     PROPERTIES PASS_REGULAR_EXPRESSION "the launcher started 4 processes, but MPI sees 1 rank")
 
-  # A message of more than 2 GiB, only on request: ctest -C slow -R mpi_large
-  add_test(NAME mpi_large CONFIGURATIONS slow COMMAND ${MPIEXEC_EXECUTABLE} ${TALLY_MPIEXEC_FLAGS}
-    ${MPIEXEC_NUMPROC_FLAG} 2 $<TARGET_FILE:mpi_cases> large)
-  set_tests_properties(mpi_large PROPERTIES TIMEOUT 300 ENVIRONMENT "${mpi_environment}")
+  # A message of more than 2 GiB.
+  tally_check(mpi_large TIER all ALONE NEEDS mpi_cases ENVIRONMENT ${mpi_environment}
+    COMMAND ${MPIEXEC_EXECUTABLE} ${TALLY_MPIEXEC_FLAGS} ${MPIEXEC_NUMPROC_FLAG} 2 $<TARGET_FILE:mpi_cases> large)
 endif()
 
 # ---- codec ----
@@ -233,7 +235,7 @@ add_executable(threads train/threads.c)
 tally_warnings(threads)
 target_link_libraries(threads PRIVATE tally_static)
 target_compile_definitions(threads PRIVATE SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-tally_check(threads COMMAND threads NEEDS threads IN tsan SECONDS 40 ENVIRONMENT ${unit_environment}
+tally_check(threads TIER quick COMMAND threads NEEDS threads IN tsan SECONDS 40 ENVIRONMENT ${unit_environment}
   PROPERTIES TIMEOUT 1200)
 
 add_executable(allocations train/allocations.c)
@@ -244,7 +246,7 @@ target_link_options(allocations PRIVATE LINKER:--wrap=malloc,--wrap=calloc
 
 # The arguments: COMM FROM OPTION=VALUE... [IN steps...]
 function(tally_allocations_test name)
-  tally_check(allocations_${name} NEEDS allocations COMMAND allocations ${ARGN})
+  tally_check(allocations_${name} TIER quick NEEDS allocations COMMAND allocations ${ARGN})
 endfunction()
 
 foreach(exchange allreduce ordered vote gather)
@@ -294,126 +296,144 @@ tally_test(cli tools/console/arguments.c tools/console/help.c tools/console/json
   tools/bench/kernel/machine.c tools/bench/values.c tools/bench/exchange.c tools/bench/links.c tools/bench/predict/cost.c tools/bench/predict/step.c tools/bench/predict/pipeline_step.c tools/bench/predict/goodput.c tools/bench/ranking.c tools/report/text.c
   tools/doctor/conformance.c tools/report/metrics.c tools/report/options.c tools/report/sheet.c IN double)
 target_link_libraries(test_cli PRIVATE tally_cli_objects)
-tally_check(cli_program COMMAND ${tests_dir}/cli/program $<TARGET_FILE:tally_cli> NEEDS tally_cli
+tally_check(cli_program TIER quick COMMAND ${tests_dir}/cli/program $<TARGET_FILE:tally_cli> NEEDS tally_cli
   IN double sanitize nompi SECONDS 10)
 
 # ---- the whole program, as a user runs it ----
-foreach(name aliases lost model-file metrics trace report graph players policy tasks tables text jsonl)
-  tally_program_test(${name} IN sanitize)
+foreach(name aliases model-file metrics trace tables jsonl)
+  tally_program_test(${name} TIER quick IN sanitize)
 endforeach()
-tally_program_test(validation IN sanitize nompi)
-tally_program_test(chat SECONDS 15)
-tally_program_test(preferences SECONDS 15)
-tally_program_test(transformer)
-tally_program_test(pictures)
-tally_program_test(recompute IN sanitize)
-tally_program_test(zero IN sanitize nompi)
-tally_program_test(pipeline IN sanitize nompi)
-tally_program_test(kept IN sanitize nompi)
-tally_program_test(outcome IN sanitize nompi)
-tally_program_test(hosted IN nompi SECONDS 30)
-tally_program_test(bad-input IN sanitize nompi SECONDS 60)
-tally_program_test(hops)
-tally_program_test(server IN nompi SECONDS 30)
-tally_program_test(kill IN sanitize SECONDS 30)
-tally_program_test(readers IN sanitize)
-tally_program_test(options IN sanitize)
-tally_program_test(dry-run IN sanitize nompi)
+foreach(name report graph players policy tasks text)
+  tally_program_test(${name} TIER quick IN sanitize:all)
+endforeach()
+tally_program_test(lost TIER ci ALONE IN sanitize:all)
+tally_program_test(validation TIER quick IN sanitize:all nompi)
+tally_program_test(chat TIER quick SECONDS 15)
+tally_program_test(preferences TIER quick SECONDS 15)
+tally_program_test(transformer TIER quick)
+tally_program_test(pictures TIER quick)
+tally_program_test(recompute TIER quick IN sanitize:all)
+tally_program_test(zero TIER quick IN sanitize:all nompi)
+tally_program_test(pipeline TIER quick IN sanitize:all nompi)
+tally_program_test(kept TIER quick IN sanitize nompi)
+tally_program_test(outcome TIER quick IN sanitize:all nompi)
+tally_program_test(hosted TIER ci IN nompi SECONDS 30)
+tally_program_test(bad-input TIER quick IN sanitize:all nompi SECONDS 60)
+tally_program_test(hops TIER quick)
+tally_program_test(server TIER ci ALONE IN nompi SECONDS 30)
+tally_program_test(kill TIER ci IN sanitize:all SECONDS 30)
+tally_program_test(readers TIER quick IN sanitize:all)
+tally_program_test(options TIER quick IN sanitize:all)
+tally_program_test(dry-run TIER quick IN sanitize:all nompi)
 set(combinations 100)
 if(TALLY_SANITIZE) # each takes four times as long
   set(combinations 30)
 endif()
-tally_program_test(combinations IN sanitize SECONDS 50 ENVIRONMENT COMBINATIONS=${combinations})
-tally_program_test(splits SECONDS 15)
-tally_program_test(advice SECONDS 20)
-tally_program_test(freeze IN sanitize double SECONDS 5)
-tally_program_test(resume IN nompi SECONDS 60)
-tally_program_test(same-bits IN mpich SECONDS 40)
-tally_program_test(precision SECONDS 10)
-tally_program_test(memory SECONDS 20)
-tally_program_test(binding IN mpich)
-tally_program_test(sites)
-tally_program_test(auto IN nompi)
-tally_program_test(doctor IN nompi)
-foreach(name bench report-page learns admm tune growth)
-  tally_program_test(${name} SECONDS 50)
+tally_program_test(combinations TIER ci IN sanitize:all SECONDS 50 ENVIRONMENT COMBINATIONS=${combinations})
+tally_program_test(splits TIER all SECONDS 15)
+tally_program_test(advice TIER ci SECONDS 20)
+tally_program_test(freeze TIER quick IN sanitize double SECONDS 5)
+tally_program_test(resume TIER quick IN nompi SECONDS 60)
+tally_program_test(same-bits TIER quick IN mpich SECONDS 40)
+tally_program_test(precision TIER quick SECONDS 10)
+tally_program_test(memory TIER all SECONDS 20)
+tally_program_test(binding TIER quick IN mpich)
+tally_program_test(sites TIER quick)
+tally_program_test(auto TIER quick IN nompi)
+tally_program_test(doctor TIER ci USES mpich IN nompi)
+tally_program_test(learns TIER quick SECONDS 300 PROPERTIES TIMEOUT 1200)
+tally_program_test(admm TIER quick SECONDS 50)
+tally_program_test(tune TIER ci SECONDS 50)
+tally_program_test(report-page TIER ci USES browser torch SECONDS 50) # that Python downloads axe-core
+tally_program_test(bench TIER all ALONE)
+tally_program_test(growth TIER all SECONDS 50)
+tally_program_test(faults TIER all ALONE NEEDS mpi_cases)
+tally_program_test(hosts TIER ci USES hosts SECONDS 40 NEEDS mpi_cases)
+tally_program_test(links TIER all USES hosts ALONE)
+tally_program_test(wireguard TIER all USES hosts wireguard SECONDS 40)
+foreach(name ledger nodes ssh)
+  tally_program_test(${name} TIER all USES hosts SECONDS 40 NEEDS mpi_cases)
 endforeach()
-set_tests_properties(program_learns PROPERTIES TIMEOUT 1200 COST 300)
-tally_program_test(links SECONDS 25)
-tally_program_test(wireguard SECONDS 40)
-foreach(name hosts partition ledger nodes slurm ssh faults)
-  tally_program_test(${name} SECONDS 40 NEEDS mpi_cases)
-endforeach()
-# Its jobs missed their time limit beside other tests.
-set_tests_properties(program_slurm PROPERTIES RUN_SERIAL ON)
-tally_program_test(elastic-launch IN mpich SECONDS 20)
-tally_program_test(elastic-slurm SECONDS 15)
-foreach(name elastic elastic-soak elastic-torch)
-  tally_program_test(${name} SECONDS 40)
-endforeach()
+tally_program_test(partition TIER all USES hosts ALONE NEEDS mpi_cases)
+tally_program_test(slurm TIER all USES slurm ALONE NEEDS mpi_cases)
+tally_program_test(elastic-launch TIER ci ALONE IN mpich)
+tally_program_test(elastic TIER ci USES hosts ALONE)
+tally_program_test(elastic-slurm TIER all USES slurm ALONE)
+tally_program_test(elastic-soak TIER all USES hosts ALONE)
+tally_program_test(elastic-torch TIER all USES hosts torch ALONE)
 if(TARGET test_pictures)
-  tally_program_test(photos IN sanitize SECONDS 15)
+  tally_program_test(photos TIER quick IN sanitize:all SECONDS 15)
 endif()
 if(TARGET tally_simgrid)
   set(simgrid tally_simgrid)
   add_custom_target(test_simgrid ALL DEPENDS tally_simgrid)
 endif()
-tally_program_test(simgrid NEEDS ${simgrid} ENVIRONMENT TALLY_HAS_SIMGRID=$<TARGET_EXISTS:tally_simgrid>)
+tally_program_test(simgrid TIER all USES simgrid NEEDS ${simgrid} ENVIRONMENT TALLY_HAS_SIMGRID=$<TARGET_EXISTS:tally_simgrid>)
 
 # ---- Python, with PyTorch 2 and ONNX Runtime as references ----
-tally_program_test(moving FOLDER python SECONDS 50)
-tally_program_test(interchange FOLDER python SECONDS 50)
-tally_program_test(finetune FOLDER python SECONDS 30)
-tally_program_test(architectures FOLDER python SECONDS 50)
-tally_program_test(class-weights FOLDER python)
-tally_program_test(research FOLDER python)
+tally_program_test(moving TIER all USES torch FOLDER python SECONDS 50)
+tally_program_test(interchange TIER all USES torch FOLDER python SECONDS 50)
+tally_program_test(finetune TIER ci USES torch llama-cpp FOLDER python SECONDS 30)
+tally_program_test(architectures TIER all USES torch llama-cpp FOLDER python SECONDS 50)
+tally_program_test(class-weights TIER ci USES torch FOLDER python)
+tally_program_test(research TIER all USES torch FOLDER python)
 add_executable(print_tokens data/jsonl/print_tokens.c)
 tally_test_options(print_tokens)
 target_link_libraries(print_tokens PRIVATE tally_static PkgConfig::TALLY_NEEDS)
-tally_program_test(tokenization FOLDER python NEEDS print_tokens SECONDS 30
+tally_program_test(tokenization TIER all USES torch models FOLDER python NEEDS print_tokens SECONDS 30
   ENVIRONMENT PRINT_TOKENS=$<TARGET_FILE:print_tokens>)
-tally_program_test(templates FOLDER python NEEDS print_tokens SECONDS 60
+tally_program_test(templates TIER ci USES torch FOLDER python NEEDS print_tokens SECONDS 60
   ENVIRONMENT PRINT_TOKENS=$<TARGET_FILE:print_tokens>)
-tally_program_test(hub FOLDER python SECONDS 10)
-tally_program_test(published FOLDER python NEEDS print_tokens SECONDS 30
+tally_program_test(hub TIER all USES torch FOLDER python SECONDS 10)
+tally_program_test(published TIER all USES torch models FOLDER python NEEDS print_tokens SECONDS 30
   ENVIRONMENT PRINT_TOKENS=$<TARGET_FILE:print_tokens>)
-tally_program_test(classifiers FOLDER python SECONDS 40)
-tally_program_test(published-classifiers FOLDER python SECONDS 40)
-tally_program_test(input-files FOLDER python IN sanitize SECONDS 15)
+tally_program_test(classifiers TIER ci USES torch FOLDER python SECONDS 40)
+tally_program_test(published-classifiers TIER all USES torch models FOLDER python SECONDS 40)
+tally_program_test(input-files TIER ci USES torch FOLDER python IN sanitize SECONDS 15)
 
 # ---- inference and export ----
-tally_program_test(pretrained IN sanitize SECONDS 10)
-tally_program_test(quantize IN sanitize SECONDS 10)
+tally_program_test(pretrained TIER quick IN sanitize SECONDS 10)
+tally_program_test(quantize TIER quick IN sanitize SECONDS 10)
 tally_test(inference tools/inference/inference.c tools/inference/sampling.c IN double nompi)
 add_executable(custom_layers tools/export/custom_layers.c)
 tally_test_options(custom_layers)
 target_include_directories(custom_layers PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(custom_layers PRIVATE tally_static)
-tally_program_test(custom-layers FOLDER python NEEDS custom_layers IN sanitize
+tally_program_test(custom-layers TIER ci USES torch FOLDER python NEEDS custom_layers IN sanitize:all
   ENVIRONMENT CUSTOM_LAYERS=$<TARGET_FILE:custom_layers>)
 
 # Python loads the shared library, which a sanitizer would want to be first.
 if(MPI_C_FOUND AND BUILD_SHARED_LIBS AND NOT TALLY_SANITIZE AND NOT TALLY_COVERAGE)
-  foreach(name python python-debian python-strategies inference transformers python-backend python-frameworks
-      python-groups python-suite groups)
-    tally_program_test(${name} FOLDER python NEEDS tally ENVIRONMENT LIBRARY=$<TARGET_FILE:tally> SECONDS 50)
-    set_tests_properties(program_${name} PROPERTIES TIMEOUT 1200)
+  function(tally_package_test name)
+    tally_program_test(${name} FOLDER python NEEDS tally ENVIRONMENT LIBRARY=$<TARGET_FILE:tally> SECONDS 50 ${ARGN}
+      PROPERTIES TIMEOUT 1200)
+  endfunction()
+  foreach(name inference python-frameworks)
+    tally_package_test(${name} TIER ci USES torch)
   endforeach()
+  foreach(name python python-strategies transformers python-groups python-suite)
+    tally_package_test(${name} TIER all USES torch)
+  endforeach()
+  tally_package_test(python-debian TIER all USES debian-torch)
+  tally_package_test(python-backend TIER all USES torch ALONE)
+  tally_package_test(groups TIER all USES hosts torch ALONE)
 endif()
 
 # ---- launch ----
-tally_check(launch_run COMMAND ${tests_dir}/launch/run.sh ${PROJECT_SOURCE_DIR}/launch/run)
-tally_check(launch_test COMMAND ${tests_dir}/launch/test.sh ${PROJECT_SOURCE_DIR})
+tally_check(launch_run TIER quick COMMAND ${tests_dir}/launch/run.sh ${PROJECT_SOURCE_DIR}/launch/run)
+tally_check(launch_test TIER quick COMMAND ${tests_dir}/launch/test.sh ${PROJECT_SOURCE_DIR})
 if(MPI_C_FOUND AND NOT TALLY_SANITIZE)
-  tally_check(launch_leaks COMMAND ${tests_dir}/launch/leaks.sh ${PROJECT_SOURCE_DIR})
+  tally_check(launch_leaks TIER ci USES clang COMMAND ${tests_dir}/launch/leaks.sh ${PROJECT_SOURCE_DIR})
   # The program as the Containerfile builds it.
-  tally_check(launch_examples COMMAND ${tests_dir}/launch/examples $<TARGET_FILE:tally_cli> NEEDS tally_cli)
+  tally_check(launch_examples TIER ci USES yaml COMMAND ${tests_dir}/launch/examples $<TARGET_FILE:tally_cli> NEEDS tally_cli)
 endif()
+tally_check(launch_aarch64 STEP aarch64 TIER all USES aarch64 COMMAND ${PROJECT_SOURCE_DIR}/launch/test-aarch64
+  PROPERTIES TIMEOUT 7200)
 
 # ---- bench ----
-tally_check(bench_hosts_table NEEDS tally_cli ENVIRONMENT ${program_environment} SECONDS 40
+tally_check(bench_hosts_table TIER all USES hosts debian-torch NEEDS tally_cli ENVIRONMENT ${program_environment} SECONDS 40
   COMMAND ${tests_dir}/bench/hosts-table.sh ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
-tally_check(bench_studies COMMAND ${tests_dir}/bench/studies.sh ${PROJECT_SOURCE_DIR})
+tally_check(bench_studies TIER quick COMMAND ${tests_dir}/bench/studies.sh ${PROJECT_SOURCE_DIR})
 
 # ---- docs ----
 # For `cmake -C` in tests that build a copy of the sources: it takes most objects from this build.
@@ -424,35 +444,39 @@ set(TALLY_MPI ${TALLY_MPI} CACHE STRING "")
 set(TALLY_ONEDNN ${TALLY_ONEDNN} CACHE STRING "")
 ]])
 if(NOT TALLY_SANITIZE AND NOT TALLY_COVERAGE)
-  tally_check(docs_adding NEEDS tally_product SECONDS 30
+  tally_check(docs_adding TIER all USES torch NEEDS tally_product SECONDS 30
     COMMAND ${tests_dir}/docs/adding ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR} ${CMAKE_C_COMPILER})
 endif()
-tally_check(docs_pages NEEDS tally_cli SECONDS 20
+tally_check(docs_pages TIER quick NEEDS tally_cli SECONDS 20
   COMMAND ${tests_dir}/docs/pages ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
-tally_check(docs_site SECONDS 10 COMMAND ${tests_dir}/docs/site ${PROJECT_SOURCE_DIR})
-tally_check(docs_papers NEEDS tally_cli SECONDS 10
+tally_check(docs_site TIER all USES browser mkdocs SECONDS 10 COMMAND ${tests_dir}/docs/site ${PROJECT_SOURCE_DIR})
+tally_check(docs_papers TIER ci NEEDS tally_cli SECONDS 10
   COMMAND ${tests_dir}/docs/papers ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
 if(MPI_C_FOUND) # the pages describe every member, mpi among them
-  tally_check(docs_reference NEEDS tally_cli
+  tally_check(docs_reference TIER quick NEEDS tally_cli
     COMMAND ${tests_dir}/docs/renew-reference --check $<TARGET_FILE:tally_cli>)
-  tally_check(docs_readme NEEDS tally_cli SECONDS 30
+  tally_check(docs_readme TIER quick NEEDS tally_cli SECONDS 30
     COMMAND ${tests_dir}/docs/readme ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
-  tally_check(docs_tutorials NEEDS tally_cli SECONDS 30
+  tally_check(docs_tutorials TIER quick NEEDS tally_cli SECONDS 30
     COMMAND ${tests_dir}/docs/tutorials ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
+  tally_check(docs_tutorial-models TIER all USES models NEEDS tally_cli SECONDS 30
+    COMMAND ${tests_dir}/docs/tutorials ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli> --models)
   if(BUILD_SHARED_LIBS AND NOT TALLY_SANITIZE AND NOT TALLY_COVERAGE)
-    tally_check(docs_tutorial-pytorch NEEDS tally_cli tally SECONDS 20
+    tally_check(docs_tutorial-pytorch TIER all USES torch NEEDS tally_cli tally SECONDS 20
       COMMAND ${tests_dir}/docs/tutorials ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli> $<TARGET_FILE:tally>)
   endif()
 endif()
 
 # The installed parts must build in these configurations too.
-foreach(step double nompi sanitize)
-  add_dependencies(tests_${step} tally_product)
+foreach(label double all-double nompi all-nompi sanitize ci-sanitize)
+  add_dependencies(tests_${label} tally_product)
 endforeach()
 
 # ---- fuzzers, style and installation ----
 if(TALLY_FUZZ)
   add_subdirectory(fuzz)
+else() # launch/test plans every step from the labels of the release build
+  tally_check(fuzzers STEP fuzz TIER ci COMMAND false PROPERTIES DISABLED ON)
 endif()
 add_subdirectory(style)
 add_subdirectory(install)

@@ -4,18 +4,21 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * 0"
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 90 || 360 }}
     container:
       image: debian:12
       # Emulated hosts are network namespaces, the tests of killed ranks need a process that reaps
@@ -32,7 +35,7 @@ jobs:
       - name: Build and test
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-          launch/test
+          .ci/run ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && '--ci' || '--all' }}
       - uses: actions/upload-artifact@v4
         if: failure()
         with:

@@ -31,7 +31,7 @@ function(tally_fuzz name source)
     ${PROJECT_SOURCE_DIR}/src)
   target_link_libraries(fuzz_${name} PRIVATE tally_static ${needs})
   # After a crash libFuzzer would exit with 77, which means skipped.
-  tally_check(fuzz_${name} FOLDER fuzz NEEDS fuzz_${name} SLOTS 2
+  tally_check(fuzz_${name} STEP fuzz TIER ci NEEDS fuzz_${name} SLOTS 2
     COMMAND fuzz_${name} -max_total_time=3 -max_len=4096 -rss_limit_mb=1024 -verbosity=0 -error_exitcode=1
       -print_final_stats=1 -artifact_prefix=${CMAKE_CURRENT_BINARY_DIR}/${name}- ${corpus} ${fuzz_SEEDS})
 endfunction()

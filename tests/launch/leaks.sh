@@ -36,11 +36,11 @@ target_link_libraries(tally_cli MPI::MPI_C)
 add_executable(planted $source/tests/launch/planted.c $source/tests/support/hooks.c)
 target_link_libraries(planted criterion)
 include($source/tests/support/testing.cmake)
-tally_unit_run(unit_clean planted FILTER planted/clean)
-tally_unit_run(unit_leaks planted)
+tally_unit_run(unit_clean planted TIER quick FILTER planted/clean)
+tally_unit_run(unit_leaks planted TIER quick)
 tally_mpi_test(rank_clean RANKS 2 COMMAND tally_cli)
 tally_mpi_test(rank_leaks RANKS 2 COMMAND tally_cli leak SAYS done)
-tally_check(script_leaks COMMAND sh -c "\$<TARGET_FILE:planted> 2>/dev/null || true" ENVIRONMENT \${unit_environment})
+tally_check(script_leaks TIER quick COMMAND sh -c "\$<TARGET_FILE:planted> 2>/dev/null || true" ENVIRONMENT \${unit_environment})
 END
 { cmake -G Ninja -B build -DCMAKE_C_COMPILER=clang && cmake --build build; } >out 2>&1 || fail "$(cat out)"
 ctest --test-dir build --verbose >out 2>&1

@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
-# test.sh SOURCE — launch/test, on a small project: what it counts, shows and returns.
+# test.sh SOURCE — launch/test, on a small project: what it selects, installs, counts, shows and returns.
 # shellcheck source=tests/program/lib.sh
 . "$(dirname "$0")/../program/lib.sh"
 source=${1:?say where the source is}
 
 mkdir -p "$work/launch" "$work/tests/"{good,bad,absent,python,skips}
 cp "$source/launch/test" "$work/launch"
-cp "$source"/tests/python/{environment,requirements.txt,llama-cpp.yml} "$work/tests/python"
-ln -s /bin/true "$work/launch/setup"
+printf '#!/bin/sh\necho "setup $*"\n' >"$work/launch/setup"
+chmod +x "$work/launch/setup"
+cp "$work/launch/setup" "$work/tests/python/environment"
 cd "$work" || exit 1
 cat >CMakePresets.json <<'END'
 {"version": 6, "configurePresets": [{"name": "release", "generator": "Ninja", "binaryDir": "build/release"},
@@ -19,21 +20,25 @@ project(Small NONE)
 enable_testing()
 include($source/tests/support/testing.cmake)
 add_custom_target(broken COMMAND sh -c "echo a compiler error; false" VERBATIM)
-tally_check(first FOLDER good COMMAND true)
-tally_check(second FOLDER good COMMAND true)
-tally_check(flaky FOLDER bad COMMAND sh -c "echo the reason && ! mkdir $work/tried")
-tally_check(torch COMMAND $work/tests/python/environment python)
-tally_check(unbuilt FOLDER absent NEEDS broken COMMAND true)
-tally_check(parts FOLDER skips COMMAND printf "SKIPPED: one\nSKIPPED: two\n")
-tally_check(no_data FOLDER skips COMMAND sh -c "echo SKIPPED: needs TALLY_TEST_DATA && exit 77")
-tally_check(silent FOLDER skips COMMAND sh -c "exit 77")
+tally_check(first TIER quick FOLDER good COMMAND true)
+tally_check(second TIER ci USES browser FOLDER good COMMAND true)
+tally_check(flaky TIER all FOLDER bad COMMAND sh -c "echo the reason && ! mkdir $work/tried")
+tally_check(torch TIER all USES torch FOLDER python COMMAND $source/tests/python/environment python)
+tally_check(undeclared TIER all COMMAND sh -c "$source/tests/python/environment python || true")
+tally_check(full TIER all COMMAND printenv TALLY_TEST_FULL)
+tally_check(format STEP style TIER quick COMMAND true)
+include(extra.cmake OPTIONAL)
+tally_check(unbuilt TIER all FOLDER absent NEEDS broken COMMAND true)
+tally_check(parts TIER all FOLDER skips COMMAND printf "SKIPPED: one\nSKIPPED: two\n")
+tally_check(no_data TIER all FOLDER skips COMMAND sh -c "echo SKIPPED: needs TALLY_TEST_DATA && exit 77")
+tally_check(silent TIER all FOLDER skips COMMAND sh -c "exit 77")
 add_custom_target(slow COMMAND sh $work/slow-once)
-tally_check(later FOLDER later IN double NEEDS slow COMMAND true)
-tally_check(earlier FOLDER earlier COMMAND timeout 100 sh $work/await-build)
+tally_check(later TIER all FOLDER later IN double NEEDS slow COMMAND true)
+tally_check(earlier TIER all FOLDER earlier COMMAND timeout 100 sh $work/await-build)
 END
 echo "test -s $work/pid || { echo \$\$ >$work/pid && exec sleep 1000; }" >slow-once
 echo "until test -s $work/pid; do sleep 0.1; done" >await-build
-unset CI TALLY_PYTHON TALLY_TEST_DATA
+unset CI TALLY_TEST_FULL TALLY_PYTHON TALLY_TEST_DATA
 export XDG_CACHE_HOME=$work/cache
 
 # prints CODE NAMES PATTERN...: launch/test NAMES exits with CODE, and a line matches each pattern.
@@ -61,6 +66,34 @@ CI=true prints 1 skips "^FAILED.* silent" "^1 passed, 1 failed, 3 skipped$"
 # The second step's build starts during the tests of the first, and is stopped when its own turn comes.
 prints 0 "earlier double" "^2 passed, 0 failed, 0 skipped$"
 ! pgrep --pidfile pid --runstates S,R || fail "the background build is still running"
+
+# ---- tiers ----
+
+for tier in "" --quick; do
+    prints 0 "$tier" "^quick/release: 1/1 first passed" "^2 passed, 0 failed, 0 skipped$"
+    [[ $(grep -m 1 '^==' out) == *style* ]] || fail "style is not first: $(cat out)"
+    [[ $(grep ^setup out) == "setup --test-packages criterion tools" ]] || fail "quick installs more: $(cat out)"
+done
+prints 0 --ci "^setup --test-packages browser$" "^ci/release: 1/1 second passed" "^3 passed, 0 failed, 0 skipped$"
+prints 0 "--quick good" "^1 passed, 0 failed, 0 skipped$"
+prints 0 "--all full good double" "^4 passed, 0 failed, 0 skipped$"
+prints 1 full "^0 passed, 1 failed"
+prints 2 "--quick second" "no step, folder or test second in the tier quick"
+TALLY_PYTHON=/bin/true prints 1 undeclared "USES torch"
+mkdir -p cache/tally/venv-latest && touch cache/tally/venv-latest/complete
+prints 0 "latest python" "^latest: 1/1 torch passed" "^1 passed, 0 failed, 1 skipped$"
+
+# refused DECLARATION PATTERN
+refused() {
+    echo "$1" >extra.cmake
+    prints 1 "" "$2" "^0 passed, 1 failed, 0 skipped$"
+    rm extra.cmake
+}
+refused "tally_check(new COMMAND true)" "new is in no tier"
+refused "add_test(NAME new COMMAND true)" "new is in no tier"
+refused "tally_check(new TIER quick USES torch COMMAND true)" "cannot be in the tier quick"
+refused "tally_check(new TIER ci USES troch COMMAND true)" "launch/setup does not know"
+refused "tally_check(new TIER ci IN sanitise COMMAND true)" "no such step"
 
 prints 2 nonesuch "there is no step, folder or test nonesuch"
 prints 2 --quikc "is not an option"

@@ -1,11 +1,13 @@
 # testing.cmake — how a test is declared: docs/developers/testing.md.
 #
-# Every test runs in the release build.  IN names the other steps of launch/test in which its result can
-# differ: double, sanitize, tsan, nompi, mpich.  Its ctest labels are these steps and the folders of tests/
-# that its files are in, and the target tests_LABEL builds what the tests of a label need; needs_NAME
-# does so for one test.
+# The ctest labels of a test are the folders of tests/ that its files are in, its steps, TIER-STEP for each
+# step, tier-TIER and uses-REQUIREMENT.  The target tests_LABEL builds what the tests of a folder or step
+# need; needs_NAME does so for one test.
 
 set(tests_dir ${PROJECT_SOURCE_DIR}/tests)
+execute_process(COMMAND ${CMAKE_CURRENT_LIST_DIR}/../../launch/setup --requirements
+  OUTPUT_VARIABLE requirements COMMAND_ERROR_IS_FATAL ANY)
+string(REGEX MATCHALL "[^\n]+" requirements "${requirements}")
 
 # tally_folders(out FILE...): the folders of tests/ that hold these files; fixtures do not count.
 function(tally_folders out)
@@ -22,26 +24,81 @@ function(tally_folders out)
   set(${out} ${folders} PARENT_SCOPE)
 endfunction()
 
-# tally_check(NAME COMMAND words... [NEEDS targets...] [IN steps...] [FOLDER folder] [SLOTS n]
-#             [SECONDS s] [ENVIRONMENT NAME=VALUE...] [PROPERTIES of ctest...])
+# tally_step_labels(out TIER STEP...): the labels of a test's repetitions in other builds.
+function(tally_step_labels out tier)
+  set(labels)
+  foreach(step ${ARGN})
+    if(step MATCHES "^(sanitize|tsan)$" AND NOT tier STREQUAL all)
+      list(APPEND labels ${step} ci-${step})
+    elseif(step MATCHES "^(sanitize|tsan|double|nompi|mpich)(:all)?$")
+      list(APPEND labels ${CMAKE_MATCH_1} all-${CMAKE_MATCH_1})
+    else()
+      message(FATAL_ERROR "IN ${step}: there is no such step")
+    endif()
+  endforeach()
+  set(${out} ${labels} PARENT_SCOPE)
+endfunction()
+
+# tally_check_tier(NAME TIER REQUIREMENT...)
+function(tally_check_tier name tier)
+  if(NOT tier MATCHES "^(quick|ci|all)$")
+    message(FATAL_ERROR "test ${name} is in no tier: give it TIER quick, ci or all")
+  elseif(tier STREQUAL quick AND ARGN)
+    message(FATAL_ERROR "test ${name} uses ${ARGN}, so it cannot be in the tier quick")
+  endif()
+  foreach(requirement ${ARGN})
+    if(NOT requirement IN_LIST requirements)
+      message(FATAL_ERROR "test ${name} uses ${requirement}, which launch/setup does not know")
+    endif()
+  endforeach()
+endfunction()
+
+# No tier would select a test that add_test alone declares.
+function(tally_check_declared directory)
+  get_directory_property(tests DIRECTORY ${directory} TESTS)
+  foreach(name ${tests})
+    if(NOT TARGET needs_${name})
+      message(FATAL_ERROR "test ${name} is in no tier: declare it with tally_check")
+    endif()
+  endforeach()
+  get_directory_property(children DIRECTORY ${directory} SUBDIRECTORIES)
+  foreach(child ${children})
+    tally_check_declared(${child})
+  endforeach()
+endfunction()
+cmake_language(DEFER DIRECTORY ${CMAKE_SOURCE_DIR} CALL tally_check_declared ${CMAKE_SOURCE_DIR})
+
+# tally_check(NAME TIER quick|ci|all COMMAND words... [USES requirements...] [NEEDS targets...] [IN steps...]
+#             [STEP step] [FOLDER folder] [ALONE] [SLOTS n] [SECONDS s] [ENVIRONMENT NAME=VALUE...]
+#             [PROPERTIES of ctest...])
 #
+# TIER: the first tier that runs it.  USES: what launch/setup must install for it; nothing in the tier quick.
+# IN: the steps besides release in which its result can differ.  sanitize and tsan begin with the tier ci,
+# unless written as sanitize:all; double, nompi and mpich are in the tier all.  STEP: its only step.
+# ALONE: it depends on a timeout, so no other test runs beside it.
 # SLOTS: ctest has two for each core, since most tests of processes mainly wait; the default is one.
 # SECONDS: about how long a long test takes, so that it starts early.  Exit code 77 means skipped;
 # a line of output that starts with "SKIPPED: " gives the reason, or names a part that was left out.
 function(tally_check name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "FOLDER;SLOTS;SECONDS"
-    "COMMAND;NEEDS;IN;ENVIRONMENT;PROPERTIES")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "ALONE" "TIER;STEP;FOLDER;SLOTS;SECONDS"
+    "COMMAND;USES;NEEDS;IN;ENVIRONMENT;PROPERTIES")
+  tally_check_tier(${name} "${arg_TIER}" ${arg_USES})
   tally_folders(folders ${arg_COMMAND})
   if(NOT folders AND arg_NEEDS) # not a script, but a program of tests
     list(GET arg_NEEDS 0 program)
     get_target_property(sources ${program} SOURCES)
     tally_folders(folders ${sources})
   endif()
-  set(labels ${arg_FOLDER} ${folders} ${arg_IN})
-  list(REMOVE_DUPLICATES labels)
-  if(NOT labels MATCHES "^(style|fuzz)$") # steps of their own
-    list(APPEND labels release)
+  if(arg_STEP)
+    set(labels ${arg_STEP} ${arg_TIER}-${arg_STEP})
+  else()
+    tally_step_labels(labels ${arg_TIER} ${arg_IN})
+    list(APPEND labels release ${arg_TIER}-release ${arg_FOLDER} ${folders})
+    if(torch IN_LIST arg_USES)
+      list(APPEND labels latest all-latest)
+    endif()
   endif()
+  list(REMOVE_DUPLICATES labels)
   list(TRANSFORM labels PREPEND tests_ OUTPUT_VARIABLE targets)
   foreach(target ${targets} needs_${name})
     if(NOT TARGET ${target})
@@ -58,13 +115,22 @@ function(tally_check name)
       set(program $<TARGET_FILE:${program}>)
     endif()
     list(PREPEND arg_COMMAND ${tests_dir}/support/check-leaks ${program})
-    # This also fails the tests whose output decides instead of their exit code.
-    list(APPEND arg_PROPERTIES FAIL_REGULAR_EXPRESSION "LeakSanitizer: detected memory leaks")
   endif()
 
+  # A test gets only the references that it declares, whatever is installed.
+  list(JOIN arg_USES "," declared)
+  set(environment OPENBLAS_NUM_THREADS=1 TALLY_TEST_QUICK_PYTHON=1 TALLY_TEST_USES=${declared})
+  if(NOT arg_USES)
+    list(APPEND environment PYTHONPATH=${tests_dir}/support/no-references HF_HOME=${PROJECT_BINARY_DIR}/no-models)
+  endif()
+  list(TRANSFORM arg_USES PREPEND uses-)
+  list(APPEND labels tier-${arg_TIER} ${arg_USES})
+
+  # The patterns also fail a test whose output decides, or which ignores the exit code of a part.
   add_test(NAME ${name} COMMAND ${arg_COMMAND})
-  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 600 SKIP_RETURN_CODE 77
-    ENVIRONMENT "OPENBLAS_NUM_THREADS=1;TALLY_TEST_QUICK_PYTHON=1;${arg_ENVIRONMENT}" ${arg_PROPERTIES})
+  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 600 SKIP_RETURN_CODE 77 RUN_SERIAL ${arg_ALONE}
+    FAIL_REGULAR_EXPRESSION "LeakSanitizer: detected memory leaks;the test does not declare USES"
+    ENVIRONMENT "${environment};${arg_ENVIRONMENT}" ${arg_PROPERTIES})
   if(arg_SLOTS)
     set_tests_properties(${name} PROPERTIES PROCESSORS ${arg_SLOTS})
   endif()
@@ -112,7 +178,7 @@ function(tally_unit_run name target)
 endfunction()
 
 # tally_test(rule optim/optimizer/sgd.c ... [IN steps...] [SECONDS s]): the Criterion program test_rule, run by
-# ctest as `rule`, also under the sanitizers.
+# ctest as `rule` in the tier quick, and under the sanitizers.
 function(tally_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "SECONDS" "IN")
   add_executable(test_${name} ${arg_UNPARSED_ARGUMENTS} $<TARGET_OBJECTS:test_hooks>)
@@ -120,7 +186,7 @@ function(tally_test name)
   target_link_libraries(test_${name} PRIVATE test_support)
   target_precompile_headers(test_${name} REUSE_FROM test_hooks)
   target_link_options(test_${name} PRIVATE LINKER:--export-dynamic-symbol=mbedtls_x509_crt_parse_file) # hooks.c
-  tally_unit_run(${name} test_${name} IN sanitize ${arg_IN} SECONDS ${arg_SECONDS})
+  tally_unit_run(${name} test_${name} TIER quick IN sanitize ${arg_IN} SECONDS ${arg_SECONDS})
 endfunction()
 
 # ---- programs under mpirun ----
@@ -142,7 +208,7 @@ endfunction()
 # tally_mpi_test(name RANKS 1 2 4 COMMAND target arguments... [IN steps...] [SAYS pattern] [FAILS]):
 # the program under mpirun, run by ctest as name_1, name_2, ...; nothing without MPI.  MPICH runs
 # every number of ranks that it can, the steps of IN only the largest up to 4.  With SAYS, the output
-# decides instead of the exit code.
+# decides instead of the exit code.  Its tier is quick.
 function(tally_mpi_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "FAILS" "SAYS" "RANKS;COMMAND;IN")
   if(NOT MPI_C_FOUND)
@@ -161,7 +227,7 @@ function(tally_mpi_test name)
     if(ranks EQUAL chosen)
       list(APPEND steps ${arg_IN})
     endif()
-    tally_check(${name}_${ranks} NEEDS ${target} IN ${steps} ENVIRONMENT ${mpi_environment}
+    tally_check(${name}_${ranks} TIER quick NEEDS ${target} IN ${steps} ENVIRONMENT ${mpi_environment}
       COMMAND ${MPIEXEC_EXECUTABLE} ${TALLY_MPIEXEC_FLAGS} ${MPIEXEC_NUMPROC_FLAG} ${ranks}
         $<TARGET_FILE:${target}> ${arg_COMMAND}
       PROPERTIES WILL_FAIL ${arg_FAILS})
