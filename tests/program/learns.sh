@@ -8,11 +8,9 @@ learns() {
     local accuracy
     accuracy=$("$TALLY" train --data digits --epochs 10 --threads 1 --quiet --json "$@" \
         2>"$work/err" | field test_accuracy)
-    awk -v is="$accuracy" -v least="${least:-0.85}" 'BEGIN { exit !(is >= least) }' ||
+    awk -v is="$accuracy" -v least="${least:-0.85}" 'BEGIN { exit !(is + 0 >= least) }' ||
         fail "$*: accuracy \"$accuracy\" $(cat "$work/err")"
 }
-
-members() { "$TALLY" info "$1" | sed -n 's/^  \([a-z0-9_]*\) .*/\1/p'; }
 
 narrow=mlp:hidden=128x128
 for codec in $(members codec); do learns --comm self --exchange gather --codec "$codec" --model $narrow; done

@@ -27,9 +27,18 @@ finish() {
     [ "$failures" -eq 0 ] || exit 1
 }
 
-# The value of a key of the last line of JSON on standard input.
+# The value of a key of the last line of JSON on standard input.  null gives nothing: awk would read it as a
+# text above all numbers, or as a variable that is 0.
 field() {
-    tail -n 1 | sed -n "s/.*\"$1\": *\"\{0,1\}\([^,\"}]*\).*/\1/p"
+    tail -n 1 | sed -n "s/.*\"$1\": *\"\{0,1\}\([^,\"}]*\).*/\1/p" | sed '/^null$/d'
+}
+
+# members FAMILY: their names.  If the two lists of tally info are empty or differ, a name that fails the caller's loop.
+members() {
+    local names
+    names=$("$TALLY" info "$1" | sed -n 's/^  \([a-z0-9_]\+\) .*/\1/p')
+    [[ -n $names && $names == "$("$TALLY" info --markdown "$1" | sed -n 's/^## //p')" ]] || names=unreadable_list
+    echo "$names"
 }
 
 # ranks N ARGUMENTS: tally under mpirun, or on simulated ranks without MPI.

@@ -4,8 +4,6 @@
 . "$(dirname "$0")/lib.sh"
 cd "$work" || exit 1
 
-members() { "$TALLY" info --markdown "$1" | sed -n 's/^## //p'; }
-
 # works ARGUMENTS: tally exits with 0; what it printed is in the file out.
 works() {
     "$TALLY" "$@" >out 2>err || fail "$kind: tally $*: $(head -c 300 err)"

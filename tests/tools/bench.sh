@@ -49,13 +49,13 @@ awk -F, '$3 == "ordered" && $9 > 4096 * 4 / 3 + 8 || $3 ~ /sign/ && $9 > 2 * 409
     fail "bytes of --ranks 2,3: $(cat "$work/out")"
 "$TALLY" bench exchange --comm sim:ranks=2 --exchange gather --codec all --sizes 1KiB --csv >"$work/out" 2>"$work/err" ||
     fail "--codec all: $(cat "$work/err")"
-for codec in $("$TALLY" info codec | sed -n 's/^  \([a-z0-9_]*\) .*/\1/p'); do
+for codec in $(members codec); do
     grep -q "^2,1024,gather codec=$codec," "$work/out" || fail "no row for codec $codec"
 done
 
 # ---- kernel ----
 "$TALLY" bench kernel --seconds 0.001 >"$work/out" 2>"$work/err" || fail "bench kernel: $(cat "$work/err")"
-for rule in $("$TALLY" info rule | sed -n 's/^  \([a-z0-9_]*\) .*/\1/p'); do
+for rule in $(members rule); do
     case $rule in bfgs | lbfgs | sr1 | third_order) continue ;; esac # a pass is their least part
     grep -q "^optimizers *$rule apply" "$work/out" || fail "no row for rule $rule"
 done
