@@ -10,6 +10,11 @@ use_package
 
 program 2 wrappers || fail "wrappers: $(tail -n 20 "$work/out")"
 program 2 arrays mpi4py || fail "arrays with mpi4py: $(tail -n 20 "$work/out")"
+if is_full; then
+    program 2 arrays || fail "arrays: $(tail -n 20 "$work/out")"
+    program 2 models || fail "models: $(tail -n 20 "$work/out")"
+    program 3 arrays mpi4py || fail "arrays with mpi4py on 3 ranks: $(tail -n 20 "$work/out")"
+fi
 
 # The package installs from a source archive, from the wheel built of that, and from a git URL.  The checkout
 # need not be a repository, so the URL is that of a copy.

@@ -24,5 +24,9 @@ grows 1
 for options in "--exchange allreduce" "--exchange vote --rule signum"; do
     grows 2 $options
 done
+if is_full; then
+    grows 2 --exchange allreduce:algorithm=ring
+    grows 2 --exchange ordered
+fi
 [ -z "$MPIEXEC" ] || grows 2 --exchange allreduce:algorithm=ring --comm mpi:progress=thread
 finish

@@ -3,7 +3,9 @@
 # after each, the run goes on from a checkpoint, and ends with the weights of the
 # undisturbed run.  A kill counts when it hit a rank of a run that was not over.
 . "$(dirname "$0")/lib.sh"
-times=${1:-10}
+times=10
+! is_full || times=20
+times=${1:-$times}
 RANDOM=${2:-7}
 
 steps=$((1000 * times)) # far more than go by between two kills

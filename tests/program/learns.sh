@@ -13,6 +13,7 @@ learns() {
 }
 
 narrow=mlp:hidden=128x128
+! is_full || narrow=mlp
 for codec in $(members codec); do learns --comm self --exchange gather --codec "$codec" --model $narrow; done
 for exchange in $(members exchange); do learns --comm self --exchange "$exchange" --model $narrow; done
 for rule in $(members rule); do

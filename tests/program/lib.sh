@@ -23,6 +23,9 @@ skip_part() {
     echo "SKIPPED: $*"
 }
 
+# is_full: launch/test --all asks for the long form of each check.
+is_full() { [ -n "${TALLY_TEST_FULL:-}" ]; }
+
 finish() {
     [ "$failures" -eq 0 ] || exit 1
 }

@@ -3,7 +3,7 @@
 . "$(dirname "$0")/lib.sh"
 
 counts="1 2 3 4"
-[[ $MPIEXEC != *mpich* ]] || counts="2 3" # its ranks spin while they wait
+[[ $MPIEXEC != *mpich* ]] || is_full || counts="2 3" # its ranks spin while they wait
 
 for options in "--exchange ordered" "--exchange vote --rule signum --rate 0.003" \
     "--exchange vote:zero=skip,tie=zero --rule signum --rate 0.003" \

@@ -22,6 +22,15 @@ for roles in 1:3 2:4 all:2; do
         fail "bytes with servers=$servers: $shared and $messages"
 done
 
+if is_full; then
+    for roles in 1:4 2:5 all:3; do
+        for consistency in async ssp:bound=1 backup; do
+            ranks "${roles#*:}" train $small --epochs 3 --trainer "server:servers=${roles%:*}" --consistency "$consistency" \
+                >"$work/out" && [ "$(field lost_workers <"$work/out")" = 0 ] || fail "$consistency, $roles: $(cat "$work/out")"
+        done
+    done
+fi
+
 # The other consistency models on several servers; on one they are replayed below.
 for how in "4 2,in_flight=2 ssp --comm mpi:progress=thread" "4 2 backup" "2 all async"; do
     read -r n servers consistency more <<<"$how"

@@ -6,4 +6,4 @@ endforeach()
 
 # Looks at what is new with other programs' eyes; at first that takes a second a file.
 tally_check(style_lint STEP style TIER ci USES lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-lint ${PROJECT_BINARY_DIR}
-  SECONDS 200 PROPERTIES TIMEOUT 1200)
+  SECONDS 200 PROPERTIES TIMEOUT 3600)

@@ -3,6 +3,7 @@
 #include "parallel/exchange/cases.h"
 #include "parallel/exchange/exchange.h"
 #include "support/expect.h"
+#include "support/full.h"
 
 #include <criterion/parameterized.h>
 
@@ -57,7 +58,8 @@ static void run_all(const char *spec)
 
     /* The reference costs ranks^2 x length, so many ranks do without the longest. */
     run_each(&(shapes){spec, at, count}, few, sizeof few / sizeof *few, "false");
-    run_each(&(shapes){spec, at, count - 1}, many, sizeof many / sizeof *many, "false");
+    run_each(&(shapes){spec, at, count - !is_full_test()}, many,
+             sizeof many / sizeof *many, "false");
 }
 
 /* Who waits for whom depends on ranks and spans, not on lengths. */

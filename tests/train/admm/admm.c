@@ -6,6 +6,7 @@
 #include "run/accounting.h"
 #include "run/example.h"
 #include "support/expect.h"
+#include "support/full.h"
 #include "train/pace.h"
 
 #include <criterion/parameterized.h>
@@ -180,6 +181,14 @@ Test(admm, a_resumed_run_ends_with_the_same_bits)
     expect_resumed("sim:ranks=3", "admm:iterations=8x8x12,quantize=p", "5");
     expect_resumed("sim:ranks=2", "admm:iterations=8x8x12,quantize=pq", "16");
     expect_resumed("sim:ranks=2", "admm:iterations=8x8x12,variant=released", "13");
+    if (is_full_test()) {
+        expect_resumed("self", "admm:iterations=20x20x30", "33");
+        expect_resumed("self", "admm:iterations=20x20x30", "20");
+        expect_resumed("sim:ranks=3", "admm:iterations=20x20x30,quantize=p", "11");
+        expect_resumed("sim:ranks=2", "admm:iterations=20x20x30,quantize=pq", "40");
+        expect_resumed("sim:ranks=2", "admm:iterations=20x20x30,variant=released",
+                       "33");
+    }
     expect_resumed("self", "admm:method=dladmm,iterations=21", "9");
     expect_resumed("self", "admm:method=mdlam,iterations=21", "9");
     expect_resumed("sim:ranks=3", "admm:method=altmin,iterations=21,mu=0.1,check=true",
