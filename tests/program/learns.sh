@@ -18,8 +18,7 @@ for codec in $(members codec); do learns --comm self --exchange gather --codec "
 for exchange in $(members exchange); do learns --comm self --exchange "$exchange" --model $narrow; done
 for rule in $(members rule); do
     case $rule in
-    bfgs) learns --comm self --rule "$rule" --model softmax ;; # for few weights
-    sr1) learns --comm self --rule "$rule" --model softmax --accumulate 0 --steps 40 ;; # and full batches
+    bfgs | sr1) learns --comm self --rule "$rule" --model softmax ;; # for few weights
     muon) learns --comm self --rule "$rule" --model mlp:hidden=64 ;; # its products take long
     *) learns --comm self --rule "$rule" ;;
     esac
