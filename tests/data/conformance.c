@@ -5,6 +5,7 @@
 #include "data/scratch.h"
 #include "data/source.h"
 #include "support/expect.h"
+#include "support/golden.h"
 
 #include <float.h>
 #include <math.h>
@@ -57,6 +58,14 @@ static const char *spec_of(const char *name)
         scratch_write("rhyme", rhyme, sizeof rhyme - 1);
         snprintf(spec, sizeof spec, "text:file=%s,length=5", scratch_path("rhyme"));
     }
+    if (strcmp(name, "labeled_text") == 0) {
+        static const char reviews[] =
+            "text,label\na good film,1\nbad,0\na bad book,0\n";
+
+        scratch_write("reviews.csv", reviews, sizeof reviews - 1);
+        snprintf(spec, sizeof spec, "labeled_text:train=%s,tokenizer=%s",
+                 scratch_path("reviews.csv"), golden_path("classifiers/bert"));
+    }
     return spec;
 }
 
@@ -72,8 +81,6 @@ static void for_each(void (*check)(const tally_source *s))
 
         if (tally_provides(about, NULL, "sequences"))
             continue; /* only a loader reads it */
-        if (strcmp(about->name, "labeled_text") == 0)
-            continue; /* needs a model's tokenizer: tests/python/classifiers.py */
         expect_ok(tally_source_open(&s, spec_of(about->name)));
         check(&s);
         tally_source_close(&s);

@@ -31,9 +31,9 @@ static void run(const trial *t, tally_graph *g, tally_real *to)
 {
     tally_graph_plan *plan;
     tally_graph_pass pass = {
-        .count = {TRIAL_ROWS},
-        .input = {t->w,       t->dy, t->v},
-        .output = {to     },
+        .count = {TRIAL_ROWS, TRIAL_ROWS},
+        .input = {t->w,          t->dy, t->v},
+        .output = {to},
         .classes = classes,
         .weight = 0.25
     };

@@ -25,16 +25,25 @@ static void write_texts(network *n, size_t count)
 void network_open(network *n, const char *model, const char *loss, size_t count,
                   size_t batch)
 {
-    *n = (network){.x = random_reals(9, count * FEATURES)};
+    const bool square = strncmp(model, "image_classifier", 16) == 0;
+    const size_t features = square ? 4 * 4 : FEATURES;
+
+    *n = (network){.x = random_reals(9, count * features)};
     cr_assert(count <= sizeof n->rows / sizeof *n->rows);
     for (size_t i = 0; i < count; i++) {
         n->label[i] = (int32_t)(i % CLASSES);
         n->rows[i] = i;
     }
-    n->samples = (memory_samples){count, FEATURES, CLASSES, n->x, n->label};
+    n->samples = (memory_samples){count, features, CLASSES, n->x, n->label};
     n->source = memory_source(&n->samples);
-    memcpy(n->source.shape, (size_t[]){1, 2, 3}, sizeof n->source.shape);
+    memcpy(n->source.shape, (size_t[]){1, square ? 4 : 2, square ? 4 : 3},
+           sizeof n->source.shape);
     if (strncmp(model, "transformer", 11) == 0) write_texts(n, count);
+    if (strncmp(model, "text_classifier", 15) == 0) {
+        write_texts(n, count);
+        n->samples.labels = n->source.labels = 0; /* one for each text */
+        n->source.shape[2] = FEATURES;
+    }
     expect_ok(tally_net_open(&n->f, model, loss, &n->source, batch));
     size_t length = n->f.layout.length;
 

@@ -23,8 +23,8 @@ typedef struct network {
     size_t heard_count;
 } network;
 
-/* `count` samples of 6 features in 4 classes, or for a transformer texts of 6 tokens; w
- * from init with seed 1; g full of NAN. */
+/* `count` samples of 6 features in 4 classes, or for a transformer texts of 6 tokens, or
+ * for image_classifier 4 x 4 pixels; w from init with seed 1; g full of NAN. */
 void network_open(network *n, const char *model, const char *loss, size_t count,
                   size_t batch);
 void network_close(network *n);

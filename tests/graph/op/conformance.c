@@ -175,6 +175,16 @@ static tally_node *positions(tally_graph *g, tally_node *x)
     return tally_positive(g, x);
 }
 
+/* Only some rows of set 2 are written, so the transpose maps them back. */
+static tally_node *first_rows(tally_graph *g, tally_node *const *x)
+{
+    tally_node *operands[] = {x[0], positions(g, x[1])};
+
+    operands[0] = tally_apply(g, &tally_op_first_rows, &(size_t){0}, 2, operands);
+    return tally_mul(g, x[0],
+                     tally_apply(g, &tally_op_first_rows, &(size_t){1}, 2, operands));
+}
+
 TRIAL(rotate, tally_apply(g, &tally_op_rotate, &(tally_rotate_options){8, 4}, 2,
                           (tally_node *[]){x[0], angles(g)}))
 TRIAL(rotate_part, tally_apply(g, &tally_op_rotate, &(tally_rotate_options){10, 5}, 2,
@@ -332,6 +342,7 @@ static const trial trials[] = {
     {"frozen_matmul", frozen_matmul, {ROWS(1, 4, 3)}},
     {"frozen_gather", frozen_gather, {ROWS(1, 4, 3), ROWS(1, 4)}},
     {"low_rank", low_rank, {FIXED(2, 3), ROWS(1, 9, 3)}},
+    {"first_rows", first_rows, {ROWS(1, 4), ROWS(1, 1)}},
     {"lora", lora, {FIXED(2, 3), FIXED(2, 2), ROWS(1, 9, 3)}},
     {"lora_back", lora_back, {ROWS(1, 9, 3), ROWS(1, 9, 2)}},
     {"adapted", adapted, {FIXED(1, 3), FIXED(2, 1)}},
@@ -348,13 +359,11 @@ static const trial trials[] = {
 
 enum { TRIALS = sizeof trials / sizeof *trials };
 
-/* But half, whose values products alone can read: see model/precision/conformance.c.
- * first_rows needs packed sequences: tests/python/classifiers.py has its gradient. */
+/* But half, whose values products alone can read: see model/precision/conformance.c. */
 Test(op, each_has_a_trial)
 {
     for (size_t i = 0; tally_op_members[i]; i++) {
-        bool found = strcmp(tally_op_members[i]->name, "half") == 0 ||
-                     strcmp(tally_op_members[i]->name, "first_rows") == 0;
+        bool found = strcmp(tally_op_members[i]->name, "half") == 0;
 
         for (size_t k = 0; k < TRIALS; k++)
             found = found || strcmp(trials[k].name, tally_op_members[i]->name) == 0;

@@ -3,6 +3,7 @@
 #include "kernels/random/random.h"
 #include "support/arrays.h"
 #include "support/expect.h"
+#include "support/golden.h"
 #include "support/network.h"
 #include "support/slope.h"
 
@@ -80,6 +81,7 @@ static bool needs_options(const char *model)
 static void each_model(void (*check)(const char *spec))
 {
     const tally_about *about;
+    char spec[4200];
 
     expect_ok(tally_register_model(&sandwich));
     expect_ok(tally_register_model(&smooth_mixer));
@@ -87,6 +89,12 @@ static void each_model(void (*check)(const char *spec))
         if (!needs_options(about->name)) check(about->name);
     for (size_t i = 0; i < sizeof more_models / sizeof *more_models; i++)
         check(more_models[i]);
+    snprintf(spec, sizeof spec, "image_classifier:dir=%s",
+             golden_path("classifiers/vit"));
+    check(spec);
+    snprintf(spec, sizeof spec, "text_classifier:dir=%s",
+             golden_path("classifiers/bert"));
+    check(spec);
 }
 
 enum { SAMPLES = 11 };

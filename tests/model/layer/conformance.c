@@ -11,13 +11,11 @@
 #include <stdlib.h>
 
 /* A window that fits into 2 × 3, the name of an earlier layer, heads that share 3 values;
- * and embedding reads tokens: golden.c has it.  tests/python/classifiers.py has the layers
- * of published classifiers. */
+ * and embedding reads tokens: golden.c has it. */
 static bool needs_options(const char *layer)
 {
-    static const char *const names[] = {"conv",        "branch",    "residual",
-                                        "attention",   "embedding", "class_token",
-                                        "first_token", "normalize"};
+    static const char *const names[] = {"conv", "branch", "residual", "attention",
+                                        "embedding"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(names[i], layer) == 0) return true;
@@ -37,6 +35,7 @@ static void each_layer(void (*check)(const char *spec))
     check("gelu:form=tanh");
     check("linear:out=4");
     check("attention:heads=1");
+    check("normalize:mean=0.5+0.25+0,deviation=1+2+4");
 }
 
 enum { BATCH = 3, IN = 6 };

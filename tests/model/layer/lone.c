@@ -20,7 +20,8 @@ static tally_shape shape_for(const char *spec, size_t in)
     expect_ok(tally_family_find(&tally_layer_family, kind, &about));
     if (((const tally_layer_ops *)about)->takes_pictures)
         return tally_rows_of(3, (size_t[]){2, in / 2, 1});
-    if (strcmp(kind, "attention") == 0) return tally_rows_of(2, (size_t[]){2, in / 2});
+    if (strcmp(kind, "attention") == 0 || strstr(kind, "_token"))
+        return tally_rows_of(2, (size_t[]){2, in / 2});
     return tally_rows_of(1, &in);
 }
 
