@@ -18,6 +18,7 @@ int main(int argc, char **argv)
     MPI_Init(&argc, &argv);
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
     for (int i = 0; i < 3 && rank == 1 && argc > 1; i++) block = malloc(123);
+    if (argc > 2) ((volatile char *)(block = malloc(1)))[1] = 0;
     fputs("done\n", stderr);
     return MPI_Finalize();
 }
@@ -41,6 +42,8 @@ tally_unit_run(unit_leaks planted TIER quick)
 tally_mpi_test(rank_clean RANKS 2 COMMAND tally_cli)
 tally_mpi_test(rank_leaks RANKS 2 COMMAND tally_cli leak SAYS done)
 tally_check(script_leaks TIER quick COMMAND sh -c "\$<TARGET_FILE:planted> 2>/dev/null || true" ENVIRONMENT \${unit_environment})
+tally_check(script_overflows TIER quick COMMAND sh -c "\$<TARGET_FILE:tally_cli> write beyond 2>/dev/null || true"
+  ENVIRONMENT \${mpi_environment})
 END
 { cmake -G Ninja -B build -DCMAKE_C_COMPILER=clang && cmake --build build; } >out 2>&1 || fail "$(cat out)"
 ctest --test-dir build --verbose >out 2>&1
@@ -51,5 +54,6 @@ done
 for test in unit_leaks rank_leaks_2 script_leaks; do
     grep -q "#[0-9]*: $test .*Failed.*LeakSanitizer" out || fail "$test does not fail for its leak: $(cat out)"
 done
+grep -q "#[0-9]*: script_overflows .*Failed" out || fail "an overflow with an ignored exit code passes: $(cat out)"
 grep -q ": SKIPPED: planted/skips: on purpose$" out || fail "the skip is not reported: $(cat out)"
 finish
