@@ -3,7 +3,7 @@
 . "$(dirname "$0")/lib.sh"
 
 [ -n "$MPIEXEC" ] || skip "there is no mpirun"
-unset MPIEXEC
+unset MPIEXEC OPENBLAS_NUM_THREADS
 cd "$work" || exit 1
 elastic=(timeout -k 5 200 "$TALLY" launch --elastic --host-timeout 20)
 tiny=(--data digits --model mlp:hidden=8 --batch-size 8 --schedule constant --quiet --json)
