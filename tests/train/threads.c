@@ -184,7 +184,7 @@ int main(void)
             0, 1);
     compare("self", MLP "rule=lbfgs", 0, 1);
     compare("self", DENSE_HESSIAN "rule=bfgs", 0, 1);
-    compare("self", DENSE_HESSIAN "rule=sr1", 0, 1);
+    compare("self", DENSE_HESSIAN "rule=sr1 accumulate=1", 0, 1);
     compare_precisions();
     for (size_t i = 0; (member = tally_family_at(&tally_rule_family, i)); i++)
         if (!((const tally_rule_ops *)(const void *)member)->asks)

@@ -75,7 +75,7 @@ const tally_rule_ops tally_rule_sr1 = {
               .options_size = sizeof(tally_quasi_newton),
               .slots = tally_dense_slots,
               .brings = "rate=1\n"
-                        "if !given:batch implies accumulate=0"},
+                        "if !given:batch !given:warmup implies accumulate=0"},
     .whole = true,
     .asks = true,
     .open = tally_dense_open,
