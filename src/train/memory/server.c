@@ -111,7 +111,7 @@ static tally_status plan(const trainer_memory_job *job, const tally_server *o,
 {
     const tally_config *config = job->options;
     roles r = {.options = o,
-               .overlap = strcmp(o->servers, "all") == 0,
+               .overlap = strcmp(o->servers, "all") == 0 || job->ranks == 1,
                .saves = config->out != NULL};
     char near[TALLY_OPTION_TEXT_MOST];
 

@@ -97,6 +97,7 @@ static tally_status count_servers(tally_run *run)
                           "trainer server: servers=%s is neither a number of ranks nor "
                           "all",
                           o->servers);
+    if (servers == 1 && size == 1) return TALLY_OK; /* it serves and works */
     if (servers >= size)
         return TALLY_FAIL(
             OPTION,
