@@ -5,6 +5,7 @@
  * Loshchilov and Hutter, Decoupled Weight Decay Regularization, 2019, arXiv:1711.05101,
  * Algorithm 2, with the schedule inside rate.  State: 2 vectors.  Elementwise. */
 
+#include "optim/optimizer/output_rate.h"
 #include "optim/optimizer/rule.h"
 #include "optim/optimizer/two_moments.h"
 
@@ -19,7 +20,17 @@ static const tally_option options[] = {
                  "added to the denominator for numerical stability"),
     TALLY_OPTION(REAL, tally_two_moments, decay, "0.01", "[0, inf)",
                  "decoupled weight decay"),
+    TALLY_OUTPUT_RATE_OPTIONS(tally_two_moments),
     TALLY_END};
+
+static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
+                          tally_real *w, tally_view agreed)
+{
+    const tally_two_moments *o = r->options;
+
+    return tally_output_rate_apply(o->output_ratio, o->output, tally_two_moments_apply,
+                                   r, t, s, w, agreed);
+}
 
 const tally_rule_ops tally_rule_adamw = {
     .about = {.name = "adamw",
@@ -28,6 +39,8 @@ const tally_rule_ops tally_rule_adamw = {
               .options = options,
               .options_size = sizeof(tally_two_moments),
               .slots = tally_two_moments_slots,
-              .brings = "rate=0.001"},
-    .apply = tally_two_moments_apply,
+              .brings = "rate=0.001\n"
+                        "provides derived_rate output_layer_option\n"
+                        "if !.output_ratio ignores rule.output: without output_ratio"},
+    .apply = apply,
 };

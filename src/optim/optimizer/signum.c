@@ -20,6 +20,7 @@
  * over g and m. */
 
 #include "kernels/vector/lanes.h"
+#include "optim/optimizer/output_rate.h"
 #include "optim/optimizer/rule.h"
 #include "optim/optimizer/signs.h"
 
@@ -27,7 +28,8 @@
 #include <stddef.h>
 
 typedef struct signum {
-    double beta, beta2, decay;
+    double beta, beta2, decay, output_ratio;
+    char *output;
 } signum;
 
 static const tally_option options[] = {
@@ -37,7 +39,7 @@ static const tally_option options[] = {
                  "default: beta"),
     TALLY_OPTION(REAL, signum, decay, "0", "[0, inf)",
                  "decoupled weight decay, after the vote"),
-    TALLY_END};
+    TALLY_OUTPUT_RATE_OPTIONS(signum), TALLY_END};
 
 static void remember(tally_span s, double beta, const tally_real *restrict g,
                      tally_real *restrict m)
@@ -119,14 +121,23 @@ static tally_status propose(tally_rule *r, const tally_step *t, tally_span s,
     return TALLY_OK;
 }
 
-static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
-                          tally_real *w, tally_view agreed)
+static tally_status move(tally_rule *r, const tally_step *t, tally_span s,
+                         tally_real *w, tally_view agreed)
 {
     const signum *o = r->options;
 
     tally_signs_apply(tally_stretches_of(r->layout, s, 0, t->rate * o->decay), t->rate,
                       &agreed, w);
     return TALLY_OK;
+}
+
+static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
+                          tally_real *w, tally_view agreed)
+{
+    const signum *o = r->options;
+
+    return tally_output_rate_apply(o->output_ratio, o->output, move, r, t, s, w,
+                                   agreed);
 }
 
 static const tally_slot slots[] = {
@@ -141,7 +152,9 @@ const tally_rule_ops tally_rule_signum = {
               .options = options,
               .options_size = sizeof(signum),
               .slots = slots,
-              .brings = "rate=0.001"},
+              .brings = "rate=0.001\n"
+                        "provides derived_rate sign_updates output_layer_option\n"
+                        "if !.output_ratio ignores rule.output: without output_ratio"},
     .takes_bits = true,
     .propose = propose,
     .apply = apply,

@@ -7,8 +7,10 @@
 
 typedef struct tally_two_moments {
     double beta1, beta2, epsilon;
-    double l2;    /* coupled: added to the gradient */
-    double decay; /* decoupled weight decay */
+    double l2;           /* coupled: added to the gradient */
+    double decay;        /* decoupled weight decay */
+    double output_ratio; /* of adamw: see output_rate.h */
+    char *output;
 } tally_two_moments;
 
 /* Slots "m" and "v", for an optimizer's table. */

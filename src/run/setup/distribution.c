@@ -138,6 +138,14 @@ static tally_status open_exchange(tally_run *run)
     return TALLY_OK;
 }
 
+static tally_status shard_optimizer(tally_run *run)
+{
+    char spec[TALLY_SPEC_MOST];
+
+    TALLY_TRY(run_optimizer_spec(run, spec));
+    return tally_learner_shard(run->learner, &run->exchange, spec);
+}
+
 static tally_status open_holders(tally_run *run)
 {
     tally_comm *c = run->comm;
@@ -160,8 +168,7 @@ tally_status run_open_communication(tally_run *run)
     if (tally_trainer_has(run->trainer, TALLY_LEARNS)) TALLY_TRY(open_shards(run));
     if (!tally_trainer_has(run->trainer, TALLY_LOSES_RANKS))
         status = open_exchange(run);
-    if (!status && run->options->zero)
-        status = tally_learner_shard(run->learner, &run->exchange, run->options->rule);
+    if (!status && run->options->zero) status = shard_optimizer(run);
     if (!status)
         status =
             tally_attack_prepare(&run->attack, &run->f->layout, run->options->seed);

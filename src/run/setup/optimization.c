@@ -77,8 +77,7 @@ static tally_status check_layer_name(const tally_net *net, const char *name)
         (int)length, name, output_layer(net));
 }
 
-/* spec <- the optimizer's, with the output layer if it asks: a layout does not tell. */
-static tally_status name_output_layer(const tally_run *run, char spec[TALLY_SPEC_MOST])
+tally_status run_optimizer_spec(const tally_run *run, char spec[TALLY_SPEC_MOST])
 {
     static const char key[] = ",output=";
     const char *rule = run->options->rule, *named = strstr(rule, key);
@@ -99,7 +98,7 @@ static tally_status open_learner(tally_run *run)
     tally_learner *l = run->learner;
     char rule[TALLY_SPEC_MOST];
 
-    TALLY_TRY(name_output_layer(run, rule));
+    TALLY_TRY(run_optimizer_spec(run, rule));
     TALLY_TRY(tally_prox_open(&run->prox, o->prox));
     *l = (tally_learner){
         .rule = &run->rule, .clip = &run->clip, .prox = &run->prox, .shards = o->zero};

@@ -6,6 +6,7 @@
 #define TALLY_RUN_SETUP_SETUP_H
 
 #include "run/checkpoint/saved_schema.h"
+#include "run/config/config.h"
 
 /* distribution.c: the trainer, the roles of the ranks, and the attack.  Local. */
 tally_status run_open_trainer(tally_run *run);
@@ -33,6 +34,9 @@ tally_status run_open_unfrozen(const tally_run *run, tally_objective *whole);
  * the gradient buckets.  Local. */
 tally_status run_open_optimization(tally_run *run);
 void run_close_optimization(tally_run *run);
+
+/* optimization.c: spec <- the optimizer's, with the output layer if it asks: a layout does not tell. */
+tally_status run_optimizer_spec(const tally_run *run, char spec[TALLY_SPEC_MOST]);
 
 /* distribution.c: the data partition, the mix, the exchange, and the communicator of the
  * ranks that hold weights.  Collective. */
