@@ -23,7 +23,8 @@
  * Liang, Joshi, Overlap Local-SGD, 2020, arXiv:2002.09539.  Continuing from x - d_r
  * instead would undo corrections that local steps have already made, and ranks would
  * oscillate along directions of high curvature.  The last step of a run ends a round
- * without delay, so all ranks end with the same weights.
+ * without delay, so all ranks end with the same weights.  With last=average it takes x <- x - a: no
+ * later round would correct an overshoot of the outer momentum.
  *
  * State: x and that of the outer optimizer; with delay=1 also start, the last pull, and
  * a result that has arrived. */
@@ -39,11 +40,13 @@
 typedef struct outer {
     uint64_t every, start, growth;
     double rate, pull;
-    int state;
+    int state, last;
     uint64_t delay;
 } outer;
 
 enum { KEEP, AVERAGE, RESET };
+
+enum { LAST_OUTER, LAST_AVERAGE };
 
 static const tally_option options[] = {
     TALLY_OPTION(COUNT, outer, every, "8", "[1, 1e9]", "local steps per round"),
@@ -62,6 +65,9 @@ static const tally_option options[] = {
     TALLY_OPTION(REAL, outer, pull, "0.5", "(0, 1)",
                  "with delay: fraction of its distance to the average by which a "
                  "rank moves"),
+    TALLY_OPTION(
+        CHOICE, outer, last, "outer", "outer|average",
+        "the run's last round: a step of the outer optimizer, or the plain average"),
     TALLY_END,
 };
 
@@ -180,7 +186,18 @@ static tally_status end_late(tally_mix *m, tally_real *w)
     return send(m);
 }
 
-static tally_status end_now(tally_mix *m, tally_real *w)
+static tally_status move_to_average(tally_mix *m, const tally_real **x)
+{
+    mix_rounds *r = m->inner;
+
+    TALLY_TRY(mix_rounds_receive(r));
+    for (size_t i = 0; i < m->layout->length; i++)
+        r->common.w[i] = (*x)[i] - r->v[i];
+    *x = r->common.w;
+    return TALLY_OK;
+}
+
+static tally_status end_now(tally_mix *m, bool is_last, tally_real *w)
 {
     mix_rounds *r = m->inner;
     const outer *o = m->options;
@@ -192,8 +209,12 @@ static tally_status end_now(tally_mix *m, tally_real *w)
     for (size_t i = 0; i < m->layout->length; i++)
         r->v[i] = from[i] - w[i];
     TALLY_TRY(send(m));
-    TALLY_TRY(move(m));
-    TALLY_TRY(mix_rounds_place(r, &x));
+    if (is_last && o->last == LAST_AVERAGE) {
+        TALLY_TRY(move_to_average(m, &x));
+    } else {
+        TALLY_TRY(move(m));
+        TALLY_TRY(mix_rounds_place(r, &x));
+    }
     memcpy(w, x, m->layout->length * sizeof *w);
     if (!o->delay) return TALLY_OK;
     memcpy(m->state.at[START], x, m->layout->length * sizeof *w);
@@ -204,11 +225,12 @@ static tally_status end_now(tally_mix *m, tally_real *w)
 static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
 {
     const outer *o = m->options;
+    const bool is_last = step == m->terms.steps;
 
     *number(m, ALL) += m->all;
     *number(m, MINE) += m->mine;
     if (!meets(m, step)) return TALLY_OK;
-    TALLY_TRY(o->delay && step != m->terms.steps ? end_late(m, w) : end_now(m, w));
+    TALLY_TRY(o->delay && !is_last ? end_late(m, w) : end_now(m, is_last, w));
     return settle_state(m);
 }
 
@@ -241,8 +263,10 @@ static tally_status open(tally_mix *m)
     return tally_sum_open(&r->sum, m->comm, TALLY_MIX, 0, TALLY_SUM_AUTO, length);
 }
 
-static const char declaration[] = "reads groups\n"
-                                  "if delay=1 uses pull";
+static const char declaration[] =
+    "reads groups\n"
+    "provides averaged_rounds\n"
+    "if last=average " MIX_NEEDS_PLAIN_MEAN "if delay=1 uses pull";
 
 const tally_mix_ops tally_mix_outer = {
     .about = {.name = "outer",

@@ -84,7 +84,7 @@ tally_status mix_rounds_place(mix_rounds *r, const tally_real **x)
     return tally_learner_place(&r->common, &t, x);
 }
 
-const tally_real *mix_rounds_unsent(const mix_rounds *r)
+tally_real *mix_rounds_unsent(const mix_rounds *r)
 {
     const tally_exchange *x = r->sync.exchange;
     const tally_state *s = &x->state;

@@ -10,6 +10,11 @@
 #include "train/learner/learner.h"
 #include "train/local/state_copy.h"
 
+/* A clause for a mix whose last round bypasses the outer optimizer. */
+#define MIX_NEEDS_PLAIN_MEAN                                                           \
+    "rejects aggregate signs_only false_gradients corrupt_messages outer_proposal: "   \
+    "the last round takes the plain mean of the updates; use --mix.last outer\n"
+
 typedef struct mix_rounds {
     tally_learner common; /* its weights are x; a round is its pseudo-gradient */
     gradient_sync sync;
@@ -37,7 +42,7 @@ tally_status mix_rounds_place(mix_rounds *r, const tally_real **x);
 
 /* What the exchange remembers of this rank's messages and will send later, in weights, times
  * its share; NULL: it remembers nothing. */
-const tally_real *mix_rounds_unsent(const mix_rounds *r);
+tally_real *mix_rounds_unsent(const mix_rounds *r);
 
 /* Sends share times v; the shares of all ranks add up to 1.  v must not change
  * before mix_rounds_receive.  Collective, as are the next two. */

@@ -18,12 +18,16 @@
  * yet.  With P = 1, tau = 0, merge=carry, residual=0 and the compressor chunk_topk this is
  * SparseLoCo: Sarfi et al. 2025, arXiv:2508.15706.
  *
- * The last round of a run sends all fragments at its end, so that all ranks end with x.
+ * The last round of a run sends all fragments at its end, so that all ranks end with x.  With
+ * last=flush it also sends all that error feedback holds, densely, and takes no outer step:
+ *
+ *     x <- x - sum over r of s_r (y_r - w_r + e_r)                 flush.c
  *
  * State: x and that of the outer optimizer; with tau > 0 the results that have arrived, and for
  * merge=carry the weights that were sent. */
 
 #include "base/scalar.h"
+#include "train/local/flush.h"
 #include "train/local/fragments.h"
 #include "train/local/mix.h"
 
@@ -34,10 +38,12 @@
 typedef struct streaming {
     uint64_t every, fragments, overlap;
     double rate, alpha, residual;
-    int merge;
+    int merge, last;
 } streaming;
 
 enum { BLEND, CARRY };
+
+enum { LAST_OUTER, LAST_FLUSH };
 
 enum {
     MAX_FRAGMENTS = 256,
@@ -61,6 +67,9 @@ static const tally_option options[] = {
     TALLY_OPTION(REAL, streaming, residual, "1", "[0, 1]",
                  "with error feedback: fraction of its unsent updates that a rank "
                  "keeps in its weights"),
+    TALLY_OPTION(
+        CHOICE, streaming, last, "outer", "outer|flush",
+        "the run's last round: like the others, or the average of all unsent updates in 4 bits"),
     TALLY_END,
 };
 
@@ -220,12 +229,40 @@ static bool is_due(const tally_mix *m, size_t p, uint64_t step)
     return (step - 1) % o->every + 1 == offset && !last_round;
 }
 
+/* A rank that has diverged keeps that, as in send. */
+static tally_status flush(tally_mix *m, tally_real *w)
+{
+    mix_rounds *r = m->inner;
+    tally_real *unsent = mix_rounds_unsent(r);
+    const fragment_state *f = state_of(m, 0);
+    const tally_real share = f->all > 0 ? f->mine / f->all : 0;
+    const size_t length = m->layout->length;
+    anchor y;
+
+    TALLY_TRY(find_anchor(m, &y));
+    for (size_t i = 0; i < length; i++) {
+        const tally_real owed = share * (anchor_at(y, i) - w[i]) +
+                                (unsent ? unsent[i] / (tally_real)r->rate : 0);
+
+        r->v[i] = isfinite(owed) ? owed : 0;
+    }
+    TALLY_TRY(mix_flush_sum(m->comm, r->v, length));
+    for (size_t i = 0; i < length; i++) {
+        r->common.w[i] = y.x[i] - r->v[i];
+        if (isfinite(w[i])) w[i] = r->common.w[i];
+    }
+    if (unsent) memset(unsent, 0, length * sizeof *unsent);
+    memset(m->state.at[FRAGMENTS], 0, m->state.bytes[FRAGMENTS]);
+    return TALLY_OK;
+}
+
 static tally_status end_run(tally_mix *m, tally_real *w)
 {
     const tally_real *x;
 
     for (size_t p = 0; p < fragment_count(m); p++)
         TALLY_TRY(merge(m, p, w));
+    if (((const streaming *)m->options)->last == LAST_FLUSH) return flush(m, w);
     for (size_t p = 0; p < fragment_count(m); p++)
         TALLY_TRY(send(m, p, w));
     for (size_t p = 0; p < fragment_count(m); p++)
@@ -322,7 +359,8 @@ static void close(tally_mix *m)
 
 static const char declaration[] =
     "reads groups\n"
-    "if merge=blend uses alpha\n"
+    "provides averaged_rounds\n"
+    "if last=flush " MIX_NEEDS_PLAIN_MEAN "if merge=blend uses alpha\n"
     "if !fragments=1 rejects whole_vector_exchange whole_vector_aggregate "
     "whole_vector_outer_update false_gradients: it needs all weights at once; use "
     "--mix.fragments 1";
