@@ -84,6 +84,9 @@ typedef struct tally_config {
     char *base_hash; /* of a pretrained model's files; set when the run opens */
     char *holdout;   /* the option validate as text: a count, a fraction or "auto" */
     char *class_weights; /* of the training loss; NULL: none */
+    uint64_t
+        global_batch; /* samples of all ranks in a step; 0: it follows from batch */
+    int recipe;       /* defaults: 0 fixed, 1 auto, 2 derived */
 } tally_config;
 
 extern TALLY_API const tally_about tally_config_about;

@@ -35,6 +35,7 @@ static const tally_alias aliases[] = {
     {TALLY_ALIAS_FLAG, false, NULL, "weight_decay",                "rule.weight_decay"},
     {TALLY_ALIAS_FLAG, false, NULL, "wd",                          "rule.weight_decay"},
     {TALLY_ALIAS_FLAG, true,  NULL, "batch_size",                  "batch"},
+    {TALLY_ALIAS_FLAG, true,  NULL, "global_batch_size",           "global_batch"},
     {TALLY_ALIAS_FLAG, false, NULL, "gradient_accumulation_steps", "accumulate"},
     {TALLY_ALIAS_FLAG, false, NULL, "num_epochs",                  "epochs"},
     {TALLY_ALIAS_FLAG, false, NULL, "num_train_epochs",            "epochs"},

@@ -13,10 +13,10 @@
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/config/micro_batches.h"
-#include "run/config/table_defaults.h"
 #include "run/config/validation.h"
 #include "run/elastic/elastic.h"
 #include "run/footprint.h"
+#include "run/recipe/recipe.h"
 #include "run/setup/default_precision.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
@@ -44,11 +44,12 @@ typedef struct job {
 } job;
 
 /* out is the folder itself when a run goes on, wherever it was moved to, comm what it
- * is started on this time, and a trace that of one process. */
+ * is started on this time, and a trace that of one process.  The stored batch size has the effect
+ * of --global-batch-size. */
 static bool is_remembered(const char *name)
 {
     return strcmp(name, "out") != 0 && strcmp(name, "comm") != 0 &&
-           strcmp(name, "trace") != 0;
+           strcmp(name, "trace") != 0 && strcmp(name, "global_batch") != 0;
 }
 
 static tally_status read_manifest(job *j, tally_run *run)
@@ -67,6 +68,7 @@ static tally_status read_manifest(job *j, tally_run *run)
             (uint64_t)json_integer_value(json_object_get(description, "ranks"));
     tally_status status = tally_config_read(run, j->resume, description, is_remembered);
     json_decref(description);
+    if (!status) recipe_keep_stored(run);
     return status;
 }
 
@@ -123,7 +125,7 @@ static tally_status read_start(tally_run *run)
 /* run->options <- manifest, run file and words, in rising order. */
 static tally_status resolve(job *j, tally_run *run)
 {
-    if (j->resume) TALLY_TRY(read_manifest(j, run));
+    TALLY_TRY(j->resume ? read_manifest(j, run) : recipe_set_default(run));
     TALLY_TRY(tally_config_resolve(run));
     if (!j->resume) {
         TALLY_TRY(read_start(run));
@@ -194,6 +196,8 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
     tally_micro_batches_inherit(run, j->given);
     run->resume = j->resume;
     TALLY_TRY(elastic_restore(elastic, run, j->given->options, c));
+    if (run->resume && !j->resume)
+        TALLY_TRY(tally_agree(c, recipe_recall(run, j->options)));
     run->observer = cli_progress_observer(p);
     TALLY_TRY(tally_run_open(run, c));
     TALLY_TRY(cli_facts_gather(run, &facts));
@@ -307,7 +311,7 @@ static tally_status start(job *j, const cli_grammar *grammar, int count,
             json_object_del(j->options, "warmup");
         if (!j->options) j->asked = TALLY_FAIL(OPTION, "%s", tally_error_sentence());
     }
-    if (!j->asked) j->asked = tally_table_defaults_leave_open(&run, j->options);
+    if (!j->asked) j->asked = recipe_leave_open(&run, j->options);
     if (!j->asked) j->asked = auto_leave_open(&run, j->options);
     status = launch(j, run.options);
     json_decref(j->options);

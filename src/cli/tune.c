@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "run/config/config.h"
 #include "run/config/precedence.h"
+#include "run/recipe/recipe.h"
 #include "run/setup/default_precision.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
@@ -121,6 +122,7 @@ static tally_status read_plan(arguments *a)
         TALLY_TRY(read_ranges(a));
         if (!plan->trials) plan->trials = 32;
         if (!plan->search) plan->search = "gaussian";
+        TALLY_TRY(recipe_set_default(&plan->asked));
     }
     TALLY_TRY(check_search(plan->search));
     TALLY_TRY(tally_config_resolve(&plan->asked));

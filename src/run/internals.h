@@ -12,6 +12,7 @@
 #include "run/auto/choice.h"
 #include "run/health/outcome.h"
 #include "run/health/stall.h"
+#include "run/recipe/notes.h"
 #include "run/training/task.h"
 #include "train/learner/learner.h"
 
@@ -27,6 +28,7 @@ typedef struct run_internals {
     stall_monitor stall;
     run_outcome outcome;
     auto_choice choice;
+    recipe_notes recipe;
     step_hook *hooks; /* the first of the list */
     step_hook observe;
     uint64_t nonzero_scalars; /* bit i: scalar slot i of the optimizer was last not 0 */

@@ -20,7 +20,6 @@
 #include "run/config/config.h"
 #include "run/config/precision.h"
 #include "run/config/preflight.h"
-#include "run/config/table_defaults.h"
 #include "run/config/unused.h"
 #include "run/config/validation.h"
 #include "run/dataset.h"
@@ -31,6 +30,7 @@
 #include "run/internals.h"
 #include "run/metrics/probes.h"
 #include "run/metrics/timeline.h"
+#include "run/recipe/recipe.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/setup.h"
 #include "run/setup/sum_order.h"
@@ -140,7 +140,7 @@ static tally_status open_data(tally_run *run, tally_saved_schema *earlier)
         c->patience = fmax(c->patience, setup_stall_seconds);
     status = tally_precision_agree(run, status);
     TALLY_TRY(tally_rows_open(run, status, earlier->schema));
-    TALLY_TRY(tally_table_defaults_apply(run));
+    TALLY_TRY(recipe_apply(run));
     return run_fit_batch_norm(run);
 }
 
@@ -216,6 +216,7 @@ static tally_status open_together(tally_run *run, tally_status alone)
     TALLY_TRY(tally_network_measure(run->comm));
     TALLY_TRY(run_open_communication(run));
     tally_unused_warn(run);
+    recipe_warn(run);
     tally_warn_small_shared_memory(run);
     return TALLY_OK;
 }

@@ -148,7 +148,8 @@ const tally_rule_ops tally_rule_nesterov = {
               .options = options,
               .options_size = sizeof(nesterov),
               .slots = slots,
-              .brings = "if form=buffer|lookahead|ema uses beta\n"
+              .brings = "provides momentum_sgd\n"
+                        "if form=buffer|lookahead|ema uses beta\n"
                         "if form=buffer provides gradient_at_weights"},
     .open = open,
     .place = place,

@@ -341,6 +341,7 @@ static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
 
 static const char declaration[] =
     "provides optional_state\n"
+    "if memory=dgc provides momentum_correction\n"
     "if memory=auto|error|dgc uses decay\n"
     "if form=sum needs summable_messages: form=sum adds the compressed messages\n"
     "if form=sum needs plain_mean: form=sum computes the mean\n"

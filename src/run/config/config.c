@@ -114,6 +114,7 @@ static tally_status set_keys(const settings *s, const tally_option *o,
 {
     char member[2 * NAME_MOST], flag[NAME_MOST];
 
+    if (s->recipe.is_undecided && strcmp(o->name, "rule") == 0) return TALLY_OK;
     snprintf(member, sizeof member, "%s %.63s", tally_flag_label(o->name, flag),
              tally_member_label(tally_settings_family(o->name), about->name));
     for (tally_origin origin = from; origin <= TALLY_FROM_COMMAND; origin++) {
@@ -280,6 +281,14 @@ static bool keys_reject_fallback(const settings *s, const tally_choice *c,
     return fits;
 }
 
+static const char *default_of_recipe(const settings *s, tally_choice *c)
+{
+    const char *value = recipe_mode_default(&s->recipe, c->option->name);
+
+    if (value) c->implied_by = tally_selection_option(&s->selection, "recipe");
+    return value;
+}
+
 /* config has the option's default before, and its value afterwards. */
 static tally_status resolve_option(settings *s, const tally_dropped *dropped,
                                    tally_choice *c, tally_config *config)
@@ -293,6 +302,7 @@ static tally_status resolve_option(settings *s, const tally_dropped *dropped,
         c->strategy = NULL; /* its learning rate is for training from scratch */
         value = NULL;
     }
+    if (!value) value = default_of_recipe(s, c);
     if (!value) value = tally_implied_value(&s->selection, dropped, c, implied);
     if (!value) return TALLY_OK;
     if (tally_settings_family(o->name)) {
@@ -371,23 +381,35 @@ void tally_config_fit_warmup(tally_run *run, uint64_t steps)
 {
     settings *s = run->config;
 
-    if (tally_config_says(run, "warmup") && !run->like) return;
+    if ((tally_config_says(run, "warmup") || s->recipe.derives) && !run->like) return;
     if (steps && s->resolved->warmup > steps / 10) s->resolved->warmup = steps / 10;
 }
 
-tally_status tally_config_resolve(tally_run *run)
+static tally_status resolve_in_mode(tally_run *run, recipe_mode mode)
 {
+    settings *s = run->config;
     tally_dropped dropped = {0};
 
-    TALLY_TRY(settings_open(run));
-    settings *s = run->config;
-    TALLY_TRY(tally_players_assign(s));
-    TALLY_TRY(tally_config_detect_data(s));
+    s->recipe = mode;
     do
         TALLY_TRY(resolve(run, &dropped));
     while (tally_implied_drop(&s->selection, &dropped));
-    if (tally_implied_restore(&s->selection, &dropped))
-        TALLY_TRY(resolve(run, &dropped));
+    return tally_implied_restore(&s->selection, &dropped) ? resolve(run, &dropped)
+                                                          : TALLY_OK;
+}
+
+/* The mode of the recipe follows from what the fixed defaults select.  The optimizer's keys are left
+ * out of that, since they may be meant for the one that the recipe chooses. */
+tally_status tally_config_resolve(tally_run *run)
+{
+    TALLY_TRY(settings_open(run));
+    settings *s = run->config;
+    const bool has_recipe = tally_settings_winner(s, "recipe") != NULL;
+
+    TALLY_TRY(tally_players_assign(s));
+    TALLY_TRY(tally_config_detect_data(s));
+    TALLY_TRY(resolve_in_mode(run, (recipe_mode){.is_undecided = has_recipe}));
+    if (has_recipe) TALLY_TRY(resolve_in_mode(run, recipe_mode_choose(s)));
     tally_config_fit_warmup(run, run->options->steps);
     return TALLY_OK;
 }

@@ -38,6 +38,10 @@ static const tally_option options[] = {
     TALLY_OPTION(TEXT, tally_config, class_weights, NULL, NULL,
                  "weight of each class in the training loss: balanced, or a list such "
                  "as 1,5"),
+    TALLY_OPTION(
+        CHOICE, tally_config, recipe, "fixed", "fixed|auto|derived",
+        "whether defaults are derived from the data, model, strategy and ranks; "
+        "auto, which tally train uses: unless --lr or --optimizer is given"),
     TALLY_OPTION(TEXT, tally_config, rule, "momentum", NULL,
                  "optimizer; some models and strategies have another default"),
     TALLY_OPTION(TEXT, tally_config, schedule, "constant", NULL,
@@ -92,6 +96,9 @@ static const tally_option options[] = {
     TALLY_OPTION(COUNT, tally_config, rate_reference, "256", "[1, 1e12]",
                  "global batch size at which the learning rate is unscaled"),
     TALLY_OPTION(COUNT, tally_config, batch, "32", "[1, 1e9]", "batch size per rank"),
+    TALLY_OPTION(COUNT, tally_config, global_batch, "0", "[0, 1e9]",
+                 "batch size of all ranks together; with --batch-size it sets "
+                 "--accumulate; 0: not set"),
     TALLY_OPTION(COUNT, tally_config, accumulate, "1", "[0, 1e9]",
                  "gradient accumulation steps; 0: the whole data set"),
     TALLY_OPTION(TEXT, tally_config, batch_schedule, "constant", NULL,

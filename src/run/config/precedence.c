@@ -54,7 +54,7 @@ static const char *row_says(const settings *s, const char *name)
     const tally_about *row =
         chosen ? tally_spec_member(&tally_strategy_family, chosen->value) : NULL;
 
-    return row ? tally_strategy_value(row, name) : NULL;
+    return row ? tally_strategy_value_in(&s->recipe, row, name) : NULL;
 }
 
 /* The strategy, when its row beats what was set for the name itself; else NULL. */

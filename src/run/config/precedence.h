@@ -5,6 +5,7 @@
 
 #include "base/allocation.h"
 #include "run/config/config.h"
+#include "run/config/recipe_mode.h"
 #include "run/config/selection.h"
 
 typedef struct setting {
@@ -24,6 +25,7 @@ typedef struct settings {
     tally_arena texts;           /* owns the texts of all settings */
     bool shares;                 /* run/footprint.h allows it */
     bool inherits_micro_batches; /* from defaults: see micro_batches.h */
+    recipe_mode recipe;
 } settings;
 
 /* A copy of text that lives as long as s; NULL, and s->texts has failed, without memory. */
@@ -63,6 +65,10 @@ extern const char *const tally_strategy_options[];
 
 /* The value that a strategy gives to an option, or NULL. */
 const char *tally_strategy_value(const tally_about *strategy, const char *option);
+
+/* The same in a run with this mode of its recipe. */
+const char *tally_strategy_value_in(const recipe_mode *mode,
+                                    const tally_about *strategy, const char *option);
 
 /* ---- setting_check.c ---- */
 

@@ -168,6 +168,11 @@ const tally_choice *tally_selection_find(const tally_selection *s,
     return find_provider(s, word);
 }
 
+bool tally_selection_has(const tally_selection *s, const char *word)
+{
+    return tally_selection_find(s, NULL, (tally_substring){word, strlen(word)}) != NULL;
+}
+
 static bool holds(const tally_selection *s, const tally_choice *self,
                   tally_substring condition)
 {

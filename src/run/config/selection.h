@@ -57,6 +57,9 @@ const tally_choice *tally_selection_find(const tally_selection *s,
                                          const tally_choice *self,
                                          tally_substring word);
 
+/* Whether such a word is true. */
+bool tally_selection_has(const tally_selection *s, const char *word);
+
 /* Takes the next clause with that verb whose conditions hold off *text, a declaration of
  * `self`; false when there is none. */
 bool tally_selection_next(const tally_selection *s, const tally_choice *self,

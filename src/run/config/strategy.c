@@ -70,16 +70,19 @@ static const tally_strategy_ops sparseloco = {
     .exchange = "gather:decay=0.98",
 };
 
+#define DILOCO_MIX "outer:every=30,rate=0.7"
+#define SPARSELOCO_MIX                                                                 \
+    "streaming:every=5,fragments=1,overlap=2,merge=carry,residual=0.5,rate=1.5"
+
 /* What a strategy sets beside the fields of the public struct. */
 static const struct {
     const tally_strategy_ops *strategy;
     const char *option, *value;
 } settings_of[] = {
-    {&diloco,     "mix",   "outer:every=30,rate=0.7"                            },
-    {&diloco,     "outer", "nesterov:beta=0.9"                                  },
-    {&sparseloco, "mix",
-     "streaming:every=5,fragments=1,overlap=2,merge=carry,residual=0.5,rate=1.5"},
-    {&sparseloco, "codec", "chunk_topk:k=0.0144"                                },
+    {&diloco,     "mix",   DILOCO_MIX           },
+    {&diloco,     "outer", "nesterov:beta=0.9"  },
+    {&sparseloco, "mix",   SPARSELOCO_MIX       },
+    {&sparseloco, "codec", "chunk_topk:k=0.0144"},
 };
 
 static const tally_strategy_ops async = {
@@ -147,4 +150,16 @@ const char *tally_strategy_value(const tally_about *strategy, const char *option
             strcmp(settings_of[i].option, option) == 0)
             return settings_of[i].value;
     return NULL;
+}
+
+const char *tally_strategy_value_in(const recipe_mode *mode,
+                                    const tally_about *strategy, const char *option)
+{
+    const bool ends = mode->ends_rounds && strcmp(option, "mix") == 0;
+
+    if (ends && strategy == &diloco.about) return DILOCO_MIX ",last=average";
+    if (ends && strategy == &sparseloco.about) return SPARSELOCO_MIX ",last=flush";
+    if (strcmp(option, "rule") == 0 && (mode->optimizer || mode->keeps_model_optimizer))
+        return NULL;
+    return tally_strategy_value(strategy, option);
 }

@@ -48,7 +48,7 @@ static void of_trainer(parts *p, const void *member)
     add(p, steps,
         "reads augment adversary loss compute estimator rule rate rate_scaling "
         "rate_reference schedule warmup clip batch accumulate sampling bucket census "
-        "epochs");
+        "epochs global_batch");
     add(p, learns,
         "reads mix shards probe prox batch_schedule attack zero\nprovides learner");
     add(p, exchanges, "reads exchange");
@@ -73,8 +73,9 @@ static void of_consistency(parts *p, const void *member)
 
     if (c->becomes && p->keys) c = c->becomes(p->keys);
     add(p, c->need != NULL,
-        "provides tolerates_momentum\n"
+        "provides tolerates_momentum gathered_pushes\n"
         "rejects trainer.damp trainer.compensate: no gradient is stale");
+    add(p, c->arrive == tally_store_apply && !c->local, "provides update_per_push");
     add(p, averages,
         "rejects trainer.damp trainer.compensate: no gradient reaches a server\n"
         "rejects global_clipping: gradients are not combined; use --clip.scope local\n"
@@ -239,6 +240,7 @@ static void of_outer(parts *p, const void *member)
 
     add_stage_terms(p, rule);
     add(p, rule->whole, "provides whole_vector_outer_update");
+    add(p, rule->propose != NULL, "provides outer_proposal");
     add(p, rule->asks || rule->start,
         "rejects mix: an outer optimizer gets only the result of the local steps; use "
         "--outer momentum");
@@ -329,6 +331,7 @@ static const option_terms terms[] = {
     {"warmup",         TALLY_UNREAD_WARNS},
     {"clip",           TALLY_UNREAD_WARNS, of_clip},
     {"batch",          TALLY_UNREAD_WARNS},
+    {"global_batch",   TALLY_UNREAD_WARNS},
     {"accumulate",     TALLY_UNREAD_WARNS},
     {"sampling",       TALLY_UNREAD_WARNS},
     {"epochs",         TALLY_UNREAD_WARNS},

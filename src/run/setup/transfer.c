@@ -84,21 +84,46 @@ static tally_status record_head(tally_run *run, const char *head)
     return status ? status : tally_config_record(run, "model", spec);
 }
 
+static tally_status keeps_head(const tally_run *run, const tally_pretrained_config *c,
+                               const tally_classifier *o, bool *keeps)
+{
+    json_auto_t *published = NULL;
+    char dir[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_model_folder(run->options->model, dir));
+    if (c->backbone.classes) TALLY_TRY(tally_classifier_schema(&published, dir));
+    *keeps = o->head == TALLY_HEAD_KEEP ||
+             (o->head == TALLY_HEAD_AUTO && has_classes_of(published, &run->source));
+    return TALLY_OK;
+}
+
+bool run_gets_new_head(const tally_run *run)
+{
+    json_auto_t *earlier = NULL;
+    tally_pretrained_config c;
+    tally_classifier o;
+    bool keeps = true;
+
+    if (!tally_classifier_of(run->options->model, &c, &o)) return false;
+    if (run->options->start ? tally_description_find(&earlier, run->options->start)
+                            : keeps_head(run, &c, &o, &keeps))
+        tally_error_clear(); /* opening the model reports it */
+    if (!earlier) return !keeps;
+    const json_t *trained = json_object_get(earlier, "schema");
+
+    return run->source.classes == 1 ? count_classes(trained) != 1
+                                    : !has_classes_of(trained, &run->source);
+}
+
 static tally_status choose_head(tally_run *run, const tally_pretrained_config *c,
                                 const tally_classifier *o)
 {
     const size_t classes = run->source.classes;
-    json_auto_t *published = NULL;
-    char dir[TALLY_PATH_MOST];
+    bool keeps;
 
     if (run->options->start)
         return record_head(run, "new"); /* its weights replace the model's */
-    TALLY_TRY(tally_model_folder(run->options->model, dir));
-    if (c->backbone.classes) TALLY_TRY(tally_classifier_schema(&published, dir));
-    const bool keeps =
-        o->head == TALLY_HEAD_KEEP ||
-        (o->head == TALLY_HEAD_AUTO && has_classes_of(published, &run->source));
-
+    TALLY_TRY(keeps_head(run, c, o, &keeps));
     if (o->init == 0 && keeps)
         run_say(
             run,

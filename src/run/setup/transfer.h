@@ -19,4 +19,8 @@ tally_status run_transfer_weights(const tally_run *run, const tally_layout *layo
 tally_status run_cache_features(tally_run *run);
 void run_close_features(tally_run *run);
 
+/* Whether the output layer of a published classifier starts from random weights.  The data must be
+ * open.  Local. */
+bool run_gets_new_head(const tally_run *run);
+
 #endif

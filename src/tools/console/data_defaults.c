@@ -6,8 +6,9 @@
 
 #include "base/aliases.h"
 #include "base/option.h"
+#include "run/config/names.h"
 #include "run/config/precedence.h"
-#include "run/config/table_defaults.h"
+#include "run/recipe/recipe.h"
 
 #include <string.h>
 
@@ -53,8 +54,9 @@ static tally_status resolve(tally_run *run, size_t row, json_t *open)
     TALLY_TRY(tally_run_set(run, "data", rows[row].data));
     if (rows[row].model) TALLY_TRY(tally_run_set(run, "model", rows[row].model));
     if (rows[row].adapter) TALLY_TRY(tally_run_set(run, "adapter", rows[row].adapter));
+    TALLY_TRY(recipe_set_default(run));
     TALLY_TRY(tally_config_resolve(run));
-    return tally_table_defaults_leave_open(run, open);
+    return recipe_leave_open(run, open);
 }
 
 /* open: has the options that the size of the data decides. */
@@ -71,6 +73,9 @@ static void print_row(FILE *to, const tally_run *run, const json_t *open)
         if (c->member)
             snprintf(cell, sizeof cell, "%s",
                      tally_member_label(tally_settings_family(name), c->member->name));
+        else if (!tally_selection_has(s, "pretrained") &&
+                 tally_config_field_is_of(name, "rate warmup"))
+            snprintf(cell, sizeof cell, "*");
         else
             snprintf(cell, sizeof cell, "%s%s", value,
                      json_object_get(open, name) ? "*" : "");
@@ -99,7 +104,7 @@ void cli_data_defaults_print(FILE *to)
         tally_config_close(&run);
     }
     fputs(
-        "  * Adjusted to the size of the data.  Another model, optimizer or strategy may\n"
-        "    bring its own defaults; --dry-run shows those of a command.\n",
+        "  * Derived from the data, the model, the strategy and the ranks.  With --lr or\n"
+        "    --optimizer the defaults are fixed ones; --dry-run shows those of a command.\n",
         to);
 }

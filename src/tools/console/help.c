@@ -25,8 +25,8 @@ static const struct {
       "base_hash", "loss", "class_weights", "compute", "recompute",
       "start", "seed"}},
     {"Optimization",
-     {"rule", "rate", "rate_scaling", "rate_reference", "schedule", "warmup", "clip",
-      "penalty", "prox", "batch", "accumulate", "batch_schedule", "sampling", "epochs",
+     {"recipe", "rule", "rate", "rate_scaling", "rate_reference", "schedule", "warmup", "clip",
+      "penalty", "prox", "batch", "global_batch", "accumulate", "batch_schedule", "sampling", "epochs",
       "steps", "early_stop"}},
     {"Distributed training",
      {"trainer", "exchange", "codec", "aggregate", "bucket", "zero", "mix", "outer", "groups",
@@ -41,7 +41,7 @@ static const struct {
 
 static const char *const common[] = {
     "data", "validate", "model", "adapter", "loss", "start", "rule", "rate", "schedule", "batch",
-    "epochs", "codec", "out", NULL};
+    "global_batch", "epochs", "codec", "out", NULL};
 
 /* Flags that are no option of their own, each shown after one. */
 static const struct {

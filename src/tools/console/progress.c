@@ -299,6 +299,22 @@ static void print_way(FILE *to, const tally_run *run)
             o->rate);
 }
 
+/* With the optimizer and its learning rate, which print_way has. */
+static void print_recipe(FILE *to, const tally_run *run)
+{
+    const tally_config *o = run->options;
+    const unsigned long long batch = run->sampler.batch;
+
+    if (!batch || !run->trainer ||
+        !tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE))
+        return;
+    fprintf(to, "recipe: global batch size %llu (%llu per worker), %llu step%s, ",
+            batch * (unsigned long long)run->workers, batch,
+            (unsigned long long)run->steps, tally_text_plural(run->steps));
+    if (o->warmup) fprintf(to, "%llu of warm-up, ", (unsigned long long)o->warmup);
+    fprintf(to, "%.*s schedule\n", name_length(o->schedule), o->schedule);
+}
+
 static void print_frozen(FILE *to, const tally_net *net)
 {
     size_t frozen = 0;
@@ -363,6 +379,7 @@ void cli_progress_begin(cli_progress *p, const tally_run *run, const cli_facts *
             tally_text_plural((uint64_t)facts->hosts), facts->threads,
             tally_text_plural((uint64_t)facts->threads));
     print_way(p->to, run);
+    print_recipe(p->to, run);
     print_what(p->to, run);
     cli_stages_print(p->to, run);
     fflush(p->to);

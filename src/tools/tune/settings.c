@@ -148,6 +148,7 @@ static bool is_effective(const settings *s, const setting *x)
 
     if (tally_settings_winner(s, x->name) != x || strcmp(x->name, "comm") == 0)
         return false;
+    if (strcmp(x->name, "recipe") == 0) return strcmp(x->value, "auto") != 0;
     snprintf(family, sizeof family, "%.*s", (int)strcspn(x->name, "."), x->name);
     const setting *whole = tally_settings_winner(s, family);
     return !whole || whole->origin <= x->origin;
@@ -172,6 +173,7 @@ void tune_settings_command(const tune_plan *plan, const double *at, uint64_t val
     if (plan->together > 1)
         report_add(text, "launch -n %llu ", (unsigned long long)plan->together);
     report_add(text, "train");
+    if (!tally_settings_winner(s, "recipe")) report_add(text, " --recipe fixed");
     for (size_t i = 0; i < s->count; i++)
         if (is_effective(s, &s->at[i])) add_setting(&s->at[i], text);
     tally_config_close(&run);

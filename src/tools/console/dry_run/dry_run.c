@@ -26,6 +26,7 @@
 #include "run/config/validation.h"
 #include "run/dry_run.h"
 #include "run/footprint.h"
+#include "run/recipe/recipe.h"
 #include "tools/console/dry_run/summary.h"
 #include "tools/console/split/preview.h"
 #include "tools/console/words.h"
@@ -189,6 +190,12 @@ static tally_status report_choice(const cli_dry_job *job, const tally_run *run)
     return choice->seconds > 0 ? auto_fill_in(run, job->options) : TALLY_OK;
 }
 
+static void print_warning(void *context, const char *message)
+{
+    (void)context;
+    cli_say(stderr, "tally: warning: ", message);
+}
+
 static tally_status check(const cli_dry_job *job, tally_run *run, tally_comm *c)
 {
     bool builds = false;
@@ -213,6 +220,8 @@ static tally_status check(const cli_dry_job *job, tally_run *run, tally_comm *c)
     TALLY_TRY(tally_broadcast(c, 0, &builds, sizeof builds));
     if (!builds) return TALLY_OK;
     TALLY_TRY(tally_dry_run_open_rest(run));
+    run->observer.warned = print_warning;
+    recipe_warn(run);
     return tally_agree(c, report_choice(job, run));
 }
 
@@ -226,7 +235,7 @@ tally_status cli_dry_run(const cli_dry_job *job, tally_comm *c)
     if (!status && c->rank == 0 && isatty(STDOUT_FILENO))
         cli_summary_print(stdout, job->given, job->options, &run);
     else if (!status && c->rank == 0)
-        cli_summary_print_run_file(stdout, job->given, job->options);
+        cli_summary_print_run_file(stdout, job->given, job->options, &run);
     tally_run_close(&run);
     return status;
 }

@@ -7,13 +7,14 @@
 #include "run/auto/options.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
+#include "run/recipe/recipe.h"
 #include "tools/console/help.h"
 #include "tools/console/split/stages.h"
 #include "tools/console/words.h"
 
 #include <string.h>
 
-enum { VALUE_MAX = 160 };
+enum { VALUE_MAX = 160, ORIGIN_MAX = 384 };
 
 static const char always_shown[] = "data model rule rate batch epochs";
 
@@ -49,7 +50,8 @@ static void append_member(const tally_family *family, const char *spec, char *te
     tally_options_close(c.member, c.default_keys);
 }
 
-static void print_option(FILE *to, const char *name, const char *value)
+static void print_option(FILE *to, const char *name, const char *value,
+                         const char *origin)
 {
     const tally_family *family = tally_settings_family(name);
     char flag[TALLY_FLAG_MOST], column[2 * TALLY_FLAG_MOST];
@@ -63,6 +65,29 @@ static void print_option(FILE *to, const char *name, const char *value)
     }
     snprintf(column, sizeof column, "  %-20s ", tally_option_flag(name, flag));
     cli_say(to, column, family ? text : value);
+    if (origin) cli_say(to, "                         ", origin);
+}
+
+/* Where a value comes from; NULL if it was given. */
+static const char *origin_of(const tally_choice *c, const tally_run *opened,
+                             char text[ORIGIN_MAX])
+{
+    const char *reason = recipe_reason(opened, c->option->name);
+    char flag[TALLY_FLAG_MOST];
+    size_t used = 0;
+
+    if (reason && !c->member) return reason;
+    if (c->strategy)
+        tally_text_append(text, ORIGIN_MAX, &used, "set by --strategy %s", c->strategy);
+    else if (c->implied_by)
+        tally_text_append(text, ORIGIN_MAX, &used, "the default for this %s",
+                          tally_option_flag(c->implied_by->option->name, flag));
+    else if (c->given)
+        return reason;
+    else
+        tally_text_append(text, ORIGIN_MAX, &used, "the default");
+    if (reason) tally_text_append(text, ORIGIN_MAX, &used, "; %s", reason);
+    return text;
 }
 
 static bool is_shown(const tally_run *given, const tally_choice *c)
@@ -96,7 +121,7 @@ void cli_summary_print(FILE *to, const tally_run *given, const json_t *options,
                                         ? &((const settings *)opened->config)->selection
                                         : s;
     const char *const *names;
-    char text[TALLY_SPEC_MOST];
+    char text[TALLY_SPEC_MOST], origin[ORIGIN_MAX];
 
     fputs("The run would use\n", to);
     for (size_t i = 0; cli_help_group(i, &names); i++)
@@ -105,28 +130,40 @@ void cli_summary_print(FILE *to, const tally_run *given, const json_t *options,
                 tally_selection_option(auto_sets(*names) ? chosen : s, *names);
             const char *value = json_string_value(json_object_get(options, *names));
 
-            if (!is_shown(given, c) || (opened->sourceless && !c->changed)) continue;
+            if (!(is_shown(given, c) || recipe_reason(opened, *names)) ||
+                (opened->sourceless && !c->changed))
+                continue;
             if (!value && tally_option_print(c->option, found, text, sizeof text))
                 continue;
-            print_option(to, *names, value ? value : text);
+            print_option(to, *names, value ? value : text,
+                         origin_of(c, opened, origin));
         }
     if (opened->steps) print_totals(to, opened);
     fputs("Nothing was written. To get all options as a run file, add > run.ini\n", to);
 }
 
-void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *options)
+/* Derived values are comments, so that the file suits other data and ranks too. */
+void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *options,
+                                const tally_run *opened)
 {
-    char text[TALLY_SPEC_MOST];
+    const tally_selection *s = &((const settings *)given->config)->selection;
+    const bool has_data = opened->source.train_count > 0;
+    char text[TALLY_SPEC_MOST], buffer[ORIGIN_MAX];
     const char *name;
     json_t *value;
 
     json_object_foreach(options, name, value)
     {
-        if (!json_is_null(value))
+        const tally_choice *c = tally_selection_option(s, name);
+
+        if (!json_is_null(value)) {
             fprintf(to, "%s = %s\n", name, json_string_value(value));
-        else if (!tally_option_print(tally_options_find(&tally_config_about, name),
-                                     given->options, text, sizeof text))
-            fprintf(to, "# %s = %s (a default that follows the size of the data)\n",
-                    name, text);
+        } else if (!tally_option_print(c->option, (has_data ? opened : given)->options,
+                                       text, sizeof text)) {
+            const char *origin = has_data ? origin_of(c, opened, buffer) : NULL;
+
+            fprintf(to, "# %s = %s (%s)\n", name, text,
+                    origin ? origin : "a default that follows the size of the data");
+        }
     }
 }

@@ -17,6 +17,7 @@ void cli_summary_print(FILE *to, const tally_run *given, const json_t *options,
                        const tally_run *opened);
 
 /* Every option, under its stored name. */
-void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *options);
+void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *options,
+                                const tally_run *opened);
 
 #endif

@@ -48,7 +48,8 @@ static void write_option(report_page *p, const char *name, const char *value)
 /* Members have defaults of their own for these. */
 static bool may_be_brought(const char *name)
 {
-    return strcmp(name, "rule") == 0 || strcmp(name, "rate") == 0;
+    return strcmp(name, "rule") == 0 || strcmp(name, "rate") == 0 ||
+           strcmp(name, "batch") == 0;
 }
 
 /* What differs from the defaults of this program. */
@@ -70,7 +71,8 @@ static void write_command(report_page *p, const report_run *r, const json_t *def
 
         bool is_usual = usual && strcmp(usual, text ? text : "") == 0;
 
-        if (!text || !is_told(name, text) || (is_usual && !may_be_brought(name)))
+        if (!text || strcmp(name, "recipe") == 0 || !is_told(name, text) ||
+            (is_usual && !may_be_brought(name)))
             continue;
         write_option(p, name, text);
     }

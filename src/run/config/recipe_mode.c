@@ -1,0 +1,105 @@
+/* recipe_mode.c — how much of a run's recipe is derived, and the components that it then has.
+ *
+ * A learning rate is chosen for one optimizer, batch size and schedule.  So under --recipe auto a
+ * command with --lr or --optimizer keeps the fixed defaults of the others, and so does a method
+ * whose own options are in units of SGD's step. */
+
+#include "run/config/recipe_mode.h"
+
+#include "base/option.h"
+#include "run/config/precedence.h"
+
+#include <string.h>
+
+static const char adamw[] = "adamw";
+
+static bool trains_model_on_data(const tally_selection *s)
+{
+    return tally_selection_option(s, "task")->read && !tally_selection_has(s, "task") &&
+           !s->facts.own_objective;
+}
+
+static bool suits_adaptive_optimizer(const tally_selection *s)
+{
+    static const char *const specific[] = {
+        "estimator",           "prox",         "batch_schedule",    "rate_scaling",
+        "momentum_correction", "trainer.damp", "trainer.compensate"};
+
+    for (size_t i = 0; i < sizeof specific / sizeof *specific; i++)
+        if (tally_selection_has(s, specific[i])) return false;
+    if (tally_selection_has(s, "mix")) return tally_selection_has(s, "averaged_rounds");
+    return tally_selection_has(s, "synchronous") ||
+           tally_selection_has(s, "gathered_pushes") ||
+           tally_selection_has(s, "update_per_push");
+}
+
+/* The plain SGD of a parameter server stands for the default optimizer without its momentum. */
+static bool is_general_default(const tally_selection *s, const tally_choice *optimizer)
+{
+    if (optimizer->strategy)
+        return tally_provides(optimizer->member, NULL, "plain_sgd");
+    return !optimizer->implied_by || optimizer->is_fallback ||
+           optimizer->implied_by == tally_selection_option(s, "trainer");
+}
+
+/* A key that AdamW lacks, as in --momentum 0.8, selects the optimizer that has it. */
+static bool keys_suit_adamw(const settings *s)
+{
+    const tally_about *about = tally_spec_member(&tally_rule_family, adamw);
+
+    for (size_t i = 0; i < s->count; i++) {
+        const char *key = tally_setting_key(&s->at[i], "rule");
+
+        if (key && !tally_options_find(about, key)) return false;
+    }
+    return true;
+}
+
+/* Such a last round takes the plain mean of the ranks' updates. */
+static bool can_end_rounds(const tally_selection *s)
+{
+    return !tally_selection_has(s, "aggregate") &&
+           !tally_selection_has(s, "signs_only") &&
+           !tally_selection_has(s, "false_gradients") &&
+           !tally_selection_has(s, "corrupt_messages") &&
+           !tally_selection_has(s, "outer_proposal");
+}
+
+recipe_mode recipe_mode_choose(const settings *s)
+{
+    const tally_selection *chosen = &s->selection;
+    const tally_choice *optimizer = tally_selection_option(chosen, "rule");
+    const tally_choice *model = tally_selection_option(chosen, "model");
+    const tally_choice *rate = tally_selection_option(chosen, "rate");
+    recipe_mode mode = {0};
+
+    if (s->resolved->recipe == RECIPE_FIXED || !trains_model_on_data(chosen))
+        return mode;
+    const bool is_named = tally_settings_winner(s, "rule") != NULL;
+    const bool is_general = !is_named && is_general_default(chosen, optimizer);
+    const bool is_replaceable = is_general && keys_suit_adamw(s);
+    const bool is_standard = suits_adaptive_optimizer(chosen);
+
+    mode.derives =
+        s->resolved->recipe == RECIPE_DERIVED ||
+        (is_standard && !is_named && !rate->given &&
+         (is_general ? is_replaceable : tally_selection_has(chosen, "derived_rate")));
+    mode.limits_batch = !mode.derives && is_standard;
+    mode.is_table =
+        tally_selection_has(chosen, "csv_columns") &&
+        (mode.derives || (is_standard && optimizer->strategy && !model->given));
+    mode.ends_rounds = can_end_rounds(chosen);
+    mode.keeps_model_optimizer = is_replaceable && is_standard &&
+                                 tally_implied_default(model->member, "rule").at;
+    if (mode.derives && is_replaceable) mode.optimizer = adamw;
+    if (mode.derives || mode.is_table) mode.schedule = "cosine";
+    mode.limits_rate = !mode.optimizer && !rate->given && !rate->changed &&
+                       tally_selection_has(chosen, "momentum_sgd");
+    return mode;
+}
+
+const char *recipe_mode_default(const recipe_mode *mode, const char *option)
+{
+    if (strcmp(option, "rule") == 0) return mode->optimizer;
+    return strcmp(option, "schedule") == 0 ? mode->schedule : NULL;
+}
