@@ -1,14 +1,16 @@
-/* outcome.c — checks at the end of a run that it has trained.
+/* outcome.c — checks that a run trains, and at its end that it has trained.
  *
  *     error      the final test or validation loss is not finite
  *                a network has its initial weights, bit for bit
- *     warning    the weights have not changed in a short or a resumed run
+ *     warning    during the run: the training loss explodes, returns to that of an untrained
+ *                model, or has not left it after an epoch
+ *                the weights have not changed in a short or a resumed run
  *                the training loss is almost that of an untrained model
  *                the test or validation loss is far above that
  *
  * The checks look at results and not at causes, so they hold for every trainer, compressor
- * and aggregate.  Losses are compared only from random initial weights: fine-tuning may
- * gain less than the noise of a few batches. */
+ * and aggregate.  Fine-tuning may gain less than the noise of a few batches, so its training loss
+ * need not fall; baseline.c judges the saved model. */
 
 #include "run/health/outcome.h"
 
@@ -27,13 +29,27 @@ enum {
     MIN_STEPS_FOR_ERROR = 20, /* a warm-up or a threshold may delay the first update */
     MIN_STEPS_FOR_LOSSES = 50,
     INITIAL_STEPS = 5, /* the initial loss covers so many, or this many samples: */
-    INITIAL_SAMPLES = 128
+    INITIAL_SAMPLES = 128,
+    WINDOW_STEPS =
+        50, /* a window has so many and WINDOW_SAMPLES, or ends with an epoch */
+    WINDOW_SAMPLES = 1000
 };
 
 static const double recent_decay = 0.95;    /* per step */
 static const double min_improvement = 0.03; /* relative to the initial loss */
 static const double blowup_factor = 10;
-static const double negligible_rate = 1e-9; /* such a run is meant to evaluate */
+
+bool run_is_meant_to_learn(const tally_run *run)
+{
+    return run->options->rate > 1e-9;
+}
+
+bool run_fine_tunes(const tally_run *run)
+{
+    return run->options->start ||
+           tally_spec_provides(&tally_model_family, run->options->model,
+                               "pretrained_weights");
+}
 
 static uint64_t hash_weights(const tally_run *run)
 {
@@ -42,7 +58,10 @@ static uint64_t hash_weights(const tally_run *run)
 
 void run_outcome_begin(run_outcome *o, const tally_run *run)
 {
-    *o = (run_outcome){.first_step = run->step, .first_hash = hash_weights(run)};
+    *o = (run_outcome){.first_step = run->step,
+                       .first_hash = hash_weights(run),
+                       .window_step = run->step,
+                       .best_window = (double)INFINITY};
 }
 
 /* With local steps the first score may come late; and the first update may diverge. */
@@ -55,6 +74,77 @@ static bool is_initial(const loss_mean *initial, const tally_run *run,
                blowup_factor * initial->sum * (double)score->count;
 }
 
+/* Random weights may be worse than giving every class the same probability.  NAN: unknown. */
+static double untrained_loss(const run_outcome *o, const tally_run *run)
+{
+    const double initial =
+        o->initial.count > 0 ? o->initial.sum / o->initial.count : (double)NAN;
+
+    if (run->source.classes < 2 || run->penalty.ops) return initial;
+    return fmin(initial, log((double)run->source.classes));
+}
+
+const char *run_outcome_advice(const run_outcome *o, const tally_run *run)
+{
+    if (!tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE))
+        return "try more iterations, or --strategy allreduce";
+    if (o->has_collapsed)
+        return "try a tenth of the learning rate, --warmup or --clip 1";
+    if (run->step < (uint64_t)2 * MIN_STEPS_FOR_LOSSES)
+        return "the run had few steps, so try more epochs or a smaller global batch size";
+    return "check the labels, and try another learning rate or number of epochs";
+}
+
+/* A collapse gives up two thirds of a clear gain, or ends far above the start. */
+static bool is_collapse(const run_outcome *o, const tally_run *run, double loss)
+{
+    const double start = untrained_loss(o, run), best = o->best_window;
+
+    if (best < 0.7 * start && loss > start - (start - best) / 3 && loss > best + 0.2)
+        return true;
+    return loss > 2 * fmax(start, o->initial.sum / fmax(o->initial.count, 1)) + 0.5 &&
+           start > 0;
+}
+
+static void close_window(run_outcome *o, const tally_run *run, bool ends_epoch)
+{
+    const double loss = o->window.sum / o->window.count, start = untrained_loss(o, run);
+    const bool is_stuck =
+        ends_epoch && run->step >= run->options->warmup + (uint64_t)4 * WINDOW_STEPS &&
+        o->first_step == 0 && loss > (1 - min_improvement) * start &&
+        !run_fine_tunes(run);
+
+    o->has_collapsed = is_collapse(o, run, loss);
+    o->has_warned = o->has_collapsed || is_stuck;
+    if (o->has_warned)
+        run_warn(run,
+                 "training %s: at step %" PRIu64
+                 " the loss is %.4g, and it started at %.4g; %s",
+                 o->has_collapsed ? "has collapsed" : "makes no progress", run->step,
+                 loss, start, run_outcome_advice(o, run));
+    o->best_window = fmin(o->best_window, loss);
+    o->window = (loss_mean){0};
+    o->window_step = run->step;
+}
+
+static void watch_loss(run_outcome *o, const tally_run *run, const tally_score *score)
+{
+    const bool ends_epoch = run->step % run->steps_per_epoch == 0;
+
+    if (o->has_warned || run->objective || run->trainer->objective ||
+        !tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE) ||
+        !run_is_meant_to_learn(run))
+        return;
+    o->window.sum += score->loss_sum;
+    o->window.count += (double)score->count;
+    if (ends_epoch ? o->window.count >= INITIAL_SAMPLES
+                   : o->window.count >= WINDOW_SAMPLES &&
+                         run->step - o->window_step >= WINDOW_STEPS &&
+                         run->steps_per_epoch - run->step % run->steps_per_epoch >=
+                             WINDOW_STEPS)
+        close_window(o, run, ends_epoch);
+}
+
 void run_outcome_step(run_outcome *o, const tally_run *run, const tally_score *score)
 {
     if (is_initial(&o->initial, run, score)) {
@@ -62,6 +152,7 @@ void run_outcome_step(run_outcome *o, const tally_run *run, const tally_score *s
         o->initial.count += (double)score->count;
     }
     if (score->count == 0) return;
+    watch_loss(o, run, score);
     o->recent.sum = recent_decay * o->recent.sum + score->loss_sum;
     o->recent.count = recent_decay * o->recent.count + (double)score->count;
 }
@@ -88,7 +179,7 @@ static tally_status report_no_change(const run_outcome *o, const tally_run *run)
     const uint64_t steps = run->step - o->first_step;
 
     if (o->first_step == 0 && steps >= MIN_STEPS_FOR_ERROR && tally_is_net(&run->net) &&
-        run->options->rate > negligible_rate)
+        run_is_meant_to_learn(run))
         return TALLY_FAIL(DIVERGED, "no weight has changed in %" PRIu64 " steps: %s",
                           steps, causes);
     if (steps > 1)
@@ -106,17 +197,9 @@ static bool expects_lower_loss(const run_outcome *o, const tally_run *run)
            !tally_spec_provides(&tally_model_family, run->options->model, "pretrained");
 }
 
-/* Random weights may be worse than giving every class the same probability. */
-static double untrained_loss(const run_outcome *o, const tally_run *run)
+void run_outcome_compare_losses(const run_outcome *o, const tally_run *run)
 {
-    const double initial = o->initial.sum / o->initial.count;
-
-    if (run->source.classes < 2 || run->penalty.ops) return initial;
-    return fmin(initial, log((double)run->source.classes));
-}
-
-static void compare_losses(const run_outcome *o, const tally_run *run)
-{
+    if (!expects_lower_loss(o, run)) return;
     const double initial = untrained_loss(o, run);
     const double recent = o->recent.sum / o->recent.count;
     const bool has_test = run->sampler.test_count > 0;
@@ -143,19 +226,17 @@ static tally_status judge(const run_outcome *o, const tally_run *run, bool chang
                           "steps diverged, or a sample has an extreme value",
                           run->step,
                           o->has_bad_loss[TALLY_TEST] ? "test" : "validation");
-    if (!changed) return report_no_change(o, run);
-    if (expects_lower_loss(o, run)) compare_losses(o, run);
-    return TALLY_OK;
+    return changed ? TALLY_OK : report_no_change(o, run);
 }
 
-tally_status run_outcome_check(const run_outcome *o, const tally_run *run)
+tally_status run_outcome_check(const run_outcome *o, const tally_run *run,
+                               bool *changed)
 {
-    bool changed;
-
+    *changed = false;
     if (run->objective)
         return TALLY_OK; /* the program knows what to expect of its own */
-    TALLY_TRY(find_change(o, run, &changed));
-    const tally_status status = judge(o, run, changed);
+    TALLY_TRY(find_change(o, run, changed));
+    const tally_status status = judge(o, run, *changed);
 
     /* Workers of a parameter server do not know of it. */
     if (!status || run->crew != run->comm) return status;

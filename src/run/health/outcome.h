@@ -9,21 +9,43 @@ typedef struct loss_mean {
     double sum, count;
 } loss_mean;
 
+typedef struct initial_score {
+    double loss, samples; /* samples 0: unknown */
+} initial_score;
+
 typedef struct run_outcome {
     uint64_t first_step, first_hash; /* when this process began; of the weights */
     loss_mean initial, recent;       /* of the training loss */
-    bool has_bad_loss[3];            /* by split: its last evaluation was not finite */
+    loss_mean window;                /* of the training loss since window_step */
+    uint64_t window_step;
+    double best_window; /* the lowest mean of an earlier one */
+    bool has_collapsed, has_warned;
+    initial_score before_tuning;
+    bool has_bad_loss[3]; /* by split: its last evaluation was not finite */
 } run_outcome;
 
 /* Before the first step.  Local. */
 void run_outcome_begin(run_outcome *o, const tally_run *run);
 
-/* After each step, with the score of all ranks.  Local. */
+/* After each step, with the score of all ranks.  Warns once if training collapses.  Local. */
 void run_outcome_step(run_outcome *o, const tally_run *run, const tally_score *score);
 
-/* After the final evaluation, with the final weights in run->w.  Warns if the run has
- * learned nothing.  Returns TALLY_DIVERGED if its weights have never changed, or if its
- * final loss is not finite.  Collective over the holders. */
-tally_status run_outcome_check(const run_outcome *o, const tally_run *run);
+/* After the final evaluation, with the final weights in run->w.  Returns TALLY_DIVERGED if they have
+ * never changed, or if the final loss is not finite.  *changed <- whether there is a newly trained
+ * model to judge.  Collective over the holders. */
+tally_status run_outcome_check(const run_outcome *o, const tally_run *run,
+                               bool *changed);
+
+/* Warns if the losses are those of an untrained model.  Local. */
+void run_outcome_compare_losses(const run_outcome *o, const tally_run *run);
+
+/* What to try after a bad result. */
+const char *run_outcome_advice(const run_outcome *o, const tally_run *run);
+
+/* Whether the initial weights are trained ones. */
+bool run_fine_tunes(const tally_run *run);
+
+/* With a negligible learning rate, a run is meant to evaluate. */
+bool run_is_meant_to_learn(const tally_run *run);
 
 #endif

@@ -188,6 +188,19 @@ tally_status tally_metrics_hold(tally_metrics *metrics, const char *name, uint64
     return TALLY_OK;
 }
 
+tally_status tally_metrics_find(tally_metrics *metrics, const char *name, double *value)
+{
+    SCOPED_READER r = {0};
+
+    *value = (double)NAN;
+    if (!metrics) return TALLY_OK;
+    TALLY_TRY(read_back(metrics, &r.text, &r.n));
+    while (isnan(*value) && next_line(&r))
+        if (is_named(&r, name) && json_is_number(json_object_get(r.json, "value")))
+            *value = json_number_value(json_object_get(r.json, "value"));
+    return TALLY_OK;
+}
+
 static bool is_among(const reader *r, const tally_reading *readings, size_t count)
 {
     for (size_t i = 0; i < count; i++)

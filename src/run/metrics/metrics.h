@@ -32,6 +32,10 @@ tally_status tally_metrics_flush(tally_metrics *metrics);
 tally_status tally_metrics_hold(tally_metrics *metrics, const char *name, uint64_t step,
                                 bool *hold);
 
+/* *value <- that of the first line with this name; NAN if there is none, or no metrics. */
+tally_status tally_metrics_find(tally_metrics *metrics, const char *name,
+                                double *value);
+
 /* The lines so far are copied to another file, and go on there. */
 tally_status tally_metrics_move(tally_metrics *metrics, const char *path);
 

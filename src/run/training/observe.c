@@ -8,11 +8,14 @@
 #include "base/status.h"
 #include "comm/monitor/trace.h"
 #include "comm/monitor/watch.h"
+#include "data/holdout.h"
 #include "run/accounting.h"
 #include "run/checkpoint/best.h"
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/policy.h"
 #include "run/checkpoint/rollback.h"
+#include "run/config/config.h"
+#include "run/config/recipe_mode.h"
 #include "run/health/replicas.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
@@ -91,11 +94,32 @@ static double mean(double sum, double count)
     return count > 0 ? sum / count : (double)NAN;
 }
 
+/* Gives the report a curve where there is no validation set, for at most a tenth of an epoch's work. */
+static tally_status log_test_accuracy(tally_run *run)
+{
+    const tally_config *o = run->options;
+    tally_score score;
+
+    if (!run->folder || o->recipe == RECIPE_FIXED || run->score ||
+        run->trainer->objective || !run->sampler.test_count || !run->f->classifies ||
+        !tally_source_has_classes(&run->source) ||
+        !tally_config_is_default("task", o->task))
+        return TALLY_OK;
+    const double begin = tally_trace_enter(run->comm);
+    const tally_status status =
+        run_score_subset(run, TALLY_TEST, run->sampler.train_count / 3 + 1, &score);
+
+    tally_trace_leave(run->comm, "evaluate", begin);
+    TALLY_TRY(status);
+    return run_log(run, "test/epoch_accuracy",
+                   mean((double)score.correct, (double)score.count));
+}
+
 static tally_status end_epoch(tally_run *run, bool saved)
 {
     bool validates = run->sampler.validate_count > 0;
 
-    if (validates) TALLY_TRY(run_evaluate(run, TALLY_VALIDATE));
+    TALLY_TRY(validates ? run_evaluate(run, TALLY_VALIDATE) : log_test_accuracy(run));
     if (run->observer.epoch_ended && run->comm->rank == 0)
         run->observer.epoch_ended(run->observer.context, run);
     return validates ? tally_best_update(run, saved) : TALLY_OK;

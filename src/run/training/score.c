@@ -9,6 +9,7 @@
 #include "base/scalar.h"
 #include "comm/collective/blocking.h"
 #include "comm/monitor/trace.h"
+#include "kernels/random/random.h"
 #include "model/score.h"
 #include "parallel/attack/attack.h"
 #include "run/accounting.h"
@@ -24,56 +25,98 @@
 /* Samples in one call of the objective; fewer if the trainer must poll in between. */
 enum { CHUNK = 1024, CHUNK_BETWEEN_POLLS = 128 };
 
-static tally_status score_own_samples(tally_run *run, const tally_real *w,
-                                      tally_split split, tally_score *score)
+sample_subset run_subset(const tally_run *run, tally_split split, uint64_t max)
 {
+    sample_subset s = {.sampler = run->sampler, .split = split};
+
+    s.sampler.size = 1;
+    s.total = tally_sampler_share(&s.sampler, split, 0);
+    s.count = tally_min(s.total, max);
+    return s;
+}
+
+/* At random, since rows may be sorted by their class, or cycle through the classes. */
+uint64_t run_subset_row(const sample_subset *s, uint64_t i)
+{
+    uint64_t row;
+
+    if (s->count < s->total)
+        i = tally_random_permute(0, TALLY_FOR_DRAWS, 0, s->total, i);
+    tally_sampler_rows(&s->sampler, s->split, 0, i, 1, &row);
+    return row;
+}
+
+static tally_status score_own_samples(tally_run *run, tally_comm *among,
+                                      const tally_real *w, const sample_subset *subset,
+                                      tally_score *score)
+{
+    const tally_comm *c = run_replicas_of(run, among);
+    const tally_span own = tally_shard(subset->count, c->rank, c->size);
+    const uint64_t chunk = run->breathe ? CHUNK_BETWEEN_POLLS : CHUNK;
     uint64_t rows[CHUNK];
-    tally_sampler sampler = run->sampler; /* a copy for the holders, not the workers */
+    tally_status status = TALLY_OK;
 
-    const tally_comm *c = run_replicas_of(run, run->crew);
+    tally_attack_pause_labels(&run->attack, true); /* held-out rows are training rows */
+    for (uint64_t first = 0; !status && first < own.count; first += chunk) {
+        size_t n = tally_min(own.count - first, chunk);
 
-    sampler.size = c->size;
-    uint64_t count = tally_sampler_share(&sampler, split, c->rank);
-    uint64_t chunk = run->breathe ? CHUNK_BETWEEN_POLLS : CHUNK;
-    for (uint64_t first = 0; first < count; first += chunk) {
-        size_t n = tally_min(count - first, chunk);
-
-        tally_sampler_rows(&sampler, split, c->rank, first, n, rows);
-        tally_samples s = {.split = split, .rows = rows, .count = n, .weight = 1};
-        TALLY_TRY(run->f->ops->value(run->f, w, s, score));
-        if (run->breathe) TALLY_TRY(run->breathe(run));
+        for (size_t i = 0; i < n; i++)
+            rows[i] = run_subset_row(subset, own.first + first + i);
+        tally_samples s = {
+            .split = subset->split, .rows = rows, .count = n, .weight = 1};
+        status = run->f->ops->value(run->f, w, s, score);
+        if (!status && run->breathe) status = run->breathe(run);
     }
-    return TALLY_OK;
+    tally_attack_pause_labels(&run->attack, false);
+    return status;
 }
 
 /* Uses the mean of the ranks' weights and buffers. */
-static tally_status score_locally(tally_run *run, tally_split split, tally_score *score)
+static tally_status score_locally(tally_run *run, const sample_subset *subset,
+                                  tally_score *score)
 {
     tally_real *w;
 
     TALLY_TRY(tally_policy_weights(run, &w));
     if (!run->f->source) return TALLY_OK;
     rank_buffers_swap(&run->learner->buffers);
-    tally_attack_pause_labels(&run->attack, true); /* held-out rows are training rows */
-    tally_status status = score_own_samples(run, w, split, score);
-    tally_attack_pause_labels(&run->attack, false);
+    tally_status status = score_own_samples(run, run->crew, w, subset, score);
     rank_buffers_swap(&run->learner->buffers);
     return status;
 }
 
-static tally_status score_split(tally_run *run, tally_split split, tally_score *score)
+/* *score <- its sum over the ranks.  status: of computing it. */
+static tally_status add_scores(tally_comm *c, tally_status status, tally_score *score)
 {
     TALLY_SCOPED tally_score *all = NULL;
-    tally_score mine = {0};
-    tally_status status = score_locally(run, split, &mine);
+    const tally_score mine = *score;
 
     *score = (tally_score){0};
-    if (status)
-        return tally_agree(run->crew, status); /* as the others do in the gather */
-    TALLY_TRY(tally_gather_new(run->crew, &mine, sizeof mine, &all));
-    for (int r = 0; r < run->crew->size; r++)
+    if (status) return tally_agree(c, status); /* as the others do in the gather */
+    TALLY_TRY(tally_gather_new(c, &mine, sizeof mine, &all));
+    for (int r = 0; r < c->size; r++)
         tally_score_add(score, &all[r]);
     return TALLY_OK;
+}
+
+tally_status run_score_subset(tally_run *run, tally_split split, uint64_t max,
+                              tally_score *score)
+{
+    const sample_subset subset = run_subset(run, split, max);
+
+    if (run->score) return run->score(run, split, score);
+    *score = (tally_score){0};
+    return add_scores(run->crew, score_locally(run, &subset, score), score);
+}
+
+tally_status run_score_initial(tally_run *run, tally_split split, uint64_t max,
+                               tally_score *score)
+{
+    const sample_subset subset = run_subset(run, split, max);
+
+    *score = (tally_score){0};
+    return add_scores(run->comm,
+                      score_own_samples(run, run->comm, run->w, &subset, score), score);
 }
 
 tally_status tally_run_score(tally_run *run, tally_split split, tally_score *score)
@@ -82,7 +125,7 @@ tally_status tally_run_score(tally_run *run, tally_split split, tally_score *sco
     double begin = tally_trace_enter(run->comm);
 
     if (split == TALLY_TEST) run_task_begin_test(task, run);
-    tally_status status = (run->score ? run->score : score_split)(run, split, score);
+    tally_status status = run_score_subset(run, split, UINT64_MAX, score);
     if (!status && split == TALLY_TEST && score->count)
         status = run_task_log_test(task, run);
     tally_trace_leave(run->comm, "evaluate", begin);

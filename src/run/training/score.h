@@ -12,4 +12,23 @@ tally_status run_evaluate(tally_run *run, tally_split split);
 /* The same, but logs nothing if the metrics have that result for this step already. */
 tally_status run_evaluate_again(tally_run *run, tally_split split);
 
+/* At most so many samples of a split, always the same ones. */
+typedef struct sample_subset {
+    tally_sampler sampler;
+    tally_split split;
+    uint64_t count, total;
+} sample_subset;
+
+sample_subset run_subset(const tally_run *run, tally_split split, uint64_t max);
+uint64_t run_subset_row(const sample_subset *s, uint64_t i);
+
+/* Scores such a subset; a trainer that does its own scoring takes the whole split.  Collective over
+ * the holders. */
+tally_status run_score_subset(tally_run *run, tally_split split, uint64_t max,
+                              tally_score *score);
+
+/* The same before the first step, when every rank has the weights.  Collective. */
+tally_status run_score_initial(tally_run *run, tally_split split, uint64_t max,
+                               tally_score *score);
+
 #endif

@@ -10,6 +10,7 @@
 #include "run/accounting.h"
 #include "run/checkpoint/policy.h"
 #include "run/checkpoint/rollback.h"
+#include "run/health/baseline.h"
 #include "run/health/warnings.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
@@ -30,6 +31,7 @@ static tally_status begin(tally_run *run)
     result->test_accuracy = result->test_loss = result->train_loss = (double)NAN;
     result->start_seconds = tally_process_seconds();
     run_outcome_begin(&run_internals_of(run)->outcome, run);
+    TALLY_TRY(run_baseline_begin(run));
     tally_watch_step(run->comm, run->step + 1);
     if (run->step < run->steps) TALLY_TRY(job_counters_log(&counters));
     return tally_rollback_save(run, true);
@@ -70,6 +72,17 @@ static tally_status adopt_final_weights(tally_run *run)
     return TALLY_OK;
 }
 
+static tally_status check_outcome(tally_run *run)
+{
+    const run_outcome *outcome = &run_internals_of(run)->outcome;
+    bool changed, warned = true;
+
+    TALLY_TRY(run_outcome_check(outcome, run, &changed));
+    if (changed) TALLY_TRY(run_baseline_check(run, &warned));
+    if (!warned) run_outcome_compare_losses(outcome, run);
+    return TALLY_OK;
+}
+
 static tally_status train_and_evaluate(tally_run *run)
 {
     uint64_t first = run->step;
@@ -84,7 +97,7 @@ static tally_status train_and_evaluate(tally_run *run)
     TALLY_TRY(adopt_final_weights(run));
     TALLY_TRY(run_log_stages(run, run->step - first));
     TALLY_TRY(tally_policy_check_folder(run));
-    return run_outcome_check(&run_internals_of(run)->outcome, run);
+    return check_outcome(run);
 }
 
 /* After a failure that all ranks have agreed on, collectives still work. */

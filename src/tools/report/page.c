@@ -14,7 +14,7 @@ static const report_chart loss = {
 
 static const report_chart accuracy = {
     .title = "Accuracy",
-    .metrics = {"validate/accuracy", "test/accuracy"},
+    .metrics = {"validate/accuracy", "test/epoch_accuracy", "test/accuracy"},
     .share = true,
 };
 
@@ -72,7 +72,8 @@ static bool has_a_place(const char *name)
 {
     return is_in(&loss, name) || is_in(&accuracy, name) || is_in(&returns, name) ||
            is_in(&divergence, name) || report_is_count(name) ||
-           begins(name, REPORT_PROBES) || begins(name, REPORT_QUANTIZATION);
+           begins(name, "initial/") || begins(name, REPORT_PROBES) ||
+           begins(name, REPORT_QUANTIZATION);
 }
 
 static bool is_there(const report_page *p, const report_chart *chart)
@@ -128,8 +129,10 @@ static tally_status write_loss(report_page *p)
 
 static tally_status write_accuracy(report_page *p)
 {
-    return write_chart(p, &accuracy,
-                       "Solid: validation accuracy. Final dot: test accuracy.");
+    return write_chart(
+        p, &accuracy,
+        "Solid: validation accuracy. Dashed: without a validation set, accuracy on "
+        "test samples after each epoch. Final dot: test accuracy.");
 }
 
 static bool has_others(const report_page *p)
