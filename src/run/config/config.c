@@ -381,7 +381,9 @@ void tally_config_fit_warmup(tally_run *run, uint64_t steps)
 {
     settings *s = run->config;
 
-    if ((tally_config_says(run, "warmup") || s->recipe.derives) && !run->like) return;
+    if (run->resume && steps && s->resolved->warmup > steps)
+        s->resolved->warmup = steps;
+    if (tally_config_says(run, "warmup") && !run->like) return;
     if (steps && s->resolved->warmup > steps / 10) s->resolved->warmup = steps / 10;
 }
 

@@ -69,7 +69,7 @@ tally_status tally_config_fit(tally_run *run);
 tally_status tally_config_hold_out(tally_run *run, double size, uint64_t count);
 
 /* Shortens a warm-up to a tenth of the steps (0: unknown), if it is only implied or the
- * run is only evaluated.  Local. */
+ * run is only evaluated; that of a resumed run to its steps.  Local. */
 void tally_config_fit_warmup(tally_run *run, uint64_t steps);
 
 /* Frees the settings and the options; safe on a zeroed run. */

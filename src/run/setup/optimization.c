@@ -8,6 +8,7 @@
 #include "run/config/config.h"
 #include "run/footprint.h"
 #include "run/internals.h"
+#include "run/recipe/recipe.h"
 #include "run/setup/buckets.h"
 #include "run/setup/setup.h"
 #include "train/learner/byzantine.h"
@@ -138,7 +139,7 @@ static tally_status open_buckets(tally_run *run)
 tally_status run_open_optimization(tally_run *run)
 {
     TALLY_TRY(count_steps(run));
-    tally_config_fit_warmup(run, run->steps);
+    if (!recipe_reason(run, "warmup")) tally_config_fit_warmup(run, run->steps);
     TALLY_TRY(tally_footprint_check(run));
     TALLY_TRY(open_learner(run));
     TALLY_TRY(open_schedule(run));
