@@ -33,7 +33,7 @@ const auto_method auto_methods[AUTO_METHODS] = {
     {"local SGD", "--strategy allreduce --mix streaming:fragments=1,merge=carry",
      AUTO_ALL_REDUCE, true, 1, 0.08, 8},
     {"SparseLoCo", "--strategy sparseloco --compression.k 0.125", AUTO_GATHER, true, 1.05, 0.08, 8},
-    {"SparseLoCo", "--strategy sparseloco --compression.k 0.0144", AUTO_GATHER, true, 1, 0.1, 16},
+    {"SparseLoCo", "--strategy sparseloco", AUTO_GATHER, true, 1, 0.1, 16},
 };
 /* clang-format on */
 

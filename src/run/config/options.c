@@ -96,11 +96,11 @@ static const tally_option options[] = {
     TALLY_OPTION(COUNT, tally_config, rate_reference, "256", "[1, 1e12]",
                  "global batch size at which the learning rate is unscaled"),
     TALLY_OPTION(COUNT, tally_config, batch, "32", "[1, 1e9]", "batch size per rank"),
+    TALLY_OPTION(COUNT, tally_config, accumulate, "1", "[0, 1e9]",
+                 "gradient accumulation steps; 0: the whole data set"),
     TALLY_OPTION(COUNT, tally_config, global_batch, "0", "[0, 1e9]",
                  "batch size of all ranks together; with --batch-size it sets "
                  "--accumulate; 0: not set"),
-    TALLY_OPTION(COUNT, tally_config, accumulate, "1", "[0, 1e9]",
-                 "gradient accumulation steps; 0: the whole data set"),
     TALLY_OPTION(TEXT, tally_config, batch_schedule, "constant", NULL,
                  "a schedule that grows the batch size instead of lowering the "
                  "learning rate"),

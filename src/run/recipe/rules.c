@@ -253,7 +253,8 @@ static void adapt_to_staleness(recipe_job *j)
 }
 
 /* Outer momentum needs many rounds to correct its overshoot, and error feedback to send what it
- * holds.  In very few rounds, a rank keeps all that it has not sent. */
+ * holds.  In very few rounds, a rank keeps all that it has not sent.  With a round length of their
+ * own, the user or --strategy auto has decided what the link can carry. */
 static void adapt_rounds(recipe_job *j)
 {
     enum { MIN_ROUND_STEPS = 15, FEW_ROUNDS = 30 };
@@ -269,6 +270,10 @@ static void adapt_rounds(recipe_job *j)
 
     if (momentum < recipe_get(j, "outer.beta"))
         recipe_set(j, "outer.beta", momentum, "less momentum for %.0f rounds", rounds);
+    if (!recipe_is_open(j, "mix.every")) return;
+    if (!has(j, "pretrained_weights") && !has(j, "groups"))
+        scale_rate(j, fmin(sqrt(recipe_global_batch(j) / j->workers / SMALL_BATCH), 1),
+                   "small local batches");
     if (density > recipe_get(j, "codec.k"))
         recipe_set(j, "codec.k", density, "a higher density for %.0f rounds", rounds);
     if (rounds >= FEW_ROUNDS || !recipe_is_open(j, "mix.residual")) return;
@@ -296,9 +301,6 @@ static void derive_rate(recipe_job *j)
         if (j->run->options->start) scale_rate(j, 0.2, "trained initial weights");
     }
     if (!tunes && has(j, "sign_updates")) adapt_to_signs(j);
-    if (!tunes && has(j, "local_steps") && !has(j, "groups"))
-        scale_rate(j, fmin(sqrt(recipe_global_batch(j) / j->workers / SMALL_BATCH), 1),
-                   "small local batches");
     if (has(j, "update_per_push")) adapt_to_staleness(j);
 }
 

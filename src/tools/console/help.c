@@ -41,7 +41,7 @@ static const struct {
 
 static const char *const common[] = {
     "data", "validate", "model", "adapter", "loss", "start", "rule", "rate", "schedule", "batch",
-    "global_batch", "epochs", "codec", "out", NULL};
+    "epochs", "codec", "out", NULL};
 
 /* Flags that are no option of their own, each shown after one. */
 static const struct {
