@@ -42,7 +42,7 @@ static bool is_general_default(const tally_selection *s, const tally_choice *opt
            optimizer->implied_by == tally_selection_option(s, "trainer");
 }
 
-/* A key that AdamW lacks, as in --momentum 0.8, selects the optimizer that has it. */
+/* A key that AdamW lacks, as in --optimizer.beta 0.8, selects the optimizer that has it. */
 static bool keys_suit_adamw(const settings *s)
 {
     const tally_about *about = tally_spec_member(&tally_rule_family, adamw);

@@ -75,7 +75,7 @@ tally_status recipe_leave_open(const tally_run *given, json_t *options)
     if (json_is_null(json_object_get(options, "batch"))
             ? !tally_settings_winner(s, "accumulate")
             : s->resolved->global_batch && !is_given(s, "accumulate"))
-        json_object_del(options, "accumulate");
+        json_object_set_new(options, "accumulate", json_null());
     return TALLY_OK;
 }
 
@@ -92,9 +92,8 @@ tally_status recipe_recall(tally_run *run, const json_t *options)
         const char *value = json_string_value(json_object_get(stored, o->name));
         const json_t *own = json_object_get(options, o->name);
 
-        if (value &&
-            (json_is_null(own) ||
-             tally_config_field_is_of(o->name, "accumulate rule schedule mix")))
+        if (value && (json_is_null(own) ||
+                      tally_config_field_is_of(o->name, "rule schedule mix")))
             TALLY_TRY(tally_run_set(run, o->name, value));
     }
     return TALLY_OK;

@@ -4,7 +4,8 @@
  *                                                           rule.beta2 = 0.99
  *
  * One grammar in both places; the command line wins over the file wherever it stands.
- * In the file, comments start with '#' or ';', and there are no sections. */
+ * In the file, comments start with '#' or ';', and there are no sections.  A line that
+ * repeats the comment "# derived: NAME = VALUE (REASON)" above it sets nothing. */
 
 #include "tools/console/arguments.h"
 
@@ -25,8 +26,9 @@
 typedef struct reader {
     tally_stream file; /* as people save it: UTF-16 and any line end too */
     const char *path;
-    int line;         /* the one read last, from 1 */
-    char section[64]; /* of the last [NAME] line */
+    int line;           /* the one read last, from 1 */
+    char section[64];   /* of the last [NAME] line */
+    char derived[1024]; /* the rest of such a comment in the last line, or "" */
     tally_run *run;
 } reader;
 
@@ -84,11 +86,23 @@ static tally_status set_pair(reader *r, const char *name, const char *value)
     return set(r->run, name, value);
 }
 
+static bool is_derived(reader *r, const char *line)
+{
+    const size_t length = strlen(line), mark = strlen(CLI_DERIVED_MARK);
+    const bool repeats = strncmp(r->derived, line, length) == 0 &&
+                         strncmp(r->derived + length, " (", 2) == 0;
+
+    snprintf(r->derived, sizeof r->derived, "%s",
+             strncmp(line, CLI_DERIVED_MARK, mark) == 0 ? line + mark : "");
+    return repeats;
+}
+
 /* NAME = VALUE or NAME: VALUE, where the value may begin with '#'. */
 static tally_status read_line(reader *r, char *line)
 {
     line = trim(line);
-    if (*line == '\0' || *line == '#' || *line == ';') return TALLY_OK;
+    if (is_derived(r, line) || *line == '\0' || *line == '#' || *line == ';')
+        return TALLY_OK;
     cut_comment(line, ";");
     char *separator = strpbrk(line, *line == '[' ? "]" : "=:");
 

@@ -49,4 +49,7 @@ tally_status cli_arguments_read_own(
  * TALLY_FORMAT or TALLY_OPTION, with file and line. */
 tally_status cli_arguments_read_file(const char *path, tally_run *run);
 
+/* Begins the comment above a line of a run file whose value is to be derived again. */
+#define CLI_DERIVED_MARK "# derived: "
+
 #endif

@@ -8,6 +8,7 @@
 #include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "run/recipe/recipe.h"
+#include "tools/console/arguments.h"
 #include "tools/console/help.h"
 #include "tools/console/split/stages.h"
 #include "tools/console/words.h"
@@ -64,8 +65,9 @@ static void print_option(FILE *to, const char *name, const char *value,
         append_member(family, one, text, &used);
     }
     snprintf(column, sizeof column, "  %-20s ", tally_option_flag(name, flag));
-    cli_say(to, column, family ? text : value);
-    if (origin) cli_say(to, "                         ", origin);
+    if (family) value = text;
+    if (origin) snprintf(one, sizeof one, "%-8.4096s (%s)", value, origin);
+    cli_say(to, column, origin ? one : value);
 }
 
 /* Where a value comes from; NULL if it was given. */
@@ -142,7 +144,8 @@ void cli_summary_print(FILE *to, const tally_run *given, const json_t *options,
     fputs("Nothing was written. To get all options as a run file, add > run.ini\n", to);
 }
 
-/* Derived values are comments, so that the file suits other data and ranks too. */
+/* Derived values are marked, so that the file suits other data and ranks too.  Under --recipe auto
+ * an edited learning rate would change the optimizer. */
 void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *options,
                                 const tally_run *opened)
 {
@@ -156,14 +159,18 @@ void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *option
     {
         const tally_choice *c = tally_selection_option(s, name);
 
-        if (!json_is_null(value)) {
+        if (strcmp(name, "recipe") == 0 &&
+            ((const settings *)given->config)->recipe.derives) {
+            fputs("recipe = derived\n", to);
+        } else if (!json_is_null(value)) {
             fprintf(to, "%s = %s\n", name, json_string_value(value));
         } else if (!tally_option_print(c->option, (has_data ? opened : given)->options,
                                        text, sizeof text)) {
             const char *origin = has_data ? origin_of(c, opened, buffer) : NULL;
 
-            fprintf(to, "# %s = %s (%s)\n", name, text,
-                    origin ? origin : "a default that follows the size of the data");
+            fprintf(to, CLI_DERIVED_MARK "%s = %s (%s)\n%s = %s\n", name, text,
+                    origin ? origin : "a default that follows the size of the data",
+                    name, text);
         }
     }
 }
