@@ -27,7 +27,8 @@
 
 enum { MAX_LABELS = 1 << 16, MAX_SCORED = 256, MIN_SCORED = 8 };
 
-static const double min_gain = 0.05; /* of the baseline's loss */
+static const double min_gain = 0.1;       /* of the baseline's loss */
+static const double min_corrected = 0.05; /* of its errors */
 
 static bool has(const tally_run *run, const char *word)
 {
@@ -170,10 +171,10 @@ static void compare_classifier(const tally_run *run, quality model, quality cons
         (model.accuracy - constant.accuracy) / (1 - constant.accuracy);
     const bool is_unfitted =
         fmin(model.loss, run->result.train_loss) > 0.8 * constant.loss &&
-        model.loss > (1 - 2 * min_gain) * constant.loss;
+        model.loss > (1 - min_gain) * constant.loss;
 
     if (constant.accuracy < 1 && !run->options->class_weights &&
-        corrected < (is_unfitted ? 1.0 / 3 : min_gain))
+        corrected < (is_unfitted ? 1.0 / 3 : min_corrected))
         snprintf(
             finding, size,
             "its %s accuracy is %.1f %%, and the most frequent class alone gives %.1f %%",
@@ -210,7 +211,8 @@ static tally_status compare_with_constant(tally_run *run, char *finding, size_t 
     tally_score score;
 
     if (split_of(run) == TALLY_TRAIN) {
-        rows = run->score ? rows : affordable_samples(run);
+        if (!run->score)
+            rows = has(run, "tabular") ? MAX_SCORED : affordable_samples(run);
         TALLY_TRY(run_score_subset(run, TALLY_TRAIN, rows, &score));
         model = (quality){mean_loss(score),
                           (double)score.correct / fmax((double)score.count, 1)};
