@@ -67,7 +67,7 @@ find stored -printf '%p %s %T@\n' | cmp -s - before || fail "a dry run changed t
 expect 3 "text.txt/run" train --output text.txt/run --dry-run
 
 # A job that is checked without its launcher has an unknown number of ranks.
-expect 0 "warning: this run cannot start on 1 rank" "$TALLY" train --strategy async --dry-run
+expect 0 "warning: this run cannot start on 1 rank" "$TALLY" train --strategy async --trainer.servers 2 --dry-run
 expect 2 "servers=some" "$TALLY" train --trainer server:servers=some --dry-run
 expect 2 "class label" "$TALLY" train "${text[@]}" --pipeline 2 --class-weights balanced --dry-run
 expect 2 "cannot be used with" "$TALLY" train --strategy async --mix gossip --dry-run
@@ -94,10 +94,10 @@ expect 2 "3 numbers for 2 classes" train --data photos --data.cache cache --mode
 python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' "$TALLY" train --data table.csv --label label --rule.beta2 0.9 \
     --dry-run --quiet </dev/null | tr -d '\r' >summary
 grep -q -- '--optimizer  *adamw:.*beta2=0.9' summary || fail "no optimizer: $(cat summary)"
-grep -q -- '--epochs  *100$' summary || fail "not the table's epochs: $(cat summary)"
+grep -q -- '--epochs  *100 .*for about 3000 steps' summary || fail "not the table's epochs: $(cat summary)"
 if grep -qE 'rule|census|nap' summary || [ "$(wc -l <summary)" -gt 15 ]; then fail "no summary: $(cat summary)"; fi
 
 "$TALLY" train --help >help
 grep -q -- '--data.KEY' help || fail "the help lacks --data.KEY"
-grep -qE '^  text +transformer +adamw +0.001 ' help || fail "the help lacks the defaults for text"
+grep -qE '^  text +transformer +adamw +\* +cosine ' help || fail "the help lacks the defaults for text"
 finish

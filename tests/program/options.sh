@@ -69,7 +69,7 @@ expect 0 "l2=0.1 has no effect with --consistency eamsgd" tiny --trainer server 
 expect 0 "dropout1 has no effect" tiny --model mlp:hidden=4,dropout=0.5 --estimator zeroth
 for options in "--mix federated:method=fedprox,pull=0.5" "--trainer admm --model gamlp:hidden=4"; do
     # shellcheck disable=SC2086
-    [ -z "$(tiny $options 2>&1 >out)" ] || fail "a warning about $options"
+    ! tiny $options 2>&1 >out | grep -v "learned little" || fail "a warning about $options"
 done
 
 # ---- defaults that depend on the trainer ----
@@ -81,7 +81,7 @@ for trainer in server "server --consistency ssp" "server --consistency downpour"
         "trainer $trainer at its defaults"
 done
 resolves() { "$TALLY" train --dry-run "${@:2}" | grep -qxF "$1" || fail "${*:2} does not resolve to $1"; }
-resolves "rule = momentum:form=buffer,beta=0.9,damp=0,l2=0,decay=0" --trainer server --consistency ssp:bound=0
+resolves "rule = momentum:form=buffer,beta=0.9,damp=0,l2=0,decay=0" --trainer server --consistency ssp:bound=0 --recipe fixed
 resolves "rule = momentum:form=buffer,beta=0.5,damp=0,l2=0,decay=0" --trainer server --rule.beta 0.5
 resolves "model = gamlp:hidden=100,layers=10,init=uniform" --model gamlp --strategy dladmm
 resolves "model = gamlp:hidden=100,layers=3,init=he" --model gamlp:init=he,layers=3 --trainer admm

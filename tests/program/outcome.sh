@@ -5,10 +5,12 @@ cd "$work" || exit 1
 
 train() { "$TALLY" train --data digits --threads 1 --quiet --json "$@"; }
 
-# reaches ACCURACY ARGUMENTS...: without a warning.
+# reaches ACCURACY ARGUMENTS...: without a warning, except that a run for the accuracy 0 need not learn.
 reaches() {
+    local allowed="push . of rank"
+    [ "$1" != 0 ] || allowed="learned little"
     train "${@:2}" >out 2>err || fail "${*:2}: $(cat err)"
-    ! grep -qv "push . of rank" err || fail "${*:2}: $(cat err)"
+    ! grep -qv "$allowed" err || fail "${*:2}: $(cat err)"
     awk -v got="$(field test_accuracy <out)" -v want="$1" 'BEGIN { exit !(got >= want) }' ||
         fail "${*:2}: accuracy $(field test_accuracy <out)"
 }
@@ -79,4 +81,24 @@ expect 0 "learned little or nothing" train "${tiny[@]}" --steps 60 --lr 1e-7
 expect 0 "learned little or nothing" train --model mlp:hidden=16 --batch-size 8 --steps 200 --lr 50
 expect 7 "no weight has changed" train "${tiny[@]}" --steps 60 --comm sim:ranks=7 --aggregate median --compression topk
 expect 7 "test loss is not finite" train --model mlp:hidden=8x8x8 --optimizer sgd --steps 1 --lr 1e30
+
+# ---- the saved model against a trivial one, at any length ----
+
+awk 'BEGIN { srand(1); print "x,y,kind"; for (i = 0; i < 400; i++) { x = rand(); print x "," 3 * x "," (x < 0.5 ? "a" : "b") } }' >line.csv
+seq 1000 1900 >numbers.txt
+gpt=(--data numbers.txt --model "transformer:layers=1,heads=1,width=16,block=8")
+expect 0 "test accuracy is .* most frequent class alone gives 10.3 %" train "${tiny[@]}" --steps 2 --lr 1e-5
+expect 0 "validation loss is .* mean of the targets" train --data line.csv --target y --steps 2 --lr 1e-7 --loss squared
+expect 0 "training loss is .* mean of the targets" train --data line.csv --target y --steps 2 --lr 1e-7 --validate 0
+expect 0 "guessing tokens" train "${gpt[@]}" --steps 2
+# The local steps lower the training loss, and the one outer step then ruins the model.
+expect 0 "most frequent class" train --model mlp:hidden=16 --lr 0.1 --steps 90 --comm sim:ranks=2 --mix outer:every=90,rate=1e-4
+train "${gpt[@]}" --output base >out 2>err
+[ ! -s err ] || fail "a warning about a good model: $(cat err)"
+expect 0 "before fine-tuning" train "${gpt[@]}" --init-from base --lr 0.1 --steps 2 --output ruined
+expect 0 "before fine-tuning" "$TALLY" train --resume ruined --steps 3 --quiet
+expect 0 "before fine-tuning" train "${gpt[@]}" --init-from base --lr 0.1 --steps 2 --strategy async --comm sim:ranks=3
+
+"$TALLY" train --data digits --model mlp:hidden=16 --batch-size 4 --lr 3 --epochs 2 --threads 1 2>err
+sed '/^epoch 1/q' err | grep -qE "training (has collapsed|makes no progress).*learning rate" || fail "a late warning: $(cat err)"
 finish

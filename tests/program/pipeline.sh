@@ -16,7 +16,7 @@ expect_losses() {
 
 # train RUN RANKS OPTIONS: 20 steps of the current options on simulated ranks, whose sends wait for their receives.
 train() {
-    "$TALLY" train --steps 20 --log-every 1 --threads 1 --quiet --json "${options[@]}" --output "$1" \
+    "$TALLY" train --steps 20 --log-every 1 --threads 1 --quiet --json --recipe fixed "${options[@]}" --output "$1" \
         --comm "sim:ranks=$2,rendezvous=true" "${@:3}" >"$1.json" || fail "$*"
 }
 

@@ -23,7 +23,7 @@ expect 7 "is nan" "$TALLY" "${wide[@]}" --steps 50 --lr 1e9 --precision int16 --
 
 fastest=$("$TALLY" info machine | sed -n 's/^precision  auto is \([a-z0-9]*\);.*/\1/p')
 slowest=$(TALLY_ISA=portable "$TALLY" info machine | sed -n 's/^precision  auto is \([a-z0-9]*\);.*/\1/p')
-auto=(train --data digits --model mlp:hidden=256x128 --batch-size 128 --precision auto --threads 1)
+auto=(train --recipe fixed --data digits --model mlp:hidden=256x128 --batch-size 128 --precision auto --threads 1)
 expect 0 "auto: $fastest, the fastest" "$TALLY" "${auto[@]}" --steps 2 --output "$work/auto"
 grep -q "\"compute\": *\"$fastest\"" "$work/auto/manifest.json" || fail "the manifest does not record $fastest"
 TALLY_ISA=portable expect 0 "resumed from step 2" "$TALLY" "${auto[@]}" --steps 4 --resume "$work/auto"

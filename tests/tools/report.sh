@@ -116,7 +116,7 @@ commands = dict(zip(("sums", "votes", "served"), (words(n) for n in root.iter("c
 for run in commands:
     rows, entries, last = read(run)
     for title, metrics in ("Loss", ("train/loss", "validate/loss", "test/loss")), \
-                          ("Accuracy", ("validate/accuracy", "test/accuracy")), ("rate", ("rate",)):
+                          ("Accuracy", ("validate/accuracy", "test/epoch_accuracy", "test/accuracy")), ("rate", ("rate",)):
         shown = {row["step"]: row for row in cells(tables[f"{title} of {run}"])}
         assert list(shown) == [s for s in sorted(rows) if set(metrics) & set(rows[s])], (run, title)
         for step, row in shown.items():

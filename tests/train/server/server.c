@@ -13,8 +13,8 @@ static void expect_refused(const char *settings, const char *comm, const char *w
 
 Test(server, roles_that_cannot_be_are_refused)
 {
-    expect_refused("trainer=server", "self",
-                   "servers=1 of 1 rank leaves no workers; start more ranks, or use "
+    expect_refused("trainer=server:servers=2", "self",
+                   "servers=2 of 1 rank leaves no workers; start more ranks, or use "
                    "--trainer.servers all");
     expect_refused("trainer=server:servers=4", "sim:ranks=4", "servers=4 of 4 ranks");
     expect_refused("trainer=server:servers=0", "sim:ranks=4",
