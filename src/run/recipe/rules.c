@@ -91,12 +91,13 @@ static void set_table_rate(recipe_job *j)
 }
 
 /* Steps of that size in random directions move a weight by 5 times its initial scale.  Attention
- * is unstable above a rate that falls with the width itself. */
+ * is unstable above a rate that falls with the width itself, and is lower after a short warm-up. */
 static void set_network_rate(recipe_job *j)
 {
     const recipe_model model = recipe_model_of(j);
     const double steps = clamp(recipe_steps(j), NEEDED_STEPS, 50000);
-    const double max = model.is_transformer ? fmin(1 / model.fan_in, 0.02) : 0.02;
+    const double stable = clamp(recipe_steps(j) / 800, 0.2, 1) / model.fan_in;
+    const double max = model.is_transformer ? fmin(stable, 0.02) : 0.02;
 
     recipe_set(j, "rate", fmin(5 / sqrt(model.fan_in * steps), max),
                "5 / sqrt(fan-in %.0f x %.0f steps), at most %.2g", model.fan_in, steps,
@@ -228,15 +229,16 @@ static tally_status divide_global_batch(recipe_job *j)
 
 /* ---- the strategy ---- */
 
-/* A sign moves a weight by the whole learning rate, and Adam by about a third of it. */
+/* A sign moves a weight by the whole learning rate, and Adam by about a third of it; by
+ * less in a long run, whose gradients become small. */
 static void adapt_to_signs(recipe_job *j)
 {
-    static const double factor = 0.3;
+    const double factor = clamp(10 / sqrt(recipe_steps(j)), 0.1, 0.3);
 
     scale_rate(j, factor, "sign updates");
     if (recipe_get(j, "rule.decay") > 0)
         recipe_set(j, "rule.decay", recipe_get(j, "rule.decay") / factor,
-                   "/ %g for sign updates", factor);
+                   "/ %.2g for sign updates", factor);
 }
 
 /* Staleness acts as momentum (Mitliagkas et al., arXiv:1605.09774), and the stable rate falls in
