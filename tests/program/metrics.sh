@@ -125,4 +125,12 @@ tail -n 1 "$work/live/metrics.jsonl" | grep -q '/seconds",.*}$' ||
     fail "an incomplete step: $(tail -n 2 "$work/live/metrics.jsonl")"
 kill -9 $!
 wait $! 2>/dev/null
+
+# The peak memory is the run's own, not that of the process which started it.
+peak() {
+    python3 -c 'import os, sys; held = b"x" * (int(sys.argv[1]) << 20); os.execv(sys.argv[2], sys.argv[2:])' "$1" \
+        "$TALLY" train --data digits --steps 1 --threads 1 --quiet --json | field peak_rss_mib | cut -d. -f1
+}
+alone=$(peak 0)
+(($(peak $((alone + 100))) < alone + 50)) || fail "the peak memory is that of the caller"
 finish

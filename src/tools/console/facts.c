@@ -5,12 +5,12 @@
 #include "tools/console/facts.h"
 
 #include "base/declaration.h"
+#include "base/system/resident.h"
 #include "run/health/binding.h"
 
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 
 typedef struct mine {
     double peak_rss_mib;
@@ -19,10 +19,9 @@ typedef struct mine {
 
 static double peak_rss_mib(void)
 {
-    struct rusage usage;
+    const double bytes = resident_memory_read().peak;
 
-    if (getrusage(RUSAGE_SELF, &usage)) return (double)NAN;
-    return (double)usage.ru_maxrss / 1024; /* Linux counts KiB */
+    return bytes > 0 ? bytes / (1 << 20) : (double)NAN;
 }
 
 /* The memory of c's ranks, and how many nodes they are on. */
