@@ -32,9 +32,9 @@ enum { ROWS_LEAST = 256, ROWS_MOST = 1024, CHUNK_VALUES = 1 << 24 };
 
 typedef struct output_options {
     const tally_loss *loss;
-    tally_frozen w;         /* a trained one has only its shape */
-    double cap;             /* of the logits; 0: none */
-    const net_pairs *pairs; /* NULL: the loss is the sum over the tokens */
+    tally_frozen w;   /* a trained one has only its shape */
+    double cap;       /* of the logits; 0: none */
+    net_pairs *pairs; /* NULL: the loss is the sum over the tokens */
 } output_options;
 
 typedef struct chunk {
@@ -219,7 +219,7 @@ static void gather_chunk(chunk *k, size_t i, size_t chunks, size_t labeled,
 /* Returns the sum of the losses.  dh and dw may be NULL. */
 static double run_chunks(const tally_call *c, tally_real *dh, tally_real *dw)
 {
-    const net_pairs *pairs = ((const output_options *)c->options)->pairs;
+    net_pairs *pairs = ((const output_options *)c->options)->pairs;
     chunk k = chunk_of(c);
     const size_t labeled = count_labeled(c->x[LABELS]), most = rows_most(&k);
     const size_t chunks = (labeled + most - 1) / most;
@@ -241,12 +241,12 @@ static double run_chunks(const tally_call *c, tally_real *dh, tally_real *dw)
     for (size_t i = 0, next = 0; i < chunks; i++) {
         gather_chunk(&k, i, chunks, labeled, &next);
         forward(&k, &score);
-        if (pairs && dw && i == 0) net_pairs_score(pairs, &score);
+        if (pairs && dw && i == 0) net_pairs_score(pairs, true, &score);
         for (size_t t = 0; pairs && dw && t < k.count; t++)
             net_pairs_scale(pairs, k.row[t], k.z + t * k.classes, k.classes);
         if (k.differentiates) backward(&k, i > 0, dh, dw);
     }
-    if (pairs && !dw) net_pairs_score(pairs, &score);
+    if (pairs && !dw) net_pairs_score(pairs, k.differentiates, &score);
     for (size_t row = 0; pairs && !dw && dh && row < c->x[LABELS]->count; row++)
         net_pairs_scale(pairs, row, dh + row * k.width, k.width);
     if (c->pass->score) tally_score_add(c->pass->score, &score);
@@ -333,9 +333,8 @@ static double remove_cap(const tally_node **z)
     return cap;
 }
 
-tally_node *tally_output_loss(tally_graph *g, const tally_loss *l,
-                              const net_pairs *pairs, tally_node *logits,
-                              tally_node *labels)
+tally_node *tally_output_loss(tally_graph *g, const tally_loss *l, net_pairs *pairs,
+                              tally_node *logits, tally_node *labels)
 {
     if (g->status || g->round) return NULL;
     const tally_node *z = unreshaped(logits);

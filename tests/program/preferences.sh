@@ -17,17 +17,24 @@ near() { awk "BEGIN { exit !(${1:-0} > 0 && (${1:-0} / ${2:-1} - 1) ^ 2 < 1e-7) 
 for strategy in "" "--adapter lora" "--adapter lora --strategy vote" "--strategy powersgd" "--adapter lora --strategy async" \
     "--mix outer:every=2" "--mix gossip" "--zero" "--precision fp8 --lr 1e-4"; do
     # shellcheck disable=SC2086
-    loss=$("$TALLY" "${dpo[@]}" --ranks 2 --batch-size 2 --steps 6 $strategy 2>err | field test_loss)
+    loss=$("$TALLY" "${dpo[@]}" --ranks 2 --batch-size 2 --steps 6 $strategy --output run 2>err | field test_loss)
     awk "BEGIN { exit !(${loss:-9} < 0.6931) }" || fail "$strategy: the loss is $loss: $(tail -n 2 err)"
+    grep -q train/rewards/margins run/metrics.jsonl || fail "$strategy: no rewards of training"
+    rm -r run
 done
 
 # ---- the loss is the mean over the pairs of the global batch ----
 sgd=(--optimizer sgd --lr 0.02 --steps 3)
-one=$("$TALLY" "${dpo[@]}" "${sgd[@]}" --batch-size 4 | field test_loss)
+one=$("$TALLY" "${dpo[@]}" "${sgd[@]}" --batch-size 4 --output one | field test_loss)
+margin() { grep "$2/rewards/margins" "$1/metrics.jsonl" | field value; }
 for split in "2 --batch-size 2 --recompute" "4 --pipeline 2 --batch-size 1 --accumulate 2" "3 --trainer server --consistency bsp --batch-size 2"; do
     # shellcheck disable=SC2086
-    loss=$(ranks ${split%% *} "${dpo[@]}" "${sgd[@]}" ${split#* } 2>err | field test_loss)
+    loss=$(ranks ${split%% *} "${dpo[@]}" "${sgd[@]}" ${split#* } --output split 2>err | field test_loss)
     near "$loss" "$one" || fail "$split: the loss is $loss, and $one on one rank: $(tail -n 2 err)"
+    near "$(margin split test)" "$(margin one test)" || fail "$split: the margin of the test set"
+    [ -n "$(margin split train)" ] || fail "$split: no margin of training"
+    [[ $split == *server* ]] || near "$(margin split train)" "$(margin one train)" || fail "$split: the margin of training"
+    rm -r split
 done
 
 # ---- the reference is the run's first weights, also when those are gone ----
@@ -44,6 +51,7 @@ expect 3 "started from have changed" "$TALLY" eval whole --data other.jsonl
 rm -r tuned base
 resumed=$(ranks 2 train --resume half --steps 6 --quiet --json | field final_weights_xxh3)
 [[ -n $resumed && $resumed == $(field final_weights_xxh3 <whole.json) ]] || fail "the resumed run differs"
+near "$(margin half train)" "$(margin whole train)" || fail "the resumed run has another margin"
 printf x | dd of=half/reference.safetensors bs=1 seek=400 conv=notrunc status=none
 expect 12 "reference.safetensors is corrupt" "$TALLY" train --resume half --steps 7
 

@@ -36,7 +36,7 @@ def reference_loss(rows, frozen):
         if step < STEPS:
             loss.backward()
             optimizer.step()
-    return loss.item()
+    return loss.item(), {key: BETA * sum(ratio(row, key).item() for row in rows) / len(rows) for key in ("chosen", "rejected")}
 
 
 def check(program, work):
@@ -46,15 +46,20 @@ def check(program, work):
     path = Path(work, "pairs.jsonl")
     path.write_text("".join(json.dumps(row) + "\n" for row in rows))
     for frozen in [], ["embed_tokens"]:  # tied to the output layer
-        wanted = reference_loss(rows, frozen)
+        wanted, rewards = reference_loss(rows, frozen)
         for micro_batch in 1, 4096:
             freeze = ["--freeze", "embed_tokens"] if frozen else []
+            run = Path(work, f"dpo-{len(frozen)}-{micro_batch}")
             found = json.loads(subprocess.check_output([
                 program, "train", "--model", BASE, "--data", f"jsonl:train={path},test={path},micro_batch={micro_batch}",
+                "--output", run,
                 *freeze, *f"--loss dpo:beta={BETA} --optimizer sgd --lr {RATE} --schedule constant --warmup 0 --clip none "
                 f"--batch-size {len(rows)} --steps {STEPS} --precision float --threads 1 --quiet --json".split()]))["test_loss"]
             print(f"DPO: loss {found:.6f}, and {wanted:.6f} in PyTorch")
             assert wanted < 0.65 and abs(found / wanted - 1) < 1e-3
+            metrics = {line["name"]: line["value"] for line in map(json.loads, (run / "metrics.jsonl").read_text().splitlines())}
+            for key, reward in rewards.items():
+                assert abs(metrics[f"test/rewards/{key}"] - reward) < 1e-3, (key, reward, metrics)
 
 
 if __name__ == "__main__":

@@ -89,8 +89,10 @@ tally_status net_pairs_begin(net_pairs *p, const tally_batch *batch)
     return TALLY_OK;
 }
 
-static void score_pair(const net_pairs *p, pair x, tally_score *score)
+static void score_pair(const net_pairs *p, pair x, tally_score *score,
+                       pair_rewards *rewards)
 {
+    const dpo *o = p->loss->options;
     double *reference = p->reference[x.index], log_p[2] = {0}, slope;
 
     for (size_t row = x.row[0]; row < x.row[2]; row++)
@@ -98,19 +100,23 @@ static void score_pair(const net_pairs *p, pair x, tally_score *score)
     if (p->records) memcpy(reference, log_p, sizeof log_p);
     const double log_ratio = (log_p[0] - reference[0]) - (log_p[1] - reference[1]);
 
-    score->loss_sum += tally_dpo_loss(p->loss->options, log_ratio, &slope);
+    score->loss_sum += tally_dpo_loss(o, log_ratio, &slope);
     score->correct += log_ratio > 0;
     score->count++;
+    rewards->chosen += o->beta * (log_p[0] - reference[0]);
+    rewards->rejected += o->beta * (log_p[1] - reference[1]);
+    rewards->correct += log_ratio > 0;
+    rewards->count++;
     for (size_t row = x.row[0]; row < x.row[2]; row++)
         p->factor[row] = row < x.row[1] ? -slope : slope;
 }
 
-void net_pairs_score(const net_pairs *p, tally_score *score)
+void net_pairs_score(net_pairs *p, bool has_gradient, tally_score *score)
 {
     for (size_t row = 0; row < p->batch->samples.count;) {
         const pair x = pair_at(p, row);
 
-        score_pair(p, x, score);
+        score_pair(p, x, score, has_gradient ? &p->trained : &p->evaluated);
         row = x.row[2];
     }
 }
@@ -120,7 +126,7 @@ void net_pairs_score(const net_pairs *p, tally_score *score)
 /* Returns the sum of the losses.  dz may be NULL. */
 static double run(const tally_call *c, tally_real *dz)
 {
-    const net_pairs *p = *(const net_pairs *const *)c->options;
+    net_pairs *p = *(net_pairs *const *)c->options;
     const size_t rows = c->x[1]->count, classes = p->source->classes;
     const int32_t *label = c->x[1]->classes;
     tally_score total = {0};
@@ -136,7 +142,7 @@ static double run(const tally_call *c, tally_real *dz)
             memset(d, 0, classes * sizeof *d);
         p->token_loss[row] = token.loss_sum;
     }
-    net_pairs_score(p, &total);
+    net_pairs_score(p, dz != NULL, &total);
     for (size_t row = 0; dz && row < rows; row++)
         net_pairs_scale(p, row, dz + row * classes, classes);
     if (c->pass->score) tally_score_add(c->pass->score, &total);
@@ -180,7 +186,7 @@ static const tally_operation pair_loss = {
     .gradient = gradient,
 };
 
-tally_node *net_pairs_apply(tally_graph *g, const net_pairs *p, tally_node *logits,
+tally_node *net_pairs_apply(tally_graph *g, net_pairs *p, tally_node *logits,
                             tally_node *labels)
 {
     return tally_apply(g, &pair_loss, &p, 2, (tally_node *[]){logits, labels});

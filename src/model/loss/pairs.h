@@ -7,12 +7,19 @@
 
 #include "data/loader.h"
 
+/* Sums over pairs.  The reward of an answer is beta ln p(answer) / ref(answer). */
+typedef struct pair_rewards {
+    double chosen, rejected, correct, count;
+} pair_rewards;
+
 typedef struct net_pairs {
     const tally_loss *loss; /* borrowed, as is the source */
     const tally_source *source;
     size_t count;           /* pairs: the training set, then the test set */
     double (*reference)[2]; /* ln ref(chosen) and ln ref(rejected); NAN: unknown */
     bool records;           /* a pass sets the reference of its pairs */
+
+    pair_rewards trained, evaluated; /* of passes with and without a gradient */
 
     const tally_batch *batch; /* of the pass that runs */
     double *token_loss;       /* of each row with a label; an operation fills it */
@@ -29,8 +36,8 @@ void net_pairs_close(net_pairs *p); /* NULL is allowed */
 /* Before a pass.  Returns TALLY_UNSUPPORTED if a pair has no reference. */
 tally_status net_pairs_begin(net_pairs *p, const tally_batch *batch);
 
-/* Adds the pairs to *score, where one is correct if its margin is positive, and fills `factor`. */
-void net_pairs_score(const net_pairs *p, tally_score *score);
+/* Adds the pairs to *score and the rewards, and fills `factor`.  A positive margin is correct. */
+void net_pairs_score(net_pairs *p, bool has_gradient, tally_score *score);
 
 /* Multiplies the gradient of a row's token loss by its factor. */
 static inline void net_pairs_scale(const net_pairs *p, size_t row, tally_real *d,
@@ -43,7 +50,7 @@ static inline void net_pairs_scale(const net_pairs *p, size_t row, tally_real *d
 }
 
 /* As tally_loss_apply, for logits that are computed whole. */
-tally_node *net_pairs_apply(tally_graph *g, const net_pairs *p, tally_node *logits,
+tally_node *net_pairs_apply(tally_graph *g, net_pairs *p, tally_node *logits,
                             tally_node *labels);
 
 #endif

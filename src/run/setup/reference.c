@@ -31,7 +31,7 @@ enum { BLOCK_MAX = 64 }; /* pairs of one replica between two messages */
 
 static const double progress_seconds = 10;
 
-static net_pairs *pairs_of(const tally_run *run)
+net_pairs *run_pairs_of(const tally_run *run)
 {
     return tally_is_net(&run->net) ? tally_net_graphs(&run->net)->pairs : NULL;
 }
@@ -247,7 +247,7 @@ static tally_status store(const tally_run *run, const net_pairs *p, uint64_t wei
 tally_status run_open_with_reference(tally_run *run,
                                      tally_status (*open_records)(tally_run *))
 {
-    net_pairs *p = pairs_of(run);
+    net_pairs *p = run_pairs_of(run);
 
     if (!p) return open_records(run);
     const char *earlier = run->like ? run->like : run->resume;

@@ -5,6 +5,9 @@
 
 #include "tally/run.h"
 
+/* NULL unless the run has preference pairs. */
+struct net_pairs *run_pairs_of(const tally_run *run);
+
 /* Calls open_records, and before or after it gives the pairs their reference, if the run has
  * any.  run->w must be as the run's setup has left it.  Collective. */
 tally_status run_open_with_reference(tally_run *run,

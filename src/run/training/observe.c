@@ -21,6 +21,8 @@
 #include "run/metrics/metrics.h"
 #include "run/metrics/probes.h"
 #include "run/metrics/quantization.h"
+#include "run/metrics/rewards.h"
+#include "run/setup/reference.h"
 #include "run/setup/stages.h"
 #include "run/training/score.h"
 #include "train/batch.h"
@@ -74,6 +76,7 @@ static tally_status log_progress(tally_run *run, double rate)
 {
     const job_counters counters = job_counters_of(run);
 
+    if (run->crew == run->comm) TALLY_TRY(run_rewards_log_training(run));
     TALLY_TRY(run_log(run, "train/loss", run->result.train_loss));
     if (!isnan(rate)) TALLY_TRY(run_log(run, "rate", rate));
     if (run->growth.ops && trainer_batch_grows(&run->growth)) {
@@ -115,10 +118,25 @@ static tally_status log_test_accuracy(tally_run *run)
                    mean((double)score.correct, (double)score.count));
 }
 
+/* The rank that logs does not see the batches of asynchronous workers, so it scores some pairs. */
+static tally_status log_sampled_rewards(tally_run *run)
+{
+    enum { PAIRS = 32 };
+
+    tally_score score;
+
+    if (run->crew == run->comm || !run->options->out || !run_pairs_of(run))
+        return TALLY_OK;
+    run_rewards_begin_evaluation(run);
+    TALLY_TRY(run_score_subset(run, TALLY_TRAIN, PAIRS, &score));
+    return run_rewards_log_evaluation(run, TALLY_TRAIN);
+}
+
 static tally_status end_epoch(tally_run *run, bool saved)
 {
     bool validates = run->sampler.validate_count > 0;
 
+    TALLY_TRY(log_sampled_rewards(run));
     TALLY_TRY(validates ? run_evaluate(run, TALLY_VALIDATE) : log_test_accuracy(run));
     if (run->observer.epoch_ended && run->comm->rank == 0)
         run->observer.epoch_ended(run->observer.context, run);

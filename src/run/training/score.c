@@ -17,6 +17,7 @@
 #include "run/evaluation.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
+#include "run/metrics/rewards.h"
 #include "run/setup/stages.h"
 
 #include <math.h>
@@ -170,7 +171,9 @@ tally_status run_evaluate(tally_run *run, tally_split split)
     double *accuracy = split == TALLY_TEST ? &r->test_accuracy : &r->validate_accuracy;
     tally_score score;
 
+    run_rewards_begin_evaluation(run);
     TALLY_TRY(tally_run_score(run, split, &score));
+    TALLY_TRY(run_rewards_log_evaluation(run, split));
     *loss = *accuracy = (double)NAN;
     if (!score.count) return TALLY_OK;
     *loss = score.loss_sum / (double)score.count;
