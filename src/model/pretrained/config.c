@@ -7,6 +7,7 @@
 #include "model/pretrained/config.h"
 
 #include "base/text.h"
+#include "data/unsupported.h"
 #include "model/pretrained/classifier/settings.h"
 
 #include <stdio.h>
@@ -164,7 +165,7 @@ static tally_status parse(tally_pretrained_config *c, const char *path,
     else
         r.status = TALLY_FAIL(FORMAT, "%s is not a JSON object", path);
     json_decref(json);
-    return r.status;
+    return tally_advise_if_unsupported(r.status);
 }
 
 tally_status tally_pretrained_config_parse(tally_pretrained_config *c, const char *path,
