@@ -226,8 +226,11 @@ tally_status tally_description_read(json_t **description, const char *path)
                           path);
     return TALLY_FAIL(FILE,
                       "%s holds no run: there is no manifest.json; give a folder "
-                      "made by tally train --output",
-                      path);
+                      "made by tally train --output%s",
+                      path,
+                      strchr(path, '/') || tally_file_exists(path)
+                          ? ""
+                          : " (a model of the Hugging Face Hub is named OWNER/NAME)");
 }
 
 uint64_t tally_description_count(const json_t *description, const char *option)

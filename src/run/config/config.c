@@ -98,7 +98,7 @@ tally_status tally_run_set(tally_run *run, const char *name, const char *value)
     if (strcmp(field, "model") == 0)
         TALLY_TRY(at_place(s->where, tally_config_detect_model(&value, canonical)));
     if (strcmp(field, "adapter") == 0)
-        value = tally_config_detect_adapter(value, canonical);
+        TALLY_TRY(at_place(s->where, tally_config_detect_adapter(&value, canonical)));
     TALLY_TRY(at_place(s->where, tally_setting_check(field, name, value)));
     TALLY_TRY(settings_add(s, field, value));
     if (s->origin > TALLY_FROM_MANIFEST && !strchr(name, '.') == !strchr(field, '.'))

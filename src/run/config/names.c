@@ -66,30 +66,48 @@ const char *tally_config_canonical(char field[TALLY_LABEL_MOST], const char *val
     return length < TALLY_SPEC_MOST ? buffer : value;
 }
 
+static tally_status check_model_name(const char *name)
+{
+    const tally_about *about;
+
+    if (tally_family_find(&tally_model_family, name, &about) == TALLY_OK)
+        return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION, "%s (a pretrained model of the Hugging Face Hub is named OWNER/NAME)",
+        tally_error_sentence());
+}
+
 tally_status tally_config_detect_model(const char **model, char spec[TALLY_SPEC_MOST])
 {
     const char *dir = *model;
     char found[TALLY_PATH_MOST];
 
     if (tally_spec_member(&tally_model_family, dir)) return TALLY_OK;
-    if (access(dir, F_OK) != 0 &&
-        (!strpbrk(dir, "./") || strchr(dir, ':') || tally_players_model(dir) != dir))
-        return TALLY_OK;
-    *model = spec;
     TALLY_TRY(tally_hub_find(dir, found));
+    if (access(found, F_OK) != 0) {
+        if (strchr(dir, ':') || tally_players_model(dir) != dir) return TALLY_OK;
+        if (!strpbrk(dir, "./")) return check_model_name(dir);
+    }
+    *model = spec;
     return tally_pretrained_spec(found, spec, TALLY_SPEC_MOST);
 }
 
-const char *tally_config_detect_adapter(const char *adapter, char spec[TALLY_SPEC_MOST])
+tally_status tally_config_detect_adapter(const char **adapter,
+                                         char spec[TALLY_SPEC_MOST])
 {
-    const bool quoted = strchr(adapter, ',') != NULL;
+    char found[TALLY_PATH_MOST];
 
-    if (tally_spec_member(&tally_adapter_family, adapter) ||
-        strcmp(adapter, "none") == 0 || access(adapter, F_OK) != 0)
-        return adapter;
-    const int n = snprintf(spec, TALLY_SPEC_MOST, "lora:init=%s%s%s", quoted ? "(" : "",
-                           adapter, quoted ? ")" : "");
-    return n < TALLY_SPEC_MOST ? spec : adapter;
+    if (tally_spec_member(&tally_adapter_family, *adapter) ||
+        strcmp(*adapter, "none") == 0)
+        return TALLY_OK;
+    TALLY_TRY(tally_hub_find(*adapter, found));
+    if (access(found, F_OK) != 0) return TALLY_OK;
+    const bool quoted = strchr(found, ',') != NULL;
+
+    if (tally_text_append(spec, TALLY_SPEC_MOST, &(size_t){0}, "lora:init=%s%s%s",
+                          quoted ? "(" : "", found, quoted ? ")" : ""))
+        *adapter = spec;
+    return TALLY_OK;
 }
 
 bool tally_config_is_path(const char *data)
@@ -164,10 +182,12 @@ static tally_status detect_source(settings *s)
     return tally_arena_check(&s->texts, "option data");
 }
 
-static bool has_key(const char *spec, const char *pair)
+bool tally_spec_has_key(const char *spec, const char *key)
 {
+    const size_t n = strlen(key);
+
     for (const char *p = strchr(spec, ':'); p; p = strchr(p + 1, ','))
-        if (strncmp(p + 1, pair, strcspn(pair, "=") + 1) == 0) return true;
+        if (strncmp(p + 1, key, n) == 0 && p[n + 1] == '=') return true;
     return false;
 }
 
@@ -190,7 +210,7 @@ static tally_status add_preprocessing(settings *s)
     tally_text_append(spec, sizeof spec, &used, "%s", source->name);
     for (const char *pair; (pair = strsep(&rest, ",")) != NULL;) {
         snprintf(key, sizeof key, "%.*s", (int)strcspn(pair, "="), pair);
-        if (tally_options_find(source, key) && !has_key(data->value, pair))
+        if (tally_options_find(source, key) && !tally_spec_has_key(data->value, key))
             tally_text_append(spec, sizeof spec, &used, "%c%s", added++ ? ',' : ':',
                               pair);
     }

@@ -23,9 +23,12 @@ const char *tally_config_canonical(char field[TALLY_LABEL_MOST], const char *val
  * that folder.  Returns the errors of reading its config. */
 tally_status tally_config_detect_model(const char **model, char spec[TALLY_SPEC_MOST]);
 
-/* The spec that loads a PEFT folder, if `adapter` is a path; otherwise `adapter` itself. */
-const char *tally_config_detect_adapter(const char *adapter,
-                                        char spec[TALLY_SPEC_MOST]);
+/* If *adapter is a PEFT folder or its name on the Hub, points it to the spec that loads it. */
+tally_status tally_config_detect_adapter(const char **adapter,
+                                         char spec[TALLY_SPEC_MOST]);
+
+/* Whether a spec has a pair with this key. */
+bool tally_spec_has_key(const char *spec, const char *key);
 
 /* Whether this value of --data names a file or folder, not a member. */
 bool tally_config_is_path(const char *data);

@@ -10,9 +10,11 @@
 #include "run/weights/hub.h"
 
 #include "base/allocation.h"
+#include "base/text.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
 #include "data/python/python.h"
+#include "data/text/tokens.h"
 #include "model/pretrained/pretrained.h"
 
 #include <errno.h>
@@ -28,9 +30,31 @@
 enum { COMMIT_DIGITS = 40 };
 
 static const char single_file[] = "model.safetensors",
-                  index_file[] = "model.safetensors.index.json";
+                  index_file[] = "model.safetensors.index.json",
+                  adapter_config[] = "adapter_config.json",
+                  adapter_file[] = "adapter_model.safetensors";
 
 /* ---- names and folders ---- */
+
+/* Replaces $NAME and ${NAME} where they are set, as the Hub's client does. */
+static tally_status expand_variables(char to[TALLY_PATH_MOST], const char *path)
+{
+    size_t used = 0;
+
+    for (const char *p = path; *p;) {
+        char name[128];
+        int end = 0;
+        const bool is_variable = sscanf(p, "${%127[^}]}%n", name, &end) == 1 ||
+                                 sscanf(p, "$%127[A-Za-z0-9_]%n", name, &end) == 1;
+        const char *value = is_variable && end ? getenv(name) : NULL;
+
+        if (!tally_text_append(to, TALLY_PATH_MOST, &used, "%s",
+                               value ? value : (char[]){*p, '\0'}))
+            return TALLY_FAIL(FILE, "the path %.64s... is too long", path);
+        p += value ? end : 1;
+    }
+    return TALLY_OK;
+}
 
 static tally_status find_cache(char cache[TALLY_PATH_MOST])
 {
@@ -42,15 +66,17 @@ static tally_status find_cache(char cache[TALLY_PATH_MOST])
         {"HOME",                  "/.cache/huggingface/hub"}
     };
     const char *home = getenv("HOME");
+    char path[TALLY_PATH_MOST];
 
     for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
         const char *value = getenv(places[i][0]);
 
         if (!value || !*value) continue;
-        const bool in_home = home && strncmp(value, "~/", 2) == 0;
+        const bool in_home = home && *value == '~' && (!value[1] || value[1] == '/');
 
-        return tally_path(cache, "%s%s%s", in_home ? home : "", value + in_home,
-                          places[i][1]);
+        TALLY_TRY(tally_path(path, "%s%s%s", in_home ? home : "", value + in_home,
+                             places[i][1]));
+        return expand_variables(cache, path);
     }
     return TALLY_FAIL(FILE, "Hugging Face's cache has no place; set HF_HOME");
 }
@@ -77,9 +103,9 @@ static bool parse_name(const char *text, tally_hub_model *m)
 {
     const size_t owner = strspn(text, WORD);
 
-    if (owner == 0 || *text == '.' || text[owner] != '/' || strstr(text, ".."))
-        return false;
-    const size_t n = owner + 1 + strspn(text + owner + 1, WORD);
+    if (owner == 0 || *text == '.' || strstr(text, "..")) return false;
+    const size_t n =
+        text[owner] == '/' ? owner + 1 + strspn(text + owner + 1, WORD) : owner;
     const char *revision = text[n] == '@' ? text + n + 1 : "main";
 
     if (n == owner + 1 || (text[n] && text[n] != '@') || !*revision ||
@@ -131,6 +157,11 @@ static bool has_file(const char *dir, const char *name)
     return tally_path(path, "%s/%s", dir, name) == TALLY_OK && access(path, R_OK) == 0;
 }
 
+static bool is_adapter(const char *dir)
+{
+    return has_file(dir, adapter_config) && !has_file(dir, "config.json");
+}
+
 /* A new object whose keys are the files with the weights. */
 static json_t *list_weight_files(const char *dir)
 {
@@ -147,7 +178,8 @@ static json_t *list_weight_files(const char *dir)
         json_object_set_new(files, json_string_value(file), json_true());
     }
     if (json_object_size(files) == 0)
-        json_object_set_new(files, single_file, json_true());
+        json_object_set_new(files, is_adapter(dir) ? adapter_file : single_file,
+                            json_true());
     return files;
 }
 
@@ -173,7 +205,7 @@ static bool is_complete(const char *dir)
     {
         if (!has_file(dir, name)) return false;
     }
-    return has_file(dir, "config.json") && has_preprocessing(dir);
+    return is_adapter(dir) || (has_file(dir, "config.json") && has_preprocessing(dir));
 }
 
 static tally_status find_snapshot(char dir[TALLY_PATH_MOST], const tally_hub_model *m,
@@ -240,25 +272,36 @@ static tally_status fetch(tally_python *client, tally_hub_model *m, json_t *patt
     return find_snapshot(dir, m, m->revision);
 }
 
+/* A tokenizer that is only missing may come from --data.tokenizer. */
+static tally_status check_supported(const char *dir)
+{
+    __attribute__((cleanup(tally_tokens_close))) tally_tokens tokens = {0};
+    tally_pretrained_config config;
+
+    TALLY_TRY(tally_pretrained_read_config(&config, dir));
+    if (tally_tokens_read(&tokens, dir) == TALLY_UNSUPPORTED) return TALLY_UNSUPPORTED;
+    tally_error_clear();
+    return TALLY_OK;
+}
+
 /* A model that Tally cannot run is refused before its weights are fetched. */
 static tally_status download(tally_hub_model m, char dir[TALLY_PATH_MOST])
 {
     __attribute__((cleanup(tally_python_close))) tally_python client = {0};
-    tally_pretrained_config config;
     const char *name;
     json_t *value;
 
     if (tally_python_open(&client, &tally_script_hub, "that"))
         return fail_download(&m, tally_error_sentence());
     TALLY_TRY(fetch(&client, &m,
-                    json_pack("[s, s, s, s, s, s, s, s, s, s, s, s]", "config.json",
-                              "vocab.txt", "preprocessor_config.json",
+                    json_pack("[s, s, s, s, s, s, s, s, s, s, s, s, s]", "config.json",
+                              adapter_config, "vocab.txt", "preprocessor_config.json",
                               "generation_config.json", "tokenizer*",
                               "special_tokens_map.json", "added_tokens.json",
                               "vocab.json", "merges.txt", "chat_template.*",
                               "additional_chat_templates/*", index_file),
                     dir));
-    TALLY_TRY(tally_pretrained_read_config(&config, dir));
+    if (!is_adapter(dir)) TALLY_TRY(check_supported(dir));
     json_auto_t *files = list_weight_files(dir);
     json_t *patterns = json_array();
 
@@ -313,7 +356,8 @@ static bool is_meant_as_path(const tally_hub_model *m)
     char owner[TALLY_HUB_NAME_MAX];
 
     snprintf(owner, sizeof owner, "%.*s", (int)strcspn(m->name, "/"), m->name);
-    return tally_file_exists(owner) || strcmp(owner, "runs") == 0 ||
+    return !strchr(m->name, '/') || tally_file_exists(owner) ||
+           strcmp(owner, "runs") == 0 ||
            tally_name_ends_in(m->name, tally_model_extensions) ||
            tally_name_ends_in(m->name, ".json .txt .ini .model");
 }

@@ -12,9 +12,10 @@ typedef struct tally_hub_model {
     char revision[TALLY_HUB_NAME_MAX]; /* a branch, a tag or a commit */
 } tally_hub_model;
 
-/* dir <- the folder of the model that `path` stands for, which is downloaded if necessary:
+/* dir <- the folder of the model or PEFT adapter that `path` stands for, downloaded if necessary:
  *
  *     OWNER/NAME or OWNER/NAME@REVISION, unless that is a local path
+ *     NAME without an owner, only if it is in the cache
  *     a snapshot in a cache that is not there, such as that of another host
  *
  * Any other path is copied.  Returns TALLY_FILE, or fails as reading config.json does.  Local. */

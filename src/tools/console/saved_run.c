@@ -171,12 +171,13 @@ static tally_status on_rank(tally_comm *c, void *context)
 /* A name on the Hub is its folder, and an adapter's folder its base model with that adapter. */
 static tally_status find_model(launch *l)
 {
-    const char *path = *l->command->path;
+    char path[TALLY_PATH_MOST];
 
-    if (!path) return TALLY_OK;
+    if (!*l->command->path) return TALLY_OK;
+    TALLY_TRY(tally_hub_find(*l->command->path, path));
     *l->command->path = l->folder;
     if (!tally_is_adapter_folder(path) || tally_config_says(&l->given, "adapter"))
-        return tally_hub_find(path, l->folder);
+        return tally_path(l->folder, "%s", path);
     TALLY_TRY(tally_adapter_find_base(path, l->folder));
     return tally_run_set(&l->given, "adapter", path);
 }

@@ -207,17 +207,17 @@ tally_status tally_inference_describe(tally_inference **model,
                                       const tally_inference_origin *origin)
 {
     tally_inference_origin o = *origin;
-    char folder[TALLY_PATH_MOST];
+    char folder[TALLY_PATH_MOST], base[TALLY_PATH_MOST];
 
     *model = NULL;
+    TALLY_TRY(tally_hub_find(origin->path, folder));
     o.path = folder;
-    if (o.adapter || o.like || !tally_is_adapter_folder(origin->path)) {
-        TALLY_TRY(tally_hub_find(origin->path, folder));
+    if (o.adapter || o.like || !tally_is_adapter_folder(folder))
         return describe(model, &o);
-    }
-    TALLY_TRY(o.base ? tally_hub_find(o.base, folder)
-                     : tally_adapter_find_base(origin->path, folder));
-    o.adapter = origin->path;
+    TALLY_TRY(o.base ? tally_hub_find(o.base, base)
+                     : tally_adapter_find_base(folder, base));
+    o.path = base;
+    o.adapter = folder;
     o.base = NULL;
     return describe(model, &o);
 }
