@@ -18,6 +18,7 @@
 #include "run/footprint.h"
 #include "run/recipe/recipe.h"
 #include "run/setup/default_precision.h"
+#include "run/setup/inheritance.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/dry_run/dry_run.h"
@@ -72,65 +73,15 @@ static tally_status read_manifest(job *j, tally_run *run)
     return status;
 }
 
-static bool is_model(const char *name)
-{
-    return strcmp(name, "model") == 0;
-}
-
-static bool is_tuning(const char *name)
-{
-    return strcmp(name, "adapter") == 0 || strcmp(name, "freeze") == 0 ||
-           strcmp(name, "base_hash") == 0;
-}
-
-/* Whether a run's checkpoints leave frozen tensors to its base model. */
-static bool needs_base_model(const json_t *description)
-{
-    const json_t *options = json_object_get(description, "options");
-    const char *adapter = json_string_value(json_object_get(options, "adapter"));
-
-    return json_object_get(options, "base_hash") &&
-           (json_object_get(options, "freeze") ||
-            (adapter && strcmp(adapter, "none") != 0));
-}
-
-static bool is_game(const char *name)
-{
-    return strcmp(name, "game") == 0;
-}
-
-/* First weights are those of a model or game: of their run's, unless another was named. */
-static tally_status read_start(tally_run *run)
-{
-    const tally_config *o = run->options;
-    json_t *description;
-    tally_status status = TALLY_OK;
-
-    if (!o->start) return TALLY_OK;
-    TALLY_TRY(tally_description_find(&description, o->start));
-    if (!description) return TALLY_OK;
-    const bool plays =
-        tally_spec_provides(&tally_trainer_family, o->trainer, "players");
-
-    if (!tally_config_says(run, plays ? "game" : "model"))
-        status =
-            tally_config_read(run, o->start, description, plays ? is_game : is_model);
-    if (!status && needs_base_model(description))
-        status = tally_config_read(run, o->start, description, is_tuning);
-    json_decref(description);
-    TALLY_TRY(status);
-    return tally_config_resolve(run);
-}
-
 /* run->options <- manifest, run file and words, in rising order. */
 static tally_status resolve(job *j, tally_run *run)
 {
     TALLY_TRY(j->resume ? read_manifest(j, run) : recipe_set_default(run));
-    TALLY_TRY(tally_config_resolve(run));
     if (!j->resume) {
-        TALLY_TRY(read_start(run));
+        TALLY_TRY(tally_config_resolve_inheriting(run));
         return tally_precision_set_default(run);
     }
+    TALLY_TRY(tally_config_resolve(run));
     if (run->options->out && strcmp(run->options->out, j->resume) != 0)
         return TALLY_FAIL(OPTION, "a run resumes in its own folder %s; remove --output",
                           j->resume);

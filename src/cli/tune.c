@@ -9,6 +9,7 @@
 #include "run/config/precedence.h"
 #include "run/recipe/recipe.h"
 #include "run/setup/default_precision.h"
+#include "run/setup/inheritance.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/help.h"
@@ -125,8 +126,9 @@ static tally_status read_plan(arguments *a)
         TALLY_TRY(recipe_set_default(&plan->asked));
     }
     TALLY_TRY(check_search(plan->search));
-    TALLY_TRY(tally_config_resolve(&plan->asked));
-    return a->resume ? TALLY_OK : tally_precision_set_default(&plan->asked);
+    if (a->resume) return tally_config_resolve(&plan->asked);
+    TALLY_TRY(tally_config_resolve_inheriting(&plan->asked));
+    return tally_precision_set_default(&plan->asked);
 }
 
 /* Rejects the options that make no sense for many short runs. */

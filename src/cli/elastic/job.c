@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
+#include "run/setup/inheritance.h"
 #include "tools/console/arguments.h"
 #include "train/server/server.h"
 
@@ -130,7 +131,7 @@ static tally_status find_shared_weights(const tally_config *o, bool *shared)
 
 static tally_status take_options(elastic_job *job)
 {
-    TALLY_TRY(tally_config_resolve(&job->settings));
+    TALLY_TRY(tally_config_resolve_inheriting(&job->settings));
     const tally_config *o = job->settings.options;
 
     if (strcmp(o->comm, "auto") != 0)

@@ -68,6 +68,15 @@ static uint64_t hash_quantization(const tally_pretrained *p)
     return hash_text(tally_stored_quantized(p->quantized)->about.name, 0);
 }
 
+uint64_t tally_pretrained_hash_requantized(uint64_t hash, const char *from,
+                                           const char *to)
+{
+    for (const tally_about *const *type = tally_quantized_members; *type; type++)
+        if ((strcmp((*type)->name, from) == 0) != (strcmp((*type)->name, to) == 0))
+            hash ^= hash_text((*type)->name, 0);
+    return hash;
+}
+
 const char *tally_pretrained_quantization_for(const tally_pretrained *p, uint64_t hash,
                                               uint64_t wanted)
 {

@@ -106,6 +106,10 @@ tally_status tally_pretrained_untie(tally_pretrained *p, tally_net *net);
  * of them. */
 uint64_t tally_pretrained_hash(const tally_pretrained *p);
 
+/* The hash of the same model after --quantize changes from one value to another. */
+uint64_t tally_pretrained_hash_requantized(uint64_t hash, const char *from,
+                                           const char *to);
+
 /* The value of the option `quantize` that would turn the hash of p into `wanted`, or NULL. */
 const char *tally_pretrained_quantization_for(const tally_pretrained *p, uint64_t hash,
                                               uint64_t wanted);

@@ -11,6 +11,7 @@
 #include "base/declaration.h"
 #include "model/pretrained/pretrained.h"
 #include "run/checkpoint/description.h"
+#include "run/config/names.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -36,6 +37,10 @@ static tally_status extract(tally_saved_schema *m, const tally_run *run,
     if (!run->resume && !run->like && json_object_get(schema, "chat") &&
         !json_object_get(schema, "chat_settings"))
         json_object_set_new(schema, "chat_settings", json_object());
+    /* Its --data.templates replaces the templates that the older one adopted. */
+    if (!run->resume && !run->like &&
+        tally_spec_has_key(run->options->data, "templates"))
+        json_object_del(json_object_get(schema, "chat_settings"), "adopted");
     m->schema = schema ? json_dumps(schema, JSON_COMPACT) : strdup("");
     return m->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a schema");
 }

@@ -4,18 +4,21 @@
 
 #include "base/allocation.h"
 #include "base/option.h"
+#include "data/json.h"
 #include "model/tuning/peft.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/setup/setup.h"
 #include "run/setup/transfer.h"
+#include "run/setup/unfreeze.h"
 #include "run/training/task.h"
 #include "run/weights/base_model.h"
 #include "run/weights/import.h"
 #include "train/observer.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 tally_status run_record_base_model(tally_run *run)
 {
@@ -133,6 +136,18 @@ static tally_status refuse_peft_folder(const char *dir)
         dir, dir);
 }
 
+/* The folder that the earlier run started from is inherited, and needs no warning. */
+static tally_status warn_of_unread_adapter(const tally_run *run, const char *peft)
+{
+    json_auto_t *description = NULL;
+
+    TALLY_TRY(tally_description_find(&description, run->options->start));
+    if (!strstr(tally_json_text_at(json_object_get(description, "options"), "adapter"),
+                peft))
+        run_warn(run, "the adapter's weights come from --init-from, not from %s", peft);
+    return TALLY_OK;
+}
+
 tally_status run_read_initial_weights(tally_run *run)
 {
     const tally_net *net = tally_tuned_net(&run->net);
@@ -140,11 +155,16 @@ tally_status run_read_initial_weights(tally_run *run)
 
     if (run->resume && has_checkpoint(run->resume)) return TALLY_OK;
     if (run->options->start) TALLY_TRY(refuse_peft_folder(run->options->start));
+    if (run->options->start && peft) TALLY_TRY(warn_of_unread_adapter(run, peft));
     if (run->options->start && net && net->tuning->values)
         return run->options->pipeline > 1 ? read_frozen_stage(run, net)
                                           : read_frozen_too(run, net);
-    if (run->options->start)
-        return read_weights(run, &run->net, &run->f->layout, run->w);
+    if (run->options->start) {
+        const tally_status status =
+            read_weights(run, &run->net, &run->f->layout, run->w);
+
+        return status == TALLY_MISMATCH ? run_read_fewer_tensors(run) : status;
+    }
     if (!peft || (run->like && !tally_pretrained_is_folder(run->like))) return TALLY_OK;
     return tally_peft_load(net, peft, run->w);
 }

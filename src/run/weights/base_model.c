@@ -36,7 +36,8 @@ static tally_status use_templates_of_adapter(tally_run *run)
     char folder[TALLY_PATH_MOST], data[TALLY_SPEC_MOST];
 
     TALLY_TRY(tally_adapter_folder(run->options->adapter, folder));
-    if (!*folder || run->resume || !tally_adapter_has_templates(folder))
+    if (!*folder || run->resume || run->options->start ||
+        !tally_adapter_has_templates(folder))
         return TALLY_OK;
     TALLY_TRY(tally_text_fit_adapter(run->options->data, folder, data, sizeof data));
     return tally_config_record(run, "data", data);

@@ -1,0 +1,235 @@
+/* inheritance.c — the options that a new run inherits from the run of --init-from.
+ *
+ *     the option is not given           the stored member, with its keys
+ *     the stored member is named again  its stored keys, under those that are given
+ *     another member is named           nothing
+ *
+ * Columns, classes, scaling and the tokenizer come with the schema: checkpoint/saved_schema.c. */
+
+#include "run/setup/inheritance.h"
+
+#include "base/declaration.h"
+#include "base/option.h"
+#include "base/text.h"
+#include "data/json.h"
+#include "model/model.h"
+#include "model/pretrained/pretrained.h"
+#include "run/checkpoint/description.h"
+#include "run/config/names.h"
+#include "run/weights/base_model.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Names of keys, separated by spaces; NULL: no restriction. */
+typedef struct key_filter {
+    const char *only, *except;
+} key_filter;
+
+static bool passes(key_filter filter, const char *key)
+{
+    return (!filter.only || tally_config_field_is_of(key, filter.only)) &&
+           !(filter.except && tally_config_field_is_of(key, filter.except));
+}
+
+/* value <- that of a key in the spec of an option; "" if it has none. */
+static tally_status read_key(const char *option, const char *spec, const char *key,
+                             char value[TALLY_SPEC_MOST])
+{
+    const tally_family *family = tally_settings_family(option);
+    const tally_about *about = tally_spec_member(family, spec);
+    const tally_option *o = about ? tally_options_find(about, key) : NULL;
+    void *keys;
+
+    *value = '\0';
+    if (!o) return TALLY_OK;
+    TALLY_TRY(tally_family_open(family, spec, &about, &keys));
+    const tally_status status = tally_option_print(o, keys, value, TALLY_SPEC_MOST);
+
+    tally_options_close(about, keys);
+    return status;
+}
+
+static tally_status inherit_keys(settings *s, const json_t *stored, const char *option,
+                                 key_filter filter)
+{
+    const tally_family *family = tally_settings_family(option);
+    const setting *given = tally_settings_winner(s, option);
+    const char *earlier = tally_json_text_at(stored, option);
+    const tally_about *about = tally_spec_member(family, earlier);
+    char spec[TALLY_SPEC_MOST], value[TALLY_SPEC_MOST];
+    size_t used = 0, count = 0;
+
+    if (!about || !given || tally_spec_member(family, given->value) != about)
+        return TALLY_OK;
+    const char *own = strchr(given->value, ':');
+    bool fits = tally_text_append(spec, sizeof spec, &used, "%s", about->name);
+
+    for (const tally_option *o = about->options; o && o->name; o++) {
+        if (!passes(filter, o->name) || tally_spec_has_key(given->value, o->name))
+            continue;
+        TALLY_TRY(read_key(option, earlier, o->name, value));
+        if (!*value || (o->initial && strcmp(value, o->initial) == 0)) continue;
+        const bool quoted = strchr(value, ',') && *value != '(';
+
+        fits &= tally_text_append(spec, sizeof spec, &used, "%c%s=%s%s%s",
+                                  count++ ? ',' : ':', o->name, quoted ? "(" : "",
+                                  value, quoted ? ")" : "");
+    }
+    if (!count) return TALLY_OK;
+    if (own && own[1])
+        fits &= tally_text_append(spec, sizeof spec, &used, ",%s", own + 1);
+    if (!fits)
+        return TALLY_FAIL(OPTION, "--%s is too long with the keys of --init-from",
+                          option);
+    const char *copy = tally_settings_keep(s, spec);
+
+    if (copy) s->at[given - s->at].value = copy;
+    return tally_arena_check(&s->texts, "option %s", option);
+}
+
+/* Below the run file and the command line. */
+static tally_status set_inherited(tally_run *run, const char *option, const char *value)
+{
+    if (!*value) return TALLY_OK;
+    json_auto_t *description = json_pack("{s:{s:s}}", "options", option, value);
+
+    if (!description) return TALLY_FAIL(MEMORY, "no memory for option %s", option);
+    return tally_config_read(run, tally_settings_winner(run->config, "start")->value,
+                             description, NULL);
+}
+
+static tally_status inherit(tally_run *run, const json_t *stored, const char *option,
+                            key_filter filter)
+{
+    if (!tally_settings_winner(run->config, option))
+        return set_inherited(run, option, tally_json_text_at(stored, option));
+    return inherit_keys(run->config, stored, option, filter);
+}
+
+/* ---- the model ---- */
+
+static bool has_players(const settings *s)
+{
+    const char *trainer = tally_settings_value(s, tally_settings_option("trainer"));
+
+    return trainer ? tally_spec_provides(&tally_trainer_family, trainer, "players")
+                   : tally_settings_given(s, "game") != NULL;
+}
+
+/* Whether a run's checkpoints leave frozen tensors to its base model. */
+static bool needs_base_model(const json_t *stored)
+{
+    const char *adapter = tally_json_text_at(stored, "adapter");
+
+    return json_object_get(stored, "base_hash") &&
+           (json_object_get(stored, "freeze") ||
+            (*adapter && strcmp(adapter, "none") != 0));
+}
+
+/* A model that is named again brings its own layers and initial weights, and is trained whole. */
+static tally_status inherit_model(tally_run *run, const json_t *stored)
+{
+    TALLY_TRY(inherit(run, stored, "model",
+                      (key_filter){.except = "path lines init head backbone"}));
+    if (!needs_base_model(stored)) return TALLY_OK;
+    TALLY_TRY(inherit(run, stored, "adapter", (key_filter){0}));
+    return set_inherited(run, "freeze", tally_json_text_at(stored, "freeze"));
+}
+
+/* The base model must be the same, in any quantization. */
+static tally_status inherit_base_hash(tally_run *run, const json_t *stored)
+{
+    char before[TALLY_SPEC_MOST], now[TALLY_SPEC_MOST], text[TALLY_BASE_HASH_MOST];
+    const uint64_t hash = strtoull(tally_json_text_at(stored, "base_hash"), NULL, 16);
+
+    TALLY_TRY(
+        read_key("model", tally_json_text_at(stored, "model"), "quantize", before));
+    TALLY_TRY(read_key("model", run->options->model, "quantize", now));
+    snprintf(text, sizeof text, "%016" PRIx64,
+             tally_pretrained_hash_requantized(hash, before, now));
+    return set_inherited(run, "base_hash", text);
+}
+
+/* ---- the loss and the data ---- */
+
+static bool is_pair_loss(const char *loss)
+{
+    return tally_spec_provides(&tally_loss_family, loss, "pair_loss");
+}
+
+/* Whether the last setting of the loss is a key that this one has. */
+static bool sets_key_of(const settings *s, const char *loss)
+{
+    const setting *given = tally_settings_given(s, "loss");
+    const char *key = given ? tally_setting_key(given, "loss") : NULL;
+    const tally_about *about = tally_spec_member(&tally_loss_family, loss);
+
+    return key && about && tally_options_find(about, key);
+}
+
+/* A loss that nobody names is inherited unless it is tied to the earlier data, as those of pairs
+ * and of a regression are, or the new run may need another one. */
+static tally_status inherit_unnamed_loss(tally_run *run, const json_t *stored)
+{
+    const char *loss = tally_json_text_at(stored, "loss");
+    const tally_config *o = run->options;
+    char target[TALLY_SPEC_MOST];
+
+    TALLY_TRY(read_key("data", tally_json_text_at(stored, "data"), "target", target));
+    if (tally_config_says(run, "loss") || *target || is_pair_loss(loss) ||
+        tally_config_is_default("loss", loss) ||
+        !tally_config_is_default("loss", o->loss) ||
+        !tally_config_is_default("task", o->task))
+        return TALLY_OK;
+    const tally_trainer_ops *trainer =
+        (const void *)tally_spec_member(&tally_trainer_family, o->trainer);
+
+    return trainer->objective ? TALLY_OK : set_inherited(run, "loss", loss);
+}
+
+/* The sequence length follows a changed context length of the model. */
+static tally_status inherit_data(tally_run *run, const json_t *stored)
+{
+    size_t before = 0, now = 0;
+    char keys[64];
+
+    if (tally_model_length(tally_json_text_at(stored, "model"), &before))
+        tally_error_clear();
+    TALLY_TRY(tally_model_length(run->options->model, &now));
+    snprintf(keys, sizeof keys, "hops features%s%s",
+             !before || before == now ? " length" : "",
+             is_pair_loss(run->options->loss) ? "" : " mask");
+    return inherit_keys(run->config, stored, "data", (key_filter){.only = keys});
+}
+
+static tally_status inherit_supervised(tally_run *run, const json_t *stored)
+{
+    TALLY_TRY(inherit_model(run, stored));
+    if (tally_settings_winner(run->config, "loss") ||
+        sets_key_of(run->config, tally_json_text_at(stored, "loss")))
+        TALLY_TRY(inherit(run, stored, "loss", (key_filter){0}));
+    TALLY_TRY(tally_config_resolve(run));
+    if (needs_base_model(stored)) TALLY_TRY(inherit_base_hash(run, stored));
+    TALLY_TRY(inherit_unnamed_loss(run, stored));
+    return inherit_data(run, stored);
+}
+
+tally_status tally_config_resolve_inheriting(tally_run *run)
+{
+    const setting *start =
+        run->config ? tally_settings_winner(run->config, "start") : NULL;
+    json_auto_t *description = NULL;
+
+    if (!start) return tally_config_resolve(run);
+    TALLY_TRY(tally_description_find(&description, start->value));
+    const json_t *stored = json_object_get(description, "options");
+
+    if (stored)
+        TALLY_TRY(has_players(run->config)
+                      ? inherit(run, stored, "game", (key_filter){0})
+                      : inherit_supervised(run, stored));
+    return tally_config_resolve(run);
+}
