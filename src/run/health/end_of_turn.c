@@ -18,8 +18,11 @@ enum {
     NEIGHBORS = 16
 }; /* rows for the mean norm; on each side of the token */
 
-static const double small_norm = 0.1;      /* of the mean */
-static const double same_direction = 0.99; /* a cosine */
+static const double small_norm = 0.1; /* of the mean */
+
+/* Cosines.  Instruction tuning moves the token at which a model stops only a little: in
+ * SmolLM2-135M-Instruct from 1 to 0.991 with the unused tokens. */
+static const double same_direction = 0.99, same_direction_of_stop = 0.999;
 
 /* The last matrix with a row for each token, if it is frozen. */
 static const tally_frozen *find_output_layer(const tally_net *net, size_t classes)
@@ -42,7 +45,14 @@ static double dot(const tally_real *a, const tally_real *b, size_t n)
     return sum;
 }
 
-static bool looks_untrained(const tally_frozen *w, size_t token)
+static double max_cosine_of(const tally_pretrained_config *c, size_t token)
+{
+    for (size_t i = 0; i < c->eos_count; i++)
+        if (c->eos[i] == token) return same_direction_of_stop;
+    return same_direction;
+}
+
+static bool looks_untrained(const tally_frozen *w, size_t token, double max_cosine)
 {
     const size_t rows = w->shape.size[0], width = w->shape.size[1];
     TALLY_SCOPED tally_real *own = tally_allocate(2 * width, sizeof *own);
@@ -61,8 +71,8 @@ static bool looks_untrained(const tally_frozen *w, size_t token)
     for (size_t i = token > NEIGHBORS ? token - NEIGHBORS : 0;
          i < rows && i <= token + NEIGHBORS; i++) {
         tally_frozen_read(w, i * width, width, other);
-        if (i != token && dot(own, other, width) >
-                              same_direction * norm * sqrt(dot(other, other, width)))
+        if (i != token &&
+            dot(own, other, width) > max_cosine * norm * sqrt(dot(other, other, width)))
             return true;
     }
     return norm < small_norm * mean;
@@ -79,10 +89,11 @@ void tally_warn_untrained_end_of_turn(const tally_run *run)
     const json_t *end =
         json_object_get(json_object_get(schema, "chat_settings"), "end_of_turn");
     const tally_frozen *w = end ? find_output_layer(net, run->source.classes) : NULL;
+    const size_t token = (size_t)json_integer_value(json_object_get(end, "id"));
 
     if (!w ||
         !(json_is_true(json_object_get(end, "is_new")) ||
-          looks_untrained(w, (size_t)json_integer_value(json_object_get(end, "id")))))
+          looks_untrained(w, token, max_cosine_of(&net->pretrained->config, token))))
         return;
     run_warn(
         run,
