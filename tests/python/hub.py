@@ -87,6 +87,15 @@ def check_models():
     for model in "run", "adapter":
         tally("generate", model, "--tokens", 2, **alone)
 
+    for name, text in ("tokenizer.json", b'{"model": {"type": "Unigram"}}'), ("config.json", b'{"model_type": "t5"}'):
+        FILES[name] = text
+        DOWNLOADS.clear()
+        assert "tally.torch" in tally("generate", NAME, code=10, HF_HUB_CACHE=f"cache-{name}")
+        assert not any(file.endswith(".safetensors") for file in DOWNLOADS), DOWNLOADS
+    FILES.clear()
+    FILES.update({path.name: path.read_bytes() for path in Path("adapter").iterdir()})
+    tally("generate", GOLDEN / "qwen3-sharded", "--adapter", NAME, "--tokens", 2, HF_HUB_CACHE="adapters")
+
 
 def check_data():
     def shown(path):

@@ -3,12 +3,13 @@
  *     BERT       [CLS] first [SEP] second [SEP]        the second has segment 1
  *     RoBERTa    <s> first </s> </s> second </s>
  *
- * A pair that is too long loses the end of its longer text first, as in transformers. */
+ * A pair that is too long loses tokens of its longer text first, as in transformers. */
 
 #include "data/labeled/text_encoder.h"
 
 #include "base/scalar.h"
 #include "data/labeled/padded.h"
+#include "data/text/tokenizer/settings.h"
 #include "data/text/tokenizer/tokenizer.h"
 
 #include <inttypes.h>
@@ -30,8 +31,11 @@ tally_status tally_text_encoder_open(tally_text_encoder *e, const char *folder,
 {
     tally_tokens *t = &e->tokens;
     char hash[sizeof schema->tokenizer];
+    /* The hash is "VOCABULARY-SETTINGS"; older runs have only the first part. */
+    const bool is_basic = *schema->tokenizer && !strchr(schema->tokenizer, '-');
 
-    TALLY_TRY(tally_tokens_read(t, folder));
+    TALLY_TRY(is_basic ? tally_tokens_read_basic(t, folder)
+                       : tally_tokens_read(t, folder));
     e->encoder.tokens = t;
     e->length = schema->length;
     if (!t->tokenizer->is_published) assume_roberta(t);
@@ -40,7 +44,9 @@ tally_status tally_text_encoder_open(tally_text_encoder *e, const char *folder,
             UNSUPPORTED,
             "the tokenizer in %s puts no tokens such as [CLS] and [SEP] around a text",
             folder);
-    snprintf(hash, sizeof hash, "%016" PRIx64, t->tokenizer->hash);
+    snprintf(hash, sizeof hash, "%016" PRIx64 "-%06" PRIx32, t->tokenizer->hash,
+             tally_tokenizer_settings_hash(t->tokenizer->settings) >> 8);
+    if (is_basic) hash[strcspn(hash, "-")] = '\0';
     if (*schema->tokenizer && strcmp(hash, schema->tokenizer) != 0)
         return TALLY_FAIL(
             MISMATCH,
@@ -56,6 +62,16 @@ static void truncate_parts(size_t n[2], size_t space)
     if (n[0] + n[1] <= space) return;
     n[!longer] = tally_min(n[!longer], space / 2);
     n[longer] = space - n[!longer];
+}
+
+/* The n tokens that truncation leaves of text i. */
+static const uint32_t *kept_tokens(const tally_text_encoder *e, size_t i, size_t n)
+{
+    const uint32_t *all = e->part[i].at;
+
+    return n && e->tokens.tokenizer->truncates_left
+               ? all + e->part[i].n / sizeof *all - n
+               : all;
 }
 
 static void append(tally_strbuf *to, const uint32_t *token, size_t n, uint32_t segment)
@@ -87,10 +103,10 @@ tally_status tally_text_encoder_run(tally_text_encoder *e, const tally_text_tabl
     e->truncated += n[0] + n[1] + special > e->length;
     truncate_parts(n, e->length - special);
     append(to, &e->tokens.bos, 1, 0);
-    append(to, e->part[0].at, n[0], 0);
+    append(to, kept_tokens(e, 0, n[0]), n[0], 0);
     for (size_t i = 2; i < special; i++)
         append(to, &e->tokens.eos, 1, 0);
-    append(to, e->part[1].at, n[1], pair.has_segments);
+    append(to, kept_tokens(e, 1, n[1]), n[1], pair.has_segments);
     append(to, &e->tokens.eos, 1, texts == 2 && pair.has_segments);
     return tally_strbuf_status(to);
 }

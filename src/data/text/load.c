@@ -3,19 +3,23 @@
  *
  *     own vocabulary    as in tokens.c, with "settings" if it has special tokens
  *     tokenizer.json    {"tokens": "published", "definition": {...}, "settings": {...}}
- *     of a model        {"tokens": "published", "folder": "/models/m", "xxh3": "9f..."}
+ *     of a model        {"tokens": "published", "folder": "/models/m", "xxh3": "9f...",
+ *                        "settings": {...}, "settings_hash": 7}
  *
  * A run needs the folder of its pretrained model anyway, so it does not copy that
- * tokenizer.  "chat" is the chat format that the run was trained with, and "chat_settings"
+ * tokenizer, only its special tokens and chat templates, which publishers revise.
+ * "chat" is the chat format that the run was trained with, and "chat_settings"
  * what chat/templates.h lists. */
 
 #include "base/allocation.h"
 #include "base/file.h"
 #include "data/text/gpt2.h"
+#include "data/text/tokenizer/classes.h"
 #include "data/text/tokenizer/definition.h"
 #include "data/text/tokenizer/settings.h"
 #include "data/text/tokenizer/tokenizer.h"
 #include "data/text/tokenizer/word_list.h"
+#include "data/unsupported.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -58,9 +62,9 @@ static tally_status read_definition(tally_tokens *t, const char *path, json_t *s
             "%s:%d: invalid JSON: %s; expected a tokenizer.json, or a folder "
             "with one or with vocab.json and merges.txt",
             path, error.line, error.text);
-    tally_word_list_configure(file, settings);
-    tally_status status = tally_definition_read(t, file, settings, path);
+    tally_status status = tally_tokenizer_class_configure(file, settings, path);
 
+    if (!status) status = tally_definition_read(t, file, settings, path);
     if (!status) t->tokenizer->hash = hash;
     if (!status && keeps) t->tokenizer->definition = json_incref(file);
     json_decref(file);
@@ -81,7 +85,7 @@ static tally_status read_word_list(tally_tokens *t, const char *folder,
     TALLY_TRY(tally_path(path, "%s/vocab.txt", folder));
     TALLY_TRY(tally_file_read(path, file_most, &text, &n));
     TALLY_TRY(tally_word_list_read(&file, (tally_passage){text, n}, settings, path));
-    tally_word_list_configure(file, settings);
+    TALLY_TRY(tally_tokenizer_class_configure(file, settings, path));
     TALLY_TRY(tally_definition_read(t, file, settings, path));
     t->tokenizer->hash = XXH3_64bits(text, n);
     if (keeps) t->tokenizer->definition = json_incref(file);
@@ -118,6 +122,7 @@ static tally_status read_folder(tally_tokens *t, const char *folder, json_t *set
                 ? "; convert its tokenizer.model with transformers' "
                   "AutoTokenizer.save_pretrained"
                 : "");
+    TALLY_TRY(tally_tokenizer_class_check(settings, folder, tally_file_exists(path)));
     t->folder = realpath(folder, NULL);
     return t->folder ? TALLY_OK
                      : TALLY_FAIL(FILE, "cannot open %s: %s", folder, strerror(errno));
@@ -134,7 +139,9 @@ static tally_status read_path(tally_tokens *t, const char *path, bool of_model)
                           strerror(errno));
     if (!S_ISDIR(info.st_mode)) return read_definition(t, path, NULL, true);
     TALLY_TRY(tally_tokenizer_settings_read(&settings, path));
-    return read_folder(t, path, settings, of_model);
+    const tally_status status = read_folder(t, path, settings, of_model);
+
+    return of_model ? tally_advise_if_unsupported(status) : status;
 }
 
 tally_status tally_tokens_read(tally_tokens *t, const char *path)
@@ -147,7 +154,20 @@ tally_status tally_tokens_import(tally_tokens *t, const char *path)
     return read_path(t, path, false);
 }
 
+tally_status tally_tokens_read_basic(tally_tokens *t, const char *path)
+{
+    json_auto_t *settings = NULL;
+
+    if (!holds(path, ".")) return tally_tokens_read(t, path);
+    *t = (tally_tokens){0};
+    TALLY_TRY(tally_tokenizer_settings_read_basic(&settings, path));
+    return read_folder(t, path, settings, holds(path, "config.json"));
+}
+
 /* ---- the schema ---- */
+
+/* It can take a megabyte, so a run that refers to a folder keeps only its hash. */
+static const char added_key[] = "added_tokens_decoder";
 
 static json_t *published_to_json(const tally_tokens *t)
 {
@@ -158,8 +178,17 @@ static json_t *published_to_json(const tally_tokens *t)
     if (k->definition)
         return json_pack("{s:s, s:O, s:O*}", "tokens", "published", "definition",
                          k->definition, "settings", k->settings);
-    return json_pack("{s:s, s:s, s:s}", "tokens", "published", "folder", t->folder,
-                     "xxh3", hash);
+    json_t *json = json_pack("{s:s, s:s, s:s}", "tokens", "published", "folder",
+                             t->folder, "xxh3", hash);
+
+    if (!tally_settings_are_complete(k->settings)) return json;
+    json_t *settings = json_copy(k->settings);
+
+    json_object_del(settings, added_key);
+    json_object_set_new(json, "settings", settings);
+    json_object_set_new(json, "settings_hash",
+                        json_integer(tally_tokenizer_settings_hash(k->settings)));
+    return json;
 }
 
 char *tally_tokens_print(const tally_tokens *t)
@@ -181,6 +210,28 @@ char *tally_tokens_print(const tally_tokens *t)
     return bad ? NULL : json_dumps(json, JSON_COMPACT);
 }
 
+static tally_status read_with_recorded(tally_tokens *t, const json_t *schema,
+                                       const char *path)
+{
+    json_t *recorded = json_object_get(schema, "settings");
+    json_auto_t *current = NULL;
+
+    if (!recorded || !holds(path, ".")) return tally_tokens_read_basic(t, path);
+    TALLY_TRY(tally_tokenizer_settings_read(&current, path));
+    if (tally_tokenizer_settings_hash(current) !=
+        json_integer_value(json_object_get(schema, "settings_hash")))
+        return TALLY_FAIL(
+            MISMATCH,
+            "the tokenizer in %s is not the one that the run was trained with: its added tokens or its tokenizer_config.json have changed",
+            path);
+    json_object_set(recorded, added_key, json_object_get(current, added_key));
+    const bool is_revised = !json_equal(recorded, current);
+
+    TALLY_TRY(read_folder(t, path, recorded, holds(path, "config.json")));
+    t->tokenizer->is_revised = is_revised;
+    return TALLY_OK;
+}
+
 static tally_status read_reference(tally_tokens *t, const json_t *schema,
                                    const char *path)
 {
@@ -190,7 +241,7 @@ static tally_status read_reference(tally_tokens *t, const json_t *schema,
     if (!folder || !hash)
         return TALLY_FAIL(FORMAT, "schema: the tokenizer lacks its hash");
     if (!path || !tally_file_exists(path)) path = folder;
-    TALLY_TRY(tally_tokens_read(t, path));
+    TALLY_TRY(read_with_recorded(t, schema, path));
     if (t->tokenizer && t->tokenizer->hash == strtoull(hash, NULL, 16)) return TALLY_OK;
     return TALLY_FAIL(
         MISMATCH, "the tokenizer in %s is not the one that the run was trained with",

@@ -105,6 +105,9 @@ tally_status tally_tokens_read(tally_tokens *t, const char *path);
  * and the vocabulary size of a model in the folder does not count. */
 tally_status tally_tokens_import(tally_tokens *t, const char *path);
 
+/* tally_tokens_read with the settings of tally_tokenizer_settings_read_basic. */
+tally_status tally_tokens_read_basic(tally_tokens *t, const char *path);
+
 /* Appends a token of n bytes.  Returns TALLY_MEMORY. */
 tally_status tally_tokens_add(tally_tokens *t, const char *bytes, size_t n);
 

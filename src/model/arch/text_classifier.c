@@ -1,5 +1,6 @@
 /* text_classifier.c — a published text encoder with a head for the data's classes or target. */
 
+#include "data/text/tokenizer/settings.h"
 #include "model/model.h"
 #include "model/pretrained/classifier/classifier.h"
 #include "model/pretrained/pretrained.h"
@@ -18,7 +19,9 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
 
 static size_t length(const void *chosen)
 {
-    return tally_pretrained_context(((const tally_classifier *)chosen)->dir);
+    const tally_classifier *o = chosen;
+
+    return tally_tokenizer_max_length(o->dir, tally_pretrained_context(o->dir));
 }
 
 const tally_model_ops tally_model_text_classifier = {

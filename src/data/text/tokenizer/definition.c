@@ -128,7 +128,24 @@ static tally_status read_vocabulary(reader *r, json_t *vocabulary, size_t added)
     return TALLY_OK;
 }
 
-static tally_status read_added(reader *r, const json_t *list)
+/* The flags in tokenizer_config.json replace those in tokenizer.json. */
+static const json_t *find_flags(const json_t *added, uint32_t id,
+                                const json_t *settings)
+{
+    char key[16];
+
+    snprintf(key, sizeof key, "%u", (unsigned)id);
+    const json_t *other =
+        json_object_get(json_object_get(settings, "added_tokens_decoder"), key);
+
+    return tally_settings_are_complete(settings) &&
+                   json_equal(json_object_get(other, "content"),
+                              json_object_get(added, "content"))
+               ? other
+               : added;
+}
+
+static tally_status read_added(reader *r, const json_t *list, const json_t *settings)
 {
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *added = json_array_get(list, i);
@@ -138,7 +155,7 @@ static tally_status read_added(reader *r, const json_t *list)
 
         if (id == TALLY_ABSENT)
             TALLY_TRY(place(r, word, json_object_get(added, "id"), &id));
-        TALLY_TRY(tally_added_flags(added, &flags));
+        TALLY_TRY(tally_added_flags(find_flags(added, id, settings), &flags));
         TALLY_TRY(tally_tokenizer_add(r->k, word, id, flags));
     }
     return TALLY_OK;
@@ -390,13 +407,17 @@ static tally_status read(reader *r, json_t *file, json_t *settings)
 
     TALLY_TRY(check_model(r, model));
     k->is_published = true;
+    k->truncates_left =
+        tally_settings_are_complete(settings) &&
+        strcmp(tally_json_text_at(json_object_get(file, "truncation"), "direction"),
+               "Left") == 0;
     k->byte_fallback = json_is_true(json_object_get(model, "byte_fallback"));
     k->fuse_unknown = json_is_true(json_object_get(model, "fuse_unk"));
     k->ignore_merges = json_is_true(json_object_get(model, "ignore_merges"));
     TALLY_TRY(read_steps(r, file, settings));
     TALLY_TRY(
         read_vocabulary(r, json_object_get(model, "vocab"), json_array_size(added)));
-    TALLY_TRY(read_added(r, added));
+    TALLY_TRY(read_added(r, added, settings));
     TALLY_TRY(find_bytes(r));
     for (uint32_t id = 0; id < r->count; id++)
         TALLY_TRY(add_token(r, id));

@@ -9,11 +9,14 @@
 #include "base/file.h"
 #include "data/json.h"
 #include "data/text/alphabet.h"
+#include "data/text/tokenizer/classes.h"
 #include "data/text/tokenizer/files.h"
 #include "data/text/tokenizer/tokenizer.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 static const size_t file_most = (size_t)16 << 20;
 
@@ -38,23 +41,32 @@ bool tally_is_token_key(const char *key)
     return last && strcmp(last, "_token") == 0;
 }
 
-/* The last key "*_token" stands for all special tokens.  Integers are read as reals, since model_max_length is often 1e30 written out. */
-static tally_status take_keys(json_t *settings, const char *folder, const char *name,
-                              const char *const *keys)
+/* *file <- NULL if there is none.  Integers are read as reals, since model_max_length is often
+ * 1e30 written out. */
+static tally_status read_json(const char *folder, const char *name, json_t **file)
 {
     json_error_t error;
     TALLY_SCOPED char *text = NULL;
     size_t n;
 
+    *file = NULL;
     TALLY_TRY(read_optional(folder, name, &text, &n));
     if (!text) return TALLY_OK;
     const size_t skip = strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-    json_auto_t *file =
-        json_loadb(text + skip, n - skip, JSON_DECODE_INT_AS_REAL, &error);
 
-    if (!file)
-        return TALLY_FAIL(FORMAT, "%s/%s:%d: invalid JSON: %s", folder, name,
-                          error.line, error.text);
+    *file = json_loadb(text + skip, n - skip, JSON_DECODE_INT_AS_REAL, &error);
+    if (*file) return TALLY_OK;
+    return TALLY_FAIL(FORMAT, "%s/%s:%d: invalid JSON: %s", folder, name, error.line,
+                      error.text);
+}
+
+/* The last key "*_token" stands for all special tokens. */
+static tally_status take_keys(json_t *settings, const char *folder, const char *name,
+                              const char *const *keys)
+{
+    json_auto_t *file = NULL;
+
+    TALLY_TRY(read_json(folder, name, &file));
     json_t *ids = json_object_get(file, "eos_token_id");
     json_t *all = json_object_get(settings, "eos_token_id"), *value;
     const char *key;
@@ -101,7 +113,7 @@ static tally_status take_template_files(json_t *settings, const char *folder)
     return TALLY_OK;
 }
 
-tally_status tally_tokenizer_settings_read(json_t **settings, const char *folder)
+tally_status tally_tokenizer_settings_read_basic(json_t **settings, const char *folder)
 {
     static const char *const of_tokenizer[] = {"tokenizer_class",
                                                "legacy",
@@ -128,6 +140,110 @@ tally_status tally_tokenizer_settings_read(json_t **settings, const char *folder
     return take_template_files(*settings, folder);
 }
 
+/* A token is a string, or an object with its flags. */
+static const char *content_of(const json_t *token)
+{
+    return json_is_string(token) ? json_string_value(token)
+                                 : tally_json_text_at(token, "content");
+}
+
+static bool is_named_special(json_t *settings, const char *word)
+{
+    const char *key;
+    json_t *value;
+
+    json_object_foreach(settings, key, value)
+    {
+        if (tally_is_token_key(key) && strcmp(content_of(value), word) == 0)
+            return true;
+        for (size_t i = 0; strstr(key, "_special_tokens") && i < json_array_size(value);
+             i++)
+            if (strcmp(content_of(json_array_get(value, i)), word) == 0) return true;
+    }
+    return false;
+}
+
+/* These two files count in a folder without added_tokens_decoder. */
+static tally_status take_token_files(json_t *settings, const char *folder)
+{
+    json_auto_t *file = NULL;
+    json_auto_t *added = json_object();
+    const char *word;
+    json_t *number;
+    char id[32];
+
+    TALLY_TRY(take_keys(settings, folder, "special_tokens_map.json",
+                        (const char *[]){"additional_special_tokens", "*_token"}));
+    TALLY_TRY(read_json(folder, "added_tokens.json", &file));
+    json_object_foreach(file, word, number)
+    {
+        const bool is_special = is_named_special(settings, word);
+
+        snprintf(id, sizeof id, "%.15g", json_number_value(number));
+        json_object_set_new(added, id,
+                            json_pack("{s:s, s:b, s:b}", "content", word, "special",
+                                      is_special, "normalized", !is_special));
+    }
+    if (file) json_object_set(settings, "added_tokens", added);
+    return TALLY_OK;
+}
+
+tally_status tally_tokenizer_settings_read(json_t **settings, const char *folder)
+{
+    static const char *const keys[] = {"truncation_side", "split_special_tokens",
+                                       "model_input_names", NULL};
+    json_auto_t *config = NULL;
+
+    TALLY_TRY(tally_tokenizer_settings_read_basic(settings, folder));
+    TALLY_TRY(take_keys(*settings, folder, "tokenizer_config.json", keys));
+    TALLY_TRY(read_json(folder, "config.json", &config));
+    if (!*tally_json_text_at(*settings, "tokenizer_class"))
+        json_object_set(*settings, "tokenizer_class",
+                        json_object_get(config, "tokenizer_class"));
+    tally_tokenizer_class_add_defaults(*settings);
+    json_object_set_new(*settings, "complete", json_true());
+    return json_object_get(*settings, "added_tokens_decoder")
+               ? TALLY_OK
+               : take_token_files(*settings, folder);
+}
+
+/* Runs store the result, so the list is fixed. */
+uint32_t tally_tokenizer_settings_hash(const json_t *settings)
+{
+    static const char *const keys[] = {"legacy",
+                                       "add_prefix_space",
+                                       "do_lower_case",
+                                       "strip_accents",
+                                       "tokenize_chinese_chars",
+                                       "truncation_side",
+                                       "added_tokens_decoder",
+                                       "added_tokens"};
+    uint64_t hash = 0;
+
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        TALLY_SCOPED char *text =
+            json_dumps(json_object_get(settings, keys[i]),
+                       JSON_ENCODE_ANY | JSON_COMPACT | JSON_SORT_KEYS);
+
+        hash = XXH3_64bits_withSeed(text, text ? strlen(text) : 0, hash);
+    }
+    return (uint32_t)hash;
+}
+
+size_t tally_tokenizer_max_length(const char *folder, size_t context)
+{
+    json_auto_t *config = NULL;
+
+    if (!context) return 0;
+    if (read_json(folder, "tokenizer_config.json", &config))
+        tally_error_clear(); /* reading the tokenizer reports it */
+    const json_t *limit = json_object_get(config, "model_max_length");
+    const double length =
+        json_number_value(limit ? limit : json_object_get(config, "max_len"));
+
+    return length >= 1 && length < (double)context ? (size_t)length : context;
+}
+
 const char *tally_tokenizer_settings_metaspace(const json_t *settings)
 {
     static const char llama[] = "LlamaTokenizer";
@@ -144,13 +260,17 @@ const char *tally_tokenizer_settings_metaspace(const json_t *settings)
 /* ---- special tokens ---- */
 
 /* Gives GPT-2's files and learned merges the steps that they imply. */
-static tally_status add_tokenizer(tally_tokens *t)
+static tally_status add_tokenizer(tally_tokens *t, const json_t *settings)
 {
     tally_tokenizer *k = t->tokenizer = calloc(1, sizeof *k);
     TALLY_SCOPED_STRBUF word = {0};
 
     if (!k) return TALLY_FAIL(MEMORY, "no memory for a tokenizer");
     k->steps.byte_level = true;
+    t->adds_space = tally_settings_are_complete(settings) &&
+                    json_is_true(json_object_get(settings, "add_prefix_space"));
+    if (t->adds_space)
+        TALLY_TRY(tally_steps_add(&k->steps, TALLY_STEP_PREFIX, "", " "));
     TALLY_TRY(tally_steps_add(&k->steps, TALLY_STEP_GPT2, "", ""));
     for (uint32_t i = 0; i < t->count; i++)
         TALLY_TRY(tally_lexicon_set(
@@ -162,14 +282,16 @@ static tally_status add_tokenizer(tally_tokens *t)
  * and a new one if necessary.  *id stays if JSON names none. */
 static tally_status add_special(tally_tokens *t, const json_t *json, uint32_t *id)
 {
-    const char *word = json_is_string(json) ? json_string_value(json)
-                                            : tally_json_text_at(json, "content");
+    const char *word = content_of(json);
     unsigned flags = TALLY_IS_SPECIAL;
 
     if (!*word) return TALLY_OK;
     *id = tally_tokens_find(t, word);
     if (tally_tokenizer_flags(t->tokenizer, *id) & TALLY_IS_ADDED) return TALLY_OK;
-    if (json_object_get(json, "special")) TALLY_TRY(tally_added_flags(json, &flags));
+    if (json_object_get(json, "special") ||
+        tally_settings_are_complete(t->tokenizer->settings))
+        TALLY_TRY(tally_added_flags(json, &flags));
+    if (!json_object_get(json, "special")) flags |= TALLY_IS_SPECIAL;
     if (*id == TALLY_NO_TOKEN) {
         *id = (uint32_t)t->count;
         TALLY_TRY(tally_tokens_add(t, word, strlen(word)));
@@ -177,31 +299,64 @@ static tally_status add_special(tally_tokens *t, const json_t *json, uint32_t *i
     return tally_tokenizer_add(t->tokenizer, tally_passage_of(word), *id, flags);
 }
 
-static tally_status add_listed(tally_tokens *t, json_t *settings)
+/* tokens: by their IDs, in any order. */
+static tally_status add_numbered(tally_tokens *t, json_t *tokens, const char *file)
 {
-    static const char *const lists[] = {"additional_special_tokens",
-                                        "extra_special_tokens"};
     const char *key;
     json_t *added;
     uint32_t id = 0;
+    char next[24];
 
-    json_object_foreach(json_object_get(settings, "added_tokens_decoder"), key, added)
+    for (size_t before = SIZE_MAX; t->count != before;) {
+        before = t->count;
+        snprintf(next, sizeof next, "%zu", before);
+        TALLY_TRY(add_special(t, json_object_get(tokens, next), &id));
+    }
+    json_object_foreach(tokens, key, added)
     {
         const size_t before = t->count;
 
         TALLY_TRY(add_special(t, added, &id));
-        if (t->count > before && strtoull(key, NULL, 10) != id)
+        if (t->count > before)
             return TALLY_FAIL(
                 FORMAT,
-                "tokenizer_config.json: added token %.20s does not follow the "
-                "%zu tokens of the vocabulary",
-                key, before);
+                "%s: added token %.20s does not follow the %zu tokens of the vocabulary",
+                file, key, before);
     }
+    return TALLY_OK;
+}
+
+static tally_status add_listed(tally_tokens *t, json_t *settings)
+{
+    static const char *const lists[] = {"additional_special_tokens",
+                                        "extra_special_tokens"};
+    uint32_t id = 0;
+
+    TALLY_TRY(add_numbered(t, json_object_get(settings, "added_tokens_decoder"),
+                           "tokenizer_config.json"));
+    TALLY_TRY(add_numbered(t, json_object_get(settings, "added_tokens"),
+                           "added_tokens.json"));
     for (size_t k = 0; k < 2; k++) {
         const json_t *list = json_object_get(settings, lists[k]);
 
         for (size_t i = 0; i < json_array_size(list); i++)
             TALLY_TRY(add_special(t, json_array_get(list, i), &id));
+    }
+    return TALLY_OK;
+}
+
+/* Such as pad_token.  One that the vocabulary lacks has no embedding, and stays plain text. */
+static tally_status add_named(tally_tokens *t, json_t *tokens)
+{
+    const char *key;
+    json_t *token;
+    uint32_t id;
+
+    json_object_foreach(tokens, key, token)
+    {
+        if (tally_is_token_key(key) &&
+            tally_tokens_find(t, content_of(token)) != TALLY_NO_TOKEN)
+            TALLY_TRY(add_special(t, token, &id));
     }
     return TALLY_OK;
 }
@@ -248,12 +403,22 @@ tally_status tally_tokenizer_settings_apply(tally_tokens *t, json_t *settings)
 {
     const double size = json_number_value(json_object_get(settings, "vocab_size"));
 
-    if (!t->tokenizer) TALLY_TRY(add_tokenizer(t));
+    if (!t->tokenizer) TALLY_TRY(add_tokenizer(t, settings));
     if (size < 0 || size > TALLY_TOKENS_MOST)
         return TALLY_FAIL(FORMAT, "config.json: vocab_size is %g, expected at most %d",
                           size, TALLY_TOKENS_MOST);
     t->model_vocabulary = (size_t)size;
     t->tokenizer->settings = json_incref(settings);
     TALLY_TRY(add_listed(t, settings));
-    return find_ends(t, settings);
+    TALLY_TRY(find_ends(t, settings));
+    if (!tally_settings_are_complete(settings)) return TALLY_OK;
+    const char *side = tally_json_text_at(settings, "truncation_side");
+
+    if (*side) t->tokenizer->truncates_left = strcmp(side, "left") == 0;
+    t->tokenizer->pair.has_segments &= tally_tokenizer_class_has_segments(settings);
+    if (!t->tokenizer->is_published)
+        t->adds_eos = t->eos != TALLY_NO_TOKEN &&
+                      json_is_true(json_object_get(settings, "add_eos_token"));
+    TALLY_TRY(add_named(t, settings));
+    return add_named(t, json_object_get(settings, "extra_special_tokens"));
 }

@@ -13,6 +13,16 @@
  * them, also after a failure.  Returns TALLY_FILE, TALLY_FORMAT or TALLY_MEMORY. */
 tally_status tally_tokenizer_settings_read(json_t **settings, const char *folder);
 
+/* The same for runs that recorded no hash of their settings.  Those were trained without
+ * added_tokens.json, the defaults of a class, and the side of truncation, among others. */
+tally_status tally_tokenizer_settings_read_basic(json_t **settings, const char *folder);
+
+/* A hash of the settings that change the tokens of plain text. */
+uint32_t tally_tokenizer_settings_hash(const json_t *settings);
+
+/* The smaller of `context` and a folder's model_max_length. */
+size_t tally_tokenizer_max_length(const char *folder, size_t context);
+
 /* Whether a key may name a special token, as "pad_token" does. */
 bool tally_is_token_key(const char *key);
 

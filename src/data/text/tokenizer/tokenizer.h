@@ -44,7 +44,15 @@ typedef struct tally_tokenizer {
     json_t *settings;   /* see settings.h; may be NULL */
     json_t *definition; /* tokenizer.json, if a run stores it and not its path */
     bool is_published;  /* read from tokenizer.json */
+    bool truncates_left;
+    bool is_revised; /* its folder no longer has the settings that a run recorded */
 } tally_tokenizer;
+
+/* False for those of older runs, which keep their tokens: tally_tokenizer_settings_read_basic. */
+static inline bool tally_settings_are_complete(const json_t *settings)
+{
+    return json_is_true(json_object_get(settings, "complete"));
+}
 
 static inline unsigned tally_tokenizer_flags(const tally_tokenizer *k, uint32_t token)
 {

@@ -8,24 +8,6 @@
 
 #include <string.h>
 
-void tally_word_list_configure(json_t *file, const json_t *settings)
-{
-    static const char *const keys[][2] = {
-        {"do_lower_case",          "lowercase"           },
-        {"strip_accents",          "strip_accents"       },
-        {"tokenize_chinese_chars", "handle_chinese_chars"}
-    };
-    json_t *normalizer = json_object_get(file, "normalizer");
-
-    for (size_t i = 0; i < sizeof keys / sizeof *keys &&
-                       tally_json_has_type(normalizer, "BertNormalizer");
-         i++) {
-        json_t *value = json_object_get(settings, keys[i][0]);
-
-        if (json_is_boolean(value)) json_object_set(normalizer, keys[i][1], value);
-    }
-}
-
 static const char *special_token(const json_t *settings, const char *key,
                                  const char *usual)
 {

@@ -12,7 +12,4 @@
 tally_status tally_word_list_read(json_t **file, tally_passage text,
                                   const json_t *settings, const char *name);
 
-/* transformers builds BERT's normalizer from the settings; those that are set replace the file's. */
-void tally_word_list_configure(json_t *file, const json_t *settings);
-
 #endif

@@ -4,6 +4,7 @@
  * "aliases", a class also answers to its index and to each part of "tench, Tinca tinca". */
 
 #include "base/file.h"
+#include "data/text/tokenizer/settings.h"
 #include "model/pretrained/classifier/classifier.h"
 #include "model/pretrained/pretrained.h"
 
@@ -74,10 +75,12 @@ tally_status tally_classifier_schema(json_t **schema, const char *dir)
                                          "by", 1, "empty", 0)
                              : json_pack("{s:s, s:O}", "name", "", "words", names);
 
-    *schema = c.architecture->task == TALLY_CLASSIFIES_IMAGES
-                  ? describe_images(b, names, b->classes == 1 ? label : NULL)
-                  : json_pack("{s:[], s:O, s:I, s:b}", "texts", "label", label,
-                              "length", (json_int_t)b->context, "aliases", true);
+    *schema =
+        c.architecture->task == TALLY_CLASSIFIES_IMAGES
+            ? describe_images(b, names, b->classes == 1 ? label : NULL)
+            : json_pack("{s:[], s:O, s:I, s:b}", "texts", "label", label, "length",
+                        (json_int_t)tally_tokenizer_max_length(dir, b->context),
+                        "aliases", true);
     return *schema ? TALLY_OK
                    : TALLY_FAIL(MEMORY, "no memory for the classes of %s", dir);
 }
