@@ -313,6 +313,7 @@ tally_program_test(validation TIER quick IN sanitize:all nompi)
 tally_program_test(chat TIER quick IN sanitize SECONDS 15)
 tally_program_test(init-from TIER quick IN sanitize SECONDS 5)
 tally_program_test(hub-cache TIER quick IN sanitize SECONDS 5)
+tally_program_test(tokenizer-settings TIER quick IN sanitize SECONDS 5)
 tally_program_test(preferences TIER quick IN sanitize SECONDS 15)
 tally_program_test(transformer TIER quick)
 tally_program_test(pictures TIER quick)
@@ -390,6 +391,8 @@ target_link_libraries(print_tokens PRIVATE tally_static PkgConfig::TALLY_NEEDS)
 tally_program_test(tokenization TIER all USES torch models FOLDER python NEEDS print_tokens SECONDS 30
   ENVIRONMENT PRINT_TOKENS=$<TARGET_FILE:print_tokens>)
 tally_program_test(templates TIER ci USES torch FOLDER python NEEDS print_tokens SECONDS 60
+  ENVIRONMENT PRINT_TOKENS=$<TARGET_FILE:print_tokens>)
+tally_program_test(exported-tokens TIER ci USES torch llama-cpp FOLDER python NEEDS print_tokens SECONDS 20
   ENVIRONMENT PRINT_TOKENS=$<TARGET_FILE:print_tokens>)
 tally_program_test(hub TIER all USES torch FOLDER python SECONDS 10)
 tally_program_test(published TIER all USES torch models FOLDER python NEEDS print_tokens SECONDS 30

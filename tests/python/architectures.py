@@ -78,6 +78,8 @@ def write_tokenizer(kind, folder):
         "llama3": (None, [pre.Split(Regex(CL100K), "isolated"), only_bytes]),
         "cl100k": (None, [pre.Split(Regex(CL100K), "removed", invert=True), only_bytes]),
         "o200k": (None, [pre.Split(Regex(O200K), "removed", invert=True), only_bytes]),
+        "gpt2": (None, [gpt2]),
+        "qwen": (normalizers.NFC(), [pre.Split(Regex(CL100K.replace("{1,3}", "")), "isolated"), only_bytes]),
         "digits": (None, [pre.Digits(individual_digits=True), gpt2]),
         "neox": (normalizers.NFC(), [gpt2])}[kind]
     pieces = kind in ("gemma", "llama2")
@@ -179,8 +181,9 @@ def check(name):
                             **CASES[name][4])
 
 
-transformers.logging.set_verbosity_error()
-warnings.filterwarnings("ignore", "Model has `tie_word_embeddings=True`")
-finetune.write_story()
-for case in os.environ.get("CASES", " ".join(CASES)).split():
-    check(case)
+if __name__ == "__main__":
+    transformers.logging.set_verbosity_error()
+    warnings.filterwarnings("ignore", "Model has `tie_word_embeddings=True`")
+    finetune.write_story()
+    for case in os.environ.get("CASES", " ".join(CASES)).split():
+        check(case)

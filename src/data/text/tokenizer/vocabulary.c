@@ -91,6 +91,18 @@ static char *keep(tally_vocabulary *v, tally_passage text)
     return tally_arena_adopt(&v->memory, strndup(text.at, text.n));
 }
 
+/* llama.cpp searches a text for a user-defined token, and prints it, as it is stored.  An added
+ * token with U+2581 that is not normalized matches no spaces: merges produce it, as a normal one. */
+tally_token_type tally_vocabulary_type(const tally_vocabulary *v, const tally_tokens *t,
+                                       uint32_t id)
+{
+    const tally_token_type type = tally_token_type_of(t, id);
+
+    return type == TALLY_TOKEN_USER && v->score && strstr(v->token[id], TALLY_METASPACE)
+               ? TALLY_TOKEN_NORMAL
+               : type;
+}
+
 static bool spell_tokens(tally_vocabulary *v, const tally_tokens *t)
 {
     const tally_lexicon *spellings =
@@ -103,7 +115,9 @@ static bool spell_tokens(tally_vocabulary *v, const tally_tokens *t)
     for (size_t i = 0; spellings && i < spellings->hashes.count; i++) {
         const tally_passage word = tally_lexicon_at(spellings, i, &id);
 
-        if (id < v->count && word.n) v->token[id] = keep(v, word);
+        if (id < v->count && word.n &&
+            !(tally_tokenizer_flags(t->tokenizer, id) & TALLY_IS_NORMALIZED))
+            v->token[id] = keep(v, word);
     }
     for (id = 0; id < v->count; id++) {
         tally_passage text = tally_token_text(t, id);

@@ -23,4 +23,8 @@ typedef struct tally_vocabulary {
 tally_status tally_vocabulary_open(tally_vocabulary *v, const tally_tokens *t);
 void tally_vocabulary_close(tally_vocabulary *v);
 
+/* The type that a token has in the file. */
+tally_token_type tally_vocabulary_type(const tally_vocabulary *v, const tally_tokens *t,
+                                       uint32_t id);
+
 #endif

@@ -8,6 +8,7 @@
 #include "data/text/chat/templates.h"
 #include "data/text/tokenizer/tokenizer.h"
 
+#include <stdio.h>
 #include <string.h>
 
 static void warn(tally_inference *m, const char *text, const char *reason)
@@ -95,4 +96,42 @@ llama_cpp_additions export_chat_for_llama_cpp(const export_chat *c, tally_infere
             "llama.cpp starts a chat with BOS, which the model's template may not write",
             "");
     return adds;
+}
+
+/* In a model named phi3, all added tokens but three strip the white space after them.  llama.cpp
+ * fails to load it without those three and </s>. */
+const char *export_name_for_llama_cpp(tally_inference *m)
+{
+    const tally_tokens *t = &m->tokens;
+    const uint32_t exempt[] = {tally_tokens_find(t, "<unk>"),
+                               tally_tokens_find(t, "<s>"),
+                               tally_tokens_find(t, "<|endoftext|>")};
+    bool is_phi3 = tally_tokens_find(t, "</s>") != TALLY_NO_TOKEN;
+    uint32_t wrong[2] = {0}, example[2] = {0}; /* without and with the name */
+    char word[64];
+
+    for (uint32_t id = 0; id < t->count; id++) {
+        const unsigned flags = tally_tokenizer_flags(t->tokenizer, id);
+        const bool is_exempt = id == exempt[0] || id == exempt[1] || id == exempt[2];
+
+        for (int named = 0; named < 2 && flags & TALLY_IS_ADDED; named++) {
+            const unsigned strips = named && !is_exempt ? TALLY_STRIPS_RIGHT : 0;
+
+            if ((flags & (TALLY_STRIPS_LEFT | TALLY_STRIPS_RIGHT)) == strips) continue;
+            wrong[named]++;
+            example[named] = id;
+        }
+    }
+    for (size_t i = 0; i < sizeof exempt / sizeof *exempt; i++)
+        is_phi3 &= exempt[i] < tally_tokens_classes(t);
+    is_phi3 &= wrong[1] < wrong[0];
+    const tally_passage text = tally_token_text(t, example[is_phi3]);
+
+    snprintf(word, sizeof word, "%.*s", (int)text.n, text.at);
+    if (wrong[is_phi3])
+        warn(
+            m,
+            "llama.cpp cannot apply this tokenizer's lstrip and rstrip, so the tokens differ where white space is next to an added token such as ",
+            word);
+    return is_phi3 ? "phi3" : NULL;
 }

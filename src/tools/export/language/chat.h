@@ -24,4 +24,8 @@ typedef struct llama_cpp_additions {
 /* Adds to m->warning if no choice gives the tokens of a chat. */
 llama_cpp_additions export_chat_for_llama_cpp(const export_chat *c, tally_inference *m);
 
+/* The general.name under which llama.cpp strips white space beside added tokens as the tokenizer
+ * does; NULL if it needs none.  Adds to m->warning where no name does that. */
+const char *export_name_for_llama_cpp(tally_inference *m);
+
 #endif

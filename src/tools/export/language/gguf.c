@@ -209,13 +209,15 @@ static void add_tokenizer(gguf *g, const tally_vocabulary *v)
 {
     const tally_tokens *t = &g->lm->m->tokens;
     const llama_cpp_additions adds = export_chat_for_llama_cpp(&g->lm->chat, g->lm->m);
+    const char *name = export_name_for_llama_cpp(g->lm->m);
 
+    if (name) add_string(g, "general.name", name);
     add_string(g, "tokenizer.ggml.model", v->model);
     add_string(g, "tokenizer.ggml.pre", v->pre);
     add_strings(g, "tokenizer.ggml.tokens", v->token, v->count);
     begin_array(g, "tokenizer.ggml.token_type", I32, v->count);
     for (uint32_t i = 0; i < v->count; i++)
-        put32(g, tally_token_type_of(t, i));
+        put32(g, tally_vocabulary_type(v, t, i));
     if (v->score) {
         begin_array(g, "tokenizer.ggml.scores", F32, v->count);
         fwrite(v->score, sizeof *v->score, v->count, g->header);
@@ -407,6 +409,10 @@ tally_status export_gguf(const language_model *lm, tally_stored_type type,
     tally_status status = choose_architecture(&g);
 
     if (!status) status = tally_vocabulary_open(&vocabulary, &lm->m->tokens);
+    if (!status && !vocabulary.score && lm->m->tokens.adds_space)
+        status = TALLY_FAIL(
+            UNSUPPORTED,
+            "llama.cpp has no byte-level BPE with add_prefix_space; use --format hf");
     if (!status) status = tally_file_create(&file, path);
     if (!status) status = write_file(&g, &vocabulary, &file);
     tally_file_close(&file);
