@@ -51,6 +51,7 @@ static const tally_alias aliases[] = {
     {TALLY_ALIAS_FLAG, false, NULL, "label",                       "data.label"},
     {TALLY_ALIAS_FLAG, false, NULL, "target",                      "data.target"},
     {TALLY_ALIAS_FLAG, false, NULL, "test_data",                   "data.test"},
+    {TALLY_ALIAS_FLAG, false, NULL, "validation_data",             "data.validation"},
     {TALLY_ALIAS_FLAG, false, NULL, "partition",                   "shards"},
     {TALLY_ALIAS_FLAG, false, NULL, "arch",                        "model"},
     {TALLY_ALIAS_FLAG, false, NULL, "quantize",                    "model.quantize"},

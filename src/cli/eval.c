@@ -124,6 +124,10 @@ static tally_status resolve(void *context, tally_run *run)
     bool other_data = j->other_data = cli_test_data_is_named(run);
     bool holds_out = tally_config_says(run, "validate");
 
+    if (tally_config_says(run, "data.validation")) {
+        if (!j->split_name) j->split_name = "validate";
+        if (!holds_out) TALLY_TRY(tally_run_set(run, "validate", "0"));
+    }
     j->may_validate = !j->split_name && !other_data;
     TALLY_TRY(read_split(j));
     TALLY_TRY(read_manifest(j, run));
@@ -242,7 +246,8 @@ static tally_status evaluate(const void *context, tally_run *run)
 
     if (j->may_validate && !run->sampler.test_count && run->sampler.validate_count)
         j->split = TALLY_VALIDATE;
-    if (j->may_train && !run->sampler.test_count) j->split = TALLY_TRAIN;
+    if (j->may_train && !run->sampler.test_count)
+        j->split = run->source.validate_count ? TALLY_VALIDATE : TALLY_TRAIN;
     if (!j->is_published) TALLY_TRY(cli_saved_load(run, j->checkpoint, &of.step));
     cli_test_data_report(run, j->split, j->other_data);
     TALLY_TRY(tally_run_score(run, j->split, &of.plain));
@@ -264,7 +269,9 @@ static void print_help(const cli_flag *flags)
         "                              model folder\n",
         stdout);
     cli_help_flags(stdout, flags);
-    fputs("\nOptions of tally train that apply: --test-data --adversary", stdout);
+    fputs(
+        "\nOptions of tally train that apply: --test-data --validation-data --adversary",
+        stdout);
     cli_saved_print_options();
     fputs("\n(`tally train --help`).\n", stdout);
 }

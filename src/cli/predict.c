@@ -212,7 +212,8 @@ static tally_status read_batch(predictor *k, bool *found)
            tally_min(tally_inference_batch(&k->input.source), PREDICT_BATCH)) {
         TALLY_TRY(k->input.reader->next(&k->input, found));
         if (!*found) return TALLY_OK;
-        TALLY_TRY(predict_writer_keep(&k->writer, k->input.cells, &k->from[k->count]));
+        TALLY_TRY(predict_writer_keep(&k->writer, k->input.cells, k->input.row,
+                                      &k->from[k->count]));
         k->count++;
         k->input.count++;
     }
@@ -271,6 +272,7 @@ static tally_status predict(const job *j, predictor *k)
         .json = wants_json(j),
         .all_classes = j->all_classes && k->input.schema.target.kind == TALLY_CATEGORY,
         .schema = &k->input.schema,
+        .text_columns = k->input.text_columns,
         .form = k->input.form};
     TALLY_TRY(predict_writer_open(&k->writer));
     while (found) {

@@ -21,7 +21,7 @@
 #include "data/io/file_name.h"
 #include "data/io/npz.h"
 #include "data/io/stream.h"
-#include "data/jsonl/files.h"
+#include "data/rows/files.h"
 
 #include <stdio.h>
 #include <string.h>

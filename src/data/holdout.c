@@ -59,6 +59,16 @@ uint64_t tally_holdout_count(double size, uint64_t rows)
     return size < 0x1p64 ? (uint64_t)size : UINT64_MAX;
 }
 
+const tally_split tally_stored_splits[] = {TALLY_TRAIN, TALLY_TEST, TALLY_VALIDATE};
+
+tally_span tally_stored_span(const tally_source *s, tally_split split)
+{
+    if (split == TALLY_TEST) return (tally_span){s->train_count, s->test_count};
+    if (split == TALLY_TRAIN || !s->validate_count)
+        return (tally_span){0, s->train_count};
+    return (tally_span){s->train_count + s->test_count, s->validate_count};
+}
+
 /* ---- labels ---- */
 
 bool tally_source_has_classes(const tally_source *s)

@@ -24,6 +24,12 @@ double tally_holdout_default(const tally_source *s);
 /* The number of samples that a size holds out of `rows`; a fraction takes at least one. */
 uint64_t tally_holdout_count(double size, uint64_t rows);
 
+/* The order of the splits in a source that keeps all samples in one array. */
+extern const tally_split tally_stored_splits[3];
+
+/* The samples of a split in that array; held-out samples are among the training samples. */
+tally_span tally_stored_span(const tally_source *s, tally_split split);
+
 /* Whether each sample has one label, which is a class. */
 bool tally_source_has_classes(const tally_source *s);
 

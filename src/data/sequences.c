@@ -3,6 +3,7 @@
 #include "data/sequences.h"
 
 #include "base/declaration.h"
+#include "data/holdout.h"
 #include "data/pairs.h"
 
 #include <assert.h>
@@ -16,9 +17,9 @@ const tally_sequences *tally_sequences_of(const tally_source *s)
 tally_span tally_sequence_at(const tally_source *s, tally_split split, uint64_t row)
 {
     const tally_sequences *q = s->inner;
-    const uint64_t *start = q->start + row + (split == TALLY_TEST ? s->train_count : 0);
+    const uint64_t *start = q->start + row + tally_stored_span(s, split).first;
 
-    assert(row < (split == TALLY_TEST ? s->test_count : s->train_count));
+    assert(row < tally_stored_span(s, split).count);
     return (tally_span){(size_t)start[0], (size_t)(start[1] - start[0])};
 }
 

@@ -14,7 +14,9 @@
 static tally_status read_all(const tally_csv *o, tally_stream *s, tally_schema *schema,
                              tally_frame *f)
 {
-    tally_csv_reader r = {.options = o, .stream = s, .labelled = true};
+    tally_csv_reader r = {.options = o, .labelled = true, .values.file.stream = *s};
+
+    *s = (tally_stream){0};
     tally_status status = tally_csv_reader_open(&r, schema, f);
 
     for (bool found = true; found && !status;)
@@ -61,11 +63,27 @@ static void check_again(const tally_csv *o, const uint8_t *bytes, size_t count,
     free(text);
 }
 
+static void read_texts(const uint8_t *bytes, size_t count, bool may_be_one_column)
+{
+    tally_unusable_rows unusable = {0};
+    tally_row_reader r = {.unusable = &unusable};
+
+    r.request = (tally_row_request){TALLY_ROWS_TEXTS, .quotes = TALLY_QUOTES_AUTO,
+                                    .may_be_one_column = may_be_one_column};
+    bool found = !tally_stream_over(&r.stream, "input", bytes, count, NULL) &&
+                 !tally_row_reader_open(&r, NULL);
+
+    while (found && !tally_row_reader_next(&r, &found))
+        assert(!found || r.record.count >= r.dialect.columns);
+    tally_row_reader_close(&r);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
 {
     char name[] = "y", number[] = "2";
 
     if (count == 0) return 0;
+    read_texts(bytes + 1, count - 1, bytes[0] & 64);
     tally_csv o = {.label = bytes[0] & 8 ? number : name,
                    .header = bytes[0] % 3,
                    .separator = bytes[0] & 16 ? 4 : 0,

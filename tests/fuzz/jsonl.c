@@ -27,8 +27,13 @@ static tally_status read(tally_tokenizing *z, tally_tokens *t,
 {
     tally_example_counts counts = {0};
 
-    for (size_t i = 0; i < 2; i++)
-        TALLY_TRY(tally_stream_over(&files[i].stream, "input", bytes, count, NULL));
+    for (size_t i = 0; i < 2; i++) {
+        files[i].rows.request.content = TALLY_ROWS_EXAMPLES;
+        files[i].rows.unusable = &counts.unusable;
+        TALLY_TRY(
+            tally_stream_over(&files[i].rows.stream, "input", bytes, count, NULL));
+        TALLY_TRY(tally_row_reader_open(&files[i].rows, NULL));
+    }
     TALLY_TRY(tally_tokenizer_learn_from(t, &files[0], &z->columns, 270));
     TALLY_TRY(tally_tokenize_records(z, &files[1], &counts));
     if (!z->token->on_disk) check(z, &counts);

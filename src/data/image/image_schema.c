@@ -11,6 +11,7 @@
 
 #include "base/text.h"
 #include "data/json.h"
+#include "data/rows/version.h"
 
 #include <jansson.h>
 #include <math.h>
@@ -52,6 +53,7 @@ char *tally_image_schema_print(const tally_image_schema *schema)
         json_object_set_new(json, "fit", json_string(fits[schema->fit]));
     if (json && schema->bits)
         json_object_set_new(json, "bits", json_integer(schema->bits));
+    if (schema->label_files && !schema->is_legacy) tally_reader_set_version(json);
     if (json && schema->label_files)
         json_object_set_new(json, "label_files", json_true());
     if (json && schema->resizing.interpolation)
@@ -133,6 +135,7 @@ static tally_status read(tally_image_schema *schema, const json_t *json)
     schema->bits = (int)json_integer_value(json_object_get(json, "bits"));
     schema->label_files = json_is_true(json_object_get(json, "label_files"));
     schema->has_aliases = json_is_true(json_object_get(json, "aliases"));
+    schema->is_legacy = !schema->has_aliases && tally_reader_is_legacy(json);
     TALLY_TRY(read_resizing(&schema->resizing, json));
     if (json_object_get(json, "label"))
         TALLY_TRY(tally_column_parse(&schema->target, json_object_get(json, "label")));

@@ -24,6 +24,8 @@ typedef struct tally_image_schema {
     /* Of image files: 8, or 16 if a pixel x has the fraction of a 16-bit value / 257.  0 in
      * older runs, which read only PNG and JPEG, in folders with exact names. */
     int bits;
+    bool
+        is_legacy; /* its run split by resized pixels, and left label tables unchecked */
     bool label_files; /* of image files: TALLY_LAYOUT_LABEL_FILES applies */
     tally_resizing resizing;
     bool has_aliases; /* of a published model: model/pretrained/classifier/schema.c */

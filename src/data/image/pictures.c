@@ -15,6 +15,7 @@
 #include "data/image/summary.h"
 #include "data/io/file_name.h"
 #include "data/source.h"
+#include "data/tabular/label_checks.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -23,9 +24,9 @@
 #include <xxhash.h>
 
 typedef struct image_options {
-    char *dir, *cache, *test, *labels, *label, *target;
+    char *dir, *cache, *test, *validation, *labels, *label, *target;
     tally_sizes size;
-    int fit, colour, scale, interpolation, crop_offset;
+    int fit, colour, scale, interpolation, crop_offset, alike;
     double crop;
     bool coarse, nested;
 } image_options;
@@ -65,11 +66,16 @@ static const tally_option options[] = {
                  "cache folder for decoded images; default: ~/.cache/tally/pictures"),
     TALLY_OPTION(CHOICE, image_options, scale, "standard", "standard|unit|none",
                  "standard: (x - mean) / std of all training pixels; unit: x / 255"),
+    TALLY_OPTION(TEXT, image_options, validation, NULL, NULL,
+                 "a folder of validation images"),
+    TALLY_OPTION(CHOICE, image_options, alike, "auto", TALLY_SIMILAR_CHOICES,
+                 "in a table, " TALLY_SIMILAR_HELP),
     TALLY_END,
 };
 
 typedef struct image_source {
-    tally_image_folder folder[2]; /* dir and test; they or cifar own the pixels */
+    tally_image_folder
+        folder[3]; /* dir, test, validation; they or cifar own the pixels */
     tally_cifar cifar;
     double fraction; /* of each class for the test set */
     bool
@@ -112,6 +118,7 @@ static tally_status check_options(const image_options *o, image_source *p)
         return TALLY_FAIL(OPTION, "data images: test=%s is not in [0, 1)", o->test);
     }
     TALLY_TRY(check_folder("dir", o->dir));
+    if (o->validation) TALLY_TRY(check_folder("validation", o->validation));
     if (o->label && o->target)
         return TALLY_FAIL(
             OPTION,
@@ -156,7 +163,8 @@ static tally_folder_rules choose_rules(const tally_source *s,
 {
     const image_options *o = s->options;
     const image_source *p = s->inner;
-    const bool is_test = f->role == TALLY_FOLDER_TEST;
+    const bool is_test =
+        f->role == TALLY_FOLDER_TEST || f->role == TALLY_FOLDER_VALIDATION;
     const bool is_rule =
         strcmp(o->labels, "names") == 0 || strcmp(o->labels, "folders") == 0;
 
@@ -165,6 +173,7 @@ static tally_folder_rules choose_rules(const tally_source *s,
         .version =
             is_test ? TALLY_LAYOUT_LABEL_FILES : tally_image_schema_layout(&p->schema),
         .nested = o->nested,
+        .alike = o->alike,
         .is_test = is_test,
         .unlabelled = s->unlabelled,
         .labels = f == p->folder || is_rule ? o->labels : "auto",
@@ -223,11 +232,12 @@ static tally_status open_folder(tally_source *s, tally_image_folder *f,
 
     TALLY_TRY(tally_image_folder_read(&f->list, path, &rules));
     TALLY_TRY(decode(p, o->cache, f, format));
-    TALLY_TRY(
-        tally_image_splits_fill(&p->splits, f, p->fraction, &p->schema, s->unlabelled));
+    TALLY_TRY(tally_image_splits_fill(&p->splits, f, f == p->folder ? p->fraction : 0,
+                                      &p->schema, s->unlabelled));
     if (is_new && !s->unlabelled && p->schema.classes < (rules.has_targets ? 1 : 2))
         return refuse_folder(f, p->schema.classes);
-    return of[TALLY_TEST].count || (!rules.is_test && of[TALLY_TRAIN].count)
+    return of[f->role == TALLY_FOLDER_VALIDATION ? TALLY_VALIDATE : TALLY_TEST].count ||
+                   (!rules.is_test && of[TALLY_TRAIN].count)
                ? TALLY_OK
                : refuse_folder(f, 0);
 }
@@ -238,7 +248,8 @@ static tally_status open_folders(tally_source *s, tally_image_format *format)
     image_source *p = s->inner;
     const bool has_two = has_test_folder(o) && !p->only_tests;
     const tally_image_summary summary = {.folder = p->folder,
-                                         .folders = has_two ? 2 : 1,
+                                         .folders =
+                                             1U + has_two + (o->validation != NULL),
                                          .splits = &p->splits,
                                          .schema = &p->schema,
                                          .holds_out = p->fraction > 0 && !s->unlabelled,
@@ -252,11 +263,15 @@ static tally_status open_folders(tally_source *s, tally_image_format *format)
                         : has_two     ? TALLY_FOLDER_WITHOUT_TEST
                                       : TALLY_FOLDER_ALL_SPLITS;
     p->folder[1].role = TALLY_FOLDER_TEST;
+    p->folder[1 + has_two].role = TALLY_FOLDER_VALIDATION;
+    p->folder[0].lacks_validation = o->validation != NULL;
     tally_status status = open_folder(s, &p->folder[0], o->dir, format);
 
     if (!status && has_two) status = open_folder(s, &p->folder[1], o->test, format);
+    if (!status && o->validation)
+        status = open_folder(s, &p->folder[1 + has_two], o->validation, format);
     if (!status) tally_image_summary_print(&summary, s->note, sizeof s->note);
-    for (size_t i = 0; i < 2; i++)
+    for (size_t i = 0; i < 3; i++)
         tally_image_list_close(&p->folder[i].list);
     return status;
 }
@@ -270,6 +285,10 @@ static tally_status open_cifar(tally_source *s, const tally_image_format *format
     if (has_test_folder(o) && !p->only_tests)
         return TALLY_FAIL(OPTION, "%s has CIFAR's own test set; remove --test-data",
                           o->dir);
+    if (o->validation)
+        return TALLY_FAIL(
+            OPTION, "%s has CIFAR's files; use --validate instead of --validation-data",
+            o->dir);
     p->only_tests = false;
     if (o->target)
         return TALLY_FAIL(OPTION, "%s has CIFAR's classes; remove --target", o->dir);
@@ -368,7 +387,7 @@ static tally_status fetch(const tally_source *s, tally_split split,
     const image_source *p = s->inner;
 
     if (split == TALLY_VALIDATE && !s->validate_count) split = TALLY_TRAIN;
-    if (p->only_tests) split = TALLY_TEST;
+    if (p->only_tests && split == TALLY_TRAIN) split = TALLY_TEST;
     const tally_image_samples *of = &p->splits.of[split];
     TALLY_TRY(tally_source_check_rows(s, rows, n, of->count));
     for (size_t i = 0; i < n; i++, x += s->features) {
@@ -388,7 +407,7 @@ static void close(tally_source *s)
 
     if (!p) return;
     tally_image_splits_close(&p->splits);
-    for (size_t i = 0; i < 2; i++)
+    for (size_t i = 0; i < 3; i++)
         tally_image_cache_close(&p->folder[i].cache);
     tally_cifar_close(&p->cifar);
     tally_image_schema_close(&p->schema);

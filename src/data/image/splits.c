@@ -101,6 +101,11 @@ static void map_sets(splitter *d, tally_folder_role role)
 
     for (int split = 0; split < 3; split++)
         d->set[split] = role == TALLY_FOLDER_TEST ? TALLY_NO_SPLIT : split;
+    if (role == TALLY_FOLDER_VALIDATION) {
+        d->set[TALLY_TRAIN] = has[TALLY_VALIDATE] ? TALLY_NO_SPLIT : TALLY_VALIDATE;
+        d->set[TALLY_TEST] = TALLY_NO_SPLIT;
+        return;
+    }
     if (role == TALLY_FOLDER_WITHOUT_TEST)
         d->set[TALLY_TEST] = TALLY_NO_SPLIT;
     else if (role == TALLY_FOLDER_TEST || last != TALLY_TRAIN)
@@ -238,6 +243,8 @@ tally_status tally_image_splits_fill(tally_image_splits *s, tally_image_folder *
     d.png_and_jpeg_only = !unlabelled && folder->role != TALLY_FOLDER_TEST &&
                           is_of_older_run(d.c, schema);
     map_sets(&d, folder->role);
+    if (folder->lacks_validation && d.set[TALLY_VALIDATE] == TALLY_VALIDATE)
+        d.set[TALLY_VALIDATE] = TALLY_NO_SPLIT;
     count(&d);
     if (!unlabelled) {
         if (!l->has[TALLY_VALIDATE] && !l->has[TALLY_TEST]) bound(&d, fraction);

@@ -27,12 +27,14 @@ tally_status tally_image_splits_add(tally_image_splits *s, tally_split set,
 typedef enum tally_folder_role {
     TALLY_FOLDER_ALL_SPLITS,
     TALLY_FOLDER_WITHOUT_TEST, /* another folder is the test set */
+    TALLY_FOLDER_VALIDATION,   /* its validation set, else its training images */
     TALLY_FOLDER_TEST /* its test set, else its validation set, else all its images */
 } tally_folder_role;
 
 /* A folder with its decoded images; all owned. */
 typedef struct tally_image_folder {
     tally_folder_role role;
+    bool lacks_validation; /* another folder is the validation set */
     tally_image_list list;
     tally_image_cache cache;
     size_t passed_over; /* images of the splits that its role does not use */

@@ -174,7 +174,9 @@ static void add_all(text *t, const tally_image_summary *s)
         add_absent(t, s, TALLY_TEST, "test");
     }
     for (const tally_image_folder *f = s->folder; f < s->folder + s->folders; f++) {
-        if (f > s->folder) ADD(t, "; test folder %.80s", f->list.root);
+        if (f > s->folder)
+            ADD(t, "; %s folder %.80s",
+                f->role == TALLY_FOLDER_TEST ? "test" : "validation", f->list.root);
         if (f->list.label_sources.count)
             ADD(t, "; labels from %s", names(t, &f->list.label_sources));
         if (!s->unlabelled) add_empty(t, f, s->schema);

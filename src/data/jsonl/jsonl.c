@@ -8,8 +8,10 @@
 #include "data/holdout.h"
 #include "data/jsonl/chat_schema.h"
 #include "data/jsonl/summary.h"
+#include "data/rows/version.h"
 #include "data/sequences.h"
 #include "data/source.h"
+#include "data/text/chat/templates.h"
 #include "data/text/text.h"
 
 #include <inttypes.h>
@@ -21,9 +23,10 @@
 enum { VOCABULARY = 1024, VOCABULARY_LEAST = 259 };
 
 typedef struct jsonl {
-    char *train, *test, *tokenizer, *template, *encoding;
+    char *train, *test, *validation, *tokenizer, *template, *encoding;
     char *columns, *ignore, *template_arguments, *templates, *mask;
     uint64_t vocabulary, length, micro_batch;
+    int separator, quotes;
 } jsonl;
 
 static const tally_option options[] = {
@@ -33,6 +36,8 @@ static const tally_option options[] = {
         "a folder of those or of text files; required"),
     TALLY_OPTION(TEXT, jsonl, test, NULL, NULL,
                  "the test examples; default: those of a folder"),
+    TALLY_OPTION(TEXT, jsonl, validation, NULL, NULL,
+                 "the validation examples; default: those of a folder"),
     TALLY_OPTION(
         TEXT, jsonl, columns, NULL, NULL,
         "the column to read each key from, as in prompt=question+completion=answer"),
@@ -70,6 +75,9 @@ static const tally_option options[] = {
         "tokens in a micro-batch, at least those of the longest example; 0: 512"),
     TALLY_OPTION(TEXT, jsonl, encoding, NULL, NULL,
                  "text encoding, such as windows-1252; default: UTF-8, or detected"),
+    TALLY_OPTION(CHOICE, jsonl, separator, "auto", TALLY_SEPARATORS,
+                 "field separator of a CSV file"),
+    TALLY_OPTION(CHOICE, jsonl, quotes, "auto", TALLY_QUOTES, TALLY_QUOTES_HELP),
     TALLY_END,
 };
 
@@ -77,6 +85,7 @@ typedef struct examples {
     tally_sequences sequences; /* first: see data/sequences.h */
     tally_spool token, start;
     tally_strbuf preview;
+    bool is_legacy; /* data/rows/version.h */
 } examples;
 
 static size_t length_of(const jsonl *o)
@@ -106,12 +115,30 @@ static tally_status check_options(const jsonl *o)
 #define SCOPED_FILES                                                                   \
     __attribute__((cleanup(tally_example_files_close))) tally_example_files
 
+static tally_record_reader reader_of(const tally_source *s, tally_file_list files,
+                                     tally_unusable_rows *unusable)
+{
+    const jsonl *o = s->options;
+    const tally_row_request request = {TALLY_ROWS_EXAMPLES,
+                                       o->encoding,
+                                       TALLY_HEADER_TRUE,
+                                       o->separator,
+                                       o->quotes,
+                                       .may_be_one_column = true,
+                                       .is_legacy =
+                                           ((const examples *)s->inner)->is_legacy};
+
+    return (tally_record_reader){files, .rows.request = request,
+                                 .rows.unusable = unusable};
+}
+
 static tally_status open_tokenizer(const tally_source *s, tally_tokens *t,
                                    const tally_example_files *files,
                                    tally_columns *columns)
 {
     const jsonl *o = s->options;
-    SCOPED_READER r = {files->train, files->are_documents, o->encoding};
+    tally_unusable_rows unusable = {0};
+    SCOPED_READER r = reader_of(s, files->of[TALLY_TRAIN], &unusable);
 
     if (s->schema && *s->schema)
         return tally_tokens_parse_at(t, s->schema, o->tokenizer);
@@ -125,16 +152,16 @@ static tally_status open_tokenizer(const tally_source *s, tally_tokens *t,
         t, &r, columns, o->vocabulary ? (size_t)o->vocabulary : VOCABULARY);
 }
 
-/* is_test: the files for testing are read, if there are any. */
-static tally_status read_split(tally_tokenizing *z, const jsonl *o,
-                               const tally_example_files *files, bool is_test,
-                               tally_example_counts *counts)
+static tally_status read_split(const tally_source *s, tally_tokenizing *z,
+                               tally_file_list files, tally_example_counts *counts)
 {
-    const char *path = is_test && o->test ? o->test : o->train;
-    SCOPED_READER r = {is_test && files->test.count ? files->test : files->train,
-                       files->are_documents, o->encoding};
+    if (!files.count) return TALLY_OK;
+    const char *path = files.path[0];
+    SCOPED_READER r = reader_of(s, files, &counts->unusable);
 
     TALLY_TRY(tally_tokenize_records(z, &r, counts));
+    TALLY_TRY(tally_unusable_check(&counts->unusable));
+    counts->unquoted = r.unquoted;
     if (counts->examples) return TALLY_OK;
     if (counts->too_long)
         return TALLY_FAIL(
@@ -148,30 +175,29 @@ static tally_status read_split(tally_tokenizing *z, const jsonl *o,
 }
 
 static tally_status read_splits(tally_source *s, tally_tokens *t, tally_tokenizing *z,
-                                tally_example_counts counts[2])
+                                tally_example_counts counts[3])
 {
     const jsonl *o = s->options;
     const tally_chat_options chat = {o->template, o->templates, o->template_arguments,
                                      o->mask};
     SCOPED_FILES files = {0};
-    SCOPED_FILES test = {0};
+    const char *const paths[] = {o->train, o->validation, o->test};
+    const bool is_legacy = ((const examples *)s->inner)->is_legacy;
 
     TALLY_TRY(tally_columns_open(&z->columns, o->columns, o->ignore));
-    TALLY_TRY(tally_example_files_find(&files, o->train));
+    TALLY_TRY(tally_example_files_find(&files, paths, is_legacy));
     TALLY_TRY(open_tokenizer(s, t, &files, &z->columns));
     TALLY_TRY(tally_chat_schema_begin(t, z, &chat));
-    TALLY_TRY(read_split(z, o, &files, false, &counts[0]));
-    if (o->test) TALLY_TRY(tally_example_files_find(&test, o->test));
-    if (o->test || files.test.count)
-        TALLY_TRY(read_split(z, o, o->test ? &test : &files, true, &counts[1]));
-    TALLY_TRY(tally_columns_check(&z->columns, o->train));
-    tally_example_files shown = files;
+    for (size_t i = 0; i < 3; i++) {
+        const tally_split split = tally_stored_splits[i];
 
-    if (o->test) shown.test.count = 0;
+        TALLY_TRY(read_split(s, z, files.of[split], &counts[split]));
+    }
+    TALLY_TRY(tally_columns_check(&z->columns, o->train));
     s->classes = tally_tokens_classes(t);
-    tally_examples_summarize(s, z, &shown, counts,
-                             o->test && strcmp(o->train, o->test) == 0 &&
-                                 !files.test.count);
+    tally_examples_summarize(s, z, &files, counts,
+                             o->test && strcmp(*files.of[TALLY_TRAIN].path,
+                                               *files.of[TALLY_TEST].path) == 0);
     return tally_chat_schema_finish(t, z, &chat);
 }
 
@@ -183,7 +209,8 @@ static void publish(tally_source *s, size_t longest)
     examples *x = s->inner;
 
     s->features = 1;
-    s->label_bytes[TALLY_VALIDATE] = s->label_bytes[TALLY_TRAIN];
+    if (!s->validate_count)
+        s->label_bytes[TALLY_VALIDATE] = s->label_bytes[TALLY_TRAIN];
     x->sequences = (tally_sequences){.token = x->token.pages.at,
                                      .start = x->start.pages.at,
                                      .length = length_of(o),
@@ -195,25 +222,36 @@ static void publish(tally_source *s, size_t longest)
 static tally_status read(tally_source *s, tally_tokens *t, tally_tokenizing *z)
 {
     examples *x = s->inner;
-    tally_example_counts c[2] = {0};
+    tally_example_counts c[3] = {0};
+    json_auto_t *earlier =
+        s->schema ? json_loads(s->schema, JSON_ALLOW_NUL, NULL) : NULL;
+    size_t longest = 0;
 
+    x->is_legacy = tally_reader_is_legacy(earlier);
     TALLY_TRY(tally_spool_add(&x->start, &z->used, sizeof z->used));
     TALLY_TRY(read_splits(s, t, z, c));
     TALLY_TRY(tally_spool_finish(&x->token));
     TALLY_TRY(tally_spool_finish(&x->start));
     x->preview = z->preview;
     z->preview = (tally_strbuf){0};
-    s->train_count = c[0].examples;
-    s->test_count = c[1].examples;
-    s->label_bytes[TALLY_TRAIN] = (double)c[0].counted_bytes / (double)c[0].counted;
-    s->label_bytes[TALLY_TEST] =
-        c[1].counted ? (double)c[1].counted_bytes / (double)c[1].counted : 0;
+    s->train_count = c[TALLY_TRAIN].examples;
+    s->validate_count = c[TALLY_VALIDATE].examples;
+    s->test_count = c[TALLY_TEST].examples;
+    for (size_t i = 0; i < 3; i++) {
+        s->label_bytes[i] =
+            c[i].counted ? (double)c[i].counted_bytes / (double)c[i].counted : 0;
+        if (c[i].longest > longest) longest = c[i].longest;
+    }
     s->hash =
         XXH3_64bits_withSeed(x->start.pages.at, x->start.pages.bytes, s->train_count);
     s->hash = XXH3_64bits_withSeed(x->token.pages.at, x->token.pages.bytes, s->hash);
-    publish(s, c[0].longest > c[1].longest ? c[0].longest : c[1].longest);
+    publish(s, longest);
+    TALLY_SCOPED char *tokens = tally_tokens_print(t);
+    json_auto_t *schema = tokens ? json_loads(tokens, JSON_ALLOW_NUL, NULL) : NULL;
+
+    if (!x->is_legacy) tally_reader_set_version(schema);
     free(s->schema);
-    s->schema = tally_tokens_print(t);
+    s->schema = json_dumps(schema, JSON_COMPACT);
     return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the vocabulary");
 }
 
@@ -262,11 +300,12 @@ static char *lend(const tally_source *s)
 {
     const examples *x = s->inner;
     json_auto_t *handle = json_pack(
-        "[o, o, I, I, I, I, f, f]", tally_shared_array_export(&x->token.pages),
+        "[o, o, I, I, I, I, f, f, I, f]", tally_shared_array_export(&x->token.pages),
         tally_shared_array_export(&x->start.pages), (json_int_t)s->train_count,
         (json_int_t)s->test_count, (json_int_t)s->classes,
         (json_int_t)x->sequences.longest, s->label_bytes[TALLY_TRAIN],
-        s->label_bytes[TALLY_TEST]);
+        s->label_bytes[TALLY_TEST], (json_int_t)s->validate_count,
+        s->label_bytes[TALLY_VALIDATE]);
 
     return json_dumps(handle, JSON_COMPACT);
 }
@@ -290,6 +329,8 @@ static tally_status borrow(tally_source *s, const char *text)
     s->classes = count_at(handle, 4);
     s->label_bytes[TALLY_TRAIN] = json_number_value(json_array_get(handle, 6));
     s->label_bytes[TALLY_TEST] = json_number_value(json_array_get(handle, 7));
+    s->validate_count = count_at(handle, 8);
+    s->label_bytes[TALLY_VALIDATE] = json_number_value(json_array_get(handle, 9));
     publish(s, count_at(handle, 5));
     return TALLY_OK;
 }

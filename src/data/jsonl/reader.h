@@ -3,36 +3,17 @@
 #ifndef TALLY_DATA_JSONL_READER_H
 #define TALLY_DATA_JSONL_READER_H
 
-#include "data/jsonl/files.h"
-#include "data/jsonl/objects.h"
-#include "data/python/python.h"
-#include "data/tabular/csv/records.h"
+#include "data/rows/files.h"
+#include "data/rows/rows.h"
 
-typedef enum tally_record_format {
-    TALLY_READS_NOTHING,
-    TALLY_READS_JSON,
-    TALLY_READS_CSV,
-    TALLY_READS_ARROW, /* or Parquet */
-    TALLY_READS_DOCUMENT
-} tally_record_format;
-
-/* Set the first group in a zeroed struct.  A `stream` that is open is read first, as JSON. */
+/* Set the files and rows.request in a zeroed struct. */
 typedef struct tally_record_reader {
     tally_file_list files; /* borrowed */
-    bool are_documents;
-    const char *encoding;
-
-    const char *name; /* of the file of the last record */
-    size_t line;      /* its line or row, from 1 */
-
-    tally_record_format format;
-    size_t opened; /* files */
-    tally_stream stream;
-    tally_objects objects;
-    tally_records records;
-    size_t at; /* in the stream's window, or in `rows` */
-    json_t *header, *rows;
-    tally_python python;
+    tally_row_reader rows; /* if it is open, it is read first */
+    const char *name;      /* of the file of the last record */
+    size_t line;           /* its line or row, from 1 */
+    size_t opened;         /* files */
+    size_t unquoted;       /* as in tally_records */
 } tally_record_reader;
 
 /* *record <- the next object, which the caller releases, or NULL at the end.  Returns

@@ -14,6 +14,7 @@ static void report_dropped(tally_source *s, size_t *used, const tally_example_co
                            size_t length, const char *set)
 {
     const size_t read = c->examples + c->too_long + c->empty;
+    char names[TALLY_NAME_LIST_TEXT_MAX];
 
     if (c->truncated || c->too_long)
         APPEND(
@@ -27,6 +28,12 @@ static void report_dropped(tally_source *s, size_t *used, const tally_example_co
         APPEND(s, used, "; %zu of %zu %s examples %s dropped", c->empty, read, set,
                c->empty == 1 ? "has no text or answer and is"
                              : "have no text or answer and are");
+    if (c->empty)
+        APPEND(s, used, " (%s)", tally_name_list_print(&c->empty_rows, 2, names));
+    if (c->unquoted)
+        APPEND(s, used, "; quotes are read as text in %zu %s row%s", c->unquoted, set,
+               tally_text_plural(c->unquoted));
+    tally_unusable_describe(&c->unusable, s->note, sizeof s->note, used);
 }
 
 static void report_remarks(tally_source *s, size_t *used, const tally_example_counts *c,
@@ -76,7 +83,7 @@ static void report_chat(tally_source *s, size_t *used, const tally_tokenizing *z
 
 void tally_examples_summarize(tally_source *s, const tally_tokenizing *z,
                               const tally_example_files *files,
-                              const tally_example_counts counts[2], bool are_same)
+                              const tally_example_counts counts[3], bool are_same)
 {
     size_t used = 0;
 
@@ -85,21 +92,13 @@ void tally_examples_summarize(tally_source *s, const tally_tokenizing *z,
            counts->examples, z->are_pairs ? "preference pair" : "example",
            tally_text_plural(counts->examples), counts->tokens, counts->counted,
            s->classes);
-    if (files->is_folder || files->train.count > 1)
-        APPEND(s, &used, "; %zu training file%s", files->train.count,
-               tally_text_plural(files->train.count));
-    if (files->test.count)
-        APPEND(s, &used, ", %zu test file%s", files->test.count,
-               tally_text_plural(files->test.count));
-    if (files->left_out)
-        APPEND(s, &used, ", %zu other file%s left out", files->left_out,
-               tally_text_plural(files->left_out));
+    tally_example_files_describe(files, s->note, sizeof s->note, &used);
     for (tally_example_kind kind = 0; kind < TALLY_EXAMPLE_TEXT; kind++)
         if (z->chat[kind].tokens && z->first_chat) report_chat(s, &used, z, kind);
     if (z->tokens->eos == TALLY_NO_TOKEN)
         APPEND(s, &used, "; the tokenizer has no EOS to end a text with");
-    for (size_t i = are_same; i < 2; i++) {
-        report_dropped(s, &used, &counts[i], z->length, i ? "test" : "training");
-        report_remarks(s, &used, &counts[i], i ? "test" : "training");
+    for (size_t i = are_same; i < 3; i++) {
+        report_dropped(s, &used, &counts[i], z->length, tally_split_words[i]);
+        report_remarks(s, &used, &counts[i], tally_split_words[i]);
     }
 }

@@ -11,6 +11,6 @@
  * of the training and the test set; are_same: those are the same files. */
 void tally_examples_summarize(tally_source *s, const tally_tokenizing *z,
                               const tally_example_files *files,
-                              const tally_example_counts counts[2], bool are_same);
+                              const tally_example_counts counts[3], bool are_same);
 
 #endif

@@ -60,9 +60,11 @@ static tally_status encode(tally_tokenizing *z, tally_strbuf *to, unsigned *rema
         return encode_text(z, x->talk.message->content, to);
     tally_chat *chat = &z->chat[z->format ? 0 : x->kind];
 
-    if (!chat->tokens)
+    z->lacks_chat = !chat->tokens;
+    if (z->lacks_chat)
         TALLY_TRY(
             tally_chat_open(chat, z->tokens, z->format ? z->format : formats[x->kind]));
+    z->lacks_chat = false;
     if (!z->first_chat) z->first_chat = chat;
     chat->mask = z->mask;
     TALLY_TRY(tally_chat_encode(chat, &z->encoder, x->talk, to));
@@ -97,7 +99,7 @@ static tally_status encode_record(tally_tokenizing *z, json_t *record,
     TALLY_TRY(tally_columns_apply(&z->columns, record));
     const bool is_pair = tally_example_is_pair(&z->example, record);
 
-    if (z->records++ == 0) z->are_pairs = is_pair;
+    if (z->records == 0) z->are_pairs = is_pair;
     if (is_pair != z->are_pairs)
         return TALLY_FAIL(
             FORMAT,
@@ -109,6 +111,7 @@ static tally_status encode_record(tally_tokenizing *z, json_t *record,
             tally_example_read(&z->example, record, is_pair ? answers[side] : NULL));
         TALLY_TRY(encode(z, &z->sequence[side], &remarks));
     }
+    z->records++;
     if (is_pair) align_answers(z->sequence);
     for (size_t i = 0; i < TALLY_CHAT_REMARKS; i++)
         counts->remarks[i] += remarks >> i & 1;
@@ -206,6 +209,7 @@ static tally_status keep(tally_tokenizing *z, const tally_record_reader *r,
         has_answers &= n[side] > 0;
     }
     counts->empty += is_empty;
+    if (is_empty) tally_row_list_add(&counts->empty_rows, r->name, r->line);
     counts->too_long += !is_empty && !has_answers;
     if (!has_answers) return TALLY_OK;
     counts->truncated += is_truncated;
@@ -233,6 +237,14 @@ static tally_status keep_document(tally_tokenizing *z, const tally_record_reader
 
 /* ---- all records ---- */
 
+/* Counts a record by its status.  One that is malformed is skipped, if the reader skips any. */
+static tally_status count_record(const tally_record_reader *r, tally_status status)
+{
+    if (!status && r->rows.unusable) r->rows.unusable->usable++;
+    if (tally_record_fail(r, status) != TALLY_FORMAT) return status;
+    return tally_unusable_add(r->rows.unusable, r->name, r->line);
+}
+
 tally_status tally_tokenize_records(tally_tokenizing *z, tally_record_reader *r,
                                     tally_example_counts *counts)
 {
@@ -243,8 +255,9 @@ tally_status tally_tokenize_records(tally_tokenizing *z, tally_record_reader *r,
         const tally_status status = encode_record(z, record, counts);
 
         json_decref(record);
-        TALLY_TRY(tally_record_fail(r, status));
-        TALLY_TRY((r->are_documents ? keep_document : keep)(z, r, counts));
+        TALLY_TRY((z->lacks_chat ? tally_record_fail : count_record)(r, status));
+        if (!status)
+            TALLY_TRY((r->files.are_documents ? keep_document : keep)(z, r, counts));
     }
 }
 
@@ -289,7 +302,7 @@ static tally_status collect_text(tally_record_reader *r, tally_example *x,
         const tally_status status = collect_record(x, record, columns, text);
 
         json_decref(record);
-        TALLY_TRY(tally_record_fail(r, status));
+        TALLY_TRY(count_record(r, status));
     }
     return tally_strbuf_status(text);
 }

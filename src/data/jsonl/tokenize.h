@@ -14,6 +14,9 @@ typedef struct tally_example_counts {
     size_t truncated; /* of those */
     size_t too_long;  /* dropped: no counted token within the length */
     size_t empty;     /* dropped: no counted token at all */
+    size_t unquoted;  /* as in tally_records */
+    tally_unusable_rows unusable;
+    tally_name_list empty_rows;
     size_t remarks[TALLY_CHAT_REMARKS];
     size_t tokens, counted, counted_bytes;
     size_t longest;      /* in tokens, as kept */
@@ -32,6 +35,7 @@ typedef struct tally_tokenizing {
     uint64_t used; /* tokens in the spool */
     size_t records;
     bool are_pairs;
+    bool lacks_chat; /* a chat format could not be opened, which is no error of a row */
     /* By kind, opened by its first example.  With `format` the first serves all kinds. */
     tally_chat chat[TALLY_EXAMPLE_TEXT];
     const tally_chat *first_chat; /* of the first example with a prompt, or NULL */

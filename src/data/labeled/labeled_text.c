@@ -10,12 +10,13 @@
 #include "data/holdout.h"
 #include "data/labeled/text_columns.h"
 #include "data/labeled/text_encoder.h"
+#include "data/labeled/text_labels.h"
 #include "data/progress.h"
+#include "data/rows/files.h"
 #include "data/source.h"
-#include "data/tabular/csv/dialect.h"
+#include "data/tabular/label_checks.h"
 #include "data/text/characters.h"
 
-#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,6 +30,8 @@ static const tally_option options[] = {
         "the training texts: a CSV, JSON Lines, Parquet or Arrow file, a pattern with *, or a folder of those; required"),
     TALLY_OPTION(TEXT, tally_labeled_text, test, NULL, NULL,
                  "the test texts; default: those of a folder"),
+    TALLY_OPTION(TEXT, tally_labeled_text, validation, NULL, NULL,
+                 "the validation texts; default: those of a folder"),
     TALLY_OPTION(
         TEXT, tally_labeled_text, text, NULL, NULL,
         "the column with the text, or a pair as in question+answer; default: the evident one"),
@@ -50,10 +53,20 @@ static const tally_option options[] = {
                  "text encoding, such as windows-1251; default: UTF-8, or detected"),
     TALLY_OPTION(COUNT, tally_labeled_text, classes_most, "1000", "[2, 65536]",
                  "maximum number of distinct labels; more are an error"),
+    TALLY_OPTION(CHOICE, tally_labeled_text, quotes, "auto", TALLY_QUOTES,
+                 TALLY_QUOTES_HELP),
+    TALLY_OPTION(TEXT, tally_labeled_text, words, NULL, NULL,
+                 "the label column, if its fractions such as 0.5 are classes"),
+    TALLY_OPTION(TEXT, tally_labeled_text, missing, NULL, NULL,
+                 "further labels that mean missing, such as unknown+-1"),
+    TALLY_OPTION(FLAG, tally_labeled_text, default_missing, "true", NULL,
+                 "NA, ?, nan and similar labels mean missing"),
+    TALLY_OPTION(CHOICE, tally_labeled_text, alike, "auto", TALLY_SIMILAR_CHOICES,
+                 TALLY_SIMILAR_HELP),
     TALLY_END,
 };
 
-/* The training set, then the test set. */
+/* In the order of tally_stored_splits. */
 typedef struct texts {
     tally_strbuf tokens; /* uint32_t */
     tally_strbuf ends;   /* size_t: of each text */
@@ -64,8 +77,12 @@ typedef struct reading {
     tally_source *source;
     tally_text_schema schema;
     tally_text_encoder encoder;
-    tally_strbuf targets; /* double: of a regression */
-    size_t rows, incomplete;
+    tally_text_labels labels;
+    tally_example_files files;
+    tally_row_reader file;
+    tally_unusable_rows unusable[3];
+    tally_name_list incomplete, unlabeled; /* rows; files */
+    size_t rows, unquoted, titles;
     bool learns; /* the classes, or the scale of the target */
 } reading;
 
@@ -73,85 +90,29 @@ static void close_reading(reading *r)
 {
     tally_text_schema_close(&r->schema);
     tally_text_encoder_close(&r->encoder);
-    tally_strbuf_close(&r->targets);
-}
-
-/* ---- labels ---- */
-
-static tally_status read_class(reading *r, tally_place place, const char *word,
-                               int32_t *label)
-{
-    tally_labels *classes = &r->schema.target.words;
-    uint64_t index;
-
-    if (*word == '[' && strchr(word, ','))
-        return tally_refuse(place, "label %s is a list, but a text has one class",
-                            word);
-    if (!classes->closed) return tally_labels_take(classes, place, word, label);
-    *label = tally_labels_find(classes, word);
-    if (*label < 0 && r->schema.has_aliases && tally_text_count(word, &index) &&
-        index < classes->count)
-        *label = (int32_t)index;
-    if (*label >= 0) return TALLY_OK;
-    return tally_refuse(place, "label %s is not among the %zu classes of training",
-                        word, classes->count);
-}
-
-static tally_status read_label(reading *r, tally_place place, const tally_cell *cell,
-                               int32_t *label)
-{
-    char word[TALLY_WORD_MOST];
-    double value;
-
-    TALLY_TRY(tally_cell_string(cell, place, false, word, &(bool){false}));
-    if (r->schema.target.kind == TALLY_CATEGORY)
-        return read_class(r, place, word, label);
-    char *comma = strchr(word, '.') ? NULL : strchr(word, ',');
-
-    /* 1,234 could be either. */
-    if (comma && (strlen(comma) != 4 || *word == '0')) *comma = '.';
-    if (tally_decimal(word, &value) || fabs(value) > 1e100)
-        return tally_refuse(place, "target %s is not a number", word);
-    tally_strbuf_add(&r->targets, &value, sizeof value);
-    return tally_strbuf_status(&r->targets);
-}
-
-static tally_status finish_training_labels(reading *r, const char *file)
-{
-    const texts *x = r->source->inner;
-    tally_column *target = &r->schema.target;
-
-    target->name = strdup(r->schema.name[TALLY_LABEL_COLUMN]);
-    if (!target->name) return TALLY_FAIL(MEMORY, "no memory for a name");
-    if (target->kind == TALLY_NUMBER) {
-        tally_target_measure(target, r->targets.at, r->rows);
-        return TALLY_OK;
-    }
-    if (target->words.count < 2)
-        return TALLY_FAIL(
-            FORMAT, "%s: all rows have the same label, expected two or more", file);
-    return tally_labels_end(&target->words, x->labels.at, r->rows);
+    tally_text_labels_close(&r->labels);
+    tally_row_reader_close(&r->file);
+    tally_example_files_close(&r->files);
 }
 
 /* ---- files ---- */
 
-static tally_status read_row(reading *r, const tally_text_table *t, const size_t at[3])
+static tally_status read_row(reading *r, const size_t at[3])
 {
     texts *x = r->source->inner;
-    const tally_passage word =
-        tally_trim_start(tally_text_cell(t->row, at[TALLY_LABEL_COLUMN]));
-    const tally_cell cell = {word.at, (uint32_t)word.n};
-    const tally_place place = {t->file, "column", tally_text_line(t),
-                               at[TALLY_LABEL_COLUMN] + 1};
-    int32_t label = 0;
+    const tally_records *row = &r->file.record;
+    const tally_cell text[] = {row->cell[at[0]], row->cell[at[r->schema.texts - 1]]};
+    int32_t label = -1;
 
-    if (word.n == 0 || tally_cell_is_one_of(&cell, "NA+N/A+NaN+nan+?") ||
-        tally_trim_start(tally_text_cell(t->row, at[0])).n == 0) {
-        r->incomplete++;
+    r->file.unusable->usable++;
+    if (tally_trim_start((tally_passage){text->at, text->n}).n)
+        TALLY_TRY(tally_text_labels_read(&r->labels, &r->file, at[TALLY_LABEL_COLUMN],
+                                         &label));
+    if (label < 0) {
+        tally_row_list_add(&r->incomplete, r->file.dialect.file, row->line);
         return TALLY_OK;
     }
-    TALLY_TRY(read_label(r, place, &cell, &label));
-    TALLY_TRY(tally_text_encoder_run(&r->encoder, t, at, r->schema.texts, &x->tokens));
+    TALLY_TRY(tally_text_encoder_run(&r->encoder, text, r->schema.texts, &x->tokens));
     tally_strbuf_add(&x->ends, &(size_t){x->tokens.n / sizeof(uint32_t)},
                      sizeof(size_t));
     tally_strbuf_add(&x->labels, &label, sizeof label);
@@ -162,52 +123,93 @@ static tally_status read_row(reading *r, const tally_text_table *t, const size_t
 
 static tally_status read_file(reading *r, const char *path)
 {
-    __attribute__((cleanup(tally_text_table_close))) tally_text_table t = {0};
+    const tally_dialect *d = &r->file.dialect;
     tally_source *s = r->source;
     size_t at[3];
 
-    TALLY_TRY(tally_text_table_open(&t, path, s->options, &r->schema, true));
-    TALLY_TRY(tally_text_columns_find(at, &t, s->options, &r->schema, true));
+    TALLY_TRY(tally_text_rows_open(&r->file, path, s->options, &r->schema, true));
+    TALLY_TRY(tally_text_columns_find(at, d, s->options, &r->schema, true));
+    const char *column = d->name ? d->name[at[TALLY_LABEL_COLUMN]] : "";
+    json_t *names = json_object_get(r->file.class_names, column);
+
+    tally_text_labels_begin(
+        &r->labels,
+        names ? names
+              : json_object_get(json_object_get(r->files.card, "classes"), column));
     if (!*s->note)
-        tally_text_columns_describe(at, &t, r->schema.texts, s->note,
+        tally_text_columns_describe(at, d, r->schema.texts, s->note,
                                     sizeof s->note / 2);
-    for (;;) {
-        TALLY_TRY(tally_text_table_next(&t));
-        if (!t.row) return TALLY_OK;
-        TALLY_TRY(read_row(r, &t, at));
+    for (bool found = true; found;) {
+        TALLY_TRY(tally_row_reader_next(&r->file, &found));
+        if (found) TALLY_TRY(read_row(r, at));
     }
+    r->unquoted += r->file.record.unquoted;
+    r->titles += d->first - (d->name != NULL) + r->file.headers;
+    return TALLY_OK;
 }
 
-static tally_status read_files(reading *r, const tally_file_list *files, size_t *count)
+/* The test file of a contest has no label column, an empty one, or -1 in each row. */
+static bool is_unlabeled(reading *r, const char *path)
 {
+    const tally_labeled_text *o = r->source->options;
+    tally_row_reader *file = &r->file;
+    const bool is_class = tally_labels_find(&r->schema.target.words, "-1") >= 0;
+    bool found = true;
+    size_t at[3];
+
+    file->unusable = NULL;
+    if (tally_text_rows_open(file, path, o, &r->schema, false) ||
+        tally_text_columns_find(at, &file->dialect, o, &r->schema, false))
+        return false;
+    if (tally_text_columns_find(at, &file->dialect, o, &r->schema, true)) return true;
+    while (tally_row_reader_next(file, &found) == TALLY_OK && found) {
+        const tally_cell *c = &file->record.cell[at[TALLY_LABEL_COLUMN]];
+
+        if (!tally_cell_is_missing(c, &file->dialect.notation) &&
+            (is_class || !tally_cell_is_one_of(c, "-1+-1.0")))
+            break;
+    }
+    return !found;
+}
+
+static tally_status read_split(reading *r, tally_split split, size_t *count)
+{
+    const tally_labeled_text *o = r->source->options;
+    const tally_file_list *files = &r->files.of[split];
+    const char *path = NULL;
     const size_t before = r->rows;
 
     for (size_t i = 0; i < files->count; i++) {
-        TALLY_TRY(read_file(r, files->path[i]));
+        if (split != TALLY_TRAIN && !(split == TALLY_TEST ? o->test : o->validation) &&
+            !r->schema.is_legacy && is_unlabeled(r, files->path[i])) {
+            tally_name_list_add(&r->unlabeled, files->path[i], NULL);
+            continue;
+        }
+        path = files->path[i];
+        r->file.unusable = &r->unusable[split];
+        TALLY_TRY(read_file(r, path));
         tally_progress_report(i + 1, files->count, "files are tokenized");
     }
+    TALLY_TRY(tally_unusable_check(&r->unusable[split]));
     *count = r->rows - before;
-    if (*count || !files->count) return TALLY_OK;
-    return TALLY_FAIL(FORMAT, "%s has no row with both a text and a label",
-                      files->path[0]);
+    if (*count || !path) return TALLY_OK;
+    return TALLY_FAIL(FORMAT, "%s has no row with both a text and a label", path);
 }
 
 static tally_status read_splits(reading *r)
 {
-    __attribute__((cleanup(tally_example_files_close))) tally_example_files train = {0};
-    __attribute__((cleanup(tally_example_files_close))) tally_example_files test = {0};
     tally_source *s = r->source;
     const tally_labeled_text *o = s->options;
+    const texts *x = s->inner;
+    const char *const paths[] = {o->train, o->validation, o->test};
 
-    TALLY_TRY(tally_example_files_find(&train, o->train));
-    TALLY_TRY(read_files(r, &train.train, &s->train_count));
-    if (r->learns) TALLY_TRY(finish_training_labels(r, o->train));
-    if (o->test) TALLY_TRY(tally_example_files_find(&test, o->test));
-    return read_files(r,
-                      !o->test          ? &train.test
-                      : test.test.count ? &test.test
-                                        : &test.train,
-                      &s->test_count);
+    TALLY_TRY(tally_example_files_find(&r->files, paths, r->schema.is_legacy));
+    TALLY_TRY(read_split(r, TALLY_TRAIN, &s->train_count));
+    if (r->learns)
+        TALLY_TRY(tally_text_labels_finish(&r->labels, o->train, o->alike, x->labels.at,
+                                           r->rows));
+    TALLY_TRY(read_split(r, TALLY_TEST, &s->test_count));
+    return read_split(r, TALLY_VALIDATE, &s->validate_count);
 }
 
 /* ---- opening ---- */
@@ -239,14 +241,47 @@ static tally_status begin(reading *r)
     if (r->learns)
         schema->target = (tally_column){
             .kind = o->target ? TALLY_NUMBER : TALLY_CATEGORY,
-            .words = {
-                      .most = (size_t)o->classes_most, .words = true, .as_typed = true}
+            .words = {.most = (size_t)o->classes_most,
+                      .words = true,
+                      .reals = o->words != NULL,
+                      .as_typed = true}
         };
     if (schema->target.kind == TALLY_NUMBER ? o->label : o->target)
         return TALLY_FAIL(FORMAT, "the model predicts %s; use %s",
                           o->label ? "a number" : "classes",
                           o->label ? "--target" : "--label");
     return tally_text_encoder_open(&r->encoder, o->tokenizer, schema);
+}
+
+static void describe_omissions(const reading *r, char *text, size_t capacity,
+                               size_t *used)
+{
+    char names[TALLY_NAME_LIST_TEXT_MAX];
+
+    if (r->incomplete.count)
+        tally_text_append(text, capacity, used,
+                          "; dropped: %zu row%s without a text or a label (%s)",
+                          r->incomplete.count, tally_text_plural(r->incomplete.count),
+                          tally_name_list_print(&r->incomplete, 3, names));
+    if (r->titles)
+        tally_text_append(text, capacity, used,
+                          "; %zu line%s of titles or repeated names skipped", r->titles,
+                          tally_text_plural(r->titles));
+    if (r->unquoted)
+        tally_text_append(text, capacity, used,
+                          "; quotes are read as text in %zu row%s", r->unquoted,
+                          tally_text_plural(r->unquoted));
+    if (r->labels.ignores_names)
+        tally_text_append(
+            text, capacity, used,
+            "; warning: the model has none of the data's class names, so classes are matched by index");
+    tally_example_files_describe(&r->files, text, capacity, used);
+    if (r->unlabeled.count)
+        tally_text_append(text, capacity, used,
+                          "; without labels, and left for tally predict: %s",
+                          tally_name_list_print(&r->unlabeled, 1, names));
+    for (size_t i = 0; i < 3; i++)
+        tally_unusable_describe(&r->unusable[i], text, capacity, used);
 }
 
 static void summarize(const reading *r)
@@ -258,6 +293,9 @@ static void summarize(const reading *r)
 
     tally_text_append(s->note, sizeof s->note, &used, "; %zu training rows",
                       s->train_count);
+    if (s->validate_count)
+        tally_text_append(s->note, sizeof s->note, &used, ", %zu validation rows",
+                          s->validate_count);
     if (s->test_count)
         tally_text_append(s->note, sizeof s->note, &used, ", %zu test rows",
                           s->test_count);
@@ -267,10 +305,7 @@ static void summarize(const reading *r)
         tally_text_append(s->note, sizeof s->note, &used,
                           "; %zu truncated to %zu tokens", r->encoder.truncated,
                           s->features);
-    if (r->incomplete)
-        tally_text_append(s->note, sizeof s->note, &used,
-                          "; dropped: %zu row%s without a text or a label",
-                          r->incomplete, tally_text_plural(r->incomplete));
+    describe_omissions(r, s->note, sizeof s->note, &used);
     if (s->classes > 1)
         tally_text_append(s->note, sizeof s->note, &used, "; %zu classes:", s->classes);
     for (size_t i = 0; s->classes > 1 && i < s->classes && i <= SHOWN_CLASSES; i++) {
@@ -293,7 +328,7 @@ static tally_status read_source(reading *r)
 
     for (size_t i = 0; target->kind == TALLY_NUMBER && i < r->rows; i++)
         ((int32_t *)x->labels.at)[i] =
-            tally_target_label(target, ((const double *)r->targets.at)[i]);
+            tally_target_label(target, ((const double *)r->labels.targets.at)[i]);
     s->features = s->shape[2] = r->schema.length;
     s->classes = target->kind == TALLY_NUMBER ? 1 : target->words.count;
     s->hash = XXH3_64bits_withSeed(x->tokens.at, x->tokens.n, s->train_count);
@@ -306,7 +341,7 @@ static tally_status read_source(reading *r)
 
 static tally_status open(tally_source *s)
 {
-    reading r = {s};
+    reading r = {s, .labels.schema = &r.schema};
     const tally_status status = read_source(&r);
 
     close_reading(&r);
@@ -317,12 +352,12 @@ static tally_status fetch(const tally_source *s, tally_split split,
                           const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
 {
     const texts *all = s->inner;
-    const size_t *end = all->ends.at, skip = split == TALLY_TEST ? s->train_count : 0;
+    const size_t *end = all->ends.at;
+    const tally_span span = tally_stored_span(s, split);
 
-    TALLY_TRY(tally_source_check_rows(
-        s, rows, n, split == TALLY_TEST ? s->test_count : s->train_count));
+    TALLY_TRY(tally_source_check_rows(s, rows, n, span.count));
     for (size_t i = 0; i < n; i++) {
-        const size_t row = skip + (size_t)rows[i], first = row ? end[row - 1] : 0;
+        const size_t row = span.first + (size_t)rows[i], first = row ? end[row - 1] : 0;
 
         tally_text_pad((const uint32_t *)all->tokens.at + first, end[row] - first,
                        s->features, x + i * s->features);

@@ -10,6 +10,7 @@
 
 #include "base/text.h"
 #include "data/tabular/csv/cells.h"
+#include "data/tabular/label_checks.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -27,38 +28,32 @@ static const char *const usual_pairs[][2] = {
     {"query",     "passage"   }
 };
 
-/* Exactly, or else in any letter case. */
-static size_t find_name(const tally_text_table *t, const char *name)
+static const char *name_of(const tally_dialect *t, size_t k)
 {
-    char key[TALLY_WORD_MOST], other[TALLY_WORD_MOST];
-    size_t similar = none;
-
-    if (!*name || strlen(name) >= TALLY_WORD_MOST) return none;
-    tally_string_fold(name, key);
-    for (size_t k = 0; k < json_array_size(t->names); k++) {
-        const tally_passage own = tally_text_cell(t->names, k);
-
-        if (strcmp(own.at, name) == 0) return k;
-        if (own.n >= TALLY_WORD_MOST) continue;
-        tally_string_fold(own.at, other);
-        if (similar == none && strcmp(key, other) == 0) similar = k;
-    }
-    return similar;
+    return t->name && k != none ? t->name[k] : "";
 }
 
-static void append_name(const tally_text_table *t, size_t k, char *text,
-                        size_t capacity, size_t *used)
+/* Exactly, or else in any letter case. */
+static size_t find_name(const tally_dialect *t, const char *name)
+{
+    size_t k;
+
+    return *name && tally_column_names_find(&t->index, name, false, &k) ? k : none;
+}
+
+static void append_name(const tally_dialect *t, size_t k, char *text, size_t capacity,
+                        size_t *used)
 {
     char name[48];
 
-    tally_string_cut(tally_text_cell(t->names, k).at, name, sizeof name);
+    tally_string_cut(name_of(t, k), name, sizeof name);
     if (*name)
         tally_text_append(text, capacity, used, "%s", name);
     else
         tally_text_append(text, capacity, used, "%zu", k + 1);
 }
 
-static const char *list_columns(const tally_text_table *t, char text[400])
+static const char *list_columns(const tally_dialect *t, char text[400])
 {
     size_t used = 0;
 
@@ -71,7 +66,7 @@ static const char *list_columns(const tally_text_table *t, char text[400])
 }
 
 /* By its name, or its number from 1. */
-static tally_status find_column(const tally_text_table *t, const char *name, size_t *at)
+static tally_status find_column(const tally_dialect *t, const char *name, size_t *at)
 {
     char list[400];
     uint64_t number;
@@ -85,30 +80,14 @@ static tally_status find_column(const tally_text_table *t, const char *name, siz
                       t->file, name, list_columns(t, list));
 }
 
-/* About the words in the preview; scripts without blanks count by their characters. */
-static double count_words(const tally_text_table *t, size_t column)
-{
-    double words = 0;
-
-    for (size_t i = 0; i < json_array_size(t->preview); i++) {
-        const tally_passage cell =
-            tally_text_cell(json_array_get(t->preview, i), column);
-
-        if (tally_text_real(cell.at, &(double){0})) continue;
-        for (size_t k = 0; k < cell.n; k++)
-            words += cell.at[k] == ' ' || (unsigned char)cell.at[k] >= 0xe0 ? 1 : 0.02;
-    }
-    return words;
-}
-
 /* The column with evidently the most words, other than `skipped`; or none. */
-static size_t find_wordiest(const tally_text_table *t, size_t skipped)
+static size_t find_wordiest(const tally_dialect *t, size_t skipped)
 {
     double best = 0, second = 0;
     size_t found = none;
 
     for (size_t k = 0; k < t->columns; k++) {
-        const double words = k == skipped ? 0 : count_words(t, k);
+        const double words = k == skipped ? 0 : t->profile[k].words;
 
         if (words > second) second = words < best ? words : best;
         if (words <= best) continue;
@@ -118,12 +97,13 @@ static size_t find_wordiest(const tally_text_table *t, size_t skipped)
     return best >= 3 * second ? found : none;
 }
 
-static tally_status choose_label(const tally_text_table *t, const tally_labeled_text *o,
+static tally_status choose_label(const tally_dialect *t, const tally_labeled_text *o,
                                  size_t *at)
 {
     const char *named = o->target ? o->target : o->label;
     char list[400];
 
+    TALLY_TRY(tally_label_check_column(t, named));
     if (named) return find_column(t, named, at);
     *at = find_name(t, "label");
     if (*at == none) *at = find_name(t, "labels");
@@ -137,8 +117,8 @@ static tally_status choose_label(const tally_text_table *t, const tally_labeled_
 }
 
 /* "review" or "question+answer". */
-static tally_status read_texts(const tally_text_table *t, const char *names,
-                               size_t at[2], size_t *count)
+static tally_status read_texts(const tally_dialect *t, const char *names, size_t at[2],
+                               size_t *count)
 {
     const char *plus = find_name(t, names) == none ? strchr(names, '+') : NULL;
     char first[TALLY_WORD_MOST];
@@ -153,7 +133,7 @@ static tally_status read_texts(const tally_text_table *t, const char *names,
     return plus ? find_column(t, plus + 1, &at[1]) : TALLY_OK;
 }
 
-static tally_status choose_texts(const tally_text_table *t, size_t at[3], size_t *count)
+static tally_status choose_texts(const tally_dialect *t, size_t at[3], size_t *count)
 {
     char list[400];
 
@@ -164,7 +144,7 @@ static tally_status choose_texts(const tally_text_table *t, size_t at[3], size_t
         if (at[0] != none && at[1] != none) return TALLY_OK;
     }
     *count = 1;
-    at[0] = find_name(t, "text");
+    at[0] = t->columns == 1 ? 0 : find_name(t, "text");
     if (at[0] == none || at[0] == at[TALLY_LABEL_COLUMN])
         at[0] = find_wordiest(t, at[TALLY_LABEL_COLUMN]);
     if (at[0] != none) return TALLY_OK;
@@ -176,12 +156,12 @@ static tally_status choose_texts(const tally_text_table *t, size_t at[3], size_t
 
 /* Column i of the schema.  Without names, a file has the columns of training, those without the
  * label, or only the texts. */
-static tally_status match(const tally_text_table *t, const tally_text_schema *s,
-                          size_t i, bool needs_labels, size_t *at)
+static tally_status match(const tally_dialect *t, const tally_text_schema *s, size_t i,
+                          bool needs_labels, size_t *at)
 {
     char list[400];
 
-    if (t->names && *s->name[i]) {
+    if (t->name && *s->name[i]) {
         *at = find_name(t, s->name[i]);
         if (*at != none) return TALLY_OK;
         return TALLY_FAIL(
@@ -193,43 +173,87 @@ static tally_status match(const tally_text_table *t, const tally_text_schema *s,
     *at = t->columns == s->columns ? s->at[i]
           : t->columns == s->texts ? i
                                    : s->at[i] - (s->at[i] > s->at[TALLY_LABEL_COLUMN]);
-    if (t->columns == s->columns ||
-        (!needs_labels && (t->columns == s->texts || t->columns + 1 == s->columns)))
+    if (*at < t->columns &&
+        (t->columns == s->columns ||
+         (!needs_labels && (t->columns == s->texts || t->columns + 1 == s->columns))))
         return TALLY_OK;
     return TALLY_FAIL(FORMAT,
                       "%s has %zu column%s, expected %zu as in the training file",
                       t->file, t->columns, tally_text_plural(t->columns), s->columns);
 }
 
+/* Positions stand in for names only if the labels or the longest texts are where training had them. */
+static tally_status check_positions(const tally_dialect *t, const tally_text_schema *s,
+                                    const size_t at[3])
+{
+    const size_t label = s->at[TALLY_LABEL_COLUMN];
+    char word[TALLY_WORD_MOST];
+    bool is_evident = true;
+
+    if (t->columns == s->columns && label < t->columns && t->profile[label].values &&
+        tally_cell_text(&t->profile[label].first, word) &&
+        tally_labels_find(&s->target.words, word) >= 0)
+        return TALLY_OK;
+    for (size_t k = 0; k < t->columns; k++)
+        for (size_t i = 0; i < s->texts && k != at[0] && k != at[1]; i++)
+            is_evident &= t->profile[at[i]].words >= 3 * t->profile[k].words;
+    if (is_evident) return TALLY_OK;
+    return TALLY_FAIL(
+        FORMAT,
+        "%s has no column names of training, and column %zu may not be the text; name it with --data.text COLUMN, or use --data.separator none for one text per line",
+        t->file, at[0] + 1);
+}
+
+/* Of two columns with one name, either could be meant. */
+static tally_status check_names(const tally_dialect *t, const size_t at[3],
+                                const tally_labeled_text *o)
+{
+    for (size_t i = 0; i <= TALLY_LABEL_COLUMN; i++) {
+        const char *name = name_of(t, at[i]), *option = i < TALLY_LABEL_COLUMN ? o->text
+                                                        : o->target ? o->target
+                                                                    : o->label;
+
+        if (*name && tally_column_names_find(&t->index, name, true, &(size_t){0}) > 1 &&
+            (!option || find_name(t, option) != none))
+            return TALLY_FAIL(
+                FORMAT,
+                "%s: several columns are named %s; give the number of one to %s",
+                t->file, name, i < TALLY_LABEL_COLUMN ? "--data.text" : "--label");
+    }
+    return TALLY_OK;
+}
+
 static void learn(tally_text_schema *s, const size_t at[3], size_t texts,
-                  const tally_text_table *t)
+                  const tally_dialect *t)
 {
     s->texts = texts;
     s->columns = t->columns;
     s->separator = t->separator;
     for (size_t i = 0; i <= TALLY_LABEL_COLUMN; i++) {
         s->at[i] = at[i] == none ? 0 : at[i];
-        tally_string_cut(tally_text_cell(t->names, at[i]).at, s->name[i],
-                         sizeof s->name[i]);
+        tally_string_cut(name_of(t, at[i]), s->name[i], sizeof s->name[i]);
     }
 }
 
-tally_status tally_text_columns_find(size_t at[3], const tally_text_table *t,
+tally_status tally_text_columns_find(size_t at[3], const tally_dialect *t,
                                      const tally_labeled_text *o,
                                      tally_text_schema *schema, bool needs_labels)
 {
     const bool is_known = schema->texts > 0;
+    const bool matches =
+        is_known && (!t->name || *schema->name[0] ||
+                     *schema->name[TALLY_LABEL_COLUMN] || schema->is_legacy);
     size_t texts = schema->texts;
 
     at[0] = at[1] = at[TALLY_LABEL_COLUMN] = none;
     if (needs_labels)
         TALLY_TRY(
-            is_known && !o->label && !o->target
+            matches && !o->label && !o->target
                 ? match(t, schema, TALLY_LABEL_COLUMN, true, &at[TALLY_LABEL_COLUMN])
                 : choose_label(t, o, &at[TALLY_LABEL_COLUMN]));
     if (o->text) TALLY_TRY(read_texts(t, o->text, at, &texts));
-    if (!o->text && !is_known) TALLY_TRY(choose_texts(t, at, &texts));
-    for (size_t i = 0; !o->text && is_known && i < texts; i++)
+    if (!o->text && !matches) TALLY_TRY(choose_texts(t, at, &texts));
+    for (size_t i = 0; !o->text && matches && i < texts; i++)
         TALLY_TRY(match(t, schema, i, needs_labels, &at[i]));
     if (texts == 1) at[1] = none;
     if (is_known && texts != schema->texts)
@@ -240,11 +264,23 @@ tally_status tally_text_columns_find(size_t at[3], const tally_text_table *t,
         (at[0] == at[TALLY_LABEL_COLUMN] || at[1] == at[TALLY_LABEL_COLUMN]))
         return TALLY_FAIL(OPTION, "%s: column %zu cannot be both a text and the label",
                           t->file, at[TALLY_LABEL_COLUMN] + 1);
+    if (matches && !t->name && !o->text && !needs_labels)
+        TALLY_TRY(check_positions(t, schema, at));
+    if (!schema->is_legacy) TALLY_TRY(check_names(t, at, o));
+    if (needs_labels && o->words && !is_known) {
+        size_t words;
+
+        TALLY_TRY(find_column(t, o->words, &words));
+        if (words != at[TALLY_LABEL_COLUMN] || o->target)
+            return TALLY_FAIL(OPTION,
+                              "%s: --data.words %s is not the column of the classes",
+                              t->file, o->words);
+    }
     if (!is_known) learn(schema, at, texts, t);
     return TALLY_OK;
 }
 
-void tally_text_columns_describe(const size_t at[3], const tally_text_table *t,
+void tally_text_columns_describe(const size_t at[3], const tally_dialect *t,
                                  size_t texts, char *text, size_t capacity)
 {
     enum { SHOWN = 6 };
@@ -266,4 +302,35 @@ void tally_text_columns_describe(const size_t at[3], const tally_text_table *t,
                           others ? ", " : "; not used: ", others == SHOWN ? "..." : "");
         if (others++ < SHOWN) append_name(t, k, text, capacity, &used);
     }
+}
+
+tally_status tally_text_rows_open(tally_row_reader *r, const char *path,
+                                  const tally_labeled_text *o, tally_text_schema *known,
+                                  bool needs_labels)
+{
+    const char *label = o->target ? o->target : o->label;
+    tally_column columns[3];
+    const tally_schema trained = {3, columns, known->separator,
+                                  *known->name[0] != '\0'};
+
+    for (size_t i = 0; i < 3; i++)
+        columns[i] = (tally_column){known->name[i],
+                                    i < known->texts ? TALLY_NUMBER : TALLY_IGNORED};
+    r->request = (tally_row_request){
+        TALLY_ROWS_TEXTS,
+        o->encoding,
+        o->header,
+        o->separator,
+        o->quotes,
+        .notation.missing = o->missing,
+        .notation.no_defaults = known->is_legacy || !o->default_missing,
+        .label = label ? label : known->name[TALLY_LABEL_COLUMN],
+        .text = o->text ? o->text : known->name[0],
+        .trained = known->texts ? &trained : NULL,
+        .may_be_one_column = !needs_labels && known->texts < 2,
+        .is_legacy = known->is_legacy};
+    const tally_status status = tally_row_reader_open(r, path);
+
+    r->request.trained = NULL;
+    return status;
 }

@@ -3,16 +3,31 @@
 #ifndef TALLY_DATA_LABELED_TEXT_COLUMNS_H
 #define TALLY_DATA_LABELED_TEXT_COLUMNS_H
 
-#include "data/labeled/text_table.h"
+#include "data/labeled/text_schema.h"
+#include "data/rows/rows.h"
+
+/* The options of the source labeled_text. */
+typedef struct tally_labeled_text {
+    char *train, *test, *validation, *text, *label, *target, *tokenizer, *encoding;
+    char *words, *missing;
+    uint64_t length, classes_most;
+    int header, separator, quotes, alike;
+    bool default_missing;
+} tally_labeled_text;
+
+/* tally_row_reader_open for a file that may have the columns of a schema. */
+tally_status tally_text_rows_open(tally_row_reader *r, const char *path,
+                                  const tally_labeled_text *o, tally_text_schema *known,
+                                  bool needs_labels);
 
 /* at <- the columns of the texts, and of the label if it is needed.  A schema without texts
  * learns them from this table.  Returns TALLY_OPTION or TALLY_FORMAT. */
-tally_status tally_text_columns_find(size_t at[3], const tally_text_table *t,
+tally_status tally_text_columns_find(size_t at[3], const tally_dialect *t,
                                      const tally_labeled_text *o,
                                      tally_text_schema *schema, bool needs_labels);
 
 /* Appends "text from column review; label from column 2; not used: id". */
-void tally_text_columns_describe(const size_t at[3], const tally_text_table *t,
+void tally_text_columns_describe(const size_t at[3], const tally_dialect *t,
                                  size_t texts, char *text, size_t capacity);
 
 #endif

@@ -82,8 +82,8 @@ static void append(tally_strbuf *to, const uint32_t *token, size_t n, uint32_t s
         at[i] = token[i] + segment * TALLY_SECOND_SEGMENT;
 }
 
-tally_status tally_text_encoder_run(tally_text_encoder *e, const tally_text_table *t,
-                                    const size_t *at, size_t texts, tally_strbuf *to)
+tally_status tally_text_encoder_run(tally_text_encoder *e, const tally_cell text[2],
+                                    size_t texts, tally_strbuf *to)
 {
     const tally_pair_template pair = e->tokens.tokenizer->pair;
     const size_t special = 2 + (texts == 2 ? pair.separators : 0);
@@ -94,9 +94,10 @@ tally_status tally_text_encoder_run(tally_text_encoder *e, const tally_text_tabl
                           "the model's tokenizer has no template for a pair of texts");
     for (size_t i = 0; i < texts; i++) {
         e->part[i].n = 0;
-        TALLY_TRY(tally_encoder_run(&e->encoder, t->file,
-                                    tally_text_cell(t->row, at[i]), true,
-                                    tally_sink_into(&e->part[i])));
+        tally_cell_copy(&text[i], &e->text);
+        TALLY_TRY(tally_strbuf_status(&e->text));
+        TALLY_TRY(tally_encoder_run(&e->encoder, "a text", tally_strbuf_text(&e->text),
+                                    true, tally_sink_into(&e->part[i])));
         TALLY_TRY(tally_strbuf_status(&e->part[i]));
         n[i] = e->part[i].n / sizeof(uint32_t);
     }
@@ -115,6 +116,7 @@ void tally_text_encoder_close(tally_text_encoder *e)
 {
     tally_encoder_close(&e->encoder);
     tally_tokens_close(&e->tokens);
+    tally_strbuf_close(&e->text);
     tally_strbuf_close(&e->part[0]);
     tally_strbuf_close(&e->part[1]);
 }

@@ -5,14 +5,14 @@
 
 #include "tally/layout.h"
 
-#include "data/labeled/text_table.h"
+#include "data/labeled/text_schema.h"
 #include "data/text/encode.h"
 
 /* It does not move once it is open. */
 typedef struct tally_text_encoder {
     tally_tokens tokens;
     tally_encoder encoder;
-    tally_strbuf part[2];
+    tally_strbuf text, part[2];
     size_t length;
     size_t truncated; /* rows so far */
 } tally_text_encoder;
@@ -22,9 +22,9 @@ typedef struct tally_text_encoder {
 tally_status tally_text_encoder_open(tally_text_encoder *e, const char *folder,
                                      tally_text_schema *schema);
 
-/* Appends the tokens of the table's current row as uint32_t: data/labeled/padded.h. */
-tally_status tally_text_encoder_run(tally_text_encoder *e, const tally_text_table *t,
-                                    const size_t *at, size_t texts, tally_strbuf *to);
+/* Appends the tokens of one text or a pair as uint32_t: data/labeled/padded.h. */
+tally_status tally_text_encoder_run(tally_text_encoder *e, const tally_cell text[2],
+                                    size_t texts, tally_strbuf *to);
 
 void tally_text_encoder_close(tally_text_encoder *e);
 

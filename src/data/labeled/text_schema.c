@@ -8,6 +8,7 @@
 #include "data/labeled/text_schema.h"
 
 #include "data/json.h"
+#include "data/rows/version.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,6 +44,7 @@ tally_status tally_text_schema_parse(tally_text_schema *s, const char *text)
     s->columns = count_of(json_object_get(json, "width"));
     s->separator = *tally_json_text_at(json, "separator");
     s->has_aliases = json_is_true(json_object_get(json, "aliases"));
+    s->is_legacy = s->texts && tally_reader_is_legacy(json);
     snprintf(s->tokenizer, sizeof s->tokenizer, "%s",
              tally_json_text_at(json, "tokenizer"));
     return TALLY_OK;
@@ -61,6 +63,7 @@ char *tally_text_schema_print(const tally_text_schema *s)
                   s->separator != '\0', "length", (json_int_t)s->length, "label",
                   tally_column_to_json(&s->target), "tokenizer", s->tokenizer);
 
+    if (!s->is_legacy) tally_reader_set_version(json);
     return json_dumps(json, JSON_COMPACT);
 }
 

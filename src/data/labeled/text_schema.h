@@ -16,6 +16,7 @@ typedef struct tally_text_schema {
     size_t columns;      /* of the training file */
     char separator;      /* of that file; 0: it was no delimited text */
     tally_column target; /* owned; TALLY_IGNORED: it is still to be learned */
+    bool is_legacy;      /* data/rows/version.h */
     bool has_aliases;    /* a class also answers to its index */
     size_t length;       /* tokens at which a text is truncated */
     char tokenizer[24];  /* its hash; "": any */

@@ -19,7 +19,8 @@ typedef struct tally_script {
 } tally_script;
 
 /* scripts.c */
-extern const tally_script tally_script_chat, tally_script_arrow, tally_script_hub;
+extern const tally_script tally_script_chat, tally_script_arrow, tally_script_card,
+    tally_script_hub;
 extern const char tally_python_main[];
 
 /* A zeroed struct is closed. */

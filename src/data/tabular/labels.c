@@ -197,6 +197,8 @@ int32_t tally_labels_find(const tally_labels *l, const char *text)
     if (read_label(&any_label, nowhere, copy, &label)) return -1;
     size_t i = find(l, &label, &found);
     if (found) return (int32_t)i;
+    for (i = 0; i < l->count; i++) /* a model may give them another order */
+        if (compare(&label, &l->at[i]) == 0) return (int32_t)i;
     tally_string_fold(text, key);
     for (i = 0; i < l->count; i++) {
         tally_labels_name(l, i, copy);

@@ -13,6 +13,7 @@ typedef struct tally_label {
     char *text;    /* owned; as it was typed; NULL: an integer in its usual spelling */
     bool is_word;  /* it is compared by its text */
     int32_t id;    /* in the order of arrival; once closed, the class */
+    size_t rows;   /* counted by the caller of tally_labels_check */
 } tally_label;
 
 typedef struct tally_labels {

@@ -9,6 +9,7 @@
 #include "run/checkpoint/saved_schema.h"
 
 #include "base/declaration.h"
+#include "data/rows/version.h"
 #include "model/pretrained/pretrained.h"
 #include "run/checkpoint/description.h"
 #include "run/config/names.h"
@@ -41,6 +42,9 @@ static tally_status extract(tally_saved_schema *m, const tally_run *run,
     if (!run->resume && !run->like &&
         tally_spec_has_key(run->options->data, "templates"))
         json_object_del(json_object_get(schema, "chat_settings"), "adopted");
+    /* It reads texts by today's rules, but holds out the images that the older one did. */
+    if (!run->resume && !run->like && !json_object_get(schema, "picture"))
+        tally_reader_set_version(schema);
     m->schema = schema ? json_dumps(schema, JSON_COMPACT) : strdup("");
     return m->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a schema");
 }

@@ -83,8 +83,8 @@ static tally_status check_plain(const char *name, const char *typed, const char 
 
 static bool is_data_path(const char *name)
 {
-    static const char *const paths[] = {"data.train", "data.test", "data.file",
-                                        "data.dir", "data.labels"};
+    static const char *const paths[] = {"data.train", "data.test",   "data.file",
+                                        "data.dir",   "data.labels", "data.validation"};
 
     for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
         if (strcmp(name, paths[i]) == 0) return true;

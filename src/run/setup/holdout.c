@@ -8,6 +8,7 @@
 
 #include "data/holdout.h"
 
+#include "base/declaration.h"
 #include "base/text.h"
 #include "run/config/config.h"
 #include "run/setup/setup.h"
@@ -15,15 +16,32 @@
 #include <math.h>
 #include <string.h>
 
+/* --validate takes precedence over the validation files of a folder, which are stored last. */
+static void drop_validation_files(tally_run *run)
+{
+    tally_source *s = &run->source;
+    size_t used = strlen(s->note);
+
+    if (!s->validate_count || strstr(run->options->data, ",validation=") ||
+        !(tally_provides(&s->ops->about, NULL, "sequences") ||
+          tally_provides(&s->ops->about, NULL, "labeled_texts")))
+        return;
+    s->validate_count = 0;
+    s->label_bytes[TALLY_VALIDATE] = s->label_bytes[TALLY_TRAIN];
+    tally_text_append(s->note, sizeof s->note, &used,
+                      "; --validate replaces the validation files");
+}
+
 tally_status run_stratify(tally_run *run, const tally_saved_schema *earlier)
 {
     tally_source *s = &run->source;
     double size;
 
-    if (!s->ops || !tally_source_has_classes(s)) return TALLY_OK;
+    if (!s->ops) return TALLY_OK;
     TALLY_TRY(tally_holdout_parse(run->options->holdout, &size));
     if (isnan(size)) size = tally_holdout_default(s);
-    if (!(size > 0 && size < 1)) return TALLY_OK;
+    if (size > 0) drop_validation_files(run);
+    if (!tally_source_has_classes(s) || !(size > 0 && size < 1)) return TALLY_OK;
     return tally_source_stratify(s,
                                  earlier->found ? earlier->apart : run->options->seed,
                                  tally_holdout_count(size, s->train_count));

@@ -6,8 +6,8 @@
 
 #include "tally/source.h"
 
+#include "data/rows/rows.h"
 #include "data/schema.h"
-#include "data/tabular/csv/dialect.h"
 
 #include <jansson.h>
 
@@ -54,12 +54,14 @@ struct predict_input {
     tally_split split;         /* of it */
     uint64_t first;            /* the source's index of the first sample of the batch */
     const tally_dialect *form; /* of the cells */
-    const tally_records *cells; /* of the last sample */
-    size_t count;               /* samples so far */
-    size_t missing, unknown;    /* cells: empty; of an unknown category */
-    size_t skipped;             /* files that cannot be decoded */
-    size_t skipped_lines;       /* of a table: titles, units, totals */
-    char omissions[1024];       /* other files and folders, each part after "; " */
+    const tally_records *cells;  /* of the last sample */
+    const tally_row_reader *row; /* that has read them, or NULL */
+    const size_t *text_columns;  /* two, which never hold numbers; or NULL */
+    size_t count;                /* samples so far */
+    size_t missing, unknown;     /* cells: empty; of an unknown category */
+    size_t skipped;              /* files that cannot be decoded */
+    size_t skipped_lines;        /* of a table: titles, units, totals */
+    char omissions[1024];        /* other files and folders, each part after "; " */
     const predict_reader *reader;
     void *inner; /* owned */
 };

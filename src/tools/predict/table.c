@@ -1,4 +1,4 @@
-/* table.c — the rows of a CSV file, read by the schema of training, a batch at a time, so
+/* table.c — the rows of a table, read by the schema of training, a batch at a time, so
  * that memory does not depend on the size of the file. */
 
 #include "base/declaration.h"
@@ -10,8 +10,7 @@
 
 typedef struct table {
     const tally_about *about;
-    void *options; /* a tally_csv: how the training file was written */
-    tally_stream stream;
+    void *options;     /* a tally_csv: how the training file was written */
     tally_frame frame; /* the current batch */
     tally_csv_reader reader;
 } table;
@@ -49,9 +48,10 @@ static tally_status next(predict_input *r, bool *found)
     const tally_csv_values *v = &t->reader.values;
 
     TALLY_TRY(tally_csv_reader_next(&t->reader, found));
+    r->row = &v->file;
     r->unknown = v->unknown;
     r->missing = v->missing;
-    r->skipped_lines = v->around + v->headers + v->empty + v->totals;
+    r->skipped_lines = v->around + v->file.headers + v->file.empty + v->totals;
     return TALLY_OK;
 }
 
@@ -61,7 +61,6 @@ static void close(predict_input *r)
 
     tally_csv_reader_close(&t->reader);
     tally_frame_close(&t->frame);
-    tally_stream_close(&t->stream);
     if (t->about) tally_options_close(t->about, t->options);
 }
 
@@ -99,12 +98,10 @@ static tally_status open(predict_input *r, const predict_request *a)
     const char *file = choose_file(a, o);
     if (!file)
         return TALLY_FAIL(OPTION, "--data csv names no file; expected csv:train=FILE");
-    TALLY_TRY(tally_stream_open(&t->stream, file, o->encoding));
-    t->reader =
-        (tally_csv_reader){.options = o, .stream = &t->stream, .part = TALLY_PART_TEST};
+    t->reader = (tally_csv_reader){.options = o, .path = file, .part = TALLY_PART_TEST};
     TALLY_TRY(tally_csv_reader_open(&t->reader, &r->schema, &t->frame));
-    r->form = &t->reader.values.dialect;
-    r->cells = &t->reader.values.record;
+    r->form = &t->reader.values.file.dialect;
+    r->cells = &t->reader.values.file.record;
     r->source = (tally_source){.ops = &batch_source,
                                .features = tally_schema_features(&r->schema),
                                .classes = tally_schema_classes(&r->schema),

@@ -17,14 +17,11 @@ typedef struct texts {
     void *options; /* a tally_labeled_text */
     tally_text_schema schema;
     tally_text_encoder encoder;
-    tally_text_table table;
+    tally_row_reader rows;
     size_t at[3];
     tally_strbuf tokens; /* of the current batch */
     size_t end[PREDICT_BATCH], count;
-    /* The current row, as the writer takes it. */
-    tally_dialect form;
-    tally_records cells;
-    tally_strbuf bytes;
+    tally_name_list empty; /* rows */
 } texts;
 
 static tally_status fetch(const tally_source *s, tally_split split,
@@ -55,61 +52,58 @@ static void begin_batch(predict_input *r)
     p->tokens.n = p->count = 0;
 }
 
-/* A parser of numbers reads past the end of a cell. */
-static tally_status show_row(texts *p)
+/* The output repeats a row with the blanks that the reader has trimmed. */
+static void restore_blanks(tally_row_reader *r)
 {
-    static const char zeros[TALLY_STREAM_ZEROS];
-
-    p->bytes.n = 0;
-    for (size_t k = 0; k < p->table.columns; k++) {
-        const tally_passage cell = tally_text_cell(p->table.row, k);
-
-        tally_strbuf_add(&p->bytes, cell.at, cell.n);
-        tally_strbuf_add(&p->bytes, zeros, sizeof zeros);
-        p->cells.cell[k].n = (uint32_t)cell.n;
+    if (r->has_objects || r->record.separator == ' ') return;
+    for (tally_cell *c = r->record.cell; c < r->record.cell + r->record.count; c++) {
+        for (; c->at > r->stream.at && c->at[-1] == ' '; c->n++)
+            c->at--;
+        c->n += (uint32_t)strspn(c->at + c->n, " ");
     }
-    TALLY_TRY(tally_strbuf_status(&p->bytes));
-    for (size_t k = 0, at = 0; k < p->table.columns;
-         at += p->cells.cell[k++].n + sizeof zeros)
-        p->cells.cell[k].at = (const char *)p->bytes.at + at;
-    return TALLY_OK;
+}
+
+static tally_status finish(predict_input *r)
+{
+    const texts *p = r->inner;
+    const tally_row_reader *rows = &p->rows;
+    size_t used = strlen(r->omissions);
+    char names[TALLY_NAME_LIST_TEXT_MAX];
+
+    r->skipped_lines = rows->dialect.first - (rows->dialect.name != NULL) +
+                       rows->headers + rows->empty;
+    if (p->encoder.truncated)
+        tally_text_append(r->omissions, sizeof r->omissions, &used,
+                          "; %zu truncated to %zu tokens", p->encoder.truncated,
+                          p->schema.length);
+    if (p->empty.count)
+        tally_text_append(r->omissions, sizeof r->omissions, &used,
+                          "; the text is empty in %s",
+                          tally_name_list_print(&p->empty, 3, names));
+    if (rows->record.unquoted)
+        tally_text_append(r->omissions, sizeof r->omissions, &used,
+                          "; quotes are read as text in %zu row%s",
+                          rows->record.unquoted,
+                          tally_text_plural(rows->record.unquoted));
+    return r->count ? TALLY_OK
+                    : TALLY_FAIL(FORMAT, "%s holds no rows", rows->dialect.file);
 }
 
 static tally_status next(predict_input *r, bool *found)
 {
     texts *p = r->inner;
-    size_t used = strlen(r->omissions);
 
-    TALLY_TRY(tally_text_table_next(&p->table));
-    *found = p->table.row != NULL;
-    if (!*found && p->encoder.truncated)
-        tally_text_append(r->omissions, sizeof r->omissions, &used,
-                          "; %zu truncated to %zu tokens", p->encoder.truncated,
-                          p->schema.length);
-    if (!*found) return TALLY_OK;
-    TALLY_TRY(tally_text_encoder_run(&p->encoder, &p->table, p->at, p->schema.texts,
-                                     &p->tokens));
+    TALLY_TRY(tally_row_reader_next(&p->rows, found));
+    if (!*found) return finish(r);
+    const tally_cell *cell = p->rows.record.cell;
+    const tally_cell text[] = {cell[p->at[0]], cell[p->at[p->schema.texts - 1]]};
+
+    TALLY_TRY(tally_text_encoder_run(&p->encoder, text, p->schema.texts, &p->tokens));
     p->end[p->count++] = p->tokens.n / sizeof(uint32_t);
-    return show_row(p);
-}
-
-static tally_status open_form(texts *p)
-{
-    const tally_text_table *t = &p->table;
-    tally_dialect *f = &p->form;
-
-    *f = (tally_dialect){.separator = (char)(t->separator ? t->separator : ','),
-                         .point = '.',
-                         .columns = t->columns};
-    p->cells = (tally_records){
-        .count = t->columns,
-        .cell = tally_arena_allocate(&f->memory, t->columns, sizeof(tally_cell))};
-    if (t->names)
-        f->name = tally_arena_allocate(&f->memory, t->columns, sizeof *f->name);
-    for (size_t k = 0; f->name && k < t->columns; k++)
-        f->name[k] =
-            tally_arena_adopt(&f->memory, strdup(tally_text_cell(t->names, k).at));
-    return tally_arena_check(&f->memory, "%zu columns", t->columns);
+    if (text->n == 0)
+        tally_row_list_add(&p->empty, p->rows.dialect.file, p->rows.record.line);
+    restore_blanks(&p->rows);
+    return TALLY_OK;
 }
 
 static tally_status open(predict_input *r, const predict_request *a)
@@ -132,23 +126,27 @@ static tally_status open(predict_input *r, const predict_request *a)
                                   : "-";
 
     TALLY_TRY(tally_text_schema_parse(&p->schema, a->schema_text));
-    const bool chooses = p->schema.texts == 0;
+    const bool chooses = !*p->schema.name[0];
 
+    p->schema.is_legacy = false;
     if (o->length)
         p->schema.length = tally_max((size_t)o->length, TALLY_MIN_TEXT_LENGTH);
     TALLY_TRY(tally_text_encoder_open(
         &p->encoder, o->tokenizer ? o->tokenizer : a->model_folder, &p->schema));
-    TALLY_TRY(tally_text_table_open(&p->table, file, o, &p->schema, false));
-    TALLY_TRY(tally_text_columns_find(p->at, &p->table, o, &p->schema, false));
-    if (chooses) {
+    TALLY_TRY(tally_text_rows_open(&p->rows, file, o, &p->schema, false));
+    TALLY_TRY(tally_text_columns_find(p->at, &p->rows.dialect, o, &p->schema, false));
+    if (chooses || !p->rows.dialect.name) {
         strcpy(r->omissions, "; ");
-        tally_text_columns_describe(p->at, &p->table, p->schema.texts, r->omissions,
-                                    sizeof r->omissions / 2);
+        tally_text_columns_describe(p->at, &p->rows.dialect, p->schema.texts,
+                                    r->omissions, sizeof r->omissions / 2);
     }
     TALLY_TRY(
         tally_column_parse(&r->schema.target, json_object_get(a->schema, "label")));
-    r->form = &p->form;
-    r->cells = &p->cells;
+    p->rows.dialect.point = '.';
+    r->form = &p->rows.dialect;
+    r->cells = &p->rows.record;
+    r->row = &p->rows;
+    r->text_columns = p->at;
     r->source = (tally_source){
         .ops = &batch_source,
         .features = p->schema.length,
@@ -158,19 +156,17 @@ static tally_status open(predict_input *r, const predict_request *a)
         .inner = r
     };
     r->split = TALLY_TRAIN;
-    return open_form(p);
+    return TALLY_OK;
 }
 
 static void close(predict_input *r)
 {
     texts *p = r->inner;
 
-    tally_text_table_close(&p->table);
+    tally_row_reader_close(&p->rows);
     tally_text_encoder_close(&p->encoder);
     tally_text_schema_close(&p->schema);
     tally_strbuf_close(&p->tokens);
-    tally_strbuf_close(&p->bytes);
-    tally_dialect_close(&p->form);
     if (p->options) tally_options_close(&tally_source_labeled_text.about, p->options);
 }
 

@@ -20,6 +20,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+enum { ADDED_NAME_MAX = TALLY_WORD_MOST + 32 };
+
 /* ---- the buffer ---- */
 
 static tally_status add(predict_writer *w, const char *text, size_t n)
@@ -44,7 +46,8 @@ static tally_status put(predict_writer *w, const char *text, size_t n)
 static tally_status add_field(predict_writer *w, const char *text, bool literal)
 {
     const char separator = w->separator;
-    bool formula = *text && strchr("=+-@", *text) && (!literal || strpbrk(text, "(|!"));
+    const char first = text[strspn(text, " \t\r\n")];
+    bool formula = first && strchr("=+-@", first) && (!literal || strpbrk(text, "(|!"));
     bool quoted = strpbrk(text, "\"\r\n") || strchr(text, separator);
 
     if (quoted) TALLY_TRY(add(w, "\"", 1));
@@ -57,13 +60,13 @@ static tally_status add_field(predict_writer *w, const char *text, bool literal)
     return add(w, &separator, 1);
 }
 
-/* A cell in UTF-8, owned by the caller; a very long one is copied unchanged. */
+/* A cell in UTF-8, owned by the caller. */
 static char *text_of(const tally_cell *c)
 {
-    char word[TALLY_WORD_MOST];
+    tally_strbuf text = {0};
 
-    if (c->n < TALLY_WORD_MOST && tally_cell_text(c, word)) return strdup(word);
-    return strndup(c->at, c->n);
+    tally_cell_copy(c, &text);
+    return text.at;
 }
 
 /* ---- names ---- */
@@ -75,11 +78,22 @@ static const char *name_of(const predict_writer *w, size_t k, char text[32])
     return text;
 }
 
-static void name_prediction(const predict_writer *w, char text[TALLY_WORD_MOST + 16])
+/* An added column gets a suffix if the input has its name. */
+static const char *name_added(const predict_writer *w, const char *prefix,
+                              const char *name, char text[ADDED_NAME_MAX])
+{
+    snprintf(text, ADDED_NAME_MAX, "%s%s", prefix, name);
+    for (int i = 2; tally_column_names_find(&w->form->index, text, true, &(size_t){0});
+         i++)
+        snprintf(text, ADDED_NAME_MAX, "%s%s_%d", prefix, name, i);
+    return text;
+}
+
+static void name_prediction(const predict_writer *w, char text[ADDED_NAME_MAX])
 {
     const char *label = w->schema->target.name;
 
-    snprintf(text, TALLY_WORD_MOST + 16, "predicted%s%s", *label ? "_" : "", label);
+    name_added(w, *label ? "predicted_" : "predicted", label, text);
 }
 
 static bool classifies(const predict_writer *w)
@@ -89,17 +103,18 @@ static bool classifies(const predict_writer *w)
 
 static tally_status write_header(predict_writer *w)
 {
-    char name[TALLY_WORD_MOST + 16], class[TALLY_WORD_MOST];
+    char name[ADDED_NAME_MAX], class[TALLY_WORD_MOST];
 
     if (w->json || !w->form->name) return TALLY_OK;
     for (size_t k = 0; k < w->form->columns; k++)
         TALLY_TRY(add_field(w, w->form->name[k], false));
     name_prediction(w, name);
     TALLY_TRY(add_field(w, name, false));
-    if (classifies(w)) TALLY_TRY(add_field(w, "probability", false));
+    if (classifies(w))
+        TALLY_TRY(add_field(w, name_added(w, "", "probability", name), false));
     for (size_t i = 0; w->all_classes && i < w->schema->target.words.count; i++) {
         tally_labels_name(&w->schema->target.words, i, class);
-        snprintf(name, sizeof name, "p_%s", class);
+        name_added(w, "p_", class, name);
         TALLY_TRY(add_field(w, name, false));
     }
     w->line[w->used - 1] = '\n';
@@ -133,6 +148,7 @@ static bool is_literal(const predict_writer *w, const tally_cell *c, size_t k,
 {
     double x;
 
+    text += strspn(text, " \t\r\n");
     if (!*text || !strchr("=+-@", *text)) return true;
     return !text[strspn(text, "+-")] || read_number(w, c, k, &x) ||
            tally_labels_find(&w->schema->target.words, text) >= 0;
@@ -143,13 +159,14 @@ static json_t *value_of(const predict_writer *w, const tally_cell *c, size_t k,
 {
     double x;
 
+    if (w->text_columns && (k == w->text_columns[0] || k == w->text_columns[1]))
+        return json_string(text);
     if (c->n == 0 || (mark_of(w, k) && tally_cell_is_missing(c, &w->form->notation)))
         return json_null();
     if (read_number(w, c, k, &x))
         return fabs(x) < 1e15 && !(floor(x) < x) ? json_integer((json_int_t)x)
                                                  : json_real(x);
-    json_t *value = json_string(text);
-    return value ? value : json_string("?"); /* long, and not UTF-8 */
+    return json_string(text);
 }
 
 /* The cells as a JSON object without its last brace. */
@@ -172,11 +189,26 @@ static tally_status keep_object(predict_writer *w, const tally_records *cells)
     return add(w, "", 1);
 }
 
+/* The same of an object of the input, on one line.  Its own text has the digits of any number. */
+static tally_status keep_original(predict_writer *w, const tally_row_reader *row)
+{
+    TALLY_SCOPED char *text = row->json && json_object_size(row->object)
+                                  ? strdup(row->json)
+                                  : json_dumps(row->object, JSON_COMPACT);
+
+    if (!text) return TALLY_FAIL(MEMORY, "no memory for a row as JSON");
+    for (char *p = text; (p = strpbrk(p, "\r\n"));)
+        *p = ' ';
+    TALLY_TRY(add(w, text, strlen(text) - 1));
+    return add(w, "", 1);
+}
+
 tally_status predict_writer_keep(predict_writer *w, const tally_records *cells,
-                                 size_t *from)
+                                 const tally_row_reader *row, size_t *from)
 {
     *from = w->used;
-    if (w->json) return keep_object(w, cells);
+    if (w->json)
+        return row && row->object ? keep_original(w, row) : keep_object(w, cells);
     for (size_t k = 0; k < w->form->columns && k < cells->count; k++) {
         const tally_cell *c = &cells->cell[k];
         char *text = text_of(c);
@@ -218,7 +250,7 @@ static tally_status add_number(predict_writer *w, tally_real p)
 static tally_status put_object(predict_writer *w, size_t from, const char *class,
                                size_t best, const tally_real *p)
 {
-    char name[TALLY_WORD_MOST + 16];
+    char name[ADDED_NAME_MAX], other[TALLY_WORD_MOST];
     json_auto_t *prediction = json_object();
     int digits;
     const double y = to_number(w, p[0], &digits);
@@ -227,11 +259,11 @@ static tally_status put_object(predict_writer *w, size_t from, const char *class
     json_object_set_new(prediction, name,
                         classifies(w) ? json_string(class) : json_real(y));
     if (classifies(w))
-        json_object_set_new(prediction, "probability", json_real((double)p[best]));
+        json_object_set_new(prediction, name_added(w, "", "probability", name),
+                            json_real((double)p[best]));
     for (size_t i = 0; w->all_classes && i < w->schema->target.words.count; i++) {
-        tally_labels_name(&w->schema->target.words, i, name + 2);
-        name[0] = 'p';
-        name[1] = '_';
+        tally_labels_name(&w->schema->target.words, i, other);
+        name_added(w, "p_", other, name);
         json_object_set_new(prediction, name, json_real((double)p[i]));
     }
     TALLY_SCOPED char *text =
@@ -276,7 +308,8 @@ static char choose_separator(const predict_writer *w)
     char separator = w->form->separator;
 
     if (tally_name_ends_in(path, ".tsv")) return '\t';
-    if (separator == ' ' || (tally_name_ends_in(path, ".csv") && separator != ';'))
+    if (separator == ' ' || separator == '\n' ||
+        (tally_name_ends_in(path, ".csv") && separator != ';'))
         return ',';
     return separator;
 }

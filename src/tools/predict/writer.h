@@ -14,8 +14,9 @@ typedef struct predict_writer {
     bool json, all_classes; /* JSON lines; a probability for every class */
     const tally_schema *schema;
     const tally_dialect
-        *form;      /* of the input: the output has its separator and point */
-    char separator; /* set by open */
+        *form; /* of the input: the output has its separator and point */
+    const size_t *text_columns; /* as in predict_input */
+    char separator;             /* set by open */
     char temporary[TALLY_PATH_MOST];
     tally_file file;
     char *line; /* owned; the rows of the batch */
@@ -26,9 +27,10 @@ typedef struct predict_writer {
  * delimited text, if the input has one.  TALLY_FILE. */
 tally_status predict_writer_open(predict_writer *w);
 
-/* Keeps the cells of a row until its prediction is known: *from <- their offset. */
+/* Keeps the cells of a row, or the object of `row` (which may be NULL), until its prediction is
+ * known: *from <- their offset. */
 tally_status predict_writer_keep(predict_writer *w, const tally_records *cells,
-                                 size_t *from);
+                                 const tally_row_reader *row, size_t *from);
 
 /* Writes the kept row with p[0..classes), the probabilities or the standardized target.  Kept rows stay
  * until predict_writer_clear. */

@@ -15,7 +15,8 @@
 #include "base/text.h"
 #include "data/image/folder/name_index.h"
 #include "data/io/file_name.h"
-#include "data/tabular/csv/preview.h"
+#include "data/rows/rows.h"
+#include "data/tabular/label_checks.h"
 
 #include <ctype.h>
 #include <math.h>
@@ -39,34 +40,16 @@ typedef struct table {
     int split;        /* that the table is named after */
     int part;         /* in which its images are sought; TALLY_NO_SPLIT: in any */
     bool is_named;    /* by an option */
-    tally_stream stream;
-    tally_preview *preview; /* owned; its first record may be the header */
-    tally_records record;
-    const char *at; /* the next record */
+    const char *path;
+    tally_row_reader rows;
+    json_t *first; /* owned: the texts of the first record, which may be the header */
+    tally_column labels; /* owned; checked, and empty if they need no check */
     int image_column, label_column, split_column;
+    size_t records;
     bool has_header;
 } table;
 
 /* ---- records ---- */
-
-static void rewind_table(table *t)
-{
-    t->at = t->stream.at + t->stream.skip;
-    t->record.name = t->stream.name;
-    t->record.separator = t->preview->separator;
-    t->record.next_line = 1;
-}
-
-static tally_status next_record(table *t, bool *found)
-{
-    const char *end = t->stream.at + t->stream.used;
-
-    for (*found = false; !*found && t->at && t->at < end;) {
-        TALLY_TRY(tally_records_split(&t->record, t->at, end, true, &t->at));
-        *found = !tally_records_is_blank(&t->record);
-    }
-    return TALLY_OK;
-}
 
 /* "" if the cell is absent or unreadable. */
 static char *text_of(const tally_cell *c, char text[TALLY_WORD_MOST])
@@ -77,16 +60,31 @@ static char *text_of(const tally_cell *c, char text[TALLY_WORD_MOST])
 
 static const tally_cell *cell_of(const table *t, int column)
 {
-    return column >= 0 && (size_t)column < t->record.count ? &t->record.cell[column]
-                                                           : NULL;
+    return column >= 0 && (size_t)column < t->rows.record.count
+               ? &t->rows.record.cell[column]
+               : NULL;
 }
 
-static char *first_text(const table *t, size_t record, int column,
-                        char text[TALLY_WORD_MOST])
+static char *first_text(const table *t, int column, char text[TALLY_WORD_MOST])
 {
-    const tally_cell cell = tally_preview_cell(t->preview, record, (size_t)column);
+    const char *own = json_string_value(json_array_get(t->first, (size_t)column));
 
-    return text_of(&cell, text);
+    snprintf(text, TALLY_WORD_MOST, "%s", own ? own : "");
+    return text;
+}
+
+/* Reads the file from its start, and visits each record below the header. */
+static tally_status visit_rows(table *t, tally_status (*visit)(table *, void *),
+                               void *context)
+{
+    bool found = true;
+
+    TALLY_TRY(tally_row_reader_open(&t->rows, t->path));
+    for (bool skips = t->has_header && !t->rows.has_objects; found; skips = false) {
+        TALLY_TRY(tally_row_reader_next(&t->rows, &found));
+        if (found && !skips) TALLY_TRY(visit(t, context));
+    }
+    return TALLY_OK;
 }
 
 static tally_indexed_image *find_image(const table *t, char *path)
@@ -111,8 +109,8 @@ static int find_header(const table *t, const char *const *words)
     char text[TALLY_WORD_MOST];
 
     for (; *words; words++)
-        for (int k = 0; (size_t)k < t->preview->columns; k++)
-            if (is_header(first_text(t, 0, k, text), *words)) return k;
+        for (int k = 0; (size_t)k < t->rows.dialect.columns; k++)
+            if (is_header(first_text(t, k, text), *words)) return k;
     return NO_COLUMN;
 }
 
@@ -121,48 +119,49 @@ typedef struct matches {
     int part;
 } matches;
 
-static tally_status count_matches(table *t, matches *of, size_t *rows)
+static tally_status count_matches(table *t, void *context)
 {
-    char text[TALLY_WORD_MOST];
-    bool found;
+    char text[TALLY_WORD_MOST], *const *name = t->rows.dialect.name;
+    matches *of = context;
 
-    for (size_t i = 0; i < t->index->count; i++)
-        t->index->image[i].columns = 0;
-    rewind_table(t);
-    for (*rows = 0;; ++*rows) {
-        TALLY_TRY(next_record(t, &found));
-        if (!found) return TALLY_OK;
-        for (int k = 0; k < IMAGE_COLUMN_MAX && cell_of(t, k); k++) {
-            tally_indexed_image *image = find_image(t, text_of(cell_of(t, k), text));
+    for (int k = 0; t->records == 0 && cell_of(t, k); k++)
+        json_array_append_new(
+            t->first, json_string(name ? name[k] : text_of(cell_of(t, k), text)));
+    t->records++;
+    for (int k = 0; k < IMAGE_COLUMN_MAX && cell_of(t, k); k++) {
+        tally_indexed_image *image = find_image(t, text_of(cell_of(t, k), text));
 
-            if (!image || !image->needs_label || image->columns >> k & 1) continue;
-            image->columns |= UINT64_C(1) << k;
-            of[k].images++;
-            of[k].score += text[tally_image_stem_length(text)] ? 2 : 1;
-            of[k].part = image->file->part;
-        }
+        if (!image || !image->needs_label || image->columns >> k & 1) continue;
+        image->columns |= UINT64_C(1) << k;
+        of[k].images++;
+        of[k].score += text[tally_image_stem_length(text)] ? 2 : 1;
+        of[k].part = image->file->part;
     }
+    return TALLY_OK;
 }
 
 /* A detected table must name half of a split's images, or name one in half of its rows. */
 static tally_status find_image_column(table *t)
 {
-    const int label = find_header(t, label_headers);
     matches of[IMAGE_COLUMN_MAX] = {0}, best = {0};
-    size_t rows, images = 0;
+    size_t images = 0;
     char text[TALLY_WORD_MOST];
 
-    TALLY_TRY(count_matches(t, of, &rows));
+    for (size_t i = 0; i < t->index->count; i++)
+        t->index->image[i].columns = 0;
+    TALLY_TRY(visit_rows(t, count_matches, of));
+    const int label = find_header(t, label_headers);
+
     for (int k = 0; k < IMAGE_COLUMN_MAX; k++) {
         /* The row index that pandas writes has no name. */
-        of[k].score = 2 * of[k].score + (*first_text(t, 0, k, text) != '\0');
+        of[k].score = 2 * of[k].score + (*first_text(t, k, text) != '\0');
         if (k == label || !of[k].images || of[k].score <= best.score) continue;
         best = of[k];
         t->image_column = k;
     }
     for (size_t i = 0; i < t->index->count; i++)
         images += t->index->image[i].file->part == best.part;
-    if (!t->is_named && 2 * best.images < (rows < images ? rows : images))
+    if (!t->is_named && 2 * best.images < (t->records < images ? t->records : images))
         t->image_column = NO_COLUMN;
     return TALLY_OK;
 }
@@ -174,11 +173,11 @@ static int find_named_column(const table *t, const char *name)
 
     snprintf(text, sizeof text, "%s", name);
     tally_string_fold(text, wanted);
-    for (int k = 0; t->has_header && (size_t)k < t->preview->columns; k++) {
-        tally_string_fold(first_text(t, 0, k, text), key);
+    for (int k = 0; t->has_header && (size_t)k < t->rows.dialect.columns; k++) {
+        tally_string_fold(first_text(t, k, text), key);
         if (strcmp(key, wanted) == 0) return k;
     }
-    return tally_text_count(name, &number) && number <= t->preview->columns
+    return tally_text_count(name, &number) && number <= t->rows.dialect.columns
                ? (int)number - 1
                : NO_COLUMN;
 }
@@ -190,14 +189,14 @@ static int detect_label_column(const table *t)
     double number;
 
     if (column != NO_COLUMN) return column;
-    for (int k = 0; (size_t)k < t->preview->columns; k++) {
-        if (k == t->image_column || k == t->split_column || !*first_text(t, 0, k, text))
+    for (int k = 0; (size_t)k < t->rows.dialect.columns; k++) {
+        if (k == t->image_column || k == t->split_column || !*first_text(t, k, text))
             continue;
         if (others++ == 0) column = k;
     }
     if (others < 2) return column;
     return !t->has_header && column == t->image_column + 1 &&
-                   !tally_text_real(first_text(t, 0, column, text), &number)
+                   !tally_text_real(first_text(t, column, text), &number)
                ? column
                : NO_COLUMN;
 }
@@ -207,10 +206,11 @@ static void find_label_column(table *t)
     const char *name = t->rules->column;
     char text[TALLY_WORD_MOST];
 
-    first_text(t, 0, t->image_column, text);
+    first_text(t, t->image_column, text);
     t->has_header = !find_image(t, text) && !text[tally_image_stem_length(text)] &&
                     !strpbrk(text, "0123456789");
     t->has_header |= find_header(t, label_headers) != NO_COLUMN && !find_image(t, text);
+    t->has_header |= t->rows.has_objects;
     t->split_column = t->has_header ? find_header(t, split_headers) : NO_COLUMN;
     t->label_column = name ? find_named_column(t, name) : NO_COLUMN;
     if (t->label_column == NO_COLUMN && (!name || t->rules->is_test))
@@ -222,10 +222,10 @@ static void describe_doubt(const table *t, char doubt[TALLY_LABEL_DOUBT_MAX])
     char text[TALLY_WORD_MOST], names[TALLY_NAME_LIST_TEXT_MAX];
     tally_name_list columns = {0};
 
-    for (int k = 0; (size_t)k < t->preview->columns; k++) {
+    for (int k = 0; (size_t)k < t->rows.dialect.columns; k++) {
         if (k == t->image_column) continue;
         snprintf(text, sizeof text, "%d", k + 1);
-        tally_name_list_add(&columns, t->has_header ? first_text(t, 0, k, text) : text,
+        tally_name_list_add(&columns, t->has_header ? first_text(t, k, text) : text,
                             NULL);
     }
     if (!columns.count)
@@ -240,24 +240,62 @@ static void describe_doubt(const table *t, char doubt[TALLY_LABEL_DOUBT_MAX])
 
 /* ---- labels ---- */
 
-static tally_status apply_record(table *t)
+/* text <- the label of the current record; false if it has none. */
+static bool read_label(const table *t, char text[TALLY_WORD_MOST])
 {
-    const tally_cell *label = cell_of(t, t->label_column);
+    const tally_cell *c = cell_of(t, t->label_column);
+
+    if (!*text_of(c, text)) return false;
+    return t->rules->schema->is_legacy
+               ? !tally_cell_is_one_of(c, TALLY_LEGACY_MISSING)
+               : !tally_label_is_missing(c, &t->rows.dialect, (size_t)t->label_column,
+                                         NULL);
+}
+
+static tally_status count_label(table *t, void *context)
+{
+    const tally_place place = {t->path, "field", t->rows.record.line,
+                               (size_t)t->label_column + 1};
+    tally_labels *l = context;
+    char text[TALLY_WORD_MOST];
+
+    if (!read_label(t, text)) return TALLY_OK;
+    TALLY_TRY(tally_labels_take(l, place, text, &(int32_t){0}));
+    l->at[tally_labels_find(l, text)].rows++;
+    return TALLY_OK;
+}
+
+static tally_status check_labels(table *t)
+{
+    tally_labels *l = &t->labels.words;
+
+    *l = (tally_labels){
+        .most = SIZE_MAX, .words = true, .reals = true, .as_typed = true};
+    TALLY_TRY(visit_rows(t, count_label, l));
+    TALLY_TRY(tally_labels_end(l, NULL, 0));
+    TALLY_SCOPED int32_t *order = tally_allocate(l->count + 1, sizeof *order);
+
+    if (!order) return TALLY_FAIL(MEMORY, "no memory for %zu classes", l->count);
+    return tally_labels_check(&t->labels, t->rules->alike, t->path, order);
+}
+
+static tally_status apply_record(table *t, void *checked)
+{
     char text[TALLY_WORD_MOST];
     const tally_indexed_image *image =
         find_image(t, text_of(cell_of(t, t->image_column), text));
     int32_t class;
 
     t->l->unmatched_rows += !image;
-    if (!image || !image->needs_label || !*text_of(label, text) ||
-        tally_cell_is_one_of(label, "NA+N/A+NaN+nan+?"))
-        return TALLY_OK;
+    if (!image || !image->needs_label || !read_label(t, text)) return TALLY_OK;
     tally_image_file *f = image->file;
+    const int32_t spelling = tally_labels_find(checked, text);
 
+    if (spelling >= 0) tally_labels_name(checked, (size_t)spelling, text);
     if (t->rules->has_targets) {
         if (tally_decimal(text, &f->target) || fabs(f->target) > 1e100)
             return TALLY_FAIL(FORMAT, "%s: line %zu: target %s is not a number",
-                              t->stream.name, t->record.line, text);
+                              t->path, t->rows.record.line, text);
         snprintf(text, sizeof text, TALLY_TARGET_CLASS);
     }
     TALLY_TRY(tally_image_list_class(t->l, text, &class));
@@ -265,9 +303,9 @@ static tally_status apply_record(table *t)
         return TALLY_FAIL(
             FORMAT,
             "%s: line %zu gives %s the label %s, but it already has the label "
-            "%s; an image has one class, and --data.labels FILE names the one "
+            "%s; an image has one class (multi-label classification is not supported), and --data.labels FILE names the one "
             "table to read",
-            t->stream.name, t->record.line, image->path, text, t->l->class[f->class]);
+            t->path, t->rows.record.line, image->path, text, t->l->class[f->class]);
     f->class = class;
     int split = tally_split_of_name(text_of(cell_of(t, t->split_column), text));
 
@@ -279,37 +317,17 @@ static tally_status apply_record(table *t)
 static tally_status apply(table *t)
 {
     char header[TALLY_WORD_MOST], remark[TALLY_WORD_MOST + 8];
-    bool found;
 
     snprintf(header, sizeof header, "%d", t->label_column + 1);
-    if (t->has_header) first_text(t, 0, t->label_column, header);
+    if (t->has_header) first_text(t, t->label_column, header);
     snprintf(remark, sizeof remark, "column %s", header);
     tally_name_list_add(&t->l->label_sources, t->name, remark);
-    rewind_table(t);
-    if (t->has_header) TALLY_TRY(next_record(t, &found));
-    for (;;) {
-        TALLY_TRY(next_record(t, &found));
-        if (!found) return TALLY_OK;
-        TALLY_TRY(apply_record(t));
-    }
+    if (!t->rules->has_targets && !t->rules->schema->is_legacy)
+        TALLY_TRY(check_labels(t));
+    return visit_rows(t, apply_record, &t->labels.words);
 }
 
 /* ---- tables ---- */
-
-static tally_status open_table(table *t, const char *path)
-{
-    t->image_column = t->label_column = NO_COLUMN;
-    t->preview = calloc(1, sizeof *t->preview);
-    if (!t->preview) return TALLY_FAIL(MEMORY, "no memory to read %s", path);
-    TALLY_TRY(tally_stream_open(&t->stream, path, NULL));
-    if (t->stream.binary) return TALLY_FAIL(FORMAT, "%s is not delimited text", path);
-    TALLY_TRY(tally_stream_expect_table(&t->stream));
-    TALLY_TRY(tally_stream_whole(&t->stream));
-    TALLY_TRY(tally_preview_read(t->preview, &t->stream, 0, false));
-    TALLY_TRY(find_image_column(t));
-    if (t->image_column != NO_COLUMN) find_label_column(t);
-    return TALLY_OK;
-}
 
 /* The last split in the path below the layout's base decides. */
 static void choose_part(table *t, const tally_image_layout *layout, const char *path)
@@ -332,9 +350,15 @@ static void choose_part(table *t, const tally_image_layout *layout, const char *
 /* A detected file that is no table of labels is not an error.  *used: it gave labels. */
 static tally_status read_table(table t, const char *path, char *doubt, bool *used)
 {
-    tally_status status = open_table(&t, path);
+    t.path = path;
+    t.first = json_array();
+    t.rows.request.content = TALLY_ROWS_LIST;
+    t.image_column = t.label_column = NO_COLUMN;
+    tally_status status = find_image_column(&t);
 
-    if (status && status != TALLY_MEMORY && !t.is_named) {
+    if (!status && t.image_column != NO_COLUMN) find_label_column(&t);
+    if (status && status != TALLY_MEMORY && status != TALLY_UNSUPPORTED &&
+        !t.is_named) {
         tally_error_clear();
         status = TALLY_OK;
     }
@@ -348,10 +372,9 @@ static tally_status read_table(table t, const char *path, char *doubt, bool *use
         status = *doubt ? TALLY_FAIL(FORMAT, "%s", doubt)
                         : TALLY_FAIL(FORMAT, "no column of %s names images of %s", path,
                                      t.l->root);
-    if (t.preview) free(t.preview->cell);
-    free(t.preview);
-    tally_records_close(&t.record);
-    tally_stream_close(&t.stream);
+    json_decref(t.first);
+    tally_column_close(&t.labels);
+    tally_row_reader_close(&t.rows);
     return status;
 }
 
@@ -362,7 +385,10 @@ static bool may_hold_labels(const table *t, const tally_image_file *f)
     char stem[256];
 
     if (f->class != TALLY_NO_CLASS || f->kilobytes > DETECTED_KILOBYTES_MAX ||
-        tally_name_is_hidden(name) || !tally_name_is_of(name, ".csv .tsv .txt"))
+        tally_name_is_hidden(name) ||
+        !tally_name_is_of(name, t->rules->schema->is_legacy
+                                    ? ".csv .tsv .txt"
+                                    : ".csv .tsv .txt .jsonl .parquet"))
         return false;
     snprintf(stem, sizeof stem, "%.*s", (int)(strrchr(name, '.') - name), name);
     if (tally_name_index_find(t->index, stem, TALLY_NO_SPLIT)) return false;

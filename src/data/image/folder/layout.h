@@ -16,6 +16,7 @@ typedef struct tally_folder_rules {
     const char *labels; /* auto, names, folders, or the path of a table */
     const char *column; /* of that table; NULL: it is detected */
     bool has_targets;   /* the labels in that table are numbers to predict */
+    int alike;          /* the option */
 } tally_folder_rules;
 
 /* Paths are relative to the root. */

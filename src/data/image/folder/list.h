@@ -5,8 +5,8 @@
 
 #include "base/strbuf.h"
 #include "data/image/folder/layout.h"
-#include "data/image/folder/name_list.h"
 #include "data/image/folder/names.h"
+#include "data/name_list.h"
 
 enum {
     TALLY_NO_CLASS = -1,  /* outside the class folders */

@@ -59,6 +59,25 @@ int32_t tally_cell_character(const tally_cell *c, int32_t *i)
     return byte < 0xa0 ? from_0x80[byte - 0x80] : byte;
 }
 
+bool tally_cell_copy(const tally_cell *c, tally_strbuf *to)
+{
+    bool is_utf8 = true;
+
+    to->n = 0;
+    uint8_t *text = tally_strbuf_extend(to, 3 * (size_t)c->n + 1);
+
+    to->n = 0;
+    for (int32_t i = 0, first = 0; text && i < (int32_t)c->n; first = i) {
+        const uint32_t code = (uint32_t)tally_cell_character(c, &i);
+
+        is_utf8 &= i > first + 1 || (uint8_t)c->at[first] < 0x80;
+        U8_APPEND_UNSAFE(text, to->n, code);
+        i += c->doubled && code == '"';
+    }
+    if (text) text[to->n] = 0;
+    return is_utf8;
+}
+
 static void from_windows_1252(char string[TALLY_WORD_MOST])
 {
     const tally_cell c = {.at = string, .n = (uint32_t)strlen(string)};

@@ -3,6 +3,7 @@
 #ifndef TALLY_DATA_TABULAR_CSV_CELLS_H
 #define TALLY_DATA_TABULAR_CSV_CELLS_H
 
+#include "base/strbuf.h"
 #include "data/io/decimal.h"
 #include "data/tabular/csv/records.h"
 
@@ -16,6 +17,10 @@ typedef struct tally_notation {
 /* The character at c->at[*i], which *i moves past.  A byte that is not UTF-8 is read as
  * windows-1252. */
 int32_t tally_cell_character(const tally_cell *c, int32_t *i);
+
+/* to <- the whole text of a cell in UTF-8.  Returns false if some bytes were not UTF-8, and
+ * were read as windows-1252. */
+bool tally_cell_copy(const tally_cell *c, tally_strbuf *to);
 
 /* string <- the trimmed text of a cell, in UTF-8 (NFC).  *transcoded is set if it was
  * not UTF-8 and was read as windows-1252.  Returns TALLY_FORMAT if it has a NUL byte or

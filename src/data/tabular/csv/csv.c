@@ -1,4 +1,4 @@
-/* csv.c — a table with a column to predict, from a file or two of delimited text, or from
+/* csv.c — a table with a column to predict, from files of rows, or from
  * arrays of NumPy.
  *
  *     csv:train=iris.csv,label=species          classes: its sorted distinct words
@@ -16,7 +16,7 @@
 #include "data/tabular/csv/csv_parse.h"
 #include "data/tabular/csv/csv_summary.h"
 #include "data/tabular/csv/decimal_marks.h"
-#include "data/tabular/csv/similar_labels.h"
+#include "data/tabular/label_checks.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -29,6 +29,7 @@ static const tally_option options[] = {
     TALLY_OPTION(TEXT, tally_csv, train, NULL, NULL, "the training file; required"),
     TALLY_OPTION(TEXT, tally_csv, test, NULL, NULL,
                  "the test file; without it there are no test metrics"),
+    TALLY_OPTION(TEXT, tally_csv, validation, NULL, NULL, "the validation file"),
     TALLY_OPTION(TEXT, tally_csv, label, NULL, NULL,
                  "column with the class labels: its name, or its number from 1"),
     TALLY_OPTION(TEXT, tally_csv, target, NULL, NULL,
@@ -69,7 +70,7 @@ static const tally_option options[] = {
 
 typedef struct table {
     tally_schema schema;
-    tally_frame train, test;
+    tally_frame train, test, validation;
 } table;
 
 /* ---- what is known once the training file has been read ---- */
@@ -83,7 +84,13 @@ static tally_status sort_words(tally_frame *f, size_t place, tally_labels *l)
     for (size_t i = 0; i < l->count; i++)
         order[i] = (int32_t)i;
     TALLY_TRY(tally_labels_end(l, order, l->count));
-    tally_frame_renumber(f, place, order);
+    for (size_t i = 0; i < f->count; i++) {
+        tally_real *id = &f->cell[i * f->width + place];
+
+        if (!(*id >= 0)) continue;
+        l->at[order[(size_t)*id]].rows++;
+        *id = (tally_real)order[(size_t)*id];
+    }
     return TALLY_OK;
 }
 
@@ -116,13 +123,21 @@ static tally_status settle_categories(const tally_csv_values *v, tally_column *c
     if (c->kind != TALLY_CATEGORY) return TALLY_OK;
     TALLY_TRY(sort_words(v->frame, place, &c->words));
     if (v->schema->exact) return TALLY_OK;
-    return tally_similar_labels_resolve(c, v->frame, place, alike, v->dialect.file);
+    const tally_frame *f = v->frame;
+    TALLY_SCOPED int32_t *order = tally_allocate(c->words.count, sizeof *order);
+    const size_t before = c->words.count;
+
+    if (!order) return TALLY_FAIL(MEMORY, "no memory for %zu categories", before);
+    TALLY_TRY(tally_labels_check(
+        c, alike, place == f->width - 1 ? v->file.dialect.file : NULL, order));
+    if (c->words.count < before) tally_frame_renumber(v->frame, place, order);
+    return TALLY_OK;
 }
 
 static tally_status check_trainable(const tally_csv_values *v)
 {
     const tally_schema *schema = v->schema;
-    const char *file = v->dialect.file;
+    const char *file = v->file.dialect.file;
     const size_t classes = schema->target.words.count;
     const bool classifies = schema->target.kind == TALLY_CATEGORY;
     char losses[512];
@@ -137,7 +152,8 @@ static tally_status check_trainable(const tally_csv_values *v)
             "%s has no row without missing values; --data.fill true imputes them%s",
             file, losses);
     if (tally_schema_features(schema) == 0)
-        return TALLY_FAIL(FORMAT, "%s: no column is left as a feature%s", file, losses);
+        return TALLY_FAIL(FORMAT, "%s: no column is left as a feature%s%s", file,
+                          losses, tally_csv_text_advice(&v->file.dialect, 0));
     if (classifies && classes < 2)
         return TALLY_FAIL(FORMAT,
                           "%s: all rows have the same label, expected two or more%s",
@@ -170,9 +186,9 @@ static tally_status settle(const tally_csv_values *v, const tally_csv *o)
 
 static tally_status read_rows(tally_csv_reader *r, tally_schema *schema, tally_frame *f)
 {
-    const char *file = r->stream->name;
-
     TALLY_TRY(tally_csv_reader_open(r, schema, f));
+    const char *file = r->values.file.dialect.file;
+
     for (bool found = true; found;)
         TALLY_TRY(tally_csv_reader_next(r, &found));
     if (f->count == 0) return TALLY_FAIL(FORMAT, "%s holds no rows", file);
@@ -185,23 +201,30 @@ static tally_status read_rows(tally_csv_reader *r, tally_schema *schema, tally_f
     return TALLY_FAIL(FORMAT, "%s has no row without missing values: %s", file, rows);
 }
 
-/* One file; the schema is learned from it unless it is known. */
-static tally_status read_stream(tally_source *s, tally_stream *from,
-                                tally_matrix_part part, tally_frame *f)
+/* One file; the schema is learned from it unless it is known.  Closes r. */
+static tally_status read_part(tally_source *s, tally_csv_reader *r, tally_frame *f)
 {
     table *t = s->inner;
-    const tally_csv *o = s->options;
-    tally_csv_reader r = {.options = o, .stream = from, .labelled = true, .part = part};
-    const tally_status status = read_rows(&r, &t->schema, f);
-    const bool has_test_rows = r.matrix.has_other && !o->test;
+    tally_row_reader *file = &r->values.file;
+    const tally_status status = read_rows(r, &t->schema, f);
+    const bool has_test_rows =
+        !status && f == &t->train && r->matrix.has_other && !r->options->test;
+    tally_csv_reader other = {r->options, NULL, true, TALLY_PART_OTHER};
 
     if (!status && f == &t->train && !t->schema.exact)
-        tally_csv_describe_table(s->note, sizeof s->note, &r.values);
-    if (!status && f == &t->test)
-        tally_csv_describe_test(s->note, sizeof s->note, &r.values);
-    tally_csv_reader_close(&r);
-    if (status || !has_test_rows) return status;
-    return read_stream(s, from, TALLY_PART_OTHER, &t->test);
+        tally_csv_describe_table(s->note, sizeof s->note, &r->values);
+    if (!status && f != &t->train)
+        tally_csv_describe_split(s->note, sizeof s->note, &r->values,
+                                 f == &t->test ? "test" : "validation");
+    if (has_test_rows) {
+        other.values.file.stream = file->stream;
+        file->stream = (tally_stream){0};
+    } else if (!status) {
+        s->hash = file->has_objects ? 3 * s->hash + file->hash
+                                    : tally_stream_hash(&file->stream);
+    }
+    tally_csv_reader_close(r);
+    return has_test_rows ? read_part(s, &other, &t->test) : status;
 }
 
 /* It is read once. */
@@ -214,15 +237,10 @@ static tally_status read_file(tally_source *s, const char *path, tally_frame *f)
 {
     const table *t = s->inner;
     const tally_csv *o = s->options;
-    TALLY_SCOPED_STREAM from = {0};
     const tally_matrix_part part =
         is_one_file(o) || f != &t->train ? TALLY_PART_TEST : TALLY_PART_TRAIN;
 
-    TALLY_TRY(tally_stream_open(&from, path, o->encoding));
-    if (t->schema.count && s->hash) tally_stream_seed(&from, s->hash);
-    TALLY_TRY(read_stream(s, &from, part, f));
-    s->hash = tally_stream_hash(&from);
-    return TALLY_OK;
+    return read_part(s, &(tally_csv_reader){o, path, true, part, s->hash}, f);
 }
 
 static tally_status check_options(const tally_csv *o)
@@ -244,6 +262,7 @@ static void count(tally_source *s)
     s->features = tally_schema_features(&t->schema);
     s->classes = tally_schema_classes(&t->schema);
     s->train_count = t->train.count;
+    s->validate_count = t->validation.count;
     s->test_count = is_one_file(s->options) ? t->train.count : t->test.count;
 }
 
@@ -255,12 +274,13 @@ static tally_status open(tally_source *s)
 
     s->inner = t;
     if (!t) return TALLY_FAIL(MEMORY, "no memory for a table");
-    t->train.lends = t->test.lends = s->lends;
+    t->train.lends = t->test.lends = t->validation.lends = s->lends;
     TALLY_TRY(check_options(o));
     t->schema.exact = s->schema && !*s->schema;
     if (known) TALLY_TRY(tally_schema_parse(&t->schema, s->schema));
     TALLY_TRY(read_file(s, o->train, &t->train));
     if (o->test && !is_one_file(o)) TALLY_TRY(read_file(s, o->test, &t->test));
+    if (o->validation) TALLY_TRY(read_file(s, o->validation, &t->validation));
     count(s);
     free(s->schema);
     s->schema = tally_schema_print(&t->schema);
@@ -274,7 +294,10 @@ static char *lend(const tally_source *s)
     table *t = s->inner;
     json_t *train = tally_frame_lend(&t->train);
     json_t *test = t->test.count ? tally_frame_lend(&t->test) : json_null();
-    json_auto_t *loan = json_pack("{s:o, s:o}", "train", train, "test", test);
+    json_t *validation =
+        t->validation.count ? tally_frame_lend(&t->validation) : json_null();
+    json_auto_t *loan = json_pack("{s:o, s:o, s:o}", "train", train, "test", test,
+                                  "validation", validation);
 
     return json_dumps(loan, JSON_COMPACT);
 }
@@ -287,9 +310,12 @@ static tally_status borrow(tally_source *s, const char *text)
     if (!t) return TALLY_FAIL(MEMORY, "no memory for a table");
     TALLY_TRY(tally_schema_parse(&t->schema, s->schema));
     json_auto_t *loan = json_loads(text, 0, NULL);
-    const json_t *test = json_object_get(loan, "test");
+    const json_t *test = json_object_get(loan, "test"),
+                 *validation = json_object_get(loan, "validation");
     TALLY_TRY(tally_frame_borrow(&t->train, json_object_get(loan, "train")));
     if (!json_is_null(test)) TALLY_TRY(tally_frame_borrow(&t->test, test));
+    if (!json_is_null(validation))
+        TALLY_TRY(tally_frame_borrow(&t->validation, validation));
     count(s);
     return TALLY_OK;
 }
@@ -299,7 +325,10 @@ static tally_status fetch(const tally_source *s, tally_split split,
 {
     const table *t = s->inner;
     bool apart = split == TALLY_TEST && !is_one_file(s->options);
-    const tally_frame *f = apart ? &t->test : &t->train;
+    const tally_frame *f = apart ? &t->test
+                           : split == TALLY_VALIDATE && s->validate_count
+                               ? &t->validation
+                               : &t->train;
 
     TALLY_TRY(tally_source_check_rows(s, rows, n, f->count));
     for (size_t i = 0; i < n; i++)
@@ -315,6 +344,7 @@ static void close(tally_source *s)
     if (!t) return;
     tally_frame_close(&t->train);
     tally_frame_close(&t->test);
+    tally_frame_close(&t->validation);
     tally_schema_close(&t->schema);
     free(t);
     s->inner = NULL;
@@ -332,12 +362,13 @@ static const char declaration[] = TALLY_HOLDS_OUT
     "if .target implies momentum.rate=0.01 nesterov.rate=0.01 sgd.rate=0.01";
 
 const tally_source_ops tally_source_csv = {
-    .about = {.name = "csv",
-              .brief = "a table in CSV or other delimited text, or in NumPy arrays",
-              .paper = "RFC 4180",
-              .options = options,
-              .options_size = sizeof(tally_csv),
-              .brings = declaration},
+    .about =
+        {.name = "csv",
+                .brief =
+             "a table in delimited text, JSON Lines, Parquet, Arrow or NumPy arrays", .paper = "RFC 4180",
+                .options = options,
+                .options_size = sizeof(tally_csv),
+                .brings = declaration},
     .open = open,
     .fetch = fetch,
     .close = close,

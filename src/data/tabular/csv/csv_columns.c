@@ -10,6 +10,7 @@
 
 #include "base/text.h"
 #include "data/tabular/csv/identifiers.h"
+#include "data/tabular/label_checks.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -151,6 +152,14 @@ static tally_status describe_label(tally_schema *schema, const tally_csv *o,
     return c->name ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a column's name");
 }
 
+const char *tally_csv_text_advice(const tally_dialect *f, double blanks)
+{
+    for (const tally_profile *p = f->profile; p < f->profile + f->columns; p++)
+        if (p->words > (blanks + 0.5) * (double)p->values)
+            return "; to classify texts, name a published model, such as --model distilbert/distilbert-base-uncased";
+    return "";
+}
+
 static tally_status find_label(const tally_dialect *f, const tally_csv *o,
                                size_t *found)
 {
@@ -159,11 +168,13 @@ static tally_status find_label(const tally_dialect *f, const tally_csv *o,
     *found = f->label - 1;
     if (f->label && (!label || (f->label_name && strcmp(label, f->label_name) == 0)))
         return TALLY_OK;
+    TALLY_TRY(tally_label_check_column(f, label));
     if (label) return find_column(f, label, true, found);
     return TALLY_FAIL(OPTION,
                       "data csv: label is required: give the column to predict, by "
                       "name or by number from 1, with --label for classes or --target "
-                      "for regression");
+                      "for regression%s",
+                      tally_csv_text_advice(f, 2));
 }
 
 tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,

@@ -19,6 +19,9 @@ typedef struct tally_csv_slot {
 tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,
                                 const tally_dialect *dialect);
 
+/* "; ..." with the model to use, if a column has more than so many blanks per value; else "". */
+const char *tally_csv_text_advice(const tally_dialect *f, double blanks);
+
 /* slot[0..*count) <- the cells to read from a file.  Columns match by name, or by
  * position if a file has no header.  slot has schema->count + 1 entries.  TALLY_FORMAT
  * names a missing column. */

@@ -1,9 +1,9 @@
-/* csv_parse.c — reads delimited text or NumPy arrays into a frame, row by row.
+/* csv_parse.c — reads a table or NumPy arrays into a frame, row by row.
  *
- *     dialect.c, or matrix.c     the separator and the header
+ *     rows/rows.c, or matrix.c   the columns, and the cells of each row
  *     csv_columns.c              which columns are numeric, categorical or dropped
  *     decimal_marks.c            how their numbers are written
- *     records.c, values.c        each record into cells, and each cell into a value */
+ *     values.c                   each cell into a value */
 
 #include "data/tabular/csv/csv_parse.h"
 
@@ -15,91 +15,42 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- records that are not rows ---- */
-
-/* Files that were concatenated repeat their header, with its byte-order mark. */
-static bool repeats_header(const tally_csv_reader *r)
-{
-    char *const *name = r->values.dialect.name;
-    const tally_cell *c = r->values.record.cell;
-    bool has_letters = false;
-
-    for (size_t k = 0; name && k < r->values.dialect.columns; k++) {
-        const size_t bom =
-            k == 0 && c->n >= 3 && memcmp(c->at, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-
-        if (strlen(name[k]) + bom != c[k].n ||
-            memcmp(name[k], c[k].at + bom, c[k].n - bom) != 0)
-            return false;
-        has_letters |= *name[k] > '9';
-    }
-    return has_letters;
-}
+/* ---- rows ---- */
 
 /* Spreadsheets end with one.  Older schemas were made with such a row as data. */
 static bool is_row_of_totals(tally_csv_reader *r)
 {
-    const tally_cell *c = r->values.record.cell;
-    const tally_stream *s = r->stream;
+    const tally_cell *c = r->values.file.record.cell;
+    const tally_stream *s = &r->values.file.stream;
 
     if (c->n < 3 || *c->at <= '9' || r->saw_total || !r->values.schema->separator)
         return false;
     r->saw_total =
         tally_cell_is_one_of(c, "Total+TOTAL+total+Totals+Total:+Grand Total+Sum+SUM");
     return r->saw_total && r->values.rows > 1 && s->ended &&
-           r->at + strspn(s->at + r->at, "\r\n\t ,;|") == s->used;
+           r->values.file.at + strspn(s->at + r->values.file.at, "\r\n\t ,;|") ==
+               s->used;
 }
-
-/* *is_row <- whether the record holds data.  Empty cells at its end do not count, and a
- * line of another width that begins with # is a comment. */
-static tally_status check_record(tally_csv_reader *r, bool *is_row)
-{
-    const tally_records *c = &r->values.record;
-    const bool exact = c->exact;
-    const size_t want = r->values.dialect.columns;
-    size_t n = c->count;
-
-    *is_row = exact || !(tally_records_is_blank(c) ||
-                         (n != want && c->cell->n > 0 && *c->cell->at == '#'));
-    r->values.empty += !*is_row && n > 1 && c->cell->n == 0;
-    if (!*is_row) return TALLY_OK;
-    while (!exact && n > want && c->cell[n - 1].n == 0)
-        n--;
-    if (n > want)
-        return TALLY_FAIL(FORMAT, "%s: line %zu has more than %zu field%s", c->name,
-                          c->line, want, tally_text_plural(want));
-    if (n < want)
-        return TALLY_FAIL(FORMAT, "%s: line %zu has %zu field%s, expected %zu", c->name,
-                          c->line, n, tally_text_plural(n), want);
-    if (exact) return TALLY_OK;
-    const bool is_header = repeats_header(r);
-    r->values.headers += is_header;
-    r->values.totals = is_row_of_totals(r);
-    *is_row = !is_header && !r->values.totals;
-    return TALLY_OK;
-}
-
-/* ---- rows ---- */
 
 static tally_status next_of_text(tally_csv_reader *r, bool *found)
 {
-    for (bool is_row = false; !is_row;) {
-        TALLY_TRY(tally_records_next(&r->values.record, r->stream, &r->at, found));
-        if (!*found) break;
-        TALLY_TRY(check_record(r, &is_row));
-    }
+    TALLY_TRY(tally_row_reader_next(&r->values.file, found));
+    if (!*found || r->values.schema->exact || r->values.file.has_objects)
+        return TALLY_OK;
+    r->values.totals = is_row_of_totals(r);
+    *found = !r->values.totals;
     return TALLY_OK;
 }
 
 static bool next_of_matrix(tally_csv_reader *r)
 {
-    const size_t row = r->values.record.line;
+    const size_t row = r->values.file.record.line;
 
     if (row == r->matrix.rows) return false;
-    r->values.record.line++;
+    r->values.file.record.line++;
     for (size_t k = 0; !r->labelled && k < r->matrix.columns; k++)
         tally_matrix_cell(&r->matrix, row, k,
-                          &r->values.record.cell[k]); /* to be shown */
+                          &r->values.file.record.cell[k]); /* to be shown */
     return true;
 }
 
@@ -107,16 +58,17 @@ static bool next_of_matrix(tally_csv_reader *r)
 static bool copy_from_matrix(tally_csv_reader *r, const tally_csv_slot *s,
                              tally_real *to)
 {
-    const size_t row = r->values.record.line - 1;
+    const size_t row = r->values.file.record.line - 1;
     const double value = tally_matrix_value(&r->matrix, row, s->cell);
     const bool is_ordinary = s->to->kind == TALLY_NUMBER &&
-                             !r->values.dialect.notation.missing &&
+                             !r->values.file.dialect.notation.missing &&
                              isfinite((tally_real)value);
 
     if (is_ordinary)
         *to = tally_frame_encode(r->values.frame, s->place, value);
     else
-        tally_matrix_cell(&r->matrix, row, s->cell, &r->values.record.cell[s->cell]);
+        tally_matrix_cell(&r->matrix, row, s->cell,
+                          &r->values.file.record.cell[s->cell]);
     return is_ordinary;
 }
 
@@ -147,46 +99,36 @@ tally_status tally_csv_reader_next(tally_csv_reader *r, bool *found)
 
 /* ---- open and close ---- */
 
-static tally_status open_text(tally_csv_reader *r)
-{
-    tally_csv_values *v = &r->values;
-
-    TALLY_TRY(tally_dialect_detect(&v->dialect, r->stream, r->options, v->schema));
-    v->around = v->dialect.first - (v->dialect.name != NULL);
-    v->record = (tally_records){.name = r->stream->name,
-                                .separator = v->dialect.separator,
-                                .exact = v->schema->exact,
-                                .next_line = 1};
-    return TALLY_OK;
-}
-
 /* An array is like a text of numbers without a header. */
 static tally_status open_matrix(tally_csv_reader *r)
 {
     tally_matrix *a = &r->matrix;
     tally_csv_values *v = &r->values;
 
-    TALLY_TRY(tally_matrix_open(a, r->stream, r->part));
-    v->record = (tally_records){.name = r->stream->name,
-                                .count = a->columns,
-                                .cell = calloc(a->columns, sizeof *v->record.cell)};
-    TALLY_TRY(tally_dialect_numeric(&v->dialect, r->stream->name, a->columns));
-    v->dialect.notation.missing = r->options->missing;
-    v->dialect.label = a->label;
-    v->dialect.label_name = a->key;
-    if (v->record.cell) return TALLY_OK;
+    TALLY_TRY(tally_matrix_open(a, &r->values.file.stream, r->part));
+    v->file.record =
+        (tally_records){.name = r->values.file.stream.name,
+                        .count = a->columns,
+                        .cell = calloc(a->columns, sizeof *v->file.record.cell)};
+    TALLY_TRY(tally_dialect_numeric(&v->file.dialect, r->values.file.stream.name,
+                                    a->columns));
+    v->file.dialect.notation.missing = r->options->missing;
+    v->file.dialect.label = a->label;
+    v->file.dialect.label_name = a->key;
+    if (v->file.record.cell) return TALLY_OK;
     return TALLY_FAIL(MEMORY, "no memory for %zu columns", a->columns);
 }
 
 /* The rows of a text are estimated from the first ones; too many cost nothing. */
 static tally_status reserve_rows(tally_csv_reader *r)
 {
-    const tally_dialect *d = &r->values.dialect;
+    const tally_dialect *d = &r->values.file.dialect;
     tally_frame *f = r->values.frame;
     size_t rows = r->matrix.rows;
 
     if (d->bytes)
-        rows = (size_t)(r->stream->size / d->bytes * (d->seen + d->seen / 8));
+        rows =
+            (size_t)(r->values.file.stream.size / d->bytes * (d->seen + d->seen / 8));
     else
         TALLY_TRY(
             tally_memory_check((double)rows * (double)f->width * sizeof(tally_real),
@@ -202,7 +144,7 @@ static void choose_base(const tally_csv_reader *r, const tally_csv_slot *s)
 {
     enum { NARROW = 4096, LARGE = 1 << 24 };
 
-    const tally_profile *p = &r->values.dialect.profile[s->cell];
+    const tally_profile *p = &r->values.file.dialect.profile[s->cell];
     const double smallest = fmin(fmax(0, p->least), p->most), span = p->most - p->least;
     double *base = &r->values.frame->base[s->place];
 
@@ -213,30 +155,31 @@ static void choose_base(const tally_csv_reader *r, const tally_csv_slot *s)
         *base = p->whole < p->numbers && fabs(smallest) > NARROW * span ? smallest : 0;
 }
 
-/* Moves past titles, names and units. */
-static tally_status skip_to_rows(tally_csv_reader *r)
-{
-    bool found = true;
-
-    r->at = r->stream->skip;
-    for (size_t i = 0; i < r->values.dialect.first && found;) {
-        TALLY_TRY(tally_records_next(&r->values.record, r->stream, &r->at, &found));
-        i += r->values.record.exact || !tally_records_is_blank(&r->values.record);
-    }
-    return TALLY_OK;
-}
-
 tally_status tally_csv_reader_open(tally_csv_reader *r, tally_schema *schema,
                                    tally_frame *f)
 {
-    const bool learns = schema->count == 0, is_text = !r->stream->binary;
-    tally_dialect *d = &r->values.dialect;
+    const bool learns = schema->count == 0;
+    const tally_csv *o = r->options;
+    tally_row_reader *file = &r->values.file;
+    tally_dialect *d = &file->dialect;
 
-    r->values = (tally_csv_values){
-        .options = r->options, .schema = schema, .frame = f, .learns = learns};
-    TALLY_TRY(tally_stream_expect_table(r->stream));
-    TALLY_TRY(is_text ? open_text(r) : open_matrix(r));
-    tally_stream_seed(r->stream, d->columns - 1);
+    r->values = (tally_csv_values){o, *file, schema, f, learns};
+    file->request = (tally_row_request){.encoding = o->encoding,
+                                        .header = o->header,
+                                        .separator = o->separator,
+                                        .label = o->target ? o->target : o->label,
+                                        .trained = learns ? NULL : schema};
+    file->request.notation =
+        (tally_notation){o->missing, !o->default_missing, schema->exact};
+    TALLY_TRY(tally_row_reader_open(file, r->path));
+    const int point = file->stream.binary              ? 0
+                      : file->has_objects && !o->point ? TALLY_DECIMAL_POINT
+                                                       : o->point;
+
+    if (file->stream.binary) TALLY_TRY(open_matrix(r));
+    if (!file->has_objects)
+        tally_stream_seed(&file->stream, r->seed ? r->seed : d->columns - 1);
+    r->values.around = d->first - (d->name != NULL);
     if (learns) TALLY_TRY(tally_csv_describe(schema, r->options, d));
     TALLY_TRY(tally_frame_open(f, schema));
     TALLY_TRY(reserve_rows(r));
@@ -244,11 +187,10 @@ tally_status tally_csv_reader_open(tally_csv_reader *r, tally_schema *schema,
     r->slot = calloc(schema->count + 1, sizeof *r->slot);
     if (!r->slot) return TALLY_FAIL(MEMORY, "no memory to read %s", d->file);
     TALLY_TRY(tally_csv_match(r->slot, &r->slots, d, schema, f, r->labelled));
-    TALLY_TRY(tally_decimal_marks_choose(d, r->slot, r->slots, schema,
-                                         is_text ? r->options->point : 0, learns));
+    TALLY_TRY(tally_decimal_marks_choose(d, r->slot, r->slots, schema, point, learns));
     for (size_t i = 0; i < r->slots; i++)
         choose_base(r, &r->slot[i]);
-    return is_text ? skip_to_rows(r) : TALLY_OK;
+    return TALLY_OK;
 }
 
 void tally_csv_reader_close(tally_csv_reader *r)

@@ -1,4 +1,4 @@
-/* csv_parse.h — reads delimited text or NumPy arrays into a frame, row by row. */
+/* csv_parse.h — reads a table or NumPy arrays into a frame, row by row. */
 
 #ifndef TALLY_DATA_CSV_PARSE_H
 #define TALLY_DATA_CSV_PARSE_H
@@ -6,14 +6,14 @@
 #include "data/tabular/csv/values.h"
 #include "data/tabular/matrix.h"
 
-/* The caller sets the first four fields and zeroes the others. */
+/* The caller sets the first five fields and zeroes the others. */
 typedef struct tally_csv_reader {
-    const tally_csv *options; /* borrowed until close, as is the stream */
-    tally_stream *stream;
-    bool labelled;          /* rows have a label; otherwise that column is not read */
-    tally_matrix_part part; /* of an archive */
+    const tally_csv *options; /* borrowed until close, as is the path */
+    const char *path;         /* NULL: values.file.stream is open */
+    bool labelled;            /* rows have a label; otherwise that column is not read */
+    tally_matrix_part part;   /* of an archive */
+    uint64_t seed;            /* of the hash; 0: the number of columns */
     tally_csv_values values;
-    size_t at;            /* in the stream's window */
     bool saw_total;       /* a row has started with the word Total */
     tally_matrix matrix;  /* instead of a text */
     tally_csv_slot *slot; /* owned */

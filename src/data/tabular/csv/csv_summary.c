@@ -150,7 +150,7 @@ static void add_marker(text *t, const tally_csv_values *v)
         const tally_cell marker = {.at = gaps[k].marker,
                                    .n = (uint32_t)strlen(gaps[k].marker)};
         const bool may_be_category =
-            v->learns && !tally_cell_is_listed(&marker, &v->dialect.notation) &&
+            v->learns && !tally_cell_is_listed(&marker, &v->file.dialect.notation) &&
             (i ? &schema->column[k] : &schema->target)->kind == TALLY_CATEGORY;
 
         ADD(t, "; \"%s\" in %s is read as missing%s", gaps[k].marker,
@@ -202,11 +202,12 @@ static void add_skipped(text *t, const tally_csv_values *v)
     if (v->around)
         ADD(t, "; %zu line%s around the header skipped", v->around,
             tally_text_plural(v->around));
-    if (v->headers)
-        ADD(t, "; %zu repeated header%s skipped", v->headers,
-            tally_text_plural(v->headers));
-    if (v->empty)
-        ADD(t, "; %zu empty row%s skipped", v->empty, tally_text_plural(v->empty));
+    if (v->file.headers)
+        ADD(t, "; %zu repeated header%s skipped", v->file.headers,
+            tally_text_plural(v->file.headers));
+    if (v->file.empty)
+        ADD(t, "; %zu empty row%s skipped", v->file.empty,
+            tally_text_plural(v->file.empty));
     if (v->totals) ADD(t, "; a last row of totals skipped");
     add_unknown(t, v);
 }
@@ -218,12 +219,13 @@ void tally_csv_describe_table(char *to, size_t most, const tally_csv_values *v)
     add_rows(&t, v);
     add_classes(&t, v->schema);
     add_features(&t, v->schema);
-    if (!v->dialect.name && v->dialect.bytes) ADD(&t, "; no header");
+    if (!v->file.dialect.name && v->file.dialect.bytes) ADD(&t, "; no header");
     add_losses(&t, v);
     add_skipped(&t, v);
     add_remarks(&t, v->schema, true,
                 "; spellings merged (--data.alike apart keeps them): ");
-    if (v->dialect.transcoded)
+    ADD(&t, "%s", tally_csv_text_advice(&v->file.dialect, 4));
+    if (v->file.dialect.transcoded)
         ADD(&t, "; some text is not UTF-8 and was read as windows-1252; name "
                 "another encoding as in --data.encoding windows-1251");
     tally_printable_make(to);
@@ -243,14 +245,15 @@ void tally_csv_describe_losses(char *to, size_t most, const tally_csv_values *v)
     tally_printable_make(to);
 }
 
-void tally_csv_describe_test(char *to, size_t most, const tally_csv_values *v)
+void tally_csv_describe_split(char *to, size_t most, const tally_csv_values *v,
+                              const char *split)
 {
     text t = {to, most, strlen(to), 0};
 
-    if (!v->missing && !v->unknown && !v->totals && !v->around && !v->headers &&
-        !v->empty)
+    if (!v->missing && !v->unknown && !v->totals && !v->around && !v->file.headers &&
+        !v->file.empty)
         return;
-    ADD(&t, "; test file: ");
+    ADD(&t, "; %s file: ", split);
     add_rows(&t, v);
     add_imputed(&t, v);
     add_skipped(&t, v);

@@ -14,7 +14,8 @@ void tally_csv_describe_rows(char *to, size_t most, const tally_csv_values *v);
 /* to <- only what was dropped or imputed, each part after "; "; "" if nothing was. */
 void tally_csv_describe_losses(char *to, size_t most, const tally_csv_values *v);
 
-/* Appends to a summary what became of the test file, unless all of it is used as it is. */
-void tally_csv_describe_test(char *to, size_t most, const tally_csv_values *v);
+/* Appends to a summary what became of a split, unless all of it is used as it is. */
+void tally_csv_describe_split(char *to, size_t most, const tally_csv_values *v,
+                              const char *split);
 
 #endif

@@ -8,6 +8,8 @@
 /* The choices of the option `point`. */
 #define TALLY_POINTS "auto|point|comma"
 
+enum { TALLY_DECIMAL_POINT = 1 };
+
 /* Sets f->mark of the slots' numeric columns and f->point; if `learns`, the schema
  * keeps them.  point: the option.  Returns TALLY_FORMAT if a number has two readings. */
 tally_status tally_decimal_marks_choose(tally_dialect *f, const tally_csv_slot *slot,

@@ -11,12 +11,13 @@
 #include "data/tabular/csv/dialect.h"
 
 #include "base/text.h"
+#include "data/rows/prose.h"
 
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
-static const char separators[] = {'\0', ',', ';', '\t', ' ', '|'};
+static const char separators[] = {'\0', ',', ';', '\t', ' ', '|', '\n'};
 
 typedef struct detector {
     tally_dialect *f;
@@ -25,6 +26,7 @@ typedef struct detector {
     const tally_schema *trained; /* NULL: this is the training file */
     tally_column_names expected;
     size_t needed; /* of these names, by a file without the label */
+    bool has_texts;
     tally_preview preview;
 } detector;
 
@@ -74,12 +76,7 @@ static bool has_category(const detector *d, size_t i)
     for (size_t k = 0; k < d->f->columns; k++) {
         const tally_cell c = tally_preview_cell(&d->preview, i, k);
 
-        if (!is_string(d, &c)) continue;
-        for (size_t r = i + 1; r < d->preview.count; r++) {
-            const tally_cell below = tally_preview_cell(&d->preview, r, k);
-
-            if (c.n == below.n && memcmp(c.at, below.at, c.n) == 0) return true;
-        }
+        if (is_string(d, &c) && tally_preview_recurs(&d->preview, i, k)) return true;
     }
     return false;
 }
@@ -285,23 +282,20 @@ static tally_status guess_header(const detector *d, size_t i, bool *is_header)
 
 /* f->name <- the cells of record i.  If there is one too few, the first column is
  * unnamed. */
-static tally_status read_header(const detector *d, size_t i)
+static tally_status read_header(tally_dialect *f, const tally_preview *p, size_t i)
 {
-    tally_dialect *f = d->f;
     const bool bare_end =
         f->profile[f->columns - 1].values == 0; /* rows end in a separator */
-    const size_t shift =
-        tally_preview_width(&d->preview, i) + 1 == f->columns && !bare_end;
+    const size_t shift = tally_preview_width(p, i) + 1 == f->columns && !bare_end;
 
     f->name = tally_arena_allocate(&f->memory, f->columns, sizeof *f->name);
     TALLY_TRY(tally_arena_check(&f->memory, "%zu names", f->columns));
     for (size_t k = 0; k < f->columns; k++) {
-        const tally_place place = {d->f->file, "field", d->preview.line[i], k + 1};
-        tally_cell c =
-            tally_preview_cell(&d->preview, i, k < shift ? SIZE_MAX : k - shift);
+        const tally_place place = {f->file, "field", p->line[i], k + 1};
+        tally_cell c = tally_preview_cell(p, i, k < shift ? SIZE_MAX : k - shift);
         char name[TALLY_WORD_MOST];
 
-        if (k == shift && i == 0 && c.n > 1 && c.at[0] == '#') {
+        if (k == shift && i == 0 && p->separator && c.n > 1 && c.at[0] == '#') {
             c.at++; /* numpy.savetxt writes names as a comment */
             c.n--;
         }
@@ -324,7 +318,9 @@ static tally_status find_header(const detector *d)
     if (f->first > 0 && f->first + 1 < d->preview.count)
         profile_columns(d, f->first + 1);
     if (!has && asked == TALLY_HEADER_AUTO) TALLY_TRY(guess_header(d, f->first, &has));
-    if (has) TALLY_TRY(read_header(d, f->first++));
+    if (d->has_texts && asked == TALLY_HEADER_AUTO && named == SIZE_MAX)
+        has &= !tally_prose_has_sentence(&d->preview, f->first);
+    if (has) TALLY_TRY(read_header(f, &d->preview, f->first++));
     const size_t below = f->first;
     while (has && asked == TALLY_HEADER_AUTO && f->first + 1 < d->preview.count &&
            f->first < below + TALLY_PREVIEW_TOP && has_strings(d, f->first, true) &&
@@ -363,7 +359,6 @@ static tally_status detect(detector *d, tally_stream *s, char separator)
     const tally_schema *trained = d->trained;
     tally_dialect *f = d->f;
 
-    TALLY_TRY(tally_preview_extend(s));
     TALLY_TRY(index_expected(d));
     if (separator || !trained ||
         !(read_one_column(d, s, trained->separator) || read_one_column(d, s, ';')))
@@ -378,19 +373,45 @@ static tally_status detect(detector *d, tally_stream *s, char separator)
     return TALLY_OK;
 }
 
-tally_status tally_dialect_detect(tally_dialect *f, tally_stream *s, const tally_csv *o,
-                                  const tally_schema *schema)
+tally_status tally_dialect_describe(tally_dialect *f, const tally_preview *p,
+                                    bool has_header)
 {
-    detector d = {.f = f,
-                  .header = o->header,
-                  .label = o->target ? o->target : o->label,
-                  .trained = schema->count ? schema : NULL};
+    f->separator = (char)(p->separator ? p->separator : ',');
+    f->quotes = p->quotes;
+    f->columns = p->columns;
+    f->seen = p->count - f->first;
+    TALLY_TRY(allocate(f));
+    for (size_t k = 0; k < f->columns; k++)
+        f->profile[k] = tally_preview_profile(p, f->first, k, &f->notation);
+    return has_header ? read_header(f, p, f->first - 1) : TALLY_OK;
+}
 
-    *f = (tally_dialect){.file = s->name};
-    f->notation = (tally_notation){.missing = o->missing,
-                                   .no_defaults = !o->default_missing,
-                                   .exact = schema->exact};
-    tally_status status = detect(&d, s, separators[o->separator]);
+static tally_status detect_content(detector *d, tally_stream *s,
+                                   const tally_row_request *q)
+{
+    const char separator = separators[q->separator];
+
+    TALLY_TRY(tally_preview_extend(s));
+    if (q->content == TALLY_ROWS_TABLE || (d->has_texts && q->is_legacy))
+        return detect(d, s, separator);
+    TALLY_TRY(q->content == TALLY_ROWS_LIST
+                  ? tally_preview_read(&d->preview, s, separator, false)
+                  : tally_prose_detect(&d->preview, s, separator, q, &d->f->first));
+    return tally_dialect_describe(d->f, &d->preview, d->f->first > 0);
+}
+
+tally_status tally_dialect_detect(tally_dialect *f, tally_stream *s,
+                                  const tally_row_request *q)
+{
+    detector d = {f, q->header, q->label, q->trained,
+                  .has_texts = q->content == TALLY_ROWS_TEXTS};
+
+    if (!q->is_legacy || q->quotes != TALLY_QUOTES_AUTO) d.preview.quotes = q->quotes;
+    *f = (tally_dialect){
+        .file = s->name, .notation = q->notation, .quotes = d.preview.quotes};
+    const tally_status status = detect_content(&d, s, q);
+
+    if (!status && f->first) f->last_skipped = d.preview.line[f->first - 1];
     tally_column_names_close(&d.expected);
     free(d.preview.cell);
     return status;

@@ -4,19 +4,14 @@
 #define TALLY_DATA_TABULAR_CSV_DIALECT_H
 
 #include "base/allocation.h"
-#include "data/schema.h"
+#include "data/rows/request.h"
 #include "data/tabular/csv/column_names.h"
 #include "data/tabular/csv/preview.h"
 
-/* The choices of the options; auto comes first and means detection. */
-#define TALLY_SEPARATORS "auto|comma|semicolon|tab|space|bar"
-#define TALLY_HEADERS    "auto|true|false"
-
-enum { TALLY_HEADER_AUTO, TALLY_HEADER_TRUE, TALLY_HEADER_FALSE };
-
 /* The options of the source csv. */
 typedef struct tally_csv {
-    char *train, *test, *label, *target, *ignore, *words, *numbers, *missing, *encoding;
+    char *train, *test, *validation, *label, *target, *ignore, *words, *numbers,
+        *missing, *encoding;
     int header, separator, point, alike, scale, fill;
     uint64_t classes_most, words_most;
     bool default_missing;
@@ -27,9 +22,11 @@ typedef struct tally_dialect {
     char separator, point; /* point: the decimal mark of the file as a whole */
     tally_notation notation;
     size_t columns;
-    size_t seen, bytes;       /* data records, and bytes, that detection examined */
-    char **name;              /* NULL: no header */
-    size_t first;             /* non-blank records before the data */
+    size_t seen, bytes;  /* data records, and bytes, that detection examined */
+    char **name;         /* NULL: no header */
+    size_t first;        /* non-blank records before the data */
+    size_t last_skipped; /* the line of the last of them */
+    int quotes;
     tally_profile *profile;   /* of each column */
     char *mark;               /* each column's decimal mark, 0 if it is not read as
                                  numbers; NULL: none is */
@@ -41,10 +38,14 @@ typedef struct tally_dialect {
 } tally_dialect;
 
 /* Examines the start of s.  If the text is ambiguous, returns TALLY_FORMAT and names the
- * option to set.  schema has no columns if this is the training file.  Close f also
- * after a failure. */
-tally_status tally_dialect_detect(tally_dialect *f, tally_stream *s, const tally_csv *o,
-                                  const tally_schema *schema);
+ * option to set.  Close f also after a failure. */
+tally_status tally_dialect_detect(tally_dialect *f, tally_stream *s,
+                                  const tally_row_request *q);
+
+/* Sets the columns of f from a preview whose rows start at f->first, after the header if it
+ * has one. */
+tally_status tally_dialect_describe(tally_dialect *f, const tally_preview *p,
+                                    bool has_header);
 
 /* f <- the dialect of `columns` numeric columns without a header. */
 tally_status tally_dialect_numeric(tally_dialect *f, const char *file, size_t columns);

@@ -44,7 +44,25 @@ tally_status tally_preview_extend(tally_stream *s)
     return TALLY_OK;
 }
 
-static tally_status append(tally_preview *p, const tally_records *r)
+bool tally_preview_recurs(const tally_preview *p, size_t record, size_t column)
+{
+    const tally_cell c = tally_preview_cell(p, record, column);
+
+    while (++record < p->count) {
+        const tally_cell below = tally_preview_cell(p, record, column);
+
+        if (c.n == below.n && memcmp(c.at, below.at, c.n) == 0) return true;
+    }
+    return false;
+}
+
+bool tally_preview_is_full(const tally_preview *p)
+{
+    return p->count == TALLY_PREVIEW_RECORDS ||
+           (p->first[p->count] >= CELLS && p->count >= LEAST_RECORDS);
+}
+
+tally_status tally_preview_append(tally_preview *p, const tally_records *r)
 {
     size_t used = p->first[p->count];
 
@@ -60,21 +78,24 @@ static tally_status append(tally_preview *p, const tally_records *r)
 static tally_status split(tally_preview *p, const tally_stream *s, char separator,
                           bool exact)
 {
-    tally_records r = {
-        .name = s->name, .separator = separator, .exact = exact, .next_line = 1};
+    tally_records r = {.name = s->name,
+                       .separator = separator,
+                       .exact = exact,
+                       .next_line = 1,
+                       .quotes = p->quotes};
     const char *at = s->at + s->skip, *end = s->at + s->used, *next;
     tally_status status = TALLY_OK;
 
     p->separator = separator;
     p->count = p->first[0] = 0;
-    while (!status && at < end && p->count < TALLY_PREVIEW_RECORDS &&
-           (p->first[p->count] < CELLS || p->count < LEAST_RECORDS)) {
+    while (!status && at < end && !tally_preview_is_full(p)) {
         status = tally_records_split(&r, at, end, s->ended, &next);
         if (status || !next) break;
-        if (exact || !tally_records_is_blank(&r)) status = append(p, &r);
+        if (exact || !tally_records_is_blank(&r)) status = tally_preview_append(p, &r);
         at = next;
         p->bytes = (size_t)(at - s->at);
     }
+    p->unquoted = r.unquoted;
     tally_records_close(&r);
     return status;
 }
@@ -110,7 +131,10 @@ static char choose_separator(tally_preview *p, const tally_stream *s, bool exact
     for (const char *c = "\t;|, "; *c && (*c != ' ' || least >= FITS_FEW); c++) {
         const bool fails = split(p, s, *c, exact) != TALLY_OK;
         const size_t fitting = count_columns(p), others = p->count - fitting;
-        const size_t cost = others + (others > fitting ? FITS_FEW : fails ? FAILS : 0);
+        const size_t cost = others + (*c == '\t' ? 0 : p->unquoted) +
+                            (others > fitting ? FITS_FEW
+                             : fails          ? FAILS
+                                              : 0);
 
         if (fitting <= (size_t)fails || cost >= least) continue;
         least = cost;
@@ -148,7 +172,9 @@ static void add_value(tally_profile *p, const tally_cell *c, size_t line)
     const bool comma = tally_cell_quantity(c, ',', &with_comma, comma_unit);
     const bool bare = consists_of(c, '0', '9');
 
-    p->values++;
+    if (p->values++ == 0) p->first = *c;
+    for (uint32_t i = 0; !point && !comma && i < c->n; i++)
+        p->words += c->at[i] == ' ' || (unsigned char)c->at[i] >= 0xe0 ? 1 : 0.02;
     p->abbreviations |= c->n >= 2 && c->n <= 4 && consists_of(c, 'A', 'Z');
     if (!point && !comma) return;
     if (point && comma && (x < with_comma || x > with_comma)) {

@@ -13,6 +13,8 @@ enum {
 /* Blank records are left out.  The cells are valid until the stream moves. */
 typedef struct tally_preview {
     char separator;
+    int quotes;      /* set by the caller */
+    size_t unquoted; /* as in tally_records */
     size_t count;
     size_t columns;                          /* cells of most records */
     size_t first[TALLY_PREVIEW_RECORDS + 1]; /* index of each record's first cell */
@@ -30,7 +32,9 @@ typedef struct tally_profile {
     size_t bare, padded;   /* digits only; these with a leading zero and four digits */
     double least, most;
     bool rising,
-        counts;         /* each is above the one before; 0, 1, 2, ... or 1, 2, 3, ... */
+        counts;   /* each is above the one before; 0, 1, 2, ... or 1, 2, 3, ... */
+    double words; /* about; scripts without blanks count by their characters */
+    tally_cell first;
     bool abbreviations; /* there is a value like EU or APAC */
     char ambiguous;     /* the mark in a number like 1,234, which has two readings */
     tally_cell example; /* such a number */
@@ -54,6 +58,13 @@ tally_status tally_preview_extend(tally_stream *s);
  * Returns TALLY_FORMAT or TALLY_MEMORY. */
 tally_status tally_preview_read(tally_preview *p, const tally_stream *s, char separator,
                                 bool exact);
+
+tally_status tally_preview_append(tally_preview *p, const tally_records *r);
+
+bool tally_preview_is_full(const tally_preview *p);
+
+/* Whether a cell occurs again in its column. */
+bool tally_preview_recurs(const tally_preview *p, size_t record, size_t column);
 
 /* Of the records from `first` on. */
 tally_profile tally_preview_profile(const tally_preview *p, size_t first, size_t column,

@@ -148,8 +148,8 @@ static const char *skip_line_end(const char *p, const char *end, bool last)
     return p + (p[1] == '\n' ? 2 : 1);
 }
 
-tally_status tally_records_split(tally_records *r, const char *p, const char *end,
-                                 bool last, const char **next)
+static tally_status split(tally_records *r, const char *p, const char *end, bool last,
+                          const char **next)
 {
     r->count = 0;
     r->line = r->next_line;
@@ -158,7 +158,7 @@ tally_status tally_records_split(tally_records *r, const char *p, const char *en
         p = skip_blanks(r, p);
         if (r->separator == ' ' && r->count && (*p == '\n' || *p == '\r' || p == end))
             ; /* blanks at the end of a line */
-        else if (*p == '"')
+        else if (*p == '"' && r->quotes != TALLY_QUOTES_FALSE)
             TALLY_TRY(parse_quoted(r, &p, end, last));
         else
             TALLY_TRY(parse_plain(r, &p, end));
@@ -172,6 +172,53 @@ tally_status tally_records_split(tally_records *r, const char *p, const char *en
     *next = p == end ? p : skip_line_end(p, end, last);
     r->next_line = *next ? r->next_line + 1 : r->line;
     return TALLY_OK;
+}
+
+static size_t count_in_line(const char *p, char c)
+{
+    size_t count = 0;
+
+    for (; *p && *p != '\n' && *p != '\r'; p++)
+        count += *p == c;
+    return count;
+}
+
+/* Tab-separated text is often written without quoting.  next: after the record as it is
+ * with quoting; NULL if that is malformed. */
+static bool has_literal_quotes(const tally_records *r, const char *p, const char *next)
+{
+    const size_t width = count_in_line(p, r->separator) + 1;
+
+    if (r->columns && width != r->columns) return false;
+    if (!next) return strchr("\t\n", r->separator) || count_in_line(p, '"') % 2 == 0;
+    if (r->separator != '\t' || width == 1 || (!r->columns && r->count > width))
+        return false;
+    if (r->next_line == r->line + 1) return r->count < r->columns;
+    for (; p < next; p += strspn(p, "\r\n")) {
+        if (count_in_line(p, '\t') + 1 != width) return false;
+        p += strcspn(p, "\r\n");
+    }
+    return true;
+}
+
+tally_status tally_records_split(tally_records *r, const char *p, const char *end,
+                                 bool last, const char **next)
+{
+    tally_status status = split(r, p, end, last, next);
+
+    if (r->quotes != TALLY_QUOTES_AUTO || (status != TALLY_FORMAT && !*next))
+        return status;
+    if (!has_literal_quotes(r, p, *next))
+        return status
+                   ? TALLY_FAIL(FORMAT, "%s; --data.quotes false reads quotes as text",
+                                tally_error_sentence())
+                   : TALLY_OK;
+    r->next_line = r->line;
+    r->quotes = TALLY_QUOTES_FALSE;
+    status = split(r, p, end, last, next);
+    r->quotes = TALLY_QUOTES_AUTO;
+    r->unquoted += *next != NULL;
+    return status;
 }
 
 tally_status tally_records_next(tally_records *r, tally_stream *s, size_t *at,

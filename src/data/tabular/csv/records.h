@@ -15,6 +15,13 @@ typedef struct tally_cell {
     bool doubled; /* contains escaped (doubled) quotes */
 } tally_cell;
 
+/* The choices of the option `quotes`. */
+#define TALLY_QUOTES "true|false|auto"
+#define TALLY_QUOTES_HELP                                                              \
+    "whether double quotes enclose fields; auto: unless the line is a row only without them"
+
+enum { TALLY_QUOTES_TRUE, TALLY_QUOTES_FALSE, TALLY_QUOTES_AUTO };
+
 typedef struct tally_records {
     const char *name; /* borrowed; prefix of error messages */
     char separator;   /* ' ': any number of blanks, also before the first cell */
@@ -24,6 +31,9 @@ typedef struct tally_records {
     size_t count;     /* cells in the record */
     tally_cell *cell; /* owned */
     size_t capacity;
+    int quotes;
+    size_t columns;  /* of a row, for TALLY_QUOTES_AUTO; 0: unknown */
+    size_t unquoted; /* records whose quotes it has read as text */
 } tally_records;
 
 /* Splits the record at p; *next <- the start of the next one, or NULL if text[p, end)

@@ -1,17 +1,14 @@
 /* values.c — converts the cells of a table to the values that a frame stores.
  *
  *     a word among numbers      refused with its line: it may be a typo or mean "missing"
- *     many different words      a column of codes, which is dropped
- *     None, -, --, .            missing among numbers, but categories among strings
- *     NA                        a category only among abbreviations such as EU
- *
- * In later files a missing-value marker is a category if it was one in training. */
+ *     many different words      a column of codes, which is dropped */
 
 #include "data/tabular/csv/values.h"
 
 #include "base/text.h"
 #include "data/advice.h"
 #include "data/tabular/csv/decimal_marks.h"
+#include "data/tabular/label_checks.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -35,7 +32,8 @@ typedef struct tally_csv_cached {
 
 static tally_place place_of(const tally_csv_values *v, const tally_csv_slot *s)
 {
-    return (tally_place){v->dialect.file, "field", v->record.line, s->cell + 1};
+    return (tally_place){v->file.dialect.file, "field", v->file.record.line,
+                         s->cell + 1};
 }
 
 /* The start of a cell, cut between characters. */
@@ -101,7 +99,7 @@ static tally_status refuse_word(const tally_csv_values *v, const tally_csv_slot 
 static tally_status refuse_mark(const tally_csv_values *v, const tally_csv_slot *s,
                                 const tally_cell *c)
 {
-    const char *other = v->dialect.mark[s->cell] == '.' ? "comma" : "point";
+    const char *other = v->file.dialect.mark[s->cell] == '.' ? "comma" : "point";
     char text[TALLY_EXCERPT_MOST], number[24];
 
     return tally_refuse(
@@ -151,23 +149,6 @@ static void count_unknown(tally_csv_values *v, const tally_csv_slot *s,
     v->unknown++;
 }
 
-static bool is_missing_category(const tally_csv_values *v, const tally_csv_slot *s,
-                                const tally_cell *c)
-{
-    const tally_notation *n = &v->dialect.notation;
-    const tally_labels *l = &s->to->words;
-
-    if (!tally_cell_is_missing(c, n)) return false;
-    if (c->n == 0 || tally_cell_is_listed(c, n)) return true;
-    if (v->learns)
-        return !tally_cell_is_one_of(c, v->dialect.profile[s->cell].abbreviations
-                                            ? "None+-+--+.+NA"
-                                            : "None+-+--+.");
-    char marker[TALLY_EXCERPT_MOST];
-    const int32_t id = tally_labels_find(l, excerpt(c, marker));
-    return id < 0 || !l->at[id].text || strcmp(l->at[id].text, marker) != 0;
-}
-
 /* *id <- the number of a category; -1 if training did not have it.  A column that has
  * reached its limit of categories is dropped in the end, so its cells are not read. */
 static tally_status look_up(tally_csv_values *v, const tally_csv_slot *s,
@@ -185,7 +166,7 @@ static tally_status look_up(tally_csv_values *v, const tally_csv_slot *s,
     *id = v->learns ? 0 : -1;
     if (is_prose || (v->learns && !is_label && l->count == l->most)) return TALLY_OK;
     TALLY_TRY(tally_cell_string(c, place_of(v, s), v->schema->exact, word,
-                                &v->dialect.transcoded));
+                                &v->file.dialect.transcoded));
     if (v->learns) return tally_labels_take(l, place_of(v, s), word, id);
     *id = tally_labels_find(l, word);
     return *id < 0 && is_label ? refuse_class(v, s, word) : TALLY_OK;
@@ -199,7 +180,8 @@ static tally_status read_category(tally_csv_values *v, const tally_csv_slot *s,
 
     if (m->column != s->column + 1 || m->n != c->n ||
         memcmp(m->bytes, c->at, c->n) != 0) {
-        if (is_missing_category(v, s, c)) {
+        if (tally_label_is_missing(c, &v->file.dialect, s->cell,
+                                   v->learns ? NULL : &s->to->words)) {
             if (v->schema->exact)
                 return tally_refuse(place_of(v, s), "the label is empty");
             *to = count_missing(v, s, c);
@@ -248,17 +230,17 @@ static tally_status read_word(tally_csv_values *v, const tally_csv_slot *s,
     double value;
     int32_t id;
 
-    if (tally_cell_number(c, v->dialect.mark[s->cell] == '.' ? ',' : '.', &value))
+    if (tally_cell_number(c, v->file.dialect.mark[s->cell] == '.' ? ',' : '.', &value))
         return refuse_mark(v, s, c);
     if (!v->learns || s->to->declared)
         return refuse_word(v, s, place_of(v, s), excerpt(c, word));
-    if (gaps->missing == v->rows && !v->dialect.profile[s->cell].values) {
+    if (gaps->missing == v->rows && !v->file.dialect.profile[s->cell].values) {
         s->to->kind = TALLY_CATEGORY; /* its first value */
         return read_category(v, s, c, to);
     }
     if (gaps->words++ == 0) {
         excerpt(c, gaps->word);
-        gaps->line = v->record.line;
+        gaps->line = v->file.record.line;
     }
     *to = (tally_real)NAN;
     return s->to->words.count < CODE_WORDS ? look_up(v, s, c, &id) : TALLY_OK;
@@ -267,17 +249,18 @@ static tally_status read_word(tally_csv_values *v, const tally_csv_slot *s,
 static tally_status read_number(tally_csv_values *v, const tally_csv_slot *s,
                                 const tally_cell *c, tally_real *to)
 {
-    const tally_notation *n = &v->dialect.notation;
-    const tally_profile *p = &v->dialect.profile[s->cell];
+    const tally_notation *n = &v->file.dialect.notation;
+    const tally_profile *p = &v->file.dialect.profile[s->cell];
     char unit[TALLY_UNIT_MOST];
     double value;
 
     if (p->awaits_mark) {
-        TALLY_TRY(tally_decimal_marks_settle(&v->dialect, s->cell, c, v->record.line));
-        if (v->learns && !p->awaits_mark) s->to->mark = v->dialect.mark[s->cell];
+        TALLY_TRY(tally_decimal_marks_settle(&v->file.dialect, s->cell, c,
+                                             v->file.record.line));
+        if (v->learns && !p->awaits_mark) s->to->mark = v->file.dialect.mark[s->cell];
     }
     if ((!n->missing || !tally_cell_is_listed(c, n)) &&
-        tally_cell_quantity(c, v->dialect.mark[s->cell], &value, unit)) {
+        tally_cell_quantity(c, v->file.dialect.mark[s->cell], &value, unit)) {
         if (*unit || *s->to->unit) TALLY_TRY(check_unit(v, s, c, unit, value));
         *to = tally_frame_encode(v->frame, s->place, value);
         return TALLY_OK;
@@ -292,7 +275,7 @@ static tally_status read_number(tally_csv_values *v, const tally_csv_slot *s,
 tally_status tally_csv_values_read(tally_csv_values *v, const tally_csv_slot *s,
                                    tally_real *to)
 {
-    const tally_cell *c = &v->record.cell[s->cell];
+    const tally_cell *c = &v->file.record.cell[s->cell];
 
     return s->to->kind == TALLY_NUMBER ? read_number(v, s, c, to)
                                        : read_category(v, s, c, to);
@@ -301,14 +284,14 @@ tally_status tally_csv_values_read(tally_csv_values *v, const tally_csv_slot *s,
 tally_status tally_csv_values_finish(const tally_csv_values *v, const tally_csv_slot *s)
 {
     const tally_csv_gaps *gaps = &v->gaps[s->column];
-    const tally_profile *p = &v->dialect.profile[s->cell];
+    const tally_profile *p = &v->file.dialect.profile[s->cell];
     const size_t one_in =
         p->whole == p->numbers ? 100 : 10; /* codes are seldom fractions */
 
     if (gaps->words == 0) return TALLY_OK;
     if (s->to->words.count < CODE_WORDS || gaps->words * one_in < v->rows)
         return refuse_word(
-            v, s, (tally_place){v->dialect.file, "field", gaps->line, s->cell + 1},
+            v, s, (tally_place){v->file.dialect.file, "field", gaps->line, s->cell + 1},
             gaps->word);
     s->to->kind = TALLY_IGNORED;
     snprintf(s->to->why, sizeof s->to->why, "codes such as %s", gaps->word);
@@ -320,13 +303,12 @@ tally_status tally_csv_values_open(tally_csv_values *v)
     v->cache = calloc(CACHE_ENTRIES, sizeof *v->cache);
     v->gaps = calloc(v->schema->count + 1, sizeof *v->gaps);
     if (v->cache && v->gaps) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory to read %s", v->dialect.file);
+    return TALLY_FAIL(MEMORY, "no memory to read %s", v->file.dialect.file);
 }
 
 void tally_csv_values_close(tally_csv_values *v)
 {
-    tally_dialect_close(&v->dialect);
-    tally_records_close(&v->record);
+    tally_row_reader_close(&v->file);
     free(v->cache);
     free(v->gaps);
 }

@@ -3,6 +3,7 @@
 #ifndef TALLY_DATA_TABULAR_CSV_VALUES_H
 #define TALLY_DATA_TABULAR_CSV_VALUES_H
 
+#include "data/rows/rows.h"
 #include "data/tabular/csv/csv_columns.h"
 
 enum { TALLY_EXCERPT_MOST = 41 }; /* bytes of a cell in a message */
@@ -21,16 +22,13 @@ typedef struct tally_csv_gaps {
 /* A file that is being read, and the counts for its summary. */
 typedef struct tally_csv_values {
     const tally_csv *options; /* borrowed */
-    tally_dialect dialect;    /* owned */
-    tally_records record;     /* owned; the current one */
+    tally_row_reader file;    /* owned */
     tally_schema *schema;     /* borrowed */
     tally_frame *frame;       /* borrowed */
     bool learns;              /* the schema is inferred, and its categories grow */
     struct tally_csv_cached *cache; /* owned */
     size_t rows;
     size_t around;        /* lines around the header that were skipped */
-    size_t headers;       /* repetitions of the header, skipped too */
-    size_t empty;         /* rows of nothing but separators */
     bool totals;          /* and a last row of totals */
     size_t missing;       /* cells */
     size_t unknown;       /* cells with a category that training did not have */

@@ -105,6 +105,11 @@ tally_status cli_test_data_isolate(tally_run *run, bool has_split)
                             : tally_options_find(source, "file") ? "data.file"
                                                                  : "data.train",
                             test));
+    char validation[TALLY_PATH_MOST];
+
+    TALLY_TRY(get_path(run->options->data, "validation", validation));
+    if (*validation && !tally_file_exists(validation))
+        TALLY_TRY(tally_run_set(run, "data.validation", test));
     TALLY_TRY(tally_run_set(run, "validate", "0"));
     return tally_config_resolve(run);
 }

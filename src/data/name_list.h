@@ -1,7 +1,7 @@
 /* name_list.h — counts names and keeps the first ones, for a message. */
 
-#ifndef TALLY_DATA_IMAGE_FOLDER_NAME_LIST_H
-#define TALLY_DATA_IMAGE_FOLDER_NAME_LIST_H
+#ifndef TALLY_DATA_NAME_LIST_H
+#define TALLY_DATA_NAME_LIST_H
 
 #include <stddef.h>
 

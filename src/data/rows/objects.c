@@ -3,7 +3,7 @@
  * The end of an object is found by counting braces, so an object may span lines, as in an
  * indented array.  Only one is in memory at a time.  jansson parses it. */
 
-#include "data/jsonl/objects.h"
+#include "data/rows/objects.h"
 
 #include "data/json.h"
 
@@ -77,7 +77,8 @@ static tally_status measure(tally_objects *r, size_t *n)
                       s->name, r->line, TALLY_RECORD_BYTES_MOST >> 20);
 }
 
-tally_status tally_objects_next(tally_objects *r, json_t **record)
+/* *is_bad_line <- whether a failure concerns only this line. */
+static tally_status parse_next(tally_objects *r, json_t **record, bool *is_bad_line)
 {
     const tally_stream *s = r->stream;
     json_error_t error;
@@ -96,6 +97,7 @@ tally_status tally_objects_next(tally_objects *r, json_t **record)
     if (c < 0)
         return TALLY_FAIL(FORMAT, "%s:%zu: the file ends inside its array", s->name,
                           r->line);
+    *is_bad_line = c != '{';
     if (c != '{')
         return TALLY_FAIL(FORMAT,
                           "%s:%zu: expected a JSON object, such as {\"text\": \"...\"}",
@@ -104,6 +106,8 @@ tally_status tally_objects_next(tally_objects *r, json_t **record)
     const char *text = s->at + r->at;
 
     *record = tally_json_parse(text, n, &error);
+    r->text = (tally_passage){text, n};
+    *is_bad_line = !*record && json_error_code(&error) != json_error_invalid_utf8;
     if (!*record)
         return TALLY_FAIL(
             FORMAT, "%s:%zu: invalid JSON: %s%s", s->name,
@@ -116,4 +120,19 @@ tally_status tally_objects_next(tally_objects *r, json_t **record)
         r->newlines++;
     r->at += n;
     return TALLY_OK;
+}
+
+tally_status tally_objects_next(tally_objects *r, json_t **record)
+{
+    for (;;) {
+        bool is_bad_line = false;
+        const tally_status status = parse_next(r, record, &is_bad_line);
+
+        if (!is_bad_line || r->in_array) return status;
+        TALLY_TRY(tally_unusable_add(r->unusable, r->stream->name, r->line));
+        for (int c = 0; c >= 0 && c != '\n';) {
+            r->at++;
+            TALLY_TRY(peek(r, 0, &c));
+        }
+    }
 }

@@ -1,9 +1,11 @@
 /* objects.h — reads the JSON objects of a file one by one. */
 
-#ifndef TALLY_DATA_JSONL_OBJECTS_H
-#define TALLY_DATA_JSONL_OBJECTS_H
+#ifndef TALLY_DATA_ROWS_OBJECTS_H
+#define TALLY_DATA_ROWS_OBJECTS_H
 
+#include "base/strbuf.h"
 #include "data/io/stream.h"
+#include "data/rows/unusable.h"
 
 #include <jansson.h>
 
@@ -11,10 +13,12 @@ enum { TALLY_RECORD_BYTES_MOST = 16 << 20 };
 
 /* Set `stream`, which is open, in a zeroed struct. */
 typedef struct tally_objects {
-    tally_stream *stream; /* borrowed */
-    size_t line;          /* where the last record starts, from 1 */
-    uint64_t bytes;       /* of the windows before this one */
-    size_t at, newlines;  /* the position in the window, and the lines before it */
+    tally_stream *stream;          /* borrowed */
+    tally_unusable_rows *unusable; /* borrowed; NULL: an invalid line is an error */
+    tally_passage text;            /* of the last record, in the window */
+    size_t line;                   /* where the last record starts, from 1 */
+    uint64_t bytes;                /* of the windows before this one */
+    size_t at, newlines; /* the position in the window, and the lines before it */
     bool started, in_array;
 } tally_objects;
 

@@ -1,9 +1,11 @@
-/* similar_labels.c — labels that differ only in case, width or trailing punctuation.
+/* label_checks.c — the checks of labels and categories, in tables, texts and images.
  *
  *     8 rows have currant, 1 has Currant     a typo that would become a category
  *     90 rows have a, 80 have A              distinct categories */
 
-#include "data/tabular/csv/similar_labels.h"
+#include "data/tabular/label_checks.h"
+
+#include "tally/layout.h"
 
 #include "base/allocation.h"
 #include "base/text.h"
@@ -30,8 +32,7 @@ static int compare(const void *first, const void *second)
     return a->category < b->category ? -1 : 1;
 }
 
-/* Returns whether any two have the same key. */
-static bool list_spellings(const tally_labels *l, spelling *all)
+static void list_spellings(const tally_labels *l, spelling *all)
 {
     char name[TALLY_WORD_MOST];
 
@@ -39,11 +40,9 @@ static bool list_spellings(const tally_labels *l, spelling *all)
         tally_labels_name(l, i, name);
         tally_string_fold(name, all[i].key);
         all[i].category = i;
+        all[i].rows = l->at[i].rows;
     }
     qsort(all, l->count, sizeof *all, compare);
-    for (size_t i = 1; i < l->count; i++)
-        if (strcmp(all[i - 1].key, all[i].key) == 0) return true;
-    return false;
 }
 
 /* Sets the id of each category that is merged to that of its common spelling. */
@@ -94,26 +93,70 @@ static void merge(tally_labels *l, int32_t *order)
     l->count = (size_t)kept;
 }
 
-tally_status tally_similar_labels_resolve(tally_column *c, tally_frame *f, size_t place,
-                                          int alike, const char *file)
+/* Such as [0, 2], or "joy,anger" where both are classes too. */
+static bool is_list(const tally_labels *l, const char *name)
 {
-    const size_t count = c->words.count;
+    const char *separators = name[strspn(name, "0123456789 []")] ? ",;|" : " ";
+    char part[TALLY_WORD_MOST];
 
-    if (alike == TALLY_SIMILAR_KEEP || count < 2) return TALLY_OK;
-    TALLY_SCOPED_ARENA arena = {0};
-    spelling *all = tally_arena_allocate(&arena, count, sizeof *all);
-    size_t *rows = tally_arena_allocate(&arena, count, sizeof *rows);
-    int32_t *order = tally_arena_allocate(&arena, count, sizeof *order);
+    if (!strpbrk(name, separators) && !strstr(name, "' '")) return false;
+    if (*name == '[' && name[strlen(name) - 1] == ']') return true;
+    for (const char *p = name; *p; p += strspn(p, ",;| ")) {
+        const size_t n = strcspn(p, separators);
 
-    TALLY_TRY(tally_arena_check(&arena, "%zu categories", count));
-    if (!list_spellings(&c->words, all)) return TALLY_OK;
-    for (size_t i = place; i < f->count * f->width; i += f->width)
-        if (f->cell[i] >= 0) rows[(size_t)f->cell[i]]++;
-    for (size_t i = 0; i < count; i++)
-        all[i].rows = rows[all[i].category];
-    qsort(all, count, sizeof *all, compare);
-    TALLY_TRY(choose_merges(c, all, alike, place == f->width - 1 ? file : NULL));
+        snprintf(part, sizeof part, "%.*s", (int)n, p);
+        if (n + 1 >= strlen(name) || tally_labels_find(l, part) < 0) return false;
+        p += n;
+    }
+    return true;
+}
+
+tally_status tally_labels_check(tally_column *c, int alike, const char *label_file,
+                                int32_t *order)
+{
+    TALLY_SCOPED spelling *all = tally_allocate(c->words.count + 1, sizeof *all);
+    char name[TALLY_WORD_MOST];
+
+    if (!all) return TALLY_FAIL(MEMORY, "no memory for %zu categories", c->words.count);
+    for (size_t i = 0; label_file && alike != TALLY_SIMILAR_KEEP && i < c->words.count;
+         i++) {
+        tally_labels_name(&c->words, i, name);
+        if (is_list(&c->words, name))
+            return TALLY_FAIL(
+                FORMAT,
+                "%s: label %s is a list of classes, and multi-label classification is not supported; --data.alike apart makes each list one class",
+                label_file, name);
+    }
+    list_spellings(&c->words, all);
+    if (alike != TALLY_SIMILAR_KEEP)
+        TALLY_TRY(choose_merges(c, all, alike, label_file));
     merge(&c->words, order);
-    tally_frame_renumber(f, place, order);
     return TALLY_OK;
+}
+
+tally_status tally_label_check_column(const tally_dialect *d, const char *name)
+{
+    if (!name || !strchr(name, '+') ||
+        tally_column_names_find(&d->index, name, false, &(size_t){0}))
+        return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION,
+        "%s: there is no column %.200s; a run predicts one column, and multi-label classification is not supported",
+        d->file, name);
+}
+
+bool tally_label_is_missing(const tally_cell *c, const tally_dialect *d, size_t column,
+                            const tally_labels *trained)
+{
+    char marker[TALLY_WORD_MOST];
+
+    if (!tally_cell_is_missing(c, &d->notation)) return false;
+    if (c->n == 0 || tally_cell_is_listed(c, &d->notation)) return true;
+    if (!trained)
+        return !tally_cell_is_one_of(
+            c, d->profile[column].abbreviations ? "None+-+--+.+NA" : "None+-+--+.");
+    const int32_t id =
+        tally_cell_text(c, marker) ? tally_labels_find(trained, marker) : -1;
+
+    return id < 0 || !trained->at[id].text || strcmp(trained->at[id].text, marker) != 0;
 }

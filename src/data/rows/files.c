@@ -4,20 +4,25 @@
  *
  *     data/train-00000-of-00002.parquet     train/data-00000-of-00001.arrow     test.jsonl
  *
- * A word of a file's path names its split.  Text files are read only if there are no such
+ * README.md, or else a word of a file's path, names its split.
+ * Text files are read only if there are no such
  * shards, and only a whole name, as in train/ or test.txt, names their split. */
 
-#include "data/jsonl/files.h"
+#include "data/rows/files.h"
 
 #include "base/allocation.h"
 #include "base/file.h"
+#include "base/text.h"
 #include "data/io/file_name.h"
+#include "data/json.h"
+#include "data/rows/metadata.h"
 
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -26,7 +31,15 @@
 
 enum { DEPTH_MAX = 8 };
 
-typedef enum split { TRAIN, TEST, VALIDATION, UNNAMED, SPLITS } split;
+typedef enum split {
+    TRAIN,
+    VALIDATION,
+    TEST,
+    UNNAMED,
+    UNUSED
+} split; /* extends tally_split */
+
+const char *const tally_split_words[] = {"training", "validation", "test"};
 
 static const char shards[] =
     ".jsonl .ndjson .json .parquet .pq .arrow .feather .csv .tsv",
@@ -79,8 +92,9 @@ static void sort(tally_file_list *l)
 
 void tally_example_files_close(tally_example_files *f)
 {
-    close_list(&f->train);
-    close_list(&f->test);
+    for (size_t i = 0; i < 3; i++)
+        close_list(&f->of[i]);
+    json_decref(f->card);
 }
 
 /* ---- a folder ---- */
@@ -219,72 +233,177 @@ static tally_status check_one_set(const tally_file_list *l, const char *folder)
     return TALLY_OK;
 }
 
-static tally_status choose_splits(tally_example_files *f, const tally_file_list *all,
-                                  const char *folder)
+/* As in the datasets library, the name of a folder counts before that of a file. */
+static split find_split(const tally_example_files *f, const char *path,
+                        const char *name, bool is_document)
 {
-    const size_t skip = strlen(folder);
-    size_t count[SPLITS] = {0};
+    const json_t *listed = json_object_get(f->card, "files");
+    const char *slash = strrchr(name, '/');
+    char folders[TALLY_PATH_MOST];
 
-    for (size_t i = 0; i < all->count; i++)
-        count[split_of(all->path[i] + skip, f->are_documents)]++;
-    const split held_out = count[TEST] ? TEST : VALIDATION;
-    const split train = count[TRAIN] ? TRAIN : count[UNNAMED] ? UNNAMED : held_out;
-
-    for (size_t i = 0; i < all->count; i++) {
-        const split s = split_of(all->path[i] + skip, f->are_documents);
-
-        if (s == train || s == held_out)
-            TALLY_TRY(add(s == train ? &f->train : &f->test, all->path[i]));
-        else
-            f->left_out++;
-    }
-    return train == TRAIN && !f->are_documents ? check_one_set(&f->train, folder)
-                                               : TALLY_OK;
+    if (tally_shard_is_stale(path) || (listed && !json_object_get(listed, name)))
+        return UNUSED;
+    if (*tally_json_text_at(listed, name))
+        return split_of(tally_json_text_at(listed, name), false);
+    snprintf(folders, sizeof folders, "%.*s", slash ? (int)(slash - name) : 0, name);
+    return split_of(folders, true) != UNNAMED ? split_of(folders, true)
+                                              : split_of(name, is_document);
 }
 
-static tally_status find_in_folder(tally_example_files *f, const char *folder)
+/* A split that is there in several formats is read in the most common one. */
+static void keep_one_format(const tally_file_list *all, split *of, split s)
 {
-    __attribute__((cleanup(close_listing))) listing l = {0};
+    static const char *const formats[] = {".parquet .pq", ".arrow .feather",
+                                          ".jsonl .ndjson .json", ".csv", ".tsv"};
+    const char *best = NULL;
+
+    for (size_t k = 0, max = 0; k < sizeof formats / sizeof *formats; k++) {
+        size_t count = 0;
+
+        for (size_t i = 0; i < all->count; i++)
+            count += of[i] == s && tally_name_is_of(all->path[i], formats[k]);
+        if (count <= max) continue;
+        max = count;
+        best = formats[k];
+    }
+    for (size_t i = 0; best && i < all->count; i++)
+        if (of[i] == s && !tally_name_is_of(all->path[i], best)) of[i] = UNUSED;
+}
+
+static const char *name_in(const char *folder, const char *path)
+{
+    return path + strlen(folder) + (path[strlen(folder)] == '/');
+}
+
+static tally_status choose_splits(tally_example_files *f, const tally_file_list *all,
+                                  const char *folder, bool is_legacy)
+{
+    TALLY_SCOPED split *of = tally_allocate(all->count, sizeof *of);
+    split to[] = {TRAIN, VALIDATION, TEST, UNUSED, UNUSED};
+    size_t count[UNUSED + 1] = {0};
+    bool is_one_set = all->are_documents;
+
+    if (!of) return TALLY_FAIL(MEMORY, "no memory to list %s", folder);
+    for (size_t i = 0; i < all->count; i++) {
+        const char *name = name_in(folder, all->path[i]);
+
+        of[i] = is_legacy ? split_of(name, all->are_documents)
+                          : find_split(f, all->path[i], name, all->are_documents);
+        count[of[i]]++;
+        is_one_set |=
+            strcmp(tally_json_text_at(json_object_get(f->card, "files"), name),
+                   "train") == 0;
+    }
+    for (split s = TRAIN; s < UNUSED && !is_legacy; s++)
+        keep_one_format(all, of, s);
+    if (is_legacy || !(count[TRAIN] + count[UNNAMED]))
+        to[VALIDATION] = count[TEST] ? UNUSED : TEST;
+    if (!count[TRAIN])
+        to[count[UNNAMED] ? UNNAMED : count[TEST] ? TEST : VALIDATION] = TRAIN;
+    for (size_t i = 0; i < all->count; i++)
+        if (to[of[i]] == UNUSED)
+            tally_name_list_add(&f->left_out, name_in(folder, all->path[i]), NULL);
+        else
+            TALLY_TRY(add(&f->of[to[of[i]]], all->path[i]));
+    if (!f->of[TRAIN].count)
+        return TALLY_FAIL(
+            FILE, "%s lacks the files that its README.md or state.json lists", folder);
+    return count[TRAIN] && !is_one_set ? check_one_set(&f->of[TRAIN], folder)
+                                       : TALLY_OK;
+}
+
+static tally_status find_in_folder(tally_example_files *f, const char *folder,
+                                   bool is_legacy)
+{
+    __attribute__((cleanup(close_listing))) listing l = {.texts.are_documents = true};
 
     TALLY_TRY(list_folder(&l, folder, 0));
-    f->is_folder = true;
-    f->are_documents = l.shards.count == 0;
-    tally_file_list *all = f->are_documents ? &l.texts : &l.shards;
+    tally_file_list *all = l.shards.count ? &l.shards : &l.texts;
 
     if (all->count == 0)
         return TALLY_FAIL(
             FILE, "%s has no JSON Lines, Parquet, Arrow, CSV or text files", folder);
-    if (!f->are_documents) f->left_out = l.texts.count;
-    sort(all);
-    return choose_splits(f, all, folder);
+    const tally_status status =
+        is_legacy ? TALLY_OK : tally_card_read(folder, &f->card);
+
+    f->is_folder = true;
+    f->lacks_yaml = status == TALLY_UNSUPPORTED;
+    if (!f->lacks_yaml) TALLY_TRY(status);
+    sort(&l.shards);
+    sort(&l.texts);
+    for (size_t i = 0; i < 3; i++)
+        f->of[i].are_documents = all->are_documents;
+    for (size_t i = 0; l.shards.count && i < l.texts.count; i++)
+        tally_name_list_add(&f->left_out, name_in(folder, l.texts.path[i]), NULL);
+    return choose_splits(f, all, folder, is_legacy);
 }
 
 /* ---- any path ---- */
 
-static tally_status find_matches(tally_example_files *f, const char *pattern)
+static tally_status find_matches(tally_file_list *l, const char *pattern)
 {
     glob_t matches = {0};
     tally_status status = glob(pattern, GLOB_NOSORT, NULL, &matches) == 0
                               ? TALLY_OK
                               : TALLY_FAIL(FILE, "no file matches %s", pattern);
 
-    f->are_documents = true;
+    l->are_documents = true;
     for (size_t i = 0; !status && i < matches.gl_pathc; i++) {
-        f->are_documents &= tally_name_is_of(matches.gl_pathv[i], texts);
-        status = add(&f->train, matches.gl_pathv[i]);
+        l->are_documents &= tally_name_is_of(matches.gl_pathv[i], texts);
+        status = add(l, matches.gl_pathv[i]);
     }
     globfree(&matches);
-    sort(&f->train);
+    sort(l);
     return status;
 }
 
-tally_status tally_example_files_find(tally_example_files *f, const char *path)
+static tally_status find(tally_example_files *f, const char *path, bool is_legacy)
 {
     struct stat facts;
     const bool exists = stat(path, &facts) == 0;
 
     *f = (tally_example_files){0};
-    if (exists && S_ISDIR(facts.st_mode)) return find_in_folder(f, path);
-    return !exists && strpbrk(path, "*?[") ? find_matches(f, path)
-                                           : add(&f->train, path);
+    if (exists && S_ISDIR(facts.st_mode)) return find_in_folder(f, path, is_legacy);
+    return (!exists && strpbrk(path, "*?[") ? find_matches : add)(&f->of[TRAIN], path);
+}
+
+tally_status tally_example_files_find(tally_example_files *f, const char *const path[3],
+                                      bool is_legacy)
+{
+    TALLY_TRY(find(f, path[TRAIN], is_legacy));
+    for (split s = VALIDATION; s <= TEST; s++) {
+        __attribute__((cleanup(tally_example_files_close)))
+        tally_example_files other = {0};
+        split from = s;
+
+        if (!path[s]) continue;
+        TALLY_TRY(find(&other, path[s], is_legacy));
+        while (from > TRAIN && !other.of[from].count)
+            from--;
+        close_list(&f->of[s]);
+        f->of[s] = other.of[from];
+        f->lacks_yaml |= other.lacks_yaml;
+        other.of[from] = (tally_file_list){0};
+    }
+    return TALLY_OK;
+}
+
+void tally_example_files_describe(const tally_example_files *f, char *text,
+                                  size_t capacity, size_t *used)
+{
+    char names[TALLY_NAME_LIST_TEXT_MAX];
+
+    for (size_t i = 0; i < 3 && (f->is_folder || f->of[TRAIN].count > 1); i++)
+        if (f->of[i].count)
+            tally_text_append(text, capacity, used, "%s %zu %s file%s", i ? "," : ";",
+                              f->of[i].count, tally_split_words[i],
+                              tally_text_plural(f->of[i].count));
+    if (f->left_out.count)
+        tally_text_append(text, capacity, used, ", %zu other file%s left out: %s",
+                          f->left_out.count, tally_text_plural(f->left_out.count),
+                          tally_name_list_print(&f->left_out, 2, names));
+    if (f->lacks_yaml)
+        tally_text_append(
+            text, capacity, used,
+            "; warning: the splits and classes in README.md are not read without PyYAML (python3 -m pip install pyyaml)");
 }

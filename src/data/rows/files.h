@@ -1,0 +1,47 @@
+/* files.h — the files of examples that a path stands for: a file, a pattern or a folder. */
+
+#ifndef TALLY_DATA_ROWS_FILES_H
+#define TALLY_DATA_ROWS_FILES_H
+
+#include "tally/source.h"
+
+#include "data/name_list.h"
+
+#include <jansson.h>
+
+extern const char *const tally_split_words[3]; /* "training", "validation", "test" */
+
+/* A zeroed struct is empty. */
+typedef struct tally_file_list {
+    char **path; /* owned, as are the strings; sorted */
+    size_t count, capacity;
+    bool are_documents; /* text files, each one example */
+} tally_file_list;
+
+typedef struct tally_example_files {
+    tally_file_list of[3]; /* by tally_split */
+    bool is_folder;
+    bool lacks_yaml;          /* to read its README.md */
+    tally_name_list left_out; /* its files of examples that are in no list */
+    json_t *card;             /* owned, or NULL: metadata.h */
+} tally_example_files;
+
+/* Finds the files of each split; the training set has at least one.  A split whose path is NULL
+ * has those of the training folder.  is_legacy: version.h.  Close f also after a failure.  Returns
+ * TALLY_FILE, TALLY_FORMAT, TALLY_OPTION or TALLY_MEMORY. */
+tally_status tally_example_files_find(tally_example_files *f, const char *const path[3],
+                                      bool is_legacy);
+
+/* Appends "; 2 training files, ..." to a text, unless the training set is a file. */
+void tally_example_files_describe(const tally_example_files *f, char *text,
+                                  size_t capacity, size_t *used);
+
+void tally_example_files_close(tally_example_files *f);
+
+/* Whether a folder has JSON Lines, Parquet or Arrow files, and no images. */
+bool tally_folder_has_examples(const char *path);
+
+/* Whether the file starts like a Parquet or an Arrow file. */
+bool tally_file_is_arrow(const char *path);
+
+#endif

@@ -1,0 +1,33 @@
+/* request.h — what the caller of the row reader knows about a file. */
+
+#ifndef TALLY_DATA_ROWS_REQUEST_H
+#define TALLY_DATA_ROWS_REQUEST_H
+
+#include "data/schema.h"
+
+/* The choices of the options; auto comes first and means detection. */
+#define TALLY_SEPARATORS "auto|comma|semicolon|tab|space|bar|none"
+#define TALLY_HEADERS    "auto|true|false"
+
+enum { TALLY_HEADER_AUTO, TALLY_HEADER_TRUE, TALLY_HEADER_FALSE };
+
+typedef enum tally_row_content {
+    TALLY_ROWS_TABLE,
+    TALLY_ROWS_LIST, /* records of any width, including the header of delimited text */
+    TALLY_ROWS_TEXTS,
+    TALLY_ROWS_EXAMPLES /* texts with their blanks; objects are not split into cells */
+} tally_row_content;
+
+/* Pointers are borrowed, and may be NULL. */
+typedef struct tally_row_request {
+    tally_row_content content;
+    const char *encoding;
+    int header, separator, quotes; /* the options */
+    tally_notation notation;
+    const char *label, *text;    /* a column's name or number */
+    const tally_schema *trained; /* read only while the file is opened */
+    bool may_be_one_column;      /* of texts */
+    bool is_legacy;              /* data/rows/version.h */
+} tally_row_request;
+
+#endif

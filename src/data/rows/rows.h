@@ -1,0 +1,45 @@
+/* rows.h — reads the rows of a CSV, TSV, JSON Lines, Parquet or Arrow file. */
+
+#ifndef TALLY_DATA_ROWS_ROWS_H
+#define TALLY_DATA_ROWS_ROWS_H
+
+#include "data/python/python.h"
+#include "data/rows/objects.h"
+#include "data/rows/unusable.h"
+#include "data/tabular/csv/dialect.h"
+
+/* Set the first group in a zeroed struct, which then does not move. */
+typedef struct tally_row_reader {
+    tally_row_request request;
+    tally_unusable_rows *unusable; /* borrowed; NULL: a malformed row is an error */
+
+    tally_stream stream; /* if binary, it holds NumPy arrays, which the caller reads */
+    tally_dialect dialect; /* the file's name and columns */
+    json_t *class_names;   /* by column, of the indices in a Parquet or Arrow file */
+    bool has_objects;      /* the file is not delimited text */
+    tally_records record;  /* the current row */
+    json_t *object;        /* the same, if the file has objects */
+    const char *json;      /* and its text, unless the file is Parquet or Arrow */
+    size_t headers, empty; /* skipped: repetitions of the header; rows of empty cells */
+    uint64_t hash;         /* of the cells of objects */
+
+    size_t at; /* in the stream's window; or the rows that pyarrow has sent */
+    tally_objects objects;
+    tally_python python;
+    json_t *queue; /* [object, line, text] of each row that has been read ahead */
+    size_t taken;  /* of those */
+    json_t *keys;  /* of the columns */
+    tally_arena cells;
+} tally_row_reader;
+
+/* Opens a file in place of the last one.  path: borrowed; "-" is standard input, and NULL is
+ * r->stream, which is open.  Close r also after a failure.  Returns TALLY_FILE, TALLY_FORMAT,
+ * TALLY_OPTION, TALLY_UNSUPPORTED or TALLY_MEMORY. */
+tally_status tally_row_reader_open(tally_row_reader *r, const char *path);
+
+/* *found: false after the last row. */
+tally_status tally_row_reader_next(tally_row_reader *r, bool *found);
+
+void tally_row_reader_close(tally_row_reader *r);
+
+#endif

@@ -1,0 +1,56 @@
+/* unusable.c — counts and names the rows that are skipped because of an error.
+ *
+ * Errors in more than a tenth of the rows suggest that the file is misread, and end the run. */
+
+#include "data/rows/unusable.h"
+
+#include "base/text.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { USABLE_MIN = 3, EARLY_CHECK = 100 };
+
+void tally_row_list_add(tally_name_list *l, const char *file, size_t line)
+{
+    const char *slash = strrchr(file, '/');
+    char place[sizeof *l->name];
+
+    snprintf(place, sizeof place, "%.120s:%zu", slash ? slash + 1 : file, line);
+    tally_name_list_add(l, place, NULL);
+}
+
+tally_status tally_unusable_check(const tally_unusable_rows *u)
+{
+    const size_t count = u->places.count;
+
+    if (count == 1 && u->usable < USABLE_MIN) return TALLY_FAIL(FORMAT, "%s", u->first);
+    if (count <= 1 || 9 * count <= u->usable) return TALLY_OK;
+    return TALLY_FAIL(FORMAT, "%s (%zu rows are unusable, too many to skip)", u->first,
+                      count);
+}
+
+tally_status tally_unusable_add(tally_unusable_rows *u, const char *file, size_t line)
+{
+    if (!u) return TALLY_FORMAT;
+    if (!u->places.count)
+        snprintf(u->first, sizeof u->first, "%s", tally_error_sentence());
+    tally_error_clear();
+    tally_row_list_add(&u->places, file, line);
+    return u->places.count > EARLY_CHECK + u->usable ? tally_unusable_check(u)
+                                                     : TALLY_OK;
+}
+
+void tally_unusable_describe(const tally_unusable_rows *u, char *text, size_t capacity,
+                             size_t *used)
+{
+    char names[TALLY_NAME_LIST_TEXT_MAX];
+
+    if (!u->places.count) return;
+    tally_text_append(text, capacity, used, "; skipped %zu unusable row%s",
+                      u->places.count, tally_text_plural(u->places.count));
+    if (u->places.count > 1)
+        tally_text_append(text, capacity, used, ": %s",
+                          tally_name_list_print(&u->places, 3, names));
+    tally_text_append(text, capacity, used, " (%s)", u->first);
+}

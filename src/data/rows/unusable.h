@@ -1,0 +1,30 @@
+/* unusable.h — counts and names the rows that are skipped because of an error. */
+
+#ifndef TALLY_DATA_ROWS_UNUSABLE_H
+#define TALLY_DATA_ROWS_UNUSABLE_H
+
+#include "base/status.h"
+#include "data/name_list.h"
+
+/* Of one split; it starts zeroed. */
+typedef struct tally_unusable_rows {
+    size_t usable; /* counted by the caller */
+    tally_name_list places;
+    char first[TALLY_SENTENCE_MOST]; /* error */
+} tally_unusable_rows;
+
+/* Records the thread's last error as that of a row.  Returns TALLY_FORMAT if u is NULL, or if
+ * most rows have failed. */
+tally_status tally_unusable_add(tally_unusable_rows *u, const char *file, size_t line);
+
+/* After the last row: returns the first error if too many rows had one. */
+tally_status tally_unusable_check(const tally_unusable_rows *u);
+
+/* Appends "; skipped 2 unusable rows ..." to a text, if there were any. */
+void tally_unusable_describe(const tally_unusable_rows *u, char *text, size_t capacity,
+                             size_t *used);
+
+/* Adds "train.csv:7" to a list. */
+void tally_row_list_add(tally_name_list *l, const char *file, size_t line);
+
+#endif
