@@ -75,8 +75,8 @@ static tally_image_stats measure_deep(const uint16_t *pixels, size_t n)
 static uint64_t hash_format(const tally_image_format *format)
 {
     enum {
-        DECODER_VERSION = 2
-    }; /* increase when the same file decodes to other pixels */
+        DECODER_VERSION = 3
+    }; /* increase when the same file decodes to other pixels or stats */
 
     /* Users who share a folder cannot read each other's blocks. */
     const uint64_t fields[] = {DECODER_VERSION,  geteuid(),        format->deep,
@@ -234,6 +234,7 @@ static tally_status decode(writer *w, const char *path, tally_image_stats *f)
     if (status) memset(w->pixels, 0, n);
     *f = r->to.format.deep ? measure_deep((const void *)w->pixels, n / sizeof(uint16_t))
                            : tally_image_measure(w->pixels, n);
+    f->original = status ? 0 : r->to.hash;
     f->has_16_bits = !status && r->to.has_16_bits;
     f->is_png_or_jpeg = r->kind == TALLY_FILE_PNG || r->kind == TALLY_FILE_JPEG;
     status = status ? record_failure(w, f, unsupported) : TALLY_OK;

@@ -15,6 +15,7 @@ typedef enum tally_image_state {
 /* Statistics of an image's pixels, or the reason why a file has none. */
 typedef struct tally_image_stats {
     uint64_t hash, sum, squares;
+    uint64_t original; /* a hash of the image before it is resized */
     uint16_t state;
     bool has_16_bits;
     bool is_png_or_jpeg;

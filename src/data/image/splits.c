@@ -1,6 +1,6 @@
 /* splits.c — assigns labeled images to the training, validation and test sets.
  *
- *     test image  <=>  hash(pixels) < bound of its class,  bound = fraction 2^64
+ *     test image  <=>  hash(original) < bound of its class,  bound = fraction 2^64
  *
  * Duplicates thus land in the same set, whatever their names, and an image stays in its
  * set when others are added.  The bound of a small class is adjusted so that both sets
@@ -72,7 +72,7 @@ typedef struct splitter {
     const tally_image_list *l;
     const tally_image_cache *c;
     int set[3]; /* that the files of each split go to; TALLY_NO_SPLIT: none */
-    bool png_and_jpeg_only;
+    bool png_and_jpeg_only, by_resized_pixels; /* in older runs */
     class *of; /* owned; one per class of the list, and one for files without a class */
 } splitter;
 
@@ -80,6 +80,11 @@ static bool is_used(const splitter *d, const tally_image_stats *image)
 {
     return image->state == TALLY_IMAGE_GOOD &&
            (image->is_png_or_jpeg || !d->png_and_jpeg_only);
+}
+
+static uint64_t hash_of(const splitter *d, const tally_image_stats *image)
+{
+    return d->by_resized_pixels ? image->hash : image->original;
 }
 
 /* An older run goes on with the images that it had. */
@@ -123,7 +128,7 @@ static void count(const splitter *d)
             const tally_image_file *f = &d->l->file[b->first + k];
             class *is =
                 &d->of[f->class == TALLY_NO_CLASS ? d->l->classes : (size_t)f->class];
-            uint64_t hash = b->stats[k].hash;
+            uint64_t hash = hash_of(d, &b->stats[k]);
 
             if (!is_used(d, &b->stats[k]) || d->set[f->set] == TALLY_NO_SPLIT) continue;
             is->count[d->set[f->set]]++;
@@ -220,7 +225,7 @@ static tally_status add_all(tally_image_splits *s, const splitter *d, bool unlab
                 continue;
             *passed_over += set == TALLY_NO_SPLIT;
             if (set == TALLY_NO_SPLIT) continue;
-            if (is && b->stats[k].hash < is->bound) set = TALLY_TEST;
+            if (is && hash_of(d, &b->stats[k]) < is->bound) set = TALLY_TEST;
             TALLY_TRY(tally_image_splits_add(s, (tally_split)set, b->at + k * n,
                                              unlabelled ? 0 : is->label, &b->stats[k]));
             tally_strbuf_add(&s->targets[set], &f->target, sizeof f->target);
@@ -242,6 +247,7 @@ tally_status tally_image_splits_fill(tally_image_splits *s, tally_image_folder *
     if (!d.of) return TALLY_FAIL(MEMORY, "no memory for %zu classes", l->classes);
     d.png_and_jpeg_only = !unlabelled && folder->role != TALLY_FOLDER_TEST &&
                           is_of_older_run(d.c, schema);
+    d.by_resized_pixels = schema->is_legacy;
     map_sets(&d, folder->role);
     if (folder->lacks_validation && d.set[TALLY_VALIDATE] == TALLY_VALIDATE)
         d.set[TALLY_VALIDATE] = TALLY_NO_SPLIT;

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 enum { FIRST = TALLY_FILE_HEAD, END_MARK = 2 };
 
@@ -94,6 +95,18 @@ static tally_status read_file(tally_image_decoder *r, int file, const char *path
     return TALLY_OK;
 }
 
+/* A JPEG file is decoded at a scale that depends on the format, so its scans are hashed. */
+static uint64_t hash_scans(const uint8_t *bytes, size_t n)
+{
+    enum { START_OF_SCAN = 0xda };
+
+    size_t at = 2;
+
+    while (at + 4 <= n && bytes[at] == 0xff && bytes[at + 1] != START_OF_SCAN)
+        at += 2 + (size_t)tally_unsigned_at(bytes + at + 2, 2, false);
+    return at < n ? XXH3_64bits(bytes + at, n - at) : XXH3_64bits(bytes, n);
+}
+
 tally_status tally_image_decode(tally_image_decoder *r, const char *path,
                                 uint8_t *pixels, bool *unsupported)
 {
@@ -112,6 +125,7 @@ tally_status tally_image_decode(tally_image_decoder *r, const char *path,
     }
     assert(decoders[r->kind]);
     TALLY_TRY(decoders[r->kind](r->bytes, n, &r->to));
+    if (r->kind == TALLY_FILE_JPEG) r->to.hash = hash_scans(r->bytes, n);
     tally_resample_end(&r->to, pixels);
     return TALLY_OK;
 }

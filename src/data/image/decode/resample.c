@@ -18,6 +18,7 @@
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 static const double pixels_most = 0x1p28; /* more than any camera has */
 static const size_t side_most = 1000000;
@@ -159,6 +160,8 @@ tally_status tally_resample_begin(tally_resample *r, size_t height, size_t width
     TALLY_TRY(tally_image_check_size(height, width));
     r->orientation = orientation >= 1 && orientation <= 8 ? orientation : 1;
     r->row = r->low = 0;
+    r->width = width;
+    r->hash = 0;
     r->has_16_bits = false;
     size_t down = r->format.shape[is_transposed(r) ? 2 : 1],
            across = r->format.shape[is_transposed(r) ? 1 : 2];
@@ -243,6 +246,7 @@ static void add_line(tally_resample *r)
 
 void tally_resample_row(tally_resample *r, const uint8_t *rgb)
 {
+    r->hash = XXH3_64bits_withSeed(rgb, 3 * r->width, r->hash);
     if (!next_row(r)) return;
     shrink_row(&r->across, rgb, r->line);
     for (size_t k = 0; r->format.resizing.interpolation && k < 3 * r->across.outputs;
@@ -256,6 +260,7 @@ void tally_resample_row(tally_resample *r, const uint8_t *rgb)
 void tally_resample_deep_row(tally_resample *r, uint16_t *rgba, size_t width)
 {
     r->has_16_bits = true;
+    r->hash = XXH3_64bits_withSeed(rgba, 4 * width * sizeof *rgba, r->hash);
     if (!next_row(r)) return;
     for (uint16_t *p = rgba; p < rgba + 4 * width; p += 4)
         for (size_t c = 0; c < 3 && p[3] != UINT16_MAX; c++)

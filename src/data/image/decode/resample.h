@@ -54,6 +54,8 @@ typedef struct tally_resample {
     tally_image_format format;
     int orientation;  /* Exif orientation of the current image, 1 to 8 */
     bool has_16_bits; /* the file has; set by its decoder */
+    size_t width;     /* of the input */
+    uint64_t hash;    /* of its rows so far */
     size_t row;       /* the next input row */
     size_t low;       /* output rows that are finished */
     tally_taps across, down;
