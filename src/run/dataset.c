@@ -18,6 +18,7 @@
 #include "data/progress.h"
 #include "data/shared_source.h"
 #include "data/source.h"
+#include "run/setup/class_order.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -58,6 +59,16 @@ static tally_status open_as(tally_run *run, const char *schema, char **loan)
                 : tally_source_open_as(&run->source, data, schema);
 }
 
+static tally_status follow_head(tally_run *run, char **loan)
+{
+    TALLY_SCOPED char *ordered = run_order_classes(&run->source, run->options->model);
+
+    if (!ordered) return TALLY_OK;
+    tally_source_close(&run->source);
+    if (loan) free(*loan);
+    return open_as(run, ordered, loan);
+}
+
 /* A new run reads its samples as the run of its initial weights did, but may have other classes. */
 static tally_status open_source(tally_run *run, const char *schema, char **loan)
 {
@@ -65,6 +76,7 @@ static tally_status open_source(tally_run *run, const char *schema, char **loan)
     tally_source fresh;
     tally_error error;
 
+    if (!status && !schema) return follow_head(run, loan);
     if (status != TALLY_FORMAT || !schema || !*schema || run->resume || run->like)
         return status;
     tally_error_save(&error);

@@ -1,6 +1,6 @@
 /* transfer.c — what a run does to start from a model that was trained on other classes.
  *
- *     a published classifier    keeps its head if it has the data's classes, in their order
+ *     a published classifier    keeps its head if it has the data's classes (class_order.c)
  *     --init-from RUN           the output layer keeps the rows of the classes that both have */
 
 #include "run/setup/transfer.h"
@@ -94,7 +94,17 @@ static tally_status keeps_head(const tally_run *run, const tally_pretrained_conf
     if (c->backbone.classes) TALLY_TRY(tally_classifier_schema(&published, dir));
     *keeps = o->head == TALLY_HEAD_KEEP ||
              (o->head == TALLY_HEAD_AUTO && has_classes_of(published, &run->source));
-    return TALLY_OK;
+    json_auto_t *own = tally_class_names(published, 2);
+
+    if (!*keeps || run->source.classes == 1 ||
+        c->backbone.classes != run->source.classes ||
+        has_classes_of(published, &run->source) ||
+        strcmp(name_at(own, 0), "LABEL_0") == 0 || strcmp(name_at(own, 0), "0") == 0)
+        return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION,
+        "--model.head keep: the data does not have the model's classes, such as %.60s and %.60s; label it with their names or indices, or use --model.head new",
+        name_at(own, 0), name_at(own, 1));
 }
 
 bool run_gets_new_head(const tally_run *run)
