@@ -187,6 +187,8 @@ static tally_status read_splits(tally_source *s, tally_tokens *t, tally_tokenizi
     TALLY_TRY(tally_columns_open(&z->columns, o->columns, o->ignore));
     TALLY_TRY(tally_example_files_find(&files, paths, is_legacy));
     TALLY_TRY(open_tokenizer(s, t, &files, &z->columns));
+    if (!is_legacy && !t->chat_is_guessed)
+        TALLY_TRY(tally_chat_record(t, "decodes_calls", json_true()));
     TALLY_TRY(tally_chat_schema_begin(t, z, &chat));
     for (size_t i = 0; i < 3; i++) {
         const tally_split split = tally_stored_splits[i];

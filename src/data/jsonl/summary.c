@@ -43,6 +43,8 @@ static void report_remarks(tally_source *s, size_t *used, const tally_example_co
         [TALLY_OMITS_SYSTEM] = "the template omits the system message of",
         [TALLY_OMITS_REASONING] = "the template omits \"reasoning_content\" in",
         [TALLY_OMITS_TEXT] = "the template omits the text beside \"tool_calls\" in",
+        [TALLY_HAS_NULL_ARGUMENT] =
+            "a tool call has a null argument, which is learned, in",
         [TALLY_JOINS_PARTS] = "text parts are joined in",
         [TALLY_IGNORES_VARIABLE] =
             "the template has no variable for \"chat_template_kwargs\" or \"enable_thinking\" of",

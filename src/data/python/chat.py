@@ -8,6 +8,7 @@ only from a marker at the end of the nearest message on.  Markers also show what
 
 from __future__ import annotations
 
+import contextlib
 import datetime
 import json
 import os
@@ -129,6 +130,26 @@ def with_joined_parts(message: dict) -> dict:
     if not has_text_parts(message):
         return message
     return {**message, "content": "".join(part["text"] for part in message["content"])}
+
+
+def called_functions(messages: list[dict]) -> list[dict]:
+    calls = [call for message in messages for call in message.get("tool_calls") or [] if isinstance(call, dict)]
+    return [call["function"] if isinstance(call.get("function"), dict) else call for call in calls]
+
+
+def decode_arguments(template: Template, messages: list[dict], variables: dict) -> None:
+    """OpenAI's format has the arguments of a call as JSON in a string.  Some templates expect that, and write it as it
+    is.  The others would escape it, omit it or fail."""
+    functions = [f for f in called_functions(messages) if isinstance(f.get("arguments"), str)]
+    try:
+        text = template.render(messages, variables) if functions else ""
+    except RenderError:
+        text = ""
+    if all(f["arguments"] in text and to_json(f["arguments"]) not in text for f in functions):
+        return
+    for function in functions:
+        with contextlib.suppress(ValueError):
+            function["arguments"] = json.loads(function["arguments"])
 
 
 def has_text_parts(message: dict) -> bool:
@@ -276,6 +297,9 @@ class Answers:
         try:
             prompt = r.template.render(r.messages[:i], r.variables, True)
         except RenderError as error:
+            greeting = str(with_joined_parts(r.messages[0]).get("content")).strip()
+            if i == 0 and (0, "content") in r.markers and greeting in r.marked:  # there is no prompt without messages
+                return r.marked.index(greeting)
             raise Refusal(f"cannot tell where message {i + 1} starts, since for its prompt {error}") from None
         message, here, there = self.anchor(prompt, i - 1)
         n = self.common_length(r.marked[here:], prompt[there:])
@@ -379,11 +403,16 @@ def handle(request: dict) -> dict:
     if name not in TEMPLATES:
         TEMPLATES[name] = Template(SETUP["templates"][name])
     messages = [with_reasoning_aliases(message) for message in request["messages"]]
+    if SETUP.get("decodes_calls"):
+        decode_arguments(TEMPLATES[name], messages, variables)
     r, remarks = render(TEMPLATES[name], messages, variables, "counted" not in request)
     remarks |= r.check_omissions()
     r.check_variables()
     if set(request["variables"]) - r.template.names:
         remarks.add("variable")
+    if any(isinstance(f.get("arguments"), dict) and None in f["arguments"].values()
+           for f in called_functions(messages)):
+        remarks.add("null")
     pieces, done = [], 0
     for start, end in [] if r.prompt else find_spans(r, request["counted"], request["mask"], remarks):
         start = max(start, done)

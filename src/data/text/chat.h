@@ -43,6 +43,7 @@ typedef enum tally_chat_remark {
     TALLY_JOINS_PARTS,
     TALLY_IGNORES_VARIABLE,
     TALLY_LACKS_END_OF_TURN,
+    TALLY_HAS_NULL_ARGUMENT,
     TALLY_CHAT_REMARKS
 } tally_chat_remark;
 

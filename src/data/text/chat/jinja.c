@@ -38,11 +38,12 @@ static tally_status start(tally_chat *c)
     json_t *variables = tally_chat_special_tokens(c->tokens);
 
     json_object_update(variables, c->arguments);
-    return tally_python_call(c->python,
-                             json_pack("{s:O, s:o, s:o}", "templates", c->templates,
-                                       "variables", variables, "stops",
-                                       list_stops(c->tokens)),
-                             &reply);
+    return tally_python_call(
+        c->python,
+        json_pack("{s:O, s:o, s:o, s:O*}", "templates", c->templates, "variables",
+                  variables, "stops", list_stops(c->tokens), "decodes_calls",
+                  json_object_get(c->tokens->chat_settings, "decodes_calls")),
+        &reply);
 }
 
 static json_t *message_to_json(const tally_message *m)
@@ -77,9 +78,10 @@ static json_t *make_request(const tally_chat *c, tally_conversation talk,
 static unsigned read_remarks(const json_t *list)
 {
     static const char *const names[TALLY_CHAT_REMARKS] = {
-        [TALLY_OMITS_SYSTEM] = "system",       [TALLY_OMITS_REASONING] = "reasoning",
-        [TALLY_OMITS_TEXT] = "text",           [TALLY_JOINS_PARTS] = "parts",
-        [TALLY_IGNORES_VARIABLE] = "variable", [TALLY_LACKS_END_OF_TURN] = "end"};
+        [TALLY_HAS_NULL_ARGUMENT] = "null",    [TALLY_OMITS_SYSTEM] = "system",
+        [TALLY_OMITS_REASONING] = "reasoning", [TALLY_OMITS_TEXT] = "text",
+        [TALLY_JOINS_PARTS] = "parts",         [TALLY_IGNORES_VARIABLE] = "variable",
+        [TALLY_LACKS_END_OF_TURN] = "end"};
     unsigned remarks = 0;
 
     for (size_t i = 0; i < json_array_size(list); i++) {
