@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "data/io/stream.h"
 #include "run/config/config.h"
+#include "run/config/file_value.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
 
@@ -62,18 +63,9 @@ static char *trim(char *text)
     return text;
 }
 
-/* Ends the text at the first of `marks` that follows a blank. */
-static void cut_comment(char *text, const char *marks)
+static tally_status set_pair(reader *r, const char *name, const char *text)
 {
-    for (char *p = text; *p; p++)
-        if (isblank((unsigned char)*p) && p[1] && strchr(marks, p[1])) {
-            *p = '\0';
-            return;
-        }
-}
-
-static tally_status set_pair(reader *r, const char *name, const char *value)
-{
+    TALLY_SCOPED_STRBUF value = {0};
     char where[512];
 
     snprintf(where, sizeof where, "%s:%d", r->path, r->line);
@@ -83,7 +75,9 @@ static tally_status set_pair(reader *r, const char *name, const char *value)
             "%s: run files have no sections such as [%s]: write optimizer.beta = 0.9 for an option of the optimizer",
             where, r->section);
     TALLY_TRY(tally_config_from(r->run, TALLY_FROM_FILE, where));
-    return set(r->run, name, value);
+    if (tally_file_value_parse(text, &value))
+        return TALLY_FAIL(OPTION, "%s: %s", where, tally_error_sentence());
+    return set(r->run, name, tally_strbuf_text(&value).at);
 }
 
 static bool is_derived(reader *r, const char *line)
@@ -103,7 +97,6 @@ static tally_status read_line(reader *r, char *line)
     line = trim(line);
     if (is_derived(r, line) || *line == '\0' || *line == '#' || *line == ';')
         return TALLY_OK;
-    cut_comment(line, ";");
     char *separator = strpbrk(line, *line == '[' ? "]" : "=:");
 
     if (!separator)
@@ -114,10 +107,7 @@ static tally_status read_line(reader *r, char *line)
         snprintf(r->section, sizeof r->section, "%s", line + 1);
         return TALLY_OK;
     }
-    char *value = trim(separator + 1);
-
-    cut_comment(value, "#");
-    return set_pair(r, trim(line), trim(value));
+    return set_pair(r, trim(line), separator + 1);
 }
 
 /* The bytes of a file or pipe, owned by the caller. */

@@ -5,6 +5,7 @@
 #include "base/option.h"
 #include "base/text.h"
 #include "run/auto/options.h"
+#include "run/config/file_value.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "run/recipe/recipe.h"
@@ -163,7 +164,10 @@ void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *option
             ((const settings *)given->config)->recipe.derives) {
             fputs("recipe = derived\n", to);
         } else if (!json_is_null(value)) {
-            fprintf(to, "%s = %s\n", name, json_string_value(value));
+            TALLY_SCOPED_STRBUF quoted = {0};
+
+            fprintf(to, "%s = %s\n", name,
+                    tally_file_value_print(json_string_value(value), &quoted));
         } else if (!tally_option_print(c->option, (has_data ? opened : given)->options,
                                        text, sizeof text)) {
             const char *origin = has_data ? origin_of(c, opened, buffer) : NULL;
