@@ -24,8 +24,9 @@ enum { BATCH = 256, SUMS = 4 };
 
 /* The sums of one rank.  Counts are doubles, which are exact up to 2^53. */
 typedef struct counts {
-    double *at; /* SUMS, then classes × classes */
-    size_t count;
+    double
+        *at; /* SUMS, the confusion matrix, then `correct` and `total` of each class */
+    size_t count, cells; /* cells: of the matrix; 0: it is too large */
 } counts;
 
 static void count_regression(double *sums, double z, double y)
@@ -46,7 +47,13 @@ static void count_batch(counts *t, size_t classes, size_t n, const tally_real *z
             if (z[k] > z[best]) best = k;
         if (classes == 1)
             count_regression(t->at, (double)z[0], label[i] * TALLY_TARGET_UNIT);
-        t->at[SUMS + (classes == 1 ? 0 : (size_t)label[i] * classes + best)]++;
+        const size_t own = classes == 1 ? 0 : (size_t)label[i];
+        double *of_class = t->at + SUMS + t->cells;
+
+        if (t->cells) t->at[SUMS + own * classes + best]++;
+        of_class[2 * own] += own == best;
+        of_class[2 * own + 1]++;
+        of_class[2 * best + 1]++;
     }
 }
 
@@ -120,10 +127,22 @@ static double target_unit(const json_t *schema)
     return unit ? json_number_value(unit) : 1;
 }
 
+double tally_macro_f1_add(tally_macro_f1 *f, double correct, double total)
+{
+    if (!(total > 0)) return (double)NAN;
+    f->sum += 2 * correct / total;
+    f->classes++;
+    return 2 * correct / total;
+}
+
 static void finish(tally_evaluation *v, const counts *t, const json_t *schema)
 {
     const double *sums = t->at;
+    tally_macro_f1 f1 = {0};
 
+    for (size_t i = SUMS + t->cells; i < t->count; i += 2)
+        tally_macro_f1_add(&f1, sums[i], sums[i + 1]);
+    if (v->classes != 1) v->macro_f1 = f1.sum / f1.classes;
     for (size_t i = 0; i < v->classes * v->classes; i++) {
         v->confusion[i] = (uint64_t)t->at[SUMS + i];
         v->count += v->confusion[i];
@@ -139,19 +158,20 @@ tally_status tally_evaluation_open(tally_evaluation *v, tally_run *run,
 {
     size_t n = run->source.classes;
 
-    *v = (tally_evaluation){0};
+    *v = (tally_evaluation){.macro_f1 = (double)NAN};
     if (!tally_is_net(&run->net) || run->options->pipeline > 1)
         return TALLY_OK; /* no rank has a whole network */
-    if (n == 0 || n > TALLY_CONFUSION_MOST || run->source.labels > 1 ||
-        run->source.label_bytes[TALLY_TRAIN] > 0 || run->net.source->classes != n)
+    if (n == 0 || run->source.labels > 1 || run->source.label_bytes[TALLY_TRAIN] > 0 ||
+        run->net.source->classes != n)
         return TALLY_OK;
-    TALLY_SCOPED double *sums = tally_allocate(SUMS + n * n, sizeof *sums);
+    const size_t cells = n > TALLY_CONFUSION_MOST ? 0 : n * n;
+    TALLY_SCOPED double *sums = tally_allocate(SUMS + cells + 2 * n, sizeof *sums);
     json_auto_t *schema =
         run->source.schema ? json_loads(run->source.schema, 0, NULL) : NULL;
-    counts t = {sums, SUMS + n * n};
+    counts t = {sums, SUMS + cells + 2 * n, cells};
 
-    v->classes = n;
-    v->confusion = calloc(n * n, sizeof *v->confusion);
+    v->classes = cells ? n : 0;
+    v->confusion = calloc(cells + 1, sizeof *v->confusion);
     v->names = tally_class_names(schema, n);
     if (!sums || !v->confusion)
         return tally_agree(run->crew,

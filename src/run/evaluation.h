@@ -10,12 +10,13 @@
 enum { TALLY_CONFUSION_MOST = 100 }; /* classes; a larger matrix is not computed */
 
 typedef struct tally_evaluation {
-    size_t classes; /* 1: regression; 0: text or too many classes: nothing is counted */
+    size_t classes; /* 1: regression; 0: text or too many classes: no matrix */
     uint64_t
         *confusion; /* owned; [c * classes + p]: samples of class c predicted as p */
     json_t *names;  /* owned; of the classes, as strings */
     uint64_t count;
-    double r2; /* coefficient of determination */
+    double macro_f1; /* for any number of classes; NAN without classes */
+    double r2;       /* coefficient of determination */
     double rmse,
         absolute; /* root mean squared and mean absolute error, in the target's unit */
 } tally_evaluation;
@@ -25,6 +26,14 @@ typedef struct tally_evaluation {
 tally_status tally_evaluation_open(tally_evaluation *v, tally_run *run,
                                    tally_split split);
 void tally_evaluation_close(tally_evaluation *v);
+
+/* The mean F1 score of the classes that occur or are predicted, as in scikit-learn. */
+typedef struct tally_macro_f1 {
+    double sum, classes;
+} tally_macro_f1;
+
+/* Adds a class, and returns its F1 score.  total: its samples plus its predictions. */
+double tally_macro_f1_add(tally_macro_f1 *f, double correct, double total);
 
 /* The names of the classes as an array of strings, owned by the caller: those in the schema
  * (which may be NULL), or else their indices. */

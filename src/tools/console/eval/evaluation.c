@@ -9,6 +9,7 @@
 #include "tools/console/words.h"
 
 #include <ctype.h>
+#include <math.h>
 #include <string.h>
 
 enum { NAME_MOST = 24, SHOWN = 20 }; /* characters of a name; classes in a table */
@@ -63,6 +64,7 @@ void cli_evaluation_print(FILE *to, const tally_evaluation *v)
     if (v->classes == 1)
         fprintf(to, "RMSE %.6g, R2 %.4f, mean absolute error %.6g\n", v->rmse, v->r2,
                 v->absolute);
+    if (!isnan(v->macro_f1)) fprintf(to, "macro F1 %.2f %%\n", 100 * v->macro_f1);
     if (v->classes < 2 || v->classes > SHOWN) return;
     for (size_t i = 0; i < v->classes; i++) {
         shorten(v, i, name);
@@ -100,6 +102,8 @@ tally_status cli_evaluation_json(json_t *to, const tally_evaluation *v)
         bad |= json_object_set_new(to, "mean_absolute_error",
                                    cli_json_number(v->absolute));
     }
+    if (!isnan(v->macro_f1))
+        bad |= json_object_set_new(to, "macro_f1", cli_json_number(v->macro_f1));
     if (v->classes > 1) {
         json_t *rows = json_array();
 
@@ -140,7 +144,7 @@ void cli_evaluation_save(tally_run *run)
     tally_split split = run->source.test_count ? TALLY_TEST : TALLY_VALIDATE;
     tally_evaluation v = {0};
 
-    if (!run->folder || !run->crew ||
+    if (!run->folder || !run->crew || run->source.classes > TALLY_CONFUSION_MOST ||
         (split == TALLY_VALIDATE && !run->sampler.validate_count))
         return;
     tally_status status = tally_evaluation_open(&v, run, split);

@@ -3,6 +3,7 @@
  *     recall      correct predictions of a class / samples of that class
  *     precision   correct predictions of a class / predictions of that class */
 
+#include "run/evaluation.h"
 #include "tools/report/page.h"
 
 enum { SHOWN = 20 }; /* most classes in a confusion matrix */
@@ -54,10 +55,12 @@ static void write_confusion(report_page *p, size_t k, size_t n)
 
 static void write_class_scores(report_page *p, size_t k, size_t n)
 {
-    static const char *const heads[] = {"class", "#samples", "#recall", "#precision"};
+    static const char *const heads[] = {"class", "#samples", "#recall", "#precision",
+                                        "#F1"};
+    tally_macro_f1 f1 = {0};
     const json_t *evaluation = p->runs[k].verdict;
 
-    begin(p, k, "Recall and precision", 4, heads);
+    begin(p, k, "Recall and precision", 5, heads);
     for (size_t c = 0; c < n; c++) {
         double rows = 0, predicted = 0, correct = confusion(evaluation, c, c);
 
@@ -69,7 +72,12 @@ static void write_class_scores(report_page *p, size_t k, size_t n)
         sheet_number(&p->sheet, rows);
         sheet_percent_if(&p->sheet, rows > 0, correct / rows);
         sheet_percent_if(&p->sheet, predicted > 0, correct / predicted);
+        sheet_percent_if(&p->sheet, rows + predicted > 0,
+                         tally_macro_f1_add(&f1, correct, rows + predicted));
     }
+    for (size_t i = 0; i < 4; i++)
+        sheet_words(&p->sheet, i ? "" : "macro F1");
+    sheet_percent_if(&p->sheet, f1.classes > 0, f1.sum / f1.classes);
     sheet_table_end(&p->sheet);
 }
 
@@ -89,11 +97,12 @@ static void write_regression(report_page *p, size_t k)
 
 tally_status report_write_classes(report_page *p)
 {
-    sheet_say(&p->sheet,
-              "In a confusion matrix, rows are true classes and columns are "
-              "predictions. Recall is the share of a class's samples that were "
-              "predicted correctly; precision is the share of the predictions of "
-              "a class that were correct.");
+    sheet_say(
+        &p->sheet,
+        "In a confusion matrix, rows are true classes and columns are "
+        "predictions. Recall is the share of a class's samples that were "
+        "predicted correctly; precision is the share of the predictions of "
+        "a class that were correct. F1 is their harmonic mean, and macro F1 its mean over the classes.");
     for (size_t k = 0; k < p->count; k++) {
         size_t n = json_array_size(json_object_get(p->runs[k].verdict, "classes"));
 
