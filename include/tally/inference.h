@@ -95,6 +95,16 @@ TALLY_API int32_t tally_inference_category(const tally_inference *model, size_t 
 TALLY_API tally_status tally_inference_predict(tally_inference *model, const double *x,
                                                size_t count, tally_real *y);
 
+/* The same for a text classifier, from `count` texts in UTF-8.
+ *
+ * second  the second text of each pair; NULL for single texts
+ *
+ * Returns TALLY_OPTION if the model takes other input, or fails as reading its tokenizer does. */
+TALLY_API tally_status tally_inference_predict_texts(tally_inference *model,
+                                                     const char *const *texts,
+                                                     const char *const *second,
+                                                     size_t count, tally_real *y);
+
 /* ---- text generation ---- */
 
 typedef enum tally_kv_cache_use {

@@ -128,7 +128,14 @@ class Model:
         `samples` has shape (count, *input_shape) and holds raw values: they are normalized as in training.
         Images of one channel may also be (count, height, width).  A table may also be a list of rows, a dict
         of columns or a DataFrame; its categories are given by value, and None or NaN is a missing value.
+        A text classifier also takes a list of strings, or of pairs of strings.
         """
+        if self.input_name == "tokens" and not (isinstance(samples, np.ndarray) and samples.dtype.kind in "biuf"):
+            texts = np.asarray(samples, object)
+            if texts.shape == (0,) or any(isinstance(text, str) for text in texts.flat):
+                if hasattr(samples, "columns"):
+                    raise TypeError("the samples are a table; pass its column of texts, or a list of pairs")
+                return self._predict_texts(texts)
         with self._use() as handle:
             x = self._encode_table(samples) if self.columns else self._check_array(samples)
             y = np.empty((len(x), *self.output_shape), REAL)
@@ -136,6 +143,19 @@ class Model:
             for first in range(0, len(x), step):
                 batch = np.ascontiguousarray(x[first:first + step], np.float64)
                 LIBRARY.tally_inference_predict(handle, batch.ctypes.data, len(batch), y[first:].ctypes.data)
+        return y
+
+    def _predict_texts(self, texts: np.ndarray) -> np.ndarray:
+        if texts.ndim == 0 or texts.shape[1:] not in ((), (2,)):
+            raise ValueError("expected a list of texts or of pairs; pass one text as [text]")
+        for place, text in np.ndenumerate(texts):
+            if not isinstance(text, str):
+                raise TypeError(f"sample {place[0]} has a value of type {type(text).__name__}; expected str")
+        first, *second = ((ctypes.c_char_p * len(texts))(*(_c_string("a text", text.encode()) for text in column))
+                          for column in np.atleast_2d(texts.T))
+        y = np.empty((len(texts), *self.output_shape), REAL)
+        with self._use() as handle:
+            LIBRARY.tally_inference_predict_texts(handle, first, second[0] if second else None, len(y), y.ctypes.data)
         return y
 
     def generate(self, prompt: str = "", *, tokens: int = 500, temperature: float = 0.8, top_k: int = 0,

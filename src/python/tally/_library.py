@@ -89,6 +89,7 @@ _FALLIBLE: dict[str, tuple[type, ...]] = {
     "tally_all_reduce": (_POINTER, _POINTER, _SIZE, _INT, _INT),
     "tally_inference_open": (_OUT, _TEXT, _TEXT),
     "tally_inference_predict": (_POINTER, _POINTER, _SIZE, _POINTER),
+    "tally_inference_predict_texts": (_POINTER, _POINTER, _POINTER, _SIZE, _POINTER),
     "tally_inference_complete": (_POINTER, _POINTER, TOKEN_CALLBACK, _POINTER),
     "tally_inference_export": (_POINTER, _TEXT, _TEXT),
     "tally_sync_new": (_OUT,),

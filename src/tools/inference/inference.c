@@ -317,6 +317,7 @@ void tally_inference_close(tally_inference *model)
     free(model->weights.w);
     tally_logits_close(&model->logits);
     tally_tokens_close(&model->tokens);
+    tally_text_encoder_close(&model->text_encoder);
     tally_schema_close(&model->table);
     tally_config_close(&model->run);
     json_decref(model->classes);

@@ -6,6 +6,7 @@
 #include "tally/inference.h"
 #include "tally/run.h"
 
+#include "data/labeled/text_encoder.h"
 #include "data/schema.h"
 #include "data/text/tokens.h"
 #include "model/logits.h"
@@ -41,11 +42,12 @@ struct tally_inference {
     json_t *classes;  /* as in the schema; NULL: regression, text, or no schema */
     tally_input_kind kind;
     tally_schema table; /* of TALLY_INPUT_TABLE; otherwise only a regression's target */
-    tally_tokens tokens;      /* of TALLY_INPUT_TEXT */
-    tally_run run;            /* only its options */
-    tally_source source;      /* only its sizes */
-    tally_output_heads heads; /* what the network's outputs mean */
-    tally_logits logits;      /* the network */
+    tally_tokens tokens;             /* of TALLY_INPUT_TEXT */
+    tally_text_encoder text_encoder; /* opened by the first prediction from texts */
+    tally_run run;                   /* only its options */
+    tally_source source;             /* only its sizes */
+    tally_output_heads heads;        /* what the network's outputs mean */
+    tally_logits logits;             /* the network */
     tally_checkpoint weights;
     char warning[512];
 

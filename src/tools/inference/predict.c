@@ -6,7 +6,9 @@
  * normalized. */
 
 #include "base/allocation.h"
+#include "base/file.h"
 #include "base/scalar.h"
+#include "model/model.h"
 #include "tools/inference/inference.h"
 
 #include <math.h>
@@ -134,5 +136,68 @@ tally_status tally_inference_predict(tally_inference *m, const double *x, size_t
     const tally_column *target = &m->table.target;
     for (size_t i = 0; target->kind == TALLY_NUMBER && i < count; i++)
         y[i] = (tally_real)((double)y[i] * target->by + target->from);
+    return TALLY_OK;
+}
+
+/* ---- texts to raw inputs ---- */
+
+static tally_status open_text_encoder(tally_inference *m)
+{
+    __attribute__((cleanup(tally_text_schema_close))) tally_text_schema schema = {0};
+    TALLY_SCOPED char *text = json_dumps(m->schema, JSON_COMPACT);
+    char folder[TALLY_PATH_MOST];
+
+    if (!text) return TALLY_FAIL(MEMORY, "no memory for a schema");
+    TALLY_TRY(tally_text_schema_parse(&schema, text));
+    TALLY_TRY(tally_model_folder(m->run.options->model, folder));
+    const tally_status status =
+        tally_text_encoder_open(&m->text_encoder, folder, &schema);
+
+    if (!status) return TALLY_OK;
+    tally_text_encoder_close(&m->text_encoder);
+    m->text_encoder = (tally_text_encoder){0};
+    return status;
+}
+
+static tally_status encode_texts(tally_inference *m, const char *first,
+                                 const char *second, double *x)
+{
+    const tally_cell a = {first, (uint32_t)strnlen(first, INT32_MAX)},
+                     b = {second, second ? (uint32_t)strnlen(second, INT32_MAX) : 0};
+    TALLY_SCOPED_STRBUF tokens = {0};
+
+    TALLY_TRY(tally_text_encoder_run(&m->text_encoder, (tally_cell[]){a, b},
+                                     second ? 2 : 1, &tokens));
+    for (size_t k = 0; k < m->source.features; k++)
+        x[k] =
+            k < tokens.n / sizeof(uint32_t) ? ((const uint32_t *)tokens.at)[k] : -1.0;
+    return TALLY_OK;
+}
+
+tally_status tally_inference_predict_texts(tally_inference *m, const char *const *texts,
+                                           const char *const *second, size_t count,
+                                           tally_real *y)
+{
+    const size_t batch = tally_min(count, tally_inference_batch(&m->source)),
+                 width = m->source.features;
+
+    if (m->kind != TALLY_INPUT_LABELED_TEXT)
+        return TALLY_FAIL(OPTION, "%s is not a text classifier", m->path);
+    if (count == 0) return TALLY_OK;
+    if (json_array_size(json_object_get(m->schema, "texts")) == (second ? 1 : 2))
+        return TALLY_FAIL(OPTION, "%s was trained on %s", m->path,
+                          second ? "single texts, not pairs" : "pairs of texts");
+    if (!m->text_encoder.length) TALLY_TRY(open_text_encoder(m));
+    TALLY_SCOPED double *x = tally_allocate(batch * width, sizeof *x);
+
+    if (!x) return TALLY_FAIL(MEMORY, "no memory for %zu texts", batch);
+    for (size_t first = 0; first < count; first += batch) {
+        const size_t n = tally_min(count - first, batch);
+
+        for (size_t i = 0; i < n; i++)
+            TALLY_TRY(encode_texts(m, texts[first + i],
+                                   second ? second[first + i] : NULL, x + i * width));
+        TALLY_TRY(tally_inference_predict(m, x, n, y + first * m->info.output.size));
+    }
     return TALLY_OK;
 }

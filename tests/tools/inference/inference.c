@@ -69,6 +69,8 @@ Test(inference, describes_and_predicts_a_table)
     cr_expect_eq(tally_inference_category(m, 1, "RED"), 1);
     cr_expect_eq(tally_inference_category(m, 1, "green"), -1);
     cr_expect_eq(tally_inference_category(m, 0, "red"), -1);
+    expect_fail(tally_inference_predict_texts(m, &(const char *){"a"}, NULL, 1, p),
+                OPTION, "not a text classifier");
     expect_ok(tally_inference_predict(m, x, 4, p));
     cr_expect(p[0] > 0.9 && p[3] > 0.9);
     cr_expect(fabs(p[4] - p[6]) < 1e-6, "a missing number is the mean");
