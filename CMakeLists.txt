@@ -141,8 +141,13 @@ file(GLOB embedded CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/data/image/
 set_source_files_properties(src/data/image/embedded.c PROPERTIES OBJECT_DEPENDS "${embedded}"
   COMPILE_DEFINITIONS TALLY_EMBEDDED="${CMAKE_CURRENT_SOURCE_DIR}/src/data/image/embedded")
 file(GLOB python_scripts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/data/python/*.py)
-set_source_files_properties(src/data/python/scripts.c PROPERTIES OBJECT_DEPENDS "${python_scripts}"
-  COMPILE_DEFINITIONS TALLY_PYTHON_SCRIPTS="${CMAKE_CURRENT_SOURCE_DIR}/src/data/python")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${python_scripts})
+set(script_definitions TALLY_PYTHON_SCRIPTS="${CMAKE_CURRENT_SOURCE_DIR}/src/data/python")
+foreach(script ${python_scripts}) # ccache sees the command line, but not these files
+  file(MD5 ${script} hash)
+  list(APPEND script_definitions TALLY_SCRIPT_${hash})
+endforeach()
+set_property(SOURCE src/data/python/scripts.c PROPERTY COMPILE_DEFINITIONS ${script_definitions})
 
 if(NOT PROJECT_IS_TOP_LEVEL) # part of another project: the library alone
   return()
