@@ -128,7 +128,7 @@ expect 4 'table.csv:2: .*--data.columns' "$TALLY" "${tune[@]}" --data table.csv
 mkdir -p shards/data texts/test several/{a,b}
 for name in train-00000-of-00002 train-00001-of-00002 test-00000-of-00001 validation; do cp plain.jsonl shards/data/$name.jsonl; done
 echo "# Data" | tee shards/README.md texts/test/short.txt >/dev/null
-expect 0 "2 examples.*2 training files, 1 test file, 1 other file left out" "$TALLY" "${tune[@]}" --data shards --dry-run
+expect 0 "2 examples.*2 training files, 1 validation file, 1 test file" "$TALLY" "${tune[@]}" --data shards --dry-run
 printf 'Q%.0s' $(seq 30) >texts/long.txt
 expect 0 "3 examples, 33 tokens, 30 counted" "$TALLY" "${tune[@]}" --data texts --data.length 11 --dry-run
 cp plain.jsonl several/a/train.jsonl && cp plain.jsonl several/b/train.jsonl

@@ -16,8 +16,9 @@ expect 0 "^«red<|im_end|>»" "$TALLY" train --data chats.jsonl --dry-run
 expect 0 "no example and no memory plan to show" "$TALLY" train --data jsonl:train=elsewhere.jsonl --dry-run
 expect 2 "label_flip" "$TALLY" train --data chats.jsonl --attack label_flip:ranks=1 --comm sim:ranks=3
 (cat chats.jsonl && echo '{"messages": 1}') >bad.jsonl
-"$TALLY" train --data bad.jsonl 2>err && fail "a bad line was accepted"
-grep -q "bad.jsonl:121: " err || fail "$(cat err)"
+expect 0 "skipped 1 unusable row (bad.jsonl:121: " "$TALLY" train --data bad.jsonl --dry-run
+seq -f '{"messages": %g}' 20 >>bad.jsonl
+expect 4 "bad.jsonl:121: " "$TALLY" train --data bad.jsonl
 
 # The loss is the mean over the counted tokens of the global batch.
 loss_on() {

@@ -110,16 +110,16 @@ static const struct {
      "", "01//10", "labels from val/val_annotations.txt (column 2); left out: 1 unlabeled image in test/images"},
     {FLAT "trainLabels.csv=id,label;1,b;2,a;3,b;4,a sampleSubmission.csv=id,label;1,a;2,a", "", "101//",
      "2 unlabeled images in test (tally predict takes those); 1 row of labels names no image"},
-    {FLAT "labels.csv=,breed,id;0,b,3;1,a,1;2,a,2", "", "001//", "labels.csv (column breed)"},
+    {FLAT "labels.csv=,breed,id;0,b,3;1,a,1;2,a,2", ",test=0", "001//", "labels.csv (column breed)"},
     {FLAT "train.csv=f,y;1.png,0;2.png,1;3.png, test.csv=f,y;1.png,1;2.png,0", "", "01//10", "1 unlabeled image in train"},
-    {FLAT "train.csv=f,y;1.png,0;2.png,1;3.png,1 test.csv=f,y;1.png,-1;2.png,-1", "", "011//", "2 unlabeled images"},
-    {FLAT "train.csv=f,age,sex;1,7,m;2,7,f;3,8,f", ",label=sex", "100//", "column sex"},
+    {FLAT "train.csv=f,y;1.png,0;2.png,1;3.png,1 test.csv=f,y;1.png,-1;2.png,-1", ",test=0", "011//", "2 unlabeled images"},
+    {FLAT "train.csv=f,age,sex;1,7,m;2,7,f;3,8,f", ",label=sex,test=0", "100//", "column sex"},
     {"images/a.png images/b.png images/c.png train.csv=images/a.png,x;images/b.png,y test.csv=images/c.png,y",
      "", "01//1", "test.csv (column 2), train.csv"},
     {"a.png b.png c.png all.csv=file,split,class;a.png,train,x;b.png,test,x;c.png,train,y", "", "01//0", "all.csv"},
     {"p1/a.png p1/b.png p2/c.png m.csv=id,dx;a,y;b,x;c,y", ",labels=d/m.csv", "101//", "d/m.csv (column dx)"},
-    {"train/cat.0.png train/dog.0.png train/dog.1.png test1/1.png", "", "011//", "labels from file names"},
-    {"Great_Dane_1.png pug2.png pug(3).png", ",labels=names", "011//", "Great_Dane pug"},
+    {"train/cat.0.png train/dog.0.png train/dog.1.png test1/1.png", ",test=0", "011//", "labels from file names"},
+    {"Great_Dane_1.png pug2.png pug(3).png", ",labels=names,test=0", "011//", "Great_Dane pug"},
 };
 
 static const struct {

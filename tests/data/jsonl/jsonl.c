@@ -1,8 +1,8 @@
 /* Examples in JSON Lines: what is counted, files as people save them, and packing. */
 
-#include "data/jsonl/objects.h"
 #include "data/jsonl/spool.h"
 #include "data/loader.h"
+#include "data/rows/objects.h"
 #include "data/scratch.h"
 #include "data/source.h"
 #include "support/expect.h"
@@ -240,6 +240,29 @@ Test(jsonl, renders_the_chats_of_a_run_without_chat_settings_as_it_did)
 }
 
 #define GOOD "{\"text\": \"abc\"}\n\n"
+
+Test(jsonl, tests_on_the_validation_files_in_a_run_without_a_reader_version)
+{
+    char spec[4400];
+    tally_source s;
+
+    scratch_write("train.jsonl", GOOD, strlen(GOOD));
+    scratch_write("validation.jsonl", GOOD, strlen(GOOD));
+    snprintf(spec, sizeof spec, "jsonl:train=%s", scratch_path(""));
+    expect_ok(tally_source_open(&s, spec));
+    cr_assert(s.validate_count == 1 && s.test_count == 0);
+    json_auto_t *schema = json_loads(s.schema, 0, NULL);
+
+    tally_source_close(&s);
+    json_object_del(schema, "reader");
+    char *text = json_dumps(schema, JSON_COMPACT);
+
+    expect_ok(tally_source_open_as(&s, spec, text));
+    cr_assert(s.validate_count == 0 && s.test_count == 1);
+    cr_assert_str_eq(s.schema, text);
+    tally_source_close(&s);
+    free(text);
+}
 
 Test(jsonl, names_a_bad_line)
 {
