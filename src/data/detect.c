@@ -1,7 +1,7 @@
 /* detect.c — the data source that reads a file or folder.
  *
  *     folder with MNIST's file names        idx
- *     folder of shards, without images      jsonl
+ *     folder of shards, without images      jsonl; csv if a label is named
  *     other folder                          pictures
  *     .npz with an adjacency matrix         graph
  *     .csv, .tsv, other NumPy files         csv
@@ -37,7 +37,9 @@ static tally_status detect_folder(const char *path, tally_data_hint hint,
     TALLY_TRY(tally_path(plain, "%s/train-images-idx3-ubyte", path));
     TALLY_TRY(tally_path(packed, "%s.gz", plain));
     *source = tally_file_exists(plain) || tally_file_exists(packed) ? "idx:dir"
-              : hint == TALLY_HINT_EXAMPLES || tally_folder_has_examples(path)
+              : hint == TALLY_HINT_TABLE && tally_folder_has_examples(path, true)
+                  ? "csv:train"
+              : hint == TALLY_HINT_EXAMPLES || tally_folder_has_examples(path, false)
                   ? "jsonl:train"
                   : "pictures:dir";
     return TALLY_OK;

@@ -54,6 +54,8 @@ sed 's/\(.*\),\(.*\)/{"x": \1, "y": \2}/' rows >table.jsonl
 weights=$(train table.csv --label y --json | field final_weights_xxh3)
 [[ -n $weights && $(train table.jsonl --label y --json | field final_weights_xxh3) == "$weights" ]] || fail table.jsonl
 head -n 5 table.jsonl >few.jsonl
+mkdir tables && cp table.csv tables/train.csv && cp few.jsonl tables/dev.jsonl
+expect 0 "12 training, 5 validation" train tables --label y
 # validates RUN FILE OPTIONS...
 validates() {
     expect 0 " 5 validation" ranks 2 train --steps 1 --batch-size 2 --threads 1 --output "$1" --validation-data "${@:2}"

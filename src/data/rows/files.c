@@ -165,13 +165,14 @@ static tally_status list_folder(listing *l, const char *folder, int depth)
     return status;
 }
 
-bool tally_folder_has_examples(const char *path)
+bool tally_folder_has_examples(const char *path, bool is_table)
 {
     __attribute__((cleanup(close_listing))) listing l = {.stops_at_image = true};
 
     if (list_folder(&l, path, 0) != TALLY_OK) tally_error_clear();
     for (size_t i = 0; !l.has_image && i < l.shards.count; i++)
-        if (!tally_name_is_of(l.shards.path[i], ".csv .tsv .json")) return true;
+        if (!tally_name_is_of(l.shards.path[i], is_table ? ".json" : ".csv .tsv .json"))
+            return true;
     return false;
 }
 

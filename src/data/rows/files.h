@@ -38,8 +38,9 @@ void tally_example_files_describe(const tally_example_files *f, char *text,
 
 void tally_example_files_close(tally_example_files *f);
 
-/* Whether a folder has JSON Lines, Parquet or Arrow files, and no images. */
-bool tally_folder_has_examples(const char *path);
+/* Whether a folder has JSON Lines, Parquet or Arrow files, and no images.  is_table: CSV
+ * files count too. */
+bool tally_folder_has_examples(const char *path, bool is_table);
 
 /* Whether the file starts like a Parquet or an Arrow file. */
 bool tally_file_is_arrow(const char *path);

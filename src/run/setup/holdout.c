@@ -24,6 +24,7 @@ static void drop_validation_files(tally_run *run)
 
     if (!s->validate_count || strstr(run->options->data, ",validation=") ||
         !(tally_provides(&s->ops->about, NULL, "sequences") ||
+          tally_provides(&s->ops->about, NULL, "csv_columns") ||
           tally_provides(&s->ops->about, NULL, "labeled_texts")))
         return;
     s->validate_count = 0;

@@ -12,6 +12,7 @@
 #include "base/allocation.h"
 #include "base/text.h"
 #include "data/holdout.h"
+#include "data/rows/files.h"
 #include "data/source.h"
 #include "data/tabular/csv/csv_parse.h"
 #include "data/tabular/csv/csv_summary.h"
@@ -26,7 +27,8 @@
 enum { FILL_AUTO, FILL_TRUE, FILL_FALSE };
 
 static const tally_option options[] = {
-    TALLY_OPTION(TEXT, tally_csv, train, NULL, NULL, "the training file; required"),
+    TALLY_OPTION(TEXT, tally_csv, train, NULL, NULL,
+                 "the training file, or a folder with a file for each split; required"),
     TALLY_OPTION(TEXT, tally_csv, test, NULL, NULL,
                  "the test file; without it there are no test metrics"),
     TALLY_OPTION(TEXT, tally_csv, validation, NULL, NULL, "the validation file"),
@@ -243,6 +245,38 @@ static tally_status read_file(tally_source *s, const char *path, tally_frame *f)
     return read_part(s, &(tally_csv_reader){o, path, true, part, s->hash}, f);
 }
 
+static tally_status read_splits(tally_source *s)
+{
+    __attribute__((cleanup(tally_example_files_close))) tally_example_files files = {0};
+    const tally_csv *o = s->options;
+    table *t = s->inner;
+    const char *const paths[] = {o->train, o->validation, o->test};
+    tally_frame *frames[] = {&t->train, &t->validation,
+                             is_one_file(o) ? NULL : &t->test};
+
+    TALLY_TRY(tally_example_files_find(&files, paths, false));
+    for (size_t i = 0; i < 3; i++) {
+        const tally_file_list *l =
+            &files.of[i == TALLY_TRAIN && is_one_file(o) ? TALLY_TEST : i];
+
+        if (l->count > 1)
+            return TALLY_FAIL(
+                OPTION,
+                "a table is one file, but its %s set has %zu, such as %s; join them, or name one",
+                tally_split_words[i], l->count, *l->path);
+        const tally_status status =
+            l->count && frames[i] ? read_file(s, *l->path, frames[i]) : TALLY_OK;
+
+        if (status == TALLY_FORMAT && !paths[i])
+            return TALLY_FAIL(FORMAT, "%s; --data %s trains without that file",
+                              tally_error_sentence(), *files.of[TALLY_TRAIN].path);
+        TALLY_TRY(status);
+    }
+    tally_example_files_describe(&files, s->note, sizeof s->note,
+                                 &(size_t){strlen(s->note)});
+    return TALLY_OK;
+}
+
 static tally_status check_options(const tally_csv *o)
 {
     if (!o->train || !*o->train)
@@ -278,9 +312,7 @@ static tally_status open(tally_source *s)
     TALLY_TRY(check_options(o));
     t->schema.exact = s->schema && !*s->schema;
     if (known) TALLY_TRY(tally_schema_parse(&t->schema, s->schema));
-    TALLY_TRY(read_file(s, o->train, &t->train));
-    if (o->test && !is_one_file(o)) TALLY_TRY(read_file(s, o->test, &t->test));
-    if (o->validation) TALLY_TRY(read_file(s, o->validation, &t->validation));
+    TALLY_TRY(read_splits(s));
     count(s);
     free(s->schema);
     s->schema = tally_schema_print(&t->schema);
