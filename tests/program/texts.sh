@@ -34,6 +34,7 @@ expect 4 "--data.text" "$TALLY" predict bare unnamed.csv
 expect 4 "--data.separator" "$TALLY" predict named commas.csv
 [[ $(scores named commas.csv --data.separator none) == "$wanted" ]] || fail "--data.separator none"
 [[ $(printf 'good\nbad\nfilm\nbook\n' | scores named | wc -l) == 4 ]] || fail "a word is taken for a header"
+[[ $(printf 'text\ngood; text\nbad; film\n' | scores named | wc -l) == 2 ]] || fail "a row is taken for a header"
 # shellcheck disable=SC2016
 [[ $(printf 'text\ngood\n""\n```bad```\n' | scores named | wc -l) == 3 ]] || fail "a row has no answer"
 

@@ -123,7 +123,11 @@ static bool is_one_column(const tally_preview *p, const tally_row_request *q,
     if (p->columns == 1 || p->separator == ' ') return true;
     if (is_txt && q->header != TALLY_HEADER_TRUE)
         return tally_preview_width(p, 0) == 1 || find_names(p, q) != 1;
-    if (!q->is_legacy && find_names(p, q)) return false;
+    const size_t first = q->is_legacy ? 0 : find_names(p, q);
+
+    if (first)
+        return tally_preview_width(p, 0) == 1 &&
+               score_names(p, 0, q) >= score_names(p, first - 1, q);
     if (q->header == TALLY_HEADER_TRUE) return tally_preview_width(p, 0) == 1;
     return (tally_preview_width(p, 0) == 1 && score_names(p, 0, q)) ||
            is_punctuation(p, is_ambiguous);
