@@ -4,4 +4,4 @@ import sys
 
 sys.modules.update(dict.fromkeys(
     ("huggingface_hub", "jsonschema", "mpi4py", "numpy", "onnx", "onnxruntime", "PIL", "pyarrow", "safetensors",
-     "tokenizers", "torch", "transformers", "yaml")))
+     "tokenizers", "torch", "transformers")))
