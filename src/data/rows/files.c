@@ -4,9 +4,8 @@
  *
  *     data/train-00000-of-00002.parquet     train/data-00000-of-00001.arrow     test.jsonl
  *
- * README.md, or else a word of a file's path, names its split.
- * Text files are read only if there are no such
- * shards, and only a whole name, as in train/ or test.txt, names their split. */
+ * README.md, or else a word of a file's path, names its split.  Text files are read only if
+ * there are no such shards, and only a whole name, as in train/ or test.txt, names their split. */
 
 #include "data/rows/files.h"
 

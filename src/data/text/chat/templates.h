@@ -5,7 +5,7 @@
  *     template, source   the text of a template that is not the model's, and where it was
  *     arguments          variables of the template
  *     adopted            the templates and special tokens of an adapter's folder
- * decodes_calls      true: arguments of tool calls that are JSON in a string may be decoded
+ *     decodes_calls      true: arguments of tool calls that are JSON in a string may be decoded
  *     end_of_turn        {"id", "text", "is_new"}, for run/health/end_of_turn.c */
 
 #ifndef TALLY_DATA_TEXT_CHAT_TEMPLATES_H

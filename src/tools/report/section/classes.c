@@ -75,8 +75,9 @@ static void write_class_scores(report_page *p, size_t k, size_t n)
         sheet_percent_if(&p->sheet, rows + predicted > 0,
                          tally_macro_f1_add(&f1, correct, rows + predicted));
     }
-    for (size_t i = 0; i < 4; i++)
-        sheet_words(&p->sheet, i ? "" : "macro F1");
+    sheet_table_end(&p->sheet);
+    begin(p, k, "Mean over the classes", 2, (const char *const[]){"metric", "#value"});
+    sheet_words(&p->sheet, "macro F1");
     sheet_percent_if(&p->sheet, f1.classes > 0, f1.sum / f1.classes);
     sheet_table_end(&p->sheet);
 }
