@@ -11,6 +11,7 @@
 #include "base/declaration.h"
 #include "base/text.h"
 #include "run/config/config.h"
+#include "run/config/names.h"
 #include "run/setup/setup.h"
 
 #include <math.h>
@@ -22,7 +23,7 @@ static void drop_validation_files(tally_run *run)
     tally_source *s = &run->source;
     size_t used = strlen(s->note);
 
-    if (!s->validate_count || strstr(run->options->data, ",validation=") ||
+    if (!s->validate_count || tally_spec_has_key(run->options->data, "validation") ||
         !(tally_provides(&s->ops->about, NULL, "sequences") ||
           tally_provides(&s->ops->about, NULL, "csv_columns") ||
           tally_provides(&s->ops->about, NULL, "labeled_texts")))
