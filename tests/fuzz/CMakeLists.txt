@@ -11,7 +11,7 @@ endif()
 set(readers ${sources} ${unoptimized_sources})
 list(FILTER readers INCLUDE REGEX "^src/(base|parallel/codec|data|model|run)/")
 list(FILTER readers EXCLUDE REGEX "^src/model/(layer|loss|precision)/")
-list(APPEND readers src/tools/console/arguments.c src/cli/elastic/discovery.c)
+list(APPEND readers src/tools/console/arguments.c src/tools/console/run_file/file_value.c src/cli/elastic/discovery.c)
 list(TRANSFORM readers PREPEND ${PROJECT_SOURCE_DIR}/)
 set_property(SOURCE ${readers} TARGET_DIRECTORY tally_objects APPEND PROPERTY COMPILE_OPTIONS
   -fsanitize-coverage=inline-8bit-counters,indirect-calls,trace-cmp,pc-table,stack-depth)

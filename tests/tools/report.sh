@@ -158,7 +158,7 @@ for run in commands:
     assert math.isclose(right / sum(map(sum, verdict["confusion"])), final["test/accuracy"])
     for i, row in enumerate(cells(tables[f"Recall and precision of {run}"])):
         assert math.isclose(row["recall"], counts[i][i + 1] / sum(counts[i][1:])), (run, row)
-    assert math.isclose(cells(tables[f"Mean over the classes of {run}"])[0]["value"], verdict["macro_f1"]), run
+    assert math.isclose(next(cells(tables[f"Mean over the classes of {run}"]))["value"], verdict["macro_f1"]), run
     command = commands[run]
     assert "--optimizer " in command and "--lr " in command and "--rule" not in command, command
     assert "tally train" in command and f"--comm {manifest['options']['comm']}" in command, command

@@ -187,7 +187,7 @@ static tally_status split_object(tally_row_reader *r, const json_t *object)
 
         if (!text || (!is_text && !json))
             return TALLY_FAIL(MEMORY, "no memory for a cell");
-        if (n) memcpy(text, json ? json : json_string_value(value), n);
+        if (n) memcpy(text, json ? json : json_string_value(value), n + 1);
         *cell++ = (tally_cell){text, (uint32_t)n};
         r->hash = XXH3_64bits_withSeed(text, n, r->hash);
     }
@@ -196,7 +196,7 @@ static tally_status split_object(tally_row_reader *r, const json_t *object)
 
 static tally_status find_columns(tally_row_reader *r, tally_preview *p)
 {
-    json_t *object;
+    json_t *object = NULL;
     const char *key;
 
     r->keys = json_object();

@@ -129,7 +129,7 @@ static tally_status choose_head(tally_run *run, const tally_pretrained_config *c
                                 const tally_classifier *o)
 {
     const size_t classes = run->source.classes;
-    bool keeps;
+    bool keeps = false;
 
     if (run->options->start)
         return record_head(run, "new"); /* its weights replace the model's */

@@ -13,9 +13,9 @@
 #include "base/text.h"
 #include "data/io/stream.h"
 #include "run/config/config.h"
-#include "run/config/file_value.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
+#include "tools/console/run_file/file_value.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -192,14 +192,15 @@ static tally_status keep_object(predict_writer *w, const tally_records *cells)
 /* The same of an object of the input, on one line.  Its own text has the digits of any number. */
 static tally_status keep_original(predict_writer *w, const tally_row_reader *row)
 {
-    TALLY_SCOPED char *text = row->json && json_object_size(row->object)
-                                  ? strdup(row->json)
-                                  : json_dumps(row->object, JSON_COMPACT);
+    const bool has_text = row->json && json_object_size(row->object);
+    TALLY_SCOPED char *dumped = has_text ? NULL : json_dumps(row->object, JSON_COMPACT);
+    const char *text = has_text ? row->json : dumped;
+    const size_t from = w->used;
 
     if (!text) return TALLY_FAIL(MEMORY, "no memory for a row as JSON");
-    for (char *p = text; (p = strpbrk(p, "\r\n"));)
-        *p = ' ';
     TALLY_TRY(add(w, text, strlen(text) - 1));
+    for (char *p = w->line + from; (p = strpbrk(p, "\r\n"));)
+        *p = ' ';
     return add(w, "", 1);
 }
 

@@ -5,12 +5,12 @@
 #include "base/option.h"
 #include "base/text.h"
 #include "run/auto/options.h"
-#include "run/config/file_value.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "run/recipe/recipe.h"
 #include "tools/console/arguments.h"
 #include "tools/console/help.h"
+#include "tools/console/run_file/file_value.h"
 #include "tools/console/split/stages.h"
 #include "tools/console/words.h"
 

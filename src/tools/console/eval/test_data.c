@@ -105,7 +105,7 @@ tally_status cli_test_data_isolate(tally_run *run, bool has_split)
                             : tally_options_find(source, "file") ? "data.file"
                                                                  : "data.train",
                             test));
-    char validation[TALLY_PATH_MOST];
+    char validation[TALLY_PATH_MOST] = "";
 
     TALLY_TRY(get_path(run->options->data, "validation", validation));
     if (*validation && !tally_file_exists(validation))

@@ -1,7 +1,7 @@
 /* file_value.h — a value as a line of a run file has it. */
 
-#ifndef TALLY_RUN_CONFIG_FILE_VALUE_H
-#define TALLY_RUN_CONFIG_FILE_VALUE_H
+#ifndef TALLY_TOOLS_CONSOLE_RUN_FILE_FILE_VALUE_H
+#define TALLY_TOOLS_CONSOLE_RUN_FILE_FILE_VALUE_H
 
 #include "base/strbuf.h"
 

@@ -2,7 +2,7 @@
  *
  *     runs/a  # a comment        "try #2"        'it''s'        ~/runs/a */
 
-#include "run/config/file_value.h"
+#include "tools/console/run_file/file_value.h"
 
 #include <ctype.h>
 #include <pwd.h>
