@@ -88,7 +88,7 @@ awk 'BEGIN { srand(1); print "x,y,kind"; for (i = 0; i < 400; i++) { x = rand();
 seq 1000 1900 >numbers.txt
 gpt=(--data numbers.txt --model "transformer:layers=1,heads=1,width=16,block=8")
 expect 0 "test accuracy is .* most frequent class alone gives 10.3 %" train "${tiny[@]}" --steps 2 --lr 1e-5
-expect 0 "validation loss is .* mean of the targets" train --data line.csv --target y --steps 2 --lr 1e-7 --loss squared
+expect 0 "validation loss is .* mean of the targets" train --data line.csv --target y --steps 2 --lr 1e-7
 expect 0 "training loss is .* mean of the targets" train --data line.csv --target y --steps 2 --lr 1e-7 --validate 0
 expect 0 "guessing tokens" train "${gpt[@]}" --steps 2
 # The local steps lower the training loss, and the one outer step then ruins the model.

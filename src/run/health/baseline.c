@@ -14,6 +14,7 @@
 #include "base/scalar.h"
 #include "data/holdout.h"
 #include "model/forward_gradient.h"
+#include "model/net.h"
 #include "parallel/attack/attack.h"
 #include "run/accounting.h"
 #include "run/config/precedence.h"
@@ -184,9 +185,11 @@ static void compare_classifier(const tally_run *run, quality model, quality cons
 static void compare_quality(const tally_run *run, quality model, quality constant,
                             char *finding, size_t size)
 {
+    const tally_about *loss = &tally_net_loss(&run->net)->ops->about;
     const bool regresses = run->source.classes == 1;
 
-    if (run->penalty.ops || !has(run, regresses ? "squared_error" : "log_likelihood"))
+    if (run->penalty.ops ||
+        !tally_provides(loss, NULL, regresses ? "squared_error" : "log_likelihood"))
         constant.loss = (double)NAN;
     if (tally_source_has_classes(&run->source))
         compare_classifier(run, model, constant, finding, size);
