@@ -12,7 +12,7 @@ expect 2 "net.txt:9: there is no layer relu;" "$TALLY" train --model file:path=n
 sed -i 's/; not a layer//' net.txt
 held="dense out=8 init=glorot;relu;residual;dense out=8;shortcut;dense out=8;relu;end;dense"
 awk 'BEGIN { print "size,kind"; for (i = 1; i <= 60; i++) print i % 3 * 2 + i % 7 / 10 "," substr("abc", i % 3 + 1, 1) }' >rows.csv
-options="--data csv:train=rows.csv,label=kind --validate 12 --batch 4 --schedule constant --warmup 0 --threads 1 --quiet --json"
+options="--data csv:train=rows.csv,label=kind --validate 12 --batch 4 --schedule constant --threads 1 --quiet --json"
 
 whole=$(ranks 2 train $options --model file:path=net.txt --epochs 4 | field final_weights_xxh3)
 ranks 2 train $options --model file:path=net.txt --epochs 2 --out run >/dev/null || fail "the first half"

@@ -56,6 +56,7 @@ resolves 1 "rule=momentum.* rate=0.016" --data mnist1k --optimizer momentum
 resolves 4 "rule=adamw:beta1=0.5,.*decay=0.2" "${mlp[@]}" --weight-decay 0.2 --optimizer.beta1 0.5 --strategy async
 resolves 4 "rule=adamw.* schedule=cosine.* rate=0.001 batch=8" "${mlp[@]}" --lr 0.001 --recipe derived
 resolves 16 "rule=momentum.* rate=0.1 batch=32 epochs=10" "${mlp[@]}" --recipe fixed
+resolves 1 "warmup=0 rate=0.0066" "${mlp[@]}" --schedule constant
 resolves 4 "batch=50 epochs=3" "${mlp[@]}" --batch-size 50 --epochs 3
 resolves 4 "batch=24 accumulate=1" "${mlp[@]}" --global-batch-size 96
 resolves 4 "batch=32" "${mlp[@]}" --global-batch-size 96 --strategy async

@@ -56,7 +56,7 @@ expect 2 "2 numbers for 4 classes" classify --class-weights 1,5
 expect 2 "only cross-entropy" classify --class-weights balanced --loss mse
 
 # Without a launcher a run resumes on as many ranks, with the same held-out rows.
-ranked=(--comm sim:ranks=3 --batch-size 32 --class-weights balanced --schedule constant --warmup 0 --quiet --json)
+ranked=(--comm sim:ranks=3 --batch-size 32 --class-weights balanced --schedule constant --quiet --json)
 whole=$(classify "${ranked[@]}" --epochs 4 | field final_weights_xxh3)
 classify "${ranked[@]}" --output three >/dev/null || fail "three ranks"
 "$TALLY" train --resume three --epochs 4 --quiet --json >resumed || fail "resume without a launcher"

@@ -34,6 +34,7 @@ const tally_schedule_ops tally_schedule_cosine = {
               .brief = "cosine annealing to a fraction of the learning rate",
               .paper = "arXiv:1608.03983",
               .options = options,
-              .options_size = sizeof(cosine)},
+              .options_size = sizeof(cosine),
+              .brings = "provides annealing"},
     .factor = factor,
 };

@@ -34,6 +34,13 @@ static bool has(const recipe_job *j, const char *word)
     return tally_selection_has(j->selection, word);
 }
 
+/* Under any other schedule the learning rate does not depend on the length of the run, which can
+ * then be extended as if it had been planned so. */
+static bool is_annealed(const recipe_job *j)
+{
+    return has(j, "annealing");
+}
+
 /* ---- the base: what one rank would do ---- */
 
 static bool is_tabular(const recipe_job *j)
@@ -95,8 +102,10 @@ static void set_table_rate(recipe_job *j)
 static void set_network_rate(recipe_job *j)
 {
     const recipe_model model = recipe_model_of(j);
-    const double steps = clamp(recipe_steps(j), NEEDED_STEPS, 50000);
-    const double stable = clamp(recipe_steps(j) / 800, 0.2, 1) / model.fan_in;
+    const double length = is_annealed(j) ? recipe_steps(j) : 10000;
+    const double steps = clamp(length, NEEDED_STEPS, 50000);
+    const double stable =
+        (is_annealed(j) ? clamp(length / 800, 0.2, 1) : 0.2) / model.fan_in;
     const double max = model.is_transformer ? fmin(stable, 0.02) : 0.02;
 
     recipe_set(j, "rate", fmin(5 / sqrt(model.fan_in * steps), max),
@@ -233,7 +242,8 @@ static tally_status divide_global_batch(recipe_job *j)
  * less in a long run, whose gradients become small. */
 static void adapt_to_signs(recipe_job *j)
 {
-    const double factor = clamp(10 / sqrt(recipe_steps(j)), 0.1, 0.3);
+    const double factor =
+        is_annealed(j) ? clamp(10 / sqrt(recipe_steps(j)), 0.1, 0.3) : 0.3;
 
     scale_rate(j, factor, "sign updates");
     if (recipe_get(j, "rule.decay") > 0)
@@ -317,8 +327,10 @@ static void derive(recipe_job *j)
     set_batch(j);
     limit_batch(j, NEEDED_STEPS);
     add_epochs(j);
-    recipe_set(j, "warmup", fmin(floor(recipe_steps(j) * percent / 100), max_warmup),
-               "%.0f %% of the steps, at most %.0f", percent, max_warmup);
+    if (is_annealed(j))
+        recipe_set(j, "warmup",
+                   fmin(floor(recipe_steps(j) * percent / 100), max_warmup),
+                   "%.0f %% of the steps, at most %.0f", percent, max_warmup);
     if (has(j, "derived_rate")) derive_rate(j);
     if (tally_selection_option(j->selection, "mix")->strategy) adapt_rounds(j);
 }
