@@ -3,7 +3,7 @@
 # included, and a run goes on with another number.
 . "$(dirname "$0")/../program/lib.sh"
 
-run="--data digits --model mlp:hidden=24 --batch 8 --steps 60 --seed 3 --threads 1 --quiet --json"
+run="--data digits --model mlp:hidden=24 --batch 8 --steps 60 --schedule constant --seed 3 --threads 1 --quiet --json"
 processes=1
 [ -z "$MPIEXEC" ] || processes="1 2 3 4"
 

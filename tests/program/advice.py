@@ -65,7 +65,7 @@ LISTED = f"""
 --trainer game --probe largest
 --trainer policy:solver=copg
 --model mlp:hidden=8,activation=step
-{SERVER} --ranks 1
+{SERVER} --trainer.servers 2 --ranks 1
 {SERVER} --ranks 3 --snapshot-every 5
 {SERVER} --consistency bsp --trainer.damp inverse --trainer.compensate constant
 {SERVER}:damp=inverse --consistency buffered
@@ -176,7 +176,7 @@ def draw_pairs(rng, count):
 def prepare():
     Path("text.txt").write_text("ab abc cab ba\n" * 100)
     Path("table.csv").write_text("x,y\n" + "".join(f"{i},{i / 7}\n" for i in range(60)))
-    for name, options in {"stored": "", "guarded": "--snapshot-every 5"}.items():
+    for name, options in {"stored": "--recipe fixed", "guarded": "--snapshot-every 5"}.items():
         code, _, said = tally("train", *COMMON, "--model", "mlp:hidden=8", "--batch-size", 2, "--ranks", 2,
                               "--steps", 1, "--output", name, *options.split())
         assert code == 0, said

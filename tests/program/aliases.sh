@@ -100,7 +100,7 @@ ranks 4 train --data photos/ --data.size 8 --model resnet --compression topk:k=0
 
 "$TALLY" info optimizer | grep -q '^  adamw ' || fail "tally info optimizer"
 "$TALLY" info loss mse | grep -q '^loss mse' || fail "tally info loss mse"
-(($("$TALLY" train --help | grep -c '^  --') <= 27)) || fail "--help shows more than the common options"
+(($("$TALLY" train --help | grep -c '^  --') <= 28)) || fail "--help shows more than the common options"
 "$TALLY" train --help-all | grep -q -- '--snapshot-every .*also --guard' || fail "--help-all"
 "$TALLY" help --help | grep -q '^  tally train ' || fail "tally help --help"
 finish

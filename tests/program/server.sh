@@ -66,7 +66,7 @@ for how in async "async --codec sign --trainer.in_flight 3" "easgd:every=3" "dow
     [ "$(field lost_workers <"$work/out")" = 0 ] || fail "$how: $(cat "$work/out")"
 done
 
-expect 2 "leaves no workers" "$TALLY" train $small --comm self --strategy async
+expect 2 "leaves no workers" "$TALLY" train $small --comm self --strategy async --trainer.servers 2
 
 # Only Open MPI lets a job outlive a rank.  As mpiexec, version 4 calls itself OpenRTE.
 if [[ -z $MPIEXEC ]] || ! ${MPIEXEC%% *} --version 2>&1 | grep -qE "Open MPI|OpenRTE"; then
