@@ -241,6 +241,11 @@ static tally_status predict_batch(predictor *k)
 
 static void print_summary(const job *j, const predict_input *r)
 {
+    const size_t skipped = r->skipped_lines + r->skipped;
+
+    if (j->quiet && skipped)
+        fprintf(stderr, "tally: warning: no prediction for %zu skipped %s%s\n", skipped,
+                r->skipped ? "file" : "line", tally_text_plural(skipped));
     if (j->quiet) return;
     if (r->source.shape[0] && *r->source.note)
         cli_say(stderr, "tally: data: ", r->source.note);

@@ -30,7 +30,8 @@ END
 expect 0 " 7 examples.*1 test file" plan card
 TALLY_PYTHON=/nowhere expect 0 "not read without PyYAML" plan card
 { echo '{"text": 1}' && examples 7; } >bad.jsonl
-expect 0 " 7 examples.*skipped 1 unusable row (bad.jsonl:1" plan bad.jsonl
+expect 0 "warning: skipped 1 unusable row (bad.jsonl:1" plan bad.jsonl
+grep -q " 7 examples" err || fail "bad.jsonl: $(cat err)"
 
 # ---- chats ----
 cat >calls.jinja <<'END'

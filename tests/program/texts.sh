@@ -56,12 +56,16 @@ expect 0 "40 training rows" train quoted.tsv
 sed '1i Reviews,' named.csv >title.csv
 expect 0 "40 training rows.* 2 classes" train title.csv
 sed '6s/ /, /' named.csv >ragged.csv
-expect 0 "39 training rows.*skipped 1 unusable row (ragged.csv: line 6" train ragged.csv
+expect 0 "39 training rows" train ragged.csv
+expect 0 "warning: skipped 1 unusable row (ragged.csv: line 6" train ragged.csv --quiet
+expect 0 "warning: skipped 1 unusable row" "$TALLY" eval named --test-data ragged.csv
+expect 0 "warning: no prediction for 1 skipped line" "$TALLY" predict named title.csv --quiet
 expect 4 "line 6" "$TALLY" predict named ragged.csv
 sed 's/ /, /' named.csv >ragged.csv
 expect 4 "line 2 .*too many to skip" train ragged.csv
 sed 's/\(.*\),\(.*\)/{"text": "\1", "label": "\2"}/; 7s/}//' bare.csv >cut.jsonl
-expect 0 "39 training rows.*cut.jsonl:7: invalid JSON" train cut.jsonl
+expect 0 "warning: .*cut.jsonl:7: invalid JSON" train cut.jsonl
+grep -q "39 training rows" err || fail "cut.jsonl: $(cat err)"
 
 # ---- labels ----
 { cat named.csv && rows 1 Yes; } >case.csv
@@ -121,4 +125,6 @@ dataset_info:
 ---
 END
 expect 0 "classes: yes, no" train set
+expect 0 "warning: .*matched by index" "$TALLY" eval splits --data set
+TALLY_PYTHON=/nowhere expect 0 "warning: .*without PyYAML" train set --quiet
 finish

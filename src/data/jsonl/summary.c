@@ -33,7 +33,6 @@ static void report_dropped(tally_source *s, size_t *used, const tally_example_co
     if (c->unquoted)
         APPEND(s, used, "; quotes are read as text in %zu %s row%s", c->unquoted, set,
                tally_text_plural(c->unquoted));
-    tally_unusable_describe(&c->unusable, s->note, sizeof s->note, used);
 }
 
 static void report_remarks(tally_source *s, size_t *used, const tally_example_counts *c,
@@ -103,4 +102,7 @@ void tally_examples_summarize(tally_source *s, const tally_tokenizing *z,
         report_dropped(s, &used, &counts[i], z->length, tally_split_words[i]);
         report_remarks(s, &used, &counts[i], tally_split_words[i]);
     }
+    for (size_t i = are_same; i < 3; i++)
+        tally_unusable_warn(&counts[i].unusable, s);
+    tally_example_files_warn(files, s);
 }

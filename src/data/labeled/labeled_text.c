@@ -11,6 +11,7 @@
 #include "data/labeled/text_columns.h"
 #include "data/labeled/text_encoder.h"
 #include "data/labeled/text_labels.h"
+#include "data/note.h"
 #include "data/progress.h"
 #include "data/rows/files.h"
 #include "data/source.h"
@@ -271,17 +272,11 @@ static void describe_omissions(const reading *r, char *text, size_t capacity,
         tally_text_append(text, capacity, used,
                           "; quotes are read as text in %zu row%s", r->unquoted,
                           tally_text_plural(r->unquoted));
-    if (r->labels.ignores_names)
-        tally_text_append(
-            text, capacity, used,
-            "; warning: the model has none of the data's class names, so classes are matched by index");
     tally_example_files_describe(&r->files, text, capacity, used);
     if (r->unlabeled.count)
         tally_text_append(text, capacity, used,
                           "; without labels, and left for tally predict: %s",
                           tally_name_list_print(&r->unlabeled, 1, names));
-    for (size_t i = 0; i < 3; i++)
-        tally_unusable_describe(&r->unusable[i], text, capacity, used);
 }
 
 static void summarize(const reading *r)
@@ -316,6 +311,21 @@ static void summarize(const reading *r)
     tally_printable_make(s->note);
 }
 
+static void warn(const reading *r)
+{
+    const tally_labeled_text *o = r->source->options;
+    const bool is_read_twice = o->test && strcmp(*r->files.of[TALLY_TRAIN].path,
+                                                 *r->files.of[TALLY_TEST].path) == 0;
+
+    for (size_t i = is_read_twice; i < 3; i++)
+        tally_unusable_warn(&r->unusable[i], r->source);
+    if (r->labels.ignores_names)
+        tally_note_warn(
+            r->source,
+            "the model has none of the data's class names, so classes are matched by index");
+    tally_example_files_warn(&r->files, r->source);
+}
+
 static tally_status read_source(reading *r)
 {
     tally_source *s = r->source;
@@ -334,6 +344,7 @@ static tally_status read_source(reading *r)
     s->hash = XXH3_64bits_withSeed(x->tokens.at, x->tokens.n, s->train_count);
     s->hash = XXH3_64bits_withSeed(x->labels.at, x->labels.n, s->hash);
     summarize(r);
+    warn(r);
     free(s->schema);
     s->schema = tally_text_schema_print(&r->schema);
     return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the classes");

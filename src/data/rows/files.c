@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
+#include "data/note.h"
 #include "data/rows/metadata.h"
 
 #include <ctype.h>
@@ -402,8 +403,12 @@ void tally_example_files_describe(const tally_example_files *f, char *text,
         tally_text_append(text, capacity, used, ", %zu other file%s left out: %s",
                           f->left_out.count, tally_text_plural(f->left_out.count),
                           tally_name_list_print(&f->left_out, 2, names));
+}
+
+void tally_example_files_warn(const tally_example_files *f, tally_source *s)
+{
     if (f->lacks_yaml)
-        tally_text_append(
-            text, capacity, used,
-            "; warning: the splits and classes in README.md are not read without PyYAML (python3 -m pip install pyyaml)");
+        tally_note_warn(
+            s,
+            "the splits and classes in README.md are not read without PyYAML (python3 -m pip install pyyaml)");
 }

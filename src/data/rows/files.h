@@ -36,6 +36,9 @@ tally_status tally_example_files_find(tally_example_files *f, const char *const 
 void tally_example_files_describe(const tally_example_files *f, char *text,
                                   size_t capacity, size_t *used);
 
+/* Adds a warning to the source (data/note.h) if README.md could not be read. */
+void tally_example_files_warn(const tally_example_files *f, tally_source *s);
+
 void tally_example_files_close(tally_example_files *f);
 
 /* Whether a folder has JSON Lines, Parquet or Arrow files, and no images.  is_table: CSV

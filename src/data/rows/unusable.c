@@ -4,7 +4,7 @@
 
 #include "data/rows/unusable.h"
 
-#include "base/text.h"
+#include "data/note.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -41,16 +41,13 @@ tally_status tally_unusable_add(tally_unusable_rows *u, const char *file, size_t
                                                      : TALLY_OK;
 }
 
-void tally_unusable_describe(const tally_unusable_rows *u, char *text, size_t capacity,
-                             size_t *used)
+void tally_unusable_warn(const tally_unusable_rows *u, tally_source *s)
 {
     char names[TALLY_NAME_LIST_TEXT_MAX];
 
-    if (!u->places.count) return;
-    tally_text_append(text, capacity, used, "; skipped %zu unusable row%s",
-                      u->places.count, tally_text_plural(u->places.count));
+    if (u->places.count == 1)
+        tally_note_warn(s, "skipped 1 unusable row (%s)", u->first);
     if (u->places.count > 1)
-        tally_text_append(text, capacity, used, ": %s",
-                          tally_name_list_print(&u->places, 3, names));
-    tally_text_append(text, capacity, used, " (%s)", u->first);
+        tally_note_warn(s, "skipped %zu unusable rows: %s (%s)", u->places.count,
+                        tally_name_list_print(&u->places, 3, names), u->first);
 }

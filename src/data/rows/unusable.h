@@ -3,6 +3,8 @@
 #ifndef TALLY_DATA_ROWS_UNUSABLE_H
 #define TALLY_DATA_ROWS_UNUSABLE_H
 
+#include "tally/source.h"
+
 #include "base/status.h"
 #include "data/name_list.h"
 
@@ -20,9 +22,8 @@ tally_status tally_unusable_add(tally_unusable_rows *u, const char *file, size_t
 /* After the last row: returns the first error if too many rows had one. */
 tally_status tally_unusable_check(const tally_unusable_rows *u);
 
-/* Appends "; skipped 2 unusable rows ..." to a text, if there were any. */
-void tally_unusable_describe(const tally_unusable_rows *u, char *text, size_t capacity,
-                             size_t *used);
+/* Names them in a warning of the source (data/note.h), if there are any. */
+void tally_unusable_warn(const tally_unusable_rows *u, tally_source *s);
 
 /* Adds "train.csv:7" to a list. */
 void tally_row_list_add(tally_name_list *l, const char *file, size_t line);

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "comm/transport/mpi/library.h"
+#include "data/note.h"
 #include "kernels/machine/topology.h"
 #include "run/checkpoint/folder.h"
 #include "train/observer.h"
@@ -13,8 +14,11 @@
 
 void tally_report_data_note(const tally_run *run)
 {
-    if (*run->source.note)
-        run_say(run, "data %s: %s", run->source.ops->about.name, run->source.note);
+    const char *note = run->source.note;
+
+    for (char text[TALLY_NOTE_WARNING_MAX]; tally_note_take_warning(&note, text);)
+        run_warn(run, "%s", text);
+    if (*note) run_say(run, "data %s: %s", run->source.ops->about.name, note);
 }
 
 void tally_warn_checkpoints_without_output(const tally_run *run)

@@ -274,6 +274,7 @@ static tally_status read_splits(tally_source *s)
     }
     tally_example_files_describe(&files, s->note, sizeof s->note,
                                  &(size_t){strlen(s->note)});
+    tally_example_files_warn(&files, s);
     return TALLY_OK;
 }
 

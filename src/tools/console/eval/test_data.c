@@ -7,6 +7,7 @@
 #include "base/option.h"
 #include "base/text.h"
 #include "data/advice.h"
+#include "data/note.h"
 #include "run/config/precedence.h"
 #include "tools/console/words.h"
 
@@ -122,7 +123,11 @@ void cli_test_data_report(const tally_run *run, tally_split split, bool is_other
 
     if (run->comm->rank != 0 || !s->ops) return;
     snprintf(prefix, sizeof prefix, "tally: data %s: ", s->ops->about.name);
-    if (*s->note) cli_say(stderr, prefix, s->note);
+    const char *note = s->note;
+
+    for (char text[TALLY_NOTE_WARNING_MAX]; tally_note_take_warning(&note, text);)
+        cli_say(stderr, "tally: warning: ", text);
+    if (*note) cli_say(stderr, prefix, note);
     if (!is_other || split != TALLY_TEST || !(s->label_bytes[TALLY_TEST] > 0) ||
         get_path(run->options->data, "test", file) || *file ||
         get_path(run->options->data, "file", file) || !*file)

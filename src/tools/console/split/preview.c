@@ -4,6 +4,7 @@
 
 #include "base/declaration.h"
 #include "base/text.h"
+#include "data/note.h"
 #include "data/sequences.h"
 #include "run/footprint.h"
 #include "run/memory/fit.h"
@@ -73,9 +74,13 @@ static tally_status print_plan(FILE *to, const memory_job *job)
 
 static void print_example(const tally_source *s)
 {
+    const char *note = s->note;
+
+    for (char text[TALLY_NOTE_WARNING_MAX]; tally_note_take_warning(&note, text);)
+        cli_say(stderr, "tally: warning: ", text);
     if (!tally_sequences_of(s)) return;
     fprintf(stderr, "tally: data %s: ", s->ops->about.name);
-    cli_say(stderr, "", s->note);
+    cli_say(stderr, "", note);
     fputs(tally_sequences_of(s)->preview, stderr);
 }
 
