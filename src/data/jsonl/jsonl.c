@@ -161,7 +161,7 @@ static tally_status read_split(const tally_source *s, tally_tokenizing *z,
 
     TALLY_TRY(tally_tokenize_records(z, &r, counts));
     TALLY_TRY(tally_unusable_check(&counts->unusable));
-    counts->unquoted = r.unquoted;
+    counts->unquoted = r.rows.counts.unquoted;
     if (counts->examples) return TALLY_OK;
     if (counts->too_long)
         return TALLY_FAIL(

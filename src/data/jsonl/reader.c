@@ -61,10 +61,7 @@ static tally_status next_row(tally_record_reader *r, json_t **record)
     bool found;
 
     TALLY_TRY(tally_row_reader_next(rows, &found));
-    if (!found) {
-        r->unquoted += rows->record.unquoted;
-        return TALLY_OK;
-    }
+    if (!found) return TALLY_OK;
     json_auto_t *row = rows->has_objects ? json_incref(rows->object) : json_object();
 
     r->name = rows->dialect.file;

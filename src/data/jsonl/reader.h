@@ -13,7 +13,6 @@ typedef struct tally_record_reader {
     const char *name;      /* of the file of the last record */
     size_t line;           /* its line or row, from 1 */
     size_t opened;         /* files */
-    size_t unquoted;       /* as in tally_records */
 } tally_record_reader;
 
 /* *record <- the next object, which the caller releases, or NULL at the end.  Returns

@@ -14,7 +14,7 @@ typedef struct tally_example_counts {
     size_t truncated; /* of those */
     size_t too_long;  /* dropped: no counted token within the length */
     size_t empty;     /* dropped: no counted token at all */
-    size_t unquoted;  /* as in tally_records */
+    size_t unquoted;  /* as in tally_row_counts */
     tally_unusable_rows unusable;
     tally_name_list empty_rows;
     size_t remarks[TALLY_CHAT_REMARKS];

@@ -83,7 +83,7 @@ typedef struct reading {
     tally_row_reader file;
     tally_unusable_rows unusable[3];
     tally_name_list incomplete, unlabeled; /* rows; files */
-    size_t rows, unquoted, titles;
+    size_t rows;
     bool learns; /* the classes, or the scale of the target */
 } reading;
 
@@ -144,8 +144,6 @@ static tally_status read_file(reading *r, const char *path)
         TALLY_TRY(tally_row_reader_next(&r->file, &found));
         if (found) TALLY_TRY(read_row(r, at));
     }
-    r->unquoted += r->file.record.unquoted;
-    r->titles += d->first - (d->name != NULL) + r->file.headers;
     return TALLY_OK;
 }
 
@@ -153,24 +151,15 @@ static tally_status read_file(reading *r, const char *path)
 static bool is_unlabeled(reading *r, const char *path)
 {
     const tally_labeled_text *o = r->source->options;
-    tally_row_reader *file = &r->file;
-    const bool is_class = tally_labels_find(&r->schema.target.words, "-1") >= 0;
-    bool found = true;
+    TALLY_SCOPED_ROW_READER file = {0};
     size_t at[3];
 
-    file->unusable = NULL;
-    if (tally_text_rows_open(file, path, o, &r->schema, false) ||
-        tally_text_columns_find(at, &file->dialect, o, &r->schema, false))
+    if (tally_text_rows_open(&file, path, o, &r->schema, false) ||
+        tally_text_columns_find(at, &file.dialect, o, &r->schema, false))
         return false;
-    if (tally_text_columns_find(at, &file->dialect, o, &r->schema, true)) return true;
-    while (tally_row_reader_next(file, &found) == TALLY_OK && found) {
-        const tally_cell *c = &file->record.cell[at[TALLY_LABEL_COLUMN]];
-
-        if (!tally_cell_is_missing(c, &file->dialect.notation) &&
-            (is_class || !tally_cell_is_one_of(c, "-1+-1.0")))
-            break;
-    }
-    return !found;
+    return tally_text_columns_find(at, &file.dialect, o, &r->schema, true) ||
+           tally_labels_are_hidden(&file, at[TALLY_LABEL_COLUMN],
+                                   &r->schema.target.words);
 }
 
 static tally_status read_split(reading *r, tally_split split, size_t *count)
@@ -257,6 +246,7 @@ static tally_status begin(reading *r)
 static void describe_omissions(const reading *r, char *text, size_t capacity,
                                size_t *used)
 {
+    const size_t titles = r->file.counts.around + r->file.counts.headers;
     char names[TALLY_NAME_LIST_TEXT_MAX];
 
     if (r->incomplete.count)
@@ -264,14 +254,14 @@ static void describe_omissions(const reading *r, char *text, size_t capacity,
                           "; dropped: %zu row%s without a text or a label (%s)",
                           r->incomplete.count, tally_text_plural(r->incomplete.count),
                           tally_name_list_print(&r->incomplete, 3, names));
-    if (r->titles)
+    if (titles)
         tally_text_append(text, capacity, used,
-                          "; %zu line%s of titles or repeated names skipped", r->titles,
-                          tally_text_plural(r->titles));
-    if (r->unquoted)
-        tally_text_append(text, capacity, used,
-                          "; quotes are read as text in %zu row%s", r->unquoted,
-                          tally_text_plural(r->unquoted));
+                          "; %zu line%s of titles or repeated names skipped", titles,
+                          tally_text_plural(titles));
+    if (r->file.counts.unquoted)
+        tally_text_append(
+            text, capacity, used, "; quotes are read as text in %zu row%s",
+            r->file.counts.unquoted, tally_text_plural(r->file.counts.unquoted));
     tally_example_files_describe(&r->files, text, capacity, used);
     if (r->unlabeled.count)
         tally_text_append(text, capacity, used,

@@ -68,7 +68,7 @@ static tally_status check_record(tally_row_reader *r, bool *is_row)
     size_t n = c->count;
 
     if (!keeps_all && is_blank(r)) {
-        r->empty += (n > 1 || c->separator == '\n') && c->cell->n == 0;
+        r->counts.empty += (n > 1 || c->separator == '\n') && c->cell->n == 0;
         return TALLY_OK;
     }
     while (!keeps_all && n > want && c->cell[n - 1].n == 0)
@@ -80,7 +80,7 @@ static tally_status check_record(tally_row_reader *r, bool *is_row)
         return TALLY_FAIL(FORMAT, "%s: line %zu has %zu field%s, expected %zu%s",
                           c->name, c->line, n, tally_text_plural(n), want, advice);
     *is_row = keeps_all || !repeats_header(r);
-    r->headers += !*is_row;
+    r->counts.headers += !*is_row;
     return TALLY_OK;
 }
 
@@ -89,6 +89,7 @@ static tally_status next_delimited(tally_row_reader *r, bool *found)
     for (bool is_row = false; !is_row;) {
         TALLY_TRY(tally_records_next(&r->record, &r->stream, &r->at, found));
         if (!*found) break;
+        r->counts.unquoted += r->record.is_unquoted;
         if (r->record.line <= r->dialect.last_skipped || !check_record(r, &is_row))
             continue;
         /* A malformed record of several lines may have swallowed rows. */
@@ -106,6 +107,7 @@ static tally_status open_delimited(tally_row_reader *r)
     TALLY_TRY(tally_stream_expect_table(&r->stream));
     TALLY_TRY(tally_dialect_detect(&r->dialect, &r->stream, &r->request));
     r->at = r->stream.skip;
+    r->counts.around += d->first - (d->name != NULL);
     r->record = (tally_records){
         .name = d->file,
         .separator = d->separator,
@@ -263,7 +265,8 @@ static void close_file(tally_row_reader *r)
     json_decref(r->class_names);
     json_decref(r->queue);
     json_decref(r->keys);
-    *r = (tally_row_reader){r->request, r->unusable, .python = r->python};
+    *r = (tally_row_reader){r->request, r->unusable, .counts = r->counts,
+                            .python = r->python};
 }
 
 tally_status tally_row_reader_open(tally_row_reader *r, const char *path)

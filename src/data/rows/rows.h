@@ -8,6 +8,13 @@
 #include "data/rows/unusable.h"
 #include "data/tabular/csv/dialect.h"
 
+/* Of all files that a reader has opened. */
+typedef struct tally_row_counts {
+    size_t around, headers,
+        empty;       /* skipped: titles and units; repeated headers; empty rows */
+    size_t unquoted; /* rows whose quotes are read as text */
+} tally_row_counts;
+
 /* Set the first group in a zeroed struct, which then does not move. */
 typedef struct tally_row_reader {
     tally_row_request request;
@@ -20,8 +27,8 @@ typedef struct tally_row_reader {
     tally_records record;  /* the current row */
     json_t *object;        /* the same, if the file has objects */
     const char *json;      /* and its text, unless the file is Parquet or Arrow */
-    size_t headers, empty; /* skipped: repetitions of the header; rows of empty cells */
-    uint64_t hash;         /* of the cells of objects */
+    tally_row_counts counts;
+    uint64_t hash; /* of the cells of objects */
 
     size_t at; /* in the stream's window; or the rows that pyarrow has sent */
     tally_objects objects;
@@ -41,5 +48,8 @@ tally_status tally_row_reader_open(tally_row_reader *r, const char *path);
 tally_status tally_row_reader_next(tally_row_reader *r, bool *found);
 
 void tally_row_reader_close(tally_row_reader *r);
+
+#define TALLY_SCOPED_ROW_READER                                                        \
+    __attribute__((cleanup(tally_row_reader_close))) tally_row_reader
 
 #endif

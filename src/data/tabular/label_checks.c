@@ -160,3 +160,19 @@ bool tally_label_is_missing(const tally_cell *c, const tally_dialect *d, size_t 
 
     return id < 0 || !trained->at[id].text || strcmp(trained->at[id].text, marker) != 0;
 }
+
+bool tally_labels_are_hidden(tally_row_reader *r, size_t column,
+                             const tally_labels *classes)
+{
+    const bool is_class = tally_labels_find(classes, "-1") >= 0;
+    bool found = true;
+
+    while (tally_row_reader_next(r, &found) == TALLY_OK && found) {
+        const tally_cell *c = &r->record.cell[column];
+
+        if (!tally_cell_is_missing(c, &r->dialect.notation) &&
+            (is_class || !tally_cell_is_one_of(c, "-1+-1.0")))
+            break;
+    }
+    return !found;
+}

@@ -3,7 +3,7 @@
 #ifndef TALLY_DATA_TABULAR_LABEL_CHECKS_H
 #define TALLY_DATA_TABULAR_LABEL_CHECKS_H
 
-#include "data/tabular/csv/dialect.h"
+#include "data/rows/rows.h"
 
 /* The choices of the option `alike`. */
 #define TALLY_SIMILAR_CHOICES "auto|one|apart"
@@ -16,6 +16,10 @@ enum { TALLY_SIMILAR_AUTO, TALLY_SIMILAR_MERGE, TALLY_SIMILAR_KEEP };
  * abbreviations such as EU.  trained, unless NULL, has the markers that are. */
 bool tally_label_is_missing(const tally_cell *c, const tally_dialect *d, size_t column,
                             const tally_labels *trained);
+
+/* Reads on, and returns whether each label is missing, or -1 where that is no class. */
+bool tally_labels_are_hidden(tally_row_reader *r, size_t column,
+                             const tally_labels *classes);
 
 /* The markers of stored runs on texts and images. */
 #define TALLY_LEGACY_MISSING "NA+N/A+NaN+nan+?"

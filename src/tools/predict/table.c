@@ -51,7 +51,8 @@ static tally_status next(predict_input *r, bool *found)
     r->row = &v->file;
     r->unknown = v->unknown;
     r->missing = v->missing;
-    r->skipped_lines = v->around + v->file.headers + v->file.empty + v->totals;
+    r->skipped_lines = v->file.counts.around + v->file.counts.headers +
+                       v->file.counts.empty + v->totals;
     return TALLY_OK;
 }
 

@@ -70,8 +70,7 @@ static tally_status finish(predict_input *r)
     size_t used = strlen(r->omissions);
     char names[TALLY_NAME_LIST_TEXT_MAX];
 
-    r->skipped_lines = rows->dialect.first - (rows->dialect.name != NULL) +
-                       rows->headers + rows->empty;
+    r->skipped_lines = rows->counts.around + rows->counts.headers + rows->counts.empty;
     if (p->encoder.truncated)
         tally_text_append(r->omissions, sizeof r->omissions, &used,
                           "; %zu truncated to %zu tokens", p->encoder.truncated,
@@ -80,11 +79,11 @@ static tally_status finish(predict_input *r)
         tally_text_append(r->omissions, sizeof r->omissions, &used,
                           "; the text is empty in %s",
                           tally_name_list_print(&p->empty, 3, names));
-    if (rows->record.unquoted)
+    if (rows->counts.unquoted)
         tally_text_append(r->omissions, sizeof r->omissions, &used,
                           "; quotes are read as text in %zu row%s",
-                          rows->record.unquoted,
-                          tally_text_plural(rows->record.unquoted));
+                          rows->counts.unquoted,
+                          tally_text_plural(rows->counts.unquoted));
     return r->count ? TALLY_OK
                     : TALLY_FAIL(FORMAT, "%s holds no rows", rows->dialect.file);
 }

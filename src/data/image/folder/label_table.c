@@ -65,12 +65,11 @@ static const tally_cell *cell_of(const table *t, int column)
                : NULL;
 }
 
-static char *first_text(const table *t, int column, char text[TALLY_WORD_MOST])
+static const char *first_text(const table *t, int column)
 {
     const char *own = json_string_value(json_array_get(t->first, (size_t)column));
 
-    snprintf(text, TALLY_WORD_MOST, "%s", own ? own : "");
-    return text;
+    return own ? own : "";
 }
 
 /* Reads the file from its start, and visits each record below the header. */
@@ -106,11 +105,9 @@ static bool is_header(const char *text, const char *word)
 
 static int find_header(const table *t, const char *const *words)
 {
-    char text[TALLY_WORD_MOST];
-
     for (; *words; words++)
         for (int k = 0; (size_t)k < t->rows.dialect.columns; k++)
-            if (is_header(first_text(t, k, text), *words)) return k;
+            if (is_header(first_text(t, k), *words)) return k;
     return NO_COLUMN;
 }
 
@@ -145,7 +142,6 @@ static tally_status find_image_column(table *t)
 {
     matches of[IMAGE_COLUMN_MAX] = {0}, best = {0};
     size_t images = 0;
-    char text[TALLY_WORD_MOST];
 
     for (size_t i = 0; i < t->index->count; i++)
         t->index->image[i].columns = 0;
@@ -154,7 +150,7 @@ static tally_status find_image_column(table *t)
 
     for (int k = 0; k < IMAGE_COLUMN_MAX; k++) {
         /* The row index that pandas writes has no name. */
-        of[k].score = 2 * of[k].score + (*first_text(t, k, text) != '\0');
+        of[k].score = 2 * of[k].score + (*first_text(t, k) != '\0');
         if (k == label || !of[k].images || of[k].score <= best.score) continue;
         best = of[k];
         t->image_column = k;
@@ -174,7 +170,7 @@ static int find_named_column(const table *t, const char *name)
     snprintf(text, sizeof text, "%s", name);
     tally_string_fold(text, wanted);
     for (int k = 0; t->has_header && (size_t)k < t->rows.dialect.columns; k++) {
-        tally_string_fold(first_text(t, k, text), key);
+        tally_string_fold(first_text(t, k), key);
         if (strcmp(key, wanted) == 0) return k;
     }
     return tally_text_count(name, &number) && number <= t->rows.dialect.columns
@@ -185,18 +181,17 @@ static int find_named_column(const table *t, const char *name)
 static int detect_label_column(const table *t)
 {
     int column = t->has_header ? find_header(t, label_headers) : NO_COLUMN, others = 0;
-    char text[TALLY_WORD_MOST];
     double number;
 
     if (column != NO_COLUMN) return column;
     for (int k = 0; (size_t)k < t->rows.dialect.columns; k++) {
-        if (k == t->image_column || k == t->split_column || !*first_text(t, k, text))
+        if (k == t->image_column || k == t->split_column || !*first_text(t, k))
             continue;
         if (others++ == 0) column = k;
     }
     if (others < 2) return column;
     return !t->has_header && column == t->image_column + 1 &&
-                   !tally_text_real(first_text(t, column, text), &number)
+                   !tally_text_real(first_text(t, column), &number)
                ? column
                : NO_COLUMN;
 }
@@ -206,7 +201,7 @@ static void find_label_column(table *t)
     const char *name = t->rules->column;
     char text[TALLY_WORD_MOST];
 
-    first_text(t, t->image_column, text);
+    snprintf(text, sizeof text, "%s", first_text(t, t->image_column));
     t->has_header = !find_image(t, text) && !text[tally_image_stem_length(text)] &&
                     !strpbrk(text, "0123456789");
     t->has_header |= find_header(t, label_headers) != NO_COLUMN && !find_image(t, text);
@@ -225,8 +220,7 @@ static void describe_doubt(const table *t, char doubt[TALLY_LABEL_DOUBT_MAX])
     for (int k = 0; (size_t)k < t->rows.dialect.columns; k++) {
         if (k == t->image_column) continue;
         snprintf(text, sizeof text, "%d", k + 1);
-        tally_name_list_add(&columns, t->has_header ? first_text(t, k, text) : text,
-                            NULL);
+        tally_name_list_add(&columns, t->has_header ? first_text(t, k) : text, NULL);
     }
     if (!columns.count)
         snprintf(doubt, TALLY_LABEL_DOUBT_MAX,
@@ -316,11 +310,11 @@ static tally_status apply_record(table *t, void *checked)
 
 static tally_status apply(table *t)
 {
-    char header[TALLY_WORD_MOST], remark[TALLY_WORD_MOST + 8];
+    char remark[TALLY_WORD_MOST + 8];
 
-    snprintf(header, sizeof header, "%d", t->label_column + 1);
-    if (t->has_header) first_text(t, t->label_column, header);
-    snprintf(remark, sizeof remark, "column %s", header);
+    snprintf(remark, sizeof remark, "column %d", t->label_column + 1);
+    if (t->has_header)
+        snprintf(remark, sizeof remark, "column %s", first_text(t, t->label_column));
     tally_name_list_add(&t->l->label_sources, t->name, remark);
     if (!t->rules->has_targets && !t->rules->schema->is_legacy)
         TALLY_TRY(check_labels(t));

@@ -179,7 +179,6 @@ tally_status tally_csv_reader_open(tally_csv_reader *r, tally_schema *schema,
     if (file->stream.binary) TALLY_TRY(open_matrix(r));
     if (!file->has_objects)
         tally_stream_seed(&file->stream, r->seed ? r->seed : d->columns - 1);
-    r->values.around = d->first - (d->name != NULL);
     if (learns) TALLY_TRY(tally_csv_describe(schema, r->options, d));
     TALLY_TRY(tally_frame_open(f, schema));
     TALLY_TRY(reserve_rows(r));

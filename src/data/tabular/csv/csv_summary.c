@@ -199,15 +199,15 @@ static void add_unknown(text *t, const tally_csv_values *v)
 
 static void add_skipped(text *t, const tally_csv_values *v)
 {
-    if (v->around)
-        ADD(t, "; %zu line%s around the header skipped", v->around,
-            tally_text_plural(v->around));
-    if (v->file.headers)
-        ADD(t, "; %zu repeated header%s skipped", v->file.headers,
-            tally_text_plural(v->file.headers));
-    if (v->file.empty)
-        ADD(t, "; %zu empty row%s skipped", v->file.empty,
-            tally_text_plural(v->file.empty));
+    if (v->file.counts.around)
+        ADD(t, "; %zu line%s around the header skipped", v->file.counts.around,
+            tally_text_plural(v->file.counts.around));
+    if (v->file.counts.headers)
+        ADD(t, "; %zu repeated header%s skipped", v->file.counts.headers,
+            tally_text_plural(v->file.counts.headers));
+    if (v->file.counts.empty)
+        ADD(t, "; %zu empty row%s skipped", v->file.counts.empty,
+            tally_text_plural(v->file.counts.empty));
     if (v->totals) ADD(t, "; a last row of totals skipped");
     add_unknown(t, v);
 }
@@ -250,8 +250,8 @@ void tally_csv_describe_split(char *to, size_t most, const tally_csv_values *v,
 {
     text t = {to, most, strlen(to), 0};
 
-    if (!v->missing && !v->unknown && !v->totals && !v->around && !v->file.headers &&
-        !v->file.empty)
+    if (!v->missing && !v->unknown && !v->totals && !v->file.counts.around &&
+        !v->file.counts.headers && !v->file.counts.empty)
         return;
     ADD(&t, "; %s file: ", split);
     add_rows(&t, v);

@@ -363,10 +363,8 @@ static tally_status detect(detector *d, tally_stream *s, char separator)
     if (separator || !trained ||
         !(read_one_column(d, s, trained->separator) || read_one_column(d, s, ';')))
         TALLY_TRY(tally_preview_read(&d->preview, s, separator, f->notation.exact));
-    f->separator = d->preview.separator;
-    f->columns = d->preview.columns;
-    TALLY_TRY(allocate(f));
-    profile_columns(d, d->preview.count > 1);
+    f->first = d->preview.count > 1;
+    TALLY_TRY(tally_dialect_describe(f, &d->preview, false));
     TALLY_TRY(find_header(d));
     f->seen = d->preview.count - f->first;
     f->bytes = d->preview.bytes;
@@ -407,8 +405,7 @@ tally_status tally_dialect_detect(tally_dialect *f, tally_stream *s,
                   .has_texts = q->content == TALLY_ROWS_TEXTS};
 
     if (!q->is_legacy || q->quotes != TALLY_QUOTES_AUTO) d.preview.quotes = q->quotes;
-    *f = (tally_dialect){
-        .file = s->name, .notation = q->notation, .quotes = d.preview.quotes};
+    *f = (tally_dialect){.file = s->name, .notation = q->notation};
     const tally_status status = detect_content(&d, s, q);
 
     if (!status && f->first) f->last_skipped = d.preview.line[f->first - 1];

@@ -87,15 +87,15 @@ static tally_status split(tally_preview *p, const tally_stream *s, char separato
     tally_status status = TALLY_OK;
 
     p->separator = separator;
-    p->count = p->first[0] = 0;
+    p->count = p->unquoted = p->first[0] = 0;
     while (!status && at < end && !tally_preview_is_full(p)) {
         status = tally_records_split(&r, at, end, s->ended, &next);
         if (status || !next) break;
         if (exact || !tally_records_is_blank(&r)) status = tally_preview_append(p, &r);
         at = next;
+        p->unquoted += r.is_unquoted;
         p->bytes = (size_t)(at - s->at);
     }
-    p->unquoted = r.unquoted;
     tally_records_close(&r);
     return status;
 }

@@ -14,7 +14,7 @@ enum {
 typedef struct tally_preview {
     char separator;
     int quotes;      /* set by the caller */
-    size_t unquoted; /* as in tally_records */
+    size_t unquoted; /* records whose quotes are read as text */
     size_t count;
     size_t columns;                          /* cells of most records */
     size_t first[TALLY_PREVIEW_RECORDS + 1]; /* index of each record's first cell */

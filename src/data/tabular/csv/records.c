@@ -152,6 +152,7 @@ static tally_status split(tally_records *r, const char *p, const char *end, bool
                           const char **next)
 {
     r->count = 0;
+    r->is_unquoted = false;
     r->line = r->next_line;
     *next = NULL;
     for (;;) {
@@ -217,7 +218,7 @@ tally_status tally_records_split(tally_records *r, const char *p, const char *en
     r->quotes = TALLY_QUOTES_FALSE;
     status = split(r, p, end, last, next);
     r->quotes = TALLY_QUOTES_AUTO;
-    r->unquoted += *next != NULL;
+    r->is_unquoted = true;
     return status;
 }
 

@@ -32,8 +32,8 @@ typedef struct tally_records {
     tally_cell *cell; /* owned */
     size_t capacity;
     int quotes;
-    size_t columns;  /* of a row, for TALLY_QUOTES_AUTO; 0: unknown */
-    size_t unquoted; /* records whose quotes it has read as text */
+    size_t columns;   /* of a row, for TALLY_QUOTES_AUTO; 0: unknown */
+    bool is_unquoted; /* it has read the quotes of the record as text */
 } tally_records;
 
 /* Splits the record at p; *next <- the start of the next one, or NULL if text[p, end)

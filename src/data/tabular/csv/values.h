@@ -28,8 +28,7 @@ typedef struct tally_csv_values {
     bool learns;              /* the schema is inferred, and its categories grow */
     struct tally_csv_cached *cache; /* owned */
     size_t rows;
-    size_t around;        /* lines around the header that were skipped */
-    bool totals;          /* and a last row of totals */
+    bool totals;          /* a last row of totals was skipped */
     size_t missing;       /* cells */
     size_t unknown;       /* cells with a category that training did not have */
     tally_csv_gaps *gaps; /* owned; by column of the schema, then of the label */
