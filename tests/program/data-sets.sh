@@ -57,6 +57,24 @@ weights=$(train table.csv --label y --json | field final_weights_xxh3)
 head -n 5 table.jsonl >few.jsonl
 mkdir tables && cp table.csv tables/train.csv && cp few.jsonl tables/dev.jsonl
 expect 0 "12 training, 5 validation" train tables --label y
+mkdir shards
+head -n 6 table.csv >shards/train-0.csv
+sed '2,6d; s/\(.*\),\(.*\)/\2,\1/' table.csv >shards/train-1.csv
+sed '4i 1,000,1' table.csv >long.csv
+sed '$a 3.1' table.csv >short.csv
+sed '$a {"x": 3.' table.jsonl >cut.jsonl
+for data in shards long.csv short.csv cut.jsonl; do
+    [[ $(train $data --label y --quiet --json 2>err | field final_weights_xxh3) == "$weights" ]] || fail $data
+    [[ $data == shards ]] || grep -q "warning: skipped 1 unusable row ($data" err || fail "$data: $(cat err)"
+done
+for unlabeled in 'x\n1.5' 'x,y\n1.5,-1'; do
+    printf '%b\n' "$unlabeled" >shards/test.csv
+    expect 0 "left for tally predict: shards/test.csv" train shards --label y
+done
+echo about 3,1 >>shards/train-0.csv
+expect 4 "train-0.csv: line 7" train shards --label y
+sed -i 's/$/,z/' shards/train-1.csv
+expect 4 "train-1.csv has more columns" train shards --label y
 # validates RUN FILE OPTIONS...
 validates() {
     expect 0 " 5 validation" ranks 2 train --steps 1 --batch-size 2 --threads 1 --output "$1" --validation-data "${@:2}"

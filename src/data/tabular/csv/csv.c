@@ -27,8 +27,9 @@
 enum { FILL_AUTO, FILL_TRUE, FILL_FALSE };
 
 static const tally_option options[] = {
-    TALLY_OPTION(TEXT, tally_csv, train, NULL, NULL,
-                 "the training file, or a folder with a file for each split; required"),
+    TALLY_OPTION(
+        TEXT, tally_csv, train, NULL, NULL,
+        "the training file, a pattern with *, or a folder of splits; required"),
     TALLY_OPTION(TEXT, tally_csv, test, NULL, NULL,
                  "the test file; without it there are no test metrics"),
     TALLY_OPTION(TEXT, tally_csv, validation, NULL, NULL, "the validation file"),
@@ -189,10 +190,12 @@ static tally_status settle(const tally_csv_values *v, const tally_csv *o)
 static tally_status read_rows(tally_csv_reader *r, tally_schema *schema, tally_frame *f)
 {
     TALLY_TRY(tally_csv_reader_open(r, schema, f));
-    const char *file = r->values.file.dialect.file;
-
     for (bool found = true; found;)
         TALLY_TRY(tally_csv_reader_next(r, &found));
+    const char *file = r->values.path;
+
+    if (r->values.file.unusable)
+        TALLY_TRY(tally_unusable_check(r->values.file.unusable));
     if (f->count == 0) return TALLY_FAIL(FORMAT, "%s holds no rows", file);
     if (r->values.learns) return settle(&r->values, r->options);
     if (r->values.missing) tally_frame_drop_missing(f, schema);
@@ -203,7 +206,7 @@ static tally_status read_rows(tally_csv_reader *r, tally_schema *schema, tally_f
     return TALLY_FAIL(FORMAT, "%s has no row without missing values: %s", file, rows);
 }
 
-/* One file; the schema is learned from it unless it is known.  Closes r. */
+/* One split; the schema is learned from it unless it is known.  Closes r. */
 static tally_status read_part(tally_source *s, tally_csv_reader *r, tally_frame *f)
 {
     table *t = s->inner;
@@ -222,8 +225,7 @@ static tally_status read_part(tally_source *s, tally_csv_reader *r, tally_frame 
         other.values.file.stream = file->stream;
         file->stream = (tally_stream){0};
     } else if (!status) {
-        s->hash = file->has_objects ? 3 * s->hash + file->hash
-                                    : tally_stream_hash(&file->stream);
+        s->hash = tally_csv_reader_hash(r);
     }
     tally_csv_reader_close(r);
     return has_test_rows ? read_part(s, &other, &t->test) : status;
@@ -235,14 +237,29 @@ static bool is_one_file(const tally_csv *o)
     return o->test && strcmp(o->train, o->test) == 0;
 }
 
-static tally_status read_file(tally_source *s, const char *path, tally_frame *f)
+static tally_status read_split(tally_source *s, const tally_file_list *files,
+                               tally_unusable_rows *unusable, tally_frame *f)
 {
     const table *t = s->inner;
     const tally_csv *o = s->options;
     const tally_matrix_part part =
         is_one_file(o) || f != &t->train ? TALLY_PART_TEST : TALLY_PART_TRAIN;
+    tally_csv_reader r = {o, *files->path, true, part, s->hash};
 
-    return read_part(s, &(tally_csv_reader){o, path, true, part, s->hash}, f);
+    r.shard = files->path + 1;
+    r.shards = files->count - 1;
+    r.values.file.unusable = unusable;
+    return read_part(s, &r, f);
+}
+
+static bool is_unlabeled(const tally_source *s, const tally_file_list *files)
+{
+    const table *t = s->inner;
+
+    for (size_t i = 0; i < files->count; i++)
+        if (!tally_csv_is_unlabeled(s->options, &t->schema, files->path[i]))
+            return false;
+    return true;
 }
 
 static tally_status read_splits(tally_source *s)
@@ -253,27 +270,31 @@ static tally_status read_splits(tally_source *s)
     const char *const paths[] = {o->train, o->validation, o->test};
     tally_frame *frames[] = {&t->train, &t->validation,
                              is_one_file(o) ? NULL : &t->test};
+    tally_unusable_rows unusable[3] = {0};
 
     TALLY_TRY(tally_example_files_find(&files, paths, false));
     for (size_t i = 0; i < 3; i++) {
         const tally_file_list *l =
             &files.of[i == TALLY_TRAIN && is_one_file(o) ? TALLY_TEST : i];
 
-        if (l->count > 1)
-            return TALLY_FAIL(
-                OPTION,
-                "a table is one file, but its %s set has %zu, such as %s; join them, or name one",
-                tally_split_words[i], l->count, *l->path);
-        const tally_status status =
-            l->count && frames[i] ? read_file(s, *l->path, frames[i]) : TALLY_OK;
+        if (!l->count || !frames[i]) continue;
+        if (!paths[i] && is_unlabeled(s, l)) {
+            tally_text_append(s->note, sizeof s->note, &(size_t){strlen(s->note)},
+                              "; without labels, and left for tally predict: %s",
+                              *l->path);
+            continue;
+        }
+        const tally_status status = read_split(s, l, &unusable[i], frames[i]);
 
         if (status == TALLY_FORMAT && !paths[i])
-            return TALLY_FAIL(FORMAT, "%s; --data %s trains without that file",
-                              tally_error_sentence(), *files.of[TALLY_TRAIN].path);
+            return TALLY_FAIL(FORMAT, "%s; --%s-data names another file",
+                              tally_error_sentence(), tally_split_words[i]);
         TALLY_TRY(status);
     }
     tally_example_files_describe(&files, s->note, sizeof s->note,
                                  &(size_t){strlen(s->note)});
+    for (size_t i = 0; i < 3; i++)
+        tally_unusable_warn(&unusable[i], s);
     tally_example_files_warn(&files, s);
     return TALLY_OK;
 }

@@ -10,10 +10,82 @@
 #include "base/system/memory.h"
 #include "base/text.h"
 #include "data/tabular/csv/decimal_marks.h"
+#include "data/tabular/label_checks.h"
 
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* ---- files ---- */
+
+static tally_row_request request_of(const tally_csv *o, const tally_schema *schema)
+{
+    return (tally_row_request){.encoding = o->encoding,
+                               .header = o->header,
+                               .separator = o->separator,
+                               .notation.missing = o->missing,
+                               .notation.no_defaults = !o->default_missing,
+                               .notation.exact = schema->exact,
+                               .label = o->target ? o->target : o->label,
+                               .trained = schema->count ? schema : NULL};
+}
+
+/* Finds the columns of the schema in the file that has just been opened. */
+static tally_status begin_file(tally_csv_reader *r)
+{
+    tally_csv_values *v = &r->values;
+    tally_dialect *d = &v->file.dialect;
+    int point = v->file.stream.binary ? 0 : r->options->point;
+
+    if (!v->file.has_objects)
+        tally_stream_seed(&v->file.stream, r->seed ? r->seed : d->columns - 1);
+    else if (!point)
+        point = TALLY_DECIMAL_POINT;
+    TALLY_TRY(tally_csv_match(r->slot, &r->slots, d, v->schema, v->frame, r->labelled));
+    return tally_decimal_marks_choose(d, r->slot, r->slots, v->schema, point,
+                                      v->learns);
+}
+
+uint64_t tally_csv_reader_hash(tally_csv_reader *r)
+{
+    tally_row_reader *file = &r->values.file;
+
+    return file->has_objects ? 3 * r->seed + file->hash
+                             : tally_stream_hash(&file->stream);
+}
+
+static tally_status open_shard(tally_csv_reader *r)
+{
+    tally_csv_values *v = &r->values;
+
+    r->seed = tally_csv_reader_hash(r);
+    r->saw_total = false;
+    r->shards--;
+    v->path = *r->shard++;
+    v->file.request.trained = v->schema;
+    TALLY_TRY(tally_row_reader_open(&v->file, v->path));
+    if (r->matrix.rows || v->file.stream.binary)
+        return TALLY_FAIL(FORMAT,
+                          "%s cannot continue %s: NumPy arrays must be in one file",
+                          v->path, r->path);
+    if (v->learns && v->file.dialect.columns > v->schema->count)
+        return TALLY_FAIL(FORMAT, "%s has more columns than %s", v->path, r->path);
+    return begin_file(r);
+}
+
+bool tally_csv_is_unlabeled(const tally_csv *o, const tally_schema *schema,
+                            const char *path)
+{
+    TALLY_SCOPED_ROW_READER file = {request_of(o, schema)};
+    size_t column;
+
+    if (tally_row_reader_open(&file, path) || !file.dialect.name || !schema->named)
+        return false;
+    return tally_column_names_find(&file.dialect.index, schema->target.name, false,
+                                   &column)
+               ? tally_labels_are_hidden(&file, column, &schema->target.words)
+               : file.dialect.columns < schema->count;
+}
 
 /* ---- rows ---- */
 
@@ -37,8 +109,8 @@ static tally_status next_of_text(tally_csv_reader *r, bool *found)
     TALLY_TRY(tally_row_reader_next(&r->values.file, found));
     if (!*found || r->values.schema->exact || r->values.file.has_objects)
         return TALLY_OK;
-    r->values.totals = is_row_of_totals(r);
-    *found = !r->values.totals;
+    *found = !is_row_of_totals(r);
+    r->values.totals |= !*found;
     return TALLY_OK;
 }
 
@@ -82,6 +154,10 @@ tally_status tally_csv_reader_next(tally_csv_reader *r, bool *found)
         *found = next_of_matrix(r);
     else
         TALLY_TRY(next_of_text(r, found));
+    while (!*found && r->shards) {
+        TALLY_TRY(open_shard(r));
+        TALLY_TRY(next_of_text(r, found));
+    }
     if (!*found) {
         for (const tally_csv_slot *s = r->slot; s < end; s++)
             TALLY_TRY(tally_csv_values_finish(&r->values, s));
@@ -94,6 +170,7 @@ tally_status tally_csv_reader_next(tally_csv_reader *r, bool *found)
             TALLY_TRY(tally_csv_values_read(&r->values, s, &row[s->place]));
     f->count++;
     r->values.rows++;
+    if (r->values.file.unusable) r->values.file.unusable->usable++;
     return TALLY_OK;
 }
 
@@ -164,29 +241,17 @@ tally_status tally_csv_reader_open(tally_csv_reader *r, tally_schema *schema,
     tally_dialect *d = &file->dialect;
 
     r->values = (tally_csv_values){o, *file, schema, f, learns};
-    file->request = (tally_row_request){.encoding = o->encoding,
-                                        .header = o->header,
-                                        .separator = o->separator,
-                                        .label = o->target ? o->target : o->label,
-                                        .trained = learns ? NULL : schema};
-    file->request.notation =
-        (tally_notation){o->missing, !o->default_missing, schema->exact};
+    file->request = request_of(o, schema);
     TALLY_TRY(tally_row_reader_open(file, r->path));
-    const int point = file->stream.binary              ? 0
-                      : file->has_objects && !o->point ? TALLY_DECIMAL_POINT
-                                                       : o->point;
-
     if (file->stream.binary) TALLY_TRY(open_matrix(r));
-    if (!file->has_objects)
-        tally_stream_seed(&file->stream, r->seed ? r->seed : d->columns - 1);
+    r->values.path = r->shards ? r->path : d->file;
     if (learns) TALLY_TRY(tally_csv_describe(schema, r->options, d));
     TALLY_TRY(tally_frame_open(f, schema));
     TALLY_TRY(reserve_rows(r));
     TALLY_TRY(tally_csv_values_open(&r->values));
     r->slot = calloc(schema->count + 1, sizeof *r->slot);
     if (!r->slot) return TALLY_FAIL(MEMORY, "no memory to read %s", d->file);
-    TALLY_TRY(tally_csv_match(r->slot, &r->slots, d, schema, f, r->labelled));
-    TALLY_TRY(tally_decimal_marks_choose(d, r->slot, r->slots, schema, point, learns));
+    TALLY_TRY(begin_file(r));
     for (size_t i = 0; i < r->slots; i++)
         choose_base(r, &r->slot[i]);
     return TALLY_OK;

@@ -6,7 +6,7 @@
 #include "data/tabular/csv/values.h"
 #include "data/tabular/matrix.h"
 
-/* The caller sets the first five fields and zeroes the others. */
+/* The caller sets the first five fields, and may set the shards and values.file.unusable. */
 typedef struct tally_csv_reader {
     const tally_csv *options; /* borrowed until close, as is the path */
     const char *path;         /* NULL: values.file.stream is open */
@@ -14,6 +14,8 @@ typedef struct tally_csv_reader {
     tally_matrix_part part;   /* of an archive */
     uint64_t seed;            /* of the hash; 0: the number of columns */
     tally_csv_values values;
+    char *const *shard; /* borrowed: the files that continue this one */
+    size_t shards;
     bool saw_total;       /* a row has started with the word Total */
     tally_matrix matrix;  /* instead of a text */
     tally_csv_slot *slot; /* owned */
@@ -28,6 +30,13 @@ tally_status tally_csv_reader_open(tally_csv_reader *r, tally_schema *schema,
 
 /* Appends the next row to the frame; *found: false after the last. */
 tally_status tally_csv_reader_next(tally_csv_reader *r, bool *found);
+
+/* Of all its files, once, after the last row. */
+uint64_t tally_csv_reader_hash(tally_csv_reader *r);
+
+/* Whether a file has no label column or no label in it, as the test file of a contest. */
+bool tally_csv_is_unlabeled(const tally_csv *o, const tally_schema *schema,
+                            const char *path);
 
 void tally_csv_reader_close(tally_csv_reader *r);
 

@@ -202,6 +202,13 @@ static int compare_hashes(const void *first, const void *second)
     return (a > b) - (a < b);
 }
 
+/* The cells of such a record may be in the wrong columns.  R's header lacks one name. */
+static bool has_other_width(const tally_preview *p, size_t i)
+{
+    return tally_preview_width(p, i) + (i == 0) < p->columns ||
+           tally_preview_cell(p, i, p->columns).n;
+}
+
 tally_profile tally_preview_profile(const tally_preview *p, size_t first, size_t column,
                                     const tally_notation *n)
 {
@@ -211,9 +218,7 @@ tally_profile tally_preview_profile(const tally_preview *p, size_t first, size_t
     for (size_t i = first; i < p->count; i++) {
         const tally_cell cell = tally_preview_cell(p, i, column);
 
-        if (tally_preview_width(p, i) + 1 < p->columns ||
-            tally_cell_is_missing(&cell, n))
-            continue;
+        if (has_other_width(p, i) || tally_cell_is_missing(&cell, n)) continue;
         hash[c.values] = XXH3_64bits(cell.at, cell.n);
         add_value(&c, &cell, p->line[i]);
     }

@@ -32,8 +32,7 @@ typedef struct tally_csv_cached {
 
 static tally_place place_of(const tally_csv_values *v, const tally_csv_slot *s)
 {
-    return (tally_place){v->file.dialect.file, "field", v->file.record.line,
-                         s->cell + 1};
+    return (tally_place){v->path, "field", v->file.record.line, s->cell + 1};
 }
 
 /* The start of a cell, cut between characters. */
@@ -240,7 +239,7 @@ static tally_status read_word(tally_csv_values *v, const tally_csv_slot *s,
     }
     if (gaps->words++ == 0) {
         excerpt(c, gaps->word);
-        gaps->line = v->file.record.line;
+        gaps->place = place_of(v, s);
     }
     *to = (tally_real)NAN;
     return s->to->words.count < CODE_WORDS ? look_up(v, s, c, &id) : TALLY_OK;
@@ -290,9 +289,7 @@ tally_status tally_csv_values_finish(const tally_csv_values *v, const tally_csv_
 
     if (gaps->words == 0) return TALLY_OK;
     if (s->to->words.count < CODE_WORDS || gaps->words * one_in < v->rows)
-        return refuse_word(
-            v, s, (tally_place){v->file.dialect.file, "field", gaps->line, s->cell + 1},
-            gaps->word);
+        return refuse_word(v, s, gaps->place, gaps->word);
     s->to->kind = TALLY_IGNORED;
     snprintf(s->to->why, sizeof s->to->why, "codes such as %s", gaps->word);
     return TALLY_OK;

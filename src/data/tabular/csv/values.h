@@ -14,7 +14,7 @@ typedef struct tally_csv_gaps {
     char marker[TALLY_EXCERPT_MOST];   /* the first missing-value marker; "": none */
     size_t words;                      /* in a numeric column of a training file */
     char word[TALLY_EXCERPT_MOST];     /* the first of them */
-    size_t line;                       /* where it is */
+    tally_place place;                 /* where it is */
     size_t unknown;                    /* categories that training did not have */
     char category[TALLY_EXCERPT_MOST]; /* the first of them */
 } tally_csv_gaps;
@@ -27,6 +27,7 @@ typedef struct tally_csv_values {
     tally_frame *frame;       /* borrowed */
     bool learns;              /* the schema is inferred, and its categories grow */
     struct tally_csv_cached *cache; /* owned */
+    const char *path;               /* borrowed until close: the current file */
     size_t rows;
     bool totals;          /* a last row of totals was skipped */
     size_t missing;       /* cells */
