@@ -109,6 +109,10 @@ expect 0 "40 training, 7 validation.* 5 test samples" train set --output splits
 grep -q "macro F1</t" report.html || fail "the report lacks macro F1"
 expect 0 "30 training, 10 validation" train set --validate 10
 expect 0 "40 training, 5 validation" train set --validation-data set/test.csv
+mkdir held && cp set/{validation,test}.csv held
+expect 0 "40 training, 7 validation" train set --validation-data held
+rm held/validation.csv && cp set/train.csv held
+expect 0 "40 training, 5 validation" train set --validation-data held
 for unlabeled in "$(table 5 -1)" "$(table 5 '')" "$(cat ids.csv)" "$(cat column.csv)"; do
     echo "$unlabeled" >set/test.csv
     expect 0 "left for tally predict: set/test.csv" train set

@@ -276,8 +276,9 @@ static const char *name_in(const char *folder, const char *path)
     return path + strlen(folder) + (path[strlen(folder)] == '/');
 }
 
+/* role: the split for which the folder was named. */
 static tally_status choose_splits(tally_example_files *f, const tally_file_list *all,
-                                  const char *folder, bool is_legacy)
+                                  const char *folder, split role, bool is_legacy)
 {
     TALLY_SCOPED split *of = tally_allocate(all->count, sizeof *of);
     split to[] = {TRAIN, VALIDATION, TEST, UNUSED, UNUSED};
@@ -299,7 +300,11 @@ static tally_status choose_splits(tally_example_files *f, const tally_file_list 
         keep_one_format(all, of, s);
     if (is_legacy || !(count[TRAIN] + count[UNNAMED]))
         to[VALIDATION] = count[TEST] ? UNUSED : TEST;
-    if (!count[TRAIN])
+    if (role == VALIDATION && count[VALIDATION] + count[TEST]) {
+        to[TRAIN] = UNUSED;
+        to[count[VALIDATION] ? VALIDATION : TEST] = TRAIN;
+        is_one_set = true;
+    } else if (!count[TRAIN])
         to[count[UNNAMED] ? UNNAMED : count[TEST] ? TEST : VALIDATION] = TRAIN;
     for (size_t i = 0; i < all->count; i++)
         if (to[of[i]] == UNUSED)
@@ -314,7 +319,7 @@ static tally_status choose_splits(tally_example_files *f, const tally_file_list 
 }
 
 static tally_status find_in_folder(tally_example_files *f, const char *folder,
-                                   bool is_legacy)
+                                   split role, bool is_legacy)
 {
     __attribute__((cleanup(close_listing))) listing l = {.texts.are_documents = true};
 
@@ -336,7 +341,7 @@ static tally_status find_in_folder(tally_example_files *f, const char *folder,
         f->of[i].are_documents = all->are_documents;
     for (size_t i = 0; l.shards.count && i < l.texts.count; i++)
         tally_name_list_add(&f->left_out, name_in(folder, l.texts.path[i]), NULL);
-    return choose_splits(f, all, folder, is_legacy);
+    return choose_splits(f, all, folder, role, is_legacy);
 }
 
 /* ---- any path ---- */
@@ -358,27 +363,29 @@ static tally_status find_matches(tally_file_list *l, const char *pattern)
     return status;
 }
 
-static tally_status find(tally_example_files *f, const char *path, bool is_legacy)
+static tally_status find(tally_example_files *f, const char *path, split role,
+                         bool is_legacy)
 {
     struct stat facts;
     const bool exists = stat(path, &facts) == 0;
 
     *f = (tally_example_files){0};
-    if (exists && S_ISDIR(facts.st_mode)) return find_in_folder(f, path, is_legacy);
+    if (exists && S_ISDIR(facts.st_mode))
+        return find_in_folder(f, path, role, is_legacy);
     return (!exists && strpbrk(path, "*?[") ? find_matches : add)(&f->of[TRAIN], path);
 }
 
 tally_status tally_example_files_find(tally_example_files *f, const char *const path[3],
                                       bool is_legacy)
 {
-    TALLY_TRY(find(f, path[TRAIN], is_legacy));
+    TALLY_TRY(find(f, path[TRAIN], TRAIN, is_legacy));
     for (split s = VALIDATION; s <= TEST; s++) {
         __attribute__((cleanup(tally_example_files_close)))
         tally_example_files other = {0};
         split from = s;
 
         if (!path[s]) continue;
-        TALLY_TRY(find(&other, path[s], is_legacy));
+        TALLY_TRY(find(&other, path[s], s, is_legacy));
         while (from > TRAIN && !other.of[from].count)
             from--;
         close_list(&f->of[s]);
