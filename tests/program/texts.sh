@@ -35,6 +35,12 @@ expect 4 "--data.separator" "$TALLY" predict named commas.csv
 [[ $(scores named commas.csv --data.separator none) == "$wanted" ]] || fail "--data.separator none"
 [[ $(printf 'good\nbad\nfilm\nbook\n' | scores named | wc -l) == 4 ]] || fail "a word is taken for a header"
 [[ $(printf 'text\ngood; text\nbad; film\n' | scores named | wc -l) == 2 ]] || fail "a row is taken for a header"
+for lines in 'a good film\ntext\nbad' 'a good film,1\ntext,2\na bad film,3'; do
+    printf '%b\n' "$lines" >word.csv
+    [[ $(scores named word.csv | wc -l) == 3 ]] || fail "a text is taken for a header in $lines"
+done
+sed '1i 0,1' bare.csv >pandas.csv
+expect 0 "40 training rows.* 2 classes" train pandas.csv
 # shellcheck disable=SC2016
 [[ $(printf 'text\ngood\n""\n```bad```\n' | scores named | wc -l) == 3 ]] || fail "a row has no answer"
 

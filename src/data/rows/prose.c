@@ -7,6 +7,7 @@
 
 #include "data/io/file_name.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -55,6 +56,29 @@ bool tally_prose_has_sentence(const tally_preview *p, size_t record)
     return false;
 }
 
+/* Whether a record below the first, which has one name, is rather a row with that text. */
+static bool is_row_with_name(const tally_preview *p, size_t i)
+{
+    for (size_t k = p->first[i]; k < p->first[i + 1]; k++)
+        if (tally_cell_number(&p->cell[k], '.', &(double){0})) return true;
+    return p->columns == 1;
+}
+
+/* pandas names columns 0, 1, ... after its index; one of them holds texts. */
+static bool has_default_names(const tally_preview *p, const tally_row_request *q)
+{
+    const size_t index = p->cell->n == 0;
+    bool has_texts = false;
+    char name[24];
+
+    for (size_t k = index; k < tally_preview_width(p, 0); k++) {
+        snprintf(name, sizeof name, "%zu", k - index);
+        if (!tally_cell_is_one_of(&p->cell[k], name)) return false;
+        has_texts |= tally_preview_profile(p, 1, k, &q->notation).words >= 1;
+    }
+    return has_texts;
+}
+
 /* The record after a header that its names identify; 0 if there is none. */
 static size_t find_names(const tally_preview *p, const tally_row_request *q)
 {
@@ -62,6 +86,7 @@ static size_t find_names(const tally_preview *p, const tally_row_request *q)
         const size_t score = score_names(p, i, q);
 
         if (p->columns > 1 && tally_preview_width(p, i) == 1) continue;
+        if (i > 0 && score <= TEXT_NAME && is_row_with_name(p, i)) continue;
         if (score >= TEXT_NAME ||
             (score > USUAL_NAME && (i == 0 || !has_recurring_cell(p, i))))
             return i + 1;
@@ -159,7 +184,7 @@ tally_status tally_prose_detect(tally_preview *p, const tally_stream *s, char se
         if (has_lines) return status;
     }
     if (status || q->header == TALLY_HEADER_FALSE) return status;
-    *first = q->is_legacy ? 1 : find_names(p, q);
+    *first = q->is_legacy || has_default_names(p, q) ? 1 : find_names(p, q);
     if (!*first) TALLY_TRY(guess_header(p, s->name, q, first));
     /* Only R's row index lacks a name; other extra cells come from unquoted separators. */
     if (*first && tally_preview_width(p, *first - 1) < p->columns &&
