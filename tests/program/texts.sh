@@ -43,6 +43,8 @@ sed '1i 0,1' bare.csv >pandas.csv
 expect 0 "40 training rows.* 2 classes" train pandas.csv
 # shellcheck disable=SC2016
 [[ $(printf 'text\ngood\n""\n```bad```\n' | scores named | wc -l) == 3 ]] || fail "a row has no answer"
+echo '{"text": {"0": "good", "1": "bad"}}' >columns.json
+expect 4 'orient="records"' "$TALLY" predict named columns.json
 
 # ---- and repeats the row ----
 row='{"id": "42", "text": "10", "tags": ["a"], "seen": false, "n": 123456789012345678901, "probability": 0.1'

@@ -200,6 +200,7 @@ static tally_status find_columns(tally_row_reader *r, tally_preview *p)
 {
     json_t *object = NULL;
     const char *key;
+    bool is_nested = true;
 
     r->keys = json_object();
     for (size_t i = 0; i < TALLY_PREVIEW_RECORDS; i++) {
@@ -209,11 +210,17 @@ static tally_status find_columns(tally_row_reader *r, tally_preview *p)
     }
     json_object_foreach(r->keys, key, object)
     {
+        is_nested &= json_is_object(object) || json_is_array(object);
         json_object_set_new(r->keys, key, json_string(key));
     }
     p->columns = r->record.count = json_object_size(r->keys);
     if (!p->columns && r->unusable) TALLY_TRY(tally_unusable_check(r->unusable));
     if (!p->columns) return TALLY_FAIL(FORMAT, "%s holds no rows", r->dialect.file);
+    if (is_nested && json_array_size(r->queue) == 1)
+        return TALLY_FAIL(
+            FORMAT,
+            "%s has all its data in one object; write one for each row, as pandas does with orient=\"records\"",
+            r->dialect.file);
     TALLY_TRY(tally_array_reserve(&r->record.cell, &r->record.capacity, p->columns,
                                   sizeof(tally_cell)));
     for (object = r->keys; object && !tally_preview_is_full(p);) {
